@@ -70,6 +70,7 @@ struct node_env {
   };
   page_limits pages;                     ///< Of sync; small in simulation, where keys are few.
   protocol::trim_limits trims;           ///< The same.
+  size_t piece_bytes = size_t{1} << 20;  ///< More goes from replica to replica in pieces.
   std::function<uint64_t()> wall_micros; ///< Microseconds since 1970; may jump. What `clock` says, if there is one.
   /// Of this host alone: never goes back, and goes on while it sleeps. Leases are measured by it.
   std::function<std::chrono::nanoseconds()> own_time;

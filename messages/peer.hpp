@@ -141,7 +141,7 @@ struct log_batch {
   uint16_t version = message_version_newest;
   uint64_t epoch = 0;
   node_id from{};
-  std::string messages; ///< Encoded.
+  std::string messages; ///< Their count and each of them, or a piece of that (protocol/link/pieces.hpp).
 
   template <class Inspector>
   friend typename Inspector::result_type inspect(Inspector& f, log_batch& x) {

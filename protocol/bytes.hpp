@@ -23,6 +23,8 @@ public:
   }
   /// Seven bits per byte, low ones first; 1 to 10 bytes.
   void varint(uint64_t x) {
+    if (x < 0x80)
+      return u8(static_cast<uint8_t>(x));
     char bytes[10];
     size_t size = 0;
     for (; x >= 0x80; x >>= 7)

@@ -71,7 +71,7 @@ public:
   bool has_partition(partition_id partition) const; ///< This shard, of those of the node.
   storage::store& store() const;
   /// To the node's replica of the same partition.
-  void send(node_id to, protocol::strong::log_message m) const;
+  void send(node_id to, vnode_id vnode, const protocol::strong::log_message& m) const;
   /// The store cannot be trusted any more.
   void fail(const std::string& error) const;
 

@@ -154,7 +154,7 @@ void do_flush(replica_self self) {
   auto began = self->clock().now();
   auto send_out = [self, &st] {
     send_all(self);
-    st.links.send(self, *st.env, st.work->epoch(), st.work->take_outgoing());
+    st.links.send(self, *st.env, st.work->epoch(), st.work->outgoing());
   };
   auto done = st.work->flush(answers(self));
   send_out(); // Before the fsync: the other owners can work meanwhile.
@@ -440,12 +440,16 @@ void on_log_batch(replica_self self, log_batch& x) {
       self->send(st.ring_manager, ring_wanted{});
     return;
   }
-  std::vector<protocol::strong::log_message> messages;
-  if (!protocol::strong::decode(x.messages, messages))
-    return st.env->log->error("{} sent a log message that does not decode", st.env->name_of(x.from));
-  in_turn(self, [self, from = x.from, messages = std::move(messages)] {
-    for (const auto& m : messages)
+  auto messages = st.links.receive(x);
+  if (!messages)
+    return;
+  in_turn(self, [self, from = x.from, bytes = std::move(*messages)] {
+    protocol::byte_reader in{bytes};
+    protocol::strong::log_message m;
+    for (auto count = in.varint(); count > 0 && read_message(in, m); --count)
       self->state.work->on_message(from, m, answers(self));
+    if (!in.finished())
+      self->state.env->log->error("{} sent a log message that does not decode", self->state.env->name_of(from));
     want_flush(self);
   });
 }

@@ -2,20 +2,31 @@
 
 namespace crema {
 
-void replica_links::send(caf::event_based_actor* self, const node_env& env, uint64_t epoch,
-                         std::vector<std::pair<node_id, protocol::strong::log_message>> messages) {
-  std::map<std::pair<node_id, size_t>, std::vector<protocol::strong::log_message>> by_replica;
-  for (auto& x : messages)
-    if (auto found = peers_.find(x.first); found != peers_.end() && found->second.version >= first_with_modes)
-      by_replica[{x.first, x.second.vnode.partition % found->second.replicas.size()}].push_back(std::move(x.second));
+void replica_links::send(caf::event_based_actor* self, const node_env& env, uint64_t epoch, log_outbox& messages) {
+  struct together {
+    uint64_t count = 0;
+    std::string bytes;
+  };
+  std::map<std::pair<node_id, size_t>, together> by_replica;
+  messages.take([&](node_id to, partition_id partition, std::string_view bytes) {
+    if (auto found = peers_.find(to); found != peers_.end() && found->second.version >= first_with_modes) {
+      auto& all = by_replica[{to, partition % found->second.replicas.size()}];
+      ++all.count;
+      all.bytes.append(bytes);
+    }
+  });
   for (auto& [to, all] : by_replica) {
     const auto& p = peers_.at(to.first);
-    log_batch batch;
-    batch.version = p.version;
-    batch.epoch = epoch;
-    batch.from = env.self;
-    batch.messages = protocol::strong::encode(all);
-    self->send(p.replicas[to.second], std::move(batch));
+    std::string count;
+    protocol::byte_writer{count}.varint(all.count);
+    for (auto& piece : protocol::cut_into_pieces(count + std::move(all.bytes), env.piece_bytes)) {
+      log_batch batch;
+      batch.version = p.version;
+      batch.epoch = epoch;
+      batch.from = env.self;
+      batch.messages = std::move(piece);
+      self->send(p.replicas[to.second], std::move(batch));
+    }
   }
 }
 

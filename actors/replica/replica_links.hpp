@@ -2,9 +2,10 @@
 #pragma once
 
 #include "actors/node_env.hpp"
+#include "actors/replica/log_outbox.hpp"
 #include "messages/local.hpp"
 #include "messages/peer.hpp"
-#include "protocol/modes/strong/log_message.hpp"
+#include "protocol/link/pieces.hpp"
 
 #include <caf/event_based_actor.hpp>
 
@@ -22,11 +23,15 @@ public:
   static constexpr size_t waiting_bytes_max = size_t{64} << 20;
 
   void add(const peer_linked& x) { peers_[x.node] = {x.handles.replicas, x.version}; }
-  void remove(node_id node) { peers_.erase(node); }
+  void remove(node_id node) {
+    peers_.erase(node);
+    coming_.erase(node);
+  }
 
-  /// In one message for each replica. What is for nodes that are not linked is lost.
-  void send(caf::event_based_actor* self, const node_env& env, uint64_t epoch,
-            std::vector<std::pair<node_id, protocol::strong::log_message>> messages);
+  /// In one message for each replica, or in pieces of it. What is for nodes that are not linked is lost.
+  void send(caf::event_based_actor* self, const node_env& env, uint64_t epoch, log_outbox& messages);
+  /// @returns the messages, unless more of them is to come.
+  std::optional<std::string> receive(log_batch& x) { return coming_[x.from].add(std::move(x.messages)); }
 
   // Messages of a newer ring than this node knows, and all behind them.
   bool waits_for_ring() const { return !waiting_.empty(); }
@@ -39,6 +44,7 @@ private:
     uint16_t version = 0;
   };
   std::map<node_id, peer> peers_;
+  std::map<node_id, protocol::joined_pieces> coming_;
   std::deque<log_batch> waiting_;
   size_t bytes_ = 0;
 };

@@ -12,6 +12,7 @@
 // what was written before, and their contexts claim no more than that.
 #pragma once
 
+#include "actors/replica/log_outbox.hpp"
 #include "actors/replica/partition_rules.hpp"
 #include "messages/local.hpp"
 #include "messages/replica.hpp"
@@ -95,9 +96,7 @@ public:
   void on_message(node_id from, const protocol::strong::log_message& m, const answer_fn& answer);
   void on_link(node_id node, bool linked);
   protocol::roles_by_vnode on_time(bool leaves, const answer_fn& answer);
-  std::vector<std::pair<node_id, protocol::strong::log_message>> take_outgoing() {
-    return std::exchange(outgoing_, {});
-  }
+  log_outbox& outgoing() { return outgoing_; }
   bool owes_answers() const;
   bool has_primaries() const { return !ring_->roles.empty(); }
 
@@ -280,7 +279,7 @@ private:
   std::vector<write_answer> writes_;                  // Applied in batch_; answered when it is written.
   std::vector<write_answer> synced_;                  // Written; answered after the fsync.
   std::vector<read> reads_;
-  std::vector<std::pair<node_id, protocol::strong::log_message>> outgoing_;
+  log_outbox outgoing_;
   uint64_t dots_caught_up_ = 0, filled_ = 0, resumed_ = 0, trimmed_ = 0, cleaned_ = 0, closed_ = 0, dropped_ = 0,
            dropped_early_ = 0;
   uint64_t reads_done_ = 0, refused_ = 0, batches_ = 0, syncs_ = 0, pages_ = 0, keys_restored_ = 0;

@@ -30,8 +30,8 @@ void shard_room::put_off(size_t source, replica_op op) const { shard_.put_off_.e
 
 bool shard_room::has_partition(partition_id partition) const { return partition % shard_.count_ == shard_.index_; }
 storage::store& shard_room::store() const { return *shard_.store_; }
-void shard_room::send(node_id to, protocol::strong::log_message m) const {
-  shard_.outgoing_.emplace_back(to, std::move(m));
+void shard_room::send(node_id to, vnode_id vnode, const protocol::strong::log_message& m) const {
+  shard_.outgoing_.add(to, vnode, m);
 }
 void shard_room::fail(const std::string& error) const { shard_.failed_early_ = error; }
 

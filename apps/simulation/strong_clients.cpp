@@ -285,7 +285,7 @@ struct strong_clients::impl {
   /// WATCH, GET; then MULTI, SET, EXEC.
   static sending watching(const where& at, char which) {
     auto x = reading(at, which);
-    x.all.insert(x.all.begin(), {{"kv.versions", x.step.keys[0].key}});
+    x.all.insert(x.all.begin(), {{"kv.watch", x.step.keys[0].key}});
     return x;
   }
   static sending setting(client& c, const where& at, char which, const std::string& old, const std::string& version) {

@@ -87,6 +87,20 @@ bool may_run_scripts(const user& who) {
   });
 }
 
+bool may_go_through_keys(const user& who) {
+  static const auto needed = [] {
+    std::vector<const command*> result;
+    for (const auto& c : resp::all_commands())
+      if (protocol::strong::is_about_all_keys(c.name))
+        result.push_back(&c);
+    return result;
+  }();
+  return std::any_of(who.selectors.begin(), who.selectors.end(), [](const selector& x) {
+    return x.has_all_keys() && x.has_all_buckets() &&
+           std::all_of(needed.begin(), needed.end(), [&x](const command* c) { return is_allowed(x, *c); });
+  });
+}
+
 bool has_keys_denied(const user& who) {
   return std::none_of(who.selectors.begin(), who.selectors.end(),
                       [](const selector& x) { return x.has_all_keys() && x.has_all_buckets(); });

@@ -28,6 +28,8 @@ verdict judge(const user& who, const resp::command& spec, const std::vector<std:
 bool may_use_bucket(const user& who, std::string_view name);
 /// Whatever scripts could call. Which keys they use is looked at where they run.
 bool may_run_scripts(const user& who);
+/// May its scripts list and delete all keys?
+bool may_go_through_keys(const user& who);
 /// May it do nothing with some of the keys?
 bool has_keys_denied(const user& who);
 

@@ -10,7 +10,7 @@ namespace {
 constexpr uint8_t fast_read = flag_readonly | flag_fast;
 constexpr uint8_t refused = flag_write | flag_refused;
 constexpr uint8_t fast_always = flag_fast | flag_within_multi;
-constexpr uint8_t transaction = refused | flag_within_multi;
+constexpr uint8_t of_transaction = refused | flag_within_multi;
 constexpr uint8_t container = flag_admin | flag_container;
 
 // name, handler, arity, flags, first key, last key, step, group, since, summary
@@ -87,8 +87,8 @@ const command table[] = {
     {"slowlog", unknown_subcommand, -2, container, 0, 0, 0, "server", "2.2.12",
      "Commands that took long: SLOWLOG HELP"},
     {"cluster", run_cluster, -2, flag_container, 0, 0, 0, "cluster", "3.0.0", "Who serves which keys: CLUSTER HELP"},
-    {"readonly", run_readonly, 1, fast_always, 0, 0, 0, "cluster", "3.0.0", "Accepted; any node answers for any key"},
-    {"readwrite", run_readonly, 1, fast_always, 0, 0, 0, "cluster", "3.0.0", "Accepted, as it is anyway"},
+    {"readonly", run_readonly, 1, flag_fast, 0, 0, 0, "cluster", "3.0.0", "Accepted; any node answers for any key"},
+    {"readwrite", run_readonly, 1, flag_fast, 0, 0, 0, "cluster", "3.0.0", "Accepted, as it is anyway"},
     {"time", run_time, 1, flag_fast, 0, 0, 0, "server", "2.6.0", "The server's time"},
 
     // In strong buckets, and in eventual ones whose rule is last-write-wins.
@@ -115,12 +115,12 @@ const command table[] = {
     {"copy", run_refused, -3, refused, 1, 2, 1, "generic", "6.2.0", "Copy a key"},
     {"decr", run_refused, 2, refused, 1, 1, 1, "string", "1.0.0", "Subtract one"},
     {"decrby", run_refused, 3, refused, 1, 1, 1, "string", "1.0.0", "Subtract a number"},
-    {"discard", run_discard, 1, transaction, 0, 0, 0, "transactions", "2.0.0", "Forget the commands after MULTI"},
+    {"discard", run_discard, 1, of_transaction, 0, 0, 0, "transactions", "2.0.0", "Forget the commands after MULTI"},
     {"eval", run_eval, -3, refused, 0, 0, 0, "scripting", "2.6.0", "Run a Lua script: script numkeys key ... arg ..."},
     {"eval_ro", run_eval, -3, refused, 0, 0, 0, "scripting", "7.0.0", "Run a script that only reads"},
     {"evalsha", run_eval, -3, refused, 0, 0, 0, "scripting", "2.6.0", "Run a script that this node knows"},
     {"evalsha_ro", run_eval, -3, refused, 0, 0, 0, "scripting", "7.0.0", "The same of one that only reads"},
-    {"exec", run_exec, 1, transaction | flag_barrier, 0, 0, 0, "transactions", "1.2.0",
+    {"exec", run_exec, 1, of_transaction | flag_barrier, 0, 0, 0, "transactions", "1.2.0",
      "Carry out the commands after MULTI"},
     {"getbit", run_refused, 3, refused, 1, 1, 1, "bitmap", "2.2.0", "Get a bit"},
     {"getdel", run_refused, 2, refused, 1, 1, 1, "string", "6.2.0", "Get a value and delete the key"},
@@ -131,7 +131,7 @@ const command table[] = {
     {"incrbyfloat", run_refused, 3, refused, 1, 1, 1, "string", "2.6.0", "Add a number with a fraction"},
     {"kv.cas", run_refused, 4, refused, 1, 1, 1, "kv", "0.2.0", "Set a value if it is as expected: key expected new"},
     {"msetnx", run_refused, -3, refused, 1, -1, 2, "string", "1.0.1", "Set several keys if none of them exists"},
-    {"multi", run_multi, 1, transaction, 0, 0, 0, "transactions", "1.2.0", "Begin a transaction"},
+    {"multi", run_multi, 1, of_transaction, 0, 0, 0, "transactions", "1.2.0", "Begin a transaction"},
     {"rename", run_refused, 3, refused, 1, 2, 1, "generic", "1.0.0", "Rename a key"},
     {"renamenx", run_refused, 3, refused, 1, 2, 1, "generic", "1.0.0", "Rename a key if the new name is free"},
     {"script", run_script, -2, refused, 0, 0, 0, "scripting", "2.6.0", "SCRIPT LOAD script, EXISTS sha ..., FLUSH"},

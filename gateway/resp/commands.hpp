@@ -2,6 +2,7 @@
 #pragma once
 
 #include "gateway/resp/conversation.hpp"
+#include "protocol/glob.hpp"
 
 #include <array>
 #include <string_view>
@@ -22,7 +23,7 @@ enum command_flag : uint8_t {
   flag_readonly = 2,
   flag_fast = 4,
   flag_admin = 8,
-  /// Waits until all earlier commands of the connection are done.
+  /// Waits until all earlier commands of the connection are done, and later ones wait for it.
   flag_barrier = 16,
   /// Cannot be honest in an eventual bucket.
   flag_refused = 32,
@@ -74,8 +75,7 @@ bool same_word(std::string_view a, std::string_view lower);
 inline char lower(char x) { return static_cast<char>(x >= 'A' && x <= 'Z' ? x - 'A' + 'a' : x); }
 std::string to_lower(std::string_view text);
 std::string to_upper(std::string_view text);
-/// Redis' patterns: * ? [a-z] [^a] \x.
-bool glob_matches(std::string_view pattern, std::string_view text, bool ignore_case = true);
+using protocol::glob_matches;
 
 /// "ERR wrong number of arguments for 'get' command"
 void wrong_arity(call& c, std::string_view name);
@@ -120,21 +120,27 @@ bool parse_expiry(call& c, std::string_view option, std::string_view text, lifet
 void run_multi(call& c);
 void run_exec(call& c);
 void run_discard(call& c);
+void run_watch(call& c);
+void run_unwatch(call& c);
+/// Queues what comes after MULTI, or refuses it.
+void run_within_multi(call& c);
+/// Writes the error; after MULTI it becomes a part of the reply to EXEC.
+void fail_in_turn(call& c, std::string error);
+/// The reply to EXEC. If the primary has carried out its commands, those for this node are run now.
+void finish_transaction(conversation& self, writer& out, const protocol::strong::reply& of_primary);
 
 // commands_strong.cpp
 /// Sends the command to the primary if the bucket is a strong one and it is about keys. @returns false: it is not.
 bool run_in_strong(call& c);
 /// Or queues it, after MULTI.
-void send_to_primary(call& c, protocol::strong::arguments args, std::vector<std::string> keys);
+void send_to_primary(call& c, const std::vector<std::string_view>& args, const key_list& keys);
+void send_request(call& c, const protocol::strong::request& what, const key_list& keys, shape how);
+/// Counts a command and its keys. @returns false, with the error written, if one primary cannot take it with the rest.
+bool add_to_transaction(call& c, const std::vector<std::string_view>& args, const key_list& keys);
 /// For MEMORY USAGE.
 void ask_primary_for_size(call& c, std::string key);
 /// For KV.VERSION.
 void ask_primary_for_version(call& c, std::string key, bool with_value);
-void begin_transaction(call& c);
-void execute_transaction(call& c);
-void discard_transaction(call& c);
-void run_watch(call& c);
-void run_unwatch(call& c);
 void write_strong(writer& out, const protocol::strong::reply& x);
 
 // commands_scripts.cpp

@@ -15,21 +15,9 @@ void write_change(call& c, const std::string* name) {
   c.reply.integer(static_cast<int64_t>(c.self.subscriptions()));
 }
 
-/// @returns false with the error written.
-bool is_alone(call& c) {
-  auto& transaction = c.self.current_transaction();
-  if (!transaction.open)
-    return true;
-  transaction.failed = true;
-  c.reply.error("ERR " + to_upper(c.spec.name) + " cannot be a part of a transaction");
-  return false;
-}
-
 } // namespace
 
 void run_subscribe(call& c) {
-  if (!is_alone(c))
-    return;
   for (auto argument = c.args.begin() + 1; argument != c.args.end(); ++argument) {
     std::string name{*argument};
     c.self.listen(name, is_about_patterns(c), true);
@@ -38,8 +26,6 @@ void run_subscribe(call& c) {
 }
 
 void run_unsubscribe(call& c) {
-  if (!is_alone(c))
-    return;
   std::vector<std::string> names{c.args.begin() + 1, c.args.end()};
   if (names.empty()) {
     const auto& all = c.self.listens_to(is_about_patterns(c));
@@ -54,7 +40,7 @@ void run_unsubscribe(call& c) {
 }
 
 void run_publish(call& c) {
-  if (!is_alone(c) || !check_value(c, c.args[2]))
+  if (!check_value(c, c.args[2]))
     return;
   c.reply.integer(static_cast<int64_t>(c.self.env().channels.receivers(c.args[1])));
   c.self.send_to_channel(std::string{c.args[1]}, std::string{c.args[2]});

@@ -28,6 +28,7 @@ void run_quit(call& c) {
 
 void run_reset(call& c) {
   c.self.set_multi_refused(false);
+  c.self.current_transaction().clear();
   c.self.set_replies(conversation::replies::on);
   c.self.watch_commands(false);
   c.self.listen_no_more();

@@ -199,7 +199,7 @@ void run_info(call& c) {
   for (const auto& section : info_sections)
     if (wanted(section.name, section.by_default))
       section.write(c.self.env(), out);
-  if (wanted("keyspace"))
+  if (wanted("keyspace") && !c.self.current_transaction().finishes)
     return c.self.ask_info_with_keys(std::move(out.text));
   c.reply.verbatim(out.text);
 }

@@ -11,27 +11,19 @@ namespace crema::gateway::resp {
 namespace {
 
 std::unique_ptr<key_walk> walk(call& c, key_walk::kind what) {
-  if (c.self.current_transaction().open) {
-    c.self.current_transaction().failed = true;
-    c.reply.error("ERR " + std::string(c.spec.name) + " is about all partitions: not within MULTI");
-    return nullptr;
-  }
   return std::make_unique<key_walk>(walk_of(c.self.bucket(), c.self.env().opts().partitions, what));
 }
 
 } // namespace
 
 void run_keys(call& c) {
-  if (auto x = walk(c, key_walk::kind::keys)) {
-    x->pattern = c.args[1];
-    c.self.ask(std::move(x));
-  }
+  auto x = walk(c, key_walk::kind::keys);
+  x->pattern = c.args[1];
+  c.self.ask(std::move(x));
 }
 
 void run_scan(call& c) {
   auto x = walk(c, key_walk::kind::scan);
-  if (!x)
-    return;
   uint64_t cursor = 0;
   auto [end, error] = std::from_chars(c.args[1].data(), c.args[1].data() + c.args[1].size(), cursor);
   if (error != std::errc{} || end != c.args[1].data() + c.args[1].size())
@@ -59,8 +51,6 @@ void run_scan(call& c) {
 
 void run_randomkey(call& c) {
   auto x = walk(c, key_walk::kind::random);
-  if (!x)
-    return;
   x->random = std::hash<uint64_t>{}(c.self.env().total(&statistics::commands) * 0x9E3779B97F4A7C15U + c.self.info().id);
   if (x->left > 1) // From there on all around.
     x->next = static_cast<partition_id>((x->random >> 32) % x->partitions);
@@ -70,8 +60,7 @@ void run_randomkey(call& c) {
 void run_flush(call& c) {
   if (c.args.size() > 2 || (c.args.size() == 2 && !same_word(c.args[1], "async") && !same_word(c.args[1], "sync")))
     return syntax_error(c);
-  if (auto x = walk(c, key_walk::kind::flush))
-    c.self.ask(std::move(x));
+  c.self.ask(walk(c, key_walk::kind::flush));
 }
 
 void write_walk(writer& out, key_walk& x, scan_cursors& cursors) {

@@ -152,7 +152,7 @@ const command* explained_command(const std::vector<std::string_view>& args, bool
     return nullptr;
   const auto* found = find_command(args[1]);
   if (found != nullptr && has_primaries) // Whatever it does is one request.
-    return found->first_key > 0 && protocol::strong::is_command(std::string{found->name}) ? found : nullptr;
+    return found->first_key > 0 && protocol::strong::is_command(found->name) ? found : nullptr;
   if (found == nullptr || (found->run == run_del && args.size() > 3)) // One key: one request.
     return nullptr;
   auto runs = found->run;

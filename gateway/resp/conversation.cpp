@@ -1,5 +1,6 @@
 #include "gateway/resp/conversation.hpp"
 
+#include "gateway/resp/command_keys.hpp"
 #include "gateway/resp/commands.hpp"
 
 #include <fmt/format.h>
@@ -129,10 +130,13 @@ bool conversation::must_wait(const command& c, const std::vector<std::string_vie
   }
   if (queue_.empty())
     return false;
+  if (c.run == run_eval)
+    for_each_key(c, args, [this](auto key, bool, bool) { return hashes_.push_back(hash_of(key)), true; });
+  auto about_any_key = (c.flags & flag_barrier) != 0 || (c.run == run_eval && hashes_.empty());
   bool write = (c.flags & flag_write) != 0;
   // What a session writes comes after all that it has seen; and an answer about several keys must not need another one.
   auto in_order = bucket_->has_sessions() && (write || hashes_.size() > 1);
-  if ((c.flags & flag_barrier) != 0 || hashes_.size() > keys_compared_max || in_order) {
+  if (about_any_key || hashes_.size() > keys_compared_max || in_order) {
     blocked_ = blocked::until_drained;
     return true;
   }
@@ -192,6 +196,9 @@ void conversation::run(const std::vector<std::string_view>& args) {
     carried_out = carry_out(c);
   }
   if (!asked_) {
+    auto nested = transaction_.open && carried_out && (current_->run == run_multi || current_->run == run_watch);
+    if (target.size() > start && target[start] == '-' && !nested)
+      note_refusal();
     answered_at_once(target, start, takes_time ? env_.steady_us() - began_us_ : 0, carried_out);
     if (!first)
       put_behind_others();
@@ -206,25 +213,31 @@ bool conversation::carry_out(call& c) {
   if (!refused && !arity_fits(*current_, c.args.size())) {
     if (!sent_away_http(c.args, c.reply))
       wrong_arity(c, current_->name);
-    transaction_.failed = transaction_.open;
     return false;
   }
-  if (!is_permitted(c, refused)) {
-    transaction_.failed = transaction_.open;
-    return false;
-  }
-  if (!may_run_while_listening(c))
+  if (!is_permitted(c, refused) || !may_run_while_listening(c))
     return false;
   if (multi_refused_ && (current_->flags & flag_within_multi) == 0) {
     not_carried_out(c);
     return false;
   }
-  if (!bucket_->has_primaries() || !run_in_strong(c))
+  if (transaction_.open && (current_->flags & flag_within_multi) == 0)
+    run_within_multi(c);
+  else if (!bucket_->has_primaries() || !run_in_strong(c))
     current_->run(c);
   return !refused;
 }
 
+/// A transaction must not happen without one of its commands, or without a WATCH that was sent ahead of it.
+void conversation::note_refusal() {
+  if (transaction_.open)
+    transaction_.failed = true;
+  else if (current_ != nullptr && current_->run == run_watch && bucket_->has_primaries())
+    transaction_.outdated = true;
+}
+
 void conversation::reply_out_of_turn(std::string_view error) {
+  transaction_.failed = transaction_.open;
   scratch_.clear();
   writer(queue_.empty() ? out_ : scratch_).error(error);
   stats_.errors.add(1);
@@ -259,7 +272,6 @@ bool conversation::sent_away_http(const std::vector<std::string_view>& args, wri
 }
 
 void conversation::unknown_command(const std::vector<std::string_view>& args, writer& out) {
-  transaction_.failed = transaction_.open;
   if (sent_away_http(args, out))
     return;
   constexpr size_t shown_max = 128;
@@ -277,7 +289,7 @@ uint64_t conversation::hash_of(std::string_view key) const {
 
 void conversation::select(const protocol::bucket& bucket, bool by_db) {
   if (bucket_->id != bucket.id) {
-    transaction_.clear();
+    transaction_.outdated = transaction_.outdated || transaction_.open || !transaction_.watched.empty();
     timed_as_ = stats_.by_bucket.place_of(bucket.name);
   }
   bucket_ = &bucket;

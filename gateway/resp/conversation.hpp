@@ -13,6 +13,8 @@
 #include "gateway/resp/transaction.hpp"
 #include "gateway/resp/writer.hpp"
 
+#include <boost/container/small_vector.hpp>
+
 #include <set>
 #include <string>
 #include <string_view>
@@ -23,6 +25,8 @@ namespace crema::gateway::resp {
 struct call;
 struct command;
 class conversation;
+
+using key_list = boost::container::small_vector<std::string_view, 2>;
 
 /// What is to become of the users, or why nothing.
 struct users_wanted {
@@ -162,8 +166,8 @@ public:
   void ask(client_request&& request, shape how, vnode_id where = {});
   /// ... or one for each item.
   void ask(std::unique_ptr<wide_command> wide, shape how);
-  /// ... or one to the primary of a strong partition, about all these keys.
-  void ask_primary(client_request&& request, const std::vector<std::string>& keys, shape how);
+  /// ... or one to the primary of a strong partition, about these keys; without any it may be about all.
+  void ask_primary(client_request&& request, const key_list& keys, shape how);
   /// ... or one for each page of all keys.
   void ask(std::unique_ptr<key_walk> walk);
   transaction& current_transaction() { return transaction_; }
@@ -190,9 +194,11 @@ private:
   void unlock(pending_command& command);
   void adapt_read_window(size_t reply_bytes);
   void on_watched(const client_reply& reply);
+  void on_executed(writer& out, const pending_command& command, const client_reply& reply);
   void send_page(uint64_t sequence, const key_walk& walk);
   bool take_page(uint64_t sequence, key_walk& walk, client_reply& reply);
   void finish(uint64_t sequence, pending_command& command);
+  void note_refusal();
   void reply_out_of_turn(std::string_view error);
   void put_behind_others();
   bool carry_out(call& c);
@@ -224,7 +230,7 @@ private:
     welcome_fn welcome;
   };
   login login_;              // While a password is looked at.
-  bool others_wait_ = false; // For what is in flight: it may change what this client may do.
+  bool others_wait_ = false; // For what is in flight: it may concern any key, or change what this client may do.
   transaction transaction_;  // In a strong bucket.
   client_session session_;   // Of all causal buckets.
 

@@ -130,7 +130,7 @@ client_activity conversation::activity() const {
   x.output_bytes = out_.size() - sent_;
   x.output_memory = out_.capacity();
   x.waiting_bytes = bytes_ready_;
-  x.queued = transaction_.open ? transaction_.commands.size() : client_activity::not_queuing;
+  x.queued = transaction_.open ? transaction_.commands.size() + transaction_.own.size() : client_activity::not_queuing;
   return x;
 }
 

@@ -13,10 +13,19 @@ namespace {
 // An output buffer above this is given back once it is written.
 constexpr size_t output_bytes_kept = size_t{16} * 1024;
 
+/// Nothing, unless a primary has answered with a list.
+std::optional<protocol::strong::reply> list_in(const client_reply& reply) {
+  auto said = reply.values.empty() ? std::nullopt : protocol::strong::decode_reply(reply.values.front().value);
+  if (said && said->what != protocol::strong::reply::kind::array)
+    said.reset();
+  return said;
+}
+
 } // namespace
 
 uint64_t conversation::push(shape how) {
   asked_ = true;
+  others_wait_ = others_wait_ || (current_->flags & flag_barrier) != 0;
   pending_command command;
   command.spec = current_;
   command.began_us = began_us_;
@@ -93,16 +102,17 @@ void conversation::ask(std::unique_ptr<wide_command> wide, shape how) {
   send_items(sequence, command);
 }
 
-void conversation::ask_primary(client_request&& request, const std::vector<std::string>& keys, shape how) {
+void conversation::ask_primary(client_request&& request, const key_list& keys, shape how) {
   auto sequence = push(how);
+  others_wait_ = others_wait_ || keys.empty() || how == shape::watched;
   auto& command = queue_.at(sequence);
   command.explained = request.explain = explaining_;
   command.key_bytes = request.key.size();
   command.locked = true;
   command.hash = hash_of(request.key);
   locks_.acquire(command.hash, command.write);
-  for (const auto& key : keys)
-    locks_.acquire(command.more_hashes.emplace_back(hash_of(key)), command.write);
+  for (size_t i = 1; i < keys.size(); ++i)
+    locks_.acquire(command.more_hashes.emplace_back(hash_of(keys[i])), command.write);
   ++outstanding_;
   request.explain_after_us = env_.slow.explain_after_us();
   port_.submit(*this, sequence, 0, std::move(request));
@@ -133,16 +143,24 @@ bool conversation::take_page(uint64_t sequence, key_walk& walk, client_reply& re
   return walk.done();
 }
 
-/// The keys were named in the order of WATCH commands, and so their versions come.
+/// Nothing was run since WATCH, so its keys are the last ones that are watched.
 void conversation::on_watched(const client_reply& reply) {
-  auto versions = reply.values.empty() ? std::nullopt : protocol::strong::decode_reply(reply.values.front().value);
-  auto known = transaction_.watched.begin();
-  for (const auto& version : versions ? versions->items : std::vector<protocol::strong::reply>{}) {
-    while (known != transaction_.watched.end() && !known->version.empty())
-      ++known;
-    if (known != transaction_.watched.end())
-      known->version = version.text;
+  auto versions = list_in(reply);
+  auto& watched = transaction_.watched;
+  if (!versions || versions->items.size() > watched.size()) {
+    transaction_.outdated = true;
+    return;
   }
+  auto at = watched.size() - versions->items.size();
+  for (auto& version : versions->items)
+    watched[at++].version = std::move(version.text);
+}
+
+void conversation::on_executed(writer& out, const pending_command& command, const client_reply& reply) {
+  if (auto replies = list_in(reply))
+    return finish_transaction(*this, out, *replies);
+  transaction_.own.clear();
+  write_reply(out, command, reply, 0);
 }
 
 void conversation::ask_status() {
@@ -231,6 +249,8 @@ void conversation::on_reply(uint64_t sequence, uint32_t part, client_reply&& rep
     write_walk(out, *command.walk, env_.cursors);
   else if (command.how == shape::login && reply.status == errc::ok)
     end_login(out, reply.values.front().value == "right");
+  else if (command.how == shape::transaction)
+    on_executed(out, command, reply);
   else
     write_reply(out, command, reply, tells_ttl(command.how) ? env_.cluster_ms() : 0);
   answered(sequence, command, std::string_view(target).substr(start), reply);

@@ -2,44 +2,51 @@
 #pragma once
 
 #include <map>
+#include <memory>
 #include <mutex>
-#include <optional>
 #include <string>
+#include <string_view>
+#include <unordered_set>
 
 namespace crema::gateway::resp {
 
-std::string sha1_of(const std::string& script);
+std::string sha1_of(std::string_view script);
 
 /// Thread-safe.
 class script_cache {
 public:
   static constexpr size_t bytes_max = size_t{64} << 20; ///< Beyond that all are forgotten.
 
-  /// @returns its name.
-  std::string add(const std::string& script) {
-    auto name = sha1_of(script);
+  void add(std::string_view script) {
     std::lock_guard lock{mutex_};
-    if (scripts_.emplace(name, script).second && (bytes_ += script.size()) > bytes_max) {
-      scripts_ = {{name, script}};
-      bytes_ = script.size();
-    }
-    return name;
+    if (texts_.count(script) > 0)
+      return;
+    if (bytes_ + script.size() > bytes_max)
+      forget_all();
+    bytes_ += script.size();
+    texts_.insert(*scripts_.emplace(sha1_of(script), std::make_shared<std::string>(script)).first->second);
   }
-  /// @param name in small letters.
-  std::optional<std::string> find(const std::string& name) const {
+  /// @param name in small letters. @returns null if it is not known.
+  std::shared_ptr<const std::string> find(const std::string& name) const {
     std::lock_guard lock{mutex_};
     auto found = scripts_.find(name);
-    return found != scripts_.end() ? std::optional{found->second} : std::nullopt;
+    return found != scripts_.end() ? found->second : nullptr;
   }
   void clear() {
     std::lock_guard lock{mutex_};
+    forget_all();
+  }
+
+private:
+  void forget_all() {
+    texts_.clear();
     scripts_.clear();
     bytes_ = 0;
   }
 
-private:
   mutable std::mutex mutex_;
-  std::map<std::string, std::string> scripts_;
+  std::map<std::string, std::shared_ptr<const std::string>> scripts_;
+  std::unordered_set<std::string_view> texts_; // Of scripts_: one that is known needs no SHA-1.
   size_t bytes_ = 0;
 };
 

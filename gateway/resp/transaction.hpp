@@ -9,11 +9,22 @@
 namespace crema::gateway::resp {
 
 struct transaction {
-  bool open = false;   ///< Commands are queued until EXEC.
-  bool failed = false; ///< One of them was refused.
-  std::vector<protocol::strong::arguments> commands;
-  std::vector<std::string> keys; ///< Theirs, and those that are watched.
+  /// A command that concerns no key, such as PUBLISH. This node runs it when the others have happened.
+  struct own_command {
+    size_t behind = 0; ///< So many of `commands`.
+    protocol::strong::arguments args;
+    std::string error; ///< Its reply, if it cannot be run.
+  };
+
+  bool open = false;     ///< Commands are queued until EXEC.
+  bool failed = false;   ///< One of them was refused.
+  bool outdated = false; ///< Nobody can tell whether the watched keys have changed: EXEC does nothing.
+  bool finishes = false; ///< Its own commands are being run: they cannot ask the backend.
+  std::vector<protocol::strong::arguments> commands; ///< For the primary.
+  std::vector<own_command> own;
+  std::string first_key; ///< Says which primary.
   std::vector<protocol::strong::watched_key> watched;
+  size_t bytes = 0; ///< Of all that is queued and watched.
 
   void clear() { *this = {}; }
 };

@@ -84,7 +84,7 @@ reply script_interpreter::run(const arguments& args, size_t begin, size_t keys_c
   set_list(lua, "KEYS", first, middle);
   set_list(lua, "ARGV", middle, args.end());
   context_.keys = &keys;
-  context_.seed(0);
+  context_.random = seeds_() >> 16; // Of 48 bits.
   context_.begin(lua, instructions_max);
   auto status = lua_pcall(lua, 0, 1, 1);
   context_.end(lua);

@@ -6,6 +6,7 @@
 
 #include <cstddef>
 #include <memory>
+#include <random>
 #include <string>
 #include <unordered_map>
 
@@ -37,6 +38,7 @@ private:
   std::unique_ptr<lua_State, decltype(&lua_close)> lua_;
   std::unordered_map<std::string, int> compiled_; // By text; where Lua keeps the function.
   size_t compiled_bytes_ = 0;
+  std::mt19937_64 seeds_{std::random_device{}()}; // Of math.random: one for each run.
 };
 
 } // namespace crema

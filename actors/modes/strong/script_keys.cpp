@@ -27,16 +27,17 @@ struct writing_command {
 
 /// From the command table of Redis 7.0, in the order of their names.
 constexpr std::array writing_commands{
-    writing_command{"append", 1, 1, 1},   writing_command{"bitop", 2, -1, 1},      writing_command{"copy", 1, 2, 1},
-    writing_command{"decr", 1, 1, 1},     writing_command{"decrby", 1, 1, 1},      writing_command{"del", 1, -1, 1},
-    writing_command{"expire", 1, 1, 1},   writing_command{"expireat", 1, 1, 1},    writing_command{"getdel", 1, 1, 1},
-    writing_command{"getex", 1, 1, 1},    writing_command{"getset", 1, 1, 1},      writing_command{"incr", 1, 1, 1},
-    writing_command{"incrby", 1, 1, 1},   writing_command{"incrbyfloat", 1, 1, 1}, writing_command{"kv.cas", 1, 1, 1},
-    writing_command{"mset", 1, -1, 2},    writing_command{"msetnx", 1, -1, 2},     writing_command{"persist", 1, 1, 1},
-    writing_command{"pexpire", 1, 1, 1},  writing_command{"pexpireat", 1, 1, 1},   writing_command{"psetex", 1, 1, 1},
-    writing_command{"rename", 1, 2, 1},   writing_command{"renamenx", 1, 2, 1},    writing_command{"set", 1, 1, 1},
-    writing_command{"setbit", 1, 1, 1},   writing_command{"setex", 1, 1, 1},       writing_command{"setnx", 1, 1, 1},
-    writing_command{"setrange", 1, 1, 1}, writing_command{"unlink", 1, -1, 1},
+    writing_command{"append", 1, 1, 1},      writing_command{"bitop", 2, -1, 1},   writing_command{"copy", 1, 2, 1},
+    writing_command{"decr", 1, 1, 1},        writing_command{"decrby", 1, 1, 1},   writing_command{"del", 1, -1, 1},
+    writing_command{"expire", 1, 1, 1},      writing_command{"expireat", 1, 1, 1}, writing_command{"flushall", 1, 0, 1},
+    writing_command{"flushdb", 1, 0, 1},     writing_command{"getdel", 1, 1, 1},   writing_command{"getex", 1, 1, 1},
+    writing_command{"getset", 1, 1, 1},      writing_command{"incr", 1, 1, 1},     writing_command{"incrby", 1, 1, 1},
+    writing_command{"incrbyfloat", 1, 1, 1}, writing_command{"kv.cas", 1, 1, 1},   writing_command{"mset", 1, -1, 2},
+    writing_command{"msetnx", 1, -1, 2},     writing_command{"persist", 1, 1, 1},  writing_command{"pexpire", 1, 1, 1},
+    writing_command{"pexpireat", 1, 1, 1},   writing_command{"psetex", 1, 1, 1},   writing_command{"rename", 1, 2, 1},
+    writing_command{"renamenx", 1, 2, 1},    writing_command{"set", 1, 1, 1},      writing_command{"setbit", 1, 1, 1},
+    writing_command{"setex", 1, 1, 1},       writing_command{"setnx", 1, 1, 1},    writing_command{"setrange", 1, 1, 1},
+    writing_command{"unlink", 1, -1, 1},
 };
 
 /// Of those that Redis keeps from scripts, the ones that crema has elsewhere.
@@ -89,6 +90,11 @@ reply script_keys::run(const arguments& args) {
     return args.size() == 1 ? tell_time(changes_.now_ms()) : wrong_arity();
   if (!protocol::strong::is_command(name))
     return unknown_in_scripts(name);
+  if (protocol::strong::is_about_all_keys(name)) {
+    all_wanted_ = true;
+    if (all_refused_)
+      return reply::error("NOPERM a script may call '" + name + "' only if its user may list and flush all keys");
+  }
   const auto* writing = find_writing(name);
   auto written = writing != nullptr ? keys_of(*writing, args) : std::vector<std::string_view>{};
   strayed_ = std::any_of(written.begin(), written.end(), [this](auto key) { return !is_allowed(std::string{key}); });

@@ -19,6 +19,9 @@ public:
 
   /// All other keys are refused.
   void allow_only(std::set<std::string> keys) { allowed_ = std::move(keys); }
+  /// KEYS, FLUSHDB and their like are refused.
+  void refuse_all_keys() { all_refused_ = true; }
+  bool wanted_all_keys() const { return all_wanted_; }
 
   /// What redis.call does. Errors are worded as Redis does for scripts.
   protocol::strong::reply run(const protocol::strong::arguments& args);
@@ -29,12 +32,14 @@ public:
 
 private:
   std::optional<protocol::strong::entry> read(const std::string& key) override;
+  std::optional<protocol::strong::key_names> names(uint64_t /*now_ms*/) override { return all_.names(); }
   bool is_allowed(const std::string& key) const { return !allowed_ || allowed_->count(key) > 0; }
   void measure(const std::string& key, const protocol::strong::entry* x);
 
   protocol::strong::key_changes& all_;
   protocol::strong::key_changes changes_;
   bool read_only_;
+  bool all_refused_ = false, all_wanted_ = false;
   std::optional<std::set<std::string>> allowed_;
   bool strayed_ = false; // The command asks for another one.
   std::unordered_map<std::string, size_t> sizes_;

@@ -4,6 +4,7 @@
 #include "actors/modes/strong/script_interpreter.hpp"
 #include "protocol/modes/strong/command_list.hpp"
 #include "protocol/modes/strong/numbers.hpp"
+#include "protocol/modes/strong/request.hpp"
 
 #include <functional>
 #include <utility>
@@ -12,6 +13,7 @@ namespace crema {
 
 using protocol::strong::arguments;
 using protocol::strong::reply;
+using protocol::strong::script_call;
 
 namespace {
 
@@ -35,12 +37,10 @@ bool script_runner::is_slow(std::string_view script) const {
 }
 
 reply script_runner::run(const arguments& args, protocol::strong::key_changes& keys, bool in_passing) {
-  auto command = protocol::strong::in_small_letters(args.front());
-  constexpr std::string_view of_declared = "kv."; // Who asks may not use all keys: only those that it names.
-  auto declared_only = command.compare(0, of_declared.size(), of_declared) == 0;
-  command.erase(0, declared_only ? of_declared.size() : 0);
+  auto [reach, read_only] = protocol::strong::script_call_of(args.front()).value();
   if (args.size() < 3)
-    return reply::error("ERR wrong number of arguments for '" + command + "' command");
+    return reply::error("ERR wrong number of arguments for '" + std::string{read_only ? "eval_ro" : "eval"} +
+                        "' command");
   auto keys_count = protocol::strong::to_integer(args[2]);
   if (!keys_count)
     return protocol::strong::not_an_integer();
@@ -51,7 +51,6 @@ reply script_runner::run(const arguments& args, protocol::strong::key_changes& k
   auto header = read_script_header(args[1]);
   if (!header.fault.empty())
     return reply::error(header.fault);
-  auto read_only = command == "eval_ro";
   if (read_only && header.size > 0 && header.writes)
     return reply::error("ERR Can not execute a script with write flag using *_ro command.");
 
@@ -59,11 +58,13 @@ reply script_runner::run(const arguments& args, protocol::strong::key_changes& k
   if (!interpreter)
     interpreter = std::make_unique<script_interpreter>(limits_, log_);
   script_keys seen{keys, read_only || !header.writes};
-  if (declared_only)
+  if (reach != script_call::reach::all || in_passing)
+    seen.refuse_all_keys();
+  if (reach == script_call::reach::declared)
     seen.allow_only({args.begin() + 3, args.begin() + 3 + static_cast<std::ptrdiff_t>(*keys_count)});
   auto result = interpreter->run(args, header.size, static_cast<size_t>(*keys_count), seen,
                                  in_passing ? in_passing_max : limits_.instructions_max);
-  if (in_passing && interpreter->ran_too_far()) {
+  if (in_passing && (interpreter->ran_too_far() || seen.wanted_all_keys())) {
     if (slow_.size() >= slow_max)
       slow_.clear();
     slow_.insert(hash_of(args[1]));

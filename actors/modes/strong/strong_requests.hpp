@@ -4,7 +4,7 @@
 #include "actors/request/operation.hpp"
 #include "protocol/modes/strong/log_runs.hpp"
 
-#include <unordered_map>
+#include <boost/unordered/unordered_flat_map.hpp>
 
 namespace crema {
 
@@ -15,7 +15,7 @@ public:
     protocol::monotonic until{};
     protocol::strong::position committed;
   };
-  using permits = std::unordered_map<vnode_id, permit>;
+  using permits = boost::unordered_flat_map<vnode_id, permit, std::hash<vnode_id>>;
 
   explicit strong_requests(operation_room& room);
 

@@ -33,14 +33,17 @@ strong_rules::strong_rules(shard_room room) : room_(room) {
 strong_rules::held& strong_rules::add(vnode_id id, std::string_view saved, bool has_all,
                                       const protocol::dot_clock& logged) {
   auto& x = *(held_[id] = std::make_unique<held>(room_, id));
+  by_id_[id] = &x;
   x.partition =
       std::make_unique<partition>(room_.env().self, *room_.env().leases, x.store, saved, has_all, logged.ranges());
   const auto& config = room_.env().config;
   x.partition->keep_replies(primary_timeout(config) + late_after(config));
   const auto& ring = room_.ring();
-  auto has = [id, bucket = *ring.find_bucket(id.bucket), partitions = ring.partitions()](const std::string& key) {
-    return bucket.partition_of(key, partitions) == id.partition;
-  };
+  std::function<bool(const std::string&)> has;
+  if (!ring.find_bucket(id.bucket)->in_one_partition)
+    has = [id, partitions = ring.partitions()](const std::string& key) {
+      return protocol::partition_of(key, partitions) == id.partition;
+    };
   x.partition->set_scripts([this](const auto& args, auto& keys) { return scripts_.run(args, keys, in_passing_); }, has);
   return x;
 }
@@ -60,6 +63,7 @@ void strong_rules::on_ring() {
   auto drop = [this](auto x) {
     busy_.erase(std::remove(busy_.begin(), busy_.end(), x->second.get()), busy_.end());
     x->second->store.drop();
+    by_id_.erase(x->first);
     return held_.erase(x);
   };
   for (auto x = held_.begin(); x != held_.end();)
@@ -110,10 +114,7 @@ void strong_rules::wake(held& x) {
 }
 
 protocol::strong::log_leader::send_fn strong_rules::sender(const held& x) const {
-  return [room = room_, id = x.id](node_id to, log_message m) {
-    m.vnode = id;
-    room.send(to, std::move(m));
-  };
+  return [room = room_, id = x.id](node_id to, const log_message& m) { room.send(to, id, m); };
 }
 
 bool strong_rules::needs_fsync(const held& x) const {
@@ -122,10 +123,10 @@ bool strong_rules::needs_fsync(const held& x) const {
 
 void strong_rules::handle(size_t source, replica_op& op, held_vnode* /*at*/, const answer_fn& answer) {
   const auto& env = room_.env();
-  auto found = held_.find(op.vnode());
-  if (op.what == replica_op::kind::look && found != held_.end())
+  auto found = by_id_.find(op.vnode());
+  if (op.what == replica_op::kind::look && found != by_id_.end())
     return look(source, op, *found->second, answer);
-  if (found == held_.end() || !found->second->partition->leads())
+  if (found == by_id_.end() || !found->second->partition->leads())
     return room_.refuse(source, op, errc::not_owner,
                         fmt::format("{} is not the primary of partition {}", env.name, op.partition), answer);
   if (op.what != replica_op::kind::run)
@@ -134,16 +135,17 @@ void strong_rules::handle(size_t source, replica_op& op, held_vnode* /*at*/, con
   if (!request)
     return room_.refuse(source, op, errc::unknown_version, "the commands do not decode", answer);
   in_passing_ = room_.hurried();
+  auto now = env.own_time();
   try {
     found->second->partition->run({source, op.request, op.from}, op.dot_replica, op.dot_counter, *request,
-                                  env.wall_ms(), env.own_time());
+                                  env.wall_ms(), now);
   } catch (const script_runner::too_long&) {
     in_passing_ = false;
     return room_.put_off(source, std::move(op));
   }
   in_passing_ = false;
   ++ran_;
-  origins_[op.vnode().bucket].count(op.from, env.own_time());
+  origins_[op.vnode().bucket].count(op.from, now);
   wake(*found->second);
 }
 
@@ -207,8 +209,8 @@ void strong_rules::on_disk() {
 }
 
 void strong_rules::on_message(node_id from, const log_message& m, const answer_fn& answer) {
-  auto found = held_.find(m.vnode);
-  if (found == held_.end() || !named_)
+  auto found = by_id_.find(m.vnode);
+  if (found == by_id_.end() || !named_)
     return;
   if (found->second->partition->reads_for(from, m))
     room_.write_now(answer);
@@ -262,11 +264,9 @@ void strong_rules::answer(const answer_fn& answer) {
     auto counted = x->partition->take_tally();
     changes_ += counted.changes;
     lease_waits_ += counted.lease_waits;
+    x->busy = x->partition->is_busy();
   }
-  auto idle = std::stable_partition(busy_.begin(), busy_.end(), [](const held* x) { return x->partition->is_busy(); });
-  for (auto x = idle; x != busy_.end(); ++x)
-    (*x)->busy = false;
-  busy_.erase(idle, busy_.end());
+  busy_.erase(std::remove_if(busy_.begin(), busy_.end(), [](const held* x) { return !x->busy; }), busy_.end());
 }
 
 bool strong_rules::owes_answers() const {

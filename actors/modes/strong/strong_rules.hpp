@@ -7,6 +7,8 @@
 #include "protocol/modes/strong/partition.hpp"
 #include "protocol/modes/strong/request_origins.hpp"
 
+#include <boost/unordered/unordered_flat_map.hpp>
+
 #include <map>
 #include <memory>
 #include <vector>
@@ -60,10 +62,11 @@ private:
 
   shard_room room_;
   std::map<vnode_id, std::unique_ptr<held>> held_;
-  std::vector<held*> busy_;                         // Something was collected, or is awaited.
-  protocol::strong::lease_view::monotonic round_{}; // When something was collected last.
-  bool named_ = false;                              // The ring means this node with the disk that it has.
-  std::map<node_id, uint64_t> disks_;               // By the ring: their directory ids.
+  boost::unordered_flat_map<vnode_id, held*, std::hash<vnode_id>> by_id_; // The same, for each request.
+  std::vector<held*> busy_;                                               // Something was collected, or is awaited.
+  protocol::strong::lease_view::monotonic round_{};                       // When something was collected last.
+  bool named_ = false;                // The ring means this node with the disk that it has.
+  std::map<node_id, uint64_t> disks_; // By the ring: their directory ids.
   std::map<bucket_id, protocol::strong::request_origins> origins_;
   script_runner scripts_;
   bool in_passing_ = false; // Is a request carried out for which others wait?

@@ -11,8 +11,8 @@
 namespace crema::protocol::strong {
 
 struct command {
-  const char* name; ///< In small letters.
-  int arity;        ///< As Redis counts: the name too; -n: at least n.
+  std::string_view name; ///< In small letters.
+  int arity;             ///< As Redis counts: the name too; -n: at least n.
   reply (*run)(const arguments& args, key_changes& keys);
   bool looks = false; ///< It changes nothing, and tells of no time: any owner that has the key may answer.
 };
@@ -70,13 +70,23 @@ reply expiretime(const arguments& args, key_changes& keys);
 reply pexpiretime(const arguments& args, key_changes& keys);
 reply persist(const arguments& args, key_changes& keys);
 
+// bucket_commands.cpp
+reply dbsize(const arguments& args, key_changes& keys);
+reply flushdb(const arguments& args, key_changes& keys);
+reply matching_keys(const arguments& args, key_changes& keys);
+reply randomkey(const arguments& args, key_changes& keys);
+reply scan(const arguments& args, key_changes& keys);
+
 // What they share.
 reply ok();
 reply syntax_error();
 reply not_an_integer();
 reply too_long();
+reply too_large_a_reply();
 reply invalid_expiry(const std::string& command);
 std::string in_small_letters(std::string_view text);
+/// Is the text, in any case, this word of small letters?
+bool is_word(std::string_view text, std::string_view word);
 /// The moment that an option or argument means, in milliseconds since 1970; nothing: it is no moment in the future.
 /// @param seconds it counts seconds. @param from 0, or now if it counts from there.
 std::optional<expiry_ms> moment_of(int64_t number, bool seconds, uint64_t from);

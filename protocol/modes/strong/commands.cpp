@@ -59,18 +59,33 @@ constexpr std::array commands{
     command{"unlink", -2, del},
 };
 
-const command* find(const std::string& name) {
-  auto small = in_small_letters(name);
-  auto found = std::lower_bound(commands.begin(), commands.end(), small,
-                                [](const command& c, const std::string& x) { return c.name < x; });
-  return found != commands.end() && found->name == small ? found : nullptr;
+constexpr std::array commands_on_all_keys{
+    command{"dbsize", 1, dbsize},      command{"flushall", -1, flushdb},   command{"flushdb", -1, flushdb},
+    command{"keys", 2, matching_keys}, command{"randomkey", 1, randomkey}, command{"scan", -2, scan},
+};
+
+char small_letter(char x) { return x >= 'A' && x <= 'Z' ? static_cast<char>(x - 'A' + 'a') : x; }
+
+/// Few names have the same length, so this is faster than a search by their order.
+template <class Table>
+const command* find_in(const Table& table, std::string_view name) {
+  for (const auto& c : table)
+    if (c.name.size() == name.size() && is_word(name, c.name))
+      return &c;
+  return nullptr;
+}
+
+const command* find(std::string_view name) {
+  const auto* found = find_in(commands, name);
+  return found != nullptr ? found : find_in(commands_on_all_keys, name);
 }
 
 } // namespace
 
-bool is_command(const std::string& name) { return find(name) != nullptr; }
+bool is_command(std::string_view name) { return find(name) != nullptr; }
+bool is_about_all_keys(std::string_view name) { return find_in(commands_on_all_keys, name) != nullptr; }
 
-bool only_looks(const std::string& name) {
+bool only_looks(std::string_view name) {
   const auto* c = find(name);
   return c != nullptr && c->looks;
 }
@@ -81,7 +96,7 @@ reply run(const arguments& args, key_changes& keys) {
     return reply::error("ERR unknown command '" + (args.empty() ? "" : args.front()) + "'");
   auto count = static_cast<int>(args.size());
   if (c->arity >= 0 ? count != c->arity : count < -c->arity)
-    return reply::error(std::string{"ERR wrong number of arguments for '"} + c->name + "' command");
+    return reply::error("ERR wrong number of arguments for '" + std::string{c->name} + "' command");
   return c->run(args, keys);
 }
 
@@ -89,6 +104,10 @@ reply ok() { return reply::status("OK"); }
 reply syntax_error() { return reply::error("ERR syntax error"); }
 reply not_an_integer() { return reply::error("ERR value is not an integer or out of range"); }
 reply too_long() { return reply::error("ERR string exceeds maximum allowed size (proto-max-bulk-len)"); }
+reply too_large_a_reply() {
+  return reply::error("TOOBIG a reply of more than " + std::to_string(exchange_bytes_max) +
+                      " bytes; nothing was changed");
+}
 reply invalid_expiry(const std::string& command) {
   return reply::error("ERR invalid expire time in '" + in_small_letters(command) + "' command");
 }
@@ -96,9 +115,13 @@ reply invalid_expiry(const std::string& command) {
 std::string in_small_letters(std::string_view text) {
   std::string result{text};
   for (auto& c : result)
-    if (c >= 'A' && c <= 'Z')
-      c = static_cast<char>(c - 'A' + 'a');
+    c = small_letter(c);
   return result;
+}
+
+bool is_word(std::string_view text, std::string_view word) {
+  return std::equal(text.begin(), text.end(), word.begin(), word.end(),
+                    [](char a, char b) { return small_letter(a) == b; });
 }
 
 std::optional<expiry_ms> moment_of(int64_t number, bool seconds, uint64_t from) {

@@ -6,6 +6,7 @@
 #include "protocol/modes/strong/reply.hpp"
 
 #include <string>
+#include <string_view>
 #include <vector>
 
 namespace crema::protocol::strong {
@@ -14,9 +15,11 @@ namespace crema::protocol::strong {
 using arguments = std::vector<std::string>;
 
 /// Is it a command on keys that run() knows? By its name, in any case.
-bool is_command(const std::string& name);
+bool is_command(std::string_view name);
 /// Does it change nothing, and tell of no time?
-bool only_looks(const std::string& name);
+bool only_looks(std::string_view name);
+/// KEYS, FLUSHDB and their like.
+bool is_about_all_keys(std::string_view name);
 
 /// An error changes nothing.
 reply run(const arguments& args, key_changes& keys);

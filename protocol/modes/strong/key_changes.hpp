@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 
 namespace crema::protocol::strong {
@@ -20,11 +21,17 @@ struct entry {
   friend bool operator==(const entry& a, const entry& b) { return a.value == b.value && a.expires_at == b.expires_at; }
 };
 
+using key_names = std::set<std::string>;
+
 class stored_keys {
 public:
+  static constexpr size_t names_max = 100'000, name_bytes_max = size_t{16} << 20;
+
   virtual ~stored_keys() = default;
   /// Nothing: there is no such key. What has expired may still be there.
   virtual std::optional<entry> read(const std::string& key) = 0;
+  /// Of all keys of the bucket that live at that time. Nothing: they are not all here, or too many.
+  virtual std::optional<key_names> names(uint64_t /*now_ms*/) { return std::nullopt; }
 };
 
 class key_changes {
@@ -38,20 +45,20 @@ public:
   void put(const std::string& key, entry x);
   /// @returns whether the key was there.
   bool erase(const std::string& key);
+  /// As stored_keys::names.
+  std::optional<key_names> names();
 
   /// Nothing in place of an entry: the key is removed.
   std::map<std::string, std::optional<entry>> take();
 
 private:
-  struct slot {
-    std::optional<entry> holds;
-    bool changed = false;
-  };
-  slot& at(const std::string& key);
+  using entries = std::map<std::string, std::optional<entry>>;
+  const std::optional<entry>& at(const std::string& key);
+  void change(const std::string& key, std::optional<entry> x);
 
   stored_keys& stored_;
   uint64_t now_ms_;
-  std::map<std::string, slot> slots_;
+  entries read_, changed_; // No key is in both.
 };
 
 } // namespace crema::protocol::strong

@@ -1,4 +1,5 @@
 #include "protocol/modes/strong/command_list.hpp"
+#include "protocol/modes/strong/numbers.hpp"
 
 #include <utility>
 
@@ -64,8 +65,9 @@ reply copy(const arguments& args, key_changes& keys) {
   auto replace = false;
   for (size_t i = 3; i < args.size(); ++i) {
     auto word = in_small_letters(args[i]);
-    if (word == "db")
-      return reply::error("ERR a key cannot be copied into another bucket");
+    if (word == "db" && i + 1 < args.size())
+      return to_integer(args[i + 1]) ? reply::error("ERR a key cannot be copied into another bucket")
+                                     : not_an_integer();
     if (word != "replace")
       return syntax_error();
     replace = true;

@@ -100,15 +100,12 @@ void log_copy::put(const key_state& x) {
 }
 
 void log_copy::append(const log_entry& x) {
-  log_record record;
-  record.replies = x.replies;
   for (const auto& state : x.states) {
     put(state);
     if (state.object.empty())
       last_removal_ = x.at;
-    record.keys.push_back(state.key);
   }
-  store_.log(x.at, encode(record));
+  store_.log(x.at, encode_record(x));
   runs_.extend(x.at);
   ++entries_;
 }

@@ -12,7 +12,7 @@ namespace {
 
 /// Does somebody still read who need not have what is committed next?
 template <class Awaited>
-bool is_read_without(const std::map<node_id, log_leader::monotonic>& reading, log_leader::monotonic now,
+bool is_read_without(const flat_map<node_id, log_leader::monotonic>& reading, log_leader::monotonic now,
                      Awaited awaited) {
   return !planted(bug::readers_forgotten) && std::any_of(reading.begin(), reading.end(), [&](const auto& x) {
     return now < x.second && !awaited(x.first);
@@ -39,18 +39,19 @@ void log_leader::on_ring(const partition_roles& roles, std::set<node_id> owners,
   for (auto x = followers_.begin(); x != followers_.end();)
     x = all.count(x->first) > 0 ? std::next(x) : followers_.erase(x);
   for (auto node : roles_.in_sync)
-    if (node != self_) // Another primary may have let it read.
-      reading_.emplace(node, began_ + reads_at_most);
+    if (node != self_ && reading_.find(node) == reading_.end()) // Another primary may have let it read.
+      reading_[node] = began_ + reads_at_most;
   for (auto node : all) {
     auto& x = followers_[node];
-    x.broken = x.broken && roles_.in_sync.count(node) > 0;
+    x.counts = roles_.in_sync.count(node) > 0;
+    x.broken = x.broken && x.counts;
   }
 }
 
 void log_leader::look(monotonic now) {
   auto all_have = own_;
   for (const auto& [node, x] : followers_)
-    if (counts(node) && !planted(bug::backups_not_awaited))
+    if (x.counts && !planted(bug::backups_not_awaited))
       all_have = std::min(all_have, x.has);
   had_ = std::max(had_, all_have);
   if (now < others_read_ || is_read_without(reading_, now, [this](node_id node) { return counts(node); }))
@@ -67,7 +68,7 @@ bool log_leader::may_read(monotonic now) const { return ready() && may_read_unti
 
 bool log_leader::may_read_until(monotonic then) const {
   return std::all_of(followers_.begin(), followers_.end(), [&](const auto& x) {
-    return !counts(x.first) || leases_.may_count_on(x.first, then) || planted(bug::lease_ignored);
+    return !x.second.counts || leases_.may_count_on(x.first, then) || planted(bug::lease_ignored);
   });
 }
 
@@ -90,7 +91,7 @@ void log_leader::lead(node_id to, follower& x, monotonic now, const send_fn& sen
   m.round = x.round;
   m.at = copy_.trimmed();
   m.runs = copy_.runs();
-  send(to, std::move(m));
+  send(to, m);
 }
 
 void log_leader::on_time(monotonic now, const send_fn& send) {
@@ -110,13 +111,13 @@ void log_leader::on_link(node_id node, bool linked, monotonic now) {
   found->second.unlinked = linked ? std::nullopt : std::optional{now};
 }
 
-void log_leader::send_entry(const log_entry& x, monotonic now, const send_fn& send) {
+void log_leader::send_entry(log_entry x, monotonic now, const send_fn& send) {
   log_message m;
   m.what = kind::entries;
   m.after = last_sent_;
   m.until = copy_.trimmed();
-  m.entries.push_back(x);
   last_sent_ = x.at;
+  m.entries.push_back(std::move(x));
   for (auto& [node, f] : followers_)
     if (f.what == follower::stage::streaming) {
       if (!f.asked)
@@ -185,7 +186,7 @@ void log_leader::send_states(node_id to, follower& x, const std::vector<std::str
     add(key);
   auto upto = x.has;
   copy_.scan_log(x.has, [&](position at, std::string_view record) {
-    if (bytes > states_bytes_max && !counts(to))
+    if (bytes > states_bytes_max && !x.counts)
       return false;
     if (auto decoded = decode_log_record(record))
       for (const auto& key : decoded->keys)
@@ -197,7 +198,7 @@ void log_leader::send_states(node_id to, follower& x, const std::vector<std::str
   });
   x.what = upto == copy_.last() ? follower::stage::streaming : follower::stage::copying;
   x.asked = now;
-  send(to, std::move(m));
+  send(to, m);
 }
 
 /// A part of a whole copy.
@@ -231,7 +232,7 @@ void log_leader::send_range(node_id to, follower& x, bool first, monotonic now, 
   x.filling = !range.last;
   x.what = follower::stage::copying;
   x.asked = now;
-  send(to, std::move(m));
+  send(to, m);
 }
 
 std::optional<std::set<node_id>> log_leader::up_to_date() const {
@@ -299,8 +300,10 @@ std::optional<partition_roles> log_leader::wish(node_id preferred, bool leaves, 
   if (begun_)
     next->deposed.clear();
   for (auto node : next->in_sync)
-    if (roles_.in_sync.count(node) == 0)
+    if (roles_.in_sync.count(node) == 0) {
       asked_for_.insert(node);
+      followers_[node].counts = true;
+    }
   resigning_ = resigning_ || next->primary != self_;
   return next;
 }

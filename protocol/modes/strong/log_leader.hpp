@@ -6,12 +6,12 @@
 // the new owner too, and nothing is served.
 #pragma once
 
+#include "protocol/flat_map.hpp"
 #include "protocol/modes/strong/leases.hpp"
 #include "protocol/modes/strong/log_copy.hpp"
 #include "protocol/modes/strong/roles.hpp"
 
 #include <functional>
-#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -22,7 +22,7 @@ namespace crema::protocol::strong {
 class log_leader {
 public:
   using monotonic = lease_view::monotonic;
-  using send_fn = std::function<void(node_id to, log_message message)>;
+  using send_fn = std::function<void(node_id to, const log_message& message)>;
   static constexpr std::chrono::milliseconds ask_again{300};    ///< An owner that has not said where it is.
   static constexpr std::chrono::milliseconds unlinked_max{300}; ///< Then it is not in sync any more.
   static constexpr std::chrono::seconds stuck_after{2};         ///< Who owes an answer for so long is asked anew.
@@ -40,7 +40,7 @@ public:
   /// Of a newer ring. What was asked of the one before is settled by it.
   void on_ring(const partition_roles& roles, std::set<node_id> owners, monotonic now);
   /// The primary's own entry has been written: the others get it.
-  void send_entry(const log_entry& x, monotonic now, const send_fn& send);
+  void send_entry(log_entry x, monotonic now, const send_fn& send);
   /// All that is written is on this node's disk.
   void on_disk() { own_ = copy_.last(); }
   void on_message(node_id from, const log_message& m, monotonic now, const send_fn& send);
@@ -76,6 +76,7 @@ private:
   struct follower {
     enum class stage : uint8_t { unknown, copying, streaming };
     stage what = stage::unknown;
+    bool counts = false;               // Entries wait for it: it is in sync, or the ring was asked to take it in.
     position has;                      // On its disk.
     std::optional<monotonic> asked;    // Since when it owes an answer.
     std::optional<monotonic> unlinked; // Since when.
@@ -91,7 +92,10 @@ private:
   bool has_all(node_id node) const;
   bool may_read_until(monotonic then) const;
   bool needs_an_epoch(monotonic now) const;
-  bool counts(node_id node) const { return roles_.in_sync.count(node) > 0 || asked_for_.count(node) > 0; }
+  bool counts(node_id node) const {
+    auto x = followers_.find(node);
+    return x != followers_.end() && x->second.counts;
+  }
 
   node_id self_;
   const lease_view& leases_;
@@ -102,12 +106,12 @@ private:
   partition_roles roles_;
   monotonic changed_{};
   std::set<node_id> owners_; // That are to be in sync.
-  std::map<node_id, follower> followers_;
+  flat_map<node_id, follower> followers_;
   position last_sent_;                   // An own entry, or what was found.
   position own_;                         // On this node's disk.
   position had_;                         // By all owners in sync;
   position committed_;                   // and nobody reads without knowing of it.
-  std::map<node_id, monotonic> reading_; // Owners that may read, until then.
+  flat_map<node_id, monotonic> reading_; // Owners that may read, until then.
   monotonic others_read_;
   bool begun_ = false;
   std::set<node_id> asked_for_; // The ring may have taken them in.

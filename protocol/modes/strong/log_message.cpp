@@ -1,7 +1,6 @@
 // The bytes of log_message.hpp, on the wire since message version 15, and of log records, on disk.
 //
-//   messages  varint count | per message: u8 kind | be16 bucket | be16 partition | varint round | u8 what follows |
-//   position at | runs
+//   message   u8 kind | be16 bucket | be16 partition | varint round | u8 what follows | position at | runs
 //             | strings keys | position after | position until | entries | records | states | range | u64 digest
 //   record    strings keys | varint count | per reply: u64 client | varint number | bytes reply
 #include "protocol/modes/strong/log_message.hpp"
@@ -32,7 +31,6 @@ void write(byte_writer& out, const log_message::logged& x) {
   write(out, x.at);
   out.bytes(x.record);
 }
-void write(byte_writer& out, const log_message& x);
 template <class T>
 void write(byte_writer& out, const std::vector<T>& items);
 void write(byte_writer& out, const log_entry& x) {
@@ -65,7 +63,6 @@ void read(byte_reader& in, log_message::logged& x) {
   read(in, x.at);
   x.record = in.bytes();
 }
-void read(byte_reader& in, log_message& x);
 template <class T>
 void read(byte_reader& in, std::vector<T>& items);
 void read(byte_reader& in, log_entry& x) {
@@ -76,14 +73,16 @@ void read(byte_reader& in, log_entry& x) {
 template <class T>
 void read(byte_reader& in, std::vector<T>& items) {
   auto count = in.varint();
+  if (count < items.size())
+    items.resize(count);
   for (uint64_t i = 0; i < count && in.ok(); ++i)
-    read(in, items.emplace_back());
+    read(in, i < items.size() ? items[i] : items.emplace_back());
 }
 
-void write(byte_writer& out, const log_message& x) {
+void write(byte_writer& out, vnode_id vnode, const log_message& x) {
   out.u8(static_cast<uint8_t>(x.what));
-  out.be16(x.vnode.bucket);
-  out.be16(x.vnode.partition);
+  out.be16(vnode.bucket);
+  out.be16(vnode.partition);
   out.varint(x.round);
   auto with_runs = !(x.runs == log_runs{});
   out.u8((x.at ? has_at : 0) | (x.range ? has_range : 0) | (with_runs ? has_runs : 0) |
@@ -116,6 +115,9 @@ void read(byte_reader& in, log_message& x) {
   x.vnode.partition = in.be16();
   x.round = in.varint();
   auto parts = in.u8();
+  x.at.reset();
+  x.runs = {};
+  x.range.reset();
   if ((parts & has_at) != 0)
     read(in, x.at.emplace());
   if ((parts & has_runs) != 0) {
@@ -136,16 +138,19 @@ void read(byte_reader& in, log_message& x) {
     range.to = in.bytes();
     range.last = in.u8() != 0;
   }
-  if ((parts & has_digest) != 0)
-    x.digest = in.u64();
+  x.digest = (parts & has_digest) != 0 ? in.u64() : 0;
 }
 
 } // namespace
 
-std::string encode(const log_record& x) {
+std::string encode_record(const log_entry& x) {
+  constexpr size_t usual_bytes = 63; // Of a key and a reply.
   std::string bytes;
+  bytes.reserve(usual_bytes * x.states.size());
   byte_writer out{bytes};
-  write(out, x.keys);
+  out.varint(x.states.size());
+  for (const auto& state : x.states)
+    write(out, state.key);
   write(out, x.replies);
   return bytes;
 }
@@ -158,17 +163,14 @@ std::optional<log_record> decode_log_record(std::string_view bytes) {
   return in.finished() ? std::optional{std::move(x)} : std::nullopt;
 }
 
-std::string encode(const std::vector<log_message>& messages) {
-  std::string bytes;
+void append_message(std::string& bytes, vnode_id vnode, const log_message& m) {
   byte_writer out{bytes};
-  write(out, messages);
-  return bytes;
+  write(out, vnode, m);
 }
 
-bool decode(std::string_view bytes, std::vector<log_message>& messages) {
-  byte_reader in{bytes};
-  read(in, messages);
-  return in.finished();
+bool read_message(byte_reader& in, log_message& m) {
+  read(in, m);
+  return in.ok();
 }
 
 } // namespace crema::protocol::strong

@@ -45,7 +45,6 @@ struct log_record {
   std::vector<std::string> keys;
   std::vector<given_reply> replies;
 };
-std::string encode(const log_record& x);
 std::optional<log_record> decode_log_record(std::string_view bytes);
 
 /// Changes that take effect together.
@@ -54,6 +53,9 @@ struct log_entry {
   std::vector<key_state> states;
   std::vector<given_reply> replies;
 };
+
+/// Its log_record.
+std::string encode_record(const log_entry& x);
 
 struct log_message {
   enum class kind : uint8_t {
@@ -99,8 +101,9 @@ struct log_message {
   uint64_t digest = 0;
 };
 
-std::string encode(const std::vector<log_message>& messages);
-/// @returns false if the bytes are malformed; then `messages` are of no use.
-bool decode(std::string_view bytes, std::vector<log_message>& messages);
+/// Adds the encoded message, as one about `vnode`.
+void append_message(std::string& bytes, vnode_id vnode, const log_message& m);
+/// Reads the next one, and uses the memory of `m` again. @returns false if it is malformed.
+bool read_message(byte_reader& in, log_message& m);
 
 } // namespace crema::protocol::strong

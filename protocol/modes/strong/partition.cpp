@@ -1,6 +1,5 @@
 #include "protocol/modes/strong/partition.hpp"
 
-#include "protocol/modes/strong/command_list.hpp"
 #include "protocol/planted.hpp"
 
 #include <algorithm>
@@ -41,7 +40,7 @@ void partition::on_ring(const partition_place& place, monotonic now) {
     }
     return forget_clients();
   }
-  owed_.clear();
+  owed_.reset();
   if (!leader_ || leader_->reign() != roles_.reign) // Another one was the primary meanwhile.
     begin_to_lead(now);
   leader_->on_ring(roles_, place.owners, now);
@@ -53,10 +52,9 @@ void partition::forget_clients() {
   early_.clear();
   writes_.clear();
   reads_.clear();
-  known_.clear();
-  known_since_.clear();
-  replies_needed_after_ = {};
+  known_ = {};
   collected_.clear();
+  missing_.clear();
   replies_.clear();
   written_.reset();
 }
@@ -69,83 +67,14 @@ void partition::begin_to_lead(monotonic now) {
     copy_.scan_log(copy_.trimmed(), [&](position at, std::string_view record) {
       if (auto x = decode_log_record(record))
         for (auto& r : x->replies)
-          remember(r.client, r.number, at, std::move(r.reply), now);
+          known_.add(std::move(r), at, now);
       return true;
     });
-}
-
-void partition::remember(uint64_t client, uint64_t number, position at, std::string reply, monotonic now) {
-  if (known_.insert_or_assign({client, number}, known_reply{at, std::move(reply)}).second)
-    known_since_.push_back({now, {client, number}});
 }
 
 position partition::next() const {
   auto last = copy_.last();
   return {roles_.reign, last.reign == roles_.reign ? last.index + 1 : 1};
-}
-
-std::optional<entry> partition::read(const std::string& key) {
-  strayed_ = strayed_ || (has_ && !has_(key));
-  if (auto found = collected_.find(key); found != collected_.end())
-    return found->second.holds;
-  auto object = store_.read(key);
-  auto x = decode_lww(object);
-  return x ? std::optional{entry{std::string{x->value}, x->expires_at}} : std::nullopt;
-}
-
-namespace {
-
-std::string version_text(uint64_t reign, timestamp time) { return std::to_string(reign) + "-" + std::to_string(time); }
-
-} // namespace
-
-std::string partition::version_of(const std::string& key) {
-  if (auto found = collected_.find(key); found != collected_.end())
-    return found->second.holds ? version_text(roles_.reign, found->second.time) : "";
-  auto object = store_.read(key);
-  auto x = decode_lww(object);
-  return x ? version_text(x->id.replica, x->time) : "";
-}
-
-/// Of the changes of the request that is carried out now.
-timestamp partition::next_time(uint64_t now_ms) const { return std::max(time_ + 1, from_micros(now_ms * 1000)); }
-
-reply partition::run_one(const arguments& args, key_changes& keys) {
-  if (args.front() == "kv.page" && args.size() == 2)
-    return run_page(args, keys.now_ms());
-  if (args.front() == "kv.clear")
-    return run_clear(keys);
-  if (is_script(args.front()))
-    return scripts_ ? scripts_(args, keys) : reply::error("ERR there are no scripts here");
-  if (args.front() == "kv.stamp") // The version of all that this request changes.
-    return reply::bulk(version_text(roles_.reign, next_time(keys.now_ms())));
-  if (args.front() != "kv.versions")
-    return strong::run(args, keys);
-  std::vector<reply> versions;
-  for (auto key = args.begin() + 1; key != args.end(); ++key)
-    versions.push_back(reply::bulk(version_of(*key)));
-  return reply::array(std::move(versions));
-}
-
-reply partition::execute(const request& x, uint64_t now_ms, bool& changed) {
-  for (const auto& [key, version] : x.watched)
-    if (version_of(key) != version)
-      return {};
-  strayed_ = false; // Perhaps by a script that did not come to its end.
-  key_changes keys{*this, now_ms};
-  std::vector<reply> replies;
-  for (const auto& args : x.commands)
-    replies.push_back(run_one(args, keys));
-  auto changes = keys.take();
-  for (const auto& [key, holds] : changes)
-    strayed_ = strayed_ || (has_ && !has_(key));
-  if (strayed_)
-    return reply::error("ERR Script attempted to access a non local key in a cluster node; nothing was changed");
-  changed = !changes.empty();
-  time_ = next_time(now_ms);
-  for (auto& [key, holds] : changes)
-    collected_[key] = {std::move(holds), time_};
-  return x.transaction ? reply::array(std::move(replies)) : replies.empty() ? reply{} : std::move(replies.front());
 }
 
 void partition::run(asker from, uint64_t client, uint64_t number, const request& x, uint64_t now_ms, monotonic now) {
@@ -154,8 +83,8 @@ void partition::run(asker from, uint64_t client, uint64_t number, const request&
       early_.push_back({from, client, number, x, now});
     return;
   }
-  if (auto again = known_.find({client, number}); again != known_.end()) {
-    writes_.push_back({again->second.at, {from, again->second.reply}});
+  if (const auto* again = known_.find(client, number)) {
+    writes_.push_back({again->at, {from, again->reply}});
     return;
   }
   auto changed = false;
@@ -166,7 +95,7 @@ void partition::run(asker from, uint64_t client, uint64_t number, const request&
   }
   ++tally_.changes;
   replies_.push_back({client, number, answered});
-  remember(client, number, next(), answered, now);
+  known_.add(replies_.back(), next(), now);
   writes_.push_back({next(), {from, std::move(answered)}});
 }
 
@@ -183,15 +112,16 @@ bool partition::collect() {
     return false;
   auto& entry = written_.emplace();
   entry.at = next();
-  for (auto& [key, x] : collected_) {
-    key_state state{key, {}};
+  entry.states.reserve(collected_.size());
+  while (!collected_.empty()) {
+    auto change = collected_.extract(collected_.begin());
+    const auto& x = change.mapped();
+    key_state state{std::move(change.key()), {}};
     if (x.holds)
       state.object = encode_lww({x.time, {entry.at.reign, entry.at.index}, x.holds->expires_at, false, x.holds->value});
     entry.states.push_back(std::move(state));
   }
-  entry.replies = std::move(replies_);
-  collected_.clear();
-  replies_.clear();
+  entry.replies = std::exchange(replies_, {});
   copy_.append(entry);
   wants_disk_ = true;
   return true;
@@ -199,14 +129,14 @@ bool partition::collect() {
 
 void partition::on_written(monotonic now, const send_fn& send) {
   if (leader_ && written_)
-    leader_->send_entry(*written_, now, send);
+    leader_->send_entry(std::move(*written_), now, send);
   written_.reset();
 }
 
 void partition::on_disk(monotonic now, const send_fn& send) {
   wants_disk_ = false;
-  for (auto& [to, m] : std::exchange(owed_, {}))
-    send(to, std::move(m));
+  if (auto owed = std::exchange(owed_, nullptr))
+    send(owed->first, owed->second);
   if (leader_) {
     leader_->on_disk();
     leader_->look(now);
@@ -247,7 +177,7 @@ void partition::on_message(node_id from, const log_message& m, monotonic now, co
   answer.round = m.round;
   if (answer.what == kind::taken && m.what == kind::entries && copy_.trimmed() < m.until)
     copy_.trim(m.until);
-  owed_[from] = std::move(answer);
+  owed_ = std::make_unique<std::pair<node_id, log_message>>(from, std::move(answer));
   wants_disk_ = true;
 }
 
@@ -276,15 +206,9 @@ void partition::on_time(uint64_t now_ms, monotonic now, const send_fn& send) {
 
 /// What every owner has, and nobody may ask for again.
 void partition::trim(monotonic now) {
-  while (!known_since_.empty() && now >= known_since_.front().first + replies_kept_) {
-    auto old = known_.find(known_since_.front().second);
-    replies_needed_after_ = std::max(replies_needed_after_, old->second.at);
-    known_.erase(old);
-    known_since_.pop_front();
-  }
+  known_.forget(now - replies_kept_);
   auto upto = leader_->had_by_all(copy_.entries() > log_entries_max);
-  if (!known_since_.empty())
-    upto = std::min(upto, replies_needed_after_);
+  upto = std::min(upto, known_.needed_after().value_or(upto));
   if (copy_.entries_upto(upto) >= trim_entries_min)
     copy_.trim(upto);
 }
@@ -293,11 +217,13 @@ std::vector<partition::answer> partition::take_answers(monotonic now) {
   std::vector<answer> result;
   if (!leader_)
     return result;
-  auto take = [&](std::deque<waiting>& from) {
-    while (!from.empty() && from.front().at <= leader_->committed()) {
-      result.push_back(std::move(from.front().reply));
-      from.pop_front();
-    }
+  auto take = [&](std::vector<waiting>& from) {
+    auto x = from.begin();
+    for (; x != from.end() && x->at <= leader_->committed(); ++x)
+      result.push_back(std::move(x->reply));
+    from.erase(from.begin(), x);
+    if (from.empty())
+      from = std::vector<waiting>{}; // Its memory serves the next partition while it is in the processor's cache.
   };
   take(writes_);
   auto may_read = reads_.empty() || leader_->may_read(now);

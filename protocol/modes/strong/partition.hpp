@@ -6,12 +6,12 @@
 //                                                       entries to backups ──▶ on_message(taken)
 #pragma once
 
+#include "protocol/modes/strong/kept_replies.hpp"
 #include "protocol/modes/strong/log_leader.hpp"
 #include "protocol/modes/strong/log_search.hpp"
 #include "protocol/modes/strong/request.hpp"
 #include "protocol/planted.hpp"
 
-#include <deque>
 #include <functional>
 #include <map>
 #include <memory>
@@ -40,9 +40,11 @@ public:
   using send_fn = log_leader::send_fn;
   static constexpr uint64_t log_entries_max = 100'000; ///< For owners that are away.
   static constexpr uint64_t trim_entries_min = 256;
-  static constexpr size_t page_keys_max = 1000; ///< Others wait meanwhile.
+  static constexpr size_t page_keys_max = 1000, page_bytes_max = size_t{1} << 20; ///< Others wait meanwhile.
   static constexpr size_t cleaned_at_once = 200;
   static constexpr uint64_t clean_again_ms = 5000; ///< What a primary has not removed yet.
+  /// Watched keys that do not exist: of one partition of many, and of a whole bucket. Beyond that all are forgotten.
+  static constexpr size_t missing_max = 1000, missing_of_bucket_max = 100'000;
   static constexpr size_t early_max = 10'000;
   static constexpr std::chrono::seconds early_kept{5}; ///< Nobody waits for longer.
 
@@ -67,6 +69,7 @@ public:
 
   using script_fn = std::function<reply(const arguments& args, key_changes& keys)>;
   /// What carries out EVAL. @param has whether a key belongs to this partition: a script may name others.
+  /// Empty: all of the bucket do.
   void set_scripts(script_fn f, std::function<bool(const std::string& key)> has) {
     scripts_ = std::move(f);
     has_ = std::move(has);
@@ -147,10 +150,6 @@ private:
     request what;
     monotonic came;
   };
-  struct known_reply {
-    position at;
-    std::string reply;
-  };
   struct open_comparison {
     comparison found;
     std::set<node_id> waits;
@@ -158,23 +157,18 @@ private:
     monotonic until;
     compared_fn done;
   };
-  using request_name = std::pair<uint64_t, uint64_t>;
-  struct name_hash {
-    size_t operator()(const request_name& x) const {
-      return std::hash<uint64_t>{}(x.first ^ x.second * 0x9e3779b97f4a7c15);
-    }
-  };
 
   std::optional<entry> read(const std::string& key) override;
+  std::optional<key_names> names(uint64_t now_ms) override;
   reply execute(const request& x, uint64_t now_ms, bool& changed);
   reply run_one(const arguments& args, key_changes& keys);
-  std::string version_of(const std::string& key);
+  std::string version_of(const std::string& key, uint64_t now_ms);
+  std::string watch(const std::string& key, uint64_t now_ms);
   timestamp next_time(uint64_t now_ms) const;
   std::optional<std::string> page(const std::string& after, size_t count, uint64_t now_ms,
                                   std::vector<std::string>& keys);
   reply run_page(const arguments& args, uint64_t now_ms);
   reply run_clear(key_changes& keys);
-  void remember(uint64_t client, uint64_t number, position at, std::string reply, monotonic now);
   void begin_to_lead(monotonic now);
   void forget_clients();
   /// What it wrote before a restart may be on the disks of others only, under positions that it would use again.
@@ -201,7 +195,8 @@ private:
   std::function<bool(const std::string&)> has_;
   bool strayed_ = false; // The request that is carried out has asked for a key of another partition.
   bool wants_disk_ = false;
-  std::map<node_id, log_message> owed_; // Answers of a backup; they leave when what they say is on disk.
+  // A backup's newest answer to its primary; it leaves when what it says is on disk.
+  std::unique_ptr<std::pair<node_id, log_message>> owed_;
 
   bool damaged_ = false; // Most others hold something else: it takes a copy from the next primary.
 
@@ -212,14 +207,13 @@ private:
   std::vector<given_reply> replies_; // To what was collected.
   std::optional<log_entry> written_; // It goes to the backups next.
   timestamp time_ = 0;
-  std::deque<waiting> writes_, reads_;
+  std::unordered_map<uint64_t, timestamp> missing_; // Versions of watched keys that do not exist, by their hashes.
+  std::vector<waiting> writes_, reads_;
   bool waits_for_lease_ = false;
   tally tally_;
-  std::deque<early> early_;
+  std::vector<early> early_;
   monotonic replies_kept_{std::chrono::seconds{20}};
-  std::unordered_map<request_name, known_reply, name_hash> known_;
-  std::deque<std::pair<monotonic, request_name>> known_since_;
-  position replies_needed_after_; // Entries after this one have replies that may be asked for again.
+  kept_replies known_;
 };
 
 } // namespace crema::protocol::strong

@@ -86,7 +86,7 @@ void partition::end_comparison(const send_fn& send) {
     }
     log_message m;
     m.what = kind::damaged;
-    send(node, std::move(m));
+    send(node, m);
   }
   x.done(found);
 }

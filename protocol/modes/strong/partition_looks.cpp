@@ -49,8 +49,12 @@ std::optional<reply> partition::look(const request& x, position committed, uint6
   committed_keys stored{store_, committed, copy_.last_removal(), now_ms};
   key_changes keys{stored, now_ms};
   std::vector<reply> replies;
-  for (const auto& args : x.commands)
-    replies.push_back(strong::run(args, keys));
+  size_t bytes = 0;
+  for (const auto& args : x.commands) {
+    bytes += replies.emplace_back(strong::run(args, keys)).bytes();
+    if (bytes > exchange_bytes_max)
+      return std::nullopt;
+  }
   if (!stored.sure() || replies.empty())
     return std::nullopt;
   return x.transaction ? reply::array(std::move(replies)) : std::move(replies.front());

@@ -9,23 +9,42 @@ namespace crema::protocol::strong {
 std::optional<std::string> partition::page(const std::string& after, size_t count, uint64_t now_ms,
                                            std::vector<std::string>& keys) {
   std::optional<std::string> ended;
-  size_t seen = 0;
+  size_t seen = 0, bytes = 0;
+  auto more = false;
   store_.scan(after, [&](std::string_view key, std::string_view object) {
-    if (seen++ == count)
+    more = seen++ == count || bytes > page_bytes_max;
+    if (more)
       return false;
+    bytes += key.size();
     ended = key;
     auto x = decode_lww(object);
     if (x && !expired(x->expires_at, now_ms) && collected_.count(std::string{key}) == 0)
       keys.emplace_back(key);
     return true;
   });
-  if (seen <= count)
+  if (!more)
     ended.reset();
   for (auto x = collected_.upper_bound(after); x != collected_.end() && (!ended || x->first <= *ended); ++x)
     if (x->second.holds && !expired(x->second.holds->expires_at, now_ms))
       keys.push_back(x->first);
   std::sort(keys.begin(), keys.end());
   return ended;
+}
+
+std::optional<key_names> partition::names(uint64_t now_ms) {
+  if (has_)
+    return std::nullopt;
+  key_names all;
+  size_t bytes = 0;
+  for (std::optional<std::string> after{""}; after;) {
+    std::vector<std::string> keys;
+    after = page(*after, page_keys_max, now_ms, keys);
+    for (auto& key : keys)
+      bytes += all.insert(all.end(), std::move(key))->size();
+    if (all.size() > names_max || bytes > name_bytes_max)
+      return std::nullopt;
+  }
+  return all;
 }
 
 void partition::clean(uint64_t now_ms) {

@@ -1,12 +1,16 @@
 // What a command answers, as Redis would; the gateway writes it in the client's protocol.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <string>
 #include <utility>
 #include <vector>
 
 namespace crema::protocol::strong {
+
+/// Of a request, and of its reply: each travels in one message between nodes. More is refused.
+constexpr size_t exchange_bytes_max = size_t{56} << 20;
 
 struct reply {
   enum class kind : uint8_t { nil, status, error, integer, bulk, array };
@@ -20,6 +24,14 @@ struct reply {
   static reply integer(int64_t x) { return {kind::integer, x, {}, {}}; }
   static reply bulk(std::string text) { return {kind::bulk, 0, std::move(text), {}}; }
   static reply array(std::vector<reply> items) { return {kind::array, 0, {}, std::move(items)}; }
+
+  /// Encoded it has no more.
+  size_t bytes() const {
+    auto sum = 12 + text.size();
+    for (const auto& item : items)
+      sum += item.bytes();
+    return sum;
+  }
 
   friend bool operator==(const reply& a, const reply& b) {
     return a.what == b.what && a.number == b.number && a.text == b.text && a.items == b.items;

@@ -9,12 +9,17 @@
 #include "protocol/modes/strong/command_list.hpp"
 
 #include <algorithm>
+#include <array>
 
 namespace crema::protocol::strong {
 
 namespace {
 
 constexpr int nested_max = 32; // Scripts may answer with lists of lists.
+
+/// By script_call: two for each reach.
+constexpr std::array<std::string_view, 6> script_names{"eval",        "eval_ro", "kv.named",
+                                                       "kv.named_ro", "kv.eval", "kv.eval_ro"};
 
 void write(byte_writer& out, const reply& x) {
   out.u8(static_cast<uint8_t>(x.what));
@@ -79,6 +84,23 @@ std::string encode(const request& x) {
   return bytes;
 }
 
+std::string encode_command(const std::vector<std::string_view>& args) {
+  constexpr size_t length_bytes = 4;
+  auto size = 2 * length_bytes;
+  for (auto argument : args)
+    size += length_bytes + argument.size();
+  std::string bytes;
+  bytes.reserve(size);
+  byte_writer out{bytes};
+  out.u8(0);
+  out.varint(1);
+  out.varint(args.size());
+  for (auto argument : args)
+    out.bytes(argument);
+  out.varint(0);
+  return bytes;
+}
+
 std::optional<request> decode_request(std::string_view bytes) {
   byte_reader in{bytes};
   request x;
@@ -87,6 +109,7 @@ std::optional<request> decode_request(std::string_view bytes) {
   for (uint64_t i = 0; i < commands && in.ok(); ++i) {
     auto& command = x.commands.emplace_back();
     auto size = in.varint();
+    command.reserve(std::min<uint64_t>(size, 16)); // The count is not checked yet.
     for (uint64_t j = 0; j < size && in.ok(); ++j)
       command.emplace_back(in.bytes());
     if (command.empty())
@@ -101,10 +124,15 @@ std::optional<request> decode_request(std::string_view bytes) {
   return in.finished() ? std::optional{std::move(x)} : std::nullopt;
 }
 
-bool is_script(std::string_view name) {
-  constexpr std::string_view longest = "kv.eval_ro"; // kv.*: who asks may use those keys only that it names.
-  auto small = name.size() <= longest.size() ? in_small_letters(std::string{name}) : "";
-  return small == "eval" || small == "eval_ro" || small == "kv.eval" || small == longest;
+std::string_view name_of(script_call x) {
+  return script_names[2 * static_cast<size_t>(x.keys) + (x.read_only ? 1 : 0)];
+}
+
+std::optional<script_call> script_call_of(std::string_view name) {
+  for (size_t i = 0; i < script_names.size(); ++i)
+    if (is_word(name, script_names[i]))
+      return script_call{static_cast<script_call::reach>(i / 2), i % 2 == 1};
+  return std::nullopt;
 }
 
 bool may_take_long(std::string_view request, const std::function<bool(std::string_view script)>& is_slow) {
@@ -114,10 +142,10 @@ bool may_take_long(std::string_view request, const std::function<bool(std::strin
   for (uint64_t i = 0; i < commands && in.ok(); ++i) {
     auto size = in.varint();
     auto name = size > 0 ? in.bytes() : std::string_view{};
-    if (name == "kv.page" || name == "kv.clear")
+    if (name == "kv.page" || name == "kv.clear" || is_about_all_keys(name))
       return true;
     for (uint64_t j = 1; j < size && in.ok(); ++j)
-      if (auto argument = in.bytes(); j == 1 && is_script(name) && is_slow(argument))
+      if (auto argument = in.bytes(); j == 1 && script_call_of(name) && is_slow(argument))
         return true;
   }
   return false;
@@ -125,6 +153,7 @@ bool may_take_long(std::string_view request, const std::function<bool(std::strin
 
 std::string encode(const reply& x) {
   std::string bytes;
+  bytes.reserve(x.bytes());
   byte_writer out{bytes};
   write(out, x);
   return bytes;

@@ -15,7 +15,7 @@ namespace crema::protocol::strong {
 
 /// WATCH: a transaction does nothing if the key has changed since.
 struct watched_key {
-  std::string key, version; ///< As `kv.versions` told it.
+  std::string key, version; ///< As `kv.watch` or `kv.versions` told it.
   friend bool operator==(const watched_key& a, const watched_key& b) {
     return a.key == b.key && a.version == b.version;
   }
@@ -30,9 +30,24 @@ struct request {
 /// May an owner carry it out that is not the primary (partition::look)?
 bool only_looks(const request& x);
 std::string encode(const request& x);
+/// A request of this one command.
+std::string encode_command(const std::vector<std::string_view>& args);
 std::optional<request> decode_request(std::string_view bytes);
-/// Is the command a script, in any case of letters?
-bool is_script(std::string_view name);
+
+/// What a script may do. It travels as the name of the command.
+struct script_call {
+  enum class reach : uint8_t {
+    all,      ///< Also KEYS, FLUSHDB and their like.
+    named,    ///< Any key whose name it knows.
+    declared, ///< The keys among its arguments.
+  };
+  reach keys = reach::all;
+  bool read_only = false;
+};
+std::string_view name_of(script_call x);
+/// Nothing: the command, in any case of letters, is no script.
+std::optional<script_call> script_call_of(std::string_view name);
+
 /// Of an encoded request: are there commands about whole partitions in it, or scripts that are known to be slow?
 bool may_take_long(std::string_view request, const std::function<bool(std::string_view script)>& is_slow);
 std::string encode(const reply& x);

@@ -89,8 +89,11 @@ reply get(const arguments& args, key_changes& keys) { return value_or_nil(keys.f
 
 reply mget(const arguments& args, key_changes& keys) {
   std::vector<reply> values;
-  for (size_t i = 1; i < args.size(); ++i)
-    values.push_back(value_or_nil(keys.find(args[i])));
+  for (size_t i = 1, bytes = 0; i < args.size(); ++i) {
+    bytes += values.emplace_back(value_or_nil(keys.find(args[i]))).bytes();
+    if (bytes > exchange_bytes_max)
+      return too_large_a_reply();
+  }
   return reply::array(std::move(values));
 }
 

@@ -231,13 +231,20 @@ TEST_F(ScriptRunner, KeepsWhatAScriptHadChangedBeforeItsError) {
 }
 
 TEST_F(ScriptRunner, GivesEveryScriptTheSameStart) {
-  auto probe =
-      "return {math.random(1000), tostring(pcall(cjson.encode, {[1] = 1, [100] = 2})), collectgarbage('step')}";
+  auto probe = "return {tostring(pcall(cjson.encode, {[1] = 1, [100] = 2})), collectgarbage('step')}";
   auto first = eval(probe);
-  for (const auto* script : {"math.randomseed(9)", "cjson.encode_sparse_array(true)", "collectgarbage('stop')"}) {
+  for (const auto* script : {"cjson.encode_sparse_array(true)", "collectgarbage('stop')"}) {
     EXPECT_EQ(eval(script), reply{}) << script;
     EXPECT_EQ(eval(probe), first) << "after " << script;
   }
+}
+
+TEST_F(ScriptRunner, GivesEveryScriptOtherRandomNumbers) {
+  auto after_a_seed = [this] {
+    eval("math.randomseed(9)");
+    return eval("return {math.random(1000000000), math.random(1000000000)}");
+  };
+  EXPECT_NE(after_a_seed(), after_a_seed());
 }
 
 TEST_F(ScriptRunner, TellsTheTimeOfTheRequest) {

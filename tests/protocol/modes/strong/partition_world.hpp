@@ -111,6 +111,8 @@ private:
     size_t shown = 0;        // and how much of it had been shown.
   };
 
+  log_message read_last_; // Nothing of it may show in the next one.
+
   bool chance(double x) { return !calm_ && std::uniform_real_distribution<>{}(random_) < x; }
   bool sometimes(double x) { return std::uniform_real_distribution<>{}(random_) < x; }
   node& at(node_id id) { return *nodes_[to_index(id)]; }
@@ -126,10 +128,11 @@ private:
   }
   log_leader::send_fn sender(node& n, size_t p) {
     return [this, &n, p](node_id to, const log_message& m) {
-      std::vector<log_message> sent;
-      if (!decode(encode(std::vector<log_message>{m}), sent))
+      std::string bytes;
+      append_message(bytes, {}, m);
+      if (byte_reader in{bytes}; !read_message(in, read_last_) || !in.finished())
         throw std::logic_error{"a message does not decode"};
-      send(n, to, [this, p, from = n.id, m = sent.front(), epoch = n.leases->epoch(), known = n.known](node& x) {
+      send(n, to, [this, p, from = n.id, m = read_last_, epoch = n.leases->epoch(), known = n.known](node& x) {
         adopt(x, epoch, known);
         x.replicas[p]->on_message(from, m, clock(x), sender(x, p));
         write(x, p);

@@ -1,0 +1,90 @@
+"""Transactions, scripts and pipelines in strong buckets: nothing happens by half or out of order, and replies are those of Redis."""
+
+import resp
+from harness import SLOWNESS, ClusterCase, wait_until
+
+BUCKETS = [{"name": "app", "db": 0, "mode": "strong", "transactions": "bucket", "durability": "interval"},
+           {"name": "slots", "db": 1, "mode": "strong", "durability": "interval"}, {"name": "eventual", "db": 2}]
+SLOW = "for i = 1, 100000 do end "
+MIB = 1 << 20
+
+
+def codes(reply):
+    if isinstance(reply, list):
+        return [codes(x) for x in reply]
+    return "-" + reply.code if isinstance(reply, resp.Error) else reply
+
+
+class StrongTransactions(ClusterCase):
+    def setUp(self):
+        self.nodes = self.cluster(buckets=BUCKETS, timeouts={"write_ms": 60_000})
+        self.one, self.other = (self.enterContext(self.nodes[name].client(60 * SLOWNESS)) for name in ("n1", "n2"))
+        wait_until(lambda: self.one.call("DEL", "a") == 0, 20 * SLOWNESS, "the bucket serves")
+
+    def executed(self, *commands):
+        return codes(self.one.pipeline([("MULTI",), *commands, ("EXEC",)])[-1])
+
+    def any_command(self):
+        key, second = self.random.choices("abc", k=2)
+        return self.random.choice([
+            ("MULTI",), ("MULTI",), ("EXEC",), ("EXEC",), ("EXEC",), ("DISCARD",), ("WATCH", key), ("WATCH", key, second), ("UNWATCH",),
+            ("INCR", key), ("SET", key, "word"), ("DEL", key), ("DEL", key, second), ("GET", key), ("MGET", key, second), ("PING",),
+            ("GET",), ("NONSENSE",), ("RESET",), ("PUBLISH", "news", key), ("CLIENT", "SETNAME", key), ("CLIENT", "GETNAME"),
+            ("DBSIZE",), ("KEYS", key), ("FLUSHDB",), ("EVALSHA", "0" * 40, 0), ("EVAL", "return 1", 5),
+            ("EVAL", "return redis.call('append', KEYS[1], 1)", 1, key), ("EVAL", SLOW + "return redis.call('del', KEYS[1])", 1, key),
+            ("EVAL", "return redis.call('set', ARGV[1], #redis.call('keys', '*'))", 0, key)])
+
+    def test_two_clients_with_random_pipelines_are_told_what_redis_tells_them(self):
+        _, port = self.redis_server()
+        pairs = [(client, self.enterContext(resp.Client(port))) for client in (self.one, self.other)]
+        history = []
+        for _ in range(2000):
+            who = self.random.randrange(2)
+            commands = [self.any_command() for _ in range(self.random.randrange(1, 6))]
+            history.append((who, commands))
+            ours, theirs = (codes(client.pipeline(commands)) for client in pairs[who])
+            self.assertEqual(ours, theirs, history[-8:])
+
+    def test_watch_knows_keys_that_are_missing_or_expire(self):
+        self.one.pipeline([("SET", "there", 1), ("WATCH", "missing", "there")])
+        self.assertEqual(self.executed(("PING",)), ["PONG"])
+        self.one.call("WATCH", "missing")
+        self.other.pipeline([("SET", "missing", 1), ("DEL", "missing")])
+        self.assertIsNone(self.executed(("PING",)))
+        wait_until(lambda: self.one.pipeline([("UNWATCH",), ("SET", "k", 1, "PX", 200), ("WATCH", "k"), ("EXISTS", "k")])[-1], 30,
+                   "it is watched while it lives")
+        wait_until(lambda: self.other.call("EXISTS", "k") == 0, 30, "it expires", every=0.001)
+        self.assertIsNone(self.executed(("PING",)))
+
+    def test_a_refusal_leaves_nothing_done(self):
+        for refused in [("SELECT", 1), ("KV.GET", "a"), ("SET", "b", b"x" * (16 * MIB + 1)), ("SET", "b", b"x" * 40 * MIB), ("KV.STATUS",)]:
+            self.assertEqual(self.executed(("SET", "a", 1), refused, ("SET", "c", 1)), "-EXECABORT", refused[0])
+        self.assert_error(self.one.call("EVAL", "redis.call('set', 'a', 1) redis.call('set', '', 1)", 0), "TOOBIG")
+        self.assertEqual(self.one.pipeline([("DBSIZE",), ("SELECT", 1), ("DBSIZE",)]), [0, "OK", 0])
+        self.assert_error(self.one.call("WATCH", "a", "b"), "CROSSSLOT")
+        self.assertIsNone(self.executed(("SET", "a", 1)))
+        self.assertEqual(self.executed(("FLUSHDB",)), "-EXECABORT")
+        self.assert_error(self.one.call("EVAL", "return redis.call('keys', '*')", 0), "ERR", "one partition")
+
+    def test_what_follows_a_flush_in_a_pipeline_stays(self):
+        for db in range(len(BUCKETS)):
+            self.one.pipeline([("SELECT", db), ("FLUSHDB",), *(("SET", f"k{i}", i) for i in range(100))])
+            self.assertEqual(len(self.one.call("KEYS", "*")), 100, db)
+
+    def test_a_script_lists_keys_only_for_a_user_who_may(self):
+        self.one.pipeline([("SET", "a", 1), ("ACL", "SETUSER", "app", "on", ">secret", "~*", "+@all", "-keys"), ("AUTH", "app", "secret")])
+        self.assertEqual(self.one.call("EVAL", "return redis.call('get', 'a')", 0), b"1")
+        self.assert_error(self.one.call("EVAL", "return redis.call('keys', '*')", 0), "NOPERM")
+        self.assertEqual(self.other.call("EVAL", "return redis.call('scan', 0, 'match', 'a*')", 0), [b"0", [b"a"]])
+        self.assert_error(self.other.call("EVAL_RO", "return redis.call('flushdb')", 0), "ERR", "read-only")
+
+    def test_more_than_fits_into_a_message_between_nodes(self):
+        keys = [f"k{i}" for i in range(5)]
+        self.assertEqual(self.executed(*(("SETRANGE", key, 15 * MIB, "x") for key in keys)), [15 * MIB + 1] * 5)
+        wait_until(lambda: not any(bucket["not_in_sync"] for node in self.nodes for bucket in node.status()["strong"]), 60 * SLOWNESS,
+                   "all owners have it")
+        for client in (self.one, self.other):  # One of them is not at the primary.
+            self.assert_error(client.call("MGET", *keys), "TOOBIG")
+        self.assertEqual(self.executed(*(("GETDEL", key) for key in keys)), "-TOOBIG")
+        self.assertEqual(self.executed(*(("SET", key, b"x" * 15 * MIB) for key in keys)), "-EXECABORT")
+        self.assertEqual(self.other.call("STRLEN", keys[0]), 15 * MIB + 1)
