@@ -3,11 +3,14 @@
 #define XXH_INLINE_ALL // Short inputs: the call would cost more than the hash.
 #include <xxhash.h>
 
+#include <algorithm>
+#include <new>
+
 namespace crema::storage {
 
 namespace {
 
-constexpr size_t overhead_bytes = 48;  // Of an entry, in the table, in the allocator; roughly.
+constexpr size_t overhead_bytes = 56;  // Of an entry, in the table, in the allocator; roughly.
 constexpr size_t share_of_one_max = 8; // No object takes more than this part of the cache.
 constexpr int spared_max = 32;         // Used objects that the hand passes before it takes one nevertheless.
 
@@ -15,7 +18,7 @@ constexpr int spared_max = 32;         // Used objects that the hand passes befo
 
 uint64_t object_cache::hash(std::string_view key) { return XXH3_64bits(key.data(), key.size()); }
 
-size_t object_cache::cost(const entry& x) { return sizeof(entry) + overhead_bytes + x.bytes_.capacity(); }
+size_t object_cache::cost(const entry& x) { return sizeof(entry) + overhead_bytes + x.key_bytes_ + x.room_; }
 
 object_cache::entry* object_cache::find(std::string_view key, uint64_t hash) {
   auto* found = lookup(key, hash);
@@ -27,10 +30,7 @@ object_cache::entry* object_cache::find(std::string_view key, uint64_t hash) {
 object_cache::entry* object_cache::lookup(std::string_view key, uint64_t hash) {
   auto& table = table_of(hash);
   auto found = table.find(hash);
-  if (found == table.end())
-    return nullptr;
-  auto& x = slots_[found->second];
-  return x.key() == key ? &x : nullptr;
+  return found != table.end() && found->second->key() == key ? found->second : nullptr;
 }
 
 void object_cache::set(std::string_view key, std::string_view object) {
@@ -38,13 +38,12 @@ void object_cache::set(std::string_view key, std::string_view object) {
     return forget(key);
   auto at = hash(key);
   auto* found = lookup(key, at);
-  auto& x = found != nullptr ? *found : insert(key, at);
-  bytes_ -= cost(x);
-  if (x.bytes_.capacity() > 2 * (key.size() + object.size()))
-    x.bytes_ = std::string{key}; // It was much larger once.
-  x.bytes_.resize(x.key_bytes_);
-  x.bytes_.append(object);
-  bytes_ += cost(x);
+  auto fits = found != nullptr && object.size() <= found->room_ && found->room_ <= 2 * object.size();
+  auto used = found != nullptr && found->used_;
+  auto& x = fits ? *found : insert(key, at, object.size());
+  std::copy(object.begin(), object.end(), x.bytes() + x.key_bytes_);
+  x.object_bytes_ = static_cast<uint32_t>(object.size());
+  x.used_ = used;
   x.pending = false;
   evict();
 }
@@ -62,45 +61,45 @@ void object_cache::clear() {
   bytes_ = hand_ = 0;
 }
 
-object_cache::entry& object_cache::insert(std::string_view key, uint64_t hash) {
+object_cache::entry& object_cache::insert(std::string_view key, uint64_t hash, size_t room) {
   auto& table = table_of(hash);
   if (auto other = table.find(hash); other != table.end())
-    erase(slots_[other->second]);
+    erase(*other->second);
   if (free_.empty()) {
     free_.push_back(static_cast<uint32_t>(slots_.size()));
     slots_.emplace_back();
   }
   auto slot = free_.back();
   free_.pop_back();
-  auto& x = slots_[slot];
-  x.hash_ = hash;
-  x.bytes_ = std::string{key};
+  slots_[slot].reset(new (::operator new(sizeof(entry) + key.size() + room)) entry);
+  auto& x = *slots_[slot];
+  x.slot_ = slot;
   x.key_bytes_ = static_cast<uint32_t>(key.size());
-  x.live_ = true;
+  x.room_ = static_cast<uint32_t>(room);
+  std::copy(key.begin(), key.end(), x.bytes());
   bytes_ += cost(x);
-  table.emplace(hash, slot);
+  table.emplace(hash, &x);
   return x;
 }
 
 void object_cache::erase(entry& x) {
-  auto& table = table_of(x.hash_);
-  auto found = table.find(x.hash_);
-  auto slot = found->second;
-  table.erase(found);
+  auto at = hash(x.key());
+  table_of(at).erase(at);
   bytes_ -= cost(x);
-  x = {};
-  free_.push_back(slot);
+  free_.push_back(x.slot_);
+  slots_[x.slot_].reset();
 }
 
 void object_cache::evict() {
   for (int spared = 0; bytes_ > bytes_max_ && entries() > 0;) {
     if (hand_ >= slots_.size())
       hand_ = 0;
-    auto& x = slots_[hand_++];
-    if (x.used_ && spared++ < spared_max)
-      x.used_ = false;
-    else if (x.live_)
-      erase(x);
+    auto* x = slots_[hand_++].get();
+    __builtin_prefetch(slots_[hand_ < slots_.size() ? hand_ : 0].get());
+    if (x != nullptr && x->used_ && spared++ < spared_max)
+      x->used_ = false;
+    else if (x != nullptr)
+      erase(*x);
   }
 }
 

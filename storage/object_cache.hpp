@@ -12,7 +12,7 @@
 #include <array>
 #include <cstdint>
 #include <deque>
-#include <string>
+#include <memory>
 #include <string_view>
 #include <vector>
 
@@ -20,23 +20,23 @@ namespace crema::storage {
 
 class object_cache {
 public:
+  /// One block of memory: the key, with its vnode, and the object follow it.
   class entry {
   public:
     /// Empty: the key has none.
-    std::string_view object() const { return std::string_view{bytes_}.substr(key_bytes_); }
+    std::string_view object() const { return {bytes() + key_bytes_, object_bytes_}; }
+
+    bool pending = false; ///< A batch that has not been written changes it.
 
   private:
     friend class object_cache;
-    std::string_view key() const { return std::string_view{bytes_}.substr(0, key_bytes_); }
+    std::string_view key() const { return {bytes(), key_bytes_}; }
+    const char* bytes() const { return reinterpret_cast<const char*>(this + 1); }
+    char* bytes() { return reinterpret_cast<char*>(this + 1); }
 
-    uint64_t hash_ = 0;
-    std::string bytes_; // The key, with its vnode, and the object: one block of memory.
-    uint32_t key_bytes_ = 0;
-    bool live_ = false; // Else its slot is free.
     bool used_ = false; // Since the hand came by.
-
-  public:
-    bool pending = false; ///< A batch that has not been written changes it.
+    uint32_t slot_ = 0;
+    uint32_t key_bytes_ = 0, object_bytes_ = 0, room_ = 0; // The last: for an object.
   };
 
   /// @param bytes_max of memory, with what entries cost themselves; 0: nothing is kept.
@@ -58,18 +58,21 @@ public:
 
 private:
   static size_t cost(const entry& x);
-  entry& insert(std::string_view key, uint64_t hash);
+  entry& insert(std::string_view key, uint64_t hash, size_t room);
   entry* lookup(std::string_view key, uint64_t hash);
   void erase(entry& x);
   void evict();
 
-  /// Slots by the hash of their keys. Of two keys with one hash the later stays.
-  using table = boost::unordered_flat_map<uint64_t, uint32_t>;
+  /// By the hash of their keys. Of two keys with one hash the later stays.
+  using table = boost::unordered_flat_map<uint64_t, entry*>;
   table& table_of(uint64_t hash) { return tables_[hash >> 56]; }
 
   size_t bytes_max_;
   size_t bytes_ = 0;
-  std::deque<entry> slots_;
+  struct release {
+    void operator()(entry* x) const { ::operator delete(x); }
+  };
+  std::deque<std::unique_ptr<entry, release>> slots_; // The hand goes round them. Null: free.
   std::vector<uint32_t> free_;
   size_t hand_ = 0;
   std::array<table, 256> tables_; // Many small ones: each grows by being copied.

@@ -37,7 +37,9 @@ std::string to_string(vnode_id vnode) {
 class rocksdb_store final : public store {
 public:
   explicit rocksdb_store(std::unique_ptr<database> opened)
-      : database_(std::move(opened)), reclaimer_(*database_), background_([this] { sync().ok(); }) {}
+      : database_(std::move(opened)), reclaimer_(*database_), background_([this] { sync().ok(); }) {
+    reading_.fill_cache = false; // The object is kept above the store; nobody asks for its neighbours in the block.
+  }
 
   std::unique_ptr<write_batch> make_batch() const override { return std::make_unique<rocksdb_batch>(*database_); }
 

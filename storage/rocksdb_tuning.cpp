@@ -27,7 +27,7 @@ rocksdb::CompressionType best_compression() {
 rocksdb::BlockBasedTableOptions table_options(const std::shared_ptr<rocksdb::Cache>& cache) {
   rocksdb::BlockBasedTableOptions result;
   result.block_cache = cache;
-  // Index and filter blocks count against the cache: otherwise memory grows with the data, not with the configuration.
+  // Index and filter blocks count against the cache.
   result.cache_index_and_filter_blocks = true;
   result.cache_index_and_filter_blocks_with_high_priority = true;
   result.pin_l0_filter_and_index_blocks_in_cache = true;
@@ -84,7 +84,10 @@ std::vector<rocksdb::ColumnFamilyDescriptor> column_families(const rocksdb_optio
   auto plain = table_options(cache);
   auto filtered = plain;
   filtered.filter_policy.reset(rocksdb::NewBloomFilterPolicy(10));
-  filtered.partition_filters = true;
+  // Of objects they are whole, and stay while their file is open: to find their pieces was a third of a read.
+  filtered.index_type = rocksdb::BlockBasedTableOptions::kBinarySearch;
+  filtered.metadata_cache_options.unpartitioned_pinning = rocksdb::PinningTier::kAll;
+  filtered.metadata_cache_options.partition_pinning = rocksdb::PinningTier::kAll; // Files of older releases.
 
   auto data = common(options.memtable_bytes, filtered);
   data.merge_operator = make_object_merge();

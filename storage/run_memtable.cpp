@@ -1,5 +1,7 @@
 #include "storage/run_memtable.hpp"
 
+#include <boost/unordered/unordered_flat_map.hpp>
+
 #include <algorithm>
 #include <atomic>
 #include <cstdint>
@@ -25,9 +27,9 @@ using entries = std::vector<const char*>;
 /// The entries of one prefix. Never empty.
 class run {
 public:
+  /// Looks at no other entry: of hundreds of runs the last ones are not in the processor's cache.
   void add(const char* entry, const key_comparator& compare) {
-    auto in_order = sorted_.empty() || compare(sorted_.back(), entry) < 0;
-    (in_order ? sorted_ : fresh_).push_back(entry);
+    fresh_.push_back(entry);
     if (fresh_.size() >= fresh_max)
       settle(compare);
   }
@@ -38,13 +40,17 @@ public:
     if (fresh_.empty())
       return;
     auto less = [&](const char* a, const char* b) { return compare(a, b) < 0; };
-    std::sort(fresh_.begin(), fresh_.end(), less);
+    for (const auto* entry : fresh_)
+      __builtin_prefetch(entry);
+    if (!std::is_sorted(fresh_.begin(), fresh_.end(), less)) // Entries of a log are.
+      std::sort(fresh_.begin(), fresh_.end(), less);
     auto rest = static_cast<ptrdiff_t>(sorted_.size());
     sorted_.resize(sorted_.size() + fresh_.size());
     auto begin = sorted_.begin();
     auto end = sorted_.end();
     for (auto entry = fresh_.rbegin(); entry != fresh_.rend(); ++entry) {
-      auto place = std::upper_bound(begin, begin + rest, *entry, less);
+      auto place = rest == 0 || less(begin[rest - 1], *entry) ? begin + rest
+                                                              : std::upper_bound(begin, begin + rest, *entry, less);
       end = std::move_backward(place, begin + rest, end);
       *--end = *entry;
       rest = place - begin;
@@ -84,13 +90,14 @@ public:
 
   void add(const char* entry) {
     auto prefix = prefix_of(compare_.decode_key(entry));
-    auto found = runs_.lower_bound(prefix);
-    if (found == runs_.end() || found->first != prefix) {
-      found = runs_.emplace_hint(found, prefix, run{});
-      bytes_ += sizeof(*found);
+    auto& known = by_hash_[std::hash<std::string_view>{}(prefix)];
+    if (known == nullptr || known->first != prefix) {
+      auto [found, is_new] = runs_.try_emplace(std::string{prefix});
+      bytes_ += is_new ? sizeof(*found) : 0;
+      known = &*found;
     }
-    found->second.add(entry, compare_);
-    bytes_ += bytes_per_entry;
+    known->second.add(entry, compare_);
+    bytes_.store(bytes_.load(std::memory_order_relaxed) + bytes_per_entry, std::memory_order_relaxed); // One writer.
   }
 
   /// The first entry that is not below the key.
@@ -169,6 +176,7 @@ private:
   const size_t prefix_bytes_;
   const key_comparator& compare_;
   by_prefix runs_;
+  boost::unordered_flat_map<size_t, by_prefix::value_type*> by_hash_; // Of the prefix: the way of each write.
   std::atomic<size_t> bytes_ = 0;
 };
 
@@ -229,7 +237,10 @@ public:
 
   void Insert(rocksdb::KeyHandle handle) override {
     std::lock_guard guard{mutex_};
-    runs_.add(static_cast<const char*>(handle));
+    const auto* entry = static_cast<const char*>(handle);
+    runs_.add(entry);
+    for (size_t ahead : {256U, 320U, 384U}) // The next entries go there, and a lock waits until they are written.
+      __builtin_prefetch(entry + ahead, 1);
   }
 
   bool Contains(const char* key) const override {
