@@ -67,10 +67,10 @@ struct node_env {
   struct page_limits {
     uint32_t bytes_max = 64 * 1024;       ///< Requests of clients wait while a page is made or stored.
     size_t ahead_bytes = size_t{1} << 19; ///< Of what a catch-up lacks its source remembers so much between two pages.
+    size_t piece_bytes = size_t{1} << 20; ///< More of strong buckets' logs is sent in pieces.
   };
   page_limits pages;                     ///< Of sync; small in simulation, where keys are few.
   protocol::trim_limits trims;           ///< The same.
-  size_t piece_bytes = size_t{1} << 20;  ///< More goes from replica to replica in pieces.
   std::function<uint64_t()> wall_micros; ///< Microseconds since 1970; may jump. What `clock` says, if there is one.
   /// Of this host alone: never goes back, and goes on while it sleeps. Leases are measured by it.
   std::function<std::chrono::nanoseconds()> own_time;

@@ -88,6 +88,8 @@ public:
   virtual void on_ring() = 0;
   /// The batch is written next.
   virtual void collect() = 0;
+  /// When the shard is to flush at the latest, if something waits for nothing but time.
+  virtual std::optional<protocol::monotonic> flush_due() const = 0;
   virtual bool wants_disk() const = 0;
   /// Everything that was written is on disk.
   virtual void on_disk() = 0;

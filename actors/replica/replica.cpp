@@ -30,7 +30,7 @@ struct replica_state {
   env_ptr env;
   std::unique_ptr<shard> work;
   std::vector<sender> senders; // Of the operations collected since the last flush.
-  bool flush_pending = false;
+  bool flush_pending = false, reminder_pending = false;
   using time_point = caf::actor_clock::time_point;
   std::optional<time_point> next_tick; // Interval durability: a sync is due then.
   uint64_t synced_batches = 0;         // How many batches the last one covered.
@@ -148,6 +148,13 @@ void want_flush(replica_self self) {
   self->send(self, flush{});
 }
 
+void want_reminder(replica_self self) {
+  constexpr std::chrono::microseconds least{50};
+  auto& st = self->state;
+  if (auto due = st.work->flush_due(); due && !std::exchange(st.reminder_pending, true))
+    self->delayed_send(self, std::max<protocol::monotonic>(*due - st.env->own_time(), least), reminder{});
+}
+
 void do_flush(replica_self self) {
   auto& st = self->state;
   st.flush_pending = false;
@@ -175,6 +182,7 @@ void do_flush(replica_self self) {
   report_if_durable(self);
   if (st.synced_batches != st.work->batches() || st.work->report_waits())
     want_tick(self);
+  want_reminder(self);
   auto now = self->clock().now();
   if (now >= began + st.flush_max)
     st.away_until = now + st.away_for;
@@ -498,8 +506,15 @@ caf::behavior replica(caf::stateful_actor<replica_state, loop_actor>* self, cons
   });
   return behavior_of<replica_messages>(
       [self](replica_batch& batch) { on_batch(self, self->current_sender(), batch); },
-      [self](flush) { do_flush(self); }, [self](background_turn) { on_background_turn(self); },
-      [self](elsewhere_turn) { on_elsewhere_turn(self); }, [self](const store_has_room& x) { on_room(self, x.error); },
+      [self](flush) { do_flush(self); },
+      [self](log_batch& x) { on_log_batch(self, x); }, // CAF tries them in this order.
+      [self](reminder) {
+        self->state.reminder_pending = false;
+        if (self->state.work->flush_due())
+          want_flush(self);
+      },
+      [self](background_turn) { on_background_turn(self); }, [self](elsewhere_turn) { on_elsewhere_turn(self); },
+      [self](const store_has_room& x) { on_room(self, x.error); },
       [self, store = options.store](tick) { on_tick(self, *store); },
       [self](const clock_request& x) -> caf::result<clock_reply> {
         clock_reply reply;
@@ -621,7 +636,7 @@ caf::behavior replica(caf::stateful_actor<replica_state, loop_actor>* self, cons
         });
         return promise;
       },
-      [self](log_batch& x) { on_log_batch(self, x); }, [self](primary_tick) { on_primary_tick(self); },
+      [self](primary_tick) { on_primary_tick(self); },
       [self](const peer_linked& x) {
         self->state.links.add(x);
         self->state.work->on_link(x.node, true);

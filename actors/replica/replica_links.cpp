@@ -19,7 +19,7 @@ void replica_links::send(caf::event_based_actor* self, const node_env& env, uint
     const auto& p = peers_.at(to.first);
     std::string count;
     protocol::byte_writer{count}.varint(all.count);
-    for (auto& piece : protocol::cut_into_pieces(count + std::move(all.bytes), env.piece_bytes)) {
+    for (auto& piece : protocol::cut_into_pieces(count + std::move(all.bytes), env.pages.piece_bytes)) {
       log_batch batch;
       batch.version = p.version;
       batch.epoch = epoch;

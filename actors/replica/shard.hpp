@@ -98,6 +98,8 @@ public:
   protocol::roles_by_vnode on_time(bool leaves, const answer_fn& answer);
   log_outbox& outgoing() { return outgoing_; }
   bool owes_answers() const;
+  /// As own_partitions::flush_due, by node_env::own_time.
+  std::optional<protocol::monotonic> flush_due() const;
   bool has_primaries() const { return !ring_->roles.empty(); }
 
   /// Batches written since the start; the shell uses it to sync at intervals only if there is something to sync.

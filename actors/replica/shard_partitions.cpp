@@ -22,6 +22,16 @@ bool shard::needs_sync() const {
   return wanted;
 }
 
+std::optional<protocol::monotonic> shard::flush_due() const {
+  std::optional<protocol::monotonic> first;
+  if (!waiting_) // Else it flushes when there is room.
+    tell_partitions([&first](const own_partitions& x) {
+      if (auto due = x.flush_due())
+        first = std::min(*due, first.value_or(*due));
+    });
+  return first;
+}
+
 bool shard::owes_answers() const {
   auto owes = false;
   tell_partitions([&owes](const own_partitions& x) { owes = owes || x.owes_answers(); });

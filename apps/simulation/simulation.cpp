@@ -115,7 +115,7 @@ private:
   static world::options world_options(const run_options& o) {
     world::options w;
     if (o.seed % 4 >= 2)
-      w.pages = {800, 400}; // Else all that is lacking fits into one.
+      w.pages = {800, 400, 300}; // Else all that is lacking fits into one.
     if (o.seed % 8 >= 4)
       w.trims = {4, 2}; // Else only the log of a vnode that rests.
     w.seed = o.seed;

@@ -82,6 +82,8 @@ std::optional<ring> deal_roles(const ring& now) {
 }
 
 std::optional<ring> with_roles(const ring& now, const roles_by_vnode& proposed) {
+  if (proposed.empty()) // Most of the time: a ring is too large to be copied for nothing.
+    return std::nullopt;
   auto next = now;
   auto changed = false;
   for (const auto& [vnode, x] : proposed) {

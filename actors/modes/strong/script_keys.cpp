@@ -97,7 +97,8 @@ reply script_keys::run(const arguments& args) {
   }
   const auto* writing = find_writing(name);
   auto written = writing != nullptr ? keys_of(*writing, args) : std::vector<std::string_view>{};
-  strayed_ = std::any_of(written.begin(), written.end(), [this](auto key) { return !is_allowed(std::string{key}); });
+  strayed_ = std::any_of(written.begin(), written.end(),
+                         [this](auto key) { return allowed_ && !is_allowed(std::string{key}); });
   if (strayed_)
     return reply::error(std::string{denied});
   auto refused = read_only_ && writing != nullptr;
@@ -110,8 +111,10 @@ reply script_keys::run(const arguments& args) {
   if (refused)
     return reply::error("ERR Write commands are not allowed from read-only scripts.");
   if (result.what != reply::kind::error)
-    for (auto key : written)
-      measure(std::string{key}, changes_.find(std::string{key}));
+    for (auto view : written) {
+      std::string key{view};
+      measure(key, changes_.find(key));
+    }
   return result;
 }
 

@@ -137,8 +137,9 @@ void strong_rules::handle(size_t source, replica_op& op, held_vnode* /*at*/, con
   in_passing_ = room_.hurried();
   auto now = env.own_time();
   try {
-    found->second->partition->run({source, op.request, op.from}, op.dot_replica, op.dot_counter, *request,
-                                  env.wall_ms(), now);
+    if (found->second->partition->run({source, op.request, op.from}, op.dot_replica, op.dot_counter, *request,
+                                      env.wall_ms(), now))
+      pace_.on_write();
   } catch (const script_runner::too_long&) {
     in_passing_ = false;
     return room_.put_off(source, std::move(op));
@@ -174,7 +175,11 @@ bool strong_rules::round_is_under_way() const {
 void strong_rules::collect() {
   if (busy_.empty() || round_is_under_way())
     return;
-  round_ = room_.env().own_time();
+  auto now = room_.env().own_time();
+  pace_.on_ended(now);
+  if (now < pace_.waits_until().value_or(now))
+    return;
+  round_ = now;
   auto any = false;
   for (auto* x : busy_) {
     x->partition->run_early(room_.env().wall_ms(), round_);
@@ -182,6 +187,8 @@ void strong_rules::collect() {
     any = any || x->in_round;
   }
   rounds_ += any ? 1 : 0;
+  if (any || pace_.waits_until()) // A primary that is one no more has dropped its writes.
+    pace_.on_begun(now);
 }
 
 void strong_rules::on_written() {
@@ -248,6 +255,8 @@ void strong_rules::answer(const answer_fn& answer) {
   if (busy_.empty())
     return;
   auto now = room_.env().own_time();
+  if (!round_is_under_way())
+    pace_.on_ended(now);
   for (auto* x : busy_) {
     for (auto& y : x->partition->take_answers(now)) {
       replica_answer a;

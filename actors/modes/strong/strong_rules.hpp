@@ -6,6 +6,7 @@
 #include "actors/modes/strong/strong_store.hpp"
 #include "protocol/modes/strong/partition.hpp"
 #include "protocol/modes/strong/request_origins.hpp"
+#include "protocol/modes/strong/round_pace.hpp"
 
 #include <boost/unordered/unordered_flat_map.hpp>
 
@@ -31,6 +32,9 @@ public:
   void load(vnode_id id, const protocol::vnode_record& record, const protocol::dot_clock& logged) override;
   void on_ring() override;
   void collect() override;
+  std::optional<protocol::monotonic> flush_due() const override {
+    return busy_.empty() ? std::nullopt : pace_.waits_until();
+  }
   bool wants_disk() const override;
   void on_disk() override;
   void on_message(node_id from, const protocol::strong::log_message& m, const answer_fn& answer) override;
@@ -68,6 +72,7 @@ private:
   bool named_ = false;                // The ring means this node with the disk that it has.
   std::map<node_id, uint64_t> disks_; // By the ring: their directory ids.
   std::map<bucket_id, protocol::strong::request_origins> origins_;
+  protocol::strong::round_pace pace_;
   script_runner scripts_;
   bool in_passing_ = false; // Is a request carried out for which others wait?
   uint64_t ran_ = 0, looks_ = 0, changes_ = 0, rounds_ = 0, taken_over_ = 0, lease_waits_ = 0;

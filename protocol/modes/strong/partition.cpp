@@ -77,26 +77,27 @@ position partition::next() const {
   return {roles_.reign, last.reign == roles_.reign ? last.index + 1 : 1};
 }
 
-void partition::run(asker from, uint64_t client, uint64_t number, const request& x, uint64_t now_ms, monotonic now) {
+bool partition::run(asker from, uint64_t client, uint64_t number, const request& x, uint64_t now_ms, monotonic now) {
   if (!serves()) {
     if (early_.size() < early_max) // Else they end at their deadlines.
       early_.push_back({from, client, number, x, now});
-    return;
+    return false;
   }
   if (const auto* again = known_.find(client, number)) {
     writes_.push_back({again->at, {from, again->reply}});
-    return;
+    return false;
   }
   auto changed = false;
   auto answered = encode(execute(x, now_ms, changed));
   if (!changed) {
     reads_.push_back({collected_.empty() ? copy_.last() : next(), {from, std::move(answered)}});
-    return;
+    return false;
   }
   ++tally_.changes;
   replies_.push_back({client, number, answered});
   known_.add(replies_.back(), next(), now);
   writes_.push_back({next(), {from, std::move(answered)}});
+  return true;
 }
 
 void partition::run_early(uint64_t now_ms, monotonic now) {

@@ -41,7 +41,8 @@ public:
   static constexpr uint64_t log_entries_max = 100'000; ///< For owners that are away.
   static constexpr uint64_t trim_entries_min = 256;
   static constexpr size_t page_keys_max = 1000, page_bytes_max = size_t{1} << 20; ///< Others wait meanwhile.
-  static constexpr size_t cleaned_at_once = 200;
+  /// Expired keys: of one partition of many, and of a whole bucket.
+  static constexpr size_t cleaned_at_once = 200, cleaned_of_bucket_at_once = 2000;
   static constexpr uint64_t clean_again_ms = 5000; ///< What a primary has not removed yet.
   /// Watched keys that do not exist: of one partition of many, and of a whole bucket. Beyond that all are forgotten.
   static constexpr size_t missing_max = 1000, missing_of_bucket_max = 100'000;
@@ -86,7 +87,8 @@ public:
   const log_leader* leader() const { return leader_.get(); }
 
   /// @param client,number name the request, however often it is sent. @pre leads()
-  void run(asker from, uint64_t client, uint64_t number, const request& x, uint64_t now_ms, monotonic now);
+  /// @returns whether it has changed something now.
+  bool run(asker from, uint64_t client, uint64_t number, const request& x, uint64_t now_ms, monotonic now);
   /// Reads of an owner that is in sync, without asking the primary.
   /// @returns what is committed, if this owner may do so from now on (log_leader::let_read).
   std::optional<position> let_read(node_id node, monotonic now);

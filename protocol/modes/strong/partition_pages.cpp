@@ -54,7 +54,7 @@ void partition::clean(uint64_t now_ms) {
   auto next = UINT64_MAX;
   store_.scan_due(UINT64_MAX, [&](uint64_t due_ms, const std::string& key) {
     next = due_ms;
-    if (due_ms > now_ms || due.size() == cleaned_at_once)
+    if (due_ms > now_ms || due.size() == (has_ ? cleaned_at_once : cleaned_of_bucket_at_once))
       return false;
     due.emplace_back(due_ms, key);
     next = UINT64_MAX;

@@ -1,0 +1,55 @@
+// When the primaries of a shard write their next round.
+//
+// Clients that wait for their answers fall into two groups: one is being written while the other is collected. Each
+// write then takes two rounds, and each round serves half of the clients. So the next round waits for those who were
+// just answered, but for no longer than the last one took: beyond that two groups are faster. A lone client never
+// waits, and if clients do not come back in time, nobody is waited for in the next rounds.
+#pragma once
+
+#include <algorithm>
+#include <chrono>
+#include <cstddef>
+#include <optional>
+#include <utility>
+
+namespace crema::protocol::strong {
+
+class round_pace {
+public:
+  using monotonic = std::chrono::nanoseconds;
+  static constexpr std::chrono::milliseconds wait_max{2};
+  static constexpr size_t rounds_without_wait = 16; ///< After a wait in vain.
+
+  void on_write() { ++waiting_; }
+  /// The writes that have waited are in it.
+  void on_begun(monotonic now) {
+    if (waiting_ + in_round_ / 2 < expected_)
+      unpaced_ = rounds_without_wait;
+    in_round_ = std::exchange(waiting_, 0);
+    expected_ = 0;
+    began_ = now;
+  }
+  /// No round is under way.
+  void on_ended(monotonic now) {
+    auto began = std::exchange(began_, std::nullopt);
+    if (!began)
+      return;
+    if (unpaced_ > 0) {
+      --unpaced_;
+      return;
+    }
+    expected_ = waiting_ + in_round_;
+    until_ = now + std::min<monotonic>(now - *began, wait_max);
+  }
+  /// Nothing: the next round may begin. Else it may then, or when enough writes have come.
+  std::optional<monotonic> waits_until() const {
+    return waiting_ > 0 && waiting_ < expected_ ? std::optional{until_} : std::nullopt;
+  }
+
+private:
+  size_t waiting_ = 0, in_round_ = 0, expected_ = 0, unpaced_ = 0;
+  std::optional<monotonic> began_; // The round that is under way.
+  monotonic until_{};
+};
+
+} // namespace crema::protocol::strong
