@@ -61,6 +61,7 @@ struct cluster_config {
     uint32_t gateway_threads = 0; ///< 0: one per two cores, at least 1.
     uint32_t coordinators = 0;    ///< 0: one per two cores, at least 1.
     uint32_t max_clients = 10000;
+    uint32_t backlog_ms = 2000; ///< So long commands may wait to be begun on an overloaded node; 0: for ever.
   } limits;
   struct {
     std::vector<std::string> names; ///< Host names of the nodes for HTTP clients, beside those of `nodes`; "*": any.

@@ -123,6 +123,7 @@ void parse_limits(const json& value, cluster_config& config, std::vector<problem
   reader.integer("gateway_threads", config.limits.gateway_threads, 0, 64, "a number (0: one per two cores)");
   reader.integer("coordinators", config.limits.coordinators, 0, 64, "a number (0: one per two cores)");
   reader.integer("max_clients", config.limits.max_clients, 1, 1000000, "a number");
+  reader.integer("backlog_ms", config.limits.backlog_ms, 0, 600000, "milliseconds (0: commands wait for ever)");
   reader.report_unknown();
 }
 

@@ -106,6 +106,7 @@ options make_options(const config::cluster_config& cluster, const config::node_c
   opts.http_names = cluster.http.names;
   opts.threads = cluster.limits.gateway_threads;
   opts.max_clients = cluster.limits.max_clients;
+  opts.backlog_ms = cluster.limits.backlog_ms;
   opts.protected_mode = cluster.protected_mode;
   opts.partitions = cluster.partitions;
   opts.cluster_now.buckets = cluster.buckets;

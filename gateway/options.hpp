@@ -83,6 +83,7 @@ struct options {
   uint32_t threads = 0;                ///< For RESP connections; 0: one per two cores, at least 1.
   client_loop* loop = nullptr;         ///< For all RESP connections, instead of these threads. Outlives the gateway.
   uint32_t max_clients = 10000;
+  uint32_t backlog_ms = 0;            ///< The limit of resp/backlog.hpp.
   std::optional<bool> protected_mode; ///< While nobody needs a password, only clients on this machine are let in.
   uint32_t partitions = 256;          ///< Contexts are bound to a partition.
   cluster_view cluster_now;           ///< At the start.

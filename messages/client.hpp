@@ -4,6 +4,7 @@
 
 #include "protocol/data/dot_clock.hpp"
 #include "protocol/data/object.hpp"
+#include "protocol/data/read_mark.hpp"
 #include "protocol/ring/quorum_level.hpp"
 #include "protocol/topology/topology_change.hpp"
 #include "protocol/types.hpp"
@@ -95,6 +96,7 @@ struct client_reply {
   // In a bucket with sessions: what the session has seen from now on.
   timestamp latest = 0;
   std::string past;
+  protocol::read_mark mark{}; ///< get.
 };
 
 /// Where replies go. Called from any thread; must not block.

@@ -305,6 +305,7 @@ caf::behavior coordinator(coordinator_self self, const env_ptr& env, std::vector
           return;
         auto now = s.now();
         s.desk->on_time(now); // After a standstill: what is over does not go on.
+        s.desk->begin_answers();
         for (auto& a : batch.answers)
           s.desk->on_answer(batch.from, std::move(a), now);
         s.want_flush();

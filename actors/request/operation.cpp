@@ -1,6 +1,7 @@
 #include "actors/request/operation.hpp"
 
 #include <algorithm>
+#include <atomic>
 
 namespace crema {
 
@@ -9,6 +10,11 @@ namespace {
 size_t cost_of(const replica_op& op) { return request_overhead + op.key.size() + op.data.size() + op.context.size(); }
 
 } // namespace
+
+uint64_t operation_room::new_moment() {
+  static std::atomic<uint64_t> last{0};
+  return ++last;
+}
 
 size_t operation::index_of(node_id node) const {
   return static_cast<size_t>(std::find(nodes_.begin(), nodes_.end(), node) - nodes_.begin());

@@ -67,10 +67,14 @@ struct operation_room {
   /// So much a read of this bucket has returned: what the next ones count for.
   virtual void note_read(bucket_id bucket, size_t bytes) = 0;
 
+  /// Another one each time, in the whole process.
+  static uint64_t new_moment();
+
   env_ptr env;
   desk_port& port;
   request_peers peers;
   protocol::monotonic now; ///< Of the event that is being handled.
+  uint64_t moment = 0;     ///< Of the answers that are being handled (protocol::read_mark).
   uint64_t gets = 0;       ///< Reads that clients have asked for.
 };
 

@@ -43,6 +43,8 @@ public:
   /// for its first link.
   void on_node(node_id node, bool usable, std::string why);
   void on_request(const std::shared_ptr<reply_sink>& sink, client_request request, protocol::monotonic now);
+  /// The answers that follow come from one flush of one replica.
+  void begin_answers() { moment = new_moment(); }
   void on_answer(node_id from, replica_answer answer, protocol::monotonic now);
   void on_repaired(const repair_done& ended, protocol::monotonic now);
   /// Deadlines and hedges that are due.

@@ -93,8 +93,10 @@ struct data_service::many : std::enable_shared_from_this<many> {
   std::shared_ptr<told_session> session;
   std::vector<key_operation> operations;
   std::vector<ordered_json> results;
-  size_t next = 0;    // The first that has not been asked.
-  size_t waiting = 0; // For replies.
+  std::vector<size_t> sizes; // Of their values: one may be read again.
+  size_t first = 0;          // Of this round.
+  size_t next = 0;           // The first that has not been asked.
+  size_t waiting = 0;        // For replies.
   uint64_t round = 0;
   uint64_t began_us = 0; // This round.
   size_t bytes = 0;      // Of values so far.
@@ -102,10 +104,11 @@ struct data_service::many : std::enable_shared_from_this<many> {
   many(data_service& s, exchange_ptr x, protocol::bucket b, acl::user_ptr by, std::shared_ptr<told_session> seen,
        std::vector<key_operation> all)
       : service(s), to(std::move(x)), bucket(std::move(b)), who(std::move(by)), session(std::move(seen)),
-        operations(std::move(all)), results(operations.size()) {}
+        operations(std::move(all)), results(operations.size()), sizes(operations.size()) {}
 
   void go_on() {
     ++round;
+    first = next;
     began_us = service.env_.steady_us();
     std::vector<client_request> requests;
     std::vector<size_t> places;
@@ -162,10 +165,29 @@ struct data_service::many : std::enable_shared_from_this<many> {
       service.keep_trace(bucket, who->name, operations[place], began_us, reply);
     if (!outdated)
       note(place, result_of(bucket, service.env_.opts().partitions, operations[place], std::move(reply)));
+    if (waiting == 0 && bucket.has_sessions())
+      compare();
     if (waiting > 0)
       return;
     session->seen.given_before(round + 1);
     go_on();
+  }
+
+  /// The reads of one round must fit together.
+  void compare() {
+    auto again = session->seen.compare(round);
+    for (auto place = first; !again && place < next; ++place)
+      note(place,
+           result_of(bucket, service.env_.opts().partitions, operations[place], resp::client_session::restless_keys()));
+    if (!again || again->empty())
+      return;
+    std::vector<client_request> requests;
+    std::vector<size_t> places;
+    for (auto& x : *again) {
+      requests.push_back(std::move(x.request));
+      places.push_back(x.at.part);
+    }
+    ask(std::move(requests), std::move(places));
   }
 
   void fail(size_t place, const problem& x) {
@@ -174,8 +196,10 @@ struct data_service::many : std::enable_shared_from_this<many> {
   }
 
   void note(size_t place, key_result&& x) {
+    bytes -= std::exchange(sizes[place], 0);
     for (const auto& v : x.values)
-      bytes += v.value.size();
+      sizes[place] += v.value.size();
+    bytes += sizes[place];
     if (x.failed)
       return fail(place, *x.failed);
     if (!x.values.empty() && bytes > values_bytes_max)

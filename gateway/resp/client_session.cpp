@@ -3,6 +3,7 @@
 #include "protocol/ring/slot.hpp"
 
 #include <algorithm>
+#include <tuple>
 #include <utility>
 
 namespace crema::gateway::resp {
@@ -25,54 +26,76 @@ void client_session::prepare(client_request& request, place at, uint32_t partiti
   if (request.what != client_request::kind::get || alone)
     return;
   x.request = request;
-  reads_.push_back(std::move(x));
+  reads_.insert(first_from(at), std::move(x)); // A command on many keys goes on asking while later ones run.
 }
 
-void client_session::tell(read& x) const {
+client_session::read_again client_session::again(read& x) {
+  x.answered = x.missed = false;
+  x.earlier = {};
+  x.wanted = seen_.seen().of_key(x.where, x.request.key);
   x.request.seen.latest = seen_.latest();
   x.request.seen.of_key = x.wanted.encode();
+  return {x.at, x.request};
+}
+
+std::vector<client_session::read>::iterator client_session::first_from(place at) {
+  return std::partition_point(reads_.begin(), reads_.end(), [&at](const read& x) {
+    return std::tie(x.at.sequence, x.at.part) < std::tie(at.sequence, at.part);
+  });
 }
 
 std::vector<client_session::read_again> client_session::take(place at, const client_reply& reply) {
-  std::vector<read_again> again;
-  auto own = std::find_if(reads_.begin(), reads_.end(),
-                          [&at](const read& x) { return x.at.sequence == at.sequence && x.at.part == at.part; });
-  auto& past = seen_.seen();
-  if (own != reads_.end() && std::exchange(own->missed, false)) {
-    own->wanted = past.of_key(own->where, own->request.key);
-    tell(*own);
-    again.push_back({at, own->request});
-    return again;
-  }
+  auto own = first_from(at);
+  if (own != reads_.end() && (own->at.sequence != at.sequence || own->at.part != at.part))
+    own = reads_.end();
+  if (own != reads_.end() && own->missed)
+    return {again(*own)};
   seen_.take(reply.latest, reply.past);
+  auto& past = seen_.seen();
+  std::vector<read_again> result;
+  auto is_new = true;
   if (own != reads_.end()) {
+    is_new = std::exchange(own->mark, reply.mark).version != reply.mark.version;
     own->answered = true;
     own->wanted = past.of_key(own->where, own->request.key);
+    if (is_new && at.sequence == reads_.front().at.sequence)
+      in_round_.add(reply.mark);
+    if (reply.status != errc::ok)
+      own->mark.settled = time_unknown; // An error contradicts nothing.
+    if (own->earlier.outdates(own->mark))
+      result.push_back(again(*own));
   }
-  if (reply.past.empty())
-    return again;
-  for (auto& x : reads_) {
-    auto later = x.at.sequence > at.sequence || (x.at.sequence == at.sequence && x.at.part != at.part);
-    if (!later)
-      continue;
-    auto wanted = past.of_key(x.where, x.request.key);
-    if (x.wanted.covers(wanted))
-      continue;
-    if (!std::exchange(x.answered, false)) {
-      x.missed = true;
-      continue;
-    }
-    x.wanted = std::move(wanted);
-    tell(x);
-    again.push_back({x.at, x.request});
+  for (auto x = first_from({at.sequence + (reply.past.empty() ? 1 : 0), 0}); x != reads_.end(); ++x) {
+    if (is_new && x->at.sequence > at.sequence)
+      x->earlier.add(reply.mark);
+    if (x != own && !reply.past.empty() && !x->wanted.covers(past.of_key(x->where, x->request.key)))
+      x->missed = true;
+    if (x->answered && (x->missed || x->earlier.outdates(x->mark)))
+      result.push_back(again(*x));
   }
-  return again;
+  return result;
+}
+
+std::optional<std::vector<client_session::read_again>> client_session::compare(uint64_t sequence) {
+  auto seen = std::exchange(in_round_, {});
+  std::vector<read_again> result;
+  for (auto x = first_from({sequence, 0}); x != reads_.end() && x->at.sequence == sequence; ++x)
+    if (seen.outdates(x->mark))
+      result.push_back(again(*x));
+  return result.empty() || ++rounds_ < rounds_max ? std::optional{std::move(result)} : std::nullopt;
+}
+
+client_reply client_session::restless_keys() {
+  client_reply r;
+  r.status = errc::unseen;
+  r.error = "the keys change faster than they can be read together; ask for fewer, or give them one {tag}";
+  return r;
 }
 
 void client_session::given_before(uint64_t sequence) {
-  reads_.erase(
-      std::remove_if(reads_.begin(), reads_.end(), [sequence](const read& x) { return x.at.sequence < sequence; }),
-      reads_.end());
+  reads_.erase(reads_.begin(), first_from({sequence, 0}));
+  in_round_ = {};
+  rounds_ = 0;
 }
 
 void tell_seen(key_query& query, client_session& session, const environment& env) {

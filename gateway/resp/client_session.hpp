@@ -1,6 +1,6 @@
 // What one client has seen in buckets with sessions (docs/causal.md). Several of its reads may be under way at once: if
-// the answer to one shows that another one, which the client gets to see later, has missed something, that one is asked
-// again.
+// the answer to one shows that another one, which the client gets to see later, may have missed something, that one is
+// asked again.
 #pragma once
 
 #include "gateway/resp/environment.hpp"
@@ -32,6 +32,12 @@ public:
   void prepare(client_request& request, place at, uint32_t partitions, bool alone);
   /// @returns what is to be asked again, perhaps the same: then this answer is void.
   std::vector<read_again> take(place at, const client_reply& reply);
+  /// All reads of this command on several keys are answered. @returns those that are to be asked again, since another
+  /// one has shown something new; nothing: that has happened `rounds_max` times.
+  std::optional<std::vector<read_again>> compare(uint64_t sequence);
+  static constexpr uint32_t rounds_max = 256;
+  /// What the client is told then.
+  static client_reply restless_keys();
   /// What was asked before this command has been given to the client.
   void given_before(uint64_t sequence);
 
@@ -45,12 +51,17 @@ private:
     client_request request;
     protocol::dot_clock wanted; ///< Who answers knows that.
     bool answered = false;
-    bool missed = false; ///< Something that has been seen since it was asked.
+    bool missed = false;              ///< Something that has been seen since it was asked.
+    protocol::read_mark mark;         ///< Of its last answer.
+    protocol::seen_meanwhile earlier; ///< By earlier commands, since it was asked.
   };
-  void tell(read& x) const;
+  read_again again(read& x);
+  std::vector<read>::iterator first_from(place at);
 
   protocol::causal::session seen_;
-  std::vector<read> reads_; // Whose answers may turn out to be wrong.
+  std::vector<read> reads_;           // Whose answers may turn out to be wrong, in their order.
+  protocol::seen_meanwhile in_round_; // By the first command of them, since compare().
+  uint32_t rounds_ = 0;
 };
 
 /// What a listing has to know of a session.

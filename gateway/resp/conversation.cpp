@@ -65,7 +65,7 @@ void conversation::follow_view() {
     select(*bucket, by_db_);
 }
 
-size_t conversation::consume(std::string_view input) {
+size_t conversation::consume(std::string_view input, size_t overdue) {
   follow_view();
   size_t used = 0;
   while (used < input.size() && wants_input()) {
@@ -85,6 +85,8 @@ size_t conversation::consume(std::string_view input) {
     case request_parser::status::command:
       current_text_ = input.substr(used, next.consumed);
       const auto& args = find_current();
+      if (used + next.consumed <= overdue && refuse_as_overdue())
+        break;
       if (current_ != nullptr && !multi_refused_ && must_wait(*current_, args))
         return used;
       run(args);
@@ -135,7 +137,7 @@ bool conversation::must_wait(const command& c, const std::vector<std::string_vie
   auto about_any_key = (c.flags & flag_barrier) != 0 || (c.run == run_eval && hashes_.empty());
   bool write = (c.flags & flag_write) != 0;
   // What a session writes comes after all that it has seen; and an answer about several keys must not need another one.
-  auto in_order = bucket_->has_sessions() && (write || hashes_.size() > 1);
+  auto in_order = bucket_->has_sessions() && (write || c.last_key < 0);
   if (about_any_key || hashes_.size() > keys_compared_max || in_order) {
     blocked_ = blocked::until_drained;
     return true;
@@ -228,6 +230,16 @@ bool conversation::carry_out(call& c) {
   return !refused;
 }
 
+/// Not what later commands depend on, such as SELECT and WATCH; and nothing whose client would not hear of it.
+bool conversation::refuse_as_overdue() {
+  if (current_ == nullptr || (current_->first_key == 0 && current_->run != run_eval) || current_->run == run_watch ||
+      replies_ != replies::on || (others_wait_ && !queue_.empty()))
+    return false;
+  stats_.by_command[number_of(*current_)].rejected.add(1);
+  reply_out_of_turn("BUSY overloaded; nothing was done");
+  return true;
+}
+
 /// A transaction must not happen without one of its commands, or without a WATCH that was sent ahead of it.
 void conversation::note_refusal() {
   if (transaction_.open)
@@ -242,8 +254,12 @@ void conversation::reply_out_of_turn(std::string_view error) {
   writer(queue_.empty() ? out_ : scratch_).error(error);
   stats_.errors.add(1);
   stats_.by_error.add(error, {});
-  if (!queue_.empty())
-    put_behind_others();
+  if (queue_.empty())
+    return;
+  if (queue_.back().how != shape::ready)
+    return put_behind_others();
+  queue_.back().text += scratch_; // Many refusals take one place of the window.
+  bytes_ready_ += scratch_.size();
 }
 
 /// The reply in scratch_ is ready, and waits for earlier ones.

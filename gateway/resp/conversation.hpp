@@ -83,7 +83,8 @@ public:
 
   /// Runs the commands at the front of `input` that may run now. @returns the number of bytes that are done with; the
   /// rest is to be offered again, when there is more of it or wants_input() has become true.
-  size_t consume(std::string_view input);
+  /// @param overdue commands on keys that end within so many bytes are refused as BUSY.
+  size_t consume(std::string_view input, size_t overdue = 0);
   /// The backend has answered a request.
   void on_reply(uint64_t sequence, uint32_t part, client_reply&& reply);
 
@@ -191,6 +192,7 @@ private:
   void send_items(uint64_t sequence, pending_command& command);
   void submit(uint64_t sequence, uint32_t part, client_request&& request, bool alone);
   bool ask_again(uint64_t sequence, uint32_t part, const client_reply& reply);
+  void compare_items(uint64_t sequence, wide_command& wide);
   void unlock(pending_command& command);
   void adapt_read_window(size_t reply_bytes);
   void on_watched(const client_reply& reply);
@@ -198,6 +200,7 @@ private:
   void send_page(uint64_t sequence, const key_walk& walk);
   bool take_page(uint64_t sequence, key_walk& walk, client_reply& reply);
   void finish(uint64_t sequence, pending_command& command);
+  bool refuse_as_overdue();
   void note_refusal();
   void reply_out_of_turn(std::string_view error);
   void put_behind_others();

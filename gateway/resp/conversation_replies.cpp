@@ -91,6 +91,21 @@ bool conversation::ask_again(uint64_t sequence, uint32_t part, const client_repl
   return itself;
 }
 
+/// In a bucket with sessions the answers about several keys must fit together.
+void conversation::compare_items(uint64_t sequence, wide_command& wide) {
+  auto again = session_.compare(sequence);
+  if (!again) {
+    auto why = client_session::restless_keys();
+    wide.failure = why.status;
+    wide.error = std::move(why.error);
+    return;
+  }
+  wide.outstanding += again->size();
+  outstanding_ += again->size();
+  for (auto& x : *again)
+    port_.submit(*this, sequence, x.at.part, std::move(x.request));
+}
+
 void conversation::ask(std::unique_ptr<wide_command> wide, shape how) {
   auto sequence = push(how);
   auto& command = queue_.at(sequence);
@@ -232,6 +247,8 @@ void conversation::on_reply(uint64_t sequence, uint32_t part, client_reply&& rep
     if (command.wide->failure != errc::ok)
       command.wide->next = command.wide->items.size(); // The reply is an error: no use in going on.
     send_items(sequence, command);
+    if (command.wide->outstanding == 0 && command.wide->failure == errc::ok && session_.has_reads())
+      compare_items(sequence, *command.wide);
     if (command.wide->outstanding > 0)
       return;
   }

@@ -98,6 +98,7 @@ public:
   std::atomic<uint64_t> connected{0};
   std::atomic<uint64_t> unfinished{0}; ///< Bytes of input that is no whole command yet, of all connections.
   std::atomic<uint64_t> kept{0};       ///< Of commands that wait until their client reads replies.
+  std::atomic<uint32_t> behind{0};     ///< Connections whose commands wait to be begun (backlog.hpp).
   std::atomic<uint64_t> accepted{0};
   std::atomic<uint64_t> rejected{0};
   const uint64_t started_ms;

@@ -108,6 +108,7 @@ public:
   size_t size() const { return tail_ - head_; }
   uint64_t head() const { return head_; }
   pending_command& front() { return at(head_); }
+  pending_command& back() { return at(tail_ - 1); }
   pending_command& at(uint64_t sequence) {
     assert(sequence - head_ < size());
     return ring_[sequence & (ring_.size() - 1)];

@@ -54,17 +54,17 @@ void keep_back(int socket, bool on) {
   ::setsockopt(socket, IPPROTO_TCP, TCP_CORK, &value, sizeof value);
 }
 
-/// Has the client sent something that was not read yet?
-bool has_unread(int socket) {
+/// What the client has sent, and was not read yet.
+size_t unread_bytes(int socket) {
   int size = 0;
-  return ::ioctl(socket, FIONREAD, &size) == 0 && size > 0;
+  return ::ioctl(socket, FIONREAD, &size) == 0 ? static_cast<size_t>(size) : 0;
 }
 
 } // namespace
 
 session::session(worker& home, client_info info)
     : conversation(home.env(), home.stats(), home, std::move(info)), home_(home), socket_(this->info().descriptor),
-      begun_(env().opts().tls == nullptr) {
+      begun_(env().opts().tls == nullptr), backlog_(uint64_t{env().opts().backlog_ms} * 1000) {
   send_at_once(socket_);
   watch_for_life(socket_);
 }
@@ -178,12 +178,12 @@ bool session::read_once() {
 
 bool session::take_in(std::string_view fresh) {
   if (input_.empty()) { // The usual case: nothing is left over, and nothing will be.
-    auto consumed = consume(fresh);
+    auto consumed = run_commands(fresh);
     input_.assign(fresh.substr(consumed));
     return consumed > 0;
   }
   input_.append(fresh);
-  auto consumed = consume(std::string_view(input_).substr(used_));
+  auto consumed = run_commands(std::string_view(input_).substr(used_));
   used_ += consumed;
   if (used_ == input_.size()) {
     std::string().swap(input_);
@@ -194,6 +194,23 @@ bool session::take_in(std::string_view fresh) {
   }
   count_input();
   return consumed > 0;
+}
+
+size_t session::run_commands(std::string_view input) {
+  auto consumed = consume(input, backlog_.overdue());
+  backlog_.consumed(consumed);
+  return consumed;
+}
+
+void session::look_at_backlog() {
+  auto now_us = home_.stats().now_us;
+  auto is_held_up = !input_.empty() && !wants_input();
+  if (closed_ || awaited_.out || (nothing_in_flight() && behind_ && unread_bytes(socket_) == 0))
+    backlog_.excuse();
+  else if (is_held_up && !nothing_in_flight() && backlog_.wants_look(now_us))
+    backlog_.look(input_.size() - used_ + unread_bytes(socket_), env().behind, now_us);
+  if (std::exchange(behind_, backlog_.is_behind()) != backlog_.is_behind())
+    behind_ ? ++env().behind : --env().behind;
 }
 
 /// Each connection may hold one large command that is not whole yet, and some that wait, but not all of them at once.
@@ -232,6 +249,7 @@ void session::pump() {
       return later(pumping_, &session::pump);
   }
   show_activity(input_.size() - used_);
+  look_at_backlog();
   if (closed_)
     return;
   if (may_read()) {
@@ -269,11 +287,11 @@ void session::write() {
 }
 
 bool session::leaves_after_this() {
-  return !closed_ && asked_for_data() && nothing_in_flight() && input_.empty() && !has_unread(socket_);
+  return !closed_ && asked_for_data() && nothing_in_flight() && input_.empty() && unread_bytes(socket_) == 0;
 }
 
 void session::leave_if_idle() {
-  if (closed_ || !idle() || !input_.empty() || has_unread(socket_) || asked_by_operator())
+  if (closed_ || !idle() || !input_.empty() || unread_bytes(socket_) > 0 || asked_by_operator())
     return;
   eof_ = true;
   check_end();
@@ -315,6 +333,7 @@ void session::close() {
   closed_ = true;
   input_.clear();
   count_input();
+  look_at_backlog();
   abandon();
   handshake_limit_.reset();
   home_.loop().close(socket_);

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "config/tls/socket.hpp"
+#include "gateway/resp/backlog.hpp"
 #include "gateway/resp/conversation.hpp"
 #include "gateway/resp/timer.hpp"
 
@@ -45,7 +46,9 @@ private:
   bool read_once();
   /// Runs what may run of the input and then of `fresh`, which follows it. @returns whether anything was consumed.
   bool take_in(std::string_view fresh);
+  size_t run_commands(std::string_view input);
   void count_input();
+  void look_at_backlog();
   bool may_read() const { return !eof_ && (wants_input() || may_keep()); }
   /// Many clients send all they have before they read a reply. Both sides would wait for ever.
   bool may_keep() const;
@@ -68,6 +71,8 @@ private:
   bool kept_ = false;  // environment::kept.
   bool eof_ = false;   // Nothing is read any more.
   bool closed_ = false;
+  backlog backlog_;
+  bool behind_ = false; // It counts in environment::behind.
   client_loop::directions awaited_;
   bool pumping_ = false, reading_more_ = false; // Wait for its next turn:
   int turns_ = 0;                               // so many of them.

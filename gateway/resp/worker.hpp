@@ -116,7 +116,7 @@ private:
     uint32_t next_free = 0;
   };
   static constexpr uint32_t no_slot = UINT32_MAX;
-  static constexpr size_t in_flight_enough = 4096; ///< Of all connections: some 50 ms of work.
+  static constexpr size_t in_flight_enough = 2048; ///< Of all connections: 25 to 100 ms of work.
 
   void adopt(int socket, client_info info);
   uint64_t new_id(conversation& from, uint64_t sequence, uint32_t part);

@@ -3,6 +3,10 @@
 
 #include <gtest/gtest.h>
 
+#include <array>
+#include <random>
+#include <sstream>
+
 namespace crema::gateway::resp {
 namespace {
 
@@ -30,6 +34,12 @@ struct Sessions : testing::Test {
     auto r = value_reply(std::move(value));
     r.latest = time;
     r.past = std::move(past);
+    return r;
+  }
+  /// Its past is empty: all owners had what its writer had seen. Writes up to time 10 are settled.
+  static client_reply read_at(uint64_t moment, timestamp written) {
+    auto r = reply(std::to_string(written), written);
+    r.mark = {written, written, 10, moment};
     return r;
   }
   static bool wants(const client_request& r, uint64_t counter) {
@@ -105,6 +115,69 @@ TEST_F(Sessions, GetOneAnswerAboutSeveralKeysThatAgreesWithItself) {
   for (int i = 0; i < 3; ++i)
     d.answer(0, i == 0 ? client_reply{} : reply("", 1));
   EXPECT_EQ(d.heard(), ":2\r\n");
+}
+
+TEST_F(Sessions, AskAgainForWhatWasReadBesideARecentWrite) {
+  for (const auto* key : {"answer", "question", "with it"})
+    d.send({"GET", key});
+  d.answer(1, read_at(1, 5));
+  d.answer(0, read_at(2, 21));
+  d.answer(0, read_at(2, 6));
+  ASSERT_EQ(d.port.open.size(), 1U);
+  EXPECT_EQ(d.port.open[0].request.key, "question");
+  d.answer(0, read_at(3, 5));
+  EXPECT_EQ(d.heard(), "$2\r\n21\r\n$1\r\n5\r\n$1\r\n6\r\n");
+}
+
+TEST_F(Sessions, ReadSeveralKeysUntilAllButOneStayAsTheyAre) {
+  d.send({"MGET", "calm", "hot"});
+  uint64_t moment = 0;
+  for (timestamp written : {20U, 21U, 20U, 22U, 20U})
+    d.answer(0, read_at(++moment, written));
+  EXPECT_EQ(d.heard(), "*2\r\n$2\r\n20\r\n$2\r\n22\r\n");
+  d.send({"MGET", "hot", "as hot"});
+  for (; !d.port.open.empty(); ++moment)
+    d.answer(0, read_at(moment, 30 + moment));
+  EXPECT_EQ(d.heard().substr(0, 27), "-CAUSALWAIT the keys change");
+}
+
+/// One writer goes round the keys, so a value depends on the three before it. Replicas read at any moment.
+TEST_F(Sessions, NeverShowAValueWithoutThoseBeforeIt) {
+  std::array<timestamp, 4> keys{20, 21, 22, 23};
+  timestamp last = 23;
+  uint64_t moment = 1;
+  for (uint32_t seed = 0; seed < 2000; ++seed) {
+    std::mt19937 random{seed};
+    size_t together = seed % 2 == 0 ? 0 : 3;
+    if (together > 0)
+      d.send({"MGET", "3", "0", "1"});
+    for (int i = 0; i < 4; ++i)
+      d.send({"GET", std::to_string(random() % 4)});
+    std::vector<std::optional<client_reply>> read; // Of those that are open.
+    while (!d.port.open.empty()) {
+      read.resize(d.port.open.size());
+      auto i = random() % read.size();
+      if (random() % 5 == 0) {
+        ++moment;
+        ++last;
+        keys[last % 4] = last;
+      } else if (!read[i]) {
+        read[i] = read_at(moment += random() % 2, keys[std::stoul(d.port.open[i].request.key)]);
+      } else {
+        d.answer(i, *read[i]);
+        read.erase(read.begin() + static_cast<ptrdiff_t>(i));
+      }
+    }
+    std::vector<timestamp> shown;
+    std::istringstream lines{d.heard()};
+    for (std::string line; lines >> line;)
+      if (line[0] != '*' && line[0] != '$')
+        shown.push_back(std::stoul(line));
+    ASSERT_EQ(shown.size(), together + 4) << "seed " << seed;
+    for (size_t i = 0; i < shown.size(); ++i)
+      for (size_t seen = 0; seen < std::max(i, together); ++seen)
+        ASSERT_GT(shown[i] + 4, shown[seen]) << "seed " << seed;
+  }
 }
 
 TEST_F(Sessions, MoveBetweenConnections) {

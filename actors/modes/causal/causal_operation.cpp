@@ -23,6 +23,8 @@ causal_operation::causal_operation(operation_room& room, ticket t, eventual_requ
     : eventual_operation(room, std::move(t), counts), sessions_(sessions), past_(std::move(request.seen.past)),
       latest_(request.seen.latest) {
   wanted_ = request.seen.of_key.empty() ? protocol::dot_clock{}.encode() : std::move(request.seen.of_key);
+  if (request.what == client_request::kind::get)
+    mark_.settled = room_.env->settled->get().until;
 }
 
 void causal_operation::prepare(replica_op& op) {
@@ -44,6 +46,7 @@ void causal_operation::on_read_answer(node_id from, replica_answer& answer) {
     behind_.insert(from);
   } else if (!refused) {
     fresh_ = fresh_ || answer.fresh;
+    mark_.moment = has_it_ ? operation_room::new_moment() : room_.moment; // Several answers share it with nobody.
     has_it_ = from;
     behind_.erase(from);
   }
@@ -56,7 +59,8 @@ void causal_operation::on_read_answer(node_id from, replica_answer& answer) {
 
 /// What was read is seen from now on, and what its writer had seen.
 void causal_operation::on_object(const std::string& object) {
-  latest_ = std::max(latest_, protocol::newest_time(object));
+  mark_.written = protocol::newest_time(object);
+  latest_ = std::max(latest_, mark_.written);
   auto more = planted(bug::past_not_taken) ? std::string{} : protocol::past_of(object);
   if (fresh_) {
     auto seen = protocol::past::decode(more).value_or(protocol::past{});
@@ -66,7 +70,8 @@ void causal_operation::on_object(const std::string& object) {
   }
   if (more.empty())
     return;
-  latest_ = std::max(latest_, protocol::newest_of_past(more));
+  mark_.written = std::max(mark_.written, protocol::newest_of_past(more));
+  latest_ = std::max(latest_, mark_.written);
   read_ = protocol::join_pasts(read_, more);
   past_ = protocol::join_pasts(past_, more);
 }
@@ -161,6 +166,10 @@ void causal_operation::look_who_has_it() {
 
 void causal_operation::finish(client_reply r) {
   if (!writing()) {
+    r.mark = mark_;
+    r.mark.version = mark_.written;
+    for (const auto& x : r.values)
+      r.mark.version = (r.mark.version * 0x9E3779B97F4A7C15U + x.time) ^ std::hash<std::string>{}(x.value);
     r.latest = latest_;
     r.past = std::move(read_);
     return room_.reply(*this, std::move(r));

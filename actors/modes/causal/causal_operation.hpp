@@ -47,6 +47,7 @@ private:
   std::string past_;   // What the write takes along; more than the session had seen, if it reads first.
   std::string read_;   // What the session learns of by reading.
   timestamp latest_ = 0;
+  protocol::read_mark mark_;
 
   bool fresh_ = false;         // Some owner may lack what was read.
   std::set<node_id> behind_;   // They lack what the session has seen.
