@@ -1,4 +1,5 @@
 """What sessions cost (`scripts/bench --causal`): a causal bucket beside an eventual one with R = W = 1, in turns in one run.
+A third one with W = 3 shows what it costs to wait for all owners, as a causal write does.
 
 Then one connection reads and writes random keys while others write the same ones through another node, and asks now and then how long
 its token is.
@@ -16,7 +17,7 @@ import resp  # type: ignore[import]
 from measure import entrances, redis_benchmark, verdict
 from strong import Row, measured, medians, shuffled
 
-BUCKETS = ["eventual", "causal"]
+BUCKETS = ["eventual", "causal", "all"]
 COMMANDS: dict[str, list[str]] = {"SET": ["SET", "key:__rand_int__"], "GET": ["GET", "key:__rand_int__"]}
 THROUGHPUT_MIN = 0.9  # Of the eventual bucket's.
 TOKEN_BYTES_MAX = 200  # On average.
@@ -25,7 +26,8 @@ TOKENS = 1000
 
 def three_nodes() -> harness.Cluster:
     return harness.Cluster(3, partitions=256, buckets=[
-        {"name": "eventual", "db": 0, "n": 3, "r": 1, "w": 1, "sloppy": False}, {"name": "causal", "db": 1, "n": 3, "mode": "causal"}])
+        {"name": "eventual", "db": 0, "n": 3, "r": 1, "w": 1, "sloppy": False}, {"name": "causal", "db": 1, "n": 3, "mode": "causal"},
+        {"name": "all", "db": 2, "n": 3, "r": 1, "w": 3, "sloppy": False}])
 
 
 def measure(cluster: harness.Cluster, options: argparse.Namespace) -> dict[str, Row]:
@@ -45,11 +47,13 @@ def measure(cluster: harness.Cluster, options: argparse.Namespace) -> dict[str, 
     print(file=sys.stderr)
     results = {" ".join(at): row for at, row in medians(runs).items()}
     for command in COMMANDS:
-        eventual, causal = (results[f"{command} {bucket}"] for bucket in BUCKETS)
-        ratio = statistics.median(b["throughput"] / a["throughput"] for a, b in zip(runs[command, "eventual"], runs[command, "causal"]))
+        eventual, causal, _ = (results[f"{command} {bucket}"] for bucket in BUCKETS)
+        ratio, of_all = (statistics.median(b["throughput"] / a["throughput"] for a, b in zip(runs[command, other], runs[command, "causal"]))
+                         for other in ("eventual", "all"))
         print(f"{command}  eventual {eventual['throughput']:>9,.0f} /s  CPU {eventual['cpu_us']:.1f} us   "
               f"causal {causal['throughput']:>9,.0f} /s  CPU {causal['cpu_us']:.1f} us   "
-              f"{ratio:.2f} times the throughput   target at least {THROUGHPUT_MIN}: {verdict(ratio >= THROUGHPUT_MIN)}")
+              f"{ratio:.2f} times the throughput   target at least {THROUGHPUT_MIN}: {verdict(ratio >= THROUGHPUT_MIN)}   "
+              f"{of_all:.2f} times that with W = 3")
     results["token"] = token_sizes(cluster, options)
     return results
 

@@ -12,15 +12,16 @@ from strong import Row, measured
 LOAD = pathlib.Path(__file__).resolve().parent.parent / "build/release/bench/steady_load"
 
 
-def load(servers: Iterable[object], *options: object) -> Row:
-    """What steady_load measures. RuntimeError if a request was answered with an error, or not at all."""
+def load(servers: Iterable[object], *options: object, tolerated: Iterable[str] = ()) -> Row:
+    """What steady_load measures, and how often each tolerated error came. RuntimeError after another error, or without an answer."""
     done = subprocess.run([LOAD, *map(str, [*servers, *options])], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE,
                           text=True, preexec_fn=harness.child_setup())
-    row: Row = json.loads(done.stdout) if done.returncode == 0 else {}
-    errors = row.pop("errors", None)
+    row = json.loads(done.stdout) if done.returncode == 0 else {}
+    errors = row.pop("errors", {})
+    counted = {code: errors.pop(code, 0) for code in tolerated}
     if not row or errors:
         raise RuntimeError(f"steady_load {' '.join(map(str, options))}: {done.stderr or errors}")
-    return row
+    return {**row, **counted}
 
 
 def load_and_cpu(pids: list[int], servers: Iterable[object], requests: int, *options: object) -> Row:

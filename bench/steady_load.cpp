@@ -83,18 +83,20 @@ public:
 private:
   struct connection {
     int socket = -1;
-    std::string prefix, in, out;
+    std::string request, in, out;
+    size_t key_end = 0, value_end = 0;      // In `request`.
     std::deque<monotonic::time_point> sent; // Of each request that waits.
     uint32_t replies = 0;                   // To the first of them.
     bool blocked = false;                   // `out` waits for room.
   };
-  static constexpr size_t unsent_max = size_t{16} << 10; // A paced connection gives up what does not fit.
+  static constexpr size_t digits = 12;
+  static constexpr size_t unsent_max = size_t{256} << 10; // A paced connection gives up what does not fit.
 
   void dial(size_t number) {
     auto& c = connections_[number];
     const auto& server = s_.servers[number % s_.servers.size()];
     auto equals = server.find('=');
-    c.prefix = equals == std::string::npos ? "key:" : server.substr(equals + 1);
+    make_request(c, equals == std::string::npos ? "key:" : server.substr(equals + 1));
     c.socket = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
     sockaddr_in address{};
     address.sin_family = AF_INET;
@@ -121,15 +123,26 @@ private:
     epoll_ctl(epoll_, how, c.socket, &event);
   }
 
-  std::string next_request(const connection& c) {
-    auto digits = std::to_string(s_.in_order ? asked_ % s_.keys : random_() % s_.keys);
-    auto key = bulk(c.prefix + std::string(12 - std::min<size_t>(12, digits.size()), '0') + digits);
-    if (s_.command != "SET")
-      return "*2\r\n" + bulk(s_.command) + key;
-    auto text = "*3\r\n$3\r\nSET\r\n" + key + bulk(noise_.substr(random_() % 4096, s_.value_bytes));
+  /// With room for the number of the key, and for the value.
+  void make_request(connection& c, const std::string& prefix) const {
+    auto writes = s_.command == "SET";
+    c.request = (writes ? "*3\r\n" : "*2\r\n") + bulk(s_.command) + bulk(prefix + std::string(digits, '0'));
+    c.key_end = c.request.size() - 2;
+    if (writes)
+      c.request += bulk(std::string(s_.value_bytes, 'x'));
+    c.value_end = c.request.size() - 2;
     if (waits())
-      text += "*3\r\n$4\r\nWAIT\r\n" + bulk(std::to_string(s_.replicas)) + "$1\r\n0\r\n";
-    return text;
+      c.request += "*3\r\n$4\r\nWAIT\r\n" + bulk(std::to_string(s_.replicas)) + "$1\r\n0\r\n";
+  }
+
+  const std::string& next_request(connection& c) {
+    auto random = random_();
+    auto number = (s_.in_order ? asked_ : random / 4096) % s_.keys;
+    for (size_t i = 1; i <= digits; ++i, number /= 10)
+      c.request[c.key_end - i] = static_cast<char>('0' + number % 10);
+    if (c.value_end > c.key_end)
+      noise_.copy(&c.request[c.value_end - s_.value_bytes], s_.value_bytes, random % 4096);
+    return c.request;
   }
 
   /// After each write it waits for replicas, and gets a second reply.
@@ -151,9 +164,10 @@ private:
   void ask_in_time() {
     std::chrono::duration<double> since = monotonic::now() - begun_;
     auto due = static_cast<uint64_t>(since.count() * static_cast<double>(s_.rate));
-    auto each = (due - std::min(due, asked_)) / connections_.size();
-    for (size_t i = 0; i < connections_.size() && each > 0; ++i)
-      ask(connections_[i], each);
+    // Those of 20 ms together: the load shares its cores with the servers, and a send costs more than a request.
+    auto each = std::max<uint64_t>(1, s_.rate / 50 / connections_.size());
+    while (asked_ + each <= due)
+      ask(connections_[asked_ / each % connections_.size()], each);
   }
   bool is_over() const { return std::chrono::duration<double>{monotonic::now() - begun_}.count() > s_.seconds; }
 
@@ -179,12 +193,13 @@ private:
       return;
     silent_ = 0;
     c.in.append(buffer, static_cast<size_t>(got));
+    auto now = monotonic::now();
     size_t at = 0;
     while (at < c.in.size()) {
       auto end = end_of_reply(c.in, at);
       if (end == 0)
         break;
-      on_reply(c, at);
+      on_reply(c, at, now);
       at = end;
     }
     c.in.erase(0, at);
@@ -192,28 +207,32 @@ private:
       ask(c, s_.pipeline);
   }
 
-  void on_reply(connection& c, size_t at) {
+  void on_reply(connection& c, size_t at, monotonic::time_point now) {
     if (c.in[at] == '-')
       ++errors_[c.in.substr(at + 1, c.in.find(' ', at) - at - 1)];
     if (waits() && ++c.replies < 2)
       return;
     c.replies = 0;
     ++answered_;
-    std::chrono::duration<float, std::milli> took = monotonic::now() - c.sent.front();
+    std::chrono::duration<float, std::milli> took = now - c.sent.front();
     c.sent.pop_front();
-    if (c.in[at] != '-')
-      took_ms_.push_back(took.count());
+    (c.in[at] != '-' ? took_ms_ : refused_ms_).push_back(took.count());
   }
 
   nlohmann::json result() {
     std::chrono::duration<double> took = monotonic::now() - begun_;
     std::sort(took_ms_.begin(), took_ms_.end());
-    auto part = [this](double x) {
-      return took_ms_.empty() ? 0 : took_ms_[static_cast<size_t>(x * static_cast<double>(took_ms_.size() - 1))];
+    std::sort(refused_ms_.begin(), refused_ms_.end());
+    auto part = [](const std::vector<float>& of, double x) {
+      return of.empty() ? 0 : of[static_cast<size_t>(x * static_cast<double>(of.size() - 1))];
     };
-    return {{"requests", answered_}, {"throughput", static_cast<double>(took_ms_.size()) / took.count()},
-            {"p50_ms", part(.5)},    {"p99_ms", part(.99)},
-            {"max_ms", part(1)},     {"errors", errors_},
+    return {{"requests", answered_},
+            {"throughput", static_cast<double>(took_ms_.size()) / took.count()},
+            {"p50_ms", part(took_ms_, .5)},
+            {"p99_ms", part(took_ms_, .99)},
+            {"max_ms", part(took_ms_, 1)},
+            {"refused_p50_ms", part(refused_ms_, .5)},
+            {"errors", errors_},
             {"unsent", unsent_}};
   }
 
@@ -225,7 +244,7 @@ private:
   monotonic::time_point begun_;
   uint64_t asked_ = 0, answered_ = 0, unsent_ = 0, silent_ = 0;
   std::map<std::string, uint64_t> errors_; // By their first word.
-  std::vector<float> took_ms_;
+  std::vector<float> took_ms_, refused_ms_;
 };
 
 } // namespace

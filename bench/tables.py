@@ -65,15 +65,21 @@ def filled(cluster: harness.Cluster, keys: int, value_bytes: int = 100) -> Row:
 
 
 def measured(cluster: harness.Cluster, options: argparse.Namespace, keys: int, value_bytes: int = 100,
-             connections: int = 3 * CLIENTS_PER_NODE) -> Row:
-    """CPU over all nodes, throughput and p99 of both commands."""
+             connections: int = 3 * CLIENTS_PER_NODE, beside: harness.Cluster | None = None) -> Row:
+    """CPU over all nodes, throughput and p99 of both commands; and that CPU in turns with a cluster that has the fewest keys."""
     requests = max(200, min(options.requests // (10 if connections < 10 else 1), VALUES_BYTES_MAX // value_bytes))
     result: Row = {}
+
+    def run(on: harness.Cluster, command: str, of_keys: int) -> Row:
+        return steady.load_and_cpu(steady.pids(on), steady.ports(on), requests, "--command", command, "--keys", of_keys,
+                                   "--value-bytes", value_bytes, "--connections", connections)
     for command in ("GET", "SET"):
-        rows = [steady.load_and_cpu(steady.pids(cluster), steady.ports(cluster), requests, "--command", command, "--keys", keys,
-                                    "--value-bytes", value_bytes, "--connections", connections)
-                for _ in range(options.rounds)]
-        for field in ("cpu_us", "throughput", "p99_ms"):
+        rows = []
+        for _ in range(options.rounds):
+            rows.append(run(cluster, command, keys))
+            if beside is not None:
+                rows[-1]["per cent"] = 100 * rows[-1]["cpu_us"] / run(beside, command, STEPS["keys"][0])["cpu_us"]
+        for field in ("cpu_us", "throughput", "p99_ms", *(["per cent"] if beside is not None else [])):
             result[f"{command} {field}"] = statistics.median(row[field] for row in rows)
         print(".", end="", file=sys.stderr, flush=True)
     return result
@@ -81,12 +87,17 @@ def measured(cluster: harness.Cluster, options: argparse.Namespace, keys: int, v
 
 def steps(options: argparse.Namespace) -> Iterator[Step]:
     few = 100_000
-    with started() as cluster:
+    with started() as cluster, started() as small:
+        filled(small, STEPS["keys"][0])
         for keys in STEPS["keys"]:
             loaded = filled(cluster, keys)
-            yield Step("keys", keys, {**measured(cluster, options, keys), "loaded per s": loaded["throughput"], "MB": memory_mb(cluster)})
+            row = measured(cluster, options, keys, beside=small)
+            yield Step("keys", keys, {**row, "loaded per s": loaded["throughput"], "MB": memory_mb(cluster)})
         restart_with_caches(cluster, keys * KEY_BYTES // 10 >> 20)
-        yield Step("keys, with caches for a tenth of them", keys, {**measured(cluster, options, keys), "MB": memory_mb(cluster)})
+        steady.load(steady.ports(cluster), "--command", "GET", "--keys", keys, "--requests", keys // 10, "--pipeline", 32)  # Fills them.
+        wait_until_idle(steady.pids(cluster), 1)
+        row = measured(cluster, options, keys, beside=small)
+        yield Step("keys, with caches for a tenth of them", keys, {**row, "MB": memory_mb(cluster)})
     for value_bytes in STEPS["value bytes"]:
         with started() as cluster:
             keys = min(few, VALUES_BYTES_MAX // value_bytes)

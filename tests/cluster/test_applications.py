@@ -26,6 +26,9 @@ class Applications(ClusterCase):
     def test_rate_limits(self):
         self.goes_on(PYTHON, "-c", "import limits, redis", program="rate_limits.py")
 
+    def test_results_of_celery(self):
+        self.goes_on(PYTHON, "-c", "import celery, redis", program="celery_results.py")
+
     def test_node_redis(self):
         self.goes_on(NODE, "-e", "require('redis')", program="node_redis.js")
 

@@ -1,0 +1,48 @@
+"""Too much at once (`scripts/bench --overload`): clients that never wait for an answer offer three times what the nodes can do."""
+from __future__ import annotations
+
+import argparse
+import concurrent.futures
+import statistics
+import time
+
+import steady
+import tables
+from measure import verdict
+from strong import Row
+
+TIMES = 3
+THROUGHPUT_MIN = 0.9  # Of the best.
+CALM_AFTER_SECONDS = 2
+
+
+def times(row: Row) -> str:
+    return f"p50 {row['p50_ms']:.1f} ms, p99 {row['p99_ms']:.1f} ms, {row['max_ms']:.0f} ms at most"
+
+
+def measure(options: argparse.Namespace) -> dict[str, Row]:
+    with tables.started() as cluster, concurrent.futures.ThreadPoolExecutor() as pool:
+        def load(*words: object) -> Row:
+            return steady.load(steady.ports(cluster), "--keys", options.keys, *words, tolerated=("BUSY", "TIMEOUT"))
+
+        def with_pipelines() -> float:
+            return load("--pipeline", 128, "--requests", 20 * options.requests)["throughput"]
+        tables.filled(cluster, options.keys)
+        calm = ("--rate", 2000, "--seconds", 3)
+        rows = {"before": load(*calm)}
+        best = with_pipelines()
+        seconds = ("--seconds", options.overload_seconds)
+        other = pool.submit(load, "--command", "GET", "--connections", 3, "--rate", 30, *seconds)
+        rows["too much"] = much = load("--rate", round(TIMES * best), *seconds)
+        rows["another client meanwhile"] = other.result()
+        much["MB"] = max(node.peak_mb() for node in cluster)
+        time.sleep(CALM_AFTER_SECONDS)
+        rows[f"{CALM_AFTER_SECONDS} s later"] = load(*calm)
+        much["share"] = much["throughput"] / statistics.mean([best, with_pipelines()])  # The machine's speed drifts.
+    for name, row in rows.items():
+        print(f"{name:<26}{row['throughput']:>9,.0f} /s   {times(row)}   {row['BUSY']:,.0f} BUSY, {row['TIMEOUT']:,.0f} TIMEOUT")
+    print(f"{much['share']:.2f} of the throughput with pipelines   target at least {THROUGHPUT_MIN}: "
+          f"{verdict(much['share'] >= THROUGHPUT_MIN)}")
+    print(f"refused after {much['refused_p50_ms']:.0f} ms (p50); {much['unsent']:,.0f} could not be sent; "
+          f"a node had {much['MB']:.0f} MB at most")
+    return rows
