@@ -29,7 +29,7 @@ script_runner::script_runner(limits l) : limits_(l) {}
 script_runner::~script_runner() = default;
 
 bool script_runner::is_slow(std::string_view script) const {
-  // One call of these may take seconds, and nothing interrupts it.
+  // One call of these may take far longer than an instruction.
   for (std::string_view word : {"find", "match", "gsub", "sort"})
     if (script.find(word) != std::string_view::npos)
       return true;

@@ -9,8 +9,7 @@
 
 namespace crema {
 
-/// Instructions and time are checked after every thousand instructions. A single call of a string function is never
-/// interrupted: string.find with a pattern like ".-.-.-x" in a long text may take far longer, as in Redis.
+/// Instructions and time are checked after every thousand instructions, and before each search for a pattern.
 struct script_limits {
   uint64_t instructions_max = 1'000'000'000;
   /// What the script holds itself, and the keys it has read or changed. There may be as much garbage as what it holds.

@@ -36,6 +36,8 @@ public:
 
   /// Memory that the script may still take.
   size_t room() const;
+  /// For one search of a pattern: each takes as long as some four instructions.
+  uint64_t steps_max() const { return instructions_max_ / 4; }
   bool stopped() const { return stopped_ != cause::none; }
   bool ran_too_far() const { return stopped_ == cause::instructions; }
   size_t heap_bytes() const { return heap_bytes_; }

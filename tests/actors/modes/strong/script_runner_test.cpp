@@ -1,3 +1,4 @@
+#include "actors/modes/strong/script_pattern.hpp"
 #include "actors/modes/strong/script_runner.hpp"
 #include "protocol/modes/strong/request.hpp"
 #include "tests/protocol/modes/strong/redis_process.hpp"
@@ -8,6 +9,7 @@
 #include <chrono>
 #include <map>
 #include <memory>
+#include <random>
 #include <sstream>
 #include <stdexcept>
 #include <string>
@@ -302,6 +304,36 @@ protected:
 TEST_F(ScriptLimits, HoldForInstructions) {
   limits.instructions_max = 100'000;
   expect_stopped(busy, "ran more than 100000 instructions");
+}
+
+TEST_F(ScriptLimits, HoldForPatterns) {
+  limits.instructions_max = 100'000;
+  expect_stopped(
+      {"string.find(('a'):rep(60), ('a?'):rep(60) .. 'b')", "pcall(string.match, ('a'):rep(999), '.-.-.-.-.-b')",
+       "for x in ('a'):rep(999):gmatch('(a*)a*a*a*%1b') do end", "string.gsub(('a'):rep(999), '^a+a+a+a+a+b', '')",
+       "string.find(('a'):rep(1e4), ('a'):rep(1e3) .. 'b', 1, true)"},
+      "ran more than 100000 instructions");
+}
+
+TEST_F(ScriptRunner, CountsTheStepsOfTheSearchThatLuaMakes) {
+  const std::vector<std::string> parts{"a", "b", ".", "%d",  "%A", "[a-b]", "[^a]", "[]%d-]", "*", "+", "-",
+                                       "?", "(", ")", "(.)", "()", "%1",    "%bab", "%f[a]",  "$", "%-"};
+  std::mt19937 random{1};
+  int compared = 0;
+  for (int i = 0; i < 5000; ++i) {
+    std::string text, pattern;
+    for (auto count = random() % 12; count > 0; --count)
+      text += "aabb1-]"[random() % 7];
+    for (auto count = random() % 6; count > 0; --count)
+      pattern += parts[random() % parts.size()];
+    auto ours = count_matches({text, pattern, 0, false, false, UINT64_MAX}, UINT64_MAX);
+    auto luas = eval("return select(2, string.gsub('" + text + "', '" + pattern + "', ''))");
+    if (luas.what == reply::kind::error)
+      continue;
+    ASSERT_EQ(ours, static_cast<uint64_t>(luas.number)) << pattern << " in " << text;
+    ++compared;
+  }
+  EXPECT_GT(compared, 3000);
 }
 
 TEST_F(ScriptLimits, HoldForTime) {
