@@ -56,7 +56,7 @@ using replica_messages =
             ring_published, // ring_taken to the sender.
             stats_request,  // -> stats
             partition_check, // -> partition_compared                       (scrub of a partition with a primary)
-            store_has_room, flush, tick, primary_tick, background_turn, elsewhere_turn,
+            store_has_room, store_has_synced, flush, tick, primary_tick, background_turn, elsewhere_turn,
             stop_request>;  // It saves the clocks, syncs, and quits.
 
 /// Heartbeats and failure detection. Tells `listeners` who is up (peer_liveness) and what peers say of themselves

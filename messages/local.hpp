@@ -77,6 +77,11 @@ struct store_has_room {
   std::string error; ///< Empty: it has.
 };
 
+/// The store -> replica: what was written before it asked is on disk.
+struct store_has_synced {
+  std::string error; ///< Empty: it is.
+};
+
 /// Main -> node -> all: finish what is in flight, then quit.
 struct stop_request {};
 
@@ -149,6 +154,7 @@ struct primary_tick {};
   each(elsewhere_turn) \
   each(reminder) \
   each(store_has_room) \
+  each(store_has_synced) \
   each(look_elsewhere) \
   each(primary_tick) \
   each(roles_wanted)

@@ -73,6 +73,9 @@ public:
     return noted.ok() ? status{} : fail("sync", noted.error);
   }
 
+  void sync_later(const std::function<void(status)>& done) override {
+    syncer_.add([this, done] { done(sync()); });
+  }
   void request_sync() override { background_.request(); }
   status health() const override { return failed_.load(std::memory_order_acquire) ? failure() : status{}; }
   uint64_t written() const override { return database_->db->GetLatestSequenceNumber(); }
@@ -356,6 +359,7 @@ private:
   std::atomic<bool> halted_{false}; ///< Were writers, when last tried?
   reclaimer reclaimer_;             ///< It compacts the database.
   sync_thread background_;          ///< It syncs this.
+  worker_thread syncer_;            ///< The same, for whoever waits for it.
   worker_thread writer_;            ///< Last: it writes what had to wait.
 };
 

@@ -77,6 +77,8 @@ public:
   }
   /// Everything written before the call is on disk when it returns. Thread-safe.
   virtual status sync() = 0;
+  /// The same while the caller goes on: `done` is called when it is on disk, from any thread.
+  virtual void sync_later(const std::function<void(status)>& done) { done(sync()); }
   /// Like sync(), but may do its work in the background. What it cannot do is reported by a later write() or sync().
   virtual void request_sync() = 0;
   /// The error after which nothing is written any more, also one of a sync in the background. Thread-safe.

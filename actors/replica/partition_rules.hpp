@@ -91,7 +91,8 @@ public:
   /// When the shard is to flush at the latest, if something waits for nothing but time.
   virtual std::optional<protocol::monotonic> flush_due() const = 0;
   virtual bool wants_disk() const = 0;
-  /// Everything that was written is on disk.
+  /// Everything that is written now is on disk at the next on_disk().
+  virtual void on_sync() = 0;
   virtual void on_disk() = 0;
   virtual void on_message(node_id from, const protocol::strong::log_message& m, const answer_fn& answer) = 0;
   virtual void on_link(node_id node, bool linked) = 0;

@@ -25,7 +25,7 @@ struct replica_state {
     answer_batch out;
     uint16_t version = message_version_newest; // Of its last batch.
     size_t bytes = 0;
-    size_t expected = 0; // Operations of its batches.
+    size_t expected = 0; // Operations of its batches that are not answered yet, about.
   };
   env_ptr env;
   std::unique_ptr<shard> work;
@@ -64,6 +64,7 @@ struct replica_state {
   caf::actor ring_manager; // Who has told a ring; null until then.
   replica_links links;     // To those of other nodes.
   bool leaves = false;     // The node is drained: others are to be primaries.
+  bool stops = false;      // When what it has taken is on disk.
   bool ticks = false;      // While there are partitions with primaries.
 };
 using replica_self = caf::stateful_actor<replica_state, loop_actor>*;
@@ -73,6 +74,7 @@ namespace {
 void send_answers(replica_self self, replica_state::sender& s) {
   if (s.out.answers.empty())
     return;
+  s.expected -= std::min(s.expected, s.out.answers.size());
   s.out.version = s.version;
   s.out.epoch = self->state.work->epoch();
   s.out.from = self->state.env->self;
@@ -148,6 +150,15 @@ void want_flush(replica_self self) {
   self->send(self, flush{});
 }
 
+/// What a thread of the store calls when it has done something for this replica.
+template <class Message>
+std::function<void(storage::status)> told_by(replica_self self) {
+  return [me = self->address()](const storage::status& outcome) {
+    if (auto to = caf::actor_cast<caf::strong_actor_ptr>(me)) // It may have died meanwhile.
+      caf::anon_send(caf::actor_cast<caf::actor>(to), Message{outcome.error});
+  };
+}
+
 void want_reminder(replica_self self) {
   constexpr std::chrono::microseconds least{50};
   auto& st = self->state;
@@ -159,20 +170,11 @@ void do_flush(replica_self self) {
   auto& st = self->state;
   st.flush_pending = false;
   auto began = self->clock().now();
-  auto send_out = [self, &st] {
-    send_all(self);
-    st.links.send(self, *st.env, st.work->epoch(), st.work->outgoing());
-  };
   auto done = st.work->flush(answers(self));
-  send_out(); // Before the fsync: the other owners can work meanwhile.
-  if (done.ok() && st.work->needs_sync()) {
-    if (self->on_loop()) {
-      self->stay_away(true);
-      return want_flush(self);
-    }
-    done = st.work->sync(answers(self));
-    send_out();
-  }
+  send_all(self);
+  st.links.send(self, *st.env, st.work->epoch(), st.work->outgoing());
+  if (done.ok() && st.work->needs_sync())
+    st.work->begin_sync(told_by<store_has_synced>(self));
   if (!st.work->waiting() && !st.work->owes_answers()) // Else some are still to be answered.
     st.senders.clear();
   if (done.ok())
@@ -413,7 +415,6 @@ bool take(replica_self self, const caf::strong_actor_ptr& from, replica_batch& b
   }
   batch.ops.clear();
   if (auto slow = st.work->take_put_off(); !slow.empty()) {
-    st.senders[source].expected -= slow.size();
     auto again = batch;
     for (auto& [from_here, op] : slow)
       again.ops.push_back(std::move(op));
@@ -425,8 +426,8 @@ bool take(replica_self self, const caf::strong_actor_ptr& from, replica_batch& b
 
 void on_batch(replica_self self, const caf::strong_actor_ptr& from, replica_batch& batch) {
   auto& st = self->state;
-  if (!st.env->speaks.include(batch.version))
-    return; // An answer would have to be in that version.
+  if (st.stops || !st.env->speaks.include(batch.version)) // An answer would have to be in that version.
+    return;
   if (batch.epoch > st.work->epoch())
     return wait_for_ring(self, from, std::move(batch));
   if (self->on_loop() &&
@@ -440,7 +441,7 @@ void on_batch(replica_self self, const caf::strong_actor_ptr& from, replica_batc
 /// From another replica of partitions that are here.
 void on_log_batch(replica_self self, log_batch& x) {
   auto& st = self->state;
-  if (!st.env->speaks.include(x.version))
+  if (st.stops || !st.env->speaks.include(x.version))
     return;
   if (x.epoch > st.work->epoch() || st.links.waits_for_ring()) { // Its sender counts on roles that are not known yet.
     st.links.wait_for_ring(std::move(x));
@@ -487,10 +488,22 @@ void stop(replica_self self) {
     job();
   st.background.clear();
   do_flush(self);
+  st.stops = true; // No more is taken, so syncs come to an end.
+  if (st.work->syncing())
+    return;
   auto closed = st.work->close();
   if (!closed.ok())
     return fail(self, closed);
   self->quit(caf::exit_reason::user_shutdown);
+}
+
+void on_synced(replica_self self, const std::string& error) {
+  if (!error.empty())
+    return fail(self, {error});
+  self->state.work->on_synced(answers(self));
+  if (self->state.stops)
+    return stop(self);
+  want_flush(self);
 }
 
 caf::behavior replica(caf::stateful_actor<replica_state, loop_actor>* self, const env_ptr& env,
@@ -500,14 +513,12 @@ caf::behavior replica(caf::stateful_actor<replica_state, loop_actor>* self, cons
   drop_unexpected(self, env);
   st.work = std::make_unique<shard>(env, options.store, options.id, options.index, options.count, *options.clocks,
                                     options.directory);
-  st.work->wait_with([me = self->address()](const storage::status& written) {
-    if (auto to = caf::actor_cast<caf::strong_actor_ptr>(me)) // It may have died meanwhile.
-      caf::anon_send(caf::actor_cast<caf::actor>(to), store_has_room{written.error});
-  });
+  st.work->wait_with(told_by<store_has_room>(self));
   return behavior_of<replica_messages>(
       [self](replica_batch& batch) { on_batch(self, self->current_sender(), batch); },
       [self](flush) { do_flush(self); },
       [self](log_batch& x) { on_log_batch(self, x); }, // CAF tries them in this order.
+      [self](const store_has_synced& x) { on_synced(self, x.error); },
       [self](reminder) {
         self->state.reminder_pending = false;
         if (self->state.work->flush_due())

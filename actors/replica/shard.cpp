@@ -278,19 +278,18 @@ storage::status shard::flush(const answer_fn& answer) {
   return {};
 }
 
-storage::status shard::sync(const answer_fn& answer) {
-  auto done = store_->sync();
-  if (!done.ok())
-    return done;
+void shard::begin_sync(const std::function<void(storage::status)>& done) {
+  syncing_ = std::exchange(synced_, {});
+  tell_partitions([](own_partitions& x) { x.on_sync(); });
+  store_->sync_later(done);
+}
+
+void shard::on_synced(const answer_fn& answer) {
   ++syncs_;
-  for (auto& w : synced_)
+  for (auto& w : *syncing_)
     answer(w.source, std::move(w.answer));
-  synced_.clear();
-  tell_partitions([&answer](own_partitions& x) {
-    x.on_disk();
-    x.answer(answer);
-  });
-  return {};
+  syncing_.reset();
+  tell_partitions([](own_partitions& x) { x.on_disk(); });
 }
 
 void shard::answer_reads(const answer_fn& answer) {

@@ -88,10 +88,12 @@ public:
   /// With their sources.
   std::vector<std::pair<size_t, replica_op>> take_put_off() { return std::exchange(put_off_, {}); }
   [[nodiscard]] storage::status on_room(storage::status written, const answer_fn& answer);
-  /// Is a step 4 due?
+  /// Is a step 4 due? Not while one is under way, nor while a batch waits: what it would confirm is not written.
   bool needs_sync() const;
-  /// Step 4; to be called when the answers of flush() have been sent.
-  [[nodiscard]] storage::status sync(const answer_fn& answer);
+  /// Step 4, while everything else goes on. `done` is called from any thread, and on_synced() is to be called then.
+  void begin_sync(const std::function<void(storage::status)>& done);
+  void on_synced(const answer_fn& answer);
+  bool syncing() const { return syncing_.has_value(); }
   // Partitions whose replicas speak to each other.
   void on_message(node_id from, const protocol::strong::log_message& m, const answer_fn& answer);
   void on_link(node_id node, bool linked);
@@ -279,7 +281,8 @@ private:
   bool waiting_ = false;                              // The batch does, for the store.
   std::map<vnode_id, protocol::dot_clock> unwritten_; // What it logs; by the place of the vnode.
   std::vector<write_answer> writes_;                  // Applied in batch_; answered when it is written.
-  std::vector<write_answer> synced_;                  // Written; answered after the fsync.
+  std::vector<write_answer> synced_;                  // Written; answered after the next fsync,
+  std::optional<std::vector<write_answer>> syncing_;  // or after the one that is under way.
   std::vector<read> reads_;
   log_outbox outgoing_;
   uint64_t dots_caught_up_ = 0, filled_ = 0, resumed_ = 0, trimmed_ = 0, cleaned_ = 0, closed_ = 0, dropped_ = 0,

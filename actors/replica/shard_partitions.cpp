@@ -17,6 +17,8 @@ void shard::collect() {
 }
 
 bool shard::needs_sync() const {
+  if (waiting_ || syncing_)
+    return false;
   auto wanted = !synced_.empty();
   tell_partitions([&wanted](const own_partitions& x) { wanted = wanted || x.wants_disk(); });
   return wanted;
@@ -33,7 +35,7 @@ std::optional<protocol::monotonic> shard::flush_due() const {
 }
 
 bool shard::owes_answers() const {
-  auto owes = false;
+  auto owes = syncing_ || !synced_.empty();
   tell_partitions([&owes](const own_partitions& x) { owes = owes || x.owes_answers(); });
   return owes;
 }

@@ -1,5 +1,6 @@
 // A store that makes writes wait (as RocksDB does while its flushes lag behind) holds up nobody who reads.
 #include "apps/simulation/world.hpp"
+#include "protocol/modes/strong/request.hpp"
 
 #include <gtest/gtest.h>
 
@@ -100,6 +101,29 @@ TEST_P(WriteStall, AContextReadMeanwhileDoesNotClaimWhatWaits) {
   run(seconds{1});
   auto all = values(read);
   EXPECT_EQ(std::count(all.begin(), all.end(), "unseen"), 1) << "a write was lost that nobody had seen";
+}
+
+TEST(StrongWriteStall, NobodyConfirmsAnEntryThatWaitsForHisStore) {
+  for (size_t stalled = 0; stalled < 3; ++stalled) {
+    auto options = three_nodes(conflict_rule::lww);
+    auto& bucket = options.cluster.buckets.front();
+    bucket.mode = *protocol::mode_named("strong");
+    bucket.sloppy = false;
+    world w{options};
+    ASSERT_TRUE(w.run_until(w.now() + seconds{6}));
+    w.stall_writes(stalled, milliseconds{900});
+    client_request r;
+    r.what = client_request::kind::run;
+    r.key = "k";
+    r.value = protocol::strong::encode_command({"SET", "k", "v"});
+    std::optional<errc> got;
+    ASSERT_TRUE(w.submit(
+        0, r, [&got](const client_reply& x) { got = x.status; }, [] {}));
+    ASSERT_TRUE(w.run_until(w.now() + milliseconds{500}));
+    EXPECT_FALSE(got) << "node " << stalled << " has not written it";
+    ASSERT_TRUE(w.run_until(w.now() + seconds{3}));
+    EXPECT_EQ(got, errc::ok);
+  }
 }
 
 INSTANTIATE_TEST_SUITE_P(Rules, WriteStall, testing::Values(conflict_rule::lww, conflict_rule::siblings));

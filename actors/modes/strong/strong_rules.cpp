@@ -197,8 +197,10 @@ void strong_rules::on_written() {
   auto now = room_.env().own_time();
   for (auto* x : busy_) {
     x->partition->on_written(now, sender(*x));
-    if (x->partition->wants_disk() && !needs_fsync(*x))
+    if (x->partition->wants_disk() && !needs_fsync(*x)) {
+      x->partition->on_sync();
       x->partition->on_disk(now, sender(*x));
+    }
   }
 }
 
@@ -206,12 +208,18 @@ bool strong_rules::wants_disk() const {
   return std::any_of(busy_.begin(), busy_.end(), [](const held* x) { return x->partition->wants_disk(); });
 }
 
+void strong_rules::on_sync() {
+  for (auto* x : busy_)
+    if (x->partition->wants_disk())
+      x->partition->on_sync();
+}
+
 void strong_rules::on_disk() {
   if (busy_.empty())
     return;
   auto now = room_.env().own_time();
   for (auto* x : busy_)
-    if (x->partition->wants_disk())
+    if (x->partition->syncs())
       x->partition->on_disk(now, sender(*x));
 }
 

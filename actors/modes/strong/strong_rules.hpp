@@ -36,6 +36,7 @@ public:
     return busy_.empty() ? std::nullopt : pace_.waits_until();
   }
   bool wants_disk() const override;
+  void on_sync() override;
   void on_disk() override;
   void on_message(node_id from, const protocol::strong::log_message& m, const answer_fn& answer) override;
   void on_link(node_id node, bool linked) override;

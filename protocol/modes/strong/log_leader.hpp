@@ -41,8 +41,9 @@ public:
   void on_ring(const partition_roles& roles, std::set<node_id> owners, monotonic now);
   /// The primary's own entry has been written: the others get it.
   void send_entry(log_entry x, monotonic now, const send_fn& send);
-  /// All that is written is on this node's disk.
-  void on_disk() { own_ = copy_.last(); }
+  /// All that is written now is on this node's disk at the next on_disk().
+  void on_sync() { syncing_ = copy_.last(); }
+  void on_disk() { own_ = syncing_; }
   void on_message(node_id from, const log_message& m, monotonic now, const send_fn& send);
   /// A new link, or none any more: what was on its way is lost.
   void on_link(node_id node, bool linked, monotonic now);
@@ -108,6 +109,7 @@ private:
   std::set<node_id> owners_; // That are to be in sync.
   flat_map<node_id, follower> followers_;
   position last_sent_;                   // An own entry, or what was found.
+  position syncing_;                     // On its way to the disk.
   position own_;                         // On this node's disk.
   position had_;                         // By all owners in sync;
   position committed_;                   // and nobody reads without knowing of it.

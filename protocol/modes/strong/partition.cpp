@@ -134,9 +134,18 @@ void partition::on_written(monotonic now, const send_fn& send) {
   written_.reset();
 }
 
-void partition::on_disk(monotonic now, const send_fn& send) {
+void partition::on_sync() {
   wants_disk_ = false;
-  if (auto owed = std::exchange(owed_, nullptr))
+  syncs_ = true;
+  if (owed_)
+    owed_at_disk_ = std::move(owed_);
+  if (leader_)
+    leader_->on_sync();
+}
+
+void partition::on_disk(monotonic now, const send_fn& send) {
+  syncs_ = false;
+  if (auto owed = std::exchange(owed_at_disk_, nullptr))
     send(owed->first, owed->second);
   if (leader_) {
     leader_->on_disk();

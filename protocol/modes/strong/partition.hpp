@@ -2,7 +2,7 @@
 // other, and answers when their changes are committed. What it collects between two writes of its store is one entry of
 // the log.
 //
-//   run() ... ──▶ collect() ──▶ (the store writes) ──▶ on_written() ──▶ (the disk) ──▶ on_disk() ──▶ take_answers()
+//   run() ... ──▶ collect() ──▶ (the store writes) ──▶ on_written() ──▶ on_sync() ──▶ on_disk() ──▶ take_answers()
 //                                                       entries to backups ──▶ on_message(taken)
 #pragma once
 
@@ -103,13 +103,16 @@ public:
   /// Do other owners still lack something that was collected before?
   bool awaits_others() const { return leader_ && leader_->committed() < copy_.last(); }
   void on_written(monotonic now, const send_fn& send);
-  /// What was written is on disk.
+  /// What is written begins its way to the disk. More may be written meanwhile.
+  void on_sync();
+  /// What was written before on_sync() is on disk.
   void on_disk(monotonic now, const send_fn& send);
   bool wants_disk() const { return wants_disk_; }
+  bool syncs() const { return syncs_; }
   /// Does somebody wait for an answer?
   bool owes_answers() const { return !writes_.empty() || !reads_.empty() || !early_.empty(); }
   /// Is something to be written, or awaited?
-  bool is_busy() const { return owes_answers() || wants_disk_ || !collected_.empty(); }
+  bool is_busy() const { return owes_answers() || wants_disk_ || syncs_ || !collected_.empty(); }
   void on_message(node_id from, const log_message& m, monotonic now, const send_fn& send);
   /// Must what was collected be written before? Entries and what is said of them, which are most, need no look at it.
   bool reads_for(node_id from, const log_message& m) const;
@@ -196,9 +199,9 @@ private:
   script_fn scripts_;
   std::function<bool(const std::string&)> has_;
   bool strayed_ = false; // The request that is carried out has asked for a key of another partition.
-  bool wants_disk_ = false;
+  bool wants_disk_ = false, syncs_ = false;
   // A backup's newest answer to its primary; it leaves when what it says is on disk.
-  std::unique_ptr<std::pair<node_id, log_message>> owed_;
+  std::unique_ptr<std::pair<node_id, log_message>> owed_, owed_at_disk_;
 
   bool damaged_ = false; // Most others hold something else: it takes a copy from the next primary.
 

@@ -14,6 +14,12 @@
 namespace crema {
 namespace {
 
+/// The store in memory does it at once.
+void sync_now(shard& work, const answer_fn& answer) {
+  work.begin_sync([](const storage::status& synced) { EXPECT_TRUE(synced.ok()); });
+  work.on_synced(answer);
+}
+
 using protocol::encode_lww;
 
 constexpr uint64_t wall = 1'700'000'000'000'000;
@@ -115,7 +121,7 @@ TEST_F(Shard, HasToMeetTheOwnersOfEachPlanAnew) {
   auto reported = [this] {
     work_.begin_report({}, answer_);
     EXPECT_TRUE(work_.flush(answer_).ok());
-    EXPECT_TRUE(work_.sync(answer_).ok());
+    sync_now(work_, answer_);
     auto report = work_.take_report();
     for (const auto& [note, facts] : report ? report->changed : decltype(report->changed){})
       if (note.id == here)
@@ -163,7 +169,7 @@ protected:
   std::optional<protocol::vnode_state> state() {
     work_->begin_report({}, answer_);
     EXPECT_TRUE(work_->flush(answer_).ok());
-    EXPECT_TRUE(work_->sync(answer_).ok());
+    sync_now(*work_, answer_);
     auto report = work_->take_report();
     for (const auto& [note, facts] : report ? report->changed : decltype(report->changed){})
       if (note.id == event)
@@ -426,7 +432,7 @@ protected:
     for (int round = 0; round < 20; ++round) {
       of.work->begin_report({}, of.answer);
       EXPECT_TRUE(of.work->flush(of.answer).ok());
-      EXPECT_TRUE(of.work->sync(of.answer).ok());
+      sync_now(*of.work, of.answer);
       of.work->take_report();
     }
   }

@@ -68,6 +68,7 @@ TEST_F(StrongLeader, CommitsNothingWithoutAnOwnerThatMayStillRead) {
   log_entry entry;
   entry.at = {1, 1};
   copy.append(entry);
+  x.on_sync();
   x.on_disk();
   x.look(seconds{2});
   EXPECT_EQ(x.committed(), position{});

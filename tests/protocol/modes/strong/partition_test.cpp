@@ -57,6 +57,25 @@ TEST(StrongPartition, GetsACopyOfWhatMostOwnersHoldWhereADiskHasChangedSomething
   }
 }
 
+TEST(StrongPartition, AnswersNothingThatWasWrittenAfterItsSyncBegan) {
+  constexpr node_id self{0};
+  constexpr std::chrono::seconds now{1};
+  memory_log_store store;
+  node_leases leases{self, lease_times{}, 1, now};
+  partition x{self, leases, store, {}, true, {}};
+  x.on_ring({{1, 1, self, {self}}, {self}, {self}, self}, now);
+  for (uint64_t number = 1; number <= 3; ++number) {
+    x.on_sync();
+    x.run({0, number}, 1, number, {{{"INCR", "k"}}, false, {}}, 1000, now);
+    x.collect();
+    x.on_written(now, {});
+    x.on_disk(now, {});
+    auto answers = x.take_answers(now);
+    EXPECT_EQ(answers.empty() ? 0 : answers.back().to.request, number - 1);
+    EXPECT_TRUE(x.wants_disk());
+  }
+}
+
 TEST(StrongPartition, RemovesWhatHasExpiredThoughNobodyAsks) {
   constexpr node_id self{0};
   constexpr std::chrono::seconds now{1};
@@ -68,6 +87,7 @@ TEST(StrongPartition, RemovesWhatHasExpiredThoughNobodyAsks) {
   x.run({0, 1}, 1, 1, {{{"SET", "k", "v", "PX", "500"}}, false, {}}, 1000, now);
   x.collect();
   x.on_written(now, nobody);
+  x.on_sync();
   x.on_disk(now, nobody);
   EXPECT_EQ(x.take_answers(now).size(), 1U);
   x.clean(1499);

@@ -170,10 +170,15 @@ private:
   }
   void sync(node& n) {
     for (size_t p = 0; p < partitions; ++p) {
-      if (!n.unsynced[p])
-        continue;
-      n.unsynced[p] = false;
-      n.stores[p].sync();
+      if (!n.replicas[p]->syncs()) {
+        if (!n.unsynced[p])
+          continue;
+        n.unsynced[p] = false;
+        n.stores[p].sync();
+        n.replicas[p]->on_sync();
+        if (chance(.3))
+          continue; // It hears of it later, and more is written meanwhile.
+      }
       n.replicas[p]->on_disk(clock(n), sender(n, p));
       answer(n, p);
     }

@@ -1,0 +1,12 @@
+/* Preloaded: fdatasync() waits as long as the file exists that HOLD_FILE names. */
+#define _GNU_SOURCE
+#include <stdlib.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+int fdatasync(int descriptor) {
+  const char* file = getenv("HOLD_FILE");
+  while (file != NULL && access(file, F_OK) == 0)
+    usleep(1000);
+  return (int)syscall(SYS_fdatasync, descriptor);
+}
