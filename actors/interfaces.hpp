@@ -36,7 +36,7 @@ using coordinator_messages =
 /// single key at once.
 using replica_messages =
     accepts<replica_batch,  // -> answer_batch to the sender, one or several.
-            reminder,       // From itself: a round of strong writes has waited long enough.
+            reminder,       // From itself: some writes may have waited long enough.
             clock_request,  // -> clock_reply
             page_request,   // -> page_message                              (catch-up)
             page_message,   // -> page_applied

@@ -26,7 +26,7 @@ def measure(options: argparse.Namespace) -> dict[str, Row]:
             return steady.load(steady.ports(cluster), "--keys", options.keys, *words, tolerated=("BUSY", "TIMEOUT"))
 
         def with_pipelines() -> float:
-            return load("--pipeline", 128, "--requests", 20 * options.requests)["throughput"]
+            return float(load("--pipeline", 128, "--requests", 20 * options.requests)["throughput"])
         tables.filled(cluster, options.keys)
         calm = ("--rate", 2000, "--seconds", 3)
         rows = {"before": load(*calm)}

@@ -65,9 +65,10 @@ struct client_request {
   uint64_t explain_after_us = 0;
   /// In a bucket with sessions: what this one has seen (docs/causal.md).
   struct session {
-    timestamp latest = 0; ///< What is written is later.
-    std::string of_key;   ///< Encoded clock: whoever answers has to know that. Empty: nothing.
-    std::string past;     ///< put, remove: goes with the write (protocol/data/past.hpp).
+    timestamp latest = 0;  ///< What is written is later.
+    std::string of_key;    ///< Encoded clock: whoever answers has to know that. Empty: nothing.
+    std::string past;      ///< put, remove: goes with the write (protocol/data/past.hpp).
+    uint32_t pause_ms = 0; ///< get: the key changes too fast to be read together with others. Its writes are to wait.
   } seen;
 
   bool begins_with_read() const { return what == kind::get || what == kind::amend || read_first; }

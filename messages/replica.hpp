@@ -36,6 +36,8 @@ struct replica_op {
     /// As `put`, but `data` is the register that was read, whose value is to have another expiry. Answered with what
     /// the key holds by now, if that value has been replaced. Since version 16.
     amend = 8,
+    /// Give no write of the key for `ttl_ms` (actors/replica/paused_keys.hpp). Not answered. Since version 17.
+    pause = 9,
   };
   uint64_t request = 0; ///< The coordinator's; comes back in the answer.
   kind what = kind::get;

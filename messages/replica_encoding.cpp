@@ -10,6 +10,7 @@
 //             everywhere  bytes clocks, since version 15
 //             run    bytes request | u64 client | varint number, since version 15
 //             look   bytes request | varint reign | varint index, since version 15
+//             pause  varint milliseconds, since version 17
 //   answer    kind | varint request, and then
 //             given   u64 replica id | varint counter | u64 time | bytes delta
 //             written varint time
@@ -104,6 +105,8 @@ void write(byte_writer& out, const replica_op& x, uint16_t version) {
     out.bytes(data);
     out.varint(dot_replica);
     out.varint(dot_counter);
+  } else if (what == kind::pause) {
+    out.varint(ttl_ms);
   } else if (what == kind::everywhere) {
     out.bytes(data);
   } else if (with_context) {
@@ -172,7 +175,7 @@ bool read(byte_reader& in, replica_op& x, uint16_t version) {
   using kind = replica_op::kind;
   auto head = in.u8();
   auto what = head & kind_mask;
-  if (what > newest_of(version, kind::digest, kind::look, kind::amend))
+  if (what > newest_of(version, kind::digest, kind::look, version < first_with_pauses ? kind::amend : kind::pause))
     return false;
   x.what = static_cast<kind>(what);
   if ((head & ~kind_mask & ~flags_of(x.what)) != 0)
@@ -208,6 +211,8 @@ bool read(byte_reader& in, replica_op& x, uint16_t version) {
     x.data = in.bytes();
     x.dot_replica = in.varint();
     x.dot_counter = in.varint();
+  } else if (x.what == kind::pause) {
+    x.ttl_ms = in.varint();
   } else if (x.what == kind::everywhere) {
     x.data = in.bytes();
   } else if (x.has_context) {

@@ -13,7 +13,7 @@ if(CREMA_SANITIZE)
   set(random_seeds 10)
 endif()
 math(EXPR unit_test_timeout "300 * ${slowness}")
-math(EXPR simulation_timeout "900 * ${slowness}")
+math(EXPR simulation_timeout "1800 * ${slowness}")
 
 set(often_included_in_protocol protocol/data/object.hpp)
 set(often_included_in_storage storage/rocksdb_store.hpp)

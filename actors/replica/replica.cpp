@@ -1,6 +1,7 @@
 #include "actors/errors.hpp"
 #include "actors/interfaces.hpp"
 #include "actors/link/loop_actor.hpp"
+#include "actors/replica/paused_keys.hpp"
 #include "actors/replica/replica_links.hpp"
 #include "actors/replica/shard.hpp"
 #include "protocol/data/vnode_clocks.hpp"
@@ -49,6 +50,7 @@ struct replica_state {
   static constexpr std::chrono::milliseconds flush_max{20};
   static constexpr std::chrono::seconds away_for{1};
   time_point away_until{};
+  paused_keys paused;
   uint64_t refused_late = 0;
   static constexpr size_t early_bytes_max = size_t{32} << 20; ///< Of those that wait for a ring.
   struct early_batch {
@@ -159,11 +161,24 @@ std::function<void(storage::status)> told_by(replica_self self) {
   };
 }
 
+/// For writes that wait for nothing but time. It comes after a millisecond at the latest: more may be due by then.
 void want_reminder(replica_self self) {
-  constexpr std::chrono::microseconds least{50};
+  constexpr protocol::monotonic least = std::chrono::microseconds{50}, most = std::chrono::milliseconds{1};
   auto& st = self->state;
-  if (auto due = st.work->flush_due(); due && !std::exchange(st.reminder_pending, true))
-    self->delayed_send(self, std::max<protocol::monotonic>(*due - st.env->own_time(), least), reminder{});
+  auto due = st.work->flush_due();
+  if ((due || st.paused.due()) && !std::exchange(st.reminder_pending, true))
+    self->delayed_send(self, due ? std::clamp(*due - st.env->own_time(), least, most) : most, reminder{});
+}
+
+void on_reminder(replica_self self) {
+  auto& st = self->state;
+  st.reminder_pending = false;
+  auto is_over = [now = st.env->own_time()](auto due) { return due && now >= *due; };
+  if (is_over(st.paused.due()))
+    st.paused.end();
+  if (is_over(st.work->flush_due()))
+    return want_flush(self);
+  want_reminder(self);
 }
 
 void do_flush(replica_self self) {
@@ -371,22 +386,40 @@ void wait_for_ring(replica_self self, const caf::strong_actor_ptr& from, replica
 
 void on_batch(replica_self self, const caf::strong_actor_ptr& from, replica_batch& batch);
 
+/// What handles some operations of a batch later. @pre the batch has none left.
+std::function<void()> taking_again(replica_self self, const caf::strong_actor_ptr& from, replica_batch batch,
+                                   std::vector<replica_op> ops) {
+  batch.ops = std::move(ops);
+  return [self, from, again = std::move(batch)]() mutable { on_batch(self, from, again); };
+}
+
+/// @returns whether the operation is one that is not answered.
+bool take_note(replica_state& st, uint64_t epoch, const replica_op& op) {
+  if (op.what == replica_op::kind::pause)
+    st.paused.pause(op, st.env->own_time());
+  if (op.what == replica_op::kind::everywhere)
+    for (const auto& [vnode, writes] : protocol::decode_clocks(op.data).value_or(protocol::vnode_clocks{}))
+      if (!st.work->stale(epoch, vnode.partition)) // Else it says so of other owners.
+        st.work->note_everywhere(vnode, writes);
+  return op.what == replica_op::kind::pause || op.what == replica_op::kind::everywhere;
+}
+
 /// Leaves in the batch what has to wait for the store: writes, and none overtakes another. @returns whether all is
 /// done.
 /// @param first nothing waits that came before the batch.
 bool take(replica_self self, const caf::strong_actor_ptr& from, replica_batch& batch, bool first) {
   auto& st = self->state;
-  std::vector<replica_op> later;
+  std::vector<replica_op> later, paused, slow;
   auto source = source_of(self, from);
   st.senders[source].version = batch.version;
   st.senders[source].expected += batch.ops.size();
   auto late = is_late(self, batch.heard);
   st.work->hurry(self->on_loop());
   for (auto& op : batch.ops) {
-    if (op.what == replica_op::kind::everywhere) {
-      for (const auto& [vnode, writes] : protocol::decode_clocks(op.data).value_or(protocol::vnode_clocks{}))
-        if (!st.work->stale(batch.epoch, vnode.partition)) // Else it says so of other owners.
-          st.work->note_everywhere(vnode, writes);
+    if (take_note(st, batch.epoch, op))
+      continue;
+    if (st.paused.holds_up(op)) {
+      paused.push_back(std::move(op));
       continue;
     }
     auto status = st.work->stale(batch.epoch, op.partition)         ? errc::stale_epoch
@@ -414,12 +447,12 @@ bool take(replica_self self, const caf::strong_actor_ptr& from, replica_batch& b
     st.refused_late += status == errc::late ? 1 : 0;
   }
   batch.ops.clear();
-  if (auto slow = st.work->take_put_off(); !slow.empty()) {
-    auto again = batch;
-    for (auto& [from_here, op] : slow)
-      again.ops.push_back(std::move(op));
-    do_elsewhere(self, [self, from, again = std::move(again)]() mutable { on_batch(self, from, again); });
-  }
+  for (auto& [from_here, op] : st.work->take_put_off())
+    slow.push_back(std::move(op));
+  if (!slow.empty())
+    do_elsewhere(self, taking_again(self, from, batch, std::move(slow)));
+  if (!paused.empty())
+    st.paused.afterwards(taking_again(self, from, batch, std::move(paused)));
   batch.ops = std::move(later);
   return batch.ops.empty();
 }
@@ -487,6 +520,7 @@ void stop(replica_self self) {
   for (auto& job : st.background) // Who waits for it would not hear that nothing comes.
     job();
   st.background.clear();
+  st.paused.end();
   do_flush(self);
   st.stops = true; // No more is taken, so syncs come to an end.
   if (st.work->syncing())
@@ -518,12 +552,7 @@ caf::behavior replica(caf::stateful_actor<replica_state, loop_actor>* self, cons
       [self](replica_batch& batch) { on_batch(self, self->current_sender(), batch); },
       [self](flush) { do_flush(self); },
       [self](log_batch& x) { on_log_batch(self, x); }, // CAF tries them in this order.
-      [self](const store_has_synced& x) { on_synced(self, x.error); },
-      [self](reminder) {
-        self->state.reminder_pending = false;
-        if (self->state.work->flush_due())
-          want_flush(self);
-      },
+      [self](const store_has_synced& x) { on_synced(self, x.error); }, [self](reminder) { on_reminder(self); },
       [self](background_turn) { on_background_turn(self); }, [self](elsewhere_turn) { on_elsewhere_turn(self); },
       [self](const store_has_room& x) { on_room(self, x.error); },
       [self, store = options.store](tick) { on_tick(self, *store); },

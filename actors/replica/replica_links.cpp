@@ -17,9 +17,10 @@ void replica_links::send(caf::event_based_actor* self, const node_env& env, uint
   });
   for (auto& [to, all] : by_replica) {
     const auto& p = peers_.at(to.first);
+    auto bytes_max = p.version >= first_with_pieces ? env.pages.piece_bytes : SIZE_MAX;
     std::string count;
     protocol::byte_writer{count}.varint(all.count);
-    for (auto& piece : protocol::cut_into_pieces(count + std::move(all.bytes), env.pages.piece_bytes)) {
+    for (auto& piece : protocol::cut_into_pieces(count + std::move(all.bytes), bytes_max)) {
       log_batch batch;
       batch.version = p.version;
       batch.epoch = epoch;

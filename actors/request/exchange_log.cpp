@@ -24,6 +24,7 @@ const char* name_of(replica_op::kind what) {
   case replica_op::kind::run:
     return "run";
   case replica_op::kind::everywhere:
+  case replica_op::kind::pause:
     return "everywhere";
   case replica_op::kind::look:
     return "look";

@@ -185,8 +185,10 @@ struct workload::impl {
     if (!in_session(r))
       return;
     std::string why;
-    if (c.random.one_in(8))
+    if (c.random.one_in(8)) {
       c.session = *protocol::causal::session::resume("simulated", c.session.token("simulated"), why);
+      r.seen.pause_ms = r.what == kind::get ? 8 : 0; // As a part of an MGET whose keys keep changing.
+    }
     auto& seen = c.session.seen();
     w.settle(c.node, seen);
     if (auto wanted = seen.of_key(vnode_of(r), r.key); !wanted.empty())

@@ -77,11 +77,15 @@ std::vector<client_session::read_again> client_session::take(place at, const cli
 }
 
 std::optional<std::vector<client_session::read_again>> client_session::compare(uint64_t sequence) {
+  constexpr uint32_t rounds_per_step = 4; // The first ones without a pause; then it doubles until it is long enough.
+  auto pause_ms = (1U << std::min(rounds_ / rounds_per_step, 8U)) / 2;
   auto seen = std::exchange(in_round_, {});
   std::vector<read_again> result;
   for (auto x = first_from({sequence, 0}); x != reads_.end() && x->at.sequence == sequence; ++x)
-    if (seen.outdates(x->mark))
+    if (seen.outdates(x->mark)) {
+      x->request.seen.pause_ms = pause_ms;
       result.push_back(again(*x));
+    }
   return result.empty() || ++rounds_ < rounds_max ? std::optional{std::move(result)} : std::nullopt;
 }
 

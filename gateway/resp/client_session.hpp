@@ -35,7 +35,7 @@ public:
   /// All reads of this command on several keys are answered. @returns those that are to be asked again, since another
   /// one has shown something new; nothing: that has happened `rounds_max` times.
   std::optional<std::vector<read_again>> compare(uint64_t sequence);
-  static constexpr uint32_t rounds_max = 256;
+  static constexpr uint32_t rounds_max = 64;
   /// What the client is told then.
   static client_reply restless_keys();
   /// What was asked before this command has been given to the client.

@@ -136,6 +136,8 @@ TEST_F(Messages, OfStrongAndCausalBucketsTravelAsWell) {
     op.data = "commands";
     x.ops.push_back(op);
   }
+  x.ops.emplace_back().what = replica_op::kind::pause;
+  x.ops.back().ttl_ms = 8;
   auto& note = x.ops.emplace_back();
   note.what = replica_op::kind::everywhere;
   protocol::append_clock(note.data, {1, 2}, clock);
@@ -144,7 +146,7 @@ TEST_F(Messages, OfStrongAndCausalBucketsTravelAsWell) {
   ASSERT_EQ(ops.size(), x.ops.size());
   for (size_t i = 0; i < ops.size(); ++i)
     EXPECT_EQ(fields(ops[i]), fields(x.ops[i])) << i;
-  EXPECT_EQ(protocol::decode_clocks(ops[2].data), (protocol::vnode_clocks{{{1, 2}, clock}, {{3, 4}, {}}}));
+  EXPECT_EQ(protocol::decode_clocks(ops[3].data), (protocol::vnode_clocks{{{1, 2}, clock}, {{3, 4}, {}}}));
   EXPECT_FALSE(protocol::decode_clocks(note.data + "x"));
 
   answer_batch y;

@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <array>
 #include <random>
 #include <sstream>
@@ -136,8 +137,13 @@ TEST_F(Sessions, ReadSeveralKeysUntilAllButOneStayAsTheyAre) {
     d.answer(0, read_at(++moment, written));
   EXPECT_EQ(d.heard(), "*2\r\n$2\r\n20\r\n$2\r\n22\r\n");
   d.send({"MGET", "hot", "as hot"});
-  for (; !d.port.open.empty(); ++moment)
+  std::vector<uint32_t> pauses;
+  for (; !d.port.open.empty(); ++moment) {
+    pauses.push_back(d.port.open[0].request.seen.pause_ms);
     d.answer(0, read_at(moment, 30 + moment));
+  }
+  EXPECT_EQ(pauses.at(5), 0U);
+  EXPECT_EQ(pauses.back(), 128U) << "writers are asked to wait";
   EXPECT_EQ(d.heard().substr(0, 27), "-CAUSALWAIT the keys change");
 }
 
@@ -157,7 +163,8 @@ TEST_F(Sessions, NeverShowAValueWithoutThoseBeforeIt) {
     while (!d.port.open.empty()) {
       read.resize(d.port.open.size());
       auto i = random() % read.size();
-      if (random() % 5 == 0) {
+      auto is_paused = [](const auto& x) { return x.request.seen.pause_ms > 0; };
+      if (random() % 5 == 0 && std::none_of(d.port.open.begin(), d.port.open.end(), is_paused)) {
         ++moment;
         ++last;
         keys[last % 4] = last;

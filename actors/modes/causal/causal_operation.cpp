@@ -27,6 +27,21 @@ causal_operation::causal_operation(operation_room& room, ticket t, eventual_requ
     mark_.settled = room_.env->settled->get().until;
 }
 
+void causal_operation::start() {
+  if (request.seen.pause_ms > 0) {
+    replica_op op;
+    op.what = replica_op::kind::pause;
+    op.bucket = bucket->id;
+    op.partition = partition;
+    op.key = request.key;
+    op.ttl_ms = request.seen.pause_ms;
+    for (auto node : room_.peers.owners_of(partition, bucket->n))
+      if (room_.peers.reachable(node) && room_.peers[node].version >= first_with_pauses)
+        room_.port.send(node, op);
+  }
+  eventual_operation::start();
+}
+
 void causal_operation::prepare(replica_op& op) {
   if (op.what == replica_op::kind::put) {
     op.time = planted(bug::time_of_session_ignored) ? op.time : std::max(op.time, latest_);

@@ -22,6 +22,7 @@ public:
   causal_operation(operation_room& room, ticket t, eventual_requests::counts& counts,
                    causal_requests::session_counts& sessions);
 
+  void start() override;
   void on_lost(node_id node) override;
   void on_ring() override;
   void on_reminder() override;

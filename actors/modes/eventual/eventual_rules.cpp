@@ -33,6 +33,7 @@ void eventual_rules::handle(size_t source, replica_op& op, held_vnode* vnode, co
     return room_.read(source, op, at, answer);
   case replica_op::kind::run:
   case replica_op::kind::everywhere:
+  case replica_op::kind::pause:
   case replica_op::kind::look:
     break;
   }

@@ -1,0 +1,49 @@
+// Keys whose writes wait a moment, so that a session can read them together with others (docs/causal.md). To a writer
+// that is a slow link: nothing but the reader's progress depends on it.
+#pragma once
+
+#include "messages/replica.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <functional>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace crema {
+
+class paused_keys {
+public:
+  using monotonic = std::chrono::nanoseconds;
+  /// However many readers ask for more: then all writes go on that have waited.
+  static constexpr std::chrono::milliseconds longest{128};
+
+  void pause(const replica_op& op, monotonic now) {
+    if (keys_.empty())
+      began_ = now;
+    keys_.emplace(op.bucket, op.key);
+    monotonic wanted = std::chrono::milliseconds{std::min<uint64_t>(op.ttl_ms, longest.count())};
+    until_ = std::min(std::max(until_, now + wanted), began_ + longest);
+  }
+  bool holds_up(const replica_op& op) const {
+    return !keys_.empty() && op.gives() && keys_.count({op.bucket, op.key}) > 0;
+  }
+  void afterwards(std::function<void()> write) { waiting_.push_back(std::move(write)); }
+  /// When end() is to be called.
+  std::optional<monotonic> due() const { return keys_.empty() ? std::nullopt : std::optional{until_}; }
+  void end() {
+    keys_.clear();
+    for (auto& write : std::exchange(waiting_, {}))
+      write();
+  }
+
+private:
+  std::set<std::pair<bucket_id, std::string>> keys_;
+  std::vector<std::function<void()>> waiting_;
+  monotonic began_{}, until_{};
+};
+
+} // namespace crema
