@@ -97,6 +97,10 @@ std::vector<rocksdb::ColumnFamilyDescriptor> column_families(const rocksdb_optio
   // Most registers are put as values, at which a read stops; siblings are merge operands, for which it goes on through
   // every file that has the key. So files are not left to pile up.
   data.level0_file_num_compaction_trigger = 4;
+  // A bulk load makes some twenty files while one compaction runs. A node that is slowed down for that falls behind the
+  // others, and its clients' writes time out.
+  data.level0_slowdown_writes_trigger = 48;
+  data.level0_stop_writes_trigger = 64;
   data.max_bytes_for_level_base = 4 * options.memtable_bytes;
   data.memtable_factory = make_run_memtables(vnode_prefix_bytes);
   data.memtable_whole_key_filtering = true;
