@@ -36,7 +36,7 @@ class Soak:
         self.network = network
         self.cluster = Cluster(5, buckets=[*BUCKETS, {"name": "feed", "db": FEED, "mode": "causal"}], network=network)
         self.nodes = list(self.cluster)
-        self.counted = self.writes = self.reads = self.visits = self.posts = self.waited = 0
+        self.counted = self.writes = self.reads = self.visits = self.posts = self.waited = self.late = 0
         self.waits: dict[str, list[float]] = {}
         self.wrong: list[str] = []
 
@@ -115,6 +115,7 @@ class Soak:
         self.posts = sum(author.posts for author in authors)
         self.visits = sum(reader.requests for reader in readers)
         self.waited = sum(reader.waits for reader in readers)
+        self.late = sum(reader.late for reader in readers)
         self.wrong += [fault for reader in readers for fault in reader.faults]
 
     def run_strong(self, seconds: float) -> None:
@@ -136,7 +137,7 @@ class Soak:
         for fault, waits in sorted(self.waits.items()):
             print(f"{fault:<9}{len(waits):>4} times, clients waited {statistics.median(waits):.2f} s (median), {max(waits):.2f} s at most")
         print(f"{self.writes:,} writes, {self.reads:,} reads; causal: {self.posts:,} posts, {self.visits:,} visits and {self.waited:,} "
-              f"told to wait; {len(self.wrong)} wrong")
+              f"told to wait, {self.late} saw a write that came late; {len(self.wrong)} wrong")
         for text in self.wrong[:10]:
             print("WRONG:", text)
 

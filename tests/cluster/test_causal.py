@@ -4,6 +4,7 @@ import random
 import shutil
 import threading
 import time
+import uuid
 
 import resp
 from harness import SLOWNESS, ClusterCase, wait_until
@@ -23,6 +24,8 @@ class Reader:
     `last` names the newest post of an author, which must be there, and is never older than what he has seen."""
 
     db = FEED
+    # Values of `last` whose authors never heard of them. Such a write may happen much later: it is a new one then, with an old number.
+    given_up = set()
 
     def __init__(self, nodes, authors, seed):
         self.nodes, self.authors, self.random = nodes, authors, random.Random(seed)
@@ -30,6 +33,7 @@ class Reader:
         self.cookie = None
         self.seen = [0] * authors
         self.requests, self.waits, self.faults = 0, 0, []
+        self.late = 0  # Writes that were given up, and seen after later ones.
         self.thread = threading.Thread(target=self.run)
         self.thread.start()
 
@@ -50,8 +54,11 @@ class Reader:
         if isinstance(newest, resp.Error):
             self.waits += 1
             return
-        newest = int(newest or 0)
-        if newest < self.seen[author]:
+        was_given_up = newest in self.given_up
+        newest = int((newest or b"0").split()[0])
+        if newest < self.seen[author] and was_given_up:
+            self.late += 1
+        elif newest < self.seen[author]:
             self.faults.append(f"the newest post of {author} was {self.seen[author]}, and is {newest}")
         post = client.call("GET", f"post:{author}:{newest}") if newest else b"none"
         if post is None:
@@ -78,9 +85,13 @@ class Author(Reader):
         if self.cookie is not None:
             client.call("KV.SESSION", "RESUME", self.cookie)
         told = self.tried > self.posts  # Then it is written.
-        what = (f"last:{self.author}", self.tried) if told else (f"post:{self.author}:{self.posts + 1}", "text")
+        last = f"{self.tried} {uuid.uuid4()}".encode()
+        self.given_up.add(last)
+        what = (f"last:{self.author}", last) if told else (f"post:{self.author}:{self.posts + 1}", "text")
         done = client.call("SET", *what) == "OK"
         self.cookie = client.call("KV.SESSION", "TOKEN")  # Without it nothing was done, and it is done again.
+        if done:
+            self.given_up.remove(last)
         if done and told:
             self.posts = self.tried
         elif done:

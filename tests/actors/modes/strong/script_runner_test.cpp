@@ -3,6 +3,7 @@
 #include "protocol/modes/strong/request.hpp"
 #include "tests/protocol/modes/strong/redis_process.hpp"
 
+#include <fmt/format.h>
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -327,7 +328,7 @@ TEST_F(ScriptRunner, CountsTheStepsOfTheSearchThatLuaMakes) {
     for (auto count = random() % 6; count > 0; --count)
       pattern += parts[random() % parts.size()];
     auto ours = count_matches({text, pattern, 0, false, false, UINT64_MAX}, UINT64_MAX);
-    auto luas = eval("return select(2, string.gsub('" + text + "', '" + pattern + "', ''))");
+    auto luas = eval(fmt::format("return select(2, string.gsub('{}', '{}', ''))", text, pattern));
     if (luas.what == reply::kind::error)
       continue;
     ASSERT_EQ(ours, static_cast<uint64_t>(luas.number)) << pattern << " in " << text;
