@@ -100,8 +100,10 @@ bool sync_planner::has_met_enough(const own_vnode& v, std::optional<uint64_t> as
   for (auto owner : owners) {
     const auto* note = note_of_linked(owner, v.note.id);
     if (owner == self_ || note == nullptr || note->role != vnode_role::owner || !v.note.clock.covers(note->clock) ||
-        !has_told_since(owner, asked, *epoch))
+        !has_told_since(owner, asked, *epoch)) {
+      empty += owner != self_ && is_gone(owner) ? 1 : 0; // Nothing will ever come of it.
       continue;
+    }
     ++(!note->gives() ? empty : note->state == vnode_state::catching_up ? copies : met);
   }
   auto here = owns(self_, v.note.id) ? 1U : 0U;

@@ -1037,6 +1037,17 @@ TEST_F(SyncPlanner, TellsWhatIsSettledInBucketsWithSessions) {
   EXPECT_EQ(planner.settled().until, 15U);
 }
 
+TEST_F(SyncPlanner, OpensACopyWhenAllOthersAreEmptyOrGone) {
+  auto ring = *make_ring();
+  ring.members[2].state = member_state::gone;
+  planner.on_ring(std::make_shared<const protocol::ring>(ring));
+  planner.set_own(owner(clock({{rb, 1, 9}}), vnode_state::catching_up), {});
+  planner.set_peer(b, owner({}, vnode_state::unsure));
+  EXPECT_TRUE(planner.plan(now).openings.empty());
+  answers();
+  EXPECT_EQ(planner.plan(now).openings.size(), 1U);
+}
+
 TEST_F(SyncPlanner, WaitsForNobodyWhoIsGoneForGood) {
   auto ring = *make_ring();
   ring.buckets.front().w = 1;
