@@ -1,0 +1,158 @@
+// Which operations of a batch a replica handles at once, and which wait: for a ring, the store, or another thread.
+#include "actors/replica/replica_state.hpp"
+#include "protocol/data/vnode_clocks.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+namespace crema {
+
+namespace {
+
+size_t source_of(replica_self self, const caf::strong_actor_ptr& sender) {
+  auto& all = self->state.senders;
+  for (size_t i = 0; i < all.size(); ++i)
+    if (all[i].to == sender)
+      return i;
+  all.emplace_back();
+  all.back().to = sender;
+  return all.size() - 1;
+}
+
+/// Who sent it knows a ring that this node has not heard of yet, and counts on its being refused what is older. So it
+/// waits for that ring, which is on its way.
+void wait_for_ring(replica_self self, const caf::strong_actor_ptr& from, replica_batch batch) {
+  auto& st = self->state;
+  size_t bytes = 0;
+  for (const auto& op : batch.ops)
+    bytes += op.key.size() + op.data.size() + op.context.size() + 64;
+  for (st.early_bytes += bytes; st.early_bytes > replica_state::early_bytes_max && !st.early.empty();) {
+    st.early_bytes -= st.early.front().bytes;
+    st.early.pop_front(); // Its requests end at their deadlines.
+  }
+  st.early.push_back({from, std::move(batch), bytes});
+  if (st.ring_manager)
+    self->send(st.ring_manager, ring_wanted{});
+}
+
+/// What handles some operations of a batch later. @pre the batch has none left.
+std::function<void()> taking_again(replica_self self, const caf::strong_actor_ptr& from, replica_batch batch,
+                                   std::vector<replica_op> ops) {
+  batch.ops = std::move(ops);
+  return [self, from, again = std::move(batch)]() mutable { on_batch(self, from, again); };
+}
+
+/// @returns whether the operation is one that is not answered.
+bool take_note(replica_state& st, uint64_t epoch, const replica_op& op) {
+  if (op.what == replica_op::kind::pause)
+    st.paused.pause(op, st.env->own_time());
+  if (op.what == replica_op::kind::everywhere)
+    for (const auto& [vnode, writes] : protocol::decode_clocks(op.data).value_or(protocol::vnode_clocks{}))
+      if (!st.work->stale(epoch, vnode.partition)) // Else it says so of other owners.
+        st.work->note_everywhere(vnode, writes);
+  return op.what == replica_op::kind::pause || op.what == replica_op::kind::everywhere;
+}
+
+/// Leaves in the batch what has to wait for the store: writes, and none overtakes another. @returns whether all is
+/// done.
+/// @param first nothing waits that came before the batch.
+bool take(replica_self self, const caf::strong_actor_ptr& from, replica_batch& batch, bool first) {
+  auto& st = self->state;
+  std::vector<replica_op> later, paused, slow;
+  auto source = source_of(self, from);
+  st.senders[source].version = batch.version;
+  st.senders[source].expected += batch.ops.size();
+  auto late = is_late(self, batch.heard);
+  st.work->hurry(self->on_loop());
+  for (auto& op : batch.ops) {
+    if (take_note(st, batch.epoch, op))
+      continue;
+    if (st.paused.holds_up(op)) {
+      paused.push_back(std::move(op));
+      continue;
+    }
+    auto status = st.work->stale(batch.epoch, op.partition)         ? errc::stale_epoch
+                  : late && op.writes()                             ? errc::late
+                  : op.key.empty() || op.key.size() > key_bytes_max ? errc::too_big
+                                                                    : errc::ok;
+    auto waits = [&] {
+      return !first || !later.empty() || st.work->waiting() ||
+             (st.work->reads_first(op) && !st.work->make_room(answers(self)));
+    };
+    if (status == errc::ok && op.writes() && waits()) {
+      later.push_back(std::move(op));
+      continue;
+    }
+    if (status == errc::ok) {
+      op.from = batch.from;
+      st.work->handle(source, std::move(op), answers(self));
+      continue;
+    }
+    replica_answer a;
+    a.request = op.request;
+    a.status = status;
+    a.data = fmt::format("{} refuses: {}", st.env->name, to_string(a.status));
+    answers(self)(source, std::move(a));
+    st.refused_late += status == errc::late ? 1 : 0;
+  }
+  batch.ops.clear();
+  for (auto& [from_here, op] : st.work->take_put_off())
+    slow.push_back(std::move(op));
+  if (!slow.empty())
+    do_elsewhere(self, taking_again(self, from, batch, std::move(slow)));
+  if (!paused.empty())
+    st.paused.afterwards(taking_again(self, from, batch, std::move(paused)));
+  batch.ops = std::move(later);
+  return batch.ops.empty();
+}
+
+} // namespace
+
+/// Nobody waits any more for a write that has been on its way for long, and its dot may have been given up as lost.
+/// @param heard the newest time of our clock that its sender had heard.
+bool is_late(replica_self self, int64_t heard) {
+  auto now = self->clock().now().time_since_epoch().count();
+  return heard < 0 || heard > now || std::chrono::nanoseconds{now - heard} >= late_after(self->state.env->config);
+}
+
+void on_batch(replica_self self, const caf::strong_actor_ptr& from, replica_batch& batch) {
+  auto& st = self->state;
+  if (st.stops || !st.env->speaks.include(batch.version)) // An answer would have to be in that version.
+    return;
+  if (batch.epoch > st.work->epoch())
+    return wait_for_ring(self, from, std::move(batch));
+  if (self->on_loop() &&
+      std::any_of(batch.ops.begin(), batch.ops.end(), [&st](const auto& op) { return st.work->may_take_long(op); }))
+    return do_elsewhere(self, [self, from, later = std::move(batch)]() mutable { on_batch(self, from, later); });
+  if (!take(self, from, batch, st.held_back.empty()))
+    st.held_back.emplace_back([self, from, rest = std::move(batch)]() mutable { return take(self, from, rest, true); });
+  want_flush(self);
+}
+
+/// From another replica of partitions that are here.
+void on_log_batch(replica_self self, log_batch& x) {
+  auto& st = self->state;
+  if (st.stops || !st.env->speaks.include(x.version))
+    return;
+  if (x.epoch > st.work->epoch() || st.links.waits_for_ring()) { // Its sender counts on roles that are not known yet.
+    st.links.wait_for_ring(std::move(x));
+    if (st.ring_manager)
+      self->send(st.ring_manager, ring_wanted{});
+    return;
+  }
+  auto messages = st.links.receive(x);
+  if (!messages)
+    return;
+  in_turn(self, [self, from = x.from, bytes = std::move(*messages)] {
+    protocol::byte_reader in{bytes};
+    protocol::strong::log_message m;
+    for (auto count = in.varint(); count > 0 && read_message(in, m); --count)
+      self->state.work->on_message(from, m, answers(self));
+    if (!in.finished())
+      self->state.env->log->error("{} sent a log message that does not decode", self->state.env->name_of(from));
+    want_flush(self);
+  });
+}
+
+} // namespace crema

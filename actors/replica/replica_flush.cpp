@@ -1,0 +1,178 @@
+// When a replica writes what it has collected, has it synced, and sends its answers.
+#include "actors/errors.hpp"
+#include "actors/replica/replica_state.hpp"
+
+#include <algorithm>
+
+namespace crema {
+
+namespace {
+
+void send_answers(replica_self self, replica_state::sender& s) {
+  if (s.out.answers.empty())
+    return;
+  s.expected -= std::min(s.expected, s.out.answers.size());
+  s.out.version = s.version;
+  s.out.epoch = self->state.work->epoch();
+  s.out.from = self->state.env->self;
+  self->send(caf::actor_cast<caf::actor>(s.to), std::move(s.out));
+  s.out = {};
+  s.bytes = 0;
+}
+
+void answer(replica_self self, size_t source, replica_answer a) {
+  auto& s = self->state.senders[source];
+  s.bytes += a.data.size() + 64;
+  if (s.out.answers.empty())
+    s.out.answers.reserve(std::min(s.expected, replica_state::answers_per_message_max));
+  s.out.answers.push_back(std::move(a));
+  if (s.out.answers.size() >= replica_state::answers_per_message_max ||
+      s.bytes >= replica_state::answer_bytes_per_message_max)
+    send_answers(self, s);
+}
+
+void send_all(replica_self self) {
+  for (auto& s : self->state.senders)
+    send_answers(self, s);
+}
+
+/// The store cannot be trusted any more: the node goes down and says why.
+void fail(replica_self self, const storage::status& what) {
+  self->state.env->log->critical("the store failed: {}", what.error);
+  self->quit(fatal_error(what.error));
+}
+
+/// An earlier tick takes the place of the one that is due.
+void want_tick(replica_self self) {
+  auto& st = self->state;
+  auto pause = st.env->config.durability_interval;
+  if (st.report_soon && st.work->report_waits())
+    pause = std::min(pause, st.look_again);
+  auto at = self->clock().now() + pause;
+  if (st.next_tick && *st.next_tick <= at)
+    return;
+  st.next_tick = at;
+  self->delayed_send(self, pause, tick{});
+}
+
+/// The report goes out once what it says is on disk.
+void report_if_durable(replica_self self) {
+  auto& st = self->state;
+  auto report = st.work->take_report();
+  if (!report)
+    return;
+  st.report_soon = false;
+  self->send(caf::actor_cast<caf::actor>(st.report_to), std::move(*report));
+  st.report_to = nullptr;
+}
+
+/// For writes that wait for nothing but time. It comes after a millisecond at the latest: more may be due by then.
+void want_reminder(replica_self self) {
+  constexpr protocol::monotonic least = std::chrono::microseconds{50}, most = std::chrono::milliseconds{1};
+  auto& st = self->state;
+  auto due = st.work->flush_due();
+  if ((due || st.paused.due()) && !std::exchange(st.reminder_pending, true))
+    self->delayed_send(self, due ? std::clamp(*due - st.env->own_time(), least, most) : most, reminder{});
+}
+
+} // namespace
+
+shard::answer_fn answers(replica_self self) {
+  return [self](size_t source, replica_answer a) { answer(self, source, std::move(a)); };
+}
+
+void want_flush(replica_self self) {
+  if (self->state.flush_pending)
+    return;
+  self->state.flush_pending = true;
+  self->send(self, flush{});
+}
+
+void on_reminder(replica_self self) {
+  auto& st = self->state;
+  st.reminder_pending = false;
+  auto is_over = [now = st.env->own_time()](auto due) { return due && now >= *due; };
+  if (is_over(st.paused.due()))
+    st.paused.end();
+  if (is_over(st.work->flush_due()))
+    return want_flush(self);
+  want_reminder(self);
+}
+
+void do_flush(replica_self self) {
+  auto& st = self->state;
+  st.flush_pending = false;
+  auto began = self->clock().now();
+  auto done = st.work->flush(answers(self));
+  send_all(self);
+  st.links.send(self, *st.env, st.work->epoch(), st.work->outgoing());
+  if (done.ok() && st.work->needs_sync())
+    st.work->begin_sync(told_by<store_has_synced>(self));
+  if (!st.work->waiting() && !st.work->owes_answers()) // Else some are still to be answered.
+    st.senders.clear();
+  if (done.ok())
+    done = st.work->health(); // A sync in the background may have failed.
+  if (!done.ok())
+    return fail(self, done);
+  report_if_durable(self);
+  if (st.synced_batches != st.work->batches() || st.work->report_waits())
+    want_tick(self);
+  want_reminder(self);
+  auto now = self->clock().now();
+  if (now >= began + st.flush_max)
+    st.away_until = now + st.away_for;
+  self->stay_away(now < st.away_until || !st.background.empty() || !st.elsewhere.empty() || !st.held_back.empty());
+}
+
+/// Has a sync done in the background; what became of it the next tick or flush finds.
+void on_tick(replica_self self, storage::store& store) {
+  auto& st = self->state;
+  if (!st.next_tick || self->clock().now() < *st.next_tick)
+    return; // Another one took its place.
+  st.next_tick.reset();
+  st.synced_batches = st.work->batches();
+  store.request_sync();
+  if (auto health = st.work->health(); !health.ok())
+    return fail(self, health);
+  report_if_durable(self);
+  if (st.work->report_waits()) // For a sync that may be done by the next tick.
+    want_tick(self);
+}
+
+void on_room(replica_self self, const std::string& error) {
+  auto& st = self->state;
+  auto done = st.work->on_room({error}, answers(self));
+  if (!done.ok())
+    return fail(self, done);
+  while (!st.held_back.empty() && st.held_back.front()())
+    st.held_back.pop_front();
+  want_flush(self);
+}
+
+void stop(replica_self self) {
+  auto& st = self->state;
+  st.work->wait_with(nullptr);    // Nothing is read any more.
+  for (auto& job : st.background) // Who waits for it would not hear that nothing comes.
+    job();
+  st.background.clear();
+  st.paused.end();
+  do_flush(self);
+  st.stops = true; // No more is taken, so syncs come to an end.
+  if (st.work->syncing())
+    return;
+  auto closed = st.work->close();
+  if (!closed.ok())
+    return fail(self, closed);
+  self->quit(caf::exit_reason::user_shutdown);
+}
+
+void on_synced(replica_self self, const std::string& error) {
+  if (!error.empty())
+    return fail(self, {error});
+  self->state.work->on_synced(answers(self));
+  if (self->state.stops)
+    return stop(self);
+  want_flush(self);
+}
+
+} // namespace crema
