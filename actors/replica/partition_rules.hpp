@@ -113,6 +113,10 @@ public:
   virtual void handle(size_t source, replica_op& op, held_vnode* at, const answer_fn& answer) = 0;
   /// Must what is collected be written before this operation is handled? It reads what its key holds.
   virtual bool reads_first(const replica_op& op) const = 0;
+  /// Answers an operation that might have written, if it turns out to need nothing that waits for the store.
+  virtual bool answer_at_once(size_t /*source*/, const replica_op& /*op*/, const answer_fn& /*answer*/) {
+    return false;
+  }
   /// Should others not wait for it?
   virtual bool may_take_long(const replica_op& /*op*/) const { return false; }
   /// The batch is in the store; the answers to its writes are sent next.

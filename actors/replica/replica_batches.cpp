@@ -80,12 +80,13 @@ bool take(replica_self self, const caf::strong_actor_ptr& from, replica_batch& b
       return !first || !later.empty() || st.work->waiting() ||
              (st.work->reads_first(op) && !st.work->make_room(answers(self)));
     };
+    op.from = batch.from;
     if (status == errc::ok && op.writes() && waits()) {
-      later.push_back(std::move(op));
+      if (!st.work->answer_at_once(source, op, answers(self)))
+        later.push_back(std::move(op));
       continue;
     }
     if (status == errc::ok) {
-      op.from = batch.from;
       st.work->handle(source, std::move(op), answers(self));
       continue;
     }

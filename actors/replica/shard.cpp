@@ -234,6 +234,11 @@ bool shard::reads_first(const replica_op& op) const {
   return rules != nullptr && rules->reads_first(op);
 }
 
+bool shard::answer_at_once(size_t source, const replica_op& op, const answer_fn& answer) {
+  auto* rules = rules_of(op.bucket);
+  return rules != nullptr && rules->answer_at_once(source, op, answer);
+}
+
 bool shard::may_take_long(const replica_op& op) const {
   const auto* rules = rules_of(op.bucket);
   return rules != nullptr && rules->may_take_long(op);

@@ -82,6 +82,8 @@ public:
   bool make_room(const answer_fn& answer);
   /// Must what is collected be written before this operation is handled? It reads what its key holds.
   bool reads_first(const replica_op& op) const;
+  /// For an operation that would have to wait for the store. @returns true: it only reads, and has been answered.
+  bool answer_at_once(size_t source, const replica_op& op, const answer_fn& answer);
   bool may_take_long(const replica_op& op) const;
   /// While others wait for what handle() does, it puts off what takes long.
   void hurry(bool on) { hurried_ = on; }

@@ -103,26 +103,58 @@ TEST_P(WriteStall, AContextReadMeanwhileDoesNotClaimWhatWaits) {
   EXPECT_EQ(std::count(all.begin(), all.end(), "unseen"), 1) << "a write was lost that nobody had seen";
 }
 
-TEST(StrongWriteStall, NobodyConfirmsAnEntryThatWaitsForHisStore) {
-  for (size_t stalled = 0; stalled < 3; ++stalled) {
-    auto options = three_nodes(conflict_rule::lww);
-    auto& bucket = options.cluster.buckets.front();
+struct strong_world : world {
+  static options with_one_partition() {
+    auto o = three_nodes(conflict_rule::lww);
+    auto& bucket = o.cluster.buckets.front();
     bucket.mode = *protocol::mode_named("strong");
     bucket.sloppy = false;
-    world w{options};
-    ASSERT_TRUE(w.run_until(w.now() + seconds{6}));
-    w.stall_writes(stalled, milliseconds{900});
+    bucket.in_one_partition = true;
+    return o;
+  }
+  strong_world() : world(with_one_partition()) { run(seconds{6}); }
+  void run(sim_time time) { EXPECT_TRUE(run_until(now() + time)); }
+  /// The text of the reply, once it has come.
+  std::shared_ptr<std::string> ask(size_t node, const std::vector<std::string_view>& args) {
     client_request r;
     r.what = client_request::kind::run;
-    r.key = "k";
-    r.value = protocol::strong::encode_command({"SET", "k", "v"});
-    std::optional<errc> got;
-    ASSERT_TRUE(w.submit(
-        0, r, [&got](const client_reply& x) { got = x.status; }, [] {}));
-    ASSERT_TRUE(w.run_until(w.now() + milliseconds{500}));
-    EXPECT_FALSE(got) << "node " << stalled << " has not written it";
-    ASSERT_TRUE(w.run_until(w.now() + seconds{3}));
-    EXPECT_EQ(got, errc::ok);
+    r.key = args[1];
+    r.value = protocol::strong::encode_command(args);
+    auto got = std::make_shared<std::string>();
+    auto keep = [got](const client_reply& x) {
+      *got = x.status == errc::ok ? protocol::strong::decode_reply(x.values.at(0).value)->text : x.error;
+    };
+    EXPECT_TRUE(submit(node, r, keep, [] {}));
+    return got;
+  }
+};
+
+TEST(StrongWriteStall, NobodyConfirmsAnEntryThatWaitsForHisStore) {
+  for (size_t stalled = 0; stalled < 3; ++stalled) {
+    strong_world w;
+    w.stall_writes(stalled, milliseconds{900});
+    auto got = w.ask(0, {"SET", "k", "v"});
+    w.run(milliseconds{500});
+    EXPECT_EQ(*got, "") << "node " << stalled << " has not written it";
+    w.run(seconds{3});
+    EXPECT_EQ(*got, "OK");
+  }
+}
+
+TEST(StrongWriteStall, ReadsOfOtherKeysAreAnsweredWhoeverWaits) {
+  for (size_t stalled = 0; stalled < 3; ++stalled) {
+    strong_world w;
+    w.ask(0, {"SET", "other", "old"});
+    w.run(seconds{1});
+    w.stall_writes(stalled, milliseconds{900});
+    auto written = w.ask(0, {"SET", "k", "v"});
+    w.run(milliseconds{100});
+    for (size_t node = 0; node < 3; ++node) {
+      auto read = w.ask(node, {"GET", "other"});
+      w.run(milliseconds{100});
+      EXPECT_EQ(*read, "old") << "node " << stalled << " waits, and " << node << " was asked";
+    }
+    EXPECT_EQ(*written, "");
   }
 }
 

@@ -17,9 +17,23 @@ std::set<node_id> holders_of(const protocol::ring& ring, vnode_id id) {
   return holders;
 }
 
+/// With the permission for its node to read by itself, if it may.
+replica_answer answer_of(protocol::strong::partition& primary, protocol::strong::partition::answer x,
+                         protocol::monotonic now) {
+  replica_answer a;
+  a.request = x.to.request;
+  a.what = replica_answer::kind::ran;
+  a.data = std::move(x.reply);
+  if (auto committed = primary.let_read(x.to.node, now)) {
+    a.time = protocol::strong::log_leader::reads_for.count();
+    a.dot_replica = committed->reign;
+    a.dot_counter = committed->index;
+  }
+  return a;
+}
+
 } // namespace
 
-using protocol::strong::log_leader;
 using protocol::strong::log_message;
 using protocol::strong::partition;
 
@@ -134,6 +148,8 @@ void strong_rules::handle(size_t source, replica_op& op, held_vnode* /*at*/, con
   auto request = protocol::strong::decode_request(op.data);
   if (!request)
     return room_.refuse(source, op, errc::unknown_version, "the commands do not decode", answer);
+  if (look_as_primary(source, op, *request, *found->second, answer))
+    return;
   in_passing_ = room_.hurried();
   auto now = env.own_time();
   try {
@@ -148,6 +164,28 @@ void strong_rules::handle(size_t source, replica_op& op, held_vnode* /*at*/, con
   ++ran_;
   origins_[op.vnode().bucket].count(op.from, now);
   wake(*found->second);
+}
+
+bool strong_rules::answer_at_once(size_t source, const replica_op& op, const answer_fn& answer) {
+  auto found = by_id_.find(op.vnode());
+  if (found == by_id_.end() || op.what != replica_op::kind::run)
+    return false;
+  auto request = protocol::strong::decode_request(op.data);
+  return request && look_as_primary(source, op, *request, *found->second, answer);
+}
+
+bool strong_rules::look_as_primary(size_t source, const replica_op& op, const protocol::strong::request& what,
+                                   const held& x, const answer_fn& answer) {
+  if (!only_looks(what)) // Writes are spared two looks at clocks.
+    return false;
+  auto now = room_.env().own_time();
+  auto reply = x.partition->look_as_primary(what, room_.env().wall_ms(), now);
+  if (!reply)
+    return false;
+  ++ran_;
+  origins_[op.bucket].count(op.from, now);
+  answer(source, answer_of(*x.partition, {{source, op.request, op.from}, encode(*reply)}, now));
+  return true;
 }
 
 void strong_rules::look(size_t source, const replica_op& op, const held& x, const answer_fn& answer) {
@@ -267,16 +305,8 @@ void strong_rules::answer(const answer_fn& answer) {
     pace_.on_ended(now);
   for (auto* x : busy_) {
     for (auto& y : x->partition->take_answers(now)) {
-      replica_answer a;
-      a.request = y.to.request;
-      a.what = replica_answer::kind::ran;
-      a.data = std::move(y.reply);
-      if (auto committed = x->partition->let_read(y.to.node, now)) {
-        a.time = log_leader::reads_for.count();
-        a.dot_replica = committed->reign;
-        a.dot_counter = committed->index;
-      }
-      answer(y.to.source, std::move(a));
+      auto source = y.to.source;
+      answer(source, answer_of(*x->partition, std::move(y), now));
     }
     auto counted = x->partition->take_tally();
     changes_ += counted.changes;

@@ -22,6 +22,7 @@ public:
 
   void handle(size_t source, replica_op& op, held_vnode* at, const answer_fn& answer) override;
   bool reads_first(const replica_op&) const override { return false; } // What was collected is known.
+  bool answer_at_once(size_t source, const replica_op& op, const answer_fn& answer) override;
   bool may_take_long(const replica_op& op) const override {
     return protocol::strong::may_take_long(op.data, [this](auto script) { return scripts_.is_slow(script); });
   }
@@ -59,6 +60,9 @@ private:
   bool round_is_under_way() const;
   /// Answers as an owner that is not the primary, if it can.
   void look(size_t source, const replica_op& op, const held& x, const answer_fn& answer);
+  /// @returns whether the primary has answered, with what is committed already.
+  bool look_as_primary(size_t source, const replica_op& op, const protocol::strong::request& what, const held& x,
+                       const answer_fn& answer);
   held& add(vnode_id id, std::string_view saved, bool has_all, const protocol::dot_clock& logged);
   void place_new_disks();
   void wake(held& x);

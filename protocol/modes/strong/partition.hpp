@@ -95,6 +95,8 @@ public:
   /// The reply of such an owner, while it may read. @param committed as the primary said. @returns nothing: what it
   /// asks for may have changed since.
   std::optional<reply> look(const request& x, position committed, uint64_t now_ms) const;
+  /// The reply of the primary, if it need not wait for a disk, a backup or a lease. @returns nothing: it is for run().
+  std::optional<reply> look_as_primary(const request& x, uint64_t now_ms, monotonic now) const;
 
   /// Carries out what came before this node was ready to serve, if it is now.
   void run_early(uint64_t now_ms, monotonic now);
@@ -165,6 +167,7 @@ private:
 
   std::optional<entry> read(const std::string& key) override;
   std::optional<key_names> names(uint64_t now_ms) override;
+  std::optional<reply> read_at(const request& x, position committed, uint64_t now_ms) const;
   reply execute(const request& x, uint64_t now_ms, bool& changed);
   reply run_one(const arguments& args, key_changes& keys);
   std::string version_of(const std::string& key, uint64_t now_ms);

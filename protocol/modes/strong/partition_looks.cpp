@@ -1,6 +1,6 @@
-// Reads of an owner that is not the primary. The primary has told it what is committed, and commits nothing without it
-// for a while. So it has every change that a client may know of. What may not be committed yet it leaves to the
-// primary.
+// Reads that wait for no commit. The primary knows what is committed. Another owner was told so by the primary, which
+// commits nothing without it for a while. So both have every change that a client may know of. A key whose last change
+// may not be committed yet is left to partition::run().
 #include "protocol/modes/strong/partition.hpp"
 
 namespace crema::protocol::strong {
@@ -28,8 +28,8 @@ public:
 private:
   static constexpr uint64_t clocks_apart_ms = 5000; // More than those of two nodes ever are.
 
-  /// The primary's clock decides whether it has expired.
-  bool is_near(expiry_ms x) const { return x != 0 && now_ms_ < x + clocks_apart_ms && x < now_ms_ + clocks_apart_ms; }
+  /// The primary's clock decides whether it has expired, and a PERSIST that came in time may still be on its way.
+  bool is_near(expiry_ms x) const { return x != 0 && x < now_ms_ + clocks_apart_ms; }
 
   log_store& store_;
   position committed_, last_removal_;
@@ -46,6 +46,16 @@ std::optional<position> partition::let_read(node_id node, monotonic now) {
 std::optional<reply> partition::look(const request& x, position committed, uint64_t now_ms) const {
   if (leader_ || !copy_.whole() || !copy_.runs().contains(committed) || !only_looks(x))
     return std::nullopt;
+  return read_at(x, committed, now_ms);
+}
+
+std::optional<reply> partition::look_as_primary(const request& x, uint64_t now_ms, monotonic now) const {
+  if (!leader_ || !only_looks(x) || !serves() || !leader_->may_read(now))
+    return std::nullopt;
+  return read_at(x, leader_->committed(), now_ms);
+}
+
+std::optional<reply> partition::read_at(const request& x, position committed, uint64_t now_ms) const {
   committed_keys stored{store_, committed, copy_.last_removal(), now_ms};
   key_changes keys{stored, now_ms};
   std::vector<reply> replies;

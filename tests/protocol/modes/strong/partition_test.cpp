@@ -76,6 +76,37 @@ TEST(StrongPartition, AnswersNothingThatWasWrittenAfterItsSyncBegan) {
   }
 }
 
+TEST(StrongPartition, ShowsAtOnceWhatIsCommittedAndNothingElse) {
+  constexpr node_id self{0};
+  constexpr std::chrono::seconds now{1};
+  memory_log_store store;
+  node_leases leases{self, lease_times{}, 1, now};
+  partition x{self, leases, store, {}, true, {}};
+  x.on_ring({{1, 1, self, {self}}, {self}, {self}, self}, now);
+  auto shown = [&](const char* key, uint64_t now_ms = 1000) {
+    auto reply = x.look_as_primary({{{"GET", key}}, false, {}}, now_ms, now);
+    return reply ? reply->text : "waits";
+  };
+  auto write = [&](uint64_t number, const request& what) {
+    x.run({0, number}, 1, number, what, 1000, now);
+    x.collect();
+    x.on_written(now, {});
+    x.on_sync();
+  };
+  write(1,
+        {{{"MSET", "kept", "old", "changed", "old", "removed", "old"}, {"SET", "brief", "old", "EX", "1"}}, true, {}});
+  x.on_disk(now, {});
+  write(2, {{{"SET", "changed", "new"}, {"DEL", "removed"}}, true, {}});
+  EXPECT_EQ(shown("kept"), "old");
+  EXPECT_EQ(shown("changed"), "waits");
+  EXPECT_EQ(shown("removed"), "waits");
+  x.on_disk(now, {});
+  EXPECT_EQ(shown("changed"), "new");
+  EXPECT_EQ(shown("removed"), "");
+  x.run({0, 3}, 1, 3, {{{"PERSIST", "brief"}}, false, {}}, 1000, now);
+  EXPECT_EQ(shown("brief", 60'000), "waits") << "it would be gone, and come back";
+}
+
 TEST(StrongPartition, RemovesWhatHasExpiredThoughNobodyAsks) {
   constexpr node_id self{0};
   constexpr std::chrono::seconds now{1};

@@ -184,14 +184,15 @@ private:
     }
   }
   void answer(node& n, size_t p) {
-    for (auto& x : n.replicas[p]->take_answers(clock(n))) {
-      on_answer(p, x.to.request, *decode_reply(x.reply));
-      if (auto committed = n.replicas[p]->let_read(x.to.node, clock(n)))
-        send(n, x.to.node,
-             [p, until = n.asked[{x.to.request, x.to.node}] + log_leader::reads_for, at = *committed](node& c) {
-               c.may_look[p] = {until, at};
-             });
-    }
+    for (auto& x : n.replicas[p]->take_answers(clock(n)))
+      answer(n, p, x.to, *decode_reply(x.reply));
+  }
+  void answer(node& n, size_t p, partition::asker to, const reply& x) {
+    on_answer(p, to.request, x);
+    if (auto committed = n.replicas[p]->let_read(to.node, clock(n)))
+      send(n, to.node, [p, until = n.asked[{to.request, to.node}] + log_leader::reads_for, at = *committed](node& c) {
+        c.may_look[p] = {until, at};
+      });
   }
 
   // What is agreed on.
@@ -302,6 +303,8 @@ private:
            if (now_ > sent + late || !n.replicas[p]->leads())
              return;
            n.asked[{number, by}] = asked;
+           if (auto reply = n.replicas[p]->look_as_primary(x, wall_ms(n), clock(n)))
+             return answer(n, p, {0, number, by}, *reply);
            n.replicas[p]->run({0, number, by}, 1, number, x, wall_ms(n), clock(n));
            if (sometimes(.5)) // Else with what comes next.
              write(n, p);
