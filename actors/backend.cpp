@@ -1,13 +1,24 @@
 #include "actors/backend.hpp"
 
+#include "protocol/ring/slot.hpp"
+
 #include <functional>
 
 namespace crema {
 
+/// A request goes to the lane that has its partition. So each coordinator has one replica of each node to talk to, and
+/// its batches are not cut into as many pieces as there are lanes. Any other coordinator would do, at more cost.
 void actor_backend::submit(client_batch batch) {
-  // One sink, one coordinator: the batches of a gateway thread stay whole.
-  auto at = std::hash<const void*>{}(batch.sink.get()) / 64 % coordinators_.size();
-  caf::anon_send(coordinators_[at], std::move(batch));
+  if (coordinators_.size() == 1)
+    return caf::anon_send(coordinators_.front(), std::move(batch));
+  std::vector<std::vector<client_request>> by_lane(coordinators_.size());
+  for (auto& x : batch.requests) {
+    auto partition = x.partition ? *x.partition : protocol::partition_of(x.key, partitions_);
+    by_lane[partition % by_lane.size()].push_back(std::move(x));
+  }
+  for (size_t i = 0; i < by_lane.size(); ++i)
+    if (!by_lane[i].empty())
+      caf::anon_send(coordinators_[i], client_batch{batch.sink, std::move(by_lane[i])});
 }
 
 void actor_backend::status(std::function<void(std::string json)> answer) {

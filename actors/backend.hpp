@@ -12,8 +12,8 @@ namespace crema {
 
 class actor_backend final : public client_backend {
 public:
-  actor_backend(caf::actor node, std::vector<caf::actor> coordinators)
-      : node_(std::move(node)), coordinators_(std::move(coordinators)) {}
+  actor_backend(caf::actor node, std::vector<caf::actor> coordinators, uint32_t partitions)
+      : node_(std::move(node)), coordinators_(std::move(coordinators)), partitions_(partitions) {}
 
   void submit(client_batch batch) override;
   void status(std::function<void(std::string json)> answer) override;
@@ -28,6 +28,7 @@ public:
 private:
   caf::actor node_;
   std::vector<caf::actor> coordinators_;
+  uint32_t partitions_;
 };
 
 } // namespace crema

@@ -119,9 +119,9 @@ using node_messages =
 
 // How they are spawned.
 
-/// @param on_loop it runs where links are read and written.
+/// @param lane where it runs; null: in the scheduler.
 caf::actor spawn_coordinator(caf::actor_system& system, env_ptr env, std::vector<caf::actor> local_replicas,
-                             caf::actor handoff, bool on_loop);
+                             caf::actor handoff, caf::execution_unit* lane);
 
 struct replica_options {
   std::shared_ptr<storage::store> store;
@@ -129,8 +129,8 @@ struct replica_options {
   size_t index = 0; ///< Of `count` shards.
   size_t count = 1;
   std::shared_ptr<const std::vector<std::pair<vnode_id, protocol::dot_clock>>> clocks;
-  uint64_t directory = 0; ///< The id of this data directory.
-  bool on_loop = false;   ///< It runs where links are read and written (actors/link/loop_actor.hpp).
+  uint64_t directory = 0;              ///< The id of this data directory.
+  caf::execution_unit* lane = nullptr; ///< Where it runs; null: in the scheduler.
 };
 caf::actor spawn_replica(caf::actor_system& system, env_ptr env, replica_options options);
 
@@ -200,8 +200,8 @@ struct node_options {
   replica_id id = 0;
   size_t shards = 1;
   size_t coordinators = 1;
-  /// Then they run where links are read and written.
-  bool on_few_cores() const { return shards == 1 && coordinators == 1; }
+  /// Where they run: the first of each on the first, and so on (actors/link/lanes.hpp). Empty: in the scheduler.
+  std::vector<caf::execution_unit*> lanes;
   std::shared_ptr<const std::vector<std::pair<vnode_id, protocol::dot_clock>>> clocks;
   /// A child died for a reason that is not an orderly stop. In production: log and exit, a storage node fails fast.
   std::function<void(const std::string& why)> fatal;

@@ -28,10 +28,10 @@ void spawn_children(node_self self) {
   auto memory = load_handoff_memory(*o.store, *st.env->first_ring);
   auto directory = own_directory(*o.store, st.env->incarnation, st.env->restored);
   st.env->leases->begin(st.env->self, directory.id, st.env->first_ring->epoch, st.env->own_time(), o.shards);
-  auto on_loop = o.on_few_cores(); // Else they share the work.
+  auto lane = [&o](size_t i) { return i < o.lanes.size() ? o.lanes[i] : nullptr; };
   for (size_t i = 0; i < o.shards; ++i)
     st.replicas.push_back(
-        watched(spawn_replica(system, st.env, {o.store, o.id, i, o.shards, o.clocks, directory.id, on_loop})));
+        watched(spawn_replica(system, st.env, {o.store, o.id, i, o.shards, o.clocks, directory.id, lane(i)})));
   auto record = load_ring_record(*o.store);
   for (const auto* error : {&memory.error, &directory.error, &record.error})
     if (!error->empty()) {
@@ -42,7 +42,7 @@ void spawn_children(node_self self) {
   st.handoff =
       watched(spawn_handoff(system, st.env, st.replicas, caf::actor_cast<caf::actor>(self), std::move(memory)));
   for (size_t i = 0; i < o.coordinators; ++i)
-    st.coordinators.push_back(watched(spawn_coordinator(system, st.env, st.replicas, st.handoff, on_loop)));
+    st.coordinators.push_back(watched(spawn_coordinator(system, st.env, st.replicas, st.handoff, lane(i))));
   auto hear_liveness = st.coordinators;
   hear_liveness.push_back(caf::actor_cast<caf::actor>(self));
   auto hear_times = st.coordinators;

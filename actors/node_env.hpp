@@ -63,7 +63,6 @@ struct node_env {
   std::set<uint64_t> known_as{}; ///< Fingerprints of the same cluster by another file (config::buckets_once_filed).
   spoken_versions speaks;        ///< Of messages.
   std::string release;           ///< Of the program.
-  bool own_threads = true;       ///< Replicas block in the store on threads of their own; off in simulation.
   struct page_limits {
     uint32_t bytes_max = 64 * 1024;       ///< Requests of clients wait while a page is made or stored.
     size_t ahead_bytes = size_t{1} << 19; ///< Of what a catch-up lacks its source remembers so much between two pages.

@@ -84,6 +84,7 @@ nlohmann::json status_json(node_self self) {
           {"uptime_ms", in_ms(now - st.started)},
           {"clock_ahead_ms", st.env->clock ? st.env->clock->look().host_ahead / 1000 : 0},
           {"caches_mb", storage.cache_mb.value_or(0) + storage.object_cache_mb.value_or(0)},
+          {"lanes", st.options.lanes.size()},
           {"members", std::move(members)},
           {"buckets", std::move(buckets)}};
 }

@@ -4,7 +4,7 @@
 #include "actors/backend.hpp"
 #include "actors/interfaces.hpp"
 #include "actors/link/caf_links.hpp"
-#include "actors/link/client_sockets.hpp"
+#include "actors/link/lanes.hpp"
 #include "actors/node_setup.hpp"
 #include "apps/certificate_watch.hpp"
 #include "apps/file_limit.hpp"
@@ -221,13 +221,14 @@ int serve(const config::cluster_config& file, const config::cluster_config& conf
 
   caf_config caf_settings;
   caf::actor_system system{caf_settings};
+  lanes threads{system, std::max(config.storage.shards, config.limits.coordinators)};
   auto ready = std::make_shared<std::atomic<bool>>(false);
   node_options options;
   options.store = store;
   options.id = directory.replica();
-  options.shards = config::share_of_cores(config.storage.shards, 4);
-  options.coordinators = config::share_of_cores(config.limits.coordinators, 2);
-  auto on_few_cores = options.on_few_cores();
+  options.shards = config.storage.shards;
+  options.coordinators = config.limits.coordinators;
+  options.lanes = threads.for_actors();
   options.clocks =
       std::make_shared<const std::vector<std::pair<vnode_id, protocol::dot_clock>>>(std::move(clocks.clocks));
   options.fatal = [log](const std::string&) {
@@ -281,7 +282,7 @@ int serve(const config::cluster_config& file, const config::cluster_config& conf
   };
   auto root = spawn_node(system, env, std::move(options));
   followed->set_value(root);
-  auto backend = std::make_unique<actor_backend>(root, coordinators->get_future().get());
+  auto backend = std::make_unique<actor_backend>(root, coordinators->get_future().get(), config.partitions);
 
   auto gateway_options = gateway::make_options(config, me);
   gateway_options.cluster_now = gateway::view_of(first_ring);
@@ -300,9 +301,8 @@ int serve(const config::cluster_config& file, const config::cluster_config& conf
   gateway_options.cluster_ms = [env] { return env->wall_ms(); };
   gateway_options.settle = [env](protocol::past& seen) { env->settled->settle(seen); };
   gateway_options.restored = [env] { return env->settled->get().restored; };
-  std::optional<client_sockets> beside_links;
-  if (on_few_cores && config.limits.gateway_threads == 0)
-    gateway_options.loop = &beside_links.emplace(system);
+  if (config.limits.gateway_threads == 0)
+    gateway_options.loops = threads.for_clients();
   gateway::gateway clients{gateway_options, *backend};
   serving->set_value(&clients);
 
@@ -435,6 +435,7 @@ int run_node(const config::cluster_config& file, const std::string& node_name,
   raise_file_limit(config, *log);
   prefer_batches(*log);
   config::share_memory(config, me->host, config::usable_memory());
+  config::share_cores(config, me->host, config::usable_cores());
   auto directory = storage::open_data_directory(me->data_dir, identity, storage::current_boot_id());
   if (!directory.opened)
     return refuse(

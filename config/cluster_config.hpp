@@ -55,11 +55,11 @@ struct cluster_config {
     std::optional<uint32_t> object_cache_mb; ///< Objects read or written lately, ready to be returned; likewise.
     uint32_t memtable_mb = 16;               ///< Per column family.
     uint32_t background_threads = 2;
-    uint32_t shards = 0; ///< Replica actors per node; 0: one per four cores, at least 1.
+    uint32_t shards = 0; ///< Replica actors per node; 0: see share_of_cores.hpp.
   } storage;
   struct {
-    uint32_t gateway_threads = 0; ///< 0: one per two cores, at least 1.
-    uint32_t coordinators = 0;    ///< 0: one per two cores, at least 1.
+    uint32_t gateway_threads = 0; ///< 0: clients are served beside coordinators and replicas.
+    uint32_t coordinators = 0;    ///< 0: as many as shards.
     uint32_t max_clients = 10000;
     uint32_t backlog_ms = 2000; ///< So long commands may wait to be begun on an overloaded node; 0: for ever.
   } limits;

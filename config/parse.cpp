@@ -114,14 +114,14 @@ void parse_storage(const json& value, cluster_config& config, std::vector<proble
   reader.integer("object_cache_mb", config.storage.object_cache_mb, 0, 1048576, "megabytes");
   reader.integer("memtable_mb", config.storage.memtable_mb, 1, 4096, "megabytes");
   reader.integer("background_threads", config.storage.background_threads, 1, 64, "a number");
-  reader.integer("shards", config.storage.shards, 0, 64, "a number (0: one per four cores)");
+  reader.integer("shards", config.storage.shards, 0, 64, "a number (0: one per two cores)");
   reader.report_unknown();
 }
 
 void parse_limits(const json& value, cluster_config& config, std::vector<problem>& problems) {
   object_reader reader{value, "limits", problems};
-  reader.integer("gateway_threads", config.limits.gateway_threads, 0, 64, "a number (0: one per two cores)");
-  reader.integer("coordinators", config.limits.coordinators, 0, 64, "a number (0: one per two cores)");
+  reader.integer("gateway_threads", config.limits.gateway_threads, 0, 64, "a number (0: no threads for clients only)");
+  reader.integer("coordinators", config.limits.coordinators, 0, 64, "a number (0: as many as storage.shards)");
   reader.integer("max_clients", config.limits.max_clients, 1, 1000000, "a number");
   reader.integer("backlog_ms", config.limits.backlog_ms, 0, 600000, "milliseconds (0: commands wait for ever)");
   reader.report_unknown();

@@ -1,12 +1,21 @@
-// How many threads or actors a setting of 0 stands for.
+// How many threads serve the requests of a node when the file does not say.
 #pragma once
 
+#include "config/cluster_config.hpp"
+
 #include <cstdint>
+#include <string>
 
 namespace crema::config {
 
-/// @returns `configured`, or if that is 0 one per `cores_each` cores of this machine, at least 1.
-/// @pre cores_each > 0
-uint32_t share_of_cores(uint32_t configured, uint32_t cores_each);
+/// What this process may count on: the cores that it may run on, or the quota of its container.
+uint32_t usable_cores();
+
+/// How many nodes of the file share this machine; at least 1.
+uint32_t nodes_on_host(const cluster_config& config, const std::string& host);
+
+/// Sets the numbers of shards and coordinators that the file leaves open: one of each per two of the node's cores, 1 to
+/// 16. The other cores are for links, the store and the kernel.
+void share_cores(cluster_config& config, const std::string& host, uint32_t usable);
 
 } // namespace crema::config

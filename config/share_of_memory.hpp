@@ -8,11 +8,6 @@
 
 namespace crema::config {
 
-/// The least that a control group (a container, a systemd unit) leaves this process.
-/// @param root "" but in tests: the folder in which /proc/self/cgroup and /sys/fs/cgroup stand.
-/// @returns bytes; UINT64_MAX: no limit.
-uint64_t container_limit(const std::string& root = {});
-
 /// What this process may count on: the machine's memory, or the limit of its container.
 uint64_t usable_memory();
 

@@ -1,6 +1,5 @@
 #include "gateway/gateway.hpp"
 
-#include "config/share_of_cores.hpp"
 #include "gateway/http/server.hpp"
 #include "gateway/metrics.hpp"
 #include "gateway/protected_mode.hpp"
@@ -15,7 +14,7 @@ namespace crema::gateway {
 namespace {
 
 options with_defaults(options opts) {
-  opts.threads = opts.loop != nullptr ? 1 : config::share_of_cores(opts.threads, 2);
+  opts.threads = opts.loops.empty() ? std::max(opts.threads, 1U) : static_cast<uint32_t>(opts.loops.size());
   if (auto& buckets = opts.cluster_now.buckets; buckets.empty())
     buckets.emplace_back().name = "default";
   if (opts.log == nullptr)

@@ -80,8 +80,8 @@ struct options {
   endpoint resp{"127.0.0.1", 0};
   endpoint http{"127.0.0.1", 0};
   std::vector<std::string> http_names; ///< By which clients may name the node, beside its own; "*": any.
-  uint32_t threads = 0;                ///< For RESP connections; 0: one per two cores, at least 1.
-  client_loop* loop = nullptr;         ///< For all RESP connections, instead of these threads. Outlives the gateway.
+  uint32_t threads = 0;                ///< For RESP connections; at least 1.
+  std::vector<client_loop*> loops;     ///< Instead of these threads. They outlive the gateway.
   uint32_t max_clients = 10000;
   uint32_t backlog_ms = 0;            ///< The limit of resp/backlog.hpp.
   std::optional<bool> protected_mode; ///< While nobody needs a password, only clients on this machine are let in.

@@ -100,9 +100,9 @@ size_t read_some(int socket, tls::socket* tls, char* to, size_t max, error& e) {
   return size;
 }
 
-size_t write_some(int socket, tls::socket* tls, std::string_view bytes, error& e) {
+size_t write_some(int socket, tls::socket* tls, std::string_view bytes, error& e, bool more) {
   if (tls == nullptr)
-    return moved(::send(socket, bytes.data(), bytes.size(), MSG_DONTWAIT | MSG_NOSIGNAL), e);
+    return moved(::send(socket, bytes.data(), bytes.size(), MSG_DONTWAIT | MSG_NOSIGNAL | (more ? MSG_MORE : 0)), e);
   size_t size = 0;
   auto state = tls->write(bytes.data(), bytes.size(), size);
   e = error_of(state, size);

@@ -23,7 +23,9 @@ void watch_for_life(int socket);
 /// Of a connection that may be encrypted. Does not wait.
 /// @param tls null: it is not.
 size_t read_some(int socket, tls::socket* tls, char* to, size_t max, boost::system::error_code& e);
-size_t write_some(int socket, tls::socket* tls, std::string_view bytes, boost::system::error_code& e);
+/// @param more without TLS the bytes are kept back until more is sent, or the connection is ended.
+size_t write_some(int socket, tls::socket* tls, std::string_view bytes, boost::system::error_code& e,
+                  bool more = false);
 
 inline bool would_block(const boost::system::error_code& e) {
   return e == boost::asio::error::would_block || e == boost::asio::error::try_again;

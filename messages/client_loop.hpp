@@ -1,5 +1,5 @@
-// A thread on which connections of clients are served. It is the gateway's own, or one that does more: where there are
-// few cores, that of the links between nodes, so that a request meets no other thread on its way.
+// A thread on which connections of clients are served. It is the gateway's own, or a lane, which also
+// runs a coordinator and a replica.
 #pragma once
 
 #include <functional>

@@ -1,6 +1,5 @@
 #include "actors/link/client_sockets.hpp"
 
-#include <caf/io/middleman.hpp>
 #include <caf/io/network/event_handler.hpp>
 
 #include <utility>
@@ -44,8 +43,7 @@ private:
   directions awaited_;
 };
 
-client_sockets::client_sockets(caf::actor_system& system)
-    : loop_(static_cast<links_loop&>(system.middleman().backend())) {}
+client_sockets::client_sockets(links_loop& loop) : loop_(loop) {}
 
 client_sockets::~client_sockets() = default;
 

@@ -1,11 +1,8 @@
-// Clients' connections on the thread of the links between nodes: what they ask for, and what they are answered, meets
-// no other thread then.
+// Clients' connections on a lane (lanes.hpp), beside the actors that serve them.
 #pragma once
 
 #include "actors/link/links_loop.hpp"
 #include "messages/client_loop.hpp"
-
-#include <caf/actor_system.hpp>
 
 #include <memory>
 #include <unordered_map>
@@ -14,8 +11,8 @@ namespace crema {
 
 class client_sockets final : public client_loop {
 public:
-  /// @param system has the links_loop, which outlives this object.
-  explicit client_sockets(caf::actor_system& system);
+  /// @param loop outlives this object.
+  explicit client_sockets(links_loop& loop);
   ~client_sockets() override;
 
   void post(std::function<void()> what) override;

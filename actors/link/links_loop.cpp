@@ -4,6 +4,7 @@
 
 #include <caf/actor_system.hpp>
 #include <caf/actor_system_config.hpp>
+#include <caf/io/middleman.hpp>
 #include <caf/scheduler/abstract_coordinator.hpp>
 
 #include <thread>
@@ -103,5 +104,7 @@ bool links_loop::fall_asleep() {
   std::lock_guard lock{mutex_};
   return asleep_ = arrived_.empty();
 }
+
+links_loop& loop_of(caf::actor_system& system) { return static_cast<links_loop&>(system.middleman().backend()); }
 
 } // namespace crema

@@ -1,6 +1,7 @@
 // The thread that reads and writes links, and runs the actors that live there (loop_actor.hpp). CAF's own loop asks the
 // kernel for news after each step of an actor, and tells it before and after each message that there is something to
-// send. Here the actors come to rest first; then what they have left for a peer is sent at once.
+// send. Here the actors come to rest first; then what they have left for a peer is sent at once. A node with
+// several lanes has one more such loop for each, without links (lanes.hpp).
 #pragma once
 
 #include <caf/io/network/default_multiplexer.hpp>
@@ -49,5 +50,8 @@ private:
   work arrived_;
   bool asleep_ = false;
 };
+
+/// The loop that has the links. @pre the system was configured by configure_caf().
+links_loop& loop_of(caf::actor_system& system);
 
 } // namespace crema

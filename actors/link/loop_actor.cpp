@@ -1,14 +1,9 @@
 #include "actors/link/loop_actor.hpp"
 
-#include <caf/io/middleman.hpp>
 #include <caf/io/network/multiplexer.hpp>
 #include <caf/scheduler/abstract_coordinator.hpp>
 
 namespace crema {
-
-caf::execution_unit* loop_of_links(caf::actor_system& system) {
-  return system.has_middleman() ? &system.middleman().backend() : nullptr;
-}
 
 loop_actor::loop_actor(caf::actor_config& cfg)
     : caf::event_based_actor(cfg), loop_(dynamic_cast<caf::io::network::multiplexer*>(cfg.host)) {}

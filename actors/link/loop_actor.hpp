@@ -1,6 +1,6 @@
-// An actor that may run where the sockets of links are read and written: what comes from other nodes, and goes to them,
-// meets no other thread then. Everything there waits for it, heartbeats too. So what takes long, or waits for the disk,
-// it does elsewhere: it leaves the loop for that, with its mailbox, and comes back.
+// An actor that may run on a lane (lanes.hpp), where sockets are read and written: requests meet no other thread then.
+// Everything there waits for it, on a node's only lane heartbeats too. So what takes long, or waits for the disk, it
+// does elsewhere: it leaves the loop for that, with its mailbox, and comes back.
 #pragma once
 
 #include <caf/actor_config.hpp>
@@ -32,13 +32,11 @@ private:
   std::atomic<bool> away_ = false; // Also read by those who send it something.
 };
 
-/// Of the links of this process; null without CAF's middleman.
-caf::execution_unit* loop_of_links(caf::actor_system& system);
-
+/// @param loop null: the scheduler runs it.
 /// @param start a function whose first parameter is a stateful_actor over loop_actor.
 template <class Function, class... Ts>
-caf::actor spawn_on_loop(caf::actor_system& system, Function start, Ts&&... xs) {
-  caf::actor_config cfg{loop_of_links(system)};
+caf::actor spawn_on_loop(caf::actor_system& system, caf::execution_unit* loop, Function start, Ts&&... xs) {
+  caf::actor_config cfg{loop};
   return system.spawn_functor<caf::no_spawn_options>(std::true_type{}, cfg, start, std::forward<Ts>(xs)...);
 }
 

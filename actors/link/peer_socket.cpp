@@ -21,8 +21,6 @@ using protocol::basp_gate;
 /// What a stranger does not fetch of the answers to what it says.
 constexpr size_t unread_max = size_t{1} << 20;
 
-links_loop& loop_of(caf::actor_system& system) { return static_cast<links_loop&>(system.middleman().backend()); }
-
 /// The broker asks for a header, then for as many bytes as it says, and so on. A stranger's frame is held back until it
 /// is whole and has been looked at.
 class peer_socket final : public wide_scribe {

@@ -268,10 +268,7 @@ caf::behavior replica(caf::stateful_actor<replica_state, loop_actor>* self, cons
 } // namespace
 
 caf::actor spawn_replica(caf::actor_system& system, env_ptr env, replica_options options) {
-  if (!env->own_threads)
-    return system.spawn(replica, env, options);
-  return options.on_loop ? spawn_on_loop(system, replica, env, options)
-                         : system.spawn<caf::detached>(replica, env, options);
+  return spawn_on_loop(system, options.lane, replica, env, options);
 }
 
 } // namespace crema

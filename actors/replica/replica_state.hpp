@@ -43,7 +43,7 @@ struct replica_state {
   bool background_due = false;
   settlement settled;                           // The newest.
   bool cleaning = false;                        // There is more that may go by it.
-  std::vector<std::function<void()>> elsewhere; ///< What must not be done on the loop of links.
+  std::vector<std::function<void()>> elsewhere; ///< What must not be done on a lane.
   /// So long a flush may take there. If one takes longer the disk is slow, and the replica stays away for a while.
   static constexpr std::chrono::milliseconds flush_max{20};
   static constexpr std::chrono::seconds away_for{1};

@@ -15,7 +15,7 @@ void want_background(replica_self self) {
 
 } // namespace
 
-/// At once, unless links wait for what is done here.
+/// At once, unless others on the lane wait for what is done here.
 void do_elsewhere(replica_self self, std::function<void()> job) {
   if (!self->on_loop())
     return job();

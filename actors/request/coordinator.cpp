@@ -369,10 +369,8 @@ caf::behavior coordinator(coordinator_self self, const env_ptr& env, std::vector
 } // namespace
 
 caf::actor spawn_coordinator(caf::actor_system& system, env_ptr env, std::vector<caf::actor> local_replicas,
-                             caf::actor handoff, bool on_loop) {
-  if (on_loop)
-    return spawn_on_loop(system, coordinator, std::move(env), std::move(local_replicas), std::move(handoff));
-  return system.spawn(coordinator, std::move(env), std::move(local_replicas), std::move(handoff));
+                             caf::actor handoff, caf::execution_unit* lane) {
+  return spawn_on_loop(system, lane, coordinator, std::move(env), std::move(local_replicas), std::move(handoff));
 }
 
 } // namespace crema

@@ -167,7 +167,6 @@ void world::impl::start(size_t n) {
   auto env = make_env(opts.cluster, name(n), loaded.ring);
   env->incarnation = random.next();
   env->restored = x.restored;
-  env->own_threads = false;
   env->pages = opts.pages;
   env->trims = opts.trims;
   env->release = "simulated";

@@ -24,7 +24,7 @@ constexpr std::chrono::milliseconds accept_pause{100};
 
 server::server(environment& env, client_backend& backend) : env_(env) {
   for (size_t i = 0; i < env.threads(); ++i)
-    workers_.push_back(std::make_unique<worker>(env, backend, env.of_thread(i), doors_loop_));
+    workers_.push_back(std::make_unique<worker>(env, backend, i, doors_loop_));
   env_.close_clients = [this](const std::vector<uint64_t>& ids) {
     for (auto& w : workers_)
       w->close_clients(ids);

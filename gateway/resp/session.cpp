@@ -35,13 +35,6 @@ constexpr uint64_t kept_by_all_max = uint64_t{128} << 20;
 // A connection whose kept commands run lets the others have their turn after so much output.
 constexpr int outputs_per_turn = 4;
 
-/// Kept back until send_at_once(), or until the connection is ended.
-size_t send_with_more(int socket, std::string_view bytes, error& e) {
-  auto size = ::send(socket, bytes.data(), bytes.size(), MSG_MORE | MSG_NOSIGNAL | MSG_DONTWAIT);
-  e = size < 0 ? error(errno, boost::system::system_category()) : error();
-  return size < 0 ? 0 : static_cast<size_t>(size);
-}
-
 /// What is kept back is sent as well.
 void send_at_once(int socket) {
   int on = 1;
@@ -268,7 +261,7 @@ void session::write() {
     error e;
     auto rest = unsent();
     // The end of the connection travels with the reply: a client that looks before it asks again sends nothing in vain.
-    auto size = last && !tls_ ? send_with_more(socket_, rest, e) : write_some(socket_, tls_.get(), rest, e);
+    auto size = write_some(socket_, tls_.get(), rest, e, last);
     if (would_block(e)) {
       if (last && tls_)
         keep_back(socket_, false);

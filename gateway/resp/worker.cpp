@@ -42,9 +42,9 @@ void inbox::take(std::vector<std::vector<client_reply>>& batches) {
   batches.swap(arrived_);
 }
 
-worker::worker(environment& env, client_backend& backend, statistics& stats, boost::asio::io_context& clock)
-    : env_(env), backend_(backend), stats_(stats), clock_(clock),
-      loop_(env.opts().loop != nullptr ? *env.opts().loop : own_.emplace()) {}
+worker::worker(environment& env, client_backend& backend, size_t index, boost::asio::io_context& clock)
+    : env_(env), backend_(backend), stats_(env.of_thread(index)), clock_(clock),
+      loop_(env.opts().loops.empty() ? own_.emplace() : *env.opts().loops[index]) {}
 
 worker::~worker() {
   inbox_->detach();

@@ -44,7 +44,8 @@ private:
 class worker : public request_port {
 public:
   /// @param clock runs on a thread of its own (timer.hpp).
-  worker(environment& env, client_backend& backend, statistics& stats, boost::asio::io_context& clock);
+  /// @param index among the threads of the gateway.
+  worker(environment& env, client_backend& backend, size_t index, boost::asio::io_context& clock);
   ~worker() override;
   worker(const worker&) = delete;
   worker& operator=(const worker&) = delete;

@@ -112,7 +112,6 @@ public:
     std::shared_ptr<storage::store> store = storage::open_memory(n.disk);
     auto ring = load_or_claim_ring(*store, cluster);
     auto env = make_env(cluster, cluster.nodes[i].name, ring.ring);
-    env->own_threads = false;
     env->incarnation = ++incarnations_;
     env->wall_micros = [this, &n] {
       return wall_micros() + static_cast<uint64_t>(std::chrono::microseconds{n.ahead}.count());
@@ -135,7 +134,7 @@ public:
     n.alive = true;
     sched().run();
     n.handles = say_hello(i, hello_from(*env)).value();
-    n.backend = std::make_unique<actor_backend>(n.root, n.coordinators);
+    n.backend = std::make_unique<actor_backend>(n.root, n.coordinators, env->config.partitions);
   }
 
   nlohmann::json order(size_t i, topology_order what) {

@@ -8,6 +8,7 @@
             cluster.wait_ready()
 
 A failed test prints its seed and the tails of all logs. CREMA_KEEP=1 keeps the directories, CREMA_SEED=n repeats a run.
+CREMA_LANES=n gives the nodes as many lanes as a larger machine would.
 """
 
 import ctypes
@@ -190,6 +191,8 @@ class Cluster:
         self.file = self.directory / "cluster.json"
         self.config = {"cluster": "demo", "partitions": 64, "nodes": [],
                        "buckets": buckets if buckets is not None else self.default_buckets(size), **fields}
+        if "CREMA_LANES" in os.environ:
+            self.config["storage"] = {"shards": int(os.environ["CREMA_LANES"]), **fields.get("storage", {})}
         self.nodes = {}
         numbers = ports.free_ports(3 * size) if network is None else []
         for index in range(size):

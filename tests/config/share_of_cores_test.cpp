@@ -2,21 +2,46 @@
 
 #include <gtest/gtest.h>
 
-#include <limits>
+#include <sched.h>
+
 #include <thread>
+#include <utility>
 
 namespace crema::config {
 
-TEST(ShareOfCores, IsWhatWasConfigured) {
-  EXPECT_EQ(share_of_cores(1, 2), 1U);
-  EXPECT_EQ(share_of_cores(64, 4), 64U);
+namespace {
+
+std::pair<uint32_t, uint32_t> shards_and_coordinators(cluster_config config, uint32_t cores) {
+  share_cores(config, "here", cores);
+  return {config.storage.shards, config.limits.coordinators};
 }
 
-TEST(ShareOfCores, OfZeroIsOnePerSoManyCoresAndAtLeastOne) {
-  if (auto cores = std::thread::hardware_concurrency(); cores > 0) {
-    EXPECT_EQ(share_of_cores(0, 1), cores);
-  }
-  EXPECT_EQ(share_of_cores(0, std::numeric_limits<uint32_t>::max()), 1U);
+} // namespace
+
+TEST(ShareOfCores, IsWhatWasConfigured) {
+  cluster_config config;
+  config.storage.shards = 3;
+  EXPECT_EQ(shards_and_coordinators(config, 64), std::pair(3U, 3U));
+  config.limits.coordinators = 64;
+  EXPECT_EQ(shards_and_coordinators(config, 1), std::pair(3U, 64U));
+}
+
+TEST(ShareOfCores, IsOneLanePerTwoCoresOfEachNodeOfTheHost) {
+  cluster_config config;
+  for (auto [cores, lanes] : {std::pair{1U, 1U}, {3U, 1U}, {4U, 2U}, {16U, 8U}, {512U, 16U}})
+    EXPECT_EQ(shards_and_coordinators(config, cores), std::pair(lanes, lanes));
+  for (const auto* host : {"here", "here", "elsewhere"})
+    config.nodes.emplace_back().host = host;
+  EXPECT_EQ(shards_and_coordinators(config, 16), std::pair(4U, 4U));
+}
+
+TEST(ShareOfCores, CountsOnlyThoseThatTheProcessMayRunOn) {
+  std::thread([] {
+    cpu_set_t one{};
+    CPU_SET(::sched_getcpu(), &one);
+    ASSERT_EQ(::sched_setaffinity(0, sizeof one, &one), 0);
+    EXPECT_EQ(usable_cores(), 1U);
+  }).join();
 }
 
 } // namespace crema::config

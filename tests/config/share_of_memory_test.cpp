@@ -1,5 +1,6 @@
 #include "config/share_of_memory.hpp"
 
+#include "config/control_groups.hpp"
 #include "tests/config/config_documents.hpp"
 #include "tests/storage/temporary_directory.hpp"
 
@@ -73,6 +74,20 @@ TEST(ContainerLimit, IsFoundInTheFirstVersionOfControlGroups) {
   write(path / "proc/self/cgroup", "6:cpu,cpuacct:/docker/ab\n5:memory:/docker/ab\n");
   write(path / "sys/fs/cgroup/memory/memory.limit_in_bytes", "7000\n"); // In a container its own group is the root.
   EXPECT_EQ(container_limit(path), 7000U);
+}
+
+TEST(ContainerLimit, OfCoresIsTheQuotaRoundedUp) {
+  storage::testing::temporary_directory root;
+  auto path = std::filesystem::path{root.path()};
+  write(path / "proc/self/cgroup", "7:cpuset:/other\n6:cpu,cpuacct:/docker\n0::/pod\n");
+  write(path / "sys/fs/cgroup/pod/cpu.max", "max 100000\n");
+  write(path / "sys/fs/cgroup/cpu/docker/cpu.cfs_quota_us", "-1\n");
+  write(path / "sys/fs/cgroup/cpu/docker/cpu.cfs_period_us", "100000\n");
+  EXPECT_EQ(container_cores(path), UINT64_MAX);
+  write(path / "sys/fs/cgroup/pod/cpu.max", "350000 100000\n");
+  EXPECT_EQ(container_cores(path), 4U);
+  write(path / "sys/fs/cgroup/cpu/docker/cpu.cfs_quota_us", "200000\n");
+  EXPECT_EQ(container_cores(path), 2U);
 }
 
 } // namespace crema::config::test

@@ -1,16 +1,20 @@
-#include "actors/link/client_sockets.hpp"
-
 #include "actors/link/caf_links.hpp"
+#include "actors/link/lanes.hpp"
 #include "tests/support/client_loop_checks.hpp"
 
 namespace crema::test {
 
-TEST(ClientSockets, AreServedBesideLinks) {
+TEST(ClientSockets, AreServedBesideLinksAndOnEachLane) {
   caf::actor_system_config settings;
   configure_caf(settings);
   caf::actor_system system{settings};
-  client_sockets sockets{system};
-  client_loop_checks(sockets).all();
+  for (size_t count : {1U, 2U}) {
+    lanes all{system, count};
+    ASSERT_EQ(all.for_clients().size(), count);
+    EXPECT_EQ(all.for_actors().front() == &loop_of(system), count == 1);
+    for (auto* sockets : all.for_clients())
+      client_loop_checks(*sockets).all();
+  }
 }
 
 } // namespace crema::test
