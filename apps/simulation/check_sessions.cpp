@@ -137,6 +137,13 @@ private:
 
   bool is_lost(const write_record& w) const { return w.closed || lost_.count({w.vnode, w.id}) > 0; }
 
+  /// Most owners have crashed before it was on their disks: they go on without it until they meet one that has kept it.
+  bool is_forgotten(const key_model& k, size_t w, const operation& read) const {
+    auto by = writer(k, w);
+    return by != history::none && !read.must_succeed &&
+           may_have_lost(e_, k, e_.operations[by], read.completed).tails > e_.bucket(k.bucket).n / 2;
+  }
+
   void check(const key_model& k, const operation& op, size_t i, const std::set<size_t>& shown) {
     auto lww = e_.bucket(k.bucket).conflict == conflict_rule::lww;
     auto first = first_.at(&k);
@@ -146,7 +153,8 @@ private:
       const auto& x = k.writes[w];
       auto there = lww ? std::any_of(shown.begin(), shown.end(), [&](size_t s) { return !k.writes[s].is_older(x); })
                        : op.context.contains(x.id);
-      if (there || is_lost(x) || (lww && op.values.empty() && may_leave_nothing(k, x, op.completed)))
+      if (there || is_lost(x) || (lww && op.values.empty() && may_leave_nothing(k, x, op.completed)) ||
+          is_forgotten(k, w, op))
         continue;
       out_.push_back({"sessions never go back in time",
                       fmt::format("{}. It had seen {}, or what came after that, when {}", describe(op, e_.cluster),

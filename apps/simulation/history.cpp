@@ -15,7 +15,8 @@ size_t history::invoke(operation op) {
 
 void history::add(operation op) {
   auto done = op.acknowledged();
-  invoke(std::move(op));
+  auto index = invoke(std::move(op));
+  operations_[index].end_order = ++order_;
   acknowledged_ += done ? 1 : 0;
 }
 

@@ -445,6 +445,38 @@ TEST_F(Checkers, ExcuseNoLostDiskButTwoCopiesAtOnce) {
   EXPECT_EQ(finding(), "") << "both may be gone";
 }
 
+TEST_F(Checkers, ExcuseASessionOnlyIfMostOwnersCrashedBeforeTheirSync) {
+  cluster.buckets[0].mode = *protocol::mode_named("causal");
+  named(0, 1, "c0-1");
+  auto add_in_session = [this](operation op) {
+    op.in_session = true;
+    add(std::move(op));
+  };
+  auto write = next(client_request::kind::put, 0);
+  write.request.value = "c0-1";
+  add_in_session(write);
+  auto crashed = now;
+  add_in_session(read(0, {}));
+  auto goes_back = [this] {
+    findings of_model, out;
+    auto e = all();
+    check_sessions(e, model{e, of_model}, {}, out);
+    return !out.empty();
+  };
+  for (size_t node = 0; node < 2; ++node) {
+    EXPECT_TRUE(goes_back()) << node << " have crashed";
+    faults.losses.push_back({node, crashed, false, crashed});
+  }
+  EXPECT_FALSE(goes_back());
+  cluster.buckets[0].durability = durability::fsync;
+  EXPECT_TRUE(goes_back());
+  cluster.buckets[0].durability = durability::interval;
+  auto last = read(0, {});
+  last.must_succeed = true;
+  add_in_session(last);
+  EXPECT_TRUE(goes_back()) << "in the end they have met the third";
+}
+
 TEST_F(Checkers, ExcuseAMachineCrashOnlyOfWhatWasNotSyncedYet) {
   put(0, 1, "c0-1");
   faults.losses.push_back({0, now + std::chrono::seconds{5}, false, now + std::chrono::seconds{5}});
