@@ -183,6 +183,16 @@ status cached_store::finish(status written) {
   return written;
 }
 
+void cached_store::prefetch(const std::vector<store::key_ref>& keys) {
+  std::vector<uint64_t> hashes;
+  hashes.reserve(keys.size());
+  for (const auto& x : keys) {
+    keys_.write(key_, x.vnode, x.key);
+    hashes.push_back(object_cache::hash(key_));
+  }
+  cache_.prefetch(hashes);
+}
+
 void cached_store::read(const std::vector<store::key_ref>& keys, const visit_fn& visit) {
   std::vector<const object_cache::entry*> found(keys.size(), nullptr);
   std::vector<store::key_ref> missing;

@@ -54,6 +54,9 @@ public:
   uint64_t misses() const { return misses_; }
   size_t cached_bytes() const { return cache_.bytes(); }
 
+  /// For speed only: these are read or written soon.
+  void prefetch(const std::vector<store::key_ref>& keys);
+
 private:
   class cached_batch;
 

@@ -33,6 +33,19 @@ object_cache::entry* object_cache::lookup(std::string_view key, uint64_t hash) {
   return found != table.end() && found->second->key() == key ? found->second : nullptr;
 }
 
+void object_cache::prefetch(const std::vector<uint64_t>& hashes) {
+  constexpr size_t line_bytes = 64;
+  for (auto hash : hashes) {
+    auto& table = table_of(hash);
+    if (auto found = table.find(hash); found != table.end()) {
+      const auto* bytes = reinterpret_cast<const char*>(found->second);
+      __builtin_prefetch(bytes);
+      __builtin_prefetch(bytes + line_bytes);
+      __builtin_prefetch(bytes + 2 * line_bytes);
+    }
+  }
+}
+
 void object_cache::set(std::string_view key, std::string_view object) {
   if (key.size() + object.size() > bytes_max_ / share_of_one_max)
     return forget(key);

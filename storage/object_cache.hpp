@@ -48,6 +48,8 @@ public:
   /// Null if the object of the key is not known. Valid until the next change.
   entry* find(std::string_view key) { return find(key, hash(key)); }
   entry* find(std::string_view key, uint64_t hash);
+  /// Has the processor load these entries side by side. One after the other each find() waits for memory three times.
+  void prefetch(const std::vector<uint64_t>& hashes);
   /// Makes the object of a key known. Forgets the key if that takes too large a part of the cache.
   void set(std::string_view key, std::string_view object);
   void forget(std::string_view key);

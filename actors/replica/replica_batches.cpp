@@ -65,6 +65,7 @@ bool take(replica_self self, const caf::strong_actor_ptr& from, replica_batch& b
   st.senders[source].expected += batch.ops.size();
   auto late = is_late(self, batch.heard);
   st.work->hurry(self->on_loop());
+  st.work->prefetch(batch.ops);
   for (auto& op : batch.ops) {
     if (take_note(st, batch.epoch, op))
       continue;

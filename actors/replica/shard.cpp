@@ -239,6 +239,16 @@ bool shard::answer_at_once(size_t source, const replica_op& op, const answer_fn&
   return rules != nullptr && rules->answer_at_once(source, op, answer);
 }
 
+void shard::prefetch(const std::vector<replica_op>& ops) {
+  if (ops.size() < 2)
+    return;
+  std::vector<storage::store::key_ref> keys;
+  keys.reserve(ops.size());
+  for (const auto& op : ops)
+    keys.push_back({op.vnode(), op.key});
+  objects_.prefetch(keys);
+}
+
 bool shard::may_take_long(const replica_op& op) const {
   const auto* rules = rules_of(op.bucket);
   return rules != nullptr && rules->may_take_long(op);

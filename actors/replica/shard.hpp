@@ -84,6 +84,8 @@ public:
   bool reads_first(const replica_op& op) const;
   /// For an operation that would have to wait for the store. @returns true: it only reads, and has been answered.
   bool answer_at_once(size_t source, const replica_op& op, const answer_fn& answer);
+  /// For speed only: they are handled next.
+  void prefetch(const std::vector<replica_op>& ops);
   bool may_take_long(const replica_op& op) const;
   /// While others wait for what handle() does, it puts off what takes long.
   void hurry(bool on) { hurried_ = on; }
