@@ -104,7 +104,7 @@ private:
       const auto& op = e_.operations[i];
       write_set learned{writes_};
       learn(*key_of(op), versions(*key_of(op), op, i), learned);
-      return learned[write];
+      return learned.test(write);
     })];
   }
 
