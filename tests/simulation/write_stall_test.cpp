@@ -1,6 +1,5 @@
 // A store that makes writes wait (as RocksDB does while its flushes lag behind) holds up nobody who reads.
-#include "apps/simulation/world.hpp"
-#include "protocol/modes/strong/request.hpp"
+#include "tests/simulation/small_worlds.hpp"
 
 #include <gtest/gtest.h>
 
@@ -15,24 +14,6 @@ namespace {
 
 using std::chrono::milliseconds;
 using std::chrono::seconds;
-
-world::options three_nodes(conflict_rule rule) {
-  world::options o;
-  o.cluster.cluster = "test";
-  o.cluster.partitions = 8;
-  for (const auto* name : {"n1", "n2", "n3"}) {
-    config::node_config n;
-    n.name = n.host = name;
-    o.cluster.nodes.push_back(n);
-  }
-  config::bucket_config b;
-  b.name = "default";
-  b.n = 3;
-  b.r = b.w = 2;
-  b.conflict = rule;
-  o.cluster.buckets = {b};
-  return o;
-}
 
 class WriteStall : public testing::TestWithParam<conflict_rule> {
 protected:
@@ -102,32 +83,6 @@ TEST_P(WriteStall, AContextReadMeanwhileDoesNotClaimWhatWaits) {
   auto all = values(read);
   EXPECT_EQ(std::count(all.begin(), all.end(), "unseen"), 1) << "a write was lost that nobody had seen";
 }
-
-struct strong_world : world {
-  static options with_one_partition() {
-    auto o = three_nodes(conflict_rule::lww);
-    auto& bucket = o.cluster.buckets.front();
-    bucket.mode = *protocol::mode_named("strong");
-    bucket.sloppy = false;
-    bucket.in_one_partition = true;
-    return o;
-  }
-  strong_world() : world(with_one_partition()) { run(seconds{6}); }
-  void run(sim_time time) { EXPECT_TRUE(run_until(now() + time)); }
-  /// The text of the reply, once it has come.
-  std::shared_ptr<std::string> ask(size_t node, const std::vector<std::string_view>& args) {
-    client_request r;
-    r.what = client_request::kind::run;
-    r.key = args[1];
-    r.value = protocol::strong::encode_command(args);
-    auto got = std::make_shared<std::string>();
-    auto keep = [got](const client_reply& x) {
-      *got = x.status == errc::ok ? protocol::strong::decode_reply(x.values.at(0).value)->text : x.error;
-    };
-    EXPECT_TRUE(submit(node, r, keep, [] {}));
-    return got;
-  }
-};
 
 TEST(StrongWriteStall, NobodyConfirmsAnEntryThatWaitsForHisStore) {
   for (size_t stalled = 0; stalled < 3; ++stalled) {

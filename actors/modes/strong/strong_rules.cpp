@@ -128,7 +128,10 @@ void strong_rules::wake(held& x) {
 }
 
 protocol::strong::log_leader::send_fn strong_rules::sender(const held& x) const {
-  return [room = room_, id = x.id](node_id to, const log_message& m) { room.send(to, id, m); };
+  return [room = room_, &x](node_id to, const log_message& m) {
+    if (!x.store.has_failed())
+      room.send(to, x.id, m);
+  };
 }
 
 bool strong_rules::needs_fsync(const held& x) const {
@@ -180,7 +183,7 @@ bool strong_rules::look_as_primary(size_t source, const replica_op& op, const pr
     return false;
   auto now = room_.env().own_time();
   auto reply = x.partition->look_as_primary(what, room_.env().wall_ms(), now);
-  if (!reply)
+  if (!reply || x.store.has_failed())
     return false;
   ++ran_;
   origins_[op.bucket].count(op.from, now);
@@ -192,7 +195,7 @@ void strong_rules::look(size_t source, const replica_op& op, const held& x, cons
   auto request = protocol::strong::decode_request(op.data);
   auto reply =
       request ? x.partition->look(*request, {op.dot_replica, op.dot_counter}, room_.env().wall_ms()) : std::nullopt;
-  if (!reply)
+  if (!reply || x.store.has_failed())
     return room_.refuse(source, op, errc::behind, "only the primary can tell", answer);
   ++looks_;
   replica_answer a;
@@ -351,7 +354,7 @@ std::optional<uint64_t> strong_rules::count_keys(vnode_id id) {
     count += x && !protocol::expired(x->expires_at, now_ms) ? 1 : 0;
     return true;
   });
-  return count;
+  return found->second->store.has_failed() ? std::nullopt : std::optional{count};
 }
 
 void strong_rules::count(std::map<std::string, uint64_t>& counters) const {

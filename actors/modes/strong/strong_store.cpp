@@ -7,9 +7,11 @@ namespace crema {
 
 using protocol::strong::position;
 
-void strong_store::check(const storage::status& what) const {
-  if (!what.ok())
-    room_.fail(what.error);
+void strong_store::check(const storage::status& what) {
+  if (what.ok())
+    return;
+  failed_ = true;
+  room_.fail(what.error);
 }
 
 std::string strong_store::read(const std::string& key) {

@@ -26,12 +26,15 @@ public:
   void save(const std::string& state) override;
   /// The partition leaves this node.
   void drop();
+  /// What could not be read looks like nothing. So nobody may be told anything more; the node stops at its next flush.
+  bool has_failed() const { return failed_; }
 
 private:
-  void check(const storage::status& what) const;
+  void check(const storage::status& what);
 
   shard_room room_;
   vnode_id id_;
+  bool failed_ = false;
 };
 
 } // namespace crema

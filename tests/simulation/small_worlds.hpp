@@ -1,0 +1,62 @@
+// Three simulated nodes with one bucket, for tests that make their faults by hand.
+#pragma once
+
+#include "apps/simulation/world.hpp"
+#include "protocol/modes/strong/request.hpp"
+
+#include <gtest/gtest.h>
+
+#include <memory>
+#include <string>
+#include <vector>
+
+namespace crema::simulation {
+
+inline world::options three_nodes(conflict_rule rule) {
+  world::options o;
+  o.cluster.cluster = "test";
+  o.cluster.partitions = 8;
+  for (const auto* name : {"n1", "n2", "n3"}) {
+    config::node_config n;
+    n.name = n.host = name;
+    o.cluster.nodes.push_back(n);
+  }
+  config::bucket_config b;
+  b.name = "default";
+  b.n = 3;
+  b.r = b.w = 2;
+  b.conflict = rule;
+  o.cluster.buckets = {b};
+  return o;
+}
+
+struct strong_world : world {
+  static options with_one_partition() {
+    auto o = three_nodes(conflict_rule::lww);
+    auto& bucket = o.cluster.buckets.front();
+    bucket.mode = *protocol::mode_named("strong");
+    bucket.sloppy = false;
+    bucket.in_one_partition = true;
+    o.cluster.storage.object_cache_mb = 0;
+    o.coordinators = 1; // Each has permissions to read of its own.
+    return o;
+  }
+  strong_world() : world(with_one_partition()) { run(std::chrono::seconds{6}); }
+  void run(sim_time time) { EXPECT_TRUE(run_until(now() + time)); }
+  /// The text of the reply, once it has come.
+  std::shared_ptr<std::string> ask(size_t node, const std::vector<std::string_view>& args) {
+    client_request r;
+    r.what = client_request::kind::run;
+    r.only_looks = protocol::strong::only_looks(args[0]);
+    r.key = args[1];
+    r.value = protocol::strong::encode_command(args);
+    auto got = std::make_shared<std::string>();
+    auto keep = [got](const client_reply& x) {
+      *got = x.status == errc::ok ? protocol::strong::decode_reply(x.values.at(0).value)->text : x.error;
+    };
+    EXPECT_TRUE(submit(node, r, keep, [] {}));
+    return got;
+  }
+};
+
+} // namespace crema::simulation
