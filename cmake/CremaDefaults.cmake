@@ -53,6 +53,8 @@ function(crema_library name)
   if(sources)
     add_library(crema_${name} STATIC ${sources})
     target_link_libraries(crema_${name} PUBLIC crema_options)
+    # Nobody replaces its functions when the program is loaded, so they may be inlined.
+    target_compile_options(crema_${name} PRIVATE -fno-semantic-interposition -fno-plt)
   else()
     add_library(crema_${name} INTERFACE)
     target_link_libraries(crema_${name} INTERFACE crema_options)

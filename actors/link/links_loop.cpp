@@ -53,7 +53,7 @@ void links_loop::exec_later(caf::resumable* what) {
 }
 
 void links_loop::run() {
-  while (work_once(), num_socket_handlers() > 0)
+  while (work_once(), num_socket_handlers() > 1) // The timers keep nobody.
     poll_once(fall_asleep());
 }
 
@@ -61,6 +61,7 @@ void links_loop::work_once() {
   for (int i = 0; i < steps_max && take(now_); ++i)
     run_all(now_);
   send();
+  timers_.arm();
   handle_internal_events();
   dead_.clear();
 }

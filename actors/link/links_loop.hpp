@@ -4,6 +4,8 @@
 // several lanes has one more such loop for each, without links (lanes.hpp).
 #pragma once
 
+#include "actors/link/loop_timers.hpp"
+
 #include <caf/io/network/default_multiplexer.hpp>
 #include <caf/resumable.hpp>
 
@@ -31,6 +33,8 @@ public:
   void send_later(wide_scribe& x);
   /// On its thread: destroys it when the kernel tells of its socket no more, which it is to have been asked.
   void bury(std::unique_ptr<caf::io::network::event_handler> x) { dead_.push_back(std::move(x)); }
+  /// On its thread.
+  loop_timers& timers() { return timers_; }
 
 private:
   using work = std::vector<caf::resumable*>; // Each with a reference that it owns.
@@ -46,6 +50,7 @@ private:
   work ready_, now_; // On this thread only.
   std::vector<caf::intrusive_ptr<wide_scribe>> to_send_;
   std::vector<std::unique_ptr<caf::io::network::event_handler>> dead_;
+  loop_timers timers_{*this};
   std::mutex mutex_;
   work arrived_;
   bool asleep_ = false;

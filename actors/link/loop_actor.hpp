@@ -8,9 +8,13 @@
 #include <caf/event_based_actor.hpp>
 
 #include <atomic>
+#include <chrono>
+#include <functional>
 #include <utility>
 
 namespace crema {
+
+class links_loop;
 
 class loop_actor : public caf::event_based_actor {
 public:
@@ -21,13 +25,26 @@ public:
   void enqueue(caf::mailbox_element_ptr what, caf::execution_unit* from) override;
   subtype_t subtype() const override;
   resume_result resume(caf::execution_unit* here, size_t messages_max) override;
+  using caf::event_based_actor::consume;
+  caf::invoke_message_result consume(caf::mailbox_element& x) override;
 
   bool on_loop() const { return on_loop_; }
   /// Is the next message to be handled elsewhere, on a thread of the scheduler?
   void stay_away(bool away) { away_ = away; }
 
+  /// As `delayed_send` to itself.
+  void remind(std::chrono::nanoseconds after, caf::message what);
+  /// What its handler of `flush` does.
+  void flush_by(std::function<void()> flush) { flush_ = std::move(flush); }
+  /// Has it flush behind all that is in its mailbox now. On a lane that takes no message if there is nothing.
+  void flush_soon();
+  /// From now on messages of other nodes find it. CAF sees to that only for what it sends itself.
+  void let_peers_answer();
+
 private:
-  caf::execution_unit* loop_;
+  links_loop* loop_;
+  std::function<void()> flush_;
+  bool in_handler_ = false, flush_next_ = false, registered_ = false;
   bool on_loop_ = false;           // While it runs.
   std::atomic<bool> away_ = false; // Also read by those who send it something.
 };

@@ -1,5 +1,6 @@
 #include "actors/link/peer_socket.hpp"
 
+#include "actors/link/short_way.hpp"
 #include "actors/link/wide_scribe.hpp"
 
 #include <caf/all.hpp>
@@ -20,9 +21,11 @@ using protocol::basp_gate;
 
 /// What a stranger does not fetch of the answers to what it says.
 constexpr size_t unread_max = size_t{1} << 20;
+/// The broker gets a frame after so many bytes: else it would take a slow link, full of batches, for a silent one.
+constexpr size_t unseen_max = size_t{256} << 10;
 
 /// The broker asks for a header, then for as many bytes as it says, and so on. A stranger's frame is held back until it
-/// is whole and has been looked at.
+/// is whole and has been looked at, and so is one that may take the short way.
 class peer_socket final : public wide_scribe {
 public:
   peer_socket(links_loop& loop, int fd, basp_gate::side by, std::shared_ptr<lobby> strangers,
@@ -40,7 +43,9 @@ public:
     std::string_view bytes{static_cast<const char*>(data), size};
     if (!std::exchange(begun_, false))
       return begin(loop, bytes);
-    return held_back_.empty() ? wide_scribe::consume(loop, data, size) : finish(loop, bytes);
+    if (held_back_.empty())
+      return wide_scribe::consume(loop, data, size);
+    return gate_.known() ? finish_known(loop, bytes) : finish(loop, bytes);
   }
 
 private:
@@ -57,9 +62,12 @@ private:
     if (!size)
       return refuse(loop, "not a header that a node sends");
     begun_ = *size > 0;
-    if (gate_.known())
+    unseen_ += *size;
+    if (gate_.known() && (!gate_.plain_message() || unseen_ > unseen_max)) {
+      unseen_ = 0;
       return wide_scribe::consume(loop, header.data(), header.size());
-    if (wr_buf().size() > unread_max)
+    }
+    if (!gate_.known() && wr_buf().size() > unread_max)
       return refuse(loop, "it does not read what it is answered");
     held_back_.assign(header.begin(), header.end());
     if (!begun_)
@@ -68,8 +76,12 @@ private:
     return true;
   }
 
+  bool finish_known(caf::execution_unit* loop, std::string_view payload) {
+    auto [from, to] = *gate_.plain_message();
+    return !detached() && deliver_batch(loop->system(), hdl(), from, to, payload) ? skip() : pass(loop, payload);
+  }
+
   bool finish(caf::execution_unit* loop, std::string_view payload) {
-    auto header = std::exchange(held_back_, {});
     auto said = gate_.words();
     auto verdict = gate_.judge(payload);
     if (verdict == basp_gate::verdict::close)
@@ -80,10 +92,18 @@ private:
       lobby_->heard(stream_.fd(), now());
     if (gate_.known()) // By what it has just said.
       lobby_->recognise(gate_.peer());
-    if (verdict == basp_gate::verdict::skip) {
-      stream_.configure_read(caf::io::receive_policy::exactly(basp_gate::header_bytes));
-      return true;
-    }
+    return verdict == basp_gate::verdict::skip ? skip() : pass(loop, payload);
+  }
+
+  /// The broker does not hear of the frame that was held back.
+  bool skip() {
+    held_back_.clear();
+    stream_.configure_read(caf::io::receive_policy::exactly(basp_gate::header_bytes));
+    return true;
+  }
+
+  bool pass(caf::execution_unit* loop, std::string_view payload) {
+    auto header = std::exchange(held_back_, {});
     // The broker takes what it is given out of the buffer that the socket is read into.
     rd_buf().swap(header);
     if (!wide_scribe::consume(loop, rd_buf().data(), basp_gate::header_bytes) || detached())
@@ -108,6 +128,7 @@ private:
   std::vector<std::string> certified_; // The names in the peer's certificate, until its id is known.
   bool begun_ = false;                 // The header has come, and more will.
   std::vector<char> held_back_;        // The header, until the frame has been looked at.
+  size_t unseen_ = 0;                  // Bytes that the broker may not have heard of.
 };
 
 class peer_acceptor final : public caf::io::network::doorman_impl {

@@ -79,7 +79,7 @@ caf::result<Reply> reply_to(replica_self self, Request& x, Work work, bool at_on
 
 void want_primary_tick(replica_self self) {
   if (!std::exchange(self->state.ticks, true))
-    self->delayed_send(self, replica_links::interval, primary_tick{});
+    self->remind(replica_links::interval, caf::make_message(primary_tick{}));
 }
 
 void on_primary_tick(replica_self self) {
@@ -100,6 +100,7 @@ caf::behavior replica(caf::stateful_actor<replica_state, loop_actor>* self, cons
   auto& st = self->state;
   st.env = env;
   drop_unexpected(self, env);
+  self->flush_by([self] { do_flush(self); });
   st.work = std::make_unique<shard>(env, options.store, options.id, options.index, options.count, *options.clocks,
                                     options.directory);
   st.work->wait_with(told_by<store_has_room>(self));

@@ -1,5 +1,6 @@
 // When a replica writes what it has collected, has it synced, and sends its answers.
 #include "actors/errors.hpp"
+#include "actors/link/short_way.hpp"
 #include "actors/replica/replica_state.hpp"
 
 #include <algorithm>
@@ -15,7 +16,7 @@ void send_answers(replica_self self, replica_state::sender& s) {
   s.out.version = s.version;
   s.out.epoch = self->state.work->epoch();
   s.out.from = self->state.env->self;
-  self->send(caf::actor_cast<caf::actor>(s.to), std::move(s.out));
+  send_batch(*self, caf::actor_cast<caf::actor>(s.to), std::move(s.out));
   s.out = {};
   s.bytes = 0;
 }
@@ -52,7 +53,7 @@ void want_tick(replica_self self) {
   if (st.next_tick && *st.next_tick <= at)
     return;
   st.next_tick = at;
-  self->delayed_send(self, pause, tick{});
+  self->remind(pause, caf::make_message(tick{}));
 }
 
 /// The report goes out once what it says is on disk.
@@ -72,7 +73,7 @@ void want_reminder(replica_self self) {
   auto& st = self->state;
   auto due = st.work->flush_due();
   if ((due || st.paused.due()) && !std::exchange(st.reminder_pending, true))
-    self->delayed_send(self, due ? std::clamp(*due - st.env->own_time(), least, most) : most, reminder{});
+    self->remind(due ? std::clamp(*due - st.env->own_time(), least, most) : most, caf::make_message(reminder{}));
 }
 
 } // namespace
@@ -85,7 +86,7 @@ void want_flush(replica_self self) {
   if (self->state.flush_pending)
     return;
   self->state.flush_pending = true;
-  self->send(self, flush{});
+  self->flush_soon();
 }
 
 void on_reminder(replica_self self) {
@@ -105,7 +106,7 @@ void do_flush(replica_self self) {
   auto began = self->clock().now();
   auto done = st.work->flush(answers(self));
   send_all(self);
-  st.links.send(self, *st.env, st.work->epoch(), st.work->outgoing());
+  st.links.send(*self, *st.env, st.work->epoch(), st.work->outgoing());
   if (done.ok() && st.work->needs_sync())
     st.work->begin_sync(told_by<store_has_synced>(self));
   if (!st.work->waiting() && !st.work->owes_answers()) // Else some are still to be answered.

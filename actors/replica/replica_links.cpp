@@ -1,8 +1,10 @@
 #include "actors/replica/replica_links.hpp"
 
+#include "actors/link/short_way.hpp"
+
 namespace crema {
 
-void replica_links::send(caf::event_based_actor* self, const node_env& env, uint64_t epoch, log_outbox& messages) {
+void replica_links::send(loop_actor& self, const node_env& env, uint64_t epoch, log_outbox& messages) {
   struct together {
     uint64_t count = 0;
     std::string bytes;
@@ -26,7 +28,7 @@ void replica_links::send(caf::event_based_actor* self, const node_env& env, uint
       batch.epoch = epoch;
       batch.from = env.self;
       batch.messages = std::move(piece);
-      self->send(p.replicas[to.second], std::move(batch));
+      send_batch(self, p.replicas[to.second], std::move(batch));
     }
   }
 }

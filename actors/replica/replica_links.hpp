@@ -1,13 +1,12 @@
 // The replicas of other nodes, for partitions whose replicas speak to each other.
 #pragma once
 
+#include "actors/link/loop_actor.hpp"
 #include "actors/node_env.hpp"
 #include "actors/replica/log_outbox.hpp"
 #include "messages/local.hpp"
 #include "messages/peer.hpp"
 #include "protocol/link/pieces.hpp"
-
-#include <caf/event_based_actor.hpp>
 
 #include <chrono>
 #include <deque>
@@ -29,7 +28,7 @@ public:
   }
 
   /// In one message for each replica, or in pieces of it. What is for nodes that are not linked is lost.
-  void send(caf::event_based_actor* self, const node_env& env, uint64_t epoch, log_outbox& messages);
+  void send(loop_actor& self, const node_env& env, uint64_t epoch, log_outbox& messages);
   /// @returns the messages, unless more of them is to come.
   std::optional<std::string> receive(log_batch& x) { return coming_[x.from].add(std::move(x.messages)); }
 

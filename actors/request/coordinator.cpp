@@ -1,6 +1,7 @@
 #include "actors/errors.hpp"
 #include "actors/interfaces.hpp"
 #include "actors/link/loop_actor.hpp"
+#include "actors/link/short_way.hpp"
 #include "actors/request/everywhere_notes.hpp"
 #include "actors/request/key_listing.hpp"
 #include "actors/request/request_desk.hpp"
@@ -139,7 +140,7 @@ struct coordinator_state : desk_port, listing_port {
     batch.heard = &p == &peers[to_index(env->self)] ? now().count() : p.time;
     batch.ops = std::move(out.ops);
     out = {{}, 0, batch.ops.size()};
-    self->send(p.replicas[shard], std::move(batch));
+    send_batch(*self, p.replicas[shard], std::move(batch));
   }
   void send_all() {
     for (auto& p : peers)
@@ -165,11 +166,12 @@ struct coordinator_state : desk_port, listing_port {
     }
     if (!tick_pending && !(desk->idle() && everywhere.empty())) {
       tick_pending = true;
-      self->delayed_send(self, tick_interval, tick{});
+      self->remind(tick_interval, caf::make_message(tick{}));
     }
     if (auto due = reminder_pending ? std::nullopt : desk->next_reminder()) {
       reminder_pending = true;
-      self->delayed_send(self, std::max<protocol::monotonic>(*due - now(), std::chrono::milliseconds{1}), reminder{});
+      self->remind(std::max<protocol::monotonic>(*due - now(), std::chrono::milliseconds{1}),
+                   caf::make_message(reminder{}));
     }
     if (stopping && desk->idle())
       self->quit(caf::exit_reason::user_shutdown);
@@ -190,7 +192,7 @@ struct coordinator_state : desk_port, listing_port {
     if (flush_pending)
       return;
     flush_pending = true;
-    self->send(self, flush{});
+    self->flush_soon();
   }
   protocol::monotonic now() const { return self->clock().now().time_since_epoch(); }
 
@@ -286,6 +288,7 @@ caf::behavior coordinator(coordinator_self self, const env_ptr& env, std::vector
   st.self = self;
   st.env = env;
   drop_unexpected(self, env);
+  self->flush_by([self] { self->state.flush_all(); });
   st.handoff = std::move(handoff);
   st.desk = std::make_unique<request_desk>(env, st, st.now());
   st.use(env->first_ring);

@@ -21,6 +21,8 @@ constexpr uint32_t handshake_bytes_min = 16;
 // Messages are cut at 512 KiB (docs/adr/0004) unless one object is longer, and objects are bounded.
 constexpr uint32_t peer_bytes_max = static_cast<uint32_t>(2 * object_bytes_max);
 
+constexpr uint64_t plain_message_id = uint64_t{1} << 60; // caf::make_message_id().
+
 // A node id: how it was made, as an atom, the process, the machine. The other way, a URI, nobody uses here.
 constexpr uint64_t made_by_default = 0x3e9aab9bac79; // caf::atom("default").
 constexpr size_t process_and_machine_bytes = 24;
@@ -53,6 +55,8 @@ std::optional<uint32_t> basp_gate::begin(std::string_view header) {
   auto data = in.be64(), source = in.be64(), target = in.be64();
   if (!in.finished() || size > (known_ ? peer_bytes_max : stranger_bytes_max))
     return std::nullopt;
+  auto is_plain = operation_ == direct_message && flags_ == 0 && data == plain_message_id;
+  plain_message_ = is_plain ? std::optional{actors{source, target}} : std::nullopt;
   auto valid = [&] {
     switch (operation_) {
     case server_handshake:

@@ -32,6 +32,11 @@ public:
 
   /// A header has come. @returns how many bytes follow it, or nothing: the connection is to be closed.
   std::optional<uint32_t> begin(std::string_view header);
+  /// Of the frame that has begun, if it is a message from one actor to another that is neither request nor response.
+  struct actors {
+    uint64_t from, to;
+  };
+  const std::optional<actors>& plain_message() const { return plain_message_; }
   /// The rest of that frame has come. Not asked when the peer is known.
   verdict judge(std::string_view payload);
 
@@ -53,6 +58,7 @@ private:
   bool known_ = false;
   size_t words_ = 0;
   uint8_t operation_ = 0, flags_ = 0; ///< Of the frame that has begun.
+  std::optional<actors> plain_message_;
 };
 
 } // namespace crema::protocol

@@ -87,7 +87,7 @@ public:
       return {
           [this](const hello&) {
             seen.note("hello");
-            return welcome{hello_from(*env), {}};
+            return welcome{hello_from(*env), handles};
           },
           [this](const peer_linked& x) { seen.note("linked " + env->name_of(x.node)); },
           [this](const peer_unlinked& x) { seen.note("unlinked " + env->name_of(x.node)); },
@@ -120,6 +120,7 @@ public:
   caf::actor_system system; // Waits for its actors, which use all of the above.
   std::optional<caf_links> links;
   caf::actor root;
+  peer_handles handles; ///< What it tells those that it welcomes.
 };
 
 } // namespace crema::test
