@@ -163,9 +163,10 @@ storage::status save_ring_record(storage::store& store, const std::string& recor
 struct handoff_memory {
   std::optional<uint64_t> scrubbed_ms; ///< When the last scrub was finished; nothing: not known.
   protocol::known_directories directories;
-  protocol::restored_data restored; ///< When an older copy was put in its place.
-  timestamp newest = 0;             ///< No write that is here is later.
-  std::string error;                ///< Not empty: something cannot be read.
+  protocol::restored_data restored;     ///< When an older copy was put in its place.
+  protocol::restored_data all_restored; ///< The same of all members at once.
+  timestamp newest = 0;                 ///< No write that is here is later.
+  std::string error;                    ///< Not empty: something cannot be read.
 };
 handoff_memory load_handoff_memory(const storage::store& store, const protocol::ring& ring);
 

@@ -1,4 +1,5 @@
 #include "actors/node_state.hpp"
+#include "actors/request/exchange_log.hpp"
 #include "actors/topology/ring_manager.hpp"
 #include "config/json_text.hpp"
 #include "protocol/partition_ranges.hpp"
@@ -90,6 +91,13 @@ nlohmann::json status_json(node_self self) {
 }
 
 /// What operators want to know of sync; of hints the oldest.
+std::string names_of(const node_env& env, const std::vector<node_id>& nodes) {
+  std::string names;
+  for (auto id : nodes)
+    names += (names.empty() ? "" : ", ") + env.name_of(id);
+  return names;
+}
+
 void add_sync(nlohmann::json& status, const node_env& env, const protocol::ring& ring, const stats& s) {
   constexpr size_t hints_max = 1000;
   auto hints = nlohmann::json::array();
@@ -97,13 +105,10 @@ void add_sync(nlohmann::json& status, const node_env& env, const protocol::ring&
   for (const auto& h : s.hints) {
     if (hints.size() == hints_max)
       break;
-    std::string owners;
-    for (auto id : h.waits_for)
-      owners += (owners.empty() ? "" : ", ") + env.name_of(id);
     const auto* bucket = ring.find_bucket(h.vnode.bucket);
     hints.push_back({{"bucket", bucket != nullptr ? bucket->name : ""},
                      {"partition", h.vnode.partition},
-                     {"for", owners},
+                     {"for", names_of(env, h.waits_for)},
                      {"writes", h.writes},
                      {"keys", h.keys},
                      {"bytes", h.bytes},
@@ -119,12 +124,16 @@ void add_sync(nlohmann::json& status, const node_env& env, const protocol::ring&
   status["sync"] = std::move(peers);
   if (std::none_of(ring.buckets.begin(), ring.buckets.end(), [](const auto& b) { return b.has_sessions(); }))
     return;
-  std::string lacking;
-  for (const auto& p : s.peers)
-    if (p.ahead > 0)
-      lacking += (lacking.empty() ? "" : ", ") + env.name_of(p.id);
-  auto age = s.counters.find("oldest_difference_ms");
-  status["sessions"] = {{"oldest_unsettled_ms", age != s.counters.end() ? age->second : 0}, {"lacking", lacking}};
+  status["sessions"] = {{"oldest_unsettled_ms", 0}, {"lacking", ""}};
+  if (const auto* bucket = s.unsettled ? ring.find_bucket(s.unsettled->vnode.bucket) : nullptr) {
+    protocol::dot_clock write;
+    write.add(s.unsettled->write);
+    status["sessions"] = {{"oldest_unsettled_ms", s.unsettled->age / std::chrono::milliseconds{1}},
+                          {"bucket", bucket->name},
+                          {"partition", s.unsettled->vnode.partition},
+                          {"write", in_words(write)},
+                          {"lacking", names_of(env, s.unsettled->lacking)}};
+  }
 }
 
 /// Asks every child for its counters, adds them up by name, and answers when all have answered.

@@ -77,6 +77,8 @@ std::vector<MetricFamily> collect_metrics(resp::environment& env) {
       counter("crema_session_requests_total", "Requests in causal buckets", env.total(&statistics::session_requests)));
   all.push_back(counter("crema_session_bytes_total", "What these told of what their sessions have seen",
                         env.total(&statistics::session_bytes)));
+  all.push_back(counter("crema_session_tokens_total", "Tokens that clients were given", env.tokens));
+  all.push_back(counter("crema_session_token_bytes_total", "Their lengths", env.token_bytes));
   all.push_back(counter("crema_client_bytes_in_total", "Bytes read from clients", env.total(&statistics::bytes_in)));
   all.push_back(counter("crema_client_bytes_out_total", "Bytes written to clients", env.total(&statistics::bytes_out)));
   all.push_back(command_seconds(env));

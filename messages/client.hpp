@@ -158,6 +158,12 @@ struct key_page {
   // In a bucket with sessions: what the session has seen from now on.
   timestamp latest = 0;
   std::string past;
+  struct version {
+    std::string key;
+    timestamp time = 0; ///< Of its newest write.
+    bool there = false;
+  };
+  std::vector<version> versions; ///< Of these keys, and of those that are gone.
 };
 
 /// What the gateway needs from the node behind it. All calls are thread-safe and return at once.

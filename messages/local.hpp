@@ -34,6 +34,7 @@ struct stats {
     uint64_t ahead = 0;                             ///< Writes that it is not known to have, of those it should.
   };
   std::vector<peer> peers;
+  std::optional<protocol::unsettled_view> unsettled{};
 };
 
 /// Backend -> node / coordinator.

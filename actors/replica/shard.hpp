@@ -289,8 +289,8 @@ private:
   std::optional<std::vector<write_answer>> syncing_;  // or after the one that is under way.
   std::vector<read> reads_;
   log_outbox outgoing_;
-  uint64_t dots_caught_up_ = 0, filled_ = 0, resumed_ = 0, trimmed_ = 0, cleaned_ = 0, closed_ = 0, dropped_ = 0,
-           dropped_early_ = 0;
+  uint64_t dots_caught_up_ = 0, filled_ = 0, resumed_ = 0, trimmed_ = 0, cleaned_ = 0, graves_closed_ = 0, closed_ = 0,
+           dropped_ = 0, dropped_early_ = 0;
   uint64_t reads_done_ = 0, refused_ = 0, batches_ = 0, syncs_ = 0, pages_ = 0, keys_restored_ = 0;
 };
 

@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <set>
+#include <utility>
 
 namespace crema {
 
@@ -16,7 +17,7 @@ using protocol::vnode_state;
 
 bool shard::settle(const settlement& what, const answer_fn& answer) {
   auto left = clean_at_once; // Requests wait meanwhile.
-  auto cleaned_before = cleaned_;
+  auto closed_before = graves_closed_;
   for (size_t i = 0; i < what.tasks.size(); ++i) {
     const auto& task = what.tasks[(i + settlements_) % what.tasks.size()]; // Each comes first once.
     auto found = vnodes_.find(task.vnode);
@@ -33,7 +34,7 @@ bool shard::settle(const settlement& what, const answer_fn& answer) {
   }
   ++settlements_;
   write_now(answer);
-  return left == 0 && cleaned_ - cleaned_before >= clean_at_once / 2; // Some have to stay, and would be met again.
+  return left == 0 && graves_closed_ - closed_before >= clean_at_once / 2; // Some have to stay, and would be met again.
 }
 
 void shard::trim(held& at, const dot_clock& stable) {
@@ -71,7 +72,8 @@ size_t shard::clean(held& at, timestamp horizon, const settlement& all, size_t g
     std::string key;
   };
   std::vector<grave> graves;
-  auto until = std::max({horizon, from_micros(expired), all.settled});
+  auto only_pasts = !at.has_graves; // They stay until they are settled, whatever time it is.
+  auto until = only_pasts ? all.settled : std::max({horizon, from_micros(expired), all.settled});
   at.next_grave = 0;
   auto scanned = store_->scan_graves(id, UINT64_MAX, [&](timestamp due, std::string_view key) {
     if (due > until)
@@ -80,9 +82,9 @@ size_t shard::clean(held& at, timestamp horizon, const settlement& all, size_t g
       graves.push_back({due, std::string{key}});
     return due <= until && graves.size() < graves_max;
   });
+  auto pasts = only_pasts && std::exchange(at.next_grave, 0) != 0;
   auto others = graves.size() == graves_max || at.next_grave != 0; // Than those of pasts.
-  auto pasts = false;
-  std::set<std::string_view> touched; // By what is not written yet.
+  std::set<std::string_view> touched;                              // By what is not written yet.
   for (const auto& g : graves) {
     if (!touched.insert(g.key).second) {
       write_now(answer);
@@ -104,6 +106,7 @@ size_t shard::clean(held& at, timestamp horizon, const settlement& all, size_t g
     if (what.settled)
       batch_.unbury(id, g.due, g.key);
     cleaned_ += what.erase ? 1 : 0;
+    graves_closed_ += what.erase || (what.settled && what.replace) ? 1 : 0;
     (what.past_stays ? pasts : others) |= !what.settled;
   }
   write_now(answer);

@@ -53,9 +53,7 @@ struct coordinator_state : desk_port, listing_port {
     if (out.ops.size() >= ops_per_message_max || out.bytes >= bytes_per_message_max)
       send_out(p, shard);
   }
-  void note_everywhere(vnode_id vnode, const dot& write, const std::vector<node_id>& owners) override {
-    everywhere.add(vnode, write, owners);
-  }
+  void note_everywhere(vnode_id vnode, const dot& write) override { everywhere.add(vnode, write); }
   void reply(const std::shared_ptr<reply_sink>& sink, client_reply r) override {
     if (r.explained == nullptr || r.explained->in_passing)
       return deliver(sink, std::move(r));
@@ -120,9 +118,10 @@ struct coordinator_state : desk_port, listing_port {
       desk->on_request(sink, std::move(request), now());
     want_flush();
   }
-  bool try_again(list_query& query) override {
+  std::string name_of(node_id node) const override { return env->name_of(node); }
+  bool try_again(list_query& query, errc why) override {
     if (query.give_up_at.count() == 0)
-      query.give_up_at = now() + list_patience;
+      query.give_up_at = now() + (why == errc::unseen ? env->config.read_timeout : list_patience);
     if (now() + list_pause > query.give_up_at)
       return false;
     self->delayed_send(self, list_pause, std::move(query));
@@ -152,8 +151,9 @@ struct coordinator_state : desk_port, listing_port {
     desk->next_turn();
     if (now() >= notes_due) {
       notes_due = now() + notes_interval;
-      everywhere.tell([this](node_id node) { return peers[to_index(node)].replicas.size(); },
-                      [this](node_id to, replica_op op) { send(to, std::move(op)); });
+      everywhere.tell(
+          *ring, [this](node_id node) { return peers[to_index(node)].replicas.size(); },
+          [this](node_id to, replica_op op) { send(to, std::move(op)); });
     }
     send_all();
     for (auto& [sink, batch] : replies)
@@ -232,7 +232,8 @@ void set_link(coordinator_state& st, node_id node, bool linked, std::vector<caf:
   st.desk->on_node(node, p.linked && p.up, p.why);
 }
 
-/// One counting of keys over all nodes: for each partition the first owner that is up is asked.
+/// One counting of keys over all nodes: for each partition the first owner that is up is asked. Not for
+/// buckets with primaries, whose keys are listed.
 struct counting {
   std::function<void(std::optional<uint64_t>, std::string)> answer;
   size_t waiting = 0;
@@ -256,12 +257,6 @@ void count_keys(coordinator_self self, const count_query& query) {
   std::map<std::pair<uint32_t, size_t>, count_request> requests; // By node and shard.
   for (uint32_t p = 0; p < st.ring->partitions(); ++p) {
     auto owners = st.ring->owners_of(static_cast<partition_id>(p), bucket->n);
-    if (bucket->has_primaries()) {
-      auto roles = st.ring->roles.find({bucket->id, static_cast<partition_id>(p)});
-      if (roles == st.ring->roles.end())
-        continue; // The bucket is elsewhere.
-      owners = {roles->second.primary};
-    }
     auto owner = std::find_if(owners.begin(), owners.end(), [&](node_id o) { return st.peers[to_index(o)].up; });
     if (owner == owners.end())
       return query.answer(std::nullopt, fmt::format("NOQUORUM no owner of partition {} is reachable", p));
@@ -271,8 +266,6 @@ void count_keys(coordinator_self self, const count_query& query) {
     r.bucket = query.bucket;
     r.partitions.push_back(static_cast<partition_id>(p));
   }
-  if (requests.empty())
-    return query.answer(std::nullopt, "NOQUORUM the bucket has no primaries yet");
   auto all = std::make_shared<counting>();
   all->answer = query.answer;
   all->waiting = requests.size();

@@ -1,50 +1,56 @@
-// Writes that all owners have, in buckets with sessions, until the owners are told: many at once.
+// Writes that all owners have, in buckets with sessions, until the members are told: many at once. Also those that own
+// nothing of them, since their clients read them.
 #pragma once
 
 #include "messages/replica.hpp"
 #include "protocol/data/vnode_clocks.hpp"
+#include "protocol/ring/ring.hpp"
 
 #include <map>
 #include <unordered_map>
 #include <utility>
-#include <vector>
 
 namespace crema {
 
 class everywhere_notes {
 public:
-  void add(vnode_id vnode, const dot& write, const std::vector<node_id>& owners) {
-    auto& note = notes_[vnode];
-    if (note.owners.empty())
-      note.owners = owners;
-    note.writes.add(write);
-  }
+  void add(vnode_id vnode, const dot& write) { notes_[vnode].add(write); }
   bool empty() const { return notes_.empty(); }
   /// What was true of other owners.
   void clear() { notes_.clear(); }
 
-  /// Calls `send(node, op)` once for each owner and shard. @param shards_of how many a node has; 0: it cannot be told.
+  /// Calls `send(node, op)` once for each member and shard. @param shards_of how many a node has; 0: it cannot be told.
   template <class Shards, class Send>
-  void tell(Shards shards_of, Send send) {
-    std::map<std::pair<node_id, size_t>, replica_op> all;
-    for (const auto& [vnode, note] : std::exchange(notes_, {}))
-      for (auto owner : note.owners)
-        if (size_t shards = shards_of(owner); shards > 0) {
-          auto& op = all[{owner, vnode.partition % shards}];
-          op.what = replica_op::kind::everywhere;
-          op.partition = vnode.partition;
-          protocol::append_clock(op.data, vnode, note.writes);
-        }
-    for (auto& [where, op] : all)
-      send(where.first, std::move(op));
+  void tell(const protocol::ring& ring, Shards shards_of, Send send) {
+    if (notes_.empty())
+      return;
+    std::map<size_t, std::map<size_t, replica_op>> by_shards; // Most nodes have the same number.
+    for (const auto& member : ring.members) {
+      size_t shards = shards_of(member.id);
+      if (shards == 0)
+        continue;
+      auto [ops, is_new] = by_shards.try_emplace(shards);
+      if (is_new)
+        ops->second = cut_for(shards);
+      for (const auto& [shard, op] : ops->second)
+        send(member.id, op);
+    }
+    notes_.clear();
   }
 
 private:
-  struct note {
-    std::vector<node_id> owners;
-    protocol::dot_clock writes;
-  };
-  std::unordered_map<vnode_id, note> notes_;
+  std::map<size_t, replica_op> cut_for(size_t shards) const {
+    std::map<size_t, replica_op> ops;
+    for (const auto& [vnode, writes] : notes_) {
+      auto& op = ops[vnode.partition % shards];
+      op.what = replica_op::kind::everywhere;
+      op.partition = vnode.partition;
+      protocol::append_clock(op.data, vnode, writes);
+    }
+    return ops;
+  }
+
+  std::unordered_map<vnode_id, protocol::dot_clock> notes_;
 };
 
 } // namespace crema

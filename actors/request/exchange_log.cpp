@@ -76,6 +76,17 @@ exchange_log::exchange* exchange_log::find(const std::string& node, uint64_t req
   return i == exchanges_.rend() ? nullptr : &*i;
 }
 
+std::string in_words(const protocol::dot_clock& writes) {
+  constexpr size_t shown_max = 4;
+  auto ranges = writes.ranges();
+  std::string text = ranges.empty() ? "none" : "";
+  for (size_t i = 0; i < std::min(ranges.size(), shown_max); ++i) {
+    const auto& r = ranges[i];
+    text += (i > 0 ? " " : "") + show(dot{r.replica, r.first}) + (r.last > r.first ? fmt::format("-{}", r.last) : "");
+  }
+  return ranges.size() > shown_max ? text + " and more" : text;
+}
+
 void exchange_log::asked(const std::string& node, const replica_op& op, bool again, protocol::monotonic now) {
   std::string what = name_of(op.what);
   exchange x{node, op.request, what, true, {}};

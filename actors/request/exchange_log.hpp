@@ -12,6 +12,8 @@
 namespace crema {
 
 const char* name_of(replica_op::kind what);
+/// The first of its writes, as dots are shown.
+std::string in_words(const protocol::dot_clock& writes);
 
 class exchange_log {
 public:

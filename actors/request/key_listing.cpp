@@ -1,5 +1,6 @@
 #include "actors/request/key_listing.hpp"
 
+#include "actors/request/exchange_log.hpp"
 #include "protocol/data/past.hpp"
 #include "protocol/modes/strong/request.hpp"
 #include "protocol/planted.hpp"
@@ -51,6 +52,8 @@ public:
       } else {
         page_.latest = std::max(page_.latest, r.latest);
         page_.past = protocol::join_pasts(page_.past, r.past);
+        if (learns())
+          page_.versions.push_back({read_[r.id], r.mark.written, !r.values.empty()});
         if (!query_.what.remove && !r.values.empty())
           page_.keys.push_back(std::move(read_[r.id]));
       }
@@ -64,6 +67,9 @@ public:
   }
 
 private:
+  /// A session has to learn what it sees here, also that a key is gone: no other owner may contradict it later.
+  bool learns() const { return bucket_.has_sessions() && !query_.what.remove; }
+
   // -- Owners that sync ----------------------------------------------------------------------------------------------
 
   void ask_next() {
@@ -86,18 +92,27 @@ private:
       return asked_ < owners_.size() ? ask_next() : fail(errc::no_quorum, "an owner does not list its keys: " + why);
     protocol::owners_page page{{}, found->until, found->end};
     for (const auto& x : found->listed)
-      page.entries.push_back({x.key, x.visible});
+      page.entries.push_back({x.key, learns() ? x.visible | 1 : x.visible});
     pages_.push_back(std::move(page));
     known_.join(protocol::dot_clock::decode(found->clock).value_or(protocol::dot_clock{}));
     if (pages_.size() < needed_)
       return;
     if (!knows_what_was_seen()) {
       if (asked_ == owners_.size())
-        return fail(errc::unseen, "no owner in reach has all that this session has seen of the partition");
+        return fail(errc::unseen, what_is_unseen());
       ++needed_;
       return ask_next();
     }
     settle(protocol::join_pages(pages_));
+  }
+
+  std::string what_is_unseen() const {
+    auto lacking = protocol::dot_clock::decode(query_.what.seen.of_key).value_or(protocol::dot_clock{});
+    lacking.subtract(known_);
+    std::vector<std::string> names(owners_.size());
+    std::transform(owners_.begin(), owners_.end(), names.begin(), [this](node_id node) { return port_.name_of(node); });
+    return fmt::format("no owner in reach ({}) has all that this session has seen of partition {}: {}",
+                       fmt::join(names, ", "), query_.what.partition, in_words(lacking));
   }
 
   bool knows_what_was_seen() const {
@@ -109,7 +124,6 @@ private:
     page_.until = std::move(all.until);
     page_.end = all.end;
     read_ = std::move(all.unsure);
-    // A session has to learn what it sees here, so that no other owner contradicts it later.
     auto& sure = query_.what.remove || bucket_.has_sessions() ? read_ : page_.keys;
     std::move(all.there.begin(), all.there.end(), std::back_inserter(sure));
     if (read_.empty())
@@ -164,7 +178,7 @@ private:
   void fail(errc why, std::string text) {
     ended_ = true;
     // A request to a primary waits for the next one by itself.
-    if (!bucket_.has_primaries() && port_.try_again(query_))
+    if (!bucket_.has_primaries() && port_.try_again(query_, why))
       return;
     key_page page;
     page.status = why;

@@ -26,7 +26,8 @@ public:
   /// As if a client had asked.
   virtual void submit(std::shared_ptr<reply_sink> sink, std::vector<client_request> requests) = 0;
   /// Begins anew a little later, with the ring and the links of then. @returns false: it is too late for that.
-  virtual bool try_again(list_query& query) = 0;
+  virtual bool try_again(list_query& query, errc why) = 0;
+  virtual std::string name_of(node_id node) const = 0;
 };
 
 void list_keys(listing_port& port, list_query query);

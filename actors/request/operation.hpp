@@ -26,8 +26,8 @@ public:
   virtual ~desk_port() = default;
   /// Puts `op` into the next batch for the replica of its partition on `to`.
   virtual void send(node_id to, replica_op op) = 0;
-  /// All `owners` have the write. They are told soon, of many at once.
-  virtual void note_everywhere(vnode_id vnode, const dot& write, const std::vector<node_id>& owners) = 0;
+  /// All owners have the write. All members are told soon, of many at once.
+  virtual void note_everywhere(vnode_id vnode, const dot& write) = 0;
   virtual void reply(const std::shared_ptr<reply_sink>& sink, client_reply reply) = 0;
   virtual void repair(repair_wanted wanted) = 0;
   /// Somebody knows a newer ring than this node: requests wait for it.

@@ -45,7 +45,8 @@ void tell_births(handoff_self self, const std::vector<protocol::birth_task>& bir
 void act(handoff_self self) {
   auto& st = self->state;
   auto plan = st.planner->plan(self->clock().now().time_since_epoch());
-  st.env->settled->take(st.planner->settled());
+  auto of_all = st.planner->settled();
+  st.env->settled->take({of_all.until, note_all_restored(self, of_all.restored)});
   const auto& mine = st.replicas[st.env->self];
   auto shard_of = [&](vnode_id id) { return id.partition % mine.size(); };
   std::map<size_t, births> born;
@@ -233,6 +234,8 @@ caf::behavior handoff(handoff_self self, const env_ptr& env, std::vector<caf::ac
   st.budget = protocol::sync_budget{uint64_t{env->config.sync.mb_per_s_max} << 20};
   st.scrubbed_ms = memory.scrubbed_ms;
   note_restored(self, memory.restored, memory.newest);
+  st.all_restored = memory.all_restored;
+  env->settled->take({0, st.all_restored});
   st.directories = std::move(memory.directories);
   schedule_scrub(self);
   st.ticked = st.missed_since = self->clock().now();

@@ -11,6 +11,8 @@ namespace {
 constexpr const char* directory_number = "directory";
 constexpr const char* restored_newest_number = "restored-newest";
 constexpr const char* restored_when_number = "restored-when";
+constexpr const char* all_restored_newest_number = "all-restored-newest";
+constexpr const char* all_restored_when_number = "all-restored-when";
 /// By id: a name may be that of another node one day.
 std::string met_number(node_id node) { return "met-id/" + std::to_string(to_index(node)); }
 std::string met_number_once(const std::string& node) { return "met/" + node; } // So it was kept before.
@@ -41,6 +43,17 @@ void note_restored(handoff_self self, protocol::restored_data before, timestamp 
     keep(self, restored_when_number, before.when);
   }
   st.planner->set_own_restored(before);
+}
+
+/// It takes all members to find it, and stays true when one of them is down.
+protocol::restored_data note_all_restored(handoff_self self, const protocol::restored_data& found) {
+  auto& known = self->state.all_restored;
+  if (found.when > known.when) {
+    known = found;
+    keep(self, all_restored_newest_number, known.newest);
+    keep(self, all_restored_when_number, known.when);
+  }
+  return known;
 }
 
 directory_id own_directory(storage::store& store, uint64_t fresh, bool restored) {
@@ -83,6 +96,7 @@ handoff_memory load_handoff_memory(const storage::store& store, const protocol::
   memory.scrubbed_ms = load(handoff_state::scrub_number);
   memory.directories.own = load(directory_number).value_or(0);
   memory.restored = {load(restored_newest_number).value_or(0), load(restored_when_number).value_or(0)};
+  memory.all_restored = {load(all_restored_newest_number).value_or(0), load(all_restored_when_number).value_or(0)};
   for (size_t i = 0; auto bound = load(fmt::format("time/{}", i)); ++i) // Of each shard there was.
     memory.newest = std::max(memory.newest, *bound);
   for (const auto& m : ring.members)

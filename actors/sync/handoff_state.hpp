@@ -85,10 +85,11 @@ struct handoff_state {
   uint64_t epoch_due = 0;                         // That the shards knew when this round began,
   uint64_t epoch_told = 0;                        // and of the last one that ended.
   caf::actor ring_manager;                        // Who has told a ring; null until then.
-  protocol::known_directories directories;        // All that is known,
-  protocol::known_directories directories_due;    // and what is on disk when this round has ended.
-  size_t incomplete = SIZE_MAX;                   // As last told to the root.
-  size_t beginning = SIZE_MAX;                    // Likewise.
+  protocol::restored_data all_restored;
+  protocol::known_directories directories;     // All that is known,
+  protocol::known_directories directories_due; // and what is on disk when this round has ended.
+  size_t incomplete = SIZE_MAX;                // As last told to the root.
+  size_t beginning = SIZE_MAX;                 // Likewise.
   static constexpr std::chrono::seconds progress_interval{5};
   caf::actor_clock::time_point progress_told; // In the log, of the vnodes that are not complete.
   static constexpr std::chrono::seconds missed_interval{30};
@@ -176,6 +177,7 @@ void keep(handoff_self self, std::string name, uint64_t number);
 /// Keeps which directory a node has, if it is the first one of it.
 void note_directory(handoff_self self, node_id node, uint64_t directory);
 void note_restored(handoff_self self, protocol::restored_data before, timestamp newest);
+protocol::restored_data note_all_restored(handoff_self self, const protocol::restored_data& found);
 /// Counts what was moved. @returns how long to wait before moving more.
 std::chrono::nanoseconds book(handoff_self self, size_t bytes);
 

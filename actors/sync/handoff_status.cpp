@@ -69,7 +69,8 @@ void tell_incomplete(handoff_self self) {
 
 stats statistics_of(handoff_self self) {
   const auto& st = self->state;
-  stats result{counters(self), st.planner->hints(), {}};
+  stats result{
+      counters(self), st.planner->hints(), {}, st.planner->oldest_unsettled(self->clock().now().time_since_epoch())};
   for (const auto& m : st.ring->members) {
     if (m.id == st.env->self)
       continue;

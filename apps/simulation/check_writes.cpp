@@ -62,6 +62,8 @@ public:
     });
     if (own_.remove && removes > 1)
       return;
+    if (op_.existed && !op_.request.seen.of_key.empty())
+      return; // What its session has seen counts as a value where no owner in reach has it.
     if (e_.bucket(k_.bucket).conflict == conflict_rule::siblings)
       by_context();
     else

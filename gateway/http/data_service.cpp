@@ -76,8 +76,7 @@ data_service::session_of(const request& asked) const {
 std::string data_service::token(told_session& session, const protocol::bucket& bucket) const {
   if (!session.told && !bucket.has_sessions())
     return {};
-  env_.settle(session.seen.seen().seen());
-  return session.seen.seen().token(env_.opts().cluster);
+  return resp::token_of(session.seen, env_);
 }
 
 void data_service::tell_session(response& r, told_session& session, const protocol::bucket& bucket) const {

@@ -112,6 +112,14 @@ void tell_seen(key_query& query, client_session& session, const environment& env
     query.seen.past = seen.encode();
 }
 
+std::string token_of(client_session& session, environment& env) {
+  env.settle(session.seen().seen());
+  auto token = session.seen().token(env.opts().cluster);
+  ++env.tokens;
+  env.token_bytes += token.size();
+  return token;
+}
+
 resumed_session resume_session(const environment& env, std::string_view token) {
   resumed_session result;
   result.session = protocol::causal::session::resume(env.opts().cluster, token, result.why);

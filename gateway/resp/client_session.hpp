@@ -67,6 +67,8 @@ private:
 /// What a listing has to know of a session.
 void tell_seen(key_query& query, client_session& session, const environment& env);
 
+std::string token_of(client_session& session, environment& env);
+
 struct resumed_session {
   std::optional<protocol::causal::session> session;
   std::string why;   ///< There is none, in words.

@@ -238,6 +238,4 @@ void run_amendment(call& c) {
 
 void run_refused(call& c) { needs_strong_bucket(c, to_upper(c.spec.name)); }
 
-void run_dbsize(call& c) { c.self.ask_count(); }
-
 } // namespace crema::gateway::resp

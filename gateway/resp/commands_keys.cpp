@@ -1,4 +1,4 @@
-// SCAN, KEYS, RANDOMKEY, FLUSHDB and FLUSHALL.
+// SCAN, KEYS, DBSIZE, RANDOMKEY, FLUSHDB and FLUSHALL.
 #include "gateway/resp/commands.hpp"
 
 #include <algorithm>
@@ -19,7 +19,16 @@ std::unique_ptr<key_walk> walk(call& c, key_walk::kind what) {
 void run_keys(call& c) {
   auto x = walk(c, key_walk::kind::keys);
   x->pattern = c.args[1];
+  if (c.self.bucket().has_sessions())
+    x->versions.emplace();
   c.self.ask(std::move(x));
+}
+
+/// Only a primary with its leases knows which keys there are.
+void run_dbsize(call& c) {
+  if (c.self.bucket().has_primaries())
+    return c.self.ask(walk(c, key_walk::kind::count));
+  c.self.ask_count();
 }
 
 void run_scan(call& c) {
@@ -75,7 +84,7 @@ void write_walk(writer& out, key_walk& x, scan_cursors& cursors) {
   case key_walk::kind::random:
     return x.found.empty() ? out.null() : out.bulk(x.found[x.random % x.found.size()]);
   case key_walk::kind::count:
-    return out.integer(static_cast<int64_t>(x.found.size()));
+    return out.integer(static_cast<int64_t>(x.counted));
   case key_walk::kind::keys:
     x.found.resize(std::min(x.found.size(), x.enough));
     return write_keys();

@@ -29,12 +29,9 @@ void run_kv_session(call& c) {
     return wrong_arity(c, "kv.session|" + to_lower(c.args[1]));
   if (resumes)
     return resume(c);
-  auto& session = c.self.session().seen();
-  if (tells) {
-    c.self.env().settle(session.seen());
-    return c.reply.bulk(session.token(c.self.env().opts().cluster));
-  }
-  session = {};
+  if (tells)
+    return c.reply.bulk(token_of(c.self.session(), c.self.env()));
+  c.self.session().seen() = {};
   c.reply.ok();
 }
 

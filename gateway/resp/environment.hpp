@@ -80,6 +80,7 @@ public:
   client_list clients;
   scan_cursors cursors;
   script_cache scripts;
+  std::atomic<uint64_t> tokens{0}, token_bytes{0}; ///< Of sessions, as clients were given them.
   slow_log slow;
   request_traces traces;
   latency_spikes spikes;

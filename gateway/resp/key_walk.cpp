@@ -34,8 +34,10 @@ key_query key_walk::query() const {
   query.bucket = bucket;
   query.partition = next;
   query.after = after;
-  query.keys_max =
-      what == kind::scan && !whole ? static_cast<uint32_t>(std::clamp<size_t>(enough, least, 1'000'000)) : 0;
+  if (what == kind::scan && !whole)
+    query.keys_max = static_cast<uint32_t>(std::clamp<size_t>(enough, least, 1'000'000));
+  else if (what == kind::random)
+    query.keys_max = 10 * least;
   query.remove = what == kind::flush;
   return query;
 }
@@ -48,22 +50,39 @@ client_reply reply_of(key_page&& page) {
   reply.latest = page.latest;
   reply.past = std::move(page.past);
   reply.values.push_back({std::move(page.until), 0, 0});
+  if (!page.versions.empty())
+    page.keys.clear(); // They are among those.
   for (auto& key : page.keys)
     reply.values.push_back({std::move(key), 0, 0});
+  for (auto& x : page.versions)
+    reply.values.push_back({std::move(x.key), x.there ? 0U : 1U, x.time});
   return reply;
 }
 
 void key_walk::take(client_reply&& page) {
-  for (auto key = page.values.begin() + 1; key != page.values.end(); ++key)
-    if (!nothing && (slot < 0 || protocol::slot_of(key->value) == slot) &&
-        (pattern == "*" || glob_matches(pattern, key->value, false)))
+  for (auto key = page.values.begin() + 1; key != page.values.end(); ++key) {
+    if (nothing || (slot >= 0 && protocol::slot_of(key->value) != slot) ||
+        (pattern != "*" && !glob_matches(pattern, key->value, false)))
+      continue;
+    auto there = key->expires_at == 0;
+    if (versions)
+      versions->take(std::move(key->value), key->time, there);
+    else if (there && what == kind::count)
+      ++counted;
+    else if (there)
       found.push_back(std::move(key->value));
+  }
   after = std::move(page.values.front().value);
   if (page.existed)
     return;
   after.clear();
   next = static_cast<partition_id>((next + 1U) % partitions);
-  --left;
+  if (--left > 0 || !versions)
+    return;
+  if (versions->end_pass())
+    found = versions->keys();
+  else
+    left = partitions;
 }
 
 uint64_t scan_cursors::keep(place x) {

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "messages/client.hpp"
+#include "protocol/modes/causal/listed_keys.hpp"
 #include "protocol/ring/bucket.hpp"
 
 #include <cstdint>
@@ -30,6 +31,9 @@ struct key_walk {
   bool whole = false;       ///< SCAN: but not before the end of a partition.
   uint64_t random = 0;      ///< RANDOMKEY.
   std::vector<std::string> found;
+  size_t counted = 0; ///< By `count`, which finds none.
+  /// KEYS in a bucket with sessions: all partitions are looked at again until the result fits together.
+  std::optional<protocol::causal::listed_keys> versions;
 
   bool done() const;
   key_query query() const;
@@ -37,7 +41,7 @@ struct key_walk {
   void take(client_reply&& page);
 };
 
-/// In a reply: whether there is more, where it begins, then the keys.
+/// In a reply: whether there is more, where it begins, then the keys; those that are gone have expired.
 client_reply reply_of(key_page&& page);
 
 /// Where SCANs have got to, by the cursors that clients know. Thread-safe.

@@ -36,7 +36,7 @@ uint64_t load_be64(const char* from) {
   return x;
 }
 
-bool is_past(std::string_view bytes) { return !bytes.empty() && past::decode(bytes); }
+bool is_past(std::string_view bytes) { return !bytes.empty() && past::is_valid(bytes); }
 
 /// The fewest bytes that a sibling takes.
 constexpr size_t sibling_bytes_min = 8 + 1 + 8 + 1 + 1;

@@ -18,13 +18,13 @@ namespace crema::protocol {
 
 class past {
 public:
-  static constexpr size_t writes_max = 16; ///< Of one partition; more are kept without their keys.
-
   void add(vnode_id where, std::string_view key, const dot& id, timestamp time);
   void join(const past& other);
   /// What a replica must know before its answer about `key` contradicts nothing here.
   dot_clock of_key(vnode_id where, std::string_view key) const;
-  /// The same of all keys of a partition.
+  /// Of these, the writes that are known to be of this key.
+  dot_clock exactly_of_key(vnode_id where, std::string_view key) const;
+  /// The same as of_key() of all keys of a partition.
   dot_clock of_partition(vnode_id where) const;
   /// What all owners have: every write with a time up to `settled`, and what `everywhere` returns for its vnode, which
   /// may be null.
@@ -53,13 +53,12 @@ public:
   /// Of the newest write; 0: there is none.
   timestamp newest() const;
 
-  /// On disk and on the wire: varint count of partitions; per partition: be16 bucket, be16 partition, varint count of
-  /// writes, then per write varint mark of the key, u64 replica id, varint counter, u64 time; then the clock of those
-  /// without keys and, unless it is empty, the u64 time of the newest of these. Nothing at all: no
-  /// bytes.
+  /// On disk and on the wire (past_encoding.cpp). Nothing at all: no bytes.
   std::string encode() const;
   /// @returns nothing if the bytes are malformed. Bounded work: linear in the input.
   static std::optional<past> decode(std::string_view bytes);
+  /// Would they decode? Allocates nothing.
+  static bool is_valid(std::string_view bytes);
 
   friend bool operator==(const past& a, const past& b) { return a.encode() == b.encode(); }
 
@@ -83,10 +82,13 @@ private:
     bool empty() const { return writes.empty() && rest.empty(); }
   };
 
+  class reader;
+
   std::map<vnode_id, part> parts_;
 };
 
-/// Of encoded ones, empty for the most part. One that does not decode counts as nothing.
+/// Of encoded ones, empty for the most part. One that does not decode counts as nothing. What grows beyond those of
+/// several sessions is shrunk.
 std::string join_pasts(std::string_view a, std::string_view b);
 timestamp newest_of_past(std::string_view bytes);
 

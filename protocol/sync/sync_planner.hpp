@@ -62,6 +62,14 @@ struct hint_view {
   uint64_t since_ms = 0;
 };
 
+/// A write in a bucket with sessions that not all owners have, for operators.
+struct unsettled_view {
+  vnode_id vnode;
+  dot write;
+  std::chrono::nanoseconds age{};
+  std::vector<node_id> lacking;
+};
+
 /// How a node that has a vnode stands among the others that have it, as far as they told.
 struct standing {
   node_id node;
@@ -206,6 +214,8 @@ public:
   /// For how long some write of an own owner vnode has been known to one node and not to all owners, as far as they
   /// told; 0: they are level. For status.
   std::chrono::nanoseconds oldest_difference(std::chrono::nanoseconds now) const;
+  /// Of the vnodes of this node.
+  std::optional<unsettled_view> oldest_unsettled(std::chrono::nanoseconds now) const;
   /// Dots that some linked peer has and this node's vnode of the same name lacks; for status.
   uint64_t dots_behind(node_id peer) const;
   /// Dots that `peer` (linked or not), as an owner, is not known to have; for status.

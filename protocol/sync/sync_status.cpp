@@ -31,6 +31,24 @@ std::chrono::nanoseconds sync_planner::oldest_difference(std::chrono::nanosecond
   return now - since;
 }
 
+std::optional<unsettled_view> sync_planner::oldest_unsettled(std::chrono::nanoseconds now) const {
+  const own_vnode* oldest = nullptr;
+  for (const auto& [id, v] : own_)
+    if (const auto* bucket = ring_->find_bucket(id.bucket); bucket != nullptr && bucket->has_sessions())
+      if (v.note.role == vnode_role::owner && !v.uneven.empty() &&
+          (oldest == nullptr || v.uneven_since < oldest->uneven_since))
+        oldest = &v;
+  if (oldest == nullptr)
+    return std::nullopt;
+  auto first = oldest->uneven.ranges().front();
+  unsettled_view result{oldest->note.id, {first.replica, first.first}, now - oldest->uneven_since, {}};
+  dot_clock write;
+  write.add(result.write);
+  for (const auto& [owner, count] : lacking({{result.vnode, write}}))
+    result.lacking.push_back(owner);
+  return result;
+}
+
 uint64_t sync_planner::dots_behind(node_id peer) const {
   uint64_t sum = 0;
   auto p = peers_.find(peer);

@@ -11,15 +11,13 @@ namespace crema {
 
 struct recording_port final : desk_port {
   void send(node_id to, replica_op op) override { sent.emplace_back(to, std::move(op)); }
-  void note_everywhere(vnode_id /*vnode*/, const dot& write, const std::vector<node_id>& owners) override {
-    everywhere.emplace_back(write, owners);
-  }
+  void note_everywhere(vnode_id /*vnode*/, const dot& write) override { everywhere.push_back(write); }
   void reply(const std::shared_ptr<reply_sink>& /*sink*/, client_reply r) override { replies.push_back(std::move(r)); }
   void repair(repair_wanted wanted) override { repairs.push_back(std::move(wanted)); }
   void want_ring() override {}
 
   std::vector<std::pair<node_id, replica_op>> sent;
-  std::vector<std::pair<dot, std::vector<node_id>>> everywhere;
+  std::vector<dot> everywhere;
   std::vector<client_reply> replies;
   std::vector<repair_wanted> repairs;
 };

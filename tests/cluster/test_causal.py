@@ -1,5 +1,6 @@
 """Causal buckets: whoever has seen an answer sees the question, whichever node he asks, and whoever is cut off or dies."""
 
+import itertools
 import random
 import shutil
 import threading
@@ -117,6 +118,8 @@ class Causal(ClusterCase):
         self.assertEqual(bob.call("SET", "answer", "42"), "OK")
         self.assertEqual(carry(bob, there), "OK")
         self.assert_error(there.call("GET", "question"), "CAUSALWAIT", "n3 lacks it", "n1 down", "n2 down")
+        wait_until(lambda: cluster["n1"].status()["sessions"]["lacking"] == "n3", 10 * SLOWNESS, "the status says who lacks a write")
+        self.assertEqual(cluster["n1"].status()["sessions"]["bucket"], "feed")
         self.assertEqual(cluster["n3"].ask("GET", "question", db=0), b"an old one", "an eventual bucket says what it has")
         self.assertEqual(there.call("SET", "note", "written alone"), "OK")
         self.assertEqual(there.call("GET", "note"), b"written alone")
@@ -127,6 +130,50 @@ class Causal(ClusterCase):
         wait_until(lambda: alice.call("GET", "note") == b"written alone", 10 * SLOWNESS, "the note is everywhere")
         self.say(f"{time.monotonic() - healed:.2f} s after the cut")
         wait_until(lambda: len(there.call("KV.SESSION", "TOKEN")) < 40, 20 * SLOWNESS, "nothing is left to remember")
+
+    def test_what_is_gone_stays_gone_and_no_write_waits(self):
+        network = Network(self, 3)
+        cluster = self.cluster(3, network=network, buckets=[
+            {"name": rule, "db": db, "mode": "causal", "conflict": rule, "w": 1} for db, rule in enumerate(("lww", "siblings"))])
+        for db in (0, 1):
+            self.assertEqual(cluster["n1"].ask("MSET", "gone", "old", "k", "old", db=db), "OK")
+            wait_until(lambda: cluster["n3"].ask("MGET", "gone", "k", db=db) == [b"old"] * 2, 10 * SLOWNESS, "n3 has them")
+        network.cut(2)
+        cluster.wait_down("n3", 10 * SLOWNESS)
+        wait_until(lambda: not cluster["n3"].sees("n1", "up") and not cluster["n3"].sees("n2", "up"), 10 * SLOWNESS, "n3 is alone")
+        for db in (0, 1):
+            with cluster["n1"].client(db=db) as here, cluster["n3"].client(db=db) as there:
+                self.assertEqual(cluster["n1"].ask("DEL", "gone", db=db), 1)
+                self.assertEqual(here.call("KEYS", "*"), [b"k"])
+                self.assertEqual(here.call("MSET", "k", "seen", "new", "seen"), "OK")
+                self.assertEqual(carry(here, there), "OK")
+                self.assert_error(there.call("GET", "gone"), "CAUSALWAIT")
+                self.assert_error(there.call("KEYS", "*"), "CAUSALWAIT", "n3")
+                self.assertEqual(there.pipeline([("SET", "k", "last"), ("DEL", "new")]), ["OK", 1])
+        network.heal()
+        for db, node in itertools.product((0, 1), cluster):
+            wait_until(lambda: node.ask("KV.GET", "k", "R", "all", db=db)[1] == [b"last"], 20 * SLOWNESS, "the last write is the only one")
+            self.assertEqual(node.ask("KV.GET", "new", "R", "all", db=db)[1], [])
+
+    def test_tokens_stay_small(self):
+        cluster = self.cluster(5, buckets=BUCKETS, partitions=256)
+        cluster["n5"].kill()  # So time does not tell any more what all owners have.
+        cluster.wait_down("n5", 10 * SLOWNESS)
+        with cluster["n1"].client(db=FEED) as writer:
+            settled = []
+            for key in range(30):
+                writer.pipeline([("KV.SESSION", "RESET"), ("SET", key, "v")])
+                if len(writer.call("KV.SESSION", "TOKEN")) < 40:
+                    settled.append(key)
+            self.assertTrue(settled)
+            with cluster["n2"].client(db=FEED) as reader:
+                for key in settled:
+                    self.assertEqual(writer.pipeline([("KV.SESSION", "RESET"), ("SET", key, "w")]), ["OK", "OK"])
+                    reader.call("GET", key)
+                    wait_until(lambda: len(reader.call("KV.SESSION", "TOKEN")) < 40, 10 * SLOWNESS, "also who is no owner has heard")
+            for first in range(0, 1500, 100):
+                writer.pipeline([("SET", f"k{i}", "v") for i in range(first, first + 100)])
+                self.assertLessEqual(len(writer.call("KV.SESSION", "TOKEN")), 4096)
 
     def test_web_users_see_what_they_saw_while_nodes_die_and_stand_still(self):
         cluster = self.cluster(5, buckets=BUCKETS)
@@ -177,3 +224,8 @@ class Causal(ClusterCase):
             self.assertEqual(client.call("GET", "k"), b"before")
             self.assertEqual(client.call("SET", "k", "again"), "OK")
             self.assertEqual(client.call("KV.SESSION", "RESUME", client.call("KV.SESSION", "TOKEN")), "OK")
+        cluster["n3"].kill()
+        cluster["n2"].terminate()
+        cluster["n2"].start()
+        cluster["n2"].wait_ready()
+        self.assert_error(cluster["n2"].ask("KV.SESSION", "RESUME", token, db=FEED), "CAUSALLOST")

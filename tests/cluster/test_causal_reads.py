@@ -55,3 +55,19 @@ class ReadsTogether(ClusterCase):
 
     def test_a_pipeline(self):
         self.check(lambda client, question, answer: reversed(client.pipeline([("GET", answer), ("GET", question)])))
+
+    def test_all_keys(self):
+        cluster = self.cluster(5, buckets=[{"name": "feed", "db": 0, "mode": "causal"}])
+
+        def write():
+            with cluster["n1"].client() as client:
+                for number in range(1500):
+                    self.assertEqual(client.pipeline([("SET", f"q{number}", 1), ("SET", f"a{number}", 1)]), ["OK", "OK"])
+
+        with concurrent.futures.ThreadPoolExecutor() as pool, cluster["n2"].client() as client:
+            writer = pool.submit(write)
+            while not writer.done():
+                keys = set(client.call("KEYS", "*"))
+                self.assertEqual([key for key in keys if b"q" + key[1:] not in keys], [])
+            writer.result()
+            self.assertEqual(len(client.call("KEYS", "*")), 3000)

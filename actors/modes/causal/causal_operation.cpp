@@ -1,5 +1,6 @@
 #include "actors/modes/causal/causal_operation.hpp"
 
+#include "actors/request/exchange_log.hpp"
 #include "protocol/data/past.hpp"
 #include "protocol/planted.hpp"
 
@@ -95,8 +96,20 @@ void causal_operation::on_object(const std::string& object) {
 void causal_operation::reply_failed(errc why, const protocol::shortfall& missing) {
   if (writing() || behind_.empty())
     return eventual_operation::reply_failed(why, missing);
+  if (request.what != client_request::kind::get)
+    return write_unseen();
   sessions_.waits += tries_ == 0 ? 1 : 0;
   pause_ = 1U << std::min(tries_++, doublings_max);
+  room_.remind(*this);
+}
+
+/// A write waits for nothing. It reads what there is, and replaces what its session has seen of the key as well.
+void causal_operation::write_unseen() {
+  if (auto seen = protocol::past::decode(past_))
+    also_replace(seen->exactly_of_key({bucket->id, partition}, request.key));
+  wanted_ = protocol::dot_clock{}.encode();
+  behind_.clear();
+  pause_ = 1;
   room_.remind(*this);
 }
 
@@ -132,7 +145,17 @@ void causal_operation::on_ring() {
   look_who_has_it();
 }
 
+void causal_operation::count_wait() {
+  if (tries_ > 0)
+    sessions_.waited += room_.now - began;
+}
+
+std::string causal_operation::wanted_in_words() const {
+  return in_words(protocol::dot_clock::decode(wanted_).value_or(protocol::dot_clock{}));
+}
+
 void causal_operation::reply_unseen() {
+  count_wait();
   ++sessions_.unseen;
   std::vector<node_id> others;
   std::vector<std::string> who;
@@ -144,8 +167,9 @@ void causal_operation::reply_unseen() {
   if (auto missing = missing_nodes(std::move(others)); !missing.empty())
     who.push_back(std::move(missing));
   room_.refuse(*this, errc::unseen,
-               fmt::format("waited {} ms for what this session has seen of the key{}{}",
-                           room_.env->config.read_timeout.count(), who.empty() ? "" : ": ", fmt::join(who, ", ")));
+               fmt::format("waited {} ms for what this session has seen of the key ({}){}{}",
+                           room_.env->config.read_timeout.count(), wanted_in_words(), who.empty() ? "" : ": ",
+                           fmt::join(who, ", ")));
 }
 
 // -- Writing --------------------------------------------------------------------------------------------------------
@@ -173,7 +197,7 @@ void causal_operation::look_who_has_it() {
   if (is_everywhere() && !std::exchange(mentioned_, true)) {
     vnode_id vnode{bucket->id, partition};
     room_.env->settled->note_everywhere(vnode, given());
-    room_.port.note_everywhere(vnode, given(), {nodes_.begin(), nodes_.begin() + static_cast<ptrdiff_t>(holders())});
+    room_.port.note_everywhere(vnode, given());
   }
   if (written_ && !others_may_answer())
     finish_write();
@@ -181,6 +205,7 @@ void causal_operation::look_who_has_it() {
 
 void causal_operation::finish(client_reply r) {
   if (!writing()) {
+    count_wait();
     r.mark = mark_;
     r.mark.version = mark_.written;
     for (const auto& x : r.values)
@@ -214,6 +239,7 @@ void causal_operation::explain(explanation::fields& summary) const {
   if (request.begins_with_read()) {
     auto seen = protocol::dot_clock::decode(wanted_);
     summary.emplace_back("session_had_seen", seen ? std::to_string(seen->size()) : "?");
+    summary.emplace_back("session_writes", wanted_in_words());
     summary.emplace_back("satisfied_by", has_it_ ? room_.env->name_of(*has_it_) : "nobody");
     summary.emplace_back("tries", std::to_string(tries_ + 1));
   }

@@ -38,7 +38,10 @@ private:
   void finish(client_reply r) override;
   void reply_failed(errc why, const protocol::shortfall& missing) override;
 
+  void write_unseen();
   void reply_unseen();
+  void count_wait();
+  std::string wanted_in_words() const;
   void finish_write();
   bool is_everywhere() const;
   void look_who_has_it();

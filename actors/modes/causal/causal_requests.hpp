@@ -13,10 +13,11 @@ public:
   void count(std::map<std::string, uint64_t>& counters) const override;
 
   struct session_counts {
-    uint64_t behind = 0;    ///< Replicas that lacked what a session had seen.
-    uint64_t waits = 0;     ///< Reads for which nobody in reach had it at once,
-    uint64_t unseen = 0;    ///< or before their deadline.
-    uint64_t unsettled = 0; ///< Writes that were answered before all owners had them.
+    uint64_t behind = 0;          ///< Replicas that lacked what a session had seen.
+    uint64_t waits = 0;           ///< Reads for which nobody in reach had it at once,
+    uint64_t unseen = 0;          ///< or before their deadline.
+    protocol::monotonic waited{}; ///< By all of those.
+    uint64_t unsettled = 0;       ///< Writes that were answered before all owners had them.
   };
 
 private:

@@ -51,10 +51,14 @@ protected:
   /// "n2 down, n3 silent"
   std::string missing_nodes(std::vector<node_id> nodes) const;
   void read_again();
+  /// Beside what it reads first. They count as values that existed.
+  void also_replace(const protocol::dot_clock& writes) {
+    context_.join(writes);
+    existed_ = existed_ || !writes.empty();
+  }
   bool all_have_it() const { return put_ && put_->has_dot() && put_->acks() == holders_; }
   bool others_may_answer() const { return put_ && !put_->done(); }
   size_t owners() const { return owners_; }
-  size_t holders() const { return holders_; }
   dot given() const { return given_; }
   timestamp given_time() const { return time_; }
 

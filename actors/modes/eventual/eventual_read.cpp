@@ -139,9 +139,9 @@ void eventual_operation::reply_object(const std::string& object) {
   if (request.what == client_request::kind::get)
     return finish(std::move(r));
   // Now the write, which replaces what was read.
-  existed_ = !r.values.empty();
+  existed_ = existed_ || !r.values.empty();
   if (bucket->conflict == conflict_rule::siblings && !has_context_) {
-    context_ = std::move(r.context);
+    context_.join(r.context);
     has_context_ = true;
   }
   write_next_ = true;

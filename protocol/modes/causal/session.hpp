@@ -12,7 +12,7 @@ namespace crema::protocol::causal {
 
 class session {
 public:
-  static constexpr size_t bytes_max = 4096; ///< About; then it is told less exactly (past::shrink).
+  static constexpr size_t bytes_max = 3000; ///< A token of 4 KiB; then it is told less exactly (past::shrink).
 
   /// What a reply says: the newest time that was seen, and the writes that others may lack.
   void take(timestamp time, std::string_view encoded_past);

@@ -13,7 +13,7 @@ namespace {
 
 struct no_port final : desk_port {
   void send(node_id /*to*/, replica_op /*op*/) override {}
-  void note_everywhere(vnode_id /*vnode*/, const dot& /*write*/, const std::vector<node_id>& /*owners*/) override {}
+  void note_everywhere(vnode_id /*vnode*/, const dot& /*write*/) override {}
   void reply(const std::shared_ptr<reply_sink>& /*sink*/, client_reply /*reply*/) override {}
   void repair(repair_wanted /*wanted*/) override {}
   void want_ring() override {}

@@ -15,7 +15,7 @@
 namespace crema {
 
 struct recorder final : desk_port {
-  void note_everywhere(vnode_id /*vnode*/, const dot& /*write*/, const std::vector<node_id>& /*owners*/) override {}
+  void note_everywhere(vnode_id /*vnode*/, const dot& /*write*/) override {}
   void send(node_id to, replica_op op) override { sent.emplace_back(to, std::move(op)); }
   void reply(const std::shared_ptr<reply_sink>&, client_reply r) override { replies[r.id].push_back(std::move(r)); }
   void repair(repair_wanted wanted) override { repairs.push_back(std::move(wanted)); }

@@ -49,12 +49,18 @@ TEST(Past, ForgetsWhatAllOwnersHave) {
 
 TEST(Past, OfManyWritesKeepsTheDotsWithoutTheirKeys) {
   past x;
-  for (uint64_t i = 1; i <= 3 * past::writes_max; ++i)
+  constexpr uint64_t count = 48;
+  for (uint64_t i = 1; i <= count; ++i)
     x.add(here, "k" + std::to_string(i), {5, 2 * i}, i);
-  for (uint64_t i = 1; i <= 3 * past::writes_max; ++i)
+  x.add(there, "k", {5, 1}, 1);
+  EXPECT_TRUE(x.of_key(here, "other").empty()) << "not while there is room";
+  x.shrink(300);
+  for (uint64_t i = 1; i <= count; ++i)
     EXPECT_TRUE(x.of_key(here, "k" + std::to_string(i)).contains({5, 2 * i})) << "it may wait for more, never for less";
-  EXPECT_EQ(x.newest(), 3 * past::writes_max);
-  x.forget(3 * past::writes_max);
+  EXPECT_TRUE(x.exactly_of_key(here, "k1").empty());
+  EXPECT_TRUE(x.of_key(there, "other").empty()) << "only where it has to";
+  EXPECT_EQ(x.newest(), count);
+  x.forget(count);
   EXPECT_TRUE(x.empty());
 }
 
@@ -67,6 +73,34 @@ TEST(Past, GetsSmallerByWaitingForMore) {
   x.shrink(1000);
   EXPECT_LE(x.encode().size(), 1000U);
   EXPECT_TRUE(x.of_key({7, 2}, "k17").contains({5, 51}));
+}
+
+TEST(Past, OfEveryPartitionAndThreeNodesFitsIntoAToken) {
+  past x;
+  for (uint64_t i = 1; i <= 30'000; ++i)
+    x.add({7, static_cast<partition_id>(i % 256)}, "k" + std::to_string(i), {~(i % 3), 1 + i / 300},
+          (1ULL << 60) + (i << 20));
+  x.shrink(3000);
+  EXPECT_LE(x.encode().size(), 3000U);
+  EXPECT_EQ(past::decode(x.encode()), x);
+  EXPECT_EQ(newest_of_past(x.encode()), x.newest());
+}
+
+TEST(Past, WhateverBytesAreTakenAreThoseOfAPast) {
+  auto x = of({{"a", 1}, {"b", 200}, {"c", 202}});
+  x.shrink(0);
+  x.add(there, "d", {6, 1}, 99);
+  for (size_t at = 0; at < x.encode().size(); ++at)
+    for (int value = 0; value < 256; ++value) {
+      auto bytes = x.encode();
+      bytes[at] = static_cast<char>(value);
+      auto decoded = past::decode(bytes);
+      ASSERT_EQ(past::is_valid(bytes), decoded.has_value());
+      if (decoded) {
+        EXPECT_EQ(past::decode(decoded->encode()), decoded);
+        EXPECT_EQ(newest_of_past(bytes), decoded->newest());
+      }
+    }
 }
 
 TEST(Past, JoinsAndComesBackFromItsBytes) {

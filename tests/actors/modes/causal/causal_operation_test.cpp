@@ -23,6 +23,9 @@ protected:
   void ask(client_request::kind what, uint64_t seen = 0) {
     client_request r;
     r.what = what;
+    ask(std::move(r), seen);
+  }
+  void ask(client_request r, uint64_t seen) {
     r.key = "k";
     r.partition = 0;
     r.value = "v";
@@ -96,6 +99,29 @@ TEST_F(CausalOperation, AsksTheNextOwnerAndHasTheOneThatLacksSomethingRepaired) 
   EXPECT_EQ(port.repairs[0].source, port.sent[1].first);
 }
 
+TEST_F(CausalOperation, ARemoveWaitsForNothingThatItsSessionHasSeen) {
+  ask(client_request::kind::get); // Else it would be the one read of many that asks all owners at once.
+  port.sent.clear();
+  client_request r;
+  r.what = client_request::kind::remove;
+  r.read_first = true;
+  ask(r, 5);
+  for (size_t i = 0; i < 3; ++i)
+    behind(i);
+  pass(milliseconds{5});
+  ASSERT_EQ(port.sent.size(), 4U);
+  EXPECT_EQ(port.sent[3].second.context, protocol::dot_clock{}.encode());
+  replica_answer nothing;
+  nothing.what = kind::outline;
+  answer(3, nothing);
+  ASSERT_EQ(port.sent.size(), 5U);
+  EXPECT_EQ(port.sent[4].second.time, 70U) << "it is later than what it has seen";
+  given(4);
+  pass(milliseconds{5});
+  ASSERT_EQ(port.replies.size(), 1U);
+  EXPECT_TRUE(port.replies[0].existed);
+}
+
 TEST_F(CausalOperation, AsksAllAgainUntilOneHasIt) {
   ask(client_request::kind::get, 5);
   for (size_t i = 0; i < 3; ++i)
@@ -119,8 +145,8 @@ TEST_F(CausalOperation, SaysAtTheDeadlineWhatItWaitedForAndOnWhom) {
   pass(env->config.read_timeout);
   ASSERT_EQ(port.replies.size(), 1U);
   EXPECT_EQ(port.replies[0].status, errc::unseen);
-  EXPECT_EQ(port.replies[0].error,
-            "waited 1000 ms for what this session has seen of the key: n1 lacks it, n2 lacks it, n3 down");
+  EXPECT_EQ(port.replies[0].error, "waited 1000 ms for what this session has seen of the key (0000000000000009:5): "
+                                   "n1 lacks it, n2 lacks it, n3 down");
   EXPECT_TRUE(desk.idle());
 }
 
@@ -134,8 +160,8 @@ TEST_F(CausalOperation, AnswersAtTheDeadlineAlsoIfWhoLackedItIsGone) {
   EXPECT_TRUE(port.replies.empty()) << "it is to be asked again";
   pass(milliseconds{1});
   ASSERT_EQ(port.replies.size(), 1U);
-  EXPECT_EQ(port.replies[0].error,
-            "waited 1000 ms for what this session has seen of the key: n1 down, n2 down, n3 down");
+  EXPECT_EQ(port.replies[0].error, "waited 1000 ms for what this session has seen of the key (0000000000000009:5): "
+                                   "n1 down, n2 down, n3 down");
   EXPECT_TRUE(desk.idle());
 }
 
@@ -151,8 +177,7 @@ TEST_F(CausalOperation, WritesWithWhatTheSessionHasSeen) {
   ASSERT_EQ(port.replies.size(), 1U);
   EXPECT_EQ(port.replies[0].past, "");
   EXPECT_EQ(port.replies[0].latest, 90U);
-  ASSERT_EQ(port.everywhere.size(), 1U);
-  EXPECT_EQ(port.everywhere[0].second.size(), 3U) << "they are told";
+  EXPECT_EQ(port.everywhere.size(), 1U) << "all are told";
   protocol::past known;
   known.add(where, "k", {7, 1}, 90);
   env->settled->settle(known);
