@@ -99,6 +99,8 @@ struct options {
   std::function<std::set<std::string>()> up;
   /// For INFO. Answers soon, from any thread. Unset: nothing is known.
   std::function<void(bucket_keys_answer)> count_keys;
+  /// For SCRIPT LOAD: an error, or nothing. From any thread. Unset: all are taken.
+  std::function<std::string(const std::string& script)> fault_of_script;
   /// Forgets what all owners have, of what a session has seen. From any thread. Unset: it remembers everything.
   std::function<void(protocol::past&)> settle;
   std::function<protocol::restored_data()> restored; ///< When the data of the whole cluster was put back. Unset: never.

@@ -49,13 +49,21 @@ void lease_keeper::on_note(const lease_note& note) {
 
 bool lease_keeper::on_time() {
   runs_ = !ring_->roles.empty();
-  if (!takes_part())
-    return runs_;
   auto now = env_->own_time();
+  auto hangs = env_->leases->disk_hangs(now);
+  if (!std::exchange(disk_hangs_, hangs) && hangs)
+    env_->log->warn("the disk does not finish a sync: strong buckets go on without this node until it has");
+  if (!takes_part()) {
+    listened_to_.clear();
+    return runs_;
+  }
   std::vector<node_id> members;
   for (const auto& m : ring_->members)
     members.push_back(m.id);
   auto [due, silent, epoch] = env_->leases->with([&](node_leases& x) {
+    for (auto node : members)
+      if (listened_to_.insert(node).second)
+        x.listen_to(node, now);
     return std::tuple{x.beacon_is_due(now), x.give_words(members, now), x.epoch()};
   });
   lease_note note;

@@ -10,6 +10,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 
 namespace crema {
 
@@ -31,14 +32,15 @@ public:
   bool on_time();
 
 private:
-  bool takes_part() const { return runs_ && env_->leases->is_named(*ring_, env_->self); }
+  bool takes_part() const { return runs_ && !disk_hangs_ && env_->leases->is_named(*ring_, env_->self); }
   void tell_all(const lease_note& note);
   void take_over(node_id silent, monotonic now);
 
   env_ptr env_;
   port out_;
   protocol::ring_ptr ring_;
-  bool runs_ = false;
+  bool runs_ = false, disk_hangs_ = false;
+  std::set<node_id> listened_to_;
   std::map<node_id, monotonic> silent_; // Since when it could be taken over from.
 };
 

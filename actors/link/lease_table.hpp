@@ -69,6 +69,20 @@ public:
       leaving_.erase(node);
   }
 
+  /// A replica waits for the disk from then on, and no more.
+  void begin_sync(monotonic since) {
+    std::lock_guard lock{mutex_};
+    syncs_.insert(since);
+  }
+  void end_sync(monotonic since) {
+    std::lock_guard lock{mutex_};
+    syncs_.erase(syncs_.find(since));
+  }
+  bool disk_hangs(monotonic now) const {
+    std::lock_guard lock{mutex_};
+    return !syncs_.empty() && now > *syncs_.begin() + protocol::strong::lease_times{}.sync_max;
+  }
+
   /// Calls `f` with the leases, which nobody else changes meanwhile. @pre begin()
   template <class Function>
   auto with(Function f) {
@@ -80,6 +94,7 @@ private:
   mutable std::mutex mutex_;
   uint64_t directory_ = 0;
   std::vector<uint64_t> taken_; // By replica.
+  std::multiset<monotonic> syncs_;
   std::set<node_id> leaving_;
   std::optional<protocol::strong::node_leases> leases_;
 };

@@ -31,4 +31,6 @@ std::unique_ptr<partition_rules> make_partition_rules(protocol::bucket_mode mode
   return nullptr;
 }
 
+std::string fault_of_script(const std::string& script) { return fault_in_lua(script); }
+
 } // namespace crema

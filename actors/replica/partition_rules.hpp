@@ -101,7 +101,6 @@ public:
   /// Answers that have waited.
   virtual void answer(const answer_fn& answer) = 0;
   virtual bool owes_answers() const = 0;
-  virtual std::optional<uint64_t> count_keys(vnode_id id) = 0;
   /// What was collected is written.
   virtual void compare(vnode_id id, const std::string& after, const std::function<void(partition_compared)>& done) = 0;
 };

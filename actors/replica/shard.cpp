@@ -378,14 +378,6 @@ replica_answer shard::answer_to(const read& r, std::string_view stored, const st
 }
 
 std::optional<shard::failure> shard::count_keys(vnode_id id, uint64_t& keys) {
-  const auto* bucket = ring_->find_bucket(id.bucket);
-  if (auto* own = bucket != nullptr ? partitions_of(*bucket) : nullptr) {
-    auto count = own->count_keys(id);
-    keys += count.value_or(0);
-    return count ? std::nullopt
-                 : std::optional{
-                       failure{errc::not_owner, fmt::format("{} has no partition {}", env_->name, id.partition)}};
-  }
   std::string why;
   auto* at = find(id, why);
   if (at == nullptr)

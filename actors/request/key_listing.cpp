@@ -147,6 +147,8 @@ private:
 
   void ask_primary() {
     strong::arguments page{"kv.page", query_.what.after}, clear{"kv.clear"};
+    if (query_.what.keys_max == 0)
+      page.emplace_back("all");
     client_request r;
     r.what = client_request::kind::run;
     r.bucket = bucket_.id;

@@ -218,7 +218,7 @@ public:
       }
       [[fallthrough]];
     default:
-      set_speed(n, milliseconds{random.one_in(4) ? random.between(100, 1500) : random.between(1, 100)});
+      set_speed(n, milliseconds{random.one_in(4) ? random.between(100, 3000) : random.between(1, 100)});
     }
   }
   void soothe() override {

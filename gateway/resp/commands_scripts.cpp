@@ -16,24 +16,42 @@ std::string sha1_of(std::string_view script) {
   return fmt::format("{:02x}", fmt::join(digest, ""));
 }
 
+namespace {
+
+void load_script(call& c) {
+  const auto& check = c.self.env().opts().fault_of_script;
+  if (auto fault = check ? check(std::string{c.args[2]}) : std::string{}; !fault.empty())
+    return c.reply.error(fault);
+  c.self.env().scripts.add(c.args[2]);
+  c.reply.bulk(sha1_of(c.args[2]));
+}
+
+void find_scripts(call& c) {
+  c.reply.array(c.args.size() - 2);
+  for (size_t i = 2; i < c.args.size(); ++i)
+    c.reply.integer(c.self.env().scripts.find(to_lower(c.args[i])) ? 1 : 0);
+}
+
+void flush_scripts(call& c) {
+  if (c.args.size() > 3 || (c.args.size() == 3 && !same_word(c.args[2], "sync") && !same_word(c.args[2], "async")))
+    return c.reply.error("ERR SCRIPT FLUSH only support SYNC|ASYNC option");
+  c.self.env().scripts.clear();
+  c.reply.ok();
+}
+
+} // namespace
+
 void run_script(call& c) {
   if (!c.self.bucket().has_primaries())
     return run_refused(c);
-  auto& scripts = c.self.env().scripts;
-  if (same_word(c.args[1], "load") && c.args.size() == 3) {
-    scripts.add(c.args[2]);
-    return c.reply.bulk(sha1_of(c.args[2]));
-  }
-  if (same_word(c.args[1], "exists") && c.args.size() > 2) {
-    c.reply.array(c.args.size() - 2);
-    for (size_t i = 2; i < c.args.size(); ++i)
-      c.reply.integer(scripts.find(to_lower(c.args[i])) ? 1 : 0);
-    return;
-  }
-  if (same_word(c.args[1], "flush") && c.args.size() <= 3) {
-    scripts.clear();
-    return c.reply.ok();
-  }
+  if (same_word(c.args[1], "load"))
+    return c.args.size() == 3 ? load_script(c) : wrong_arity(c, "script|load");
+  if (same_word(c.args[1], "exists"))
+    return c.args.size() > 2 ? find_scripts(c) : wrong_arity(c, "script|exists");
+  if (same_word(c.args[1], "flush"))
+    return flush_scripts(c);
+  if (same_word(c.args[1], "kill")) // They run at their primaries, which stop them.
+    return c.reply.error("NOTBUSY No scripts in execution right now.");
   unknown_subcommand(c);
 }
 

@@ -4,6 +4,7 @@
 #include "protocol/ring/slot.hpp"
 #include "protocol/types.hpp"
 
+#include <algorithm>
 #include <string>
 #include <utility>
 #include <vector>
@@ -136,11 +137,27 @@ void write_strong(writer& out, const strong::reply& x) {
     return out.integer(x.number);
   case strong::reply::kind::bulk:
     return out.bulk(x.text);
+  case strong::reply::kind::real:
+    return out.real(x.text);
+  case strong::reply::kind::big_number:
+    return out.big_number(x.text);
+  case strong::reply::kind::verbatim: {
+    std::string_view text{x.text};
+    return out.verbatim(text.substr(std::min<size_t>(4, text.size())), text.substr(0, 3));
+  }
+  case strong::reply::kind::published:
+    return write_strong(out, x.items.front());
   case strong::reply::kind::array:
     out.array(x.items.size());
-    for (const auto& item : x.items)
-      write_strong(out, item);
+    break;
+  case strong::reply::kind::set:
+    out.set(x.items.size());
+    break;
+  case strong::reply::kind::map:
+    out.map(x.items.size() / 2);
   }
+  for (const auto& item : x.items)
+    write_strong(out, item);
 }
 
 } // namespace crema::gateway::resp

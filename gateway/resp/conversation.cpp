@@ -67,6 +67,12 @@ void conversation::follow_view() {
 
 size_t conversation::consume(std::string_view input, size_t overdue) {
   follow_view();
+  auto used = run_commands(input, overdue);
+  send_line();
+  return used;
+}
+
+size_t conversation::run_commands(std::string_view input, size_t overdue) {
   size_t used = 0;
   while (used < input.size() && wants_input()) {
     blocked_ = blocked::no;
@@ -134,10 +140,15 @@ bool conversation::must_wait(const command& c, const std::vector<std::string_vie
     return false;
   if (c.run == run_eval)
     for_each_key(c, args, [this](auto key, bool, bool) { return hashes_.push_back(hash_of(key)), true; });
-  auto about_any_key = (c.flags & flag_barrier) != 0 || (c.run == run_eval && hashes_.empty());
+  // Whoever hears a message may look for what was written before it.
+  auto about_any_key = (c.flags & flag_barrier) != 0 || (c.run == run_eval && hashes_.empty()) || c.run == run_publish;
+  if (!about_any_key && lines_up(c))
+    return false;
   bool write = (c.flags & flag_write) != 0;
   // What a session writes comes after all that it has seen; and an answer about several keys must not need another one.
   auto in_order = bucket_->has_sessions() && (write || c.last_key < 0);
+  // Nor does what does not line up overtake what does, such as WATCH.
+  in_order = in_order || (!hashes_.empty() && !transaction_.open && (bucket_->has_primaries() || !line_.empty()));
   if (about_any_key || hashes_.size() > keys_compared_max || in_order) {
     blocked_ = blocked::until_drained;
     return true;
@@ -213,7 +224,9 @@ void conversation::run(const std::vector<std::string_view>& args) {
 bool conversation::carry_out(call& c) {
   auto refused = (current_->flags & flag_refused) != 0 && !bucket_->has_primaries();
   if (!refused && !arity_fits(*current_, c.args.size())) {
-    if (!sent_away_http(c.args, c.reply))
+    if (current_->run == run_exec && std::exchange(transaction_, {}).open)
+      c.reply.error("EXECABORT Transaction discarded because of: wrong number of arguments for 'exec' command");
+    else if (!sent_away_http(c.args, c.reply))
       wrong_arity(c, current_->name);
     return false;
   }

@@ -2,7 +2,8 @@
 // order of the commands.
 //
 // Program order: commands run concurrently unless one writes a key that another reads or writes; then the later one,
-// and all behind it, wait. So a pipelined "SET k 1, GET k" returns 1.
+// and all behind it, wait. So a pipelined "SET k 1, GET k" returns 1. Strong buckets keep more of it
+// (conversation_primaries.cpp).
 #pragma once
 
 #include "gateway/resp/client_session.hpp"
@@ -171,6 +172,8 @@ public:
   void ask_primary(client_request&& request, const key_list& keys, shape how);
   /// ... or one for each page of all keys.
   void ask(std::unique_ptr<key_walk> walk);
+  /// Writes the reply to one command, and sends what it has published if it was a script.
+  void take_from_primary(writer& out, const protocol::strong::reply& x);
   transaction& current_transaction() { return transaction_; }
   client_session& session() { return session_; }
   void ask_status();
@@ -182,6 +185,7 @@ public:
   uint64_t hash_of(std::string_view key) const;
 
 private:
+  size_t run_commands(std::string_view input, size_t overdue);
   bool is_sent_away();
   const std::vector<std::string_view>& find_current();
   void run(const std::vector<std::string_view>& args);
@@ -193,6 +197,15 @@ private:
   void submit(uint64_t sequence, uint32_t part, client_request&& request, bool alone);
   bool ask_again(uint64_t sequence, uint32_t part, const client_reply& reply);
   void compare_items(uint64_t sequence, wide_command& wide);
+  void take_reply(uint64_t sequence, uint32_t part, client_reply&& reply);
+  bool lines_up(const command& c) const;
+  bool may_leave(const lined_up& x);
+  void send_line();
+  void send_together(std::vector<lined_up>::iterator first, std::vector<lined_up>::iterator end);
+  void submit_to_primary(uint64_t sequence, client_request&& request);
+  void on_reply_to_all(std::vector<lined_up> all, client_reply&& reply);
+  void on_evaluated(writer& out, const pending_command& command, const client_reply& reply);
+  void lock(pending_command& command);
   void unlock(pending_command& command);
   void adapt_read_window(size_t reply_bytes);
   void on_watched(const client_reply& reply);
@@ -249,6 +262,7 @@ private:
   bool abandoned_ = false;
 
   command_queue queue_;
+  std::vector<lined_up> line_; // Of the queue, and not sent yet.
   key_locks locks_;
   size_t outstanding_ = 0;
   size_t bytes_in_flight_ = 0;

@@ -13,14 +13,6 @@ namespace {
 // An output buffer above this is given back once it is written.
 constexpr size_t output_bytes_kept = size_t{16} * 1024;
 
-/// Nothing, unless a primary has answered with a list.
-std::optional<protocol::strong::reply> list_in(const client_reply& reply) {
-  auto said = reply.values.empty() ? std::nullopt : protocol::strong::decode_reply(reply.values.front().value);
-  if (said && said->what != protocol::strong::reply::kind::array)
-    said.reset();
-  return said;
-}
-
 } // namespace
 
 uint64_t conversation::push(shape how) {
@@ -48,9 +40,8 @@ void conversation::ask(client_request&& request, shape how, vnode_id where) {
   command.where = where;
   command.explained = request.explain = explaining_;
   command.key_bytes = request.key.size();
-  command.locked = true;
   command.hash = hashes_.front();
-  locks_.acquire(command.hash, command.write);
+  lock(command);
   submit(sequence, 0, std::move(request), queue_.size() == 1);
 }
 
@@ -83,7 +74,7 @@ bool conversation::ask_again(uint64_t sequence, uint32_t part, const client_repl
       command.done = false;
       bytes_in_flight_ += command.bytes;
       ++reads_in_flight_;
-      locks_.acquire(command.hash, command.write);
+      lock(command);
     }
     ++outstanding_;
     port_.submit(*this, x.at.sequence, x.at.part, std::move(x.request));
@@ -117,22 +108,6 @@ void conversation::ask(std::unique_ptr<wide_command> wide, shape how) {
   send_items(sequence, command);
 }
 
-void conversation::ask_primary(client_request&& request, const key_list& keys, shape how) {
-  auto sequence = push(how);
-  others_wait_ = others_wait_ || keys.empty() || how == shape::watched;
-  auto& command = queue_.at(sequence);
-  command.explained = request.explain = explaining_;
-  command.key_bytes = request.key.size();
-  command.locked = true;
-  command.hash = hash_of(request.key);
-  locks_.acquire(command.hash, command.write);
-  for (size_t i = 1; i < keys.size(); ++i)
-    locks_.acquire(command.more_hashes.emplace_back(hash_of(keys[i])), command.write);
-  ++outstanding_;
-  request.explain_after_us = env_.slow.explain_after_us();
-  port_.submit(*this, sequence, 0, std::move(request));
-}
-
 void conversation::ask(std::unique_ptr<key_walk> walk) {
   auto sequence = push(shape::walked);
   auto& command = queue_.at(sequence);
@@ -156,26 +131,6 @@ bool conversation::take_page(uint64_t sequence, key_walk& walk, client_reply& re
   if (!walk.done())
     send_page(sequence, walk);
   return walk.done();
-}
-
-/// Nothing was run since WATCH, so its keys are the last ones that are watched.
-void conversation::on_watched(const client_reply& reply) {
-  auto versions = list_in(reply);
-  auto& watched = transaction_.watched;
-  if (!versions || versions->items.size() > watched.size()) {
-    transaction_.outdated = true;
-    return;
-  }
-  auto at = watched.size() - versions->items.size();
-  for (auto& version : versions->items)
-    watched[at++].version = std::move(version.text);
-}
-
-void conversation::on_executed(writer& out, const pending_command& command, const client_reply& reply) {
-  if (auto replies = list_in(reply))
-    return finish_transaction(*this, out, *replies);
-  transaction_.own.clear();
-  write_reply(out, command, reply, 0);
 }
 
 void conversation::ask_status() {
@@ -235,6 +190,14 @@ void conversation::on_reply(uint64_t sequence, uint32_t part, client_reply&& rep
   --outstanding_;
   if (abandoned_)
     return;
+  if (auto& together = queue_.at(sequence).together; !together.empty())
+    on_reply_to_all(std::exchange(together, {}), std::move(reply));
+  else
+    take_reply(sequence, part, std::move(reply));
+  send_line();
+}
+
+void conversation::take_reply(uint64_t sequence, uint32_t part, client_reply&& reply) {
   if ((session_.has_reads() || reply.latest != 0) && ask_again(sequence, part, reply))
     return;
   auto& command = queue_.at(sequence);
@@ -268,6 +231,8 @@ void conversation::on_reply(uint64_t sequence, uint32_t part, client_reply&& rep
     end_login(out, reply.values.front().value == "right");
   else if (command.how == shape::transaction)
     on_executed(out, command, reply);
+  else if (command.spec->run == run_eval)
+    on_evaluated(out, command, reply);
   else
     write_reply(out, command, reply, tells_ttl(command.how) ? env_.cluster_ms() : 0);
   answered(sequence, command, std::string_view(target).substr(start), reply);
@@ -308,7 +273,7 @@ void conversation::finish(uint64_t sequence, pending_command& command) {
 }
 
 void conversation::unlock(pending_command& command) {
-  if (!command.locked)
+  if (!std::exchange(command.locked, false))
     return;
   if (command.wide) {
     for (auto hash : command.wide->hashes)
@@ -343,6 +308,7 @@ void conversation::abandon() {
   watch_commands(false);
   listen_no_more();
   queue_.clear();
+  line_.clear();
 }
 
 } // namespace crema::gateway::resp

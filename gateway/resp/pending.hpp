@@ -79,6 +79,17 @@ struct wide_command {
 
 struct command;
 
+/// A command on its way to the primary of a strong partition (conversation_primaries.cpp).
+struct lined_up {
+  uint64_t sequence = 0;
+  bucket_id bucket = 0;
+  std::string key;     ///< The first one.
+  std::string request; ///< By encode_command().
+  bool only_looks = false;
+  bool in_one_partition = false; ///< Of its bucket.
+  bool alone = false;            ///< It was refused together with others.
+};
+
 struct pending_command {
   const command* spec = nullptr;
   uint64_t began_us = 0; ///< By environment::steady_us().
@@ -99,6 +110,7 @@ struct pending_command {
   std::unique_ptr<wide_command> wide;
   std::unique_ptr<key_walk> walk{};
   std::vector<uint64_t> more_hashes{}; ///< Of further keys that are locked, in a strong bucket.
+  std::vector<lined_up> together{};    ///< It and those behind it, if they were sent as one request.
 };
 
 /// A ring of pending commands by sequence number, which counts from 1 and is never reused.

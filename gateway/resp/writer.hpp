@@ -34,12 +34,14 @@ public:
   /// What the client has not just asked for: an array of its own kind.
   void push(size_t size) { number(resp3_ ? '>' : '*', static_cast<int64_t>(size)); }
   void set(size_t size) { number(resp3_ ? '~' : '*', static_cast<int64_t>(size)); }
+  void real(std::string_view text) { resp3_ ? line(',', text) : bulk(text); }
+  void big_number(std::string_view digits) { resp3_ ? line('(', digits) : bulk(digits); }
   /// Text meant to be shown as it is.
-  void verbatim(std::string_view text) {
+  void verbatim(std::string_view text, std::string_view format = "txt") {
     if (!resp3_)
       return bulk(text);
-    number('=', static_cast<int64_t>(text.size() + 4));
-    out_->append("txt:").append(text).append("\r\n");
+    number('=', static_cast<int64_t>(format.size() + 1 + text.size()));
+    out_->append(format).append(":").append(text).append("\r\n");
   }
 
   bool resp3() const { return resp3_; }

@@ -14,12 +14,33 @@ BUCKETS = [{"name": "synced", "db": 0, "n": 1, "r": 1, "w": 1, "durability": "fs
 
 @unittest.skipIf(SANITIZED, "a sanitizer wants to be loaded first")
 class SlowDisk(ClusterCase):
+    def start_with_hold(self, cluster):
+        """-> for each node the file that makes its syncs wait."""
+        library = cluster.directory / "hold_sync.so"
+        subprocess.run(["cc", "-shared", "-fPIC", "-o", library, pathlib.Path(__file__).with_name("hold_sync.c")], check=True)
+        holds = {node.name: cluster.directory / f"hold-{node.name}" for node in cluster}
+        for node in cluster:
+            node.environment = {"LD_PRELOAD": str(library), "HOLD_FILE": str(holds[node.name])}
+        cluster.start()
+        return holds
+
+    def test_a_strong_bucket_goes_on_without_a_disk_that_hangs(self):
+        cluster = self.cluster(3, buckets=[{"name": "app", "db": 0, "mode": "strong", "transactions": "bucket"}], start=False,
+                               timeouts={"write_ms": 30_000})
+        holds = self.start_with_hold(cluster)
+        for count, (name, hold) in enumerate(holds.items()):  # One of them is the primary.
+            client = next(node for node in cluster if node.name != name)
+            wait_until(lambda: client.ask("GETRANGE", "k", 0, -1, timeout=40) == b"x" * count and not any(
+                bucket["not_in_sync"] for node in cluster for bucket in node.status()["strong"]), 60, "all owners are in sync")
+            hold.touch()
+            try:
+                self.assertEqual(client.ask("APPEND", "k", "x", timeout=40), count + 1)
+            finally:
+                hold.unlink()
+
     def test_reads_and_other_buckets_go_on(self):
         cluster = self.cluster(1, buckets=BUCKETS, start=False, timeouts={"write_ms": 60_000})
-        library, hold, node = cluster.directory / "hold_sync.so", cluster.directory / "hold", cluster["n1"]
-        subprocess.run(["cc", "-shared", "-fPIC", "-o", library, pathlib.Path(__file__).with_name("hold_sync.c")], check=True)
-        node.environment = {"LD_PRELOAD": str(library), "HOLD_FILE": str(hold)}
-        cluster.start()
+        hold, node = self.start_with_hold(cluster)["n1"], cluster["n1"]
         self.assertEqual([node.ask("SET", "k", "old", db=db) for db in range(3)], ["OK"] * 3)
         hold.touch()
         with concurrent.futures.ThreadPoolExecutor() as pool:

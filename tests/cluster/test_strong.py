@@ -229,6 +229,26 @@ class StrongBuckets(ClusterCase):
             cluster["n3"].kill()
             self.assert_error(client.call("INCR", "k"), "NOQUORUM")
             self.assert_error(client.call("GET", "k"), "NOQUORUM")  # Before, n1 may have been let read for a moment.
+            self.assert_error(client.call("DBSIZE"), "NOQUORUM")
+
+    def test_a_new_bucket_deposes_nobody(self):
+        cluster = self.cluster()
+        wait_until(lambda: all(node.status()["uptime_ms"] > 2000 for node in cluster), 20, "they have not spoken of leases for long")
+        self.assertEqual(cluster["n1"].ctl("bucket", "create", "locks", "db=5", "mode=strong").returncode, 0)
+        wait_until(lambda: cluster["n1"].ask("DBSIZE", db=5) == 0, 20 * SLOWNESS, "all partitions serve")
+        served = cluster["n1"].status()["uptime_ms"]
+        wait_until(lambda: cluster["n1"].status()["uptime_ms"] > served + 1000, 20, "each node has had its turn to propose")
+        self.assertEqual([node.name for node in cluster if "others are to take over" in node.log_text()], [])
+
+    def test_thousands_of_partitions(self):
+        cluster = self.cluster(buckets=BUCKETS, partitions=4096)
+        with cluster["n1"].client(30 * SLOWNESS, db=1) as client:
+            def all_serve():
+                return client.pipeline([("SET", f"k{i}", i) for i in range(200)]) == ["OK"] * 200
+            wait_until(all_serve, 30 * SLOWNESS, "all partitions serve")
+            cluster["n2"].kill()
+            wait_until(all_serve, 30 * SLOWNESS, "others have taken over")
+            self.assertEqual(client.call("DBSIZE"), 200)
 
     def test_primaries_go_where_the_clients_are(self):
         cluster = self.strong()

@@ -1,5 +1,7 @@
 """Transactions, scripts and pipelines in strong buckets: nothing happens by half or out of order, and replies are those of Redis."""
 
+import concurrent.futures
+
 import resp
 from harness import SLOWNESS, ClusterCase, wait_until
 
@@ -65,6 +67,33 @@ class StrongTransactions(ClusterCase):
         self.assertIsNone(self.executed(("SET", "a", 1)))
         self.assertEqual(self.executed(("FLUSHDB",)), "-EXECABORT")
         self.assert_error(self.one.call("EVAL", "return redis.call('keys', '*')", 0), "ERR", "one partition")
+
+    def test_scripts_and_corners_answer_as_in_redis(self):
+        _, port = self.redis_server()
+        values = ["{double = 3.5}", "{double = 1 / 0}", "{map = {a = {set = {b = true}}}}", "{big_number = '12'}", "redis.REPL_ALL",
+                  "{verbatim_string = {format = 'mkd', string = 'x'}}", "redis.set_repl(3)", "redis.call('publish', 'news', 1)"]
+        commands = [*(("EVAL", f"return {value}", 0) for value in values), ("SCRIPT", "LOAD", "return ("), ("SCRIPT", "LOAD"),
+                    ("SCRIPT", "FLUSH", "soon"), ("SCRIPT", "KILL"), ("INCRBYFLOAT", "f", "1e300"), ("INCRBYFLOAT", "f", 1),
+                    ("GETBIT", "f", 2**32 - 1), ("GETBIT", "f", 2**32), ("WATCH", "f"), ("RENAME", "f", "f"), ("MULTI",), ("EXEC",),
+                    ("WATCH", "gone"), ("EVAL", "redis.call('set', 'gone', 1) redis.call('del', 'gone')", 1, "gone"), ("MULTI",),
+                    ("EXEC",), ("MULTI",), ("EXEC", "now"), ("EXEC",)]
+        with resp.Client(port) as redis:
+            self.assertEqual(self.one.pipeline(commands), redis.pipeline(commands))
+
+    def test_small_requests_take_bounded_memory_and_time(self):
+        self.assertEqual(self.one.call("SETBIT", "large", 16 * MIB * 8 - 1, 1), 0)
+        self.assert_error(self.one.call("BITOP", "OR", "all", *["large"] * 1000), "TOOBIG")
+        self.assertEqual(self.executed(*(("COPY", "large", f"k{i}") for i in range(1000))), "-TOOBIG")
+        self.assert_error(self.one.call("EVAL", "while true do redis.call('incr', 'n') end", 0), "ERR", "nothing was changed")
+        self.assertEqual(self.one.call("KEYS", "*"), [b"large"])
+
+    def test_all_keys_are_seen_at_one_moment(self):
+        self.one.pipeline([("SET", "a", 1), *(("SET", f"k{i}", i) for i in range(3000))])
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            renamed = pool.submit(lambda: [self.other.call("RENAME", *names) for names in ["az", "za"] * 100])
+            while not renamed.done():
+                self.assertEqual(len(self.one.call("KEYS", "?")), 1)
+            self.assertEqual(renamed.result(), ["OK"] * 200)
 
     def test_what_follows_a_flush_in_a_pipeline_stays(self):
         for db in range(len(BUCKETS)):

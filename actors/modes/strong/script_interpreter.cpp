@@ -72,20 +72,19 @@ script_interpreter::script_interpreter(const script_limits& limits, const script
 }
 
 reply script_interpreter::run(const arguments& args, size_t begin, size_t keys_count, script_keys& keys,
-                              uint64_t instructions_max) {
+                              bool in_passing) {
   auto* lua = lua_.get();
   lua_settop(lua, 0);
   lua_pushcfunction(lua, describe_error);
-  if (!compile(args[1], begin))
-    return reply::error(
-        in_one_line(std::string{"ERR Error compiling script (new function): "} + lua_tostring(lua, -1)));
+  if (auto fault = fault_of(args[1], begin); !fault.empty())
+    return reply::error(std::move(fault));
   auto first = args.begin() + 3;
   auto middle = first + static_cast<std::ptrdiff_t>(keys_count);
   set_list(lua, "KEYS", first, middle);
   set_list(lua, "ARGV", middle, args.end());
   context_.keys = &keys;
   context_.random = seeds_() >> 16; // Of 48 bits.
-  context_.begin(lua, instructions_max);
+  context_.begin(lua, in_passing);
   auto status = lua_pcall(lua, 0, 1, 1);
   context_.end(lua);
   if (context_.failure)
@@ -97,6 +96,12 @@ reply script_interpreter::run(const arguments& args, size_t begin, size_t keys_c
       return std::move(*result);
   context_.stop(script_watch::cause::memory); // Unless there is another cause.
   return reply::error(context_.verdict());
+}
+
+std::string script_interpreter::fault_of(const std::string& script, size_t begin) {
+  if (compile(script, begin))
+    return {};
+  return in_one_line(std::string{"ERR Error compiling script (new function): "} + lua_tostring(lua_.get(), -1));
 }
 
 bool script_interpreter::worn() const {

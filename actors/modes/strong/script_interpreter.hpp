@@ -21,10 +21,12 @@ public:
   /// @param begin where in the script Lua begins. @param keys_count is checked.
   /// Throws what a function of `keys` has thrown.
   protocol::strong::reply run(const protocol::strong::arguments& args, size_t begin, size_t keys_count,
-                              script_keys& keys, uint64_t instructions_max);
+                              script_keys& keys, bool in_passing);
   /// Did the last script pass a limit? Then what it has changed does not count.
   bool stopped() const { return context_.stopped(); }
-  bool ran_too_far() const { return context_.ran_too_far(); }
+  script_watch::cause why_stopped() const { return context_.why_stopped(); }
+  /// What the compiler has to say against it, as an error of Redis; empty: nothing.
+  std::string fault_of(const std::string& script, size_t begin);
   /// Should the next script get another interpreter?
   bool worn() const;
 

@@ -71,6 +71,7 @@ reply tell_time(uint64_t now_ms) {
   return reply::array({reply::bulk(std::to_string(now_ms / 1000)), reply::bulk(std::to_string(now_ms % 1000 * 1000))});
 }
 
+reply refuse_to_write() { return reply::error("ERR Write commands are not allowed from read-only scripts."); }
 reply wrong_arity() { return reply::error("ERR Wrong number of args calling Redis command from script"); }
 
 /// Not if it is MSET itself that complains: of an odd number.
@@ -88,6 +89,8 @@ reply script_keys::run(const arguments& args) {
   auto name = protocol::strong::in_small_letters(args.front());
   if (name == "time")
     return args.size() == 1 ? tell_time(changes_.now_ms()) : wrong_arity();
+  if (name == "publish")
+    return args.size() == 3 ? publish(args) : wrong_arity();
   if (!protocol::strong::is_command(name))
     return unknown_in_scripts(name);
   if (protocol::strong::is_about_all_keys(name)) {
@@ -109,7 +112,7 @@ reply script_keys::run(const arguments& args) {
   if (strayed_)
     return reply::error(std::string{denied});
   if (refused)
-    return reply::error("ERR Write commands are not allowed from read-only scripts.");
+    return refuse_to_write();
   if (result.what != reply::kind::error)
     for (auto view : written) {
       std::string key{view};
@@ -118,12 +121,22 @@ reply script_keys::run(const arguments& args) {
   return result;
 }
 
-void script_keys::keep() {
-  for (auto& [key, holds] : changes_.take())
-    if (holds)
-      all_.put(key, std::move(*holds));
-    else
-      all_.erase(key);
+/// Who listens is known at the client's node only, which sends the message when the script has happened.
+reply script_keys::publish(const arguments& args) {
+  if (read_only_)
+    return refuse_to_write();
+  for (const auto& text : {args[1], args[2]})
+    bytes_ += key_overhead_bytes + published_.emplace_back(reply::bulk(text)).text.size();
+  return reply::integer(0);
+}
+
+reply script_keys::keep(reply result) {
+  for (auto& [key, holds] : changes_.take()) // Also a key that has come and gone: somebody may watch it.
+    all_.change(key, std::move(holds));
+  if (published_.empty())
+    return result;
+  published_.insert(published_.begin(), std::move(result));
+  return {reply::kind::published, 0, {}, std::move(published_)};
 }
 
 std::optional<entry> script_keys::read(const std::string& key) {

@@ -9,6 +9,7 @@
 #include <string>
 #include <unordered_map>
 #include <utility>
+#include <vector>
 
 namespace crema {
 
@@ -25,14 +26,15 @@ public:
 
   /// What redis.call does. Errors are worded as Redis does for scripts.
   protocol::strong::reply run(const protocol::strong::arguments& args);
-  /// Hands over what was changed.
-  void keep();
+  /// Hands over what was changed. @returns the script's result, with what it has published.
+  protocol::strong::reply keep(protocol::strong::reply result);
   /// Memory for the keys that were read or changed.
   size_t bytes() const { return bytes_; }
 
 private:
   std::optional<protocol::strong::entry> read(const std::string& key) override;
   std::optional<protocol::strong::key_names> names(uint64_t /*now_ms*/) override { return all_.names(); }
+  protocol::strong::reply publish(const protocol::strong::arguments& args);
   bool is_allowed(const std::string& key) const { return !allowed_ || allowed_->count(key) > 0; }
   void measure(const std::string& key, const protocol::strong::entry* x);
 
@@ -43,6 +45,7 @@ private:
   std::optional<std::set<std::string>> allowed_;
   bool strayed_ = false; // The command asks for another one.
   std::unordered_map<std::string, size_t> sizes_;
+  std::vector<protocol::strong::reply> published_; // Channel and text in turns.
   size_t bytes_ = 0;
 };
 

@@ -123,6 +123,22 @@ int guard_unpack(lua_State* lua) {
   return last - first < LUAI_MAXCSTACK ? guarded(lua) : luaL_error(lua, "too many results to unpack");
 }
 
+/// Lua 5.1 repeats nothing as often as it is told, and neither allocates nor counts an instruction meanwhile.
+int guard_rep(lua_State* lua) {
+  if (lua_type(lua, 1) == LUA_TSTRING && lua_objlen(lua, 1) == 0 && luaL_checkint(lua, 2) > 0) {
+    lua_pushinteger(lua, 0);
+    lua_replace(lua, 2);
+  }
+  return guarded(lua);
+}
+
+/// So it moves up all places from this one on, also those below 1.
+int guard_insert(lua_State* lua) {
+  constexpr int place_min = -100'000;
+  luaL_argcheck(lua, lua_gettop(lua) != 3 || luaL_checkint(lua, 2) >= place_min, 2, "position out of bounds");
+  return guard_change(lua);
+}
+
 std::string_view checked_text(lua_State* lua, int index) {
   size_t size = 0;
   const auto* text = luaL_checklstring(lua, index, &size);
@@ -204,7 +220,8 @@ void add_lua_library(lua_State* lua) {
   lua_pushcclosure(lua, script_pairs, 1);
   lua_setfield(lua, -2, "pairs");
 
-  guard_library(lua, "table", {"insert"}, guard_change);
+  guard_library(lua, "table", {"insert"}, guard_insert);
+  guard_library(lua, "string", {"rep"}, guard_rep);
   guard_library(lua, "string", {"find"}, guard_pattern<searching::find>);
   guard_library(lua, "string", {"match"}, guard_pattern<searching::match>);
   guard_library(lua, "string", {"gmatch", "gfind"}, guard_pattern<searching::gmatch>);

@@ -4,6 +4,7 @@
 #include "actors/modes/strong/script_values.hpp"
 
 #include <cstdio>
+#include <utility>
 
 namespace crema {
 
@@ -124,6 +125,16 @@ int redis_replicate_commands(lua_State* lua) {
   return 1;
 }
 
+/// All changes are replicated, whatever it is told.
+int redis_set_repl(lua_State* /*lua*/) { return 0; }
+
+int redis_setresp(lua_State* lua) {
+  if (lua_gettop(lua) == 1 && lua_tonumber(lua, 1) == 2)
+    return 0;
+  push_script_error(lua, "ERR RESP version must be 2: scripts get no replies in RESP3");
+  return lua_error(lua);
+}
+
 } // namespace
 
 void add_redis_library(lua_State* lua) {
@@ -134,14 +145,20 @@ void add_redis_library(lua_State* lua) {
                                     {"sha1hex", redis_sha1hex},
                                     {"log", redis_log},
                                     {"replicate_commands", redis_replicate_commands},
+                                    {"set_repl", redis_set_repl},
+                                    {"setresp", redis_setresp},
                                     {nullptr, nullptr}};
   lua_newtable(lua);
   luaL_register(lua, nullptr, functions);
-  int level = 0;
-  for (const auto* name : {"LOG_DEBUG", "LOG_VERBOSE", "LOG_NOTICE", "LOG_WARNING"}) {
-    lua_pushinteger(lua, level++);
+  constexpr std::pair<const char*, int> numbers[] = {
+      {"LOG_DEBUG", 0}, {"LOG_VERBOSE", 1}, {"LOG_NOTICE", 2},   {"LOG_WARNING", 3}, {"REPL_NONE", 0},
+      {"REPL_AOF", 1},  {"REPL_SLAVE", 2},  {"REPL_REPLICA", 2}, {"REPL_ALL", 3},    {"REDIS_VERSION_NUM", 0x070000}};
+  for (const auto& [name, number] : numbers) {
+    lua_pushinteger(lua, number);
     lua_setfield(lua, -2, name);
   }
+  lua_pushliteral(lua, "7.0.0");
+  lua_setfield(lua, -2, "REDIS_VERSION");
   lua_setfield(lua, -2, "redis");
 }
 

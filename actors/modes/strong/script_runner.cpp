@@ -17,8 +17,6 @@ using protocol::strong::script_call;
 
 namespace {
 
-// Instructions: some tenths of a millisecond. A clock would count what others do meanwhile.
-constexpr uint64_t in_passing_max = 10'000;
 constexpr size_t slow_max = 10'000;
 
 size_t hash_of(std::string_view script) { return std::hash<std::string_view>{}(script); }
@@ -62,19 +60,26 @@ reply script_runner::run(const arguments& args, protocol::strong::key_changes& k
     seen.refuse_all_keys();
   if (reach == script_call::reach::declared)
     seen.allow_only({args.begin() + 3, args.begin() + 3 + static_cast<std::ptrdiff_t>(*keys_count)});
-  auto result = interpreter->run(args, header.size, static_cast<size_t>(*keys_count), seen,
-                                 in_passing ? in_passing_max : limits_.instructions_max);
-  if (in_passing && (interpreter->ran_too_far() || seen.wanted_all_keys())) {
+  auto result = interpreter->run(args, header.size, static_cast<size_t>(*keys_count), seen, in_passing);
+  if (in_passing && (interpreter->why_stopped() == script_watch::cause::instructions || seen.wanted_all_keys())) {
     if (slow_.size() >= slow_max)
       slow_.clear();
     slow_.insert(hash_of(args[1]));
     throw too_long{};
   }
+  if (in_passing && interpreter->why_stopped() == script_watch::cause::time)
+    throw too_long{}; // Not known to be slow by that: a clock counts what others do meanwhile.
   if (!interpreter->stopped())
-    seen.keep();
+    result = seen.keep(std::move(result));
   if (!interpreter->worn())
     interpreter_ = std::move(interpreter);
   return result;
+}
+
+std::string fault_in_lua(const std::string& script) {
+  auto header = read_script_header(script);
+  script_log nobody;
+  return !header.fault.empty() ? header.fault : script_interpreter{{}, nobody}.fault_of(script, header.size);
 }
 
 } // namespace crema

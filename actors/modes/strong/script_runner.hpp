@@ -43,4 +43,7 @@ private:
   std::unique_ptr<script_interpreter> interpreter_; // From the first script on; sometimes it is replaced.
 };
 
+/// Why EVAL would not even begin it; empty: it would. Thread-safe.
+std::string fault_in_lua(const std::string& script);
+
 } // namespace crema

@@ -9,12 +9,15 @@
 
 namespace crema {
 
-/// Instructions and time are checked after every thousand instructions, and before each search for a pattern.
+/// Instructions and time are checked after every thousand instructions, more often if the script holds much, and before
+/// each search for a pattern.
 struct script_limits {
   uint64_t instructions_max = 1'000'000'000;
   /// What the script holds itself, and the keys it has read or changed. There may be as much garbage as what it holds.
   size_t memory_bytes_max = size_t{128} << 20;
-  std::chrono::milliseconds time_max{5000};
+  /// Well below the patience of coordinators: the client is to hear why, and others wait behind the script.
+  std::chrono::milliseconds time_max{2000};
+  std::chrono::milliseconds in_passing_max{20}; ///< Then it is run again where nobody waits for it.
 };
 
 /// Gets what scripts say. @param level from 0, redis.LOG_DEBUG, to 3, redis.LOG_WARNING.

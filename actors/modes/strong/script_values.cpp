@@ -1,5 +1,6 @@
 #include "actors/modes/strong/script_values.hpp"
 
+#include <fmt/format.h>
 #include <openssl/sha.h>
 
 #include <algorithm>
@@ -12,8 +13,6 @@ namespace crema {
 using protocol::strong::reply;
 
 namespace {
-
-constexpr int nested_max = 32; // As the gateway and other nodes read it (protocol/modes/strong/request.cpp).
 
 void push_field(lua_State* lua, const char* name, const std::string& text) {
   lua_createtable(lua, 0, 1);
@@ -56,12 +55,14 @@ private:
   }
 
   reply read_table(int depth) {
-    if (depth >= nested_max || lua_checkstack(lua_, 4) == 0)
+    if (depth >= reply::nested_max || lua_checkstack(lua_, 6) == 0)
       return reply::error("ERR reached lua stack limit");
     if (auto error = text_of("err"))
       return reply::error(in_one_line(std::move(*error)));
     if (auto ok = text_of("ok"))
       return reply::status(in_one_line(std::move(*ok)));
+    if (auto x = read_typed(depth))
+      return std::move(*x);
     std::vector<reply> items;
     for (int i = 1; !full_; ++i) {
       lua_rawgeti(lua_, -1, i);
@@ -74,12 +75,58 @@ private:
     return reply::array(std::move(items));
   }
 
-  std::optional<std::string> text_of(const char* field) {
+  /// {double = 3.5} and the other types of RESP3.
+  std::optional<reply> read_typed(int depth) {
+    if (push_if("double", LUA_TNUMBER)) {
+      auto text = fmt::format("{:.17g}", lua_tonumber(lua_, -1));
+      lua_pop(lua_, 1);
+      return reply{reply::kind::real, 0, std::move(text), {}};
+    }
+    if (auto digits = text_of("big_number"))
+      return reply{reply::kind::big_number, 0, in_one_line(std::move(*digits)), {}};
+    if (push_if("verbatim_string", LUA_TTABLE)) {
+      auto format = text_of("format"), text = text_of("string");
+      lua_pop(lua_, 1);
+      if (format && text)
+        return reply{reply::kind::verbatim, 0, fmt::format("{:3.3}:{}", *format, *text), {}};
+    }
+    if (push_if("map", LUA_TTABLE))
+      return take_members(reply::kind::map, depth);
+    return push_if("set", LUA_TTABLE) ? std::optional{take_members(reply::kind::set, depth)} : std::nullopt;
+  }
+
+  reply take_members(reply::kind what, int depth) {
+    reply result{what, 0, {}, {}};
+    for (lua_pushnil(lua_); lua_next(lua_, -2) != 0;) {
+      if (full_) {
+        lua_pop(lua_, 2);
+        break;
+      }
+      lua_pushvalue(lua_, -2);
+      result.items.push_back(take(depth + 1));
+      if (what == reply::kind::map)
+        result.items.push_back(take(depth + 1));
+      else
+        lua_pop(lua_, 1);
+    }
+    lua_pop(lua_, 1);
+    return result;
+  }
+
+  /// The field of the table on top, if it has this type.
+  bool push_if(const char* field, int type) {
     lua_pushstring(lua_, field);
     lua_rawget(lua_, -2);
-    std::optional<std::string> result;
-    if (lua_type(lua_, -1) == LUA_TSTRING)
-      result = lua_tostring(lua_, -1);
+    if (lua_type(lua_, -1) == type)
+      return true;
+    lua_pop(lua_, 1);
+    return false;
+  }
+
+  std::optional<std::string> text_of(const char* field) {
+    if (!push_if(field, LUA_TSTRING))
+      return std::nullopt;
+    std::string result = lua_tostring(lua_, -1);
     lua_pop(lua_, 1);
     return result;
   }
@@ -109,7 +156,7 @@ void push_reply(lua_State* lua, const reply& x) {
     return lua_pushnumber(lua, static_cast<lua_Number>(x.number));
   case reply::kind::bulk:
     return lua_pushlstring(lua, x.text.data(), x.text.size());
-  case reply::kind::array:
+  default: // A list: no command answers with the types that only scripts make.
     lua_createtable(lua, static_cast<int>(x.items.size()), 0);
     for (size_t i = 0; i < x.items.size(); ++i) {
       push_reply(lua, x.items[i]);

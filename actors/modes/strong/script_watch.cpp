@@ -6,17 +6,23 @@ namespace crema {
 
 namespace {
 
-constexpr int instructions_between_looks = 1000;
+// Some tenths of a millisecond, unless they are about large values.
+constexpr uint64_t instructions_in_passing = 10'000;
+// One instruction may compare, hash or move all that a script holds: the more that is, the sooner the next look.
+constexpr int instructions_between_looks = 1000, instructions_between_close_looks = 20;
+constexpr size_t much_bytes = size_t{2} << 20;
 constexpr size_t large_bytes = size_t{64} << 10; // Filling it takes long enough to look at the clock.
 
 } // namespace
 
 void* script_watch::allocate(void* watch, void* block, size_t old_bytes, size_t bytes) {
   auto& self = *static_cast<script_watch*>(watch);
-  if (bytes > old_bytes && self.running_) {
+  if (bytes > old_bytes && self.running_ != nullptr) {
     auto more = bytes - old_bytes;
     if (!self.has_room(more) || (more >= large_bytes && !self.has_time()))
       return nullptr;
+    if (self.heap_bytes_ < much_bytes && self.heap_bytes_ + more >= much_bytes)
+      lua_sethook(self.running_, count, LUA_MASKCOUNT, instructions_between_close_looks);
   }
   auto* result = bytes > 0 ? std::realloc(block, bytes) : nullptr;
   if (bytes == 0)
@@ -32,19 +38,24 @@ script_watch& script_watch::of(lua_State* lua) {
   return *static_cast<script_watch*>(watch);
 }
 
-void script_watch::begin(lua_State* lua, uint64_t instructions_max) {
-  running_ = true;
+void script_watch::begin(lua_State* lua, bool in_passing) {
+  running_ = lua;
   stopped_ = cause::none;
   keys_bytes_ = 0;
   bytes_max_ = heap_bytes_ + limits_.memory_bytes_max;
   instructions_ = 0;
-  deadline_ = clock::now() + limits_.time_max;
-  instructions_max_ = instructions_max;
-  lua_sethook(lua, count, LUA_MASKCOUNT, instructions_between_looks);
+  deadline_ = clock::now() + (in_passing ? limits_.in_passing_max : limits_.time_max);
+  instructions_max_ = in_passing ? instructions_in_passing : limits_.instructions_max;
+  set_hook(lua);
+}
+
+void script_watch::set_hook(lua_State* lua) const {
+  lua_sethook(lua, count, LUA_MASKCOUNT,
+              heap_bytes_ < much_bytes ? instructions_between_looks : instructions_between_close_looks);
 }
 
 void script_watch::end(lua_State* lua) {
-  running_ = false;
+  running_ = nullptr;
   lua_sethook(lua, nullptr, 0, 0);
 }
 
@@ -72,11 +83,12 @@ void script_watch::stop(cause why) {
 
 void script_watch::count(lua_State* lua, lua_Debug* /*where*/) {
   auto& self = of(lua);
-  self.instructions_ += instructions_between_looks;
+  self.instructions_ += static_cast<uint64_t>(lua_gethookcount(lua));
   if (self.instructions_ > self.instructions_max_)
     self.stop(cause::instructions);
   if (!self.has_time())
     self.raise(lua);
+  self.set_hook(lua); // Each coroutine has its own.
 }
 
 int script_watch::raise(lua_State* lua) {

@@ -24,8 +24,8 @@ public:
   static void* allocate(void* watch, void* block, size_t old_bytes, size_t bytes);
   static script_watch& of(lua_State* lua);
 
-  /// Nothing is limited before begin() and after end().
-  void begin(lua_State* lua, uint64_t instructions_max);
+  /// Nothing is limited before begin() and after end(). @param in_passing far less is allowed.
+  void begin(lua_State* lua, bool in_passing);
   void end(lua_State* lua);
   /// These two stop the script if the answer is no.
   bool has_room(size_t more_bytes);
@@ -39,7 +39,7 @@ public:
   /// For one search of a pattern: each takes as long as some four instructions.
   uint64_t steps_max() const { return instructions_max_ / 4; }
   bool stopped() const { return stopped_ != cause::none; }
-  bool ran_too_far() const { return stopped_ == cause::instructions; }
+  cause why_stopped() const { return stopped_; }
   size_t heap_bytes() const { return heap_bytes_; }
   /// @param bytes what the keys take.
   void hold(size_t bytes) { keys_bytes_ = bytes; }
@@ -49,9 +49,10 @@ public:
 private:
   using clock = std::chrono::steady_clock;
   static void count(lua_State* lua, lua_Debug* where);
+  void set_hook(lua_State* lua) const;
 
   script_limits limits_;
-  bool running_ = false;
+  lua_State* running_ = nullptr;
   cause stopped_ = cause::none;
   size_t heap_bytes_ = 0, keys_bytes_ = 0;
   size_t bytes_max_ = 0; // With what the interpreter took before.

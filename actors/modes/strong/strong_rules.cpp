@@ -153,8 +153,11 @@ void strong_rules::handle(size_t source, replica_op& op, held_vnode* /*at*/, con
     return room_.refuse(source, op, errc::unknown_version, "the commands do not decode", answer);
   if (look_as_primary(source, op, *request, *found->second, answer))
     return;
-  in_passing_ = room_.hurried();
   auto now = env.own_time();
+  // What is kept for later is carried out by a flush, where nothing may take long.
+  if (has_script(*request) && !found->second->partition->runs_at_once(now))
+    return room_.refuse(source, op, errc::late, "it does not reach all owners that are in sync", answer);
+  in_passing_ = room_.hurried();
   try {
     if (found->second->partition->run({source, op.request, op.from}, op.dot_replica, op.dot_counter, *request,
                                       env.wall_ms(), now))
@@ -223,7 +226,8 @@ void strong_rules::collect() {
   round_ = now;
   auto any = false;
   for (auto* x : busy_) {
-    x->partition->run_early(room_.env().wall_ms(), round_);
+    if (x->partition->has_early())
+      x->partition->run_early(room_.env().wall_ms(), round_);
     x->in_round = x->partition->collect();
     any = any || x->in_round;
   }
@@ -237,6 +241,7 @@ void strong_rules::on_written() {
     return;
   auto now = room_.env().own_time();
   for (auto* x : busy_) {
+    x->store.on_written();
     x->partition->on_written(now, sender(*x));
     if (x->partition->wants_disk() && !needs_fsync(*x)) {
       x->partition->on_sync();
@@ -250,12 +255,16 @@ bool strong_rules::wants_disk() const {
 }
 
 void strong_rules::on_sync() {
+  if (!held_.empty())
+    room_.env().leases->begin_sync(syncs_since_.emplace(room_.env().own_time()));
   for (auto* x : busy_)
     if (x->partition->wants_disk())
       x->partition->on_sync();
 }
 
 void strong_rules::on_disk() {
+  if (auto since = std::exchange(syncs_since_, std::nullopt))
+    room_.env().leases->end_sync(*since);
   if (busy_.empty())
     return;
   auto now = room_.env().own_time();
@@ -268,7 +277,8 @@ void strong_rules::on_message(node_id from, const log_message& m, const answer_f
   auto found = by_id_.find(m.vnode);
   if (found == by_id_.end() || !named_)
     return;
-  if (found->second->partition->reads_for(from, m))
+  // Only for this partition's sake: to write for each of thousands would take the square of their number.
+  if (found->second->store.has_unwritten() && found->second->partition->reads_for(from, m))
     room_.write_now(answer);
   found->second->partition->on_message(from, m, room_.env().own_time(), sender(*found->second));
   wake(*found->second);
@@ -341,20 +351,6 @@ void strong_rules::compare(vnode_id id, const std::string& after, const std::fun
     done(std::move(told));
   };
   found->second->partition->compare(after, room_.env().own_time(), sender(*found->second), tell);
-}
-
-std::optional<uint64_t> strong_rules::count_keys(vnode_id id) {
-  auto found = held_.find(id);
-  if (found == held_.end())
-    return std::nullopt;
-  uint64_t count = 0;
-  auto now_ms = room_.env().wall_ms();
-  found->second->store.scan({}, [&](std::string_view, std::string_view object) {
-    auto x = protocol::decode_lww(object);
-    count += x && !protocol::expired(x->expires_at, now_ms) ? 1 : 0;
-    return true;
-  });
-  return found->second->store.has_failed() ? std::nullopt : std::optional{count};
 }
 
 void strong_rules::count(std::map<std::string, uint64_t>& counters) const {

@@ -45,7 +45,6 @@ public:
   void answer(const answer_fn& answer) override;
   bool owes_answers() const override;
   void compare(vnode_id id, const std::string& after, const std::function<void(partition_compared)>& done) override;
-  std::optional<uint64_t> count_keys(vnode_id id) override;
 
 private:
   static constexpr std::chrono::milliseconds round_max{10}; // One that lasts longer is waited for no more.
@@ -78,6 +77,7 @@ private:
   std::map<node_id, uint64_t> disks_; // By the ring: their directory ids.
   std::map<bucket_id, protocol::strong::request_origins> origins_;
   protocol::strong::round_pace pace_;
+  std::optional<protocol::monotonic> syncs_since_;
   script_runner scripts_;
   bool in_passing_ = false; // Is a request carried out for which others wait?
   uint64_t ran_ = 0, looks_ = 0, changes_ = 0, rounds_ = 0, taken_over_ = 0, lease_waits_ = 0;

@@ -7,6 +7,11 @@ namespace crema {
 
 using protocol::strong::position;
 
+storage::write_batch& strong_store::batch() {
+  unwritten_ = true;
+  return room_.batch();
+}
+
 void strong_store::check(const storage::status& what) {
   if (what.ok())
     return;
@@ -34,42 +39,42 @@ void strong_store::scan_log(const std::vector<protocol::dot_range>& ranges,
 
 void strong_store::put(const protocol::strong::key_state& x) {
   if (x.object.empty())
-    room_.batch().erase(id_, x.key);
+    batch().erase(id_, x.key);
   else
-    room_.batch().replace(id_, x.key, x.object);
+    batch().replace(id_, x.key, x.object);
 }
 
-void strong_store::log(position at, const std::string& record) { room_.batch().log(id_, {at.reign, at.index}, record); }
+void strong_store::log(position at, const std::string& record) { batch().log(id_, {at.reign, at.index}, record); }
 
 void strong_store::remove_log(uint64_t reign, uint64_t first, uint64_t last) {
-  room_.batch().trim_log(id_, {reign, first, last});
+  batch().trim_log(id_, {reign, first, last});
 }
 
-void strong_store::bury(uint64_t due_ms, const std::string& key) { room_.batch().bury(id_, due_ms, key); }
+void strong_store::bury(uint64_t due_ms, const std::string& key) { batch().bury(id_, due_ms, key); }
 
-void strong_store::unbury(uint64_t due_ms, const std::string& key) { room_.batch().unbury(id_, due_ms, key); }
+void strong_store::unbury(uint64_t due_ms, const std::string& key) { batch().unbury(id_, due_ms, key); }
 
 void strong_store::scan_due(uint64_t now_ms, const std::function<bool(uint64_t, const std::string&)>& visit) {
   check(room_.store().scan_graves(
       id_, now_ms, [&visit](timestamp due, std::string_view key) { return visit(due, std::string{key}); }));
 }
 
-void strong_store::clear() { room_.batch().drop_vnode(id_); }
+void strong_store::clear() { batch().drop_vnode(id_); }
 
 void strong_store::save(const std::string& state) {
   protocol::vnode_record record;
   record.state = protocol::vnode_state::complete;
   record.self = room_.self();
   record.copied = state;
-  room_.batch().save_record(id_, protocol::encode(record));
+  batch().save_record(id_, protocol::encode(record));
 }
 
 void strong_store::drop() {
   protocol::vnode_record record;
   record.role = protocol::vnode_role::none;
   record.self = room_.self();
-  room_.batch().drop_vnode(id_);
-  room_.batch().save_record(id_, protocol::encode(record));
+  batch().drop_vnode(id_);
+  batch().save_record(id_, protocol::encode(record));
 }
 
 } // namespace crema

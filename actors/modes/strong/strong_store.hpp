@@ -28,13 +28,17 @@ public:
   void drop();
   /// What could not be read looks like nothing. So nobody may be told anything more; the node stops at its next flush.
   bool has_failed() const { return failed_; }
+  /// Has it put something into the shard's batch since that was last written? Reads do not see it.
+  bool has_unwritten() const { return unwritten_; }
+  void on_written() { unwritten_ = false; }
 
 private:
+  storage::write_batch& batch();
   void check(const storage::status& what);
 
   shard_room room_;
   vnode_id id_;
-  bool failed_ = false;
+  bool failed_ = false, unwritten_ = false;
 };
 
 } // namespace crema

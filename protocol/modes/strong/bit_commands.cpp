@@ -11,14 +11,16 @@ namespace crema::protocol::strong {
 
 namespace {
 
+constexpr size_t combined_bytes_max = size_t{256} << 20; // Others wait meanwhile.
+
 bool bit_in(const std::string& value, size_t at) {
   return at / 8 < value.size() && (static_cast<unsigned char>(value[at / 8]) >> (7 - at % 8) & 1) != 0;
 }
 
-std::optional<size_t> offset_in(const std::string& text) {
+std::optional<size_t> offset_in(const std::string& text, size_t bytes_max) {
   auto x = to_integer(text);
-  return x && *x >= 0 && static_cast<size_t>(*x) / 8 < value_bytes_max ? std::optional{static_cast<size_t>(*x)}
-                                                                       : std::nullopt;
+  return x && *x >= 0 && static_cast<size_t>(*x) / 8 < bytes_max ? std::optional{static_cast<size_t>(*x)}
+                                                                 : std::nullopt;
 }
 
 reply wrong_offset() { return reply::error("ERR bit offset is not an integer or out of range"); }
@@ -85,7 +87,7 @@ bool ends_before_it_begins(const std::string& first, const std::string& last) {
 } // namespace
 
 reply setbit(const arguments& args, key_changes& keys) {
-  auto offset = offset_in(args[2]);
+  auto offset = offset_in(args[2], value_bytes_max);
   if (!offset)
     return wrong_offset();
   auto bit = to_integer(args[3]);
@@ -103,7 +105,7 @@ reply setbit(const arguments& args, key_changes& keys) {
 }
 
 reply getbit(const arguments& args, key_changes& keys) {
-  auto offset = offset_in(args[2]);
+  auto offset = offset_in(args[2], size_t{512} << 20); // As far as values of Redis go.
   if (!offset)
     return wrong_offset();
   const auto* x = keys.find(args[1]);
@@ -151,28 +153,28 @@ reply bitop(const arguments& args, key_changes& keys) {
     return syntax_error();
   if (what == "not" && args.size() != 4)
     return reply::error("ERR BITOP NOT must be called with a single source key.");
-  std::vector<std::string> sources; // A key that is not there is all zeros.
-  size_t size = 0;
-  for (size_t i = 3; i < args.size(); ++i) {
-    const auto* x = keys.find(args[i]);
-    sources.push_back(x != nullptr ? x->value : std::string{});
-    size = std::max(size, sources.back().size());
-  }
-  auto result = std::move(sources.front());
-  result.resize(size);
-  auto combine = [&](auto operation) {
-    for (size_t i = 1; i < sources.size(); ++i)
-      for (size_t at = 0; at < size; ++at)
-        result[at] = static_cast<char>(operation(result[at], at < sources[i].size() ? sources[i][at] : '\0'));
+  std::string result; // A key that is not there is all zeros, and so is what lies behind a value.
+  auto combine = [&result](std::string_view source, auto operation) {
+    result.resize(std::max(result.size(), source.size()));
+    for (size_t at = 0; at < result.size(); ++at)
+      result[at] = static_cast<char>(operation(result[at], at < source.size() ? source[at] : '\0'));
   };
-  if (what == "and")
-    combine(std::bit_and<>{});
-  else if (what == "or")
-    combine(std::bit_or<>{});
-  else if (what == "xor")
-    combine(std::bit_xor<>{});
-  else
+  for (size_t i = 3, bytes = 0; i < args.size(); ++i) {
+    const auto* x = keys.find(args[i]);
+    auto source = x != nullptr ? std::string_view{x->value} : std::string_view{};
+    if (i == 3 || what == "or")
+      combine(source, std::bit_or<>{});
+    else if (what == "and")
+      combine(source, std::bit_and<>{});
+    else
+      combine(source, std::bit_xor<>{});
+    if (bytes += result.size(); bytes > combined_bytes_max)
+      return reply::error("TOOBIG BITOP of more than " + std::to_string(combined_bytes_max) +
+                          " bytes; nothing was changed");
+  }
+  if (what == "not")
     std::transform(result.begin(), result.end(), result.begin(), std::bit_not<>{});
+  auto size = result.size();
   if (size == 0)
     keys.erase(args[2]);
   else

@@ -7,7 +7,8 @@ namespace crema::protocol::strong {
 
 namespace {
 
-auto first_from(const std::deque<kept_replies::kept>& all, uint64_t number) {
+template <class Replies>
+auto first_from(Replies& all, uint64_t number) {
   return std::partition_point(all.begin(), all.end(), [number](const auto& x) { return x.number < number; });
 }
 
@@ -23,9 +24,19 @@ const kept_replies::kept* kept_replies::find(uint64_t client, uint64_t number) c
 
 void kept_replies::add(given_reply x, position at, std::chrono::nanoseconds now) {
   auto& [highest, replies] = clients_[x.client];
-  replies.insert(x.number > highest ? replies.cend() : first_from(replies, x.number),
+  if (x.reply.size() > small_bytes_max)
+    large_.push_back({x.client, x.number, at});
+  replies.insert(x.number > highest ? replies.end() : first_from(replies, x.number),
                  kept{x.number, at, now, std::move(x.reply)});
   highest = std::max(highest, x.number);
+}
+
+void kept_replies::leave_to_log(position written) {
+  auto x = large_.begin();
+  for (; x != large_.end() && x->at <= written; ++x)
+    if (find(x->client, x->number) != nullptr)
+      std::string{}.swap(first_from(clients_[x->client].replies, x->number)->reply);
+  large_.erase(large_.begin(), x);
 }
 
 void kept_replies::forget(std::chrono::nanoseconds upto) {

@@ -9,6 +9,7 @@
 #include <deque>
 #include <optional>
 #include <string>
+#include <vector>
 
 namespace crema::protocol::strong {
 
@@ -18,7 +19,7 @@ public:
     uint64_t number = 0;
     position at; ///< The entry that has it.
     std::chrono::nanoseconds since{};
-    std::string reply;
+    std::string reply; ///< Empty: only that entry has it.
   };
 
   /// Null: the request is a new one. Valid until the next change.
@@ -27,6 +28,8 @@ public:
   void add(given_reply x, position at, std::chrono::nanoseconds now);
   /// Forgets replies that were added up to then; one that was overtaken goes with those before it.
   void forget(std::chrono::nanoseconds upto);
+  /// The log has the entries up to this one: their large replies take no memory from now on.
+  void leave_to_log(position written);
   /// Entries after this one have replies that may be asked for again; nothing: none has.
   std::optional<position> needed_after() const;
 
@@ -35,6 +38,12 @@ private:
     uint64_t highest = 0;
     std::deque<kept> replies; // By their numbers.
   };
+  static constexpr size_t small_bytes_max = 1024;
+  struct large {
+    uint64_t client, number;
+    position at;
+  };
+  std::vector<large> large_; // In the order of the log.
   flat_map<uint64_t, of_client> clients_;
   position forgotten_;
 };

@@ -40,11 +40,15 @@ public:
   key_changes(stored_keys& stored, uint64_t now_ms) : stored_(stored), now_ms_(now_ms) {}
 
   uint64_t now_ms() const { return now_ms_; }
-  /// Null: there is no such key, or it has expired. Valid until the key is changed.
+  /// Null: there is no such key, or it has expired. Valid until the key is changed, or two others are asked for.
   const entry* find(const std::string& key);
   void put(const std::string& key, entry x);
   /// @returns whether the key was there.
   bool erase(const std::string& key);
+  /// Whatever was there. Nothing in place of an entry: the key is removed.
+  void change(const std::string& key, std::optional<entry> x);
+  /// Of the values that were put, and are still there.
+  size_t bytes() const { return changed_bytes_; }
   /// As stored_keys::names.
   std::optional<key_names> names();
 
@@ -52,13 +56,15 @@ public:
   std::map<std::string, std::optional<entry>> take();
 
 private:
+  static constexpr size_t read_bytes_max = size_t{32} << 20; // Then they are read again if they are needed.
   using entries = std::map<std::string, std::optional<entry>>;
   const std::optional<entry>& at(const std::string& key);
-  void change(const std::string& key, std::optional<entry> x);
 
   stored_keys& stored_;
   uint64_t now_ms_;
   entries read_, changed_; // No key is in both.
+  std::string last_read_;
+  size_t read_bytes_ = 0, changed_bytes_ = 0;
 };
 
 } // namespace crema::protocol::strong

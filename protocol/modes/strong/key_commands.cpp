@@ -12,6 +12,8 @@ bool move(const std::string& from, const std::string& to, key_changes& keys) {
   const auto* x = keys.find(from);
   if (x == nullptr)
     return false;
+  if (from == to)
+    return true;
   auto moved = *x;
   keys.erase(from);
   keys.put(to, std::move(moved));

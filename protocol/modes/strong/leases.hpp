@@ -23,6 +23,7 @@ namespace crema::protocol::strong {
 struct lease_times {
   std::chrono::milliseconds lease{1200}, grace{1700}; ///< 1.4 times: clocks may run 15 % apart.
   std::chrono::milliseconds beacon{300};
+  std::chrono::milliseconds sync_max{2000}; ///< A node whose disk takes longer falls silent: others go on without it.
 };
 
 /// What the replicas of a node want to know of its leases. All times are of this node's own clock, which never goes
@@ -68,6 +69,8 @@ public:
   bool is_free_of(node_id node, uint64_t epoch, monotonic now) const override;
 
   // Words.
+  /// Silence counts from now on: before, it had no reason to speak, or this node did not listen.
+  void listen_to(node_id node, monotonic now) { of(node).spoke = now; }
   /// Gives this node's word against members that have been silent for too long. @returns all against whom it stands:
   /// everybody is told, again and again.
   std::vector<node_id> give_words(const std::vector<node_id>& members, monotonic now);

@@ -96,9 +96,12 @@ void log_leader::lead(node_id to, follower& x, monotonic now, const send_fn& sen
 
 void log_leader::on_time(monotonic now, const send_fn& send) {
   for (auto& [node, x] : followers_) {
-    auto patience = x.what == follower::stage::unknown ? monotonic{ask_again} : monotonic{stuck_after};
-    if (x.asked ? now >= *x.asked + patience : x.what == follower::stage::unknown)
-      lead(node, x, now, send);
+    auto unknown = x.what == follower::stage::unknown;
+    auto patience = unknown ? monotonic{ask_again} * (1 + x.unanswered) : monotonic{stuck_after};
+    if (x.asked ? now < *x.asked + patience : !unknown)
+      continue;
+    x.unanswered = unknown && x.asked ? std::min(x.unanswered + 1, unanswered_max) : 0;
+    lead(node, x, now, send);
   }
 }
 

@@ -74,6 +74,7 @@ public:
   position had_by_all(bool shorten) const;
 
 private:
+  static constexpr int unanswered_max = 3;
   struct follower {
     enum class stage : uint8_t { unknown, copying, streaming };
     stage what = stage::unknown;
@@ -82,6 +83,7 @@ private:
     std::optional<monotonic> asked;    // Since when it owes an answer.
     std::optional<monotonic> unlinked; // Since when.
     uint64_t round = 0;
+    int unanswered = 0;    // Each question makes the answer to the last one void: who is slow gets more time.
     std::string filled_to; // Of a whole copy.
     bool filling = false;
     bool broken = false; // In sync by the ring, and not by its log.

@@ -10,7 +10,7 @@
 namespace crema::protocol::strong {
 
 std::optional<long double> to_float(std::string_view text) {
-  constexpr size_t length_max = 255;
+  constexpr size_t length_max = 5119; // As in Redis: to_text() writes no exponents.
   if (text.empty() || text.size() > length_max || std::isspace(static_cast<unsigned char>(text.front())) != 0)
     return std::nullopt;
   std::string copy{text};

@@ -68,6 +68,7 @@ void partition::begin_to_lead(monotonic now) {
       if (auto x = decode_log_record(record))
         for (auto& r : x->replies)
           known_.add(std::move(r), at, now);
+      known_.leave_to_log(at);
       return true;
     });
 }
@@ -78,13 +79,13 @@ position partition::next() const {
 }
 
 bool partition::run(asker from, uint64_t client, uint64_t number, const request& x, uint64_t now_ms, monotonic now) {
-  if (!serves()) {
+  if (!runs_at_once(now)) {
     if (early_.size() < early_max) // Else they end at their deadlines.
       early_.push_back({from, client, number, x, now});
     return false;
   }
   if (const auto* again = known_.find(client, number)) {
-    writes_.push_back({again->at, {from, again->reply}});
+    writes_.push_back({again->at, {from, kept_reply(client, *again)}});
     return false;
   }
   auto changed = false;
@@ -100,12 +101,25 @@ bool partition::run(asker from, uint64_t client, uint64_t number, const request&
   return true;
 }
 
+std::string partition::kept_reply(uint64_t client, const kept_replies::kept& x) {
+  auto result = x.reply;
+  if (result.empty())
+    store_.scan_log({{x.at.reign, x.at.index, x.at.index}}, [&](position, std::string_view record) {
+      for (auto& r : decode_log_record(record).value_or(log_record{}).replies)
+        if (r.client == client && r.number == x.number)
+          result = std::move(r.reply);
+      return false;
+    });
+  return result;
+}
+
 void partition::run_early(uint64_t now_ms, monotonic now) {
-  if (early_.empty() || !leader_ || !serves())
+  auto is_awaited = [now](const early& x) { return now < x.came + early_kept; };
+  early_.erase(early_.begin(), std::find_if(early_.begin(), early_.end(), is_awaited));
+  if (early_.empty() || !may_begin(now))
     return;
   for (auto& x : std::exchange(early_, {}))
-    if (now < x.came + early_kept)
-      run(x.from, x.client, x.number, x.what, now_ms, now);
+    run(x.from, x.client, x.number, x.what, now_ms, now);
 }
 
 bool partition::collect() {
@@ -217,6 +231,7 @@ void partition::on_time(uint64_t now_ms, monotonic now, const send_fn& send) {
 /// What every owner has, and nobody may ask for again.
 void partition::trim(monotonic now) {
   known_.forget(now - replies_kept_);
+  known_.leave_to_log(leader_->committed());
   auto upto = leader_->had_by_all(copy_.entries() > log_entries_max);
   upto = std::min(upto, known_.needed_after().value_or(upto));
   if (copy_.entries_upto(upto) >= trim_entries_min)
@@ -236,7 +251,7 @@ std::vector<partition::answer> partition::take_answers(monotonic now) {
       from = std::vector<waiting>{}; // Its memory serves the next partition while it is in the processor's cache.
   };
   take(writes_);
-  auto may_read = reads_.empty() || leader_->may_read(now);
+  auto may_read = (reads_.empty() && (early_.empty() || !serves())) || leader_->may_read(now);
   if (may_read)
     take(reads_);
   tally_.lease_waits += !may_read && !waits_for_lease_ ? 1 : 0;

@@ -46,6 +46,7 @@ public:
   static constexpr uint64_t clean_again_ms = 5000; ///< What a primary has not removed yet.
   /// Watched keys that do not exist: of one partition of many, and of a whole bucket. Beyond that all are forgotten.
   static constexpr size_t missing_max = 1000, missing_of_bucket_max = 100'000;
+  static constexpr size_t changed_bytes_max = size_t{128} << 20; ///< By one request.
   static constexpr size_t early_max = 10'000;
   static constexpr std::chrono::seconds early_kept{5}; ///< Nobody waits for longer.
 
@@ -89,6 +90,9 @@ public:
   /// @param client,number name the request, however often it is sent. @pre leads()
   /// @returns whether it has changed something now.
   bool run(asker from, uint64_t client, uint64_t number, const request& x, uint64_t now_ms, monotonic now);
+  /// Would run() carry it out now? Else it keeps it for a while: a primary without its owners begins nothing, and
+  /// nothing overtakes what is kept, such as an earlier copy of itself. @pre leads()
+  bool runs_at_once(monotonic now) const { return early_.empty() && may_begin(now); }
   /// Reads of an owner that is in sync, without asking the primary.
   /// @returns what is committed, if this owner may do so from now on (log_leader::let_read).
   std::optional<position> let_read(node_id node, monotonic now);
@@ -98,7 +102,8 @@ public:
   /// The reply of the primary, if it need not wait for a disk, a backup or a lease. @returns nothing: it is for run().
   std::optional<reply> look_as_primary(const request& x, uint64_t now_ms, monotonic now) const;
 
-  /// Carries out what came before this node was ready to serve, if it is now.
+  bool has_early() const { return !early_.empty(); }
+  /// Carries out what came before this node was ready to serve, if it is now; forgets what nobody waits for any more.
   void run_early(uint64_t now_ms, monotonic now);
   /// Puts into the store what has been collected. @returns whether there was something.
   bool collect();
@@ -175,12 +180,16 @@ private:
   timestamp next_time(uint64_t now_ms) const;
   std::optional<std::string> page(const std::string& after, size_t count, uint64_t now_ms,
                                   std::vector<std::string>& keys);
+  /// A bucket in one partition is listed and flushed at one moment, unless it is large.
+  size_t keys_at_once() const { return has_ ? page_keys_max : names_max; }
   reply run_page(const arguments& args, uint64_t now_ms);
   reply run_clear(key_changes& keys);
   void begin_to_lead(monotonic now);
   void forget_clients();
   /// What it wrote before a restart may be on the disks of others only, under positions that it would use again.
   bool serves() const { return leader_->ready() && (roles_.reign != reign_of_start_ || planted(bug::reign_kept)); }
+  bool may_begin(monotonic now) const { return serves() && leader_->may_read(now); }
+  std::string kept_reply(uint64_t client, const kept_replies::kept& x);
   void on_compared(node_id from, const log_message& m, const send_fn& send);
   void end_comparison(const send_fn& send);
   log_message answer_comparison(const log_message& m) const;

@@ -52,7 +52,7 @@ timestamp partition::next_time(uint64_t now_ms) const { return std::max(time_ + 
 
 reply partition::run_one(const arguments& args, key_changes& keys) {
   std::string_view name = args.front();
-  if (name == "kv.page" && args.size() == 2)
+  if (name == "kv.page" && args.size() >= 2)
     return run_page(args, keys.now_ms());
   if (name == "kv.clear")
     return run_clear(keys);
@@ -82,6 +82,9 @@ reply partition::execute(const request& x, uint64_t now_ms, bool& changed) {
     bytes += one.bytes();
     if (bytes > exchange_bytes_max)
       return too_large_a_reply();
+    if (keys.bytes() > changed_bytes_max)
+      return reply::error("TOOBIG a transaction that writes more than " + std::to_string(changed_bytes_max) +
+                          " bytes; nothing was changed");
   }
   auto changes = keys.take();
   for (const auto& [key, holds] : changes) { // Nobody has looked at what a script writes.

@@ -50,7 +50,7 @@ std::optional<reply> partition::look(const request& x, position committed, uint6
 }
 
 std::optional<reply> partition::look_as_primary(const request& x, uint64_t now_ms, monotonic now) const {
-  if (!leader_ || !only_looks(x) || !serves() || !leader_->may_read(now))
+  if (!leader_ || !only_looks(x) || !may_begin(now))
     return std::nullopt;
   return read_at(x, leader_->committed(), now_ms);
 }

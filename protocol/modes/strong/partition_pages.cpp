@@ -9,13 +9,16 @@ namespace crema::protocol::strong {
 std::optional<std::string> partition::page(const std::string& after, size_t count, uint64_t now_ms,
                                            std::vector<std::string>& keys) {
   std::optional<std::string> ended;
-  size_t seen = 0, bytes = 0;
+  constexpr size_t scanned_max = size_t{128} << 20;
+  size_t seen = 0, bytes = 0, scanned = 0;
   auto more = false;
+  auto bytes_max = count > page_keys_max ? name_bytes_max : page_bytes_max;
   store_.scan(after, [&](std::string_view key, std::string_view object) {
-    more = seen++ == count || bytes > page_bytes_max;
+    more = seen++ == count || bytes > bytes_max || scanned > scanned_max;
     if (more)
       return false;
     bytes += key.size();
+    scanned += object.size();
     ended = key;
     auto x = decode_lww(object);
     if (x && !expired(x->expires_at, now_ms) && collected_.count(std::string{key}) == 0)
@@ -76,10 +79,10 @@ void partition::clean(uint64_t now_ms) {
   copy_.set_next_due(waits ? std::min(next, now_ms + clean_again_ms) : next);
 }
 
-/// [where it ended or nil, key ...]
+/// kv.page AFTER [all] -> [where it ended or nil, key ...]
 reply partition::run_page(const arguments& args, uint64_t now_ms) {
   std::vector<std::string> keys;
-  auto ended = page(args.at(1), page_keys_max, now_ms, keys);
+  auto ended = page(args.at(1), args.size() > 2 ? keys_at_once() : page_keys_max, now_ms, keys);
   std::vector<reply> items{ended ? reply::bulk(*ended) : reply{}};
   for (auto& key : keys)
     items.push_back(reply::bulk(std::move(key)));
@@ -89,7 +92,7 @@ reply partition::run_page(const arguments& args, uint64_t now_ms) {
 /// Removes as many keys. @returns whether there are more.
 reply partition::run_clear(key_changes& keys) {
   std::vector<std::string> all;
-  auto ended = page({}, page_keys_max, keys.now_ms(), all);
+  auto ended = page({}, keys_at_once(), keys.now_ms(), all);
   for (const auto& key : all)
     keys.erase(key);
   return reply::integer(ended ? 1 : 0);

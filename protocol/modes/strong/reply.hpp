@@ -13,11 +13,32 @@ namespace crema::protocol::strong {
 constexpr size_t exchange_bytes_max = size_t{56} << 20;
 
 struct reply {
-  enum class kind : uint8_t { nil, status, error, integer, bulk, array };
+  /// Behind `array` those that only scripts make.
+  enum class kind : uint8_t {
+    nil,
+    status,
+    error,
+    integer,
+    bulk,
+    array,
+    map,
+    set,
+    real,
+    big_number,
+    verbatim,
+    published
+  };
+  static constexpr int nested_max = 32; ///< Lists in lists, of a script.
+
   kind what = kind::nil;
-  int64_t number = 0;       ///< integer
-  std::string text;         ///< status, bulk; error: with its code, "ERR syntax error"
-  std::vector<reply> items; ///< array
+  int64_t number = 0; ///< integer
+  std::string text;   ///< error: with its code, "ERR syntax error". verbatim: behind its format, "txt:"
+  /// array, set. map: keys and values in turns. published: the script's own reply, then channels and texts in turns.
+  std::vector<reply> items;
+
+  bool has_items() const {
+    return what == kind::array || what == kind::map || what == kind::set || what == kind::published;
+  }
 
   static reply status(std::string text) { return {kind::status, 0, std::move(text), {}}; }
   static reply error(std::string text) { return {kind::error, 0, std::move(text), {}}; }

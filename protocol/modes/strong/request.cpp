@@ -15,7 +15,7 @@ namespace crema::protocol::strong {
 
 namespace {
 
-constexpr int nested_max = 32; // Scripts may answer with lists of lists.
+constexpr int nested_max = reply::nested_max + 2; // In a transaction, and beside what was published.
 
 /// By script_call: two for each reach.
 constexpr std::array<std::string_view, 6> script_names{"eval",        "eval_ro", "kv.named",
@@ -23,25 +23,21 @@ constexpr std::array<std::string_view, 6> script_names{"eval",        "eval_ro",
 
 void write(byte_writer& out, const reply& x) {
   out.u8(static_cast<uint8_t>(x.what));
-  switch (x.what) {
-  case reply::kind::nil:
-    return;
-  case reply::kind::integer:
-    return out.varint((static_cast<uint64_t>(x.number) << 1) ^ static_cast<uint64_t>(x.number >> 63));
-  case reply::kind::array:
+  if (x.what == reply::kind::integer) {
+    out.varint((static_cast<uint64_t>(x.number) << 1) ^ static_cast<uint64_t>(x.number >> 63));
+  } else if (x.has_items()) {
     out.varint(x.items.size());
     for (const auto& item : x.items)
       write(out, item);
-    return;
-  default:
-    return out.bytes(x.text);
+  } else if (x.what != reply::kind::nil) {
+    out.bytes(x.text);
   }
 }
 
 reply read(byte_reader& in, int depth) {
   reply x;
   auto what = in.u8();
-  if (what > static_cast<uint8_t>(reply::kind::array) || depth > nested_max)
+  if (what > static_cast<uint8_t>(reply::kind::published) || depth > nested_max)
     in.fail();
   if (!in.ok())
     return {};
@@ -49,10 +45,12 @@ reply read(byte_reader& in, int depth) {
   if (x.what == reply::kind::integer) {
     auto number = in.varint();
     x.number = static_cast<int64_t>(number >> 1 ^ (~(number & 1) + 1));
-  } else if (x.what == reply::kind::array) {
+  } else if (x.has_items()) {
     auto count = in.varint();
     for (uint64_t i = 0; i < count && in.ok(); ++i)
       x.items.push_back(read(in, depth + 1));
+    if ((x.what == reply::kind::map && count % 2 != 0) || (x.what == reply::kind::published && count % 2 == 0))
+      in.fail();
   } else if (x.what != reply::kind::nil) {
     x.text = in.bytes();
   }
@@ -64,6 +62,11 @@ reply read(byte_reader& in, int depth) {
 bool only_looks(const request& x) {
   return x.watched.empty() && std::all_of(x.commands.begin(), x.commands.end(),
                                           [](const auto& args) { return !args.empty() && only_looks(args.front()); });
+}
+
+bool has_script(const request& x) {
+  return std::any_of(x.commands.begin(), x.commands.end(),
+                     [](const auto& args) { return script_call_of(args.front()).has_value(); });
 }
 
 std::string encode(const request& x) {
@@ -97,6 +100,17 @@ std::string encode_command(const std::vector<std::string_view>& args) {
   out.varint(args.size());
   for (auto argument : args)
     out.bytes(argument);
+  out.varint(0);
+  return bytes;
+}
+
+std::string encode_together(const std::vector<std::string_view>& requests) {
+  std::string bytes;
+  byte_writer out{bytes};
+  out.u8(1);
+  out.varint(requests.size());
+  for (auto x : requests)
+    out.raw(x.substr(2, x.size() - 3)); // Between the count of commands and that of watched keys.
   out.varint(0);
   return bytes;
 }
@@ -142,7 +156,7 @@ bool may_take_long(std::string_view request, const std::function<bool(std::strin
   for (uint64_t i = 0; i < commands && in.ok(); ++i) {
     auto size = in.varint();
     auto name = size > 0 ? in.bytes() : std::string_view{};
-    if (name == "kv.page" || name == "kv.clear" || is_about_all_keys(name))
+    if (name == "kv.page" || name == "kv.clear" || is_word(name, "bitop") || is_about_all_keys(name))
       return true;
     for (uint64_t j = 1; j < size && in.ok(); ++j)
       if (auto argument = in.bytes(); j == 1 && script_call_of(name) && is_slow(argument))

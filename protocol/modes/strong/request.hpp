@@ -29,9 +29,12 @@ struct request {
 
 /// May an owner carry it out that is not the primary (partition::look)?
 bool only_looks(const request& x);
+bool has_script(const request& x);
 std::string encode(const request& x);
 /// A request of this one command.
 std::string encode_command(const std::vector<std::string_view>& args);
+/// A transaction of the commands of these requests. @pre each is by encode_command().
+std::string encode_together(const std::vector<std::string_view>& requests);
 std::optional<request> decode_request(std::string_view bytes);
 
 /// What a script may do. It travels as the name of the command.
@@ -48,7 +51,8 @@ std::string_view name_of(script_call x);
 /// Nothing: the command, in any case of letters, is no script.
 std::optional<script_call> script_call_of(std::string_view name);
 
-/// Of an encoded request: are there commands about whole partitions in it, or scripts that are known to be slow?
+/// Of an encoded request: are there commands about whole partitions or many large values in it, or scripts that are
+/// known to be slow?
 bool may_take_long(std::string_view request, const std::function<bool(std::string_view script)>& is_slow);
 std::string encode(const reply& x);
 std::optional<reply> decode_reply(std::string_view bytes);

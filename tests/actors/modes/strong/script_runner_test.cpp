@@ -65,7 +65,8 @@ protected:
 
   memory store;
   uint64_t now_ms = 1'700'000'000'123;
-  script_limits limits{1'000'000'000, size_t{128} << 20, std::chrono::hours{1}}; // Slow machines take their time.
+  script_limits limits{1'000'000'000, size_t{128} << 20, std::chrono::hours{1},
+                       std::chrono::hours{1}}; // Slow machines take their time.
   std::unique_ptr<script_runner> runner = std::make_unique<script_runner>(limits);
 };
 
@@ -344,6 +345,25 @@ TEST_F(ScriptLimits, HoldForTime) {
     EXPECT_EQ(eval(script), reply::error("ERR the script ran for more than 0 ms and was stopped; nothing was changed"));
 }
 
+TEST_F(ScriptLimits, HoldForFewInstructionsThatTakeLong) {
+  limits.time_max = limits.in_passing_max = std::chrono::milliseconds{0};
+  runner = std::make_unique<script_runner>(limits);
+  const arguments hashes{"eval", "for i = 1, 30 do redis.sha1hex(ARGV[1]) end", "0", std::string(size_t{4} << 20, 'x')};
+  EXPECT_EQ(run(hashes), reply::error("ERR the script ran for more than 0 ms and was stopped; nothing was changed"));
+  key_changes changes{store, now_ms};
+  EXPECT_THROW(runner->run(hashes, changes, true), script_runner::too_long);
+  EXPECT_FALSE(runner->is_slow(hashes[1])) << "the machine may have been busy";
+  EXPECT_EQ(eval("for i = 1, 100 do string.rep('', 2^31 - 1) end return 1"), reply::integer(1));
+  EXPECT_EQ(eval("table.insert({}, -2^31, 1)").what, reply::kind::error);
+}
+
+TEST_F(ScriptRunner, HandsOnWhatAScriptPublishes) {
+  auto told = eval("redis.call('publish', 'news', 1) return 'done'");
+  EXPECT_EQ(told, (reply{reply::kind::published, 0, {}, {reply::bulk("done"), reply::bulk("news"), reply::bulk("1")}}));
+  EXPECT_EQ(protocol::strong::decode_reply(protocol::strong::encode(told)), told);
+  EXPECT_EQ(run({"eval_ro", "return redis.call('publish', 'news', 1)", "0"}).what, reply::kind::error);
+}
+
 TEST_F(ScriptLimits, HoldForMemory) {
   limits.memory_bytes_max = size_t{4} << 20;
   expect_stopped(
@@ -354,6 +374,8 @@ TEST_F(ScriptLimits, HoldForMemory) {
           "while true do pcall(string.rep, 'x', 1e9) end",
           "local t = {1} for i = 1, 100 do t = {t, t} end return cjson.encode(t)",
           "local t = {1} for i = 1, 30 do t = {t, t} end return t",
+          "local t = {1} for i = 1, 15 do t = {map = {t, t, t, t}} end return t",
+          "for i = 1, 1e6 do redis.call('publish', 'news', i) end",
           "return #cjson.decode('[' .. ('[],'):rep(1e5) .. '1]')",
           "for i = 1, 1e6 do redis.call('get', i) end",
           "for i = 1, 1e6 do redis.call('setrange', i, 1e6, 'x') end",

@@ -25,5 +25,18 @@ TEST(KeptReplies, AreFoundInWhateverOrderTheyCameUntilTheyAreOld) {
   EXPECT_FALSE(all.needed_after());
 }
 
+TEST(KeptReplies, ThatAreLargeAreLeftToTheLog) {
+  kept_replies all;
+  const std::string large(100'000, 'x');
+  all.add({7, 1, large}, {1, 1}, {});
+  all.add({7, 2, "small"}, {1, 1}, {});
+  all.add({7, 3, large}, {1, 2}, {});
+  all.leave_to_log({1, 1});
+  EXPECT_EQ(all.find(7, 1)->reply, "");
+  EXPECT_EQ(all.find(7, 1)->at, (position{1, 1}));
+  EXPECT_EQ(all.find(7, 2)->reply, "small");
+  EXPECT_EQ(all.find(7, 3)->reply, large);
+}
+
 } // namespace
 } // namespace crema::protocol::strong

@@ -1,0 +1,98 @@
+// Pipelines in strong buckets: what leaves when, and together with what.
+#include "dialogue.hpp"
+#include "protocol/modes/strong/request.hpp"
+
+#include <gtest/gtest.h>
+
+namespace crema::gateway::resp {
+namespace {
+
+using protocol::strong::reply;
+
+options strong_options(bool in_one_partition) {
+  auto opts = test_options();
+  opts.cluster_now.buckets[0].mode = protocol::bucket_mode::strong;
+  opts.cluster_now.buckets[0].in_one_partition = in_one_partition;
+  return opts;
+}
+
+/// "INCR a, GET a | GET b": the requests that are under way.
+std::string under_way(const dialogue& d) {
+  std::string text;
+  for (const auto& x : d.port.open) {
+    const char* between = text.empty() ? "" : " | ";
+    auto request = protocol::strong::decode_request(x.request.value).value_or(protocol::strong::request{});
+    for (const auto& args : request.commands)
+      text += std::exchange(between, ", ") + args.front() + " " + args.back();
+  }
+  return text;
+}
+
+client_reply said(const reply& x) { return value_reply(protocol::strong::encode(x)); }
+reply numbers(int64_t a, int64_t b) { return reply::array({reply::integer(a), reply::integer(b)}); }
+
+TEST(StrongPipelines, CommandsOfOneSlotLeaveTogetherAndOthersBesideThem) {
+  dialogue d{strong_options(false)};
+  d.send_bytes(encoded({"INCR", "a"}) + encoded({"INCR", "a"}) + encoded({"INCR", "b"}) + encoded({"STRLEN", "a"}) +
+               encoded({"STRLEN", "{a}x"}));
+  EXPECT_EQ(under_way(d), "INCR a, INCR a | INCR b");
+  d.answer(1, said(reply::integer(3)));
+  EXPECT_EQ(d.heard(), "");
+  d.answer(0, said(numbers(1, 2)));
+  EXPECT_EQ(under_way(d), "STRLEN a, STRLEN {a}x");
+  EXPECT_TRUE(d.port.open.at(0).request.only_looks);
+  d.answer(0, said(numbers(4, 5)));
+  EXPECT_EQ(d.heard(), ":1\r\n:2\r\n:3\r\n:4\r\n:5\r\n");
+}
+
+TEST(StrongPipelines, InOnePartitionNothingOvertakes) {
+  dialogue d{strong_options(true)};
+  d.send({"INCR", "a"});
+  d.send({"STRLEN", "b"});
+  d.send({"INCR", "c"});
+  d.send({"PUBLISH", "news", "c"});
+  d.send({"WATCH", "d"});
+  EXPECT_EQ(under_way(d), "INCR a");
+  d.answer(0, said(reply::integer(1)));
+  EXPECT_EQ(under_way(d), "STRLEN b, INCR c");
+  EXPECT_TRUE(d.port.messages.empty());
+  d.answer(0, said(numbers(2, 3)));
+  EXPECT_EQ(d.port.messages, std::vector<std::string>{"news c"});
+  EXPECT_EQ(under_way(d), "kv.watch d");
+}
+
+TEST(StrongPipelines, EachHearsOfItsOwnIfAllAreRefusedForOne) {
+  dialogue d{strong_options(true)};
+  d.send_bytes(encoded({"INCR", "a"}) + encoded({"GET", "large"}));
+  d.send({"INCR", "later"});
+  d.answer(0, said(reply::error("TOOBIG all")));
+  EXPECT_EQ(under_way(d), "INCR a");
+  d.answer(0, said(reply::integer(1)));
+  EXPECT_EQ(under_way(d), "GET large");
+  d.answer(0, said(reply::error("TOOBIG it")));
+  EXPECT_EQ(d.heard(), ":1\r\n-TOOBIG it\r\n");
+  EXPECT_EQ(under_way(d), "INCR later");
+}
+
+TEST(StrongPipelines, WhatMayHaveHappenedIsNotSentAgain) {
+  dialogue d{strong_options(true)};
+  d.send_bytes(encoded({"INCR", "a"}) + encoded({"INCR", "a"}));
+  d.answer(0, error_reply(errc::no_quorum, "outcome unknown"));
+  EXPECT_EQ(d.heard(), "-NOQUORUM outcome unknown\r\n-NOQUORUM outcome unknown\r\n");
+  EXPECT_TRUE(d.port.open.empty() && d.talk.idle());
+}
+
+TEST(StrongPipelines, WhatAScriptHasPublishedIsSentWhenItHasHappened) {
+  dialogue d{strong_options(true)};
+  reply published{reply::kind::published, 0, {}, {reply::integer(7), reply::bulk("news"), reply::bulk("free")}};
+  d.send({"EVAL", "", "1", "lock"});
+  d.answer(0, said(published));
+  EXPECT_EQ(d.heard(), ":7\r\n");
+  d.send_bytes(encoded({"MULTI"}) + encoded({"EVAL", "", "1", "lock"}) + encoded({"EXEC"}));
+  d.answer(0, said(reply::array({published})));
+  EXPECT_EQ(d.heard(), "+OK\r\n+QUEUED\r\n*1\r\n:7\r\n");
+  EXPECT_EQ(d.port.messages, std::vector<std::string>(2, "news free"));
+}
+
+} // namespace
+} // namespace crema::gateway::resp
