@@ -308,6 +308,8 @@ void shard::on_synced(const answer_fn& answer) {
 }
 
 void shard::answer_reads(const answer_fn& answer) {
+  if (!failed_early_.empty()) // Clocks know of writes that the store lacks. The node stops at the next flush.
+    return reads_.clear();
   for (size_t from = 0; from < reads_.size(); from += reads_at_once)
     answer_reads(from, std::min(from + reads_at_once, reads_.size()), answer);
   reads_done_ += reads_.size();

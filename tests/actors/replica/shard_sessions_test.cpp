@@ -41,7 +41,8 @@ struct ShardSessions : testing::Test {
 
   std::vector<replica_answer> answers;
   shard::answer_fn answer = [this](size_t, replica_answer a) { answers.push_back(std::move(a)); };
-  std::shared_ptr<storage::store> store = storage::open_memory(storage::make_memory_disk());
+  std::shared_ptr<storage::memory_disk> disk = storage::make_memory_disk();
+  std::shared_ptr<storage::store> store = storage::open_memory(disk);
   std::unique_ptr<shard> work;
 };
 
@@ -54,6 +55,22 @@ TEST_F(ShardSessions, AreRefusedWhatIsOlderThanTheyHaveSeen) {
   auto refused = read(dot{8, 1});
   EXPECT_EQ(refused.what, replica_answer::kind::refused);
   EXPECT_EQ(refused.status, errc::behind);
+}
+
+TEST_F(ShardSessions, AreShownNothingAfterAWriteHasFailed) {
+  start(7);
+  work->be_born({here}, answer);
+  put();
+  answers.clear();
+  replica_op write, look;
+  write.what = replica_op::kind::put;
+  write.key = look.key = "k";
+  work->handle(0, write, answer);
+  work->handle(0, look, answer);
+  storage::fail_writes(*disk, 0);
+  work->on_ring(causal_env()->first_ring, answer); // It answers what was asked by the ring of before.
+  EXPECT_TRUE(answers.empty()) << "the clock has a write that the store lacks";
+  EXPECT_FALSE(work->flush(answer).ok());
 }
 
 TEST_F(ShardSessions, AreToldWhatOthersMayLack) {
