@@ -150,6 +150,10 @@ class Causal(ClusterCase):
                 self.assert_error(there.call("GET", "gone"), "CAUSALWAIT")
                 self.assert_error(there.call("KEYS", "*"), "CAUSALWAIT", "n3")
                 self.assertEqual(there.pipeline([("SET", "k", "last"), ("DEL", "new")]), ["OK", 1])
+        with cluster["n1"].client(db=1) as here, cluster["n3"].client(db=1) as there:
+            here.pipeline([("SET", f"{{many}}{i}", i) for i in range(400)])  # The token drops their keys.
+            self.assertEqual(carry(here, there), "OK")
+            self.assert_error(there.call("DEL", "{many}1"), "CAUSALWAIT")  # It would stay.
         network.heal()
         for db, node in itertools.product((0, 1), cluster):
             wait_until(lambda: node.ask("KV.GET", "k", "R", "all", db=db)[1] == [b"last"], 20 * SLOWNESS, "the last write is the only one")

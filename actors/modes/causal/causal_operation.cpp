@@ -97,20 +97,22 @@ void causal_operation::reply_failed(errc why, const protocol::shortfall& missing
   if (writing() || behind_.empty())
     return eventual_operation::reply_failed(why, missing);
   if (request.what != client_request::kind::get)
-    return write_unseen();
+    write_unseen();
   sessions_.waits += tries_ == 0 ? 1 : 0;
   pause_ = 1U << std::min(tries_++, doublings_max);
   room_.remind(*this);
 }
 
-/// A write waits for nothing. It reads what there is, and replaces what its session has seen of the key as well.
+/// A write reads what there is next time, and replaces what its session has seen of the key as well. But if the session
+/// does not know any more which of its writes are of this key, siblings of others might be among them: then it waits.
 void causal_operation::write_unseen() {
-  if (auto seen = protocol::past::decode(past_))
-    also_replace(seen->exactly_of_key({bucket->id, partition}, request.key));
+  auto seen =
+      protocol::past::decode(past_).value_or(protocol::past{}).exactly_of_key({bucket->id, partition}, request.key);
+  auto wanted = protocol::dot_clock::decode(wanted_);
+  if (bucket->conflict == conflict_rule::siblings && !(wanted && seen.covers(*wanted)))
+    return;
+  also_replace(seen);
   wanted_ = protocol::dot_clock{}.encode();
-  behind_.clear();
-  pause_ = 1;
-  room_.remind(*this);
 }
 
 void causal_operation::on_reminder() {
