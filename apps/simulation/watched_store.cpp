@@ -98,13 +98,12 @@ public:
     watcher_->write_later([this, batch = std::move(batch), done = std::move(done)] { done(write(*batch)); });
   }
   status sync() override {
-    if (!watcher_->alive())
-      return {"the process is dead"};
-    watcher_->block_in_sync();
-    auto synced = inner_->sync();
-    if (synced.ok())
-      watcher_->synced();
-    return synced;
+    if (watcher_->alive())
+      watcher_->block_in_sync();
+    return end_sync();
+  }
+  void sync_later(const std::function<void(status)>& done) override {
+    watcher_->sync_later([this, done] { done(end_sync()); });
   }
   void request_sync() override {
     watcher_->sync_later([inner = inner_] { inner->request_sync(); });
@@ -131,6 +130,15 @@ public:
   read_result get_meta(std::string_view name) const override { return inner_->get_meta(name); }
 
 private:
+  status end_sync() {
+    if (!watcher_->alive())
+      return {"the process is dead"};
+    auto synced = inner_->sync();
+    if (synced.ok())
+      watcher_->synced();
+    return synced;
+  }
+
   std::shared_ptr<storage::store> inner_;
   replica_id self_;
   std::shared_ptr<store_watcher> watcher_;

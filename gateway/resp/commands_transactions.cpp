@@ -102,7 +102,7 @@ void finish_transaction(conversation& self, writer& out, const protocol::strong:
   size_t written = 0;
   auto write_up_to = [&](size_t count) {
     while (written < std::min(count, of_primary.items.size()))
-      self.take_from_primary(out, of_primary.items[written++]);
+      write_strong(out, of_primary.items[written++]);
   };
   for (const auto& x : own) {
     write_up_to(x.behind);

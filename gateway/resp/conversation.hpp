@@ -172,8 +172,6 @@ public:
   void ask_primary(client_request&& request, const key_list& keys, shape how);
   /// ... or one for each page of all keys.
   void ask(std::unique_ptr<key_walk> walk);
-  /// Writes the reply to one command, and sends what it has published if it was a script.
-  void take_from_primary(writer& out, const protocol::strong::reply& x);
   transaction& current_transaction() { return transaction_; }
   client_session& session() { return session_; }
   void ask_status();
@@ -205,6 +203,7 @@ private:
   void submit_to_primary(uint64_t sequence, client_request&& request);
   void on_reply_to_all(std::vector<lined_up> all, client_reply&& reply);
   void on_evaluated(writer& out, const pending_command& command, const client_reply& reply);
+  void publish_for_script(const protocol::strong::reply& x, const acl::user_ptr& by, std::string_view bucket);
   void lock(pending_command& command);
   void unlock(pending_command& command);
   void adapt_read_window(size_t reply_bytes);

@@ -20,6 +20,7 @@ namespace strong = protocol::strong;
 namespace {
 
 constexpr size_t together_bytes_max = size_t{512} << 10;
+constexpr std::ptrdiff_t together_max = 256;
 
 std::optional<strong::reply> said_in(const client_reply& reply) {
   return reply.values.empty() ? std::nullopt : strong::decode_reply(reply.values.front().value);
@@ -46,6 +47,8 @@ void conversation::ask_primary(client_request&& request, const key_list& keys, s
   auto& command = queue_.at(sequence);
   command.explained = request.explain = explaining_;
   command.key_bytes = request.key.size();
+  if (current_->run == run_eval)
+    command.by = user_;
   command.hash = hash_of(request.key);
   for (size_t i = 1; i < keys.size(); ++i)
     command.more_hashes.push_back(hash_of(keys[i]));
@@ -83,7 +86,7 @@ void conversation::send_line() {
   auto first = line_.begin();
   while (first != line_.end() && may_leave(*first)) {
     auto bytes = first->request.size();
-    auto end = std::find_if_not(first + 1, line_.end(), [&](const lined_up& x) {
+    auto end = std::find_if_not(first + 1, first + std::min(line_.end() - first, together_max), [&](const lined_up& x) {
       return !first->alone && !x.alone && x.bucket == first->bucket &&
              (x.in_one_partition || protocol::slot_of(x.key) == protocol::slot_of(first->key)) && may_leave(x) &&
              (bytes += x.request.size()) <= together_bytes_max;
@@ -118,7 +121,7 @@ void conversation::send_together(std::vector<lined_up>::iterator first, std::vec
 void conversation::on_reply_to_all(std::vector<lined_up> all, client_reply&& reply) {
   auto said = list_in(reply);
   if (reply.status == errc::ok && (!said || said->items.size() != all.size())) {
-    // Nothing was changed, for the sake of one of them or for the size of all. Each is to hear of its own.
+    // Nothing was changed, for the sake of one of them or for the size or time of all. Each is to hear of its own.
     for (auto& x : all) {
       x.alone = true;
       unlock(queue_.at(x.sequence));
@@ -149,28 +152,32 @@ void conversation::on_watched(const client_reply& reply) {
 }
 
 void conversation::on_executed(writer& out, const pending_command& command, const client_reply& reply) {
-  if (auto replies = list_in(reply))
+  if (auto replies = list_in(reply)) {
+    for (const auto& x : replies->items)
+      publish_for_script(x, user_, bucket_->name);
     return finish_transaction(*this, out, *replies);
+  }
   transaction_.own.clear();
   write_reply(out, command, reply, 0);
 }
 
 void conversation::on_evaluated(writer& out, const pending_command& command, const client_reply& reply) {
-  if (auto said = command.explained ? std::nullopt : said_in(reply))
-    return take_from_primary(out, *said);
+  auto said = said_in(reply);
+  if (said)
+    publish_for_script(*said, command.by, stats_.by_bucket.name_of(command.timed_as));
+  if (said && !command.explained)
+    return write_strong(out, *said);
   write_reply(out, command, reply, 0);
 }
 
-void conversation::take_from_primary(writer& out, const strong::reply& x) {
-  write_strong(out, x);
-  for (size_t i = 1; x.what == strong::reply::kind::published && i < x.items.size(); i += 2) {
+/// By the rights that the client had when it sent the script.
+void conversation::publish_for_script(const strong::reply& x, const acl::user_ptr& by, std::string_view bucket) {
+  for (size_t i = 1; x.what == strong::reply::kind::published && by != nullptr && i < x.items.size(); i += 2) {
     std::vector<std::string_view> args{"publish", x.items[i].text, x.items[i + 1].text};
-    if (user_ == nullptr)
-      return;
-    if (acl::judge(*user_, *find_command(args), args, bucket_->name).why == acl::denial::none)
+    if (acl::judge(*by, *find_command(args), args, bucket).why == acl::denial::none)
       send_to_channel(x.items[i].text, x.items[i + 1].text);
     else
-      note_denied("channel", x.items[i].text, user_->name);
+      note_denied("channel", x.items[i].text, by->name);
   }
 }
 

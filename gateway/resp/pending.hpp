@@ -1,6 +1,7 @@
 // Commands whose replies are not written yet, in the order in which they came.
 #pragma once
 
+#include "gateway/acl/user.hpp"
 #include "gateway/resp/command_head.hpp"
 #include "gateway/resp/key_walk.hpp"
 #include "messages/client.hpp"
@@ -111,6 +112,7 @@ struct pending_command {
   std::unique_ptr<key_walk> walk{};
   std::vector<uint64_t> more_hashes{}; ///< Of further keys that are locked, in a strong bucket.
   std::vector<lined_up> together{};    ///< It and those behind it, if they were sent as one request.
+  acl::user_ptr by{};                  ///< Of a script.
 };
 
 /// A ring of pending commands by sequence number, which counts from 1 and is never reused.

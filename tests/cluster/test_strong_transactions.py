@@ -71,7 +71,7 @@ class StrongTransactions(ClusterCase):
     def test_scripts_and_corners_answer_as_in_redis(self):
         _, port = self.redis_server()
         values = ["{double = 3.5}", "{double = 1 / 0}", "{map = {a = {set = {b = true}}}}", "{big_number = '12'}", "redis.REPL_ALL",
-                  "{verbatim_string = {format = 'mkd', string = 'x'}}", "redis.set_repl(3)", "redis.call('publish', 'news', 1)"]
+                  "{verbatim_string = {format = 'mkd', string = 'x\\0y'}}", "redis.set_repl(3)", "redis.call('publish', 'news', 1)"]
         commands = [*(("EVAL", f"return {value}", 0) for value in values), ("SCRIPT", "LOAD", "return ("), ("SCRIPT", "LOAD"),
                     ("SCRIPT", "FLUSH", "soon"), ("SCRIPT", "KILL"), ("INCRBYFLOAT", "f", "1e300"), ("INCRBYFLOAT", "f", 1),
                     ("GETBIT", "f", 2**32 - 1), ("GETBIT", "f", 2**32), ("WATCH", "f"), ("RENAME", "f", "f"), ("MULTI",), ("EXEC",),
@@ -86,6 +86,19 @@ class StrongTransactions(ClusterCase):
         self.assertEqual(self.executed(*(("COPY", "large", f"k{i}") for i in range(1000))), "-TOOBIG")
         self.assert_error(self.one.call("EVAL", "while true do redis.call('incr', 'n') end", 0), "ERR", "nothing was changed")
         self.assertEqual(self.one.call("KEYS", "*"), [b"large"])
+
+    def test_slow_scripts_in_a_pipeline_have_a_moment_each(self):
+        slow = "local begun = os.clock() while os.clock() < begun + 0.05 do end return 1"
+        self.assertEqual(self.one.pipeline([("SET", "k", 1, "PX", 1), *[("EVAL", slow, 1, "other")] * 3, ("GET", "k")]),
+                         ["OK", 1, 1, 1, None])
+
+    def test_a_script_publishes_by_the_rights_of_who_sent_it(self):
+        self.one.call("ACL", "SETUSER", "app", "on", ">secret", "~*", "+@all", "resetchannels", "&allowed")
+        with self.nodes["n1"].client() as listener:
+            listener.call("PSUBSCRIBE", "*")
+            script = "redis.call('publish', 'denied', 1) return redis.call('publish', 'allowed', 2)"
+            self.assertEqual(self.one.pipeline([("AUTH", "app", "secret"), ("EVAL", script, 1, "k"), ("RESET",)]), ["OK", 0, "RESET"])
+            self.assertEqual(listener.read_reply(), [b"pmessage", b"*", b"allowed", b"2"])
 
     def test_all_keys_are_seen_at_one_moment(self):
         self.one.pipeline([("SET", "a", 1), *(("SET", f"k{i}", i) for i in range(3000))])

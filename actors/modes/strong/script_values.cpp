@@ -85,7 +85,7 @@ private:
     if (auto digits = text_of("big_number"))
       return reply{reply::kind::big_number, 0, in_one_line(std::move(*digits)), {}};
     if (push_if("verbatim_string", LUA_TTABLE)) {
-      auto format = text_of("format"), text = text_of("string");
+      auto format = text_of("format"), text = bytes_of("string");
       lua_pop(lua_, 1);
       if (format && text)
         return reply{reply::kind::verbatim, 0, fmt::format("{:3.3}:{}", *format, *text), {}};
@@ -123,11 +123,19 @@ private:
     return false;
   }
 
-  std::optional<std::string> text_of(const char* field) {
+  std::optional<std::string> bytes_of(const char* field) {
     if (!push_if(field, LUA_TSTRING))
       return std::nullopt;
-    std::string result = lua_tostring(lua_, -1);
+    std::string result{lua_tostring(lua_, -1), lua_objlen(lua_, -1)};
     lua_pop(lua_, 1);
+    return result;
+  }
+
+  /// Up to a zero byte.
+  std::optional<std::string> text_of(const char* field) {
+    auto result = bytes_of(field);
+    if (result)
+      result->resize(std::min(result->find('\0'), result->size()));
     return result;
   }
 

@@ -58,8 +58,15 @@ strong_rules::held& strong_rules::add(vnode_id id, std::string_view saved, bool 
     has = [id, partitions = ring.partitions()](const std::string& key) {
       return protocol::partition_of(key, partitions) == id.partition;
     };
-  x.partition->set_scripts([this](const auto& args, auto& keys) { return scripts_.run(args, keys, in_passing_); }, has);
+  x.partition->set_scripts([this](const auto& args, auto& keys) { return run_script(args, keys); }, has);
   return x;
+}
+
+protocol::strong::reply strong_rules::run_script(const protocol::strong::arguments& args,
+                                                 protocol::strong::key_changes& keys) {
+  if (in_passing_ && room_.env().own_time() > *in_passing_ + script_limits{}.in_passing_max)
+    throw script_runner::too_long{}; // Those before it, in the same request.
+  return scripts_.run(args, keys, in_passing_.has_value());
 }
 
 void strong_rules::load(vnode_id id, const protocol::vnode_record& record, const protocol::dot_clock& logged) {
@@ -157,16 +164,20 @@ void strong_rules::handle(size_t source, replica_op& op, held_vnode* /*at*/, con
   // What is kept for later is carried out by a flush, where nothing may take long.
   if (has_script(*request) && !found->second->partition->runs_at_once(now))
     return room_.refuse(source, op, errc::late, "it does not reach all owners that are in sync", answer);
-  in_passing_ = room_.hurried();
+  in_passing_ = room_.hurried() || request->together ? std::optional{now} : std::nullopt;
   try {
     if (found->second->partition->run({source, op.request, op.from}, op.dot_replica, op.dot_counter, *request,
                                       env.wall_ms(), now))
       pace_.on_write();
   } catch (const script_runner::too_long&) {
-    in_passing_ = false;
-    return room_.put_off(source, std::move(op));
+    in_passing_.reset();
+    if (!request->together)
+      return room_.put_off(source, std::move(op));
+    // One by one: each has a deadline and a moment of its own then.
+    auto nothing_done = encode(protocol::strong::reply{});
+    return answer(source, answer_of(*found->second->partition, {{source, op.request, op.from}, nothing_done}, now));
   }
-  in_passing_ = false;
+  in_passing_.reset();
   ++ran_;
   origins_[op.vnode().bucket].count(op.from, now);
   wake(*found->second);
@@ -255,16 +266,12 @@ bool strong_rules::wants_disk() const {
 }
 
 void strong_rules::on_sync() {
-  if (!held_.empty())
-    room_.env().leases->begin_sync(syncs_since_.emplace(room_.env().own_time()));
   for (auto* x : busy_)
     if (x->partition->wants_disk())
       x->partition->on_sync();
 }
 
 void strong_rules::on_disk() {
-  if (auto since = std::exchange(syncs_since_, std::nullopt))
-    room_.env().leases->end_sync(*since);
   if (busy_.empty())
     return;
   auto now = room_.env().own_time();

@@ -63,6 +63,7 @@ private:
   bool look_as_primary(size_t source, const replica_op& op, const protocol::strong::request& what, const held& x,
                        const answer_fn& answer);
   held& add(vnode_id id, std::string_view saved, bool has_all, const protocol::dot_clock& logged);
+  protocol::strong::reply run_script(const protocol::strong::arguments& args, protocol::strong::key_changes& keys);
   void place_new_disks();
   void wake(held& x);
   protocol::strong::log_leader::send_fn sender(const held& x) const;
@@ -77,9 +78,8 @@ private:
   std::map<node_id, uint64_t> disks_; // By the ring: their directory ids.
   std::map<bucket_id, protocol::strong::request_origins> origins_;
   protocol::strong::round_pace pace_;
-  std::optional<protocol::monotonic> syncs_since_;
   script_runner scripts_;
-  bool in_passing_ = false; // Is a request carried out for which others wait?
+  std::optional<protocol::monotonic> in_passing_; // Since when a request is carried out for which others wait.
   uint64_t ran_ = 0, looks_ = 0, changes_ = 0, rounds_ = 0, taken_over_ = 0, lease_waits_ = 0;
 };
 

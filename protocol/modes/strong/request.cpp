@@ -1,6 +1,7 @@
 // On the wire since message version 15; replies also in the log.
 //
-//   request  u8 1: transaction | varint count, and per command: varint count | bytes argument ... | varint count, and
+//   request  u8 1: transaction, 2: together | varint count, and per command: varint count | bytes argument ... | varint
+//   count, and
 //            per watched key: bytes key | bytes version
 //   reply    u8 kind | varint number, zigzag | bytes text | varint count | replies
 #include "protocol/modes/strong/request.hpp"
@@ -72,7 +73,7 @@ bool has_script(const request& x) {
 std::string encode(const request& x) {
   std::string bytes;
   byte_writer out{bytes};
-  out.u8(x.transaction ? 1 : 0);
+  out.u8(x.together ? 2 : x.transaction ? 1 : 0);
   out.varint(x.commands.size());
   for (const auto& command : x.commands) {
     out.varint(command.size());
@@ -107,7 +108,7 @@ std::string encode_command(const std::vector<std::string_view>& args) {
 std::string encode_together(const std::vector<std::string_view>& requests) {
   std::string bytes;
   byte_writer out{bytes};
-  out.u8(1);
+  out.u8(2);
   out.varint(requests.size());
   for (auto x : requests)
     out.raw(x.substr(2, x.size() - 3)); // Between the count of commands and that of watched keys.
@@ -118,7 +119,9 @@ std::string encode_together(const std::vector<std::string_view>& requests) {
 std::optional<request> decode_request(std::string_view bytes) {
   byte_reader in{bytes};
   request x;
-  x.transaction = in.u8() != 0;
+  auto kind = in.u8();
+  x.transaction = kind != 0;
+  x.together = kind == 2;
   auto commands = in.varint();
   for (uint64_t i = 0; i < commands && in.ok(); ++i) {
     auto& command = x.commands.emplace_back();

@@ -25,6 +25,7 @@ struct request {
   std::vector<arguments> commands;
   bool transaction = false; ///< The reply is the list of those to the commands; nil: a watched key has changed.
   std::vector<watched_key> watched;
+  bool together = false; ///< A transaction that no client has asked for: it is refused if it would take long.
 };
 
 /// May an owner carry it out that is not the primary (partition::look)?
@@ -33,7 +34,7 @@ bool has_script(const request& x);
 std::string encode(const request& x);
 /// A request of this one command.
 std::string encode_command(const std::vector<std::string_view>& args);
-/// A transaction of the commands of these requests. @pre each is by encode_command().
+/// The commands of these requests, `together`. @pre each is by encode_command().
 std::string encode_together(const std::vector<std::string_view>& requests);
 std::optional<request> decode_request(std::string_view bytes);
 
