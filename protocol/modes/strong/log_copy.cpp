@@ -172,10 +172,12 @@ bool log_copy::take_entries(const log_message& m) {
     return false;
   auto at = m.after;
   for (const auto& x : m.entries) {
-    if (at == last())
+    if (at == last()) {
       append(x);
-    else if (!runs_.contains(x.at)) // Else it came twice.
+      may_cut_ = false;                 // States that it has overtaken must not take it back: the primary counts on it.
+    } else if (!runs_.contains(x.at)) { // Else it came twice.
       return false;
+    }
     at = x.at;
   }
   return true;
