@@ -90,7 +90,6 @@ nlohmann::json status_json(node_self self) {
           {"buckets", std::move(buckets)}};
 }
 
-/// What operators want to know of sync; of hints the oldest.
 std::string names_of(const node_env& env, const std::vector<node_id>& nodes) {
   std::string names;
   for (auto id : nodes)
@@ -98,6 +97,7 @@ std::string names_of(const node_env& env, const std::vector<node_id>& nodes) {
   return names;
 }
 
+/// What operators want to know of sync; of hints the oldest.
 void add_sync(nlohmann::json& status, const node_env& env, const protocol::ring& ring, const stats& s) {
   constexpr size_t hints_max = 1000;
   auto hints = nlohmann::json::array();

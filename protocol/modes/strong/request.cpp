@@ -1,8 +1,7 @@
 // On the wire since message version 15; replies also in the log.
 //
-//   request  u8 1: transaction, 2: together | varint count, and per command: varint count | bytes argument ... | varint
-//   count, and
-//            per watched key: bytes key | bytes version
+//   request  u8 1: transaction, 2: together | varint count, and per command: varint count | bytes argument ... |
+//            varint count, and per watched key: bytes key | bytes version
 //   reply    u8 kind | varint number, zigzag | bytes text | varint count | replies
 #include "protocol/modes/strong/request.hpp"
 
