@@ -88,20 +88,17 @@ public:
     uint64_t version = 0; ///< Of the run when `index` was right.
   };
 
+  /// Entries go to their runs many at a time: one by one, each would wait for its run to be loaded from memory.
   void add(const char* entry) {
-    auto prefix = prefix_of(compare_.decode_key(entry));
-    auto& known = by_hash_[std::hash<std::string_view>{}(prefix)];
-    if (known == nullptr || known->first != prefix) {
-      auto [found, is_new] = runs_.try_emplace(std::string{prefix});
-      bytes_ += is_new ? sizeof(*found) : 0;
-      known = &*found;
-    }
-    known->second.add(entry, compare_);
+    arrived_.push_back(entry);
+    if (arrived_.size() >= arrived_max)
+      distribute();
     bytes_.store(bytes_.load(std::memory_order_relaxed) + bytes_per_entry, std::memory_order_relaxed); // One writer.
   }
 
   /// The first entry that is not below the key.
   place at_least(const rocksdb::Slice& internal_key) {
+    distribute();
     auto prefix = prefix_of(internal_key);
     auto found = runs_.lower_bound(prefix);
     if (found == runs_.end() || found->first != prefix)
@@ -120,8 +117,14 @@ public:
     return compare_(found.entry, internal_key) == 0 ? found : before(found);
   }
 
-  place first() { return first_of(runs_.begin()); }
-  place last() { return last_before(runs_.end()); }
+  place first() {
+    distribute();
+    return first_of(runs_.begin());
+  }
+  place last() {
+    distribute();
+    return last_before(runs_.end());
+  }
   place after(const place& x) { return place_or_next(x.at, index_of(x) + 1); }
   place before(const place& x) {
     auto index = index_of(x);
@@ -133,6 +136,20 @@ public:
 
 private:
   static constexpr size_t bytes_per_entry = 2 * sizeof(const char*); // Vectors double.
+  static constexpr size_t arrived_max = 2048;
+
+  void distribute() {
+    constexpr size_t ahead = 8;
+    for (size_t i = 0; i < arrived_.size(); ++i) {
+      __builtin_prefetch(arrived_[std::min(i + ahead, arrived_.size() - 1)]);
+      auto prefix = prefix_of(compare_.decode_key(arrived_[i]));
+      auto& known = by_hash_[std::hash<std::string_view>{}(prefix)];
+      if (known == nullptr || known->first != prefix)
+        known = &*runs_.try_emplace(std::string{prefix}).first;
+      known->second.add(arrived_[i], compare_);
+    }
+    arrived_.clear();
+  }
 
   std::string_view prefix_of(const rocksdb::Slice& internal_key) const {
     constexpr size_t sequence_and_type_bytes = 8; // Behind the user's key.
@@ -175,6 +192,7 @@ private:
 
   const size_t prefix_bytes_;
   const key_comparator& compare_;
+  entries arrived_; // In no run yet.
   by_prefix runs_;
   boost::unordered_flat_map<size_t, by_prefix::value_type*> by_hash_; // Of the prefix: the way of each write.
   std::atomic<size_t> bytes_ = 0;
