@@ -143,6 +143,10 @@ private:
 void limit_unsent(int fd) {
   unsigned timeout = tcp_user_timeout_ms;
   ::setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &timeout, sizeof timeout);
+  // After a short cut a link goes on within a second. Linux knows this option since 6.15; before, it can take two.
+  constexpr int tcp_rto_max_ms = 44;
+  int resent_after_ms = 1000;
+  ::setsockopt(fd, IPPROTO_TCP, tcp_rto_max_ms, &resent_after_ms, sizeof resent_after_ms);
 }
 
 class bounded_connector final : public caf::io::middleman_actor_impl {

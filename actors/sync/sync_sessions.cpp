@@ -167,11 +167,19 @@ uint32_t page_bytes(handoff_self self, node_id from) {
   return std::min(bytes, self->state.env->pages.bytes_max);
 }
 
+/// Sessions may wait for what it lacks.
+bool is_awaited(handoff_self self, vnode_id vnode) {
+  const auto* bucket = self->state.ring->find_bucket(vnode.bucket);
+  return bucket != nullptr && bucket->has_sessions();
+}
+
 /// @param clock what a page costs beside its keys: it goes with the request and comes back.
 uint32_t catch_up_bytes(handoff_self self, const sync_session& s, const std::string& clock) {
   uint64_t most = page_bytes(self, s.from) / handoff_state::page_bytes_part;
   const auto* bucket = self->state.ring->find_bucket(s.vnode.bucket);
   if (bucket == nullptr || bucket->durability == durability::fsync) // One fsync for each page.
+    return static_cast<uint32_t>(most);
+  if (is_awaited(self, s.vnode) && self->state.budget.has_advance())
     return static_cast<uint32_t>(most);
   auto paced = std::max<uint64_t>(pace(self) / handoff_state::pages_per_s, handoff_state::page_bytes_least);
   return static_cast<uint32_t>(std::min<uint64_t>(most, std::max<uint64_t>(paced, 2 * clock.size())));
@@ -200,7 +208,8 @@ void fetch_page(handoff_self self, const session_ptr& s, const std::string& cloc
     step<page_applied>(self, s, now.env->self, std::move(sent), [self, s, bytes](const page_applied& applied) {
       if (applied.dots_new == 0)
         return finish(self, s, {}); // They have come another way meanwhile.
-      pay(self, bytes, [self, s, clock = applied.clock] { fetch_page(self, s, clock); });
+      auto at_once = is_awaited(self, s->vnode) && self->state.budget.take_advance(bytes);
+      pay(self, at_once ? 0 : bytes, [self, s, clock = applied.clock] { fetch_page(self, s, clock); });
     });
   });
 }

@@ -18,6 +18,7 @@ void sync_budget::on_foreground(std::chrono::microseconds tail, uint64_t request
   if (!working) { // What comes next begins low again.
     rate_ = std::min(rate_, std::max<uint64_t>(rate_max_ / first, 1));
     bearable_ = std::min(rate_max_, bearable_ + step());
+    advance_ = rate_max_;
   }
   if (requests < requests_min) // Nobody is there to be hurt.
     return working ? grow() : void();

@@ -22,7 +22,7 @@ public:
 
   /// @param rate_max bytes per second.
   explicit sync_budget(uint64_t rate_max)
-      : rate_max_(rate_max), rate_(std::max<uint64_t>(rate_max / first, 1)), bearable_(rate_max) {}
+      : rate_max_(rate_max), rate_(std::max<uint64_t>(rate_max / first, 1)), bearable_(rate_max), advance_(rate_max) {}
 
   /// To be called at regular intervals. @param tail how long the slow ones took of the client requests that were
   /// answered since the last call (latency_tail). @param requests how many those were. @param working whether anything
@@ -32,6 +32,14 @@ public:
   /// Takes `bytes`, which have been moved. @param rate_max another bound: what others bear.
   /// @returns how long to wait before moving more.
   std::chrono::nanoseconds take(uint64_t bytes, monotonic now, uint64_t rate_max = UINT64_MAX);
+
+  /// For what clients wait for: a second's worth of the maximum is not paced, and is there again after a time without
+  /// work. @returns false if these bytes are beyond that, and have to be taken.
+  bool take_advance(uint64_t bytes) {
+    advance_ -= std::min(advance_, bytes);
+    return has_advance();
+  }
+  bool has_advance() const { return advance_ > 0; }
 
   uint64_t rate() const { return rate_; } ///< Bytes per second.
   /// Which share of its maximum that is: others may have another maximum.
@@ -48,6 +56,7 @@ private:
   uint64_t rate_max_;
   uint64_t rate_;
   uint64_t bearable_;       // Up to this it doubles.
+  uint64_t advance_;        // What is left of it.
   unsigned deaf_ = 0;       // So many more calls may tell of a time before the rate was halved.
   double quiet_micros_ = 0; // What that is without background work, rather in a good second; 0: not known.
   monotonic free_at_{};     // What was taken is paid for by then.

@@ -27,6 +27,16 @@ TEST(SyncBudget, SpreadsBytesOverTime) {
   EXPECT_EQ(budget.take(mib / 4, now + milliseconds{9000}, mib / 2), milliseconds{500}) << "what others bear";
 }
 
+TEST(SyncBudget, AdvancesOneSecondAfterATimeWithoutWork) {
+  sync_budget budget{4 * mib};
+  EXPECT_TRUE(budget.take_advance(3 * mib));
+  EXPECT_FALSE(budget.take_advance(2 * mib));
+  budget.on_foreground(microseconds{0}, 0, true);
+  EXPECT_FALSE(budget.has_advance());
+  budget.on_foreground(microseconds{0}, 0, false);
+  EXPECT_TRUE(budget.take_advance(3 * mib));
+}
+
 TEST(SyncBudget, BeginsLowAndDoubles) {
   sync_budget budget{64 * mib};
   for (uint64_t expected : {4, 8, 16, 32, 64, 64}) {
