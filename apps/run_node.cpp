@@ -299,6 +299,7 @@ int serve(const config::cluster_config& file, const config::cluster_config& conf
   certificate_watch certificates{own_tls, log};
   storage::keyspace_counter keys{store, config.partitions, [env] { return env->wall_ms(); }};
   gateway_options.count_keys = [&keys](bucket_keys_answer answer) { keys.ask(std::move(answer)); };
+  gateway_options.origin = env->origin;
   gateway_options.fault_of_script = fault_of_script;
   gateway_options.cluster_ms = [env] { return env->wall_ms(); };
   gateway_options.settle = [env](protocol::past& seen) { env->settled->settle(seen); };

@@ -75,7 +75,8 @@ constexpr uint32_t http_connections_max(uint32_t max_clients) {
 
 struct options {
   std::string cluster;
-  std::string node; ///< This node's name.
+  uint64_t origin = 0; ///< Tells clusters of one name apart (protocol::ring::origin).
+  std::string node;    ///< This node's name.
   std::string version;
   endpoint resp{"127.0.0.1", 0};
   endpoint http{"127.0.0.1", 0};

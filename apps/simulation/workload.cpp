@@ -186,7 +186,7 @@ struct workload::impl {
       return;
     std::string why;
     if (c.random.one_in(8)) {
-      c.session = *protocol::causal::session::resume("simulated", c.session.token("simulated"), why);
+      c.session = *protocol::causal::session::resume({"simulated"}, c.session.token({"simulated"}), why);
       r.seen.pause_ms = r.what == kind::get ? 8 : 0; // As a part of an MGET whose keys keep changing.
     }
     auto& seen = c.session.seen();

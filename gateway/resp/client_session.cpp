@@ -114,7 +114,7 @@ void tell_seen(key_query& query, client_session& session, const environment& env
 
 std::string token_of(client_session& session, environment& env) {
   env.settle(session.seen().seen());
-  auto token = session.seen().token(env.opts().cluster);
+  auto token = session.seen().token({env.opts().cluster, env.opts().origin});
   ++env.tokens;
   env.token_bytes += token.size();
   return token;
@@ -122,7 +122,7 @@ std::string token_of(client_session& session, environment& env) {
 
 resumed_session resume_session(const environment& env, std::string_view token) {
   resumed_session result;
-  result.session = protocol::causal::session::resume(env.opts().cluster, token, result.why);
+  result.session = protocol::causal::session::resume({env.opts().cluster, env.opts().origin}, token, result.why);
   if (!result.session)
     return result;
   const auto& view = env.view();

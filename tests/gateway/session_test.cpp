@@ -213,9 +213,9 @@ TEST(RestoredClusters, TellATokenThatKnowsMore) {
   dialogue d{opts};
   protocol::causal::session session;
   session.take(150, {});
-  EXPECT_EQ(d.call({"KV.SESSION", "RESUME", session.token("test")}).substr(0, 12), "-CAUSALLOST ");
+  EXPECT_EQ(d.call({"KV.SESSION", "RESUME", session.token({"test"})}).substr(0, 12), "-CAUSALLOST ");
   session.take(250, {});
-  EXPECT_EQ(d.call({"KV.SESSION", "RESUME", session.token("test")}), "+OK\r\n");
+  EXPECT_EQ(d.call({"KV.SESSION", "RESUME", session.token({"test"})}), "+OK\r\n");
 }
 
 } // namespace

@@ -14,7 +14,7 @@ namespace {
 
 constexpr std::string_view prefix = "cs1";
 
-uint64_t hash_of(std::string_view text) { return XXH3_64bits(text.data(), text.size()); }
+uint64_t hash_of(const issuer& x) { return XXH3_64bits_withSeed(x.cluster.data(), x.cluster.size(), x.origin); }
 
 } // namespace
 
@@ -31,16 +31,16 @@ void session::take(timestamp time, std::string_view encoded_past) {
   seen_.shrink(bytes_max);
 }
 
-std::string session::token(std::string_view cluster) const {
+std::string session::token(const issuer& by) const {
   std::string bytes;
   byte_writer out(bytes);
-  out.u64(hash_of(cluster));
+  out.u64(hash_of(by));
   out.u64(latest_);
   out.raw(seen_.encode());
   return seal(prefix, std::move(bytes));
 }
 
-std::optional<session> session::resume(std::string_view cluster, std::string_view token, std::string& why) {
+std::optional<session> session::resume(const issuer& by, std::string_view token, std::string& why) {
   auto body = unseal(prefix, token, context_bytes_max, why);
   if (!body)
     return std::nullopt;
@@ -53,7 +53,7 @@ std::optional<session> session::resume(std::string_view cluster, std::string_vie
     why = "malformed";
     return std::nullopt;
   }
-  if (made_by != hash_of(cluster)) {
+  if (made_by != hash_of(by)) {
     why = "made by another cluster";
     return std::nullopt;
   }

@@ -10,6 +10,12 @@
 
 namespace crema::protocol::causal {
 
+/// Whose tokens they are.
+struct issuer {
+  std::string_view cluster;
+  uint64_t origin = 0; ///< Tells clusters of one name apart (ring::origin).
+};
+
 class session {
 public:
   static constexpr size_t bytes_max = 3000; ///< A token of 4 KiB; then it is told less exactly (past::shrink).
@@ -21,10 +27,10 @@ public:
   timestamp latest() const { return latest_; }
   bool empty() const { return latest_ == 0 && seen_.empty(); }
 
-  /// "cs1" and printable characters. @param cluster whose token it is.
-  std::string token(std::string_view cluster) const;
+  /// "cs1" and printable characters.
+  std::string token(const issuer& by) const;
   /// @returns nothing, and in `why` the reason in words, if the token is damaged or made by another cluster.
-  static std::optional<session> resume(std::string_view cluster, std::string_view token, std::string& why);
+  static std::optional<session> resume(const issuer& by, std::string_view token, std::string& why);
 
 private:
   past seen_;

@@ -16,21 +16,22 @@ session with_a_write() {
 TEST(Session, IsCarriedByItsToken) {
   auto before = with_a_write();
   std::string why;
-  auto after = session::resume("shop", before.token("shop"), why);
+  auto after = session::resume({"shop"}, before.token({"shop"}), why);
   ASSERT_TRUE(after) << why;
   EXPECT_EQ(after->latest(), 80U);
   EXPECT_TRUE(after->seen().of_key({3, 1}, "k").contains({9, 4}));
-  EXPECT_FALSE(session{}.token("shop").empty());
+  EXPECT_FALSE(session{}.token({"shop"}).empty());
 }
 
 TEST(Session, RefusesTokensThatAreDamagedOrForeignByName) {
-  auto token = with_a_write().token("shop");
+  auto token = with_a_write().token({"shop"});
   auto why_not = [](const std::string& text) {
     std::string why;
-    EXPECT_FALSE(session::resume("shop", text, why)) << text;
+    EXPECT_FALSE(session::resume({"shop"}, text, why)) << text;
     return why;
   };
-  EXPECT_EQ(why_not(with_a_write().token("market")), "made by another cluster");
+  EXPECT_EQ(why_not(with_a_write().token({"market"})), "made by another cluster");
+  EXPECT_EQ(why_not(with_a_write().token({"shop", 7})), "made by another cluster") << "of the same name";
   for (size_t size = 1; size < token.size(); ++size)
     EXPECT_NE(why_not(token.substr(0, size)), "");
   token[10] = token[10] == 'A' ? 'B' : 'A';
@@ -47,7 +48,7 @@ TEST(Session, StaysSmall) {
     seen.add({3, static_cast<partition_id>(i % 16)}, "k" + std::to_string(i), {9, 7 * i}, i);
     x.take(i, seen.encode());
   }
-  EXPECT_LE(x.token("shop").size(), 2 * session::bytes_max);
+  EXPECT_LE(x.token({"shop"}).size(), 2 * session::bytes_max);
   EXPECT_TRUE(x.seen().of_key({3, 5}, "k21").contains({9, 147}));
 }
 
