@@ -48,6 +48,9 @@ struct replica_op {
   /// put: give even if the clock is ahead. apply: its giver did (protocol/modes/eventual/put_quorum.hpp).
   bool any_time = false;
   bool fallback = false; ///< The receiver is no owner and stands in for one: in a temporary vnode.
+  /// get, outline: tell the clock as well. digest: tell it instead, if the object is not in memory
+  /// (protocol/modes/eventual/vouchers.hpp). Since version 18; older receivers do not hear of it.
+  bool by_clock = false;
   bucket_id bucket = 0;
   partition_id partition = 0;
   std::string key;
@@ -91,6 +94,8 @@ struct replica_answer {
   uint64_t dot_counter = 0;
   timestamp time = 0;  ///< given: of the delta. written: see there. refused: none would be given before it.
   uint64_t digest = 0; ///< object, outline, digest.
+  /// object, outline, digest, by_clock: dot_clock::hash() of the vnode; then a digest has no `digest`. 0: not told.
+  uint64_t clock = 0;
   /// object, outline, to a session: some owner may lack what was read.
   bool fresh = false;
   std::string data; ///< given: the delta. object, outline: encoded, expanded, or empty. refused: the reason in words.

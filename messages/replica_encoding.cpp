@@ -14,8 +14,8 @@
 //   answer    kind | varint request, and then
 //             given   u64 replica id | varint counter | u64 time | bytes delta
 //             written varint time
-//             object, outline  u64 digest | bytes object
-//             digest  u64 digest
+//             object, outline  u64 digest | u64 clock, if the kind says so | bytes object
+//             digest  u64 digest | u64 clock, if the kind says so
 //             refused status | u64 time | bytes reason
 //             ran     varint time | unless it is 0, varint reign and varint index | bytes reply
 //
@@ -43,6 +43,7 @@ constexpr uint8_t flag_any_time = 0x40; // put, apply
 constexpr uint8_t flag_fallback = 0x80; // every operation
 constexpr uint8_t flag_durable = 0x80;  // given
 constexpr uint8_t flag_fresh = 0x40;    // object, outline
+constexpr uint8_t flag_clock = 0x10;    // get, digest, outline, and their answers
 
 constexpr bool reads(replica_op::kind what) {
   using kind = replica_op::kind;
@@ -52,12 +53,15 @@ constexpr uint8_t flags_of(replica_op::kind what) {
   using kind = replica_op::kind;
   return flag_fallback | (what == kind::put                            ? flag_remove | flag_context | flag_any_time
                           : what == kind::apply || what == kind::amend ? flag_any_time
-                          : reads(what)                                ? flag_context
+                          : reads(what)                                ? flag_context | flag_clock
                                                                        : 0);
 }
 constexpr uint8_t flags_of(replica_answer::kind what) {
   using kind = replica_answer::kind;
-  return what == kind::given ? flag_durable : what == kind::object || what == kind::outline ? flag_fresh : 0;
+  return what == kind::given                             ? flag_durable
+         : what == kind::object || what == kind::outline ? flag_fresh | flag_clock
+         : what == kind::digest                          ? flag_clock
+                                                         : 0;
 }
 
 constexpr uint16_t first_with_expiry = 14;
@@ -71,11 +75,12 @@ constexpr size_t fixed_bytes = 64; // Of an operation or answer, at most, beside
 
 void write(byte_writer& out, const replica_op& x, uint16_t version) {
   using kind = replica_op::kind;
-  const auto& [request, what, remove, has_context, any_time, fallback, bucket, partition, key, data, context, ttl_ms,
-               dot_replica, dot_counter, time, expires_at, past, from] = x;
+  const auto& [request, what, remove, has_context, any_time, fallback, by_clock, bucket, partition, key, data, context,
+               ttl_ms, dot_replica, dot_counter, time, expires_at, past, from] = x;
   const auto with_context = has_context && !planted(bug::context_not_sent);
-  auto flags = (remove ? flag_remove : 0) | (with_context ? flag_context : 0) | (any_time ? flag_any_time : 0) |
-               (fallback ? flag_fallback : 0);
+  const auto with_clock = by_clock && reads(what) && version >= first_with_vouchers;
+  auto flags = (remove && !reads(what) ? flag_remove : 0) | (with_clock ? flag_clock : 0) |
+               (with_context ? flag_context : 0) | (any_time ? flag_any_time : 0) | (fallback ? flag_fallback : 0);
   const auto sent_as = what == kind::outline && version < first_with_outline ? kind::get : what;
   out.u8(static_cast<uint8_t>(static_cast<uint8_t>(sent_as) | (flags & flags_of(what))));
   out.varint(request);
@@ -116,8 +121,8 @@ void write(byte_writer& out, const replica_op& x, uint16_t version) {
 
 void write(byte_writer& out, const replica_answer& x, uint16_t /*version*/) {
   using kind = replica_answer::kind;
-  const auto& [request, what, status, durable, dot_replica, dot_counter, time, digest, fresh, data] = x;
-  auto flags = (durable ? flag_durable : 0) | (fresh ? flag_fresh : 0);
+  const auto& [request, what, status, durable, dot_replica, dot_counter, time, digest, clock, fresh, data] = x;
+  auto flags = (durable ? flag_durable : 0) | (fresh ? flag_fresh : 0) | (clock != 0 ? flag_clock : 0);
   out.u8(static_cast<uint8_t>(static_cast<uint8_t>(what) | (flags & flags_of(what))));
   out.varint(request);
   switch (what) {
@@ -132,11 +137,12 @@ void write(byte_writer& out, const replica_answer& x, uint16_t /*version*/) {
     break;
   case kind::object:
   case kind::outline:
-    out.u64(digest);
-    out.bytes(data);
-    break;
   case kind::digest:
     out.u64(digest);
+    if (clock != 0)
+      out.u64(clock);
+    if (what != kind::digest)
+      out.bytes(data);
     break;
   case kind::refused:
     out.u8(static_cast<uint8_t>(status));
@@ -181,7 +187,8 @@ bool read(byte_reader& in, replica_op& x, uint16_t version) {
   if ((head & ~kind_mask & ~flags_of(x.what)) != 0)
     return false;
   x.any_time = (head & flag_any_time) != 0;
-  x.remove = (head & flag_remove) != 0;
+  x.remove = x.what == kind::put && (head & flag_remove) != 0;
+  x.by_clock = reads(x.what) && (head & flag_clock) != 0;
   x.has_context = (head & flag_context) != 0;
   x.fallback = (head & flag_fallback) != 0;
   x.request = in.varint();
@@ -245,11 +252,12 @@ bool read(byte_reader& in, replica_answer& x, uint16_t version) {
     break;
   case kind::object:
   case kind::outline:
-    x.digest = in.u64();
-    x.data = in.bytes();
-    break;
   case kind::digest:
     x.digest = in.u64();
+    if ((head & flag_clock) != 0 && (x.clock = in.u64()) == 0)
+      in.fail();
+    if (x.what != kind::digest)
+      x.data = in.bytes();
     break;
   case kind::refused:
     x.status = static_cast<errc>(in.u8());

@@ -90,6 +90,7 @@ enum class bug : uint8_t {
   amendment_new,
   amends_replaced,
   horizon_hasty,
+  clocks_not_compared,
   count,
 };
 
@@ -173,6 +174,7 @@ constexpr std::array<std::string_view, static_cast<size_t>(bug::count)> bug_name
     "amendment-new",
     "amends-replaced",
     "horizon-hasty",
+    "clocks-not-compared",
 };
 
 #ifdef CREMA_PLANTED_BUGS

@@ -219,11 +219,16 @@ void cached_store::read(const std::vector<store::key_ref>& keys, const visit_fn&
   if (writing_ || batch_->operations() > 0)
     return;
   for (size_t i = 0; i < missing.size(); ++i) {
-    if (!read[i].what.ok())
+    if (!read[i].what.ok() || (cache_.is_full() && ++passed_ % admitted_every != 0))
       continue;
     keys_.write(key_, missing[i].vnode, missing[i].key);
     cache_.set(key_, read[i].object ? std::string_view{*read[i].object} : std::string_view{});
   }
+}
+
+bool cached_store::knows(vnode_id vnode, std::string_view key) {
+  keys_.write(key_, vnode, key);
+  return cache_.find(key_) != nullptr;
 }
 
 store::read_result cached_store::get(vnode_id vnode, std::string_view key) {

@@ -50,6 +50,9 @@ public:
   void read(const std::vector<store::key_ref>& keys, const visit_fn& visit);
   store::read_result get(vnode_id vnode, std::string_view key);
 
+  /// Would read() need nothing of the store?
+  bool knows(vnode_id vnode, std::string_view key);
+
   uint64_t hits() const { return hits_; }
   uint64_t misses() const { return misses_; }
   size_t cached_bytes() const { return cache_.bytes(); }
@@ -59,6 +62,9 @@ public:
 
 private:
   class cached_batch;
+  /// Of objects that are read while the cache is full. What is asked for often is soon among them, and what is asked
+  /// for once seldom drives anything out.
+  static constexpr uint64_t admitted_every = 7;
 
   std::shared_ptr<store> below_;
   object_cache cache_;
@@ -66,7 +72,7 @@ private:
   std::unique_ptr<cached_batch> batch_;
   std::string key_;      // Reused.
   bool writing_ = false; // The batch belongs to the store.
-  uint64_t hits_ = 0, misses_ = 0;
+  uint64_t hits_ = 0, misses_ = 0, passed_ = 0;
 };
 
 } // namespace crema::storage

@@ -56,6 +56,7 @@ public:
   void clear();
 
   size_t bytes() const { return bytes_; }
+  bool is_full() const { return bytes_ >= bytes_max_ - bytes_max_ / 64; }
   size_t entries() const { return slots_.size() - free_.size(); }
 
 private:

@@ -116,6 +116,8 @@ public:
   virtual bool answer_at_once(size_t /*source*/, const replica_op& /*op*/, const answer_fn& /*answer*/) {
     return false;
   }
+  /// For speed only: it is handled soon.
+  virtual void expect(const replica_op& /*op*/) const {}
   /// Should others not wait for it?
   virtual bool may_take_long(const replica_op& /*op*/) const { return false; }
   /// The batch is in the store; the answers to its writes are sent next.

@@ -1,7 +1,6 @@
 #include "actors/replica/shard.hpp"
 
 #include "actors/modes/factory.hpp"
-#include "protocol/data/outline.hpp"
 #include "protocol/planted.hpp"
 
 #include <fmt/format.h>
@@ -14,18 +13,6 @@ namespace crema {
 using protocol::bug;
 using protocol::dot_clock;
 using protocol::planted;
-
-namespace {
-
-/// To a read of this kind.
-replica_answer::kind answer_of(replica_op::kind read) {
-  using answer = replica_answer::kind;
-  return read == replica_op::kind::digest    ? answer::digest
-         : read == replica_op::kind::outline ? answer::outline
-                                             : answer::object;
-}
-
-} // namespace
 
 shard::shard(env_ptr env, std::shared_ptr<storage::store> store, replica_id self, size_t index, size_t count,
              const std::vector<std::pair<vnode_id, dot_clock>>& clocks, uint64_t directory)
@@ -135,17 +122,6 @@ void shard::handle(size_t source, replica_op op, const answer_fn& answer) {
   }
 }
 
-void shard::answer_nothing(size_t source, const replica_op& op, const answer_fn& answer) {
-  protocol::vnode empty{op.vnode(), ring_->find_bucket(op.bucket)->conflict, self_, {}};
-  replica_answer a;
-  a.request = op.request;
-  a.what = answer_of(op.what);
-  if (op.what != replica_op::kind::digest)
-    a.data = empty.expanded({}).value_or("");
-  ++reads_done_;
-  answer(source, std::move(a));
-}
-
 void shard::note_dots(held& at, uint64_t count) {
   at.unsaved += count;
   at.changed = at.changed || count > 0;
@@ -244,8 +220,11 @@ void shard::prefetch(const std::vector<replica_op>& ops) {
     return;
   std::vector<storage::store::key_ref> keys;
   keys.reserve(ops.size());
-  for (const auto& op : ops)
+  for (const auto& op : ops) {
     keys.push_back({op.vnode(), op.key});
+    if (const auto* rules = op.what == replica_op::kind::run ? rules_of(op.bucket) : nullptr)
+      rules->expect(op);
+  }
   objects_.prefetch(keys);
 }
 
@@ -314,76 +293,10 @@ void shard::on_synced(const answer_fn& answer) {
   tell_partitions([](own_partitions& x) { x.on_disk(); });
 }
 
-void shard::answer_reads(const answer_fn& answer) {
-  if (!failed_early_.empty()) // Clocks know of writes that the store lacks. The node stops at the next flush.
-    return reads_.clear();
-  for (size_t from = 0; from < reads_.size(); from += reads_at_once)
-    answer_reads(from, std::min(from + reads_at_once, reads_.size()), answer);
-  reads_done_ += reads_.size();
-  reads_.clear();
-}
-
-void shard::answer_reads(size_t from, size_t to, const answer_fn& answer) {
-  std::vector<storage::store::key_ref> keys;
-  keys.reserve(to - from);
-  for (size_t i = from; i < to; ++i)
-    keys.push_back({reads_[i].at->node.id(), reads_[i].key});
-  objects_.read(keys, [&](size_t i, std::string_view stored, const storage::status& what) {
-    const auto& r = reads_[from + i];
-    answer(r.source, answer_to(r, stored, what));
-  });
-}
-
 void shard::note_everywhere(vnode_id vnode, const dot_clock& writes) {
   if (auto found = vnodes_.find(vnode); found != vnodes_.end())
     found->second.everywhere.join(writes);
   env_->settled->note_everywhere(vnode, writes);
-}
-
-/// A session must not go back in time: who lacks what it has seen of the key does not answer.
-std::optional<replica_answer> shard::refuse_as_behind(const read& r) const {
-  auto lacking = *r.seen;
-  lacking.subtract(r.at->node.clock());
-  if (auto unwritten = unwritten_.find(r.at->node.id()); unwritten != unwritten_.end()) {
-    auto not_yet = *r.seen;
-    not_yet.meet(unwritten->second);
-    lacking.join(not_yet);
-  }
-  if (lacking.empty() || planted(bug::session_ignored))
-    return std::nullopt;
-  replica_answer a;
-  a.request = r.request;
-  a.status = errc::behind;
-  a.data = fmt::format("{} lacks {} of the writes that the session has seen", env_->name, lacking.size());
-  return a;
-}
-
-replica_answer shard::answer_to(const read& r, std::string_view stored, const storage::status& what) {
-  if (r.seen && !r.seen->empty())
-    if (auto refused = refuse_as_behind(r))
-      return std::move(*refused);
-  replica_answer a;
-  a.request = r.request;
-  auto digest = what.ok() ? r.at->node.digest(stored) : std::nullopt;
-  if (!digest) {
-    a.status = errc::storage_failure;
-    a.data = fmt::format("{}: {}", env_->name, what.ok() ? "a stored object does not decode" : what.error);
-    env_->log->error("read failed in bucket {} partition {}: {}; the other owners still answer, restore or wipe this "
-                     "node's data directory",
-                     r.at->id.bucket, r.at->id.partition, a.data);
-    return a;
-  }
-  a.what = answer_of(r.what);
-  a.digest = *digest;
-  a.fresh = r.seen && !protocol::is_covered(stored, r.at->everywhere);
-  if (r.what != replica_op::kind::digest) {
-    std::optional<std::string> outlined;
-    if (r.what == replica_op::kind::outline && (outlined = protocol::outline(stored)))
-      stored = *outlined;
-    auto unwritten = unwritten_.find(r.at->node.id());
-    a.data = r.at->node.expanded(stored, unwritten != unwritten_.end() ? &unwritten->second : nullptr).value_or("");
-  }
-  return a;
 }
 
 std::optional<shard::failure> shard::count_keys(vnode_id id, uint64_t& keys) {
@@ -456,6 +369,7 @@ std::map<std::string, uint64_t> shard::counters() const {
                                       {"vnodes", vnodes_.size()},
                                       {"cache_hits", objects_.hits()},
                                       {"cache_misses", objects_.misses()},
+                                      {"reads_vouched", vouched_},
                                       {"cache_bytes", objects_.cached_bytes()}};
   for (const auto& rules : rules_)
     rules->count(all);

@@ -176,6 +176,7 @@ private:
     std::string key;
     replica_op::kind what;                   // get, digest or outline.
     std::optional<protocol::dot_clock> seen; // By the session that asks.
+    bool by_clock;
   };
   partition_rules* rules_of(bucket_id id) const;
   /// Null, unless the bucket's mode keeps its partitions itself.
@@ -244,6 +245,8 @@ private:
   void begin_to_wait(const answer_fn& answer);
   void answer_reads(const answer_fn& answer);
   void answer_reads(size_t from, size_t to, const answer_fn& answer);
+  bool tells_clock(const read& r) const;
+  bool vouch(const read& r, const answer_fn& answer);
   replica_answer answer_to(const read& r, std::string_view stored, const storage::status& what);
   std::optional<replica_answer> refuse_as_behind(const read& r) const;
   bool hurried_ = false;
@@ -291,7 +294,7 @@ private:
   log_outbox outgoing_;
   uint64_t dots_caught_up_ = 0, filled_ = 0, resumed_ = 0, trimmed_ = 0, cleaned_ = 0, graves_closed_ = 0, closed_ = 0,
            dropped_ = 0, dropped_early_ = 0;
-  uint64_t reads_done_ = 0, refused_ = 0, batches_ = 0, syncs_ = 0, pages_ = 0, keys_restored_ = 0;
+  uint64_t reads_done_ = 0, vouched_ = 0, refused_ = 0, batches_ = 0, syncs_ = 0, pages_ = 0, keys_restored_ = 0;
 };
 
 } // namespace crema

@@ -259,6 +259,7 @@ std::optional<monotonic> request_desk::next_reminder() {
 
 void request_desk::on_answer(node_id from, replica_answer answer, monotonic at) {
   now = at;
+  peers.heard(from, now);
   auto id = answer.request >> 8;
   auto found = pending_.find(id);
   if (found == pending_.end() || (answer.request & 0xff) != found->second->round()) {

@@ -33,6 +33,7 @@ public:
     bool drained = false;
     bool slow = false;                          ///< Much slower than others lately.
     protocol::usual_time half{0.5}, most{0.95}; ///< That it takes to answer a read.
+    std::optional<protocol::monotonic> heard;   ///< Its last answer.
 
     bool overloaded() const { return bytes > bytes_max || requests > requests_max; }
   };
@@ -59,6 +60,7 @@ public:
   bool reachable(node_id node) const;
   std::vector<bool> reachable(const std::vector<node_id>& nodes) const;
   const protocol::awaited_members& awaited() const { return awaited_; }
+  void heard(node_id node, protocol::monotonic now) { at(node).heard = now; }
   /// The node has answered a read.
   void answered(node_id node, protocol::monotonic took) {
     auto& x = at(node);

@@ -77,6 +77,9 @@ public:
   static std::optional<dot_clock> decode(byte_reader& in);
   static std::optional<dot_clock> decode(std::string_view bytes); ///< All of `bytes`.
 
+  /// Equal clocks have equal ones. Never 0. On the wire.
+  uint64_t hash() const;
+
   friend bool operator==(const dot_clock& a, const dot_clock& b);
   friend bool operator!=(const dot_clock& a, const dot_clock& b) { return !(a == b); }
 

@@ -2,6 +2,8 @@
 #include "protocol/canonical.hpp"
 #include "protocol/data/dot_clock.hpp"
 
+#include <xxhash.h>
+
 namespace crema::protocol {
 
 void dot_clock::encode(byte_writer& out) const {
@@ -24,6 +26,15 @@ std::string dot_clock::encode() const {
   byte_writer out(bytes);
   encode(out);
   return bytes;
+}
+
+uint64_t dot_clock::hash() const {
+  constexpr size_t usual_bytes = 63;
+  std::string bytes;
+  bytes.reserve(usual_bytes);
+  byte_writer out(bytes);
+  encode(out);
+  return XXH3_64bits(bytes.data(), bytes.size()) | 1;
 }
 
 bool dot_clock::entry::decode(byte_reader& in) {

@@ -34,10 +34,11 @@ protected:
 
 auto fields(const replica_op& x) {
   return std::tie(x.request, x.what, x.remove, x.has_context, x.any_time, x.fallback, x.bucket, x.partition, x.key,
-                  x.data, x.context, x.ttl_ms, x.dot_replica, x.dot_counter, x.time, x.expires_at);
+                  x.data, x.context, x.ttl_ms, x.dot_replica, x.dot_counter, x.time, x.expires_at, x.by_clock);
 }
 auto fields(const replica_answer& x) {
-  return std::tie(x.request, x.what, x.status, x.durable, x.dot_replica, x.dot_counter, x.time, x.digest, x.data);
+  return std::tie(x.request, x.what, x.status, x.durable, x.dot_replica, x.dot_counter, x.time, x.digest, x.clock,
+                  x.data);
 }
 
 /// One of each kind, with all that its kind names.
@@ -161,6 +162,20 @@ TEST_F(Messages, OfStrongAndCausalBucketsTravelAsWell) {
   ASSERT_EQ(answers.size(), 2U);
   EXPECT_EQ(fields(answers[0]), fields(y.answers[0]));
   EXPECT_EQ(fields(answers[1]), fields(y.answers[1]));
+}
+
+TEST_F(Messages, AskForClocksOnlyThoseWhoKnowOfThem) {
+  replica_batch x;
+  x.ops.emplace_back().by_clock = true;
+  EXPECT_EQ(fields(round_trip(system_, x).ops.at(0)), fields(x.ops[0]));
+  x.version = first_with_vouchers - 1;
+  EXPECT_FALSE(round_trip(system_, x).ops.at(0).by_clock);
+  for (auto what : {replica_answer::kind::object, replica_answer::kind::outline, replica_answer::kind::digest}) {
+    answer_batch y;
+    y.answers.emplace_back().what = what;
+    y.answers[0].clock = 5;
+    EXPECT_EQ(fields(round_trip(system_, y).answers.at(0)), fields(y.answers[0]));
+  }
 }
 
 template <class T>

@@ -1,5 +1,6 @@
 """Causal buckets: whoever has seen an answer sees the question, whichever node he asks, and whoever is cut off or dies."""
 
+import concurrent.futures
 import itertools
 import random
 import shutil
@@ -158,6 +159,15 @@ class Causal(ClusterCase):
         for db, node in itertools.product((0, 1), cluster):
             wait_until(lambda: node.ask("KV.GET", "k", "R", "all", db=db)[1] == [b"last"], 20 * SLOWNESS, "the last write is the only one")
             self.assertEqual(node.ask("KV.GET", "new", "R", "all", db=db)[1], [])
+
+    def test_writes_go_on_from_the_moment_of_a_cut_at_a_node_that_is_no_owner(self):
+        network = Network(self, 4)
+        cluster = self.cluster(4, network=network, buckets=BUCKETS)
+        clients = [cluster["n1"].client(db=FEED) for _ in range(40)]
+        network.split((0, 1), (2, 3))
+        with concurrent.futures.ThreadPoolExecutor(len(clients)) as pool:  # All are under way before anybody counts as down.
+            replies = list(pool.map(lambda client, key: client.call("SET", key, "v"), clients, itertools.count()))
+        self.assertEqual(replies, ["OK"] * len(clients))
 
     def test_tokens_stay_small(self):
         cluster = self.cluster(5, buckets=BUCKETS, partitions=256)

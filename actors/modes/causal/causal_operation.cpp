@@ -16,6 +16,7 @@ using protocol::planted;
 namespace {
 
 constexpr uint32_t doublings_max = 4; // Of the pause between two tries.
+constexpr std::chrono::milliseconds heard_lately{5};
 
 } // namespace
 
@@ -23,9 +24,21 @@ causal_operation::causal_operation(operation_room& room, ticket t, eventual_requ
                                    causal_requests::session_counts& sessions)
     : eventual_operation(room, std::move(t), counts), sessions_(sessions), past_(std::move(request.seen.past)),
       latest_(request.seen.latest) {
-  wanted_ = request.seen.of_key.empty() ? protocol::dot_clock{}.encode() : std::move(request.seen.of_key);
+  wanted_ = writing() || request.seen.of_key.empty() ? protocol::dot_clock{}.encode() : std::move(request.seen.of_key);
   if (request.what == client_request::kind::get)
     mark_.settled = room_.env->settled->get().until;
+  if (writing() && giver_may_be_silent())
+    look_for_giver();
+}
+
+/// A node that is cut off counts as up for a while. A write that it is asked to name cannot go to another owner: it
+/// might happen twice.
+bool causal_operation::giver_may_be_silent() const {
+  auto giver = std::find_if(nodes_.begin(), nodes_.end(), [this](node_id x) { return room_.peers.reachable(x); });
+  if (giver == nodes_.end() || *giver == room_.env->self)
+    return false;
+  auto heard = room_.peers[*giver].heard;
+  return !heard || room_.now - *heard > heard_lately;
 }
 
 void causal_operation::start() {

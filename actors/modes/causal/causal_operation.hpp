@@ -4,7 +4,8 @@
 //   read   An owner that lacks what the session has seen of the key refuses. The next one is asked, and the first one
 //          learns from it. If none in reach has it, all are asked again and again until the deadline.
 //   write  takes along what the session has seen. It is answered when all owners have it, or those in reach have had a
-//          few milliseconds: in the first case nobody need remember it.
+//          few milliseconds: in the first case nobody need remember it. An owner that has not been heard of late is
+//          asked to name it only after it has answered a read.
 #pragma once
 
 #include "actors/modes/causal/causal_requests.hpp"
@@ -38,6 +39,7 @@ private:
   void finish(client_reply r) override;
   void reply_failed(errc why, const protocol::shortfall& missing) override;
 
+  bool giver_may_be_silent() const;
   void write_unseen();
   void reply_unseen();
   void count_wait();

@@ -46,6 +46,14 @@ void eventual_operation::start() {
   go_on();
 }
 
+void eventual_operation::look_for_giver() {
+  at_ = stage::reading;
+  looks_for_giver_ = true;
+  request.read = {protocol::quorum_level::kind::one};
+  request.read_owners = {};
+  request.repair = protocol::read_repair::none;
+}
+
 /// The write that a finished read was for. Not before the machine that has read returns: it is gone then.
 void eventual_operation::go_on() {
   if (std::exchange(write_next_, false))

@@ -51,6 +51,8 @@ protected:
   /// "n2 down, n3 silent"
   std::string missing_nodes(std::vector<node_id> nodes) const;
   void read_again();
+  /// A write that would not read first does so, only to learn which owner answers. Before start().
+  void look_for_giver();
   /// Beside what it reads first. They count as values that existed.
   void also_replace(const protocol::dot_clock& writes) {
     context_.join(writes);
@@ -76,7 +78,8 @@ private:
 
   // eventual_read.cpp
   void start_read();
-  void ask_for(node_id to, replica_op::kind what);
+  void ask_for(node_id to, replica_op::kind what, bool by_clock);
+  void judge_vouchers();
   void send_get(node_id to) override;
   void send_digest(node_id to) override;
   void reply_object(const std::string& object) override;
@@ -120,8 +123,11 @@ private:
   uint32_t asked_late_ = 0;        // Bit i: nodes_[i] was asked after that.
   bool foreground_ = false;        // The reply waits for repairs.
   bool hedged_ = false;
+  std::optional<protocol::vouchers> vouchers_; // Nothing: all that are asked read.
   uint32_t repairs_ = 0;
-  bool write_next_ = false; // The read of read_first is done.
+  bool write_next_ = false;         // The read of read_first is done.
+  bool looks_for_giver_ = false;    // What is read means nothing to the write.
+  std::optional<node_id> answerer_; // The first whose object the read has got.
 
   protocol::dot_clock context_; // What the write replaces; later, what the client is told it has seen.
   bool has_context_ = false;

@@ -24,8 +24,13 @@ void eventual_operation::start_read() {
   foreground_ = repair == protocol::read_repair::foreground;
   get_.emplace(bucket->conflict, nodes_, room_.peers.reachable(nodes_), *required, *of_owners,
                room_.gets % ask_all_every == 0, repair, room_.peers.awaited().among(nodes_));
+  auto compares = *required == n || foreground_ || log; // What each owner really holds is wanted.
+  vouchers_.reset();
+  if (*required > 1 && !compares && counts_.vouched.is_worth_trying())
+    vouchers_.emplace();
   asked_at_ = room_.now;
   asked_late_ = 0;
+  answerer_.reset();
   if (n > *required)
     room_.hedge_later(*this, asked_at_, true);
   get_->start(*this);
@@ -38,23 +43,39 @@ void eventual_operation::hedge(bool soon) {
   ++counts_.hedged;
   hedged_ = true;
   get_->hedge(*this);
+  if (!get_->replied() && get_->has_owner_to_ask()) // That one may be silent as well.
+    room_.hedge_later(*this, room_.now, true);
   go_on();
 }
 
-void eventual_operation::ask_for(node_id to, replica_op::kind what) {
+void eventual_operation::ask_for(node_id to, replica_op::kind what, bool by_clock) {
   if (hedged_)
     asked_late_ |= 1U << index_of(to);
   replica_op op;
   op.what = what;
   op.key = request.key;
+  op.by_clock = by_clock;
   send(to, std::move(op));
 }
 
 void eventual_operation::send_get(node_id to) {
-  ask_for(to, request.reads_values() ? replica_op::kind::get : replica_op::kind::outline);
+  ask_for(to, request.reads_values() ? replica_op::kind::get : replica_op::kind::outline, vouchers_.has_value());
 }
 
-void eventual_operation::send_digest(node_id to) { ask_for(to, replica_op::kind::digest); }
+void eventual_operation::send_digest(node_id to) { ask_for(to, replica_op::kind::digest, vouchers_.has_value()); }
+
+void eventual_operation::judge_vouchers() {
+  while (auto x = vouchers_ ? vouchers_->next() : std::nullopt) {
+    counts_.vouched.note(x->digest.has_value());
+    if (x->digest) {
+      get_->digest_received(x->node, *x->digest, *this);
+    } else {
+      ++counts_.read_after_all;
+      asked_late_ |= 1U << index_of(x->node);
+      ask_for(x->node, replica_op::kind::digest, false);
+    }
+  }
+}
 
 void eventual_operation::on_read_answer(node_id from, replica_answer& answer) {
   using kind = replica_answer::kind;
@@ -63,12 +84,20 @@ void eventual_operation::on_read_answer(node_id from, replica_answer& answer) {
   if (answer.what == kind::object && !request.reads_values()) // Of a node that knows no outlines.
     if (auto x = protocol::outline(answer.data))
       answer.data = std::move(*x);
-  if (answer.what == kind::object || answer.what == kind::outline)
+  if (answer.what == kind::object || answer.what == kind::outline) {
+    answerer_ = answerer_.value_or(from);
+    if (vouchers_)
+      vouchers_->on_object(answer.clock, answer.digest);
     get_->object_received(from, std::move(answer.data), answer.digest, *this);
-  else if (answer.what == kind::digest)
+  } else if (answer.what == kind::digest && answer.clock != 0) {
+    if (vouchers_)
+      vouchers_->on_clock(from, answer.clock);
+  } else if (answer.what == kind::digest) {
     get_->digest_received(from, answer.digest, *this);
-  else if (answer.what == kind::refused)
+  } else if (answer.what == kind::refused) {
     get_->failed(from, answer.status, *this);
+  }
+  judge_vouchers();
 }
 
 void eventual_operation::repair(node_id stale, node_id source) {
@@ -126,6 +155,10 @@ bool eventual_operation::read_values(const std::string& object, client_reply& r)
 }
 
 void eventual_operation::reply_object(const std::string& object) {
+  if (looks_for_giver_) {
+    write_next_ = true;
+    return;
+  }
   if (request.reads_values())
     room_.note_read(bucket->id, object.size());
   on_object(object);

@@ -61,6 +61,7 @@ std::vector<explanation::fields> eventual_requests::explain_nodes(const protocol
 void eventual_requests::count(std::map<std::string, uint64_t>& counters) const {
   counters["repairs"] += counts_.repairs;
   counters["hedged_reads"] += counts_.hedged;
+  counters["reads_vouched_in_vain"] += counts_.read_after_all;
   counters["fallback_requests"] += counts_.fallback_requests;
   counters["fallback_acks"] += counts_.fallback_acks;
   counters["second_rounds"] += counts_.second_rounds;

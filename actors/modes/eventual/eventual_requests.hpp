@@ -2,6 +2,7 @@
 #pragma once
 
 #include "actors/request/operation.hpp"
+#include "protocol/modes/eventual/vouchers.hpp"
 
 namespace crema {
 
@@ -16,6 +17,8 @@ public:
 
   struct counts {
     uint64_t repairs = 0, hedged = 0, fallback_requests = 0, fallback_acks = 0, second_rounds = 0, rebased = 0;
+    uint64_t read_after_all = 0; ///< By owners whose clocks did not fit.
+    protocol::voucher_record vouched;
   };
 
 protected:

@@ -17,6 +17,9 @@ void eventual_operation::start_write() {
     return room_.refuse(*this, errc::no_quorum, fmt::format("W or PW is more than N {}", n));
   reset_nodes(); // Late answers of the read that went before are not waited for.
   auto first = get_.has_value();
+  // A giver that stays silent leaves the outcome unknown: so one is asked that has just answered.
+  if (auto x = std::find(nodes_.begin(), nodes_.end(), answerer_); x != nodes_.end() && nodes_[0] != room_.env->self)
+    std::rotate(nodes_.begin(), x, x + 1);
   get_.reset();
   at_ = stage::writing;
   auto owners = write_set_of(nodes_, bucket->w);

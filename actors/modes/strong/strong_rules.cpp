@@ -1,5 +1,7 @@
 #include "actors/modes/strong/strong_rules.hpp"
 
+#include "protocol/prefetch.hpp"
+
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -48,8 +50,7 @@ strong_rules::held& strong_rules::add(vnode_id id, std::string_view saved, bool 
                                       const protocol::dot_clock& logged) {
   auto& x = *(held_[id] = std::make_unique<held>(room_, id));
   by_id_[id] = &x;
-  x.partition =
-      std::make_unique<partition>(room_.env().self, *room_.env().leases, x.store, saved, has_all, logged.ranges());
+  x.partition.emplace(room_.env().self, *room_.env().leases, x.store, saved, has_all, logged.ranges());
   const auto& config = room_.env().config;
   x.partition->keep_replies(primary_timeout(config) + late_after(config));
   const auto& ring = room_.ring();
@@ -145,6 +146,11 @@ bool strong_rules::needs_fsync(const held& x) const {
   return room_.ring().find_bucket(x.id.bucket)->durability == durability::fsync;
 }
 
+void strong_rules::expect(const replica_op& op) const {
+  if (auto found = by_id_.find(op.vnode()); found != by_id_.end())
+    protocol::prefetch(*found->second);
+}
+
 void strong_rules::handle(size_t source, replica_op& op, held_vnode* /*at*/, const answer_fn& answer) {
   const auto& env = room_.env();
   auto found = by_id_.find(op.vnode());
@@ -153,6 +159,7 @@ void strong_rules::handle(size_t source, replica_op& op, held_vnode* /*at*/, con
   if (found == by_id_.end() || !found->second->partition->leads())
     return room_.refuse(source, op, errc::not_owner,
                         fmt::format("{} is not the primary of partition {}", env.name, op.partition), answer);
+  protocol::prefetch(*found->second->partition->leader());
   if (op.what != replica_op::kind::run)
     return room_.refuse(source, op, errc::unknown_version, "strong buckets know no such operation", answer);
   auto request = protocol::strong::decode_request(op.data);
@@ -191,8 +198,8 @@ bool strong_rules::answer_at_once(size_t source, const replica_op& op, const ans
   return request && look_as_primary(source, op, *request, *found->second, answer);
 }
 
-bool strong_rules::look_as_primary(size_t source, const replica_op& op, const protocol::strong::request& what,
-                                   const held& x, const answer_fn& answer) {
+bool strong_rules::look_as_primary(size_t source, const replica_op& op, const protocol::strong::request& what, held& x,
+                                   const answer_fn& answer) {
   if (!only_looks(what)) // Writes are spared two looks at clocks.
     return false;
   auto now = room_.env().own_time();
@@ -284,6 +291,7 @@ void strong_rules::on_message(node_id from, const log_message& m, const answer_f
   auto found = by_id_.find(m.vnode);
   if (found == by_id_.end() || !named_)
     return;
+  protocol::prefetch(*found->second);
   // Only for this partition's sake: to write for each of thousands would take the square of their number.
   if (found->second->store.has_unwritten() && found->second->partition->reads_for(from, m))
     room_.write_now(answer);

@@ -23,6 +23,7 @@ public:
   void handle(size_t source, replica_op& op, held_vnode* at, const answer_fn& answer) override;
   bool reads_first(const replica_op&) const override { return false; } // What was collected is known.
   bool answer_at_once(size_t source, const replica_op& op, const answer_fn& answer) override;
+  void expect(const replica_op& op) const override;
   bool may_take_long(const replica_op& op) const override {
     return protocol::strong::may_take_long(op.data, [this](auto script) { return scripts_.is_slow(script); });
   }
@@ -52,7 +53,7 @@ private:
     held(shard_room room, vnode_id i) : id(i), store(room, i) {}
     vnode_id id;
     strong_store store;
-    std::unique_ptr<protocol::strong::partition> partition;
+    std::optional<protocol::strong::partition> partition;
     bool busy = false;     // It is in busy_.
     bool in_round = false; // The last one.
   };
@@ -60,7 +61,7 @@ private:
   /// Answers as an owner that is not the primary, if it can.
   void look(size_t source, const replica_op& op, const held& x, const answer_fn& answer);
   /// @returns whether the primary has answered, with what is committed already.
-  bool look_as_primary(size_t source, const replica_op& op, const protocol::strong::request& what, const held& x,
+  bool look_as_primary(size_t source, const replica_op& op, const protocol::strong::request& what, held& x,
                        const answer_fn& answer);
   held& add(vnode_id id, std::string_view saved, bool has_all, const protocol::dot_clock& logged);
   protocol::strong::reply run_script(const protocol::strong::arguments& args, protocol::strong::key_changes& keys);

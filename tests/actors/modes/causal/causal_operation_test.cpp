@@ -207,5 +207,65 @@ TEST_F(CausalOperation, WritesToOneOwnerAtOnceIfTheOthersAreAway) {
   EXPECT_FALSE(port.replies[0].past.empty());
 }
 
+/// n2, n3 and n4 own everything, this node nothing.
+class CausalOperationElsewhere : public CausalOperation {
+protected:
+  CausalOperationElsewhere() {
+    auto ring = std::make_shared<protocol::ring>(*env->first_ring);
+    ring->epoch = 2;
+    ring->members.push_back({node_id{3}, "n4", "h", "", 1});
+    ring->owners.assign(8, {node_id{1}, node_id{2}, node_id{3}});
+    desk.on_node(node_id{3}, true, "heard");
+    desk.on_ring(ring);
+    ask(client_request::kind::get); // Else the next read would be the one of many that asks all owners at once.
+    for (size_t i = 0; i < port.sent.size(); ++i)
+      object(i, false);
+    pass(milliseconds{100});
+    port.sent.clear();
+    port.replies.clear();
+  }
+  void holds_nothing(size_t sent) {
+    replica_answer a;
+    a.what = kind::outline;
+    answer(sent, a);
+  }
+};
+
+TEST_F(CausalOperationElsewhere, AWriteGoesToTheOneOwnerThatAnswers) {
+  ask(client_request::kind::put, 5);
+  while (port.sent.size() < 3 && port.replies.empty())
+    pass(milliseconds{10});
+  ASSERT_EQ(port.sent.size(), 3U);
+  for (const auto& [to, op] : port.sent) {
+    EXPECT_FALSE(op.writes()) << "who is silent would leave the outcome unknown";
+    EXPECT_EQ(op.context, protocol::dot_clock{}.encode()) << "it need not have what the session has seen";
+  }
+  holds_nothing(2);
+  ASSERT_EQ(port.sent.size(), 4U);
+  EXPECT_EQ(port.sent[3].first, port.sent[2].first);
+  EXPECT_EQ(port.sent[3].second.what, replica_op::kind::put);
+  EXPECT_EQ(port.sent[3].second.data, "v");
+  given(3);
+  pass(milliseconds{5});
+  ASSERT_EQ(port.replies.size(), 1U);
+  EXPECT_EQ(port.replies[0].status, errc::ok);
+}
+
+TEST_F(CausalOperationElsewhere, AWriteGoesAtOnceToAnOwnerThatHasJustAnswered) {
+  ask(client_request::kind::get);
+  object(0, false);
+  ask(client_request::kind::put);
+  ASSERT_EQ(port.sent.size(), 2U);
+  EXPECT_EQ(port.sent[1].second.what, replica_op::kind::put);
+}
+
+TEST_F(CausalOperationElsewhere, AWriteThatNoOwnerAnswersHasNotHappened) {
+  ask(client_request::kind::put);
+  pass(env->config.read_timeout);
+  ASSERT_EQ(port.replies.size(), 1U);
+  EXPECT_EQ(port.replies[0].status, errc::timeout);
+  EXPECT_EQ(port.replies[0].error.find("outcome unknown"), std::string::npos) << port.replies[0].error;
+}
+
 } // namespace
 } // namespace crema

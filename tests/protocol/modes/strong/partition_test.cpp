@@ -107,6 +107,45 @@ TEST(StrongPartition, ShowsAtOnceWhatIsCommittedAndNothingElse) {
   EXPECT_EQ(shown("brief", 60'000), "waits") << "it would be gone, and come back";
 }
 
+TEST(StrongPartition, GivesALargeReplyAgainFromItsLog) {
+  constexpr node_id self{0};
+  constexpr std::chrono::seconds now{1};
+  memory_log_store store;
+  node_leases leases{self, lease_times{}, 1, now};
+  partition x{self, leases, store, {}, true, {}};
+  x.on_ring({{1, 1, self, {self}}, {self}, {self}, self}, now);
+  auto ask = [&](uint64_t number, const arguments& command) {
+    x.run({0, number}, 1, number, {{command}, false, {}}, 1000, now);
+    x.collect();
+    x.on_written(now, {});
+    x.on_sync();
+    x.on_disk(now, {});
+    x.on_time(1000, now, {}); // The reply leaves the memory.
+    return decode_reply(x.take_answers(now).at(0).reply).value().text;
+  };
+  std::string large(5000, 'x');
+  ask(1, {"SET", "k", large});
+  EXPECT_EQ(ask(2, {"GETDEL", "k"}), large);
+  EXPECT_EQ(ask(2, {"GETDEL", "k"}), large);
+  EXPECT_EQ(ask(3, {"GETDEL", "k"}), "");
+}
+
+TEST(StrongPartition, KeepsOnlySoManyRequestsWhileItCannotServe) {
+  constexpr node_id self{0};
+  constexpr std::chrono::seconds now{1};
+  memory_log_store store;
+  node_leases leases{self, lease_times{}, 1, now};
+  partition x{self, leases, store, {}, true, {}};
+  x.on_ring({{1, 1, self, {self, node_id{1}}}, {self, node_id{1}}, {self, node_id{1}}, self}, now);
+  for (uint64_t number = 1; number <= 2 * partition::early_max; ++number)
+    x.run({0, number}, 1, number, {{{"GET", "k"}}, false, {}}, 1000, now);
+  EXPECT_TRUE(x.take_answers(now).empty());
+  auto later = now + std::chrono::seconds{2}; // The other owner may not read any more.
+  x.on_ring({{1, 2, self, {self}}, {self}, {self}, self}, later);
+  x.run_early(1000, later);
+  EXPECT_EQ(x.take_answers(later).size(), partition::early_max);
+}
+
 TEST(StrongPartition, RemovesWhatHasExpiredThoughNobodyAsks) {
   constexpr node_id self{0};
   constexpr std::chrono::seconds now{1};
