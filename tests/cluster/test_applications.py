@@ -29,6 +29,9 @@ class Applications(ClusterCase):
     def test_results_of_celery(self):
         self.goes_on(PYTHON, "-c", "import celery, redis", program="celery_results.py")
 
+    def test_job_queue_of_scripts(self):
+        self.goes_on(PYTHON, "-c", "import redis", program="job_queue.py")
+
     def test_node_redis(self):
         self.goes_on(NODE, "-e", "require('redis')", program="node_redis.js")
 

@@ -163,8 +163,9 @@ class Causal(ClusterCase):
     def test_writes_go_on_from_the_moment_of_a_cut_at_a_node_that_is_no_owner(self):
         network = Network(self, 4)
         cluster = self.cluster(4, network=network, buckets=BUCKETS)
-        clients = [cluster["n1"].client(db=FEED) for _ in range(40)]
-        network.split((0, 1), (2, 3))
+        clients = [cluster["n1"].client(db=FEED) for _ in range(100)]
+        self.assertEqual(clients[0].pipeline([("GET", key) for key in range(len(clients))]), [None] * len(clients))
+        network.drop(0, [2, 3])
         with concurrent.futures.ThreadPoolExecutor(len(clients)) as pool:  # All are under way before anybody counts as down.
             replies = list(pool.map(lambda client, key: client.call("SET", key, "v"), clients, itertools.count()))
         self.assertEqual(replies, ["OK"] * len(clients))
