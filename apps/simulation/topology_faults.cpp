@@ -434,6 +434,8 @@ std::string fault_scene::settle() {
   }
   if (dead)
     return name(*dead) + " is dead for good";
+  if (without_last_copy_ > 0)
+    return "the last copy of a strong partition is lost";
   if (ring.joint() || !ring.former.empty() ||
       std::any_of(ring.members.begin(), ring.members.end(), [](const auto& m) { return !m.stays(); }))
     return "epoch " + std::to_string(ring.epoch) + " is not settled";
