@@ -20,9 +20,10 @@ class Overload(ClusterCase):
 
         def send(connection, key):
             sent = 0
-            while sent < 100_000 and not refused.wait(PAUSE_SECONDS):
-                connection.sendall(f"INCR {key}\r\n".encode() * 400)
-                sent += 400
+            while sent < 1_000_000 and not refused.wait(PAUSE_SECONDS):
+                at_once = 400 + sent // 40  # Ever more, until it is too much for this machine.
+                connection.sendall(f"INCR {key}\r\n".encode() * at_once)
+                sent += at_once
             connection.shutdown(socket.SHUT_WR)
             return sent
 
