@@ -43,7 +43,8 @@ constexpr uint8_t flag_any_time = 0x40; // put, apply
 constexpr uint8_t flag_fallback = 0x80; // every operation
 constexpr uint8_t flag_durable = 0x80;  // given
 constexpr uint8_t flag_fresh = 0x40;    // object, outline
-constexpr uint8_t flag_clock = 0x10;    // get, digest, outline, and their answers
+constexpr uint8_t flag_by_clock = 0x40; // get, digest, outline
+constexpr uint8_t flag_clock = 0x20;    // object, outline, digest
 
 constexpr bool reads(replica_op::kind what) {
   using kind = replica_op::kind;
@@ -53,7 +54,7 @@ constexpr uint8_t flags_of(replica_op::kind what) {
   using kind = replica_op::kind;
   return flag_fallback | (what == kind::put                            ? flag_remove | flag_context | flag_any_time
                           : what == kind::apply || what == kind::amend ? flag_any_time
-                          : reads(what)                                ? flag_context | flag_clock
+                          : reads(what)                                ? flag_context | flag_by_clock
                                                                        : 0);
 }
 constexpr uint8_t flags_of(replica_answer::kind what) {
@@ -78,9 +79,9 @@ void write(byte_writer& out, const replica_op& x, uint16_t version) {
   const auto& [request, what, remove, has_context, any_time, fallback, by_clock, bucket, partition, key, data, context,
                ttl_ms, dot_replica, dot_counter, time, expires_at, past, from] = x;
   const auto with_context = has_context && !planted(bug::context_not_sent);
-  const auto with_clock = by_clock && reads(what) && version >= first_with_vouchers;
-  auto flags = (remove && !reads(what) ? flag_remove : 0) | (with_clock ? flag_clock : 0) |
-               (with_context ? flag_context : 0) | (any_time ? flag_any_time : 0) | (fallback ? flag_fallback : 0);
+  const auto with_clock = by_clock && version >= first_with_vouchers;
+  auto flags = (remove ? flag_remove : 0) | (with_context ? flag_context : 0) | (fallback ? flag_fallback : 0) |
+               (reads(what) ? (with_clock ? flag_by_clock : 0) : (any_time ? flag_any_time : 0));
   const auto sent_as = what == kind::outline && version < first_with_outline ? kind::get : what;
   out.u8(static_cast<uint8_t>(static_cast<uint8_t>(sent_as) | (flags & flags_of(what))));
   out.varint(request);
@@ -186,9 +187,9 @@ bool read(byte_reader& in, replica_op& x, uint16_t version) {
   x.what = static_cast<kind>(what);
   if ((head & ~kind_mask & ~flags_of(x.what)) != 0)
     return false;
-  x.any_time = (head & flag_any_time) != 0;
-  x.remove = x.what == kind::put && (head & flag_remove) != 0;
-  x.by_clock = reads(x.what) && (head & flag_clock) != 0;
+  x.any_time = !reads(x.what) && (head & flag_any_time) != 0;
+  x.remove = (head & flag_remove) != 0;
+  x.by_clock = reads(x.what) && (head & flag_by_clock) != 0;
   x.has_context = (head & flag_context) != 0;
   x.fallback = (head & flag_fallback) != 0;
   x.request = in.varint();

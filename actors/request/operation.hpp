@@ -103,8 +103,9 @@ public:
   /// Has to begin anew, or to ask others, by this ring?
   virtual bool is_outdated(const protocol::ring& ring) const { return ring.since_of(partition) > epoch_; }
 
-  /// Which deadline counts: that of a write, or that of a read?
   virtual bool writing() const = 0;
+  /// Which deadline counts: that of a write, or that of a read?
+  virtual bool has_deadline_of_write() const { return writing(); }
   /// Is nothing to come after the reply?
   virtual bool done() const = 0;
   /// Tells answers to what it asks now from those to what it asked before.

@@ -161,7 +161,7 @@ void request_desk::on_request(const std::shared_ptr<reply_sink>& sink, client_re
                      fmt::format("requests of {} MiB wait for their turn on {}", waiting_bytes_ >> 20, env->name));
   if (x->has_primary())
     primary_deadlines_.push_back({now + primary_timeout(env->config), x->id});
-  else if (x->writing())
+  else if (x->has_deadline_of_write())
     write_deadlines_.push_back({now + env->config.write_timeout, x->id});
   else
     read_deadlines_.push_back({now + env->config.read_timeout, x->id});
@@ -342,7 +342,7 @@ void request_desk::pass_deadlines() {
         continue;
       auto& x = *found->second;
       // The read's deadline does not end the write that followed it.
-      if (!x.has_primary() && x.writing() != (queue == &write_deadlines_))
+      if (!x.has_primary() && x.has_deadline_of_write() != (queue == &write_deadlines_))
         continue;
       if (x.has_begun_to_write() && protocol::planted(protocol::bug::deadline_forgotten))
         continue;

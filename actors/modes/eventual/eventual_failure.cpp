@@ -65,7 +65,7 @@ void eventual_operation::reply_failed(errc why, const protocol::shortfall& missi
   }
   case errc::timeout:
     text = fmt::format("{}, {} {} within {} ms{}{}", needed, writing() ? "acknowledged" : "answered", missing.had,
-                       (writing() ? config.write_timeout : config.read_timeout).count(), detail,
+                       (has_deadline_of_write() ? config.write_timeout : config.read_timeout).count(), detail,
                        writing() ? "; outcome unknown" : "");
     break;
   case errc::unknown_outcome:

@@ -34,6 +34,7 @@ public:
   void on_deadline() override;
 
   bool writing() const override { return at_ != stage::reading; }
+  bool has_deadline_of_write() const override { return writing() || looks_for_giver_; }
   bool done() const override { return writing() ? !put_ || put_->done() : !get_ || get_->done(); }
   uint8_t round() const override;
   void explain(explanation::fields& summary) const override;
@@ -51,7 +52,8 @@ protected:
   /// "n2 down, n3 silent"
   std::string missing_nodes(std::vector<node_id> nodes) const;
   void read_again();
-  /// A write that would not read first does so, only to learn which owner answers. Before start().
+  /// A write that would not read first does so, only to learn which owner answers, within its own deadline. Before
+  /// the desk has it.
   void look_for_giver();
   /// Beside what it reads first. They count as values that existed.
   void also_replace(const protocol::dot_clock& writes) {

@@ -28,7 +28,7 @@ void eventual_operation::start_write() {
     put_->go_beyond_any_time();
   if (request.ttl_ms != 0)
     request.expires_at = protocol::expiry_after(room_.env->wall_ms(), std::exchange(request.ttl_ms, 0));
-  if (first)
+  if (first && !looks_for_giver_)
     room_.begin_write(*this);
   put_->start(*this);
 }

@@ -259,9 +259,18 @@ TEST_F(CausalOperationElsewhere, AWriteGoesAtOnceToAnOwnerThatHasJustAnswered) {
   EXPECT_EQ(port.sent[1].second.what, replica_op::kind::put);
 }
 
+TEST_F(CausalOperationElsewhere, AWriteKeepsItsDeadlineThoughItLooksFirst) {
+  ask(client_request::kind::put);
+  pass(milliseconds{500});
+  holds_nothing(0);
+  pass(env->config.write_timeout - milliseconds{500});
+  ASSERT_EQ(port.replies.size(), 1U);
+  EXPECT_EQ(port.replies[0].status, errc::timeout);
+}
+
 TEST_F(CausalOperationElsewhere, AWriteThatNoOwnerAnswersHasNotHappened) {
   ask(client_request::kind::put);
-  pass(env->config.read_timeout);
+  pass(env->config.write_timeout);
   ASSERT_EQ(port.replies.size(), 1U);
   EXPECT_EQ(port.replies[0].status, errc::timeout);
   EXPECT_EQ(port.replies[0].error.find("outcome unknown"), std::string::npos) << port.replies[0].error;

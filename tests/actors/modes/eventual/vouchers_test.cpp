@@ -86,11 +86,13 @@ TEST_F(Vouchers, DoNotCountForAKeyThatIsMissing) {
 TEST_F(Vouchers, AreHardlyAskedForWhileTheyDoNotFit) {
   size_t asked = 0;
   for (int i = 0; i < 1000; ++i) {
+    now += env->config.read_timeout; // The last one is over.
+    desk.on_time(now);
     read();
+    object(11);
     if (!port.sent.at(1).second.by_clock)
       continue;
     ++asked;
-    object(11);
     vouch(13);
   }
   EXPECT_GT(asked, 40U);

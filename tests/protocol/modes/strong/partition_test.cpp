@@ -142,6 +142,8 @@ TEST(StrongPartition, KeepsOnlySoManyRequestsWhileItCannotServe) {
   EXPECT_TRUE(x.take_answers(now).empty());
   auto later = now + std::chrono::seconds{2}; // The other owner may not read any more.
   x.on_ring({{1, 2, self, {self}}, {self}, {self}, self}, later);
+  x.on_sync();
+  x.on_disk(later, {});
   x.run_early(1000, later);
   EXPECT_EQ(x.take_answers(later).size(), partition::early_max);
 }
