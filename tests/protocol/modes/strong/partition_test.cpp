@@ -141,7 +141,7 @@ TEST(StrongPartition, KeepsOnlySoManyRequestsWhileItCannotServe) {
     x.run({0, number}, 1, number, {{{"GET", "k"}}, false, {}}, 1000, now);
   EXPECT_TRUE(x.take_answers(now).empty());
   auto later = now + std::chrono::seconds{2}; // The other owner may not read any more.
-  x.on_ring({{1, 2, self, {self}}, {self}, {self}, self}, later);
+  x.on_ring({{2, 1, self, {self}}, {self}, {self}, self}, later);
   x.on_sync();
   x.on_disk(later, {});
   x.run_early(1000, later);
