@@ -193,23 +193,27 @@ void cached_store::prefetch(const std::vector<store::key_ref>& keys) {
   cache_.prefetch(hashes);
 }
 
-void cached_store::read(const std::vector<store::key_ref>& keys, const visit_fn& visit) {
-  std::vector<const object_cache::entry*> found(keys.size(), nullptr);
+void cached_store::read(const std::vector<store::key_ref>& keys, const visit_fn& visit,
+                        const std::function<bool(size_t)>& spares) {
+  std::vector<std::pair<size_t, const object_cache::entry*>> visited;
+  visited.reserve(keys.size());
   std::vector<store::key_ref> missing;
   for (size_t i = 0; i < keys.size(); ++i) {
     keys_.write(key_, keys[i].vnode, keys[i].key);
     const auto* entry = cache_.find(key_);
-    if (entry != nullptr)
-      found[i] = entry;
-    else
+    if (entry == nullptr && spares && spares(i))
+      continue;
+    visited.emplace_back(i, entry);
+    if (entry == nullptr)
       missing.push_back(keys[i]);
   }
-  hits_ += keys.size() - missing.size();
+  hits_ += visited.size() - missing.size();
   misses_ += missing.size();
   auto read = missing.empty() ? std::vector<store::read_result>{} : below_->get_many(missing);
-  for (size_t i = 0, next = 0; i < keys.size(); ++i) {
-    if (found[i] != nullptr) {
-      visit(i, found[i]->object(), {});
+  size_t next = 0;
+  for (const auto& [i, entry] : visited) {
+    if (entry != nullptr) {
+      visit(i, entry->object(), {});
       continue;
     }
     const auto& result = read[next++];
@@ -224,11 +228,6 @@ void cached_store::read(const std::vector<store::key_ref>& keys, const visit_fn&
     keys_.write(key_, missing[i].vnode, missing[i].key);
     cache_.set(key_, read[i].object ? std::string_view{*read[i].object} : std::string_view{});
   }
-}
-
-bool cached_store::knows(vnode_id vnode, std::string_view key) {
-  keys_.write(key_, vnode, key);
-  return cache_.find(key_) != nullptr;
 }
 
 store::read_result cached_store::get(vnode_id vnode, std::string_view key) {

@@ -46,12 +46,11 @@ public:
 
   /// What a key holds. `object` is empty if there is none; it is valid during the call.
   using visit_fn = std::function<void(size_t i, std::string_view object, const status& what)>;
-  /// Visits the objects of all `keys` in their order.
-  void read(const std::vector<store::key_ref>& keys, const visit_fn& visit);
+  /// Visits the objects of `keys` in their order.
+  /// @param spares asked for each key that is not in memory; true: it is neither read nor visited.
+  void read(const std::vector<store::key_ref>& keys, const visit_fn& visit,
+            const std::function<bool(size_t i)>& spares = {});
   store::read_result get(vnode_id vnode, std::string_view key);
-
-  /// Would read() need nothing of the store?
-  bool knows(vnode_id vnode, std::string_view key);
 
   uint64_t hits() const { return hits_; }
   uint64_t misses() const { return misses_; }

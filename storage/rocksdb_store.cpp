@@ -4,6 +4,7 @@
 #include "storage/reclaimer.hpp"
 #include "storage/rocksdb_batch.hpp"
 #include "storage/rocksdb_open.hpp"
+#include "storage/side_by_side.hpp"
 #include "storage/sync_thread.hpp"
 #include "storage/worker_thread.hpp"
 
@@ -89,7 +90,6 @@ public:
   }
 
   std::vector<read_result> get_many(const std::vector<key_ref>& keys) const override {
-    count_nothing();
     std::vector<std::string> encoded;
     encoded.reserve(keys.size());
     std::vector<rocksdb::Slice> slices;
@@ -100,7 +100,11 @@ public:
     }
     std::vector<rocksdb::PinnableSlice> values(keys.size());
     std::vector<rocksdb::Status> states(keys.size());
-    database_->db->MultiGet(reading_, family(cf_data), keys.size(), slices.data(), values.data(), states.data());
+    readers_.run(keys.size(), [&](size_t from, size_t to) {
+      count_nothing();
+      database_->db->MultiGet(reading_, family(cf_data), to - from, slices.data() + from, values.data() + from,
+                              states.data() + from);
+    });
     std::vector<read_result> result;
     result.reserve(keys.size());
     for (size_t i = 0; i < keys.size(); ++i)
@@ -351,6 +355,7 @@ private:
 
   std::unique_ptr<database> database_;
   rocksdb::ReadOptions reading_; ///< Checksums are verified by default.
+  mutable side_by_side readers_;
   /// The first error of a write or sync. After it nothing is written any more: a failed sync may have dropped what the
   /// kernel held, and a later one would succeed without it.
   std::atomic<bool> failed_{false};

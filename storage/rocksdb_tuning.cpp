@@ -86,7 +86,7 @@ std::vector<rocksdb::ColumnFamilyDescriptor> column_families(const rocksdb_optio
   filtered.filter_policy.reset(rocksdb::NewBloomFilterPolicy(10));
   // Of objects they are whole, and stay while their file is open: to find their pieces was a third of a read.
   filtered.index_type = rocksdb::BlockBasedTableOptions::kBinarySearch;
-  filtered.index_block_restart_interval = 16; // A third of the size, and each step of a search waits for memory.
+  filtered.index_block_restart_interval = 16; // A smaller index: each step of a search waits for memory.
   filtered.metadata_cache_options.unpartitioned_pinning = rocksdb::PinningTier::kAll;
   filtered.metadata_cache_options.partition_pinning = rocksdb::PinningTier::kAll; // Files of older releases.
 

@@ -244,9 +244,9 @@ private:
   void answer_writes(const answer_fn& answer);
   void begin_to_wait(const answer_fn& answer);
   void answer_reads(const answer_fn& answer);
-  void answer_reads(size_t from, size_t to, const answer_fn& answer);
+  void answer_reads(size_t from, size_t to, bool late, const answer_fn& answer);
   bool tells_clock(const read& r) const;
-  bool vouch(const read& r, const answer_fn& answer);
+  std::optional<replica_answer> answer_without_disk(const read& r, bool late);
   replica_answer answer_to(const read& r, std::string_view stored, const storage::status& what);
   std::optional<replica_answer> refuse_as_behind(const read& r) const;
   bool hurried_ = false;

@@ -39,38 +39,52 @@ void shard::answer_reads(const answer_fn& answer) {
   if (!failed_early_.empty()) // Clocks know of writes that the store lacks. The node stops at the next flush.
     return reads_.clear();
   reads_done_ += reads_.size();
-  reads_.erase(std::remove_if(reads_.begin(), reads_.end(), [&](const read& r) { return vouch(r, answer); }),
-               reads_.end());
+  // A read waits for the flush before its own as well. If each may take a third of its time, it is answered or refused
+  // before its deadline, however many come and however slow the disk is.
+  auto until = reads_.size() > reads_at_once ? env_->own_time() + env_->config.read_timeout / 3 : protocol::monotonic{};
   for (size_t from = 0; from < reads_.size(); from += reads_at_once)
-    answer_reads(from, std::min(from + reads_at_once, reads_.size()), answer);
+    answer_reads(from, std::min(from + reads_at_once, reads_.size()), from > 0 && env_->own_time() > until, answer);
   reads_.clear();
 }
 
 /// Not while the clock has writes that reads do not see yet.
 bool shard::tells_clock(const read& r) const { return r.by_clock && !r.seen && !waiting_ && batch_.operations() == 0; }
 
-/// @returns whether the clock was told in place of a digest that would have to come from the disk.
-bool shard::vouch(const read& r, const answer_fn& answer) {
-  if (r.what != replica_op::kind::digest || !tells_clock(r) || objects_.knows(r.at->node.id(), r.key))
-    return false;
+/// For a key that is not in memory: the clock in place of its digest, or a refusal.
+std::optional<replica_answer> shard::answer_without_disk(const read& r, bool late) {
+  auto vouches = r.what == replica_op::kind::digest && tells_clock(r);
+  if (!vouches && !late)
+    return std::nullopt;
   replica_answer a;
   a.request = r.request;
-  a.what = replica_answer::kind::digest;
-  a.clock = r.at->node.clock().hash();
-  ++vouched_;
-  answer(r.source, std::move(a));
-  return true;
+  if (vouches) {
+    a.what = replica_answer::kind::digest;
+    a.clock = r.at->node.clock().hash();
+    ++vouched_;
+  } else {
+    a.status = errc::busy;
+    a.data = fmt::format("the disk of {} is too slow for so many reads; nothing was done", env_->name);
+  }
+  return a;
 }
 
-void shard::answer_reads(size_t from, size_t to, const answer_fn& answer) {
+void shard::answer_reads(size_t from, size_t to, bool late, const answer_fn& answer) {
   std::vector<storage::store::key_ref> keys;
   keys.reserve(to - from);
   for (size_t i = from; i < to; ++i)
     keys.push_back({reads_[i].at->node.id(), reads_[i].key});
-  objects_.read(keys, [&](size_t i, std::string_view stored, const storage::status& what) {
+  auto visit = [&](size_t i, std::string_view stored, const storage::status& what) {
     const auto& r = reads_[from + i];
     answer(r.source, answer_to(r, stored, what));
-  });
+  };
+  auto spares = [&](size_t i) {
+    const auto& r = reads_[from + i];
+    auto a = answer_without_disk(r, late);
+    if (a)
+      answer(r.source, std::move(*a));
+    return a.has_value();
+  };
+  objects_.read(keys, std::ref(visit), std::ref(spares));
 }
 
 /// A session must not go back in time: who lacks what it has seen of the key does not answer.

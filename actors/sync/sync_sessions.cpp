@@ -179,7 +179,7 @@ uint32_t catch_up_bytes(handoff_self self, const sync_session& s, const std::str
   const auto* bucket = self->state.ring->find_bucket(s.vnode.bucket);
   if (bucket == nullptr || bucket->durability == durability::fsync) // One fsync for each page.
     return static_cast<uint32_t>(most);
-  if (is_awaited(self, s.vnode) && self->state.budget.has_advance())
+  if (bucket->has_sessions() && self->state.budget.has_advance())
     return static_cast<uint32_t>(most);
   auto paced = std::max<uint64_t>(pace(self) / handoff_state::pages_per_s, handoff_state::page_bytes_least);
   return static_cast<uint32_t>(std::min<uint64_t>(most, std::max<uint64_t>(paced, 2 * clock.size())));

@@ -4,6 +4,8 @@
 
 #include <xxhash.h>
 
+#include <array>
+
 namespace crema::protocol {
 
 void dot_clock::encode(byte_writer& out) const {
@@ -29,12 +31,16 @@ std::string dot_clock::encode() const {
 }
 
 uint64_t dot_clock::hash() const {
-  constexpr size_t usual_bytes = 63;
-  std::string bytes;
-  bytes.reserve(usual_bytes);
-  byte_writer out(bytes);
-  encode(out);
-  return XXH3_64bits(bytes.data(), bytes.size()) | 1;
+  uint64_t result = 0;
+  auto add = [&result](std::array<uint64_t, 3> numbers) {
+    result = XXH3_64bits_withSeed(numbers.data(), sizeof numbers, result);
+  };
+  for (const auto& known : entries_) {
+    add({known.replica, known.base, known.intervals.size()});
+    for (const auto& x : known.intervals)
+      add({x.first, x.last, 0});
+  }
+  return result | 1;
 }
 
 bool dot_clock::entry::decode(byte_reader& in) {

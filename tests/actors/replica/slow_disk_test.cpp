@@ -1,0 +1,65 @@
+// More reads than the disk can serve before their deadline.
+#include "actors/replica/shard.hpp"
+#include "storage/memory_store.hpp"
+#include "tests/actors/request/desk_fixture.hpp"
+
+#include <map>
+#include <memory>
+#include <string>
+
+namespace crema {
+namespace {
+
+class SlowDisk : public Desk {};
+
+TEST_F(SlowDisk, IsSparedTheReadsThatWouldComeTooLate) {
+  auto slow = std::make_shared<node_env>(*env);
+  slow->own_time = [this] { return now; };
+  std::map<uint64_t, errc> outcomes;
+  shard::answer_fn answer = [&](size_t, const replica_answer& a) {
+    now += a.status == errc::ok ? env->config.read_timeout / 200 : protocol::monotonic{};
+    EXPECT_TRUE(outcomes.emplace(a.request, a.status).second);
+  };
+  shard work{slow, storage::open_memory(storage::make_memory_disk()), 7, 0, 1, {}};
+  work.be_born({{0, 0}}, answer);
+  ASSERT_TRUE(work.flush(answer).ok());
+  auto ask_for = [&](uint64_t request, uint64_t key) {
+    replica_op op;
+    op.what = replica_op::kind::get;
+    op.request = request;
+    op.key = std::to_string(key);
+    work.handle(0, std::move(op), answer);
+  };
+  for (uint64_t i = 0; i < 1000; ++i)
+    ask_for(i, i);
+  ask_for(1000, 0);
+  auto began = now;
+  ASSERT_TRUE(work.flush(answer).ok());
+  EXPECT_LT(now - began, env->config.read_timeout);
+  EXPECT_EQ(outcomes.size(), 1001U);
+  EXPECT_EQ(outcomes.at(0), errc::ok);
+  EXPECT_EQ(outcomes.at(999), errc::busy);
+  EXPECT_EQ(outcomes.at(1000), errc::ok) << "it is in memory by now";
+  ask_for(1001, 999);
+  ASSERT_TRUE(work.flush(answer).ok());
+  EXPECT_EQ(outcomes.at(1001), errc::ok);
+}
+
+TEST_F(SlowDisk, MakesTheClientHearBusyIfNoQuorumIsLeft) {
+  for (uint32_t i = 0; i < 3; ++i)
+    up(i);
+  ask(1, client_request::kind::get);
+  for (size_t i = 0; i < 2; ++i) {
+    EXPECT_TRUE(port.replies[1].empty());
+    replica_answer a;
+    a.request = port.sent.at(i).second.request;
+    a.status = errc::busy;
+    a.data = "its disk is too slow";
+    desk.on_answer(port.sent.at(i).first, std::move(a), now);
+  }
+  EXPECT_EQ(only_reply(1).status, errc::busy);
+  EXPECT_EQ(only_reply(1).error, "its disk is too slow");
+}
+
+} // namespace
+} // namespace crema
