@@ -8,8 +8,8 @@ import time
 
 import steady
 import tables
-from measure import cpu_seconds, verdict
-from strong import Row
+from measure import verdict
+from strong import Row, cpu_of
 
 TIMES = 3
 THROUGHPUT_MIN = 0.9  # Of the best.
@@ -22,13 +22,12 @@ def times(row: Row) -> str:
 
 def measure(options: argparse.Namespace) -> dict[str, Row]:
     with tables.started() as cluster, concurrent.futures.ThreadPoolExecutor() as pool:
-        def cpu() -> float:
-            return sum(float(cpu_seconds(pid)) for pid in steady.pids(cluster))
+        pids = steady.pids(cluster)
 
         def load(*words: object) -> Row:
-            before = cpu()
+            before = cpu_of(pids)
             row = steady.load(steady.ports(cluster), "--keys", options.keys, *words, tolerated=("BUSY", "TIMEOUT"))
-            return {**row, "per_cpu_second": (row["requests"] - row["BUSY"] - row["TIMEOUT"]) / (cpu() - before)}
+            return {**row, "per_cpu_second": (row["requests"] - row["BUSY"] - row["TIMEOUT"]) / (cpu_of(pids) - before)}
 
         def with_pipelines() -> Row:
             """For half as long as the overload: files are sorted now and then, and a short run may miss that."""

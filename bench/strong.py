@@ -55,13 +55,15 @@ def medians(runs: dict[tuple[str, str], list[Row]]) -> dict[tuple[str, str], Row
     return {at: {name: statistics.median(row[name] for row in rows) for name in rows[0]} for at, rows in runs.items()}
 
 
+def cpu_of(pids: list[int]) -> float:
+    return sum(float(cpu_seconds(pid)) for pid in pids)
+
+
 def measured(pids: list[int], requests: int, run: Callable[[], Row]) -> Row:
-    def cpu() -> float:
-        return sum(float(cpu_seconds(pid)) for pid in pids)
-    before = cpu()
+    before = cpu_of(pids)
     row = run()
     wait_until_idle(pids)
-    return {**row, "cpu_us": 1e6 * (cpu() - before) / requests}
+    return {**row, "cpu_us": 1e6 * (cpu_of(pids) - before) / requests}
 
 
 def grpc_message(fields: list[bytes]) -> bytes:

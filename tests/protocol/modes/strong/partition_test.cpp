@@ -57,13 +57,19 @@ TEST(StrongPartition, GetsACopyOfWhatMostOwnersHoldWhereADiskHasChangedSomething
   }
 }
 
-TEST(StrongPartition, AnswersNothingThatWasWrittenAfterItsSyncBegan) {
-  constexpr node_id self{0};
-  constexpr std::chrono::seconds now{1};
+class LonePrimary : public testing::Test {
+protected:
+  void lead() { x.on_ring({{1, 1, self, {self}}, {self}, {self}, self}, now); }
+
+  static constexpr node_id self{0};
+  static constexpr std::chrono::seconds now{1};
   memory_log_store store;
   node_leases leases{self, lease_times{}, 1, now};
   partition x{self, leases, store, {}, true, {}};
-  x.on_ring({{1, 1, self, {self}}, {self}, {self}, self}, now);
+};
+
+TEST_F(LonePrimary, AnswersNothingThatWasWrittenAfterItsSyncBegan) {
+  lead();
   for (uint64_t number = 1; number <= 3; ++number) {
     x.on_sync();
     x.run({0, number}, 1, number, {{{"INCR", "k"}}, false, {}}, 1000, now);
@@ -76,13 +82,8 @@ TEST(StrongPartition, AnswersNothingThatWasWrittenAfterItsSyncBegan) {
   }
 }
 
-TEST(StrongPartition, ShowsAtOnceWhatIsCommittedAndNothingElse) {
-  constexpr node_id self{0};
-  constexpr std::chrono::seconds now{1};
-  memory_log_store store;
-  node_leases leases{self, lease_times{}, 1, now};
-  partition x{self, leases, store, {}, true, {}};
-  x.on_ring({{1, 1, self, {self}}, {self}, {self}, self}, now);
+TEST_F(LonePrimary, ShowsAtOnceWhatIsCommittedAndNothingElse) {
+  lead();
   auto shown = [&](const char* key, uint64_t now_ms = 1000) {
     auto reply = x.look_as_primary({{{"GET", key}}, false, {}}, now_ms, now);
     return reply ? reply->text : "waits";
@@ -107,13 +108,8 @@ TEST(StrongPartition, ShowsAtOnceWhatIsCommittedAndNothingElse) {
   EXPECT_EQ(shown("brief", 60'000), "waits") << "it would be gone, and come back";
 }
 
-TEST(StrongPartition, GivesALargeReplyAgainFromItsLog) {
-  constexpr node_id self{0};
-  constexpr std::chrono::seconds now{1};
-  memory_log_store store;
-  node_leases leases{self, lease_times{}, 1, now};
-  partition x{self, leases, store, {}, true, {}};
-  x.on_ring({{1, 1, self, {self}}, {self}, {self}, self}, now);
+TEST_F(LonePrimary, GivesALargeReplyAgainFromItsLog) {
+  lead();
   auto ask = [&](uint64_t number, const arguments& command) {
     x.run({0, number}, 1, number, {{command}, false, {}}, 1000, now);
     x.collect();
@@ -130,12 +126,7 @@ TEST(StrongPartition, GivesALargeReplyAgainFromItsLog) {
   EXPECT_EQ(ask(3, {"GETDEL", "k"}), "");
 }
 
-TEST(StrongPartition, KeepsOnlySoManyRequestsWhileItCannotServe) {
-  constexpr node_id self{0};
-  constexpr std::chrono::seconds now{1};
-  memory_log_store store;
-  node_leases leases{self, lease_times{}, 1, now};
-  partition x{self, leases, store, {}, true, {}};
+TEST_F(LonePrimary, KeepsOnlySoManyRequestsWhileItCannotServe) {
   x.on_ring({{1, 1, self, {self, node_id{1}}}, {self, node_id{1}}, {self, node_id{1}}, self}, now);
   for (uint64_t number = 1; number <= 2 * partition::early_max; ++number)
     x.run({0, number}, 1, number, {{{"GET", "k"}}, false, {}}, 1000, now);
@@ -148,14 +139,9 @@ TEST(StrongPartition, KeepsOnlySoManyRequestsWhileItCannotServe) {
   EXPECT_EQ(x.take_answers(later).size(), partition::early_max);
 }
 
-TEST(StrongPartition, RemovesWhatHasExpiredThoughNobodyAsks) {
-  constexpr node_id self{0};
-  constexpr std::chrono::seconds now{1};
+TEST_F(LonePrimary, RemovesWhatHasExpiredThoughNobodyAsks) {
   auto nobody = [](node_id, const log_message&) {};
-  memory_log_store store;
-  node_leases leases{self, lease_times{}, 1, now};
-  partition x{self, leases, store, {}, true, {}};
-  x.on_ring({{1, 1, self, {self}}, {self}, {self}, self}, now);
+  lead();
   x.run({0, 1}, 1, 1, {{{"SET", "k", "v", "PX", "500"}}, false, {}}, 1000, now);
   x.collect();
   x.on_written(now, nobody);
