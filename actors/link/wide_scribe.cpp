@@ -93,6 +93,16 @@ void wide_scribe::configure_read(caf::io::receive_policy::config config) {
     });
 }
 
+/// CAF drops the wish to join the loop and the wish to leave it if they come in one step of the broker. Then nobody
+/// tells the stream that it has left, and it would keep this scribe and its socket for ever.
+void wide_scribe::remove_from_loop() {
+  stream_.passivate();
+  if ((stream_.eventbf() & caf::io::network::input_mask) != 0)
+    return;
+  flush(); // The loop keeps it until the end of the turn.
+  stream_.removed_from_loop(caf::io::network::operation::read);
+}
+
 void wide_scribe::graceful_shutdown() {
   send();
   stream_.graceful_shutdown();

@@ -54,7 +54,7 @@ public:
   std::string addr() const override;
   uint16_t port() const override;
   void add_to_loop() override { stream_.activate(this); }
-  void remove_from_loop() override { stream_.passivate(); }
+  void remove_from_loop() override;
 
 private:
   struct stream final : caf::io::network::stream_impl<wide_reads> {
