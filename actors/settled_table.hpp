@@ -5,9 +5,10 @@
 #include "protocol/data/past.hpp"
 #include "protocol/sync/settled_writes.hpp"
 
+#include <boost/unordered/unordered_flat_map.hpp>
+
 #include <algorithm>
 #include <mutex>
-#include <unordered_map>
 #include <utility>
 
 namespace crema {
@@ -48,7 +49,7 @@ public:
 
 private:
   static constexpr uint32_t turns = 16; // Then it forgets what it noted before the last ones: time says so by now.
-  using clocks = std::unordered_map<vnode_id, protocol::dot_clock>;
+  using clocks = boost::unordered_flat_map<vnode_id, protocol::dot_clock, std::hash<vnode_id>>;
 
   mutable std::mutex mutex_;
   protocol::settled_writes known_;

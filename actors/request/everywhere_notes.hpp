@@ -6,15 +6,16 @@
 #include "protocol/data/vnode_clocks.hpp"
 #include "protocol/ring/ring.hpp"
 
+#include <algorithm>
 #include <map>
-#include <unordered_map>
 #include <utility>
+#include <vector>
 
 namespace crema {
 
 class everywhere_notes {
 public:
-  void add(vnode_id vnode, const dot& write) { notes_[vnode].add(write); }
+  void add(vnode_id vnode, const dot& write) { notes_.emplace_back(vnode, write); }
   bool empty() const { return notes_.empty(); }
   /// What was true of other owners.
   void clear() { notes_.clear(); }
@@ -24,6 +25,7 @@ public:
   void tell(const protocol::ring& ring, Shards shards_of, Send send) {
     if (notes_.empty())
       return;
+    std::sort(notes_.begin(), notes_.end());
     std::map<size_t, std::map<size_t, replica_op>> by_shards; // Most nodes have the same number.
     for (const auto& member : ring.members) {
       size_t shards = shards_of(member.id);
@@ -41,7 +43,11 @@ public:
 private:
   std::map<size_t, replica_op> cut_for(size_t shards) const {
     std::map<size_t, replica_op> ops;
-    for (const auto& [vnode, writes] : notes_) {
+    for (auto note = notes_.begin(); note != notes_.end();) {
+      auto vnode = note->first;
+      protocol::dot_clock writes;
+      for (; note != notes_.end() && note->first == vnode; ++note)
+        writes.add(note->second);
       auto& op = ops[vnode.partition % shards];
       op.what = replica_op::kind::everywhere;
       op.partition = vnode.partition;
@@ -50,7 +56,7 @@ private:
     return ops;
   }
 
-  std::unordered_map<vnode_id, protocol::dot_clock> notes_;
+  std::vector<std::pair<vnode_id, dot>> notes_;
 };
 
 } // namespace crema
