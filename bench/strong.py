@@ -144,6 +144,13 @@ def gather_primaries(cluster: harness.Cluster, options: argparse.Namespace) -> N
     harness.wait_until(followed, 120, "primaries where the clients are")
 
 
+def warm_up(cluster: harness.Cluster, options: argparse.Namespace) -> None:
+    """A primary caches a key when it first reads it. An eventual bucket has all of them in memory by now."""
+    for db in range(1, len(BUCKETS)):
+        for_all_keys(cluster, options, db, lambda key: ("GET", b"key:%012d" % key))
+        for_all_keys(cluster, options, db, lambda key: ("INCR", b"counter:%012d" % key))
+
+
 def measure(cluster: harness.Cluster, options: argparse.Namespace) -> dict[str, Row]:
     runs: dict[tuple[str, str], list[Row]] = {}
     etcd = None
@@ -153,6 +160,7 @@ def measure(cluster: harness.Cluster, options: argparse.Namespace) -> dict[str, 
                 etcd = Etcd(directory, options.value_bytes)
             if not options.spread:
                 gather_primaries(cluster, options)
+            warm_up(cluster, options)
             for command, bucket, row in turns(cluster, etcd, options):
                 runs.setdefault((command, bucket), []).append(row)
         finally:
@@ -181,10 +189,13 @@ def three_nodes() -> harness.Cluster:
     return harness.Cluster(3, buckets=buckets(), partitions=256)
 
 
+def for_all_keys(cluster: harness.Cluster, options: argparse.Namespace, db: int, command: Callable[[int], tuple[object, ...]]) -> None:
+    with resp.Client(next(iter(cluster)).port, timeout=60) as client:
+        client.call("SELECT", db)
+        for start in range(0, options.keys, 1000):
+            client.pipeline([command(key) for key in range(start, min(start + 1000, options.keys))])
+
+
 def fill(cluster: harness.Cluster, options: argparse.Namespace, buckets: int = len(BUCKETS)) -> None:
     for db in range(buckets):
-        with resp.Client(next(iter(cluster)).port, timeout=60) as client:
-            client.call("SELECT", db)
-            for start in range(0, options.keys, 1000):
-                client.pipeline([("SET", b"key:%012d" % key, b"x" * options.value_bytes)
-                                 for key in range(start, min(start + 1000, options.keys))])
+        for_all_keys(cluster, options, db, lambda key: ("SET", b"key:%012d" % key, b"x" * options.value_bytes))
