@@ -6,9 +6,10 @@
 
 namespace crema::protocol {
 
-/// Has the processor load all of it side by side.
+/// Has the processor load all of it side by side. Named "prefetch", it would be called by Boost's flat maps of
+/// this namespace's types in place of their own.
 template <class T>
-void prefetch(const T& x) {
+void prefetch_whole(const T& x) {
   constexpr size_t line_bytes = 64;
   for (size_t at = 0; at < sizeof(T); at += line_bytes)
     __builtin_prefetch(reinterpret_cast<const char*>(&x) + at);

@@ -148,7 +148,7 @@ bool strong_rules::needs_fsync(const held& x) const {
 
 void strong_rules::expect(const replica_op& op) const {
   if (auto found = by_id_.find(op.vnode()); found != by_id_.end())
-    protocol::prefetch(*found->second);
+    protocol::prefetch_whole(*found->second);
 }
 
 void strong_rules::handle(size_t source, replica_op& op, held_vnode* /*at*/, const answer_fn& answer) {
@@ -159,7 +159,7 @@ void strong_rules::handle(size_t source, replica_op& op, held_vnode* /*at*/, con
   if (found == by_id_.end() || !found->second->partition->leads())
     return room_.refuse(source, op, errc::not_owner,
                         fmt::format("{} is not the primary of partition {}", env.name, op.partition), answer);
-  protocol::prefetch(*found->second->partition->leader());
+  protocol::prefetch_whole(*found->second->partition->leader());
   if (op.what != replica_op::kind::run)
     return room_.refuse(source, op, errc::unknown_version, "strong buckets know no such operation", answer);
   auto request = protocol::strong::decode_request(op.data);
@@ -291,7 +291,7 @@ void strong_rules::on_message(node_id from, const log_message& m, const answer_f
   auto found = by_id_.find(m.vnode);
   if (found == by_id_.end() || !named_)
     return;
-  protocol::prefetch(*found->second);
+  protocol::prefetch_whole(*found->second);
   // Only for this partition's sake: to write for each of thousands would take the square of their number.
   if (found->second->store.has_unwritten() && found->second->partition->reads_for(from, m))
     room_.write_now(answer);
