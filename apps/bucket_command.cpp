@@ -138,13 +138,17 @@ void add_bucket_command(const add_ctl_command& add, const std::shared_ptr<ctl_op
   command->add_option("NAME", options->changes, "The bucket, and what it is to be: FIELD=VALUE ...");
   command->add_flag("--yes", options->yes, "drop: do not ask");
   command->footer(
-      "Fields, as in the configuration file: n, r, w, sloppy, durability, read_repair; of a new one also db, "
-      "conflict and mode; of one with mode=strong: n, durability, transactions.\nWhat is left out stays as it is; of a "
-      "new one: n=3 (or as many as there are nodes), r and w a "
-      "majority of n, the lowest\nfree db. r and w follow n if they were a majority of it. Another n adds or removes "
-      "copies, as a job (crema ctl jobs);\nthe bucket is used meanwhile.\nExamples:\n  crema ctl bucket create carts "
-      "conflict=siblings\n  crema ctl bucket create shop mode=strong transactions=bucket\n  crema ctl bucket set carts "
-      "n=5 w=4 r=2\n  crema ctl bucket drop carts");
+      "Fields, as in the configuration file: n, r, w, sloppy, durability, read_repair; of a new one also db, conflict\n"
+      "and mode (eventual, causal or strong); of a strong one: n, durability, transactions.\n"
+      "What is left out stays as it is; of a new one: n=3 (or as many as there are nodes), r and w a majority of n\n"
+      "(1 in a causal bucket), the lowest free db. r and w follow n if they were as usual for it. Another n adds or\n"
+      "removes copies, as a job (crema ctl jobs); the bucket is used meanwhile.\n"
+      "Examples:\n"
+      "  crema ctl bucket create carts conflict=siblings\n"
+      "  crema ctl bucket create feed mode=causal\n"
+      "  crema ctl bucket create shop mode=strong transactions=bucket\n"
+      "  crema ctl bucket set carts n=5 w=4 r=2\n"
+      "  crema ctl bucket drop carts");
 }
 
 } // namespace crema::cli

@@ -85,7 +85,7 @@ std::vector<std::string> bucket_warnings(const ring& now, const ring& after) {
     auto had = before == nullptr ? quorums{} : numbers_to_be(now, *before);
     if (before != nullptr && wanted == had)
       continue;
-    if (wanted.r + wanted.w <= wanted.n)
+    if (wanted.r + wanted.w <= wanted.n && !b.has_sessions()) // Sessions miss nothing with any quorum.
       result.push_back("bucket " + b.name + ": r + w is not above n: reads may miss what was acknowledged");
     if (before == nullptr || wanted.n == had.n)
       continue;

@@ -115,6 +115,8 @@ TEST_F(BucketChanges, WarnsOfWhatIsLostAndOfWhatReadsMayMiss) {
             "bucket carts is dropped with all that is in it, at once and for good");
   auto warnings = plan(set_bucket{"default", numbers({}, 1, 1)}).warnings;
   EXPECT_EQ(warnings.back(), "bucket default: r + w is not above n: reads may miss what was acknowledged");
+  EXPECT_EQ(plan(create_bucket{"feed", {}, conflict_rule::lww, {}, bucket_mode::causal}).warnings,
+            std::vector<std::string>{});
 }
 
 TEST_F(BucketChanges, AddsCopiesAsAJob) {
