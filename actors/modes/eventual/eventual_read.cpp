@@ -23,7 +23,7 @@ void eventual_operation::start_read() {
   auto repair = request.repair.value_or(bucket->read_repair);
   foreground_ = repair == protocol::read_repair::foreground;
   get_.emplace(bucket->conflict, nodes_, room_.peers.reachable(nodes_), *required, *of_owners,
-               room_.gets % ask_all_every == 0, repair, room_.peers.awaited().among(nodes_));
+               looks_for_giver_ || room_.gets % ask_all_every == 0, repair, room_.peers.awaited().among(nodes_));
   auto compares = *required == n || foreground_ || log; // What each owner really holds is wanted.
   vouchers_.reset();
   if (*required > 1 && !compares && counts_.vouched.is_worth_trying())
@@ -62,7 +62,11 @@ void eventual_operation::send_get(node_id to) {
   ask_for(to, request.reads_values() ? replica_op::kind::get : replica_op::kind::outline, vouchers_.has_value());
 }
 
-void eventual_operation::send_digest(node_id to) { ask_for(to, replica_op::kind::digest, vouchers_.has_value()); }
+void eventual_operation::send_digest(node_id to) {
+  if (looks_for_giver_) // The first answer is to be enough, whoever gives it.
+    return send_get(to);
+  ask_for(to, replica_op::kind::digest, vouchers_.has_value());
+}
 
 void eventual_operation::judge_vouchers() {
   while (auto x = vouchers_ ? vouchers_->next() : std::nullopt) {

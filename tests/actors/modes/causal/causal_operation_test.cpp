@@ -233,9 +233,7 @@ protected:
 
 TEST_F(CausalOperationElsewhere, AWriteGoesToTheOneOwnerThatAnswers) {
   ask(client_request::kind::put, 5);
-  while (port.sent.size() < 3 && port.replies.empty())
-    pass(milliseconds{10});
-  ASSERT_EQ(port.sent.size(), 3U);
+  ASSERT_EQ(port.sent.size(), 3U) << "nobody who is silent is waited for";
   for (const auto& [to, op] : port.sent) {
     EXPECT_FALSE(op.writes()) << "who is silent would leave the outcome unknown";
     EXPECT_EQ(op.context, protocol::dot_clock{}.encode()) << "it need not have what the session has seen";
