@@ -92,7 +92,7 @@ using handoff_messages =
             foreground_load, // From coordinators: what clients feel; the background gives way.
             repair_wanted,   // From coordinators: read repair. repair_done to those that wait.
             vnode_query,     // -> vnode_standings
-            peer_linked, peer_unlinked, peer_time, ring_published,
+            peer_linked, peer_unlinked, peer_liveness, peer_time, ring_published,
             sync_point_query, repair_query, // -> their callbacks
             stats_request,                  // -> stats
             resume_session, tick, stop_request>;
@@ -165,6 +165,7 @@ struct handoff_memory {
   protocol::known_directories directories;
   protocol::restored_data restored;     ///< When an older copy was put in its place.
   protocol::restored_data all_restored; ///< The same of all members at once.
+  uint64_t founding = 0;                ///< sync_planner::founding(), if it was ever known.
   timestamp newest = 0;                 ///< No write that is here is later.
   std::string error;                    ///< Not empty: something cannot be read.
 };

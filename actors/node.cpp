@@ -199,6 +199,7 @@ caf::behavior node(node_self self, env_ptr env, node_options options) {
         auto& p = peer_of(self, x.node);
         set_up(self, p, x.up && p.linked);
         p.why = x.why;
+        self->send(self->state.handoff, x);
         if (self->state.drained)
           tell_drained(self);
         tell_reach(self);

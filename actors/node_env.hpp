@@ -17,6 +17,7 @@
 #include <spdlog/logger.h>
 
 #include <algorithm>
+#include <atomic>
 #include <chrono>
 #include <functional>
 #include <map>
@@ -75,6 +76,8 @@ struct node_env {
   std::function<std::chrono::nanoseconds()> own_time;
   std::shared_ptr<lease_table> leases = std::make_shared<lease_table>();
   std::shared_ptr<settled_table> settled = std::make_shared<settled_table>();
+  /// sync_planner::founding(), from the moment it is known.
+  std::shared_ptr<std::atomic<uint64_t>> founding = std::make_shared<std::atomic<uint64_t>>(0);
   std::shared_ptr<node_clock> clock; ///< Null: the clocks of the members are not compared.
   std::shared_ptr<spdlog::logger> log;
   /// A client of another node has published something. May be empty.

@@ -303,6 +303,7 @@ int serve(const config::cluster_config& file, const config::cluster_config& conf
   gateway_options.fault_of_script = fault_of_script;
   gateway_options.cluster_ms = [env] { return env->wall_ms(); };
   gateway_options.settle = [env](protocol::past& seen) { env->settled->settle(seen); };
+  gateway_options.founding = [env] { return env->founding->load(); };
   gateway_options.restored = [env] { return env->settled->get().restored; };
   if (config.limits.gateway_threads == 0)
     gateway_options.loops = threads.for_clients();

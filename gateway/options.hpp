@@ -105,6 +105,7 @@ struct options {
   /// Forgets what all owners have, of what a session has seen. From any thread. Unset: it remembers everything.
   std::function<void(protocol::past&)> settle;
   std::function<protocol::restored_data()> restored; ///< When the data of the whole cluster was put back. Unset: never.
+  std::function<uint64_t()> founding;                ///< protocol::causal::issuer::founding. Unset: not known.
   std::function<uint64_t()> wall_clock_ms;           ///< Since 1970. Unset: the system's clock.
   std::function<uint64_t()> steady_us;               ///< Times commands. Unset: the system's steady clock.
   std::function<uint64_t()> cluster_ms;              ///< The same for TTL, as the members agree. Unset: wall_clock_ms.

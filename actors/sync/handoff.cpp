@@ -2,7 +2,7 @@
 // the planner turn the difference into tasks (docs/protocol.md, "Sync").
 //
 //   tick ──▶ report_request to the shards ──▶ shard_report, once on disk ──▶ sync_state to peers, plan, tasks
-//   sync_state from a peer ──▶ mirror; plan and tasks at once only if a vnode waits for its peers
+//   sync_state from a peer ──▶ mirror; plan and tasks at once only if a vnode waits, or the peer is just back
 #include "actors/sync/handoff_state.hpp"
 #include "protocol/planted.hpp"
 
@@ -119,6 +119,7 @@ void on_report(handoff_self self, shard_report& report) {
   if (--st.reports_due > 0)
     return;
   st.planner->set_directories(st.directories_due);
+  note_founding(self);
   for (auto& [node, p] : st.peers)
     p.answers = p.asked_before;
   st.epoch_told = st.epoch_due;
@@ -172,6 +173,7 @@ void on_state(handoff_self self, const sync_state& x) {
   if (x.directory != 0) {
     st.planner->set_peer_directories(x.from, {x.directory, x.directories_met});
     note_directory(self, x.from, x.directory);
+    note_founding(self);
   }
   if (x.latest != 0) {
     st.planner->set_peer_time(x.from, x.latest, x.wall_ms, x.answers, x.epoch);
@@ -179,9 +181,20 @@ void on_state(handoff_self self, const sync_state& x) {
     st.heard[x.from] = self->clock().now();
   }
   // What a peer has and we lack is mostly under way to us; what is still lacking after the next report is not. Only
-  // who is new, or waits for others, has no time to lose.
-  if (x.full || st.planner->incomplete() > 0)
+  // who is new or back, or waits for others, has no time to lose.
+  if (x.full || self->clock().now() < p.just_back_until || st.planner->incomplete() > 0)
     act(self);
+}
+
+/// No write was sent to a peer while it was down, and perhaps none came from it. The two directions of a connection go
+/// on at different times, so what it has may be told a round later.
+void on_liveness(handoff_self self, const peer_liveness& x) {
+  auto& st = self->state;
+  auto found = st.peers.find(x.node);
+  if (!x.up || found == st.peers.end())
+    return;
+  found->second.just_back_until = self->clock().now() + 2 * st.env->config.sync.interval;
+  ask_for_reports(self);
 }
 
 /// What clients have felt since the last round decides how fast the background goes on.
@@ -236,6 +249,7 @@ caf::behavior handoff(handoff_self self, const env_ptr& env, std::vector<caf::ac
   note_restored(self, memory.restored, memory.newest);
   st.all_restored = memory.all_restored;
   env->settled->take({0, st.all_restored});
+  *env->founding = memory.founding;
   st.directories = std::move(memory.directories);
   schedule_scrub(self);
   st.ticked = st.missed_since = self->clock().now();
@@ -277,6 +291,7 @@ caf::behavior handoff(handoff_self self, const env_ptr& env, std::vector<caf::ac
         self->state.planner->unlinked(x.node);
         stop_waiting_for(self, x.node);
       },
+      [self](const peer_liveness& x) { on_liveness(self, x); },
       [self](const peer_time& x) { self->state.times[x.node] = x.time; },
       [self](const ring_published& x) {
         auto& s = self->state;

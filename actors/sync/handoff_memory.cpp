@@ -9,6 +9,7 @@ namespace {
 
 /// Names beside handoff_state::scrub_number.
 constexpr const char* directory_number = "directory";
+constexpr const char* founding_number = "founding";
 constexpr const char* restored_newest_number = "restored-newest";
 constexpr const char* restored_when_number = "restored-when";
 constexpr const char* all_restored_newest_number = "all-restored-newest";
@@ -30,6 +31,15 @@ void note_directory(handoff_self self, node_id node, uint64_t directory) {
     return;
   keep(self, met_number(node), directory);
   ask_for_reports(self); // Births wait until it is known to be met.
+}
+
+void note_founding(handoff_self self) {
+  auto& known = *self->state.env->founding;
+  if (known != 0)
+    return;
+  known = self->state.planner->founding();
+  if (known != 0)
+    keep(self, founding_number, known);
 }
 
 /// @param newest that the copy may hold. An unclean end does not make it another one: then the first counts.
@@ -95,6 +105,7 @@ handoff_memory load_handoff_memory(const storage::store& store, const protocol::
   };
   memory.scrubbed_ms = load(handoff_state::scrub_number);
   memory.directories.own = load(directory_number).value_or(0);
+  memory.founding = load(founding_number).value_or(0);
   memory.restored = {load(restored_newest_number).value_or(0), load(restored_when_number).value_or(0)};
   memory.all_restored = {load(all_restored_newest_number).value_or(0), load(all_restored_when_number).value_or(0)};
   for (size_t i = 0; auto bound = load(fmt::format("time/{}", i)); ++i) // Of each shard there was.

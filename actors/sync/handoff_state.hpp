@@ -61,6 +61,7 @@ struct handoff_state {
     std::optional<caf::actor_clock::time_point> stuck; // When a page of it was last waited for for long.
     uint32_t bearable = protocol::sync_budget::whole;  // What its clients bear of background work.
     std::optional<caf::actor_clock::time_point> moved; // When it last said that it does some.
+    caf::actor_clock::time_point just_back_until;      // What it tells is fetched at once.
   };
   std::map<node_id, caf::actor_clock::time_point> heard; // When each last told what it has.
   std::map<node_id, int64_t> times;                      // Of each one's clock, as last heard.
@@ -176,6 +177,8 @@ uint64_t pace(handoff_self self);
 void keep(handoff_self self, std::string name, uint64_t number);
 /// Keeps which directory a node has, if it is the first one of it.
 void note_directory(handoff_self self, node_id node, uint64_t directory);
+/// Keeps what tells the cluster from others, once the planner knows it.
+void note_founding(handoff_self self);
 void note_restored(handoff_self self, protocol::restored_data before, timestamp newest);
 protocol::restored_data note_all_restored(handoff_self self, const protocol::restored_data& found);
 /// Counts what was moved. @returns how long to wait before moving more.

@@ -180,6 +180,7 @@ void world::impl::start(size_t n) {
   };
   x.clock = env->clock = std::make_shared<node_clock>([this, n] { return wall_micros(n); }, steady);
   x.settled = env->settled;
+  x.founding = env->founding;
   env->wall_micros = [clock = env->clock] { return clock->now(); };
   env->own_time = [this, rate = own_rate(n)] { return sim_time{now().count() / 1000 * rate}; };
   env->log = std::make_shared<spdlog::logger>(

@@ -39,6 +39,7 @@ struct workload::impl {
     uint64_t burst_left = 0;
     std::map<key_ref, dot_clock> contexts; // The last one seen of a key; may be stale by the time it is used.
     protocol::causal::session session;     // Moves with it.
+    uint64_t founding = 0;                 // Of its tokens.
     uint64_t life = 0;                     // Grows with every connection: replies on old ones are of no interest.
   };
   using next_fn = std::function<void(const client_reply*)>; // Null: no answer (lost, refused, or patience ended).
@@ -180,13 +181,24 @@ struct workload::impl {
     return {r.bucket, protocol::partition_of(r.key, w.cluster().partitions)};
   }
 
+  /// By a token of the last node that could tell its cluster from others.
+  void carry_session(client& c) const {
+    std::string why;
+    auto here = w.founding(c.node);
+    auto token = c.session.token({"simulated", 0, c.founding});
+    if (auto resumed = protocol::causal::session::resume({"simulated", 0, here}, token, why))
+      c.session = std::move(*resumed);
+    else
+      w.report({"token refused", "a token of this cluster is said to be " + why, w.now()});
+    c.founding = here != 0 ? here : c.founding;
+  }
+
   /// As the gateway does (client_session.hpp). The connection may be a new one: then a token has brought the session.
   void take_session(client& c, client_request& r) const {
     if (!in_session(r))
       return;
-    std::string why;
     if (c.random.one_in(8)) {
-      c.session = *protocol::causal::session::resume({"simulated"}, c.session.token({"simulated"}), why);
+      carry_session(c);
       r.seen.pause_ms = r.what == kind::get ? 8 : 0; // As a part of an MGET whose keys keep changing.
     }
     auto& seen = c.session.seen();

@@ -502,6 +502,7 @@ void world::settle(size_t node, protocol::past& seen) const {
     x.settled->settle(seen);
 }
 
+uint64_t world::founding(size_t node) const { return running(node) ? impl_->nodes[node].founding->load() : 0; }
 bool world::time_is_agreed(size_t node) const { return running(node) && impl_->nodes[node].clock->is_agreed(); }
 
 std::string world::impl::ask(size_t n,

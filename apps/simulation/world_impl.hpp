@@ -34,6 +34,7 @@ struct world::impl final : network_host {
     std::map<size_t, node_id> linked; // Under which id peers were told to it.
     std::shared_ptr<node_clock> clock; // Since its last start.
     std::shared_ptr<settled_table> settled;
+    std::shared_ptr<const std::atomic<uint64_t>> founding;
     int64_t wall_offset_micros = 0;
     int64_t drift_ppm = 0;
     sim_time drift_since{};

@@ -8,6 +8,14 @@
 
 namespace crema::gateway::resp {
 
+namespace {
+
+protocol::causal::issuer issuer_of(const options& opts) {
+  return {opts.cluster, opts.origin, opts.founding ? opts.founding() : 0};
+}
+
+} // namespace
+
 void client_session::prepare(client_request& request, place at, uint32_t partitions, bool alone) {
   auto& past = seen_.seen();
   request.seen.latest = seen_.latest();
@@ -114,7 +122,7 @@ void tell_seen(key_query& query, client_session& session, const environment& env
 
 std::string token_of(client_session& session, environment& env) {
   env.settle(session.seen().seen());
-  auto token = session.seen().token({env.opts().cluster, env.opts().origin});
+  auto token = session.seen().token(issuer_of(env.opts()));
   ++env.tokens;
   env.token_bytes += token.size();
   return token;
@@ -122,7 +130,7 @@ std::string token_of(client_session& session, environment& env) {
 
 resumed_session resume_session(const environment& env, std::string_view token) {
   resumed_session result;
-  result.session = protocol::causal::session::resume({env.opts().cluster, env.opts().origin}, token, result.why);
+  result.session = protocol::causal::session::resume(issuer_of(env.opts()), token, result.why);
   if (!result.session)
     return result;
   const auto& view = env.view();

@@ -21,7 +21,7 @@ struct peer_unlinked {
   std::string why;
 };
 
-/// Gossiper -> node, coordinators.
+/// Gossiper -> node, coordinators; node -> handoff.
 struct peer_liveness {
   node_id node{};
   bool up = false;

@@ -209,6 +209,20 @@ bool sync_planner::is_new_member(node_id node) const {
   return own != 0 && met > ring_->members.size() / 2;
 }
 
+/// The directory of the first member, while all have the ones that they began with. The disk that was lost last is
+/// remembered by somebody, unless he has left.
+uint64_t sync_planner::founding() const {
+  if (!ring_->removed.empty())
+    return 0;
+  for (const auto& witness : ring_->members) {
+    const auto& first = known_by(witness.id).first;
+    for (const auto& m : ring_->members)
+      if (auto met = first.find(m.id); met == first.end() || met->second != known_by(m.id).own)
+        return 0;
+  }
+  return known_by(ring_->members.front().id).own;
+}
+
 const known_directories& sync_planner::known_by(node_id node) const {
   static const known_directories nothing;
   auto peer = peers_.find(node);

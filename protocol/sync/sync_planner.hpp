@@ -256,6 +256,9 @@ public:
   /// The data directories that members have told they have, over links that are there, and this node's.
   std::map<node_id, uint64_t> directories() const;
   const std::map<node_id, uint64_t>& first_met() const { return directories_.first; }
+  /// What tells this cluster from others that were founded from the same file (docs/causal.md, "Tokens"). Whoever gets
+  /// a number, at whatever time, gets the same. 0: it cannot be told, or not yet.
+  uint64_t founding() const;
   /// The owners that have all they should and can be asked, this node perhaps among them; in ring order.
   std::vector<node_id> complete_owners(vnode_id vnode) const;
   /// Vnodes that this node owns.

@@ -218,6 +218,59 @@ class Causal(ClusterCase):
         self.assertEqual([fault for reader in readers for fault in reader.faults], [])
         self.assertGreater(min(author.posts for author in authors), 10)
 
+    def test_sessions_notice_nothing_of_members_that_come_and_go(self):
+        cluster = self.cluster(3, buckets=BUCKETS)
+        nodes, stays = list(cluster), cluster["n3"]
+        authors = [Author(nodes, author) for author in range(3)]
+        readers = [Reader(nodes, 3, seed) for seed in range(4)]
+
+        def change(*words):
+            wait_until(lambda: stays.ctl("plan", *words).returncode == 0 and stays.ctl("commit").returncode == 0, 30 * SLOWNESS,
+                       "the change is agreed")
+            self.assertEqual(stays.ctl("jobs", "--watch", timeout=120).returncode, 0)
+            before = [list(reader.seen) for reader in readers]
+            wait_until(lambda: all(now > then + 5 for reader, seen in zip(readers, before) for now, then in zip(reader.seen, seen)),
+                       30 * SLOWNESS, "all read new posts of all")
+        try:
+            newcomers = [cluster.newcomer(name, stays).start() for name in ("n4", "n5")]
+            change("join", "n4", "+", "join", "n5")
+            nodes[:2] = newcomers
+            change("leave", "n1", "+", "leave", "n2")
+        finally:
+            for user in readers + authors:
+                user.stop()
+        self.assertEqual([fault for reader in readers for fault in reader.faults], [])
+        self.assertEqual(sum(reader.waits for reader in readers), 0)
+
+    def test_clusters_of_one_file_refuse_each_others_tokens_and_lost_disks_make_no_other_cluster(self):
+        cluster, twin = (self.cluster(3, buckets=BUCKETS) for _ in range(2))
+
+        def token():
+            with cluster["n1"].client(db=FEED) as client:
+                self.assertEqual(client.call("SET", "k", "v"), "OK")
+                return client.call("KV.SESSION", "TOKEN")
+
+        def refused_by(node, text):
+            return "made by another cluster" in node.ask("KV.SESSION", "RESUME", text, db=FEED)
+        wait_until(lambda: all(refused_by(node, token()) for node in twin), 10 * SLOWNESS, "the twin refuses it")
+        old = wait_until(lambda: (text := token()) and refused_by(twin["n1"], text) and text, 10 * SLOWNESS, "and this one")
+        twin["n2"].kill()
+        twin["n1"].terminate()
+        twin["n1"].start().wait_ready()
+        self.assertTrue(refused_by(twin["n1"], old), "also while a member is away")
+        twin.stop()
+        for node in list(cluster) * 2:  # Then nobody remembers any of the first disks.
+            node.kill()
+            shutil.rmtree(node.entry["data_dir"])
+            node.start()
+            cluster.wait_ready()
+            wait_until(lambda: node.status()["counters"]["vnodes_incomplete"] == 0, 30 * SLOWNESS, "it is filled")
+            self.assertEqual([other.ask("KV.SESSION", "RESUME", old, db=FEED) for other in cluster], ["OK"] * 3)
+        cluster.stop()
+        shutil.rmtree(cluster.directory / "data")
+        cluster.start()
+        wait_until(lambda: all(refused_by(node, old) for node in cluster), 10 * SLOWNESS, "who begins anew refuses it")
+
     def test_a_token_that_knows_more_than_restored_data_is_told_so(self):
         cluster = self.cluster(3, buckets=BUCKETS)
         self.assertEqual(cluster["n1"].ask("SET", "k", "before", db=FEED), "OK")

@@ -14,7 +14,13 @@ namespace {
 
 constexpr std::string_view prefix = "cs1";
 
-uint64_t hash_of(const issuer& x) { return XXH3_64bits_withSeed(x.cluster.data(), x.cluster.size(), x.origin); }
+/// A token has these bits of the founding, and the others of a hash of name and origin.
+constexpr uint64_t founding_bits = 0xFFFFFFFF;
+
+uint64_t mark_of(const issuer& x) {
+  auto hash = XXH3_64bits_withSeed(x.cluster.data(), x.cluster.size(), x.origin);
+  return (hash & ~founding_bits) | (x.founding & founding_bits);
+}
 
 } // namespace
 
@@ -34,7 +40,7 @@ void session::take(timestamp time, std::string_view encoded_past) {
 std::string session::token(const issuer& by) const {
   std::string bytes;
   byte_writer out(bytes);
-  out.u64(hash_of(by));
+  out.u64(mark_of(by));
   out.u64(latest_);
   out.raw(seen_.encode());
   return seal(prefix, std::move(bytes));
@@ -53,8 +59,13 @@ std::optional<session> session::resume(const issuer& by, std::string_view token,
     why = "malformed";
     return std::nullopt;
   }
-  if (made_by != hash_of(by)) {
+  auto own = mark_of(by);
+  if ((made_by & ~founding_bits) != (own & ~founding_bits)) {
     why = "made by another cluster";
+    return std::nullopt;
+  }
+  if (made_by != own && (made_by & founding_bits) != 0 && (own & founding_bits) != 0) {
+    why = "made by another cluster of this name, or before all its data was removed";
     return std::nullopt;
   }
   result.seen_ = std::move(*seen);

@@ -13,7 +13,8 @@ namespace crema::protocol::causal {
 /// Whose tokens they are.
 struct issuer {
   std::string_view cluster;
-  uint64_t origin = 0; ///< Tells clusters of one name apart (ring::origin).
+  uint64_t origin = 0;   ///< Tells clusters of one name apart (ring::origin),
+  uint64_t founding = 0; ///< and those of one origin (sync_planner::founding). 0: not known, so it is not compared.
 };
 
 class session {

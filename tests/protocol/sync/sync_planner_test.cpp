@@ -810,6 +810,26 @@ TEST_F(OnAFallback, CountsWhatNoOwnerIsKnownToHave) {
   EXPECT_EQ(planner.only_on_fallbacks(), 2U) << "it is down, and has them";
 }
 
+TEST_F(SyncPlanner, KnowsTheFoundingOnlyWhileAllHaveTheirFirstDirectories) {
+  const std::map<node_id, uint64_t> first{{a, 5}, {b, 6}, {c, 7}, {d, 8}};
+  sync_planner fresh{a, make_ring()};
+  fresh.set_directories({5, first});
+  fresh.set_peer_directories(b, {6, first});
+  fresh.set_peer_directories(c, {7, first});
+  EXPECT_EQ(fresh.founding(), 0U) << "d may remember other directories";
+  fresh.set_peer_directories(d, {8, {{d, 8}}});
+  EXPECT_EQ(fresh.founding(), 0U) << "d may forget what it has met";
+  fresh.set_peer_directories(d, {8, first});
+  EXPECT_EQ(fresh.founding(), 5U);
+  fresh.set_peer_directories(d, {9, {{d, 9}}});
+  EXPECT_EQ(fresh.founding(), 0U) << "d has lost its disk, and a may have lost one before";
+  auto without_d = *make_ring();
+  without_d.members.pop_back();
+  without_d.removed.push_back({d, "n3", 9});
+  fresh.on_ring(std::make_shared<const ring>(without_d));
+  EXPECT_EQ(fresh.founding(), 0U) << "who has left may have been the last to remember";
+}
+
 // Seed 869 of the simulator: a node that had been restarted told that another had a new directory, the one it had met
 // first, and a member that had lost its disk, or only had the name of one before it, was to be known by the wrong one.
 TEST_F(SyncPlanner, TellsTheFirstDirectoryOfNobodyWhomTheRingNames) {

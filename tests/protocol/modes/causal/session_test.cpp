@@ -23,6 +23,18 @@ TEST(Session, IsCarriedByItsToken) {
   EXPECT_FALSE(session{}.token({"shop"}).empty());
 }
 
+TEST(Session, ComparesFoundingsOnlyWhereBothAreKnown) {
+  std::string why;
+  auto takes = [&why](uint64_t made_with, uint64_t taken_with) {
+    return session::resume({"shop", 7, taken_with}, with_a_write().token({"shop", 7, made_with}), why).has_value();
+  };
+  EXPECT_TRUE(takes(1, 1));
+  EXPECT_TRUE(takes(0, 1));
+  EXPECT_TRUE(takes(1, 0));
+  EXPECT_FALSE(takes(1, 2));
+  EXPECT_EQ(why, "made by another cluster of this name, or before all its data was removed");
+}
+
 TEST(Session, RefusesTokensThatAreDamagedOrForeignByName) {
   auto token = with_a_write().token({"shop"});
   auto why_not = [](const std::string& text) {

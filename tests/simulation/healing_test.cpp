@@ -1,0 +1,60 @@
+// After a cut, owners fetch what they have missed as soon as they hear each other, not with their next round.
+#include "tests/simulation/small_worlds.hpp"
+
+namespace crema::simulation {
+namespace {
+
+using std::chrono::milliseconds;
+
+struct causal_world : world {
+  static options with_sessions() {
+    auto o = three_nodes(conflict_rule::lww);
+    auto& bucket = o.cluster.buckets.front();
+    bucket.mode = *protocol::mode_named("causal");
+    bucket.r = bucket.w = 1;
+    bucket.sloppy = false;
+    return o;
+  }
+  causal_world() : world(with_sessions()) { run(milliseconds{3000}); }
+  void run(sim_time time) { EXPECT_TRUE(run_until(now() + time)); }
+  void put(size_t node, const std::string& key) {
+    client_request r;
+    r.what = client_request::kind::put;
+    r.key = key;
+    r.value = "v";
+    EXPECT_TRUE(submit(
+        node, r, [](const client_reply& x) { EXPECT_EQ(x.status, errc::ok) << x.error; }, [] {}));
+  }
+  size_t keys_of(size_t node) const {
+    size_t count = 0;
+    auto one_more = [&count](std::string_view, std::string_view) { return ++count > 0; };
+    for (partition_id p = 0; p < cluster().partitions; ++p)
+      EXPECT_TRUE(store(node)->scan({0, p}, {}, one_more).ok());
+    return count;
+  }
+};
+
+TEST(Healing, DoesNotWaitForTheNextRound) {
+  causal_world w;
+  size_t written = 0;
+  // Connections outlive these cuts. Each ends at another moment of a round.
+  for (auto lasts : {1600, 1700, 2500, 2800, 3100, 3400}) {
+    for (size_t other : {0, 1}) {
+      w.cut(2, other);
+      w.cut(other, 2);
+    }
+    w.run(milliseconds{lasts});
+    for (size_t node = 0; node < 3; ++node)
+      w.put(node, std::to_string(written++));
+    w.run(milliseconds{20});
+    ASSERT_LT(w.keys_of(2), written);
+    w.heal_all();
+    w.run(milliseconds{200});
+    for (size_t node = 0; node < 3; ++node)
+      EXPECT_EQ(w.keys_of(node), written) << "n" << node + 1 << " after a cut of " << lasts << " ms";
+    w.run(milliseconds{2000});
+  }
+}
+
+} // namespace
+} // namespace crema::simulation
