@@ -63,6 +63,7 @@ public:
     if (page_.status != errc::ok)
       return fail(page_.status, std::move(page_.error));
     std::sort(page_.keys.begin(), page_.keys.end());
+    std::sort(page_.versions.begin(), page_.versions.end(), [](const auto& a, const auto& b) { return a.key < b.key; });
     query_.answer(std::move(page_));
   }
 

@@ -207,6 +207,10 @@ void check_listings(const evidence& e, const model& m, const std::vector<listed_
         out.push_back({"serves again after faults", "keys are not listed: " + page.told.error, page.completed});
       continue;
     }
+    auto by_key = [](const key_page::version& a, const key_page::version& b) { return a.key < b.key; };
+    if (!std::is_sorted(page.told.keys.begin(), page.told.keys.end()) ||
+        !std::is_sorted(page.told.versions.begin(), page.told.versions.end(), by_key))
+      out.push_back({"keys are listed in order", "a page is not in the order of its keys", page.completed});
     operation read;
     read.node = page.node;
     read.request.bucket = page.asked.bucket;

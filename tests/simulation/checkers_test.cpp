@@ -28,6 +28,20 @@ TEST_F(Checkers, HaveNothingToSayOfSiblingsThatWork) {
   EXPECT_EQ(finding(), "");
 }
 
+TEST_F(Checkers, FindAPageThatIsOutOfOrder) {
+  findings out;
+  auto e = all();
+  model m{e, out};
+  listed_page page;
+  page.told.versions = {{"a", 1, false}, {"b", 1, false}};
+  check_listings(e, m, {page}, out);
+  EXPECT_TRUE(out.empty());
+  std::swap(page.told.versions[0], page.told.versions[1]);
+  check_listings(e, m, {page}, out);
+  ASSERT_EQ(out.size(), 1U);
+  EXPECT_EQ(out[0].checker, "keys are listed in order");
+}
+
 TEST_F(Checkers, FindAValueNobodyWrote) {
   put(0, 1, "c0-1");
   auto r = read(0, {1});
