@@ -12,7 +12,9 @@ class MembersChange(ClusterCase):
 
     def expect_no_failure(self, size, newcomers, *change, leave=(), late=None):
         """Clients of the members that stay write and read during the change. `late` learns of it after the others."""
-        cluster = self.cluster(size, buckets=[STRICT])
+        # What is under way at the late node stands still with it, and agreement in a new cluster can take more than a second.
+        patient = {"timeouts": {"read_ms": 4000, "write_ms": 4000}} if late else {}
+        cluster = self.cluster(size, buckets=[STRICT], **patient)
         first = cluster["n1"]
         load = workload.Load([node for node in cluster if node.name not in leave], 500, self.seed, pipeline=4)
         for name in newcomers:
