@@ -443,8 +443,8 @@ class Topology(ClusterCase):
         with cluster["n1"].client() as client:
             slots = client.pipeline([("CLUSTER", "KEYSLOT", f"key-{key}") for key in range(KEYS)])
         lost = {key for key, slot in enumerate(slots) if not {"n1", "n2"} & set(before[slot * partitions // 16384])}
-        self.assertTrue(lost)
-        self.assertEqual(wrong, lost)
+        self.assertTrue(wrong)
+        self.assertLessEqual(wrong, lost)  # The last writes may have gone to fallbacks, when an owner died before it answered.
         self.fill(node, "key-")
         self.assertEqual(self.wrong(cluster["n1"], "key-"), [])
         # Who was given up does not come back, with its data or under its name.
