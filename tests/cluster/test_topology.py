@@ -5,9 +5,11 @@ import os
 import re
 import shutil
 import subprocess
+import time
 
 import resp
 import workload
+from copies import says_level
 from harness import BINARY, SLOWNESS, ClusterCase, wait_until
 
 KEYS = 2_000
@@ -415,6 +417,8 @@ class Topology(ClusterCase):
     def test_a_lost_majority_is_given_up_and_the_rest_goes_on(self):
         cluster = self.cluster(5)
         self.fill(cluster["n1"], "key-")
+        filled = time.monotonic()
+        wait_until(lambda: all(says_level(node, filled) for node in cluster), CHANGE, "all owners have their keys, and nobody else")
         before = self.topology(cluster["n1"])["owners"]
         for name in ("n5", "n4", "n3"):
             cluster[name].kill()
@@ -443,8 +447,8 @@ class Topology(ClusterCase):
         with cluster["n1"].client() as client:
             slots = client.pipeline([("CLUSTER", "KEYSLOT", f"key-{key}") for key in range(KEYS)])
         lost = {key for key, slot in enumerate(slots) if not {"n1", "n2"} & set(before[slot * partitions // 16384])}
-        self.assertTrue(wrong)
-        self.assertLessEqual(wrong, lost)  # The last writes may have gone to fallbacks, when an owner died before it answered.
+        self.assertTrue(lost)
+        self.assertEqual(wrong, lost)
         self.fill(node, "key-")
         self.assertEqual(self.wrong(cluster["n1"], "key-"), [])
         # Who was given up does not come back, with its data or under its name.
