@@ -6,7 +6,7 @@ namespace {
 
 using std::chrono::milliseconds;
 
-struct causal_world : world {
+struct causal_world : small_world {
   static options with_sessions() {
     auto o = three_nodes(conflict_rule::lww);
     auto& bucket = o.cluster.buckets.front();
@@ -15,8 +15,7 @@ struct causal_world : world {
     bucket.sloppy = false;
     return o;
   }
-  causal_world() : world(with_sessions()) { run(milliseconds{3000}); }
-  void run(sim_time time) { EXPECT_TRUE(run_until(now() + time)); }
+  causal_world() : small_world(with_sessions()) { run(milliseconds{3000}); }
   void put(size_t node, const std::string& key) {
     client_request r;
     r.what = client_request::kind::put;
@@ -24,13 +23,6 @@ struct causal_world : world {
     r.value = "v";
     EXPECT_TRUE(submit(
         node, r, [](const client_reply& x) { EXPECT_EQ(x.status, errc::ok) << x.error; }, [] {}));
-  }
-  size_t keys_of(size_t node) const {
-    size_t count = 0;
-    auto one_more = [&count](std::string_view, std::string_view) { return ++count > 0; };
-    for (partition_id p = 0; p < cluster().partitions; ++p)
-      EXPECT_TRUE(store(node)->scan({0, p}, {}, one_more).ok());
-    return count;
   }
 };
 
@@ -47,11 +39,11 @@ TEST(Healing, DoesNotWaitForTheNextRound) {
     for (size_t node = 0; node < 3; ++node)
       w.put(node, std::to_string(written++));
     w.run(milliseconds{20});
-    ASSERT_LT(w.keys_of(2), written);
+    ASSERT_LT(keys_of(w, 2), written);
     w.heal_all();
     w.run(milliseconds{200});
     for (size_t node = 0; node < 3; ++node)
-      EXPECT_EQ(w.keys_of(node), written) << "n" << node + 1 << " after a cut of " << lasts << " ms";
+      EXPECT_EQ(keys_of(w, node), written) << "n" << node + 1 << " after a cut of " << lasts << " ms";
     w.run(milliseconds{2000});
   }
 }

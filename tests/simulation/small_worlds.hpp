@@ -30,7 +30,21 @@ inline world::options three_nodes(conflict_rule rule) {
   return o;
 }
 
-struct strong_world : world {
+/// Those of the first bucket in a node's store.
+inline size_t keys_of(const world& w, size_t node) {
+  size_t count = 0;
+  auto one_more = [&count](std::string_view, std::string_view) { return ++count > 0; };
+  for (partition_id p = 0; p < w.cluster().partitions; ++p)
+    EXPECT_TRUE(w.store(node)->scan({0, p}, {}, one_more).ok());
+  return count;
+}
+
+struct small_world : world {
+  using world::world;
+  void run(sim_time time) { EXPECT_TRUE(run_until(now() + time)); }
+};
+
+struct strong_world : small_world {
   static options with_one_partition() {
     auto o = three_nodes(conflict_rule::lww);
     auto& bucket = o.cluster.buckets.front();
@@ -41,8 +55,7 @@ struct strong_world : world {
     o.coordinators = 1; // Each has permissions to read of its own.
     return o;
   }
-  strong_world() : world(with_one_partition()) { run(std::chrono::seconds{6}); }
-  void run(sim_time time) { EXPECT_TRUE(run_until(now() + time)); }
+  strong_world() : small_world(with_one_partition()) { run(std::chrono::seconds{6}); }
   /// The text of the reply, once it has come.
   std::shared_ptr<std::string> ask(size_t node, const std::vector<std::string_view>& args) {
     client_request r;

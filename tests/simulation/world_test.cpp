@@ -1,5 +1,5 @@
 // The verbs of the simulated world do what they say: what a node is like after each of its faults.
-#include "apps/simulation/world.hpp"
+#include "tests/simulation/small_worlds.hpp"
 
 #include <gtest/gtest.h>
 
@@ -66,18 +66,6 @@ protected:
     return w.submit(
         node, r, [status](const client_reply& reply) { *status = reply.status; }, [] {});
   }
-  size_t keys_of(size_t node) {
-    size_t count = 0;
-    for (partition_id p = 0; p < 8; ++p)
-      EXPECT_TRUE(w.store(node)
-                      ->scan({0, p}, {},
-                             [&](std::string_view, std::string_view) {
-                               ++count;
-                               return true;
-                             })
-                      .ok());
-    return count;
-  }
   /// Under which replica ids has the node named writes?
   size_t ids_of(size_t node) const {
     std::set<replica_id> ids;
@@ -100,7 +88,7 @@ TEST_F(World, AnOrderlyStopAnswersWhatIsUnderWayAndTurnsNewClientsAway) {
   EXPECT_EQ(*under_way, errc::ok);
   EXPECT_FALSE(w.running(0));
   EXPECT_EQ(w.unsynced_batches(0), 0U);
-  EXPECT_EQ(keys_of(0), 1U);
+  EXPECT_EQ(keys_of(w, 0), 1U);
 }
 
 TEST_F(World, ANodeKeepsItsReplicaIdAfterAProcessCrashAndAfterAnOrderlyStopButNotAfterAMachineCrash) {
@@ -127,13 +115,13 @@ TEST_F(World, AMachineCrashKeepsAPrefixOfWhatWasNotSynced) {
   w.slow_disk(0, milliseconds{60'000}); // The background sync does not come in time.
   for (const auto* key : {"a", "b", "c", "d"})
     ASSERT_EQ(put(0, key), errc::ok);
-  ASSERT_EQ(keys_of(0), 4U);
+  ASSERT_EQ(keys_of(w, 0), 4U);
   ASSERT_GE(w.unsynced_batches(0), 4U);
   w.crash_machine(0, 3);
-  EXPECT_EQ(keys_of(0), 3U);
+  EXPECT_EQ(keys_of(w, 0), 3U);
   w.start(0);
   w.crash_machine(0, 0);
-  EXPECT_EQ(keys_of(0), 3U) << "what a start finds is on disk";
+  EXPECT_EQ(keys_of(w, 0), 3U) << "what a start finds is on disk";
 }
 
 TEST_F(World, AFullDiskKillsTheNodeAndKeepsItFromStartingUntilThereIsSpace) {
@@ -297,7 +285,7 @@ TEST_F(WorldOfMixedVersions, IsUpgradedNodeByNodeAndBack) {
         EXPECT_EQ(get(node, "of " + std::to_string((node + 1) % 3)), 1U);
     }
   for (size_t node = 0; node < 3; ++node)
-    EXPECT_EQ(keys_of(node), 3U);
+    EXPECT_EQ(keys_of(w, node), 3U);
 }
 
 /// Four members, and one that may join.
