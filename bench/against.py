@@ -1,7 +1,7 @@
 """How this build compares with another binary (`scripts/bench --against BINARY`): CPU per operation over all nodes, and latency.
 
 Two clusters of three nodes take turns, case by case, in one run. Clients are spread over all nodes, as real ones are, or they
-are all on one node.
+are all on one node. A ratio is the median of those of all turns: the machine's speed drifts between them.
 """
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from typing import NamedTuple
 
 import harness  # type: ignore[import]
 from measure import redis_benchmark
-from strong import Row, measured
+from strong import Row, measured, shuffled
 
 COLUMNS = (("cpu_us", "CPU us", 1), ("throughput", "per s", 0), ("p50_ms", "p50 ms", 2), ("p99_ms", "p99 ms", 2))
 
@@ -48,7 +48,7 @@ def measure(clusters: dict[str, harness.Cluster], options: argparse.Namespace) -
     runs: dict[Case, dict[str, list[Row]]] = {case: {name: [] for name in clusters} for case in CASES}
     for _ in range(options.rounds):
         for case, rows in runs.items():
-            for name, cluster in clusters.items():
+            for name, cluster in shuffled(clusters.items()):
                 rows[name].append(run(cluster, case, options))
                 print(".", end="", file=sys.stderr, flush=True)
     print(file=sys.stderr)
@@ -56,12 +56,14 @@ def measure(clusters: dict[str, harness.Cluster], options: argparse.Namespace) -
     for case, rows in runs.items():
         result[str(case)] = {name: {field: statistics.median(row[field] for row in all_rows) for field in all_rows[0]}
                              for name, all_rows in rows.items()}
-        show(case, result[str(case)])
+        show(case, result[str(case)], rows)
     return result
 
 
-def show(case: Case, medians: dict[str, Row]) -> None:
+def show(case: Case, medians: dict[str, Row], turns: dict[str, list[Row]]) -> None:
+    def ratio(name: str) -> float:
+        return float(statistics.median(b[name] / a[name] for a, b in zip(*turns.values())))
     other, this = medians.values()
-    cells = (f"{title} {other[name]:>8,.{digits}f} -> {this[name]:>8,.{digits}f} ({this[name] / other[name]:.2f})"
+    cells = (f"{title} {other[name]:>8,.{digits}f} -> {this[name]:>8,.{digits}f} ({ratio(name):.2f})"
              for name, title, digits in COLUMNS)
     print(f"{case} {'   '.join(cells)}")

@@ -36,7 +36,8 @@ def measure(cluster: harness.Cluster, options: argparse.Namespace) -> dict[str, 
     runs: dict[tuple[str, str], list[Row]] = {}
 
     def ask(db: int, command: str, words: list[str]) -> Row:
-        row: Row = redis_benchmark(port, command, options.requests, options, options.clients, words=["--dbnum", str(db), *words])
+        row: Row = redis_benchmark(port, command, options.requests, options, options.clients, options.pipeline,
+                                   words=["--dbnum", str(db), *words])
         return row
     for _ in range(options.rounds):
         for command, words in COMMANDS.items():
