@@ -366,7 +366,7 @@ std::vector<size_t> world::owners(bucket_id bucket, const std::string& key) cons
   std::vector<size_t> result;
   const auto& ring = newest_ring();
   if (const auto* b = ring.find_bucket(bucket); b != nullptr)
-    for (auto id : ring.owners_of(protocol::partition_of(key, ring.partitions()), b->n))
+    for (auto id : ring.owners_of(b->partition_of(key, ring.partitions()), b->n))
       result.push_back(index_of(id));
   return result;
 }

@@ -1,4 +1,4 @@
-// Three simulated nodes with one bucket, for tests that make their faults by hand.
+// A few simulated nodes with one bucket, for tests that make their faults by hand.
 #pragma once
 
 #include "apps/simulation/world.hpp"
@@ -42,6 +42,31 @@ inline size_t keys_of(const world& w, size_t node) {
 struct small_world : world {
   using world::world;
   void run(sim_time time) { EXPECT_TRUE(run_until(now() + time)); }
+
+  /// @returns what the node says, or said: it may die meanwhile.
+  std::string order(size_t node, topology_order what) {
+    auto told = std::make_shared<std::string>();
+    world::order(node, std::move(what), [told](const std::string& json) { *told = json; });
+    run_until(now() + std::chrono::seconds{1});
+    return *told;
+  }
+  void commit(size_t node, protocol::topology_change change) {
+    using kind = topology_order::kind;
+    EXPECT_EQ(order(node, {kind::plan, {std::move(change)}, {}}).find("error"), std::string::npos);
+    EXPECT_EQ(order(node, {kind::commit, {}, {}}).find("error"), std::string::npos);
+  }
+  bool settled() const {
+    const auto& ring = newest_ring();
+    return !ring.job && !ring.joint() && ring.former.empty();
+  }
+  void wait_until_settled() {
+    for (int i = 0; i < 60 && !settled(); ++i)
+      run(std::chrono::seconds{1});
+    ASSERT_TRUE(settled());
+    run(std::chrono::seconds{2});
+    for (size_t n = 0; n < nodes(); ++n)
+      EXPECT_TRUE(!member(n) || epoch(n) == newest_ring().epoch) << n;
+  }
 };
 
 struct strong_world : small_world {
@@ -55,7 +80,7 @@ struct strong_world : small_world {
     o.coordinators = 1; // Each has permissions to read of its own.
     return o;
   }
-  strong_world() : small_world(with_one_partition()) { run(std::chrono::seconds{6}); }
+  explicit strong_world(options o = with_one_partition()) : small_world(std::move(o)) { run(std::chrono::seconds{6}); }
   /// The text of the reply, once it has come.
   std::shared_ptr<std::string> ask(size_t node, const std::vector<std::string_view>& args) {
     client_request r;

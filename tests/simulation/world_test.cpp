@@ -75,7 +75,7 @@ protected:
     return ids.size();
   }
 
-  world w;
+  small_world w;
 };
 
 TEST_F(World, AnOrderlyStopAnswersWhatIsUnderWayAndTurnsNewClientsAway) {
@@ -303,40 +303,17 @@ protected:
     b.r = b.w = copies / 2 + 1;
     return o;
   }
-  /// @returns what the node says, or said: it may die meanwhile.
-  std::string order(size_t node, topology_order what) {
-    auto told = std::make_shared<std::string>();
-    w.order(node, std::move(what), [told](const std::string& json) { *told = json; });
-    w.run_until(w.now() + seconds{1});
-    return *told;
-  }
-  void commit(size_t node, protocol::topology_change change) {
-    EXPECT_EQ(order(node, {kind::plan, {std::move(change)}, {}}).find("error"), std::string::npos);
-    EXPECT_EQ(order(node, {kind::commit, {}, {}}).find("error"), std::string::npos);
-  }
-  bool settled() const {
-    const auto& ring = w.newest_ring();
-    return !ring.job && !ring.joint() && ring.former.empty();
-  }
-  void wait_until_settled() {
-    for (int i = 0; i < 60 && !settled(); ++i)
-      run(seconds{1});
-    ASSERT_TRUE(settled());
-    run(seconds{2});
-    for (size_t n = 0; n < w.nodes(); ++n)
-      EXPECT_TRUE(!w.member(n) || w.epoch(n) == w.newest_ring().epoch) << n;
-  }
 };
 
 TEST_F(WorldWithASpare, StartsItOnceARingNamesIt) {
   ASSERT_EQ(put(0, "k"), errc::ok);
   w.start(spare);
   EXPECT_FALSE(w.running(spare)) << "nobody has heard of it";
-  commit(0, protocol::join_node{w.newcomer(spare)});
+  w.commit(0, protocol::join_node{w.newcomer(spare)});
   EXPECT_TRUE(w.member(spare));
   w.start(spare);
   EXPECT_TRUE(w.running(spare));
-  wait_until_settled();
+  w.wait_until_settled();
   EXPECT_EQ(get(spare, "k"), 1U);
   EXPECT_EQ(put(spare, "l"), errc::ok);
   EXPECT_EQ(w.rings().size(), 4U) << "as configured, joint, with former owners, settled";
@@ -355,7 +332,7 @@ TEST_F(WorldOfTwo, WhoHasLeftStartsAgainIfItMayBeTheOnlyOneThatKnows) {
       if (n == leaving && w.newest_ring().members.size() == 1)
         w.cut(leaving, staying);
     });
-    commit(staying, protocol::leave_node{"n" + std::to_string(leaving + 1)});
+    w.commit(staying, protocol::leave_node{"n" + std::to_string(leaving + 1)});
     for (int i = 0; i < 60 && w.member(leaving); ++i)
       run(milliseconds{500});
     w.on_ring({});
@@ -376,24 +353,24 @@ TEST_F(WorldOfTwo, WhoHasLeftStartsAgainIfItMayBeTheOnlyOneThatKnows) {
     w.start(leaving);
     EXPECT_FALSE(w.running(leaving));
     w.retire(leaving);
-    commit(staying, protocol::join_node{w.newcomer(leaving)});
+    w.commit(staying, protocol::join_node{w.newcomer(leaving)});
     w.start(leaving);
-    wait_until_settled();
+    w.wait_until_settled();
   }
 }
 
 TEST_F(WorldWithASpare, OneThatLeftComesBackAsAnotherUnderItsName) {
   ASSERT_EQ(put(0, "k"), errc::ok);
-  commit(1, protocol::leave_node{"n4"});
-  wait_until_settled();
+  w.commit(1, protocol::leave_node{"n4"});
+  w.wait_until_settled();
   EXPECT_FALSE(w.member(3));
   EXPECT_TRUE(w.running(3)) << "its process is somebody's to stop";
   w.retire(3);
   w.start(3);
   EXPECT_FALSE(w.running(3));
-  commit(1, protocol::join_node{w.newcomer(3)});
+  w.commit(1, protocol::join_node{w.newcomer(3)});
   w.start(3);
-  wait_until_settled();
+  w.wait_until_settled();
   ASSERT_TRUE(w.member(3));
   auto id = w.newest_ring().find("n4")->id;
   EXPECT_NE(id, node_id{3});
@@ -432,7 +409,7 @@ protected:
 };
 
 TEST_F(WorldOfBuckets, AreUsedOnAllNodesOnceTheyAreCreatedAndGoneOnceTheyAreDropped) {
-  commit(0, late());
+  w.commit(0, late());
   auto bucket = id();
   ASSERT_EQ(find_bucket(w.cluster(), bucket)->name, "late#1024");
   for (size_t n = 0; n < 4; ++n)
@@ -440,7 +417,7 @@ TEST_F(WorldOfBuckets, AreUsedOnAllNodesOnceTheyAreCreatedAndGoneOnceTheyAreDrop
   EXPECT_EQ(w.owners(bucket, "k").size(), 3U);
   EXPECT_EQ(w.ownerships(bucket, "k").front().since, sim_time{}) << "nobody else has ever had it";
   EXPECT_EQ(disks_with(bucket), 3U);
-  commit(1, protocol::drop_bucket{"late"});
+  w.commit(1, protocol::drop_bucket{"late"});
   for (size_t n = 0; n < 4; ++n)
     EXPECT_EQ(put_to(n, bucket), errc::not_owner) << n;
   EXPECT_EQ(w.owners(bucket, "k").size(), 0U);
@@ -450,14 +427,14 @@ TEST_F(WorldOfBuckets, AreUsedOnAllNodesOnceTheyAreCreatedAndGoneOnceTheyAreDrop
 }
 
 TEST_F(WorldOfBuckets, AreDroppedByWhoWasAwayAlsoIfThereIsAnotherOfThatName) {
-  commit(0, late());
+  w.commit(0, late());
   auto bucket = id();
   ASSERT_EQ(put_to(0, bucket), errc::ok);
   auto away = w.owners(bucket, "k").back();
   auto at = (away + 1) % 4;
   w.crash_process(away);
-  commit(at, protocol::drop_bucket{"late"});
-  commit(at, late());
+  w.commit(at, protocol::drop_bucket{"late"});
+  w.commit(at, late());
   EXPECT_NE(id(), bucket);
   EXPECT_EQ(find_bucket(w.cluster(), id())->name, "late#1025");
   EXPECT_EQ(disks_with(bucket), 1U) << "that of the one who is away";
@@ -474,7 +451,7 @@ TEST_F(WorldOfBuckets, AreDroppedByWhoWasAwayAlsoIfThereIsAnotherOfThatName) {
 }
 
 TEST_F(WorldOfBuckets, WhoDiesBetweenTheRingAndTheDropDropsWhenItStarts) {
-  commit(0, late());
+  w.commit(0, late());
   auto bucket = id();
   ASSERT_EQ(put_to(0, bucket), errc::ok);
   auto owner = w.owners(bucket, "k").back();
@@ -483,7 +460,7 @@ TEST_F(WorldOfBuckets, WhoDiesBetweenTheRingAndTheDropDropsWhenItStarts) {
     if (node == owner)
       w.amid_work(node, 0, [this, node] { w.crash_process(node); });
   });
-  commit(at, protocol::drop_bucket{"late"});
+  w.commit(at, protocol::drop_bucket{"late"});
   ASSERT_FALSE(w.running(owner));
   EXPECT_EQ(w.epoch(owner), w.newest_ring().epoch);
   EXPECT_EQ(disks_with(bucket), 1U);
@@ -496,13 +473,14 @@ TEST_F(WorldWithASpare, AProposerMayDieAnywhereOnTheWay) {
   for (uint64_t steps = 0; steps < 60; steps += 4) {
     SCOPED_TRACE(steps);
     auto weight = static_cast<uint32_t>(steps % 3 + 1);
-    order(0, {kind::plan, {protocol::set_weight{"n2", weight == w.newest_ring().find("n2")->weight ? 5 : weight}}, {}});
+    w.order(0,
+            {kind::plan, {protocol::set_weight{"n2", weight == w.newest_ring().find("n2")->weight ? 5 : weight}}, {}});
     w.amid_work(0, steps, [this] { w.crash_process(0); });
-    order(0, {kind::commit, {}, {}});
+    w.order(0, {kind::commit, {}, {}});
     w.crash_process(0);
     w.start(0);
     run(seconds{10}); // What was half done is done by then.
-    wait_until_settled();
+    w.wait_until_settled();
   }
   EXPECT_EQ(put(0, "k"), errc::ok);
 }

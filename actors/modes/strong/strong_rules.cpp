@@ -98,7 +98,8 @@ void strong_rules::on_ring() {
     auto in_sync = roles.in_sync.count(env.self) > 0;
     auto is_owner = std::find(owners.begin(), owners.end(), env.self) != owners.end();
     auto found = held_.find(id);
-    if (!in_sync && !is_owner && found == held_.end())
+    // While the longest log is looked for, each holder has to answer, also one that has nothing.
+    if (!in_sync && !is_owner && found == held_.end() && !roles.unsure())
       continue;
     auto holders = holders_of(ring, id);
     if (in_sync || is_owner || holders.count(env.self) > 0) {
@@ -115,7 +116,7 @@ void strong_rules::on_ring() {
       x.partition->on_time(env.wall_ms(), now, sender(x)); // A new primary asks the others where they are.
       taken_over_ += roles.primary == env.self && roles.reign == ring.epoch && !roles.deposed.empty() ? 1 : 0;
       wake(x);
-    } else {
+    } else if (found != held_.end()) {
       drop(found);
     }
   }
