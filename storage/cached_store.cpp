@@ -78,6 +78,8 @@ public:
     inner->clear();
     changes_.clear();
     noted_.clear();
+    if (fresh_.bucket_count() > 16 * (fresh_.size() + 4)) // To clear it takes as long as after the largest batch.
+      decltype(fresh_){}.swap(fresh_);
     fresh_.clear();
     wanted_.clear();
     logged.clear();
