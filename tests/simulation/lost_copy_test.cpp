@@ -34,8 +34,8 @@ protected:
     ASSERT_EQ(reply_to(primary, {"SET", "k", "lost"}), "OK");
     w.crash_process(primary);
   }
-  void expect_to_go_on_without_primary() {
-    w.commit(backup, protocol::remove_node{name_of(primary)});
+  void give_up_primary() { w.commit(backup, protocol::remove_node{name_of(primary)}); }
+  void expect_to_go_on() {
     w.wait_until_settled();
     EXPECT_EQ(reply_to(backup, {"GET", "k"}), "old");
   }
@@ -50,7 +50,8 @@ TEST_P(StrongLostCopy, AnOwnerWithAnEmptyDiskDoesNotWin) {
   w.start(other);
   w.start(backup);
   w.run(seconds{6});
-  expect_to_go_on_without_primary();
+  give_up_primary();
+  expect_to_go_on();
 }
 
 TEST_P(StrongLostCopy, AnOwnerThatLeavesAndHoldsNothingSaysSo) {
@@ -60,7 +61,20 @@ TEST_P(StrongLostCopy, AnOwnerThatLeavesAndHoldsNothingSaysSo) {
   w.commit(backup, protocol::leave_node{name_of(other)});
   w.start(other); // By no ring that it comes to know is it to have the partition.
   w.run(seconds{6});
-  expect_to_go_on_without_primary();
+  give_up_primary();
+  expect_to_go_on();
+}
+
+TEST_P(StrongLostCopy, AnOwnerThatIsDownIsWaitedForAndTheOperatorIsToldSo) {
+  w.start(backup);
+  w.run(seconds{6});
+  give_up_primary();
+  w.run(seconds{20});
+  EXPECT_FALSE(w.settled());
+  auto shown = w.order(backup, {});
+  EXPECT_NE(shown.find("start those that are down"), std::string::npos) << shown;
+  w.start(other);
+  expect_to_go_on();
 }
 
 INSTANTIATE_TEST_SUITE_P(AskingAndAsked, StrongLostCopy, testing::Values(1, 2));
