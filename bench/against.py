@@ -1,7 +1,7 @@
 """How this build compares with another binary (`scripts/bench --against BINARY`): CPU per operation over all nodes, and latency.
 
 Two clusters of three nodes take turns, case by case, in one run. Clients are spread over all nodes, as real ones are, or they
-are all on one node. A ratio is the median of those of all turns: the machine's speed drifts between them.
+are all on one node.
 """
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from typing import NamedTuple
 
 import harness  # type: ignore[import]
 from measure import redis_benchmark
-from strong import Row, measured, shuffled
+from strong import Row, measured, ratio_in_turns, shuffled
 
 COLUMNS = (("cpu_us", "CPU us", 1), ("throughput", "per s", 0), ("p50_ms", "p50 ms", 2), ("p99_ms", "p99 ms", 2))
 
@@ -61,9 +61,8 @@ def measure(clusters: dict[str, harness.Cluster], options: argparse.Namespace) -
 
 
 def show(case: Case, medians: dict[str, Row], turns: dict[str, list[Row]]) -> None:
-    def ratio(name: str) -> float:
-        return float(statistics.median(b[name] / a[name] for a, b in zip(*turns.values())))
+    others, these = turns.values()
     other, this = medians.values()
-    cells = (f"{title} {other[name]:>8,.{digits}f} -> {this[name]:>8,.{digits}f} ({ratio(name):.2f})"
+    cells = (f"{title} {other[name]:>8,.{digits}f} -> {this[name]:>8,.{digits}f} ({ratio_in_turns(these, others, name):.2f})"
              for name, title, digits in COLUMNS)
     print(f"{case} {'   '.join(cells)}")

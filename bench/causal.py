@@ -15,7 +15,7 @@ import sys
 import harness  # type: ignore[import]
 import resp  # type: ignore[import]
 from measure import entrances, redis_benchmark, verdict
-from strong import Row, measured, medians, shuffled
+from strong import Row, measured, medians, ratio_in_turns, shuffled
 
 BUCKETS = ["eventual", "causal", "all"]
 COMMANDS: dict[str, list[str]] = {"SET": ["SET", "key:__rand_int__"], "GET": ["GET", "key:__rand_int__"]}
@@ -49,8 +49,7 @@ def measure(cluster: harness.Cluster, options: argparse.Namespace) -> dict[str, 
     results = {" ".join(at): row for at, row in medians(runs).items()}
     for command in COMMANDS:
         eventual, causal, _ = (results[f"{command} {bucket}"] for bucket in BUCKETS)
-        ratio, of_all = (statistics.median(b["throughput"] / a["throughput"] for a, b in zip(runs[command, other], runs[command, "causal"]))
-                         for other in ("eventual", "all"))
+        ratio, of_all = (ratio_in_turns(runs[command, "causal"], runs[command, other], "throughput") for other in ("eventual", "all"))
         print(f"{command}  eventual {eventual['throughput']:>9,.0f} /s  CPU {eventual['cpu_us']:.1f} us   "
               f"causal {causal['throughput']:>9,.0f} /s  CPU {causal['cpu_us']:.1f} us   "
               f"{ratio:.2f} times the throughput   target at least {THROUGHPUT_MIN}: {verdict(ratio >= THROUGHPUT_MIN)}   "

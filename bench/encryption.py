@@ -5,13 +5,12 @@ from __future__ import annotations
 
 import argparse
 import json
-import statistics
 import subprocess
 import sys
 
 import harness  # type: ignore[import]
 from measure import entrances, redis_benchmark
-from strong import Row, measured, medians, shuffled
+from strong import Row, measured, medians, ratio_in_turns, shuffled
 
 CASES = ["without TLS", "between nodes", "and for clients"]
 COMMANDS = ["SET", "GET"]
@@ -48,7 +47,7 @@ def measure(both: list[harness.Cluster], options: argparse.Namespace) -> dict[st
     results = {" ".join(at): row for at, row in medians(runs).items()}
     for command in COMMANDS:
         for case in CASES:
-            ratio = statistics.median(b["cpu_us"] / a["cpu_us"] for a, b in zip(runs[command, CASES[0]], runs[command, case]))
+            ratio = ratio_in_turns(runs[command, case], runs[command, CASES[0]], "cpu_us")
             row = results[f"{command} {case}"]
             print(f"{command}  {case:<16} {row['throughput']:>9,.0f} /s  CPU {row['cpu_us']:.1f} us, {ratio:.2f} times as much   "
                   f"p99 {row['p99_ms']:.2f} ms")

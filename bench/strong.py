@@ -55,6 +55,11 @@ def medians(runs: dict[tuple[str, str], list[Row]]) -> dict[tuple[str, str], Row
     return {at: {name: statistics.median(row[name] for row in rows) for name in rows[0]} for at, rows in runs.items()}
 
 
+def ratio_in_turns(rows: list[Row], to: list[Row], name: str) -> float:
+    """The median of each turn's ratio: the machine's speed drifts from turn to turn."""
+    return statistics.median(a[name] / b[name] for a, b in zip(rows, to))
+
+
 def cpu_of(pids: list[int]) -> float:
     return sum(float(cpu_seconds(pid)) for pid in pids)
 
