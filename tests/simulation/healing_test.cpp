@@ -24,28 +24,38 @@ struct causal_world : small_world {
     EXPECT_TRUE(submit(
         node, r, [](const client_reply& x) { EXPECT_EQ(x.status, errc::ok) << x.error; }, [] {}));
   }
+  /// The third node is cut off for so long, and then each node writes a key.
+  void expect_level_after_cut(milliseconds lasts, milliseconds within) {
+    for (size_t other : {0, 1}) {
+      cut(2, other);
+      cut(other, 2);
+    }
+    run(lasts);
+    for (size_t node = 0; node < 3; ++node)
+      put(node, std::to_string(written++));
+    run(milliseconds{20});
+    ASSERT_LT(keys_of(*this, 2), written);
+    heal_all();
+    run(within);
+    for (size_t node = 0; node < 3; ++node)
+      EXPECT_EQ(keys_of(*this, node), written) << "n" << node + 1 << " after a cut of " << lasts.count() << " ms";
+    run(milliseconds{2000});
+  }
+
+  size_t written = 0;
 };
 
 TEST(Healing, DoesNotWaitForTheNextRound) {
   causal_world w;
-  size_t written = 0;
   // Connections outlive these cuts. Each ends at another moment of a round.
-  for (auto lasts : {1600, 1700, 2500, 2800, 3100, 3400}) {
-    for (size_t other : {0, 1}) {
-      w.cut(2, other);
-      w.cut(other, 2);
-    }
-    w.run(milliseconds{lasts});
-    for (size_t node = 0; node < 3; ++node)
-      w.put(node, std::to_string(written++));
-    w.run(milliseconds{20});
-    ASSERT_LT(keys_of(w, 2), written);
-    w.heal_all();
-    w.run(milliseconds{200});
-    for (size_t node = 0; node < 3; ++node)
-      EXPECT_EQ(keys_of(w, node), written) << "n" << node + 1 << " after a cut of " << lasts << " ms";
-    w.run(milliseconds{2000});
-  }
+  for (auto lasts : {1600, 1700, 2500, 2800, 3100, 3400})
+    w.expect_level_after_cut(milliseconds{lasts}, milliseconds{200});
+}
+
+TEST(Healing, TakesTwoSecondsAtMostIfConnectionsHaveToBeMadeAnew) {
+  causal_world w;
+  for (auto lasts = milliseconds{4000}; lasts < milliseconds{120'000}; lasts += lasts / 7)
+    w.expect_level_after_cut(lasts, milliseconds{2000});
 }
 
 } // namespace
