@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <atomic>
+#include <cassert>
 
 namespace crema {
 
@@ -36,6 +37,7 @@ void operation::add_node(node_id node) {
 }
 
 void operation::ask(size_t at, replica_op op, bool again) {
+  assert(at < nodes_.size());
   op.request = id << 8 | round();
   op.bucket = bucket->id;
   op.partition = partition;

@@ -190,7 +190,7 @@ void put_quorum::ahead(node_id from, timestamp next, put_outbox& out) {
     return refused(from, errc::clock_skew, out);
   if (from != giver.id || giver.what != state::waiting)
     return;
-  giver.what = state::idle; // It gets the delta like any other.
+  giver.what = giver.former ? state::failed : state::idle; // It gets the delta like any other.
   giver.ahead = std::max<timestamp>(next, 1);
   ask_giver(out);
 }
@@ -269,8 +269,10 @@ shortfall put_quorum::missing(Predicate counts) const {
   return others < required_other_owners_ ? shortfall{required_other_owners_, others, true, true} : shortfall{};
 }
 
+/// A former giver that has had its say is not found: it is never asked again, unless as a fallback.
 put_quorum::node* put_quorum::find(node_id id) {
-  auto i = std::find_if(nodes_.begin(), nodes_.end(), [id](const node& x) { return x.id == id; });
+  auto i = std::find_if(nodes_.begin(), nodes_.end(),
+                        [id](const node& x) { return x.id == id && !(x.former && x.what == state::failed); });
   return i == nodes_.end() ? nullptr : &*i;
 }
 

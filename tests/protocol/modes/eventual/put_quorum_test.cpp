@@ -810,6 +810,44 @@ TEST(PutQuorumOfTwoSets, AsksAnotherOneWhenItWasAskedByAnOldRing) {
   EXPECT_EQ(out.take(), (words{"put 1", "put 2"}));
 }
 
+TEST(PutQuorumOfTwoSets, SendsNothingMoreToAGiverThatIsNoOwnerByNowAndWasAhead) {
+  recorder out;
+  put_quorum put(abc, {});
+  put.start(out);
+  put.rebase({{b, c}, {true, true}, 2, 0}, {}, out);
+  put.ahead(a, 10, out);
+  put.ahead(b, 20, out);
+  put.ahead(c, 30, out);
+  put.dot_given(b, 20, true, out);
+  EXPECT_EQ(out.take(), (words{"put 1", "put 2", "put 3", "put 2 at any time", "delta 3"}));
+}
+
+TEST(PutQuorumOfTwoSets, SendsNothingMoreToAGiverThatIsNoOwnerByNowInTheSecondRound) {
+  recorder out;
+  put_quorum put(abc, {});
+  put.start(out);
+  put.rebase({{b, c}, {true, true}, 2, 0}, {}, out);
+  put.dot_given(a, 10, false, out);
+  out.take();
+  put.acked(a, 0, out);
+  put.acked(b, 20, out);
+  put.acked(c, 0, out);
+  put.dot_given(b, 21, true, out);
+  EXPECT_EQ(out.take(), (words{"put 2 after 20", "delta 3"}));
+}
+
+TEST(PutQuorumOfTwoSets, CountsAGiverThatIsAFallbackByNow) {
+  recorder out;
+  put_quorum put(abc, {});
+  put.start(out);
+  out.fallbacks = {a};
+  put.rebase({{b, c}, {true, false}, 2, 0}, {}, out);
+  put.dot_given(a, 10, true, out);
+  put.acked(a, 0, out);
+  put.acked(b, 0, out);
+  EXPECT_EQ(out.take(), (words{"put 1", "delta 2", "delta 1", "written"}));
+}
+
 TEST(PutQuorum, AsksNobodyBeforeAnAwaitedOwnerWithoutWhichThereAreTooFewIsThere) {
   recorder out;
   out.fallbacks = {f};
