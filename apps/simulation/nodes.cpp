@@ -195,6 +195,8 @@ void world::impl::start(size_t n) {
   o.spawned = [&x](const node_children& children) { x.children = children; };
   o.fatal = [this, n, life = x.life](const std::string& why) {
     note(name(n) + " fails: " + why);
+    if (why.find("died: runtime error") != std::string::npos) // All that CAF says of an exception.
+      report({"no exception", name(n) + ": " + why, {}});
     after({}, [this, n, life] { // Not from within one of its own actors.
       if (nodes[n].life == life)
         die(n);

@@ -137,6 +137,13 @@ TEST_F(World, AFullDiskKillsTheNodeAndKeepsItFromStartingUntilThereIsSpace) {
   EXPECT_EQ(put(0, "k"), errc::ok);
 }
 
+TEST_F(World, AnExceptionInAnActorIsAViolation) {
+  auto throws = [](const client_reply&) { throw std::bad_alloc{}; }; // The coordinator calls it.
+  ASSERT_TRUE(w.submit(0, {}, throws, [] {}));
+  ASSERT_FALSE(w.run_until(w.now() + seconds{1}));
+  EXPECT_EQ(w.violations().front().checker, "no exception");
+}
+
 TEST_F(World, AFailedSyncKillsTheNode) {
   w.fail_next_sync(0);
   EXPECT_EQ(put(0, "k"), errc::ok) << "the sync comes later";
