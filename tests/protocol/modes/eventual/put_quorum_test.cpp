@@ -1,4 +1,5 @@
 #include "protocol/modes/eventual/put_quorum.hpp"
+#include "tests/protocol/modes/eventual/put_recorder.hpp"
 
 #include <gtest/gtest.h>
 
@@ -17,42 +18,7 @@ namespace {
 
 constexpr node_id a{1}, b{2}, c{3}, f{4}, g{5}, stranger{99};
 
-/// Writes down what it is told, as words: "put 1", "put 1 at any time", "delta 2", "written", "failed timeout 0/2".
-struct recorder : put_outbox {
-  void send_put(node_id to, timestamp after, bool any_time) override {
-    said.push_back("put " + std::to_string(to_index(to)) + (after > 0 ? " after " + std::to_string(after) : "") +
-                   (any_time ? " at any time" : ""));
-  }
-  void send_delta(node_id to) override { said.push_back("delta " + std::to_string(to_index(to))); }
-  void reply_written() override {
-    said.emplace_back("written");
-    ++replies;
-    ++written;
-  }
-  std::optional<node_id> next_fallback() override {
-    if (fallbacks.empty())
-      return std::nullopt;
-    auto next = fallbacks.front();
-    fallbacks.erase(fallbacks.begin());
-    return next;
-  }
-  void reply_failed(errc why, const shortfall& missing) override {
-    said.push_back("failed " + std::string(to_string(why)) + " " + std::to_string(missing.had) + "/" +
-                   std::to_string(missing.needed) + (missing.owners ? " owners" : "") +
-                   (missing.changing ? " changing" : ""));
-    ++replies;
-    last_error = why;
-  }
-  /// What was said since the last call.
-  std::vector<std::string> take() { return std::exchange(said, {}); }
-
-  std::vector<std::string> said;
-  std::vector<node_id> fallbacks; // None: a strict bucket.
-  int replies = 0;
-  int written = 0;
-  errc last_error = errc::ok;
-};
-
+using recorder = put_recorder;
 using words = std::vector<std::string>;
 
 /// A put to a, b, c that has been started, and given its dot by a.
@@ -808,44 +774,6 @@ TEST(PutQuorumOfTwoSets, AsksAnotherOneWhenItWasAskedByAnOldRing) {
   put.rebase({{b, c, d}, {true, true, true}, 2, 0}, {}, out);
   put.refused(a, errc::stale_epoch, out);
   EXPECT_EQ(out.take(), (words{"put 1", "put 2"}));
-}
-
-TEST(PutQuorumOfTwoSets, SendsNothingMoreToAGiverThatIsNoOwnerByNowAndWasAhead) {
-  recorder out;
-  put_quorum put(abc, {});
-  put.start(out);
-  put.rebase({{b, c}, {true, true}, 2, 0}, {}, out);
-  put.ahead(a, 10, out);
-  put.ahead(b, 20, out);
-  put.ahead(c, 30, out);
-  put.dot_given(b, 20, true, out);
-  EXPECT_EQ(out.take(), (words{"put 1", "put 2", "put 3", "put 2 at any time", "delta 3"}));
-}
-
-TEST(PutQuorumOfTwoSets, SendsNothingMoreToAGiverThatIsNoOwnerByNowInTheSecondRound) {
-  recorder out;
-  put_quorum put(abc, {});
-  put.start(out);
-  put.rebase({{b, c}, {true, true}, 2, 0}, {}, out);
-  put.dot_given(a, 10, false, out);
-  out.take();
-  put.acked(a, 0, out);
-  put.acked(b, 20, out);
-  put.acked(c, 0, out);
-  put.dot_given(b, 21, true, out);
-  EXPECT_EQ(out.take(), (words{"put 2 after 20", "delta 3"}));
-}
-
-TEST(PutQuorumOfTwoSets, CountsAGiverThatIsAFallbackByNow) {
-  recorder out;
-  put_quorum put(abc, {});
-  put.start(out);
-  out.fallbacks = {a};
-  put.rebase({{b, c}, {true, false}, 2, 0}, {}, out);
-  put.dot_given(a, 10, true, out);
-  put.acked(a, 0, out);
-  put.acked(b, 0, out);
-  EXPECT_EQ(out.take(), (words{"put 1", "delta 2", "delta 1", "written"}));
 }
 
 TEST(PutQuorum, AsksNobodyBeforeAnAwaitedOwnerWithoutWhichThereAreTooFewIsThere) {
