@@ -36,6 +36,8 @@ class Repair(ClusterCase):
     def test_a_node_that_was_away_learns_what_it_missed_without_a_read(self):
         cluster = self.cluster()
         self.fill(cluster["n1"], range(KEYS), "before-")
+        # Else n3 may lack some of these too, and count KEYS before it has all.
+        self.assertEqual(self.sync_point(cluster["n1"], 60).returncode, 0)
         cluster["n3"].kill()
         self.fill(cluster["n1"], range(KEYS), "meanwhile-")
         cluster["n3"].start()
