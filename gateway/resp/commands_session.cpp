@@ -27,6 +27,7 @@ void run_kv_session(call& c) {
                          "' (allowed: TOKEN, RESUME or RESET)");
   if (c.args.size() != (resumes ? 3 : 2))
     return wrong_arity(c, "kv.session|" + to_lower(c.args[1]));
+  c.self.set_token_due(!tells);
   if (resumes)
     return resume(c);
   if (tells)

@@ -183,6 +183,13 @@ bool conversation::is_sent_away() {
   return info_.beyond;
 }
 
+bool conversation::has_done_its_work() const {
+  if (current_ == nullptr || token_due_ || transaction_.open || !transaction_.watched.empty())
+    return false;
+  auto of_data = (current_->flags & (flag_write | flag_readonly)) != 0 && current_->run != run_script;
+  return of_data || current_->run == run_publish || current_->run == run_kv_session;
+}
+
 void conversation::run(const std::vector<std::string_view>& args) {
   stats_.commands.add(1);
   last_us_ = stats_.now_us;

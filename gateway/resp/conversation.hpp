@@ -107,9 +107,10 @@ public:
   /// Nothing is in flight, and nothing waits to be written.
   bool idle() const { return queue_.empty() && unsent().empty(); }
   bool nothing_in_flight() const { return queue_.empty(); }
-  /// Has it asked for anything that a drained node does not answer?
-  bool asked_for_data() const { return asked_for_data_; }
-  /// Or only for what operators want to know?
+  /// Has the client got what it took the connection for? A pool looks at it again only then: not behind a PING or a
+  /// SELECT, within a transaction, or before it has its session back.
+  bool has_done_its_work() const;
+  /// Has it asked only for what operators want to know?
   bool asked_by_operator() const { return asked_by_operator_ && !asked_for_data_; }
   /// Requests that the backend has not answered yet.
   size_t outstanding() const { return outstanding_; }
@@ -163,6 +164,8 @@ public:
   /// out until the client ends the transaction.
   bool multi_refused() const { return multi_refused_; }
   void set_multi_refused(bool refused) { multi_refused_ = refused; }
+  /// The client has brought a session, and will ask for its token.
+  void set_token_due(bool due) { token_due_ = due; }
 
   /// The command becomes one request to the backend.
   void ask(client_request&& request, shape how, vnode_id where = {});
@@ -258,6 +261,7 @@ private:
   std::set<std::string> channels_, patterns_; // SUBSCRIBE, PSUBSCRIBE.
   bool closing_ = false;
   bool asked_for_data_ = false, asked_by_operator_ = false;
+  bool token_due_ = false;
   bool abandoned_ = false;
 
   command_queue queue_;
@@ -274,7 +278,7 @@ private:
   uint64_t blocked_hash_ = 0;
   bool blocked_write_ = false;
 
-  // The command being run.
+  // The command being run, or the last one.
   const command* current_ = nullptr;
   bool explaining_ = false; // It came as the argument of KV.EXPLAIN; its own arguments are these.
   std::vector<std::string_view> explained_args_;

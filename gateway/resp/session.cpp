@@ -280,7 +280,7 @@ void session::write() {
 }
 
 bool session::leaves_after_this() {
-  return !closed_ && asked_for_data() && nothing_in_flight() && input_.empty() && unread_bytes(socket_) == 0;
+  return !closed_ && has_done_its_work() && nothing_in_flight() && input_.empty() && unread_bytes(socket_) == 0;
 }
 
 void session::leave_if_idle() {

@@ -1,7 +1,9 @@
 """Nodes that are drained, and restarted one after the other while clients go on."""
 
+import functools
 import json
 
+import resp
 import workload
 from harness import SLOWNESS, ClusterCase, wait_until
 
@@ -52,6 +54,35 @@ class Drain(ClusterCase):
 
     def test_a_node_that_is_stopped_drains_by_itself(self):
         self.roll(drain=False)
+
+    def test_what_a_client_has_begun_is_served_to_its_end(self):
+        """A pool looks at a connection when it hands it out, and not between the commands of one use."""
+        cluster = self.cluster(2, buckets=[{"name": "agreed", "db": 0, "mode": "strong", "n": 2},
+                                           {"name": "talk", "db": 1, "mode": "causal", "n": 2}])
+        node = cluster["n1"]
+        wait_until(lambda: node.ask("SET", "k", "v") == "OK", CHANGE, "the bucket has a primary")
+        token = node.ask("KV.SESSION", "TOKEN")
+        uses = [(0, [("PING",), ("GET", "k")]),
+                (0, [("CLIENT", "SETNAME", "app"), ("SELECT", 1), ("INFO", "server"), ("SET", "k", "v")]),
+                (0, [("SCRIPT", "LOAD", "return 1"), ("EVAL", "return 1", 0)]),
+                (0, [("WATCH", "k"), ("GET", "k"), ("MULTI",), ("SET", "k", "w"), ("EXEC",)]),
+                (1, [("KV.SESSION", "RESUME", token), ("SET", "k", "v"), ("KV.SESSION", "TOKEN")])]
+
+        def served(db, commands):
+            """False if the connection was closed before the end, as an idle one is once a second."""
+            self.assertNotIsInstance(node.ask("KV.TOPOLOGY", "UNDRAIN"), resp.Error)
+            with node.client() as client:
+                self.assertEqual(client.call("SELECT", db), "OK")
+                self.assertNotIsInstance(node.ask("KV.TOPOLOGY", "DRAIN"), resp.Error)
+                try:
+                    replies = [client.call(*command) for command in commands]
+                except ConnectionError:
+                    return False
+                self.assertEqual([reply for reply in replies if isinstance(reply, resp.Error)], [])
+                return client.at_end()
+
+        for db, commands in uses:
+            wait_until(functools.partial(served, db, commands), CHANGE, f"{commands} are served, and then it is closed")
 
     def test_a_drained_node_keeps_its_data_and_sends_clients_to_others(self):
         cluster = self.cluster(3)
