@@ -93,8 +93,10 @@ void lease_keeper::take_over(node_id silent, monotonic now) {
   auto before_this_one = std::distance(agreed.begin(), agreed.lower_bound(env_->self));
   if (now < silent_.emplace(silent, now).first->second + before_this_one * turn)
     return;
-  env_->log->info("{} is silent: others are to take over {} partitions of strong buckets", env_->name_of(silent),
-                  roles.size());
+  if (std::exchange(told_in_[silent], ring_->epoch) != ring_->epoch)
+    env_->log->info("{}: others are to take over {} partitions of strong buckets",
+                    silent == env_->self ? "this node is not heard" : env_->name_of(silent) + " is silent",
+                    roles.size());
   out_.propose({ring_->epoch, std::move(roles)});
 }
 

@@ -42,6 +42,7 @@ private:
   bool runs_ = false, disk_hangs_ = false;
   std::set<node_id> listened_to_;
   std::map<node_id, monotonic> silent_; // Since when it could be taken over from.
+  std::map<node_id, uint64_t> told_in_; // The epoch in which the log said so last: a minority proposes for ever.
 };
 
 } // namespace crema

@@ -231,6 +231,17 @@ class StrongBuckets(ClusterCase):
             self.assert_error(client.call("GET", "k"), "NOQUORUM")  # Before, n1 may have been let read for a moment.
             self.assert_error(client.call("DBSIZE"), "NOQUORUM")
 
+    def test_a_minority_tells_once_who_is_silent(self):
+        cluster = self.strong()
+        left = cluster["n1"]
+        cluster["n2"].kill()
+        cluster["n3"].kill()
+        wait_until(lambda: all(f"{name} is silent" in left.log_text() for name in ("n2", "n3")), 20 * SLOWNESS, "both are missed")
+        since = left.status()["uptime_ms"]
+        wait_until(lambda: left.status()["uptime_ms"] > since + 1000, 20, "it has proposed again and again")
+        of_last_epoch = left.log_text().rpartition(": epoch ")[2]
+        self.assertLessEqual(of_last_epoch.count(" is silent"), 2, of_last_epoch)
+
     def test_a_new_bucket_deposes_nobody(self):
         cluster = self.cluster()
         wait_until(lambda: all(node.status()["uptime_ms"] > 2000 for node in cluster), 20, "they have not spoken of leases for long")
@@ -248,7 +259,8 @@ class StrongBuckets(ClusterCase):
             wait_until(all_serve, 30 * SLOWNESS, "all partitions serve")
             cluster["n2"].kill()
             wait_until(all_serve, 30 * SLOWNESS, "others have taken over")
-            self.assertEqual(client.call("DBSIZE"), 200)
+            # With a sanitizer a ring of this size can hold a node up for longer than a lease, so more may change hands.
+            wait_until(lambda: client.call("DBSIZE") == 200, 30 * SLOWNESS, "all partitions count their keys")
 
     def test_primaries_go_where_the_clients_are(self):
         cluster = self.strong()
