@@ -14,10 +14,27 @@ from strong import Row, cpu_of
 TIMES = 3
 THROUGHPUT_MIN = 0.9  # Of the best.
 CALM_AFTER_SECONDS = 2
+WORST = ("max_ms", "TIMEOUT", "unsent")
 
 
 def times(row: Row) -> str:
     return f"p50 {row['p50_ms']:.1f} ms, p99 {row['p99_ms']:.1f} ms, {row['max_ms']:.0f} ms at most"
+
+
+def of_all(turns: list[Row]) -> Row:
+    """Medians, but the worst turn for what must not happen in any."""
+    return {field: (max if field in WORST else statistics.median)([row[field] for row in turns]) for field in turns[0]}
+
+
+def show(rows: dict[str, Row]) -> None:
+    much = rows["too much"]
+    for name, row in rows.items():
+        print(f"{name:<26}{row['throughput']:>9,.0f} /s   {times(row)}   {row['BUSY']:,.0f} BUSY, {row['TIMEOUT']:,.0f} TIMEOUT")
+    print(f"{much['share']:.2f} of the throughput with pipelines   target at least {THROUGHPUT_MIN}: "
+          f"{verdict(much['share'] >= THROUGHPUT_MIN)}")
+    print(f"{much['share_per_cpu']:.2f} of it for each CPU-second of the nodes, which share the cores with the load")
+    print(f"refused after {much['refused_p50_ms']:.0f} ms (p50); {much['unsent']:,.0f} could not be sent; "
+          f"a node had {much['MB']:.0f} MB at most")
 
 
 def measure(options: argparse.Namespace) -> dict[str, Row]:
@@ -34,22 +51,22 @@ def measure(options: argparse.Namespace) -> dict[str, Row]:
             return load("--pipeline", 128, "--requests", round(loaded["throughput"] * options.overload_seconds / 2))
         loaded = tables.filled(cluster, options.keys)
         calm = ("--rate", 2000, "--seconds", 3)
-        rows = {"before": load(*calm)}
-        best = with_pipelines()
         seconds = ("--seconds", options.overload_seconds)
-        other = pool.submit(load, "--command", "GET", "--connections", 3, "--rate", 30, *seconds)
-        rows["too much"] = much = load("--rate", round(TIMES * best["throughput"]), *seconds)
-        rows["another client meanwhile"] = other.result()
-        much["MB"] = max(node.peak_mb() for node in cluster)
-        time.sleep(CALM_AFTER_SECONDS)
-        rows[f"{CALM_AFTER_SECONDS} s later"] = load(*calm)
-        again = with_pipelines()  # The machine's speed drifts.
-        much["share"], much["share_per_cpu"] = (much[x] / statistics.mean([best[x], again[x]]) for x in ("throughput", "per_cpu_second"))
-    for name, row in rows.items():
-        print(f"{name:<26}{row['throughput']:>9,.0f} /s   {times(row)}   {row['BUSY']:,.0f} BUSY, {row['TIMEOUT']:,.0f} TIMEOUT")
-    print(f"{much['share']:.2f} of the throughput with pipelines   target at least {THROUGHPUT_MIN}: "
-          f"{verdict(much['share'] >= THROUGHPUT_MIN)}")
-    print(f"{much['share_per_cpu']:.2f} of it for each CPU-second of the nodes, which share the cores with the load")
-    print(f"refused after {much['refused_p50_ms']:.0f} ms (p50); {much['unsent']:,.0f} could not be sent; "
-          f"a node had {much['MB']:.0f} MB at most")
+        turns = {"before": [load(*calm)]}
+        best = with_pipelines()
+        for _ in range(options.rounds):
+            other = pool.submit(load, "--command", "GET", "--connections", 3, "--rate", 30, *seconds)
+            much = load("--rate", round(TIMES * best["throughput"]), *seconds)
+            turn = {"too much": much, "another client meanwhile": other.result()}
+            time.sleep(CALM_AFTER_SECONDS)
+            turn[f"{CALM_AFTER_SECONDS} s later"] = load(*calm)
+            before, best = best, with_pipelines()  # The machine's speed drifts.
+            much["share"], much["share_per_cpu"] = (much[x] / statistics.mean([before[x], best[x]])
+                                                    for x in ("throughput", "per_cpu_second"))
+            print(f"a turn: {much['share']:.2f}, and {much['share_per_cpu']:.2f} for each CPU-second", flush=True)
+            for name, row in turn.items():
+                turns.setdefault(name, []).append(row)
+        rows = {name: of_all(each) for name, each in turns.items()}
+        rows["too much"]["MB"] = max(node.peak_mb() for node in cluster)
+    show(rows)
     return rows
