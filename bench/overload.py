@@ -23,7 +23,8 @@ def times(row: Row) -> str:
 
 def of_all(turns: list[Row]) -> Row:
     """Medians, but the worst turn for what must not happen in any."""
-    return {field: (max if field in WORST else statistics.median)([row[field] for row in turns]) for field in turns[0]}
+    medians = {field: statistics.median(row[field] for row in turns) for field in turns[0]}
+    return {**medians, **{field: max(row[field] for row in turns) for field in WORST}}
 
 
 def show(rows: dict[str, Row]) -> None:
