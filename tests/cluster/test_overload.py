@@ -12,6 +12,8 @@ PAUSE_SECONDS = 0.02  # Between two sends: a pace of their own.
 
 
 class Overload(ClusterCase):
+    SERIAL = True  # It takes all the machine has, and nodes that get no core for seconds lose their leases.
+
     def test_each_command_is_done_or_refused(self):
         cluster = self.cluster(buckets=[{"name": "sums", "db": 0, "mode": "strong", "durability": "interval"}], limits={"backlog_ms": 400})
         node = cluster["n1"]
