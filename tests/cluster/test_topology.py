@@ -160,8 +160,10 @@ class Topology(ClusterCase):
                 client.pipeline([("SET", f"large-{key}", "x" * 5_000) for key in range(start, start + 100)])
         before = self.topology(cluster["n1"])["owners"]
         self.commit(cluster["n1"], "leave", "n4")
+        cluster["n3"].pause()  # The change waits for it, however slow the commands are.
         self.assertIn("not under way (allowed: 2)", self.ctl(cluster["n1"], "pause", "77", code=1).stderr)
         self.assertRegex(self.ctl(cluster["n1"], "pause", "2").stdout, r"^epoch \d+: paused until `crema ctl resume`\n$")
+        cluster["n3"].resume()
         self.assertIn("already is paused", self.ctl(cluster["n1"], "pause", code=1).stderr)
         self.assertIn("moving, paused): leave n4", self.ctl(cluster["n1"], "jobs").stdout)
         wait_until(lambda: self.topology(cluster["n3"])["epoch"] == self.topology(cluster["n1"])["epoch"], CHANGE, "n3 knows")
@@ -174,12 +176,14 @@ class Topology(ClusterCase):
         ring = self.ctl(cluster["n3"], "ring").stdout
         self.assertIn("# stays, + is to come, - is to go", ring)
         self.assertIn("->", self.ctl(cluster["n3"], "ring", "--partitions").stdout)
-        self.assertRegex(self.ctl(cluster["n3"], "resume").stdout, r"^epoch \d+: goes on\n$")
+        cluster["n3"].pause()
+        self.assertRegex(self.ctl(cluster["n4"], "resume").stdout, r"^epoch \d+: goes on\n$")
         with subprocess.Popen([BINARY, "ctl", "jobs", "--watch", "--address", f"127.0.0.1:{cluster['n2'].port}"], text=True,
                               stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as watching:
             self.assertRegex(watching.stdout.readline(), r"^(job 2 \(|no change)")
             wait_until(lambda: self.topology(cluster["n1"])["phase"] == "moving", CHANGE, "n1 moves")
             self.assertRegex(self.ctl(cluster["n1"], "cancel").stdout, r"^epoch \d+: cancelled, owners are those of before\n$")
+            cluster["n3"].resume()
             told = watching.stdout.read()
         self.assertEqual((watching.returncode, "job 2 was cancelled" in told), (1, True), told)
         self.assertEqual(self.topology(cluster["n1"])["owners"], before)
