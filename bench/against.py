@@ -6,12 +6,11 @@ are all on one node.
 from __future__ import annotations
 
 import argparse
-import statistics
 import sys
 from typing import NamedTuple
 
 import harness  # type: ignore[import]
-from measure import redis_benchmark
+from measure import median_row, redis_benchmark
 from strong import Row, measured, ratio_in_turns, shuffled
 
 COLUMNS = (("cpu_us", "CPU us", 1), ("throughput", "per s", 0), ("p50_ms", "p50 ms", 2), ("p99_ms", "p99 ms", 2))
@@ -54,8 +53,7 @@ def measure(clusters: dict[str, harness.Cluster], options: argparse.Namespace) -
     print(file=sys.stderr)
     result = {}
     for case, rows in runs.items():
-        result[str(case)] = {name: {field: statistics.median(row[field] for row in all_rows) for field in all_rows[0]}
-                             for name, all_rows in rows.items()}
+        result[str(case)] = {name: median_row(all_rows) for name, all_rows in rows.items()}
         show(case, result[str(case)], rows)
     return result
 

@@ -8,7 +8,7 @@ import time
 
 import steady
 import tables
-from measure import verdict
+from measure import median_row, verdict
 from strong import Row, cpu_of
 
 TIMES = 3
@@ -23,8 +23,7 @@ def times(row: Row) -> str:
 
 def of_all(turns: list[Row]) -> Row:
     """Medians, but the worst turn for what must not happen in any."""
-    medians = {field: statistics.median(row[field] for row in turns) for field in turns[0]}
-    return {**medians, **{field: max(row[field] for row in turns) for field in WORST}}
+    return {**median_row(turns), **{field: max(row[field] for row in turns) for field in WORST}}
 
 
 def show(rows: dict[str, Row]) -> None:

@@ -19,7 +19,7 @@ import time
 
 import harness
 import resp
-from measure import cpu_seconds, redis_benchmark, verdict
+from measure import cpu_seconds, median_row, redis_benchmark, verdict
 
 RATIO_MIN = 0.95
 KEYS = [100_000, 1_000]
@@ -120,7 +120,7 @@ def measure_case(clusters, keys, pipeline, options):
                 runs[name].append(run)
             print(".", end="", file=sys.stderr, flush=True)
     print(file=sys.stderr)
-    median = {name: {number: statistics.median(run[number] for run in each) for number in each[0]} for name, each in runs.items()}
+    median = {name: median_row(each) for name, each in runs.items()}
     return {"keys": keys, "pipeline": pipeline, "runs": runs, "median": median,
             "ratios": {f"{this} / {to}": {number: ratio(runs, this, to, number) for number in ("throughput", "cpu_us")}
                        for this, to in RATIOS}}

@@ -21,7 +21,7 @@ from typing import Any, Callable, Iterable, Iterator
 import harness  # type: ignore[import]
 import ports  # type: ignore[import]
 import resp  # type: ignore[import]
-from measure import cpu_seconds, entrances, redis_benchmark, verdict, wait_until_idle
+from measure import cpu_seconds, entrances, median_row, redis_benchmark, verdict, wait_until_idle
 
 # Always equal here, so each one writes.
 COMPARE_AND_SET = "if redis.call('get', KEYS[1]) == ARGV[1] then redis.call('set', KEYS[1], ARGV[1]) return 1 end return 0"
@@ -52,7 +52,7 @@ def shuffled(all_of_them: Iterable[Any]) -> list[Any]:
 
 
 def medians(runs: dict[tuple[str, str], list[Row]]) -> dict[tuple[str, str], Row]:
-    return {at: {name: statistics.median(row[name] for row in rows) for name in rows[0]} for at, rows in runs.items()}
+    return {at: median_row(rows) for at, rows in runs.items()}
 
 
 def ratio_in_turns(rows: list[Row], to: list[Row], name: str) -> float:
