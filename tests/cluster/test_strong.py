@@ -259,8 +259,15 @@ class StrongBuckets(ClusterCase):
             wait_until(all_serve, 30 * SLOWNESS, "all partitions serve")
             cluster["n2"].kill()
             wait_until(all_serve, 30 * SLOWNESS, "others have taken over")
-            # With a sanitizer a ring of this size can hold a node up for longer than a lease, so more may change hands.
-            wait_until(lambda: client.call("DBSIZE") == 200, 30 * SLOWNESS, "all partitions count their keys")
+
+            def counted():
+                """With a sanitizer a ring of this size can hold a node up for longer than a lease, so more may change hands."""
+                reply = client.call("DBSIZE")
+                if isinstance(reply, resp.Error) and reply.code == "NOQUORUM":
+                    return False
+                self.assertEqual(reply, 200)
+                return True
+            wait_until(counted, 30 * SLOWNESS, "all partitions count their keys")
 
     def test_primaries_go_where_the_clients_are(self):
         cluster = self.strong()
