@@ -22,6 +22,7 @@ COMMANDS: dict[str, list[str]] = {"SET": ["SET", "key:__rand_int__"], "GET": ["G
 THROUGHPUT_MIN = 0.9  # Of the eventual bucket's.
 TOKEN_BYTES_MAX = 200  # On average.
 TOKENS = 1000
+FEW_KEYS = [1000, 100]  # Then most reads meet a new write.
 
 
 def three_nodes() -> harness.Cluster:
@@ -54,14 +55,16 @@ def measure(cluster: harness.Cluster, options: argparse.Namespace) -> dict[str, 
               f"causal {causal['throughput']:>9,.0f} /s  CPU {causal['cpu_us']:.1f} us   "
               f"{ratio:.2f} times the throughput   target at least {THROUGHPUT_MIN}: {verdict(ratio >= THROUGHPUT_MIN)}   "
               f"{of_all:.2f} times that with W = 3")
-    results["token"] = token_sizes(cluster, options)
+    results["token"] = token_sizes(cluster, options, options.keys)
+    for keys in FEW_KEYS:
+        results[f"token, {keys} keys"] = token_sizes(cluster, options, keys)
     return results
 
 
-def token_sizes(cluster: harness.Cluster, options: argparse.Namespace) -> Row:
+def token_sizes(cluster: harness.Cluster, options: argparse.Namespace, keys: int) -> Row:
     here, there, *_ = list(cluster)
     others = subprocess.Popen(["redis-benchmark", "-p", str(there.port), "--dbnum", "1", "-c", str(options.clients), "-n", str(10**9),
-                               "-r", str(options.keys), "-q", "SET", "key:__rand_int__", "x" * options.value_bytes],
+                               "-r", str(keys), "-q", "SET", "key:__rand_int__", "x" * options.value_bytes],
                               stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, preexec_fn=harness.child_setup())
     sizes = []
     try:
@@ -69,13 +72,13 @@ def token_sizes(cluster: harness.Cluster, options: argparse.Namespace) -> Row:
             client.call("SELECT", 1)
             for _ in range(TOKENS):
                 for _ in range(20):
-                    client.call("GET", b"key:%012d" % random.randrange(options.keys))
-                client.call("SET", b"key:%012d" % random.randrange(options.keys), b"x" * options.value_bytes)
+                    client.call("GET", b"key:%012d" % random.randrange(keys))
+                client.call("SET", b"key:%012d" % random.randrange(keys), b"x" * options.value_bytes)
                 sizes.append(len(client.call("KV.SESSION", "TOKEN")))
     finally:
         others.kill()
         others.wait()
     mean = statistics.mean(sizes)
-    print(f"tokens under load: {mean:.0f} bytes on average, {max(sizes)} at most   target at most {TOKEN_BYTES_MAX} on average: "
+    print(f"tokens with {keys:,} keys: {mean:.0f} bytes on average, {max(sizes)} at most   target at most {TOKEN_BYTES_MAX} on average: "
           f"{verdict(mean <= TOKEN_BYTES_MAX)}")
     return {"mean": mean, "max": max(sizes)}

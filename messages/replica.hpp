@@ -96,7 +96,8 @@ struct replica_answer {
   uint64_t digest = 0; ///< object, outline, digest.
   /// object, outline, digest, by_clock: dot_clock::hash() of the vnode; then a digest has no `digest`. 0: not told.
   uint64_t clock = 0;
-  /// object, outline, to a session: some owner may lack what was read.
+  /// object, outline, to a session: some owner may lack what was read. given, written: a session was told that since
+  /// the last write, so the replica wants to hear soon what all owners have.
   bool fresh = false;
   std::string data; ///< given: the delta. object, outline: encoded, expanded, or empty. refused: the reason in words.
 };

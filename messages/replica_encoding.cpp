@@ -42,7 +42,7 @@ constexpr uint8_t flag_context = 0x20;  // put, get, digest, outline
 constexpr uint8_t flag_any_time = 0x40; // put, apply
 constexpr uint8_t flag_fallback = 0x80; // every operation
 constexpr uint8_t flag_durable = 0x80;  // given
-constexpr uint8_t flag_fresh = 0x40;    // object, outline
+constexpr uint8_t flag_fresh = 0x40;    // object, outline; given and written since version 19
 constexpr uint8_t flag_by_clock = 0x40; // get, digest, outline
 constexpr uint8_t flag_clock = 0x20;    // object, outline, digest
 
@@ -57,9 +57,11 @@ constexpr uint8_t flags_of(replica_op::kind what) {
                           : reads(what)                                ? flag_context | flag_by_clock
                                                                        : 0);
 }
-constexpr uint8_t flags_of(replica_answer::kind what) {
+constexpr uint8_t flags_of(replica_answer::kind what, uint16_t version) {
   using kind = replica_answer::kind;
-  return what == kind::given                             ? flag_durable
+  uint8_t of_writes = version >= first_with_fresh_writes ? flag_fresh : 0;
+  return what == kind::given                             ? flag_durable | of_writes
+         : what == kind::written                         ? of_writes
          : what == kind::object || what == kind::outline ? flag_fresh | flag_clock
          : what == kind::digest                          ? flag_clock
                                                          : 0;
@@ -120,11 +122,11 @@ void write(byte_writer& out, const replica_op& x, uint16_t version) {
   }
 }
 
-void write(byte_writer& out, const replica_answer& x, uint16_t /*version*/) {
+void write(byte_writer& out, const replica_answer& x, uint16_t version) {
   using kind = replica_answer::kind;
   const auto& [request, what, status, durable, dot_replica, dot_counter, time, digest, clock, fresh, data] = x;
   auto flags = (durable ? flag_durable : 0) | (fresh ? flag_fresh : 0) | (clock != 0 ? flag_clock : 0);
-  out.u8(static_cast<uint8_t>(static_cast<uint8_t>(what) | (flags & flags_of(what))));
+  out.u8(static_cast<uint8_t>(static_cast<uint8_t>(what) | (flags & flags_of(what, version))));
   out.varint(request);
   switch (what) {
   case kind::given:
@@ -236,7 +238,7 @@ bool read(byte_reader& in, replica_answer& x, uint16_t version) {
   if (what > newest_of(version, kind::refused, kind::ran, kind::ran))
     return false;
   x.what = static_cast<kind>(what);
-  if ((head & ~kind_mask & ~flags_of(x.what)) != 0)
+  if ((head & ~kind_mask & ~flags_of(x.what, version)) != 0)
     return false;
   x.durable = (head & flag_durable) != 0;
   x.fresh = (head & flag_fresh) != 0;

@@ -61,6 +61,8 @@ public:
   /// Has the key read and answered at the next flush.
   void read(size_t source, replica_op& op, held_vnode& at, const answer_fn& answer) const;
   void refuse(size_t source, const replica_op& op, errc why, std::string text, const answer_fn& answer) const;
+  /// Has a session read a write that some owner may lack, since the last call?
+  bool take_fresh_read() const;
 
   /// Do clients and other nodes wait for what is done now?
   bool hurried() const;

@@ -291,6 +291,7 @@ private:
   std::vector<write_answer> synced_;                  // Written; answered after the next fsync,
   std::optional<std::vector<write_answer>> syncing_;  // or after the one that is under way.
   std::vector<read> reads_;
+  bool fresh_read_ = false; // shard_room::take_fresh_read()
   log_outbox outgoing_;
   uint64_t dots_caught_up_ = 0, filled_ = 0, resumed_ = 0, trimmed_ = 0, cleaned_ = 0, graves_closed_ = 0, closed_ = 0,
            dropped_ = 0, dropped_early_ = 0;

@@ -123,6 +123,7 @@ replica_answer shard::answer_to(const read& r, std::string_view stored, const st
   a.what = answer_of(r.what);
   a.digest = *digest;
   a.fresh = r.seen && !protocol::is_covered(stored, r.at->everywhere);
+  fresh_read_ = fresh_read_ || a.fresh;
   if (r.what != replica_op::kind::digest) {
     a.clock = tells_clock(r) ? r.at->node.clock().hash() : 0;
     std::optional<std::string> outlined;

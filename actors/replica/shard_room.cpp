@@ -1,6 +1,8 @@
 #include "actors/replica/partition_rules.hpp"
 #include "actors/replica/shard.hpp"
 
+#include <utility>
+
 namespace crema {
 
 const node_env& shard_room::env() const { return *shard_.env_; }
@@ -24,6 +26,8 @@ void shard_room::read(size_t source, replica_op& op, held_vnode& at, const answe
     return shard_.refuse(source, op, errc::invalid_context, "the context does not decode", answer);
   shard_.reads_.push_back({source, op.request, &at, std::move(op.key), op.what, std::move(seen), op.by_clock});
 }
+
+bool shard_room::take_fresh_read() const { return std::exchange(shard_.fresh_read_, false); }
 
 bool shard_room::hurried() const { return shard_.hurried_; }
 void shard_room::put_off(size_t source, replica_op op) const { shard_.put_off_.emplace_back(source, std::move(op)); }

@@ -19,7 +19,6 @@ struct coordinator_state : desk_port, listing_port {
   static constexpr size_t bytes_per_message_max = size_t{512} << 10; // A slow link must carry one within its timeout.
   static constexpr std::chrono::milliseconds tick_interval{10};
   static constexpr std::chrono::milliseconds load_interval{500};
-  static constexpr std::chrono::milliseconds notes_interval{50};
   static constexpr std::chrono::seconds explain_timeout{1};
   static constexpr std::chrono::seconds count_timeout{30};
   static constexpr std::chrono::seconds list_patience{5}; // Longer than a node that dies counts as up.
@@ -149,18 +148,16 @@ struct coordinator_state : desk_port, listing_port {
   void flush_all() {
     flush_pending = false;
     desk->next_turn();
-    if (now() >= notes_due) {
-      notes_due = now() + notes_interval;
-      everywhere.tell(
-          *ring, [this](node_id node) { return peers[to_index(node)].replicas.size(); },
-          [this](node_id to, replica_op op) { send(to, std::move(op)); });
-    }
+    auto at = now();
+    everywhere.tell(
+        *ring, at, [this](node_id node) { return peers[to_index(node)].replicas.size(); },
+        [this](node_id to, replica_op op) { send(to, std::move(op)); });
     send_all();
     for (auto& [sink, batch] : replies)
       sink->deliver(std::move(batch));
     replies.clear();
-    if (now() >= load_due) {
-      load_due = now() + load_interval;
+    if (at >= load_due) {
+      load_due = at + load_interval;
       if (auto load = desk->take_load(); load.took.count() > 0)
         self->send(handoff, load);
     }
@@ -205,7 +202,6 @@ struct coordinator_state : desk_port, listing_port {
   std::vector<peer> peers; // By node index.
   std::vector<std::pair<std::shared_ptr<reply_sink>, std::vector<client_reply>>> replies;
   everywhere_notes everywhere;
-  protocol::monotonic notes_due{};
   protocol::monotonic load_due{}; // When handoff is told next how long requests take.
   bool flush_pending = false;
   bool tick_pending = false;
@@ -302,8 +298,11 @@ caf::behavior coordinator(coordinator_self self, const env_ptr& env, std::vector
         auto now = s.now();
         s.desk->on_time(now); // After a standstill: what is over does not go on.
         s.desk->begin_answers();
-        for (auto& a : batch.answers)
+        for (auto& a : batch.answers) {
+          if (a.fresh)
+            s.everywhere.hurry();
           s.desk->on_answer(batch.from, std::move(a), now);
+        }
         s.want_flush();
       },
       [self](const repair_done& x) {

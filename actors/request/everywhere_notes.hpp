@@ -1,5 +1,5 @@
 // Writes that all owners have, in buckets with sessions, until the members are told: many at once. Also those that own
-// nothing of them, since their clients read them.
+// nothing of them, since their clients read them. Until then a session that reads such a write has to remember it.
 #pragma once
 
 #include "messages/replica.hpp"
@@ -7,6 +7,7 @@
 #include "protocol/ring/ring.hpp"
 
 #include <algorithm>
+#include <chrono>
 #include <map>
 #include <utility>
 #include <vector>
@@ -19,12 +20,17 @@ public:
   bool empty() const { return notes_.empty(); }
   /// What was true of other owners.
   void clear() { notes_.clear(); }
+  /// A session has read such a write. To tell early costs writes some per cent, so it is done only then.
+  void hurry() { hurried_ = true; }
 
-  /// Calls `send(node, op)` once for each member and shard. @param shards_of how many a node has; 0: it cannot be told.
+  /// Calls `send(node, op)` once for each member and shard, if it is time.
+  /// @param shards_of how many a node has; 0: it cannot be told.
   template <class Shards, class Send>
-  void tell(const protocol::ring& ring, Shards shards_of, Send send) {
-    if (notes_.empty())
+  void tell(const protocol::ring& ring, std::chrono::nanoseconds now, Shards shards_of, Send send) {
+    if (notes_.empty() || now < told_ + (hurried_ ? hurried_interval : interval))
       return;
+    told_ = now;
+    hurried_ = false;
     std::sort(notes_.begin(), notes_.end());
     std::map<size_t, std::map<size_t, replica_op>> by_shards; // Most nodes have the same number.
     for (const auto& member : ring.members) {
@@ -41,6 +47,8 @@ public:
   }
 
 private:
+  static constexpr std::chrono::milliseconds interval{50}, hurried_interval{3};
+
   std::map<size_t, replica_op> cut_for(size_t shards) const {
     std::map<size_t, replica_op> ops;
     for (auto note = notes_.begin(); note != notes_.end();) {
@@ -57,6 +65,8 @@ private:
   }
 
   std::vector<std::pair<vnode_id, dot>> notes_;
+  std::chrono::nanoseconds told_{};
+  bool hurried_ = false;
 };
 
 } // namespace crema

@@ -164,6 +164,17 @@ TEST_F(Messages, OfStrongAndCausalBucketsTravelAsWell) {
   EXPECT_EQ(fields(answers[1]), fields(y.answers[1]));
 }
 
+TEST_F(Messages, TellOfFreshReadsOnlyThoseWhoKnowOfThem) {
+  for (auto what : {replica_answer::kind::given, replica_answer::kind::written}) {
+    answer_batch x;
+    x.answers.emplace_back().what = what;
+    x.answers[0].fresh = true;
+    EXPECT_TRUE(round_trip(system_, x).answers.at(0).fresh);
+    x.version = first_with_fresh_writes - 1;
+    EXPECT_FALSE(round_trip(system_, x).answers.at(0).fresh);
+  }
+}
+
 TEST_F(Messages, AskForClocksOnlyThoseWhoKnowOfThem) {
   replica_batch x;
   x.ops.emplace_back().by_clock = true;

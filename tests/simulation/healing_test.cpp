@@ -7,15 +7,7 @@ namespace {
 using std::chrono::milliseconds;
 
 struct causal_world : small_world {
-  static options with_sessions() {
-    auto o = three_nodes(conflict_rule::lww);
-    auto& bucket = o.cluster.buckets.front();
-    bucket.mode = *protocol::mode_named("causal");
-    bucket.r = bucket.w = 1;
-    bucket.sloppy = false;
-    return o;
-  }
-  causal_world() : small_world(with_sessions()) { run(milliseconds{3000}); }
+  causal_world() : small_world(three_causal_nodes()) { run(milliseconds{3000}); }
   void put(size_t node, const std::string& key) {
     client_request r;
     r.what = client_request::kind::put;

@@ -30,6 +30,15 @@ inline world::options three_nodes(conflict_rule rule) {
   return o;
 }
 
+inline world::options three_causal_nodes() {
+  auto o = three_nodes(conflict_rule::lww);
+  auto& bucket = o.cluster.buckets.front();
+  bucket.mode = *protocol::mode_named("causal");
+  bucket.r = bucket.w = 1;
+  bucket.sloppy = false;
+  return o;
+}
+
 /// Those of the first bucket in a node's store.
 inline size_t keys_of(const world& w, size_t node) {
   size_t count = 0;

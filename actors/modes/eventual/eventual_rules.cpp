@@ -195,6 +195,7 @@ void eventual_rules::apply(size_t source, replica_op& op, held_vnode& at, const 
 
 void eventual_rules::answer_when_durable(size_t source, replica_answer a, const protocol::bucket& bucket) {
   auto fsync = bucket.durability == durability::fsync && !planted(bug::ack_before_disk);
+  a.fresh = bucket.has_sessions() && room_.take_fresh_read();
   room_.writes().push_back({source, std::move(a), fsync});
 }
 
