@@ -396,7 +396,6 @@ size_t world::index_of(node_id id) const {
 
 std::vector<world::ownership> world::ownerships(bucket_id bucket, const std::string& key) const {
   std::vector<ownership> result;
-  auto partition = protocol::partition_of(key, newest_ring().partitions());
   auto indexes = [this](const std::vector<node_id>& ids) {
     std::vector<size_t> nodes;
     nodes.reserve(ids.size());
@@ -408,6 +407,7 @@ std::vector<world::ownership> world::ownerships(bucket_id bucket, const std::str
     const auto* b = known.ring->find_bucket(bucket);
     if (b == nullptr)
       continue;
+    auto partition = b->partition_of(key, known.ring->partitions());
     ownership x{result.empty() ? sim_time{} : known.since, indexes(known.ring->owners_of(partition, b->n)),
                 indexes(known.ring->also_written(partition, *b)), b->present()};
     if (result.empty() || result.back().owners != x.owners || result.back().others != x.others ||
