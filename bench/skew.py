@@ -22,6 +22,7 @@ import resp
 from measure import cpu_seconds, median_row, redis_benchmark, verdict
 
 RATIO_MIN = 0.95
+MESSAGE_VERSION = 13  # With newer ones all nodes go by one time, whatever their clocks show.
 KEYS = [100_000, 1_000]
 PIPELINES = [1, 16]
 CLOCKS = {"equal": [0, 0, 0], "skewed": [0, 2, -2]}  # Seconds that each node's wall clock is ahead.
