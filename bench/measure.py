@@ -21,8 +21,8 @@ def median_row(rows: list[dict[str, float]]) -> dict[str, float]:
 
 
 def cpu_seconds(pid):
-    fields = pathlib.Path(f"/proc/{pid}/stat").read_text().rsplit(")", 1)[1].split()
-    return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")  # utime and stime, threads included.
+    """Of all threads. /proc counts in steps of 0.01 s, which are some per cent of a short turn."""
+    return time.clock_gettime(~pid << 3 | 2)  # What clock_getcpuclockid(3) returns.
 
 
 def wait_until_idle(pids, window=0.1):
@@ -33,7 +33,7 @@ def wait_until_idle(pids, window=0.1):
     def idle():
         before = used()
         time.sleep(window)
-        return used() - before < max(0.1 * window, 0.015)  # It is counted in steps of 0.01 s.
+        return used() - before < max(0.1 * window, 0.015)
     harness.wait_until(idle, 600, "all is done that the load has left")
 
 

@@ -8,7 +8,7 @@ import time
 
 import steady
 import tables
-from measure import median_row, verdict
+from measure import median_row, verdict, wait_until_idle
 from strong import Row, cpu_of
 
 TIMES = 3
@@ -47,9 +47,12 @@ def measure(options: argparse.Namespace) -> dict[str, Row]:
             return {**row, "per_cpu_second": (row["requests"] - row["BUSY"] - row["TIMEOUT"]) / (cpu_of(pids) - before)}
 
         def with_pipelines() -> Row:
-            """For half as long as the overload: files are sorted now and then, and a short run may miss that."""
-            return load("--pipeline", 128, "--requests", round(loaded["throughput"] * options.overload_seconds / 2))
-        loaded = tables.filled(cluster, options.keys)
+            """Files are sorted now and then. So it lasts as long as the overload, and neither leaves that work to the other."""
+            wait_until_idle(pids, 1)
+            row = load("--pipeline", 128, "--requests", round(best["throughput"] * options.overload_seconds))
+            wait_until_idle(pids, 1)
+            return row
+        best = tables.filled(cluster, options.keys)
         calm = ("--rate", 2000, "--seconds", 3)
         seconds = ("--seconds", options.overload_seconds)
         turns = {"before": [load(*calm)]}

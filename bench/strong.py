@@ -31,7 +31,8 @@ COMMANDS: dict[str, list[str]] = {
     "INCR": ["INCR", "counter:__rand_int__"],
     "EVAL": ["EVAL", COMPARE_AND_SET, "1", "key:__rand_int__"],  # And the value.
 }
-BUCKETS = ["eventual", "interval", "fsync"]
+BUCKETS = ["eventual", "interval", "fsync", "all interval", "all fsync"]  # The last two: eventual ones that wait for all owners, too.
+STRONG_DBS = [1, 2]
 # How many times the CPU of the eventual bucket's SET (GET: of its GET) each may cost.
 TARGETS = {("SET", "interval"): 1.0, ("SET", "fsync"): 1.3, ("INCR", "interval"): 1.0, ("INCR", "fsync"): 1.3,
            ("GET", "interval"): 0.7, ("GET", "fsync"): 0.7, ("EVAL", "interval"): 1.4}
@@ -42,7 +43,8 @@ Row = dict[str, float]
 def buckets() -> list[dict[str, object]]:
     strong = {"mode": "strong", "n": 3}
     return [{"name": "eventual", "db": 0, "n": 3, "r": 2, "w": 2, "conflict": "lww", "durability": "interval"},
-            {"name": "interval", "db": 1, "durability": "interval", **strong}, {"name": "fsync", "db": 2, "durability": "fsync", **strong}]
+            {"name": "interval", "db": 1, "durability": "interval", **strong}, {"name": "fsync", "db": 2, "durability": "fsync", **strong},
+            *({"name": f"all-{how}", "db": db, "n": 3, "w": 3, "durability": how} for db, how in ((3, "interval"), (4, "fsync")))]
 
 
 def shuffled(all_of_them: Iterable[Any]) -> list[Any]:
@@ -127,7 +129,7 @@ def turns(cluster: harness.Cluster, etcd: Etcd | None, options: argparse.Namespa
     for _ in range(options.rounds):
         for command, words in COMMANDS.items():
             for db, bucket in shuffled(enumerate(BUCKETS)):
-                if bucket == "eventual" and command in ("INCR", "EVAL"):
+                if db not in STRONG_DBS and command != "SET" and (command, bucket) != ("GET", "eventual"):
                     continue
                 value = "x" * options.value_bytes
                 what = [*words, value] if command == "EVAL" else words or ["SET", "key:__rand_int__", value]
@@ -142,7 +144,7 @@ def gather_primaries(cluster: harness.Cluster, options: argparse.Namespace) -> N
     here, *others = cluster
 
     def followed() -> bool:
-        for db in range(1, len(BUCKETS)):
+        for db in STRONG_DBS:
             redis_benchmark(here.port, "SET", options.requests, options, options.clients,
                             words=["--dbnum", str(db), "SET", "key:__rand_int__", "x" * options.value_bytes])
         return all(node.status()["counters"]["strong_primaries"] == 0 for node in others)
@@ -151,7 +153,7 @@ def gather_primaries(cluster: harness.Cluster, options: argparse.Namespace) -> N
 
 def warm_up(cluster: harness.Cluster, options: argparse.Namespace) -> None:
     """A primary caches a key when it first reads it. An eventual bucket has all of them in memory by now."""
-    for db in range(1, len(BUCKETS)):
+    for db in STRONG_DBS:
         for_all_keys(cluster, options, db, lambda key: ("GET", b"key:%012d" % key))
         for_all_keys(cluster, options, db, lambda key: ("INCR", b"counter:%012d" % key))
 
@@ -172,20 +174,21 @@ def measure(cluster: harness.Cluster, options: argparse.Namespace) -> dict[str, 
             if etcd is not None:
                 etcd.stop()
     print(file=sys.stderr)
-    usual = medians(runs)
-    show(usual)
-    return {f"{command} {bucket}": row for (command, bucket), row in usual.items()}
+    show(runs)
+    return {f"{command} {bucket}": row for (command, bucket), row in medians(runs).items()}
 
 
-def show(usual: dict[tuple[str, str], Row]) -> None:
-    for (command, bucket), row in usual.items():
-        base = usual[("GET" if command == "GET" else "SET", "eventual")]["cpu_us"]
-        line = (f"{command:<5}{bucket:<9}{row['throughput']:>10,.0f} /s   CPU {row['cpu_us']:>7.1f} us   "
-                f"{row['cpu_us'] / base:>5.2f} times eventual")
+def show(runs: dict[tuple[str, str], list[Row]]) -> None:
+    for (command, bucket), row in medians(runs).items():
+        times = partial(ratio_in_turns, runs[command, bucket], name="cpu_us")
+        ratio = times(runs["GET" if command == "GET" else "SET", "eventual"])
+        line = f"{command:<5}{bucket:<13}{row['throughput']:>10,.0f} /s   CPU {row['cpu_us']:>7.1f} us   {ratio:>5.2f} times eventual"
         if target := TARGETS.get((command, bucket)):
-            line += f"   target at most {target}: {verdict(row['cpu_us'] <= target * base)}"
+            line += f"   target at most {target}: {verdict(ratio <= target)}"
+        if command != "GET" and (waiting := runs.get(("SET", f"all {bucket}"))):
+            line += f"   {times(waiting):.2f} times that with W = 3"
         if bucket == "etcd":
-            factor = row["cpu_us"] / usual[(command, "fsync")]["cpu_us"]
+            factor = times(runs[command, "fsync"])
             line += f"   {factor:.1f} times fsync   target at least {ETCD_FACTOR}: {verdict(factor >= ETCD_FACTOR)}"
         print(line)
 
