@@ -11,7 +11,7 @@ from typing import NamedTuple
 
 import harness  # type: ignore[import]
 from measure import median_row, redis_benchmark
-from strong import Row, measured, ratio_in_turns, shuffled
+from turns import Row, measured, ratio_in_turns, shuffled
 
 COLUMNS = (("cpu_us", "CPU us", 1), ("throughput", "per s", 0), ("p50_ms", "p50 ms", 2), ("p99_ms", "p99 ms", 2))
 

@@ -15,7 +15,7 @@ import sys
 import harness  # type: ignore[import]
 import resp  # type: ignore[import]
 from measure import entrances, redis_benchmark, verdict
-from strong import Row, measured, medians, ratio_in_turns, shuffled
+from turns import Row, measured, medians, ratio_in_turns, shuffled
 
 BUCKETS = ["eventual", "causal", "all"]
 COMMANDS: dict[str, list[str]] = {"SET": ["SET", "key:__rand_int__"], "GET": ["GET", "key:__rand_int__"]}

@@ -10,7 +10,7 @@ import sys
 
 import harness  # type: ignore[import]
 from measure import entrances, redis_benchmark
-from strong import Row, measured, medians, ratio_in_turns, shuffled
+from turns import Row, measured, medians, ratio_in_turns, shuffled
 
 CASES = ["without TLS", "between nodes", "and for clients"]
 COMMANDS = ["SET", "GET"]

@@ -9,7 +9,7 @@ import time
 import steady
 import tables
 from measure import median_row, verdict, wait_until_idle
-from strong import Row, cpu_of
+from turns import Row, cpu_of
 
 TIMES = 3
 THROUGHPUT_MIN = 0.9  # Of the best.

@@ -17,7 +17,8 @@ import harness  # type: ignore[import]
 import ports  # type: ignore[import]
 import resp  # type: ignore[import]
 import steady
-from strong import Etcd, Row, measured, medians
+from strong import Etcd
+from turns import Row, measured, medians
 
 MASTERS = 3
 BUCKETS = [{"name": "eventual", "db": 0, "n": 3, "r": 2, "w": 2, "durability": "interval"},

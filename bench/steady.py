@@ -7,7 +7,7 @@ import subprocess
 from typing import Iterable
 
 import harness  # type: ignore[import]
-from strong import Row, measured
+from turns import Row, measured
 
 LOAD = pathlib.Path(__file__).resolve().parent.parent / "build/release/bench/steady_load"
 

@@ -7,21 +7,20 @@ from __future__ import annotations
 
 import argparse
 import pathlib
-import random
 import re
 import shutil
-import statistics
 import struct
 import subprocess
 import sys
 import tempfile
 from functools import partial
-from typing import Any, Callable, Iterable, Iterator
+from typing import Callable, Iterator
 
 import harness  # type: ignore[import]
 import ports  # type: ignore[import]
 import resp  # type: ignore[import]
-from measure import cpu_seconds, entrances, median_row, redis_benchmark, verdict, wait_until_idle
+from measure import entrances, redis_benchmark, verdict
+from turns import Row, measured, medians, ratio_in_turns, shuffled
 
 # Always equal here, so each one writes.
 COMPARE_AND_SET = "if redis.call('get', KEYS[1]) == ARGV[1] then redis.call('set', KEYS[1], ARGV[1]) return 1 end return 0"
@@ -37,7 +36,6 @@ STRONG_DBS = [1, 2]
 TARGETS = {("SET", "interval"): 1.0, ("SET", "fsync"): 1.3, ("INCR", "interval"): 1.0, ("INCR", "fsync"): 1.3,
            ("GET", "interval"): 0.7, ("GET", "fsync"): 0.7, ("EVAL", "interval"): 1.4}
 ETCD_FACTOR = 10  # As many operations per CPU-second as etcd, at least.
-Row = dict[str, float]
 
 
 def buckets() -> list[dict[str, object]]:
@@ -45,32 +43,6 @@ def buckets() -> list[dict[str, object]]:
     return [{"name": "eventual", "db": 0, "n": 3, "r": 2, "w": 2, "conflict": "lww", "durability": "interval"},
             {"name": "interval", "db": 1, "durability": "interval", **strong}, {"name": "fsync", "db": 2, "durability": "fsync", **strong},
             *({"name": f"all-{how}", "db": db, "n": 3, "w": 3, "durability": how} for db, how in ((3, "interval"), (4, "fsync")))]
-
-
-def shuffled(all_of_them: Iterable[Any]) -> list[Any]:
-    """In turns of equal length the disk would sort files always while the same one is measured."""
-    them = list(all_of_them)
-    return random.sample(them, len(them))
-
-
-def medians(runs: dict[tuple[str, str], list[Row]]) -> dict[tuple[str, str], Row]:
-    return {at: median_row(rows) for at, rows in runs.items()}
-
-
-def ratio_in_turns(rows: list[Row], to: list[Row], name: str) -> float:
-    """The median of each turn's ratio: the machine's speed drifts from turn to turn."""
-    return statistics.median(a[name] / b[name] for a, b in zip(rows, to))
-
-
-def cpu_of(pids: list[int]) -> float:
-    return sum(float(cpu_seconds(pid)) for pid in pids)
-
-
-def measured(pids: list[int], requests: int, run: Callable[[], Row]) -> Row:
-    before = cpu_of(pids)
-    row = run()
-    wait_until_idle(pids)
-    return {**row, "cpu_us": 1e6 * (cpu_of(pids) - before) / requests}
 
 
 def grpc_message(fields: list[bytes]) -> bytes:
@@ -119,7 +91,7 @@ class Etcd:
             process.wait()
 
 
-def turns(cluster: harness.Cluster, etcd: Etcd | None, options: argparse.Namespace) -> Iterator[tuple[str, str, Row]]:
+def all_turns(cluster: harness.Cluster, etcd: Etcd | None, options: argparse.Namespace) -> Iterator[tuple[str, str, Row]]:
     pids = [node.process.pid for node in cluster]
     port = entrances(cluster, options)
 
@@ -168,7 +140,7 @@ def measure(cluster: harness.Cluster, options: argparse.Namespace) -> dict[str, 
             if not options.spread:
                 gather_primaries(cluster, options)
             warm_up(cluster, options)
-            for command, bucket, row in turns(cluster, etcd, options):
+            for command, bucket, row in all_turns(cluster, etcd, options):
                 runs.setdefault((command, bucket), []).append(row)
         finally:
             if etcd is not None:

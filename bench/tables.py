@@ -15,7 +15,7 @@ from typing import Iterator, NamedTuple
 import harness  # type: ignore[import]
 import steady
 from measure import wait_until_idle
-from strong import Row
+from turns import Row
 
 BUCKET = {"name": "default", "db": 0, "n": 3, "r": 2, "w": 2, "durability": "interval"}
 STEPS = {"keys": [10_000, 100_000, 1_000_000, 10_000_000], "value bytes": [16, 100, 1024, 10_240, 102_400, 1_048_576],
