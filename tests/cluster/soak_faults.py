@@ -78,6 +78,8 @@ class Soak:
             self.network.heal()
 
     def in_sync(self) -> bool:
+        for node in self.nodes:
+            node.check_runs()
         with contextlib.suppress(Exception):
             return all(node.status()["counters"].get("strong_owners_lagging") == 0 for node in self.cluster)
         return False
