@@ -14,8 +14,9 @@ import sys
 
 import harness  # type: ignore[import]
 import resp  # type: ignore[import]
-from measure import entrances, redis_benchmark, verdict
-from turns import Row, measured, medians, ratio_in_turns, shuffled
+import steady
+from measure import verdict
+from turns import Row, medians, ratio_in_turns, shuffled
 
 BUCKETS = ["eventual", "causal", "all"]
 COMMANDS: dict[str, list[str]] = {"SET": ["SET", "key:__rand_int__"], "GET": ["GET", "key:__rand_int__"]}
@@ -32,19 +33,12 @@ def three_nodes() -> harness.Cluster:
 
 
 def measure(cluster: harness.Cluster, options: argparse.Namespace) -> dict[str, Row]:
-    pids = [node.process.pid for node in cluster]
-    port = entrances(cluster, options)
     runs: dict[tuple[str, str], list[Row]] = {}
-
-    def ask(db: int, command: str, words: list[str]) -> Row:
-        row: Row = redis_benchmark(port, command, options.requests, options, options.clients, options.pipeline,
-                                   words=["--dbnum", str(db), *words])
-        return row
     for _ in range(options.rounds):
         for command, words in COMMANDS.items():
             for db, bucket in shuffled(enumerate(BUCKETS)):
                 what = [*words, "x" * options.value_bytes] if command == "SET" else words
-                runs.setdefault((command, bucket), []).append(measured(pids, options.requests, lambda: ask(db, command, what)))
+                runs.setdefault((command, bucket), []).append(steady.turn(cluster, options, db, what))
             print(".", end="", file=sys.stderr, flush=True)
     print(file=sys.stderr)
     results = {" ".join(at): row for at, row in medians(runs).items()}

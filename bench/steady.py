@@ -1,12 +1,14 @@
 """One command over and over, through clients that are spread over several servers (steady_load.cpp)."""
 from __future__ import annotations
 
+import argparse
 import json
 import pathlib
 import subprocess
 from typing import Iterable
 
 import harness  # type: ignore[import]
+from measure import entrances, redis_benchmark
 from turns import Row, measured
 
 LOAD = pathlib.Path(__file__).resolve().parent.parent / "build/release/bench/steady_load"
@@ -27,6 +29,16 @@ def load(servers: Iterable[object], *options: object, tolerated: Iterable[str] =
 def load_and_cpu(pids: list[int], servers: Iterable[object], requests: int, *options: object) -> Row:
     """The same, and the CPU time per request of these processes."""
     return measured(pids, requests, lambda: load(servers, "--requests", requests, *options))
+
+
+def turn(cluster: harness.Cluster, options: argparse.Namespace, db: int, words: list[str]) -> Row:
+    """A command in the words of redis-benchmark, and its CPU time. With --light steady_load sends the same bytes."""
+    servers = entrances(cluster, options)
+    if options.light:
+        return load_and_cpu(pids(cluster), servers, options.requests, "--db", db, "--keys", options.keys, "--connections", options.clients,
+                            "--pipeline", options.pipeline, "--words", *words)
+    return measured(pids(cluster), options.requests, lambda: redis_benchmark(
+        servers, words[0], options.requests, options, options.clients, options.pipeline, words=["--dbnum", str(db), *words]))
 
 
 def ports(cluster: harness.Cluster) -> list[int]:

@@ -31,6 +31,7 @@ using monotonic = std::chrono::steady_clock;
 struct settings {
   std::vector<std::string> servers; // PORT or PORT=PREFIX
   std::string command = "SET";
+  std::vector<std::string> words; // In place of `command`, key and value.
   uint64_t requests = 100'000, rate = 0, keys = 100'000;
   double seconds = 0;
   size_t connections = 48, pipeline = 1, value_bytes = 100;
@@ -96,7 +97,10 @@ private:
     auto& c = connections_[number];
     const auto& server = s_.servers[number % s_.servers.size()];
     auto equals = server.find('=');
-    make_request(c, equals == std::string::npos ? "key:" : server.substr(equals + 1));
+    if (s_.words.empty())
+      make_request(c, equals == std::string::npos ? "key:" : server.substr(equals + 1));
+    else
+      make_request_of_words(c);
     c.socket = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
     sockaddr_in address{};
     address.sin_family = AF_INET;
@@ -133,6 +137,16 @@ private:
     c.value_end = c.request.size() - 2;
     if (waits())
       c.request += "*3\r\n$4\r\nWAIT\r\n" + bulk(std::to_string(s_.replicas)) + "$1\r\n0\r\n";
+  }
+
+  void make_request_of_words(connection& c) const {
+    c.request = "*" + std::to_string(s_.words.size()) + "\r\n";
+    for (const auto& word : s_.words)
+      c.request += bulk(word);
+    auto number = c.request.find("__rand_int__");
+    if (number == std::string::npos)
+      throw std::runtime_error{"one of --words needs __rand_int__, for the number of the key"};
+    c.key_end = c.value_end = number + digits;
   }
 
   const std::string& next_request(connection& c) {
@@ -254,6 +268,7 @@ int main(int argc, char** argv) {
   CLI::App app{"One command over and over, through connections that are spread over several servers"};
   app.add_option("servers", s.servers, "PORT or PORT=PREFIX of the keys that are asked for there")->required();
   app.add_option("--command", s.command, "SET, or one that takes a key")->capture_default_str();
+  app.add_option("--words", s.words, "Any command, as for redis-benchmark: __rand_int__ is the number of the key");
   app.add_option("--requests", s.requests)->capture_default_str();
   app.add_option("--connections", s.connections)->capture_default_str()->check(CLI::PositiveNumber);
   app.add_option("--pipeline", s.pipeline)->capture_default_str()->check(CLI::PositiveNumber);

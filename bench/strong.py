@@ -19,7 +19,8 @@ from typing import Callable, Iterator
 import harness  # type: ignore[import]
 import ports  # type: ignore[import]
 import resp  # type: ignore[import]
-from measure import entrances, redis_benchmark, verdict
+import steady
+from measure import redis_benchmark, verdict
 from turns import Row, measured, medians, ratio_in_turns, shuffled
 
 # Always equal here, so each one writes.
@@ -92,12 +93,6 @@ class Etcd:
 
 
 def all_turns(cluster: harness.Cluster, etcd: Etcd | None, options: argparse.Namespace) -> Iterator[tuple[str, str, Row]]:
-    pids = [node.process.pid for node in cluster]
-    port = entrances(cluster, options)
-
-    def ask_crema(db: int, words: list[str]) -> Row:
-        row: Row = redis_benchmark(port, words[0], options.requests, options, options.clients, words=["--dbnum", str(db), *words])
-        return row
     for _ in range(options.rounds):
         for command, words in COMMANDS.items():
             for db, bucket in shuffled(enumerate(BUCKETS)):
@@ -105,7 +100,7 @@ def all_turns(cluster: harness.Cluster, etcd: Etcd | None, options: argparse.Nam
                     continue
                 value = "x" * options.value_bytes
                 what = [*words, value] if command == "EVAL" else words or ["SET", "key:__rand_int__", value]
-                yield command, bucket, measured(pids, options.requests, lambda: ask_crema(db, what))
+                yield command, bucket, steady.turn(cluster, options, db, what)
             if etcd is not None and command in etcd.requests:
                 yield command, "etcd", measured(etcd.pids, options.requests, partial(etcd.load, command, options.requests, options.clients))
             print(".", end="", file=sys.stderr, flush=True)
@@ -135,7 +130,7 @@ def measure(cluster: harness.Cluster, options: argparse.Namespace) -> dict[str, 
     etcd = None
     with tempfile.TemporaryDirectory(prefix="crema-bench-") as directory:
         try:
-            if shutil.which("etcd") and shutil.which("h2load"):
+            if shutil.which("etcd") and shutil.which("h2load") and options.pipeline == 1:
                 etcd = Etcd(directory, options.value_bytes)
             if not options.spread:
                 gather_primaries(cluster, options)
