@@ -32,7 +32,7 @@ FAULTS = ["kill", "kill", "stop", "pause", "cut off", "cut pair", "cut pair", "m
 class Soak:
     def __init__(self, options: argparse.Namespace, network: Network) -> None:
         self.random = random.Random(options.seed)
-        self.faults = ["kill"] if options.kills_only else FAULTS
+        self.kills_only = options.kills_only
         self.network = network
         self.cluster = Cluster(5, buckets=[*BUCKETS, {"name": "feed", "db": FEED, "mode": "causal"}], network=network)
         self.nodes = list(self.cluster)
@@ -85,8 +85,11 @@ class Soak:
         return False
 
     def one_fault(self) -> None:
-        fault = self.random.choice(self.faults)
-        index, other, well = self.random.sample(range(5), 3)
+        fault = "kill" if self.kills_only else self.random.choice(FAULTS)
+        order = self.random.sample(range(5), 5)
+        if self.kills_only:  # A node that has just come back is no primary yet: nobody would wait for another one.
+            order.sort(key=lambda index: -self.nodes[index].status()["counters"]["strong_primaries"])
+        index, other, well = order[:3]
         begun = time.monotonic()
         self.strike(fault, index, other)
         left = set(range(COUNTERS))
@@ -96,13 +99,14 @@ class Soak:
         if was_alone:
             self.mend(fault, self.nodes[index])
             self.count(self.nodes[well], left, float("inf"))
-        self.waits.setdefault(fault, []).append(time.monotonic() - begun)
-        print(f"{fault} {self.nodes[index].name}: {self.waits[fault][-1]:.2f} s", flush=True)
+        what = f"{fault} of the last in sync" if was_alone else fault
+        self.waits.setdefault(what, []).append(time.monotonic() - begun)
+        print(f"{what} {self.nodes[index].name}: {self.waits[what][-1]:.2f} s", flush=True)
         if not was_alone:
             if fault not in ("kill", "stop"):
                 time.sleep(self.random.uniform(0, 6))
             self.mend(fault, self.nodes[index])
-        if self.random.randrange(3) > 0:
+        if self.kills_only or self.random.randrange(3) > 0:  # Else the next fault overlaps with this one.
             wait_until(self.in_sync, 90, "all owners are in sync")
 
     def run(self, seconds: float) -> None:
@@ -148,7 +152,8 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("--minutes", type=float, default=10.0)
     parser.add_argument("--seed", type=int, default=random.SystemRandom().randrange(1 << 32))
-    parser.add_argument("--kills-only", action="store_true", help="to measure how long clients wait")
+    parser.add_argument("--kills-only", action="store_true",
+                        help="to measure how long clients wait: one kill at a time, of the node with most primaries")
     options = parser.parse_args()
     print(f"seed {options.seed}", flush=True)
     with Hosts() as hosts:
