@@ -16,6 +16,27 @@ bool is_allowed(const selector& x, const command& spec) {
   return number < x.commands.size() && x.commands[number];
 }
 
+std::vector<const command*> commands_that(bool (*fit)(const command&)) {
+  std::vector<const command*> result;
+  for (const auto& c : resp::all_commands())
+    if (fit(c))
+      result.push_back(&c);
+  return result;
+}
+
+/// Null: all are allowed.
+const command* first_denied(const selector& x, const std::vector<const command*>& among) {
+  auto found = std::find_if(among.begin(), among.end(), [&x](const command* c) { return !is_allowed(x, *c); });
+  return found == among.end() ? nullptr : *found;
+}
+
+/// The primary that runs a script does not know the user, so the rights to all that it could call are needed ahead.
+const command* denied_in_scripts(const selector& x) {
+  static const auto needed =
+      commands_that([](const command& c) { return c.first_key > 0 && protocol::strong::is_command(c.name); });
+  return first_denied(x, needed);
+}
+
 bool fits_any(const std::vector<std::string>& patterns, std::string_view text) {
   return std::any_of(patterns.begin(), patterns.end(),
                      [&](const auto& pattern) { return resp::glob_matches(pattern, text, false); });
@@ -45,6 +66,8 @@ std::optional<std::string> denied_channel(const selector& x, const command& spec
 verdict judge(const selector& x, const command& spec, const arguments& args, std::string_view bucket) {
   if (!is_allowed(x, spec))
     return {denial::command, std::string{spec.name}};
+  if (const auto* lacked = spec.run == resp::run_eval ? denied_in_scripts(x) : nullptr)
+    return {denial::script, std::string{lacked->name}};
   if ((spec.flags & (resp::flag_readonly | resp::flag_write)) != 0 && !fits_any(x.buckets, bucket))
     return {denial::bucket, std::string{bucket}};
   if (auto channel = denied_channel(x, spec, args))
@@ -79,25 +102,17 @@ bool may_use_bucket(const user& who, std::string_view name) {
                      [&](const selector& x) { return fits_any(x.buckets, name); });
 }
 
-bool may_run_scripts(const user& who) {
+bool may_script_any_key(const user& who) {
   return std::any_of(who.selectors.begin(), who.selectors.end(), [](const selector& x) {
-    const auto& all = resp::all_commands();
-    return std::all_of(all.begin(), all.end(),
-                       [&x](const command& c) { return c.first_key == 0 || c.group == "kv" || is_allowed(x, c); });
+    return x.has_all_keys() && x.has_all_buckets() && denied_in_scripts(x) == nullptr;
   });
 }
 
 bool may_go_through_keys(const user& who) {
-  static const auto needed = [] {
-    std::vector<const command*> result;
-    for (const auto& c : resp::all_commands())
-      if (protocol::strong::is_about_all_keys(c.name))
-        result.push_back(&c);
-    return result;
-  }();
+  static const auto needed =
+      commands_that([](const command& c) { return protocol::strong::is_about_all_keys(c.name); });
   return std::any_of(who.selectors.begin(), who.selectors.end(), [](const selector& x) {
-    return x.has_all_keys() && x.has_all_buckets() &&
-           std::all_of(needed.begin(), needed.end(), [&x](const command* c) { return is_allowed(x, *c); });
+    return x.has_all_keys() && x.has_all_buckets() && first_denied(x, needed) == nullptr;
   });
 }
 
@@ -112,6 +127,9 @@ std::string in_words(const verdict& x) {
     return "OK";
   case denial::command:
     return "NOPERM this user has no permissions to run the '" + x.what + "' command";
+  case denial::script:
+    return "NOPERM this user has no permissions to run the '" + x.what +
+           "' command, which scripts could call; they need +@read +@write";
   case denial::bucket:
     return "NOPERM this user has no permissions to use the bucket '" + x.what + "'";
   case denial::key:

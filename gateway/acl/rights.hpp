@@ -14,8 +14,8 @@ struct command;
 
 namespace crema::gateway::acl {
 
-/// Why not, in the order in which it is looked at.
-enum class denial : uint8_t { none, command, bucket, key, channel };
+/// Why not, in the order in which it is looked at. `script`: it could call a command that is not allowed.
+enum class denial : uint8_t { none, command, script, bucket, key, channel };
 
 struct verdict {
   denial why = denial::none;
@@ -26,8 +26,8 @@ struct verdict {
 verdict judge(const user& who, const resp::command& spec, const std::vector<std::string_view>& args,
               std::string_view bucket);
 bool may_use_bucket(const user& who, std::string_view name);
-/// Whatever scripts could call. Which keys they use is looked at where they run.
-bool may_run_scripts(const user& who);
+/// May its scripts use keys that their arguments do not name? That is looked at where they run.
+bool may_script_any_key(const user& who);
 /// May its scripts list and delete all keys?
 bool may_go_through_keys(const user& who);
 /// May it do nothing with some of the keys?

@@ -78,7 +78,7 @@ void run_eval(call& c) {
   using reach = protocol::strong::script_call::reach;
   const auto& user = *c.self.user();
   auto keys = user.may_do_everything()         ? reach::all
-              : acl::has_keys_denied(user)     ? reach::declared
+              : !acl::may_script_any_key(user) ? reach::declared
               : acl::may_go_through_keys(user) ? reach::all
                                                : reach::named;
   args[0] = protocol::strong::name_of({keys, c.spec.name == "eval_ro" || c.spec.name == "evalsha_ro"});

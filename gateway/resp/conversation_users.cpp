@@ -78,11 +78,9 @@ bool conversation::is_permitted(call& c, bool refused) {
     return false;
   }
   auto found = acl::judge(*user_, *current_, c.args, bucket_->name);
-  if (found.why == acl::denial::none && current_->run == run_eval && !acl::may_run_scripts(*user_))
-    found = {acl::denial::command, std::string{current_->name}};
   if (found.why == acl::denial::none)
     return true;
-  constexpr const char* reasons[] = {"", "command", "bucket", "key", "channel"};
+  constexpr const char* reasons[] = {"", "command", "command", "bucket", "key", "channel"};
   note_denied(reasons[static_cast<size_t>(found.why)], found.what, user_->name);
   c.reply.error(acl::in_words(found));
   return false;

@@ -70,6 +70,26 @@ class Users(ClusterCase):
                 self.assert_error(client.call("EVAL", f"return redis.call({command})", 1, "app:1"), "NOPERM")
             self.assertEqual(client.call("GET", "app:1"), b"v")
 
+    def test_scripts_do_not_join_the_commands_of_one_selector_with_the_keys_of_another(self):
+        n1 = self.cluster(3, buckets=BUCKETS)["n1"]
+        cases = {"reader": (["+get", "~*", "(+@all ~app:*)"], ["redis.call('SET', 'other{app:1}', 1)", 1, "app:1"]),
+                 "caller": (["+eval", "~other*", "(+@all ~app:*)"], ["redis.call('SET', KEYS[1], 1)", 1, "other{app:1}"])}
+        for name, (rules, script) in cases.items():
+            with self.subTest(name), n1.client() as client:
+                self.assertEqual(n1.ask("ACL", "SETUSER", name, "on", "nopass", *rules), "OK")
+                self.assertEqual(client.pipeline([("AUTH", name, "x"), ("SELECT", "orders")]), ["OK", "OK"])
+                self.assert_error(client.call("EVAL", *script), "NOPERM")
+                self.assertEqual(client.call("EVAL", "return redis.call('SET', KEYS[1], 1)", 1, "app:1"), "OK")
+
+    def test_who_may_not_run_scripts_is_told_which_right_it_lacks(self):
+        n1 = self.cluster(3, buckets=BUCKETS)["n1"]
+        self.assertEqual(n1.ask("ACL", "SETUSER", "app", "on", "nopass", "~*", "+@read", "+@write", "+@scripting", "+select"), "OK")
+        with n1.client() as client:
+            self.assertEqual(client.pipeline([("AUTH", "app", "x"), ("SELECT", "orders"), ("EVAL", "return 1", 0)]), ["OK", "OK", 1])
+            self.assertEqual(n1.ask("ACL", "SETUSER", "app", "-getdel"), "OK")
+            self.assert_error(client.call("EVAL", "return 1", 0), "NOPERM", "'getdel'")
+        self.assertIn(b"'getdel'", n1.ask("ACL", "DRYRUN", "app", "EVAL", "return 1", 0))
+
     def test_a_password_counts_for_every_way_in(self):
         cluster = self.cluster(3, buckets=BUCKETS)
         n1, n2, n3 = cluster

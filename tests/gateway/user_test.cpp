@@ -91,7 +91,7 @@ TEST(Rights, AreThoseOfOneSelector) {
   EXPECT_EQ(result(who, {"mget", "app:1"}), denial::command);
   EXPECT_EQ(result(who, {"config", "get", "x"}), denial::command);
   EXPECT_TRUE(has_keys_denied(who));
-  EXPECT_FALSE(may_run_scripts(who));
+  EXPECT_FALSE(may_script_any_key(who));
 }
 
 /// As many as the command needs, and its name first.
@@ -101,12 +101,14 @@ std::vector<std::string_view> fewest_arguments(const resp::command& x) {
   return args;
 }
 
+denial given_alone(const resp::command& x) { return x.run == resp::run_eval ? denial::script : denial::none; }
+
 TEST(Rights, EachCommandCanBeGivenAndTaken) {
   for (const auto& x : resp::every_command()) {
     auto args = fewest_arguments(x);
     auto name = std::string{x.name};
     auto open = judge(make({"~*", "&*", "-@all"}), x, args, "default").why == denial::none; // AUTH and the like.
-    EXPECT_EQ(judge(make({"~*", "&*", "-@all", "+" + name}), x, args, "default").why, denial::none) << name;
+    EXPECT_EQ(judge(make({"~*", "&*", "-@all", "+" + name}), x, args, "default").why, given_alone(x)) << name;
     EXPECT_EQ(judge(make({"~*", "&*", "+@all", "-" + name}), x, args, "default").why,
               open ? denial::none : denial::command)
         << name;
@@ -124,10 +126,20 @@ TEST(Rights, EachCategoryCanBeGivenAndTaken) {
         continue;
       auto categories = resp::split(resp::facts_of(x).categories);
       auto in_it = std::find(categories.begin(), categories.end(), category) != categories.end();
-      EXPECT_EQ(judge(only, x, args, "default").why, in_it ? denial::none : denial::command) << name << " " << x.name;
-      EXPECT_EQ(judge(others, x, args, "default").why, in_it ? denial::command : denial::none) << name << " " << x.name;
+      auto of_command = [&](const user& who) { // A script also needs rights of other categories.
+        auto why = judge(who, x, args, "default").why;
+        return why == denial::script ? denial::none : why;
+      };
+      EXPECT_EQ(of_command(only), in_it ? denial::none : denial::command) << name << " " << x.name;
+      EXPECT_EQ(of_command(others), in_it ? denial::command : denial::none) << name << " " << x.name;
     }
   }
+}
+
+TEST(Rights, ForScriptsAreThoseOfOneSelector) {
+  EXPECT_TRUE(may_script_any_key(make({"+@read", "+@write", "+eval", "~*"})));
+  EXPECT_FALSE(may_script_any_key(make({"+get", "~*", "(+@all ~app:*)"})));
+  EXPECT_NE(result(make({"+eval", "~other", "(+@all ~app:*)"}), {"eval", "return 1", "1", "other"}), denial::none);
 }
 
 TEST(Rights, OfBuckets) {
@@ -141,8 +153,11 @@ TEST(Rights, OfBuckets) {
 }
 
 TEST(Rights, ForScriptsAreThoseForAllTheyCouldCall) {
-  EXPECT_TRUE(may_run_scripts(make({"+@all", "-@dangerous", "-@admin", "~app:*"})));
-  EXPECT_FALSE(may_run_scripts(make({"+@all", "-set", "~*"})));
+  std::vector<std::string_view> script{"eval", "return 1", "0"};
+  EXPECT_EQ(result(make({"+@all", "-@dangerous", "-@admin", "~app:*"}), script), denial::none);
+  EXPECT_EQ(result(make({"+@read", "+@write", "+eval", "~*"}), script), denial::none);
+  EXPECT_EQ(result(make({"+@all", "-set", "~*"}), script), denial::script);
+  EXPECT_EQ(result(make({"+@all", "-kv.cas", "~*"}), script), denial::script);
   auto who = make({"+@all", "~app:*"});
   EXPECT_EQ(result(who, {"eval", "return 1", "1", "app:1", "x"}), denial::none);
   EXPECT_EQ(result(who, {"eval", "return 1", "2", "app:1", "x"}), denial::key);
