@@ -77,7 +77,9 @@ bool links_loop::take(work& to) {
 
 void links_loop::run_all(work& x) {
   for (auto* what : x) {
-    switch (what->resume(this, messages_max_)) {
+    auto result = what->resume(this, messages_max_);
+    routes_.has_run(what);
+    switch (result) {
     case caf::resumable::resume_later:
       ready_.push_back(what);
       break;

@@ -5,6 +5,7 @@
 #pragma once
 
 #include "actors/link/loop_timers.hpp"
+#include "actors/link/short_routes.hpp"
 
 #include <caf/io/network/default_multiplexer.hpp>
 #include <caf/resumable.hpp>
@@ -35,6 +36,7 @@ public:
   void bury(std::unique_ptr<caf::io::network::event_handler> x) { dead_.push_back(std::move(x)); }
   /// On its thread.
   loop_timers& timers() { return timers_; }
+  short_routes& routes() { return routes_; }
 
 private:
   using work = std::vector<caf::resumable*>; // Each with a reference that it owns.
@@ -51,6 +53,7 @@ private:
   std::vector<caf::intrusive_ptr<wide_scribe>> to_send_;
   std::vector<std::unique_ptr<caf::io::network::event_handler>> dead_;
   loop_timers timers_{*this};
+  short_routes routes_;
   std::mutex mutex_;
   work arrived_;
   bool asleep_ = false;

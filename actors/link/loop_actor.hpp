@@ -29,6 +29,7 @@ public:
   caf::invoke_message_result consume(caf::mailbox_element& x) override;
 
   bool on_loop() const { return on_loop_; }
+  links_loop* loop() const { return loop_; }
   /// Is the next message to be handled elsewhere, on a thread of the scheduler?
   void stay_away(bool away) { away_ = away; }
 

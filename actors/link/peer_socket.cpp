@@ -77,8 +77,7 @@ private:
   }
 
   bool finish_known(caf::execution_unit* loop, std::string_view payload) {
-    auto [from, to] = *gate_.plain_message();
-    return !detached() && deliver_batch(loop->system(), hdl(), from, to, payload) ? skip() : pass(loop, payload);
+    return !detached() && deliver_batch(loop_, *this, *gate_.plain_message(), payload) ? skip() : pass(loop, payload);
   }
 
   bool finish(caf::execution_unit* loop, std::string_view payload) {

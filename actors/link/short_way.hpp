@@ -9,21 +9,21 @@
 #include "actors/link/loop_actor.hpp"
 #include "messages/peer.hpp"
 #include "messages/replica.hpp"
-
-#include <caf/io/connection_handle.hpp>
+#include "protocol/link/basp_gate.hpp"
 
 #include <string_view>
 
 namespace crema {
+
+class wide_scribe;
 
 /// As `from.send(to, batch)`.
 void send_batch(loop_actor& from, const caf::actor& to, replica_batch batch);
 void send_batch(loop_actor& from, const caf::actor& to, answer_batch batch);
 void send_batch(loop_actor& from, const caf::actor& to, log_batch batch);
 
-/// On the thread of the links: gives the message of a frame to its actor.
+/// On the thread of the links: gives the message of a frame to its actor. @pre the broker has the link.
 /// @returns false if it is left to the broker, and nothing was done.
-bool deliver_batch(caf::actor_system& system, caf::io::connection_handle link, caf::actor_id from, caf::actor_id to,
-                   std::string_view payload);
+bool deliver_batch(links_loop& loop, wide_scribe& link, protocol::basp_gate::actors between, std::string_view payload);
 
 } // namespace crema

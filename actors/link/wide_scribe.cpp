@@ -62,8 +62,13 @@ rw_state wide_reads::receive(size_t& size, native_socket fd, void* out, size_t s
 }
 
 wide_scribe::wide_scribe(links_loop& loop, caf::io::network::native_socket fd, std::unique_ptr<tls::socket> tls)
-    : scribe(caf::io::network::conn_hdl_from_socket(fd)), loop_(loop), tls_(tls.get()),
+    : scribe(caf::io::network::conn_hdl_from_socket(fd)), tls_(tls.get()), loop_(loop),
       stream_(loop, fd, std::move(tls)) {}
+
+bool wide_scribe::consume(caf::execution_unit* loop, const void* data, size_t size) {
+  loop_.routes().forget();
+  return scribe::consume(loop, data, size);
+}
 
 void wide_scribe::flush() {
   if (!std::exchange(will_send_, true))
@@ -85,6 +90,7 @@ void wide_scribe::configure_read(caf::io::receive_policy::config config) {
   stream_.configure_read(config);
   if (std::exchange(launched_, true))
     return;
+  loop_.routes().enter(*this);
   stream_.start(this);
   if (tls_ != nullptr) // The kernel does not tell of what has come with the end of the handshake.
     stream_.backend().post([self = caf::intrusive_ptr<wide_scribe>(this)] {
@@ -96,6 +102,7 @@ void wide_scribe::configure_read(caf::io::receive_policy::config config) {
 /// CAF drops the wish to join the loop and the wish to leave it if they come in one step of the broker. Then nobody
 /// tells the stream that it has left, and it would keep this scribe and its socket for ever.
 void wide_scribe::remove_from_loop() {
+  loop_.routes().leave(*this);
   stream_.passivate();
   if ((stream_.eventbf() & caf::io::network::input_mask) != 0)
     return;

@@ -45,6 +45,7 @@ public:
   /// What the socket takes at once; the rest when it takes more.
   void send();
 
+  bool consume(caf::execution_unit* loop, const void* data, size_t size) override;
   void configure_read(caf::io::receive_policy::config config) override;
   void ack_writes(bool enable) override { stream_.ack_writes(enable); }
   std::vector<char>& wr_buf() override { return stream_.wr_buf(); }
@@ -62,10 +63,10 @@ private:
     bool writing() const { return state_.writing; }
   };
 
-  links_loop& loop_;
   tls::socket* const tls_; // Before stream_, which owns it.
 
 protected:
+  links_loop& loop_;
   stream stream_;
 
 private:
