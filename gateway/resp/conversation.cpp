@@ -15,6 +15,8 @@ namespace {
 
 // A command on more keys than this waits for all earlier ones instead of looking for the one it conflicts with.
 constexpr size_t keys_compared_max = 64;
+// Refusals in a row are written and counted together, so many at most: the limit on unsent bytes sees them only then.
+constexpr size_t refused_together_max = 256;
 
 } // namespace
 
@@ -68,6 +70,7 @@ void conversation::follow_view() {
 size_t conversation::consume(std::string_view input, size_t overdue) {
   follow_view();
   auto used = run_commands(input, overdue);
+  tell_refused();
   send_line();
   return used;
 }
@@ -77,6 +80,8 @@ size_t conversation::run_commands(std::string_view input, size_t overdue) {
   while (used < input.size() && wants_input()) {
     blocked_ = blocked::no;
     auto next = parser_.next(input.substr(used));
+    if (next.what != request_parser::status::command)
+      tell_refused();
     switch (next.what) {
     case request_parser::status::incomplete:
       return used + next.consumed;
@@ -93,6 +98,7 @@ size_t conversation::run_commands(std::string_view input, size_t overdue) {
       const auto& args = find_current();
       if (used + next.consumed <= overdue && refuse_as_overdue())
         break;
+      tell_refused();
       if (current_ != nullptr && !multi_refused_ && must_wait(*current_, args))
         return used;
       run(args);
@@ -256,8 +262,14 @@ bool conversation::refuse_as_overdue() {
       replies_ != replies::on || (others_wait_ && !queue_.empty()))
     return false;
   stats_.by_command[number_of(*current_)].rejected.add(1);
-  reply_out_of_turn("BUSY overloaded; nothing was done");
+  if (++refused_ == refused_together_max)
+    tell_refused();
   return true;
+}
+
+void conversation::tell_refused() {
+  if (refused_ > 0)
+    reply_out_of_turn("BUSY overloaded; nothing was done", std::exchange(refused_, 0));
 }
 
 /// A transaction must not happen without one of its commands, or without a WATCH that was sent ahead of it.
@@ -268,14 +280,18 @@ void conversation::note_refusal() {
     transaction_.outdated = true;
 }
 
-void conversation::reply_out_of_turn(std::string_view error) {
+void conversation::reply_out_of_turn(std::string_view error, size_t times) {
   transaction_.failed = transaction_.open;
   scratch_.clear();
-  writer(queue_.empty() ? out_ : scratch_).error(error);
-  stats_.errors.add(1);
-  stats_.by_error.add(error, {});
-  if (queue_.empty())
+  writer(scratch_).error(error);
+  for (auto size = scratch_.size() * times; scratch_.size() < size;)
+    scratch_.append(scratch_, 0, size - scratch_.size());
+  stats_.errors.add(times);
+  stats_.by_error.add(error, {}, times);
+  if (queue_.empty()) {
+    out_ += scratch_;
     return;
+  }
   if (queue_.back().how != shape::ready)
     return put_behind_others();
   queue_.back().text += scratch_; // Many refusals take one place of the window.

@@ -216,8 +216,9 @@ private:
   bool take_page(uint64_t sequence, key_walk& walk, client_reply& reply);
   void finish(uint64_t sequence, pending_command& command);
   bool refuse_as_overdue();
+  void tell_refused();
   void note_refusal();
-  void reply_out_of_turn(std::string_view error);
+  void reply_out_of_turn(std::string_view error, size_t times = 1);
   void put_behind_others();
   bool carry_out(call& c);
   bool is_permitted(call& c, bool refused);
@@ -287,6 +288,7 @@ private:
   uint64_t last_us_ = 0; // When the newest one came.
   size_t input_waiting_ = 0;
   bool asked_ = false;
+  size_t refused_ = 0;           // Overdue commands whose replies are not written yet.
   std::vector<uint64_t> hashes_; // Of its keys.
   std::string scratch_;
 };

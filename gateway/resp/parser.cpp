@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cassert>
 #include <cctype>
+#include <utility>
 
 namespace crema::gateway::resp {
 
@@ -12,6 +13,21 @@ namespace {
 constexpr size_t number_bytes_max = 20;
 // Ranges beyond this are given back after the command.
 constexpr size_t ranges_kept = 1024;
+
+// So many of five digits each stay below command_bytes_max.
+constexpr size_t arguments_short_max = 512;
+
+bool ends_line(std::string_view in, size_t at) { return at + 1 < in.size() && in[at] == '\r' && in[at + 1] == '\n'; }
+
+// Reads "<type><one to five digits>\r\n". @returns 0 if something else is there.
+size_t short_number(std::string_view in, size_t& at, char type) {
+  if (at + 1 >= in.size() || in[at] != type || in[at + 1] == '0')
+    return 0;
+  size_t number = 0;
+  for (auto end = std::min(in.size(), ++at + 5); at < end && in[at] >= '0' && in[at] <= '9'; ++at)
+    number = number * 10 + static_cast<size_t>(in[at] - '0');
+  return ends_line(in, std::exchange(at, at + 2)) ? number : 0;
+}
 
 int hex_digit(char c) {
   if (c >= '0' && c <= '9')
@@ -51,6 +67,11 @@ char unescape(std::string_view line, size_t& i) {
 request_parser::result request_parser::next(std::string_view input) {
   if (finished_)
     reset();
+  if (position_ == 0 && left_ == 0) {
+    if (auto size = read_whole(input); size > 0)
+      return {status::command, size};
+    arguments_.clear();
+  }
   result r{status::incomplete, 0};
   for (;;) {
     auto in = input.substr(r.consumed);
@@ -87,6 +108,25 @@ request_parser::result request_parser::next(std::string_view input) {
     finished_ = true;
     return r;
   }
+}
+
+// The usual case in one pass: a command of short arguments that is all there.
+// @returns its size; 0 for anything else, which the code that remembers how far it got reads anew.
+size_t request_parser::read_whole(std::string_view in) {
+  size_t at = 0;
+  auto count = short_number(in, at, '*');
+  if (count == 0 || count > std::min(arguments_short_max, in.size()))
+    return 0;
+  arguments_.resize(count);
+  for (auto& x : arguments_) {
+    auto size = short_number(in, at, '$');
+    if (size == 0 || !ends_line(in, at + size))
+      return 0;
+    x = {in.data() + at, size};
+    at += size + 2;
+  }
+  finished_ = true;
+  return at;
 }
 
 // Reads "<digits>\r\n" at position_ + 1. The verdict depends on the bytes only, not on how they were split.

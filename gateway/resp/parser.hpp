@@ -3,8 +3,8 @@
 //   *2\r\n$3\r\nGET\r\n$1\r\nk\r\n        GET k\r\n
 //
 // Incremental and without copies: the caller keeps the bytes of an incomplete command and offers them again, with more
-// behind them; the parser remembers how far it got, so no byte is looked at twice. Nothing is allocated for an
-// announced length or count before its bytes have arrived.
+// behind them; the parser remembers how far it got, so a command costs no more if it comes in pieces. Nothing is
+// allocated for an announced length or count before its bytes have arrived.
 #pragma once
 
 #include <cstddef>
@@ -52,6 +52,7 @@ private:
   struct range {
     uint32_t offset, size; // Offsets fit: payload and framing of one command stay far below 4 GiB.
   };
+  size_t read_whole(std::string_view in);
   number_status read_number(std::string_view in, int64_t& number);
   bool read_header(std::string_view in, result& r);
   bool read_bulk(std::string_view in, result& r);

@@ -48,16 +48,16 @@ public:
   using by_command = std::map<std::pair<std::string, std::string_view>, uint64_t>;
 
   /// @param command its name in the table; empty: none.
-  void add(std::string_view line, std::string_view command) {
+  void add(std::string_view line, std::string_view command, uint64_t times = 1) {
     auto code = line.substr(0, line.find_first_of(" \r\n"));
     std::lock_guard lock{mutex_};
     auto found = by_code_.find(code);
     if (found == by_code_.end())
       found = by_code_.emplace(by_code_.size() < codes_max ? code : "OTHER", 0).first;
-    ++found->second;
+    found->second += times;
     std::pair<std::string, std::string_view> pair{found->first, command};
-    ++since_start_[since_start_.size() < pairs_max || since_start_.count(pair) > 0 ? std::move(pair)
-                                                                                   : std::pair{"OTHER", ""}];
+    auto has_room = since_start_.size() < pairs_max || since_start_.count(pair) > 0;
+    since_start_[has_room ? std::move(pair) : std::pair{"OTHER", ""}] += times;
   }
   void add_to(std::map<std::string, uint64_t, std::less<>>& sum) const {
     std::lock_guard lock{mutex_};

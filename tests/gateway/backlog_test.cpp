@@ -60,5 +60,22 @@ TEST(Backlog, WhatIsOverdueIsRefusedUnlessOthersDependOnIt) {
   EXPECT_EQ(d.port.open[0].request.bucket, 1);
 }
 
+TEST(Backlog, ManyRefusalsKeepTheirPlacesAmongOtherRepliesAndAreEachCounted) {
+  constexpr uint64_t in_a_row = 777;
+  std::string sets, refusals;
+  for (uint64_t i = 0; i < in_a_row; ++i) {
+    sets += encoded({"SET", "a", "1"});
+    refusals += "-BUSY overloaded; nothing was done\r\n";
+  }
+  dialogue d;
+  auto overdue = sets + encoded({"PING"}) + sets + "*x\r\n";
+  d.talk.consume(overdue, overdue.size());
+  EXPECT_EQ(d.heard(), refusals + "+PONG\r\n" + refusals + "-ERR Protocol error: invalid multibulk length\r\n");
+  std::map<std::string, uint64_t, std::less<>> by_code;
+  d.env.of_thread(0).by_error.add_to(by_code);
+  EXPECT_EQ(by_code["BUSY"], 2 * in_a_row);
+  EXPECT_EQ(d.env.of_thread(0).errors.get(), 2 * in_a_row + 1);
+}
+
 } // namespace
 } // namespace crema::gateway::resp

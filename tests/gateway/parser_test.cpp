@@ -216,6 +216,18 @@ TEST(RequestParser, MeansTheSameHoweverTheStreamIsSplit) {
   }));
 }
 
+TEST(RequestParser, JudgesAWholeCommandLikeOneThatComesByteByByte) {
+  const auto good = encode({"SET", std::string(10, 'k'), "v"}) + encode({"PING"});
+  for (size_t at = 0; at < good.size(); ++at)
+    for (auto* instead : {"", "0", "1", "9", "-", "$", "*", "\r", "\n", "00000", "100000"}) {
+      auto stream = std::string{good}.replace(at, 1, instead);
+      feeder slow;
+      for (size_t i = 0; i < stream.size() && slow.feed(stream.substr(i, 1)); ++i) {
+      }
+      EXPECT_EQ(parse(stream), slow.result()) << stream;
+    }
+}
+
 TEST(RequestParser, ReturnsEveryCommandThatWasEncoded) {
   EXPECT_TRUE(rc::check([](const std::vector<words>& given) {
     outcome expected;
