@@ -22,6 +22,8 @@
 #include <random>
 #include <stdexcept>
 #include <string>
+#include <string_view>
+#include <utility>
 #include <vector>
 
 namespace {
@@ -43,14 +45,39 @@ std::string bulk(const std::string& x) { return "$" + std::to_string(x.size()) +
 
 /// Where the reply ends that begins at `at`; 0 if it has not come in full.
 size_t end_of_reply(const std::string& in, size_t at) {
-  auto line = in.find("\r\n", at);
+  auto line = std::string_view{in}.find('\n', at);
   if (line == std::string::npos)
     return 0;
   if (in[at] != '$' || in[at + 1] == '-')
-    return line + 2;
-  auto end = line + 2 + std::strtoul(in.c_str() + at + 1, nullptr, 10) + 2;
+    return line + 1;
+  auto end = line + 1 + std::strtoul(in.c_str() + at + 1, nullptr, 10) + 2;
   return end <= in.size() ? end : 0;
 }
+
+/// Replies that came together to requests that left together took equally long, and are kept as one.
+class durations {
+public:
+  void add(float x) {
+    if (runs_.empty() || runs_.back().first != x)
+      runs_.emplace_back(x, 0);
+    ++runs_.back().second;
+    ++count_;
+  }
+  uint64_t count() const { return count_; }
+  float quantile(double part) {
+    std::sort(runs_.begin(), runs_.end());
+    auto rank = static_cast<uint64_t>(part * (static_cast<double>(std::max<uint64_t>(count_, 1)) - 1));
+    uint64_t passed = 0;
+    for (auto [x, times] : runs_)
+      if ((passed += times) > rank)
+        return x;
+    return 0;
+  }
+
+private:
+  std::vector<std::pair<float, uint32_t>> runs_;
+  uint64_t count_ = 0;
+};
 
 class load {
 public:
@@ -82,13 +109,17 @@ public:
   }
 
 private:
+  struct sending {
+    monotonic::time_point at;
+    size_t requests;
+  };
   struct connection {
     int socket = -1;
     std::string request, in, out;
-    size_t key_end = 0, value_end = 0;      // In `request`.
-    std::deque<monotonic::time_point> sent; // Of each request that waits.
-    uint32_t replies = 0;                   // To the first of them.
-    bool blocked = false;                   // `out` waits for room.
+    size_t key_end = 0, value_end = 0; // In `request`.
+    std::deque<sending> sent;          // Of the requests that wait.
+    uint32_t replies = 0;              // To the first of them.
+    bool blocked = false;              // `out` waits for room.
   };
   static constexpr size_t digits = 12;
   static constexpr size_t unsent_max = size_t{256} << 10; // A paced connection gives up what does not fit.
@@ -163,15 +194,17 @@ private:
   bool waits() const { return s_.replicas > 0 && s_.command == "SET"; }
 
   void ask(connection& c, size_t count) {
-    auto now = monotonic::now();
+    sending these{monotonic::now(), 0};
     for (; count > 0 && (s_.rate > 0 || asked_ < s_.requests); --count, ++asked_) {
       if (s_.rate > 0 && c.out.size() > unsent_max) {
         ++unsent_;
         continue;
       }
       c.out += next_request(c);
-      c.sent.push_back(now);
+      ++these.requests;
     }
+    if (these.requests > 0)
+      c.sent.push_back(these);
     write(c);
   }
 
@@ -222,30 +255,33 @@ private:
   }
 
   void on_reply(connection& c, size_t at, monotonic::time_point now) {
-    if (c.in[at] == '-')
-      ++errors_[c.in.substr(at + 1, c.in.find(' ', at) - at - 1)];
+    auto refused = c.in[at] == '-';
+    if (refused)
+      count_error(std::string_view{c.in}.substr(at + 1));
     if (waits() && ++c.replies < 2)
       return;
     c.replies = 0;
     ++answered_;
-    std::chrono::duration<float, std::milli> took = now - c.sent.front();
-    c.sent.pop_front();
-    (c.in[at] != '-' ? took_ms_ : refused_ms_).push_back(took.count());
+    std::chrono::duration<float, std::milli> took = now - c.sent.front().at;
+    if (--c.sent.front().requests == 0)
+      c.sent.pop_front();
+    (refused ? refused_ms_ : took_ms_).add(took.count());
+  }
+
+  void count_error(std::string_view text) {
+    auto code = text.substr(0, text.find(' '));
+    auto found = errors_.find(code);
+    ++(found != errors_.end() ? found->second : errors_[std::string{code}]);
   }
 
   nlohmann::json result() {
     std::chrono::duration<double> took = monotonic::now() - begun_;
-    std::sort(took_ms_.begin(), took_ms_.end());
-    std::sort(refused_ms_.begin(), refused_ms_.end());
-    auto part = [](const std::vector<float>& of, double x) {
-      return of.empty() ? 0 : of[static_cast<size_t>(x * static_cast<double>(of.size() - 1))];
-    };
     return {{"requests", answered_},
-            {"throughput", static_cast<double>(took_ms_.size()) / took.count()},
-            {"p50_ms", part(took_ms_, .5)},
-            {"p99_ms", part(took_ms_, .99)},
-            {"max_ms", part(took_ms_, 1)},
-            {"refused_p50_ms", part(refused_ms_, .5)},
+            {"throughput", static_cast<double>(took_ms_.count()) / took.count()},
+            {"p50_ms", took_ms_.quantile(.5)},
+            {"p99_ms", took_ms_.quantile(.99)},
+            {"max_ms", took_ms_.quantile(1)},
+            {"refused_p50_ms", refused_ms_.quantile(.5)},
             {"errors", errors_},
             {"unsent", unsent_}};
   }
@@ -257,8 +293,8 @@ private:
   std::string noise_;
   monotonic::time_point begun_;
   uint64_t asked_ = 0, answered_ = 0, unsent_ = 0, silent_ = 0;
-  std::map<std::string, uint64_t> errors_; // By their first word.
-  std::vector<float> took_ms_, refused_ms_;
+  std::map<std::string, uint64_t, std::less<>> errors_; // By their first word.
+  durations took_ms_, refused_ms_;
 };
 
 } // namespace
