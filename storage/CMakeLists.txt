@@ -1,3 +1,9 @@
 find_package(RocksDB REQUIRED)
-crema_library(storage crema_protocol crema_config RocksDB::rocksdb-shared ${XXHASH_LIBRARY} spdlog::spdlog fmt::fmt nlohmann_json::nlohmann_json)
+# As a shared library it calls its own functions through a table (docs/adr/0001). Sanitizers suppress it by that name.
+if(CREMA_SHARED_ROCKSDB OR CREMA_SANITIZE OR NOT TARGET RocksDB::rocksdb)
+  set(rocksdb RocksDB::rocksdb-shared)
+else()
+  set(rocksdb RocksDB::rocksdb)
+endif()
+crema_library(storage crema_protocol crema_config ${rocksdb} ${XXHASH_LIBRARY} spdlog::spdlog fmt::fmt nlohmann_json::nlohmann_json)
 set_target_properties(crema_storage PROPERTIES UNITY_BUILD_BATCH_SIZE 32)
