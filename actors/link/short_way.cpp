@@ -20,15 +20,12 @@ void send_by_either_way(loop_actor& from, const caf::actor& to, Batch& batch) {
 }
 
 template <class Batch>
-bool deliver_as(links_loop& loop, wide_scribe& link, protocol::basp_gate::actors between, std::string_view payload) {
+bool deliver_as(links_loop& loop, short_routes::ends& ends, std::string_view payload) {
   Batch batch;
   if (!read_payload(payload, batch))
     return false;
-  auto [sender, receiver] = loop.routes().ends_of(link, between);
-  if (!receiver)
-    return false;
-  receiver->get()->enqueue(caf::make_mailbox_element(std::move(sender), caf::make_message_id(), {}, std::move(batch)),
-                           &loop);
+  auto message = caf::make_mailbox_element(std::move(ends.sender), caf::make_message_id(), {}, std::move(batch));
+  ends.receiver->get()->enqueue(std::move(message), &loop);
   return true;
 }
 
@@ -39,8 +36,9 @@ void send_batch(loop_actor& from, const caf::actor& to, answer_batch batch) { se
 void send_batch(loop_actor& from, const caf::actor& to, log_batch batch) { send_by_either_way(from, to, batch); }
 
 bool deliver_batch(links_loop& loop, wide_scribe& link, protocol::basp_gate::actors between, std::string_view payload) {
-  return deliver_as<replica_batch>(loop, link, between, payload) ||
-         deliver_as<answer_batch>(loop, link, between, payload) || deliver_as<log_batch>(loop, link, between, payload);
+  auto ends = loop.routes().ends_of(link, between);
+  return ends.receiver && (deliver_as<replica_batch>(loop, ends, payload) ||
+                           deliver_as<answer_batch>(loop, ends, payload) || deliver_as<log_batch>(loop, ends, payload));
 }
 
 } // namespace crema

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include <array>
+#include <chrono>
 #include <future>
 #include <optional>
 
@@ -53,7 +54,9 @@ TEST(ShortRoutes, LeadOverTheLinkThatTheBrokerWouldTake) {
   auto& broker = *static_cast<caf::io::basp_broker*>(caf::actor_cast<caf::abstract_actor*>(handle));
   auto& loop = loop_of(system);
   auto when_idle = [&](const std::function<void()>& step) {
+    auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds{30};
     for (auto done = false; !done;) {
+      ASSERT_LT(std::chrono::steady_clock::now(), deadline) << "the broker stays busy";
       std::promise<bool> idle;
       loop.post([&] {
         auto is = broker.mailbox().blocked();
