@@ -32,7 +32,7 @@ using monotonic = std::chrono::steady_clock;
 
 struct settings {
   std::vector<std::string> servers; // PORT or PORT=PREFIX
-  std::string command = "SET";
+  std::string host = "127.0.0.1", command = "SET";
   std::vector<std::string> words; // In place of `command`, key and value.
   uint64_t requests = 100'000, rate = 0, keys = 100'000;
   double seconds = 0;
@@ -136,7 +136,7 @@ private:
     sockaddr_in address{};
     address.sin_family = AF_INET;
     address.sin_port = htons(static_cast<uint16_t>(std::strtoul(server.c_str(), nullptr, 10)));
-    address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+    address.sin_addr.s_addr = inet_addr(s_.host.c_str());
     if (connect(c.socket, reinterpret_cast<const sockaddr*>(&address), sizeof address) != 0)
       throw std::runtime_error{"nobody answers at port " + server};
     int one = 1;
@@ -303,6 +303,7 @@ int main(int argc, char** argv) {
   settings s;
   CLI::App app{"One command over and over, through connections that are spread over several servers"};
   app.add_option("servers", s.servers, "PORT or PORT=PREFIX of the keys that are asked for there")->required();
+  app.add_option("--host", s.host, "Of all servers")->capture_default_str()->check(CLI::ValidIPV4);
   app.add_option("--command", s.command, "SET, or one that takes a key")->capture_default_str();
   app.add_option("--words", s.words, "Any command, as for redis-benchmark: __rand_int__ is the number of the key");
   app.add_option("--requests", s.requests)->capture_default_str();

@@ -170,10 +170,17 @@ class Network:
     def slow_down(self, port, delay=lambda random: 0.0, bytes_per_s=math.inf):
         """What goes between the peer ports of the hosts is held back for delay(random) seconds, and goes no faster than
         that on each connection. To be called before the nodes start."""
+        for index in range(len(self.namespaces)):
+            self.relay(index, self.others(index), port, delay, bytes_per_s)
+
+    def make_late(self, late, port, seconds):
+        """The answers of this host take so much longer, and so do those that it gets. To be called before the nodes start."""
+        for index in range(len(self.namespaces)):
+            self.relay(index, self.others(late) if index == late else [late], port, lambda _random: seconds / 2, math.inf)
+
+    def relay(self, index, others, port, delay, bytes_per_s):
         try:
-            for index, namespace in enumerate(self.namespaces):
-                peers = [self.address(other) for other in self.others(index)]
-                self.relays.append(Relay(namespace, peers, port, delay, bytes_per_s, index))
+            self.relays.append(Relay(self.namespaces[index], list(map(self.address, others)), port, delay, bytes_per_s, index))
         except OSError as error:
             raise unittest.SkipTest(f"connections cannot be sent through a relay here: {error}") from None
 

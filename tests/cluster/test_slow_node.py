@@ -4,7 +4,6 @@ import unittest
 
 from harness import SLOWNESS, ClusterCase, wait_until
 from network import Network
-from relay import Relay
 from test_sloppy import explained
 
 
@@ -14,10 +13,7 @@ class SlowNode(ClusterCase):
     def test_reads_ask_a_slow_node_last(self):
         network = Network(self, 3)
         cluster = self.cluster(3, start=False, network=network)
-        port = cluster["n1"].entry["peer_port"]
-        for index, others in enumerate(([2], [2], [0, 1])):  # Whatever goes to n3 or comes from it.
-            peers = [network.address(other) for other in others]
-            network.relays.append(Relay(network.namespaces[index], peers, port, lambda _random: 0.01, float("inf"), index))
+        network.make_late(2, cluster["n3"].entry["peer_port"], 0.02)
         cluster.start()
         with cluster["n1"].client() as client:
             def asked(key):
