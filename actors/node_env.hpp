@@ -78,6 +78,8 @@ struct node_env {
   std::shared_ptr<settled_table> settled = std::make_shared<settled_table>();
   /// sync_planner::founding(), from the moment it is known.
   std::shared_ptr<std::atomic<uint64_t>> founding = std::make_shared<std::atomic<uint64_t>>(0);
+  /// How many links of single lanes stand (actors/link/lane_link.hpp).
+  std::shared_ptr<std::atomic<size_t>> lane_links = std::make_shared<std::atomic<size_t>>(0);
   std::shared_ptr<node_clock> clock; ///< Null: the clocks of the members are not compared.
   std::shared_ptr<spdlog::logger> log;
   /// A client of another node has published something. May be empty.

@@ -14,12 +14,14 @@ namespace crema {
 namespace {
 
 /// Of so many descriptors, those that are not for clients.
-rlim_t reserved(rlim_t descriptors, size_t nodes) {
+rlim_t reserved(rlim_t descriptors, size_t nodes, size_t lanes) {
   auto table_files = std::clamp<rlim_t>(descriptors / 4, 32, 256);
-  constexpr rlim_t other_files = 80;                 // Logs, event loops, listening sockets and the like.
-  auto links = 4 * (std::max<rlim_t>(nodes, 3) + 5); // Both ways, and while they are replaced; some may join.
+  constexpr rlim_t other_files = 80;                     // Logs, event loops, listening sockets and the like.
+  auto members = std::max<rlim_t>(nodes, 3) + 5;         // Some may join.
+  auto links = 4 * members;                              // Both ways, and while they are replaced.
+  auto of_lanes = lanes > 1 ? lanes * (members + 4) : 0; // Their links and event loops.
   auto http = gateway::http_connections_max(static_cast<uint32_t>(std::min<rlim_t>(descriptors, UINT32_MAX)));
-  return table_files + other_files + links + http + gateway::operators_max;
+  return table_files + other_files + links + of_lanes + http + gateway::operators_max;
 }
 
 } // namespace
@@ -27,10 +29,11 @@ rlim_t reserved(rlim_t descriptors, size_t nodes) {
 void raise_file_limit(config::cluster_config& config, spdlog::logger& log) {
   auto& clients = config.limits.max_clients;
   auto nodes = config.nodes.size();
+  auto lanes = std::max(config.storage.shards, config.limits.coordinators);
   rlimit limit{};
   if (::getrlimit(RLIMIT_NOFILE, &limit) != 0)
     return log.warn("cannot tell how many open files are allowed: {}", std::strerror(errno));
-  auto wanted = clients + reserved(RLIM_INFINITY, nodes);
+  auto wanted = clients + reserved(RLIM_INFINITY, nodes, lanes);
   if (auto soft = std::min<rlim_t>(limit.rlim_max, wanted); limit.rlim_cur < soft) {
     auto before = std::exchange(limit.rlim_cur, soft);
     if (::setrlimit(RLIMIT_NOFILE, &limit) != 0) {
@@ -38,7 +41,7 @@ void raise_file_limit(config::cluster_config& config, spdlog::logger& log) {
       limit.rlim_cur = before;
     }
   }
-  auto rest = limit.rlim_cur - std::min(limit.rlim_cur, reserved(limit.rlim_cur, nodes));
+  auto rest = limit.rlim_cur - std::min(limit.rlim_cur, reserved(limit.rlim_cur, nodes, lanes));
   if (limit.rlim_cur >= wanted || rest >= clients)
     return;
   log.warn(

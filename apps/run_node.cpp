@@ -260,7 +260,7 @@ int serve(const config::cluster_config& file, const config::cluster_config& conf
       log->error("{}", noted.error);
     removed(why);
   };
-  caf_links links{system, env, options.fatal, may_stop, own_tls};
+  caf_links links{system, env, options.fatal, may_stop, own_tls, threads.for_actors()};
   options.peer_said_hello = [&links](node_id peer) { links.nudge(peer); };
   options.dial = [&links](node_id peer, const protocol::address& at) { links.move(peer, at.host, at.peer_port); };
   auto unwell = std::make_shared<shared_value<std::string>>();
@@ -436,10 +436,10 @@ int run_node(const config::cluster_config& file, const std::string& node_name,
   if (!problems.empty())
     return refuse(config, problems);
 
-  raise_file_limit(config, *log);
   prefer_batches(*log);
   config::share_memory(config, me->host, config::usable_memory());
   config::share_cores(config, me->host, config::usable_cores());
+  raise_file_limit(config, *log);
   auto directory = storage::open_data_directory(me->data_dir, identity, storage::current_boot_id());
   if (!directory.opened)
     return refuse(

@@ -22,7 +22,7 @@ uint32_t nodes_on_host(const cluster_config& config, const std::string& host) {
 }
 
 void share_cores(cluster_config& config, const std::string& host, uint32_t usable) {
-  constexpr uint32_t lanes_max = 16; // All of them share one thread for links, and one log of the store.
+  constexpr uint32_t lanes_max = 16; // All of them share one log of the store.
   if (config.storage.shards == 0)
     config.storage.shards = std::clamp(usable / nodes_on_host(config, host) / 2, 1U, lanes_max);
   if (config.limits.coordinators == 0)

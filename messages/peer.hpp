@@ -51,6 +51,24 @@ struct welcome {
   }
 };
 
+/// Between the ends of a lane's own link (actors/link/lane_link.hpp). Since version 20.
+struct lane_note {
+  enum class kind : uint8_t {
+    wanted = 0,   ///< To the peer's published actor.
+    granted = 1,  ///< The connection that shows `ticket` is the link.
+    switched = 2, ///< All later batches of the sender's lane go over it.
+  };
+  uint16_t version = message_version_newest;
+  kind what = kind::wanted;
+  uint32_t lane = 0;
+  uint64_t ticket = 0;
+
+  template <class Inspector>
+  friend typename Inspector::result_type inspect(Inspector& f, lane_note& x) {
+    return inspect_versioned(f, "crema::lane_note", x.version, x.what, x.lane, x.ticket);
+  }
+};
+
 /// A process that wants to become a member, to any member's root. -> join_answer, or an error that says why not.
 struct join_request {
   uint16_t version = message_version_newest;

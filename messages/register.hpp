@@ -51,7 +51,8 @@
   each(address_notes) \
   each(lease_note) \
   each(log_batch) \
-  each(publication)
+  each(publication) \
+  each(lane_note)
 // clang-format on
 
 #define CREMA_ADD(type) CAF_ADD_TYPE_ID(crema, (crema::type))

@@ -63,9 +63,10 @@ void configure_caf(caf::actor_system_config& cfg) {
 }
 
 caf_links::caf_links(caf::actor_system& system, env_ptr env, std::function<void(const std::string&)> fatal,
-                     std::function<void(const std::string&)> removed, std::shared_ptr<const tls::credentials> own)
+                     std::function<void(const std::string&)> removed, std::shared_ptr<const tls::credentials> own,
+                     lane_loops lanes)
     : system_(system), env_(std::move(env)), fatal_(std::move(fatal)), removed_(std::move(removed)),
-      lobby_(std::make_shared<lobby>(env_->log)), own_(for_peers(std::move(own))) {
+      lobby_(std::make_shared<lobby>(env_->log)), own_(for_peers(std::move(own))), lanes_(std::move(lanes)) {
   if (own_)
     reception_ = std::make_shared<reception>(own_, lobby_, env_->config.peers.connect_timeout);
   // It reads from all sockets and writes to them: without it this node reaches nobody, and never will again.
@@ -87,11 +88,20 @@ caf::actor caf_links::connector(const flag& over, const std::string& peer) {
                  "connector", over);
 }
 
+lanes_to_link caf_links::lanes_for(const flag& over, const std::string& peer) const {
+  auto limit = env_->config.peers.connect_timeout;
+  link_tls tls{own_, nullptr, peer};
+  return {lanes_, [limit, over, told = lobby_, tls](const std::string& host, uint16_t port) {
+            return connect_to_peer(host, port, limit, *over, *told, tls);
+          }};
+}
+
 std::string caf_links::publish(const caf::actor& root) {
   const auto* me = env_->config.find_node(env_->name);
   if (auto misleading = config::misleading_name(me->host); !misleading.empty())
     env_->log->warn("host: {}", misleading);
-  auto door = caf::actor_cast<caf::strong_actor_ptr>(watched(spawn_porter(system_, root, lobby_), "porter", stopping_));
+  auto door = caf::actor_cast<caf::strong_actor_ptr>(
+      watched(spawn_porter(system_, root, lobby_, env_, lanes_), "porter", stopping_));
   publisher_ = connector(stopping_, "");
   caf::scoped_actor self{system_};
   std::string error;
@@ -123,8 +133,9 @@ void caf_links::follow(const caf::actor& root, const protocol::ring& ring) {
       m.peer_port = moved->second.port;
     }
     auto& l = links_[m.id];
-    l.dialer =
-        watched(spawn_dialer(system_, env_, root, connector(l.over, m.name), m, removed_, epoch_), "dialer", l.over);
+    l.dialer = watched(
+        spawn_dialer(system_, env_, root, connector(l.over, m.name), m, removed_, epoch_, lanes_for(l.over, m.name)),
+        "dialer", l.over);
   }
   if (ring.find(env_->self) == nullptr)
     for (const auto& [node, l] : links_)

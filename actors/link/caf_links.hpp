@@ -31,8 +31,10 @@ public:
   /// @param removed is told, from any thread, that this node is no member any more, and that a majority of the others
   /// knows that.
   /// @param own for TLS; null: it is off.
+  /// @param lanes get links of their own, if there are several.
   caf_links(caf::actor_system& system, env_ptr env, std::function<void(const std::string&)> fatal,
-            std::function<void(const std::string&)> removed, std::shared_ptr<const tls::credentials> own = nullptr);
+            std::function<void(const std::string&)> removed, std::shared_ptr<const tls::credentials> own = nullptr,
+            lane_loops lanes = {});
 
   /// Listens on the node's peer address for those who have something to say to `root`. @returns an error in words, or
   /// nothing.
@@ -50,6 +52,7 @@ public:
 private:
   using flag = std::shared_ptr<std::atomic<bool>>;
   caf::actor connector(const flag& over, const std::string& peer);
+  lanes_to_link lanes_for(const flag& over, const std::string& peer) const;
   caf::actor watched(caf::actor a, const char* what, const flag& over) const;
 
   caf::actor_system& system_;
@@ -65,6 +68,7 @@ private:
   std::shared_ptr<lobby> lobby_;
   const std::shared_ptr<const tls::credentials> own_; // Null if tls.peers is off.
   std::shared_ptr<reception> reception_;              // Likewise.
+  const lane_loops lanes_;
   caf::actor publisher_;
   std::shared_ptr<std::atomic<uint64_t>> epoch_ = std::make_shared<std::atomic<uint64_t>>(0); // Of the newest ring.
   mutable std::mutex mutex_;

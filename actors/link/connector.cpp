@@ -37,19 +37,6 @@ int wait_for(short what, int fd, std::chrono::milliseconds limit, const std::ato
   return ETIMEDOUT;
 }
 
-/// Owns its descriptor until it is taken.
-struct connection {
-  explicit connection(const addrinfo& a) : fd(::socket(a.ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0)) {}
-  connection(connection&& x) noexcept : fd(std::exchange(x.fd, -1)), tls(std::move(x.tls)) {}
-  connection& operator=(connection&&) = delete;
-  ~connection() {
-    if (fd >= 0)
-      ::close(fd);
-  }
-  int fd;
-  std::unique_ptr<tls::socket> tls; ///< Null: it is not encrypted.
-};
-
 class dialling {
 public:
   dialling(std::chrono::milliseconds limit, const std::atomic<bool>& stopping, const link_tls& tls, lobby& told)
@@ -61,7 +48,7 @@ public:
   ///  - When two nodes dial each other, each closes its own connection if it has heard of the other one first. So both
   ///    could be closed. They cannot if a node says who it is only when the other one's greeting has already arrived.
   /// @returns the connection, or the last error in its place.
-  caf::expected<connection> connect(const std::string& host, uint16_t port) {
+  caf::expected<open_connection> connect(const std::string& host, uint16_t port) {
     auto found = config::resolve(host, std::to_string(port), AI_NUMERICSERV, limit_, [&] { return stopping_.load(); });
     why_ = caf::make_error(caf::sec::cannot_connect_to_node, host, port);
     for (auto* a = found.list.get(); a != nullptr; a = a->ai_next) {
@@ -78,9 +65,9 @@ public:
   }
 
 private:
-  std::optional<connection> connect_to(const addrinfo& a, bool by_tls) {
+  std::optional<open_connection> connect_to(const addrinfo& a, bool by_tls) {
     answered_ = false;
-    connection x{a};
+    open_connection x{::socket(a.ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0)};
     if (x.fd < 0)
       return std::nullopt;
     int error = ::connect(x.fd, a.ai_addr, a.ai_addrlen) == 0 ? 0 : errno;
@@ -97,7 +84,7 @@ private:
     return std::nullopt;
   }
 
-  bool begin_tls(connection& x) {
+  bool begin_tls(open_connection& x) {
     x.tls = std::make_unique<tls::socket>(tls_.own->connection(tls::credentials::role::peer), x.fd,
                                           tls::socket::side::dialled);
     if (!finish(x, &tls::socket::handshake))
@@ -107,7 +94,7 @@ private:
     return finish(x, &tls::socket::peek); // Only now it is known whether the peer accepts the certificate of this node.
   }
 
-  bool finish(connection& x, tls::socket::state (tls::socket::*step)()) {
+  bool finish(open_connection& x, tls::socket::state (tls::socket::*step)()) {
     auto end = std::chrono::steady_clock::now() + limit_;
     for (;;) {
       auto state = (*x.tls.*step)();
@@ -125,7 +112,7 @@ private:
   }
 
   /// A node that does not know TLS yet is no news on the way there; a bad certificate is.
-  bool refuse(const connection& x, const std::string& why) {
+  bool refuse(const open_connection& x, const std::string& why) {
     why_ = caf::make_error(caf::sec::runtime_error, "TLS: " + why);
     if (tls_.own->how().peers == tls::use::allow && x.tls->is_answered())
       told_.goes_without_tls(tls_.peer, why);
@@ -159,10 +146,9 @@ public:
 
 protected:
   caf::expected<caf::io::scribe_ptr> connect(const std::string& host, uint16_t port) override {
-    auto made = dialling{limit_, *stopping_, tls_, *lobby_}.connect(host, port);
+    auto made = connect_to_peer(host, port, limit_, *stopping_, *lobby_, tls_);
     if (!made)
       return std::move(made.error());
-    limit_unsent(made->fd);
     return make_peer_socket(system(), std::exchange(made->fd, -1), protocol::basp_gate::side::dialled, lobby_,
                             std::move(made->tls));
   }
@@ -182,6 +168,14 @@ private:
 };
 
 } // namespace
+
+caf::expected<open_connection> connect_to_peer(const std::string& host, uint16_t port, std::chrono::milliseconds limit,
+                                               const std::atomic<bool>& stopping, lobby& told, const link_tls& tls) {
+  auto made = dialling{limit, stopping, tls, told}.connect(host, port);
+  if (made)
+    limit_unsent(made->fd);
+  return made;
+}
 
 caf::actor spawn_connector(caf::actor_system& system, std::chrono::milliseconds limit,
                            std::shared_ptr<const std::atomic<bool>> stopping, std::shared_ptr<lobby> strangers,

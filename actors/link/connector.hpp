@@ -2,6 +2,7 @@
 #pragma once
 
 #include "actors/link/lobby.hpp"
+#include "actors/link/open_connection.hpp"
 #include "actors/link/reception.hpp"
 
 #include <caf/all.hpp>
@@ -26,5 +27,9 @@ struct link_tls {
 caf::actor spawn_connector(caf::actor_system& system, std::chrono::milliseconds limit,
                            std::shared_ptr<const std::atomic<bool>> stopping, std::shared_ptr<lobby> strangers,
                            link_tls tls);
+
+/// What a connector does for caf::connect_atom before CAF hears of it. Blocks.
+caf::expected<open_connection> connect_to_peer(const std::string& host, uint16_t port, std::chrono::milliseconds limit,
+                                               const std::atomic<bool>& stopping, lobby& told, const link_tls& tls);
 
 } // namespace crema

@@ -39,6 +39,7 @@ struct dialer_state {
   std::string last_error; // Logged once, not at every attempt.
   std::function<void(const std::string&)> removed;
   std::shared_ptr<const std::atomic<uint64_t>> epoch; // Of this node.
+  lanes_to_link lanes;
 };
 using dialer_self = caf::stateful_actor<dialer_state>*;
 
@@ -66,6 +67,17 @@ std::string words_for(const caf::error& e) {
   return text_of(e);
 }
 
+/// Lanes that both nodes have, if there are several. One connection serves both directions, so only one node dials.
+void link_lanes(dialer_self self, const caf::actor& porter, size_t lanes_there, uint16_t version) {
+  const auto& st = self->state;
+  auto count = std::min(st.lanes.loops.size(), lanes_there);
+  if (count < 2 || version < first_with_lane_links || st.env->self > st.peer)
+    return;
+  for (uint32_t lane = 0; lane < count; ++lane)
+    dial_lane_link({st.env, lane, st.lanes.loops[lane], version, self->address()}, st.peer, porter,
+                   [connect = st.lanes.connect, host = st.host, port = st.port] { return connect(host, port); });
+}
+
 void on_welcome(dialer_self self, const caf::actor& remote, const welcome& w) {
   auto& st = self->state;
   if (st.linked) // It knows of no leaving yet.
@@ -85,6 +97,7 @@ void on_welcome(dialer_self self, const caf::actor& remote, const welcome& w) {
   self->monitor(remote);
   st.env->log->info("linked to {} at {}:{}, messages of version {}", w.self.node, st.host, st.port, *version);
   self->send(st.root, peer_linked{st.peer, w.handles, *version, w.self.incarnation});
+  link_lanes(self, remote, w.handles.replicas.size(), *version);
   if (st.leaving)
     self->send(self, ask_to_leave{});
 }
@@ -139,7 +152,7 @@ void dial(dialer_self self) {
 
 caf::behavior dialer(dialer_self self, env_ptr env, caf::actor root, caf::actor connector, const protocol::member& peer,
                      std::function<void(const std::string&)> removed,
-                     std::shared_ptr<const std::atomic<uint64_t>> epoch) {
+                     std::shared_ptr<const std::atomic<uint64_t>> epoch, lanes_to_link lanes) {
   auto& st = self->state;
   st.env = std::move(env);
   st.root = std::move(root);
@@ -149,6 +162,7 @@ caf::behavior dialer(dialer_self self, env_ptr env, caf::actor root, caf::actor 
   st.port = peer.peer_port;
   st.removed = std::move(removed);
   st.epoch = std::move(epoch);
+  st.lanes = std::move(lanes);
   self->set_down_handler([self](const caf::down_msg& down) {
     auto& s = self->state;
     if (!s.linked || down.source != s.remote)
@@ -190,9 +204,9 @@ caf::behavior dialer(dialer_self self, env_ptr env, caf::actor root, caf::actor 
 
 caf::actor spawn_dialer(caf::actor_system& system, env_ptr env, caf::actor root, caf::actor connector,
                         const protocol::member& peer, std::function<void(const std::string&)> removed,
-                        std::shared_ptr<const std::atomic<uint64_t>> epoch) {
+                        std::shared_ptr<const std::atomic<uint64_t>> epoch, lanes_to_link lanes) {
   return system.spawn(dialer, std::move(env), std::move(root), std::move(connector), peer, std::move(removed),
-                      std::move(epoch));
+                      std::move(epoch), std::move(lanes));
 }
 
 } // namespace crema

@@ -1,5 +1,5 @@
 // The threads that serve requests. Each lane has clients, a coordinator and a replica of its own (loop_actor.hpp). A
-// node's only lane is the thread of its links; several leave that thread to the links.
+// node's only lane is the thread of its links; several have links of their own (lane_link.hpp).
 #pragma once
 
 #include "actors/link/client_sockets.hpp"

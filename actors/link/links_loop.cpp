@@ -1,5 +1,6 @@
 #include "actors/link/links_loop.hpp"
 
+#include "actors/link/lane_socket.hpp"
 #include "actors/link/wide_scribe.hpp"
 
 #include <caf/actor_system.hpp>
@@ -70,7 +71,7 @@ bool links_loop::take(work& to) {
   to.swap(ready_);
   std::lock_guard lock{mutex_};
   asleep_ = false;
-  to.insert(to.end(), arrived_.begin(), arrived_.end());
+  to.insert(to.begin(), arrived_.begin(), arrived_.end()); // What an actor has posted while away precedes its return.
   arrived_.clear();
   return !to.empty();
 }
@@ -99,6 +100,8 @@ void links_loop::send() {
   for (size_t i = 0; i < to_send_.size(); ++i)
     to_send_[i]->send();
   to_send_.clear();
+  for (auto x = own_links_.begin(); x != own_links_.end();)
+    (x++)->second->send(); // One that fails leaves.
 }
 
 bool links_loop::fall_asleep() {

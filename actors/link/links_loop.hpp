@@ -1,7 +1,7 @@
 // The thread that reads and writes links, and runs the actors that live there (loop_actor.hpp). CAF's own loop asks the
 // kernel for news after each step of an actor, and tells it before and after each message that there is something to
 // send. Here the actors come to rest first; then what they have left for a peer is sent at once. A node with
-// several lanes has one more such loop for each, without links (lanes.hpp).
+// several lanes has one more such loop for each (lanes.hpp).
 #pragma once
 
 #include "actors/link/loop_timers.hpp"
@@ -11,6 +11,7 @@
 #include <caf/resumable.hpp>
 
 #include <cstddef>
+#include <map>
 #include <memory>
 #include <mutex>
 #include <utility>
@@ -18,6 +19,7 @@
 
 namespace crema {
 
+class lane_socket;
 class wide_scribe;
 
 class links_loop final : public caf::io::network::default_multiplexer {
@@ -37,6 +39,8 @@ public:
   /// On its thread.
   loop_timers& timers() { return timers_; }
   short_routes& routes() { return routes_; }
+  /// Of one of several lanes, by peer. Their output is sent before the loop looks for news.
+  std::map<caf::node_id, lane_socket*>& own_links() { return own_links_; }
 
 private:
   using work = std::vector<caf::resumable*>; // Each with a reference that it owns.
@@ -54,6 +58,7 @@ private:
   std::vector<std::unique_ptr<caf::io::network::event_handler>> dead_;
   loop_timers timers_{*this};
   short_routes routes_;
+  std::map<caf::node_id, lane_socket*> own_links_;
   std::mutex mutex_;
   work arrived_;
   bool asleep_ = false;

@@ -8,6 +8,7 @@
 #include <sys/socket.h>
 
 #include <algorithm>
+#include <random>
 #include <vector>
 
 namespace crema {
@@ -87,6 +88,20 @@ std::string lobby::objection(const caf::node_id& id, const std::string& name) co
   if (found == certified_.end() || std::find(found->second.begin(), found->second.end(), name) != found->second.end())
     return {};
   return fmt::format("{} shows a certificate that is for {}", name, tls::in_words(found->second));
+}
+
+uint64_t lobby::give_ticket(caf::actor end) {
+  std::random_device random;
+  auto ticket = std::uniform_int_distribution<uint64_t>{}(random);
+  std::lock_guard lock{mutex_};
+  tickets_[ticket] = std::move(end);
+  return ticket;
+}
+
+caf::actor lobby::take_ticket(uint64_t ticket) {
+  std::lock_guard lock{mutex_};
+  auto found = tickets_.extract(ticket);
+  return found ? std::move(found.mapped()) : nullptr;
 }
 
 } // namespace crema

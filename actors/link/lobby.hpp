@@ -1,6 +1,7 @@
 // Who has come to the peer port, and who of them is known. Connections of strangers are few, and none stays silent.
 #pragma once
 
+#include <caf/actor.hpp>
 #include <caf/node_id.hpp>
 #include <spdlog/logger.h>
 
@@ -50,6 +51,11 @@ public:
   /// May the node with this id have this name? @returns why not, or nothing. Without TLS it may.
   std::string objection(const caf::node_id& id, const std::string& name) const;
 
+  /// @returns a random number: the connection that shows it is for this end of a lane's link (lane_link.hpp).
+  uint64_t give_ticket(caf::actor end);
+  /// A ticket counts once. @returns null: there is no such ticket.
+  caf::actor take_ticket(uint64_t ticket);
+
 private:
   void send_away(std::map<int, time_point>::iterator who);
 
@@ -59,6 +65,7 @@ private:
   std::map<std::string, std::vector<std::string>> certified_; // The names in their certificates, by id.
   std::map<int, time_point> strangers_;                       // When they were heard last.
   std::map<std::string, std::string> without_tls_;            // Why, by peer: logged once, not at every attempt.
+  std::map<uint64_t, caf::actor> tickets_;
   time_point told_{};
   size_t untold_ = 0;
 };

@@ -37,7 +37,11 @@ public:
   }
   peer_socket(const peer_socket&) = delete;
   peer_socket& operator=(const peer_socket&) = delete;
-  ~peer_socket() override { lobby_->leave(stream_.fd()); }
+  ~peer_socket() override {
+    lobby_->leave(stream_.fd());
+    if (lane_end_)
+      caf::anon_send(lane_end_, lane_connected{std::make_shared<open_connection>(release())});
+  }
 
   bool consume(caf::execution_unit* loop, const void* data, size_t size) override {
     std::string_view bytes{static_cast<const char*>(data), size};
@@ -61,6 +65,8 @@ private:
     auto size = gate_.begin(header);
     if (!size)
       return refuse(loop, "not a header that a node sends");
+    if (auto ticket = gate_.ticket())
+      return leave_for_lane(loop, *ticket);
     begun_ = *size > 0;
     unseen_ += *size;
     if (gate_.known() && (!gate_.plain_message() || unseen_ > unseen_max)) {
@@ -77,7 +83,8 @@ private:
   }
 
   bool finish_known(caf::execution_unit* loop, std::string_view payload) {
-    return !detached() && deliver_batch(loop_, *this, *gate_.plain_message(), payload) ? skip() : pass(loop, payload);
+    auto ends = detached() ? short_routes::ends{} : loop_.routes().ends_of(*this, *gate_.plain_message());
+    return ends.receiver && deliver_batch(loop_, std::move(ends), payload) ? skip() : pass(loop, payload);
   }
 
   bool finish(caf::execution_unit* loop, std::string_view payload) {
@@ -122,7 +129,17 @@ private:
     return false;
   }
 
+  /// The broker takes the connection for closed. The lane gets it when nothing here refers to it any more.
+  bool leave_for_lane(caf::execution_unit* loop, uint64_t ticket) {
+    lane_end_ = lobby_->take_ticket(ticket);
+    if (!lane_end_)
+      return refuse(loop, "a ticket that no lane has given");
+    io_failure(loop, caf::io::network::operation::read);
+    return false;
+  }
+
   basp_gate gate_;
+  caf::actor lane_end_;
   std::shared_ptr<lobby> lobby_;
   std::vector<std::string> certified_; // The names in the peer's certificate, until its id is known.
   bool begun_ = false;                 // The header has come, and more will.

@@ -2,7 +2,7 @@
 
 #include "actors/errors.hpp"
 #include "messages/local.hpp"
-#include "messages/peer.hpp"
+#include "messages/register.hpp"
 
 namespace crema {
 
@@ -32,7 +32,8 @@ caf::result<welcome> on_hello(porter_self self, const hello& x) {
   return promise;
 }
 
-caf::behavior porter(porter_self self, caf::actor root, std::shared_ptr<lobby> strangers) {
+caf::behavior porter(porter_self self, caf::actor root, std::shared_ptr<lobby> strangers, const env_ptr& env,
+                     const lane_loops& lanes) {
   auto& st = self->state;
   st.root = std::move(root);
   st.strangers = std::move(strangers);
@@ -48,6 +49,11 @@ caf::behavior porter(porter_self self, caf::actor root, std::shared_ptr<lobby> s
         using members = caf::typed_actor<caf::replies_to<join_request>::with<join_answer>>;
         return self->delegate(caf::actor_cast<members>(self->state.root), x);
       },
+      [self, env, lanes](const lane_note& x) {
+        if (env->speaks.include(x.version) && x.lane < lanes.size() && self->current_sender())
+          grant_lane_link({env, x.lane, lanes[x.lane], x.version, self->address()},
+                          caf::actor_cast<caf::actor>(self->current_sender()), self->state.strangers);
+      },
       [self](tick) {
         self->state.strangers->send_away_silent(std::chrono::steady_clock::now());
         self->delayed_send(self, look_every, tick{});
@@ -57,8 +63,9 @@ caf::behavior porter(porter_self self, caf::actor root, std::shared_ptr<lobby> s
 
 } // namespace
 
-caf::actor spawn_porter(caf::actor_system& system, caf::actor root, std::shared_ptr<lobby> strangers) {
-  return system.spawn(porter, std::move(root), std::move(strangers));
+caf::actor spawn_porter(caf::actor_system& system, caf::actor root, std::shared_ptr<lobby> strangers, env_ptr env,
+                        lane_loops lanes) {
+  return system.spawn(porter, std::move(root), std::move(strangers), std::move(env), std::move(lanes));
 }
 
 } // namespace crema

@@ -1,7 +1,8 @@
 // Stands at the peer port in front of the root actor: whoever connects can say hello or ask to join, and nothing else,
-// and is known from its first welcome on. Sends away who is silent.
+// and is known from its first welcome on. Sends away who is silent. A known peer may ask for links of lanes.
 #pragma once
 
+#include "actors/link/lane_link.hpp"
 #include "actors/link/lobby.hpp"
 
 #include <caf/all.hpp>
@@ -11,6 +12,7 @@
 namespace crema {
 
 /// Ends with the root, for the same reason.
-caf::actor spawn_porter(caf::actor_system& system, caf::actor root, std::shared_ptr<lobby> strangers);
+caf::actor spawn_porter(caf::actor_system& system, caf::actor root, std::shared_ptr<lobby> strangers, env_ptr env,
+                        lane_loops lanes);
 
 } // namespace crema

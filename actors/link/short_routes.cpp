@@ -6,6 +6,8 @@
 
 namespace crema {
 
+bool has_ended(caf::actor_control_block& actor) { return actor.get()->getf(caf::abstract_actor::is_cleaned_up_flag); }
+
 void short_routes::enter(wide_scribe& link) {
   broker_ = static_cast<caf::io::basp_broker*>(link.parent());
   links_[link.hdl().id()] = &link;
@@ -28,7 +30,7 @@ void short_routes::has_run(const caf::resumable* actor) {
 }
 
 bool short_routes::is_open(caf::actor_control_block& there) const {
-  return broker_->mailbox().blocked() && !there.get()->getf(caf::abstract_actor::is_cleaned_up_flag);
+  return broker_->mailbox().blocked() && !has_ended(there);
 }
 
 wide_scribe* short_routes::link_to(caf::actor_control_block& receiver) {

@@ -16,6 +16,9 @@ namespace crema {
 
 class wide_scribe;
 
+/// An actor of another node has also ended, as far as this handle goes, when the link to it was lost.
+bool has_ended(caf::actor_control_block& actor);
+
 /// For the thread of its loop only. Nothing is found while the broker has messages to handle: a batch would overtake
 /// them.
 class short_routes {

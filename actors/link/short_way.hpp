@@ -4,26 +4,26 @@
 //
 // Whatever is unusual goes through the broker: other threads, the first batch of an actor, a link that is being made or
 // lost. A batch never overtakes what the broker still has to send.
+//
+// Several lanes have no broker on their threads, but links of their own (lane_link.hpp).
 #pragma once
 
 #include "actors/link/loop_actor.hpp"
+#include "actors/link/short_routes.hpp"
 #include "messages/peer.hpp"
 #include "messages/replica.hpp"
-#include "protocol/link/basp_gate.hpp"
 
 #include <string_view>
 
 namespace crema {
-
-class wide_scribe;
 
 /// As `from.send(to, batch)`.
 void send_batch(loop_actor& from, const caf::actor& to, replica_batch batch);
 void send_batch(loop_actor& from, const caf::actor& to, answer_batch batch);
 void send_batch(loop_actor& from, const caf::actor& to, log_batch batch);
 
-/// On the thread of the links: gives the message of a frame to its actor. @pre the broker has the link.
-/// @returns false if it is left to the broker, and nothing was done.
-bool deliver_batch(links_loop& loop, wide_scribe& link, protocol::basp_gate::actors between, std::string_view payload);
+/// On the thread of `loop`: gives the message of a frame to its receiver.
+/// @returns false if it is no batch, and nothing was done.
+bool deliver_batch(links_loop& loop, short_routes::ends ends, std::string_view payload);
 
 } // namespace crema

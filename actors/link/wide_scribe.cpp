@@ -18,15 +18,21 @@ rw_state state_of(tls::socket::state x, size_t moved) {
   return over && moved == 0 ? rw_state::failure : rw_state::success;
 }
 
-rw_state write_some(tls::socket* tls, size_t& size, caf::io::network::native_socket fd, const void* bytes,
-                    size_t size_max) {
+} // namespace
+
+rw_state send_some(tls::socket* tls, size_t& size, int fd, const void* bytes, size_t size_max) {
   if (tls == nullptr)
     return caf::policy::tcp::write_some(size, fd, bytes, size_max);
   auto state = tls->write(static_cast<const char*>(bytes), size_max, size);
   return state_of(state, size);
 }
 
-} // namespace
+rw_state receive_some(tls::socket* tls, size_t& size, int fd, void* out, size_t size_max) {
+  if (tls == nullptr)
+    return caf::policy::tcp::read_some(size, fd, out, size_max);
+  auto state = tls->read(static_cast<char*>(out), size_max, size);
+  return state_of(state, size);
+}
 
 rw_state wide_reads::read_some(size_t& size, native_socket fd, void* out, size_t size_max) {
   size = 0;
@@ -34,10 +40,10 @@ rw_state wide_reads::read_some(size_t& size, native_socket fd, void* out, size_t
     if (std::exchange(drained_, false))
       return rw_state::success;
     if (size_max >= bytes_max)
-      return receive(size, fd, out, size_max);
+      return receive_some(tls_, size, fd, out, size_max);
     bytes_.resize(bytes_max);
     size_t got = 0;
-    auto state = receive(got, fd, bytes_.data(), bytes_.size());
+    auto state = receive_some(tls_, got, fd, bytes_.data(), bytes_.size());
     if (state != rw_state::success || got == 0)
       return state;
     begin_ = 0;
@@ -51,19 +57,12 @@ rw_state wide_reads::read_some(size_t& size, native_socket fd, void* out, size_t
 }
 
 rw_state wide_reads::write_some(size_t& size, native_socket fd, const void* bytes, size_t size_max) {
-  return crema::write_some(tls_.get(), size, fd, bytes, size_max);
-}
-
-rw_state wide_reads::receive(size_t& size, native_socket fd, void* out, size_t size_max) {
-  if (!tls_)
-    return caf::policy::tcp::read_some(size, fd, out, size_max);
-  auto state = tls_->read(static_cast<char*>(out), size_max, size);
-  return state_of(state, size);
+  return send_some(tls_, size, fd, bytes, size_max);
 }
 
 wide_scribe::wide_scribe(links_loop& loop, caf::io::network::native_socket fd, std::unique_ptr<tls::socket> tls)
-    : scribe(caf::io::network::conn_hdl_from_socket(fd)), tls_(tls.get()), loop_(loop),
-      stream_(loop, fd, std::move(tls)) {}
+    : scribe(caf::io::network::conn_hdl_from_socket(fd)), tls_(std::move(tls)), loop_(loop),
+      stream_(loop, fd, tls_.get()) {}
 
 bool wide_scribe::consume(caf::execution_unit* loop, const void* data, size_t size) {
   loop_.routes().forget();
@@ -80,7 +79,7 @@ void wide_scribe::send() {
   auto& bytes = wr_buf();
   if (!bytes.empty() && !stream_.writing() && !stream_.ack_writes()) {
     size_t sent = 0;
-    if (write_some(tls_, sent, stream_.fd(), bytes.data(), bytes.size()) == rw_state::success)
+    if (send_some(tls_.get(), sent, stream_.fd(), bytes.data(), bytes.size()) == rw_state::success)
       bytes.erase(bytes.begin(), bytes.begin() + static_cast<std::ptrdiff_t>(sent));
   }
   stream_.flush(this); // CAF waits for the socket, and meets its failure again.

@@ -3,7 +3,7 @@
 #pragma once
 
 #include "actors/link/links_loop.hpp"
-#include "config/tls/socket.hpp"
+#include "actors/link/open_connection.hpp"
 
 #include <caf/io/network/stream_impl.hpp>
 #include <caf/io/scribe.hpp>
@@ -14,6 +14,10 @@
 
 namespace crema {
 
+/// As caf::policy::tcp. @param tls null: the connection is not encrypted.
+caf::io::network::rw_state send_some(tls::socket* tls, size_t& size, int fd, const void* bytes, size_t size_max);
+caf::io::network::rw_state receive_some(tls::socket* tls, size_t& size, int fd, void* out, size_t size_max);
+
 /// A policy of caf::io::network::stream_impl.
 class wide_reads {
 public:
@@ -21,17 +25,15 @@ public:
   using rw_state = caf::io::network::rw_state;
 
   /// @param tls null: the connection is not encrypted.
-  explicit wide_reads(std::unique_ptr<tls::socket> tls) : tls_(std::move(tls)) {}
+  explicit wide_reads(tls::socket* tls) : tls_(tls) {}
 
   rw_state read_some(size_t& size, native_socket fd, void* out, size_t size_max);
   rw_state write_some(size_t& size, native_socket fd, const void* bytes, size_t size_max);
   /// The kernel does not tell of what is here already.
-  bool must_read_more(native_socket, size_t) const { return begin_ != end_ || (tls_ && tls_->has_more()); }
+  bool must_read_more(native_socket, size_t) const { return begin_ != end_ || (tls_ != nullptr && tls_->has_more()); }
 
 private:
-  rw_state receive(size_t& size, native_socket fd, void* out, size_t size_max);
-
-  std::unique_ptr<tls::socket> tls_;
+  tls::socket* tls_;
   static constexpr size_t bytes_max = size_t{64} << 10;
   std::vector<char> bytes_;
   size_t begin_ = 0, end_ = 0;
@@ -61,11 +63,15 @@ private:
   struct stream final : caf::io::network::stream_impl<wide_reads> {
     using stream_impl::stream_impl;
     bool writing() const { return state_.writing; }
+    int release() { return std::exchange(fd_, -1); }
   };
 
-  tls::socket* const tls_; // Before stream_, which owns it.
+  std::unique_ptr<tls::socket> tls_; // Before stream_, which uses it.
 
 protected:
+  /// For a destructor, when the loop has let go of the connection: it stays open.
+  open_connection release() { return open_connection{stream_.release(), std::move(tls_)}; }
+
   links_loop& loop_;
   stream stream_;
 

@@ -15,6 +15,7 @@ enum operation : uint8_t {
   monitor_message,
   down_message,
   heartbeat,
+  lane_ticket = 'L',
 };
 
 constexpr uint32_t handshake_bytes_min = 16;
@@ -43,7 +44,19 @@ void skip_strings(byte_reader& in) {
     in.bytes();
 }
 
+std::string header_alone(operation what, uint64_t data) {
+  std::string bytes;
+  byte_writer out{bytes};
+  out.be64(uint64_t{what} << 56);
+  out.be64(data);
+  bytes.resize(basp_gate::header_bytes);
+  return bytes;
+}
+
 } // namespace
+
+std::string basp_gate::ticket_frame(uint64_t ticket) { return header_alone(lane_ticket, ticket); }
+std::string basp_gate::heartbeat_frame() { return header_alone(heartbeat, 0); }
 
 std::optional<uint32_t> basp_gate::begin(std::string_view header) {
   byte_reader in{header};
@@ -57,6 +70,7 @@ std::optional<uint32_t> basp_gate::begin(std::string_view header) {
     return std::nullopt;
   auto is_plain = operation_ == direct_message && flags_ == 0 && data == plain_message_id;
   plain_message_ = is_plain ? std::optional{actors{source, target}} : std::nullopt;
+  ticket_ = operation_ == lane_ticket ? std::optional{data} : std::nullopt;
   auto valid = [&] {
     switch (operation_) {
     case server_handshake:
@@ -72,6 +86,8 @@ std::optional<uint32_t> basp_gate::begin(std::string_view header) {
       return data == 0 && source != 0 && target == 0 && size > 0;
     case heartbeat:
       return data == 0 && source == 0 && target == 0 && size == 0;
+    case lane_ticket:
+      return by_ == side::accepted && peer_.empty() && header == ticket_frame(data);
     default:
       return false;
     }

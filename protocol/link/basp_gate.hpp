@@ -30,6 +30,10 @@ public:
   /// @param self the id of this node's CAF, id_bytes long.
   basp_gate(side by, std::string self) : by_(by), self_(std::move(self)) {}
 
+  /// Frames that are a header and nothing else. The first is crema's own: CAF never sees it.
+  static std::string ticket_frame(uint64_t ticket);
+  static std::string heartbeat_frame();
+
   /// A header has come. @returns how many bytes follow it, or nothing: the connection is to be closed.
   std::optional<uint32_t> begin(std::string_view header);
   /// Of the frame that has begun, if it is a message from one actor to another that is neither request nor response.
@@ -37,6 +41,8 @@ public:
     uint64_t from, to;
   };
   const std::optional<actors>& plain_message() const { return plain_message_; }
+  /// Of the frame that has begun, if it is the first and asks to make this the link of a lane. Nothing follows it.
+  const std::optional<uint64_t>& ticket() const { return ticket_; }
   /// The rest of that frame has come. Not asked when the peer is known.
   verdict judge(std::string_view payload);
 
@@ -59,6 +65,7 @@ private:
   size_t words_ = 0;
   uint8_t operation_ = 0, flags_ = 0; ///< Of the frame that has begun.
   std::optional<actors> plain_message_;
+  std::optional<uint64_t> ticket_;
 };
 
 } // namespace crema::protocol

@@ -3,6 +3,7 @@
 
 #include "actors/link/caf_links.hpp"
 #include "actors/link/handshake.hpp"
+#include "actors/link/lanes.hpp"
 #include "actors/node_setup.hpp"
 #include "messages/local.hpp"
 
@@ -75,14 +76,15 @@ inline config::cluster_config cluster_at(const std::vector<uint16_t>& ports) {
 
 class linked_host {
 public:
-  linked_host(const config::cluster_config& cluster, const std::string& name)
-      : ring_(std::make_shared<protocol::ring>(claim_ring(cluster))), system(config_) {
+  linked_host(const config::cluster_config& cluster, const std::string& name, size_t lane_count = 1)
+      : ring_(std::make_shared<protocol::ring>(claim_ring(cluster))), system(config_), threads(system, lane_count) {
     auto e = make_env(cluster, name, ring_);
     e->log = std::make_shared<spdlog::logger>(name, std::make_shared<spdlog::sinks::ostream_sink_mt>(log_, true));
     env = e;
     links.emplace(
         system, env, [this](const std::string& why) { seen.note("fatal: " + why); },
-        [this](const std::string& why) { seen.note("removed: " + why); }, tls::credentials::open(cluster, name).made);
+        [this](const std::string& why) { seen.note("removed: " + why); }, tls::credentials::open(cluster, name).made,
+        threads.for_actors());
     root = system.spawn([this](caf::event_based_actor*) -> caf::behavior {
       return {
           [this](const hello&) {
@@ -118,6 +120,7 @@ public:
   diary seen;
   env_ptr env;
   caf::actor_system system; // Waits for its actors, which use all of the above.
+  lanes threads;
   std::optional<caf_links> links;
   caf::actor root;
   peer_handles handles; ///< What it tells those that it welcomes.

@@ -231,6 +231,7 @@ TEST_F(Messages, OfAVersionThatIsNotSpokenArriveWithItAndWithoutContent) {
   expect_only_the_version<ring_message>(system_);
   expect_only_the_version<join_request>(system_);
   expect_only_the_version<join_answer>(system_);
+  expect_only_the_version<lane_note>(system_);
 }
 
 TEST_F(Messages, InAnOlderVersionHaveTheFieldsThatItHad) {

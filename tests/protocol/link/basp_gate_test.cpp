@@ -160,4 +160,17 @@ TEST(BaspGate, HelloIsNotSaidForEverOnOneConnection) {
   EXPECT_EQ(show(gate, message("@<>+crema::hello")), verdict::close);
 }
 
+TEST(BaspGate, TakesATicketOnlyAsTheWholeFirstFrameOfWhoHasDialled) {
+  auto ticket = basp_gate::ticket_frame(77);
+  EXPECT_EQ(ticket, header_of({'L', {}, 77}, 0));
+  basp_gate gate{basp_gate::side::accepted, self};
+  EXPECT_EQ(gate.begin(ticket), 0U);
+  EXPECT_EQ(gate.ticket(), 77U);
+  EXPECT_EQ(gate.begin(basp_gate::heartbeat_frame()), 0U);
+  EXPECT_FALSE(gate.ticket());
+  EXPECT_FALSE(gate.begin(header_of({'L', {}, 77}, 1)));
+  EXPECT_FALSE(greeted().begin(ticket));
+  EXPECT_FALSE(basp_gate(basp_gate::side::dialled, self).begin(ticket));
+}
+
 } // namespace crema::protocol
