@@ -33,6 +33,13 @@ bool holds_puts(const caf::message& m) {
   return std::any_of(ops.begin(), ops.end(), [](const auto& op) { return op.what == replica_op::kind::put; });
 }
 
+/// 0: the link of the node. Else that of a lane (actors/link/lane_link.hpp); neighbouring actors are on different ones.
+size_t way_of(const caf::strong_actor_ptr& sender, const caf::message& m) {
+  auto is_batch =
+      m.match_elements<replica_batch>() || m.match_elements<answer_batch>() || m.match_elements<log_batch>();
+  return is_batch && sender && version_of(m) >= first_with_lane_links ? 1 + sender->id() % 2 : 0;
+}
+
 } // namespace
 
 proxy::proxy(caf::actor_config& cfg, network* net, size_t viewer, size_t home, uint64_t connection,
@@ -103,7 +110,7 @@ void network::dial(size_t a, size_t b) {
   p.connection = next_connection_++;
   p.half_open = false;
   p.silent_since = p.unconfirmed_since = host_.now();
-  link(a, b).last_delivery = link(b, a).last_delivery = host_.now();
+  link(a, b).ways = link(b, a).ways = {};
   host_.on_link(a, b);
   host_.on_link(b, a);
   watch(a, b);
@@ -169,6 +176,12 @@ void network::break_for_one(size_t node, size_t peer) {
     if (pair(node, peer).connection == connection && !pair(node, peer).half_open)
       host_.on_link(node, peer);
   });
+}
+
+void network::stall_lane(size_t from, size_t to, size_t lane, sim_time duration, bool lost) {
+  auto& by = link(from, to).ways.at(1 + lane);
+  auto& until = lost ? by.lost_until : by.last_delivery;
+  until = std::max(until, host_.now() + duration);
 }
 
 void network::heal(size_t from, size_t to) {
@@ -254,10 +267,13 @@ void network::send(size_t from, size_t to, std::shared_ptr<in_flight> m) {
     d.waiting.push_back(std::move(m));
     return;
   }
+  auto& by = d.ways[way_of(m->sender, m->content)];
+  if (host_.now() < by.lost_until)
+    return;
   auto at = host_.now() + delay() + d.extra;
   if (!profile_.reorder)
-    at = std::max(at, d.last_delivery);
-  d.last_delivery = std::max(at, d.last_delivery);
+    at = std::max(at, by.last_delivery);
+  by.last_delivery = std::max(at, by.last_delivery);
   host_.after(at - host_.now(), [this, from, to, m] { deliver(from, to, m); });
 }
 

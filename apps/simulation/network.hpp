@@ -9,6 +9,7 @@
 #include <caf/actor_proxy.hpp>
 #include <caf/all.hpp>
 
+#include <array>
 #include <functional>
 #include <map>
 #include <memory>
@@ -74,6 +75,8 @@ public:
   /// Every second message of the node is lost, until told otherwise.
   void lose_words(size_t from, bool lost) { loses_words_[from] = lost; }
   void slow_link(size_t from, size_t to, std::chrono::milliseconds extra) { link(from, to).extra = extra; }
+  /// The batches of one lane are held up for so long, or lost, while all else goes on.
+  void stall_lane(size_t from, size_t to, size_t lane, sim_time duration, bool lost);
 
   /// `real`, an actor of `home`, as `viewer` sees it over the present connection.
   caf::strong_actor_ptr view(size_t viewer, size_t home, const caf::strong_actor_ptr& real);
@@ -89,11 +92,16 @@ private:
     uint64_t connection;
     uint64_t stream; // Of its direction.
   };
+  /// One connection of TCP.
+  struct way {
+    sim_time last_delivery{}; // Its messages stay in order.
+    sim_time lost_until{};
+  };
   struct direction {
     bool cut = false;
     sim_time extra{};
     uint64_t stream = 0;                             // What is on its way in an older one is lost.
-    sim_time last_delivery{};                        // Messages of one direction stay in order, as in TCP.
+    std::array<way, 3> ways;                         // Of the node, and of two lanes.
     std::vector<std::shared_ptr<in_flight>> waiting; // Cut: held back until healed or the connection breaks.
   };
   struct pair_state {

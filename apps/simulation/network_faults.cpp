@@ -174,11 +174,19 @@ public:
     for (auto times = s_.random.between(1, 3); times > 0; --times)
       if (auto b = s_.other(a); s_.random.one_in(3))
         s_.w.break_for_one(a, b);
+      else if (s_.random.one_in(2))
+        stall_lane(a, b);
       else
         s_.w.break_connection(a, b);
   }
 
 private:
+  void stall_lane(size_t from, size_t to) {
+    auto lane = s_.random.below(2);
+    milliseconds duration{s_.random.between(1, 10'000)}; // Until a link that does not come to stand is given up.
+    s_.w.stall_lane(from, to, lane, duration, s_.random.one_in(2));
+  }
+
   fault_scene& s_;
 };
 

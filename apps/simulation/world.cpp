@@ -302,6 +302,11 @@ void world::break_for_one(size_t node, size_t peer) {
   impl_->note(fmt::format("{} loses its connection to {} and makes a new one", impl_->name(node), impl_->name(peer)));
   impl_->net.break_for_one(node, peer);
 }
+void world::stall_lane(size_t from, size_t to, size_t lane, std::chrono::milliseconds duration, bool lost) {
+  impl_->note(fmt::format("batches of lane {} from {} to {} are {} for {} ms", lane, impl_->name(from), impl_->name(to),
+                          lost ? "lost" : "held up", duration.count()));
+  impl_->net.stall_lane(from, to, lane, duration, lost);
+}
 void world::set_network(const network_profile& profile) { impl_->net.set_profile(profile); }
 void world::lose_words(size_t node, bool lost) {
   impl_->note(fmt::format("every second message of {} is {}", impl_->name(node), lost ? "lost" : "delivered again"));

@@ -141,6 +141,8 @@ public:
   /// The connection between two nodes breaks now; what is under way on it is lost, also half of what was sent together.
   void break_connection(size_t a, size_t b);
   void break_for_one(size_t node, size_t peer); ///< The peer notices nothing.
+  /// The batches of lane 0 or 1 are held up for so long, or lost. Heartbeats go on, and neither node is told.
+  void stall_lane(size_t from, size_t to, size_t lane, std::chrono::milliseconds duration, bool lost);
   void set_network(const network_profile& profile);
   /// Every second message of the node is lost, until told otherwise.
   void lose_words(size_t node, bool lost);
