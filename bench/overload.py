@@ -33,6 +33,7 @@ def show(rows: dict[str, Row]) -> None:
     print(f"{much['share']:.2f} of the throughput with pipelines   target at least {THROUGHPUT_MIN}: "
           f"{verdict(much['share'] >= THROUGHPUT_MIN)}")
     print(f"{much['share_per_cpu']:.2f} of it for each CPU-second of the nodes, which share the cores with the load")
+    print(f"the connection that was served least got {much['least_share']:.2f} of an equal share")
     print(f"refused after {much['refused_p50_ms']:.0f} ms (p50); {much['unsent']:,.0f} could not be sent; "
           f"a node had {much['MB']:.0f} MB at most")
 

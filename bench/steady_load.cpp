@@ -120,6 +120,7 @@ private:
     std::deque<sending> sent;          // Of the requests that wait.
     uint32_t replies = 0;              // To the first of them.
     bool blocked = false;              // `out` waits for room.
+    uint64_t served = 0;
   };
   static constexpr size_t digits = 12;
   static constexpr size_t unsent_max = size_t{256} << 10; // A paced connection gives up what does not fit.
@@ -262,6 +263,7 @@ private:
       return;
     c.replies = 0;
     ++answered_;
+    c.served += refused ? 0 : 1;
     std::chrono::duration<float, std::milli> took = now - c.sent.front().at;
     if (--c.sent.front().requests == 0)
       c.sent.pop_front();
@@ -274,6 +276,14 @@ private:
     ++(found != errors_.end() ? found->second : errors_[std::string{code}]);
   }
 
+  /// What the connection got that was served least, beside the mean.
+  double least_share() const {
+    auto least = took_ms_.count();
+    for (const auto& c : connections_)
+      least = std::min(least, c.served);
+    return least == 0 ? 0 : static_cast<double>(least * connections_.size()) / static_cast<double>(took_ms_.count());
+  }
+
   nlohmann::json result() {
     std::chrono::duration<double> took = monotonic::now() - begun_;
     return {{"requests", answered_},
@@ -282,6 +292,7 @@ private:
             {"p99_ms", took_ms_.quantile(.99)},
             {"max_ms", took_ms_.quantile(1)},
             {"refused_p50_ms", refused_ms_.quantile(.5)},
+            {"least_share", least_share()},
             {"errors", errors_},
             {"unsent", unsent_}};
   }

@@ -61,7 +61,7 @@ struct cluster_config {
     uint32_t gateway_threads = 0; ///< 0: clients are served beside coordinators and replicas.
     uint32_t coordinators = 0;    ///< 0: as many as shards.
     uint32_t max_clients = 10000;
-    uint32_t backlog_ms = 2000; ///< So long commands may wait to be begun on an overloaded node; 0: for ever.
+    uint32_t backlog_ms = 1000; ///< So long commands may wait to be begun on an overloaded node; 0: for ever.
   } limits;
   struct {
     std::vector<std::string> names; ///< Host names of the nodes for HTTP clients, beside those of `nodes`; "*": any.

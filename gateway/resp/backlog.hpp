@@ -5,7 +5,8 @@
 //  - the oldest command has waited for the limit, and its client has gone on sending: a pipeline that is sent and then
 //    waited for may take longer;
 //  - and many connections are behind, so that the node is overloaded, not one connection.
-// From then on a twentieth of the limit counts, until nothing was refused for as long as the limit.
+// From then on each look refuses what has waited since the one before, until nothing was refused for as long as the
+// limit.
 #pragma once
 
 #include <cstddef>
@@ -31,6 +32,7 @@ public:
   void excuse() { arrivals_.clear(); }
 
   bool is_behind() const { return !arrivals_.empty() && arrivals_.back().upto > consumed_; }
+  bool refuses(uint64_t now_us) const { return now_us < refuses_until_us_; }
   /// Commands within so many of the next bytes are refused.
   size_t overdue() const { return refused_upto_ > consumed_ ? refused_upto_ - consumed_ : 0; }
 

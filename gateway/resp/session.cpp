@@ -196,14 +196,21 @@ size_t session::run_commands(std::string_view input) {
 }
 
 void session::look_at_backlog() {
-  auto now_us = home_.stats().now_us;
   auto is_held_up = !input_.empty() && !wants_input();
   if (closed_ || awaited_.out || (nothing_in_flight() && behind_ && unread_bytes(socket_) == 0))
     backlog_.excuse();
-  else if (is_held_up && !nothing_in_flight() && backlog_.wants_look(now_us))
-    backlog_.look(input_.size() - used_ + unread_bytes(socket_), env().behind, now_us);
+  else if (is_held_up && !nothing_in_flight())
+    measure_backlog();
   if (std::exchange(behind_, backlog_.is_behind()) != backlog_.is_behind())
     behind_ ? ++env().behind : --env().behind;
+  auto refusing = behind_ && backlog_.refuses(home_.stats().now_us);
+  if (std::exchange(refusing_, refusing) != refusing)
+    refusing ? ++home_.refusing : --home_.refusing;
+}
+
+void session::measure_backlog() {
+  if (auto now_us = home_.stats().now_us; backlog_.wants_look(now_us))
+    backlog_.look(input_.size() - used_ + unread_bytes(socket_), env().behind, now_us);
 }
 
 /// Each connection may hold one large command that is not whole yet, and some that wait, but not all of them at once.
@@ -234,6 +241,8 @@ bool session::may_keep() const {
 
 void session::pump() {
   write();
+  if (refusing_ && !awaited_.out) // Else the room would go to commands that have become overdue since the last look.
+    measure_backlog();
   // What was too much to take in may not be any more, now that this is written.
   int turns = 0;
   while (!closed_ && !input_.empty() && wants_input() && take_in({})) {

@@ -49,6 +49,7 @@ private:
   size_t run_commands(std::string_view input);
   void count_input();
   void look_at_backlog();
+  void measure_backlog();
   bool may_read() const { return !eof_ && (wants_input() || may_keep()); }
   /// Many clients send all they have before they read a reply. Both sides would wait for ever.
   bool may_keep() const;
@@ -72,7 +73,8 @@ private:
   bool eof_ = false;   // Nothing is read any more.
   bool closed_ = false;
   backlog backlog_;
-  bool behind_ = false; // It counts in environment::behind.
+  bool behind_ = false;   // It counts in environment::behind.
+  bool refusing_ = false; // It counts in worker::refusing.
   client_loop::directions awaited_;
   bool pumping_ = false, reading_more_ = false; // Wait for its next turn:
   int turns_ = 0;                               // so many of them.

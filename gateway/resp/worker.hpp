@@ -7,6 +7,7 @@
 #include "gateway/client_thread.hpp"
 #include "gateway/resp/conversation.hpp"
 #include "gateway/resp/operator_seats.hpp"
+#include "gateway/resp/window.hpp"
 
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/ip/tcp.hpp>
@@ -100,9 +101,9 @@ public:
   void watch_commands(conversation& who, bool on) override;
   void listen(conversation& who, const std::string& name, bool is_pattern, bool on) override;
   void send_to_channel(std::string channel, std::string text) override;
-  size_t window() const override {
-    return in_flight_ < in_flight_enough ? commands_in_flight_max : in_flight_ < 2 * in_flight_enough ? 16 : 1;
-  }
+  size_t window() const override { return window_of(in_flight_, refusing); }
+
+  size_t refusing = 0; ///< Its sessions that are behind, and have refused commands lately.
 
 private:
   /// The answer to a question that is answered with text.
@@ -117,7 +118,6 @@ private:
     uint32_t next_free = 0;
   };
   static constexpr uint32_t no_slot = UINT32_MAX;
-  static constexpr size_t in_flight_enough = 2048; ///< Of all connections: 25 to 100 ms of work.
 
   void adopt(int socket, client_info info);
   uint64_t new_id(conversation& from, uint64_t sequence, uint32_t part);

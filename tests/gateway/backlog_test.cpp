@@ -1,5 +1,6 @@
 #include "dialogue.hpp"
 #include "gateway/resp/backlog.hpp"
+#include "gateway/resp/window.hpp"
 
 #include <gtest/gtest.h>
 
@@ -21,22 +22,22 @@ struct slow_connection {
       x.consumed(done);
     }
   }
-  backlog x{2'000'000};
+  backlog x{1'000'000};
   uint64_t now_us = 0;
   size_t waiting = 0, refused = 0;
 };
 
 TEST(Backlog, StaysShortOnceItWasTooLongAndRefusesOnlyWhatIsTooMuch) {
   slow_connection c;
-  c.pass(2000, 300);
+  c.pass(1000, 300);
   EXPECT_EQ(c.refused, 0U);
-  c.pass(8000, 300);
-  EXPECT_LT(c.waiting, 150U * 300);
+  c.pass(9000, 300);
+  EXPECT_LT(c.waiting, 50U * 300);
   EXPECT_EQ(c.refused + c.waiting, 10'000U * 200);
   c.pass(3000, 0);
   EXPECT_FALSE(c.x.is_behind());
   c.refused = 0;
-  c.pass(2000, 300);
+  c.pass(1000, 300);
   EXPECT_EQ(c.refused, 0U) << "the whole limit counts again";
 }
 
@@ -49,6 +50,19 @@ TEST(Backlog, RefusesNeitherAFewLoadersNorAPipelineThatIsWaitedForNorWithoutALim
   EXPECT_EQ(loader.refused, 0U);
   EXPECT_EQ(pipeline.refused, 0U);
   EXPECT_EQ(unlimited.refused, 0U);
+}
+
+TEST(Backlog, ConnectionsThatAreRefusedGetEqualSharesOfAllThatMayBeInFlight) {
+  for (size_t connections : {8U, 16U, 128U}) {
+    size_t in_flight = 0;
+    for (size_t i = 0; i < connections; ++i) {
+      size_t own = 0;
+      for (; own < window_of(in_flight, connections); ++own)
+        ++in_flight;
+      EXPECT_EQ(own, in_flight_enough / connections);
+    }
+    EXPECT_GT(window_of(in_flight, connections), 1U) << "for another client";
+  }
 }
 
 TEST(Backlog, WhatIsOverdueIsRefusedUnlessOthersDependOnIt) {
