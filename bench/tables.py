@@ -1,4 +1,4 @@
-"""How far does it go? (`scripts/bench --tables`): one table each for keys, value sizes, connections, nodes, partitions and lanes, and what
+"""How far does it go? (`scripts/bench --tables`): one table each for keys, value sizes, connections, nodes and partitions, and what
 memory a key, a connection and a partition take. Clients are spread over all nodes; N = 3, R = W = 2.
 """
 from __future__ import annotations
@@ -21,7 +21,6 @@ from turns import Row
 BUCKET = {"name": "default", "db": 0, "n": 3, "r": 2, "w": 2, "durability": "interval"}
 STEPS = {"keys": [10_000, 100_000, 1_000_000, 10_000_000], "value bytes": [16, 100, 1024, 10_240, 102_400, 1_048_576],
          "connections": [1, 3, 10, 30, 100, 300, 1000], "nodes": [3, 5, 7, 9], "partitions": [64, 256, 1024, 4096]}
-LANES = [1, 2, 4, 8]
 VALUES_BYTES_MAX = 256 << 20  # Of all keys of one step, and of what is asked for.
 IN_FLIGHT_BYTES_MAX = 8 << 20
 KEY_BYTES = 160  # On disk, with a value of 100 bytes that does not compress.
@@ -36,8 +35,8 @@ class Step(NamedTuple):
 
 
 @contextlib.contextmanager
-def started(nodes: int = 3, partitions: int = 256, lanes: int = 0) -> Iterator[harness.Cluster]:
-    cluster = harness.Cluster(nodes, buckets=[BUCKET], partitions=partitions, storage={"shards": lanes})
+def started(nodes: int = 3, partitions: int = 256, **fields: object) -> Iterator[harness.Cluster]:
+    cluster = harness.Cluster(nodes, buckets=[BUCKET], partitions=partitions, **fields)
     try:
         cluster.start()
         yield cluster
@@ -120,10 +119,6 @@ def steps(options: argparse.Namespace) -> Iterator[Step]:
             empty = memory_mb(cluster)
             filled(cluster, few)
             yield Step("partitions", partitions, {**measured(cluster, options, few), "MB when empty": empty})
-    for lanes in LANES:
-        with started(lanes=lanes) as cluster:
-            filled(cluster, few)
-            yield Step("lanes", lanes, measured(cluster, options, few, connections=3 * CLIENTS_PER_NODE * lanes))
 
 
 def idle_connections(cluster: harness.Cluster) -> float:

@@ -10,8 +10,8 @@
 //        ── switched ────────────────▶ reads from it
 //
 // Invariant: the batches of one actor for another arrive in order. `switched` is behind the last one that went over
-// CAF's link, and nothing is read before it. If the connection breaks, the batches on it are lost, and the next ones
-// go over CAF's link until there is another.
+// CAF's link, and nothing is read before it. Only if the connection breaks, batches on it may be lost or come late;
+// the next ones go over CAF's link until there is another.
 #pragma once
 
 #include "actors/link/lobby.hpp"
