@@ -16,10 +16,10 @@ namespace {
 /// Of so many descriptors, those that are not for clients.
 rlim_t reserved(rlim_t descriptors, size_t nodes, size_t lanes) {
   auto table_files = std::clamp<rlim_t>(descriptors / 4, 32, 256);
-  constexpr rlim_t other_files = 80;                     // Logs, event loops, listening sockets and the like.
-  auto members = std::max<rlim_t>(nodes, 3) + 5;         // Some may join.
-  auto links = 4 * members;                              // Both ways, and while they are replaced.
-  auto of_lanes = lanes > 1 ? lanes * (members + 4) : 0; // Their links and event loops.
+  constexpr rlim_t other_files = 80;                   // Logs, event loops, listening sockets and the like.
+  auto members = std::max<rlim_t>(nodes, 3) + 5;       // Some may join.
+  auto links = 4 * members;                            // Both ways, and while they are replaced.
+  auto of_lanes = lanes > 1 ? lanes * (nodes - 1) : 0; // One link for each peer.
   auto http = gateway::http_connections_max(static_cast<uint32_t>(std::min<rlim_t>(descriptors, UINT32_MAX)));
   return table_files + other_files + links + of_lanes + http + gateway::operators_max;
 }
