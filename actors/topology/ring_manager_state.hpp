@@ -93,7 +93,7 @@ struct ring_manager_state : protocol::agreement_outbox {
   };
   std::deque<user_order> user_orders; // That wait for their turn.
   static constexpr std::chrono::seconds users_try_for{5};
-  static constexpr std::chrono::milliseconds users_try_every{200}; // If there is no majority.
+  static constexpr std::chrono::milliseconds users_try_every{200}; // While votes are missing.
   protocol::roles_by_vnode roles;                                  // That the next epoch is to have.
   static constexpr std::chrono::milliseconds roles_again{500};
   uint64_t ring_wanted_times = 0;              // Since the last tick.

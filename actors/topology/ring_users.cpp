@@ -28,10 +28,14 @@ void propose_users(ring_manager_self self) {
     auto result = protocol::with_users(st.ring(), order.changes);
     auto* next = std::get_if<protocol::ring>(&result);
     auto why = next == nullptr ? std::get<protocol::refused>(result).why : too_old_for(st, *next);
-    if (next != nullptr) { // It may be the first change of all, and these name the members' disks.
+    if (next != nullptr && why.empty()) { // It may be the first change of all, and these name the members' disks.
       next->origin = next->origin == 0 ? st.env->origin : next->origin;
       protocol::learn_directories(next->members, known_directories(st));
-      why = why.empty() ? not_proposable(*next, !st.agreed->may_vote()) : why;
+      why = not_proposable(*next, !st.agreed->may_vote());
+      if (!why.empty() && st.now() <= order.until) { // Nodes are ready before they know each other's disks.
+        order.next = st.now() + ring_manager_state::users_try_every;
+        return st.user_orders.push_front(std::move(order));
+      }
     }
     if (!why.empty()) {
       order.answer(json_text(error_json(why)));
