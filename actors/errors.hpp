@@ -45,6 +45,8 @@ inline std::string text_of(const caf::error& e) {
     return std::string{in_words(errc_of(e))};
   if (e == caf::sec::request_timeout)
     return "no answer in time";
+  if (e == caf::sec::cannot_connect_to_node)
+    return "cannot connect";
   if (e == caf::sec::request_receiver_down || e == caf::exit_reason::unknown || e == caf::exit_reason::normal)
     return "it has ended";
   if (e == caf::exit_reason::user_shutdown || e == caf::exit_reason::kill)

@@ -60,8 +60,6 @@ void retry(dialer_self self, const std::string& why) {
 std::string words_for(const caf::error& e) {
   if (e == caf::sec::request_timeout)
     return "no answer to hello";
-  if (e == caf::sec::cannot_connect_to_node)
-    return "cannot connect";
   if (e == caf::sec::connection_timeout)
     return "somebody listens there, and says nothing";
   return text_of(e);

@@ -19,7 +19,8 @@ namespace {
 constexpr std::chrono::seconds lane_check_interval{10};
 /// Between the first attempts of two lanes: a peer port takes few strangers at a time.
 constexpr std::chrono::milliseconds lane_stagger{10};
-constexpr std::chrono::milliseconds lane_backoff_first{250}, lane_backoff_max{8000};
+constexpr std::chrono::milliseconds lane_backoff_first{250};
+constexpr uint32_t lane_backoff_doublings = 5;
 
 struct lane_link_state {
   static inline constexpr const char* name = "lane_link";
@@ -35,9 +36,15 @@ struct lane_attempt {
   node_id peer{};
   caf::actor porter;
   std::function<caf::expected<open_connection>()> connect;
-  std::chrono::milliseconds pause{}; // Before it.
-  std::string news;                  // Why the one before has failed, if that was the first failure in a row.
+  uint32_t failures = 0; // In a row, before this one.
+  std::string why{};     // Of the last of them.
 };
+
+std::chrono::milliseconds pause_before(const lane_attempt& attempt, uint32_t lane) {
+  if (attempt.failures == 0)
+    return lane * lane_stagger;
+  return lane_backoff_first * (1U << std::min(attempt.failures - 1, lane_backoff_doublings));
+}
 
 /// To the end's handler of errors, from any thread.
 void fail_lane_link(const caf::actor& end, const std::string& why) {
@@ -105,7 +112,7 @@ void on_granted(lane_link_self self, const lane_attempt& attempt, uint64_t ticke
     if (auto made = connect())
       caf::anon_send(end, lane_connected{std::make_shared<open_connection>(std::move(*made))});
     else
-      fail_lane_link(end, made.error() == caf::sec::cannot_connect_to_node ? "cannot connect" : text_of(made.error()));
+      fail_lane_link(end, text_of(made.error()));
   });
 }
 
@@ -114,9 +121,8 @@ caf::behavior dialling_end(lane_link_self self, const lane_link_end& here, const
 /// By another actor, which nothing of this attempt reaches.
 void try_again(lane_link_self self, lane_attempt next, const std::string& why) {
   const auto& st = self->state;
-  auto is_first = st.stands || next.pause < lane_backoff_first;
-  next.news = is_first ? why : "";
-  next.pause = is_first ? lane_backoff_first : std::min(2 * next.pause, lane_backoff_max);
+  next.failures = st.stands ? 1 : next.failures + 1;
+  next.why = why;
   spawn_on_loop(self->system(), st.here.loop, dialling_end, st.here, next);
   self->quit();
 }
@@ -128,12 +134,12 @@ caf::behavior dialling_end(lane_link_self self, const lane_link_end& here, const
     down.source == self->state.there ? try_again(self, attempt, "connection lost") : self->quit();
   });
   self->set_error_handler([self, attempt](const caf::error& why) { try_again(self, attempt, text_of(why)); });
-  self->remind(attempt.pause, caf::make_message(reminder{}));
+  self->remind(pause_before(attempt, here.lane), caf::make_message(reminder{}));
   return {
       [=](reminder) {
-        if (!attempt.news.empty()) // Only now: had the peer itself gone, this actor would have ended.
+        if (attempt.failures == 1) // Only now: had the peer itself gone, this actor would have ended.
           here.env->log->warn("lane {} shares the node's link to {} until it has its own again: {}", here.lane,
-                              here.env->name_of(attempt.peer), attempt.news);
+                              here.env->name_of(attempt.peer), attempt.why);
         send_note(self, attempt.porter, lane_note::kind::wanted);
         check_later(self);
       },
@@ -178,9 +184,7 @@ caf::behavior granting_end(lane_link_self self, const lane_link_end& here, const
 
 void dial_lane_link(const lane_link_end& here, node_id peer, const caf::actor& porter,
                     std::function<caf::expected<open_connection>()> connect) {
-  auto pause = here.lane * lane_stagger % lane_backoff_first;
-  spawn_on_loop(here.loop->system(), here.loop, dialling_end, here,
-                lane_attempt{peer, porter, std::move(connect), pause, {}});
+  spawn_on_loop(here.loop->system(), here.loop, dialling_end, here, lane_attempt{peer, porter, std::move(connect)});
 }
 
 void grant_lane_link(const lane_link_end& here, const caf::actor& there, std::shared_ptr<lobby> strangers) {
