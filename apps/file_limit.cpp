@@ -1,5 +1,6 @@
 #include "apps/file_limit.hpp"
 
+#include "config/share_of_cores.hpp"
 #include "gateway/options.hpp"
 
 #include <sys/resource.h>
@@ -29,12 +30,14 @@ rlim_t reserved(rlim_t descriptors, size_t nodes, size_t lanes) {
 void raise_file_limit(config::cluster_config& config, spdlog::logger& log) {
   auto& clients = config.limits.max_clients;
   auto nodes = config.nodes.size();
-  auto lanes = std::max(config.storage.shards, config.limits.coordinators);
+  auto lanes = config::lanes_of(config);
   rlimit limit{};
   if (::getrlimit(RLIMIT_NOFILE, &limit) != 0)
     return log.warn("cannot tell how many open files are allowed: {}", std::strerror(errno));
   auto wanted = clients + reserved(RLIM_INFINITY, nodes, lanes);
-  if (auto soft = std::min<rlim_t>(limit.rlim_max, wanted); limit.rlim_cur < soft) {
+  constexpr size_t later_members = 100; // Room for their links too, but not at the cost of clients.
+  auto ample = clients + reserved(RLIM_INFINITY, nodes + later_members, lanes);
+  if (auto soft = std::min<rlim_t>(limit.rlim_max, ample); limit.rlim_cur < soft) {
     auto before = std::exchange(limit.rlim_cur, soft);
     if (::setrlimit(RLIMIT_NOFILE, &limit) != 0) {
       log.warn("cannot raise the number of open files from {} to {}: {}", before, soft, std::strerror(errno));

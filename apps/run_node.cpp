@@ -222,7 +222,7 @@ int serve(const config::cluster_config& file, const config::cluster_config& conf
 
   caf_config caf_settings;
   caf::actor_system system{caf_settings};
-  lanes threads{system, std::max(config.storage.shards, config.limits.coordinators)};
+  lanes threads{system, config::lanes_of(config)};
   auto ready = std::make_shared<std::atomic<bool>>(false);
   node_options options;
   options.store = store;

@@ -29,4 +29,6 @@ void share_cores(cluster_config& config, const std::string& host, uint32_t usabl
     config.limits.coordinators = config.storage.shards;
 }
 
+uint32_t lanes_of(const cluster_config& config) { return std::max(config.storage.shards, config.limits.coordinators); }
+
 } // namespace crema::config

@@ -15,7 +15,10 @@ uint32_t usable_cores();
 uint32_t nodes_on_host(const cluster_config& config, const std::string& host);
 
 /// Sets the numbers of shards and coordinators that the file leaves open: one of each per two of the node's cores, 1 to
-/// 16. The other cores are for links, the store and the kernel.
+/// 16. The other cores are for the store, background work and the kernel.
 void share_cores(cluster_config& config, const std::string& host, uint32_t usable);
+
+/// Threads that serve requests, after share_cores().
+uint32_t lanes_of(const cluster_config& config);
 
 } // namespace crema::config
