@@ -38,6 +38,8 @@ inline errc errc_of(const caf::error& e) {
 /// For people: the text that came with the error, or what it means: "n4 was removed from the cluster", "it was
 /// stopped". The names that CAF and crema have for errors say nothing to those who do not know the code.
 inline std::string text_of(const caf::error& e) {
+  if (e == caf::sec::cannot_connect_to_node) // Its text is only the host.
+    return "cannot connect";
   if (e && !e.context().empty() && e.context().match_element<std::string>(0))
     if (const auto& told = e.context().get_as<std::string>(0); !told.empty())
       return told;
@@ -45,8 +47,6 @@ inline std::string text_of(const caf::error& e) {
     return std::string{in_words(errc_of(e))};
   if (e == caf::sec::request_timeout)
     return "no answer in time";
-  if (e == caf::sec::cannot_connect_to_node)
-    return "cannot connect";
   if (e == caf::sec::request_receiver_down || e == caf::exit_reason::unknown || e == caf::exit_reason::normal)
     return "it has ended";
   if (e == caf::exit_reason::user_shutdown || e == caf::exit_reason::kill)

@@ -131,9 +131,7 @@ join_end join_client::ask(uint64_t directory, Done done) const {
     } else if (errc_of(answer.error()) != errc::ok) {
       log_->critical("{}:{} refuses: {}", member_.host, member_.port, text_of(answer.error()));
       return join_end::refused;
-    } else if (auto why = answer.error() == caf::sec::cannot_connect_to_node ? std::string{"cannot connect"}
-                                                                             : text_of(answer.error());
-               std::exchange(told, why) != why) {
+    } else if (auto why = text_of(answer.error()); std::exchange(told, why) != why) {
       log_->warn("no answer from {}:{}: {}; trying again", member_.host, member_.port, why);
     }
     // A member that holds its answer back gives it as soon as there is something to say: it is asked again at once.
