@@ -29,7 +29,7 @@ bool lags(const json& peer) { return number_in(peer, "it_lacks") > 0 || number_i
 void shorten_status(json& status) {
   if (!status.is_object())
     return;
-  for (const char* name : {"caches_mb", "clock_ahead_ms", "counters", "incarnation", "lane_links", "lanes"})
+  for (const char* name : {"clock_ahead_ms", "counters", "incarnation", "lane_links", "lanes"})
     status.erase(name);
   if (auto members = status.find("members"); members != status.end() && members->is_array() && !members->empty()) {
     for (auto& m : *members)

@@ -91,12 +91,13 @@ class Addresses(CommandLine):
 
 class Status(CommandLine):
     def test_it_fits_a_screen_and_shows_more_on_request(self):
-        cluster = self.cluster()
+        cluster = self.cluster(storage={"memory_mb": 400})
         node = cluster["n1"]
         brief, whole = node.ctl("status").stdout, node.ctl("status", "--details").stdout
         self.assertLess(len(brief.splitlines()), 24, brief)
         self.assertLess(max(map(len, brief.splitlines())), 120, brief)
         self.assertRegex(brief, "n2 +up ")
+        self.assertRegex(brief, "caches_mb +400\n")
         self.assertIn("--details", brief)
         self.assertRegex(whole, "\ncounters\n")
         cluster["n3"].kill()
