@@ -3,6 +3,8 @@
 // worse.
 #pragma once
 
+#include "gateway/resp/recent_peak.hpp"
+
 #include <cassert>
 #include <cstddef>
 #include <cstdint>
@@ -22,6 +24,8 @@ public:
   void acquire(uint64_t hash, bool write) {
     if (2 * (used_ + 1) > entries_.size())
       rehash(entries_.empty() ? 8 : 2 * entries_.size());
+    else if (peak_.fits_half(2 * (used_ + 1), entries_.size()))
+      rehash(entries_.size() / 2);
     auto& e = entries_[find(hash)];
     if (e.free()) {
       e.hash = hash;
@@ -90,6 +94,7 @@ private:
 
   std::vector<entry> entries_; // A power of two, at most half full.
   size_t used_ = 0;
+  recent_peak peak_;
 };
 
 } // namespace crema::gateway::resp

@@ -4,6 +4,7 @@
 #include "gateway/acl/user.hpp"
 #include "gateway/resp/command_head.hpp"
 #include "gateway/resp/key_walk.hpp"
+#include "gateway/resp/recent_peak.hpp"
 #include "messages/client.hpp"
 
 #include <cassert>
@@ -120,6 +121,7 @@ class command_queue {
 public:
   bool empty() const { return head_ == tail_; }
   size_t size() const { return tail_ - head_; }
+  size_t capacity() const { return ring_.size(); }
   uint64_t head() const { return head_; }
   pending_command& front() { return at(head_); }
   pending_command& back() { return at(tail_ - 1); }
@@ -130,11 +132,14 @@ public:
   command_head& head_of(uint64_t sequence) { return heads_[sequence & (heads_.size() - 1)]; }
   uint64_t push(pending_command&& command) {
     if (size() == ring_.size())
-      grow();
+      resize(ring_.empty() ? 2 : 2 * ring_.size());
+    else if (peak_.fits_half(size() + 1, ring_.size()))
+      resize(ring_.size() / 2);
     ring_[tail_ & (ring_.size() - 1)] = std::move(command);
     return tail_++;
   }
   void pop() {
+    std::string().swap(front().text); // An assignment would keep its memory.
     front() = {};
     ++head_;
   }
@@ -144,21 +149,22 @@ public:
   }
 
 private:
-  void grow() {
-    std::vector<pending_command> larger(ring_.empty() ? 2 : 2 * ring_.size());
-    for (auto i = head_; i != tail_; ++i)
-      larger[i & (larger.size() - 1)] = std::move(at(i));
-    std::vector<command_head> more_heads(larger.size());
-    for (auto i = head_; i != tail_; ++i)
-      more_heads[i & (more_heads.size() - 1)] = head_of(i);
-    ring_ = std::move(larger);
-    heads_ = std::move(more_heads);
+  void resize(size_t room) {
+    std::vector<pending_command> ring(room);
+    std::vector<command_head> heads(room);
+    for (auto i = head_; i != tail_; ++i) {
+      ring[i & (room - 1)] = std::move(at(i));
+      heads[i & (room - 1)] = head_of(i);
+    }
+    ring_ = std::move(ring);
+    heads_ = std::move(heads);
   }
 
   std::vector<pending_command> ring_; // A power of two.
   std::vector<command_head> heads_;   // Beside it: commands are moved, and these need not be.
   uint64_t head_ = 1;
   uint64_t tail_ = 1;
+  recent_peak peak_;
 };
 
 } // namespace crema::gateway::resp

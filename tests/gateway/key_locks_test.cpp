@@ -23,6 +23,19 @@ TEST(KeyLocks, LetReadersShareAKeyAndAWriterHaveItAlone) {
   EXPECT_TRUE(locks.empty());
 }
 
+TEST(KeyLocks, HoldWhileTheirTableShrinks) {
+  key_locks locks;
+  for (uint64_t hash = 0; hash < 1000; ++hash)
+    locks.acquire(hash, true);
+  for (uint64_t hash = 50; hash < 10'000; ++hash) {
+    if (hash >= 1000)
+      locks.acquire(hash, true);
+    locks.release(hash, true);
+  }
+  for (uint64_t hash = 0; hash < 10'000; ++hash)
+    ASSERT_EQ(locks.conflicts(hash, false), hash < 50) << hash;
+}
+
 TEST(KeyLocks, AgreeWithASimpleModel) {
   EXPECT_TRUE(rc::check([] {
     struct holders {

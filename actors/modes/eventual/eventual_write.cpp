@@ -66,7 +66,7 @@ void eventual_operation::on_write_answer(node_id from, replica_answer& answer) {
     given_ = {answer.dot_replica, answer.dot_counter};
     time_ = answer.time;
     delta_ = std::move(answer.data);
-    request.value = {};                        // From here on the delta carries it.
+    std::string().swap(request.value);         // From here on the delta carries it.
     rebased_ += asked_epoch_ < epoch_ ? 1 : 0; // What the giver says beside belongs to the ring of before.
     put_->dot_given(from, answer.time, answer.durable, *this);
   } else if (answer.what == kind::written) {
