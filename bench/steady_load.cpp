@@ -96,10 +96,9 @@ public:
       for (auto& c : connections_)
         ask(c, s_.pipeline);
     for (auto last = begun_; paced ? !is_over() : answered_ < s_.requests; last = monotonic::now()) {
-      if (paced)
-        ask_in_time();
+      auto wait_ms = paced ? ask_in_time() : 1000;
       epoll_event events[256];
-      auto count = epoll_wait(epoll_, events, 256, paced ? 1 : 1000);
+      auto count = epoll_wait(epoll_, events, 256, wait_ms);
       for (int i = 0; i < count; ++i)
         serve(connections_[events[i].data.u64]);
       if (!paced && count == 0 && monotonic::now() - last > std::chrono::seconds{1} && ++silent_ > 30)
@@ -209,13 +208,15 @@ private:
     write(c);
   }
 
-  void ask_in_time() {
+  /// @returns the milliseconds until more is due.
+  int ask_in_time() {
     std::chrono::duration<double> since = monotonic::now() - begun_;
     auto due = static_cast<uint64_t>(since.count() * static_cast<double>(s_.rate));
     // Those of 20 ms together: the load shares its cores with the servers, and a send costs more than a request.
     auto each = std::max<uint64_t>(1, s_.rate / 50 / connections_.size());
     while (asked_ + each <= due)
       ask(connections_[asked_ / each % connections_.size()], each);
+    return static_cast<int>(std::max<uint64_t>(1, (asked_ + each - due) * 1000 / s_.rate));
   }
   bool is_over() const { return std::chrono::duration<double>{monotonic::now() - begun_}.count() > s_.seconds; }
 
