@@ -214,9 +214,10 @@ private:
     auto due = static_cast<uint64_t>(since.count() * static_cast<double>(s_.rate));
     // Those of 20 ms together: the load shares its cores with the servers, and a send costs more than a request.
     auto each = std::max<uint64_t>(1, s_.rate / 50 / connections_.size());
-    while (asked_ + each <= due)
+    auto together = each > 1 ? each * connections_.size() : 1; // Each wake-up interrupts a server.
+    while (asked_ < due - due % together)
       ask(connections_[asked_ / each % connections_.size()], each);
-    return static_cast<int>(std::max<uint64_t>(1, (asked_ + each - due) * 1000 / s_.rate));
+    return static_cast<int>(std::max<uint64_t>(1, (asked_ + together - due) * 1000 / s_.rate));
   }
   bool is_over() const { return std::chrono::duration<double>{monotonic::now() - begun_}.count() > s_.seconds; }
 
