@@ -46,6 +46,8 @@ public:
     return x;
   }
 
+  std::atomic<bool> killed{false}; ///< By client_list::kill().
+
 private:
   static constexpr uint64_t client_activity::*fields[] = {
       &client_activity::last_us,       &client_activity::input_bytes,   &client_activity::output_bytes,
@@ -84,14 +86,16 @@ public:
 
   uint64_t next_id() { return next_id_.fetch_add(1, std::memory_order_relaxed); }
   /// @param board valid until remove().
-  void update(const client_info& info, const activity_board& board);
+  void update(const client_info& info, activity_board& board);
   void remove(uint64_t id);
+  /// From now on they begin no command and are not listed, although their threads close them only later.
+  void kill(const std::vector<uint64_t>& ids);
   std::vector<client> all() const;
 
 private:
   struct entry {
     client_info info;
-    const activity_board* board = nullptr;
+    activity_board* board = nullptr;
   };
   std::atomic<uint64_t> next_id_{1};
   mutable std::mutex mutex_;

@@ -115,6 +115,7 @@ size_t close_those(call& c, const choice& wanted) {
     ids.erase(own);
     c.self.close_after_reply();
   }
+  c.self.env().clients.kill(ids);
   if (!ids.empty())
     c.self.env().close_clients(ids);
   return count;

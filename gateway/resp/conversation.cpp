@@ -31,8 +31,9 @@ conversation::conversation(environment& env, statistics& stats, request_port& po
 conversation::~conversation() { env_.clients.remove(info_.id); }
 
 bool conversation::wants_input() const {
-  return !closing_ && !abandoned_ && queue_.size() < port_.window() && bytes_in_flight_ < bytes_in_flight_max &&
-         out_.size() - sent_ + bytes_ready_ < unsent_bytes_max && reads_in_flight_ < read_window_ && !still_blocked();
+  return !closing_ && !abandoned_ && !board_.killed && queue_.size() < port_.window() &&
+         bytes_in_flight_ < bytes_in_flight_max && out_.size() - sent_ + bytes_ready_ < unsent_bytes_max &&
+         reads_in_flight_ < read_window_ && !still_blocked();
 }
 
 bool conversation::still_blocked() const {

@@ -94,6 +94,16 @@ TEST(ClientCommands, KillNamesThoseThatAreToGo) {
   EXPECT_TRUE(d.talk.closing());
 }
 
+TEST(ClientCommands, AKillHoldsBeforeTheThreadOfTheClientHasClosedIt) {
+  dialogue d;
+  d.env.close_clients = [](const auto&) {};
+  conversation other(d.env, d.env.of_thread(0), d.port, test_client(77, "other"));
+  EXPECT_EQ(d.call({"CLIENT", "KILL", "ID", "77"}), ":1\r\n");
+  other.consume(encoded({"SET", "k", "v"}));
+  EXPECT_TRUE(d.port.open.empty());
+  EXPECT_EQ(d.call({"CLIENT", "LIST"}).find("id=77"), std::string::npos);
+}
+
 TEST(ClientCommands, RepliesCanBeTurnedOff) {
   dialogue d;
   EXPECT_EQ(d.call({"CLIENT", "REPLY", "SKIP"}), "");
