@@ -12,6 +12,8 @@ def policies(node):
 
 
 class Scheduling(ClusterCase):
+    SERIAL = True  # Under SCHED_IDLE a node gets no core while another test is busy.
+
     def test_threads_that_wake_up_do_not_interrupt_others(self):
         self.assertEqual(policies(self.cluster(size=1)["n1"]), {os.SCHED_BATCH})
 

@@ -251,24 +251,6 @@ class StrongBuckets(ClusterCase):
         wait_until(lambda: cluster["n1"].status()["uptime_ms"] > served + 1000, 20, "each node has had its turn to propose")
         self.assertEqual([node.name for node in cluster if "others are to take over" in node.log_text()], [])
 
-    def test_thousands_of_partitions(self):
-        cluster = self.cluster(buckets=BUCKETS, partitions=4096)
-        with cluster["n1"].client(30 * SLOWNESS, db=1) as client:
-            def all_serve():
-                return client.pipeline([("SET", f"k{i}", i) for i in range(200)]) == ["OK"] * 200
-            wait_until(all_serve, 30 * SLOWNESS, "all partitions serve")
-            cluster["n2"].kill()
-            wait_until(all_serve, 30 * SLOWNESS, "others have taken over")
-
-            def counted():
-                """With a sanitizer a ring of this size can hold a node up for longer than a lease, so more may change hands."""
-                reply = client.call("DBSIZE")
-                if isinstance(reply, resp.Error) and reply.code == "NOQUORUM":
-                    return False
-                self.assertEqual(reply, 200)
-                return True
-            wait_until(counted, 30 * SLOWNESS, "all partitions count their keys")
-
     def test_primaries_go_where_the_clients_are(self):
         cluster = self.strong()
         with cluster["n2"].client(30 * SLOWNESS, db=1) as client:
@@ -318,3 +300,25 @@ class StrongBuckets(ClusterCase):
             self.assertEqual(client.pipeline([("FLUSHDB",), ("DBSIZE",), ("RANDOMKEY",)]), ["OK", 0, None])
         with cluster["n1"].client(db=1) as client:
             self.assert_error(client.call("EVAL", "return redis.call('set', 'elsewhere', 1)", 1, "here"), "ERR", "non local key")
+
+
+class LargeRing(ClusterCase):
+    SERIAL = True  # With a sanitizer and a part of a core, each new ring takes longer than a lease.
+
+    def test_thousands_of_partitions(self):
+        cluster = self.cluster(buckets=BUCKETS, partitions=4096)
+        with cluster["n1"].client(30 * SLOWNESS, db=1) as client:
+            def all_serve():
+                return client.pipeline([("SET", f"k{i}", i) for i in range(200)]) == ["OK"] * 200
+            wait_until(all_serve, 30 * SLOWNESS, "all partitions serve")
+            cluster["n2"].kill()
+            wait_until(all_serve, 30 * SLOWNESS, "others have taken over")
+
+            def counted():
+                """With a sanitizer a ring of this size can hold a node up for longer than a lease, so more may change hands."""
+                reply = client.call("DBSIZE")
+                if isinstance(reply, resp.Error) and reply.code == "NOQUORUM":
+                    return False
+                self.assertEqual(reply, 200)
+                return True
+            wait_until(counted, 30 * SLOWNESS, "all partitions count their keys")
