@@ -136,6 +136,16 @@ TEST(GetQuorum, RepliesWithTheObjectWhenTheDigestsAgree) {
   EXPECT_TRUE(x.get.done());
 }
 
+TEST(GetQuorum, CountsARepeatedDigestOnce) {
+  started x(3);
+  x.object(a, lww(5));
+  x.digest(b, lww(5));
+  x.digest(b, lww(5));
+  EXPECT_FALSE(x.get.replied());
+  x.digest(c, lww(5));
+  EXPECT_EQ(x.out.take(), words{"object"});
+}
+
 TEST(GetQuorum, RepliesThatThereIsNoObject) {
   started x(2);
   x.object(a, "");
