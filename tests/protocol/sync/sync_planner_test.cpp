@@ -691,6 +691,24 @@ TEST_F(SyncPlanner, AMemberThatWasNotHeardHoldsTheHorizonBack) {
   EXPECT_EQ(plan.expired_ms, 1U);
 }
 
+TEST_F(SyncPlanner, AMemberThatIsDownHoldsTheHorizonAtItsLastTime) {
+  auto all = clock({{ra, 1, 2}});
+  planner.set_own(owner(all), {true, false, false});
+  planner.set_peer(b, owner(all));
+  planner.set_peer(c, owner(all));
+  times(40, 7);
+  planner.unlinked(d);
+  planner.set_own_time(50, 9);
+  planner.set_peer_time(b, 50, 9, 0);
+  planner.set_peer_time(c, 50, 9, 0);
+  timestamp horizon = 0;
+  for (int round = 0; round < 3; ++round)
+    for (const auto& task : planner.plan(now).settles)
+      horizon = task.horizon;
+  EXPECT_EQ(horizon, 40U);
+  EXPECT_EQ(planner.plan(now).expired_ms, 7U);
+}
+
 TEST_F(SyncPlanner, AnOwnerThatComesBackEmptyStopsTheHorizonUntilItIsWhole) {
   auto all = clock({{ra, 1, 2}});
   planner.set_own(owner(all), {true, false, false});
