@@ -168,7 +168,8 @@ class Interrupted(BackupCase):
         with self.begin(cluster, "backup", directory) as backup:
             wait_until(lambda: self.begun(directory, 2), 30 * SLOWNESS, "the next one has begun", every=0.001)
             cluster["n1"].kill()
-            self.assertEqual(backup.stderr.read(), "")
+            for line in backup.stderr:
+                self.assertRegex(line, r"^\[[#-]+\] +\d+ % ", "it tells nothing but its progress")
         self.assertEqual(backup.returncode, 0)
         cluster["n2"].ask("FLUSHDB")
         self.crema(cluster, "restore", directory)
