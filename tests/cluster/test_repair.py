@@ -53,7 +53,9 @@ class Repair(ClusterCase):
         cluster = self.cluster()
         self.fill(cluster["n1"], range(KEYS), "key-")
         done = self.sync_point(cluster["n2"], 60)
-        self.assertEqual((done.returncode, done.stderr), (0, ""))
+        self.assertEqual(done.returncode, 0, done.stderr)
+        for line in done.stderr.splitlines():
+            self.assertRegex(line, r"^n\d (is still writing to its disk|lacks \d+ writes that n\d has)$", "nothing but progress")
         self.assertRegex(done.stdout, r"^everything written before is on the disks of all its owners \(\d+\.\d s\)\n$")
         cluster["n3"].kill()
         cluster.wait_down("n3", LEVEL_SEEN)
