@@ -4,7 +4,7 @@
 
 #include <string>
 
-namespace crema {
+namespace crema::accepts_test {
 namespace {
 
 using listed = accepts<int, std::string>;
@@ -27,4 +27,4 @@ TEST(Accepts, FindsTheMessageOfAHandler) {
 }
 
 } // namespace
-} // namespace crema
+} // namespace crema::accepts_test

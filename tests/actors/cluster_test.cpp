@@ -1,7 +1,7 @@
 #include "protocol/ring/slot.hpp"
 #include "tests/actors/test_cluster.hpp"
 
-namespace crema::test {
+namespace crema::test::cluster_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -506,4 +506,4 @@ TEST(Cluster, StatusNamesEveryMemberAndItsState) {
 }
 
 } // namespace
-} // namespace crema::test
+} // namespace crema::test::cluster_test

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace crema {
+namespace crema::copy_progress_test {
 namespace {
 
 TEST(CopyProgress, ComesBackAsItWas) {
@@ -30,4 +30,4 @@ TEST(CopyProgress, ComesBackAsItWas) {
 }
 
 } // namespace
-} // namespace crema
+} // namespace crema::copy_progress_test

@@ -4,7 +4,7 @@
 
 #include <vector>
 
-namespace crema {
+namespace crema::errors_test {
 namespace {
 
 TEST(Errors, ATextSaysItAllAndItsCodeIsNotNamed) {
@@ -30,4 +30,4 @@ TEST(Errors, WithoutATextTheyAreWordsAndNoNames) {
 }
 
 } // namespace
-} // namespace crema
+} // namespace crema::errors_test

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace crema {
+namespace crema::lease_table_test {
 namespace {
 
 // A primary that did not know yet that another one had been named read under a lease (`crema sim --seed 7157`): its
@@ -19,4 +19,4 @@ TEST(LeaseTable, SaysThatItKnowsWhatAllReplicasGoBy) {
 }
 
 } // namespace
-} // namespace crema
+} // namespace crema::lease_table_test

@@ -5,7 +5,7 @@
 #include <caf/binary_serializer.hpp>
 #include <gtest/gtest.h>
 
-namespace crema {
+namespace crema::messages_test {
 namespace {
 
 struct test_config : caf::actor_system_config {
@@ -506,4 +506,4 @@ TEST_F(Messages, AgreementAndJoiningKeepEveryField) {
 }
 
 } // namespace
-} // namespace crema
+} // namespace crema::messages_test

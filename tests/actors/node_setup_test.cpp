@@ -9,7 +9,7 @@
 #include <map>
 #include <set>
 
-namespace crema::test {
+namespace crema::test::node_setup_test {
 namespace {
 
 config::cluster_config grouped(const std::vector<std::pair<std::string, std::string>>& nodes, uint32_t n) {
@@ -156,4 +156,4 @@ TEST(NodeSetup, WhoWasRemovedStartsAgainUntilItWasToldThatEnoughOthersKnow) {
   EXPECT_FALSE(has_left(*store, ring, "n1", 12));
 }
 
-} // namespace crema::test
+} // namespace crema::test::node_setup_test

@@ -1,7 +1,7 @@
 // A node says that it is ready when clients are served through it.
 #include "tests/actors/test_cluster.hpp"
 
-namespace crema::test {
+namespace crema::test::ready_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -28,4 +28,4 @@ TEST(Ready, IsANodeThatFindsNobody) {
 }
 
 } // namespace
-} // namespace crema::test
+} // namespace crema::test::ready_test

@@ -4,7 +4,7 @@
 
 #include <gtest/gtest.h>
 
-namespace crema::gateway::resp {
+namespace crema::gateway::resp::acl_commands_test {
 namespace {
 
 bool contains(const std::string& text, const std::string& part) { return text.find(part) != std::string::npos; }
@@ -145,4 +145,4 @@ TEST(AclCommands, TellWhatSomebodyCouldDo) {
 }
 
 } // namespace
-} // namespace crema::gateway::resp
+} // namespace crema::gateway::resp::acl_commands_test

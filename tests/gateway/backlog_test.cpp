@@ -6,7 +6,7 @@
 
 #include <algorithm>
 
-namespace crema::gateway::resp {
+namespace crema::gateway::resp::backlog_test {
 namespace {
 
 /// A connection of which the node does 100 bytes a millisecond.
@@ -92,4 +92,4 @@ TEST(Backlog, ManyRefusalsKeepTheirPlacesAmongOtherRepliesAndAreEachCounted) {
 }
 
 } // namespace
-} // namespace crema::gateway::resp
+} // namespace crema::gateway::resp::backlog_test

@@ -6,7 +6,7 @@
 
 #include <gtest/gtest.h>
 
-namespace crema::gateway {
+namespace crema::gateway::channels_test {
 namespace {
 
 using resp::encoded;
@@ -74,4 +74,4 @@ TEST(Channels, MessagesReachEverybodyWhoListens) {
 }
 
 } // namespace
-} // namespace crema::gateway
+} // namespace crema::gateway::channels_test

@@ -4,7 +4,7 @@
 
 #include <gtest/gtest.h>
 
-namespace crema::gateway::resp {
+namespace crema::gateway::resp::client_commands_test {
 namespace {
 
 bool contains(const std::string& text, const std::string& part) { return text.find(part) != std::string::npos; }
@@ -119,4 +119,4 @@ TEST(ClientCommands, RepliesCanBeTurnedOff) {
 }
 
 } // namespace
-} // namespace crema::gateway::resp
+} // namespace crema::gateway::resp::client_commands_test

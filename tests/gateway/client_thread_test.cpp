@@ -2,7 +2,7 @@
 
 #include "tests/support/client_loop_checks.hpp"
 
-namespace crema::gateway {
+namespace crema::gateway::client_thread_test {
 
 TEST(ClientThread, ServesSockets) {
   client_thread thread;
@@ -20,4 +20,4 @@ TEST(ClientThread, DoesAllThatWasPostedBeforeItStops) {
   EXPECT_EQ(done, 100);
 }
 
-} // namespace crema::gateway
+} // namespace crema::gateway::client_thread_test

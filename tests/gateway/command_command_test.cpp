@@ -6,7 +6,7 @@
 
 #include <gtest/gtest.h>
 
-namespace crema::gateway::resp {
+namespace crema::gateway::resp::command_command_test {
 namespace {
 
 bool contains(const std::string& text, const std::string& part) { return text.find(part) != std::string::npos; }
@@ -59,4 +59,4 @@ TEST(CommandCommand, EveryKeyOfTheTableHasASpecification) {
 }
 
 } // namespace
-} // namespace crema::gateway::resp
+} // namespace crema::gateway::resp::command_command_test

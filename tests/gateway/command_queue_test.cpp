@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace crema::gateway::resp {
+namespace crema::gateway::resp::command_queue_test {
 namespace {
 
 TEST(CommandQueue, KeepsNoMemoryOfRepliesThatHaveLeft) {
@@ -26,4 +26,4 @@ TEST(CommandQueue, ShrinksAfterABurstAndKeepsItsOrder) {
 }
 
 } // namespace
-} // namespace crema::gateway::resp
+} // namespace crema::gateway::resp::command_queue_test

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace crema::gateway::resp {
+namespace crema::gateway::resp::config_commands_test {
 namespace {
 
 bool contains(const std::string& text, const std::string& part) { return text.find(part) != std::string::npos; }
@@ -54,4 +54,4 @@ TEST(ConfigCommands, WhatASettingIsAnywayItMayBeSetTo) {
 }
 
 } // namespace
-} // namespace crema::gateway::resp
+} // namespace crema::gateway::resp::config_commands_test

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace crema::gateway::resp {
+namespace crema::gateway::resp::data_commands_test {
 namespace {
 
 using kind = client_request::kind;
@@ -342,4 +342,4 @@ TEST(DataCommands, EachStatusHasItsErrorCode) {
 }
 
 } // namespace
-} // namespace crema::gateway::resp
+} // namespace crema::gateway::resp::data_commands_test

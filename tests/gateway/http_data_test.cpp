@@ -18,7 +18,7 @@
 #include <set>
 #include <sstream>
 
-namespace crema::gateway {
+namespace crema::gateway::http_data_test {
 namespace {
 
 using nlohmann::json;
@@ -400,4 +400,4 @@ TEST(HttpProblems, AreAllInTheManual) {
 }
 
 } // namespace
-} // namespace crema::gateway
+} // namespace crema::gateway::http_data_test

@@ -10,7 +10,7 @@
 
 #include <atomic>
 
-namespace crema::gateway {
+namespace crema::gateway::http_test {
 namespace {
 
 class Http : public testing::Test {
@@ -150,4 +150,4 @@ TEST_F(Http, AStatusThatNobodyAnswersDoesNotKeepTheGatewayFromStopping) {
 }
 
 } // namespace
-} // namespace crema::gateway
+} // namespace crema::gateway::http_test

@@ -5,7 +5,7 @@
 
 #include <map>
 
-namespace crema::gateway::resp {
+namespace crema::gateway::resp::key_locks_test {
 namespace {
 
 TEST(KeyLocks, LetReadersShareAKeyAndAWriterHaveItAlone) {
@@ -68,4 +68,4 @@ TEST(KeyLocks, AgreeWithASimpleModel) {
 }
 
 } // namespace
-} // namespace crema::gateway::resp
+} // namespace crema::gateway::resp::key_locks_test

@@ -4,7 +4,7 @@
 
 #include <gtest/gtest.h>
 
-namespace crema::gateway::resp {
+namespace crema::gateway::resp::key_walk_test {
 namespace {
 
 constexpr uint32_t partitions = 16;
@@ -93,4 +93,4 @@ TEST(Scan, TellsWhyThereIsNoPage) {
 }
 
 } // namespace
-} // namespace crema::gateway::resp
+} // namespace crema::gateway::resp::key_walk_test

@@ -7,7 +7,7 @@
 
 #include <set>
 
-namespace crema::gateway::resp {
+namespace crema::gateway::resp::kv_commands_test {
 namespace {
 
 using kind = client_request::kind;
@@ -422,4 +422,4 @@ TEST(KvCommands, StatusReturnsWhatTheBackendTells) {
 }
 
 } // namespace
-} // namespace crema::gateway::resp
+} // namespace crema::gateway::resp::kv_commands_test

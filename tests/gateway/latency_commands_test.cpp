@@ -8,7 +8,7 @@
 
 #include <algorithm>
 
-namespace crema::gateway::resp {
+namespace crema::gateway::resp::latency_commands_test {
 namespace {
 
 bool contains(const std::string& text, const std::string& part) { return text.find(part) != std::string::npos; }
@@ -221,4 +221,4 @@ TEST(MemoryUsage, CountsKeyAndValue) {
 }
 
 } // namespace
-} // namespace crema::gateway::resp
+} // namespace crema::gateway::resp::latency_commands_test

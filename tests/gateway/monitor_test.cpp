@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace crema::gateway::resp {
+namespace crema::gateway::resp::monitor_test {
 namespace {
 
 TEST(Monitor, ShowsCommandsAsTheyCome) {
@@ -42,4 +42,4 @@ TEST(Monitor, WhoDoesNotReadIsSentAway) {
 }
 
 } // namespace
-} // namespace crema::gateway::resp
+} // namespace crema::gateway::resp::monitor_test

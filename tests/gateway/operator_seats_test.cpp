@@ -11,7 +11,7 @@
 #include <thread>
 #include <vector>
 
-namespace crema::gateway {
+namespace crema::gateway::operator_seats_test {
 namespace {
 
 constexpr std::string_view full = "-ERR max number of clients reached\r\n";
@@ -72,4 +72,4 @@ TEST_F(OperatorSeats, WhoHasOneBecomesAClientWhenThereIsAPlace) {
 }
 
 } // namespace
-} // namespace crema::gateway
+} // namespace crema::gateway::operator_seats_test

@@ -4,7 +4,7 @@
 #include <gtest/gtest.h>
 #include <rapidcheck.h>
 
-namespace crema::gateway::resp {
+namespace crema::gateway::resp::order_test {
 namespace {
 
 TEST(Order, RepliesGoOutInTheOrderOfTheCommands) {
@@ -303,4 +303,4 @@ TEST(Abandoned, RepliesToAClientThatIsGoneAreDropped) {
 }
 
 } // namespace
-} // namespace crema::gateway::resp
+} // namespace crema::gateway::resp::order_test

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-namespace crema::gateway::resp {
+namespace crema::gateway::resp::parser_test {
 namespace {
 
 using status = request_parser::status;
@@ -254,4 +254,4 @@ TEST(RequestParser, StaysSmallWhateverTheBytes) {
 }
 
 } // namespace
-} // namespace crema::gateway::resp
+} // namespace crema::gateway::resp::parser_test

@@ -4,7 +4,7 @@
 
 #include <gtest/gtest.h>
 
-namespace crema::gateway::resp {
+namespace crema::gateway::resp::pipelines_test {
 namespace {
 
 using protocol::strong::reply;
@@ -95,4 +95,4 @@ TEST(StrongPipelines, WhatAScriptHasPublishedIsSentWhenItHasHappened) {
 }
 
 } // namespace
-} // namespace crema::gateway::resp
+} // namespace crema::gateway::resp::pipelines_test

@@ -7,7 +7,7 @@
 #include <string>
 #include <thread>
 
-namespace crema::gateway::http {
+namespace crema::gateway::http::secure_stream_test {
 namespace {
 
 using boost::asio::ip::tcp;
@@ -66,4 +66,4 @@ TEST_F(SecureStream, AClientThatTakesNothingIsLetGo) {
 }
 
 } // namespace
-} // namespace crema::gateway::http
+} // namespace crema::gateway::http::secure_stream_test

@@ -16,7 +16,7 @@
 #include <sys/resource.h>
 #include <thread>
 
-namespace crema::gateway {
+namespace crema::gateway::server_test {
 namespace {
 
 using resp::encoded;
@@ -438,4 +438,4 @@ TEST_F(Server, AGatewayThatWasNeverStartedCanBeStopped) {
 }
 
 } // namespace
-} // namespace crema::gateway
+} // namespace crema::gateway::server_test

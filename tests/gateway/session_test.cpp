@@ -8,7 +8,7 @@
 #include <random>
 #include <sstream>
 
-namespace crema::gateway::resp {
+namespace crema::gateway::resp::session_test {
 namespace {
 
 using kind = client_request::kind;
@@ -219,4 +219,4 @@ TEST(RestoredClusters, TellATokenThatKnowsMore) {
 }
 
 } // namespace
-} // namespace crema::gateway::resp
+} // namespace crema::gateway::resp::session_test

@@ -5,7 +5,7 @@
 #include <netinet/tcp.h>
 #include <sys/socket.h>
 
-namespace crema::gateway {
+namespace crema::gateway::sockets_test {
 namespace {
 
 TEST(Sockets, ADeadClientIsNoticedAfterFiveMinutes) {
@@ -24,4 +24,4 @@ TEST(Sockets, ADeadClientIsNoticedAfterFiveMinutes) {
 }
 
 } // namespace
-} // namespace crema::gateway
+} // namespace crema::gateway::sockets_test

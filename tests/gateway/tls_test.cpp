@@ -10,7 +10,7 @@
 
 #include <csignal>
 
-namespace crema::gateway {
+namespace crema::gateway::tls_test {
 namespace {
 
 /// A blocking client that uses TLS.
@@ -89,4 +89,4 @@ TEST_F(TlsServer, SaysWhatIsMissingWhereTlsIsRequired) {
 }
 
 } // namespace
-} // namespace crema::gateway
+} // namespace crema::gateway::tls_test

@@ -4,7 +4,7 @@
 
 #include <gtest/gtest.h>
 
-namespace crema::gateway::resp {
+namespace crema::gateway::resp::transactions_test {
 namespace {
 
 bool begins(const std::string& text, const std::string& with) { return text.compare(0, with.size(), with) == 0; }
@@ -62,4 +62,4 @@ TEST(Options, OneThatIsNotUnderstoodLeavesNothingDone) {
 }
 
 } // namespace
-} // namespace crema::gateway::resp
+} // namespace crema::gateway::resp::transactions_test

@@ -9,7 +9,7 @@
 #include <algorithm>
 #include <cstdlib>
 
-namespace crema::gateway::acl {
+namespace crema::gateway::acl::user_test {
 namespace {
 
 user make(const std::vector<std::string>& words) {
@@ -174,4 +174,4 @@ TEST(UserTable, HasAlwaysADefaultUser) {
 }
 
 } // namespace
-} // namespace crema::gateway::acl
+} // namespace crema::gateway::acl::user_test

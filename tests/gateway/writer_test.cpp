@@ -6,7 +6,7 @@
 #include <limits>
 #include <string>
 
-namespace crema::gateway::resp {
+namespace crema::gateway::resp::writer_test {
 namespace {
 
 template <class F>
@@ -59,4 +59,4 @@ TEST(Writer, AppendsToWhatIsThere) {
 }
 
 } // namespace
-} // namespace crema::gateway::resp
+} // namespace crema::gateway::resp::writer_test

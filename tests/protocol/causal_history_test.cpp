@@ -11,7 +11,7 @@
 #include <memory>
 #include <random>
 
-namespace crema::protocol {
+namespace crema::protocol::causal_history_test {
 namespace {
 
 /// One step of a schedule; what the numbers choose depends on how much there is to choose from.
@@ -272,4 +272,4 @@ TEST(CausalHistory, ReplicasThatKnowTheSameReadTheSame) {
 }
 
 } // namespace
-} // namespace crema::protocol
+} // namespace crema::protocol::causal_history_test

@@ -4,7 +4,7 @@
 
 #include <random>
 
-namespace crema::protocol {
+namespace crema::protocol::distinct_counter_test {
 namespace {
 
 TEST(DistinctCounter, IsExactWhileThereAreFew) {
@@ -32,4 +32,4 @@ TEST(DistinctCounter, IsNotFarOffWhenThereAreMany) {
 }
 
 } // namespace
-} // namespace crema::protocol
+} // namespace crema::protocol::distinct_counter_test

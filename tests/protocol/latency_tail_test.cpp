@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace crema::protocol {
+namespace crema::protocol::latency_tail_test {
 namespace {
 
 using std::chrono::microseconds;
@@ -53,4 +53,4 @@ TEST(LatencyTail, TakesAnyDurationAndAddsUp) {
 }
 
 } // namespace
-} // namespace crema::protocol
+} // namespace crema::protocol::latency_tail_test

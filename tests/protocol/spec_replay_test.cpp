@@ -16,7 +16,7 @@
 #include <memory>
 #include <set>
 
-namespace crema::protocol {
+namespace crema::protocol::spec_replay_test {
 namespace {
 
 constexpr int seeds = 300;
@@ -336,4 +336,4 @@ TEST(SpecReplay, SiblingsVnodesGoThroughTheStatesOfTheSpecification) {
 TEST(SpecReplay, LwwVnodesGoThroughTheStatesOfTheSpecification) { replay_schedules(conflict_rule::lww, "lww"); }
 
 } // namespace
-} // namespace crema::protocol
+} // namespace crema::protocol::spec_replay_test

@@ -4,7 +4,7 @@
 
 #include <random>
 
-namespace crema::protocol {
+namespace crema::protocol::usual_time_test {
 
 namespace {
 
@@ -42,4 +42,4 @@ TEST(UsualTime, GrowsAgainAfterDurationsOfNothing) {
   EXPECT_NEAR(estimate(half, 1), 600, 200);
 }
 
-} // namespace crema::protocol
+} // namespace crema::protocol::usual_time_test

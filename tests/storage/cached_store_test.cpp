@@ -9,7 +9,7 @@
 #include <gtest/gtest.h>
 #include <rapidcheck.h>
 
-namespace crema::storage::testing {
+namespace crema::storage::testing::cached_store_test {
 
 namespace {
 
@@ -248,4 +248,4 @@ TEST(CachedStoreLaws, BehavesLikeTheStoreAlone) {
 
 } // namespace
 
-} // namespace crema::storage::testing
+} // namespace crema::storage::testing::cached_store_test

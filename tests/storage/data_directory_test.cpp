@@ -17,7 +17,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-namespace crema::storage::testing {
+namespace crema::storage::testing::data_directory_test {
 
 namespace {
 
@@ -453,4 +453,4 @@ TEST_F(DataDirectory, OfSomebodyElseOrInUseIsNotSetAside) {
 
 } // namespace
 
-} // namespace crema::storage::testing
+} // namespace crema::storage::testing::data_directory_test

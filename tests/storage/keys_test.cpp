@@ -5,7 +5,7 @@
 
 #include <vector>
 
-namespace crema::storage::testing {
+namespace crema::storage::testing::keys_test {
 
 namespace {
 
@@ -72,4 +72,4 @@ TEST(Keys, WithAPrefixEndBeforeTheSmallestKeyAboveAllOfThem) {
 
 } // namespace
 
-} // namespace crema::storage::testing
+} // namespace crema::storage::testing::keys_test

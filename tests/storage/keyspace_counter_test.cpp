@@ -8,12 +8,12 @@
 
 #include <future>
 
-namespace crema::storage {
+namespace crema::storage::keyspace_counter_test {
 namespace {
 
 constexpr uint64_t now_ms = 1'000'000;
 
-class KeyspaceCounter : public testing::Test {
+class KeyspaceCounter : public ::testing::Test {
 protected:
   void add_vnode(vnode_id vnode, protocol::vnode_state state = protocol::vnode_state::complete) {
     protocol::vnode_record record;
@@ -76,4 +76,4 @@ TEST_F(KeyspaceCounter, DoesNotWaitForWhoStillAsksWhenItEnds) {
 }
 
 } // namespace
-} // namespace crema::storage
+} // namespace crema::storage::keyspace_counter_test

@@ -20,7 +20,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-namespace crema::storage::testing {
+namespace crema::storage::testing::kill_test {
 
 namespace {
 
@@ -264,4 +264,4 @@ TEST_F(Kill, LeavesAClockThatSaysExactlyWhatTheDataSays) {
 
 } // namespace
 
-} // namespace crema::storage::testing
+} // namespace crema::storage::testing::kill_test

@@ -4,7 +4,7 @@
 
 #include <gtest/gtest.h>
 
-namespace crema::storage::testing {
+namespace crema::storage::testing::memory_store_test {
 
 namespace {
 
@@ -128,4 +128,4 @@ TEST_F(MemoryStore, ReportsAFailedSyncToItsCaller) {
 
 } // namespace
 
-} // namespace crema::storage::testing
+} // namespace crema::storage::testing::memory_store_test

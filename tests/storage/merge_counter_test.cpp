@@ -4,7 +4,7 @@
 
 #include <random>
 
-namespace crema::storage {
+namespace crema::storage::merge_counter_test {
 
 namespace {
 
@@ -38,4 +38,4 @@ TEST(MergeCounter, FindsHardlyAnyAmongKeysThatAreAllAlike) {
 
 } // namespace
 
-} // namespace crema::storage
+} // namespace crema::storage::merge_counter_test

@@ -4,7 +4,7 @@
 
 #include <string>
 
-namespace crema::storage {
+namespace crema::storage::object_cache_test {
 
 namespace {
 
@@ -79,4 +79,4 @@ TEST(ObjectCache, OfNoBytesKeepsNothing) {
 
 } // namespace
 
-} // namespace crema::storage
+} // namespace crema::storage::object_cache_test

@@ -8,7 +8,7 @@
 #include <random>
 #include <string>
 
-namespace crema::storage::testing {
+namespace crema::storage::testing::reclaimer_test {
 
 namespace {
 
@@ -83,4 +83,4 @@ TEST(Reclaimer, LeavesALittleToLaterCompactions) {
   EXPECT_EQ(file_megabytes(db), before);
 }
 
-} // namespace crema::storage::testing
+} // namespace crema::storage::testing::reclaimer_test

@@ -16,7 +16,7 @@
 #include <map>
 #include <sstream>
 
-namespace crema::storage::testing {
+namespace crema::storage::testing::rocksdb_damage_test {
 
 namespace {
 
@@ -484,4 +484,4 @@ TEST_F(RocksdbDamage, AMachineWithoutBootIdCountsEveryStartAsAReboot) {
 
 } // namespace
 
-} // namespace crema::storage::testing
+} // namespace crema::storage::testing::rocksdb_damage_test

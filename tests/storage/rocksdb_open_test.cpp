@@ -15,7 +15,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-namespace crema::storage::testing {
+namespace crema::storage::testing::rocksdb_open_test {
 
 namespace {
 
@@ -122,4 +122,4 @@ TEST(TableFiles, LeaveMostDescriptorsToClients) {
 
 } // namespace
 
-} // namespace crema::storage::testing
+} // namespace crema::storage::testing::rocksdb_open_test

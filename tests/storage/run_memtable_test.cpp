@@ -18,7 +18,7 @@
 #include <thread>
 #include <vector>
 
-namespace crema::storage::testing {
+namespace crema::storage::testing::run_memtable_test {
 
 namespace {
 
@@ -263,4 +263,4 @@ TEST(RunMemtable, CountsItsMemoryTheSameWhetherItWasReadOrNot) { // RocksDB asse
 
 } // namespace
 
-} // namespace crema::storage::testing
+} // namespace crema::storage::testing::run_memtable_test

@@ -11,7 +11,7 @@
 #include <random>
 #include <string>
 
-namespace crema::storage::testing {
+namespace crema::storage::testing::scan_cost_test {
 
 /// A refill reads a vnode page by page, and what it reads is not kept in the cache: it must not read the index of a
 /// whole file for each of them.
@@ -50,4 +50,4 @@ TEST(ScanCost, APageOfAVnodeCostsLittleMoreThanItsBytesHoweverLargeTheFile) {
   rocksdb::SetPerfLevel(rocksdb::PerfLevel::kDisable);
 }
 
-} // namespace crema::storage::testing
+} // namespace crema::storage::testing::scan_cost_test

@@ -7,7 +7,7 @@
 #include <thread>
 #include <vector>
 
-namespace crema::storage::testing {
+namespace crema::storage::testing::side_by_side_test {
 namespace {
 
 enum class served_by { cache, disk };
@@ -51,4 +51,4 @@ TEST(SideBySide, ServesSeveralLanesAtATime) {
 }
 
 } // namespace
-} // namespace crema::storage::testing
+} // namespace crema::storage::testing::side_by_side_test

@@ -10,7 +10,7 @@
 #include <algorithm>
 #include <limits>
 
-namespace crema::storage::testing {
+namespace crema::storage::testing::store_laws_test {
 
 namespace {
 
@@ -193,4 +193,4 @@ TEST(StoreLaws, NothingInOnePlaceOfAVnodeTouchesTheOther) {
 
 } // namespace
 
-} // namespace crema::storage::testing
+} // namespace crema::storage::testing::store_laws_test

@@ -12,7 +12,7 @@
 #include <limits>
 #include <memory>
 
-namespace crema::storage::testing {
+namespace crema::storage::testing::store_test {
 
 namespace {
 
@@ -490,4 +490,4 @@ INSTANTIATE_TEST_SUITE_P(Every, Store,
 
 } // namespace
 
-} // namespace crema::storage::testing
+} // namespace crema::storage::testing::store_test

@@ -9,7 +9,7 @@
 #include <future>
 #include <string>
 
-namespace crema::storage::testing {
+namespace crema::storage::testing::write_stall_test {
 
 namespace {
 
@@ -56,4 +56,4 @@ TEST(WriteStall, AnnouncesItselfInsteadOfBlockingAndLosesNothing) {
 
 } // namespace
 
-} // namespace crema::storage::testing
+} // namespace crema::storage::testing::write_stall_test

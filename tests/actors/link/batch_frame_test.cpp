@@ -8,7 +8,7 @@
 #include <caf/io/basp/instance.hpp>
 #include <gtest/gtest.h>
 
-namespace crema::test {
+namespace crema::test::batch_frame_test {
 namespace {
 
 class BatchFrame : public testing::Test {
@@ -83,4 +83,4 @@ TEST_F(BatchFrame, LeavesOtherMessagesOtherVersionsAndCutFramesToCaf) {
 }
 
 } // namespace
-} // namespace crema::test
+} // namespace crema::test::batch_frame_test

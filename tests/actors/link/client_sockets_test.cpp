@@ -2,7 +2,7 @@
 #include "actors/link/lanes.hpp"
 #include "tests/support/client_loop_checks.hpp"
 
-namespace crema::test {
+namespace crema::test::client_sockets_test {
 
 TEST(ClientSockets, AreServedBesideLinksAndOnEachLane) {
   caf::actor_system_config settings;
@@ -17,4 +17,4 @@ TEST(ClientSockets, AreServedBesideLinksAndOnEachLane) {
   }
 }
 
-} // namespace crema::test
+} // namespace crema::test::client_sockets_test

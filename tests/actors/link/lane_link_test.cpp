@@ -7,7 +7,7 @@
 
 #include <future>
 
-namespace crema::test {
+namespace crema::test::lane_link_test {
 namespace {
 
 constexpr size_t lane_count = 4;
@@ -88,4 +88,4 @@ TEST(LaneLink, TakesOverWithoutOvertakingAndThenNeedsNoOtherThread) {
 }
 
 } // namespace
-} // namespace crema::test
+} // namespace crema::test::lane_link_test

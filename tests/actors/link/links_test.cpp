@@ -11,7 +11,7 @@
 #include <future>
 #include <optional>
 
-namespace crema::test {
+namespace crema::test::links_test {
 namespace {
 
 class client {
@@ -191,4 +191,4 @@ TEST(Links, OfTooManyStrangersTheOldestGoes) {
   EXPECT_TRUE(others.back()->is_greeted());
 }
 
-} // namespace crema::test
+} // namespace crema::test::links_test

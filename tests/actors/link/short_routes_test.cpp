@@ -16,7 +16,7 @@
 #include <future>
 #include <optional>
 
-namespace crema::test {
+namespace crema::test::short_routes_test {
 namespace {
 
 /// A connection that the broker reads, and whose other end stays silent.
@@ -95,4 +95,4 @@ TEST(ShortRoutes, LeadOverTheLinkThatTheBrokerWouldTake) {
 }
 
 } // namespace
-} // namespace crema::test
+} // namespace crema::test::short_routes_test

@@ -9,7 +9,7 @@
 
 #include <future>
 
-namespace crema::test {
+namespace crema::test::short_way_test {
 namespace {
 
 struct nothing {};
@@ -99,4 +99,4 @@ TEST(LoopActor, IsRemindedInTheOrderOfTimesAndFlushesBehindItsMailbox) {
 }
 
 } // namespace
-} // namespace crema::test
+} // namespace crema::test::short_way_test

@@ -9,7 +9,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-namespace crema {
+namespace crema::wide_scribe_test {
 namespace {
 
 TEST(WideScribe, ClosesItsSocketIfItLeavesTheLoopBeforeItWasThere) {
@@ -32,4 +32,4 @@ TEST(WideScribe, ClosesItsSocketIfItLeavesTheLoopBeforeItWasThere) {
 }
 
 } // namespace
-} // namespace crema
+} // namespace crema::wide_scribe_test

@@ -8,7 +8,7 @@
 #include <memory>
 #include <vector>
 
-namespace crema {
+namespace crema::factory_test {
 namespace {
 
 struct no_port final : desk_port {
@@ -63,4 +63,4 @@ TEST(ModeFactory, ServesAllModes) {
 }
 
 } // namespace
-} // namespace crema
+} // namespace crema::factory_test

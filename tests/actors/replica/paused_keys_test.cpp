@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace crema {
+namespace crema::paused_keys_test {
 namespace {
 
 TEST(PausedKeys, HoldUpTheirOwnWritesAndNeverForLong) {
@@ -29,4 +29,4 @@ TEST(PausedKeys, HoldUpTheirOwnWritesAndNeverForLong) {
 }
 
 } // namespace
-} // namespace crema
+} // namespace crema::paused_keys_test

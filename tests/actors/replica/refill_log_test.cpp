@@ -5,7 +5,7 @@
 #include <sstream>
 #include <string>
 
-namespace crema::test {
+namespace crema::test::refill_log_test {
 
 TEST(RefillLog, HasOneLineForEachPeerThatFilledANewNode) {
   test_cluster c{4, {bucket("default", 0, conflict_rule::lww, durability::interval, 3, 2, 2)}};
@@ -28,4 +28,4 @@ TEST(RefillLog, HasOneLineForEachPeerThatFilledANewNode) {
   EXPECT_FALSE(peers.empty());
 }
 
-} // namespace crema::test
+} // namespace crema::test::refill_log_test

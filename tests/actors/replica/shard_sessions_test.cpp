@@ -5,7 +5,7 @@
 
 #include <gtest/gtest.h>
 
-namespace crema {
+namespace crema::shard_sessions_test {
 namespace {
 
 constexpr vnode_id here{0, 0};
@@ -116,4 +116,4 @@ TEST_F(ShardSessions, WaitAfterACrashOfTheMachineForWhatAllOwnersHad) {
 }
 
 } // namespace
-} // namespace crema
+} // namespace crema::shard_sessions_test

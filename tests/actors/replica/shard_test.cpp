@@ -11,7 +11,7 @@
 #include <string>
 #include <vector>
 
-namespace crema {
+namespace crema::shard_test {
 namespace {
 
 /// The store in memory does it at once.
@@ -1053,4 +1053,4 @@ TEST_F(Scrub, RepairsNothingThatItsLogOrACopyDoesNotSpeakFor) {
 }
 
 } // namespace
-} // namespace crema
+} // namespace crema::shard_test

@@ -7,7 +7,7 @@
 #include <memory>
 #include <string>
 
-namespace crema {
+namespace crema::slow_disk_test {
 namespace {
 
 class SlowDisk : public Desk {};
@@ -62,4 +62,4 @@ TEST_F(SlowDisk, MakesTheClientHearBusyIfNoQuorumIsLeft) {
 }
 
 } // namespace
-} // namespace crema
+} // namespace crema::slow_disk_test

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <random>
 
-namespace crema {
+namespace crema::request_desk_test {
 namespace {
 
 using protocol::monotonic;
@@ -1033,4 +1033,4 @@ TEST_F(ChangingDesk, FailsAtTheDeadlineIfTheRingDoesNotCome) {
 }
 
 } // namespace
-} // namespace crema
+} // namespace crema::request_desk_test

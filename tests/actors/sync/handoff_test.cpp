@@ -2,7 +2,7 @@
 #include "protocol/sync/sync_budget.hpp"
 #include "tests/actors/test_cluster.hpp"
 
-namespace crema::test {
+namespace crema::test::handoff_test {
 namespace {
 
 /// A handoff among actors of the test: its replica, its root, and the handoff of a peer.
@@ -478,4 +478,4 @@ TEST(HandoffMemory, KnowsMembersByIdNotByName) {
 }
 
 } // namespace
-} // namespace crema::test
+} // namespace crema::test::handoff_test

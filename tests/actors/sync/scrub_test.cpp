@@ -5,7 +5,7 @@
 
 #include <nlohmann/json.hpp>
 
-namespace crema::test {
+namespace crema::test::scrub_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -231,4 +231,4 @@ TEST_F(Scrubs, BeginByThemselvesWhenTheLastOneWasLongAgo) {
 }
 
 } // namespace
-} // namespace crema::test
+} // namespace crema::test::scrub_test

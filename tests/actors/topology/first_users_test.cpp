@@ -1,7 +1,7 @@
 // Users that are made before the members of a new cluster have all met.
 #include "tests/actors/test_cluster.hpp"
 
-namespace crema::test {
+namespace crema::test::first_users_test {
 namespace {
 
 class FirstUsers : public testing::Test {
@@ -38,4 +38,4 @@ TEST_F(FirstUsers, AreRefusedWithTheNameOfOneThatStaysAway) {
 }
 
 } // namespace
-} // namespace crema::test
+} // namespace crema::test::first_users_test

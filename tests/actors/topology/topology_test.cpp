@@ -5,7 +5,7 @@
 #include "protocol/ring/slot.hpp"
 #include "tests/actors/test_cluster.hpp"
 
-namespace crema::test {
+namespace crema::test::topology_test {
 namespace {
 
 using kind = topology_order::kind;
@@ -423,4 +423,4 @@ TEST_F(Topology, GoesOnAfterEveryProcessDied) {
 }
 
 } // namespace
-} // namespace crema::test
+} // namespace crema::test::topology_test

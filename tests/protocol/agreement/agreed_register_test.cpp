@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-namespace crema::protocol {
+namespace crema::protocol::agreed_register_test {
 namespace {
 
 enum class left_out { nothing, disk, promise, accepted_value, own_ballot, voters_of_before };
@@ -283,4 +283,4 @@ TEST(AgreedRegister, AVoterKeepsItsPromises) {
 }
 
 } // namespace
-} // namespace crema::protocol
+} // namespace crema::protocol::agreed_register_test

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace crema::protocol {
+namespace crema::protocol::agreement_record_test {
 namespace {
 
 agreement_record example() { return {300, "newest", {301, {9, ~0ULL}, {7, 5}, "accepted"}, 1000}; }
@@ -56,4 +56,4 @@ TEST(AgreementRecord, WhatNobodyWritesIsRefused) {
 }
 
 } // namespace
-} // namespace crema::protocol
+} // namespace crema::protocol::agreement_record_test

@@ -4,7 +4,7 @@
 
 #include <gtest/gtest.h>
 
-namespace crema::protocol {
+namespace crema::protocol::agreement_test {
 namespace {
 
 using agreement_test::left_out;
@@ -315,4 +315,4 @@ TEST(Agreement, IgnoresWhatIsMalformed) {
 }
 
 } // namespace
-} // namespace crema::protocol
+} // namespace crema::protocol::agreement_test

@@ -6,6 +6,8 @@
 #include <random>
 #include <string>
 
+namespace applied_times_test {
+
 using namespace crema;
 using crema::protocol::applied_times;
 
@@ -40,3 +42,5 @@ TEST(AppliedTimes, NeverMissANewerWriteAndSeldomSuspectOne) {
   }
   EXPECT_LT(suspected, writes / 20);
 }
+
+} // namespace applied_times_test

@@ -3,7 +3,7 @@
 
 #include <gtest/gtest.h>
 
-namespace crema::protocol {
+namespace crema::protocol::context_test {
 namespace {
 
 constexpr vnode_id here{3, 200};
@@ -94,4 +94,4 @@ TEST(ContextLaws, NoTextCrashesTheDecoder) {
 }
 
 } // namespace
-} // namespace crema::protocol
+} // namespace crema::protocol::context_test

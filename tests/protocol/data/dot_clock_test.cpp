@@ -5,7 +5,7 @@
 
 #include <algorithm>
 
-namespace crema::protocol {
+namespace crema::protocol::dot_clock_test {
 namespace {
 
 std::string bytes_of(std::initializer_list<int> bytes) { return {bytes.begin(), bytes.end()}; }
@@ -308,4 +308,4 @@ TEST(DotClock, MeetsAnotherInTheDotsThatBothKnow) {
 }
 
 } // namespace
-} // namespace crema::protocol
+} // namespace crema::protocol::dot_clock_test

@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 #include <rapidcheck.h>
 
-namespace crema::protocol {
+namespace crema::protocol::hybrid_clock_test {
 namespace {
 
 constexpr uint64_t noon = 1'700'000'000'000'000; // Microseconds.
@@ -101,4 +101,4 @@ TEST(HybridClockLaws, TimestampsIncreaseAndDoNotFallBehindTheWallClock) {
 }
 
 } // namespace
-} // namespace crema::protocol
+} // namespace crema::protocol::hybrid_clock_test

@@ -3,7 +3,7 @@
 
 #include <gtest/gtest.h>
 
-namespace crema::protocol {
+namespace crema::protocol::object_test {
 namespace {
 
 siblings_object joined(siblings_object a, const siblings_object& b) {
@@ -322,4 +322,4 @@ TEST(EncodingLaws, WhateverDecodesIsCanonical) {
 }
 
 } // namespace
-} // namespace crema::protocol
+} // namespace crema::protocol::object_test

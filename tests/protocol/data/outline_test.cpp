@@ -4,7 +4,7 @@
 
 #include <gtest/gtest.h>
 
-namespace crema::protocol {
+namespace crema::protocol::outline_test {
 namespace {
 
 TEST(Outline, OfARegisterHasTheSizeInPlaceOfTheValue) {
@@ -46,4 +46,4 @@ TEST(Outline, OfNothingAndOfRubbishIsNone) {
 }
 
 } // namespace
-} // namespace crema::protocol
+} // namespace crema::protocol::outline_test

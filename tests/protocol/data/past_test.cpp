@@ -6,7 +6,7 @@
 
 #include <gtest/gtest.h>
 
-namespace crema::protocol {
+namespace crema::protocol::past_test {
 namespace {
 
 constexpr vnode_id here{7, 3}, there{7, 9};
@@ -155,4 +155,4 @@ TEST(Past, OfNothingNamesTheRemove) {
 }
 
 } // namespace
-} // namespace crema::protocol
+} // namespace crema::protocol::past_test

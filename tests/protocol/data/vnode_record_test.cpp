@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace crema::protocol {
+namespace crema::protocol::vnode_record_test {
 namespace {
 
 vnode_record example() {
@@ -68,4 +68,4 @@ TEST(VnodeRecord, IsRefusedWhenItIsCutLongerOrUnknown) {
 }
 
 } // namespace
-} // namespace crema::protocol
+} // namespace crema::protocol::vnode_record_test

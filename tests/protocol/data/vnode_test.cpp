@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace crema::protocol {
+namespace crema::protocol::vnode_test {
 namespace {
 
 using values = std::vector<std::string>;
@@ -588,4 +588,4 @@ TEST(Vnode, ClaimsToHaveSeenNothingThatIsNotWritten) {
 }
 
 } // namespace
-} // namespace crema::protocol
+} // namespace crema::protocol::vnode_test

@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+namespace awaited_members_test {
+
 using namespace crema;
 using namespace crema::protocol;
 
@@ -46,3 +48,5 @@ TEST(AwaitedMembers, AreThoseThatJoinTogetherWithThisNode) {
   awaited.begin(first, c, {});
   EXPECT_EQ(awaited.among({a, b, c}), nodes{b});
 }
+
+} // namespace awaited_members_test

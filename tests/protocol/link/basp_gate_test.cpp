@@ -7,7 +7,7 @@
 
 #include <gtest/gtest.h>
 
-namespace crema::protocol {
+namespace crema::protocol::basp_gate_test {
 namespace {
 
 using verdict = basp_gate::verdict;
@@ -173,4 +173,4 @@ TEST(BaspGate, TakesATicketOnlyAsTheWholeFirstFrameOfWhoHasDialled) {
   EXPECT_FALSE(basp_gate(basp_gate::side::dialled, self).begin(ticket));
 }
 
-} // namespace crema::protocol
+} // namespace crema::protocol::basp_gate_test

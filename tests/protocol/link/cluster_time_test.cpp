@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace crema::protocol {
+namespace crema::protocol::cluster_time_test {
 namespace {
 
 constexpr int64_t second = 1'000'000, minute = 60 * second, hour = 60 * minute;
@@ -143,4 +143,4 @@ TEST_F(ClusterTime, CountsNobodyWhoseReleaseTellsNoClock) {
 }
 
 } // namespace
-} // namespace crema::protocol
+} // namespace crema::protocol::cluster_time_test

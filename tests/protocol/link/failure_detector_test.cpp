@@ -7,6 +7,8 @@
 #include <random>
 #include <vector>
 
+namespace failure_detector_test {
+
 using namespace crema;
 using namespace crema::protocol;
 using namespace std::chrono_literals;
@@ -296,3 +298,5 @@ TEST(FailureDetector, FindsASilentPeerInTimeWhateverItsRhythmWas) {
     ASSERT_GE(w.now - last, 1000ms);
   }
 }
+
+} // namespace failure_detector_test

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace crema::protocol {
+namespace crema::protocol::pieces_test {
 namespace {
 
 TEST(Pieces, AreJoinedWhileThoseOfAnotherSenderComeBetween) {
@@ -31,4 +31,4 @@ TEST(Pieces, GiveNothingIfOneIsLostUntilAllComeAgain) {
 }
 
 } // namespace
-} // namespace crema::protocol
+} // namespace crema::protocol::pieces_test

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace crema::protocol {
+namespace crema::protocol::reach_test {
 namespace {
 
 ring four_nodes(bool sloppy) {
@@ -36,4 +36,4 @@ TEST(Reach, ABucketThatReadsOneCopyIsServedByEachOwner) {
   EXPECT_TRUE(reaches_a_quorum(ring, {node_id{0}}));
 }
 
-} // namespace crema::protocol
+} // namespace crema::protocol::reach_test

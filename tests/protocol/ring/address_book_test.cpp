@@ -5,7 +5,7 @@
 
 #include <random>
 
-namespace crema::protocol {
+namespace crema::protocol::address_book_test {
 namespace {
 
 constexpr node_id n1{0}, n2{1}, n3{2};
@@ -149,4 +149,4 @@ TEST_F(AddressBook, IsTheSameAfterItWasOnDisk) {
     EXPECT_FALSE(address_book::decode(bytes.substr(0, length)));
 }
 
-} // namespace crema::protocol
+} // namespace crema::protocol::address_book_test

@@ -11,6 +11,8 @@
 #include <set>
 #include <string>
 
+namespace claim_groups_test {
+
 using namespace crema;
 using namespace crema::protocol;
 
@@ -204,3 +206,5 @@ TEST(ClaimGroups, HandlesManyGroupsAndPartitions) {
   expect_group_laws(next, all, groups);
   EXPECT_LE(moved(table, next), 497U * 3);
 }
+
+} // namespace claim_groups_test

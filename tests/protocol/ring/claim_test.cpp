@@ -14,6 +14,8 @@
 #include <string>
 #include <vector>
 
+namespace claim_test {
+
 using namespace crema;
 using namespace crema::protocol;
 
@@ -529,3 +531,5 @@ TEST(Claim, HandlesManyMembersAndPartitions) {
 TEST(Claim, IgnoresATableOfAnotherNumberOfPartitions) {
   EXPECT_EQ(claim(claim({}, members(3), 8, 2), members(5), 16, 2), claim({}, members(5), 16, 2));
 }
+
+} // namespace claim_test

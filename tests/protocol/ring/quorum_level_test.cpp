@@ -4,6 +4,8 @@
 
 #include <string>
 
+namespace quorum_level_test {
+
 using namespace crema::protocol;
 
 namespace {
@@ -52,3 +54,5 @@ TEST(QuorumLevel, RefusesEverythingElse) {
     EXPECT_FALSE(quorum_level::parse(text)) << text;
   EXPECT_FALSE(quorum_level::parse(std::string_view("all\0", 4)));
 }
+
+} // namespace quorum_level_test

@@ -8,6 +8,8 @@
 #include <set>
 #include <string>
 
+namespace ring_test {
+
 using namespace crema;
 using namespace crema::protocol;
 
@@ -211,3 +213,5 @@ TEST(Ring, ReadsWhatEarlierVersionsWrote) {
   EXPECT_EQ(r->since_of(0), 1U);
   EXPECT_EQ(r->next_id, 1U);
 }
+
+} // namespace ring_test

@@ -4,6 +4,8 @@
 
 #include <vector>
 
+namespace slot_test {
+
 using namespace crema;
 using namespace crema::protocol;
 
@@ -84,3 +86,5 @@ TEST(Slot, CutsTheSlotsIntoEqualContiguousPartitions) {
   }
   EXPECT_EQ(partition_of("foo", 256), 12182 / 64);
 }
+
+} // namespace slot_test

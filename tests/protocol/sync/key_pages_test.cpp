@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace crema::protocol {
+namespace crema::protocol::key_pages_test {
 namespace {
 
 using keys = std::vector<std::string>;
@@ -40,4 +40,4 @@ TEST(KeyPages, EndWhereTheFirstOwnerStopped) {
 }
 
 } // namespace
-} // namespace crema::protocol
+} // namespace crema::protocol::key_pages_test

@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+namespace log_trim_test {
+
 using namespace crema;
 using namespace crema::protocol;
 
@@ -48,3 +50,5 @@ TEST(LogTrim, TakesAShortPieceThatCannotGrow) {
 }
 
 } // namespace
+
+} // namespace log_trim_test

@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 #include <rapidcheck/gtest.h>
 
-namespace crema::protocol {
+namespace crema::protocol::missing_keys_test {
 namespace {
 
 using given = std::vector<std::pair<std::string, std::vector<dot>>>;
@@ -141,4 +141,4 @@ RC_GTEST_PROP(MissingKeys, APageNeverShowsAKeyWithoutADotAndAllKeysComeInTheEnd,
 }
 
 } // namespace
-} // namespace crema::protocol
+} // namespace crema::protocol::missing_keys_test

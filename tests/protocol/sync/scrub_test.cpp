@@ -4,7 +4,7 @@
 
 #include <gtest/gtest.h>
 
-namespace crema::protocol {
+namespace crema::protocol::scrub_test {
 namespace {
 
 using kind = scrub_verdict::kind;
@@ -207,4 +207,4 @@ TEST(ScrubJudge, NeverFindsADifferenceBetweenReplicasThatOnlyLag) {
 }
 
 } // namespace
-} // namespace crema::protocol
+} // namespace crema::protocol::scrub_test

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace crema::protocol {
+namespace crema::protocol::sync_budget_test {
 namespace {
 
 using std::chrono::microseconds;
@@ -95,4 +95,4 @@ TEST(SyncBudget, TakesAllWhenNobodyAsksForAnything) {
 }
 
 } // namespace
-} // namespace crema::protocol
+} // namespace crema::protocol::sync_budget_test

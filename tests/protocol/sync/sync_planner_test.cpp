@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-namespace crema::protocol {
+namespace crema::protocol::sync_planner_test {
 namespace {
 
 constexpr node_id a{0}, b{1}, c{2}, d{3};
@@ -1101,4 +1101,4 @@ TEST_F(SyncPlanner, WaitsForNobodyWhoIsGoneForGood) {
 }
 
 } // namespace
-} // namespace crema::protocol
+} // namespace crema::protocol::sync_planner_test

@@ -4,6 +4,8 @@
 
 #include <optional>
 
+namespace vnode_turns_test {
+
 using namespace crema;
 using namespace crema::protocol;
 
@@ -63,3 +65,5 @@ TEST(VnodeTurns, ACopyOpensWithWhatThePlannerHasSeen) {
 }
 
 } // namespace
+
+} // namespace vnode_turns_test

@@ -9,6 +9,8 @@
 #include <string>
 #include <tuple>
 
+namespace bucket_change_test {
+
 using namespace crema;
 using namespace crema::protocol;
 
@@ -213,3 +215,5 @@ TEST_F(BucketChanges, AreNotCompletedBeforeAllWhoMustHaveMet) {
   go_to(next_step(life.now, state)->next);
   EXPECT_EQ(of("default").present(), (quorums{3, 1, 3}));
 }
+
+} // namespace bucket_change_test

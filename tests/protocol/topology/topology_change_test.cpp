@@ -5,6 +5,8 @@
 
 #include <string>
 
+namespace topology_change_test {
+
 using namespace crema;
 using namespace crema::protocol;
 
@@ -221,3 +223,5 @@ TEST(TopologyPlanGroups, GoBackToWhatTheyWereWhenTheirChangeIsCancelled) {
   ring_placed.cancel();
   EXPECT_TRUE(ring_placed.now.groups.empty());
 }
+
+} // namespace topology_change_test

@@ -6,6 +6,8 @@
 
 #include <gtest/gtest.h>
 
+namespace topology_copies_test {
+
 using namespace crema;
 using namespace crema::protocol;
 
@@ -67,3 +69,5 @@ TEST(TopologyCopies, AreNoneForABucketThatIsNewAndSomeForOneThatGetsMore) {
   EXPECT_EQ(plan.moved, partitions);
   EXPECT_EQ(plan.moved, lacking(plan.after));
 }
+
+} // namespace topology_copies_test

@@ -5,6 +5,8 @@
 
 #include <string>
 
+namespace topology_costs_test {
+
 using namespace crema;
 using namespace crema::protocol;
 
@@ -101,3 +103,5 @@ TEST(BytesInWords, HaveAUnit) {
 }
 
 } // namespace
+
+} // namespace topology_costs_test

@@ -6,6 +6,8 @@
 #include <string>
 #include <variant>
 
+namespace topology_force_test {
+
 using namespace crema;
 using namespace crema::protocol;
 
@@ -157,3 +159,5 @@ TEST_F(Force, LetsAChangeThatWasCompletedSettleFirst) {
 }
 
 } // namespace
+
+} // namespace topology_force_test

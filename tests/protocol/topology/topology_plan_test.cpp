@@ -8,6 +8,8 @@
 #include <random>
 #include <string>
 
+namespace topology_plan_test {
+
 using namespace crema;
 using namespace crema::protocol;
 
@@ -419,3 +421,5 @@ TEST(TopologyPlan, HoldsWhateverIsAskedFor) {
   RecordProperty("least", static_cast<int>(least));
   RecordProperty("inexact", static_cast<int>(inexact));
 }
+
+} // namespace topology_plan_test

@@ -7,7 +7,7 @@
 
 #include <set>
 
-namespace crema::protocol {
+namespace crema::protocol::topology_roles_test {
 namespace {
 
 constexpr node_id a{0}, b{1}, c{2};
@@ -129,4 +129,4 @@ TEST(TopologyRoles, OutdatedWishesAreVoid) {
 }
 
 } // namespace
-} // namespace crema::protocol
+} // namespace crema::protocol::topology_roles_test

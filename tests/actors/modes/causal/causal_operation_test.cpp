@@ -6,7 +6,7 @@
 
 #include <gtest/gtest.h>
 
-namespace crema {
+namespace crema::causal_operation_test {
 namespace {
 
 using kind = replica_answer::kind;
@@ -275,4 +275,4 @@ TEST_F(CausalOperationElsewhere, AWriteThatNoOwnerAnswersHasNotHappened) {
 }
 
 } // namespace
-} // namespace crema
+} // namespace crema::causal_operation_test

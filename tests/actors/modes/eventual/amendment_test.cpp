@@ -1,7 +1,7 @@
 #include "protocol/modes/strong/request.hpp"
 #include "tests/actors/request/desk_fixture.hpp"
 
-namespace crema {
+namespace crema::amendment_test {
 namespace {
 
 namespace commands = protocol::strong;
@@ -108,4 +108,4 @@ TEST_F(Amendment, IsRefusedWhileAMemberCannotReadIt) {
 }
 
 } // namespace
-} // namespace crema
+} // namespace crema::amendment_test

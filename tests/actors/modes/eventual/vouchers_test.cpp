@@ -3,7 +3,7 @@
 #include "storage/memory_store.hpp"
 #include "tests/actors/request/desk_fixture.hpp"
 
-namespace crema {
+namespace crema::vouchers_test {
 namespace {
 
 using kind = replica_answer::kind;
@@ -122,4 +122,4 @@ TEST_F(Vouchers, AreGivenForWhatIsNotInMemory) {
 }
 
 } // namespace
-} // namespace crema
+} // namespace crema::vouchers_test

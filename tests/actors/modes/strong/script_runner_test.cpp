@@ -26,7 +26,7 @@ void PrintTo(const reply& x, std::ostream* out) {
 
 } // namespace crema::protocol::strong
 
-namespace crema {
+namespace crema::script_runner_test {
 namespace {
 
 using protocol::strong::arguments;
@@ -407,4 +407,4 @@ TEST_F(ScriptRunner, PutsOffWhatTakesLongWhileOthersWait) {
 }
 
 } // namespace
-} // namespace crema
+} // namespace crema::script_runner_test

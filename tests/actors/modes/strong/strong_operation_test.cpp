@@ -5,7 +5,7 @@
 #include <gtest/gtest.h>
 #include <spdlog/sinks/null_sink.h>
 
-namespace crema {
+namespace crema::strong_operation_test {
 namespace {
 
 using kind = replica_op::kind;
@@ -107,4 +107,4 @@ TEST_F(StrongOperation, AsksThePrimaryForWhatMayHaveChangedAndForWrites) {
 }
 
 } // namespace
-} // namespace crema
+} // namespace crema::strong_operation_test

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace crema::protocol::causal {
+namespace crema::protocol::causal::listed_keys_test {
 namespace {
 
 TEST(ListedKeys, GetWhatTheFirstPassHasMissedAndNothingLater) {
@@ -31,4 +31,4 @@ TEST(ListedKeys, ComeToAnEndBehindAWriteFromTheFuture) {
 }
 
 } // namespace
-} // namespace crema::protocol::causal
+} // namespace crema::protocol::causal::listed_keys_test

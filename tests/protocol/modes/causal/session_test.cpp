@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace crema::protocol::causal {
+namespace crema::protocol::causal::session_test {
 namespace {
 
 session with_a_write() {
@@ -65,4 +65,4 @@ TEST(Session, StaysSmall) {
 }
 
 } // namespace
-} // namespace crema::protocol::causal
+} // namespace crema::protocol::causal::session_test

@@ -7,7 +7,7 @@
 #include <random>
 #include <set>
 
-namespace crema::protocol {
+namespace crema::protocol::former_giver_test {
 namespace {
 
 constexpr node_id a{1}, b{2}, c{3}, f{4}, g{5};
@@ -112,4 +112,4 @@ TEST(FormerGiver, OnlyNodesOfTheNewestRingAreAskedWhateverHappens) {
 }
 
 } // namespace
-} // namespace crema::protocol
+} // namespace crema::protocol::former_giver_test

@@ -11,6 +11,8 @@
 #include <utility>
 #include <vector>
 
+namespace get_quorum_test {
+
 using namespace crema;
 using namespace crema::protocol;
 
@@ -832,3 +834,5 @@ TEST(GetQuorum, ReplacesAnAwaitedOwnerThatDoesNotCome) {
     EXPECT_EQ(out.take(), sloppy ? (words{"get 1", "digest 4"}) : (words{"get 1", "failed no_quorum 0/2"}));
   }
 }
+
+} // namespace get_quorum_test

@@ -11,6 +11,8 @@
 #include <utility>
 #include <vector>
 
+namespace put_quorum_test {
+
 using namespace crema;
 using namespace crema::protocol;
 
@@ -830,3 +832,5 @@ TEST(PutQuorum, WaitsForAwaitedOwnersIfTheyBecomeSomeWhileItRuns) {
   asked.arrived(e, out);
   EXPECT_EQ(out.take(), words{"put 2"});
 }
+
+} // namespace put_quorum_test

@@ -17,6 +17,9 @@ void PrintTo(const reply& x, std::ostream* out) {
        << testing::PrintToString(x.items);
 }
 
+} // namespace crema::protocol::strong
+
+namespace crema::protocol::strong::commands_test {
 namespace {
 
 struct memory final : stored_keys {
@@ -136,4 +139,4 @@ TEST_F(StrongKeys, ThatAreOnlyReadDoNotChange) {
 }
 
 } // namespace
-} // namespace crema::protocol::strong
+} // namespace crema::protocol::strong::commands_test

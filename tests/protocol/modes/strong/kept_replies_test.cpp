@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace crema::protocol::strong {
+namespace crema::protocol::strong::kept_replies_test {
 namespace {
 
 TEST(KeptReplies, AreFoundInWhateverOrderTheyCameUntilTheyAreOld) {
@@ -39,4 +39,4 @@ TEST(KeptReplies, ThatAreLargeAreLeftToTheLog) {
 }
 
 } // namespace
-} // namespace crema::protocol::strong
+} // namespace crema::protocol::strong::kept_replies_test

@@ -3,7 +3,7 @@
 
 #include <gtest/gtest.h>
 
-namespace crema::protocol::strong {
+namespace crema::protocol::strong::log_copy_test {
 namespace {
 
 TEST(LogCopy, KeepsAnEntryThatHasOvertakenTheStatesOfANewPrimary) {
@@ -19,4 +19,4 @@ TEST(LogCopy, KeepsAnEntryThatHasOvertakenTheStatesOfANewPrimary) {
 }
 
 } // namespace
-} // namespace crema::protocol::strong
+} // namespace crema::protocol::strong::log_copy_test

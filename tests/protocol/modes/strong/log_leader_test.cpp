@@ -5,7 +5,7 @@
 
 #include <set>
 
-namespace crema::protocol::strong {
+namespace crema::protocol::strong::log_leader_test {
 namespace {
 
 using std::chrono::seconds;
@@ -89,4 +89,4 @@ TEST_F(StrongLeader, NamesNobodyElseWhileADroppedOwnerMayRead) {
 }
 
 } // namespace
-} // namespace crema::protocol::strong
+} // namespace crema::protocol::strong::log_leader_test

@@ -6,7 +6,7 @@
 #include <cstdlib>
 #include <string>
 
-namespace crema::protocol::strong {
+namespace crema::protocol::strong::partition_test {
 namespace {
 
 TEST(StrongPartition, LosesNothingAndNeverGoesBack) {
@@ -157,4 +157,4 @@ TEST_F(LonePrimary, RemovesWhatHasExpiredThoughNobodyAsks) {
 }
 
 } // namespace
-} // namespace crema::protocol::strong
+} // namespace crema::protocol::strong::partition_test

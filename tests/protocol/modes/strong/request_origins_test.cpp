@@ -4,7 +4,7 @@
 
 #include <vector>
 
-namespace crema::protocol::strong {
+namespace crema::protocol::strong::request_origins_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -49,4 +49,4 @@ TEST_F(StrongOrigins, RemembersThemThroughABreak) {
 }
 
 } // namespace
-} // namespace crema::protocol::strong
+} // namespace crema::protocol::strong::request_origins_test

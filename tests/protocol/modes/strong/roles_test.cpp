@@ -6,7 +6,7 @@
 #include <set>
 #include <string>
 
-namespace crema::protocol::strong {
+namespace crema::protocol::strong::roles_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -108,4 +108,4 @@ TEST(StrongLeases, EndForAPrimaryThatWasDeposed) {
 }
 
 } // namespace
-} // namespace crema::protocol::strong
+} // namespace crema::protocol::strong::roles_test

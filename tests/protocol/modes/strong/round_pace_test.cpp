@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace crema::protocol::strong {
+namespace crema::protocol::strong::round_pace_test {
 namespace {
 
 struct RoundPace : testing::Test {
@@ -50,4 +50,4 @@ TEST_F(RoundPace, RarelyWaitsForClientsThatDoNotComeBack) {
 }
 
 } // namespace
-} // namespace crema::protocol::strong
+} // namespace crema::protocol::strong::round_pace_test
