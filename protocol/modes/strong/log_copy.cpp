@@ -67,7 +67,7 @@ void log_copy::give_up() {
   save();
 }
 
-log_copy::summary log_copy::sum_up(log_message::key_range& range, uint64_t keys_max, uint64_t bytes_max) const {
+log_copy::summary log_copy::sum_up(key_range& range, uint64_t keys_max, uint64_t bytes_max) const {
   constexpr uint64_t odd = 0x9e3779b97f4a7c15;
   summary sum;
   auto open = keys_max != UINT64_MAX;
@@ -141,7 +141,7 @@ log_message log_copy::place_in(const log_message& lead) {
   } else if (stage_ != stage::empty && lead.runs.contains(until_) && theirs_from <= last()) {
     place.at = last();
     if (stage_ == stage::filling)
-      place.range = log_message::key_range{filled_to_, {}, false};
+      place.range = key_range{filled_to_, {}, false};
   }
   return place;
 }

@@ -51,7 +51,7 @@ public:
     uint64_t digest = 0, keys = 0, bytes = 0;
   };
   /// Of all keys in the range; of at most `keys_max` and about `bytes_max`, and then `to` and `last` are set.
-  summary sum_up(log_message::key_range& range, uint64_t keys_max = UINT64_MAX, uint64_t bytes_max = UINT64_MAX) const;
+  summary sum_up(key_range& range, uint64_t keys_max = UINT64_MAX, uint64_t bytes_max = UINT64_MAX) const;
   /// It does not hold what its log says: only a whole copy helps.
   void give_up();
 

@@ -57,6 +57,15 @@ struct log_entry {
 /// Its log_record.
 std::string encode_record(const log_entry& x);
 
+/// A part of a whole copy: all keys after `after` up to `to`.
+struct key_range {
+  std::string after, to;
+  bool last = false;
+  friend bool operator==(const key_range& a, const key_range& b) {
+    return a.after == b.after && a.to == b.to && a.last == b.last;
+  }
+};
+
 struct log_message {
   enum class kind : uint8_t {
     lead = 0,    ///< I am the primary, and this is my log: `runs`, from `at` on.
@@ -71,14 +80,6 @@ struct log_message {
     damaged = 8,  ///< Most others hold something else. Take a whole copy.
     ask = 9,      ///< Where does your log end? `round` is partition_roles::since.
     told = 10,    ///< `at`, if there is anything. With `range`: keys are missing, or as they never were together.
-  };
-  /// A part of a whole copy: all keys after `after` up to `to`.
-  struct key_range {
-    std::string after, to;
-    bool last = false;
-    friend bool operator==(const key_range& a, const key_range& b) {
-      return a.after == b.after && a.to == b.to && a.last == b.last;
-    }
   };
   struct logged {
     position at;
