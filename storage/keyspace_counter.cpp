@@ -120,6 +120,8 @@ std::optional<bucket_keys> keyspace_counter::estimate(bucket_id bucket, const st
       return std::nullopt;
     ++counted;
   }
+  if (counted == 0)
+    return std::nullopt;
   return bucket_keys{bucket, keys * partitions_ / counted, expiring * partitions_ / counted,
                      expiring == 0 ? 0 : static_cast<uint64_t>(left_ms / static_cast<double>(expiring))};
 }

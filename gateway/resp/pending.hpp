@@ -1,7 +1,7 @@
 // Commands whose replies are not written yet, in the order in which they came.
 #pragma once
 
-#include "gateway/acl/user.hpp"
+#include "gateway/acl/user_table.hpp"
 #include "gateway/resp/command_head.hpp"
 #include "gateway/resp/key_walk.hpp"
 #include "gateway/resp/recent_peak.hpp"

@@ -45,11 +45,8 @@ void cluster_time::heard(node_id from, const told_time& theirs, uint64_t round_t
   if (!other->second.tells || round_trip > static_cast<uint64_t>(close))
     return;
   auto ahead = [&](uint64_t time) { return static_cast<int64_t>(time + round_trip / 2 - steady); };
-  auto& told = other->second.told.emplace();
-  told.wall = ahead(theirs.wall);
-  if (theirs.agreed != 0)
-    told.agreed = ahead(theirs.agreed);
-  told.heard_at = steady;
+  auto agreed = theirs.agreed != 0 ? std::optional{ahead(theirs.agreed)} : std::nullopt;
+  other->second.told = clocks{ahead(theirs.wall), agreed, steady};
 }
 
 int64_t cluster_time::look(uint64_t wall, uint64_t steady) {
