@@ -1,18 +1,12 @@
 # What every target of the project shares: ccache, warnings as errors, sanitizers, and crema_library().
 
-# ccache is used where it has a cache. To fill a new one (`mkdir -p ~/.cache/ccache`) makes a build a seventh longer.
-if(NOT DEFINED CREMA_CCACHE)
-  find_program(CREMA_CCACHE ccache)
-  if(CREMA_CCACHE)
-    execute_process(COMMAND ${CREMA_CCACHE} --get-config cache_dir OUTPUT_VARIABLE cache OUTPUT_STRIP_TRAILING_WHITESPACE ERROR_QUIET)
-    if(NOT IS_DIRECTORY "${cache}")
-      set(CREMA_CCACHE OFF CACHE FILEPATH "ccache, or OFF" FORCE)
-    endif()
-  endif()
-endif()
+# ccache is used where it is installed, unless -DCREMA_CCACHE=OFF is given.
+find_program(CREMA_CCACHE ccache)
 if(CREMA_CCACHE AND NOT CMAKE_CXX_COMPILER_LAUNCHER)
   # pch_defines, time_macros: without them ccache refuses every file that uses a precompiled header.
-  set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_COMMAND} -E env CCACHE_SLOPPINESS=pch_defines,time_macros,include_file_mtime,include_file_ctime ${CREMA_CCACHE})
+  # CCACHE_DEPEND: a cache miss does not cost an extra run of the preprocessor.
+  set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_COMMAND} -E env CCACHE_DEPEND=1
+    CCACHE_SLOPPINESS=pch_defines,time_macros,include_file_mtime,include_file_ctime ${CREMA_CCACHE})
 endif()
 set(CMAKE_POSITION_INDEPENDENT_CODE ON)
 find_package(Threads REQUIRED)
