@@ -1,100 +1,109 @@
-"""Runs clang-tidy over the project's translation units, several at a time, and remembers the clean ones.
+"""Runs clang-tidy, with its static analyzer, on the added lines of C++ files. It is the check `tidy` of scripts/lint.
 
-usage: tidy.py BUILD_DIR [FILE...]     FILE: only the units that are or include these
-
-A unit may be one that CMake made of several source files. It is looked at again only if its text, a project header it includes, .clang-tidy, its compile command or the
-version of clang-tidy has changed. The memory is one empty file per hash of all that, in the user's cache directory: no
-path of the checkout is part of a hash, so what one clone found clean is clean in another.
+Most of the time goes into library headers, so the sources of one folder are read together, as one unit. Units that
+were clean are remembered in build/lint, and are read again only after a change to what they include.
 """
+from __future__ import annotations
 
 import concurrent.futures
+import functools
 import hashlib
 import json
 import os
 import pathlib
 import re
 import subprocess
-import sys
-import time
+import tempfile
+from typing import NamedTuple
 
-ROOT = pathlib.Path(__file__).resolve().parent.parent
-INCLUDE = re.compile(rb'^\s*#\s*include\s*"([^"]+)"', re.MULTILINE)
+from changes import ROOT, Added, direct_includes, sources, with_includes
 
-
-def closure(path):
-    """A file and the project headers that it includes, directly or not, with their contents. Quoted includes are
-    relative to the file or to the root."""
-    texts, pending = {}, [path]
-    while pending:
-        one = pending.pop()
-        if one in texts:
-            continue
-        texts[one] = one.read_bytes().replace(str(ROOT).encode() + b"/", b"")
-        for name in INCLUDE.findall(texts[one]):
-            for base in (one.parent, ROOT):
-                header = (base / name.decode()).resolve()
-                if header.is_file() and header.is_relative_to(ROOT):
-                    pending.append(header)
-                    break
-    return texts
+UNIT_FILES_MAX = 16
+CLEAN = ROOT / "build" / "lint"
+# Clang follows paths only in the main file, and in the .cpp files that a main file of this name includes.
+UNIT_NAME = "UnifiedSource.cpp"
+FLAGS = ["-x", "c++", "-std=c++17", "-w", f"-I{ROOT}", '-DCREMA_VERSION=""', '-DCREMA_SOURCE_DIR=""', '-DCREMA_BINARY_DIR=""',
+         "-DFMT_SHARED", "-DSPDLOG_COMPILED_LIB", "-DSPDLOG_FMT_EXTERNAL", "-DSPDLOG_SHARED_LIB",
+         # An analyzer that follows calls into the standard library spends its budget there: it takes longer, and finds
+         # half as many planted mistakes. The default budget, ten times this one, takes three times as long.
+         "-Xclang", "-analyzer-config", "-Xclang", "c++-stdlib-inlining=false,max-nodes=20000"]
+FUNCTION_BODY = re.compile(r"[)\]][^;(){}]*\{")
 
 
-def units(build):
-    for entry in json.loads((build / "compile_commands.json").read_text()):
-        path = (pathlib.Path(entry["directory"]) / entry["file"]).resolve()
-        if path.is_relative_to(ROOT) and path.is_file():
-            yield path, entry.get("command") or " ".join(entry["arguments"])
+class Unit(NamedTuple):
+    """The files of one run of clang-tidy."""
+    names: list[str]
+    analyzer_only: bool = False  # One header as the main file, so that the analyzer follows paths in its functions.
 
 
-def fingerprint(path, command, version):
-    digest = hashlib.sha256(version + command.replace(str(ROOT), ".").encode() + (ROOT / ".clang-tidy").read_bytes())
-    for part, text in sorted(closure(path).items()):
-        digest.update(str(part.relative_to(ROOT)).encode() + b"\0" + text)
-    return digest.hexdigest()
-
-
-def run(path, build):
-    start = time.monotonic()
-    done = subprocess.run(["clang-tidy", "--quiet", "-p", str(build), str(path)], stdin=subprocess.DEVNULL,
-                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
-    noise = re.compile(r"^\d+ warnings? (treated|generated)|^Suppressed |^Use -header-filter|^Error while processing")
-    text = "\n".join(line for line in done.stdout.splitlines() if not noise.match(line))
-    return done.returncode, text, time.monotonic() - start
-
-
-def main(build, only):
-    build = pathlib.Path(build).resolve()
-    clean = pathlib.Path(os.environ.get("XDG_CACHE_HOME") or pathlib.Path.home() / ".cache") / "crema" / "tidy-clean"
-    clean.mkdir(parents=True, exist_ok=True)
+@functools.cache
+def rules() -> bytes:
     version = subprocess.run(["clang-tidy", "--version"], stdout=subprocess.PIPE, check=True).stdout
-    only = {pathlib.Path(name).resolve() for name in only}
-
-    def mark(path, command):
-        return clean / fingerprint(path, command, version)
-
-    def look(path, command):
-        before = mark(path, command)
-        result = run(path, build)
-        if result[0] == 0 and mark(path, command) == before:  # Else the unit was edited meanwhile.
-            before.touch()
-        return result
-
-    meant = [unit for unit in sorted(set(units(build))) if not only or only & closure(unit[0]).keys()]
-    work = [unit for unit in meant if not mark(*unit).exists()]
-    print(f"clang-tidy: {len(meant) - len(work)} units known to be clean, {len(work)} to look at", flush=True)
-    failed = 0
-    with concurrent.futures.ThreadPoolExecutor(int(os.environ.get("CREMA_JOBS", "2"))) as pool:
-        running = {pool.submit(look, *unit): unit[0] for unit in work}
-        for number, done in enumerate(concurrent.futures.as_completed(running), 1):
-            code, text, seconds = done.result()
-            print(f"[{number}/{len(work)}] {running[done].relative_to(ROOT)} {seconds:.1f}s", flush=True)
-            if code != 0:
-                failed += 1
-                print(text, flush=True)
-    if failed:
-        print(f"clang-tidy: {failed} units with findings", file=sys.stderr)
-    return 1 if failed else 0
+    return version + (ROOT / ".clang-tidy").read_bytes() + pathlib.Path(__file__).read_bytes()
 
 
-if __name__ == "__main__":
-    sys.exit(main(sys.argv[1], sys.argv[2:]))
+def clang_tidy(unit: Unit, added: Added) -> list[str]:
+    read = sorted(with_includes(*unit.names))
+    lines = json.dumps([{"name": str(ROOT / name), "lines": added[name]} for name in read if name in added])
+    digest = hashlib.sha256(rules() + repr(unit).encode() + lines.encode())
+    for name in read:
+        digest.update((ROOT / name).read_bytes())
+    clean = CLEAN / digest.hexdigest()
+    if clean.exists():
+        return []
+    with tempfile.TemporaryDirectory(prefix="crema-lint-") as directory:
+        if unit.analyzer_only:
+            main, options = ROOT / unit.names[0], ["--checks=" + analyzer_checks()]
+        else:
+            main, options = pathlib.Path(directory) / UNIT_NAME, []
+            main.write_text("".join(f'#include "{name}"\n' for name in unit.names))
+        done = subprocess.run(["clang-tidy", "--quiet", f"--config-file={ROOT}/.clang-tidy", f"--line-filter={lines}", *options,
+                               str(main), "--", *FLAGS], cwd=ROOT, capture_output=True, text=True)
+    if done.returncode == 0:
+        CLEAN.mkdir(parents=True, exist_ok=True)
+        clean.touch()
+        return []
+    findings: list[str] = re.findall(r"^.*\berror: .*$", done.stdout.replace(f"{ROOT}/", ""), re.MULTILINE)
+    return findings or [f"clang-tidy failed on {' '.join(unit.names)}: {done.stderr}"]
+
+
+@functools.cache
+def analyzer_checks() -> str:
+    """Turns off all checks but the analyzer's. The others see a header through the sources that include it."""
+    listed = subprocess.run(["clang-tidy", f"--config-file={ROOT}/.clang-tidy", "--list-checks"], stdout=subprocess.PIPE, text=True,
+                            check=True).stdout
+    return ",".join(["-*", *re.findall(r"clang-analyzer-\S+", listed)])
+
+
+def check_unit(unit: Unit, added: Added) -> list[str]:
+    findings = clang_tidy(unit, added)
+    # The analyzer does not run after a compiler error, and files that are read together may define the same name.
+    if len(unit.names) > 1 and any(finding.endswith("[clang-diagnostic-error]") for finding in findings):
+        half = len(unit.names) // 2
+        return check_unit(Unit(unit.names[:half]), added) + check_unit(Unit(unit.names[half:]), added)
+    return findings
+
+
+def source_for(header: str) -> str:
+    """A source that includes the header, preferably its own one; the header itself if there is none."""
+    users = [name for name in sources() if header in with_includes(name)]
+    own = header.removesuffix(".hpp") + ".cpp"
+    return min(users, key=lambda name: (name != own, header not in direct_includes(name), name), default=header)
+
+
+def units(added: Added) -> list[Unit]:
+    chosen = [name for name in added if name.endswith(".cpp")]
+    headers = [name for name in added if name.endswith(".hpp")]
+    for header in headers:
+        if header not in with_includes(*chosen):
+            chosen.append(source_for(header))
+    folders: dict[str, list[str]] = {}
+    for name in sorted(chosen):
+        folders.setdefault(os.path.dirname(name), []).append(name)
+    together = [Unit(names[at:at + UNIT_FILES_MAX]) for names in folders.values() for at in range(0, len(names), UNIT_FILES_MAX)]
+    return together + [Unit([name], analyzer_only=True) for name in headers if FUNCTION_BODY.search((ROOT / name).read_text())]
+
+
+def check(added: Added) -> list[str]:
+    with concurrent.futures.ThreadPoolExecutor(int(os.environ.get("CREMA_JOBS") or len(os.sched_getaffinity(0)))) as pool:
+        return sorted({finding for found in pool.map(lambda unit: check_unit(unit, added), units(added)) for finding in found})

@@ -1,0 +1,135 @@
+"""scripts/lint reports a planted mistake for each linter, leaves old lines alone, and records only clean commits."""
+
+import json
+import unittest
+
+from checkout import CheckoutCase
+
+NULL_DEREFERENCE = """inline int read_one(bool wrong) {
+  int one = 1;
+  int* pointer = wrong ? nullptr : &one;
+  return *pointer;
+}
+"""
+ANALYZER = r":\d+:\d+: error: .*\[clang-analyzer-core.NullDereference"
+UNUSED_IMPORT = "import os\n"
+
+
+class Lint(CheckoutCase):
+    COPIED = ["scripts/lint", "scripts/tidy.py", "scripts/changes.py", ".clang-format", ".clang-tidy"]
+
+    def setUp(self):
+        super().setUp()
+        self.write("protocol/old.hpp", "#pragma once\n")
+        self.write("protocol/old.cpp", '#include "protocol/old.hpp"\n\nint* old_mistake = 0;\n')
+        self.write("bench/old.py", UNUSED_IMPORT)
+        self.first = self.commit()
+        self.set_record(self.first)
+        self.commit()
+
+    def set_record(self, clean):
+        self.write(".ci/linted.json", json.dumps({"first_release": self.first, "clean": clean}))
+
+    def recorded(self):
+        return json.loads((self.root / ".ci/linted.json").read_text())["clean"]
+
+    def append(self, name, text):
+        self.write(name, (self.root / name).read_text() + text)
+
+    def lint(self, code, *words):
+        return self.expect(code, "scripts/lint", *words)
+
+    def test_clang_format_reports_a_badly_formatted_line(self):
+        self.append("protocol/old.cpp", "int  spaced;\n")
+        self.assertRegex(self.lint(1, "format"), r"protocol/old.cpp:4:\d+: error: code should be clang-formatted")
+
+    def test_clang_tidy_reports_zero_as_a_pointer_in_a_new_line_only(self):
+        self.append("protocol/old.cpp", "int* new_mistake = 0;\n")
+        told = self.lint(1, "tidy")
+        self.assertRegex(told, r"protocol/old.cpp:4:\d+: error: .*\[modernize-use-nullptr")
+        self.assertNotIn("old.cpp:3:", told)
+
+    def test_the_analyzer_reports_a_null_dereference_in_a_source(self):
+        self.write("protocol/a.cpp", "int harmless() { return 1; }\n")
+        self.write("protocol/b.cpp", NULL_DEREFERENCE)
+        self.assertRegex(self.lint(1, "tidy"), "protocol/b.cpp" + ANALYZER)
+
+    def test_the_analyzer_runs_on_sources_that_define_the_same_name(self):
+        for name in ("a", "b"):
+            self.write(f"tests/{name}.cpp", NULL_DEREFERENCE)
+        told = self.lint(1, "tidy")
+        self.assertRegex(told, "tests/a.cpp" + ANALYZER)
+        self.assertRegex(told, "tests/b.cpp" + ANALYZER)
+        self.assertNotIn("redefinition", told)
+
+    def test_a_header_is_linted_although_no_source_has_changed(self):
+        self.lint(0, "tidy")
+        self.append("protocol/old.hpp", NULL_DEREFERENCE + "inline int* in_header = 0;\n")
+        self.write("protocol/unused.hpp", "inline int* in_unused_header = 0;\n")
+        told = self.lint(1, "tidy")
+        self.assertRegex(told, "protocol/old.hpp" + ANALYZER)
+        self.assertRegex(told, r"protocol/old.hpp:7:\d+: error: .*\[modernize-use-nullptr")
+        self.assertRegex(told, r"protocol/unused.hpp:1:\d+: error: .*\[modernize-use-nullptr")
+
+    def test_code_that_clang_cannot_compile_is_not_taken_as_clean(self):
+        self.write("protocol/a.cpp", "int wrong() { return undeclared; }\n")
+        self.assertIn("undeclared identifier", self.lint(1, "tidy"))
+
+    def test_a_clean_unit_is_read_again_after_a_change_to_its_header(self):
+        self.write("protocol/a.hpp", "inline int divisor() { return 1; }\n")
+        self.write("protocol/a.cpp", '#include "protocol/a.hpp"\n\nint divide() { return 1 / divisor(); }\n')
+        self.lint(0, "tidy")
+        self.write("protocol/a.hpp", "inline int divisor() { return 0; }\n")
+        self.assertIn("clang-analyzer-core.DivideZero", self.lint(1, "tidy"))
+
+    def test_flake8_reports_an_unused_import_in_a_new_line_only(self):
+        self.append("bench/old.py", "import sys\n")
+        told = self.lint(1, "flake8")
+        self.assertIn("bench/old.py:2:1: F401", told)
+        self.assertNotIn("old.py:1:", told)
+
+    def test_mypy_reports_a_missing_annotation_in_new_source_only(self):
+        for name in ("bench/new.py", "bench/old.py", "tests/new.py"):
+            self.write(name, "def untyped(x):\n    return x\n")
+        told = self.lint(1, "mypy")
+        self.assertRegex(told, r"bench/new.py:1: error: .*\[no-untyped-def\]")
+        self.assertNotRegex(told, "bench/old.py|tests/new.py")
+
+    def test_a_moved_file_has_no_new_lines(self):
+        self.git("mv", "bench/old.py", "bench/moved.py")
+        self.lint(0, "flake8")
+
+    def test_lines_before_the_recorded_commit_are_linted_only_on_request(self):
+        self.write("tests/new.py", UNUSED_IMPORT)
+        self.set_record(self.commit())
+        self.lint(0)
+        self.assertIn("tests/new.py:1:1: F401", self.lint(1, "--all"))
+
+    def test_a_record_outside_the_history_hides_nothing(self):
+        self.write("tests/new.py", UNUSED_IMPORT)
+        dropped = self.commit()
+        self.git("commit", "--quiet", "--amend", "--message", "The same change, reworded")
+        self.set_record(dropped)
+        self.assertIn("tests/new.py:1:1: F401", self.lint(1))
+
+    def test_the_record_moves_only_after_a_clean_run_of_all_checks_on_a_commit(self):
+        self.write("tests/new.py", UNUSED_IMPORT)
+        self.commit()
+        self.lint(1, "--record")
+        self.assertIn("runs all checks", self.lint(2, "--record", "format"))
+        self.write("tests/new.py", "print(1)\n")
+        self.assertIn("uncommitted changes", self.lint(2, "--record"))
+        clean = self.commit()
+        self.lint(0)
+        self.assertEqual(self.recorded(), self.first)
+        self.lint(0, "--record")
+        self.assertEqual(self.recorded(), clean)
+
+    def test_a_checkout_without_history_is_skipped_with_the_reason(self):
+        self.git("checkout", "--quiet", "--orphan", "other")
+        self.commit()
+        self.assertIn("skipped: this checkout lacks the project's history", self.lint(77))
+
+
+if __name__ == "__main__":
+    unittest.main()
