@@ -3,15 +3,19 @@ find_package(GTest REQUIRED)
 find_package(rapidcheck REQUIRED)
 include(GoogleTest)
 
+set(Python3_ROOT_DIR /usr) # The interpreter that has the packages of scripts/deps.
+find_package(Python3 REQUIRED COMPONENTS Interpreter)
+
+# scripts/test gives ctest three slots per core. A test that computes takes a core; one with real processes takes a slot.
+set(core_slots 3)
+set(cluster_test_slots 1)
+
 # Under sanitizers everything takes longer: all limits of time are multiplied, and fewer seeds are simulated.
 set(slowness 1)
-set(fixed_seeds 1..100)
-set(random_seeds 80)
 set(unit_test_timeout 300)
 if(CREMA_SANITIZE)
   set(slowness 3)
-  set(fixed_seeds 1..10)
-  set(random_seeds 10)
+  set(cluster_test_slots ${core_slots})
   set(unit_test_timeout 3600) # What only computes takes 10 to 30 times as long.
 endif()
 math(EXPR simulation_timeout "1800 * ${slowness}")
@@ -21,6 +25,21 @@ set(often_included_in_storage storage/rocksdb_store.hpp)
 set(often_included_in_gateway tests/gateway/dialogue.hpp)
 set(often_included_in_actors actors/node_env.hpp actors/interfaces.hpp)
 
+# crema_long_test(FOLDER TEST [VARIABLE=VALUE]): only `scripts/check long` runs this unit test in full. With a variable,
+# scripts/test runs a shorter form of it. Call it before crema_tests(FOLDER).
+function(crema_long_test folder test)
+  set(long_in_${folder} "${long_in_${folder}}:${test}" PARENT_SCOPE)
+  set(properties PROCESSORS ${core_slots} TIMEOUT ${unit_test_timeout} FAIL_REGULAR_EXPRESSION "Running 0 tests")
+  add_test(NAME ${test} COMMAND test_${folder} --gtest_filter=${test})
+  set_tests_properties(${test} PROPERTIES ${properties} LABELS "${folder};long")
+  if(ARGN)
+    add_test(NAME ${test}.short COMMAND test_${folder} --gtest_filter=${test})
+    set_tests_properties(${test}.short PROPERTIES ${properties} LABELS ${folder} ENVIRONMENT ${ARGN} COST 10)
+  endif()
+endfunction()
+
+# crema_tests(FOLDER library...): the program test_FOLDER.
+# Files are compiled in groups, so a file keeps its helpers in a namespace that is named after it.
 function(crema_tests folder)
   file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/${folder}/*.cpp)
   if(sources)
@@ -33,29 +52,37 @@ function(crema_tests folder)
       crema_precompile(test_${folder} gtest/gtest.h PROJECT ${often_included_in_${folder}})
     endif()
     target_compile_definitions(test_${folder} PRIVATE CREMA_SOURCE_DIR="${PROJECT_SOURCE_DIR}" CREMA_BINARY_DIR="${CMAKE_BINARY_DIR}")
-    gtest_discover_tests(test_${folder} DISCOVERY_TIMEOUT 120 PROPERTIES TIMEOUT ${unit_test_timeout} LABELS ${folder})
+    gtest_discover_tests(test_${folder} DISCOVERY_TIMEOUT 120 TEST_FILTER "*-${long_in_${folder}}"
+      PROPERTIES TIMEOUT ${unit_test_timeout} PROCESSORS ${core_slots} LABELS ${folder})
   endif()
 endfunction()
 
+crema_long_test(protocol StrongPartition.LosesNothingAndNeverGoesBack CREMA_SEEDS=200)
 crema_tests(protocol crema_protocol)
 crema_tests(config crema_config)
+crema_long_test(storage RunMemtable.AnswersAsASkipListDoes RC_PARAMS=max_success=20)
 crema_tests(storage crema_storage)
 crema_tests(gateway crema_gateway)
 if(NOT CREMA_CAF_FREE)
   crema_tests(actors crema_actors)
+  crema_long_test(simulation Simulation.EveryKindOfFaultAloneDoesNoHarm)
+  crema_long_test(simulation Simulation.ACalmHourLeavesNothingBehind)
   crema_tests(simulation crema_simulation)
   if(TARGET crema) # The default mix; each of them found something once, or might again.
-    add_test(NAME simulation.fixed_seeds COMMAND crema sim --seeds ${fixed_seeds} --quiet)
+    set(seeds_properties PROCESSORS ${core_slots} TIMEOUT ${simulation_timeout} COST 1000)
+    add_test(NAME simulation.fixed_seeds COMMAND crema sim --seeds 1..10 --quiet)
     add_test(NAME simulation.random_seeds
-      COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/simulation/random_seeds $<TARGET_FILE:crema> ${random_seeds})
+      COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/simulation/random_seeds $<TARGET_FILE:crema> 10)
+    set_tests_properties(simulation.fixed_seeds simulation.random_seeds PROPERTIES ${seeds_properties} LABELS seeds)
+    if(NOT CREMA_SANITIZE)
+      add_test(NAME simulation.more_fixed_seeds COMMAND crema sim --seeds 11..100 --quiet)
+      set_tests_properties(simulation.more_fixed_seeds PROPERTIES ${seeds_properties} LABELS "seeds;long")
+    endif()
     add_test(NAME simulation.same_trace COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/simulation/same_trace $<TARGET_FILE:crema>)
     add_test(NAME simulation.refused COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/simulation/refused $<TARGET_FILE:crema>)
-    set_tests_properties(simulation.fixed_seeds simulation.random_seeds PROPERTIES LABELS simulation
-      TIMEOUT ${simulation_timeout})
   endif()
 endif()
 
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
 add_test(NAME layers.no_include_points_up COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/layers/check_layers.py ${PROJECT_SOURCE_DIR})
 add_test(NAME layers.the_check_finds_a_forbidden_include COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/layers/check_layers.py --self-test)
 add_test(NAME docs.pages_are_readable_and_links_lead_somewhere COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/docs/check_docs.py ${PROJECT_SOURCE_DIR})
@@ -68,7 +95,11 @@ if(TARGET crema)
 endif()
 if(NOT CREMA_SANITIZE AND NOT CREMA_PLANTED_BUGS)
   add_test(NAME lint.new_code COMMAND ${PROJECT_SOURCE_DIR}/scripts/lint)
-  set_tests_properties(lint.new_code PROPERTIES TIMEOUT 3000 COST 1000 PROCESSORS 2 SKIP_RETURN_CODE 77)
+  set_tests_properties(lint.new_code PROPERTIES LABELS lint TIMEOUT 3000 COST 2000 RUN_SERIAL TRUE SKIP_RETURN_CODE 77)
+  foreach(script lint quick)
+    add_test(NAME scripts.${script} COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/scripts/test_${script}.py)
+    set_tests_properties(scripts.${script} PROPERTIES PROCESSORS ${core_slots} TIMEOUT ${unit_test_timeout} COST 100)
+  endforeach()
   foreach(preset asan tsan) # They are built seldom.
     add_test(NAME build.preset_${preset}_configures WORKING_DIRECTORY ${PROJECT_SOURCE_DIR}
       COMMAND ${CMAKE_COMMAND} --preset ${preset} -B ${CMAKE_BINARY_DIR}/configured/${preset})

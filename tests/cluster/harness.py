@@ -59,6 +59,11 @@ def wait_until(condition, seconds, what, every=0.02):
         time.sleep(every)
 
 
+def long(covered_by):
+    """Marks a slow test that only `scripts/check long` runs. `covered_by` names a test of scripts/test with the same subject."""
+    return lambda test: test
+
+
 def child_setup(namespace=None):
     """Runs in a child before exec: it dies with the thread that started it, so start nodes from the main thread only."""
     def setup():

@@ -1,7 +1,8 @@
 """Runs one test, or lists all for CMake.
 
 run.py MODULE.CLASS.TEST...   exit code 0: passed, 1: failed, 77: skipped (the reason is printed)
-run.py --list                 "NAME;SERIAL;TIMEOUT" a line, from the classes' SERIAL and TIMEOUT (without running them)
+run.py --list                 "NAME;SERIAL;TIMEOUT;LONG" a line, from the classes' SERIAL and TIMEOUT and the decorator
+                              harness.long (without running the tests)
 """
 
 import ast
@@ -20,15 +21,25 @@ def class_constant(node, name, default):
     return default
 
 
+def covered_by(method):
+    """The argument of the decorator harness.long, or None for a test without it."""
+    for decorator in method.decorator_list:
+        if isinstance(decorator, ast.Call) and getattr(decorator.func, "id", None) == "long":
+            return ast.literal_eval(decorator.keywords[0].value)
+    return None
+
+
 def list_tests():
-    for path in sorted(HERE.glob("test_*.py")):
-        for node in ast.parse(path.read_text()).body:
-            if not isinstance(node, ast.ClassDef):
-                continue
-            serial, timeout = class_constant(node, "SERIAL", False), class_constant(node, "TIMEOUT", 120)
-            for item in node.body:
-                if isinstance(item, ast.FunctionDef) and item.name.startswith("test_"):
-                    print(f"{path.stem}.{node.name}.{item.name};{'TRUE' if serial else 'FALSE'};{timeout}")
+    tests = [(path.stem, node, item) for path in sorted(HERE.glob("test_*.py"))
+             for node in ast.parse(path.read_text()).body if isinstance(node, ast.ClassDef)
+             for item in node.body if isinstance(item, ast.FunctionDef) and item.name.startswith("test_")]
+    short = {item.name for _, _, item in tests if not covered_by(item)}
+    for module, node, item in tests:
+        name, cover = f"{module}.{node.name}.{item.name}", covered_by(item)
+        if cover and cover not in short:
+            sys.exit(f"{name} is said to be covered by {cover}, which scripts/test does not run")
+        serial, timeout = class_constant(node, "SERIAL", False), class_constant(node, "TIMEOUT", 120)
+        print(f"{name};{'TRUE' if serial else 'FALSE'};{timeout};{'TRUE' if cover else 'FALSE'}")
 
 
 def main(names):

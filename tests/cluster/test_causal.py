@@ -9,7 +9,7 @@ import time
 import uuid
 
 import resp
-from harness import SLOWNESS, ClusterCase, wait_until
+from harness import SLOWNESS, ClusterCase, long, wait_until
 from network import Network
 
 BUCKETS = [{"name": "eventual", "db": 0, "n": 3, "r": 1, "w": 1, "sloppy": False}, {"name": "feed", "db": 1, "mode": "causal"}]
@@ -101,7 +101,6 @@ class Author(Reader):
 
 
 class Causal(ClusterCase):
-    SERIAL = True
     TIMEOUT = 300
 
     def test_who_has_seen_the_answer_never_misses_the_question(self):
@@ -190,6 +189,7 @@ class Causal(ClusterCase):
                 writer.pipeline([("SET", f"k{i}", "v") for i in range(first, first + 100)])
                 self.assertLessEqual(len(writer.call("KV.SESSION", "TOKEN")), 4096)
 
+    @long(covered_by="test_nobody_misses_what_he_saw_while_nodes_are_killed")
     def test_web_users_see_what_they_saw_while_nodes_die_and_stand_still(self):
         cluster = self.cluster(5, buckets=BUCKETS)
         nodes = list(cluster)

@@ -3,7 +3,6 @@
 import os
 import pathlib
 import re
-import shutil
 import subprocess
 import unittest
 
@@ -58,11 +57,8 @@ class Clients(ClusterCase):
             code = code.replace(f"640{number}", str(node.port))
         return code
 
-    def goes_on(self, language, use, interpreter, option, needs):
+    def goes_on(self, language, use, interpreter, option):
         environment = {**os.environ, "NODE_PATH": "/usr/share/nodejs"}
-        tried = [interpreter, option, needs]
-        if shutil.which(interpreter) is None or subprocess.run(tried, capture_output=True, env=environment, check=False).returncode != 0:
-            self.skipTest(f"this machine lacks what `{needs}` needs")
         for victim in ("n1", "n2"):  # The first of the list, and another one.
             cluster = self.cluster()
             with subprocess.Popen([interpreter, option, self.example(language, cluster) + use], stdout=subprocess.PIPE,
@@ -74,16 +70,16 @@ class Clients(ClusterCase):
             cluster.stop()
 
     def test_python(self):
-        self.goes_on("python", PYTHON_USE, PYTHON, "-c", "import redis")
+        self.goes_on("python", PYTHON_USE, PYTHON, "-c")
 
     def test_javascript(self):
-        self.goes_on("js", JAVASCRIPT_USE, NODE, "-e", "require('redis')")
+        self.goes_on("js", JAVASCRIPT_USE, NODE, "-e")
 
     def test_php(self):
-        self.goes_on("php", PHP_USE, "php", "-r", "new Redis();")
+        self.goes_on("php", PHP_USE, "php", "-r")
 
     def test_ruby(self):
-        self.goes_on("ruby", RUBY_USE, "ruby", "-e", "require 'redis'")
+        self.goes_on("ruby", RUBY_USE, "ruby", "-e")
 
 
 if __name__ == "__main__":

@@ -23,8 +23,6 @@ def few_files(setup):
 
 
 class FewDescriptors(ClusterCase):
-    SERIAL = True
-
     def setUp(self):
         limited = mock.patch.object(harness, "child_setup", few_files(harness.child_setup))
         limited.start()

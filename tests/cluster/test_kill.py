@@ -74,7 +74,6 @@ def run_kill_all_under_load(case, cluster, *dbs):
 
 
 class KillUnderLoad(ClusterCase):
-    SERIAL = True
     TIMEOUT = 300
 
     def test_no_acknowledged_write_is_missing_after_a_node_was_killed_under_load(self):
@@ -100,7 +99,6 @@ class KillUnderLoad(ClusterCase):
 
 
 class KillAll(ClusterCase):
-    SERIAL = True
     TIMEOUT = 180
 
     def test_every_fsynced_write_survives_the_kill_of_all_nodes(self):

@@ -98,8 +98,6 @@ class Start(ClusterCase):
 
 
 class Stop(ClusterCase):
-    SERIAL = True
-
     def test_sigterm_stops_a_node_within_five_seconds_with_exit_code_0(self):
         cluster = self.cluster()
         for name in ("n2", "n1", "n3"):

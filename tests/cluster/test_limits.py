@@ -22,8 +22,6 @@ def raise_file_limit(wanted):
 
 
 class Connections(ClusterCase):
-    SERIAL = True
-
     def test_a_thousand_connections_at_once(self):
         raise_file_limit(4096)
         cluster = self.cluster()
@@ -171,7 +169,6 @@ class Backpressure(ClusterCase):
 
 
 class Garbage(ClusterCase):
-    SERIAL = True
     TIMEOUT = 240
 
     def throw(self, host, port, data):
@@ -246,8 +243,6 @@ class Garbage(ClusterCase):
 
 @unittest.skipIf(SANITIZED, "memory is measured without sanitizers")
 class Memory(ClusterCase):
-    SERIAL = True
-
     def test_an_idle_node_uses_at_most_60_mb(self):
         cluster = self.cluster()
         sizes = {node.name: node.rss_mb() for node in cluster}

@@ -3,7 +3,6 @@
 import json
 import pathlib
 import re
-import shutil
 import subprocess
 import sys
 import unittest
@@ -57,10 +56,7 @@ class MonitoringFiles(unittest.TestCase):
                     self.assertIn('instance=~"$instance"', target["expr"], panel["title"])
 
     def test_every_alert_says_what_to_do_and_where_that_is_explained(self):
-        try:
-            import yaml
-        except ImportError:
-            self.skipTest("no python3-yaml on this machine")
+        import yaml
         sys.path.insert(0, str(ROOT / "tests/docs"))
         import check_docs
         for group in yaml.safe_load(RULES.read_text())["groups"]:
@@ -71,7 +67,6 @@ class MonitoringFiles(unittest.TestCase):
                 page, anchor = annotations["docs"].split("#")
                 self.assertIn(anchor, check_docs.anchors((ROOT / page).read_text()), name)
 
-    @unittest.skipUnless(shutil.which("promtool"), "no promtool on this machine")
     def test_the_alerts_fire_when_they_should(self):
         done = subprocess.run(["promtool", "test", "rules", ROOT / "tests/docs/alerts_test.yml"], stdout=subprocess.PIPE,
                               stderr=subprocess.STDOUT, text=True, check=False)

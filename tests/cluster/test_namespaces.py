@@ -7,13 +7,12 @@ import unittest
 
 import resp
 from copies import BUCKETS, LEVEL, Writes, level, own_copies
-from harness import SLOWNESS, ClusterCase, wait_until
+from harness import SLOWNESS, ClusterCase, long, wait_until
 from network import Network
 from test_kill import run_kill_all_under_load, run_kill_under_load
 
 
 class Hosts(ClusterCase):
-    SERIAL = True
     TIMEOUT = 300
 
     def hosts(self, count=3, **options):
@@ -21,10 +20,12 @@ class Hosts(ClusterCase):
         network = Network(self, count)
         return self.cluster(count, network=network, **options), network
 
+    @long(covered_by="test_no_acknowledged_write_is_missing_after_a_node_was_killed_under_load")
     def test_no_acknowledged_write_is_missing_after_a_host_s_node_was_killed_under_load(self):
         cluster, _ = self.hosts()
         run_kill_under_load(self, cluster)
 
+    @long(covered_by="test_every_fsynced_write_survives_the_kill_of_all_nodes")
     def test_no_acknowledged_write_is_missing_after_the_nodes_of_five_hosts_were_killed_at_once_under_load(self):
         cluster, _ = self.hosts(5)
         run_kill_all_under_load(self, cluster, 0, 1)

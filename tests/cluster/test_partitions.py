@@ -5,14 +5,13 @@ import time
 import unittest
 
 from copies import LEVEL, Writes, differences, level
-from harness import SLOWNESS, ClusterCase, wait_until
+from harness import SLOWNESS, ClusterCase, long, wait_until
 from network import Network
 
 KEYS = [f"key-{number}" for number in range(300)]
 
 
 class Partitions(ClusterCase):
-    SERIAL = True
     TIMEOUT = 300
 
     def hosts(self, count):
@@ -109,6 +108,7 @@ class Partitions(ClusterCase):
         self.assertEqual(writes.put(cluster["n2"], "small", KEYS, "W", "one"), [])
         self.heal(cluster, network, writes, 12 * LEVEL)
 
+    @long(covered_by="test_a_host_alone_takes_writes_for_itself_and_is_level_ten_seconds_after_the_cut")
     def test_a_node_that_was_stopped_for_half_a_minute_is_level_ten_seconds_after_it(self):
         cluster, _ = self.hosts(3)
         writes = Writes()

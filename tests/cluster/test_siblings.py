@@ -125,8 +125,6 @@ class Siblings(ClusterCase):
 
 
 class Deletes(ClusterCase):
-    SERIAL = True
-
     def test_nothing_is_resurrected_by_a_node_that_was_down_during_the_delete(self):
         cluster = self.cluster()
         keys = [f"key-{i}" for i in range(200)]

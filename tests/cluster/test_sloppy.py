@@ -29,8 +29,6 @@ def hints(node):
 
 
 class Sloppy(ClusterCase):
-    SERIAL = True
-
     def test_writes_go_on_without_owners_where_the_bucket_allows_it(self):
         cluster = self.cluster(5, buckets=BUCKETS)
         _, nodes, _ = explained(cluster["n1"].ask("KV.EXPLAIN", "key"))

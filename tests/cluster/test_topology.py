@@ -10,7 +10,7 @@ import time
 import resp
 import workload
 from copies import says_level
-from harness import BINARY, SLOWNESS, ClusterCase, wait_until
+from harness import BINARY, SLOWNESS, ClusterCase, long, wait_until
 
 KEYS = 2_000
 CHANGE = 60.0 * SLOWNESS  # A change is done within this.
@@ -289,6 +289,7 @@ class Topology(ClusterCase):
     def settled(self, node):
         wait_until(lambda: self.topology(node)["job"] is None, CHANGE, "the change is over")
 
+    @long(covered_by="test_two_nodes_join_and_one_leaves")
     def test_three_nodes_become_five_and_three_again_under_load(self):
         cluster, load = self.loaded(3)
         members = [cluster[name] for name in ("n1", "n2", "n3")]

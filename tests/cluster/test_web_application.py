@@ -58,8 +58,6 @@ class Browser:
 
 
 class WebApplication(ClusterCase):
-    SERIAL = True
-
     def test_nobody_misses_what_he_saw_while_nodes_are_killed(self):
         if subprocess.run([PYTHON, "-c", "import flask, redis"], capture_output=True).returncode != 0:
             self.skipTest("no python3-flask or python3-redis on this machine")
