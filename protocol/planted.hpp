@@ -91,6 +91,7 @@ enum class bug : uint8_t {
   amends_replaced,
   horizon_hasty,
   clocks_not_compared,
+  tail_not_awaited,
   count,
 };
 
@@ -175,6 +176,7 @@ constexpr std::array<std::string_view, static_cast<size_t>(bug::count)> bug_name
     "amends-replaced",
     "horizon-hasty",
     "clocks-not-compared",
+    "tail-not-awaited",
 };
 
 #ifdef CREMA_PLANTED_BUGS

@@ -61,7 +61,12 @@ void log_leader::look(monotonic now) {
     return std::all_of(roles_.deposed.begin(), roles_.deposed.end(),
                        [&](node_id node) { return leases_.is_free_of(node, roles_.since, now); });
   };
-  begun_ = begun_ || (found_ <= committed_ && alone()) || planted(bug::serves_at_once);
+  auto all_follow = [&] {
+    return std::all_of(followers_.begin(), followers_.end(), [](const auto& x) {
+      return !x.second.counts || x.second.follows || planted(bug::tail_not_awaited);
+    });
+  };
+  begun_ = begun_ || (found_ <= committed_ && all_follow() && alone()) || planted(bug::serves_at_once);
 }
 
 bool log_leader::may_read(monotonic now) const { return ready() && may_read_until(now); }
@@ -84,6 +89,7 @@ bool log_leader::let_read(node_id node, monotonic now) {
 
 void log_leader::lead(node_id to, follower& x, monotonic now, const send_fn& send) {
   x.what = follower::stage::unknown;
+  x.follows = false;
   x.asked = now;
   x.round = std::max(x.round + 1, static_cast<uint64_t>(now.count())); // Another one than before a restart.
   log_message m;
@@ -147,6 +153,7 @@ void log_leader::on_message(node_id from, const log_message& m, monotonic now, c
   }
   if (x.what != follower::stage::streaming)
     return;
+  x.follows = true;
   x.has = std::max(x.has, *m.at);
   x.asked = x.has == copy_.last() ? std::nullopt : std::optional{now};
 }
@@ -255,7 +262,7 @@ bool log_leader::is_copying_to(node_id node) const {
 
 bool log_leader::has_all(node_id node) const {
   auto x = followers_.find(node);
-  return x != followers_.end() && x->second.what == follower::stage::streaming &&
+  return x != followers_.end() && x->second.what == follower::stage::streaming && x->second.follows &&
          (had_ <= x->second.has || planted(bug::taken_in_early));
 }
 

@@ -59,7 +59,8 @@ public:
   void look(monotonic now);
   position committed() const { return committed_; }
   uint64_t reign() const { return roles_.reign; }
-  /// Has everything that it found in its own log been committed? Before that it neither reads nor writes.
+  /// True once everything that the primary found in its own log is committed, and every in-sync backup has dropped the
+  /// entries that the primary lacks. Before that the primary neither reads nor writes.
   bool ready() const { return begun_ && !resigning_; }
   /// May what is committed be shown? Another primary may have been named, unless all owners in sync are held by leases.
   bool may_read(monotonic now) const;
@@ -86,7 +87,8 @@ private:
     int unanswered = 0;    // Each question makes the answer to the last one void: who is slow gets more time.
     std::string filled_to; // Of a whole copy.
     bool filling = false;
-    bool broken = false; // In sync by the ring, and not by its log.
+    bool broken = false;  // In sync by the ring, and not by its log.
+    bool follows = false; // It has confirmed in this round that its log has no entry that this one lacks.
   };
   void lead(node_id to, follower& x, monotonic now, const send_fn& send);
   void on_place(node_id from, follower& x, const log_message& m, monotonic now, const send_fn& send);

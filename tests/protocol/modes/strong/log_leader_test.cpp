@@ -31,6 +31,9 @@ protected:
       place.round = m.round;
       place.at = position{};
       x.on_message(to, place, now, [](node_id, const log_message&) {});
+      auto taken = place;
+      taken.what = log_message::kind::taken;
+      x.on_message(to, taken, now, {});
     });
     ASSERT_TRUE(asked);
   }
@@ -58,6 +61,7 @@ TEST_F(StrongLeader, CommitsNothingWithoutAnOwnerThatMayStillRead) {
   x.look(seconds{1});
   EXPECT_FALSE(x.let_read(b, seconds{1})) << "it has not said what it holds";
   place_others(seconds{1});
+  x.look(seconds{1});
   EXPECT_TRUE(x.let_read(b, seconds{1}));
   leases.silent = {c};
   EXPECT_FALSE(x.let_read(b, seconds{2})) << "the primary may not read itself";

@@ -1,0 +1,132 @@
+// Three replicas of one partition, driven by hand: the test names the roles, and decides which messages are lost or
+// held back. Leases are always held, and every write is on disk at once.
+#pragma once
+
+#include "protocol/modes/strong/partition.hpp"
+#include "tests/protocol/modes/strong/memory_log_store.hpp"
+
+#include <array>
+#include <deque>
+#include <functional>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+
+namespace crema::protocol::strong {
+
+class three_replicas {
+public:
+  static constexpr node_id a{0}, b{1}, c{2};
+  struct message {
+    node_id from, to;
+    log_message what;
+  };
+  using message_filter = std::function<bool(const message&)>;
+
+  /// @param empty replicas that begin without a copy.
+  explicit three_replicas(const std::set<node_id>& empty = {}) {
+    for (auto id : {a, b, c})
+      at(id).replica.emplace(id, leases_, at(id).store, "", empty.count(id) == 0, std::vector<dot_range>{});
+  }
+
+  partition& operator[](node_id id) { return *at(id).replica; }
+  const std::map<std::string, std::string>& keys_of(node_id id) { return at(id).store.keys(); }
+
+  /// Tells all replicas that are up of a new epoch. The reign changes with the primary.
+  void name(node_id primary, std::set<node_id> in_sync) {
+    roles_ = as_agreed(roles_, {0, roles_.reign, primary, std::move(in_sync)}, roles_.since + 1);
+    for (auto id : {a, b, c})
+      if (down.count(id) == 0)
+        (*this)[id].on_ring({roles_, {a, b, c}, {a, b, c}, primary}, now_);
+    pass(std::chrono::milliseconds{1});
+  }
+  void pass(std::chrono::milliseconds time) {
+    now_ += time;
+    for (auto id : {a, b, c})
+      if (down.count(id) == 0) {
+        (*this)[id].on_time(wall_ms, now_, sender(id));
+        flush(id);
+      }
+    deliver();
+  }
+  /// Delivers the messages that were held back. Their answers may cause new ones to be held back.
+  void release() {
+    in_flight_.swap(held_back_);
+    deliver();
+  }
+  /// The in-sync set that the primary would propose now.
+  std::set<node_id> wanted_in_sync() {
+    return (*this)[roles_.primary].wish(false, std::nullopt, now_).value_or(roles_).in_sync;
+  }
+
+  /// Sends a command to the primary. @param number repeats an earlier request.
+  /// @returns the text or the number of the reply, "nil", or "no answer".
+  std::string ask(arguments command, std::optional<uint64_t> number = {}) {
+    auto id = number ? *number : ++last_request;
+    (*this)[roles_.primary].run({0, id, roles_.primary}, 1, id, {{std::move(command)}, false, {}}, wall_ms, now_);
+    flush(roles_.primary);
+    deliver();
+    return answer_to(id);
+  }
+  std::string answer_to(uint64_t number) {
+    auto told = answers_.extract(number);
+    return told ? told.mapped() : "no answer";
+  }
+
+  std::set<node_id> down;
+  message_filter loses = [](const message&) { return false; };
+  message_filter holds_back = loses;
+  uint64_t wall_ms = 1'000'000;
+  uint64_t last_request = 0;
+
+private:
+  struct held_leases final : lease_view {
+    bool may_count_on(node_id, monotonic) const override { return true; }
+    bool has_lapsed(node_id, monotonic, monotonic) const override { return false; }
+    bool is_free_of(node_id, uint64_t, monotonic) const override { return true; }
+  };
+  struct node {
+    memory_log_store store;
+    std::optional<partition> replica;
+  };
+
+  node& at(node_id id) { return nodes_.at(to_index(id)); }
+  log_leader::send_fn sender(node_id from) {
+    return [this, from](node_id to, const log_message& what) {
+      message x{from, to, what};
+      if (!loses(x))
+        (holds_back(x) ? held_back_ : in_flight_).push_back(std::move(x));
+    };
+  }
+  void flush(node_id id) {
+    auto& x = (*this)[id];
+    x.collect();
+    x.on_written(now_, sender(id));
+    x.on_sync();
+    x.on_disk(now_, sender(id));
+    for (const auto& answer : x.take_answers(now_))
+      answers_[answer.to.request] = text_of(answer);
+  }
+  static std::string text_of(const partition::answer& answer) {
+    auto x = decode_reply(answer.reply).value();
+    return x.what == reply::kind::nil ? "nil" : x.what == reply::kind::integer ? std::to_string(x.number) : x.text;
+  }
+  void deliver() {
+    for (; !in_flight_.empty(); in_flight_.pop_front())
+      if (const auto& x = in_flight_.front(); down.count(x.to) == 0) {
+        (*this)[x.to].on_message(x.from, x.what, now_, sender(x.to));
+        flush(x.to);
+      }
+  }
+
+  held_leases leases_;
+  std::array<node, 3> nodes_;
+  partition_roles roles_;
+  lease_view::monotonic now_ = std::chrono::seconds{100};
+  std::deque<message> in_flight_, held_back_;
+  std::map<uint64_t, std::string> answers_;
+};
+
+} // namespace crema::protocol::strong
