@@ -9,6 +9,7 @@
 #include "config/cluster_config.hpp"
 #include "protocol/data/hybrid_clock.hpp"
 #include "protocol/link/failure_detector.hpp"
+#include "protocol/log_limits.hpp"
 #include "protocol/message_version.hpp"
 #include "protocol/ring/ring.hpp"
 #include "protocol/sync/log_trim.hpp"
@@ -71,6 +72,7 @@ struct node_env {
   };
   page_limits pages;                     ///< Of sync; small in simulation, where keys are few.
   protocol::trim_limits trims;           ///< The same.
+  protocol::log_limits logs;             ///< The same, for partitions with a primary.
   std::function<uint64_t()> wall_micros; ///< Microseconds since 1970; may jump. What `clock` says, if there is one.
   /// Of this host alone: never goes back, and goes on while it sleeps. Leases are measured by it.
   std::function<std::chrono::nanoseconds()> own_time;

@@ -169,6 +169,7 @@ void world::impl::start(size_t n) {
   env->restored = x.restored;
   env->pages = opts.pages;
   env->trims = opts.trims;
+  env->logs = opts.logs;
   env->release = "simulated";
   if (opts.mixed_versions) { // Dice of their own: all else goes on as it would.
     random_stream dice{(opts.seed * 1000 + n) * 1000 + x.life};

@@ -66,6 +66,7 @@ public:
     size_t shards = 2;              ///< Per node.
     node_env::page_limits pages;
     protocol::trim_limits trims;
+    protocol::log_limits logs;
     std::string trace_file; ///< Empty: only the hash of the trace is kept.
   };
 

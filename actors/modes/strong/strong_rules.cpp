@@ -53,6 +53,7 @@ strong_rules::held& strong_rules::add(vnode_id id, std::string_view saved, bool 
   x.partition.emplace(room_.env().self, *room_.env().leases, x.store, saved, has_all, logged.ranges());
   const auto& config = room_.env().config;
   x.partition->keep_replies(primary_timeout(config) + late_after(config));
+  x.partition->set_limits(room_.env().logs);
   const auto& ring = room_.ring();
   std::function<bool(const std::string&)> has;
   if (!ring.find_bucket(id.bucket)->in_one_partition)

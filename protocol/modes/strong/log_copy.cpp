@@ -105,9 +105,14 @@ void log_copy::append(const log_entry& x) {
     if (state.object.empty())
       last_removal_ = x.at;
   }
-  store_.log(x.at, encode_record(x));
-  runs_.extend(x.at);
+  log(x.at, encode_record(x));
+}
+
+void log_copy::log(position at, const std::string& record) {
+  store_.log(at, record);
+  runs_.extend(at);
   ++entries_;
+  bytes_ += record.size();
 }
 
 void log_copy::trim(position upto) {
@@ -124,6 +129,7 @@ log_message log_copy::place_in(const log_message& lead) {
   place.what = log_message::kind::place;
   place.round = round_ = lead.round;
   may_cut_ = true;
+  primary_runs_ = lead.runs;
   auto theirs_from = lead.at.value_or(position{});
   if (stage_ == stage::whole) {
     auto common = runs_.common(lead.runs);
@@ -149,7 +155,9 @@ log_message log_copy::place_in(const log_message& lead) {
 void log_copy::remove_log(position after, position upto) {
   runs_.visit(after, upto, [this](uint64_t reign, uint64_t first, uint64_t last) {
     store_.remove_log(reign, first, last);
-    entries_ -= std::min(entries_, last + 1 - first);
+    auto left = entries_ - std::min(entries_, last + 1 - first);
+    bytes_ = left == 0 ? 0 : bytes_ - bytes_ / entries_ * (entries_ - left);
+    entries_ = left;
   });
 }
 
@@ -183,6 +191,15 @@ bool log_copy::take_entries(const log_message& m) {
   return true;
 }
 
+/// Older releases send the rest of their log even if they have trimmed entries that this copy lacks.
+bool log_copy::has_gap(const log_message& states) const {
+  auto before = states.after;
+  for (const auto& x : states.records)
+    if (!primary_runs_.are_adjacent(std::exchange(before, x.at), x.at))
+      return true;
+  return false;
+}
+
 bool log_copy::take_states(const log_message& m) {
   auto first = std::exchange(may_cut_, false);
   if (m.round != round_)
@@ -191,11 +208,11 @@ bool log_copy::take_states(const log_message& m) {
     store_.clear();
     runs_ = m.runs;
     trimmed_ = last();
-    entries_ = 0;
+    entries_ = bytes_ = 0;
     stage_ = stage::filling;
     filled_to_.clear();
   } else if (m.range ? stage_ != stage::filling || m.range->after != filled_to_
-                     : stage_ == stage::empty || stage_ == stage::filling ||
+                     : stage_ == stage::empty || stage_ == stage::filling || has_gap(m) ||
                            !(m.after == last() || (first && runs_.contains(m.after)))) {
     return false;
   }
@@ -209,11 +226,8 @@ bool log_copy::take_states(const log_message& m) {
   } else {
     remove_log(m.after, last());
     runs_.cut(m.after);
-    for (const auto& x : m.records) {
-      store_.log(x.at, x.record);
-      runs_.extend(x.at);
-      ++entries_;
-    }
+    for (const auto& x : m.records)
+      log(x.at, x.record);
     stage_ = last() == until_ ? stage::whole : stage::behind;
   }
   last_removal_ = last();

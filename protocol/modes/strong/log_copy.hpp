@@ -33,6 +33,8 @@ public:
   position last_removal() const { return last_removal_; }
   uint64_t entries() const { return entries_; } ///< In the log.
   uint64_t entries_upto(position at) const;     ///< Of them.
+  /// An estimate of the size of the log. Entries that were there at the start of the process are not counted.
+  uint64_t bytes() const { return bytes_; }
   /// Visits the log after `after`, until `visit` returns false. @pre it is not trimmed there.
   void scan_log(position after, const std::function<bool(position at, std::string_view record)>& visit) const;
 
@@ -73,19 +75,22 @@ private:
     empty = 3,   ///< Nothing is known.
   };
   void put(const key_state& x);
+  void log(position at, const std::string& record);
+  bool has_gap(const log_message& states) const;
   void remove_log(position after, position upto);
   void save();
 
   log_store& store_;
   log_runs runs_;
   position trimmed_, last_removal_;
-  uint64_t entries_ = 0;
+  uint64_t entries_ = 0, bytes_ = 0;
   uint64_t next_due_ms_ = 0;
   stage stage_ = stage::empty;
   position until_;
   std::string filled_to_;
-  uint64_t round_ = 0;   // Of the last answer that said where this log is,
-  bool may_cut_ = false; // and nothing has come for it yet.
+  log_runs primary_runs_; // As the primary last described its log.
+  uint64_t round_ = 0;    // Of the last answer that said where this log is,
+  bool may_cut_ = false;  // and nothing has come for it yet.
 };
 
 } // namespace crema::protocol::strong

@@ -3,6 +3,7 @@
 #include "protocol/planted.hpp"
 
 #include <algorithm>
+#include <utility>
 
 namespace crema::protocol::strong {
 
@@ -19,11 +20,19 @@ bool is_read_without(const flat_map<node_id, log_leader::monotonic>& reading, lo
   });
 }
 
+/// Approximately the bytes that the entry adds to a catch-up.
+size_t catch_up_bytes(const log_entry& x) {
+  auto bytes = encode_record(x).size();
+  for (const auto& state : x.states)
+    bytes += state.key.size() + state.object.size();
+  return bytes;
+}
+
 } // namespace
 
 log_leader::log_leader(node_id self, const lease_view& leases, log_copy& copy, log_store& store, monotonic now,
-                       monotonic others_read)
-    : self_(self), leases_(leases), copy_(copy), store_(store), began_(now), found_(copy.last()),
+                       monotonic others_read, const log_limits& limits)
+    : self_(self), leases_(leases), copy_(copy), store_(store), limits_(limits), began_(now), found_(copy.last()),
       last_sent_(copy.last()), others_read_(others_read) {}
 
 void log_leader::on_ring(const partition_roles& roles, std::set<node_id> owners, monotonic now) {
@@ -133,6 +142,8 @@ void log_leader::send_entry(log_entry x, monotonic now, const send_fn& send) {
         f.asked = now;
       m.round = f.round;
       send(node, m);
+    } else if (f.what == follower::stage::copying) {
+      f.written_bytes += catch_up_bytes(m.entries.front());
     }
 }
 
@@ -147,9 +158,10 @@ void log_leader::on_message(node_id from, const log_message& m, monotonic now, c
     return x.what == follower::stage::unknown && m.round == x.round ? on_place(from, x, m, now, send) : void();
   if (m.what != kind::taken || m.round != x.round || !m.at || !copy_.runs().contains(*m.at))
     return;
+  x.heard = now;
   if (x.what == follower::stage::copying && x.asked) {
     x.has = *m.at;
-    return x.filling ? send_range(from, x, false, now, send) : send_states(from, x, {}, now, send);
+    return send_page(from, x, {}, now, send);
   }
   if (x.what != follower::stage::streaming)
     return;
@@ -159,6 +171,7 @@ void log_leader::on_message(node_id from, const log_message& m, monotonic now, c
 }
 
 void log_leader::on_place(node_id from, follower& x, const log_message& m, monotonic now, const send_fn& send) {
+  x.heard = now;
   if (!m.at || !copy_.runs().contains(*m.at)) {
     x.broken = roles_.in_sync.count(from) > 0; // It holds what may be the only copy: nothing here may replace it.
     if (x.broken) {
@@ -169,10 +182,17 @@ void log_leader::on_place(node_id from, follower& x, const log_message& m, monot
   }
   x.has = *m.at;
   x.filling = m.range.has_value();
-  if (!x.filling)
-    return send_states(from, x, m.keys, now, send);
-  x.filled_to = m.range->after;
-  send_range(from, x, false, now, send);
+  if (x.filling)
+    x.filled_to = m.range->after;
+  send_page(from, x, m.keys, now, send);
+}
+
+/// Continues a catch-up or a full copy, or restarts it if the log has been trimmed beyond what the owner has.
+void log_leader::send_page(node_id to, follower& x, const std::vector<std::string>& keys, monotonic now,
+                           const send_fn& send) {
+  if (x.has < copy_.trimmed())
+    return lead(to, x, now, send);
+  x.filling ? send_range(to, x, false, now, send) : send_states(to, x, keys, now, send);
 }
 
 /// The rest of the log, or a part of it. An owner that is in sync gets all at once: it may be the next primary, and
@@ -195,8 +215,10 @@ void log_leader::send_states(node_id to, follower& x, const std::vector<std::str
   for (const auto& key : keys)
     add(key);
   auto upto = x.has;
+  // A page carries more than was written since the last one, so that the owner gains on the writers.
+  auto bytes_max = std::min(limits_.page_bytes + 2 * std::exchange(x.written_bytes, 0), limits_.page_bytes_max);
   copy_.scan_log(x.has, [&](position at, std::string_view record) {
-    if (bytes > states_bytes_max && !x.counts)
+    if (bytes > bytes_max && !x.counts)
       return false;
     if (auto decoded = decode_log_record(record))
       for (const auto& key : decoded->keys)
@@ -230,7 +252,7 @@ void log_leader::send_range(node_id to, follower& x, bool first, monotonic now, 
   range.last = true;
   size_t bytes = 0;
   store_.scan(x.filled_to, [&](std::string_view key, std::string_view object) {
-    range.last = bytes <= states_bytes_max;
+    range.last = bytes <= limits_.page_bytes;
     if (!range.last)
       return false;
     m.states.push_back({std::string{key}, std::string{object}});
@@ -240,6 +262,7 @@ void log_leader::send_range(node_id to, follower& x, bool first, monotonic now, 
   });
   x.filled_to = range.to;
   x.filling = !range.last;
+  x.written_bytes = 0;
   x.what = follower::stage::copying;
   x.asked = now;
   send(to, m);
@@ -318,11 +341,14 @@ std::optional<partition_roles> log_leader::wish(node_id preferred, bool leaves, 
   return next;
 }
 
-position log_leader::had_by_all(bool shorten) const {
+position log_leader::needed_after(monotonic now) const {
+  auto catches_up = [&](const follower& x) {
+    return x.heard && now < *x.heard + limits_.catch_up_silence_max && copy_.bytes() <= limits_.catch_up_bytes_max;
+  };
   auto result = committed_;
-  for (auto node : shorten ? roles_.in_sync : owners_)
-    if (auto x = followers_.find(node); x != followers_.end())
-      result = std::min(result, x->second.has);
+  for (const auto& [node, x] : followers_)
+    if (x.counts || copy_.entries() <= limits_.entries_max || catches_up(x))
+      result = std::min(result, x.has);
   return result;
 }
 

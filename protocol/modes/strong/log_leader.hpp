@@ -7,6 +7,7 @@
 #pragma once
 
 #include "protocol/flat_map.hpp"
+#include "protocol/log_limits.hpp"
 #include "protocol/modes/strong/leases.hpp"
 #include "protocol/modes/strong/log_copy.hpp"
 #include "protocol/modes/strong/roles.hpp"
@@ -31,11 +32,10 @@ public:
   /// An in-sync owner that was let read does so for that long. Clocks may run 15 % apart, so the primary counts on
   /// more.
   static constexpr std::chrono::milliseconds reads_for{480}, reads_at_most{680};
-  static constexpr size_t states_bytes_max = size_t{128} << 10; ///< In one message to an owner that is not in sync.
 
   /// @param others_read until when others may read whom a primary on this node has let before.
   log_leader(node_id self, const lease_view& leases, log_copy& copy, log_store& store, monotonic now,
-             monotonic others_read = {});
+             monotonic others_read = {}, const log_limits& limits = {});
 
   /// Of a newer ring. What was asked of the one before is settled by it.
   void on_ring(const partition_roles& roles, std::set<node_id> owners, monotonic now);
@@ -71,8 +71,8 @@ public:
   /// The roles that the ring is to be asked for. @param preferred who should be the primary when all is well.
   /// @param leaves this node is about to stop.
   std::optional<partition_roles> wish(node_id preferred, bool leaves, monotonic now);
-  /// Entries up to this one are on the disks of all owners; of those that are in sync, if the log is to be short.
-  position had_by_all(bool shorten) const;
+  /// The last entry that no owner needs from the log, as far as log_limits allows the log to be kept for it.
+  position needed_after(monotonic now) const;
 
 private:
   static constexpr int unanswered_max = 3;
@@ -83,6 +83,8 @@ private:
     position has;                      // On its disk.
     std::optional<monotonic> asked;    // Since when it owes an answer.
     std::optional<monotonic> unlinked; // Since when.
+    std::optional<monotonic> heard;    // When it last told how far it is.
+    size_t written_bytes = 0;          // By clients, since it was sent its last page.
     uint64_t round = 0;
     int unanswered = 0;    // Each question makes the answer to the last one void: who is slow gets more time.
     std::string filled_to; // Of a whole copy.
@@ -92,6 +94,7 @@ private:
   };
   void lead(node_id to, follower& x, monotonic now, const send_fn& send);
   void on_place(node_id from, follower& x, const log_message& m, monotonic now, const send_fn& send);
+  void send_page(node_id to, follower& x, const std::vector<std::string>& keys, monotonic now, const send_fn& send);
   void send_states(node_id to, follower& x, const std::vector<std::string>& keys, monotonic now, const send_fn& send);
   void send_range(node_id to, follower& x, bool first, monotonic now, const send_fn& send);
   bool has_all(node_id node) const;
@@ -106,6 +109,7 @@ private:
   const lease_view& leases_;
   log_copy& copy_;
   log_store& store_;
+  log_limits limits_;
   monotonic began_;
   position found_; // The end of the log that it began with.
   partition_roles roles_;

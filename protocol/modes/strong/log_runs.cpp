@@ -11,6 +11,13 @@ bool log_runs::contains(position at) const {
   return run != runs_.end() && at.index >= 1 && at.index <= run->index;
 }
 
+bool log_runs::are_adjacent(position before, position next) const {
+  if (before.reign == next.reign)
+    return next.index == before.index + 1;
+  return before < next && next.index == 1 &&
+         std::none_of(runs_.begin(), runs_.end(), [&](position end) { return before < end && end < next; });
+}
+
 void log_runs::extend(position to) {
   if (!runs_.empty() && runs_.back().reign == to.reign)
     runs_.back().index = to.index;

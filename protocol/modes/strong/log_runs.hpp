@@ -28,6 +28,8 @@ class log_runs {
 public:
   position last() const { return runs_.empty() ? position{} : runs_.back(); }
   bool contains(position at) const;
+  /// True if `next` is the entry right after `before`, in this log or in a continuation of it.
+  bool are_adjacent(position before, position next) const;
   /// @pre last() < to
   void extend(position to);
   /// The entries after `last` are gone. @pre contains(last)

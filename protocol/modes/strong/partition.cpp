@@ -60,7 +60,7 @@ void partition::forget_clients() {
 }
 
 void partition::begin_to_lead(monotonic now) {
-  leader_ = std::make_unique<log_leader>(self_, leases_, copy_, store_, now, others_read_);
+  leader_ = std::make_unique<log_leader>(self_, leases_, copy_, store_, now, others_read_, limits_);
   forget_clients();
   wants_disk_ = true; // To know that all of it is.
   if (!planted(bug::replies_forgotten))
@@ -232,9 +232,9 @@ void partition::on_time(uint64_t now_ms, monotonic now, const send_fn& send) {
 void partition::trim(monotonic now) {
   known_.forget(now - replies_kept_);
   known_.leave_to_log(leader_->committed());
-  auto upto = leader_->had_by_all(copy_.entries() > log_entries_max);
+  auto upto = leader_->needed_after(now);
   upto = std::min(upto, known_.needed_after().value_or(upto));
-  if (copy_.entries_upto(upto) >= trim_entries_min)
+  if (copy_.entries_upto(upto) >= limits_.trim_entries_min)
     copy_.trim(upto);
 }
 

@@ -38,8 +38,6 @@ class partition final : stored_keys {
 public:
   using monotonic = lease_view::monotonic;
   using send_fn = log_leader::send_fn;
-  static constexpr uint64_t log_entries_max = 100'000; ///< For owners that are away.
-  static constexpr uint64_t trim_entries_min = 256;
   static constexpr size_t page_keys_max = 1000, page_bytes_max = size_t{1} << 20; ///< Others wait meanwhile.
   /// Expired keys: of one partition of many, and of a whole bucket.
   static constexpr size_t cleaned_at_once = 200, cleaned_of_bucket_at_once = 2000;
@@ -80,6 +78,8 @@ public:
   /// @param asked_for so long after it was first sent a request may still come: the patience of who asks, and the age
   /// of messages that are refused. Replies are kept for longer.
   void keep_replies(monotonic asked_for) { replies_kept_ = (asked_for + early_kept) * 5 / 4; }
+  /// @pre on_ring() has not been called yet.
+  void set_limits(const log_limits& limits) { limits_ = limits; }
 
   void on_ring(const partition_place& place, monotonic now);
   const partition_roles& roles() const { return roles_; }
@@ -201,6 +201,7 @@ private:
   const lease_view& leases_;
   log_store& store_;
   log_copy copy_;
+  log_limits limits_;
   bool loaded_; // It was here before this process.
   std::optional<uint64_t> reign_of_start_;
   monotonic others_read_{}; // Whom the process before this one has let.

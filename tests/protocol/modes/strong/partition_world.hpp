@@ -28,6 +28,12 @@ public:
       return assignment{{1, 1, node_id{a}, {owners.begin(), owners.end()}}, owners};
     };
     decided_ = {1, {owned_by(0, 1, 2), owned_by(1, 2, 3), owned_by(2, 0, 4)}};
+    if (sometimes(.5)) {
+      limits_.entries_max = random_() % 20;
+      limits_.trim_entries_min = 1 + random_() % 4;
+      limits_.catch_up_bytes_max = random_() % 4000;
+      limits_.page_bytes = random_() % 400;
+    }
     for (uint32_t i = 0; i < nodes; ++i) {
       nodes_.push_back(std::make_unique<node>(node_id{i}, std::vector<double>{.9, 1, 1.1}[random_() % 3]));
       nodes_.back()->known = decided_.second;
@@ -151,6 +157,7 @@ private:
       n.replicas.push_back(
           std::make_unique<partition>(n.id, *n.leases, n.stores[p], n.stores[p].saved(), fresh, n.stores[p].logged()));
       n.replicas.back()->keep_replies(patience + late);
+      n.replicas.back()->set_limits(limits_);
       take_roles(n, p);
     }
   }
@@ -478,6 +485,7 @@ private:
   }
 
   std::mt19937 random_;
+  log_limits limits_;
   monotonic now_{std::chrono::seconds{100}};
   bool calm_ = false, damaged_ = false;
   std::optional<node_id> clients_at_; // Most of them.

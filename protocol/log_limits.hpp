@@ -1,0 +1,22 @@
+// How much log a primary keeps for owners that are not in sync, and in which portions it sends it. The simulator and
+// tests choose small values.
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+
+namespace crema::protocol {
+
+struct log_limits {
+  uint64_t entries_max = 100'000;  ///< Beyond this the log is not kept for an owner that is away.
+  uint64_t trim_entries_min = 256; ///< Fewer entries are not worth a trim.
+  /// A longer log is still kept for an owner that is catching up, until the log has this size or the owner has been
+  /// silent for this time. The owner then starts again with a full copy.
+  uint64_t catch_up_bytes_max = uint64_t{1} << 30;
+  std::chrono::seconds catch_up_silence_max{60};
+  /// The size of a message to an owner that is not in sync. Under heavy writes it grows, up to the second value.
+  size_t page_bytes = size_t{128} << 10, page_bytes_max = size_t{32} << 20;
+};
+
+} // namespace crema::protocol

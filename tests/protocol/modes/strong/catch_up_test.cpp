@@ -1,0 +1,98 @@
+// An owner catches up or takes a full copy while clients write, and the log of the primary reaches its limits.
+#include "tests/protocol/modes/strong/three_replicas.hpp"
+
+#include <gtest/gtest.h>
+
+namespace crema::protocol::strong::catch_up_test {
+namespace {
+
+using kind = log_message::kind;
+
+/// c has no copy, and gets one page per step. A step is a second with ten writes, so 30 steps outlast kept replies.
+class StrongCatchUp : public testing::Test, protected three_replicas {
+protected:
+  StrongCatchUp() : three_replicas({c}) {}
+
+  void begin(uint64_t catch_up_bytes_max) {
+    log_limits limits;
+    limits.entries_max = 20;
+    limits.trim_entries_min = 1;
+    limits.catch_up_bytes_max = catch_up_bytes_max;
+    limits.page_bytes = 1;
+    (*this)[a].set_limits(limits);
+    down = {c};
+    name(a, {a, b});
+    for (int i = 0; i < 60; ++i)
+      ASSERT_EQ(ask({"SET", "key" + std::to_string(i), "old"}), "OK");
+    down.clear();
+    holds_back = [](const message& x) { return x.to == c; };
+    loses = [this](const message& x) {
+      copies_begun += x.what.what == kind::states && x.what.range && x.what.at ? 1 : 0;
+      return false;
+    };
+  }
+  /// @returns whether c has been taken in within so many steps.
+  bool copy(int steps, bool with_writes) {
+    for (int step = 0; step < steps && wanted_in_sync().count(c) == 0; ++step) {
+      if (step == 10) // Its page has been copied by now.
+        ask({"SET", "key0", "new"});
+      for (int i = 0; with_writes && i < 10; ++i)
+        ask({"INCR", "counter"});
+      pass(std::chrono::seconds{1});
+      release();
+    }
+    return wanted_in_sync().count(c) > 0;
+  }
+
+  int copies_begun = 0;
+};
+
+TEST_F(StrongCatchUp, ACopyEndsUnderSteadyWritesBecauseTheLogIsKeptForIt) {
+  begin(UINT64_MAX);
+  ASSERT_TRUE(copy(300, true));
+  EXPECT_EQ(copies_begun, 1);
+  EXPECT_EQ(keys_of(c), keys_of(a));
+}
+
+TEST_F(StrongCatchUp, ACopyStartsAgainIfTheLogHasOutgrownItsLimit) {
+  begin(100);
+  EXPECT_FALSE(copy(100, true));
+  EXPECT_GT(copies_begun, 1);
+  EXPECT_LT((*this)[a].copy().entries(), 300U);
+  ASSERT_TRUE(copy(300, false));
+  EXPECT_EQ(keys_of(c), keys_of(a));
+}
+
+TEST_F(StrongCatchUp, TheLogIsNotKeptForAnOwnerThatHasFallenSilent) {
+  begin(UINT64_MAX);
+  EXPECT_FALSE(copy(5, true));
+  down = {c};
+  EXPECT_FALSE(copy(100, true));
+  EXPECT_LT((*this)[a].copy().entries(), 300U);
+}
+
+/// Offers an empty backup these entries of a log that has three entries of reign 1 and two of reign 4.
+bool takes(const std::vector<position>& entries) {
+  memory_log_store store;
+  log_copy copy{store, {}, true, {}};
+  log_message lead, states;
+  lead.runs.extend({1, 3});
+  lead.runs.extend({4, 2});
+  copy.place_in(lead);
+  for (auto at : entries)
+    states.records.push_back({at, ""});
+  states.until = entries.back();
+  return copy.take_states(states);
+}
+
+TEST(StrongBackup, RefusesALogWithAGap) {
+  EXPECT_TRUE(takes({{1, 1}, {1, 2}, {1, 3}, {4, 1}, {4, 2}, {4, 3}}));
+  EXPECT_FALSE(takes({{1, 2}, {1, 3}}));
+  EXPECT_FALSE(takes({{1, 1}, {1, 3}}));
+  EXPECT_FALSE(takes({{1, 1}, {1, 2}, {4, 1}}));
+  EXPECT_FALSE(takes({{1, 1}, {1, 2}, {1, 3}, {4, 2}}));
+  EXPECT_FALSE(takes({{4, 1}, {4, 2}}));
+}
+
+} // namespace
+} // namespace crema::protocol::strong::catch_up_test
