@@ -12,8 +12,10 @@ namespace crema {
 namespace {
 
 /// Of each strong bucket what is not as it should be, as this node sees it.
-/// @param without_quorum partitions of all of them.
-nlohmann::json strong_json(const node_state& st, uint64_t& without_quorum) {
+/// @param counters get the numbers of such partitions in all of them.
+nlohmann::json strong_json(const node_state& st, std::map<std::string, uint64_t>& counters) {
+  auto& without_quorum = counters["strong_partitions_without_quorum"];
+  auto& read_only = counters["strong_partitions_read_only"];
   auto is_up = [&st](node_id id) {
     auto found = st.peers.find(id);
     return id == st.env->self || (found != st.peers.end() && found->second.up);
@@ -24,15 +26,16 @@ nlohmann::json strong_json(const node_state& st, uint64_t& without_quorum) {
       continue;
     auto found = protocol::condition_of(*st.ring, b, is_up);
     without_quorum += found.without_quorum.size();
+    read_only += found.read_only.size();
     std::string lagging;
     for (const auto& [node, count] : found.lagging)
       lagging += fmt::format("{}{}: {}", lagging.empty() ? "" : ", ", st.env->name_of(node), count);
-    auto lost = protocol::lost_last_copy(*st.ring, b.id);
     list.push_back({{"bucket", b.name},
                     {"partitions", protocol::strong_vnodes(*st.ring, b).size()},
                     {"without_quorum", protocol::ranges(found.without_quorum)},
                     {"not_in_sync", lagging},
-                    {"waits_for", lost ? protocol::cure_of_lost_copy(st.env->name_of(*lost)) : ""}});
+                    {"read_only", protocol::ranges(found.read_only)},
+                    {"waits_for", protocol::cure_of(*st.ring, b, found)}});
   }
   return list;
 }
@@ -158,10 +161,8 @@ void on_status(node_self self, const status_query& query) {
   auto& st = self->state;
   auto all = std::make_shared<gathering>();
   all->status = status_json(self);
-  uint64_t without_quorum = 0;
-  if (auto strong = strong_json(st, without_quorum); !strong.empty())
+  if (auto strong = strong_json(st, all->sums); !strong.empty())
     all->status["strong"] = std::move(strong);
-  all->sums["strong_partitions_without_quorum"] = without_quorum;
   all->answer = query.answer;
   auto children = st.coordinators;
   children.insert(children.end(), st.replicas.begin(), st.replicas.end());

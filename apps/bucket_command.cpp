@@ -139,7 +139,7 @@ void add_bucket_command(const add_ctl_command& add, const std::shared_ptr<ctl_op
   command->add_flag("--yes", options->yes, "drop: do not ask");
   command->footer(
       "Fields, as in the configuration file: n, r, w, sloppy, durability, read_repair; of a new one also db, conflict\n"
-      "and mode (eventual, causal or strong); of a strong one: n, durability, transactions.\n"
+      "and mode (eventual, causal or strong); of a strong one: n, min_in_sync, durability, transactions.\n"
       "What is left out stays as it is; of a new one: n=3 (or as many as there are nodes), r and w a majority of n\n"
       "(1 in a causal bucket), the lowest free db. r and w follow n if they were as usual for it. Another n adds or\n"
       "removes copies, as a job (crema ctl jobs); the bucket is used meanwhile.\n"

@@ -33,6 +33,7 @@ protocol::bucket_settings read_bucket_settings(object_reader& reader) {
   x.n = copies_in(reader, "n");
   x.r = copies_in(reader, "r");
   x.w = copies_in(reader, "w");
+  x.min_in_sync = copies_in(reader, "min_in_sync");
   bool sloppy = true;
   reader.boolean("sloppy", sloppy);
   if (reader.has("sloppy"))
@@ -48,6 +49,8 @@ protocol::bucket_settings read_bucket_settings(object_reader& reader) {
 nlohmann::json settings_of(const protocol::bucket& bucket) {
   nlohmann::json settings{{"n", bucket.n},
                           {"durability", bucket.durability == durability::fsync ? "fsync" : "interval"}};
+  if (bucket.min_in_sync != 0)
+    settings["min_in_sync"] = bucket.min_in_sync;
   if (!bucket.has_primaries())
     settings.update(
         {{"r", bucket.r},
@@ -67,12 +70,13 @@ void read_bucket_kind(object_reader& reader, bucket_mode& mode, conflict_rule& c
   reader.choice("mode", mode, words);
   reader.choice("conflict", conflict, {{"lww", conflict_rule::lww}, {"siblings", conflict_rule::siblings}});
   reader.choice("transactions", in_one_partition, {{"slot", false}, {"bucket", true}});
-  if (!protocol::has_primaries(mode) && reader.has("transactions"))
-    reader.report("transactions", "a bucket without primaries has none", "only with \"mode\": \"strong\"");
+  for (const auto* name : {"transactions", "min_in_sync"})
+    if (!protocol::has_primaries(mode) && reader.any(name) != nullptr)
+      reader.report(name, "a bucket without primaries has none", "only with \"mode\": \"strong\"");
   for (const auto* name : {"conflict", "r", "w", "sloppy", "read_repair"})
     if (protocol::has_primaries(mode) && reader.any(name) != nullptr)
       reader.report(name, "has no meaning in a strong bucket: every owner that is in sync takes part",
-                    "n, durability and transactions");
+                    "n, min_in_sync, durability and transactions");
   if (const auto* sloppy = reader.any("sloppy"); sloppy != nullptr && *sloppy == true && protocol::has_sessions(mode))
     reader.report("sloppy", "has no meaning in a causal bucket: one owner is enough there", "false");
 }

@@ -13,7 +13,8 @@ namespace crema::config {
 std::string check_bucket_name(const std::string& name);
 inline const char* const bucket_name_allowed = "1 to 64 letters, digits, '.', '_' or '-', not only digits";
 
-/// n, r, w, sloppy, durability and read_repair, as far as they are there. A value that is wrong is 0 or absent.
+/// n, r, w, min_in_sync, sloppy, durability and read_repair, as far as they are there. A value that is wrong is 0 or
+/// absent.
 protocol::bucket_settings read_bucket_settings(object_reader& reader);
 /// The reverse.
 nlohmann::json settings_of(const protocol::bucket& bucket);

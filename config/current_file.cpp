@@ -167,6 +167,9 @@ ordered_json configured_bucket(const json& told) {
   const auto& numbers = next != told.end() ? *next : told;
   if (text_in(told, "mode") == std::string{"strong"}) {
     bucket["n"] = number_in(numbers, "n");
+    if (auto least = number_in(told, "min_in_sync");
+        least != 0 && least != protocol::usual_min_in_sync(number_in(numbers, "n")))
+      bucket["min_in_sync"] = least;
     for (const auto* field : {"transactions", "durability"})
       bucket[field] = text_in(told, field);
     return bucket;

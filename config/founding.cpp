@@ -73,6 +73,7 @@ public:
     created_with("transactions", quoted(transactions_of(bucket)), quoted(transactions_of(*known)));
     created_with("db", std::to_string(bucket.db), std::to_string(known->db));
     auto here = settings_of(bucket), there = settings_of(*known), unsaid = settings_of(by_default());
+    there["min_in_sync"] = known->min_in_sync_of(known->n);
     for (const auto& [field, value] : here.items())
       if (value != there[field] && value != unsaid[field])
         add(std::string{path}.append(".").append(field),

@@ -67,6 +67,10 @@ bucket_config parse_bucket(const json& value, size_t index, size_t nodes, std::v
   read_bucket_kind(reader, bucket.mode, bucket.conflict, bucket.in_one_partition);
   auto settings = read_bucket_settings(reader);
   resolve_quorum({settings.n, settings.r, settings.w}, nodes, path, bucket, problems);
+  if (nodes > 1 && bucket.n != 0 && settings.min_in_sync > bucket.n) // A file for one node may have been one for more.
+    reader.report("min_in_sync", std::to_string(*settings.min_in_sync) + " is more than n, " + std::to_string(bucket.n),
+                  "1 to " + std::to_string(bucket.n));
+  bucket.set_min_in_sync(std::min(settings.min_in_sync.value_or(0), bucket.n));
   bucket.sloppy = settings.sloppy.value_or(!bucket.has_sessions());
   bucket.durability = settings.durability.value_or(bucket.has_primaries() ? durability::fsync : bucket.durability);
   bucket.read_repair = settings.read_repair.value_or(bucket.read_repair);

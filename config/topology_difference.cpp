@@ -133,9 +133,12 @@ private:
       }
       auto before = fields_now(now);
       json settings{{"name", b.name}};
-      auto other_numbers = before["n"] != all["n"] || before["r"] != all["r"] || before["w"] != all["w"];
+      if (b.has_primaries() && now.contains("min_in_sync")) // Older releases do not have the setting.
+        all["min_in_sync"] = b.min_in_sync_of(b.n);
+      auto differs = [&](const char* field) { return all.contains(field) && before[field] != all[field]; };
+      auto other_numbers = differs("n") || differs("r") || differs("w");
       for (const auto& [field, value] : all.items())
-        if (before[field] != value || (other_numbers && (field == "n" || field == "r" || field == "w")))
+        if (before[field] != value || (other_numbers && value.is_number()))
           settings[field] = value;
       if (settings.size() > 1)
         result_.changes.push_back({{"set-bucket", std::move(settings)}});
@@ -147,9 +150,13 @@ private:
   static json fields_now(const json& b) {
     auto next = b.find("next");
     const auto& numbers = next != b.end() && next->is_object() ? *next : b;
-    return {{"n", number_in(numbers, "n")},           {"r", number_in(numbers, "r")},
-            {"w", number_in(numbers, "w")},           {"sloppy", text_in(b, "quorum") == "sloppy"},
-            {"durability", text_in(b, "durability")}, {"read_repair", text_in(b, "read_repair")}};
+    return {{"n", number_in(numbers, "n")},
+            {"r", number_in(numbers, "r")},
+            {"w", number_in(numbers, "w")},
+            {"sloppy", text_in(b, "quorum") == "sloppy"},
+            {"durability", text_in(b, "durability")},
+            {"read_repair", text_in(b, "read_repair")},
+            {"min_in_sync", number_in(b, "min_in_sync")}};
   }
 
   const cluster_config& wanted_;

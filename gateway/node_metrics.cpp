@@ -23,6 +23,7 @@ bool is_gauge(std::string_view name) {
                                          "repairs_waiting",
                                          "strong_owners_lagging",
                                          "strong_partitions",
+                                         "strong_partitions_read_only",
                                          "strong_partitions_without_quorum",
                                          "strong_primaries",
                                          "sync_bytes_per_s_max",

@@ -19,8 +19,9 @@ namespace crema {
 ///   18  replica_op::by_clock
 ///   19  replica_answer::fresh in answers to writes
 ///   20  lane_note
+///   21  rings with min_in_sync; a backup refuses a log with a gap
 constexpr uint16_t message_version_oldest = 12;
-constexpr uint16_t message_version_newest = 20;
+constexpr uint16_t message_version_newest = 21;
 /// A node that speaks an older one cannot be in a cluster with other than eventual buckets.
 constexpr uint16_t first_with_modes = 15;
 /// Who speaks an older one cannot read what EXPIRE writes in an eventual bucket.
@@ -29,6 +30,7 @@ constexpr uint16_t first_with_pauses = 17, first_with_pieces = 17;
 constexpr uint16_t first_with_vouchers = 18;
 constexpr uint16_t first_with_fresh_writes = 19;
 constexpr uint16_t first_with_lane_links = 20;
+constexpr uint16_t first_with_min_in_sync = 21;
 
 struct spoken_versions {
   uint16_t oldest = message_version_oldest;

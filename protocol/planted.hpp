@@ -92,6 +92,7 @@ enum class bug : uint8_t {
   horizon_hasty,
   clocks_not_compared,
   tail_not_awaited,
+  min_in_sync_ignored,
   count,
 };
 
@@ -177,6 +178,7 @@ constexpr std::array<std::string_view, static_cast<size_t>(bug::count)> bug_name
     "horizon-hasty",
     "clocks-not-compared",
     "tail-not-awaited",
+    "min-in-sync-ignored",
 };
 
 #ifdef CREMA_PLANTED_BUGS

@@ -73,16 +73,25 @@ std::string fill_in(const ring_manager_state& st, std::vector<protocol::topology
 } // namespace
 
 std::string too_old_for(const ring_manager_state& st, const protocol::ring& after) {
-  std::string names;
-  for (const auto& [node, peer] : st.peers)
-    if (peer.version < first_with_modes)
-      names += (names.empty() ? "" : ", ") + st.env->name_of(node);
-  auto newer = std::find_if(after.buckets.begin(), after.buckets.end(),
-                            [](const auto& b) { return !protocol::is_oldest(b.mode); });
-  if (names.empty() || (newer == after.buckets.end() && after.users.empty()))
-    return "";
-  auto what = after.users.empty() ? protocol::word_of(newer->mode) + std::string(" buckets") : "users";
-  return names + " runs an older program, which does not know " + what + " (allowed: after it has been upgraded)";
+  std::vector<std::pair<uint16_t, std::string>> features; // Each with the first version that knows it.
+  if (!after.users.empty())
+    features.emplace_back(first_with_modes, "users");
+  for (const auto& b : after.buckets) {
+    if (!protocol::is_oldest(b.mode))
+      features.emplace_back(first_with_modes, fmt::format("{} buckets", protocol::word_of(b.mode)));
+    if (b.min_in_sync != 0)
+      features.emplace_back(first_with_min_in_sync, "min_in_sync");
+  }
+  for (const auto& [version, feature] : features) {
+    std::string names;
+    for (const auto& [node, peer] : st.peers)
+      if (peer.version < version)
+        names += (names.empty() ? "" : ", ") + st.env->name_of(node);
+    if (!names.empty())
+      return fmt::format("{} runs an older program, which does not know {} (allowed: after it has been upgraded)",
+                         names, feature);
+  }
+  return "";
 }
 
 namespace {

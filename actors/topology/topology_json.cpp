@@ -80,8 +80,10 @@ nlohmann::json to_json(const protocol::bucket& b, bool joint) {
       {"quorum", b.sloppy ? "sloppy" : "strict"},
       {"durability", b.durability == durability::fsync ? "fsync" : "interval"},
       {"read_repair", b.read_repair == protocol::read_repair::foreground ? "foreground" : "background"}};
-  if (b.has_primaries())
+  if (b.has_primaries()) {
     result["transactions"] = config::transactions_of(b);
+    result["min_in_sync"] = b.min_in_sync_of(joint ? b.beside().n : b.n);
+  }
   if (b.other && joint)
     result["next"] = {{"n", b.other->n}, {"r", b.other->r}, {"w", b.other->w}};
   return result;

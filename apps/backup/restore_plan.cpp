@@ -30,6 +30,8 @@ std::string fit_copies(json& settings, uint64_t nodes_before, uint64_t nodes) {
     return "";
   auto mode = protocol::mode_named(text_in(settings, "mode")).value_or(protocol::bucket_mode{});
   settings["n"] = fits;
+  if (number_in(settings, "min_in_sync") > fits)
+    settings["min_in_sync"] = fits;
   for (const auto* field : {"r", "w"})
     if (settings.contains(field)) {
       auto usual = number_in(settings, field) == protocol::usual_quorum(mode, static_cast<uint32_t>(n));

@@ -31,6 +31,16 @@ groups:
             `crema ctl status` shows as down.
           docs: docs/strong.md#what-you-see
 
+      - alert: CremaStrongPartitionsReadOnly
+        expr: max without (instance) (crema_node_strong_partitions_read_only) > 0
+        for: 2m
+        labels: {severity: page}
+        annotations:
+          summary: >-
+            {{ $value }} strong partitions have fewer owners in sync than min_in_sync, so that writes to their keys fail:
+            `crema ctl status` shows what they wait for.
+          docs: docs/strong.md#too-few-owners-in-sync
+
       - alert: CremaDiskAlmostFull
         expr: crema_node_disk_free_bytes < 2e9
         for: 2m

@@ -24,6 +24,8 @@ constexpr bool has_sessions(bucket_mode mode) { return mode == bucket_mode::caus
 constexpr bool is_oldest(bucket_mode mode) { return mode == bucket_mode::eventual; }
 /// How many owners answer a read or a write, unless the bucket says otherwise.
 constexpr uint32_t usual_quorum(bucket_mode mode, uint32_t n) { return has_sessions(mode) ? 1 : n / 2 + 1; }
+/// How many owners must be in sync for a primary to take writes, unless the bucket says otherwise.
+constexpr uint32_t usual_min_in_sync(size_t owners) { return owners >= 3 ? 2 : 1; }
 
 /// As in the configuration file.
 const char* word_of(bucket_mode mode);
@@ -55,7 +57,12 @@ struct bucket {
   uint64_t created = 1; ///< The epoch that created it.
   /// Strong: transactions may be about any of its keys. Else about those of one slot.
   bool in_one_partition = false;
+  /// Strong: writes are refused while fewer owners are in sync. 0: usual_min_in_sync.
+  uint32_t min_in_sync = 0;
 
+  uint32_t min_in_sync_of(size_t owners) const { return min_in_sync != 0 ? min_in_sync : usual_min_in_sync(owners); }
+  /// The usual value is not stored: it then follows n, and older releases can read the ring.
+  void set_min_in_sync(uint32_t x) { min_in_sync = x == usual_min_in_sync(n) ? 0 : x; }
   bool has_primaries() const { return protocol::has_primaries(mode); }
   bool has_sessions() const { return protocol::has_sessions(mode); }
   partition_id partition_of(std::string_view key, uint32_t partitions) const {
@@ -76,9 +83,9 @@ struct bucket {
 
   friend bool operator==(const bucket& a, const bucket& b) {
     return std::tie(a.name, a.id, a.db, a.mode, a.n, a.r, a.w, a.conflict, a.sloppy, a.durability, a.read_repair,
-                    a.other, a.created, a.in_one_partition) ==
+                    a.other, a.created, a.in_one_partition, a.min_in_sync) ==
            std::tie(b.name, b.id, b.db, b.mode, b.n, b.r, b.w, b.conflict, b.sloppy, b.durability, b.read_repair,
-                    b.other, b.created, b.in_one_partition);
+                    b.other, b.created, b.in_one_partition, b.min_in_sync);
   }
   friend bool operator!=(const bucket& a, const bucket& b) { return !(a == b); }
 };

@@ -9,10 +9,21 @@ namespace crema::protocol {
 
 namespace {
 
-constexpr uint8_t format_first = 1; // Members without addresses, one table.
-constexpr uint8_t format = 3;       // 2, without buckets, was never released.
-constexpr uint8_t format_roles = 4; // With strong buckets. Message version 15.
-constexpr uint8_t format_users = 5; // With users, and all that 4 has.
+constexpr uint8_t format_first = 1;       // Members without addresses, one table.
+constexpr uint8_t format = 3;             // 2, without buckets, was never released.
+constexpr uint8_t format_roles = 4;       // With strong buckets. Message version 15.
+constexpr uint8_t format_users = 5;       // With users, and all that 4 has.
+constexpr uint8_t format_min_in_sync = 6; // With that setting of buckets, and all that 5 has. Message version 21.
+
+/// The oldest format that can hold the ring, so that older releases read it for as long as possible.
+uint8_t format_of(const ring& x) {
+  auto any_bucket = [&x](auto has) { return std::any_of(x.buckets.begin(), x.buckets.end(), has); };
+  if (any_bucket([](const bucket& b) { return b.min_in_sync != 0; }))
+    return format_min_in_sync;
+  if (!x.users.empty())
+    return format_users;
+  return !x.roles.empty() || any_bucket([](const bucket& b) { return !is_oldest(b.mode); }) ? format_roles : format;
+}
 
 void write_table(byte_writer& out, const ring_table& table) {
   out.varint(table.size());
@@ -55,7 +66,7 @@ void write_quorums(byte_writer& out, const quorums& x) {
   out.varint(x.w);
 }
 
-void write_buckets(byte_writer& out, const std::vector<bucket>& buckets, bool with_roles) {
+void write_buckets(byte_writer& out, const std::vector<bucket>& buckets, uint8_t its_format) {
   out.varint(buckets.size());
   for (const auto& b : buckets) {
     out.be16(b.id);
@@ -71,8 +82,10 @@ void write_buckets(byte_writer& out, const std::vector<bucket>& buckets, bool wi
     if (b.other)
       write_quorums(out, *b.other);
     out.varint(b.created);
-    if (with_roles)
+    if (its_format >= format_roles)
       out.u8(b.in_one_partition ? 1 : 0);
+    if (its_format >= format_min_in_sync)
+      out.u8(static_cast<uint8_t>(b.min_in_sync));
   }
 }
 
@@ -220,6 +233,7 @@ bool read_buckets(byte_reader& in, uint8_t its_format, std::vector<bucket>& buck
       return false;
     b.created = in.varint();
     b.in_one_partition = its_format >= format_roles && in.u8() != 0;
+    b.min_in_sync = its_format >= format_min_in_sync ? in.u8() : 0;
     if (!buckets.empty() && buckets.back().id >= b.id)
       return false;
     buckets.push_back(std::move(b));
@@ -271,9 +285,8 @@ bool read_rest(byte_reader& in, uint8_t its_format, ring& x) {
 std::string encode_ring(const ring& x) {
   std::string bytes;
   byte_writer out{bytes};
-  auto with_roles = !x.roles.empty() || !x.users.empty() ||
-                    std::any_of(x.buckets.begin(), x.buckets.end(), [](const bucket& b) { return !is_oldest(b.mode); });
-  out.u8(!x.users.empty() ? format_users : with_roles ? format_roles : format);
+  auto its_format = format_of(x);
+  out.u8(its_format);
   out.varint(x.epoch);
   write_members(out, x.members);
   write_table(out, x.owners);
@@ -290,11 +303,11 @@ std::string encode_ring(const ring& x) {
     out.u64(m.directory);
   }
   write_groups(out, x.groups);
-  write_buckets(out, x.buckets, with_roles);
+  write_buckets(out, x.buckets, its_format);
   out.be16(x.next_bucket);
-  if (with_roles)
+  if (its_format >= format_roles)
     write_roles(out, x.roles);
-  if (!x.users.empty())
+  if (its_format >= format_users)
     out.varint(x.users.size());
   for (const auto& [name, rights] : x.users) {
     out.bytes(name);
@@ -317,7 +330,7 @@ std::optional<ring> decode_ring(std::string_view bytes) {
   byte_reader in{bytes};
   ring x;
   auto its_format = in.u8();
-  if (its_format != format_first && (its_format < format || its_format > format_users))
+  if (its_format != format_first && (its_format < format || its_format > format_min_in_sync))
     return {};
   x.epoch = in.varint();
   if (!read_members(in, its_format, x.members) || x.members.empty())

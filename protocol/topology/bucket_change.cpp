@@ -14,6 +14,7 @@ std::string to_words(const bucket_settings& x) {
   number("n", x.n);
   number("r", x.r);
   number("w", x.w);
+  number("min_in_sync", x.min_in_sync);
   if (x.sloppy)
     add(*x.sloppy ? "sloppy" : "strict");
   if (x.durability)

@@ -14,6 +14,7 @@ struct bucket_settings {
   std::optional<bool> sloppy;
   std::optional<crema::durability> durability;
   std::optional<protocol::read_repair> read_repair;
+  std::optional<uint32_t> min_in_sync{};
 };
 
 /// Defaults: n = 3, or as many as there are nodes; r and w a majority of n, or 1 in a causal bucket; the lowest free

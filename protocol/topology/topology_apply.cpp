@@ -215,12 +215,16 @@ private:
     b.sloppy = to.sloppy.value_or(b.sloppy);
     b.durability = to.durability.value_or(b.durability);
     b.read_repair = to.read_repair.value_or(b.read_repair);
+    b.set_min_in_sync(to.min_in_sync.value_or(b.min_in_sync));
+    if (to.min_in_sync && !b.has_primaries())
+      return what + "min_in_sync has no meaning in a bucket without primaries (allowed: only in a strong bucket)";
     if (b.sloppy && b.has_sessions())
       return what + "sloppy has no meaning in a causal bucket: one owner is enough there (allowed: false)";
     if (b.n < 1 || b.n > copies_max)
       return what + "n = " + std::to_string(b.n) + " is out of range (allowed: 1 to " + std::to_string(copies_max) +
              ")";
-    for (auto [name, value] : {std::pair{"r", b.r}, std::pair{"w", b.w}})
+    for (auto [name, value] :
+         {std::pair{"r", b.r}, std::pair{"w", b.w}, std::pair{"min_in_sync", b.min_in_sync_of(b.n)}})
       if (value < 1 || value > b.n)
         return what + name + " = " + std::to_string(value) + " does not fit n = " + std::to_string(b.n) +
                " (allowed: 1 to " + std::to_string(b.n) + ")";

@@ -49,6 +49,12 @@ std::vector<node_id> owners_to_be(const ring& ring, vnode_id vnode) {
   return {row.begin(), row.begin() + static_cast<std::ptrdiff_t>(std::min<size_t>(n, row.size()))};
 }
 
+size_t min_in_sync(const ring& ring, vnode_id vnode) {
+  const auto& bucket = *ring.find_bucket(vnode.bucket);
+  auto owners = std::min(ring.owners_of(vnode.partition, bucket.n).size(), owners_to_be(ring, vnode).size());
+  return std::min<size_t>(bucket.min_in_sync_of(owners), owners);
+}
+
 std::optional<ring> deal_roles(const ring& now) {
   roles_by_vnode roles;
   auto dealt = false;
@@ -162,11 +168,32 @@ strong_condition condition_of(const ring& now, const bucket& bucket, const std::
     if (x == now.roles.end() || x->second.unsure() ||
         !std::all_of(x->second.in_sync.begin(), x->second.in_sync.end(), is_up))
       found.without_quorum.push_back(vnode.partition);
+    if (x == now.roles.end())
+      continue;
+    const auto& in_sync = x->second.in_sync;
+    auto read_only = in_sync.size() < min_in_sync(now, vnode);
+    if (read_only)
+      found.read_only.push_back(vnode.partition);
+    auto all_down = std::none_of(in_sync.begin(), in_sync.end(), is_up);
+    for (auto node : now.holders_of(vnode.partition, bucket))
+      if (!is_up(node) && !is_gone(now, node) && (all_down ? in_sync.count(node) > 0 : read_only || x->second.unsure()))
+        found.awaited.insert(node);
     for (auto node : owners_to_be(now, vnode))
-      if (x != now.roles.end() && x->second.in_sync.count(node) == 0)
+      if (in_sync.count(node) == 0)
         ++found.lagging[node];
   }
   return found;
+}
+
+std::string cure_of(const ring& now, const bucket& bucket, const strong_condition& condition) {
+  if (auto node = lost_last_copy(now, bucket.id))
+    return cure_of_lost_copy(now.find(*node)->name);
+  std::string names;
+  for (auto node : condition.awaited)
+    names += (names.empty() ? "" : ", ") + now.find(node)->name;
+  if (!names.empty())
+    return names + ": start, or if gone for good, `crema ctl plan remove NODE`";
+  return condition.read_only.empty() ? "" : "owners to catch up";
 }
 
 std::optional<node_id> lost_last_copy(const ring& now, bucket_id bucket) {

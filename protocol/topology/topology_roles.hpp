@@ -18,6 +18,8 @@ using roles_by_vnode = std::map<vnode_id, strong::partition_roles>;
 std::vector<vnode_id> strong_vnodes(const ring& ring, const bucket& bucket);
 /// Who is to have the partition, by the newest plan; the first should be its primary.
 std::vector<node_id> owners_to_be(const ring& ring, vnode_id vnode);
+/// How many owners must be in sync for the partition to take writes. Owners that a change is still to add do not count.
+size_t min_in_sync(const ring& ring, vnode_id vnode);
 
 /// The next epoch if partitions lack roles: of new buckets; and where everybody in sync was said to be gone for good.
 std::optional<ring> deal_roles(const ring& now);
@@ -42,8 +44,12 @@ bool same_topology(const ring& a, const ring& b);
 struct strong_condition {
   std::vector<uint32_t> without_quorum; ///< Whose primary cannot be reached, or not all in sync, or is unsure.
   std::map<node_id, uint32_t> lagging;  ///< Owners that are not in sync: of how many partitions.
+  std::vector<uint32_t> read_only;      ///< Fewer owners are in sync than min_in_sync.
+  std::set<node_id> awaited;            ///< Members that are down, and without which a partition cannot go on.
 };
 strong_condition condition_of(const ring& now, const bucket& bucket, const std::function<bool(node_id)>& is_up);
+/// What the bucket waits for in order to serve all requests again, and what an operator can do. Empty: nothing.
+std::string cure_of(const ring& now, const bucket& bucket, const strong_condition& condition);
 /// Whose disk was lost when it alone was in sync with a partition of this bucket: it waits for an operator.
 std::optional<node_id> lost_last_copy(const ring& now, bucket_id bucket);
 /// What that operator may do. @param name of the node.

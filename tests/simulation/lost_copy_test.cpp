@@ -8,6 +8,7 @@ using std::chrono::seconds;
 
 world::options five_nodes() {
   auto o = strong_world::with_one_partition();
+  o.cluster.buckets.front().min_in_sync = 1;
   for (const auto* name : {"n4", "n5"}) {
     auto& node = o.cluster.nodes.emplace_back();
     node.name = node.host = name;

@@ -24,8 +24,12 @@ replica_answer answer_of(protocol::strong::partition& primary, protocol::strong:
                          protocol::monotonic now) {
   replica_answer a;
   a.request = x.to.request;
-  a.what = replica_answer::kind::ran;
   a.data = std::move(x.reply);
+  if (x.refused) {
+    a.status = errc::late; // Coordinators of all releases ask again after this one, until their deadline.
+    return a;
+  }
+  a.what = replica_answer::kind::ran;
   if (auto committed = primary.let_read(x.to.node, now)) {
     a.time = protocol::strong::log_leader::reads_for.count();
     a.dot_replica = committed->reign;
@@ -112,7 +116,8 @@ void strong_rules::on_ring() {
                             {owners.begin(), owners.end()},
                             std::move(holders),
                             owners.front(),
-                            is_new && roles.in_sync.size() == 1},
+                            is_new && roles.in_sync.size() == 1,
+                            protocol::min_in_sync(ring, id)},
                            now);
       x.partition->on_time(env.wall_ms(), now, sender(x)); // A new primary asks the others where they are.
       taken_over_ += roles.primary == env.self && roles.reign == ring.epoch && !roles.deposed.empty() ? 1 : 0;

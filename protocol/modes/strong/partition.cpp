@@ -3,6 +3,7 @@
 #include "protocol/planted.hpp"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 namespace crema::protocol::strong {
@@ -20,6 +21,7 @@ void partition::on_ring(const partition_place& place, monotonic now) {
   }
   roles_ = place.roles;
   preferred_ = place.preferred;
+  min_in_sync_ = place.min_in_sync;
   auto leads = roles_.primary == self_ && roles_.in_sync.count(self_) > 0;
   auto searches = leads && roles_.unsure() && (place.alone || copy_.whole());
   if (place.alone && !searches && !copy_.whole())
@@ -52,6 +54,7 @@ void partition::forget_clients() {
   early_.clear();
   writes_.clear();
   reads_.clear();
+  refusals_.clear();
   known_ = {};
   collected_.clear();
   missing_.clear();
@@ -88,9 +91,13 @@ bool partition::run(asker from, uint64_t client, uint64_t number, const request&
     writes_.push_back({again->at, {from, kept_reply(client, *again)}});
     return false;
   }
-  auto changed = false;
-  auto answered = encode(execute(x, now_ms, changed));
-  if (!changed) {
+  outcome done;
+  auto answered = encode(execute(x, now_ms, done));
+  if (!done.refusal.empty()) {
+    refusals_.push_back({from, std::move(done.refusal), true});
+    return false;
+  }
+  if (!done.changed) {
     reads_.push_back({collected_.empty() ? copy_.last() : next(), {from, std::move(answered)}});
     return false;
   }
@@ -99,6 +106,13 @@ bool partition::run(asker from, uint64_t client, uint64_t number, const request&
   known_.add(replies_.back(), next(), now);
   writes_.push_back({next(), {from, std::move(answered)}});
   return true;
+}
+
+std::string partition::lack_of_copies() const {
+  if (roles_.in_sync.size() >= min_in_sync_ || planted(bug::min_in_sync_ignored))
+    return {};
+  return "too few owners are in sync for a write: " + std::to_string(roles_.in_sync.size()) + ", and min_in_sync is " +
+         std::to_string(min_in_sync_);
 }
 
 std::string partition::kept_reply(uint64_t client, const kept_replies::kept& x) {
@@ -251,6 +265,13 @@ std::vector<partition::answer> partition::take_answers(monotonic now) {
       from = std::vector<waiting>{}; // Its memory serves the next partition while it is in the processor's cache.
   };
   take(writes_);
+  // Writes that were under way when their backups were dropped are committed, so that reads go on. Their replies are
+  // kept, and given to a repetition of the request once enough owners have the entry.
+  if (auto why = lack_of_copies(); !why.empty())
+    for (auto& x : result)
+      x = {x.to, why, true};
+  std::move(refusals_.begin(), refusals_.end(), std::back_inserter(result));
+  refusals_.clear();
   auto may_read = (reads_.empty() && (early_.empty() || !serves())) || leader_->may_read(now);
   if (may_read)
     take(reads_);

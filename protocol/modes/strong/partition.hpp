@@ -32,6 +32,7 @@ struct partition_place {
   node_id preferred{};       ///< Should be the primary when all is well.
   /// All others that were in sync were given up: whatever this node holds is all there is.
   bool alone = false;
+  size_t min_in_sync = 1; ///< With fewer owners in sync no write is run or acknowledged.
 };
 
 class partition final : stored_keys {
@@ -55,7 +56,8 @@ public:
   };
   struct answer {
     asker to;
-    std::string reply; ///< Encoded.
+    std::string reply;    ///< Encoded; of a refusal the reason, in words.
+    bool refused = false; ///< The request cannot be answered now, and may be sent again.
   };
 
   struct tally {
@@ -117,7 +119,7 @@ public:
   bool wants_disk() const { return wants_disk_; }
   bool syncs() const { return syncs_; }
   /// Does somebody wait for an answer?
-  bool owes_answers() const { return !writes_.empty() || !reads_.empty() || !early_.empty(); }
+  bool owes_answers() const { return !writes_.empty() || !reads_.empty() || !early_.empty() || !refusals_.empty(); }
   /// Is something to be written, or awaited?
   bool is_busy() const { return owes_answers() || wants_disk_ || syncs_ || !collected_.empty(); }
   void on_message(node_id from, const log_message& m, monotonic now, const send_fn& send);
@@ -162,6 +164,10 @@ private:
     request what;
     monotonic came;
   };
+  struct outcome { // Of execute().
+    bool changed = false;
+    std::string refusal; // If not empty, nothing was done.
+  };
   struct open_comparison {
     comparison found;
     std::set<node_id> waits;
@@ -173,7 +179,9 @@ private:
   std::optional<entry> read(const std::string& key) override;
   std::optional<key_names> names(uint64_t now_ms) override;
   std::optional<reply> read_at(const request& x, position committed, uint64_t now_ms) const;
-  reply execute(const request& x, uint64_t now_ms, bool& changed);
+  reply execute(const request& x, uint64_t now_ms, outcome& done);
+  /// Why no write may be acknowledged now; empty: it may.
+  std::string lack_of_copies() const;
   reply run_one(const arguments& args, key_changes& keys);
   std::string version_of(const std::string& key, uint64_t now_ms);
   std::string watch(const std::string& key, uint64_t now_ms);
@@ -207,6 +215,7 @@ private:
   monotonic others_read_{}; // Whom the process before this one has let.
   partition_roles roles_;
   node_id preferred_{};
+  size_t min_in_sync_ = 1;
   std::unique_ptr<log_leader> leader_;
   std::optional<log_search> search_; // Instead of a leader, if the roles are unsure.
   script_fn scripts_;
@@ -227,6 +236,7 @@ private:
   timestamp time_ = 0;
   std::unordered_map<uint64_t, timestamp> missing_; // Versions of watched keys that do not exist, by their hashes.
   std::vector<waiting> writes_, reads_;
+  std::vector<answer> refusals_;
   bool waits_for_lease_ = false;
   tally tally_;
   std::vector<early> early_;

@@ -68,7 +68,7 @@ reply partition::run_one(const arguments& args, key_changes& keys) {
   return reply::array(std::move(versions));
 }
 
-reply partition::execute(const request& x, uint64_t now_ms, bool& changed) {
+reply partition::execute(const request& x, uint64_t now_ms, outcome& done) {
   for (const auto& [key, version] : x.watched)
     if (watch(key, now_ms) != version)
       return {};
@@ -95,7 +95,11 @@ reply partition::execute(const request& x, uint64_t now_ms, bool& changed) {
   }
   if (strayed_)
     return reply::error("ERR Script attempted to access a non local key in a cluster node; nothing was changed");
-  changed = !changes.empty();
+  if (!changes.empty())
+    done.refusal = lack_of_copies();
+  if (!done.refusal.empty())
+    return {};
+  done.changed = !changes.empty();
   time_ = next_time(now_ms);
   while (!changes.empty()) {
     auto change = changes.extract(changes.begin());

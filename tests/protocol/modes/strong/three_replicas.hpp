@@ -39,7 +39,7 @@ public:
     roles_ = as_agreed(roles_, {0, roles_.reign, primary, std::move(in_sync)}, roles_.since + 1);
     for (auto id : {a, b, c})
       if (down.count(id) == 0)
-        (*this)[id].on_ring({roles_, {a, b, c}, {a, b, c}, primary}, now_);
+        (*this)[id].on_ring({roles_, {a, b, c}, {a, b, c}, primary, false, min_in_sync}, now_);
     pass(std::chrono::milliseconds{1});
   }
   void pass(std::chrono::milliseconds time) {
@@ -62,7 +62,7 @@ public:
   }
 
   /// Sends a command to the primary. @param number repeats an earlier request.
-  /// @returns the text or the number of the reply, "nil", or "no answer".
+  /// @returns the text or the number of the reply, "nil", "refused: …", or "no answer".
   std::string ask(arguments command, std::optional<uint64_t> number = {}) {
     auto id = number ? *number : ++last_request;
     (*this)[roles_.primary].run({0, id, roles_.primary}, 1, id, {{std::move(command)}, false, {}}, wall_ms, now_);
@@ -78,6 +78,7 @@ public:
   std::set<node_id> down;
   message_filter loses = [](const message&) { return false; };
   message_filter holds_back = loses;
+  size_t min_in_sync = 1;
   uint64_t wall_ms = 1'000'000;
   uint64_t last_request = 0;
 
@@ -110,6 +111,8 @@ private:
       answers_[answer.to.request] = text_of(answer);
   }
   static std::string text_of(const partition::answer& answer) {
+    if (answer.refused)
+      return "refused: " + answer.reply;
     auto x = decode_reply(answer.reply).value();
     return x.what == reply::kind::nil ? "nil" : x.what == reply::kind::integer ? std::to_string(x.number) : x.text;
   }
