@@ -93,6 +93,7 @@ enum class bug : uint8_t {
   clocks_not_compared,
   tail_not_awaited,
   min_in_sync_ignored,
+  crashed_copy_leads,
   count,
 };
 
@@ -179,6 +180,7 @@ constexpr std::array<std::string_view, static_cast<size_t>(bug::count)> bug_name
     "clocks-not-compared",
     "tail-not-awaited",
     "min-in-sync-ignored",
+    "crashed-copy-leads",
 };
 
 #ifdef CREMA_PLANTED_BUGS

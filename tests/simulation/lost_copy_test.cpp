@@ -19,26 +19,21 @@ world::options five_nodes() {
 /// The parameter is the place of `other` among the owners. The first one that is left asks the rest.
 class StrongLostCopy : public testing::TestWithParam<size_t> {
 protected:
-  std::string reply_to(size_t node, const std::vector<std::string_view>& args) {
-    auto reply = w.ask(node, args);
-    w.run(seconds{1});
-    return *reply;
-  }
   std::string name_of(size_t node) const { return w.cluster().nodes[node].name; }
 
   /// Both backups hold "old" and are not in sync when the primary dies.
   void SetUp() override {
-    ASSERT_EQ(reply_to(primary, {"SET", "k", "old"}), "OK");
+    ASSERT_EQ(w.reply_to(primary, {"SET", "k", "old"}), "OK");
     w.stop(backup);
     w.stop(other);
     w.run(seconds{6});
-    ASSERT_EQ(reply_to(primary, {"SET", "k", "lost"}), "OK");
+    ASSERT_EQ(w.reply_to(primary, {"SET", "k", "lost"}), "OK");
     w.crash_process(primary);
   }
   void give_up_primary() { w.commit(backup, protocol::remove_node{name_of(primary)}); }
   void expect_to_go_on() {
     w.wait_until_settled();
-    EXPECT_EQ(reply_to(backup, {"GET", "k"}), "old");
+    EXPECT_EQ(w.reply_to(backup, {"GET", "k"}), "old");
   }
 
   strong_world w{five_nodes()};

@@ -104,6 +104,12 @@ struct strong_world : small_world {
     EXPECT_TRUE(submit(node, r, keep, [] {}));
     return got;
   }
+  /// The text of the reply, or nothing if it takes more than a second.
+  std::string reply_to(size_t node, const std::vector<std::string_view>& args) {
+    auto reply = ask(node, args);
+    run(std::chrono::seconds{1});
+    return *reply;
+  }
 };
 
 } // namespace crema::simulation

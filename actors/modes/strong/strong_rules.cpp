@@ -76,7 +76,12 @@ protocol::strong::reply strong_rules::run_script(const protocol::strong::argumen
 }
 
 void strong_rules::load(vnode_id id, const protocol::vnode_record& record, const protocol::dot_clock& logged) {
-  add(id, record.copied, false, logged);
+  auto& x = add(id, record.copied, false, logged);
+  x.on_disk = true;
+  if (record.self != room_.self() && !needs_fsync(x)) { // A node takes a new replica id after a crash of its machine.
+    x.store.keep_writer(record.self);
+    x.partition->doubt();
+  }
 }
 
 void strong_rules::on_ring() {
@@ -149,8 +154,9 @@ protocol::strong::log_leader::send_fn strong_rules::sender(const held& x) const 
   };
 }
 
+/// A new partition always does: if a crash took its record, the node would take it for new and empty once more.
 bool strong_rules::needs_fsync(const held& x) const {
-  return room_.ring().find_bucket(x.id.bucket)->durability == durability::fsync;
+  return !x.on_disk || room_.ring().find_bucket(x.id.bucket)->durability == durability::fsync;
 }
 
 void strong_rules::expect(const replica_op& op) const {
@@ -290,8 +296,10 @@ void strong_rules::on_disk() {
     return;
   auto now = room_.env().own_time();
   for (auto* x : busy_)
-    if (x->partition->syncs())
+    if (x->partition->syncs()) {
+      x->on_disk = true;
       x->partition->on_disk(now, sender(*x));
+    }
 }
 
 void strong_rules::on_message(node_id from, const log_message& m, const answer_fn& answer) {

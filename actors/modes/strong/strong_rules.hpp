@@ -56,6 +56,7 @@ private:
     std::optional<protocol::strong::partition> partition;
     bool busy = false;     // It is in busy_.
     bool in_round = false; // The last one.
+    bool on_disk = false;  // Its record has been synced at least once.
   };
   bool round_is_under_way() const;
   /// Answers as an owner that is not the primary, if it can.

@@ -64,7 +64,7 @@ void strong_store::clear() { batch().drop_vnode(id_); }
 void strong_store::save(const std::string& state) {
   protocol::vnode_record record;
   record.state = protocol::vnode_state::complete;
-  record.self = room_.self();
+  record.self = writer_;
   record.copied = state;
   batch().save_record(id_, protocol::encode(record));
 }

@@ -9,7 +9,7 @@ namespace crema {
 
 class strong_store final : public protocol::strong::log_store {
 public:
-  strong_store(shard_room room, vnode_id id) : room_(room), id_(id) {}
+  strong_store(shard_room room, vnode_id id) : room_(room), id_(id), writer_(room.self()) {}
 
   std::string read(const std::string& key) override;
   void scan(const std::string& after,
@@ -24,6 +24,9 @@ public:
   void scan_due(uint64_t now_ms, const std::function<bool(uint64_t due_ms, const std::string& key)>& visit) override;
   void clear() override;
   void save(const std::string& state) override;
+  void trust() override { writer_ = room_.self(); }
+  /// Saved records keep the replica id from before a crash of the machine, so that the next start doubts the copy too.
+  void keep_writer(replica_id before_crash) { writer_ = before_crash; }
   /// The partition leaves this node.
   void drop();
   /// What could not be read looks like nothing. So nobody may be told anything more; the node stops at its next flush.
@@ -38,6 +41,7 @@ private:
 
   shard_room room_;
   vnode_id id_;
+  replica_id writer_;
   bool failed_ = false, unwritten_ = false;
 };
 

@@ -62,6 +62,13 @@ void log_copy::take_as_whole() {
   save();
 }
 
+void log_copy::trust() {
+  if (!std::exchange(doubted_, false))
+    return;
+  store_.trust();
+  save();
+}
+
 void log_copy::give_up() {
   stage_ = stage::empty;
   save();
@@ -232,6 +239,8 @@ bool log_copy::take_states(const log_message& m) {
   }
   last_removal_ = last();
   save();
+  if (whole())
+    trust();
   return true;
 }
 

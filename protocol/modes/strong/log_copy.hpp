@@ -25,6 +25,12 @@ public:
 
   /// Does it hold what its log says, and nothing else? Only then it can be in sync.
   bool whole() const { return stage_ == stage::whole; }
+  /// True if the machine has crashed while acknowledged entries may not have been on its disk. Such a copy must not
+  /// lead.
+  bool doubted() const { return doubted_; }
+  void doubt() { doubted_ = true; }
+  /// The copy has caught up with a primary, or no owner has a longer log.
+  void trust();
   position last() const { return runs_.last(); }
   const log_runs& runs() const { return runs_; }
   /// Earlier entries are not in the log any more.
@@ -86,6 +92,7 @@ private:
   uint64_t entries_ = 0, bytes_ = 0;
   uint64_t next_due_ms_ = 0;
   stage stage_ = stage::empty;
+  bool doubted_ = false;
   position until_;
   std::string filled_to_;
   log_runs primary_runs_; // As the primary last described its log.

@@ -38,6 +38,8 @@ public:
   virtual void clear() = 0;
   /// Replaces what log_copy has to know at the next start.
   virtual void save(const std::string& state) = 0;
+  /// From the next save() on, a start is not to doubt this copy for a crash of the machine that lies in the past.
+  virtual void trust() {}
 };
 
 } // namespace crema::protocol::strong

@@ -19,18 +19,24 @@ void partition::on_ring(const partition_place& place, monotonic now) {
     reign_of_start_ = place.roles.reign;
     others_read_ = now + log_leader::reads_at_most;
   }
+  if (place.roles.since != roles_.since && std::exchange(told_extent_, false) && !place.roles.unsure() &&
+      place.roles.in_sync == std::set{self_}) // The search has found no longer log than this one.
+    copy_.trust();
   roles_ = place.roles;
+  holders_ = place.holders;
   preferred_ = place.preferred;
   min_in_sync_ = place.min_in_sync;
   auto leads = roles_.primary == self_ && roles_.in_sync.count(self_) > 0;
   auto searches = leads && roles_.unsure() && (place.alone || copy_.whole());
-  if (place.alone && !searches && !copy_.whole())
+  told_extent_ = told_extent_ || searches;
+  auto doubted = copy_.doubted() && !planted(bug::crashed_copy_leads);
+  if (place.alone && !searches && !copy_.whole() && !doubted)
     copy_.take_as_whole();
   if (!searches)
     search_.reset();
   else if (!search_ || !search_->is_for(roles_, place.holders))
     search_.emplace(roles_, place.holders);
-  if (searches || !leads || !copy_.whole()) {
+  if (searches || !leads || !copy_.whole() || doubted) {
     leader_.reset();
     if (auto open = std::exchange(comparison_, std::nullopt)) {
       open->found.busy = true;
@@ -206,6 +212,7 @@ void partition::on_message(node_id from, const log_message& m, monotonic now, co
     answer = copy_.place_in(m);
   } else if (m.what == kind::ask) {
     answer = copy_.extent();
+    told_extent_ = true;
   } else if (m.what != kind::damaged && (m.what == kind::entries ? copy_.take_entries(m) : copy_.take_states(m))) {
     answer.what = kind::taken;
     answer.at = copy_.last();
@@ -280,20 +287,30 @@ std::vector<partition::answer> partition::take_answers(monotonic now) {
   return result;
 }
 
-/// It was named while it gave up its copy (partition_checks.cpp).
+/// For a primary that cannot lead: its copy is doubted, or it was named while it gave up its copy
+/// (partition_checks.cpp). Another in-sync owner takes over. If none is left, all owners are asked for the longest log.
 std::optional<partition_roles> partition::pass_on(monotonic now) const {
+  if (roles_.unsure())
+    return std::nullopt;
+  auto is_successor = [this](node_id node) { return node != self_ && holders_.count(node) > 0; };
+  if (copy_.doubted() && std::none_of(roles_.in_sync.begin(), roles_.in_sync.end(), is_successor)) {
+    auto next = roles_;
+    next.in_sync = {self_};
+    next.deposed.insert(self_);
+    return next;
+  }
   std::set<node_id> able;
   for (auto node : roles_.in_sync)
     if (leases_.may_count_on(node, now))
       able.insert(node);
-  return roles_.unsure() ? std::nullopt : roles_without_primary(roles_, able);
+  return roles_without_primary(roles_, able);
 }
 
 std::optional<partition_roles> partition::wish(bool leaves, std::optional<node_id> clients_at, monotonic now) {
   if (search_)
     return search_->wish(copy_.extent());
   if (!leader_)
-    return roles_.primary == self_ && !copy_.whole() ? pass_on(now) : std::nullopt;
+    return roles_.primary == self_ ? pass_on(now) : std::nullopt;
   if (roles_.reign != reign_of_start_ || planted(bug::reign_kept))
     return leader_->wish(clients_at && leader_->is_for(*clients_at) ? *clients_at : preferred_, leaves || damaged_,
                          now);

@@ -82,6 +82,8 @@ public:
   void keep_replies(monotonic asked_for) { replies_kept_ = (asked_for + early_kept) * 5 / 4; }
   /// @pre on_ring() has not been called yet.
   void set_limits(const log_limits& limits) { limits_ = limits; }
+  /// The replica may have forgotten entries that it acknowledged (log_copy::doubted). @pre likewise.
+  void doubt() { copy_.doubt(); }
 
   void on_ring(const partition_place& place, monotonic now);
   const partition_roles& roles() const { return roles_; }
@@ -216,6 +218,8 @@ private:
   partition_roles roles_;
   node_id preferred_{};
   size_t min_in_sync_ = 1;
+  std::set<node_id> holders_;
+  bool told_extent_ = false; // This process has taken part in the search for the longest log under `roles_`.
   std::unique_ptr<log_leader> leader_;
   std::optional<log_search> search_; // Instead of a leader, if the roles are unsure.
   script_fn scripts_;
