@@ -23,6 +23,7 @@ node_clock::comparison node_clock::look() {
   auto wall = wall_(), steady = steady_();
   auto time = steady + static_cast<uint64_t>(time_.look(wall, steady));
   ahead_.store(time - steady, std::memory_order_relaxed);
+  confirmed_.store(time_.is_confirmed(), std::memory_order_release);
   return {{wall, time_.is_agreed() ? time : 0}, static_cast<int64_t>(wall - time)};
 }
 

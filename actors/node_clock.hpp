@@ -34,6 +34,8 @@ public:
     std::lock_guard lock{mutex_};
     return time_.is_agreed();
   }
+  /// protocol::cluster_time::is_confirmed. Ask before now(), which may jump at the moment when this becomes true.
+  bool is_confirmed() const { return confirmed_.load(std::memory_order_acquire); }
 
   /// Does some member speak version 13 or an older one? It refuses times that are far ahead of its clock
   /// (protocol/data/hybrid_clock.hpp).
@@ -43,6 +45,7 @@ public:
 private:
   source wall_, steady_;
   std::atomic<uint64_t> ahead_; // Of the steady clock; modulo 2^64.
+  std::atomic<bool> confirmed_{false};
   std::atomic<bool> drift_is_bounded_{false};
   mutable std::mutex mutex_; // For what follows.
   protocol::cluster_time time_;

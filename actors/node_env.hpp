@@ -97,6 +97,7 @@ struct node_env {
   std::shared_ptr<address_table> addresses = std::make_shared<address_table>(); ///< Where members are now.
   std::shared_ptr<name_table> later_names = std::make_shared<name_table>();     ///< Of those who came since.
   uint64_t wall_ms() const { return wall_micros() / 1000; }
+  bool time_is_confirmed() const { return !clock || clock->is_confirmed(); }
   /// Does every node take writes with any time?
   bool any_time_is_taken() const { return clock && !clock->drift_is_bounded(); }
   /// What hybrid clocks measure times against that come from elsewhere.

@@ -94,6 +94,7 @@ enum class bug : uint8_t {
   tail_not_awaited,
   min_in_sync_ignored,
   crashed_copy_leads,
+  expiry_not_logged,
   count,
 };
 
@@ -181,6 +182,7 @@ constexpr std::array<std::string_view, static_cast<size_t>(bug::count)> bug_name
     "tail-not-awaited",
     "min-in-sync-ignored",
     "crashed-copy-leads",
+    "expiry-not-logged",
 };
 
 #ifdef CREMA_PLANTED_BUGS

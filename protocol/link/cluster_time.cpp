@@ -28,6 +28,13 @@ std::optional<int64_t> most_of(std::vector<int64_t> clocks, size_t members) {
   return std::nullopt;
 }
 
+/// True if one majority of the members puts the time at or after some moment, and one at most `confirming` later.
+bool is_bounded(std::vector<int64_t> clocks, size_t members) {
+  std::sort(clocks.begin(), clocks.end());
+  auto most = members / 2 + 1;
+  return clocks.size() >= most && clocks[most - 1] - clocks[clocks.size() - most] <= cluster_time::confirming;
+}
+
 } // namespace
 
 void cluster_time::set_others(const std::vector<node_id>& others) {
@@ -65,6 +72,7 @@ int64_t cluster_time::look(uint64_t wall, uint64_t steady) {
     agreed_ = true;
     return ahead_ = clocks.front();
   }
+  bounded_ = !agreed_ && is_bounded(clocks, members);
   auto most = most_of(clocks, members);
   if (agreed_)
     go_on(clocks.front(), most, std::move(times), steady);

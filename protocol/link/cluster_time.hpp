@@ -37,6 +37,9 @@ public:
   /// was told longer ago does not count.
   static constexpr uint64_t believed_after = 60'000'000;
 
+  /// A time that most clocks are no further from is good enough to expire keys by.
+  static constexpr int64_t confirming = 5'000'000;
+
   /// The members beside this node; what others told is forgotten.
   void set_others(const std::vector<node_id>& others);
   /// @param round_trip what a message takes to `from` and back. What takes longer than `close` is of no use.
@@ -48,6 +51,8 @@ public:
 
   /// May others go by the time of this node?
   bool is_agreed() const { return agreed_; }
+  /// True if the clocks of most members bear the time out. Until then nothing irreversible may depend on it.
+  bool is_confirmed() const { return agreed_ || bounded_; }
 
 private:
   struct clocks { // Ahead of the steady clock of this host by so much.
@@ -64,6 +69,7 @@ private:
 
   std::map<node_id, member> others_;
   bool agreed_ = false;
+  bool bounded_ = false;        // Most clocks say that it is hardly later, and most that it is hardly earlier.
   int64_t ahead_ = 0;           // The time, compared with the steady clock.
   std::optional<int64_t> most_; // What most clocks said at the last look,
   uint64_t most_since_ = 0;     // and since when.

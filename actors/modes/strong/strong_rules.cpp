@@ -19,6 +19,11 @@ std::set<node_id> holders_of(const protocol::ring& ring, vnode_id id) {
   return holders;
 }
 
+protocol::strong::wall_time wall_time_of(const node_env& env) {
+  auto confirmed = env.time_is_confirmed();
+  return {env.wall_ms(), confirmed};
+}
+
 /// With the permission for its node to read by itself, if it may.
 replica_answer answer_of(protocol::strong::partition& primary, protocol::strong::partition::answer x,
                          protocol::monotonic now) {
@@ -124,7 +129,7 @@ void strong_rules::on_ring() {
                             is_new && roles.in_sync.size() == 1,
                             protocol::min_in_sync(ring, id)},
                            now);
-      x.partition->on_time(env.wall_ms(), now, sender(x)); // A new primary asks the others where they are.
+      x.partition->on_time(wall_time_of(env), now, sender(x)); // A new primary asks the others where they are.
       taken_over_ += roles.primary == env.self && roles.reign == ring.epoch && !roles.deposed.empty() ? 1 : 0;
       wake(x);
     } else if (found != held_.end()) {
@@ -187,7 +192,7 @@ void strong_rules::handle(size_t source, replica_op& op, held_vnode* /*at*/, con
   in_passing_ = room_.hurried() || request->together ? std::optional{now} : std::nullopt;
   try {
     if (found->second->partition->run({source, op.request, op.from}, op.dot_replica, op.dot_counter, *request,
-                                      env.wall_ms(), now))
+                                      wall_time_of(env), now))
       pace_.on_write();
   } catch (const script_runner::too_long&) {
     in_passing_.reset();
@@ -216,7 +221,7 @@ bool strong_rules::look_as_primary(size_t source, const replica_op& op, const pr
   if (!only_looks(what)) // Writes are spared two looks at clocks.
     return false;
   auto now = room_.env().own_time();
-  auto reply = x.partition->look_as_primary(what, room_.env().wall_ms(), now);
+  auto reply = x.partition->look_as_primary(what, wall_time_of(room_.env()), now);
   if (!reply || x.store.has_failed())
     return false;
   ++ran_;
@@ -228,7 +233,7 @@ bool strong_rules::look_as_primary(size_t source, const replica_op& op, const pr
 void strong_rules::look(size_t source, const replica_op& op, const held& x, const answer_fn& answer) {
   auto request = protocol::strong::decode_request(op.data);
   auto reply =
-      request ? x.partition->look(*request, {op.dot_replica, op.dot_counter}, room_.env().wall_ms()) : std::nullopt;
+      request ? x.partition->look(*request, {op.dot_replica, op.dot_counter}, wall_time_of(room_.env())) : std::nullopt;
   if (!reply || x.store.has_failed())
     return room_.refuse(source, op, errc::behind, "only the primary can tell", answer);
   ++looks_;
@@ -258,7 +263,7 @@ void strong_rules::collect() {
   auto any = false;
   for (auto* x : busy_) {
     if (x->partition->has_early())
-      x->partition->run_early(room_.env().wall_ms(), round_);
+      x->partition->run_early(wall_time_of(room_.env()), round_);
     x->in_round = x->partition->collect();
     any = any || x->in_round;
   }
@@ -328,10 +333,10 @@ protocol::roles_by_vnode strong_rules::on_time(bool leaves) {
     return wanted;
   const auto& env = room_.env();
   auto now = env.own_time();
-  auto now_ms = env.wall_ms();
+  auto wall = wall_time_of(env);
   for (auto& [id, x] : held_) {
-    x->partition->clean(now_ms);
-    x->partition->on_time(now_ms, now, sender(*x));
+    x->partition->clean(wall);
+    x->partition->on_time(wall, now, sender(*x));
     if (auto roles = x->partition->wish(leaves, origins_[id.bucket].most_by(now), now))
       wanted.emplace(id, std::move(*roles));
     if (x->partition->is_busy())

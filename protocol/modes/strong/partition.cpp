@@ -87,7 +87,7 @@ position partition::next() const {
   return {roles_.reign, last.reign == roles_.reign ? last.index + 1 : 1};
 }
 
-bool partition::run(asker from, uint64_t client, uint64_t number, const request& x, uint64_t now_ms, monotonic now) {
+bool partition::run(asker from, uint64_t client, uint64_t number, const request& x, wall_time wall, monotonic now) {
   if (!runs_at_once(now)) {
     if (early_.size() < early_max) // Else they end at their deadlines.
       early_.push_back({from, client, number, x, now});
@@ -98,7 +98,7 @@ bool partition::run(asker from, uint64_t client, uint64_t number, const request&
     return false;
   }
   outcome done;
-  auto answered = encode(execute(x, now_ms, done));
+  auto answered = encode(execute(x, wall, done));
   if (!done.refusal.empty()) {
     refusals_.push_back({from, std::move(done.refusal), true});
     return false;
@@ -133,13 +133,13 @@ std::string partition::kept_reply(uint64_t client, const kept_replies::kept& x) 
   return result;
 }
 
-void partition::run_early(uint64_t now_ms, monotonic now) {
+void partition::run_early(wall_time wall, monotonic now) {
   auto is_awaited = [now](const early& x) { return now < x.came + early_kept; };
   early_.erase(early_.begin(), std::find_if(early_.begin(), early_.end(), is_awaited));
   if (early_.empty() || !may_begin(now))
     return;
   for (auto& x : std::exchange(early_, {}))
-    run(x.from, x.client, x.number, x.what, now_ms, now);
+    run(x.from, x.client, x.number, x.what, wall, now);
 }
 
 bool partition::collect() {
@@ -236,7 +236,7 @@ void partition::on_link(node_id node, bool linked, monotonic now) {
     leader_->on_link(node, linked, now);
 }
 
-void partition::on_time(uint64_t now_ms, monotonic now, const send_fn& send) {
+void partition::on_time(wall_time wall, monotonic now, const send_fn& send) {
   if (search_)
     search_->on_time(now, send);
   if (!leader_)
@@ -245,7 +245,7 @@ void partition::on_time(uint64_t now_ms, monotonic now, const send_fn& send) {
   if (comparison_ && now >= comparison_->until)
     end_comparison(send);
   leader_->look(now);
-  run_early(now_ms, now);
+  run_early(wall, now);
   trim(now);
 }
 

@@ -35,6 +35,13 @@ struct partition_place {
   size_t min_in_sync = 1; ///< With fewer owners in sync no write is run or acknowledged.
 };
 
+/// The time that expiries are measured by.
+struct wall_time {
+  wall_time(uint64_t since_1970_ms, bool by_majority = true) : ms(since_1970_ms), confirmed(by_majority) {}
+  uint64_t ms;
+  bool confirmed; ///< By the clocks of most members. Until then no expiry is set, judged or carried out.
+};
+
 class partition final : stored_keys {
 public:
   using monotonic = lease_view::monotonic;
@@ -46,6 +53,7 @@ public:
   /// Watched keys that do not exist: of one partition of many, and of a whole bucket. Beyond that all are forgotten.
   static constexpr size_t missing_max = 1000, missing_of_bucket_max = 100'000;
   static constexpr size_t changed_bytes_max = size_t{128} << 20; ///< By one request.
+  static constexpr uint64_t clocks_apart_ms = 5000;              ///< More than the confirmed times of two nodes differ.
   static constexpr size_t early_max = 10'000;
   static constexpr std::chrono::seconds early_kept{5}; ///< Nobody waits for longer.
 
@@ -93,7 +101,7 @@ public:
 
   /// @param client,number name the request, however often it is sent. @pre leads()
   /// @returns whether it has changed something now.
-  bool run(asker from, uint64_t client, uint64_t number, const request& x, uint64_t now_ms, monotonic now);
+  bool run(asker from, uint64_t client, uint64_t number, const request& x, wall_time wall, monotonic now);
   /// Would run() carry it out now? Else it keeps it for a while: a primary without its owners begins nothing, and
   /// nothing overtakes what is kept, such as an earlier copy of itself. @pre leads()
   bool runs_at_once(monotonic now) const { return early_.empty() && may_begin(now); }
@@ -102,13 +110,13 @@ public:
   std::optional<position> let_read(node_id node, monotonic now);
   /// The reply of such an owner, while it may read. @param committed as the primary said. @returns nothing: what it
   /// asks for may have changed since.
-  std::optional<reply> look(const request& x, position committed, uint64_t now_ms) const;
+  std::optional<reply> look(const request& x, position committed, wall_time wall) const;
   /// The reply of the primary, if it need not wait for a disk, a backup or a lease. @returns nothing: it is for run().
-  std::optional<reply> look_as_primary(const request& x, uint64_t now_ms, monotonic now) const;
+  std::optional<reply> look_as_primary(const request& x, wall_time wall, monotonic now) const;
 
   bool has_early() const { return !early_.empty(); }
   /// Carries out what came before this node was ready to serve, if it is now; forgets what nobody waits for any more.
-  void run_early(uint64_t now_ms, monotonic now);
+  void run_early(wall_time wall, monotonic now);
   /// Puts into the store what has been collected. @returns whether there was something.
   bool collect();
   /// Do other owners still lack something that was collected before?
@@ -128,9 +136,9 @@ public:
   /// Must what was collected be written before? Entries and what is said of them, which are most, need no look at it.
   bool reads_for(node_id from, const log_message& m) const;
   void on_link(node_id node, bool linked, monotonic now);
-  void on_time(uint64_t now_ms, monotonic now, const send_fn& send);
+  void on_time(wall_time wall, monotonic now, const send_fn& send);
   /// Keys that have expired are removed, by the primary everywhere.
-  void clean(uint64_t now_ms);
+  void clean(wall_time wall);
   std::vector<answer> take_answers(monotonic now);
   /// Since it was last asked.
   tally take_tally() { return std::exchange(tally_, {}); }
@@ -180,12 +188,14 @@ private:
 
   std::optional<entry> read(const std::string& key) override;
   std::optional<key_names> names(uint64_t now_ms) override;
-  std::optional<reply> read_at(const request& x, position committed, uint64_t now_ms) const;
-  reply execute(const request& x, uint64_t now_ms, outcome& done);
+  std::optional<reply> read_at(const request& x, position committed, wall_time wall) const;
+  reply execute(const request& x, wall_time wall, outcome& done);
+  reply execute_commands(const request& x, key_changes& keys);
+  bool has_expired(const std::string& key, expiry_ms at);
   /// Why no write may be acknowledged now; empty: it may.
   std::string lack_of_copies() const;
   reply run_one(const arguments& args, key_changes& keys);
-  std::string version_of(const std::string& key, uint64_t now_ms);
+  std::string version_of(const std::string& key);
   std::string watch(const std::string& key, uint64_t now_ms);
   timestamp next_time(uint64_t now_ms) const;
   std::optional<std::string> page(const std::string& after, size_t count, uint64_t now_ms,
@@ -224,7 +234,9 @@ private:
   std::optional<log_search> search_; // Instead of a leader, if the roles are unsure.
   script_fn scripts_;
   std::function<bool(const std::string&)> has_;
-  bool strayed_ = false; // The request that is carried out has asked for a key of another partition.
+  bool strayed_ = false;    // The request that is carried out has asked for a key of another partition.
+  wall_time wall_{0};       // Of that request.
+  bool needs_time_ = false; // That request has met or set an expiry.
   bool wants_disk_ = false, syncs_ = false;
   // A backup's newest answer to its primary; it leaves when what it says is on disk.
   std::unique_ptr<std::pair<node_id, log_message>> owed_, owed_at_disk_;

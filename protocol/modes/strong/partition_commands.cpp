@@ -16,30 +16,44 @@ uint64_t hash_of_key(const std::string& key) { return XXH3_64bits(key.data(), ke
 
 } // namespace
 
-std::optional<entry> partition::read(const std::string& key) {
-  strayed_ = strayed_ || (has_ && !has_(key));
-  if (auto found = collected_.find(key); found != collected_.end())
-    return found->second.holds;
-  auto object = store_.read(key);
-  auto x = decode_lww(object);
-  return x ? std::optional{entry{std::string{x->value}, x->expires_at}} : std::nullopt;
+/// A key that a request finds expired is removed in the log before the reply leaves. So the key stays expired for the
+/// next primary, whose clock may be behind.
+bool partition::has_expired(const std::string& key, expiry_ms at) {
+  needs_time_ = needs_time_ || at != 0;
+  if (!wall_.confirmed || !expired(at, wall_.ms))
+    return false;
+  if (!planted(bug::expiry_not_logged))
+    collected_[key] = {};
+  return true;
 }
 
-/// Empty: there is no such key.
-std::string partition::version_of(const std::string& key, uint64_t now_ms) {
+std::optional<entry> partition::read(const std::string& key) {
+  strayed_ = strayed_ || (has_ && !has_(key));
   if (auto found = collected_.find(key); found != collected_.end()) {
-    const auto& [holds, time] = found->second;
-    return holds && !expired(holds->expires_at, now_ms) ? version_text(roles_.reign, time) : "";
+    const auto& holds = found->second.holds;
+    return holds && !has_expired(key, holds->expires_at) ? holds : std::nullopt;
   }
   auto object = store_.read(key);
   auto x = decode_lww(object);
-  return x && !expired(x->expires_at, now_ms) ? version_text(x->id.replica, x->time) : "";
+  return x && !has_expired(key, x->expires_at) ? std::optional{entry{std::string{x->value}, x->expires_at}}
+                                               : std::nullopt;
+}
+
+/// Empty: there is no such key.
+std::string partition::version_of(const std::string& key) {
+  if (auto found = collected_.find(key); found != collected_.end()) {
+    const auto& [holds, time] = found->second;
+    return holds && !has_expired(key, holds->expires_at) ? version_text(roles_.reign, time) : "";
+  }
+  auto object = store_.read(key);
+  auto x = decode_lww(object);
+  return x && !has_expired(key, x->expires_at) ? version_text(x->id.replica, x->time) : "";
 }
 
 /// A key that is written and removed again leaves no trace in the store. So a missing one gets a version here, which is
 /// forgotten when the key changes. To forget it earlier is safe: EXEC does nothing, and its client tries again.
 std::string partition::watch(const std::string& key, uint64_t now_ms) {
-  if (auto version = version_of(key, now_ms); !version.empty())
+  if (auto version = version_of(key); !version.empty())
     return version;
   if (missing_.size() >= (has_ ? missing_max : missing_of_bucket_max))
     missing_.clear();
@@ -64,16 +78,19 @@ reply partition::run_one(const arguments& args, key_changes& keys) {
     return strong::run(args, keys);
   std::vector<reply> versions;
   for (auto key = args.begin() + 1; key != args.end(); ++key)
-    versions.push_back(reply::bulk(name == "kv.watch" ? watch(*key, keys.now_ms()) : version_of(*key, keys.now_ms())));
+    versions.push_back(reply::bulk(name == "kv.watch" ? watch(*key, keys.now_ms()) : version_of(*key)));
   return reply::array(std::move(versions));
 }
 
-reply partition::execute(const request& x, uint64_t now_ms, outcome& done) {
+/// After an error of the request as a whole, `keys` holds no changes.
+reply partition::execute_commands(const request& x, key_changes& keys) {
   for (const auto& [key, version] : x.watched)
-    if (watch(key, now_ms) != version)
+    if (watch(key, keys.now_ms()) != version)
       return {};
-  strayed_ = false; // Perhaps by a script that did not come to its end.
-  key_changes keys{*this, now_ms};
+  auto give_up = [&keys](reply why) {
+    keys.take();
+    return why;
+  };
   auto result = x.transaction ? reply::array({}) : reply{};
   size_t bytes = 0;
   for (const auto& args : x.commands) {
@@ -81,28 +98,42 @@ reply partition::execute(const request& x, uint64_t now_ms, outcome& done) {
     one = run_one(args, keys);
     bytes += one.bytes();
     if (bytes > exchange_bytes_max)
-      return too_large_a_reply();
+      return give_up(too_large_a_reply());
     if (keys.bytes() > changed_bytes_max)
-      return reply::error("TOOBIG a transaction that writes more than " + std::to_string(changed_bytes_max) +
-                          " bytes; nothing was changed");
+      return give_up(reply::error("TOOBIG a transaction that writes more than " + std::to_string(changed_bytes_max) +
+                                  " bytes; nothing was changed"));
   }
+  return result;
+}
+
+reply partition::execute(const request& x, wall_time wall, outcome& done) {
+  wall_ = wall;
+  strayed_ = needs_time_ = false; // A script that did not come to its end may have set them.
+  key_changes keys{*this, wall.ms};
+  auto result = execute_commands(x, keys);
   auto changes = keys.take();
   for (const auto& [key, holds] : changes) { // Nobody has looked at what a script writes.
     strayed_ = strayed_ || (has_ && !has_(key));
+    needs_time_ = needs_time_ || (holds && holds->expires_at != 0);
     if (key.empty() || key.size() > key_bytes_max || (holds && holds->value.size() > value_bytes_max))
       return reply::error("TOOBIG a script has written an empty key, or a key or value that is too long; nothing was "
                           "changed");
   }
   if (strayed_)
     return reply::error("ERR Script attempted to access a non local key in a cluster node; nothing was changed");
-  if (!changes.empty())
+  if (needs_time_ && !wall.confirmed)
+    done.refusal =
+        "the request depends on an expiry, and the clocks of the members that are up disagree: set them (NTP)";
+  else if (!changes.empty())
     done.refusal = lack_of_copies();
   if (!done.refusal.empty())
     return {};
   done.changed = !changes.empty();
-  time_ = next_time(now_ms);
+  time_ = next_time(wall.ms);
   while (!changes.empty()) {
     auto change = changes.extract(changes.begin());
+    if (auto& holds = change.mapped(); holds && expired(holds->expires_at, wall.ms))
+      holds.reset();
     if (!missing_.empty())
       missing_.erase(hash_of_key(change.key()));
     collected_.insert_or_assign(std::move(change.key()), collected{std::move(change.mapped()), time_});

@@ -10,8 +10,8 @@ namespace {
 /// Keys as they were after the last committed entry, as long as nobody asks for one that has changed since.
 class committed_keys final : public stored_keys {
 public:
-  committed_keys(log_store& store, position committed, position last_removal, uint64_t now_ms)
-      : store_(store), committed_(committed), last_removal_(last_removal), now_ms_(now_ms) {}
+  committed_keys(log_store& store, position committed, position last_removal, wall_time wall)
+      : store_(store), committed_(committed), last_removal_(last_removal), wall_(wall) {}
 
   std::optional<entry> read(const std::string& key) override {
     auto object = store_.read(key);
@@ -26,14 +26,12 @@ public:
   bool sure() const { return sure_ || planted(bug::looks_ahead); }
 
 private:
-  static constexpr uint64_t clocks_apart_ms = 5000; // More than those of two nodes ever are.
-
   /// The primary's clock decides whether it has expired, and a PERSIST that came in time may still be on its way.
-  bool is_near(expiry_ms x) const { return x != 0 && x < now_ms_ + clocks_apart_ms; }
+  bool is_near(expiry_ms x) const { return x != 0 && (!wall_.confirmed || x < wall_.ms + partition::clocks_apart_ms); }
 
   log_store& store_;
   position committed_, last_removal_;
-  uint64_t now_ms_;
+  wall_time wall_;
   bool sure_ = true;
 };
 
@@ -43,21 +41,21 @@ std::optional<position> partition::let_read(node_id node, monotonic now) {
   return leader_ && leader_->let_read(node, now) ? std::optional{leader_->committed()} : std::nullopt;
 }
 
-std::optional<reply> partition::look(const request& x, position committed, uint64_t now_ms) const {
+std::optional<reply> partition::look(const request& x, position committed, wall_time wall) const {
   if (leader_ || !copy_.whole() || !copy_.runs().contains(committed) || !only_looks(x))
     return std::nullopt;
-  return read_at(x, committed, now_ms);
+  return read_at(x, committed, wall);
 }
 
-std::optional<reply> partition::look_as_primary(const request& x, uint64_t now_ms, monotonic now) const {
+std::optional<reply> partition::look_as_primary(const request& x, wall_time wall, monotonic now) const {
   if (!leader_ || !only_looks(x) || !may_begin(now))
     return std::nullopt;
-  return read_at(x, leader_->committed(), now_ms);
+  return read_at(x, leader_->committed(), wall);
 }
 
-std::optional<reply> partition::read_at(const request& x, position committed, uint64_t now_ms) const {
-  committed_keys stored{store_, committed, copy_.last_removal(), now_ms};
-  key_changes keys{stored, now_ms};
+std::optional<reply> partition::read_at(const request& x, position committed, wall_time wall) const {
+  committed_keys stored{store_, committed, copy_.last_removal(), wall};
+  key_changes keys{stored, wall.ms};
   std::vector<reply> replies;
   size_t bytes = 0;
   for (const auto& args : x.commands) {

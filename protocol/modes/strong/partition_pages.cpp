@@ -12,6 +12,10 @@ std::optional<std::string> partition::page(const std::string& after, size_t coun
   constexpr size_t scanned_max = size_t{128} << 20;
   size_t seen = 0, bytes = 0, scanned = 0;
   auto more = false;
+  // Only keys that expired a moment ago are removed here. A listing may meet millions of others, which clean() removes.
+  auto is_live = [&](const std::string& key, expiry_ms at) {
+    return !(wall_.confirmed && at != 0 && at + clocks_apart_ms < now_ms) && !has_expired(key, at);
+  };
   auto bytes_max = count > page_keys_max ? name_bytes_max : page_bytes_max;
   store_.scan(after, [&](std::string_view key, std::string_view object) {
     more = seen++ == count || bytes > bytes_max || scanned > scanned_max;
@@ -21,14 +25,14 @@ std::optional<std::string> partition::page(const std::string& after, size_t coun
     scanned += object.size();
     ended = key;
     auto x = decode_lww(object);
-    if (x && !expired(x->expires_at, now_ms) && collected_.count(std::string{key}) == 0)
+    if (x && collected_.count(*ended) == 0 && is_live(*ended, x->expires_at))
       keys.emplace_back(key);
     return true;
   });
   if (!more)
     ended.reset();
   for (auto x = collected_.upper_bound(after); x != collected_.end() && (!ended || x->first <= *ended); ++x)
-    if (x->second.holds && !expired(x->second.holds->expires_at, now_ms))
+    if (x->second.holds && is_live(x->first, x->second.holds->expires_at))
       keys.push_back(x->first);
   std::sort(keys.begin(), keys.end());
   return ended;
@@ -50,8 +54,9 @@ std::optional<key_names> partition::names(uint64_t now_ms) {
   return all;
 }
 
-void partition::clean(uint64_t now_ms) {
-  if (now_ms < copy_.next_due_ms())
+void partition::clean(wall_time wall) {
+  auto now_ms = wall.ms;
+  if (!wall.confirmed || now_ms < copy_.next_due_ms())
     return;
   std::vector<std::pair<uint64_t, std::string>> due;
   auto next = UINT64_MAX;

@@ -142,5 +142,24 @@ TEST_F(ClusterTime, CountsNobodyWhoseReleaseTellsNoClock) {
   EXPECT_EQ(ahead(), hour) << "as that release does";
 }
 
+TEST_F(ClusterTime, IsNotConfirmedWhileTheOnlyTwoClocksOfThreeAreFarApart) {
+  have_others({std::nullopt, std::nullopt});
+  go_on();
+  EXPECT_FALSE(node.is_confirmed());
+  others[0] = 2 * hour;
+  go_on(2 * minute);
+  EXPECT_FALSE(node.is_confirmed());
+  others[0] = 3 * second;
+  go_on();
+  EXPECT_TRUE(node.is_confirmed()) << "clocks that are a little apart do not stop expiry";
+}
+
+TEST_F(ClusterTime, TheMiddleOfThreeClocksIsConfirmed) {
+  have_others({-hour, 2 * hour});
+  go_on();
+  EXPECT_TRUE(node.is_confirmed());
+  EXPECT_EQ(ahead(), 0);
+}
+
 } // namespace
 } // namespace crema::protocol::cluster_time_test

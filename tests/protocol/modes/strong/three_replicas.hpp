@@ -46,7 +46,8 @@ public:
     now_ += time;
     for (auto id : {a, b, c})
       if (down.count(id) == 0) {
-        (*this)[id].on_time(wall_ms, now_, sender(id));
+        (*this)[id].clean(wall);
+        (*this)[id].on_time(wall, now_, sender(id));
         flush(id);
       }
     deliver();
@@ -65,7 +66,7 @@ public:
   /// @returns the text or the number of the reply, "nil", "refused: …", or "no answer".
   std::string ask(arguments command, std::optional<uint64_t> number = {}) {
     auto id = number ? *number : ++last_request;
-    (*this)[roles_.primary].run({0, id, roles_.primary}, 1, id, {{std::move(command)}, false, {}}, wall_ms, now_);
+    (*this)[roles_.primary].run({0, id, roles_.primary}, 1, id, {{std::move(command)}, false, {}}, wall, now_);
     flush(roles_.primary);
     deliver();
     return answer_to(id);
@@ -79,7 +80,7 @@ public:
   message_filter loses = [](const message&) { return false; };
   message_filter holds_back = loses;
   size_t min_in_sync = 1;
-  uint64_t wall_ms = 1'000'000;
+  wall_time wall{1'000'000};
   uint64_t last_request = 0;
 
 private:
