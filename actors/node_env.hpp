@@ -60,6 +60,8 @@ struct node_env {
   protocol::ring_ptr first_ring; ///< The ring known at start: persisted, or claimed from the configuration.
   uint64_t incarnation = 0;      ///< Random per process.
   bool restored = false;         ///< The data directory is an older copy of the one that was used last.
+  uint64_t copy_id = 0;          ///< storage::data_directory::copy_id.
+  bool clean_copy = false;       ///< storage::data_directory::clean_copy.
   uint64_t origin = 0;           ///< protocol::ring::origin, also while the ring does not say it.
   uint64_t fingerprint = 0;      ///< What peers must agree with us on.
   std::set<uint64_t> known_as{}; ///< Fingerprints of the same cluster by another file (config::buckets_once_filed).

@@ -150,6 +150,8 @@ struct gathering {
   void done() {
     if (--waiting > 0)
       return;
+    if (auto blocked = sums.find("agreement_blocked"); blocked != sums.end() && blocked->second > 0)
+      status["blocked"] = cure_of_new_directories;
     status["counters"] = sums;
     answer(json_text(status));
   }

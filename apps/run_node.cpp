@@ -207,6 +207,8 @@ int serve(const config::cluster_config& file, const config::cluster_config& conf
   env->incarnation = incarnation;
   env->release = CREMA_VERSION;
   env->restored = directory.copied();
+  env->copy_id = directory.copy_id();
+  env->clean_copy = directory.clean_copy();
   env->log = log;
   env->clock = make_node_clock();
   env->wall_micros = [clock = env->clock] { return clock->now(); };

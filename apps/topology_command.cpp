@@ -100,17 +100,23 @@ bool confirmed() {
   return line == "y" || line == "Y" || line == "yes";
 }
 
+/// As JSON. @returns nothing, and says why, if the words are wrong.
+std::optional<std::string> forced_changes(const std::vector<std::string>& words) {
+  if (words == std::vector<std::string>{"new-disks"})
+    return "[]";
+  if (words.size() < 2 || words.front() != "remove") {
+    failed("which members are gone for good? (allowed: force-epoch remove NODE [NODE]...; force-epoch new-disks)");
+    return std::nullopt;
+  }
+  std::vector<std::string> wanted{"remove", words[1]};
+  for (size_t i = 2; i < words.size(); ++i)
+    wanted.insert(wanted.end(), {"+", "remove", words[i]});
+  return changes_in_words(wanted);
+}
+
 /// Shows what it would mean, asks, and does exactly that.
 int force_epoch(const ctl_options& options) {
-  std::vector<std::string> wanted;
-  for (size_t i = 1; i < options.changes.size(); ++i)
-    wanted.insert(wanted.end(), {i > 1 ? "+" : "", "remove", options.changes[i]});
-  if (options.changes.size() < 2 || options.changes.front() != "remove") {
-    failed("which members are gone for good? (allowed: force-epoch remove NODE [NODE]...)");
-    return exit_usage;
-  }
-  wanted.erase(wanted.begin());
-  auto changes = changes_in_words(wanted);
+  auto changes = forced_changes(options.changes);
   if (!changes)
     return exit_usage;
   auto shown = topology_order_at(options, {"FORCE", *changes});
@@ -346,13 +352,16 @@ void add_topology_commands(const add_ctl_command& add, const std::shared_ptr<ctl
       ->footer("Goes on by itself, whoever is restarted meanwhile.\nExample:\n  crema ctl plan leave n4 && crema ctl "
                "commit && crema ctl jobs --watch");
   auto* forcing = add("force-epoch", "A majority of the members is gone for good: go on without it", force_epoch);
-  forcing->add_option("CHANGE", options->changes, "remove NODE [NODE]...: those that are gone")->required();
+  forcing->add_option("CHANGE", options->changes, "remove NODE [NODE]...: those that are gone; or new-disks")
+      ->required();
   forcing->add_flag("--yes", options->yes, "Do not ask");
   forcing->footer(
       "Only if a majority is gone for good; else `plan remove` and `commit` do, and lose less. Shows what is lost, and "
       "asks before anything is\ndone. The named are no members from then on, stop when they hear of it, and must not "
       "come back with their data.\nPartitions get their copies again from who is left, and more nodes may join. With "
-      "--json the plan alone is told;\n--json --yes does it.\nExample:\n  crema ctl force-epoch remove n3 n4 n5");
+      "--json the plan alone is told;\n--json --yes does it.\n"
+      "new-disks removes nobody. It lets members vote again after most of them were started with new or restored data\n"
+      "directories.\nExamples:\n  crema ctl force-epoch remove n3 n4 n5\n  crema ctl force-epoch new-disks");
   auto of_job = [&](CLI::App* command, const char* example) {
     command->add_option("JOB", options->job, "Only if it is this one (`crema ctl jobs`)");
     command->footer(example);

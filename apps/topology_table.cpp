@@ -185,11 +185,11 @@ std::string format_plan(const json& plan) {
                     protocol::bytes_in_words(number_in(plan, "bytes")), format_duration(seconds * 1000),
                     protocol::bytes_in_words(number_in(plan, "bytes_per_second_max")));
   add_list(text, "warnings", texts_in(plan, "warnings"));
-  auto lost = number_in(plan, "lost");
-  text += lost > 0
-              ? fmt::format("DATA IS LOST: {} whose owners are all gone\n", plural(lost, "partition", "partitions"))
-              : "no partition is lost\n";
-  return text;
+  if (auto lost = number_in(plan, "lost"); lost > 0)
+    return text + fmt::format("DATA IS LOST: {} whose owners are all gone\n", plural(lost, "partition", "partitions"));
+  if (auto at_risk = number_in(plan, "at_risk"); at_risk > 0)
+    return text + fmt::format("ACKNOWLEDGED WRITES MAY BE LOST in {}\n", plural(at_risk, "partition", "partitions"));
+  return text + "no partition is lost\n";
 }
 
 std::string format_ring(const json& topology) {

@@ -15,7 +15,8 @@ using prometheus::MetricType;
 
 /// Those "counters" that go down as well. All others count what has happened since the start.
 bool is_gauge(std::string_view name) {
-  constexpr std::string_view gauges[] = {"cache_bytes",
+  constexpr std::string_view gauges[] = {"agreement_blocked",
+                                         "cache_bytes",
                                          "dots_behind",
                                          "epoch",
                                          "in_flight",

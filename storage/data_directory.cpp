@@ -190,6 +190,8 @@ public:
   replica_id replica() const override { return record_.replica; }
   bool created() const override { return created_; }
   bool copied() const override { return record_.copied; }
+  uint64_t copy_id() const override { return record_.copy_id; }
+  bool clean_copy() const override { return record_.clean_copy; }
   std::string database_path() const override { return db_path(path_); }
   status note_members_agreed() override {
     std::lock_guard lock{mutex_};
@@ -225,8 +227,12 @@ private:
 status record_start(const std::string& path, const identity& expected, const std::string& boot_id, bool created,
                     bool copied, identity_record& record) {
   auto rebooted = boot_id.empty() || boot_id != record.boot_id;
+  if (copied || (!created && record.replica == 0)) {
+    record.copied = true;
+    record.copy_id = random_replica_id();
+    record.clean_copy = record.clean;
+  }
   // Counters of writes that were never synced may be lost: they must not be given out again under the same id.
-  record.copied |= copied || (!created && record.replica == 0);
   if (created || copied || record.replica == 0 || (!record.clean && rebooted))
     record.replica = random_replica_id();
   auto members = record.who.members;

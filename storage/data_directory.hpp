@@ -54,6 +54,11 @@ public:
   virtual bool created() const = 0;
   /// Is it a copy of the directory that was used last? Until a run has stopped in good order.
   virtual bool copied() const = 0;
+  /// The directory id of the copy: the same at every start until it is copied again. 0: an older release found the
+  /// copy.
+  virtual uint64_t copy_id() const = 0;
+  /// True if the directory was copied after an orderly stop.
+  virtual bool clean_copy() const = 0;
   virtual std::string database_path() const = 0;
   /// Members have been changed while the cluster ran: what the directory records of them is history.
   virtual status note_members_agreed() = 0;

@@ -54,6 +54,8 @@ json to_json(const identity_record& record) {
           {"boot_id", record.boot_id},
           {"clean_stop", record.clean},
           {"copied", record.copied},
+          {"copy_id", to_hex(record.copy_id)},
+          {"clean_copy", record.clean_copy},
           {"members_agreed", record.members_agreed},
           {"born", record.born}};
 }
@@ -73,8 +75,11 @@ std::optional<identity_record> from_json(const json& in) {
   record.members_agreed = in.value("members_agreed", false);
   record.born = in.value("born", std::map<std::string, std::string>{{"LOCK", in.value("lock_born", "")}}); // As once.
   auto replica = from_hex(in.at("replica_id"));
-  if (!replica)
+  auto copy_id = from_hex(in.value("copy_id", ""));
+  if (!replica || !copy_id)
     return std::nullopt;
+  record.copy_id = *copy_id;
+  record.clean_copy = in.value("clean_copy", false);
   record.replica = *replica;
   return record;
 }

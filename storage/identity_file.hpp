@@ -15,6 +15,8 @@ struct identity_record {
   std::string boot_id;         ///< Of the machine when the last run began.
   bool clean = false;          ///< Did the last run stop in good order?
   bool copied = false;         ///< This directory came as a copy, and no run has stopped in good order since.
+  uint64_t copy_id = 0;        ///< Chosen when the directory was found to be a copy; 0: it never was.
+  bool clean_copy = false;     ///< The original of that copy had stopped in good order.
   bool members_agreed = false; ///< The members were changed while the cluster ran: what files say of them is history.
   /// When these files of the directory were made, as the file system says. A copy of one has another time; "": unknown.
   std::map<std::string, std::string> born;

@@ -138,13 +138,13 @@ void settle(ring_manager_self self) {
     auto order = st.orders.find(request);
     if (order == st.orders.end())
       continue;
+    if (outcome.what == protocol::agreement_outcome::result::no_majority)
+      st.no_majority = st.now();
     if (order->second.again && order->second.again(outcome)) {
       st.orders.erase(order);
       continue;
     }
     auto told = outcome_json(st, outcome);
-    if (outcome.what == protocol::agreement_outcome::result::no_majority)
-      st.no_majority = st.now();
     if (order->second.answer)
       order->second.answer(json_text(told));
     else if (outcome.what != protocol::agreement_outcome::result::chosen)
@@ -190,6 +190,7 @@ std::map<std::string, uint64_t> counters_of(const ring_manager_state& st) {
   auto all = protocol::progress_of(ring, st.state, {});
   std::map<std::string, uint64_t> result{
       {"epoch", ring.epoch},
+      {"agreement_blocked", st.majority_unnamed ? 1 : 0},
       {"change_moving", ring.joint() ? 1 : 0},
       {"change_settling", !ring.joint() && !ring.former.empty() ? 1 : 0},
       {"change_paused", ring.job && ring.job->paused ? 1 : 0},
@@ -253,12 +254,17 @@ caf::behavior ring_manager(ring_manager_self self, const ring_manager_options& o
         answer_candidates(s);
         for (auto c = s.candidates.begin(); c != s.candidates.end();)
           c = s.now() - c->second.heard > ring_manager_state::candidate_kept ? s.candidates.erase(c) : std::next(c);
-        if (s.now() - s.looked >= ring_manager_state::look_every)
+        if (s.now() - s.looked >= ring_manager_state::look_every) {
           look_around(self);
+          recover_from_copies(self);
+          settle(self);
+        }
         self->delayed_send(self, ring_manager_state::tick_interval, tick{});
       },
       [self](const ring_message& x) {
         auto& s = self->state;
+        if (s.env->speaks.include(x.version) && x.what == ring_manager_state::clean_copy_note)
+          s.clean_copies[x.from] = x.directory;
         auto m = s.env->speaks.include(x.version) ? from_wire(x) : std::nullopt;
         if (!m)
           return;

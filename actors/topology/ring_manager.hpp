@@ -11,6 +11,12 @@
 
 namespace crema {
 
+/// For the log and the status, while protocol::lacks_named_majority.
+constexpr const char* cure_of_new_directories =
+    "most members run with new or copied data directories, so nothing can be agreed on. Copies that were made after "
+    "orderly stops are admitted as soon as all members are up. Otherwise run `crema ctl force-epoch new-disks`: what "
+    "was written after the copies were made is lost";
+
 using monotonic_time = std::chrono::nanoseconds;
 
 /// "3 members", "joint: join n4", ...

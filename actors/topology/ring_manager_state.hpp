@@ -1,9 +1,11 @@
 // The state of the ring manager, and the parts its work is split into: ring_manager.cpp (the newest ring, and the steps
-// of a change), ring_orders.cpp (what operators and nodes that want to join ask for).
+// of a change), ring_orders.cpp (what operators and nodes that want to join ask for), ring_copies.cpp (members that
+// run with copies of their data directories).
 #pragma once
 
 #include "actors/topology/ring_manager.hpp"
 #include "protocol/ring/ring_encoding.hpp"
+#include "protocol/topology/topology_force.hpp"
 
 #include <deque>
 #include <map>
@@ -73,7 +75,12 @@ struct ring_manager_state : protocol::agreement_outbox {
   monotonic_time looked{};
   std::map<node_id, uint64_t> first_met; // Data directories: for members that nobody has named yet.
   uint64_t directory = 0;
-  bool sealed = false; // Persisted.
+  /// ring_message::what beside those of the agreement: the sender's `directory` was copied after an orderly stop. Older
+  /// releases ignore it.
+  static constexpr uint8_t clean_copy_note = 100;
+  std::map<node_id, uint64_t> clean_copies; // Their directory ids.
+  bool majority_unnamed = false;            // protocol::lacks_named_majority, as last logged.
+  bool sealed = false;                      // Persisted.
   std::vector<std::pair<uint64_t, protocol::agreement_outcome>> ended;
   struct waiting_order {
     std::function<void(std::string)> answer; // Is told what became of it, as JSON. Null: it was a step.
@@ -117,6 +124,9 @@ using ring_manager_self = caf::stateful_actor<ring_manager_state>*;
 
 /// The data directories of all members that were ever met.
 std::map<node_id, uint64_t> known_directories(const ring_manager_state& st);
+protocol::force_given given_to_force(const ring_manager_state& st);
+/// Lets members vote again after most of them have moved to copies of their data directories. Called every second.
+void recover_from_copies(ring_manager_self self);
 /// Has `next` agreed on.
 void propose(ring_manager_self self, protocol::ring next, ring_manager_state::waiting_order order);
 /// For how long this node leaves it to others to propose. So that nobody is in anybody's way the lowest of those that

@@ -147,8 +147,6 @@ std::string not_proposable(const protocol::ring& next, bool alone) {
                      names, alone ? "crema ctl force-epoch remove " + names : "plan to remove it in this change");
 }
 
-namespace {
-
 protocol::force_given given_to_force(const ring_manager_state& st) {
   protocol::force_given result;
   result.plan = given(st);
@@ -165,6 +163,8 @@ protocol::force_given given_to_force(const ring_manager_state& st) {
   result.number = [&st](const protocol::ring& draft) { return st.agreed->forced_number(protocol::encode_ring(draft)); };
   return result;
 }
+
+namespace {
 
 /// Shows what it would mean that a majority is gone for good, or if that is confirmed, goes on without.
 nlohmann::json force(ring_manager_self self, const topology_order& order) {

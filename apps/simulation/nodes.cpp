@@ -167,6 +167,8 @@ void world::impl::start(size_t n) {
   auto env = make_env(opts.cluster, name(n), loaded.ring);
   env->incarnation = random.next();
   env->restored = x.restored;
+  env->copy_id = x.copy_id;
+  env->clean_copy = x.clean_copy;
   env->pages = opts.pages;
   env->trims = opts.trims;
   env->logs = opts.logs;

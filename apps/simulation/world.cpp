@@ -241,11 +241,18 @@ void world::lose_disk(size_t node) {
   x.restored = x.backup != nullptr;
   impl_->note(impl_->name(node) + " loses its disk" + (x.restored ? "; a backup is put in its place" : ""));
   x.disk = x.restored ? std::exchange(x.backup, nullptr) : storage::make_memory_disk();
-  x.directory = 0;
+  x.directory = x.copy_id = 0;
   impl_->has_ring(node, nullptr);
   x.epoch_synced = 0;
   x.new_id_due = !protocol::planted(protocol::bug::replica_id_reused);
   x.stopped_cleanly = false;
+}
+void world::move_disk(size_t node) {
+  auto& x = impl_->nodes[node];
+  impl_->note(impl_->name(node) + " is moved to a new disk");
+  x.restored = x.new_id_due = true;
+  x.copy_id = impl_->random.next() | 1;
+  x.clean_copy = x.stopped_cleanly;
 }
 void world::back_up(size_t node) {
   impl_->note("the disk of " + impl_->name(node) + " is backed up");

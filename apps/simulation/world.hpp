@@ -123,6 +123,8 @@ public:
   /// The disk is lost with the machine: it comes back empty, or as it was when it was backed up last.
   void lose_disk(size_t node);
   void back_up(size_t node);
+  /// The data directory of a node that is not running is copied to a new disk, as it is.
+  void move_disk(size_t node);
   /// Starts a node that is not running, if its disk lets it. One that was no member when its disk was new begins with
   /// the ring of a member that runs: nothing happens before one knows a ring that names it.
   void start(size_t node);

@@ -19,19 +19,21 @@ struct world::impl final : network_host {
     bool running = false, paused = false, stopping = false;
     bool stopped_cleanly = false;
     bool restored = false; // Its disk was, from a backup, since it ran last.
+    uint64_t copy_id = 0;  // Of a disk that was moved.
+    bool clean_copy = false;
     std::shared_ptr<storage::memory_disk> backup;
     uint64_t life = 0; // Counts starts and deaths: odd while running.
     caf::actor root;
     node_children children;
     std::shared_ptr<storage::store> store;
-    spoken_versions speaks;           // Since its last start.
-    node_id self{};                   // In the ring it was started with.
-    bool member_by_order = false;     // Its next disk begins with the ring of another node, not with that of the file.
-    uint64_t directory = 0;           // Of the next start with an empty disk; 0: its own affair.
-    protocol::ring_ptr ring;          // The newest on its disk.
-    std::vector<known_ring> rings;    // That were.
-    uint64_t epoch_synced = 0;        // That its disk cannot lose any more.
-    std::map<size_t, node_id> linked; // Under which id peers were told to it.
+    spoken_versions speaks;            // Since its last start.
+    node_id self{};                    // In the ring it was started with.
+    bool member_by_order = false;      // Its next disk begins with the ring of another node, not with that of the file.
+    uint64_t directory = 0;            // Of the next start with an empty disk; 0: its own affair.
+    protocol::ring_ptr ring;           // The newest on its disk.
+    std::vector<known_ring> rings;     // That were.
+    uint64_t epoch_synced = 0;         // That its disk cannot lose any more.
+    std::map<size_t, node_id> linked;  // Under which id peers were told to it.
     std::shared_ptr<node_clock> clock; // Since its last start.
     std::shared_ptr<settled_table> settled;
     std::shared_ptr<const std::atomic<uint64_t>> founding;

@@ -240,7 +240,7 @@ void run_kv_topology(call& c) {
       return wrong_arity(c, "kv.topology|" + std::string(x.word));
     topology_order order;
     order.what = x.what;
-    if (c.args.size() > 2) {
+    if (c.args.size() > 2 && (x.what != kind::force || c.args[2] != "[]")) { // A forced epoch need not remove anybody.
       auto changes = config::topology_changes_from_json(c.args[2]);
       if (auto* no = std::get_if<protocol::refused>(&changes))
         return c.reply.error("ERR " + no->why);

@@ -9,6 +9,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <utility>
 
 namespace crema::protocol {
 
@@ -25,6 +26,8 @@ public:
       return refused{why};
     if (auto why = check_majorities(); !why.empty())
       return refused{why};
+    if (names.empty())
+      return with_new_directories_only();
     auto settles = !now_.former.empty();
     auto base = without_lost();
     auto wanted = dealt(base);
@@ -41,16 +44,49 @@ public:
     if (!settles && wanted != base.owners)
       base.next = std::move(wanted);
     keep_roles_of_members(base);
-    number_it(base, now_.epoch + 1); // Then it is the same wherever the same is known.
-    number_it(base, given_.number(base));
-    plan.after = std::move(base);
+    plan.after = numbered(std::move(base));
+    if (plan.after.joint()) {
+      plan.after.job->id = plan.after.epoch;
+      plan.after.job->members_before = plan.after.members;
+    }
     return plan;
   }
 
 private:
+  topology_plan with_new_directories_only() const {
+    topology_plan plan;
+    auto base = now_;
+    name_directories(base);
+    plan.after = numbered(std::move(base));
+    plan.nodes = shares(now_.owners, now_.owners, now_.members);
+    plan.at_risk = now_.partitions();
+    plan.warnings.emplace_back("members vote again with the data directories that they have now. Writes, users and "
+                               "changes of the members that came after those directories were copied are lost, unless "
+                               "another member has them");
+    return plan;
+  }
+
+  /// A member with another directory than before has a vote again, and is not in sync with any strong partition.
+  void name_directories(ring& x) const {
+    if (x.origin == 0)
+      x.origin = given_.plan.origin;
+    for (auto& m : x.members) {
+      auto known = given_.plan.directories.find(m.id);
+      if (known == given_.plan.directories.end() || known->second == m.directory ||
+          (m.directory != 0 && given_.reachable.count(m.id) == 0))
+        continue;
+      m.directory = known->second;
+      drop_roles(x, m.id);
+    }
+  }
+
+  ring numbered(ring x) const {
+    number_it(x, now_.epoch + 1); // Then it is the same wherever the same is known.
+    number_it(x, given_.number(x));
+    return x;
+  }
+
   std::string take(const std::vector<std::string>& names) {
-    if (names.empty())
-      return "nobody is named (allowed: the members that are gone for good)";
     for (const auto& name : names) {
       const auto* m = now_.find(name);
       if (m == nullptr) {
@@ -76,7 +112,7 @@ private:
       voters += votes(m) ? 1 : 0;
       if (votes(m) && given_.voting.count(m.id) > 0)
         there.push_back(m.name);
-      if (lost_.count(m.id) > 0)
+      if (lost_.count(m.id) > 0 || (lost_.empty() && !m.votes()))
         continue;
       ++after;
       reached += given_.reachable.count(m.id);
@@ -109,10 +145,8 @@ private:
 
   ring without_lost() const {
     auto base = now_;
-    base.members.clear();
-    for (auto m : now_.members) {
-      if (auto known = given_.plan.directories.find(m.id); m.directory == 0 && known != given_.plan.directories.end())
-        m.directory = known->second;
+    name_directories(base);
+    for (auto m : std::exchange(base.members, {})) {
       if (lost_.count(m.id) > 0) {
         base.removed.push_back({m.id, m.name, m.directory});
         continue;
@@ -127,8 +161,6 @@ private:
     base.groups.erase(
         std::remove_if(base.groups.begin(), base.groups.end(), [](const auto& g) { return g.nodes.empty(); }),
         base.groups.end());
-    if (base.origin == 0)
-      base.origin = given_.plan.origin;
     base.owners = left_of(now_.owners);
     base.former = left_of(now_.former);
     base.next.clear();
@@ -239,10 +271,6 @@ private:
     }
     if (!x.joint() && x.former.empty())
       x.job.reset(); // Nothing is copied.
-    else if (now_.former.empty())
-      x.job->id = epoch;
-    if (x.joint())
-      x.job->members_before = x.members;
   }
 
   const ring& now_;
@@ -255,6 +283,26 @@ private:
 
 or_refused<topology_plan> plan_force(const ring& now, const std::vector<std::string>& lost, const force_given& given) {
   return forcing(now, given).run(lost);
+}
+
+bool lacks_named_majority(const ring& now, const std::map<node_id, uint64_t>& directories) {
+  size_t voters = 0, named = 0;
+  for (const auto& m : now.members) {
+    auto known = directories.find(m.id);
+    voters += m.votes() ? 1 : 0;
+    named += m.votes() && (m.directory == 0 || known == directories.end() || known->second == m.directory) ? 1 : 0;
+  }
+  return 2 * named <= voters;
+}
+
+bool has_moved_cleanly(const ring& now, const force_given& given, const std::map<node_id, uint64_t>& clean_copies) {
+  return std::all_of(now.members.begin(), now.members.end(), [&](const member& m) {
+    auto runs_with = given.plan.directories.find(m.id);
+    auto copy = clean_copies.find(m.id);
+    return !m.votes() ||
+           (given.reachable.count(m.id) > 0 && runs_with != given.plan.directories.end() &&
+            (runs_with->second == m.directory || (copy != clean_copies.end() && copy->second == runs_with->second)));
+  });
 }
 
 } // namespace crema::protocol

@@ -11,6 +11,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <set>
 #include <string>
 #include <vector>
@@ -32,6 +33,16 @@ struct force_given {
 /// what they have. From there the usual change follows that gives every partition its copies again: `after` is joint. A
 /// change that was under way ends: who was joining is a member, who was leaving stays. One that was completed goes on.
 /// Refused while a majority can be reached, as long as it votes; and if none would be reached afterwards.
+/// Reachable members are named with the data directories that they run with. If `lost` is empty, that is all it does.
 or_refused<topology_plan> plan_force(const ring& now, const std::vector<std::string>& lost, const force_given& given);
+
+/// True if so many voters run with other data directories than the ring names that the rest are no majority.
+/// @param directories that members run with, as far as they are known.
+bool lacks_named_majority(const ring& now, const std::map<node_id, uint64_t>& directories);
+
+/// True if an epoch that names the new directories may be forced without an operator: every voter can be reached, and
+/// each one with a new directory runs with a copy that was made after an orderly stop.
+/// @param clean_copies the directory ids of such copies, by member.
+bool has_moved_cleanly(const ring& now, const force_given& given, const std::map<node_id, uint64_t>& clean_copies);
 
 } // namespace crema::protocol

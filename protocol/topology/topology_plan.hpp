@@ -49,6 +49,7 @@ struct topology_plan {
   size_t added_at_least = 0;       ///< However it is dealt out: the balance alone asks for so many.
   std::vector<node_share> nodes;   ///< Of all members, by id.
   uint32_t lost = 0;               ///< Partitions of which all owners are gone. There is a warning too.
+  uint32_t at_risk = 0;            ///< Partitions that may lose acknowledged writes. Likewise.
   std::vector<std::string> warnings;
 };
 

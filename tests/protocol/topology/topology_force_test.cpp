@@ -122,7 +122,7 @@ TEST_F(Force, IsRefusedIfNoMajorityWouldBeLeft) {
 
 TEST_F(Force, RefusesWhoIsThereOrWasNever) {
   lost = {};
-  expect_refused("nobody is named");
+  expect_refused("of the 5 members that would be left only 2 can be reached, no majority again");
   lost = {"n9"};
   expect_refused("force-epoch remove n9: there is no such node (allowed: one of n0, n1, n2, n3, n4)");
   lost = {"n1", "n2", "n3", "n4"};
