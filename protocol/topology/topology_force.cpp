@@ -233,21 +233,7 @@ private:
 
   /// Acknowledged writes of which all copies may be gone.
   void warn_of_writes(topology_plan& plan) const {
-    for (const auto& b : now_.buckets) {
-      std::vector<uint32_t> some;
-      for (uint32_t p = 0; p < now_.partitions(); ++p) {
-        auto owners = now_.owners_of(static_cast<partition_id>(p), b.n);
-        auto gone = static_cast<size_t>(
-            std::count_if(owners.begin(), owners.end(), [this](node_id x) { return lost_.count(x) > 0; }));
-        if (gone < owners.size() && gone >= std::min<size_t>(b.w, owners.size()))
-          some.push_back(p);
-      }
-      if (!some.empty())
-        plan.warnings.push_back("bucket " + b.name + ": of " + number(some.size(), "partition") + " " +
-                                std::to_string(b.w) + " or more of the " + std::to_string(b.n) +
-                                " owners are gone: acknowledged writes that only they had are lost (w = " +
-                                std::to_string(b.w) + "): " + ranges(some));
-    }
+    plan.at_risk = warn_of_writes_at_risk(now_, lost_, plan.warnings);
     if (std::any_of(now_.buckets.begin(), now_.buckets.end(), [](const auto& b) { return b.sloppy; }))
       plan.warnings.push_back(
           "lost as well: writes to sloppy buckets that those who are gone took for others while these were "

@@ -7,6 +7,7 @@
 #include "protocol/topology/topology_plan.hpp"
 
 #include <cstddef>
+#include <set>
 #include <vector>
 
 namespace crema::protocol {
@@ -34,7 +35,10 @@ std::vector<node_share> shares(const ring_table& before, const ring_table& after
 
 /// Of what an operator should think before committing to `next`. None of it is an error.
 std::vector<std::string> warnings(const ring& now, const topology_draft& draft, const ring_table& next);
-/// The same of what is done to buckets.
+/// Adds a warning for each bucket of which acknowledged writes may exist only on members that are gone, although other
+/// owners are left. @returns the number of partitions concerned.
+uint32_t warn_of_writes_at_risk(const ring& now, const std::set<node_id>& gone, std::vector<std::string>& warnings);
+/// The warnings about changes of buckets.
 /// @param after the ring to be.
 std::vector<std::string> bucket_warnings(const ring& now, const ring& after);
 

@@ -180,6 +180,11 @@ or_refused<topology_plan> plan_topology(const ring& now, const std::vector<topol
   plan.nodes = shares(owners, next, draft.members);
   plan.lost = lost_partitions(now.owners, places, draft.members);
   plan.warnings = warnings(now, draft, next);
+  std::set<node_id> gone;
+  for (const auto& m : draft.members)
+    if (m.state == member_state::gone)
+      gone.insert(m.id);
+  plan.at_risk = warn_of_writes_at_risk(now, gone, plan.warnings);
 
   auto after = now;
   after.former.clear();

@@ -73,6 +73,18 @@ TEST_P(StrongLostCopy, AnOwnerThatIsDownIsWaitedForAndTheOperatorIsToldSo) {
   expect_to_go_on();
 }
 
+TEST_P(StrongLostCopy, ThePlanSaysThatAcknowledgedWritesAreLost) {
+  w.start(backup);
+  w.run(seconds{6});
+  auto plan_to_remove = [this](size_t node) {
+    return w.order(backup, {topology_order::kind::plan, {protocol::remove_node{name_of(node)}}, {}});
+  };
+  EXPECT_NE(plan_to_remove(other).find(R"("at_risk":0)"), std::string::npos);
+  auto shown = plan_to_remove(primary);
+  EXPECT_NE(shown.find(R"("at_risk":1)"), std::string::npos) << shown;
+  EXPECT_NE(shown.find("all owners that are in sync are gone"), std::string::npos) << shown;
+}
+
 INSTANTIATE_TEST_SUITE_P(AskingAndAsked, StrongLostCopy, testing::Values(1, 2));
 
 } // namespace
