@@ -246,9 +246,13 @@ void shard::save_record(const held& at) {
 void shard::be_born(const std::vector<vnode_id>& vnodes, const answer_fn& answer) {
   for (auto id : vnodes) {
     auto found = vnodes_.find(id);
-    if (found == vnodes_.end() || found->second.role != vnode_role::owner || found->second.state != vnode_state::unsure)
+    if (found == vnodes_.end() || found->second.role != vnode_role::owner)
       continue;
     auto& at = found->second;
+    if (at.state == vnode_state::filling && protocol::is_orphaned(*ring_, id))
+      set_copying(at, std::nullopt, answer); // The source of its copy is gone.
+    else if (at.state != vnode_state::unsure)
+      continue;
     at.state = vnode_state::complete;
     at.epoch = ring_->since_of(id.partition);
     at.changed = true;

@@ -3,6 +3,7 @@
 #include "protocol/sync/sync_planner.hpp"
 
 #include "protocol/planted.hpp"
+#include "protocol/sync/vnode_turns.hpp"
 
 #include <algorithm>
 
@@ -157,7 +158,8 @@ bool sync_planner::plan_incomplete(own_vnode& v, sync_plan& out) {
   auto owners = owners_of(v.note.id);
   auto left = static_cast<size_t>(std::count_if(owners.begin(), owners.end(), [&](auto o) { return !is_gone(o); }));
   auto away = left - std::min(left, incomplete.size());
-  if (born && v.note.state == vnode_state::unsure && owns(self_, v.note.id))
+  if ((born && v.note.state == vnode_state::unsure && owns(self_, v.note.id)) ||
+      (sources.empty() && is_orphaned(*ring_, v.note.id)))
     out.births.push_back({v.note.id});
   else if (!sources.empty() && waits_for_resume(v.note.id))
     return false;

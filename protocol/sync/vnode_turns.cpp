@@ -2,6 +2,8 @@
 
 #include "protocol/planted.hpp"
 
+#include <algorithm>
+
 namespace crema::protocol {
 
 bool begins_complete(const ring& ring, node_id self, uint64_t directory, const bucket& bucket, partition_id partition) {
@@ -24,6 +26,14 @@ std::optional<vnode_state> state_of_owner(const ring& ring, node_id self, vnode_
 bool opens(const ring& ring, const opening_task& task, vnode_role role, vnode_state state, const dot_clock& clock) {
   return role == vnode_role::owner && state == vnode_state::catching_up && clock.covers(task.met) &&
          ring.since_of(task.vnode.partition) == task.epoch;
+}
+
+bool is_orphaned(const ring& ring, vnode_id vnode) {
+  auto owners = ring.owners_of(vnode.partition, ring.find_bucket(vnode.bucket)->n);
+  return std::all_of(owners.begin(), owners.end(), [&ring](node_id owner) {
+    const auto* m = ring.find(owner);
+    return m == nullptr || m->state == member_state::gone;
+  });
 }
 
 } // namespace crema::protocol

@@ -24,4 +24,7 @@ std::optional<vnode_state> state_of_owner(const ring& ring, node_id self, vnode_
 /// May the copy be read now? Not if its owners have changed since the planner said so, or it has been made anew.
 bool opens(const ring& ring, const opening_task& task, vnode_role role, vnode_state state, const dot_clock& clock);
 
+/// True if every owner of the vnode is gone for good. Its next owners then begin with what they have.
+bool is_orphaned(const ring& ring, vnode_id vnode);
+
 } // namespace crema::protocol
