@@ -174,6 +174,7 @@ void on_state(handoff_self self, const sync_state& x) {
     st.planner->set_peer_directories(x.from, {x.directory, x.directories_met});
     note_directory(self, x.from, x.directory);
     note_founding(self);
+    tell_moves(self); // Votes depend on it, and the next report may wait for the background sync.
   }
   if (x.latest != 0) {
     st.planner->set_peer_time(x.from, x.latest, x.wall_ms, x.answers, x.epoch);
@@ -264,7 +265,7 @@ caf::behavior handoff(handoff_self self, const env_ptr& env, std::vector<caf::ac
         tell_progress(self);
         tell_refills(self);
         tell_who_is_missed(self);
-        ask_for_reports(self, self->state.incomplete != 0 || self->state.ring->joint());
+        ask_for_reports(self, self->state.incomplete != 0 || self->state.ring->job.has_value());
         weigh_load(self);
         begin_scrub_if_due(self);
         self->delayed_send(self, self->state.env->config.sync.interval, tick{});
