@@ -162,6 +162,7 @@ storage::status save_ring_record(storage::store& store, const std::string& recor
 /// What the handoff actor remembers from before the start.
 struct handoff_memory {
   std::optional<uint64_t> scrubbed_ms; ///< When the last scrub was finished; nothing: not known.
+  bool gaps_scrubbed = false;          ///< protocol::upgrade_scrub is not due.
   protocol::known_directories directories;
   protocol::restored_data restored;     ///< When an older copy was put in its place.
   protocol::restored_data all_restored; ///< The same of all members at once.

@@ -30,7 +30,7 @@ constexpr uint16_t first_with_pauses = 17, first_with_pieces = 17;
 constexpr uint16_t first_with_vouchers = 18;
 constexpr uint16_t first_with_fresh_writes = 19;
 constexpr uint16_t first_with_lane_links = 20;
-constexpr uint16_t first_with_min_in_sync = 21;
+constexpr uint16_t first_with_min_in_sync = 21, first_without_log_gaps = 21;
 
 struct spoken_versions {
   uint16_t oldest = message_version_oldest;

@@ -247,6 +247,9 @@ caf::behavior handoff(handoff_self self, const env_ptr& env, std::vector<caf::ac
   st.planner = std::make_unique<protocol::sync_planner>(env->self, st.ring, lost_after(env->config));
   st.budget = protocol::sync_budget{uint64_t{env->config.sync.mb_per_s_max} << 20};
   st.scrubbed_ms = memory.scrubbed_ms;
+  st.gap_scrub = protocol::upgrade_scrub{!memory.gaps_scrubbed && !st.ring->roles.empty()};
+  if (!memory.gaps_scrubbed && !st.gap_scrub.due())
+    keep(self, handoff_state::gaps_scrubbed_number, 1);
   note_restored(self, memory.restored, memory.newest);
   st.all_restored = memory.all_restored;
   env->settled->take({0, st.all_restored});

@@ -8,6 +8,7 @@
 #include "actors/interfaces.hpp"
 #include "protocol/sync/sync_budget.hpp"
 #include "protocol/sync/sync_planner.hpp"
+#include "protocol/sync/upgrade_scrub.hpp"
 
 #include <deque>
 #include <map>
@@ -23,7 +24,8 @@ struct sync_session; // sync_sessions.cpp
 
 struct handoff_state {
   static inline constexpr const char* name = "handoff";
-  static inline constexpr const char* scrub_number = "scrub"; ///< keep()s scrubbed_ms.
+  static inline constexpr const char* scrub_number = "scrub";                 ///< keep()s scrubbed_ms.
+  static inline constexpr const char* gaps_scrubbed_number = "gaps-scrubbed"; ///< Is kept once gap_scrub is not due.
   static constexpr size_t repairs_queued_max = 10'000;
   static constexpr size_t repairs_running_max = 64;
   static constexpr size_t sessions_max = 8; ///< Catch-ups and refills at once.
@@ -140,7 +142,8 @@ struct handoff_state {
     uint64_t vnodes = 0, vnodes_done = 0;
     uint64_t partial = 0; ///< Not compared with all owners, or not to the end.
     uint64_t keys = 0, differences = 0, repaired = 0, busy = 0;
-    bool whole() const { return !bucket && !partition; }
+    bool only_primaries = false; ///< Of strong buckets, after an upgrade.
+    bool whole() const { return !bucket && !partition && !only_primaries; }
   };
   static constexpr uint32_t scrub_keys_max = 1024, scrub_bytes_max = 128 * 1024; ///< In one range.
   static constexpr size_t scrub_reads_max = 64;                                  ///< Keys that are read whole at once.
@@ -155,6 +158,7 @@ struct handoff_state {
   std::optional<uint64_t> scrubbed_ms; ///< By the wall clock, persisted: the last one was finished, or counts as if.
   caf::actor_clock::time_point begun;
   std::optional<caf::actor_clock::time_point> scrub_due; ///< Nothing: only when asked.
+  protocol::upgrade_scrub gap_scrub;
 
   // Counters since start.
   uint64_t scrub_keys = 0, scrub_ranges = 0, scrub_differences = 0, scrub_repaired = 0, scrub_busy = 0,

@@ -11,6 +11,7 @@
 
 #include "config/json_text.hpp"
 #include "protocol/sync/scrub.hpp"
+#include "protocol/topology/topology_roles.hpp"
 
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
@@ -500,6 +501,10 @@ void end_scrub(handoff_self self, bool cancelled) {
                     job.differences, job.repaired, job.busy);
   if (job.whole())
     note_scrubbed(self);
+  if (job.only_primaries)
+    st.gap_scrub.ended(st.ring->epoch, cancelled);
+  if (job.only_primaries && !st.gap_scrub.due())
+    keep(self, handoff_state::gaps_scrubbed_number, 1);
 }
 
 void next_vnode(handoff_self self) {
@@ -526,7 +531,7 @@ void next_vnode(handoff_self self) {
   look_here(self, c);
 }
 
-void begin_scrub(handoff_self self, const repair_order& order, bool by_itself) {
+void begin_scrub(handoff_self self, const repair_order& order, bool by_itself, bool only_primaries = false) {
   auto& st = self->state;
   auto id = st.scrub.id + 1;
   st.scrub = {};
@@ -534,6 +539,7 @@ void begin_scrub(handoff_self self, const repair_order& order, bool by_itself) {
   job.id = id;
   job.running = true;
   job.by_itself = by_itself;
+  job.only_primaries = only_primaries;
   job.bucket = order.bucket;
   job.partition = order.partition;
   auto add = [&](vnode_id vnode) {
@@ -542,13 +548,17 @@ void begin_scrub(handoff_self self, const repair_order& order, bool by_itself) {
       job.due.push_back(vnode);
   };
   for (auto vnode : st.planner->owned())
-    if (auto owners = st.planner->complete_owners(vnode); !owners.empty() && owners.front() == st.env->self)
+    if (auto owners = st.planner->complete_owners(vnode);
+        !only_primaries && !owners.empty() && owners.front() == st.env->self)
       add(vnode);
   for (const auto& [vnode, roles] : st.ring->roles)
     if (roles.primary == st.env->self)
       add(vnode);
   job.vnodes = job.due.size();
-  st.env->log->info("scrub of {} vnodes begins{}", job.vnodes, by_itself ? ", it is due" : "");
+  st.env->log->info("scrub of {} vnodes begins{}", job.vnodes,
+                    only_primaries ? ", once after the upgrade"
+                    : by_itself    ? ", it is due"
+                                   : "");
   self->send(self, resume_session{[self, id] {
                if (self->state.scrub.running && self->state.scrub.id == id)
                  next_vnode(self);
@@ -620,6 +630,14 @@ std::string carry_out(handoff_self self, const repair_order& order) {
   return "unknown order";
 }
 
+bool is_upgraded_and_in_sync(const handoff_state& st) {
+  const auto& members = st.ring->members;
+  return protocol::roles_complete(*st.ring) && std::all_of(members.begin(), members.end(), [&st](const auto& m) {
+           auto peer = st.peers.find(m.id);
+           return m.id == st.env->self || (peer != st.peers.end() && peer->second.version >= first_without_log_gaps);
+         });
+}
+
 } // namespace
 
 void answer_repair(handoff_self self, const repair_query& query) {
@@ -645,6 +663,9 @@ void schedule_scrub(handoff_self self) {
 void begin_scrub_if_due(handoff_self self) {
   auto& st = self->state;
   auto now = self->clock().now();
+  if (st.gap_scrub.due() && !st.scrub.running &&
+      st.gap_scrub.begins(is_upgraded_and_in_sync(st), st.ring->epoch, now.time_since_epoch()))
+    begin_scrub(self, {}, true, true);
   if (!st.scrub_due)
     return;
   if (!st.scrubbed_ms && now - st.begun > handoff_state::scrub_noted)
