@@ -95,7 +95,7 @@ bool somebody_leaves(const ring& now) {
 std::string for_roles(const ring& now, const char* usually) {
   for (const auto& bucket : now.buckets)
     if (auto node = lost_last_copy(now, bucket.id))
-      return cure_of_lost_copy(name_of(now, *node));
+      return cure_of_lost_copy(now, name_of(now, *node));
   if (std::any_of(now.roles.begin(), now.roles.end(), [](const auto& x) { return x.second.unsure(); }))
     return "all owners of a strong partition to say where their logs end: start those that are down, or remove them";
   return usually;

@@ -31,6 +31,19 @@ strong::partition_roles first_roles(const ring& now, vnode_id vnode) {
   return roles;
 }
 
+/// The plan that gives these members up. A removal is refused if fewer nodes would be left than a bucket has copies.
+std::string plan_without(const ring& now, const std::vector<std::string>& names) {
+  auto staying = static_cast<size_t>(
+      std::count_if(now.members.begin(), now.members.end(), [](const member& m) { return m.stays(); }));
+  auto too_few = std::any_of(now.buckets.begin(), now.buckets.end(),
+                             [&](const bucket& b) { return staying < b.n + names.size(); });
+  std::string changes;
+  for (const auto& name : names)
+    changes.append(changes.empty() ? "" : " + ")
+        .append(too_few ? "replace " + name + " NEW_NODE gone" : "remove " + name);
+  return "the plan `" + changes + "`";
+}
+
 } // namespace
 
 std::vector<vnode_id> strong_vnodes(const ring& ring, const bucket& bucket) {
@@ -187,12 +200,13 @@ strong_condition condition_of(const ring& now, const bucket& bucket, const std::
 
 std::string cure_of(const ring& now, const bucket& bucket, const strong_condition& condition) {
   if (auto node = lost_last_copy(now, bucket.id))
-    return cure_of_lost_copy(now.find(*node)->name);
-  std::string names;
+    return cure_of_lost_copy(now, now.find(*node)->name);
+  std::vector<std::string> names;
+  names.reserve(condition.awaited.size());
   for (auto node : condition.awaited)
-    names += (names.empty() ? "" : ", ") + now.find(node)->name;
+    names.push_back(now.find(node)->name);
   if (!names.empty())
-    return names + ": start, or if gone for good, `crema ctl plan remove NODE`";
+    return listed(names) + " to be started, or if that is not possible " + plan_without(now, names);
   return condition.read_only.empty() ? "" : "owners to catch up";
 }
 
@@ -205,8 +219,8 @@ std::optional<node_id> lost_last_copy(const ring& now, bucket_id bucket) {
   return std::nullopt;
 }
 
-std::string cure_of_lost_copy(const std::string& name) {
-  return "a backup of " + name + ", whose disk was lost when it alone was in sync, or the plan `remove " + name + "`";
+std::string cure_of_lost_copy(const ring& now, const std::string& name) {
+  return "a backup of " + name + ", whose disk was lost when it alone was in sync, or " + plan_without(now, {name});
 }
 
 roles_by_vnode roles_without(const ring& now, node_id silent, const std::set<node_id>& agreed) {

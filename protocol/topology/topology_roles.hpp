@@ -53,7 +53,7 @@ std::string cure_of(const ring& now, const bucket& bucket, const strong_conditio
 /// Whose disk was lost when it alone was in sync with a partition of this bucket: it waits for an operator.
 std::optional<node_id> lost_last_copy(const ring& now, bucket_id bucket);
 /// What that operator may do. @param name of the node.
-std::string cure_of_lost_copy(const std::string& name);
+std::string cure_of_lost_copy(const ring& now, const std::string& name);
 
 /// Who takes the place of a silent primary, wherever it is one. @param agreed the nodes that gave their word against
 /// it.

@@ -72,6 +72,20 @@ class CopiedDirectories(ClusterCase):
         self.move_and_start(cluster)
         answers(cluster["n2"], "OK", "ACL", "SETUSER", "app", "on", ">secret")
 
+    def test_the_plan_that_the_status_names_for_a_missing_member_is_accepted(self):
+        cluster = self.cluster(buckets=[STRONG])
+        node = cluster["n1"]
+        answers(node, "OK", "SET", "order", 17)
+        self.stop_in_good_order(cluster)
+        del cluster.nodes["n3"]
+        self.move_and_start(cluster)
+        wait_until(lambda: node.ctl("force-epoch", "new-disks", "--yes").returncode == 0, RECOVERS, "the epoch is forced")
+        cure = wait_until(lambda: node.status()["strong"][0]["waits_for"], RECOVERS, "the status names a cure")
+        plan = cure.split("`")[1].replace("NEW_NODE", "n4").split()
+        cluster.newcomer("n4", node).start()
+        wait_until(lambda: node.ctl("plan", *plan).returncode == 0 and node.ctl("commit").returncode == 0, RECOVERS, f"{plan} is agreed")
+        answers(node, 18, "INCR", "order")
+
     def test_copies_of_killed_nodes_name_the_command_that_recovers(self):
         cluster = self.cluster(buckets=[STRONG])
         node = cluster["n1"]
