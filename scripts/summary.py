@@ -1,4 +1,4 @@
-"""Prints what a ctest run came to, from its JUnit file: names of skipped and failed tests, then one line that counts.
+"""Prints what runs of ctest came to, from their JUnit files: names of skipped and failed tests, then one line that counts.
 
 A test counts as skipped only if it said so itself (exit code 77, or GoogleTest's GTEST_SKIP); one that could not be
 started counts as failed.
@@ -27,9 +27,9 @@ def reason(case):
     return ""
 
 
-def main(path):
+def main(paths):
     try:
-        cases = list(xml.parse(path).getroot().iter("testcase"))
+        cases = [case for path in paths for case in xml.parse(path).getroot().iter("testcase")]
     except (OSError, xml.ParseError) as error:
         print(f"no test results: {error}", file=sys.stderr)
         cases = []
@@ -45,4 +45,4 @@ def main(path):
 
 
 if __name__ == "__main__":
-    sys.exit(main(sys.argv[1]))
+    sys.exit(main(sys.argv[1:]))

@@ -6,16 +6,11 @@ include(GoogleTest)
 set(Python3_ROOT_DIR /usr) # The interpreter that has the packages of scripts/deps.
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 
-# scripts/test gives ctest three slots per core. A test that computes takes a core; one with real processes takes a slot.
-set(core_slots 3)
-set(cluster_test_slots 1)
-
 # Under sanitizers everything takes longer: all limits of time are multiplied, and fewer seeds are simulated.
 set(slowness 1)
 set(unit_test_timeout 300)
 if(CREMA_SANITIZE)
   set(slowness 3)
-  set(cluster_test_slots ${core_slots})
   set(unit_test_timeout 3600) # What only computes takes 10 to 30 times as long.
 endif()
 math(EXPR simulation_timeout "1800 * ${slowness}")
@@ -29,7 +24,7 @@ set(often_included_in_actors actors/node_env.hpp actors/interfaces.hpp)
 # scripts/test runs a shorter form of it. Call it before crema_tests(FOLDER).
 function(crema_long_test folder test)
   set(long_in_${folder} "${long_in_${folder}}:${test}" PARENT_SCOPE)
-  set(properties PROCESSORS ${core_slots} TIMEOUT ${unit_test_timeout} FAIL_REGULAR_EXPRESSION "Running 0 tests")
+  set(properties TIMEOUT ${unit_test_timeout} FAIL_REGULAR_EXPRESSION "Running 0 tests")
   add_test(NAME ${test} COMMAND test_${folder} --gtest_filter=${test})
   set_tests_properties(${test} PROPERTIES ${properties} LABELS "${folder};long")
   if(ARGN)
@@ -51,9 +46,12 @@ function(crema_tests folder)
     if(folder MATCHES "protocol|storage|gateway|actors")
       crema_precompile(test_${folder} gtest/gtest.h PROJECT ${often_included_in_${folder}})
     endif()
+    if(folder MATCHES "config|gateway|actors" AND NOT CREMA_SANITIZE) # They take far longer to compile than to run.
+      target_compile_options(test_${folder} PRIVATE -O0)
+    endif()
     target_compile_definitions(test_${folder} PRIVATE CREMA_SOURCE_DIR="${PROJECT_SOURCE_DIR}" CREMA_BINARY_DIR="${CMAKE_BINARY_DIR}")
     gtest_discover_tests(test_${folder} DISCOVERY_TIMEOUT 120 TEST_FILTER "*-${long_in_${folder}}"
-      PROPERTIES TIMEOUT ${unit_test_timeout} PROCESSORS ${core_slots} LABELS ${folder})
+      PROPERTIES TIMEOUT ${unit_test_timeout} LABELS ${folder})
   endif()
 endfunction()
 
@@ -69,7 +67,7 @@ if(NOT CREMA_CAF_FREE)
   crema_long_test(simulation Simulation.ACalmHourLeavesNothingBehind)
   crema_tests(simulation crema_simulation)
   if(TARGET crema) # The default mix; each of them found something once, or might again.
-    set(seeds_properties PROCESSORS ${core_slots} TIMEOUT ${simulation_timeout} COST 1000)
+    set(seeds_properties TIMEOUT ${simulation_timeout} COST 1000)
     add_test(NAME simulation.fixed_seeds COMMAND crema sim --seeds 1..10 --quiet)
     add_test(NAME simulation.random_seeds
       COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/simulation/random_seeds $<TARGET_FILE:crema> 10)
@@ -98,7 +96,7 @@ if(NOT CREMA_SANITIZE AND NOT CREMA_PLANTED_BUGS)
   set_tests_properties(lint.new_code PROPERTIES LABELS lint TIMEOUT 3000 COST 2000 RUN_SERIAL TRUE SKIP_RETURN_CODE 77)
   foreach(script lint quick)
     add_test(NAME scripts.${script} COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/scripts/test_${script}.py)
-    set_tests_properties(scripts.${script} PROPERTIES PROCESSORS ${core_slots} TIMEOUT ${unit_test_timeout} COST 100)
+    set_tests_properties(scripts.${script} PROPERTIES TIMEOUT ${unit_test_timeout} COST 100)
   endforeach()
   foreach(preset asan tsan) # They are built seldom.
     add_test(NAME build.preset_${preset}_configures WORKING_DIRECTORY ${PROJECT_SOURCE_DIR}

@@ -4,6 +4,7 @@ if(TARGET crema)
   foreach(tool lose_objects count_remains)
     add_executable(${tool} ${tool}.cpp)
     target_link_libraries(${tool} PRIVATE crema_storage)
+    add_dependencies(${tool} crema) # So that the target tests/cluster/all builds all that these tests run.
   endforeach()
   file(GLOB cluster_tests CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/test_*.py)
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${cluster_tests} ${CMAKE_CURRENT_SOURCE_DIR}/run.py)
@@ -24,7 +25,7 @@ if(TARGET crema)
     add_test(NAME cluster.${short} COMMAND ${run_cluster_test} ${name})
     # COST: tests with a long timeout start first, so that none of them runs alone at the end.
     set_tests_properties(cluster.${short} PROPERTIES
-      LABELS cluster PROCESSORS ${cluster_test_slots} COST ${timeout} TIMEOUT ${timeout} RUN_SERIAL ${serial} SKIP_RETURN_CODE 77
+      LABELS cluster COST ${timeout} TIMEOUT ${timeout} RUN_SERIAL ${serial} SKIP_RETURN_CODE 77
       ENVIRONMENT "CREMA_BINARY=$<TARGET_FILE:crema>;CREMA_SANITIZE=${CREMA_SANITIZE};CREMA_SLOWNESS=${slowness}")
     if(long)
       set_property(TEST cluster.${short} APPEND PROPERTY LABELS long)
