@@ -16,6 +16,7 @@ namespace {
 nlohmann::json strong_json(const node_state& st, std::map<std::string, uint64_t>& counters) {
   auto& without_quorum = counters["strong_partitions_without_quorum"];
   auto& read_only = counters["strong_partitions_read_only"];
+  counters["time_unconfirmed"] = st.env->time_is_confirmed() ? 0 : 1;
   auto is_up = [&st](node_id id) {
     auto found = st.peers.find(id);
     return id == st.env->self || (found != st.peers.end() && found->second.up);
@@ -30,12 +31,16 @@ nlohmann::json strong_json(const node_state& st, std::map<std::string, uint64_t>
     std::string lagging;
     for (const auto& [node, count] : found.lagging)
       lagging += fmt::format("{}{}: {}", lagging.empty() ? "" : ", ", st.env->name_of(node), count);
+    auto cure = protocol::cure_of(*st.ring, b, found);
+    if (cure.empty() && !st.env->time_is_confirmed())
+      cure = "most members' clocks to agree, before keys with an expiry are served: set the clocks (NTP), or start the "
+             "members that are down";
     list.push_back({{"bucket", b.name},
                     {"partitions", protocol::strong_vnodes(*st.ring, b).size()},
                     {"without_quorum", protocol::ranges(found.without_quorum)},
                     {"not_in_sync", lagging},
                     {"read_only", protocol::ranges(found.read_only)},
-                    {"waits_for", protocol::cure_of(*st.ring, b, found)}});
+                    {"waits_for", cure}});
   }
   return list;
 }

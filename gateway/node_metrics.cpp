@@ -29,6 +29,7 @@ bool is_gauge(std::string_view name) {
                                          "strong_primaries",
                                          "sync_bytes_per_s_max",
                                          "syncs_running",
+                                         "time_unconfirmed",
                                          "vnodes",
                                          "vnodes_incomplete",
                                          "waiting"};

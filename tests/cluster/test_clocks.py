@@ -19,9 +19,9 @@ class Clocks(ClusterCase):
         source = pathlib.Path(__file__).with_name("move_clock.c")
         subprocess.run(["cc", "-shared", "-fPIC", "-o", self.library, source], check=True)
 
-    def cluster_with_clocks(self, ahead=0):
+    def cluster_with_clocks(self, ahead=0, **fields):
         """Three nodes. The clock of n2 is moved by what move() says, at first by `ahead` seconds."""
-        cluster = self.cluster(start=False)
+        cluster = self.cluster(start=False, **fields)
         self.move(cluster, ahead)
         cluster["n2"].environment = {"LD_PRELOAD": str(self.library), "SKEW_FILE": str(cluster.directory / "skew")}
         return cluster.start()
@@ -37,6 +37,19 @@ class Clocks(ClusterCase):
     def assert_everywhere(self, cluster, command, check, what):
         for node in cluster:
             wait_until(lambda node=node: check(node.ask(*command)), 10 * SLOWNESS, f"{what} through {node.name}")
+
+    def test_one_wrong_clock_of_two_ends_no_lock_after_an_outage(self):
+        cluster = self.cluster_with_clocks(buckets=[{"name": "locks", "mode": "strong", "transactions": "bucket"}])
+        self.assert_everywhere(cluster, ("SET", "lock", "mine", "EX", HOUR), lambda reply: reply == "OK", "the lock is taken")
+        cluster.stop()
+        self.move(cluster, 2 * HOUR)
+        node = cluster["n1"].start()
+        cluster["n2"].start()
+        wait_until(lambda: node.ask("SET", "plain", 1) == "OK", 30 * SLOWNESS, "keys without an expiry are served")
+        self.assert_error(node.ask("SET", "lock", "thief", "NX"), "NOQUORUM", "clocks")
+        self.assertIn("clocks", node.status()["strong"][0]["waits_for"])
+        cluster["n3"].start()
+        self.assert_everywhere(cluster, ("GET", "lock"), lambda reply: reply == b"mine", "the lock is still held")
 
     def test_later_writes_win_over_one_through_a_node_whose_clock_was_ahead(self):
         cluster = self.cluster_with_clocks()
