@@ -28,6 +28,7 @@ FLAGS = ["-x", "c++", "-std=c++17", "-w", f"-I{ROOT}", '-DCREMA_VERSION=""', '-D
          # half as many planted mistakes. The default budget, ten times this one, takes three times as long.
          "-Xclang", "-analyzer-config", "-Xclang", "c++-stdlib-inlining=false,max-nodes=20000"]
 FUNCTION_BODY = re.compile(r"[)\]][^;(){}]*\{")
+COMMENT = re.compile(r"//.*")
 
 
 class Unit(NamedTuple):
@@ -91,6 +92,10 @@ def source_for(header: str) -> str:
     return min(users, key=lambda name: (name != own, header not in direct_includes(name), name), default=header)
 
 
+def has_functions(header: str) -> bool:
+    return FUNCTION_BODY.search(COMMENT.sub("", (ROOT / header).read_text())) is not None
+
+
 def units(added: Added) -> list[Unit]:
     chosen = [name for name in added if name.endswith(".cpp")]
     headers = [name for name in added if name.endswith(".hpp")]
@@ -101,9 +106,14 @@ def units(added: Added) -> list[Unit]:
     for name in sorted(chosen):
         folders.setdefault(os.path.dirname(name), []).append(name)
     together = [Unit(names[at:at + UNIT_FILES_MAX]) for names in folders.values() for at in range(0, len(names), UNIT_FILES_MAX)]
-    return together + [Unit([name], analyzer_only=True) for name in headers if FUNCTION_BODY.search((ROOT / name).read_text())]
+    return together + [Unit([name], analyzer_only=True) for name in headers if has_functions(name)]
 
 
 def check(added: Added) -> list[str]:
+    work = units(added)
+    findings: set[str] = set()
     with concurrent.futures.ThreadPoolExecutor(int(os.environ.get("CREMA_JOBS") or len(os.sched_getaffinity(0)))) as pool:
-        return sorted({finding for found in pool.map(lambda unit: check_unit(unit, added), units(added)) for finding in found})
+        for number, (unit, found) in enumerate(zip(work, pool.map(lambda unit: check_unit(unit, added), work)), 1):
+            print(f"tidy [{number}/{len(work)}] {unit.names[0]}: {len(found)} findings", flush=True)
+            findings.update(found)
+    return sorted(findings)
