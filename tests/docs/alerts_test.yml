@@ -58,6 +58,19 @@ tests:
         eval_time: 9m
         exp_samples: [{labels: '{alertname="CremaStrongPartitionsDown"}', value: 1}]
 
+  - name: Both backups of some strong partitions are gone.
+    interval: 1m
+    input_series:
+      - {series: 'up{job="crema", instance="a"}', values: 1x20}
+      - {series: 'crema_node_strong_partitions_read_only{job="crema", instance="a"}', values: 0x5 3x15}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing", severity="page"})
+        eval_time: 6m
+        exp_samples: []
+      - expr: count by (alertname) (ALERTS{alertstate="firing", severity="page"})
+        eval_time: 9m
+        exp_samples: [{labels: '{alertname="CremaStrongPartitionsReadOnly"}', value: 1}]
+
   - name: A disk fills up at 10 GB an hour, first there are 60 GB left.
     interval: 5m
     input_series:
