@@ -1,5 +1,5 @@
 # Tests with real processes (Python, standard library only): every test method is a ctest test of its own.
-# These tests mostly wait, so several share a core. A class with SERIAL = True needs an idle machine and runs alone.
+# These tests mostly wait, so several share a core. A class with SERIAL = True runs beside no other test.
 if(TARGET crema)
   foreach(tool lose_objects count_remains)
     add_executable(${tool} ${tool}.cpp)
