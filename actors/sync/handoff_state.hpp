@@ -142,7 +142,7 @@ struct handoff_state {
     uint64_t vnodes = 0, vnodes_done = 0;
     uint64_t partial = 0; ///< Not compared with all owners, or not to the end.
     uint64_t keys = 0, differences = 0, repaired = 0, busy = 0;
-    bool only_primaries = false; ///< Of strong buckets, after an upgrade.
+    bool only_primaries = false; ///< The scrub after an upgrade, which covers only strong partitions.
     bool whole() const { return !bucket && !partition && !only_primaries; }
   };
   static constexpr uint32_t scrub_keys_max = 1024, scrub_bytes_max = 128 * 1024; ///< In one range.

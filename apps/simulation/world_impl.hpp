@@ -19,7 +19,7 @@ struct world::impl final : network_host {
     bool running = false, paused = false, stopping = false;
     bool stopped_cleanly = false;
     bool restored = false; // Its disk was, from a backup, since it ran last.
-    uint64_t copy_id = 0;  // Of a disk that was moved.
+    uint64_t copy_id = 0;  // The directory id after move_disk(); 0: the disk was never moved.
     bool clean_copy = false;
     std::shared_ptr<storage::memory_disk> backup;
     uint64_t life = 0; // Counts starts and deaths: odd while running.

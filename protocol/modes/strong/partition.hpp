@@ -174,7 +174,7 @@ private:
     request what;
     monotonic came;
   };
-  struct outcome { // Of execute().
+  struct outcome { // The result of execute(), beside the reply.
     bool changed = false;
     std::string refusal; // If not empty, nothing was done.
   };
@@ -235,7 +235,7 @@ private:
   script_fn scripts_;
   std::function<bool(const std::string&)> has_;
   bool strayed_ = false;    // The request that is carried out has asked for a key of another partition.
-  wall_time wall_{0};       // Of that request.
+  wall_time wall_{0};       // The time of that request.
   bool needs_time_ = false; // That request has met or set an expiry.
   bool wants_disk_ = false, syncs_ = false;
   // A backup's newest answer to its primary; it leaves when what it says is on disk.
