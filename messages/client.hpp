@@ -66,7 +66,7 @@ struct client_request {
   /// In a bucket with sessions: what this one has seen (docs/causal.md).
   struct session {
     timestamp latest = 0;  ///< What is written is later.
-    std::string of_key;    ///< Encoded clock: whoever answers has to know that. Empty: nothing.
+    std::string of_key;    ///< The key's excerpt of the past: an answer must not contradict it.
     std::string past;      ///< put, remove: goes with the write (protocol/data/past.hpp).
     uint32_t pause_ms = 0; ///< get: the key changes too fast to be read together with others. Its writes are to wait.
   } seen;
@@ -96,7 +96,8 @@ struct client_reply {
   std::shared_ptr<const explanation> explained; ///< If it was asked for.
   // In a bucket with sessions: what the session has seen from now on.
   timestamp latest = 0;
-  std::string past;
+  std::string past;           ///< What the writers of the values that were read had seen.
+  std::string shown;          ///< Another past: the versions that were read or written, unless all owners have them.
   protocol::read_mark mark{}; ///< get.
 };
 

@@ -42,8 +42,8 @@ struct replica_op {
   uint64_t request = 0; ///< The coordinator's; comes back in the answer.
   kind what = kind::get;
   bool remove = false; ///< put: a delete.
-  /// get, digest, outline: of a session, in a bucket that has them. Who does not know all that is in the context
-  /// refuses as `behind`.
+  /// get, digest, outline: of a session, in a bucket that has them. A replica that lacks a write in the context
+  /// refuses as `behind`, unless `past` shows that its own version has replaced that write.
   bool has_context = false;
   /// put: give even if the clock is ahead. apply: its giver did (protocol/modes/eventual/put_quorum.hpp).
   bool any_time = false;
@@ -62,8 +62,10 @@ struct replica_op {
   timestamp time = 0; ///< apply: of the delta. put: the write is to be later than this.
   /// put: milliseconds since 1970. 0: does not expire, or the sender speaks version 13 and knows ttl_ms only.
   uint64_t expires_at = 0;
-  std::string past; ///< put: what its writer had seen (protocol/data/past.hpp). Since version 15.
-  node_id from{};   ///< Of the batch that it came in.
+  /// put: what its writer had seen (protocol/data/past.hpp), since version 15. Reads with a context: the key's excerpt
+  /// of the session's past, since version 22.
+  std::string past;
+  node_id from{}; ///< Of the batch that it came in.
 
   vnode_id vnode() const { return {bucket, partition}; }
   bool gives() const { return what == kind::put || what == kind::amend; }

@@ -5,7 +5,7 @@
 //             put    bytes value | varint ttl | varint time | varint expiry, since version 14
 //                    | bytes past, since version 15 | bytes context, if the kind says so
 //             amend  as put, since version 16
-//             get, digest, outline  bytes context, if the kind says so
+//             get, digest, outline  if the kind says so: bytes context | bytes past, since version 22
 //             apply  bytes delta | u64 replica id | varint counter | u64 time
 //             everywhere  bytes clocks, since version 15
 //             run    bytes request | u64 client | varint number, since version 15
@@ -119,6 +119,8 @@ void write(byte_writer& out, const replica_op& x, uint16_t version) {
     out.bytes(data);
   } else if (with_context) {
     out.bytes(context);
+    if (version >= first_with_excerpts)
+      out.bytes(past);
   }
 }
 
@@ -227,6 +229,8 @@ bool read(byte_reader& in, replica_op& x, uint16_t version) {
     x.data = in.bytes();
   } else if (x.has_context) {
     x.context = in.bytes();
+    if (version >= first_with_excerpts)
+      x.past = in.bytes();
   }
   return in.ok();
 }

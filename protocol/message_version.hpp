@@ -20,8 +20,9 @@ namespace crema {
 ///   19  replica_answer::fresh in answers to writes
 ///   20  lane_note
 ///   21  rings with min_in_sync; a backup refuses a log with a gap
+///   22  replica_op::past in reads
 constexpr uint16_t message_version_oldest = 12;
-constexpr uint16_t message_version_newest = 21;
+constexpr uint16_t message_version_newest = 22;
 /// A node that speaks an older one cannot be in a cluster with other than eventual buckets.
 constexpr uint16_t first_with_modes = 15;
 /// Who speaks an older one cannot read what EXPIRE writes in an eventual bucket.
@@ -31,6 +32,7 @@ constexpr uint16_t first_with_vouchers = 18;
 constexpr uint16_t first_with_fresh_writes = 19;
 constexpr uint16_t first_with_lane_links = 20;
 constexpr uint16_t first_with_min_in_sync = 21, first_without_log_gaps = 21;
+constexpr uint16_t first_with_excerpts = 22;
 
 struct spoken_versions {
   uint16_t oldest = message_version_oldest;

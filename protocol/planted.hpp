@@ -95,6 +95,8 @@ enum class bug : uint8_t {
   min_in_sync_ignored,
   crashed_copy_leads,
   expiry_not_logged,
+  overwritten_awaited,
+  winner_dropped,
   count,
 };
 
@@ -183,6 +185,8 @@ constexpr std::array<std::string_view, static_cast<size_t>(bug::count)> bug_name
     "min-in-sync-ignored",
     "crashed-copy-leads",
     "expiry-not-logged",
+    "overwritten-awaited",
+    "winner-dropped",
 };
 
 #ifdef CREMA_PLANTED_BUGS

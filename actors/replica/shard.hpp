@@ -176,6 +176,7 @@ private:
     std::string key;
     replica_op::kind what;                   // get, digest or outline.
     std::optional<protocol::dot_clock> seen; // By the session that asks.
+    std::string excerpt;                     // replica_op::past
     bool by_clock;
   };
   partition_rules* rules_of(bucket_id id) const;
@@ -248,7 +249,7 @@ private:
   bool tells_clock(const read& r) const;
   std::optional<replica_answer> answer_without_disk(const read& r, bool late);
   replica_answer answer_to(const read& r, std::string_view stored, const storage::status& what);
-  std::optional<replica_answer> refuse_as_behind(const read& r) const;
+  std::optional<replica_answer> refuse_as_behind(const read& r, std::string_view stored) const;
   bool hurried_ = false;
   std::vector<std::pair<size_t, replica_op>> put_off_;
   std::string failed_early_; // A write outside flush() failed; flush() reports it.

@@ -1,6 +1,7 @@
 // How a shard answers the reads that it has collected, after the writes that came with them.
 #include "actors/replica/shard.hpp"
 #include "protocol/data/outline.hpp"
+#include "protocol/data/past.hpp"
 #include "protocol/planted.hpp"
 
 #include <fmt/format.h>
@@ -87,8 +88,9 @@ void shard::answer_reads(size_t from, size_t to, bool late, const answer_fn& ans
   objects_.read(keys, std::ref(visit), std::ref(spares));
 }
 
-/// A session must not go back in time: who lacks what it has seen of the key does not answer.
-std::optional<replica_answer> shard::refuse_as_behind(const read& r) const {
+/// A session must not go back in time: a replica that lacks a write that the session has seen of the key does not
+/// answer, unless the stored version has replaced that write.
+std::optional<replica_answer> shard::refuse_as_behind(const read& r, std::string_view stored) const {
   auto lacking = *r.seen;
   lacking.subtract(r.at->node.clock());
   if (auto unwritten = unwritten_.find(r.at->node.id()); unwritten != unwritten_.end()) {
@@ -96,6 +98,9 @@ std::optional<replica_answer> shard::refuse_as_behind(const read& r) const {
     not_yet.meet(unwritten->second);
     lacking.join(not_yet);
   }
+  if (!lacking.empty() && !r.excerpt.empty() && !planted(bug::overwritten_awaited))
+    if (auto excerpt = protocol::past::decode(r.excerpt))
+      lacking.meet(excerpt->not_replaced_by(stored));
   if (lacking.empty() || planted(bug::session_ignored))
     return std::nullopt;
   replica_answer a;
@@ -107,7 +112,7 @@ std::optional<replica_answer> shard::refuse_as_behind(const read& r) const {
 
 replica_answer shard::answer_to(const read& r, std::string_view stored, const storage::status& what) {
   if (r.seen && !r.seen->empty())
-    if (auto refused = refuse_as_behind(r))
+    if (auto refused = refuse_as_behind(r, stored))
       return std::move(*refused);
   replica_answer a;
   a.request = r.request;

@@ -24,7 +24,8 @@ void shard_room::read(size_t source, replica_op& op, held_vnode& at, const answe
   std::optional<protocol::dot_clock> seen;
   if (op.has_context && !(seen = protocol::dot_clock::decode(op.context)))
     return shard_.refuse(source, op, errc::invalid_context, "the context does not decode", answer);
-  shard_.reads_.push_back({source, op.request, &at, std::move(op.key), op.what, std::move(seen), op.by_clock});
+  shard_.reads_.push_back(
+      {source, op.request, &at, std::move(op.key), op.what, std::move(seen), std::move(op.past), op.by_clock});
 }
 
 bool shard_room::take_fresh_read() const { return std::exchange(shard_.fresh_read_, false); }

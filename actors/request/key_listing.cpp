@@ -1,7 +1,7 @@
 #include "actors/request/key_listing.hpp"
 
 #include "actors/request/exchange_log.hpp"
-#include "protocol/data/past.hpp"
+#include "protocol/modes/causal/session.hpp"
 #include "protocol/modes/strong/request.hpp"
 #include "protocol/planted.hpp"
 #include "protocol/sync/key_pages.hpp"
@@ -21,18 +21,20 @@ namespace strong = protocol::strong;
 class key_listing final : public reply_sink, public std::enable_shared_from_this<key_listing> {
 public:
   key_listing(listing_port& port, const protocol::bucket& bucket, list_query query)
-      : port_(port), bucket_(bucket), query_(std::move(query)) {}
+      : port_(port), bucket_(bucket), query_(std::move(query)) {
+    seen_.absorb(query_.what.seen.of_key);
+    unknown_ = seen_.of_partition(vnode());
+  }
 
   void begin() {
     if (bucket_.has_primaries())
       return ask_primary();
     const auto& nodes = port_.nodes();
-    vnode_id vnode{bucket_.id, query_.what.partition};
-    for (auto node : nodes.owners_of(vnode.partition, bucket_.n))
+    for (auto node : nodes.owners_of(query_.what.partition, bucket_.n))
       if (nodes.reachable(node))
         owners_.push_back(node);
     // Who was incomplete when it was asked last is asked last.
-    std::stable_partition(owners_.begin(), owners_.end(), [&](node_id n) { return !nodes.incomplete(vnode, n); });
+    std::stable_partition(owners_.begin(), owners_.end(), [&](node_id n) { return !nodes.incomplete(vnode(), n); });
     needed_ = protocol::planted(protocol::bug::listed_by_one) ? 1 : bucket_.r;
     if (owners_.size() < needed_)
       return fail(errc::no_quorum, fmt::format("needed {} owners to list keys, reachable {}", needed_, owners_.size()));
@@ -50,8 +52,8 @@ public:
       } else if (bucket_.has_primaries()) {
         take_from_primary(r);
       } else {
-        page_.latest = std::max(page_.latest, r.latest);
-        page_.past = protocol::join_pasts(page_.past, r.past);
+        for (const auto* past : {&r.past, &r.shown})
+          learned_.take(r.latest, *past);
         if (learns())
           page_.versions.push_back({read_[r.id], r.mark.written, !r.values.empty()});
         if (!query_.what.remove && !r.values.empty())
@@ -62,12 +64,15 @@ public:
       return;
     if (page_.status != errc::ok)
       return fail(page_.status, std::move(page_.error));
+    page_.latest = learned_.latest();
+    page_.past = learned_.encoded_past();
     std::sort(page_.keys.begin(), page_.keys.end());
     std::sort(page_.versions.begin(), page_.versions.end(), [](const auto& a, const auto& b) { return a.key < b.key; });
     query_.answer(std::move(page_));
   }
 
 private:
+  vnode_id vnode() const { return {bucket_.id, query_.what.partition}; }
   /// A session has to learn what it sees here, also that a key is gone: no other owner may contradict it later.
   bool learns() const { return bucket_.has_sessions() && !query_.what.remove; }
 
@@ -92,13 +97,16 @@ private:
     if (found == nullptr)
       return asked_ < owners_.size() ? ask_next() : fail(errc::no_quorum, "an owner does not list its keys: " + why);
     protocol::owners_page page{{}, found->until, found->end};
-    for (const auto& x : found->listed)
+    for (const auto& x : found->listed) {
       page.entries.push_back({x.key, learns() ? x.visible | 1 : x.visible});
+      if (learns()) // The read of the key waits for these writes, unless they are overwritten.
+        unknown_.subtract(seen_.exactly_of_key(vnode(), x.key));
+    }
     pages_.push_back(std::move(page));
-    known_.join(protocol::dot_clock::decode(found->clock).value_or(protocol::dot_clock{}));
+    unknown_.subtract(protocol::dot_clock::decode(found->clock).value_or(protocol::dot_clock{}));
     if (pages_.size() < needed_)
       return;
-    if (!knows_what_was_seen()) {
+    if (!unknown_.empty()) {
       if (asked_ == owners_.size())
         return fail(errc::unseen, what_is_unseen());
       ++needed_;
@@ -108,17 +116,10 @@ private:
   }
 
   std::string what_is_unseen() const {
-    auto lacking = protocol::dot_clock::decode(query_.what.seen.of_key).value_or(protocol::dot_clock{});
-    lacking.subtract(known_);
     std::vector<std::string> names(owners_.size());
     std::transform(owners_.begin(), owners_.end(), names.begin(), [this](node_id node) { return port_.name_of(node); });
     return fmt::format("no owner in reach ({}) has all that this session has seen of partition {}: {}",
-                       fmt::join(names, ", "), query_.what.partition, in_words(lacking));
-  }
-
-  bool knows_what_was_seen() const {
-    auto seen = protocol::dot_clock::decode(query_.what.seen.of_key);
-    return !seen || known_.covers(*seen);
+                       fmt::join(names, ", "), query_.what.partition, in_words(unknown_));
   }
 
   void settle(protocol::joined_page all) {
@@ -138,7 +139,7 @@ private:
       r.what = query_.what.remove ? client_request::kind::remove : client_request::kind::get;
       r.read_first = query_.what.remove && bucket_.conflict == conflict_rule::siblings;
       r.sizes_only = !query_.what.remove;
-      r.seen = query_.what.seen;
+      r.seen = {query_.what.seen.latest, seen_.excerpt(vnode(), r.key).encode(), query_.what.seen.past};
     }
     waiting_ = requests.size();
     port_.submit(shared_from_this(), std::move(requests));
@@ -196,8 +197,10 @@ private:
   size_t asked_ = 0, needed_ = 0;
   bool ended_ = false;
   std::vector<protocol::owners_page> pages_;
-  protocol::dot_clock known_;     // To those who have answered.
-  std::vector<std::string> read_; // Keys that are being read, or deleted.
+  protocol::past seen_;               // By the session, of this partition.
+  protocol::dot_clock unknown_;       // The writes in it that no answer has accounted for yet.
+  protocol::causal::session learned_; // By reading the keys.
+  std::vector<std::string> read_;     // Keys that are being read, or deleted.
   size_t waiting_ = 0;
   key_page page_;
 };

@@ -158,7 +158,8 @@ struct workload::impl {
             [this, index, node, &c, answer = x.answer](const client_reply& reply) {
               h.complete(index, reply, w.now(), w.time_ms(node));
               if (h[index].in_session)
-                c.session.take(reply.latest, reply.past);
+                for (const auto* past : {&reply.past, &reply.shown})
+                  c.session.take(reply.latest, *past);
               note(index);
               if (h[index].acknowledged() && opts.acknowledged)
                 opts.acknowledged(node);
@@ -203,12 +204,11 @@ struct workload::impl {
     }
     auto& seen = c.session.seen();
     w.settle(c.node, seen);
-    if (auto wanted = seen.of_key(vnode_of(r), r.key); !wanted.empty())
-      r.seen.of_key = wanted.encode();
-    if (r.what == kind::get)
-      return;
-    r.seen.latest = c.session.latest();
-    r.seen.past = seen.encode();
+    if (r.what != kind::get) {
+      r.seen.latest = c.session.latest();
+      r.seen.past = c.session.encoded_past();
+    }
+    r.seen.of_key = seen.excerpt(vnode_of(r), r.key).encode();
   }
 
   /// Longer than most requests take, and sometimes shorter.

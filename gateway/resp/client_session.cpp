@@ -16,23 +16,36 @@ protocol::causal::issuer issuer_of(const options& opts) {
 
 } // namespace
 
+void client_session::settle(const environment& env) {
+  if (reads_.size() < 2 || reads_[0].at.sequence != reads_[1].at.sequence)
+    env.settle(seen_.seen());
+}
+
+/// The keys of one MSET or DEL are written in no order, so none of the writes depends on another.
+std::string client_session::past_for(uint64_t sequence, bool alone) {
+  if (alone)
+    return seen_.encoded_past();
+  if (shared_past_.first != sequence)
+    shared_past_ = {sequence, seen_.encoded_past()};
+  return shared_past_.second;
+}
+
 void client_session::prepare(client_request& request, place at, uint32_t partitions, bool alone) {
   auto& past = seen_.seen();
   request.seen.latest = seen_.latest();
   if (past.empty() && alone)
     return;
   if (request.what != client_request::kind::get)
-    request.seen.past = past.encode();
+    request.seen.past = past_for(at.sequence, alone);
   if (!request.begins_with_read())
     return;
   read x;
   x.at = at;
   x.where = {request.bucket, protocol::partition_of(request.key, partitions)};
-  x.wanted = past.of_key(x.where, request.key);
-  if (!x.wanted.empty())
-    request.seen.of_key = x.wanted.encode();
+  request.seen.of_key = past.excerpt(x.where, request.key).encode();
   if (request.what != client_request::kind::get || alone)
     return;
+  x.wanted = past.of_key(x.where, request.key);
   x.request = request;
   reads_.insert(first_from(at), std::move(x)); // A command on many keys goes on asking while later ones run.
 }
@@ -42,7 +55,7 @@ client_session::read_again client_session::again(read& x) {
   x.earlier = {};
   x.wanted = seen_.seen().of_key(x.where, x.request.key);
   x.request.seen.latest = seen_.latest();
-  x.request.seen.of_key = x.wanted.encode();
+  x.request.seen.of_key = seen_.seen().excerpt(x.where, x.request.key).encode();
   return {x.at, x.request};
 }
 
@@ -52,20 +65,41 @@ std::vector<client_session::read>::iterator client_session::first_from(place at)
   });
 }
 
+/// Has the session seen a write since the read was asked that its answer may have missed?
+bool client_session::lacks_something(const read& x) const {
+  return !x.wanted.covers(seen_.seen().of_key(x.where, x.request.key));
+}
+
+/// Adds the reply to the session. @returns the partitions that gained a write, sorted, if other reads are under way.
+std::vector<vnode_id> client_session::learn(const client_reply& reply, read* own) {
+  std::vector<vnode_id> changed;
+  auto of_own_key = [&] {
+    return own != nullptr ? seen_.seen().of_key(own->where, own->request.key) : protocol::dot_clock{};
+  };
+  auto before = of_own_key();
+  for (const auto* past : {&reply.past, &reply.shown})
+    seen_.take(reply.latest, *past, reads_.empty() ? nullptr : &changed);
+  if (own != nullptr) { // A read has not missed what it has shown itself.
+    auto gained = of_own_key();
+    gained.subtract(before);
+    own->wanted.join(gained);
+  }
+  std::sort(changed.begin(), changed.end());
+  return changed;
+}
+
 std::vector<client_session::read_again> client_session::take(place at, const client_reply& reply) {
-  auto own = first_from(at);
-  if (own != reads_.end() && (own->at.sequence != at.sequence || own->at.part != at.part))
-    own = reads_.end();
-  if (own != reads_.end() && own->missed)
+  auto found = first_from(at);
+  auto* own =
+      found != reads_.end() && found->at.sequence == at.sequence && found->at.part == at.part ? &*found : nullptr;
+  if (own != nullptr && own->missed)
     return {again(*own)};
-  seen_.take(reply.latest, reply.past);
-  auto& past = seen_.seen();
+  auto is_new = own == nullptr || own->mark.version != reply.mark.version;
+  auto changed = is_new || reply.mark.version == 0 ? learn(reply, own) : std::vector<vnode_id>{};
   std::vector<read_again> result;
-  auto is_new = true;
-  if (own != reads_.end()) {
-    is_new = std::exchange(own->mark, reply.mark).version != reply.mark.version;
+  if (own != nullptr) {
+    own->mark = reply.mark;
     own->answered = true;
-    own->wanted = past.of_key(own->where, own->request.key);
     if (is_new && at.sequence == reads_.front().at.sequence)
       in_round_.add(reply.mark);
     if (reply.status != errc::ok)
@@ -73,11 +107,11 @@ std::vector<client_session::read_again> client_session::take(place at, const cli
     if (own->earlier.outdates(own->mark))
       result.push_back(again(*own));
   }
-  for (auto x = first_from({at.sequence + (reply.past.empty() ? 1 : 0), 0}); x != reads_.end(); ++x) {
-    if (is_new && x->at.sequence > at.sequence)
+  // The other reads of the same command are left to compare(), which looks at each of them once per round.
+  for (auto x = first_from({at.sequence + 1, 0}); x != reads_.end(); ++x) {
+    if (is_new)
       x->earlier.add(reply.mark);
-    if (x != own && !reply.past.empty() && !x->wanted.covers(past.of_key(x->where, x->request.key)))
-      x->missed = true;
+    x->missed = x->missed || (std::binary_search(changed.begin(), changed.end(), x->where) && lacks_something(*x));
     if (x->answered && (x->missed || x->earlier.outdates(x->mark)))
       result.push_back(again(*x));
   }
@@ -90,7 +124,7 @@ std::optional<std::vector<client_session::read_again>> client_session::compare(u
   auto seen = std::exchange(in_round_, {});
   std::vector<read_again> result;
   for (auto x = first_from({sequence, 0}); x != reads_.end() && x->at.sequence == sequence; ++x)
-    if (seen.outdates(x->mark)) {
+    if (seen.outdates(x->mark) || lacks_something(*x)) {
       x->request.seen.pause_ms = pause_ms;
       result.push_back(again(*x));
     }
@@ -114,10 +148,9 @@ void tell_seen(key_query& query, client_session& session, const environment& env
   auto& seen = session.seen().seen();
   env.settle(seen);
   query.seen.latest = session.seen().latest();
-  if (auto known = seen.of_partition({query.bucket, query.partition}); !known.empty())
-    query.seen.of_key = known.encode();
   if (query.remove)
-    query.seen.past = seen.encode();
+    query.seen.past = session.seen().encoded_past();
+  query.seen.of_key = seen.excerpt({query.bucket, query.partition}).encode();
 }
 
 std::string token_of(client_session& session, environment& env) {

@@ -11,6 +11,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 namespace crema::gateway::resp {
@@ -27,6 +28,8 @@ public:
     client_request request;
   };
 
+  /// Forgets the writes that all owners have, unless compare() still has to look at them.
+  void settle(const environment& env);
   /// Tells the request what the session has seen.
   /// @param alone nothing else is under way whose answer could contradict its own.
   void prepare(client_request& request, place at, uint32_t partitions, bool alone);
@@ -51,17 +54,21 @@ private:
     client_request request;
     protocol::dot_clock wanted; ///< Who answers knows that.
     bool answered = false;
-    bool missed = false;              ///< Something that has been seen since it was asked.
+    bool missed = false;              ///< Something that an earlier command has seen since it was asked.
     protocol::read_mark mark;         ///< Of its last answer.
     protocol::seen_meanwhile earlier; ///< By earlier commands, since it was asked.
   };
   read_again again(read& x);
   std::vector<read>::iterator first_from(place at);
+  bool lacks_something(const read& x) const;
+  std::vector<vnode_id> learn(const client_reply& reply, read* own);
+  std::string past_for(uint64_t sequence, bool alone);
 
   protocol::causal::session seen_;
   std::vector<read> reads_;           // Whose answers may turn out to be wrong, in their order.
   protocol::seen_meanwhile in_round_; // By the first command of them, since compare().
   uint32_t rounds_ = 0;
+  std::pair<uint64_t, std::string> shared_past_; // The last command that wrote several keys, and the past of them all.
 };
 
 /// What a listing has to know of a session.

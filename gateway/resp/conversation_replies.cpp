@@ -50,7 +50,7 @@ void conversation::submit(uint64_t sequence, uint32_t part, client_request&& req
   request.explain_after_us = env_.slow.explain_after_us();
   const auto* bucket = view_->find_bucket(request.bucket);
   if (bucket != nullptr && bucket->has_sessions() && request.what != client_request::kind::explain) {
-    env_.settle(session_.seen().seen());
+    session_.settle(env_);
     session_.prepare(request, {sequence, part}, env_.opts().partitions, alone);
     stats_.session_requests.add(1);
     stats_.session_bytes.add(request.seen.past.size() + request.seen.of_key.size());

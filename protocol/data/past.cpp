@@ -1,5 +1,8 @@
 #include "protocol/data/past.hpp"
 
+#include "protocol/data/object.hpp"
+#include "protocol/planted.hpp"
+
 #include <xxhash.h>
 
 #include <algorithm>
@@ -9,7 +12,8 @@ namespace crema::protocol {
 
 namespace {
 
-uint32_t mark_of(std::string_view key) { return static_cast<uint32_t>(XXH3_64bits(key.data(), key.size())); }
+uint64_t hash_of(std::string_view key) { return XXH3_64bits(key.data(), key.size()); }
+uint32_t mark_of(std::string_view key) { return static_cast<uint32_t>(hash_of(key)); }
 
 } // namespace
 
@@ -24,6 +28,48 @@ void past::part::add_rest(const dot_clock& dots, timestamp time) {
   rest.join(dots);
 }
 
+past::part::range past::part::of_mark(uint32_t mark) const {
+  return std::equal_range(writes.begin(), writes.end(), write{mark, {}, 0},
+                          [](const write& a, const write& b) { return a.mark < b.mark; });
+}
+
+void past::part::erase(const write& x) {
+  auto [first, end] = std::equal_range(writes.begin(), writes.end(), x);
+  writes.erase(first, end);
+}
+
+std::vector<std::pair<past::write, past::write>> past::part::checked() const {
+  if (writes.size() < 2)
+    return {};
+  auto by_dot = writes;
+  std::stable_sort(by_dot.begin(), by_dot.end(), [](const write& a, const write& b) { return a.id < b.id; });
+  std::vector<std::pair<write, write>> result;
+  for (size_t i = 1; i < by_dot.size(); ++i)
+    if (by_dot[i - 1].id == by_dot[i].id) {
+      result.emplace_back(by_dot[i - 1], by_dot[i]);
+      ++i;
+    }
+  return result;
+}
+
+void past::part::drop_overwritten() {
+  auto key_of = [](const auto& x) { return std::pair{x.first.mark, x.second.mark}; };
+  auto order_of = [&](const auto& x) { return std::tuple{key_of(x), x.second.time, x.second.id}; };
+  auto all = checked();
+  std::sort(all.begin(), all.end(), [&](const auto& a, const auto& b) { return order_of(a) < order_of(b); });
+  for (size_t i = 1; i < all.size(); ++i)
+    if (key_of(all[i - 1]) == key_of(all[i])) {
+      const auto& [check, entry] = all[planted(bug::winner_dropped) ? i : i - 1];
+      erase(check);
+      erase(entry);
+    }
+}
+
+void past::part::drop_checks() {
+  for (const auto& [check, entry] : checked())
+    erase(check);
+}
+
 void past::part::drop_keys() {
   for (const auto& x : std::exchange(writes, {})) {
     dot_clock one;
@@ -35,6 +81,14 @@ void past::part::drop_keys() {
 void past::add(vnode_id where, std::string_view key, const dot& id, timestamp time) {
   if (valid(id))
     parts_[where].add({mark_of(key), id, time});
+}
+
+void past::add_with_check(vnode_id where, std::string_view key, const dot& id, timestamp time) {
+  constexpr uint32_t three_bytes = 1U << 21; // As a varint.
+  add(where, key, id, time);
+  // The check is less than the mark, which tells the two entries apart.
+  if (auto bound = std::min(mark_of(key), three_bytes); bound > 0 && valid(id))
+    parts_[where].add({static_cast<uint32_t>(hash_of(key) >> 32) % bound, id, time});
 }
 
 void past::join(const past& other) {
@@ -59,10 +113,41 @@ dot_clock past::exactly_of_key(vnode_id where, std::string_view key) const {
   if (found == parts_.end())
     return {};
   dot_clock result;
-  auto mark = mark_of(key);
-  for (const auto& x : found->second.writes)
-    if (x.mark == mark)
-      result.add(x.id);
+  for (auto [x, end] = found->second.of_mark(mark_of(key)); x != end; ++x)
+    result.add(x->id);
+  return result;
+}
+
+past past::excerpt(vnode_id where, std::string_view key) const {
+  past result;
+  auto found = parts_.find(where);
+  if (found == parts_.end())
+    return result;
+  const auto& all = found->second;
+  if (auto [first, end] = all.of_mark(mark_of(key)); first != end || !all.rest.empty())
+    result.parts_[where] = {{first, end}, all.rest, all.newest};
+  return result;
+}
+
+past past::excerpt(vnode_id where) const {
+  past result;
+  if (auto found = parts_.find(where); found != parts_.end())
+    result.parts_.insert(*found);
+  return result;
+}
+
+dot_clock past::not_replaced_by(std::string_view object) const {
+  auto stored = decode_lww(object).value_or(lww_view{}).place();
+  dot_clock result;
+  for (const auto& [where, x] : parts_) {
+    for (const auto& w : x.writes)
+      if (stored < write_place{w.time, w.id})
+        result.add(w.id);
+    if (stored.time <= x.newest)
+      result.join(x.rest);
+  }
+  if (auto siblings = view_siblings(object))
+    result.subtract(siblings->seen);
   return result;
 }
 
@@ -90,10 +175,19 @@ void past::part::forget(timestamp settled, const dot_clock* everywhere) {
     newest = 0;
 }
 
+void past::drop_overwritten() {
+  for (auto& [where, x] : parts_)
+    x.drop_overwritten();
+}
+
 void past::shrink(size_t bytes_max) {
+  if (encode().size() <= bytes_max)
+    return;
+  for (auto& [where, x] : parts_)
+    x.drop_checks();
   constexpr size_t few = 16;
   for (auto kept_max : {few, size_t{0}}) { // First where it saves most.
-    if (parts_.empty() || encode().size() <= bytes_max)
+    if (encode().size() <= bytes_max)
       return;
     for (auto& [where, x] : parts_)
       if (x.writes.size() > kept_max)
@@ -127,7 +221,7 @@ std::string join_pasts(std::string_view a, std::string_view b) {
   if (a.empty() || b.empty() || a == b)
     return std::string{a.empty() ? b : a};
   auto both = past::decode(a).value_or(past{});
-  both.join(past::decode(b).value_or(past{}));
+  both.absorb(b);
   constexpr size_t bytes_max = size_t{8} << 10;
   if (a.size() + b.size() > bytes_max)
     both.shrink(bytes_max);

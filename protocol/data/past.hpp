@@ -12,6 +12,7 @@
 #include <string>
 #include <string_view>
 #include <tuple>
+#include <utility>
 #include <vector>
 
 namespace crema::protocol {
@@ -19,7 +20,19 @@ namespace crema::protocol {
 class past {
 public:
   void add(vnode_id where, std::string_view key, const dot& id, timestamp time);
+  /// Adds a last-write-wins write with a second entry that holds more bits of its key's hash. Only such writes are
+  /// known to have the same key, which drop_overwritten() relies on.
+  void add_with_check(vnode_id where, std::string_view key, const dot& id, timestamp time);
   void join(const past& other);
+  /// Joins an encoded past. Malformed bytes change nothing.
+  /// @param changed if not null, receives the partitions that gained a write, in order.
+  void absorb(std::string_view bytes, std::vector<vnode_id>* changed = nullptr);
+
+  /// The entries that concern one key, or one partition: all that its owners need to know.
+  past excerpt(vnode_id where, std::string_view key) const;
+  past excerpt(vnode_id where) const;
+  /// For the excerpt of a key: the writes that the key's stored `object` has not overwritten or replaced.
+  dot_clock not_replaced_by(std::string_view object) const;
   /// What a replica must know before its answer about `key` contradicts nothing here.
   dot_clock of_key(vnode_id where, std::string_view key) const;
   /// Of these, the writes that are known to be of this key.
@@ -44,6 +57,9 @@ public:
     for (auto p = parts_.begin(); p != parts_.end();)
       p = exists(p->first.bucket) ? std::next(p) : parts_.erase(p);
   }
+  /// Drops each write that loses to another write of the same key. Siblings stay: a write does not always replace the
+  /// writes that its predecessor replaced.
+  void drop_overwritten();
   /// Keeps less of each write, and then more writes than it was told, until it has no more bytes than that or cannot
   /// get smaller: who goes by it may wait for writes of other keys, and never misses any.
   void shrink(size_t bytes_max);
@@ -77,9 +93,16 @@ private:
 
     void add(const write& x);
     void add_rest(const dot_clock& dots, timestamp time);
+    void drop_overwritten();
+    void drop_checks();
     void drop_keys();
     void forget(timestamp settled, const dot_clock* everywhere);
     bool empty() const { return writes.empty() && rest.empty(); }
+    /// The writes that have two entries, as (check entry, key entry).
+    std::vector<std::pair<write, write>> checked() const;
+    using range = std::pair<std::vector<write>::const_iterator, std::vector<write>::const_iterator>;
+    range of_mark(uint32_t mark) const;
+    void erase(const write& x);
   };
 
   class reader;

@@ -7,6 +7,7 @@
 //   write      mark of the key | number of the replica id | counter | age
 //   range      2 * number of the replica id, + 1 if it begins at 1 | if not: first counter | last - first
 //
+// A write with a check (past::add_with_check) is two writes with one dot.
 // An age is the newest time less the time itself. So a partition of which only a clock is kept takes some ten bytes.
 #include "protocol/canonical.hpp"
 #include "protocol/data/past.hpp"
@@ -23,10 +24,11 @@ uint64_t number_of(vnode_id x) { return uint64_t{x.bucket} << 16 | x.partition; 
 
 } // namespace
 
-/// Checks the bytes, and puts what they say into a past if it is given one.
+/// Checks the bytes, and adds what they say to a past if it is given one.
 class past::reader {
 public:
-  reader(std::string_view bytes, past* into) : in_(bytes), into_(into) {}
+  reader(std::string_view bytes, past* into, std::vector<vnode_id>* changed = nullptr)
+      : in_(bytes), into_(into), changed_(changed) {}
 
   bool read() {
     newest_ = in_.u64();
@@ -41,12 +43,23 @@ public:
       require((step > 0 || i == 0) && step <= UINT32_MAX - at);
       at += step;
       vnode_id where{static_cast<bucket_id>(at >> 16), static_cast<partition_id>(at)};
-      read_part(into_ != nullptr ? &into_->parts_.try_emplace(into_->parts_.end(), where)->second : nullptr);
+      into_ != nullptr ? add_part(where) : read_part(nullptr);
     }
     return in_.finished() && has_newest_;
   }
 
 private:
+  void add_part(vnode_id where) {
+    auto& x = into_->parts_.try_emplace(into_->parts_.end(), where)->second;
+    auto size = [&] {
+      return changed_ != nullptr ? std::pair{x.writes.size(), x.rest.size()} : std::pair<size_t, uint64_t>{};
+    };
+    auto before = size();
+    read_part(&x);
+    if (changed_ != nullptr && size() != before)
+      changed_->push_back(where);
+  }
+
   void read_part(part* x) {
     auto writes = number();
     write before{};
@@ -55,8 +68,8 @@ private:
       write w{static_cast<uint32_t>(mark), {id(number()), number()}, time()}; // Braces: in this order.
       require(mark <= UINT32_MAX && valid(w.id) && (i == 0 || before < w));
       before = w;
-      if (x != nullptr)
-        x->writes.push_back(w);
+      if (x != nullptr && in_.ok())
+        x->add(w);
     }
     auto ranges = number();
     dot last;
@@ -73,7 +86,7 @@ private:
     }
     require(writes > 0 || ranges > 0);
     if (auto newest = ranges > 0 ? time() : 0; x != nullptr)
-      x->newest = newest;
+      x->newest = std::max(x->newest, newest);
   }
 
   void require(bool condition) {
@@ -94,6 +107,7 @@ private:
 
   byte_reader in_;
   past* into_;
+  std::vector<vnode_id>* changed_;
   timestamp newest_ = 0;
   bool has_newest_ = false;
   std::string_view ids_;
@@ -150,6 +164,11 @@ std::string past::encode() const {
 std::optional<past> past::decode(std::string_view bytes) {
   past result;
   return bytes.empty() || reader{bytes, &result}.read() ? std::optional{std::move(result)} : std::nullopt;
+}
+
+void past::absorb(std::string_view bytes, std::vector<vnode_id>* changed) {
+  if (!bytes.empty() && is_valid(bytes))
+    reader{bytes, this, changed}.read();
 }
 
 bool past::is_valid(std::string_view bytes) { return bytes.empty() || reader{bytes, nullptr}.read(); }

@@ -44,8 +44,8 @@ struct Sessions : testing::Test {
     return r;
   }
   static bool wants(const client_request& r, uint64_t counter) {
-    auto known = protocol::dot_clock::decode(r.seen.of_key);
-    return known && known->contains({9, counter});
+    auto known = protocol::past::decode(r.seen.of_key);
+    return known && known->of_key(of(r.key), r.key).contains({9, counter});
   }
   dialogue d{with_feed()};
 };
@@ -116,6 +116,37 @@ TEST_F(Sessions, GetOneAnswerAboutSeveralKeysThatAgreesWithItself) {
   for (int i = 0; i < 3; ++i)
     d.answer(0, i == 0 ? client_reply{} : reply("", 1));
   EXPECT_EQ(d.heard(), ":2\r\n");
+}
+
+TEST_F(Sessions, ReadEachOfManyKeysTwiceAtMostIfAllShowOnePartitionsWrites) {
+  constexpr size_t keys = 600;
+  std::string command = "MGET";
+  for (size_t i = 0; i < keys; ++i)
+    command += " {tag}" + std::to_string(i);
+  d.send_bytes(command + "\r\n");
+  size_t reads = 0;
+  for (; !d.port.open.empty(); ++reads) {
+    auto key = d.port.open[0].request.key;
+    auto counter = std::stoul(key.substr(5)) + 1;
+    protocol::past writers; // Too many to keep their keys.
+    for (auto earlier = counter - std::min<size_t>(counter - 1, 40); earlier <= counter; ++earlier)
+      writers.add(of(key), "{tag}" + std::to_string(earlier - 1), {9, earlier}, 20 + earlier);
+    auto r = read_at(reads + 1, 20 + counter);
+    r.past = writers.encode();
+    d.answer(0, std::move(r));
+  }
+  EXPECT_EQ(d.heard().substr(0, 6), "*600\r\n");
+  EXPECT_LE(reads, 2 * keys);
+}
+
+TEST_F(Sessions, WriteAllKeysOfOneCommandWithThePastBeforeIt) {
+  std::string command = "MSET";
+  for (size_t i = 0; i <= wide_command::window; ++i)
+    command += " k" + std::to_string(i) + " v";
+  d.send_bytes(command + "\r\n");
+  d.answer(0, reply("", 6, past_with("k0", 1)));
+  ASSERT_EQ(d.port.open.size(), wide_command::window);
+  EXPECT_EQ(d.port.open.back().request.seen.past, "");
 }
 
 TEST_F(Sessions, AskAgainForWhatWasReadBesideARecentWrite) {

@@ -44,7 +44,7 @@ TEST(Tokens, StaySmallIfEveryReadMeetsANewWrite) {
       w.ask(0, client_request::kind::put, std::to_string(i));
       auto read = w.ask(reader_at, client_request::kind::get, std::to_string(i));
       ASSERT_EQ(read.values.size(), 1U);
-      reader.take(read.latest, read.past);
+      reader.take(read.latest, read.shown);
       w.settle(reader_at, reader.seen());
       longest = std::max(longest, reader.token({}).size());
       w.run(std::chrono::microseconds{500});

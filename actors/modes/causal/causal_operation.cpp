@@ -1,7 +1,6 @@
 #include "actors/modes/causal/causal_operation.hpp"
 
 #include "actors/request/exchange_log.hpp"
-#include "protocol/data/past.hpp"
 #include "protocol/planted.hpp"
 
 #include <fmt/format.h>
@@ -24,7 +23,8 @@ causal_operation::causal_operation(operation_room& room, ticket t, eventual_requ
                                    causal_requests::session_counts& sessions)
     : eventual_operation(room, std::move(t), counts), sessions_(sessions), past_(std::move(request.seen.past)),
       latest_(request.seen.latest) {
-  wanted_ = writing() || request.seen.of_key.empty() ? protocol::dot_clock{}.encode() : std::move(request.seen.of_key);
+  if (!writing())
+    wanted_.absorb(request.seen.of_key);
   if (request.what == client_request::kind::get)
     mark_.settled = room_.env->settled->get().until;
   if (writing() && giver_may_be_silent())
@@ -59,10 +59,12 @@ void causal_operation::start() {
 void causal_operation::prepare(replica_op& op) {
   if (op.what == replica_op::kind::put) {
     op.time = planted(bug::time_of_session_ignored) ? op.time : std::max(op.time, latest_);
-    op.past = planted(bug::past_not_stored) ? std::string{} : past_;
+    op.past = planted(bug::past_not_stored) ? std::string{}
+                                            : protocol::join_pasts(past_, protocol::join_pasts(read_, shown_.encode()));
   } else if (op.what != replica_op::kind::apply) {
     op.has_context = true;
-    op.context = wanted_;
+    op.context = wanted_.of_partition(vnode()).encode();
+    op.past = wanted_.encode();
   }
 }
 
@@ -82,7 +84,7 @@ void causal_operation::on_read_answer(node_id from, replica_answer& answer) {
   if (has_it_)
     for (auto stale : behind_)
       if (repaired_.insert(stale).second)
-        room_.port.repair({{bucket->id, partition}, request.key, stale, *has_it_, 0});
+        room_.port.repair({vnode(), request.key, stale, *has_it_, 0});
   eventual_operation::on_read_answer(from, answer);
 }
 
@@ -91,18 +93,14 @@ void causal_operation::on_object(const std::string& object) {
   mark_.written = protocol::newest_time(object);
   latest_ = std::max(latest_, mark_.written);
   auto more = planted(bug::past_not_taken) ? std::string{} : protocol::past_of(object);
-  if (fresh_) {
-    auto seen = protocol::past::decode(more).value_or(protocol::past{});
+  if (fresh_)
     for (const auto& [id, time] : protocol::writes_in(object))
-      seen.add({bucket->id, partition}, request.key, id, time);
-    more = seen.encode();
-  }
+      shown_.add(vnode(), request.key, id, time);
   if (more.empty())
     return;
   mark_.written = std::max(mark_.written, protocol::newest_of_past(more));
   latest_ = std::max(latest_, mark_.written);
   read_ = protocol::join_pasts(read_, more);
-  past_ = protocol::join_pasts(past_, more);
 }
 
 /// Nobody who could be asked has all that the session has seen: somebody may learn it, or come back.
@@ -119,13 +117,11 @@ void causal_operation::reply_failed(errc why, const protocol::shortfall& missing
 /// A write reads what there is next time, and replaces what its session has seen of the key as well. But if the session
 /// does not know any more which of its writes are of this key, siblings of others might be among them: then it waits.
 void causal_operation::write_unseen() {
-  auto seen =
-      protocol::past::decode(past_).value_or(protocol::past{}).exactly_of_key({bucket->id, partition}, request.key);
-  auto wanted = protocol::dot_clock::decode(wanted_);
-  if (bucket->conflict == conflict_rule::siblings && !(wanted && seen.covers(*wanted)))
+  auto seen = wanted_.exactly_of_key(vnode(), request.key);
+  if (bucket->conflict == conflict_rule::siblings && !seen.covers(wanted_.of_partition(vnode())))
     return;
   also_replace(seen);
-  wanted_ = protocol::dot_clock{}.encode();
+  wanted_ = {};
 }
 
 void causal_operation::on_reminder() {
@@ -165,10 +161,6 @@ void causal_operation::count_wait() {
     sessions_.waited += room_.now - began;
 }
 
-std::string causal_operation::wanted_in_words() const {
-  return in_words(protocol::dot_clock::decode(wanted_).value_or(protocol::dot_clock{}));
-}
-
 void causal_operation::reply_unseen() {
   count_wait();
   ++sessions_.unseen;
@@ -183,8 +175,8 @@ void causal_operation::reply_unseen() {
     who.push_back(std::move(missing));
   room_.refuse(*this, errc::unseen,
                fmt::format("waited {} ms for what this session has seen of the key ({}){}{}",
-                           room_.env->config.read_timeout.count(), wanted_in_words(), who.empty() ? "" : ": ",
-                           fmt::join(who, ", ")));
+                           room_.env->config.read_timeout.count(), in_words(wanted_.of_partition(vnode())),
+                           who.empty() ? "" : ": ", fmt::join(who, ", ")));
 }
 
 // -- Writing --------------------------------------------------------------------------------------------------------
@@ -210,9 +202,8 @@ void causal_operation::look_who_has_it() {
   if (!writing())
     return;
   if (is_everywhere() && !std::exchange(mentioned_, true)) {
-    vnode_id vnode{bucket->id, partition};
-    room_.env->settled->note_everywhere(vnode, given());
-    room_.port.note_everywhere(vnode, given());
+    room_.env->settled->note_everywhere(vnode(), given());
+    room_.port.note_everywhere(vnode(), given());
   }
   if (written_ && !others_may_answer())
     finish_write();
@@ -225,9 +216,7 @@ void causal_operation::finish(client_reply r) {
     r.mark.version = mark_.written;
     for (const auto& x : r.values)
       r.mark.version = (r.mark.version * 0x9E3779B97F4A7C15U + x.time) ^ std::hash<std::string>{}(x.value);
-    r.latest = latest_;
-    r.past = std::move(read_);
-    return room_.reply(*this, std::move(r));
+    return reply_to_session(std::move(r));
   }
   written_ = std::move(r);
   if (others_may_answer())
@@ -240,21 +229,27 @@ void causal_operation::finish_write() {
   written_.reset();
   if (!is_everywhere()) {
     ++sessions_.unsettled;
-    protocol::past own;
-    own.add({bucket->id, partition}, request.key, given(), given_time());
-    read_ = protocol::join_pasts(read_, own.encode());
+    if (bucket->conflict == conflict_rule::lww)
+      shown_.add_with_check(vnode(), request.key, given(), given_time());
+    else
+      shown_.add(vnode(), request.key, given(), given_time());
   }
+  reply_to_session(std::move(r));
+}
+
+void causal_operation::reply_to_session(client_reply r) {
   r.latest = latest();
   r.past = std::move(read_);
+  r.shown = shown_.encode();
   room_.reply(*this, std::move(r));
 }
 
 void causal_operation::explain(explanation::fields& summary) const {
   eventual_operation::explain(summary);
   if (request.begins_with_read()) {
-    auto seen = protocol::dot_clock::decode(wanted_);
-    summary.emplace_back("session_had_seen", seen ? std::to_string(seen->size()) : "?");
-    summary.emplace_back("session_writes", wanted_in_words());
+    auto seen = wanted_.of_partition(vnode());
+    summary.emplace_back("session_had_seen", std::to_string(seen.size()));
+    summary.emplace_back("session_writes", in_words(seen));
     summary.emplace_back("satisfied_by", has_it_ ? room_.env->name_of(*has_it_) : "nobody");
     summary.emplace_back("tries", std::to_string(tries_ + 1));
   }

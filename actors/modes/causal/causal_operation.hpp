@@ -1,7 +1,8 @@
 // A request for a causal bucket (docs/causal.md). It reads and writes as in an eventual one, with quorums of one unless
 // the bucket says otherwise, and sees to it that its session never goes back in time:
 //
-//   read   An owner that lacks what the session has seen of the key refuses. The next one is asked, and the first one
+//   read   An owner refuses if its version is older than one that the session has seen. The next one is asked, and the
+//   first one
 //          learns from it. If none in reach has it, all are asked again and again until the deadline.
 //   write  takes along what the session has seen. It is answered when all owners have it, or those in reach have had a
 //          few milliseconds: in the first case nobody need remember it. An owner that has not been heard of late is
@@ -10,6 +11,7 @@
 
 #include "actors/modes/causal/causal_requests.hpp"
 #include "actors/modes/eventual/eventual_operation.hpp"
+#include "protocol/data/past.hpp"
 
 #include <algorithm>
 #include <optional>
@@ -39,19 +41,21 @@ private:
   void finish(client_reply r) override;
   void reply_failed(errc why, const protocol::shortfall& missing) override;
 
+  vnode_id vnode() const { return {bucket->id, partition}; }
   bool giver_may_be_silent() const;
+  void reply_to_session(client_reply r);
   void write_unseen();
   void reply_unseen();
   void count_wait();
-  std::string wanted_in_words() const;
   void finish_write();
   bool is_everywhere() const;
   void look_who_has_it();
 
   causal_requests::session_counts& sessions_;
-  std::string wanted_; // Encoded clock.
-  std::string past_;   // What the write takes along; more than the session had seen, if it reads first.
-  std::string read_;   // What the session learns of by reading.
+  protocol::past wanted_; // What the session has seen of the key.
+  std::string past_;      // What the session had seen. A write takes this along, and the next two.
+  std::string read_;      // client_reply::past
+  protocol::past shown_;  // client_reply::shown
   timestamp latest_ = 0;
   protocol::read_mark mark_;
 

@@ -7,6 +7,7 @@
 #include <xxhash.h>
 
 #include <algorithm>
+#include <utility>
 
 namespace crema::protocol::causal {
 
@@ -24,25 +25,37 @@ uint64_t mark_of(const issuer& x) {
 
 } // namespace
 
-void session::take(timestamp time, std::string_view encoded_past) {
+void session::take(timestamp time, std::string_view encoded_past, std::vector<vnode_id>* changed) {
+  constexpr size_t pasts_between_compactions = 16; // Compacting after each reply would cost more than the read.
   latest_ = std::max(latest_, time);
   if (encoded_past.empty())
     return;
-  auto more = past::decode(encoded_past);
-  if (!more)
-    return; // Each replica has looked at what it stored.
   if (planted(bug::session_forgets))
     seen_ = {};
-  seen_.join(*more);
+  if (taken_bytes_ > pasts_between_compactions * bytes_max)
+    compact();
+  seen_.absorb(encoded_past, changed);
+  taken_bytes_ += encoded_past.size();
+}
+
+void session::compact() {
+  if (std::exchange(taken_bytes_, 0) == 0)
+    return;
+  seen_.drop_overwritten();
   seen_.shrink(bytes_max);
 }
 
-std::string session::token(const issuer& by) const {
+std::string session::encoded_past() {
+  compact();
+  return seen_.encode();
+}
+
+std::string session::token(const issuer& by) {
   std::string bytes;
   byte_writer out(bytes);
   out.u64(mark_of(by));
   out.u64(latest_);
-  out.raw(seen_.encode());
+  out.raw(encoded_past());
   return seal(prefix, std::move(bytes));
 }
 

@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace crema::protocol::causal {
 
@@ -22,20 +23,26 @@ public:
   static constexpr size_t bytes_max = 3000; ///< A token of 4 KiB; then it is told less exactly (past::shrink).
 
   /// What a reply says: the newest time that was seen, and the writes that others may lack.
-  void take(timestamp time, std::string_view encoded_past);
+  /// @param changed if not null, receives the partitions that gained a write.
+  void take(timestamp time, std::string_view encoded_past, std::vector<vnode_id>* changed = nullptr);
+  /// The past that a write takes along, shrunk to `bytes_max`.
+  std::string encoded_past();
   const past& seen() const { return seen_; }
   past& seen() { return seen_; }
   timestamp latest() const { return latest_; }
   bool empty() const { return latest_ == 0 && seen_.empty(); }
 
   /// "cs1" and printable characters.
-  std::string token(const issuer& by) const;
+  std::string token(const issuer& by);
   /// @returns nothing, and in `why` the reason in words, if the token is damaged or made by another cluster.
   static std::optional<session> resume(const issuer& by, std::string_view token, std::string& why);
 
 private:
+  void compact();
+
   past seen_;
-  timestamp latest_ = 0; // What it writes is later.
+  timestamp latest_ = 0;   // What it writes is later.
+  size_t taken_bytes_ = 0; // Since compact().
 };
 
 } // namespace crema::protocol::causal

@@ -5,6 +5,7 @@
 #include "tests/protocol/memory_sink.hpp"
 
 #include <gtest/gtest.h>
+#include <xxhash.h>
 
 namespace crema::protocol::past_test {
 namespace {
@@ -117,6 +118,62 @@ TEST(Past, JoinsAndComesBackFromItsBytes) {
   for (size_t size = 1; size < both.encode().size(); ++size)
     EXPECT_FALSE(past::decode(both.encode().substr(0, size))) << size;
   EXPECT_FALSE(past::decode(both.encode() + "x"));
+}
+
+TEST(Past, AbsorbsBytesAndNamesThePartitionsThatChanged) {
+  auto x = of({{"a", 1}});
+  auto more = x;
+  more.add(there, "d", {6, 1}, 99);
+  std::vector<vnode_id> changed;
+  x.absorb(more.encode() + "x", &changed);
+  EXPECT_EQ(x, of({{"a", 1}})) << "malformed bytes change nothing";
+  x.absorb(more.encode(), &changed);
+  EXPECT_EQ(x, more);
+  EXPECT_EQ(changed, std::vector<vnode_id>{there});
+}
+
+TEST(Past, AnExcerptNamesTheWritesThatARegisterHasNotOverwritten) {
+  auto x = of({{"k", 1}, {"other", 9}, {"k", 3}}).excerpt(here, "k");
+  auto stored = [](timestamp time, dot id) { return encode_lww({time, id, 0, false, "v"}); };
+  EXPECT_EQ(x.not_replaced_by(""), dots({1, 3}));
+  EXPECT_EQ(x.not_replaced_by(stored(20, {6, 1})), dots({3}));
+  EXPECT_EQ(x.not_replaced_by(stored(30, {4, 1})), dots({3})) << "the dot decides a tie";
+  EXPECT_EQ(x.not_replaced_by(stored(30, {6, 1})), dots({}));
+  x.shrink(0);
+  EXPECT_FALSE(x.not_replaced_by(stored(30, {6, 1})).empty()) << "only the newest time is still known";
+  EXPECT_EQ(x.not_replaced_by(stored(31, {4, 1})), dots({}));
+}
+
+TEST(Past, AnExcerptNamesTheWritesThatSiblingsHaveNotReplaced) {
+  siblings_object stored{{{{6, 1}, 99, 0, "v"}}, dots({1})};
+  EXPECT_EQ(of({{"k", 1}, {"k", 3}}).not_replaced_by(encode_siblings(stored)), dots({3}))
+      << "a later time is not enough";
+}
+
+TEST(Past, DropsOverwrittenWrites) {
+  past x;
+  for (uint64_t i = 1; i <= 100; ++i)
+    x.add_with_check(here, i % 2 == 0 ? "even" : "odd", {5, i}, i);
+  x.add(here, "siblings", {5, 101}, 101);
+  x.add(here, "siblings", {5, 102}, 102);
+  x = past::decode(x.encode()).value();
+  x.drop_overwritten();
+  EXPECT_EQ(x.of_partition(here), dots({99, 100, 101, 102}));
+  EXPECT_EQ(x.of_key(here, "odd"), dots({99}));
+}
+
+TEST(Past, KeepsTheWritesOfTwoKeysWithOneMark) {
+  std::map<uint32_t, std::string> by_mark;
+  std::string first, second;
+  for (int i = 0; first.empty(); ++i) {
+    second = std::to_string(i);
+    first = std::exchange(by_mark[static_cast<uint32_t>(XXH3_64bits(second.data(), second.size()))], second);
+  }
+  past x;
+  x.add_with_check(here, first, {5, 1}, 10);
+  x.add_with_check(here, second, {5, 2}, 20);
+  x.drop_overwritten();
+  EXPECT_EQ(x.of_key(here, first), dots({1, 2}));
 }
 
 TEST(Past, TravelsWithTheValueAndLeavesItWhenItIsSettled) {

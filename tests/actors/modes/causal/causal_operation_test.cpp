@@ -30,12 +30,9 @@ protected:
     r.partition = 0;
     r.value = "v";
     if (seen != 0) {
-      protocol::dot_clock clock;
-      clock.add(dot{9, seen});
-      r.seen.of_key = clock.encode();
       protocol::past past;
       past.add(where, "k", {9, seen}, 70);
-      r.seen.past = past.encode();
+      r.seen.of_key = r.seen.past = past.encode();
       r.seen.latest = 70;
     }
     desk.on_request(nullptr, std::move(r), now);
@@ -93,7 +90,7 @@ TEST_F(CausalOperation, AsksTheNextOwnerAndHasTheOneThatLacksSomethingRepaired) 
   ASSERT_EQ(port.replies.size(), 1U);
   EXPECT_EQ(port.replies[0].values.front().value, "v");
   EXPECT_EQ(port.replies[0].latest, 80U);
-  EXPECT_EQ(port.replies[0].past, "") << "all owners have it";
+  EXPECT_EQ(port.replies[0].shown, "") << "all owners have it";
   ASSERT_EQ(port.repairs.size(), 1U);
   EXPECT_EQ(port.repairs[0].stale, port.sent[0].first);
   EXPECT_EQ(port.repairs[0].source, port.sent[1].first);
@@ -132,7 +129,7 @@ TEST_F(CausalOperation, AsksAllAgainUntilOneHasIt) {
   ASSERT_EQ(port.sent.size(), 4U);
   object(3, true);
   ASSERT_EQ(port.replies.size(), 1U);
-  auto seen = protocol::past::decode(port.replies[0].past);
+  auto seen = protocol::past::decode(port.replies[0].shown);
   ASSERT_TRUE(seen);
   EXPECT_TRUE(seen->of_key(where, "k").contains({9, 5})) << "another owner may lack it";
 }
@@ -175,7 +172,7 @@ TEST_F(CausalOperation, WritesWithWhatTheSessionHasSeen) {
   written(1);
   written(2);
   ASSERT_EQ(port.replies.size(), 1U);
-  EXPECT_EQ(port.replies[0].past, "");
+  EXPECT_EQ(port.replies[0].shown, "");
   EXPECT_EQ(port.replies[0].latest, 90U);
   EXPECT_EQ(port.everywhere.size(), 1U) << "all are told";
   protocol::past known;
@@ -190,7 +187,7 @@ TEST_F(CausalOperation, DoesNotWaitForSlowOwnersForLong) {
   written(1);
   pass(milliseconds{5});
   ASSERT_EQ(port.replies.size(), 1U);
-  EXPECT_TRUE(protocol::past::decode(port.replies[0].past)->of_key(where, "k").contains({7, 1}));
+  EXPECT_TRUE(protocol::past::decode(port.replies[0].shown)->of_key(where, "k").contains({7, 1}));
   EXPECT_TRUE(port.everywhere.empty());
   written(2);
   EXPECT_EQ(port.everywhere.size(), 1U) << "now all have it";
@@ -204,7 +201,7 @@ TEST_F(CausalOperation, WritesToOneOwnerAtOnceIfTheOthersAreAway) {
   given(0);
   ASSERT_EQ(port.replies.size(), 1U);
   EXPECT_EQ(port.replies[0].status, errc::ok);
-  EXPECT_FALSE(port.replies[0].past.empty());
+  EXPECT_FALSE(port.replies[0].shown.empty());
 }
 
 /// n2, n3 and n4 own everything, this node nothing.
