@@ -155,12 +155,12 @@ ring_result load_or_claim_ring(storage::store& store, const config::cluster_conf
     return {nullptr, "the stored ring does not decode"};
   auto owners = fewest_owners(*ring);
   for (const auto& b : config.buckets)
-    if (b.n > owners)
+    if (b.least_copies() > owners)
       return {
           nullptr,
           fmt::format("buckets: \"{}\" wants n = {}, but this cluster's ring was dealt out for {} owners when it was "
                       "created (allowed: n up to {})",
-                      b.name, b.n, owners, owners),
+                      b.name, b.least_copies(), owners, owners),
           true};
   // Addresses may change (a node moves); names, zones, weights and partitions were checked with the directory.
   auto now = members_of(config);

@@ -3,6 +3,7 @@
 #include "actors/topology/ring_manager.hpp"
 #include "config/json_text.hpp"
 #include "protocol/partition_ranges.hpp"
+#include "protocol/topology/topology_copies.hpp"
 #include "protocol/topology/topology_roles.hpp"
 
 #include <nlohmann/json.hpp>
@@ -52,7 +53,7 @@ nlohmann::json status_json(node_self self) {
   const auto& ring = *st.ring;
   nlohmann::json members = nlohmann::json::array();
   std::map<node_id, size_t> owned, first;
-  for (const auto& owners : ring.owners) {
+  for (const auto& owners : protocol::owners_in_use(ring)) {
     for (auto o : owners)
       ++owned[o];
     ++first[owners.front()];

@@ -16,7 +16,7 @@ namespace crema::cli {
 namespace {
 
 std::string numbers_of(const nlohmann::json& x) {
-  return fmt::format("{} {} {}", number_in(x, "n"), number_in(x, "r"), number_in(x, "w"));
+  return fmt::format("{} {} {}", harmless(text_in(x, "n")), number_in(x, "r"), number_in(x, "w"));
 }
 
 /// Of a bucket with primaries only the number of copies says something.
@@ -32,9 +32,8 @@ std::string format_buckets(const nlohmann::json& topology) {
     auto becomes = next != b.end() && next->is_object() ? " -> " + numbers_of(*next) : std::string();
     auto quorums = b.find("transactions") == b.end();
     text += fmt::format(row, harmless(text_in(b, "name")), number_in(b, "db"), text_in(b, "mode"),
-                        quorums ? numbers_of(b) + becomes : std::to_string(number_in(b, "n")),
-                        text_if(quorums, b, "conflict"), text_in(b, "durability"), text_if(quorums, b, "quorum"),
-                        text_if(quorums, b, "read_repair"));
+                        quorums ? numbers_of(b) + becomes : harmless(text_in(b, "n")), text_if(quorums, b, "conflict"),
+                        text_in(b, "durability"), text_if(quorums, b, "quorum"), text_if(quorums, b, "read_repair"));
   }
   return text;
 }
@@ -143,6 +142,7 @@ void add_bucket_command(const add_ctl_command& add, const std::shared_ptr<ctl_op
       "What is left out stays as it is; of a new one: n=3 (or as many as there are nodes), r and w a majority of n\n"
       "(1 in a causal bucket), the lowest free db. r and w follow n if they were as usual for it. Another n adds or\n"
       "removes copies, as a job (crema ctl jobs); the bucket is used meanwhile.\n"
+      "n=group keeps a copy on every node of a partition's replica group, in a causal or strong bucket.\n"
       "Examples:\n"
       "  crema ctl bucket create carts conflict=siblings\n"
       "  crema ctl bucket create feed mode=causal\n"

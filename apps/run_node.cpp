@@ -71,7 +71,7 @@ void take_recorded(config::cluster_config& config, const std::string& data_dir) 
     bucket.name = b.name;
     bucket.id = bucket.db = b.id;
     bucket.n = b.n;
-    bucket.r = bucket.w = b.n / 2 + 1;
+    bucket.r = bucket.w = protocol::usual_quorum(bucket.mode, b.n); // That of an eventual bucket.
     bucket.mode = protocol::mode_named(b.mode).value_or(bucket.mode);
     bucket.conflict = b.conflict == "lww" ? conflict_rule::lww : conflict_rule::siblings;
     recorded.push_back(std::move(bucket));

@@ -1,5 +1,6 @@
 #include "config/bucket_settings.hpp"
 
+#include "config/loose_json.hpp"
 #include "config/rules.hpp"
 
 namespace crema::config {
@@ -30,7 +31,8 @@ std::string check_bucket_name(const std::string& name) {
 
 protocol::bucket_settings read_bucket_settings(object_reader& reader) {
   protocol::bucket_settings x;
-  x.n = copies_in(reader, "n");
+  const auto* n = reader.has("n") ? reader.any("n") : nullptr;
+  x.n = n != nullptr && *n == copies_json(protocol::whole_group) ? protocol::whole_group : copies_in(reader, "n");
   x.r = copies_in(reader, "r");
   x.w = copies_in(reader, "w");
   x.min_in_sync = copies_in(reader, "min_in_sync");
@@ -46,8 +48,17 @@ protocol::bucket_settings read_bucket_settings(object_reader& reader) {
   return x;
 }
 
+nlohmann::json copies_json(uint32_t n) {
+  return n == protocol::whole_group ? nlohmann::json(protocol::copies_in_words(n)) : nlohmann::json(n);
+}
+
+uint32_t copies_of(const nlohmann::json& bucket) {
+  auto whole = text_in(bucket, "n") == protocol::copies_in_words(protocol::whole_group);
+  return whole ? protocol::whole_group : static_cast<uint32_t>(number_in(bucket, "n"));
+}
+
 nlohmann::json settings_of(const protocol::bucket& bucket) {
-  nlohmann::json settings{{"n", bucket.n},
+  nlohmann::json settings{{"n", copies_json(bucket.n)},
                           {"durability", bucket.durability == durability::fsync ? "fsync" : "interval"}};
   if (bucket.min_in_sync != 0)
     settings["min_in_sync"] = bucket.min_in_sync;

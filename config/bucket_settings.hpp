@@ -16,7 +16,11 @@ inline const char* const bucket_name_allowed = "1 to 64 letters, digits, '.', '_
 /// n, r, w, min_in_sync, sloppy, durability and read_repair, as far as they are there. A value that is wrong is 0 or
 /// absent.
 protocol::bucket_settings read_bucket_settings(object_reader& reader);
-/// The reverse.
+/// A bucket's `n` as JSON: a number, or "group".
+nlohmann::json copies_json(uint32_t n);
+/// The `n` in a JSON object of unchecked origin; 0: it has none.
+uint32_t copies_of(const nlohmann::json& bucket);
+/// The reverse of read_bucket_settings().
 nlohmann::json settings_of(const protocol::bucket& bucket);
 /// What a bucket is from its first to its last day: mode, conflict, and whether it is in one partition.
 void read_bucket_kind(object_reader& reader, bucket_mode& mode, conflict_rule& conflict, bool& in_one_partition);

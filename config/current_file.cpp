@@ -1,5 +1,6 @@
 #include "config/current_file.hpp"
 
+#include "config/bucket_settings.hpp"
 #include "config/json_text.hpp"
 #include "config/loose_json.hpp"
 
@@ -165,16 +166,16 @@ ordered_json configured_bucket(const json& told) {
   ordered_json bucket{{"name", text_in(told, "name")}, {"db", number_in(told, "db")}, {"mode", text_in(told, "mode")}};
   auto next = told.find("next"); // While its numbers change: those that are to be.
   const auto& numbers = next != told.end() ? *next : told;
+  bucket["n"] = copies_json(copies_of(numbers));
   if (text_in(told, "mode") == std::string{"strong"}) {
-    bucket["n"] = number_in(numbers, "n");
     if (auto least = number_in(told, "min_in_sync");
-        least != 0 && least != protocol::usual_min_in_sync(number_in(numbers, "n")))
+        least != 0 && least != protocol::usual_min_in_sync(copies_of(numbers)))
       bucket["min_in_sync"] = least;
     for (const auto* field : {"transactions", "durability"})
       bucket[field] = text_in(told, field);
     return bucket;
   }
-  for (const auto* field : {"n", "r", "w"})
+  for (const auto* field : {"r", "w"})
     bucket[field] = number_in(numbers, field);
   bucket["conflict"] = text_in(told, "conflict");
   bucket["sloppy"] = text_in(told, "quorum") == "sloppy";

@@ -23,10 +23,8 @@ bool created_at_run_time(const protocol::ring& ring, const std::string& name) {
 }
 
 std::string group_in(const protocol::ring& ring, node_id node) {
-  for (const auto& g : ring.groups)
-    if (std::find(g.nodes.begin(), g.nodes.end(), node) != g.nodes.end())
-      return g.name;
-  return {};
+  const auto* group = ring.group_of(node);
+  return group != nullptr ? group->name : "";
 }
 
 /// The file against the ring, field by field.

@@ -145,7 +145,15 @@ void check_groups(const cluster_config& config, std::vector<problem>& problems) 
   std::map<std::string, std::vector<size_t>> groups;
   for (size_t i = 0; i < config.nodes.size(); ++i)
     groups[config.nodes[i].group].push_back(i);
-  if (groups.empty() || groups.rbegin()->first.empty()) // Nobody has one.
+  auto none = groups.empty() || groups.rbegin()->first.empty();
+  auto too_large =
+      std::any_of(groups.begin(), groups.end(), [](const auto& g) { return g.second.size() > protocol::copies_max; });
+  for (size_t i = 0; i < config.buckets.size(); ++i)
+    if (config.buckets[i].n == protocol::whole_group && !groups.empty() && (none || too_large))
+      problems.push_back({"buckets[" + std::to_string(i) + "].n",
+                          "\"group\" needs replica groups of up to " + std::to_string(protocol::copies_max) + " nodes",
+                          "a number, or such a group for each node"});
+  if (none)
     return;
   auto named = groups.rbegin();
   for (auto i : groups[""]) {
@@ -158,7 +166,7 @@ void check_groups(const cluster_config& config, std::vector<problem>& problems) 
   groups.erase("");
   uint32_t most = 0;
   for (const auto& bucket : config.buckets)
-    most = std::max(most, bucket.n);
+    most = std::max(most, bucket.least_copies());
   for (const auto& [name, nodes] : groups)
     if (nodes.size() < most)
       problems.push_back({node_path(nodes.front()) + ".group",
@@ -201,7 +209,9 @@ void resolve_quorum(const given_quorum& given, size_t nodes, const std::string& 
                     std::vector<problem>& problems) {
   bool alone = nodes == 1;
   bucket.n = given.n.value_or(static_cast<uint32_t>(std::clamp<size_t>(nodes, 1, 3)));
-  if (bucket.n > nodes && nodes > 1)
+  if (bucket.n == protocol::whole_group && !bucket.has_sessions() && !bucket.has_primaries())
+    problems.push_back({bucket_path + ".n", protocol::quorums_need_a_number, "a number"});
+  if (bucket.n > nodes && nodes > 1 && bucket.n != protocol::whole_group)
     problems.push_back({bucket_path + ".n",
                         std::to_string(bucket.n) + " copies need as many nodes, and there are " + std::to_string(nodes),
                         "1 to " + std::to_string(std::min<size_t>(nodes, 16))});

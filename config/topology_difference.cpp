@@ -133,12 +133,12 @@ private:
       }
       auto before = fields_now(now);
       json settings{{"name", b.name}};
-      if (b.has_primaries() && now.contains("min_in_sync")) // Older releases do not have the setting.
+      if (b.has_primaries() && now.contains("min_in_sync") && b.min_in_sync_of(b.n) != 0) // Older releases lack it.
         all["min_in_sync"] = b.min_in_sync_of(b.n);
       auto differs = [&](const char* field) { return all.contains(field) && before[field] != all[field]; };
       auto other_numbers = differs("n") || differs("r") || differs("w");
       for (const auto& [field, value] : all.items())
-        if (before[field] != value || (other_numbers && value.is_number()))
+        if (before[field] != value || (other_numbers && (value.is_number() || field == "n")))
           settings[field] = value;
       if (settings.size() > 1)
         result_.changes.push_back({{"set-bucket", std::move(settings)}});
@@ -150,7 +150,7 @@ private:
   static json fields_now(const json& b) {
     auto next = b.find("next");
     const auto& numbers = next != b.end() && next->is_object() ? *next : b;
-    return {{"n", number_in(numbers, "n")},
+    return {{"n", copies_json(copies_of(numbers))},
             {"r", number_in(numbers, "r")},
             {"w", number_in(numbers, "w")},
             {"sloppy", text_in(b, "quorum") == "sloppy"},

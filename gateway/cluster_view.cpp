@@ -46,7 +46,10 @@ cluster_view view_of(const protocol::ring& ring) {
   for (const auto& m : ring.members)
     view.nodes.push_back({m.name, m.host, m.resp_port});
   const auto& bucket = view.default_bucket();
-  view.copies = bucket.n;
+  view.copies = bucket.n != protocol::whole_group ? bucket.n : 1;
+  if (bucket.n == protocol::whole_group)
+    for (const auto& row : ring.owners)
+      view.copies = std::max(view.copies, static_cast<uint32_t>(row.size()));
   view.epoch = ring.epoch;
   view.stored = ring.users;
   for (uint32_t p = 0; p < ring.partitions(); ++p) {

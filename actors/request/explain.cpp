@@ -12,7 +12,7 @@ std::shared_ptr<explanation> begin(const protocol::bucket& bucket, const std::st
   e->summary = {{"bucket", bucket.name},
                 {"slot", std::to_string(protocol::slot_of(key))},
                 {"partition", std::to_string(partition)},
-                {"copies", std::to_string(bucket.n)},
+                {"copies", protocol::copies_in_words(bucket.n)},
                 {"quorum", bucket.has_primaries() ? "all in sync"
                            : bucket.sloppy        ? "sloppy"
                                                   : "strict"}};

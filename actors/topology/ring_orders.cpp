@@ -81,6 +81,8 @@ std::string too_old_for(const ring_manager_state& st, const protocol::ring& afte
       features.emplace_back(first_with_modes, fmt::format("{} buckets", protocol::word_of(b.mode)));
     if (b.min_in_sync != 0)
       features.emplace_back(first_with_min_in_sync, "min_in_sync");
+    if (b.n == protocol::whole_group || b.beside().n == protocol::whole_group)
+      features.emplace_back(first_with_whole_groups, "n = group");
   }
   for (const auto& [version, feature] : features) {
     std::string names;

@@ -1,5 +1,6 @@
 #include "actors/topology/ring_manager.hpp"
 #include "config/bucket_settings.hpp"
+#include "protocol/topology/topology_copies.hpp"
 
 #include <fmt/format.h>
 
@@ -73,7 +74,7 @@ nlohmann::json to_json(const protocol::bucket& b, bool joint) {
       {"name", b.name},
       {"db", b.db},
       {"mode", protocol::word_of(b.mode)},
-      {"n", b.n},
+      {"n", config::copies_json(b.n)},
       {"r", b.r},
       {"w", b.w},
       {"conflict", protocol::word_of(b.conflict)},
@@ -82,10 +83,11 @@ nlohmann::json to_json(const protocol::bucket& b, bool joint) {
       {"read_repair", b.read_repair == protocol::read_repair::foreground ? "foreground" : "background"}};
   if (b.has_primaries()) {
     result["transactions"] = config::transactions_of(b);
-    result["min_in_sync"] = b.min_in_sync_of(joint ? b.beside().n : b.n);
+    if (auto least = b.min_in_sync_of(joint ? b.beside().n : b.n); least != 0)
+      result["min_in_sync"] = least;
   }
   if (b.other && joint)
-    result["next"] = {{"n", b.other->n}, {"r", b.other->r}, {"w", b.other->w}};
+    result["next"] = {{"n", config::copies_json(b.other->n)}, {"r", b.other->r}, {"w", b.other->w}};
   return result;
 }
 
@@ -105,11 +107,12 @@ nlohmann::json to_json(const protocol::ring& ring, const protocol::topology_stat
                        const protocol::move_pace& pace) {
   auto members = nlohmann::json::array();
   std::map<node_id, size_t> owns, is_to_own;
-  for (const auto& owners : ring.owners)
-    for (auto o : owners)
+  auto owners = protocol::owners_in_use(ring), next = protocol::next_in_use(ring);
+  for (const auto& row : owners)
+    for (auto o : row)
       ++owns[o];
-  for (const auto& owners : ring.next)
-    for (auto o : owners)
+  for (const auto& row : next)
+    for (auto o : row)
       ++is_to_own[o];
   auto epoch_of = [&state](node_id node) {
     auto x = state.progress.find(node);
@@ -145,8 +148,8 @@ nlohmann::json to_json(const protocol::ring& ring, const protocol::topology_stat
           {"phase", phase_of(ring)},
           {"members", std::move(members)},
           {"groups", std::move(groups)},
-          {"owners", table_json(ring, ring.owners)},
-          {"next", table_json(ring, ring.next)},
+          {"owners", table_json(ring, owners)},
+          {"next", table_json(ring, next)},
           {"job", job_json(ring, state, usage, pace)},
           {"buckets", std::move(buckets)}};
 }

@@ -1,5 +1,6 @@
 #include "apps/backup/restore_plan.hpp"
 
+#include "config/bucket_settings.hpp"
 #include "config/current_file.hpp"
 #include "config/json_reader.hpp"
 #include "config/loose_json.hpp"
@@ -22,9 +23,11 @@ using nlohmann::json;
 constexpr uint64_t usual_copies = 3;
 
 /// As many copies as there were, if there are nodes for them. @returns what is to be said of it.
-std::string fit_copies(json& settings, uint64_t nodes_before, uint64_t nodes) {
-  auto n = number_in(settings, "n");
-  auto lacked_nodes = n == nodes_before && n < usual_copies;
+std::string fit_copies(json& settings, uint64_t nodes_before, uint64_t nodes, bool has_groups) {
+  uint64_t n = config::copies_of(settings);
+  if (n == protocol::whole_group && has_groups)
+    return "";
+  auto lacked_nodes = n == protocol::whole_group || (n == nodes_before && n < usual_copies);
   auto fits = lacked_nodes ? std::min(usual_copies, nodes) : std::min(n, nodes);
   if (fits == n)
     return "";
@@ -38,6 +41,8 @@ std::string fit_copies(json& settings, uint64_t nodes_before, uint64_t nodes) {
       settings[field] = usual ? protocol::usual_quorum(mode, static_cast<uint32_t>(fits))
                               : std::min(number_in(settings, field), fits);
     }
+  if (n == protocol::whole_group)
+    return fmt::format("n = {}, as the cluster has no replica groups", fits);
   return fmt::format("{} instead of {} copies, as the cluster has {} {}", fits, n, nodes,
                      nodes == 1 ? "node" : "nodes");
 }
@@ -62,7 +67,8 @@ uint64_t count_nodes(const json& topology) {
 
 class planning {
 public:
-  planning(const backup_point& point, const json& topology) : point_(point), nodes_(count_nodes(topology)) {
+  planning(const backup_point& point, const json& topology)
+      : point_(point), nodes_(count_nodes(topology)), has_groups_(config::size_in(topology, "groups") > 0) {
     for (const auto& b : list_in(topology, "buckets")) {
       there_.push_back({config::configured_bucket(b), false, 0, 0, {}});
       dbs_.insert(number_in(b, "db"));
@@ -90,7 +96,7 @@ private:
     auto db = number_in(settings, "db");
     while (dbs_.size() <= protocol::db_max && !dbs_.insert(db).second)
       db = db == protocol::db_max ? 0 : db + 1;
-    auto note = fit_copies(settings, point_.nodes, nodes_);
+    auto note = fit_copies(settings, point_.nodes, nodes_, has_groups_);
     if (db != number_in(settings, "db") && name == saved.name())
       note += fmt::format("{}db {} instead of {}, which is that of another bucket", note.empty() ? "" : "; ", db,
                           number_in(settings, "db"));
@@ -100,6 +106,7 @@ private:
 
   const backup_point& point_;
   uint64_t nodes_;
+  bool has_groups_;
   std::vector<saved_bucket> there_;
   std::set<uint64_t> dbs_; ///< That are taken.
 };

@@ -1,5 +1,6 @@
 #include "gateway/http/data_service.hpp"
 
+#include "config/bucket_settings.hpp"
 #include "config/json_text.hpp"
 #include "gateway/acl/rights.hpp"
 #include "gateway/http/body_text.hpp"
@@ -50,9 +51,10 @@ std::optional<problem> read_ttl(const std::string& name, const std::string& text
 std::optional<problem> read_level(const std::string& name, const std::string& text, const protocol::bucket& bucket,
                                   protocol::quorum_level& level) {
   auto parsed = protocol::quorum_level::parse(text);
-  if (!parsed || !parsed->resolve(bucket.n, 1))
-    return make_problem("bad_parameter", fmt::format("{}={} (allowed: one, quorum, all, or 1 to {})", name,
-                                                     text.substr(0, 64), bucket.n));
+  auto most = std::min(bucket.n, protocol::copies_max);
+  if (!parsed || !parsed->resolve(most, 1))
+    return make_problem("bad_parameter",
+                        fmt::format("{}={} (allowed: one, quorum, all, or 1 to {})", name, text.substr(0, 64), most));
   level = *parsed;
   return std::nullopt;
 }
@@ -97,7 +99,8 @@ void data_service::tell_buckets(const exchange_ptr& to, const acl::user& who) co
   for (const auto& b : env_.view().buckets) {
     if (!acl::may_use_bucket(who, b.name))
       continue;
-    ordered_json row{{"name", b.name}, {"db", b.db}, {"mode", protocol::word_of(b.mode)}, {"n", b.n}};
+    ordered_json row{
+        {"name", b.name}, {"db", b.db}, {"mode", protocol::word_of(b.mode)}, {"n", config::copies_json(b.n)}};
     if (b.has_primaries()) {
       row["transactions"] = b.in_one_partition ? "bucket" : "slot";
     } else {

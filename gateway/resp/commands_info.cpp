@@ -162,7 +162,7 @@ void info_cluster(environment& env, info_text& out) {
     out.field("crema_node_" + x.name, "host=" + x.host + ",resp_port=" + std::to_string(x.resp_port));
   for (const auto& x : env.view().buckets)
     out.field("crema_bucket_" + x.name, "db=" + std::to_string(x.db) + ",conflict=" + protocol::word_of(x.conflict) +
-                                            ",n=" + std::to_string(x.n) + ",r=" + std::to_string(x.r) +
+                                            ",n=" + protocol::copies_in_words(x.n) + ",r=" + std::to_string(x.r) +
                                             ",w=" + std::to_string(x.w));
 }
 

@@ -23,8 +23,8 @@ bool parse_level(call& c, std::string_view option, std::string_view text, protoc
     return false;
   }
   const auto& bucket = c.self.bucket();
-  if (!parsed->resolve(bucket.n, 1)) {
-    c.reply.error("ERR " + std::string(upper) + " is larger than the " + std::to_string(bucket.n) +
+  if (auto most = std::min(bucket.n, protocol::copies_max); !parsed->resolve(most, 1)) {
+    c.reply.error("ERR " + std::string(upper) + " is larger than the " + std::to_string(most) +
                   " replicas of bucket '" + bucket.name + "'");
     return false;
   }

@@ -21,6 +21,8 @@ std::optional<bucket_mode> mode_named(std::string_view word) {
   return std::nullopt;
 }
 
+std::string copies_in_words(uint32_t n) { return n == whole_group ? "group" : std::to_string(n); }
+
 const char* word_of(conflict_rule rule) { return rule == conflict_rule::lww ? "lww" : "siblings"; }
 
 } // namespace crema::protocol

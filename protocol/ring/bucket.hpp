@@ -5,6 +5,7 @@
 #include "protocol/ring/slot.hpp"
 #include "protocol/types.hpp"
 
+#include <algorithm>
 #include <array>
 #include <optional>
 #include <string>
@@ -22,10 +23,17 @@ constexpr bool has_primaries(bucket_mode mode) { return mode == bucket_mode::str
 constexpr bool has_sessions(bucket_mode mode) { return mode == bucket_mode::causal; }
 /// Has it been there since the first release? Older programs know no other one.
 constexpr bool is_oldest(bucket_mode mode) { return mode == bucket_mode::eventual; }
+/// The `n` of a bucket that keeps one copy on every node of a partition's replica group, however many those are.
+constexpr uint32_t whole_group = 255;
+/// "3", or "group".
+std::string copies_in_words(uint32_t n);
 /// How many owners answer a read or a write, unless the bucket says otherwise.
-constexpr uint32_t usual_quorum(bucket_mode mode, uint32_t n) { return has_sessions(mode) ? 1 : n / 2 + 1; }
+constexpr uint32_t usual_quorum(bucket_mode mode, uint32_t n) {
+  return has_sessions(mode) || n == whole_group ? 1 : n / 2 + 1;
+}
 /// How many owners must be in sync for a primary to take writes, unless the bucket says otherwise.
-constexpr uint32_t usual_min_in_sync(size_t owners) { return owners >= 3 ? 2 : 1; }
+/// 0: that depends on the size of each group.
+constexpr uint32_t usual_min_in_sync(size_t owners) { return owners == whole_group ? 0 : owners >= 3 ? 2 : 1; }
 
 /// As in the configuration file.
 const char* word_of(bucket_mode mode);
@@ -34,6 +42,10 @@ const char* word_of(conflict_rule rule);
 
 constexpr uint32_t copies_max = 16;
 constexpr uint16_t db_max = 1023;
+
+/// The reason why an eventual bucket cannot have n = whole_group.
+constexpr const char* quorums_need_a_number =
+    "an eventual bucket needs a fixed number of copies, so that its quorums overlap in groups of every size";
 
 /// Copies, and how many of them a read and a write need (Dynamo §4.5).
 struct quorums {
@@ -63,6 +75,8 @@ struct bucket {
   uint32_t min_in_sync_of(size_t owners) const { return min_in_sync != 0 ? min_in_sync : usual_min_in_sync(owners); }
   /// The usual value is not stored: it then follows n, and older releases can read the ring.
   void set_min_in_sync(uint32_t x) { min_in_sync = x == usual_min_in_sync(n) ? 0 : x; }
+  /// The number of owners that each partition needs.
+  uint32_t least_copies() const { return n != whole_group ? n : std::max({r, w, min_in_sync}); }
   bool has_primaries() const { return protocol::has_primaries(mode); }
   bool has_sessions() const { return protocol::has_sessions(mode); }
   partition_id partition_of(std::string_view key, uint32_t partitions) const {
@@ -79,7 +93,9 @@ struct bucket {
   }
   /// While joint: more owners may lack a write than the numbers to be allow, so that those that stay have to meet the
   /// others as well (docs/topology.md, rule R3).
-  bool owners_must_meet() const { return other && n - w > other->n - other->w; }
+  bool owners_must_meet() const {
+    return other && (other->n == whole_group ? w < other->w : n - w > other->n - other->w);
+  }
 
   friend bool operator==(const bucket& a, const bucket& b) {
     return std::tie(a.name, a.id, a.db, a.mode, a.n, a.r, a.w, a.conflict, a.sloppy, a.durability, a.read_repair,

@@ -1,4 +1,5 @@
-// Placement `groups`: partitions are dealt to groups of nodes, and every node of a group has all that the group has.
+// Placement `groups`: partitions are dealt to groups of nodes. A partition's row names all nodes of its group, and a
+// bucket keeps its copies on the first n of them.
 #pragma once
 
 #include "protocol/ring/claim_spread.hpp"

@@ -68,6 +68,11 @@ const bucket* ring::find_bucket(bucket_id id) const {
   return i != buckets.end() && i->id == id ? &*i : nullptr;
 }
 
+const replica_group* ring::group_of(node_id node) const {
+  auto i = std::find_if(groups.begin(), groups.end(), [node](const replica_group& g) { return has(g.nodes, node); });
+  return i != groups.end() ? &*i : nullptr;
+}
+
 std::vector<node_id> ring::also_written(partition_id partition, copies n) const {
   auto others = first_of(joint() ? next : former, partition, n.beside);
   auto known = [&](node_id x) { return is_first_of(owners, partition, n.now, x); };

@@ -136,6 +136,7 @@ struct ring {
   /// The last one of that name.
   const former_member* find_removed(std::string_view name) const;
   const bucket* find_bucket(bucket_id id) const;
+  const replica_group* group_of(node_id node) const;
   bool joint() const { return !next.empty(); }
   /// The epoch from which on requests for this partition are understood.
   uint64_t since_of(partition_id partition) const { return partition < since.size() ? since[partition] : 0; }

@@ -199,7 +199,7 @@ std::optional<quorums> read_quorums(byte_reader& in) {
   quorums x;
   for (auto* number : {&x.n, &x.r, &x.w}) {
     auto read = in.varint();
-    if (read < 1 || read > copies_max)
+    if (read < 1 || (read > copies_max && (read != whole_group || number != &x.n))) // Since message version 22.
       return std::nullopt;
     *number = static_cast<uint32_t>(read);
   }

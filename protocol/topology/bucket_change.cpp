@@ -11,7 +11,8 @@ std::string to_words(const bucket_settings& x) {
     if (value)
       add(name + (" " + std::to_string(*value)));
   };
-  number("n", x.n);
+  if (x.n)
+    add("n " + copies_in_words(*x.n));
   number("r", x.r);
   number("w", x.w);
   number("min_in_sync", x.min_in_sync);

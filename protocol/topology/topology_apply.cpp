@@ -220,11 +220,13 @@ private:
       return what + "min_in_sync has no meaning in a bucket without primaries (allowed: only in a strong bucket)";
     if (b.sloppy && b.has_sessions())
       return what + "sloppy has no meaning in a causal bucket: one owner is enough there (allowed: false)";
-    if (b.n < 1 || b.n > copies_max)
+    if (b.n == whole_group && !b.has_sessions() && !b.has_primaries())
+      return what + quorums_need_a_number + " (allowed: a number)";
+    if (b.n < 1 || (b.n > copies_max && b.n != whole_group))
       return what + "n = " + std::to_string(b.n) + " is out of range (allowed: 1 to " + std::to_string(copies_max) +
              ")";
     for (auto [name, value] :
-         {std::pair{"r", b.r}, std::pair{"w", b.w}, std::pair{"min_in_sync", b.min_in_sync_of(b.n)}})
+         {std::pair{"r", b.r}, std::pair{"w", b.w}, std::pair{"min_in_sync", std::max(b.min_in_sync, 1U)}})
       if (value < 1 || value > b.n)
         return what + name + " = " + std::to_string(value) + " does not fit n = " + std::to_string(b.n) +
                " (allowed: 1 to " + std::to_string(b.n) + ")";
@@ -236,9 +238,12 @@ private:
     for (const auto& b : x_.buckets) {
       const auto* before = now_.find_bucket(b.id);
       auto changed = before == nullptr || numbers_to_be(now_, *before).n != b.n;
-      if (auto nodes = x_.staying().size(); changed && b.n > nodes)
-        return "bucket " + b.name + ": n = " + std::to_string(b.n) + " copies need as many nodes, and there are " +
-               std::to_string(nodes) + " (allowed: 1 to " + std::to_string(std::min<size_t>(nodes, copies_max)) + ")";
+      if (auto why = check_whole_groups(b); !why.empty())
+        return "bucket " + b.name + ": n = group " + why;
+      if (auto nodes = x_.staying().size(); changed && b.least_copies() > nodes)
+        return "bucket " + b.name + ": n = " + std::to_string(b.least_copies()) +
+               " copies need as many nodes, and there are " + std::to_string(nodes) + " (allowed: 1 to " +
+               std::to_string(std::min<size_t>(nodes, copies_max)) + ")";
     }
     x_.owners_per_partition = widest();
     uint32_t in_use = 0; // The widest bucket may have been dropped.
@@ -251,10 +256,22 @@ private:
     return {};
   }
 
+  reason check_whole_groups(const bucket& b) const {
+    if (b.n != whole_group)
+      return {};
+    if (x_.groups.empty())
+      return "needs replica groups (allowed: a number, or after groups have been set)";
+    for (const auto& g : x_.groups)
+      if (g.nodes.size() > copies_max)
+        return "would keep " + std::to_string(g.nodes.size()) + " copies in group \"" + g.name +
+               "\" (allowed: groups of up to " + std::to_string(copies_max) + " nodes)";
+    return {};
+  }
+
   uint32_t widest() const {
     uint32_t most = 1;
     for (const auto& b : x_.buckets)
-      most = std::max(most, b.n);
+      most = std::max(most, b.least_copies());
     return most;
   }
 

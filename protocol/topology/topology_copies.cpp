@@ -37,8 +37,8 @@ uint32_t widest(const std::vector<bucket_places>& places) {
   return width;
 }
 
-std::vector<partition_copy> copies(const ring_table& from, const ring_table& to,
-                                   const std::vector<bucket_places>& places) {
+std::vector<partition_copy> copies_to_make(const ring_table& from, const ring_table& to,
+                                           const std::vector<bucket_places>& places) {
   std::vector<partition_copy> result;
   for (size_t p = 0; p < to.size(); ++p)
     for (auto node : to[p]) {
@@ -56,6 +56,15 @@ ring_table in_use(ring_table table, uint32_t width) {
     if (width > 0 && row.size() > width)
       row.resize(width);
   return table;
+}
+
+ring_table owners_in_use(const ring& x) { return in_use(x.owners, widest(places_of(x))); }
+
+ring_table next_in_use(const ring& x) {
+  uint32_t width = 0;
+  for (const auto& b : places_of(x))
+    width = std::max(width, b.then);
+  return in_use(x.next, width);
 }
 
 } // namespace crema::protocol

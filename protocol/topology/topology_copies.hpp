@@ -30,11 +30,14 @@ struct partition_copy {
   uint32_t buckets = 0; ///< Of so many buckets.
 };
 /// By partition.
-std::vector<partition_copy> copies(const ring_table& from, const ring_table& to,
-                                   const std::vector<bucket_places>& places);
+std::vector<partition_copy> copies_to_make(const ring_table& from, const ring_table& to,
+                                           const std::vector<bucket_places>& places);
 
 /// The rows without places that hold nothing.
 /// @param width of the widest bucket; 0: there is none.
 ring_table in_use(ring_table table, uint32_t width);
+/// The nodes that hold some bucket of each partition, and those that are to. A group may have more nodes than that.
+ring_table owners_in_use(const ring& x);
+ring_table next_in_use(const ring& x);
 
 } // namespace crema::protocol

@@ -29,7 +29,7 @@ std::map<node_id, uint64_t> bytes_to(const std::vector<transfer>& transfers) {
 /// Of the bytes that each node is to get.
 std::map<node_id, uint64_t> bytes_gained(const ring& now, const std::vector<uint64_t>& bytes) {
   std::map<node_id, uint64_t> gained;
-  for (const auto& copy : copies(now.owners, now.next, places_of(now)))
+  for (const auto& copy : copies_to_make(now.owners, now.next, places_of(now)))
     if (copy.partition < bytes.size())
       gained[copy.to] += bytes[copy.partition] * copy.buckets / now.buckets.size();
   return gained;

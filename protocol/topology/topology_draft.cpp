@@ -16,8 +16,12 @@ void take_out(std::vector<replica_group>& groups, node_id node) {
                groups.end());
 }
 
+const std::vector<replica_group>& groups_before(const ring& now) {
+  return now.job && now.joint() ? now.job->groups_before : now.groups;
+}
+
 size_t size_before(const ring& now, const std::string& name) {
-  for (const auto& g : now.job&& now.joint() ? now.job->groups_before : now.groups)
+  for (const auto& g : groups_before(now))
     if (g.name == name)
       return g.nodes.size();
   return 0;
@@ -96,6 +100,8 @@ void topology_draft::forget(node_id node) {
   take_out(groups, node);
 }
 
+bool fits_every_row(const ring& now, const bucket& b) { return b.n == whole_group && !groups_before(now).empty(); }
+
 std::vector<bucket> on_their_way(const ring& now, const std::vector<bucket>& drafted) {
   auto result = drafted;
   for (auto& b : result) {
@@ -107,7 +113,7 @@ std::vector<bucket> on_their_way(const ring& now, const std::vector<bucket>& dra
       auto width = static_cast<uint32_t>(now.owners.front().size());
       for (const auto& row : now.owners)
         width = std::min(width, static_cast<uint32_t>(row.size()));
-      if (wanted.n > width) // It begins with as many copies as there are places.
+      if (!fits_every_row(now, b) && wanted.n > width) // It begins with as many copies as there are places.
         b.set({width, width / 2 + 1, width / 2 + 1});
     }
     if (b.present() != wanted && now.former.empty())

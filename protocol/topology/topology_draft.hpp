@@ -39,6 +39,8 @@ struct topology_draft {
   std::string check(const ring& now) const;
 };
 
+/// Is it a bucket with a copy on every node of a group, in a ring that has groups even if its change is cancelled?
+bool fits_every_row(const ring& now, const bucket& b);
 /// The same buckets, on their way from what they are in `now` to what is drafted.
 /// @pre `now` has no former owners, unless no numbers change.
 std::vector<bucket> on_their_way(const ring& now, const std::vector<bucket>& drafted);

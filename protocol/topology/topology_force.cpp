@@ -39,7 +39,8 @@ public:
                               "by `crema ctl plan rebalance` and `crema ctl commit`");
     else
       add_moves(base, wanted, plan);
-    plan.nodes = shares(now_.owners, settles ? base.owners : wanted, now_.members);
+    plan.nodes =
+        shares(owners_in_use(now_), in_use(settles ? base.owners : wanted, widest(places_of(base))), now_.members);
     base.job = job_of(base, settles);
     if (!settles && wanted != base.owners)
       base.next = std::move(wanted);
@@ -58,7 +59,7 @@ private:
     auto base = now_;
     name_directories(base);
     plan.after = numbered(std::move(base));
-    plan.nodes = shares(now_.owners, now_.owners, now_.members);
+    plan.nodes = shares(owners_in_use(now_), owners_in_use(now_), now_.members);
     plan.at_risk = now_.partitions();
     plan.warnings.emplace_back("members vote again with the data directories that they have now. Writes, users and "
                                "changes of the members that came after those directories were copied are lost, unless "
@@ -178,7 +179,8 @@ private:
         draft.members.push_back(m);
     draft.groups = base.groups;
     for (const auto& b : base.buckets)
-      draft.owners_per_partition = std::max(draft.owners_per_partition, b.n);
+      draft.owners_per_partition =
+          std::max(draft.owners_per_partition, base.groups.empty() ? std::min(b.n, copies_max) : b.least_copies());
     return draft;
   }
 
@@ -213,7 +215,7 @@ private:
   void add_moves(const ring& base, const ring_table& wanted, topology_plan& plan) const {
     auto draft = draft_of(base);
     auto places = places_of(base);
-    auto made = copies(base.owners, wanted, places);
+    auto made = copies_to_make(base.owners, wanted, places);
     plan.transfers = transfers(base.owners, made, places, base.members, given_.plan.bytes);
     plan.moved = plan.added = made.size();
     plan.added_at_least = std::min(plan.added, moves_at_least(base.owners, places, draft));

@@ -13,7 +13,7 @@
 namespace crema::protocol {
 
 /// A new owner copies from an owner that is not gone; sources are chosen so that all give about as much.
-/// @param made copies(from, ..., places).
+/// @param made copies_to_make(from, ..., places).
 /// @param members with their states.
 /// @param bytes of a partition with all buckets.
 std::vector<transfer> transfers(const ring_table& from, const std::vector<partition_copy>& made,

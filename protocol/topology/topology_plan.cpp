@@ -45,7 +45,7 @@ ring_table deal(const ring& now, const ring_table& owners, const ring_table& wan
 /// Copies that the change under way does not already make.
 size_t beyond(const std::vector<partition_copy>& made, const ring& now) {
   std::set<std::pair<size_t, node_id>> under_way;
-  for (const auto& copy : copies(now.owners, now.next, places_of(now)))
+  for (const auto& copy : copies_to_make(now.owners, now.next, places_of(now)))
     under_way.emplace(copy.partition, copy.to);
   return static_cast<size_t>(std::count_if(made.begin(), made.end(), [&under_way](const partition_copy& copy) {
     return under_way.count({copy.partition, copy.to}) == 0;
@@ -90,7 +90,7 @@ std::optional<topology_plan> give_up_leaving(const ring& now, const std::vector<
     if (plan.after.job)
       plan.after.job->changes.push_back(to_words(change));
   }
-  plan.nodes = shares(now.owners, now.owners, plan.after.members);
+  plan.nodes = shares(owners_in_use(now), owners_in_use(now), plan.after.members);
   plan.after = as_next_epoch(now, std::move(plan.after));
   return plan;
 }
@@ -110,7 +110,7 @@ std::optional<topology_plan> change_buckets_only(const ring& now, const std::vec
   for (const auto& b : draft->buckets) {
     const auto* before = now.find_bucket(b.id);
     auto wide = b.n > now.owners.front().size() || (now.joint() && b.n > now.next.front().size());
-    if (before == nullptr ? wide : b.present() != numbers_to_be(now, *before))
+    if (before == nullptr ? wide && !fits_every_row(now, b) : b.present() != numbers_to_be(now, *before))
       return std::nullopt; // Something has to move.
   }
   if (plan.after.buckets == now.buckets)
@@ -118,7 +118,7 @@ std::optional<topology_plan> change_buckets_only(const ring& now, const std::vec
   learn_directories(plan.after.members, given.directories);
   if (plan.after.origin == 0)
     plan.after.origin = given.origin;
-  plan.nodes = shares(now.owners, now.owners, plan.after.members);
+  plan.nodes = shares(owners_in_use(now), owners_in_use(now), plan.after.members);
   plan.warnings = bucket_warnings(now, plan.after);
   plan.after = as_next_epoch(now, std::move(plan.after));
   return plan;
@@ -171,13 +171,12 @@ or_refused<topology_plan> plan_topology(const ring& now, const std::vector<topol
     return refused{"this would change nothing (allowed: at least one change that does)"};
 
   topology_plan plan;
-  auto made = copies(now.owners, next, places);
+  auto made = copies_to_make(now.owners, next, places);
   plan.transfers = transfers(now.owners, made, places, draft.members, given.bytes);
   plan.moved = made.size();
   plan.added = now.joint() ? beyond(made, now) : plan.moved;
   auto least = now.joint() ? moves_at_least(held(owners, now.next), {}, draft) : moves_at_least(owners, places, draft);
   plan.added_at_least = draft.only_replaced ? plan.added : std::min(plan.added, least);
-  plan.nodes = shares(owners, next, draft.members);
   plan.lost = lost_partitions(now.owners, places, draft.members);
   plan.warnings = warnings(now, draft, next);
   std::set<node_id> gone;
@@ -205,6 +204,8 @@ or_refused<topology_plan> plan_topology(const ring& now, const std::vector<topol
     after.next = std::move(next);
     after.job = job_of(now, changes);
   }
+  plan.nodes = shares(in_use(now.owners, widest(places)), after.joint() ? next_in_use(after) : owners_in_use(after),
+                      draft.members);
   for (auto& text : bucket_warnings(now, after))
     plan.warnings.push_back(std::move(text));
   plan.after = as_next_epoch(now, std::move(after));

@@ -36,7 +36,7 @@ std::string plan_without(const ring& now, const std::vector<std::string>& names)
   auto staying = static_cast<size_t>(
       std::count_if(now.members.begin(), now.members.end(), [](const member& m) { return m.stays(); }));
   auto too_few = std::any_of(now.buckets.begin(), now.buckets.end(),
-                             [&](const bucket& b) { return staying < b.n + names.size(); });
+                             [&](const bucket& b) { return staying < b.least_copies() + names.size(); });
   std::string changes;
   for (const auto& name : names)
     changes.append(changes.empty() ? "" : " + ")

@@ -69,6 +69,9 @@ std::vector<std::string> warnings(const ring& now, const topology_draft& draft, 
     if (size > 0 && size < static_cast<std::ptrdiff_t>(n))
       result.push_back("group \"" + g.name + "\" has " + number(static_cast<size_t>(size), "node") + " for " +
                        number(n, "owner") + " of every partition");
+    for (const auto& b : draft.buckets)
+      if (size == 1 && b.n == whole_group)
+        result.push_back("group \"" + g.name + "\" has one node: bucket " + b.name + " has a single copy there");
   }
   if (auto lost = lost_partitions(now.owners, places_of(now, draft.buckets), draft.members); lost > 0)
     result.push_back(number(lost, "partition") + " whose owners are all gone: what only they had is lost");
@@ -98,7 +101,7 @@ uint32_t warn_of_writes_at_risk(const ring& now, const std::set<node_id>& gone, 
     auto what =
         b.has_primaries()
             ? " all owners that are in sync are gone: acknowledged writes that only they had are lost: "
-            : " " + std::to_string(b.w) + " or more of the " + std::to_string(b.n) +
+            : " " + std::to_string(b.w) + " or more of the " + (b.n != whole_group ? std::to_string(b.n) : "group's") +
                   " owners are gone: acknowledged writes that only they had are lost (w = " + std::to_string(b.w) +
                   "): ";
     warnings.push_back("bucket " + b.name + ": of " + number(some.size(), "partition") + what + ranges(some));
@@ -117,7 +120,8 @@ std::vector<std::string> bucket_warnings(const ring& now, const ring& after) {
     auto had = before == nullptr ? quorums{} : numbers_to_be(now, *before);
     if (before != nullptr && wanted == had)
       continue;
-    if (wanted.r + wanted.w <= wanted.n && !b.has_sessions()) // Sessions miss nothing with any quorum.
+    if (wanted.r + wanted.w <= wanted.n && !b.has_sessions() &&
+        !b.has_primaries()) // These miss nothing with any quorum.
       result.push_back("bucket " + b.name + ": r + w is not above n: reads may miss what was acknowledged");
     if (before == nullptr || wanted.n == had.n)
       continue;
@@ -125,8 +129,8 @@ std::vector<std::string> bucket_warnings(const ring& now, const ring& after) {
     for (uint32_t p = 0; p < after.partitions(); ++p)
       for (auto node : after.holders_of(static_cast<partition_id>(p), b))
         copied += after.owns(node, static_cast<partition_id>(p), b.n) ? 0 : 1;
-    result.push_back("bucket " + b.name + ": " + std::to_string(wanted.n) + " copies instead of " +
-                     std::to_string(had.n) + ", " + number(copied, "vnode") + " to be copied");
+    result.push_back("bucket " + b.name + ": " + copies_in_words(wanted.n) + " copies instead of " +
+                     copies_in_words(had.n) + ", " + number(copied, "vnode") + " to be copied");
   }
   return result;
 }
