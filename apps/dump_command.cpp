@@ -8,11 +8,14 @@
 #include "apps/dump/progress.hpp"
 #include "apps/dump/record.hpp"
 #include "config/json_reader.hpp"
+#include "protocol/counted_noun.hpp"
+#include "protocol/partition_ranges.hpp"
 
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <filesystem>
+#include <map>
 #include <memory>
 
 #include <unistd.h>
@@ -27,6 +30,10 @@ struct dump_options : transfer_options {
   std::string format = "json";
   std::string cursor; ///< BUCKET:CURSOR, as a dump that ended early has named it.
   bool append = false;
+  std::string group;
+  bool reachable = false;
+
+  bool is_limited() const { return reachable || !group.empty(); }
 };
 
 class dump_run {
@@ -48,6 +55,7 @@ public:
     if (!whole || !out_.finish())
       return stop();
     progress_->end("dumped", keys_, out_.bytes());
+    tell_left_out();
     return failures_.tell();
   }
 
@@ -77,7 +85,7 @@ private:
 
   /// Of all keys that are to come; 0: not known.
   uint64_t estimate() {
-    if (o_.quiet || o_.match != "*" || !o_.cursor.empty())
+    if (o_.quiet || o_.match != "*" || !o_.cursor.empty() || o_.is_limited())
       return 0;
     return nodes_.estimate_keys(buckets_);
   }
@@ -93,18 +101,43 @@ private:
         return false;
     }
     do {
-      auto page = nodes_.ask({"SCAN", cursor_, "MATCH", o_.match, "COUNT", "1000"});
+      auto page = nodes_.ask(scan_command());
       if (!page)
         return false;
-      if (page->what != kind::array || page->elements.size() != 2) {
+      if (page->what != kind::array || page->elements.size() != (o_.is_limited() ? 3 : 2)) {
         refusal_ = page->is_error() ? without_code(page->text) : "the reply to SCAN cannot be read";
         return false;
       }
       if (!dump_keys(page->elements[1].elements) || !out_.end_page())
         return false;
+      if (o_.is_limited())
+        note_left_out(page->elements[2].elements);
       cursor_ = page->elements[0].text;
     } while (cursor_ != "0");
     return true;
+  }
+
+  std::vector<std::string> scan_command() const {
+    std::vector<std::string> words{"SCAN", cursor_, "MATCH", o_.match, "COUNT", "1000"};
+    if (!o_.group.empty())
+      words.insert(words.end(), {"GROUP", o_.group});
+    if (o_.reachable)
+      words.emplace_back("REACHABLE");
+    return words;
+  }
+
+  void note_left_out(const std::vector<resp_reply>& partitions) {
+    for (const auto& x : partitions)
+      if (x.elements.size() == 2)
+        left_out_[{bucket_.name, x.elements[1].text}].push_back(static_cast<uint32_t>(x.elements[0].integer));
+  }
+
+  /// Also with --quiet: a dump that is not complete must say so.
+  void tell_left_out() const {
+    for (const auto& [where, partitions] : left_out_)
+      std::cerr << fmt::format("left out of bucket {}: {} ({}): {}\n", where.first,
+                               protocol::number(partitions.size(), "partition"), protocol::ranges(partitions),
+                               where.second);
   }
 
   bool dump_keys(const std::vector<resp_reply>& keys) {
@@ -155,6 +188,7 @@ private:
   int stop() {
     progress_->clear();
     out_.drop_page();
+    tell_left_out();
     failures_.tell();
     failed(!out_.error().empty() ? out_.error()
            : !refusal_.empty()   ? refusal_
@@ -163,6 +197,10 @@ private:
     auto command = "crema dump" + same_options(o_) + " --cursor " + shell_word(bucket_.name + ":" + cursor_);
     if (o_.match != "*")
       command += " --match " + shell_word(o_.match);
+    if (!o_.group.empty())
+      command += " --group " + shell_word(o_.group);
+    if (o_.reachable)
+      command += " --reachable";
     if (o_.format != "json")
       command += " --format " + o_.format;
     if (!o_.output.empty())
@@ -182,6 +220,7 @@ private:
   std::string first_;                 ///< Buckets before this one are done.
   std::string cursor_ = "0";          ///< Of the page that is being dumped.
   std::string refusal_;
+  std::map<std::pair<std::string, std::string>, std::vector<uint32_t>> left_out_; ///< By bucket and reason.
   uint64_t keys_ = 0;
 };
 
@@ -210,6 +249,9 @@ void add_dump_command(CLI::App& app, action& chosen) {
   auto* command = app.add_subcommand("dump", "Write all keys with their values, as lines of JSON or commands of Redis");
   add_transfer_options(*command, *options, "Name or db of the bucket (default: all buckets)");
   command->add_option("--match", options->match, "Only keys that fit this pattern, as in SCAN")->capture_default_str();
+  command->add_option("--group", options->group, "Only the partitions of this replica group");
+  command->add_flag("--reachable", options->reachable,
+                    "Leave out the partitions that cannot be read now, and name them");
   command->add_option("--output", options->output, "The file to write (default: standard output)");
   command->add_option("--format", options->format, "json, or resp: SET commands for redis-cli --pipe")
       ->capture_default_str()

@@ -2,6 +2,8 @@
 
 #include "protocol/whole_number.hpp"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 
 namespace crema::gateway {
@@ -40,11 +42,20 @@ const protocol::bucket& cluster_view::default_bucket() const {
   return first != nullptr ? *first : buckets.front();
 }
 
+std::string cluster_view::check_group(std::string_view name) const {
+  if (std::find(groups.begin(), groups.end(), name) != groups.end())
+    return {};
+  return fmt::format("there is no such replica group (allowed: {})",
+                     groups.empty() ? "none, the cluster has no groups" : fmt::format("{}", fmt::join(groups, ", ")));
+}
+
 cluster_view view_of(const protocol::ring& ring) {
   cluster_view view;
   view.buckets = ring.buckets;
   for (const auto& m : ring.members)
     view.nodes.push_back({m.name, m.host, m.resp_port});
+  for (const auto& g : ring.groups)
+    view.groups.push_back(g.name);
   const auto& bucket = view.default_bucket();
   view.copies = bucket.n != protocol::whole_group ? bucket.n : 1;
   if (bucket.n == protocol::whole_group)

@@ -50,6 +50,7 @@ struct cluster_view {
   };
   std::vector<protocol::bucket> buckets; ///< Not empty. Connections start in the one with db 0, or the first.
   std::vector<node> nodes;
+  std::vector<std::string> groups; ///< The names of the replica groups.
   /// Of the default bucket: by partition `copies` places in `nodes`, the one to ask first in front. Empty: not known.
   std::vector<uint16_t> owners;
   uint32_t copies = 0;
@@ -63,6 +64,8 @@ struct cluster_view {
   const protocol::bucket* find_db(uint16_t db) const;
   const protocol::bucket* find_bucket(bucket_id id) const;
   const protocol::bucket& default_bucket() const;
+  /// An error text if there is no such replica group; else empty.
+  std::string check_group(std::string_view name) const;
 };
 cluster_view view_of(const protocol::ring& ring);
 

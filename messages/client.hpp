@@ -141,6 +141,14 @@ struct topology_order {
   std::vector<protocol::user_change> users{};
 };
 
+/// The partitions that a listing is about. The others are left out, and named.
+struct listing_scope {
+  std::string group;      ///< Not empty: only the partitions of this replica group.
+  bool reachable = false; ///< Only the partitions that can be listed now.
+
+  bool is_limited() const { return reachable || !group.empty(); }
+};
+
 /// A page of the keys of one partition: SCAN and its like.
 struct key_query {
   bucket_id bucket = 0;
@@ -149,6 +157,7 @@ struct key_query {
   uint32_t keys_max = 0;        ///< About so many are looked at; 0: as many as go into a page.
   bool remove = false;          ///< Deletes what it finds, and tells no keys.
   client_request::session seen; ///< In a bucket with sessions; `of_key` is about all keys of the partition.
+  listing_scope scope{};
 };
 struct key_page {
   errc status = errc::ok;
@@ -156,6 +165,7 @@ struct key_page {
   std::vector<std::string> keys; ///< In order.
   std::string until;             ///< Where the next page begins,
   bool end = false;              ///< unless there is none.
+  std::string left_out;          ///< Not empty: why the rest of the partition is outside the scope.
   // In a bucket with sessions: what the session has seen from now on.
   timestamp latest = 0;
   std::string past;

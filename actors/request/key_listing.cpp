@@ -27,6 +27,8 @@ public:
   }
 
   void begin() {
+    if (auto why = why_out_of_scope(); !why.empty())
+      return leave_out(std::move(why));
     if (bucket_.has_primaries())
       return ask_primary();
     const auto& nodes = port_.nodes();
@@ -75,6 +77,31 @@ private:
   vnode_id vnode() const { return {bucket_.id, query_.what.partition}; }
   /// A session has to learn what it sees here, also that a key is gone: no other owner may contradict it later.
   bool learns() const { return bucket_.has_sessions() && !query_.what.remove; }
+
+  /// Empty: the partition is in the scope, as far as that is known without asking anybody.
+  std::string why_out_of_scope() const {
+    const auto& ring = port_.nodes().ring();
+    const auto& scope = query_.what.scope;
+    const auto* group = ring.group_of(ring.owners[query_.what.partition].front());
+    if (!scope.group.empty() && (group == nullptr || group->name != scope.group))
+      return group != nullptr ? "in group " + group->name : "in no group";
+    if (!scope.reachable || !bucket_.has_primaries())
+      return {};
+    auto roles = ring.roles.find(vnode());
+    if (roles == ring.roles.end() || roles->second.unsure())
+      return "no primary";
+    for (auto node : roles->second.in_sync)
+      if (!port_.nodes().reachable(node))
+        return port_.name_of(node) + " is in sync and cannot be reached";
+    return {};
+  }
+
+  void leave_out(std::string why) {
+    key_page page;
+    page.end = true;
+    page.left_out = std::move(why);
+    query_.answer(std::move(page));
+  }
 
   // -- Owners that sync ----------------------------------------------------------------------------------------------
 
@@ -181,6 +208,8 @@ private:
 
   void fail(errc why, std::string text) {
     ended_ = true;
+    if (query_.what.scope.reachable && (why == errc::no_quorum || why == errc::timeout || why == errc::unseen))
+      return leave_out(std::move(text));
     // A request to a primary waits for the next one by itself.
     if (!bucket_.has_primaries() && port_.try_again(query_, why))
       return;

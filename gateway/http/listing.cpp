@@ -92,6 +92,12 @@ struct data_service::listing : std::enable_shared_from_this<listing> {
 
   std::string end(const nlohmann::ordered_json& next, const nlohmann::ordered_json& error) {
     auto text = "\n],\"next\":" + exact_json_text(next);
+    if (walk.scope.is_limited()) {
+      auto left_out = nlohmann::ordered_json::array();
+      for (const auto& [partition, why] : walk.left_out)
+        left_out.push_back({{"partition", partition}, {"why", why}});
+      text += ",\"left_out\":" + json_text(left_out);
+    }
     if (!error.is_null())
       text += ",\"error\":" + json_text(error);
     if (auto seen = service.token(*session, bucket); !seen.empty())
@@ -113,12 +119,20 @@ void data_service::list_keys(const exchange_ptr& to, const acl::user& who) {
   for (const auto& [name, value] : to->where().parameters) {
     if (name == "match")
       walk.pattern = value;
+    else if (name == "group" && !env_.view().check_group(value).empty())
+      return wrong("group=" + value.substr(0, 64) + ": " + env_.view().check_group(value));
+    else if (name == "group")
+      walk.scope.group = value;
+    else if (name == "reachable" && value != "true" && value != "false")
+      return wrong("reachable=" + value.substr(0, 64) + " (allowed: true, false)");
+    else if (name == "reachable")
+      walk.scope.reachable = value == "true";
     else if (name == "limit" && !read_number(value, limit))
       return wrong("limit=" + value.substr(0, 64) + " (allowed: a number from 1 up)");
     else if (name == "cursor" && !(read_number(value, cursor) && resp::go_on_at(walk, *bucket, env_.cursors, cursor)))
       return wrong("the cursor is none that a listing of this bucket has told");
     else if (name != "limit" && name != "cursor")
-      return wrong("unknown parameter '" + name.substr(0, 64) + "' (allowed: match, limit, cursor)");
+      return wrong("unknown parameter '" + name.substr(0, 64) + "' (allowed: match, limit, cursor, group, reachable)");
   }
   auto session = session_of(asked);
   if (auto* x = std::get_if<problem>(&session))

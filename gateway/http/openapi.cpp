@@ -126,11 +126,23 @@ const std::string_view openapi_text = R"json({
             "description": "Go on where another listing ended",
             "schema": {"type": "string"}
           },
+          {
+            "name": "group",
+            "in": "query",
+            "description": "Only the partitions of this replica group",
+            "schema": {"type": "string"}
+          },
+          {
+            "name": "reachable",
+            "in": "query",
+            "description": "Leave out the partitions that cannot be listed now",
+            "schema": {"type": "boolean"}
+          },
           {"$ref": "#/components/parameters/session"}
         ],
         "responses": {
           "200": {
-            "description": "keys: text, or {\"key_base64\": …}; next: the cursor to go on with, or null; error: if the listing broke off; session: in a causal bucket",
+            "description": "keys: text, or {\"key_base64\": …}; next: the cursor to go on with, or null; left_out: with group or reachable; error: if the listing broke off; session: in a causal bucket",
             "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Listing"}}}
           },
           "400": {"$ref": "#/components/responses/BadRequest"},
@@ -420,6 +432,10 @@ const std::string_view openapi_text = R"json({
         "properties": {
           "keys": {"type": "array", "items": {}},
           "next": {"type": "string", "nullable": true},
+          "left_out": {
+            "type": "array",
+            "items": {"type": "object", "properties": {"partition": {"type": "integer"}, "why": {"type": "string"}}}
+          },
           "error": {"$ref": "#/components/schemas/Problem"},
           "session": {"type": "string"}
         }

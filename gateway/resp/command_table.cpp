@@ -36,7 +36,7 @@ const command table[] = {
      "Find the keys that match a pattern"},
     {"randomkey", run_randomkey, 1, flag_readonly | flag_barrier, 0, 0, 0, "generic", "1.0.0", "Get any key"},
     {"scan", run_scan, -2, flag_readonly | flag_barrier, 0, 0, 0, "generic", "2.8.0",
-     "Go through the keys [MATCH p] [COUNT n] [TYPE t]"},
+     "Go through the keys [MATCH p] [COUNT n] [TYPE t] [GROUP g] [REACHABLE]"},
 
     {"kv.get", run_kv_get, -2, flag_readonly, 1, 1, 1, "kv", "0.1.0",
      "Get context and all siblings [TTL] [R n] [PR n] [REPAIR foreground|background]"},

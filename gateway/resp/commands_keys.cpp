@@ -14,6 +14,36 @@ std::unique_ptr<key_walk> walk(call& c, key_walk::kind what) {
   return std::make_unique<key_walk>(walk_of(c.self.bucket(), c.self.env().opts().partitions, what));
 }
 
+/// @returns false with the error written.
+bool take_scan_option(call& c, std::string_view option, std::string_view value, key_walk& x) {
+  int64_t count = 0;
+  if (same_word(option, "match")) {
+    x.pattern = value;
+  } else if (same_word(option, "type")) {
+    x.nothing = !same_word(value, "string");
+  } else if (same_word(option, "group")) {
+    if (auto why = c.self.env().view().check_group(value); !why.empty())
+      return c.reply.error("ERR " + why), false;
+    x.scope.group = value;
+  } else if (same_word(option, "count") && !parse_integer(c, value, count)) {
+    return false;
+  } else if (count < 1) { // Or another word.
+    return syntax_error(c), false;
+  } else {
+    x.enough = static_cast<size_t>(count);
+  }
+  return true;
+}
+
+void write_left_out(writer& out, const key_walk& x) {
+  out.array(x.left_out.size());
+  for (const auto& [partition, why] : x.left_out) {
+    out.array(2);
+    out.integer(partition);
+    out.bulk(why);
+  }
+}
+
 } // namespace
 
 void run_keys(call& c) {
@@ -38,20 +68,14 @@ void run_scan(call& c) {
   if (error != std::errc{} || end != c.args[1].data() + c.args[1].size())
     return c.reply.error("ERR invalid cursor");
   x->enough = 10;
-  for (size_t i = 2; i < c.args.size(); i += 2) {
-    int64_t count = 0;
-    if (i + 1 == c.args.size())
+  for (size_t i = 2; i < c.args.size(); ++i) {
+    auto option = c.args[i];
+    if (same_word(option, "reachable"))
+      x->scope.reachable = true;
+    else if (++i == c.args.size())
       return syntax_error(c);
-    if (same_word(c.args[i], "match"))
-      x->pattern = c.args[i + 1];
-    else if (same_word(c.args[i], "type"))
-      x->nothing = !same_word(c.args[i + 1], "string");
-    else if (same_word(c.args[i], "count") && !parse_integer(c, c.args[i + 1], count))
+    else if (!take_scan_option(c, option, c.args[i], *x))
       return;
-    else if (count < 1) // Or another word.
-      return syntax_error(c);
-    else
-      x->enough = static_cast<size_t>(count);
   }
   if (cursor != 0 && !go_on_at(*x, c.self.bucket(), c.self.env().cursors, cursor))
     return c.reply.error("ERR invalid cursor");
@@ -89,9 +113,11 @@ void write_walk(writer& out, key_walk& x, scan_cursors& cursors) {
     x.found.resize(std::min(x.found.size(), x.enough));
     return write_keys();
   case key_walk::kind::scan:
-    out.array(2);
+    out.array(x.scope.is_limited() ? 3 : 2);
     out.bulk(std::to_string(x.left == 0 ? 0 : cursors.keep({x.bucket, x.next, x.after, false})));
     write_keys();
+    if (x.scope.is_limited())
+      write_left_out(out, x);
   }
 }
 

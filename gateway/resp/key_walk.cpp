@@ -34,6 +34,7 @@ key_query key_walk::query() const {
   query.bucket = bucket;
   query.partition = next;
   query.after = after;
+  query.scope = scope;
   if (what == kind::scan && !whole)
     query.keys_max = static_cast<uint32_t>(std::clamp<size_t>(enough, least, 1'000'000));
   else if (what == kind::random)
@@ -45,7 +46,7 @@ key_query key_walk::query() const {
 client_reply reply_of(key_page&& page) {
   client_reply reply;
   reply.status = page.status;
-  reply.error = std::move(page.error);
+  reply.error = std::move(page.status == errc::ok ? page.left_out : page.error);
   reply.existed = !page.end;
   reply.latest = page.latest;
   reply.past = std::move(page.past);
@@ -72,6 +73,8 @@ void key_walk::take(client_reply&& page) {
     else if (there)
       found.push_back(std::move(key->value));
   }
+  if (!page.error.empty())
+    left_out.emplace_back(next, std::move(page.error));
   after = std::move(page.values.front().value);
   if (page.existed)
     return;

@@ -12,6 +12,7 @@
 #include <optional>
 #include <string>
 #include <unordered_map>
+#include <utility>
 #include <vector>
 
 namespace crema::gateway::resp {
@@ -30,6 +31,8 @@ struct key_walk {
   size_t enough = SIZE_MAX; ///< So many keys end it, or the page of a SCAN.
   bool whole = false;       ///< SCAN: but not before the end of a partition.
   uint64_t random = 0;      ///< RANDOMKEY.
+  listing_scope scope;
+  std::vector<std::pair<partition_id, std::string>> left_out; ///< With the reasons.
   std::vector<std::string> found;
   size_t counted = 0; ///< By `count`, which finds none.
   /// KEYS in a bucket with sessions: all partitions are looked at again until the result fits together.
@@ -41,7 +44,8 @@ struct key_walk {
   void take(client_reply&& page);
 };
 
-/// In a reply: whether there is more, where it begins, then the keys; those that are gone have expired.
+/// In a reply: whether there is more, where it begins, then the keys; those that are gone have expired. The error
+/// text of a page that has not failed says why its partition was left out.
 client_reply reply_of(key_page&& page);
 
 /// Where SCANs have got to, by the cursors that clients know. Thread-safe.
