@@ -12,12 +12,23 @@ namespace crema {
 
 namespace {
 
+int64_t in_ms(protocol::monotonic time) { return std::chrono::duration_cast<std::chrono::milliseconds>(time).count(); }
+
+/// What keeps an owner that runs from getting in sync, in words; empty: nothing that is known here.
+std::string obstacle_of(const node_state& st, node_id owner) {
+  if (auto held = st.env->leases->sync_times_of(owner).held; held.count() > 0)
+    return fmt::format("the disk of {} to be quick again (a sync took {} ms), or the node to be replaced",
+                       st.env->name_of(owner), in_ms(held));
+  return {};
+}
+
 /// Of each strong bucket what is not as it should be, as this node sees it.
 /// @param counters get the numbers of such partitions in all of them.
 nlohmann::json strong_json(const node_state& st, std::map<std::string, uint64_t>& counters) {
   auto& without_quorum = counters["strong_partitions_without_quorum"];
   auto& read_only = counters["strong_partitions_read_only"];
   counters["time_unconfirmed"] = st.env->time_is_confirmed() ? 0 : 1;
+  counters["disk_sync_ms"] = static_cast<uint64_t>(in_ms(st.env->leases->sync_times_of(st.env->self).recent));
   auto is_up = [&st](node_id id) {
     auto found = st.peers.find(id);
     return id == st.env->self || (found != st.peers.end() && found->second.up);
@@ -33,6 +44,9 @@ nlohmann::json strong_json(const node_state& st, std::map<std::string, uint64_t>
     for (const auto& [node, count] : found.lagging)
       lagging += fmt::format("{}{}: {}", lagging.empty() ? "" : ", ", st.env->name_of(node), count);
     auto cure = protocol::cure_of(*st.ring, b, found);
+    for (const auto& [node, count] : found.lagging)
+      if (auto obstacle = obstacle_of(st, node); is_up(node) && !obstacle.empty())
+        cure += (cure.empty() ? "" : "; ") + obstacle;
     if (cure.empty() && !st.env->time_is_confirmed())
       cure = "most members' clocks to agree, before keys with an expiry are served: set the clocks (NTP), or start the "
              "members that are down";
@@ -45,8 +59,6 @@ nlohmann::json strong_json(const node_state& st, std::map<std::string, uint64_t>
   }
   return list;
 }
-
-int64_t in_ms(protocol::monotonic time) { return std::chrono::duration_cast<std::chrono::milliseconds>(time).count(); }
 
 nlohmann::json status_json(node_self self) {
   const auto& st = self->state;

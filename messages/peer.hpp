@@ -135,10 +135,13 @@ struct lease_note {
   kind what = kind::beacon;
   int64_t sent = 0; ///< By the clock of who sent the beacon, in nanoseconds.
   node_id against{};
+  int64_t sync_recent = 0, sync_held = 0; ///< beacon: protocol::sync_times, in nanoseconds. Since version 22.
 
   template <class Inspector>
   friend typename Inspector::result_type inspect(Inspector& f, lease_note& x) {
-    return inspect_versioned(f, "crema::lease_note", x.version, x.from, x.epoch, x.what, x.sent, x.against);
+    return inspect_versioned(f, "crema::lease_note", x.version, x.from, x.epoch, x.what, x.sent, x.against,
+                             since(first_with_sync_times, x.version, x.sync_recent),
+                             since(first_with_sync_times, x.version, x.sync_held));
   }
 };
 

@@ -28,6 +28,8 @@ void lease_keeper::on_note(const lease_note& note) {
   if (!takes_part())
     return;
   auto now = env_->own_time();
+  if (note.what == lease_note::kind::beacon)
+    env_->leases->set_sync_times(note.from, {monotonic{note.sync_recent}, monotonic{note.sync_held}});
   auto response = env_->leases->with([&](node_leases& x) {
     x.on_epoch(note.epoch);
     if (note.what == lease_note::kind::beacon)
@@ -53,6 +55,12 @@ bool lease_keeper::on_time() {
   auto hangs = env_->leases->disk_hangs(now);
   if (!std::exchange(disk_hangs_, hangs) && hangs)
     env_->log->warn("the disk does not finish a sync: strong buckets go on without this node until it has");
+  auto disk = env_->leases->sync_times_of(env_->self);
+  if (auto slow = disk.held.count() > 0; std::exchange(disk_is_slow_, slow) != slow)
+    slow ? env_->log->warn("the disk takes {} ms for a sync: strong buckets go on without this node where other owners "
+                           "are much quicker",
+                           disk.held / std::chrono::milliseconds{1})
+         : env_->log->info("the disk is quick again");
   if (!takes_part()) {
     listened_to_.clear();
     return runs_;
@@ -70,6 +78,8 @@ bool lease_keeper::on_time() {
   if (due) {
     note.epoch = env_->leases->taken();
     note.sent = now.count();
+    note.sync_recent = disk.recent.count();
+    note.sync_held = disk.held.count();
     tell_all(note);
   }
   note.what = lease_note::kind::word;

@@ -39,7 +39,7 @@ private:
   env_ptr env_;
   port out_;
   protocol::ring_ptr ring_;
-  bool runs_ = false, disk_hangs_ = false;
+  bool runs_ = false, disk_hangs_ = false, disk_is_slow_ = false;
   std::set<node_id> listened_to_;
   std::map<node_id, monotonic> silent_; // Since when it could be taken over from.
   std::map<node_id, uint64_t> told_in_; // The epoch in which the log said so last: a minority proposes for ever.

@@ -6,6 +6,7 @@
 #include "protocol/ring/ring.hpp"
 
 #include <algorithm>
+#include <map>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -21,6 +22,7 @@ public:
   void begin(node_id self, uint64_t directory, uint64_t epoch, monotonic now, size_t replicas) {
     std::lock_guard lock{mutex_};
     taken_.assign(replicas, epoch);
+    self_ = self;
     directory_ = directory;
     leases_.emplace(self, protocol::strong::lease_times{}, epoch, now);
   }
@@ -74,9 +76,23 @@ public:
     std::lock_guard lock{mutex_};
     syncs_.insert(since);
   }
-  void end_sync(monotonic since) {
+  void end_sync(monotonic since, monotonic now) {
     std::lock_guard lock{mutex_};
     syncs_.erase(syncs_.find(since));
+    pace_.on_sync(since, now);
+  }
+  bool probe_is_due(monotonic now) {
+    std::lock_guard lock{mutex_};
+    return pace_.probe_is_due(now);
+  }
+  protocol::sync_times sync_times_of(node_id node) const override {
+    std::lock_guard lock{mutex_};
+    auto told = sync_times_.find(node);
+    return node == self_ ? pace_.times() : told != sync_times_.end() ? told->second : protocol::sync_times{};
+  }
+  void set_sync_times(node_id peer, protocol::sync_times times) {
+    std::lock_guard lock{mutex_};
+    sync_times_[peer] = times;
   }
   bool disk_hangs(monotonic now) const {
     std::lock_guard lock{mutex_};
@@ -92,9 +108,12 @@ public:
 
 private:
   mutable std::mutex mutex_;
+  node_id self_{};
   uint64_t directory_ = 0;
   std::vector<uint64_t> taken_; // By replica.
   std::multiset<monotonic> syncs_;
+  protocol::disk_pace pace_;
+  std::map<node_id, protocol::sync_times> sync_times_; // Of peers.
   std::set<node_id> leaving_;
   std::optional<protocol::strong::node_leases> leases_;
 };

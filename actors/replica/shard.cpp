@@ -274,13 +274,14 @@ storage::status shard::flush(const answer_fn& answer) {
 
 void shard::begin_sync(const std::function<void(storage::status)>& done) {
   syncing_ = std::exchange(synced_, {});
+  probes_disk_ = false;
   tell_partitions([](own_partitions& x) { x.on_sync(); });
   if (ring_->roles.empty())
     return store_->sync_later(done);
   auto since = env_->own_time();
   env_->leases->begin_sync(since);
-  store_->sync_later([leases = env_->leases, since, done](storage::status synced) {
-    leases->end_sync(since); // On the store's thread: a shard that is busy is no disk that hangs.
+  store_->sync_later([env = env_, since, done](storage::status synced) {
+    env->leases->end_sync(since, env->own_time()); // On the store's thread: a shard that is busy is no disk that hangs.
     done(std::move(synced));
   });
 }

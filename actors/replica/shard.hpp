@@ -291,6 +291,7 @@ private:
   std::vector<write_answer> writes_;                  // Applied in batch_; answered when it is written.
   std::vector<write_answer> synced_;                  // Written; answered after the next fsync,
   std::optional<std::vector<write_answer>> syncing_;  // or after the one that is under way.
+  bool probes_disk_ = false;                          // A sync is due only to measure the disk.
   std::vector<read> reads_;
   bool fresh_read_ = false; // shard_room::take_fresh_read()
   log_outbox outgoing_;

@@ -19,7 +19,7 @@ void shard::collect() {
 bool shard::needs_sync() const {
   if (waiting_ || syncing_)
     return false;
-  auto wanted = !synced_.empty();
+  auto wanted = !synced_.empty() || probes_disk_;
   tell_partitions([&wanted](const own_partitions& x) { wanted = wanted || x.wants_disk(); });
   return wanted;
 }
@@ -63,6 +63,10 @@ void shard::compare(const partition_check& what, const std::function<void(partit
 }
 
 protocol::roles_by_vnode shard::on_time(bool leaves, const answer_fn& answer) {
+  if (env_->leases->probe_is_due(env_->own_time())) {
+    put_number("disk-probe", 0); // The store skips a sync if nothing was written.
+    probes_disk_ = true;
+  }
   write_now(answer);
   protocol::roles_by_vnode wanted;
   tell_partitions([&](own_partitions& x) {

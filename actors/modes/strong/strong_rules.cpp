@@ -19,6 +19,11 @@ std::set<node_id> holders_of(const protocol::ring& ring, vnode_id id) {
   return holders;
 }
 
+/// Only writes that wait for a sync are slowed down. A change of members ends only when all owners are in sync.
+bool drops_slow_disks(const protocol::ring& ring, vnode_id id) {
+  return ring.find_bucket(id.bucket)->durability == durability::fsync && !ring.joint();
+}
+
 protocol::strong::wall_time wall_time_of(const node_env& env) {
   auto confirmed = env.time_is_confirmed();
   return {env.wall_ms(), confirmed};
@@ -127,7 +132,8 @@ void strong_rules::on_ring() {
                             std::move(holders),
                             owners.front(),
                             is_new && roles.in_sync.size() == 1,
-                            protocol::min_in_sync(ring, id)},
+                            protocol::min_in_sync(ring, id),
+                            drops_slow_disks(ring, id)},
                            now);
       x.partition->on_time(wall_time_of(env), now, sender(x)); // A new primary asks the others where they are.
       taken_over_ += roles.primary == env.self && roles.reign == ring.epoch && !roles.deposed.empty() ? 1 : 0;

@@ -9,6 +9,7 @@
 // (roles.hpp).
 #pragma once
 
+#include "protocol/link/disk_pace.hpp"
 #include "protocol/types.hpp"
 
 #include <chrono>
@@ -40,6 +41,8 @@ public:
   virtual bool is_free_of(node_id node, uint64_t epoch, monotonic now) const = 0;
   /// Is it about to stop, or drained? Then it is to be no primary.
   virtual bool leaves(node_id /*node*/) const { return false; }
+  /// Of the disk of this node or another, as last told.
+  virtual sync_times sync_times_of(node_id /*node*/) const { return {}; }
 };
 
 class node_leases final : public lease_view {

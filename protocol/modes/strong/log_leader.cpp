@@ -1,5 +1,6 @@
 #include "protocol/modes/strong/log_leader.hpp"
 
+#include "protocol/modes/strong/slow_owners.hpp"
 #include "protocol/planted.hpp"
 
 #include <algorithm>
@@ -300,13 +301,17 @@ bool log_leader::needs_an_epoch(monotonic now) const {
          });
 }
 
-std::optional<partition_roles> log_leader::wish(node_id preferred, bool leaves, monotonic now) {
-  auto up_to_date = [&](node_id node) { return has_all(node) && leases_.may_count_on(node, now); };
+std::optional<partition_roles> log_leader::wish(node_id preferred, bool leaves, monotonic now, size_t keep) {
+  slow_owners slow{leases_, roles_.in_sync, keep, now};
+  auto up_to_date = [&](node_id node) {
+    return has_all(node) && leases_.may_count_on(node, now) && !slow.stays_out(node);
+  };
   owner_facts facts;
   facts.ready = begun_;
   facts.lapsed = [&](node_id node) {
     const auto& x = followers_[node];
-    return x.broken || (x.unlinked && now > *x.unlinked + unlinked_max) || leases_.has_lapsed(node, began_, now);
+    return x.broken || (x.unlinked && now > *x.unlinked + unlinked_max) || leases_.has_lapsed(node, began_, now) ||
+           slow.is_to_be_dropped(node);
   };
   facts.whole = up_to_date;
   auto next = next_roles(roles_, self_, owners_, facts);
@@ -314,7 +319,7 @@ std::optional<partition_roles> log_leader::wish(node_id preferred, bool leaves, 
     next = roles_;
     next->primary = to;
   };
-  if (leaves) {
+  if (leaves || (!next && slow.is_to_be_dropped(self_))) {
     auto other = std::find_if(roles_.in_sync.begin(), roles_.in_sync.end(),
                               [&](node_id node) { return up_to_date(node) && !leases_.leaves(node); });
     if (other != roles_.in_sync.end()) {

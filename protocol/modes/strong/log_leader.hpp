@@ -69,8 +69,8 @@ public:
   bool let_read(node_id node, monotonic now);
 
   /// The roles that the ring is to be asked for. @param preferred who should be the primary when all is well.
-  /// @param leaves this node is about to stop.
-  std::optional<partition_roles> wish(node_id preferred, bool leaves, monotonic now);
+  /// @param leaves this node is about to stop. @param keep see slow_owners.
+  std::optional<partition_roles> wish(node_id preferred, bool leaves, monotonic now, size_t keep = SIZE_MAX);
   /// The last entry that no owner needs from the log, as far as log_limits allows the log to be kept for it.
   position needed_after(monotonic now) const;
 

@@ -26,6 +26,7 @@ void partition::on_ring(const partition_place& place, monotonic now) {
   holders_ = place.holders;
   preferred_ = place.preferred;
   min_in_sync_ = place.min_in_sync;
+  drops_slow_disks_ = place.drops_slow_disks;
   auto leads = roles_.primary == self_ && roles_.in_sync.count(self_) > 0;
   auto searches = leads && roles_.unsure() && (place.alone || copy_.whole());
   told_extent_ = told_extent_ || searches;
@@ -312,8 +313,8 @@ std::optional<partition_roles> partition::wish(bool leaves, std::optional<node_i
   if (!leader_)
     return roles_.primary == self_ ? pass_on(now) : std::nullopt;
   if (roles_.reign != reign_of_start_ || planted(bug::reign_kept))
-    return leader_->wish(clients_at && leader_->is_for(*clients_at) ? *clients_at : preferred_, leaves || damaged_,
-                         now);
+    return leader_->wish(clients_at && leader_->is_for(*clients_at) ? *clients_at : preferred_, leaves || damaged_, now,
+                         drops_slow_disks_ ? min_in_sync_ : SIZE_MAX);
   auto next = roles_;
   next.reign = 0;
   return next;

@@ -32,7 +32,8 @@ struct partition_place {
   node_id preferred{};       ///< Should be the primary when all is well.
   /// All others that were in sync were given up: whatever this node holds is all there is.
   bool alone = false;
-  size_t min_in_sync = 1; ///< With fewer owners in sync no write is run or acknowledged.
+  size_t min_in_sync = 1;        ///< With fewer owners in sync no write is run or acknowledged.
+  bool drops_slow_disks = false; ///< See slow_owners.hpp.
 };
 
 /// The time that expiries are measured by.
@@ -228,6 +229,7 @@ private:
   partition_roles roles_;
   node_id preferred_{};
   size_t min_in_sync_ = 1;
+  bool drops_slow_disks_ = false;
   std::set<node_id> holders_;
   bool told_extent_ = false; // This process has taken part in the search for the longest log under `roles_`.
   std::unique_ptr<log_leader> leader_;

@@ -1,0 +1,44 @@
+#include "protocol/link/disk_pace.hpp"
+
+#include <algorithm>
+
+namespace crema::protocol {
+
+void disk_pace::on_sync(monotonic began, monotonic ended) {
+  using seconds = std::chrono::duration<double>;
+  auto took = seconds{std::max<monotonic>(ended - began, std::chrono::microseconds{1})}.count();
+  if (seconds_ == 0)
+    window_began_ = began;
+  seconds_ += took;
+  squares_ += took * took;
+  if (ended - window_began_ < window)
+    return;
+  std::rotate(windows_.begin(), windows_.begin() + 1, windows_.end());
+  windows_.back() = std::chrono::round<std::chrono::microseconds>(seconds{squares_ / seconds_});
+  seconds_ = squares_ = 0;
+  recent_ = *std::min_element(windows_.begin(), windows_.end());
+  judge(ended);
+}
+
+void disk_pace::judge(monotonic now) {
+  auto on_probation = held_.count() > 0;
+  if (recent_ >= sync_times::slow_from && !on_probation) {
+    auto relapse = now < last_slow_ + probation_ + probation_max;
+    probation_ = relapse ? std::clamp<monotonic>(2 * probation_, probation_min, probation_max) : probation_min;
+  }
+  if (recent_ >= sync_times::slow_from / (on_probation ? 2 : 1)) {
+    held_ = std::max(held_, recent_);
+    last_slow_ = now;
+  } else if (now >= last_slow_ + probation_) {
+    held_ = {};
+  }
+}
+
+bool disk_pace::probe_is_due(monotonic now) {
+  if (held_.count() == 0 || now < last_probe_ + window)
+    return false;
+  last_probe_ = now;
+  return true;
+}
+
+} // namespace crema::protocol

@@ -1,0 +1,43 @@
+// How long this node's disk takes for a sync. Nodes tell each other, so that a primary can go on without an owner whose
+// disk is much slower than the others (docs/strong.md, "Slow disks").
+#pragma once
+
+#include <array>
+#include <chrono>
+
+namespace crema::protocol {
+
+struct sync_times {
+  using duration = std::chrono::nanoseconds;
+  /// A disk that is quicker than this is never slow, whatever the others take.
+  static constexpr std::chrono::milliseconds slow_from{100};
+
+  duration recent{}; ///< What a sync has taken throughout the last seconds. 0: not known.
+  duration held{};   ///< What it took when the disk was last slow, until it has been quick for long enough. Else 0.
+};
+
+class disk_pace {
+public:
+  using monotonic = std::chrono::nanoseconds;
+  static constexpr std::chrono::seconds window{1};
+  /// A slow disk has to be quick for the first time. Each relapse doubles that, up to the second.
+  static constexpr std::chrono::seconds probation_min{20}, probation_max{640};
+
+  void on_sync(monotonic began, monotonic ended);
+  sync_times times() const { return {recent_, held_}; }
+  /// True once per window while the disk is on probation: an idle disk needs syncs to show that it has recovered.
+  bool probe_is_due(monotonic now);
+
+private:
+  void judge(monotonic now);
+
+  // The open window. A sync weighs as much as it lasts, because requests that come meanwhile wait for it too.
+  monotonic window_began_{};
+  double seconds_ = 0, squares_ = 0;
+  std::array<monotonic, 3> windows_{}; // The last ones. A single long sync is in one of them only.
+  monotonic recent_{}, held_{};
+  monotonic last_slow_{}, last_probe_{};
+  monotonic probation_{};
+};
+
+} // namespace crema::protocol
