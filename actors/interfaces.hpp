@@ -24,7 +24,7 @@ using coordinator_messages =
     accepts<client_batch,  // From the gateway. Replies go through its sink, replica_batch to replicas here and there.
             answer_batch,  // From replicas.
             repair_done,   // From handoff, when it was asked for.
-            peer_linked, peer_unlinked, peer_liveness, peer_epoch, peer_notice, peer_time, ring_published,
+            peer_linked, peer_unlinked, peer_liveness, peer_route, peer_epoch, peer_notice, peer_time, ring_published,
             count_query,   // -> its callback, after count_request to replicas.
             list_query,    // -> its callback, after scrub_request to replicas; also to itself, to try again.
             stats_request, // -> stats
@@ -59,12 +59,16 @@ using replica_messages =
             store_has_room, store_has_synced, flush, tick, primary_tick, background_turn, elsewhere_turn,
             stop_request>;  // It saves the clocks, syncs, and quits.
 
-/// Heartbeats and failure detection. Tells `listeners` who is up (peer_liveness) and what peers say of themselves
+/// Heartbeats and failure detection. Tells `listeners` who is up (peer_liveness, peer_route) and what peers say of themselves
 /// (peer_epoch, peer_notice), `time_users` their times (peer_time), and the ring manager how far they are
 /// (peer_progress).
 using gossiper_messages =
     accepts<heartbeat, lease_note,   // From peers' gossipers.
             publication,             // Likewise; and from the node, to be told to all.
+            relayed_batch, relayed_publication, // From peers whose link to a third node is broken; passed on.
+            answer_batch,            // From that node's replicas; passed back.
+            relayed_listing,         // -> scrub_found
+            relayed_count,           // -> count_reply
             own_progress, own_usage, // From the ring manager.
             own_drain,               // From the node.
             peer_linked, peer_unlinked, ring_published, tick, primary_tick, stop_request>;
@@ -102,6 +106,7 @@ using node_messages =
     accepts<hello,                                   // -> welcome, or an error that says why not.
             peer_linked, peer_unlinked,              // From the transport; passed on.
             peer_liveness, peer_epoch, peer_notice,  // From the gossiper; kept for status.
+            peer_route,                              // Likewise.
             ring_published,                          // From the ring manager.
             vnodes_incomplete,                       // From handoff; the node is ready when all are complete.
             address_notes,                           // From the ring manager: where members are now; passed on to peers.

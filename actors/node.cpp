@@ -181,7 +181,7 @@ caf::behavior node(node_self self, env_ptr env, node_options options) {
         auto& p = peer_of(self, x.node);
         self->state.begins = false;
         set_up(self, p, false);
-        p = {false, false, x.why, p.epoch, false, p.release, 0, p.down_since};
+        p = {false, false, x.why, p.epoch, false, p.release, 0, p.down_since, p.via};
         tell(self, self->state.link_listeners(), x);
         self->state.links.erase(x.node);
         tell_reach(self);
@@ -189,6 +189,11 @@ caf::behavior node(node_self self, env_ptr env, node_options options) {
           tell_drained(self);
       },
       [self](const ring_published& x) { on_ring(self, x.ring); },
+      [self](const peer_route& x) {
+        if (auto found = self->state.peers.find(x.node); found != self->state.peers.end())
+          found->second.via = x.via;
+        tell_reach(self);
+      },
       [self](const peer_epoch& x) { peer_of(self, x.node).epoch = x.epoch; },
       [self](const peer_notice& x) {
         peer_of(self, x.node).release = x.release;

@@ -65,9 +65,12 @@ void no_member_any_more(node_self self) {
 void tell_reach(node_self self) {
   auto& st = self->state;
   std::set<node_id> up{st.env->self};
+  std::set<std::string> names{st.env->name};
   std::string missing;
   for (const auto& [node, peer] : st.peers) {
     if (peer.up)
+      names.insert(st.env->name_of(node));
+    if (peer.takes_requests())
       up.insert(node);
     else
       missing += fmt::format("{}{} ({})", missing.empty() ? "" : ", ", st.env->name_of(node), peer.why);
@@ -75,9 +78,6 @@ void tell_reach(node_self self) {
   auto why = st.begins || protocol::reaches_a_quorum(*st.ring, up) ? "" : "no quorum: cannot reach " + missing;
   if (std::exchange(st.serves_nobody, why) != why && st.options.serves_nobody)
     st.options.serves_nobody(why);
-  std::set<std::string> names;
-  for (auto node : up)
-    names.insert(st.env->name_of(node));
   if (std::exchange(st.up, names) != names && st.options.up)
     st.options.up(std::move(names));
 }

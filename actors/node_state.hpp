@@ -27,6 +27,9 @@ struct node_state {
     std::string release;              // Empty: not known.
     uint16_t version = 0;             // Of the messages on the link.
     protocol::monotonic down_since{}; // If it is down: as far as this process knows.
+    std::optional<node_id> via{};     // It is down, and requests reach it through this peer.
+
+    bool takes_requests() const { return up || via; }
   };
   bool drained = false; // This node.
   bool left = false;    // It is no member any more.

@@ -19,7 +19,11 @@ std::string obstacle_of(const node_state& st, node_id owner) {
   if (auto held = st.env->leases->sync_times_of(owner).held; held.count() > 0)
     return fmt::format("the disk of {} to be quick again (a sync took {} ms), or the node to be replaced",
                        st.env->name_of(owner), in_ms(held));
-  return {};
+  std::string links;
+  for (const auto& [node, peer] : st.peers)
+    if (peer.via && (owner == node || owner == st.env->self))
+      links += (links.empty() ? "" : ", ") + st.env->name_of(node);
+  return links.empty() ? "" : fmt::format("the link between {} and {} to be repaired", st.env->name, links);
 }
 
 /// Of each strong bucket what is not as it should be, as this node sees it.
@@ -31,7 +35,7 @@ nlohmann::json strong_json(const node_state& st, std::map<std::string, uint64_t>
   counters["disk_sync_ms"] = static_cast<uint64_t>(in_ms(st.env->leases->sync_times_of(st.env->self).recent));
   auto is_up = [&st](node_id id) {
     auto found = st.peers.find(id);
-    return id == st.env->self || (found != st.peers.end() && found->second.up);
+    return id == st.env->self || (found != st.peers.end() && found->second.takes_requests());
   };
   auto list = nlohmann::json::array();
   for (const auto& b : st.ring->buckets) {
@@ -45,7 +49,8 @@ nlohmann::json strong_json(const node_state& st, std::map<std::string, uint64_t>
       lagging += fmt::format("{}{}: {}", lagging.empty() ? "" : ", ", st.env->name_of(node), count);
     auto cure = protocol::cure_of(*st.ring, b, found);
     for (const auto& [node, count] : found.lagging)
-      if (auto obstacle = obstacle_of(st, node); is_up(node) && !obstacle.empty())
+      if (auto obstacle = obstacle_of(st, node);
+          is_up(node) && !obstacle.empty() && cure.find(obstacle) == std::string::npos)
         cure += (cure.empty() ? "" : "; ") + obstacle;
     if (cure.empty() && !st.env->time_is_confirmed())
       cure = "most members' clocks to agree, before keys with an expiry are served: set the clocks (NTP), or start the "
@@ -79,7 +84,7 @@ nlohmann::json status_json(node_self self) {
       p = {true, true, "this node", ring.epoch, st.drained, st.env->release, st.env->speaks.newest};
     members.push_back({{"name", m.name},
                        {"state", p.up ? "up" : "down"},
-                       {"why", p.why},
+                       {"why", p.via ? p.why + "; requests go through " + st.env->name_of(*p.via) : p.why},
                        {"host", m.host},
                        {"peer_port", m.peer_port},
                        {"resp_port", m.resp_port},

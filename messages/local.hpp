@@ -108,6 +108,7 @@ struct primary_tick {};
   each(peer_linked) \
   each(peer_unlinked) \
   each(peer_liveness) \
+  each(peer_route) \
   each(peer_time) \
   each(ring_published) \
   each(ring_wanted) \

@@ -185,13 +185,14 @@ struct heartbeat {
   /// own clock: what a message takes there and back is missing. 0: it has heard nothing.
   int64_t heard = 0;
   uint64_t wall = 0, agreed = 0; ///< protocol::told_time.
+  std::vector<node_id> reaches;  ///< The peers that the sender can relay requests to. Since version 22.
 
   template <class Inspector>
   friend typename Inspector::result_type inspect(Inspector& f, heartbeat& x) {
     return inspect_versioned(f, "crema::heartbeat", x.version, x.from, x.epoch, x.epoch_taken, x.to_get, x.got,
                              x.former, x.time, x.stored, x.disk_free, x.drained, since(13, x.version, x.release),
                              since(14, x.version, x.heard), since(14, x.version, x.wall),
-                             since(14, x.version, x.agreed));
+                             since(14, x.version, x.agreed), since(first_with_relays, x.version, x.reaches));
   }
 };
 

@@ -5,6 +5,7 @@
 #include "messages/addresses.hpp"
 #include "messages/instantiated.hpp"
 #include "messages/peer.hpp"
+#include "messages/relayed.hpp"
 #include "messages/replica.hpp"
 #include "messages/sync.hpp"
 
@@ -52,7 +53,11 @@
   each(lease_note) \
   each(log_batch) \
   each(publication) \
-  each(lane_note)
+  each(lane_note) \
+  each(relayed_batch) \
+  each(relayed_publication) \
+  each(relayed_listing) \
+  each(relayed_count)
 // clang-format on
 
 #define CREMA_ADD(type) CAF_ADD_TYPE_ID(crema, (crema::type))

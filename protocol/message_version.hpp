@@ -20,7 +20,8 @@ namespace crema {
 ///   19  replica_answer::fresh in answers to writes
 ///   20  lane_note
 ///   21  rings with min_in_sync; a backup refuses a log with a gap
-///   22  replica_op::past in reads; buckets with a copy on every node of a group; sync times in beacons
+///   22  replica_op::past in reads; buckets with a copy on every node of a group; sync times in beacons; relayed
+///   messages
 constexpr uint16_t message_version_oldest = 12;
 constexpr uint16_t message_version_newest = 22;
 /// A node that speaks an older one cannot be in a cluster with other than eventual buckets.
@@ -32,7 +33,8 @@ constexpr uint16_t first_with_vouchers = 18;
 constexpr uint16_t first_with_fresh_writes = 19;
 constexpr uint16_t first_with_lane_links = 20;
 constexpr uint16_t first_with_min_in_sync = 21, first_without_log_gaps = 21;
-constexpr uint16_t first_with_excerpts = 22, first_with_whole_groups = 22, first_with_sync_times = 22;
+constexpr uint16_t first_with_excerpts = 22, first_with_whole_groups = 22, first_with_sync_times = 22,
+                   first_with_relays = 22;
 
 struct spoken_versions {
   uint16_t oldest = message_version_oldest;

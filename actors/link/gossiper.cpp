@@ -1,5 +1,6 @@
 #include "actors/interfaces.hpp"
 #include "actors/link/lease_keeper.hpp"
+#include "actors/link/relay.hpp"
 #include "protocol/link/failure_detector.hpp"
 
 namespace crema {
@@ -31,6 +32,7 @@ struct gossiper_state {
   bool clock_is_wrong = false; // Of this host, as the log says.
   caf::actor ring_manager;     // Who has told a ring; null until then.
   std::unique_ptr<lease_keeper> leases;
+  std::unique_ptr<relay> relays;
 };
 using gossiper_self = caf::stateful_actor<gossiper_state>*;
 
@@ -40,15 +42,6 @@ constexpr std::chrono::microseconds clock_difference_max{protocol::cluster_time:
 constexpr uint16_t any_time_since = 14; // Speakers of older versions refuse writes with times that are far ahead.
 
 protocol::monotonic now(gossiper_self self) { return self->clock().now().time_since_epoch(); }
-
-void publish(gossiper_self self, const std::vector<protocol::failure_detector::change>& changes) {
-  auto& st = self->state;
-  for (const auto& c : changes) {
-    st.env->log->info("{} is {}: {}", st.env->name_of(c.node), c.up ? "up" : "down", c.why);
-    for (const auto& listener : st.listeners)
-      self->send(listener, peer_liveness{c.node, c.up, c.why});
-  }
-}
 
 void beat(gossiper_self self, const gossiper_state::peer& peer) {
   heartbeat h;
@@ -65,6 +58,7 @@ void beat(gossiper_self self, const gossiper_state::peer& peer) {
   h.disk_free = st.usage.disk_free;
   h.drained = st.drained;
   h.release = st.env->release;
+  h.reaches = st.relays->reaches();
   if (peer.time_heard != 0)
     h.heard = peer.time_heard + h.time - peer.heard_at;
   if (st.env->clock) {
@@ -73,6 +67,23 @@ void beat(gossiper_self self, const gossiper_state::peer& peer) {
     h.agreed = told.agreed;
   }
   self->send<caf::message_priority::high>(peer.gossiper, h);
+}
+
+void beat_all(gossiper_self self) {
+  for (const auto& [node, peer] : self->state.peers)
+    beat(self, peer);
+}
+
+void publish(gossiper_self self, const std::vector<protocol::failure_detector::change>& changes) {
+  auto& st = self->state;
+  for (const auto& c : changes) {
+    st.env->log->info("{} is {}: {}", st.env->name_of(c.node), c.up ? "up" : "down", c.why);
+    for (const auto& listener : st.listeners)
+      self->send(listener, peer_liveness{c.node, c.up, c.why});
+    st.relays->on_liveness(c.node, c.up);
+  }
+  if (std::any_of(changes.begin(), changes.end(), [](const auto& c) { return !c.up; }))
+    beat_all(self); // Peers may use this node as their relay to it.
 }
 
 /// Compares the clock of the sender with that of this host. That takes a message there and one back.
@@ -157,6 +168,7 @@ caf::behavior gossiper(gossiper_self self, const env_ptr& env, std::vector<caf::
   drop_unexpected(self, env);
   st.listeners = std::move(listeners);
   st.time_users = std::move(time_users);
+  st.relays = std::make_unique<relay>(*self, env, st.listeners);
   st.epoch = env->first_ring->epoch;
   set_members(self, *env->first_ring);
   protocol::failure_detector::options options;
@@ -183,8 +195,8 @@ caf::behavior gossiper(gossiper_self self, const env_ptr& env, std::vector<caf::
       [self](tick) {
         auto& s = self->state;
         publish(self, s.detector->tick(now(self)));
-        for (auto& [node, peer] : s.peers)
-          beat(self, peer);
+        s.relays->on_tick();
+        beat_all(self);
         warn_of_wrong_clock(self);
         self->delayed_send(self, s.env->config.peers.heartbeat, tick{});
       },
@@ -197,6 +209,7 @@ caf::behavior gossiper(gossiper_self self, const env_ptr& env, std::vector<caf::
         tell_time(self, h.from, from->second, h.time);
         tell_progress(self, from->second, h);
         publish(self, s.detector->heard(h.from, now(self)));
+        s.relays->on_heartbeat(h);
       },
       [self](const lease_note& x) {
         if (self->state.env->speaks.include(x.version))
@@ -206,10 +219,13 @@ caf::behavior gossiper(gossiper_self self, const env_ptr& env, std::vector<caf::
         const auto& s = self->state;
         if (x.from != s.env->self)
           return s.env->published && s.env->speaks.include(x.version) ? s.env->published(x.channel, x.text) : void();
-        for (const auto& [node, peer] : s.peers)
-          if (peer.version >= first_with_modes)
-            self->send(peer.gossiper, publication{peer.version, x.from, x.channel, x.text});
+        s.relays->publish(x);
       },
+      [self](relayed_batch& x) { self->state.relays->forward(x); },
+      [self](answer_batch& x) { self->state.relays->send_back(x); },
+      [self](relayed_publication& x) { self->state.relays->forward(x); },
+      [self](relayed_listing& x) { return self->state.relays->forward(x); },
+      [self](relayed_count& x) { return self->state.relays->forward(x); },
       [self](primary_tick) {
         if (self->state.leases->on_time())
           self->delayed_send(self, lease_keeper::interval, primary_tick{});
@@ -219,6 +235,7 @@ caf::behavior gossiper(gossiper_self self, const env_ptr& env, std::vector<caf::
         auto& peer = s.peers[x.node] = {};
         peer.gossiper = x.handles.gossiper;
         peer.version = x.version;
+        s.relays->on_linked(x);
         on_peers_changed(self);
         publish(self, s.detector->linked(x.node, now(self)));
         beat(self, peer); // At once: who comes back is up without waiting for the next tick.
@@ -227,6 +244,7 @@ caf::behavior gossiper(gossiper_self self, const env_ptr& env, std::vector<caf::
         self->state.peers.erase(x.node);
         on_peers_changed(self);
         publish(self, self->state.detector->unlinked(x.node, x.why, now(self)));
+        self->state.relays->on_unlinked(x.node);
       },
       [self](const ring_published& x) {
         auto& s = self->state;
@@ -235,15 +253,13 @@ caf::behavior gossiper(gossiper_self self, const env_ptr& env, std::vector<caf::
         if (s.leases->on_ring(x.ring))
           self->delayed_send(self, lease_keeper::interval, primary_tick{});
         set_members(self, *x.ring);
-        for (auto& [node, peer] : s.peers) // Who is behind asks at once.
-          beat(self, peer);
+        beat_all(self); // Who is behind asks at once.
       },
       [self](const own_progress& x) { self->state.progress = x.what; },
       [self](const own_usage& x) { self->state.usage = x.what; },
       [self](const own_drain& x) {
         self->state.drained = x.drained;
-        for (auto& [node, peer] : self->state.peers) // Whoever counts on this node, counts on others from now on.
-          beat(self, peer);
+        beat_all(self); // Whoever counts on this node, counts on others from now on.
       },
       [self](stop_request) { self->quit(caf::exit_reason::user_shutdown); });
 }

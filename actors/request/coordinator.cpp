@@ -37,20 +37,27 @@ struct coordinator_state : desk_port, listing_port {
     std::vector<caf::actor> replicas; // By shard.
     std::vector<outgoing> out;        // By shard.
     uint16_t version = 0;             // Of messages.
+    peer_route route;
+    outgoing relayed;
+
+    bool usable() const { return (linked && up) || route.via; }
+    std::string why_not_direct(const node_env& env) const {
+      return route.via ? why + "; asked through " + env.name_of(*route.via) : why;
+    }
   };
 
   void send(node_id to, replica_op op) override {
     auto& p = peers[to_index(to)];
-    if (p.replicas.empty())
+    if (p.replicas.empty() && !p.route.via)
       return; // Lost between two events; the desk hears of it next.
-    auto shard = op.partition % p.replicas.size();
-    auto& out = p.out[shard];
+    auto shard = p.route.via ? 0 : op.partition % p.replicas.size();
+    auto& out = p.route.via ? p.relayed : p.out[shard];
     out.bytes += op.key.size() + op.data.size() + op.context.size() + op.past.size() + 64;
     if (out.ops.empty())
       out.ops.reserve(out.expected);
     out.ops.push_back(std::move(op));
     if (out.ops.size() >= ops_per_message_max || out.bytes >= bytes_per_message_max)
-      send_out(p, shard);
+      p.route.via ? send_relayed(p) : send_out(p, shard);
   }
   void note_everywhere(vnode_id vnode, const dot& write) override { everywhere.add(vnode, write); }
   void reply(const std::shared_ptr<reply_sink>& sink, client_reply r) override {
@@ -102,15 +109,25 @@ struct coordinator_state : desk_port, listing_port {
   const request_peers& nodes() const override { return desk->nodes(); }
   void look(node_id at, scrub_request what, told then) override {
     auto& p = peers[to_index(at)];
-    if (p.replicas.empty())
+    if (p.replicas.empty() && !p.route.via)
       return then(nullptr, env->name_of(at) + ": " + p.why);
-    what.version = p.version;
-    what.epoch = ring->epoch;
     what.expires_ms = env->wall_ms();
-    auto& replica = p.replicas[what.partition % p.replicas.size()];
-    auto why_not = [name = env->name_of(at), then](const caf::error& e) { then(nullptr, name + ": " + text_of(e)); };
-    self->request(replica, env->config.read_timeout, std::move(what))
-        .then([then](const scrub_found& found) { then(&found, {}); }, why_not);
+    auto partition = what.partition;
+    ask_replica(
+        p, partition, std::move(what), env->config.read_timeout, [then](const scrub_found& found) { then(&found, {}); },
+        [name = env->name_of(at), then](const caf::error& e) { then(nullptr, name + ": " + text_of(e)); });
+  }
+  /// Asks the peer's replica that has the partition, directly or through the relay.
+  template <class Request, class OnReply, class OnError>
+  void ask_replica(const peer& p, partition_id partition, Request what, std::chrono::milliseconds timeout,
+                   OnReply on_reply, OnError on_error) {
+    what.version = p.route.via ? peers[to_index(*p.route.via)].version : p.version;
+    what.epoch = ring->epoch;
+    auto version = what.version;
+    auto asked = p.route.via
+                     ? self->request(p.route.relay, timeout, relayed<Request>{version, p.route.node, std::move(what)})
+                     : self->request(p.replicas[partition % p.replicas.size()], timeout, std::move(what));
+    asked.then(std::move(on_reply), std::move(on_error));
   }
   void submit(std::shared_ptr<reply_sink> sink, std::vector<client_request> requests) override {
     for (auto& request : requests)
@@ -140,10 +157,20 @@ struct coordinator_state : desk_port, listing_port {
     out = {{}, 0, batch.ops.size()};
     send_batch(*self, p.replicas[shard], std::move(batch));
   }
+  void send_relayed(peer& p) {
+    if (p.relayed.ops.empty())
+      return;
+    const auto& via = peers[to_index(*p.route.via)];
+    replica_batch batch{via.version, ring->epoch, env->self, via.time, std::exchange(p.relayed, {}).ops};
+    if (via.linked) // Else the route is about to be withdrawn.
+      self->send(p.route.relay, relayed_batch{via.version, p.route.node, std::move(batch)});
+  }
   void send_all() {
-    for (auto& p : peers)
+    for (auto& p : peers) {
+      send_relayed(p);
       for (size_t shard = 0; shard < p.out.size(); ++shard)
         send_out(p, shard);
+    }
   }
   void flush_all() {
     flush_pending = false;
@@ -225,7 +252,19 @@ void set_link(coordinator_state& st, node_id node, bool linked, std::vector<caf:
     st.desk->on_version(node, version);
   else
     p.up = false;
-  st.desk->on_node(node, p.linked && p.up, p.why);
+  st.desk->on_node(node, p.usable(), p.why_not_direct(*st.env));
+}
+
+void set_route(coordinator_state& st, const peer_route& route) {
+  auto& p = st.peer_of(route.node);
+  st.send_relayed(p);
+  auto had_one = std::exchange(p.route, route).via.has_value();
+  if (had_one && !p.up) // The former relay may have lost what it was sent.
+    st.desk->on_node(route.node, false, p.why);
+  if (route.via && !p.linked)
+    st.desk->on_version(route.node, first_with_relays);
+  st.desk->on_route(route.node, route.via.has_value());
+  st.desk->on_node(route.node, p.usable(), p.why_not_direct(*st.env));
 }
 
 /// One counting of keys over all nodes: for each partition the first owner that is up is asked. Not for
@@ -250,25 +289,25 @@ void count_keys(coordinator_self self, const count_query& query) {
   const auto* bucket = st.ring->find_bucket(query.bucket);
   if (bucket == nullptr)
     return query.answer(std::nullopt, "no such bucket");
-  std::map<std::pair<uint32_t, size_t>, count_request> requests; // By node and shard.
+  std::map<std::pair<uint32_t, size_t>, count_request> requests; // By node, and shard or relayed partition.
   for (uint32_t p = 0; p < st.ring->partitions(); ++p) {
     auto owners = st.ring->owners_of(static_cast<partition_id>(p), bucket->n);
-    auto owner = std::find_if(owners.begin(), owners.end(), [&](node_id o) { return st.peers[to_index(o)].up; });
+    std::stable_partition(owners.begin(), owners.end(), [&](node_id o) { return st.peers[to_index(o)].up; });
+    auto owner = std::find_if(owners.begin(), owners.end(), [&](node_id o) { return st.peers[to_index(o)].usable(); });
     if (owner == owners.end())
       return query.answer(std::nullopt, fmt::format("NOQUORUM no owner of partition {} is reachable", p));
-    auto& r = requests[{to_index(*owner), p % st.peers[to_index(*owner)].replicas.size()}];
-    r.version = st.peers[to_index(*owner)].version;
-    r.epoch = st.ring->epoch;
+    const auto& peer = st.peers[to_index(*owner)];
+    auto& r = requests[{to_index(*owner), peer.route.via ? p : p % peer.replicas.size()}];
     r.bucket = query.bucket;
     r.partitions.push_back(static_cast<partition_id>(p));
   }
   auto all = std::make_shared<counting>();
   all->answer = query.answer;
   all->waiting = requests.size();
-  for (auto& [where, request] : requests)
-    self->request(st.peers[where.first].replicas[where.second], coordinator_state::count_timeout, std::move(request))
-        .then([all](const count_reply& r) { all->add(r.keys, {}); },
-              [all](const caf::error& e) { all->add(0, text_of(e)); });
+  for (const auto& [where, request] : requests)
+    st.ask_replica(
+        st.peers[where.first], request.partitions.front(), request, coordinator_state::count_timeout,
+        [all](const count_reply& r) { all->add(r.keys, {}); }, [all](const caf::error& e) { all->add(0, text_of(e)); });
 }
 
 caf::behavior coordinator(coordinator_self self, const env_ptr& env, std::vector<caf::actor> local_replicas,
@@ -335,7 +374,11 @@ caf::behavior coordinator(coordinator_self self, const env_ptr& env, std::vector
         auto& p = self->state.peer_of(x.node);
         p.up = x.up && p.linked;
         p.why = x.why;
-        self->state.desk->on_node(x.node, p.up, x.why);
+        self->state.desk->on_node(x.node, p.usable(), x.why);
+        self->state.want_flush();
+      },
+      [self](const peer_route& x) {
+        set_route(self->state, x);
         self->state.want_flush();
       },
       [self](const peer_epoch& x) { self->state.desk->on_epoch(x.node, x.epoch); },

@@ -38,6 +38,7 @@ public:
   void on_epoch(node_id node, uint64_t epoch) { peers.on_epoch(node, epoch); }
   void on_version(node_id node, uint16_t version) { peers.on_version(node, version); }
   /// A drained node is asked last.
+  void on_route(node_id node, bool relayed) { peers.on_route(node, relayed); }
   void on_drain(node_id node, bool drained) { peers.on_drain(node, drained); }
   /// `usable`: linked and believed up. Not usable: what was asked of it is lost. Requests that lack a new member wait
   /// for its first link.

@@ -92,6 +92,7 @@ std::vector<node_id> request_peers::owners_of(partition_id partition, uint32_t n
     std::rotate(nodes.begin(), mine, mine + 1);
   std::stable_partition(nodes.begin(), nodes.end(), [this](node_id node) { return !(*this)[node].slow; });
   std::stable_partition(nodes.begin(), nodes.end(), [this](node_id node) { return !(*this)[node].drained; });
+  std::stable_partition(nodes.begin(), nodes.end(), [this](node_id node) { return !(*this)[node].relayed; });
   return nodes;
 }
 

@@ -31,6 +31,7 @@ public:
     size_t requests = 0;
     uint64_t epoch = 0; ///< The newest that it is known to know.
     bool drained = false;
+    bool relayed = false;                       ///< Usable only through another peer.
     bool slow = false;                          ///< Much slower than others lately.
     protocol::usual_time half{0.5}, most{0.95}; ///< That it takes to answer a read.
     std::optional<protocol::monotonic> heard;   ///< Its last answer.
@@ -49,6 +50,7 @@ public:
   /// A member that is known to speak older messages only; nothing: there is none.
   std::optional<node_id> older_than(uint16_t version) const;
   void on_drain(node_id node, bool drained) { at(node).drained = drained; }
+  void on_route(node_id node, bool relayed) { at(node).relayed = relayed; }
   /// @returns new members that have not come in time.
   std::vector<node_id> give_up(protocol::monotonic now) { return awaited_.give_up(now); }
 
@@ -71,7 +73,7 @@ public:
   protocol::monotonic compare_paces();
   /// From now on other nodes come first. Who asks for much at a time asks few of them, in few messages.
   void next_turn() { ++turn_; }
-  /// The owners of a partition in the order in which to ask them: this node first, slow and drained ones last.
+  /// The owners of a partition in the order in which to ask them: this node first, slow, drained and relayed ones last.
   std::vector<node_id> owners_of(partition_id partition, uint32_t n) const;
   /// `n` owners in the order of the ring, then fallbacks.
   const std::vector<node_id>& preference_list(partition_id partition, protocol::copies n);

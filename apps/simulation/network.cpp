@@ -27,9 +27,10 @@ caf::node_id fake_node_id(size_t node) {
 }
 
 bool holds_puts(const caf::message& m) {
-  if (!m.match_elements<replica_batch>())
+  auto is_relayed = m.match_elements<relayed_batch>();
+  if (!is_relayed && !m.match_elements<replica_batch>())
     return false;
-  const auto& ops = m.get_as<replica_batch>(0).ops;
+  const auto& ops = is_relayed ? m.get_as<relayed_batch>(0).message.ops : m.get_as<replica_batch>(0).ops;
   return std::any_of(ops.begin(), ops.end(), [](const auto& op) { return op.what == replica_op::kind::put; });
 }
 

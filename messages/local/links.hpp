@@ -3,6 +3,7 @@
 
 #include "messages/peer.hpp"
 
+#include <optional>
 #include <string>
 
 namespace crema {
@@ -26,6 +27,13 @@ struct peer_liveness {
   node_id node{};
   bool up = false;
   std::string why;
+};
+
+/// Gossiper -> node, coordinators: requests for a peer that is not up go through another one (actors/link/relay.hpp).
+struct peer_route {
+  node_id node{};
+  std::optional<node_id> via; ///< Nothing: there is no such route any more.
+  caf::actor relay;           ///< The gossiper of `via`.
 };
 
 /// Gossiper -> coordinators, handoff: the newest time of its own clock that a peer has sent (heartbeat::time), give or

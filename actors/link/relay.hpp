@@ -1,0 +1,72 @@
+// The gossiper's part in getting around a broken link: it finds routes for this node's coordinators, and passes on the
+// messages of peers that use this node as their relay (docs/protocol.md, "Broken links").
+#pragma once
+
+#include "actors/node_env.hpp"
+#include "messages/local.hpp"
+#include "messages/relayed.hpp"
+#include "protocol/link/relay_routes.hpp"
+
+#include <caf/event_based_actor.hpp>
+
+#include <map>
+#include <vector>
+
+namespace crema {
+
+class relay {
+public:
+  /// @param listeners are sent a peer_route for each change.
+  relay(caf::event_based_actor& self, env_ptr env, std::vector<caf::actor> listeners);
+
+  void on_linked(const peer_linked& x) { peers_[x.node] = {x.handles, x.version}; }
+  void on_unlinked(node_id node) { peers_.erase(node); }
+  /// After the listeners have heard of it.
+  void on_liveness(node_id node, bool up);
+  void on_heartbeat(const heartbeat& h);
+  void on_tick();
+  /// heartbeat::reaches
+  std::vector<node_id> reaches() const;
+
+  /// Sends the message of a client of this node to all peers, directly or by their routes.
+  void publish(const publication& x);
+
+  // The current message is from a peer that uses this node as its relay.
+  void forward(relayed_batch& x);
+  void forward(relayed_publication& x);
+  caf::result<scrub_found> forward(relayed_listing& x);
+  caf::result<count_reply> forward(relayed_count& x);
+  /// Returns a replica's answers to the coordinators that have asked.
+  void send_back(answer_batch& x);
+
+private:
+  struct peer {
+    peer_handles handles;
+    uint16_t version = 0;
+    int64_t time = 0; // Its newest heartbeat::time.
+  };
+  /// Coordinators number their requests independently, so operations get new numbers here.
+  struct forwarded_batch {
+    caf::actor coordinator;
+    uint16_t version = 0;
+    std::vector<uint64_t> requests; // The coordinator's numbers.
+    protocol::monotonic at{};
+  };
+
+  protocol::monotonic now() const { return self_.clock().now().time_since_epoch(); }
+  void update_routes();
+  /// Null: there is no link to it, or the message is in an unknown version.
+  const peer* target(uint16_t version, node_id to) const;
+  template <class Reply, class Request>
+  caf::result<Reply> ask(relayed<Request>& x, partition_id partition);
+
+  caf::event_based_actor& self_;
+  env_ptr env_;
+  std::vector<caf::actor> listeners_;
+  protocol::relay_routes routes_;
+  std::map<node_id, peer> peers_;                 // Linked ones.
+  std::map<uint64_t, forwarded_batch> forwarded_; // By the new number of the first operation.
+  uint64_t next_request_ = 1;
+};
+
+} // namespace crema
