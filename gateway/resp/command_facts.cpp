@@ -182,6 +182,8 @@ const command_facts known_facts[] = {
     {"unlink", "write fast", "keyspace write fast", "request_policy:multi_shard response_policy:agg_sum",
      "1 -1 1 RM delete"},
     {"unwatch", "noscript loading stale fast allow_busy", "fast transaction", "", ""},
+    {"wait", "noscript", "slow connection", "request_policy:all_shards response_policy:agg_min", ""},
+    {"waitaof", "noscript", "slow connection", "request_policy:all_shards response_policy:agg_min", ""},
     {"watch", "noscript loading stale fast allow_busy", "fast transaction", "", "1 -1 1 RO"},
 };
 

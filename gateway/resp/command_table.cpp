@@ -141,6 +141,10 @@ const command table[] = {
     {"substr", run_refused, 4, refused, 1, 1, 1, "string", "1.0.0", "Get a part of a value"},
     {"touch", run_refused, -2, refused, 1, -1, 1, "generic", "3.2.1", "Count the keys that exist"},
     {"unwatch", run_unwatch, 1, refused, 0, 0, 0, "transactions", "2.2.0", "Forget the watched keys"},
+    {"wait", run_wait, 3, refused | flag_barrier, 0, 0, 0, "generic", "3.0.0",
+     "Count the replicas that have this connection's writes"},
+    {"waitaof", run_waitaof, 4, refused | flag_barrier, 0, 0, 0, "generic", "7.2.0",
+     "Count the disks that have this connection's writes"},
     {"watch", run_watch, -2, refused, 1, -1, 1, "transactions", "2.2.0",
      "Have EXEC do nothing if a key has changed since"},
 

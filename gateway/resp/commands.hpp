@@ -121,6 +121,9 @@ void run_multi(call& c);
 void run_exec(call& c);
 void run_discard(call& c);
 void run_watch(call& c);
+void run_wait(call& c);
+void run_waitaof(call& c);
+void write_replicas(writer& out, const replica_wait& x, shape how);
 void run_unwatch(call& c);
 /// Queues what comes after MULTI, or refuses it.
 void run_within_multi(call& c);

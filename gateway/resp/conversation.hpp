@@ -11,6 +11,7 @@
 #include "gateway/resp/key_locks.hpp"
 #include "gateway/resp/parser.hpp"
 #include "gateway/resp/pending.hpp"
+#include "gateway/resp/replica_wait.hpp"
 #include "gateway/resp/transaction.hpp"
 #include "gateway/resp/writer.hpp"
 
@@ -61,6 +62,8 @@ public:
   /// Changes them on all nodes. @param prepare is slow. @param answer the value of the reply.
   virtual void change_users(conversation& from, uint64_t sequence, std::function<users_wanted()> prepare,
                             std::string answer) = 0;
+  /// Answered after some milliseconds by an empty reply, which is not ok if the client has closed the connection.
+  virtual void remind(conversation& from, uint64_t sequence) = 0;
   /// It wants to see what everybody asks for, or no more.
   virtual void watch_commands(conversation& /*who*/, bool /*on*/) {}
   /// It wants the messages of a channel, or of all whose names fit a pattern; or no more.
@@ -177,6 +180,8 @@ public:
   void ask(std::unique_ptr<key_walk> walk);
   transaction& current_transaction() { return transaction_; }
   client_session& session() { return session_; }
+  const replica_wait& replicas() const { return replicas_; }
+  void wait_for_replicas(replica_wait::goal goal, shape how);
   void ask_status();
   void ask_sync_point(uint64_t id);
   void ask_repair(const repair_order& order);
@@ -214,6 +219,7 @@ private:
   void on_executed(writer& out, const pending_command& command, const client_reply& reply);
   void send_page(uint64_t sequence, const key_walk& walk);
   bool take_page(uint64_t sequence, key_walk& walk, client_reply& reply);
+  bool go_on_waiting(uint64_t sequence, uint32_t part, const client_reply& reply);
   void finish(uint64_t sequence, pending_command& command);
   bool refuse_as_overdue();
   void tell_refused();
@@ -252,6 +258,7 @@ private:
   bool others_wait_ = false; // For what is in flight: it may concern any key, or change what this client may do.
   transaction transaction_;  // In a strong bucket.
   client_session session_;   // Of all causal buckets.
+  replica_wait replicas_;    // Of all strong buckets.
 
   request_parser parser_;
   std::string out_;

@@ -47,6 +47,8 @@ void conversation::ask_primary(client_request&& request, const key_list& keys, s
   auto& command = queue_.at(sequence);
   command.explained = request.explain = explaining_;
   command.key_bytes = request.key.size();
+  if (auto partitions = env_.opts().partitions; !request.only_looks && command.write && how != shape::watched)
+    replicas_.note_write({request.bucket, bucket_->partition_of(request.key, partitions)}, partitions);
   if (current_->run == run_eval)
     command.by = user_;
   command.hash = hash_of(request.key);

@@ -117,8 +117,11 @@ void conversation::ask(std::unique_ptr<key_walk> walk) {
 
 void conversation::send_page(uint64_t sequence, const key_walk& walk) {
   auto query = walk.query();
-  if (const auto* bucket = view_->find_bucket(walk.bucket); bucket != nullptr && bucket->has_sessions())
+  const auto* bucket = view_->find_bucket(walk.bucket);
+  if (bucket != nullptr && bucket->has_sessions())
     tell_seen(query, session_, env_);
+  if (bucket != nullptr && bucket->has_primaries() && query.remove)
+    replicas_.note_write({query.bucket, query.partition}, walk.partitions);
   ++outstanding_;
   port_.list_keys(*this, sequence, std::move(query));
 }
@@ -217,6 +220,8 @@ void conversation::take_reply(uint64_t sequence, uint32_t part, client_reply&& r
   }
   if (command.walk && !take_page(sequence, *command.walk, reply))
     return;
+  if (counts_replicas(command.how) && go_on_waiting(sequence, part, reply))
+    return;
   if (command.how == shape::watched)
     on_watched(reply);
   bool first = sequence == queue_.head();
@@ -227,6 +232,8 @@ void conversation::take_reply(uint64_t sequence, uint32_t part, client_reply&& r
     write_wide_reply(out, command);
   else if (command.walk && reply.status == errc::ok)
     write_walk(out, *command.walk, env_.cursors);
+  else if (counts_replicas(command.how))
+    write_replicas(out, replicas_, command.how);
   else if (command.how == shape::login && reply.status == errc::ok)
     end_login(out, reply.values.front().value == "right");
   else if (command.how == shape::transaction)

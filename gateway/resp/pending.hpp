@@ -19,37 +19,41 @@ namespace crema::gateway::resp {
 
 /// What a command makes of the backend's reply.
 enum class shape : uint8_t {
-  ready,         ///< The reply is text already.
-  set_ok,        ///< SET, MSET: +OK
-  value,         ///< GET: the newest value or nothing
-  length,        ///< STRLEN
-  ttl_s,         ///< TTL
-  ttl_ms,        ///< PTTL
-  type,          ///< TYPE
-  existed,       ///< DEL: how many keys existed
-  found,         ///< EXISTS: how many were found
-  values,        ///< MGET
-  memory,        ///< MEMORY USAGE
-  size_there,    ///< The same in a strong bucket: the primary says whether the key exists, and how long its value is
-  kv_get,        ///< [context, [value ...]]
-  kv_get_ttl,    ///< [context, [value ...], [milliseconds ...]]
-  kv_write,      ///< context
-  version,       ///< KV.VERSION: of what was read, or nothing
-  version_all,   ///< [version, [value ...], [moment ...]]
-  version_there, ///< Both in a strong bucket: the primary tells the expiry, the version and, if asked for, the value
-  explain,       ///< KV.EXPLAIN key: the explanation alone
-  text,          ///< KV.STATUS, KV.SYNCPOINT, KV.REPAIR, KV.TOPOLOGY: the text in the first value
-  verbatim,      ///< INFO: the same, in RESP3 as text to be shown as it is
-  integer,       ///< DBSIZE: the number in the first value
-  strong,        ///< What the primary of a strong partition says
-  transaction,   ///< The same to EXEC
-  watched,       ///< The same to WATCH: versions of keys
-  walked,        ///< SCAN and others that look at all keys
-  login,         ///< AUTH, HELLO ... AUTH: whether the password is right
+  ready,           ///< The reply is text already.
+  set_ok,          ///< SET, MSET: +OK
+  value,           ///< GET: the newest value or nothing
+  length,          ///< STRLEN
+  ttl_s,           ///< TTL
+  ttl_ms,          ///< PTTL
+  type,            ///< TYPE
+  existed,         ///< DEL: how many keys existed
+  found,           ///< EXISTS: how many were found
+  values,          ///< MGET
+  memory,          ///< MEMORY USAGE
+  size_there,      ///< The same in a strong bucket: the primary says whether the key exists, and how long its value is
+  kv_get,          ///< [context, [value ...]]
+  kv_get_ttl,      ///< [context, [value ...], [milliseconds ...]]
+  kv_write,        ///< context
+  version,         ///< KV.VERSION: of what was read, or nothing
+  version_all,     ///< [version, [value ...], [moment ...]]
+  version_there,   ///< Both in a strong bucket: the primary tells the expiry, the version and, if asked for, the value
+  explain,         ///< KV.EXPLAIN key: the explanation alone
+  text,            ///< KV.STATUS, KV.SYNCPOINT, KV.REPAIR, KV.TOPOLOGY: the text in the first value
+  verbatim,        ///< INFO: the same, in RESP3 as text to be shown as it is
+  integer,         ///< DBSIZE: the number in the first value
+  strong,          ///< What the primary of a strong partition says
+  transaction,     ///< The same to EXEC
+  watched,         ///< The same to WATCH: versions of keys
+  walked,          ///< SCAN and others that look at all keys
+  replicas,        ///< WAIT
+  synced_replicas, ///< WAITAOF
+  login,           ///< AUTH, HELLO ... AUTH: whether the password is right
 };
 
 /// Does the reply depend on what time it is?
 constexpr bool tells_ttl(shape how) { return how == shape::ttl_s || how == shape::ttl_ms || how == shape::kv_get_ttl; }
+
+constexpr bool counts_replicas(shape how) { return how == shape::replicas || how == shape::synced_replicas; }
 
 /// A command on several keys: one request per key, at most `window` of them at a time.
 struct wide_command {

@@ -160,6 +160,8 @@ void write_own_reply(writer& out, const pending_command& command, const client_r
   case shape::ready:
   case shape::values: // Only for several keys.
   case shape::walked:
+  case shape::replicas:
+  case shape::synced_replicas:
   case shape::login:
     break;
   case shape::set_ok:

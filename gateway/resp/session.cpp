@@ -8,6 +8,7 @@
 
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <poll.h>
 #include <sys/ioctl.h>
 #include <sys/socket.h>
 
@@ -297,6 +298,11 @@ void session::leave_if_idle() {
     return;
   eof_ = true;
   check_end();
+}
+
+bool session::has_hung_up() const {
+  pollfd socket{socket_, POLLRDHUP, 0};
+  return closed_ || eof_ || ::poll(&socket, 1, 0) > 0;
 }
 
 void session::check_end() {

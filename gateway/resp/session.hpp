@@ -30,6 +30,8 @@ public:
   void send_away(std::string_view error);
   /// Closes at once.
   void close();
+  /// The client will send nothing more, even if some of its commands have not been read yet.
+  bool has_hung_up() const;
   /// Closed, and nothing refers to it any more.
   bool finished() const { return closed_ && turns_ == 0 && outstanding() == 0; }
 

@@ -234,6 +234,23 @@ void worker::info_with_keys(conversation& from, uint64_t sequence, std::string i
   env_.opts().count_keys(std::move(answer));
 }
 
+void worker::remind(conversation& from, uint64_t sequence) {
+  constexpr std::chrono::milliseconds delay{10};
+  reminders_.push_back(new_id(from, sequence, 0));
+  if (reminders_.size() > 1)
+    return;
+  reminder_timer_.start(delay, [this] {
+    std::vector<client_reply> replies;
+    for (auto id : std::exchange(reminders_, {})) {
+      auto& reply = replies.emplace_back();
+      reply.id = id;
+      if (static_cast<session*>(slots_[static_cast<uint32_t>(id)].owner)->has_hung_up())
+        reply.status = errc::timeout;
+    }
+    inbox_->deliver(std::move(replies));
+  });
+}
+
 void worker::on_arrived() {
   look_at_clock();
   inbox_->take(batches_);

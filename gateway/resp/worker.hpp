@@ -98,6 +98,7 @@ public:
   void check_password(conversation& from, uint64_t sequence, acl::user_ptr who, std::string digest) override;
   void change_users(conversation& from, uint64_t sequence, std::function<users_wanted()> prepare,
                     std::string answer) override;
+  void remind(conversation& from, uint64_t sequence) override;
   void watch_commands(conversation& who, bool on) override;
   void listen(conversation& who, const std::string& name, bool is_pattern, bool on) override;
   void send_to_channel(std::string channel, std::string text) override;
@@ -143,6 +144,8 @@ private:
   std::future<void> ended_; // Once it has been started.
   timer grace_timer_{clock_, loop_};
   timer idle_timer_{clock_, loop_}; // While the node is drained.
+  timer reminder_timer_{clock_, loop_};
+  std::vector<uint64_t> reminders_; // The ids of the replies that are due then.
   operator_seats seats_{clock_, loop_, [this](session& s) { send_away(s); }};
   std::shared_ptr<inbox> inbox_ = std::make_shared<inbox>(*this);
   bool draining_ = false;

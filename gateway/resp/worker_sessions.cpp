@@ -94,6 +94,7 @@ void worker::end() {
   for (const auto& [s, owned] : sessions_)
     s->close();
   grace_timer_.cancel();
+  reminder_timer_.cancel();
   end_.set_value(); // This object may go now.
 }
 

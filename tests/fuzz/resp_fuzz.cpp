@@ -59,6 +59,11 @@ public:
   void change_users(conversation& from, uint64_t sequence, std::function<users_wanted()>, std::string) override {
     open_.push_back({&from, sequence, 0, {}});
   }
+  void remind(conversation& from, uint64_t sequence) override {
+    client_reply hung_up;
+    hung_up.status = errc::timeout;
+    open_.push_back({&from, sequence, 0, std::move(hung_up)});
+  }
   void send_to_channel(std::string, std::string) override {}
   /// Answers the newest request first. @returns false if there is none.
   bool answer() {

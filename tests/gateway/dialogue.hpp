@@ -106,6 +106,9 @@ public:
     users.push_back({&from, sequence, prepare(), std::move(answer)});
   }
 
+  void remind(conversation& from, uint64_t sequence) override {
+    questions.push_back({&from, sequence, {}, {}, {}, {}});
+  }
   void send_to_channel(std::string name, std::string text) override { messages.push_back(name + " " + text); }
 
   size_t window() const override { return allowed; }

@@ -41,9 +41,10 @@ constexpr std::array writing_commands{
 };
 
 /// Of those that Redis keeps from scripts, the ones that crema has elsewhere.
-constexpr std::array commands_outside_scripts{
-    "auth",       "discard",      "eval", "eval_ro", "evalsha",   "evalsha_ro",  "exec",    "hello", "multi",
-    "psubscribe", "punsubscribe", "quit", "reset",   "subscribe", "unsubscribe", "unwatch", "wait",  "watch"};
+constexpr std::array commands_outside_scripts{"auth",         "discard", "eval",    "eval_ro",   "evalsha",
+                                              "evalsha_ro",   "exec",    "hello",   "multi",     "psubscribe",
+                                              "punsubscribe", "quit",    "reset",   "subscribe", "unsubscribe",
+                                              "unwatch",      "wait",    "waitaof", "watch"};
 
 const writing_command* find_writing(const std::string& name) {
   const auto* found = std::lower_bound(writing_commands.begin(), writing_commands.end(), name,

@@ -70,6 +70,8 @@ reply partition::run_one(const arguments& args, key_changes& keys) {
     return run_page(args, keys.now_ms());
   if (name == "kv.clear")
     return run_clear(keys);
+  if (name == "kv.copies") // Each of these owners has every acknowledged write.
+    return reply::integer(static_cast<int64_t>(roles_.in_sync.size()));
   if (script_call_of(name))
     return scripts_ ? scripts_(args, keys) : reply::error("ERR there are no scripts here");
   if (name == "kv.stamp") // The version of all that this request changes.
