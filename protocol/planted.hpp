@@ -97,6 +97,11 @@ enum class bug : uint8_t {
   expiry_not_logged,
   overwritten_awaited,
   winner_dropped,
+  log_gap_accepted,
+  unconfirmed_time_used,
+  copies_never_vote,
+  orphans_wait,
+  lost_writes_hidden,
   count,
 };
 
@@ -187,6 +192,11 @@ constexpr std::array<std::string_view, static_cast<size_t>(bug::count)> bug_name
     "expiry-not-logged",
     "overwritten-awaited",
     "winner-dropped",
+    "log-gap-accepted",
+    "unconfirmed-time-used",
+    "copies-never-vote",
+    "orphans-wait",
+    "lost-writes-hidden",
 };
 
 #ifdef CREMA_PLANTED_BUGS

@@ -27,7 +27,7 @@ void wait_for_ring(replica_self self, const caf::strong_actor_ptr& from, replica
   size_t bytes = 0;
   for (const auto& op : batch.ops)
     bytes += op.key.size() + op.data.size() + op.context.size() + 64;
-  for (st.early_bytes += bytes; st.early_bytes > replica_state::early_bytes_max && !st.early.empty();) {
+  for (st.early_bytes += bytes; st.early_bytes > replica_state::early_bytes_max() && !st.early.empty();) {
     st.early_bytes -= st.early.front().bytes;
     st.early.pop_front(); // Its requests end at their deadlines.
   }

@@ -25,10 +25,10 @@ void answer(replica_self self, size_t source, replica_answer a) {
   auto& s = self->state.senders[source];
   s.bytes += a.data.size() + 64;
   if (s.out.answers.empty())
-    s.out.answers.reserve(std::min(s.expected, replica_state::answers_per_message_max));
+    s.out.answers.reserve(std::min(s.expected, replica_state::answers_per_message_max()));
   s.out.answers.push_back(std::move(a));
-  if (s.out.answers.size() >= replica_state::answers_per_message_max ||
-      s.bytes >= replica_state::answer_bytes_per_message_max)
+  if (s.out.answers.size() >= replica_state::answers_per_message_max() ||
+      s.bytes >= replica_state::answer_bytes_per_message_max())
     send_answers(self, s);
 }
 

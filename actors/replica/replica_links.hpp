@@ -7,6 +7,7 @@
 #include "messages/local.hpp"
 #include "messages/peer.hpp"
 #include "protocol/link/pieces.hpp"
+#include "protocol/tunable.hpp"
 
 #include <chrono>
 #include <deque>
@@ -19,7 +20,8 @@ namespace crema {
 class replica_links {
 public:
   static constexpr std::chrono::milliseconds interval{100}; ///< How often partitions look whether something is due.
-  static constexpr size_t waiting_bytes_max = size_t{64} << 20;
+  static constexpr protocol::tunable<size_t> waiting_bytes_max{size_t{64} << 20, 100, 2000,
+                                                               protocol::limit_kind::overload};
 
   void add(const peer_linked& x) { peers_[x.node] = {x.handles.replicas, x.version}; }
   void remove(node_id node) {

@@ -7,6 +7,7 @@
 #include "actors/replica/paused_keys.hpp"
 #include "actors/replica/replica_links.hpp"
 #include "actors/replica/shard.hpp"
+#include "protocol/tunable.hpp"
 
 #include <deque>
 #include <functional>
@@ -15,9 +16,9 @@ namespace crema {
 
 struct replica_state {
   static inline constexpr const char* name = "replica";
-  static constexpr size_t answers_per_message_max = 1024;
-  static constexpr size_t answer_bytes_per_message_max = size_t{512}
-                                                         << 10; // A slow link must carry one within its timeout.
+  static constexpr protocol::tunable<size_t> answers_per_message_max{1024, 1, 4};
+  static constexpr protocol::tunable<size_t> answer_bytes_per_message_max{
+      size_t{512} << 10, 100, 1000}; // A slow link must carry one within its timeout.
 
   struct sender {
     caf::strong_actor_ptr to;
@@ -50,7 +51,8 @@ struct replica_state {
   time_point away_until{};
   paused_keys paused;
   uint64_t refused_late = 0;
-  static constexpr size_t early_bytes_max = size_t{32} << 20; ///< Of those that wait for a ring.
+  static constexpr protocol::tunable<size_t> early_bytes_max{
+      size_t{32} << 20, 100, 1000, protocol::limit_kind::overload}; ///< Of those that wait for a ring.
   struct early_batch {
     caf::strong_actor_ptr from;
     replica_batch batch;

@@ -115,7 +115,7 @@ void shard::handle(size_t source, replica_op op, const answer_fn& answer) {
       return answer_nothing(source, op, answer);
   }
   rules->handle(source, op, at, answer);
-  if (!waiting_ && batch_.bytes() > batch_bytes_max) {
+  if (!waiting_ && batch_.bytes() > batch_bytes_max()) {
     auto written = write_or_wait(answer);
     if (!written.ok())
       failed_early_ = written.error;
@@ -125,7 +125,7 @@ void shard::handle(size_t source, replica_op op, const answer_fn& answer) {
 void shard::note_dots(held& at, uint64_t count) {
   at.unsaved += count;
   at.changed = at.changed || count > 0;
-  if (at.unsaved < clock_save_every)
+  if (at.unsaved < clock_save_every())
     return;
   batch_.save_clock(at.node.id(), at.node.clock());
   at.unsaved = 0;

@@ -24,6 +24,7 @@
 #include "protocol/planted.hpp"
 #include "protocol/sync/missing_keys.hpp"
 #include "protocol/sync/sync_planner.hpp"
+#include "protocol/tunable.hpp"
 #include "storage/cached_store.hpp"
 #include "storage/store.hpp"
 
@@ -42,18 +43,24 @@ namespace crema {
 
 class shard {
 public:
-  static constexpr size_t batch_bytes_max = size_t{8} << 20; ///< A larger batch is written before the flush.
-  static constexpr size_t reads_at_once = 64;                ///< Values in memory together.
-  static constexpr uint64_t clock_save_every = 4096;         ///< Dots per vnode between two saved clocks.
+  static constexpr protocol::tunable<size_t> batch_bytes_max{size_t{8} << 20, 100,
+                                                             2000};   ///< A larger batch is written before the flush.
+  static constexpr protocol::tunable<size_t> reads_at_once{64, 1, 3}; ///< Values in memory together.
+  static constexpr protocol::tunable<uint64_t> clock_save_every{4096, 1,
+                                                                16}; ///< Dots per vnode between two saved clocks.
   static constexpr size_t shards_max = 64;
-  static constexpr uint64_t page_dots_max = 4096;            ///< Dots looked up for one page of the end of a refill.
-  static constexpr size_t page_keys_max = 4096;              ///< Keys looked at together, or in one page of a scrub.
-  static constexpr size_t ahead_max = 32;                    ///< Catch-ups that are remembered between two pages.
-  static constexpr size_t scrub_bytes_max = size_t{1} << 20; ///< Looked at for one question of a scrub.
-  static constexpr uint64_t repair_dots_max = 1000;          ///< Who is further behind gets no repair of single keys.
-  static constexpr uint64_t waiting_part = 16;   ///< So much of a full log at most are stable pieces that may grow.
-  static constexpr uint64_t copied_reports = 10; ///< A copy of which no part was asked for in so many is given up.
-  static constexpr size_t clean_at_once = 512;   ///< Graves looked at by one settle().
+  static constexpr protocol::tunable<uint64_t> page_dots_max{
+      4096, 2, 8}; ///< Dots looked up for one page of the end of a refill.
+  static constexpr protocol::tunable<size_t> page_keys_max{4096, 2,
+                                                           9}; ///< Keys looked at together, or in one page of a scrub.
+  static constexpr protocol::tunable<size_t> ahead_max{32, 1, 2}; ///< Catch-ups that are remembered between two pages.
+  static constexpr protocol::tunable<size_t> scrub_bytes_max{size_t{1} << 20, 100,
+                                                             1000}; ///< Looked at for one question of a scrub.
+  static constexpr protocol::tunable<uint64_t> repair_dots_max{
+      1000, 1, 8, protocol::limit_kind::overload}; ///< Who is further behind gets no repair of single keys.
+  static constexpr uint64_t waiting_part = 16;     ///< So much of a full log at most are stable pieces that may grow.
+  static constexpr uint64_t copied_reports = 10;   ///< A copy of which no part was asked for in so many is given up.
+  static constexpr protocol::tunable<size_t> clean_at_once{512, 1, 4}; ///< Graves looked at by one settle().
 
   /// @param index, count the partitions p with p % count == index belong to this shard.
   /// @param clocks of this node's vnodes, as storage::store::load_clocks returns them; others are ignored. Their

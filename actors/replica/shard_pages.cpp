@@ -80,7 +80,7 @@ std::optional<shard::failure> shard::make_page(const page_request& request, page
     return failure{errc::invalid_context, "the clock does not decode"};
   if (!theirs->covers(at->trimmed))
     return failure{errc::behind, "the log does not reach back far enough"};
-  if (!request.key.empty() && protocol::count(at->node.clock().missing_from(*theirs)) > repair_dots_max)
+  if (!request.key.empty() && protocol::count(at->node.clock().missing_from(*theirs)) > repair_dots_max())
     return failure{errc::busy, "too far behind for the repair of one key"};
   write_now(answer);
   page.about(epoch(), request.vnode());
@@ -113,7 +113,7 @@ std::optional<shard::failure> shard::make_page(const page_request& request, page
   }
   if (request.key.empty() && (next != nullptr || keys.left_some_out())) {
     ahead_.push_back({at->id, asker, std::move(keys), reports_});
-    if (ahead_.size() > ahead_max)
+    if (ahead_.size() > ahead_max())
       ahead_.pop_front();
   }
   ++pages_;
@@ -146,7 +146,7 @@ std::optional<shard::failure> shard::apply_page(const page_message& page, page_a
     auto added = at->node.apply_page(decoded, sink);
     applied.dots_new += added;
     note_dots(*at, added);
-    if (batch_.bytes() > batch_bytes_max)
+    if (batch_.bytes() > batch_bytes_max())
       write_now(answer);
   }
   if (auto failed = write_through(page.bucket, answer))

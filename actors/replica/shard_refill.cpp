@@ -97,7 +97,7 @@ std::optional<shard::failure> shard::make_fill_page(const fill_request& request,
       }
       page.dots.push_back({d.replica, d.counter, std::string{key}});
       clock->add(d);
-      page.done = page.dots.size() < page_dots_max;
+      page.done = page.dots.size() < page_dots_max();
       return page.done;
     });
     if (!failed.empty())
@@ -252,7 +252,7 @@ std::optional<shard::failure> shard::catch_up_copy(const held& at, held& copy, c
       if (auto failed = expanded_state(at, page.key, page.object))
         return failed;
       added += copy.node.apply_page(page, sink);
-      if (batch_.bytes() > batch_bytes_max)
+      if (batch_.bytes() > batch_bytes_max())
         write_now(answer);
     }
     write_now(answer);
@@ -294,7 +294,7 @@ std::optional<shard::failure> shard::join_keys(vnode_id place, const std::functi
     std::vector<std::string> keys; // A part: nothing is written while they are visited.
     auto scanned = store_->scan(place, after, [&](std::string_view key, std::string_view) {
       keys.emplace_back(key);
-      return keys.size() < page_keys_max;
+      return keys.size() < page_keys_max();
     });
     if (!scanned.ok())
       return failure{errc::storage_failure, scanned.error};
@@ -315,7 +315,7 @@ std::optional<shard::failure> shard::join_keys(vnode_id place, const std::functi
         batch_.erase(copy.node.id(), key);
       else if (result != mine.object)
         copy.node.adopt(key, *result, sink);
-      if (batch_.bytes() > batch_bytes_max)
+      if (batch_.bytes() > batch_bytes_max())
         write_now(answer);
     }
     write_now(answer);

@@ -34,8 +34,8 @@ std::optional<shard::failure> shard::look(const scrub_request& request, scrub_fo
     return failed;
   if (auto failed = write_first(answer))
     return failed;
-  auto keys_max = std::min<size_t>(request.keys_max, page_keys_max);
-  auto bytes_max = std::min<size_t>(request.bytes_max, scrub_bytes_max);
+  auto keys_max = std::min<size_t>(request.keys_max, page_keys_max());
+  auto bytes_max = std::min<size_t>(request.bytes_max, scrub_bytes_max());
   protocol::range_hash range;
   found.end = true;
   auto scanned = store_->scan(at->node.id(), request.after, [&](std::string_view key, std::string_view object) {
@@ -68,11 +68,11 @@ std::optional<shard::failure> shard::read_keys(const scrub_read& request, scrub_
     return failed;
   if (auto failed = write_first(answer))
     return failed;
-  if (request.keys.size() > page_keys_max)
+  if (request.keys.size() > page_keys_max())
     return failure{errc::too_big, "a malformed question"};
   size_t bytes = 0;
   for (const auto& key : request.keys) {
-    if (!states.objects.empty() && bytes >= std::min<size_t>(request.bytes_max, scrub_bytes_max))
+    if (!states.objects.empty() && bytes >= std::min<size_t>(request.bytes_max, scrub_bytes_max()))
       break;
     auto stored = store_->get(at->node.id(), key);
     if (!stored.what.ok())
@@ -91,7 +91,7 @@ std::optional<shard::failure> shard::keys_since(const held& at, const dot_clock&
   if (at.copying || reports_ < at.copied_until || !then.covers(at.trimmed) || !at.node.clock().covers(then))
     return {};
   auto learned = at.node.clock().missing_from(then);
-  if (protocol::count(learned) > page_dots_max)
+  if (protocol::count(learned) > page_dots_max())
     return {};
   std::set<std::string> found;
   auto scanned = store_->scan_log(at.node.id(), learned, [&](const dot&, std::string_view key) {
@@ -133,7 +133,7 @@ std::optional<shard::failure> shard::repair_keys(const key_repairs& repairs, key
       ++at->remade;
       save_record(*at);
     }
-    if (batch_.bytes() > batch_bytes_max)
+    if (batch_.bytes() > batch_bytes_max())
       write_now(answer);
   }
   return write_through(repairs.bucket, answer);

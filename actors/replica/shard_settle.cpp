@@ -16,7 +16,7 @@ using protocol::vnode_role;
 using protocol::vnode_state;
 
 bool shard::settle(const settlement& what, const answer_fn& answer) {
-  auto left = clean_at_once; // Requests wait meanwhile.
+  auto left = clean_at_once(); // Requests wait meanwhile.
   auto closed_before = graves_closed_;
   for (size_t i = 0; i < what.tasks.size(); ++i) {
     const auto& task = what.tasks[(i + settlements_) % what.tasks.size()]; // Each comes first once.
@@ -34,7 +34,8 @@ bool shard::settle(const settlement& what, const answer_fn& answer) {
   }
   ++settlements_;
   write_now(answer);
-  return left == 0 && graves_closed_ - closed_before >= clean_at_once / 2; // Some have to stay, and would be met again.
+  return left == 0 &&
+         graves_closed_ - closed_before >= clean_at_once() / 2; // Some have to stay, and would be met again.
 }
 
 void shard::trim(held& at, const dot_clock& stable) {

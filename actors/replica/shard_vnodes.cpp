@@ -3,6 +3,7 @@
 
 #include "protocol/planted.hpp"
 #include "protocol/sync/vnode_turns.hpp"
+#include "protocol/tunable.hpp"
 
 #include <fmt/format.h>
 
@@ -223,16 +224,16 @@ shard::held& shard::hold(vnode_id id, const protocol::vnode_record& record, dot_
 /// About what a temporary vnode from before the start holds. Nobody is to wait for it: of many objects some are looked
 /// at.
 void shard::count_held(held& at) {
-  constexpr size_t looked_at_max = 20'000;
+  constexpr protocol::tunable<size_t> looked_at_max{20'000, 1, 8};
   size_t seen = 0;
   auto scanned = store_->scan(at.node.id(), {}, [&](std::string_view key, std::string_view object) {
     at.count_held(key, object.size());
-    return ++seen < looked_at_max;
+    return ++seen < looked_at_max();
   });
   if (!scanned.ok()) // Whoever needs what cannot be read will say so.
     env_->log->warn("the writes held for bucket {} partition {} cannot be counted: {}", at.id.bucket, at.id.partition,
                     scanned.error);
-  if (seen == looked_at_max)
+  if (seen == looked_at_max())
     at.bytes = at.bytes * std::max<uint64_t>(at.node.clock().size(), seen) / seen;
 }
 

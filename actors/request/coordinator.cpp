@@ -6,6 +6,7 @@
 #include "actors/request/key_listing.hpp"
 #include "actors/request/request_desk.hpp"
 #include "protocol/planted.hpp"
+#include "protocol/tunable.hpp"
 
 #include <algorithm>
 #include <fmt/format.h>
@@ -15,8 +16,9 @@ namespace crema {
 // A thin shell around request_desk: batches of client requests in; per flush one message per destination out.
 struct coordinator_state : desk_port, listing_port {
   static inline constexpr const char* name = "coordinator";
-  static constexpr size_t ops_per_message_max = 1024;
-  static constexpr size_t bytes_per_message_max = size_t{512} << 10; // A slow link must carry one within its timeout.
+  static constexpr protocol::tunable<size_t> ops_per_message_max{1024, 1, 5};
+  static constexpr protocol::tunable<size_t> bytes_per_message_max{
+      size_t{512} << 10, 100, 900}; // A slow link must carry one within its timeout.
   static constexpr std::chrono::milliseconds tick_interval{10};
   static constexpr std::chrono::milliseconds load_interval{500};
   static constexpr std::chrono::seconds explain_timeout{1};
@@ -56,7 +58,7 @@ struct coordinator_state : desk_port, listing_port {
     if (out.ops.empty())
       out.ops.reserve(out.expected);
     out.ops.push_back(std::move(op));
-    if (out.ops.size() >= ops_per_message_max || out.bytes >= bytes_per_message_max)
+    if (out.ops.size() >= ops_per_message_max() || out.bytes >= bytes_per_message_max())
       p.route.via ? send_relayed(p) : send_out(p, shard);
   }
   void note_everywhere(vnode_id vnode, const dot& write) override { everywhere.add(vnode, write); }

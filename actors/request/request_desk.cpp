@@ -141,7 +141,7 @@ void request_desk::on_request(const std::shared_ptr<reply_sink>& sink, client_re
     r.explained = explain_place(*bucket, request.key, partition, mode);
     return port.reply(sink, std::move(r));
   }
-  if (pending_.size() >= requests_max)
+  if (pending_.size() >= requests_max())
     return turn_away(sink, request, errc::busy,
                      fmt::format("{} requests are in flight on {}", pending_.size(), env->name));
   ticket t;
@@ -155,8 +155,8 @@ void request_desk::on_request(const std::shared_ptr<reply_sink>& sink, client_re
     t.log = std::make_unique<exchange_log>(now);
   t.request = std::move(request);
   auto x = mode.begin(std::move(t));
-  auto wait = !waiting_.empty() || (active_bytes_ > 0 && active_bytes_ + weight_of(*x) > active_bytes_max);
-  if (wait && waiting_bytes_ + x->weight > waiting_bytes_max)
+  auto wait = !waiting_.empty() || (active_bytes_ > 0 && active_bytes_ + weight_of(*x) > active_bytes_max());
+  if (wait && waiting_bytes_ + x->weight > waiting_bytes_max())
     return turn_away(sink, x->request, errc::busy,
                      fmt::format("requests of {} MiB wait for their turn on {}", waiting_bytes_ >> 20, env->name));
   if (x->has_primary())
@@ -202,7 +202,7 @@ void request_desk::start_waiting() {
       continue;
     }
     auto& x = *found->second;
-    if (active_bytes_ > 0 && active_bytes_ + weight_of(x) > active_bytes_max)
+    if (active_bytes_ > 0 && active_bytes_ + weight_of(x) > active_bytes_max())
       return;
     waiting_.pop_front();
     waiting_bytes_ -= x.weight;
@@ -312,7 +312,7 @@ void request_desk::pass_hedges(std::deque<due>& queue, bool soon) {
     if (found == pending_.end() || !found->second->started || found->second->answered)
       continue;
     // If everything is slow, asking more of it helps nobody.
-    auto calm = active_bytes_ <= active_bytes_max / 2 && waiting_.empty();
+    auto calm = active_bytes_ <= active_bytes_max() / 2 && waiting_.empty();
     if (!found->second->has_primary() && (found->second->writing() || !calm))
       continue;
     found->second->hedge(soon);

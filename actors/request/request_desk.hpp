@@ -7,6 +7,7 @@
 #include "actors/request/explain_pace.hpp"
 #include "actors/request/operation.hpp"
 #include "protocol/latency_tail.hpp"
+#include "protocol/tunable.hpp"
 
 #include <boost/unordered/unordered_flat_map.hpp>
 
@@ -21,12 +22,15 @@ namespace crema {
 
 class request_desk final : operation_room {
 public:
-  static constexpr size_t requests_max = 100'000; ///< In flight at once; more are refused as busy.
+  static constexpr protocol::tunable<size_t> requests_max{
+      100'000, 4, 12, protocol::limit_kind::overload}; ///< In flight at once; more are refused as busy.
   /// What requests in flight may hold together, a read counted by what it is expected to return; more wait their turn.
-  static constexpr size_t active_bytes_max = size_t{32} << 20;
-  static constexpr size_t waiting_bytes_max = size_t{256} << 20; ///< Of those that wait; more are refused as busy.
-  static constexpr std::chrono::milliseconds patience_min{4};    ///< No node is slow before that.
-  static constexpr std::chrono::milliseconds reminder_delay{4};  ///< And up to one more, so that they come together.
+  static constexpr protocol::tunable<size_t> active_bytes_max{size_t{32} << 20, 200, 2000,
+                                                              protocol::limit_kind::overload};
+  static constexpr protocol::tunable<size_t> waiting_bytes_max{
+      size_t{256} << 20, 200, 2000, protocol::limit_kind::overload}; ///< Of those that wait; more are refused as busy.
+  static constexpr std::chrono::milliseconds patience_min{4};        ///< No node is slow before that.
+  static constexpr std::chrono::milliseconds reminder_delay{4}; ///< And up to one more, so that they come together.
 
   request_desk(const env_ptr& env, desk_port& port, protocol::monotonic now = {});
   ~request_desk() override;

@@ -5,6 +5,7 @@
 #include "actors/node_env.hpp"
 #include "protocol/link/awaited_members.hpp"
 #include "protocol/link/failure_detector.hpp"
+#include "protocol/tunable.hpp"
 #include "protocol/usual_time.hpp"
 
 #include <map>
@@ -19,8 +20,9 @@ namespace crema {
 
 class request_peers {
 public:
-  static constexpr size_t bytes_max = size_t{64} << 20; ///< Sent to one node and not answered yet.
-  static constexpr size_t requests_max = 50'000;
+  static constexpr protocol::tunable<size_t> bytes_max{
+      size_t{64} << 20, 1000, 5000, protocol::limit_kind::overload}; ///< Sent to one node and not answered yet.
+  static constexpr protocol::tunable<size_t> requests_max{50'000, 4, 12, protocol::limit_kind::overload};
   static constexpr size_t nodes_max = 32; ///< That one request may ask.
 
   struct peer {
@@ -36,7 +38,7 @@ public:
     protocol::usual_time half{0.5}, most{0.95}; ///< That it takes to answer a read.
     std::optional<protocol::monotonic> heard;   ///< Its last answer.
 
-    bool overloaded() const { return bytes > bytes_max || requests > requests_max; }
+    bool overloaded() const { return bytes > bytes_max() || requests > requests_max(); }
   };
   enum class change : uint8_t { none, arrived, lost };
 

@@ -9,6 +9,7 @@
 #include "protocol/sync/sync_budget.hpp"
 #include "protocol/sync/sync_planner.hpp"
 #include "protocol/sync/upgrade_scrub.hpp"
+#include "protocol/tunable.hpp"
 
 #include <deque>
 #include <map>
@@ -26,13 +27,14 @@ struct handoff_state {
   static inline constexpr const char* name = "handoff";
   static inline constexpr const char* scrub_number = "scrub";                 ///< keep()s scrubbed_ms.
   static inline constexpr const char* gaps_scrubbed_number = "gaps-scrubbed"; ///< Is kept once gap_scrub is not due.
-  static constexpr size_t repairs_queued_max = 10'000;
-  static constexpr size_t repairs_running_max = 64;
+  static constexpr protocol::tunable<size_t> repairs_queued_max{10'000, 1, 4, protocol::limit_kind::overload};
+  static constexpr protocol::tunable<size_t> repairs_running_max{64, 1, 2, protocol::limit_kind::overload};
   static constexpr size_t sessions_max = 8; ///< Catch-ups and refills at once.
-  static constexpr size_t refills_max = 6;  ///< Many copies to be made must not keep whole vnodes from catching up.
-  static constexpr size_t fill_tries_max = 15;
+  static constexpr protocol::tunable<size_t> refills_max{
+      6, 1, 3, protocol::limit_kind::overload}; ///< Many copies to be made must not keep whole vnodes from catching up.
+  static constexpr protocol::tunable<size_t> fill_tries_max{15, 1, 3};
   static constexpr std::chrono::seconds fill_retry_after{1};
-  static constexpr size_t notes_bytes_max = size_t{256} << 10;
+  static constexpr protocol::tunable<size_t> notes_bytes_max{size_t{256} << 10, 200, 2000};
   static constexpr uint32_t page_bytes_min = 16 * 1024, page_bytes_first = 32 * 1024;
   /// Pages of catch-up are smaller than parts of a copy, since each of their keys is looked up: a quarter. Where
   /// clients are hurt, they are as small as makes so many pages a second at the pace that is left: who asks meanwhile
@@ -146,7 +148,7 @@ struct handoff_state {
     bool whole() const { return !bucket && !partition && !only_primaries; }
   };
   static constexpr uint32_t scrub_keys_max = 1024, scrub_bytes_max = 128 * 1024; ///< In one range.
-  static constexpr size_t scrub_reads_max = 64;                                  ///< Keys that are read whole at once.
+  static constexpr protocol::tunable<size_t> scrub_reads_max{64, 1, 3};          ///< Keys that are read whole at once.
   static constexpr size_t scrub_shortened_max = 32;
   static constexpr size_t scrub_tries_max = 4; ///< Of a range in which owners differ and may be right to.
   static constexpr uint32_t scrub_by_itself_share = 8;

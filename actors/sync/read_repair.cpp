@@ -79,7 +79,7 @@ void run_next(handoff_self self) {
   if (st.dispatching)
     return;
   st.dispatching = true;
-  while (!st.repairs.empty() && st.repairs_running < handoff_state::repairs_running_max) {
+  while (!st.repairs.empty() && st.repairs_running < handoff_state::repairs_running_max()) {
     auto next = std::move(st.repairs.front());
     st.repairs.pop_front();
     ++st.repairs_running;
@@ -94,7 +94,7 @@ void want_repair(handoff_self self, repair_wanted wanted) {
   auto& st = self->state;
   auto waits = wanted.request != 0;
   job j{std::move(wanted), waits ? self->current_sender() : nullptr};
-  if (st.repairs.size() >= handoff_state::repairs_queued_max) {
+  if (st.repairs.size() >= handoff_state::repairs_queued_max()) {
     ++st.repairs_dropped;
     return tell(self, j, false);
   }

@@ -379,7 +379,7 @@ void read_everywhere(handoff_self self, const comparison_ptr& c) {
   if (c->keys.empty())
     return after_reading(self, c);
   scrub_read request;
-  auto count = std::min(c->keys.size(), handoff_state::scrub_reads_max);
+  auto count = std::min(c->keys.size(), handoff_state::scrub_reads_max());
   request.keys.assign(c->keys.begin(), c->keys.begin() + static_cast<std::ptrdiff_t>(count));
   request.bytes_max = handoff_state::scrub_bytes_max;
   ask<scrub_states>(

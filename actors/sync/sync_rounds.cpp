@@ -53,7 +53,7 @@ void tell(handoff_self self, node_id node, const handoff_state::peer& to) {
   auto add = [&](vnode_state_note note) {
     bytes += note.clock.size() + 16;
     message.notes.push_back(std::move(note));
-    if (bytes < handoff_state::notes_bytes_max)
+    if (bytes < handoff_state::notes_bytes_max())
       return;
     send_state(self, node, to, std::move(message));
     message = {};

@@ -52,7 +52,7 @@ bool may_still_give(handoff_self self, const sync_session& s) {
 
 /// A copy that is half made is worth some patience; anything else is begun again by the next plan.
 void give_up_or_wait(handoff_self self, const session_ptr& s, const std::string& why) {
-  if (!s->filling || s->tries >= handoff_state::fill_tries_max || !may_still_give(self, *s))
+  if (!s->filling || s->tries >= handoff_state::fill_tries_max() || !may_still_give(self, *s))
     return finish(self, s, why);
   ++s->tries;
   self->delayed_send(self, handoff_state::fill_retry_after, resume_session{[self, s] { fetch_part(self, s); }});
@@ -364,7 +364,7 @@ void start_sessions(handoff_self self) {
     }
   };
   start_due(
-      st.refills_due, [&] { return moving(true) < handoff_state::refills_max && has_room(); }, start_refill);
+      st.refills_due, [&] { return moving(true) < handoff_state::refills_max() && has_room(); }, start_refill);
   start_due(st.catch_ups_due, has_room, start_catch_up);
 }
 

@@ -12,6 +12,7 @@
 #include "apps/simulation/workload.hpp"
 #include "protocol/planted.hpp"
 #include "protocol/sync/sync_planner.hpp"
+#include "protocol/tunable.hpp"
 
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
@@ -53,6 +54,7 @@ public:
     strong_clients_.start();
     listings_.start();
     faults_.start();
+    protocol::simulated_limits.overload = options_.seed % 5 == 0;
     scrubbing_ = options_.seed % 2 == 0;
     scrub_now_and_then();
     if (!mixes_versions(options_)) // Those who speak older ones tell nothing of their clocks.
@@ -69,6 +71,7 @@ public:
     listings_.stop();
     scrubbing_ = false;
     faults_.end_all();
+    protocol::simulated_limits.overload = false; // From here on, requests have to succeed.
     if (!changes_end() || !times_become_right() || !undisturbed(converge_time))
       return;
     if (until_times_have_passed() == sim_time{} && !converged())
@@ -123,6 +126,8 @@ private:
       w.logs.trim_entries_min = dice.between(1, 8);
       w.logs.catch_up_bytes_max = dice.between(0, 20'000);
       w.logs.page_bytes = dice.between(1, 2000);
+      w.logs.page_bytes_max = w.logs.page_bytes * dice.between(1, 8);
+      w.logs.catch_up_silence_max = seconds{dice.between(0, 10)};
     }
     w.seed = o.seed;
     w.cluster = cluster_of(o);
@@ -473,8 +478,10 @@ private:
 
 run_result run(const run_options& options) {
   protocol::plant(options.planted);
+  protocol::simulated_limits = {options.seed % 4 == 0 ? 0 : options.seed, false};
   simulated_run r{options};
   r.run();
+  protocol::simulated_limits = {};
   return r.result();
 }
 

@@ -2,6 +2,7 @@
 
 #include "protocol/data/object.hpp"
 #include "protocol/planted.hpp"
+#include "protocol/tunable.hpp"
 
 #include <xxhash.h>
 
@@ -185,8 +186,8 @@ void past::shrink(size_t bytes_max) {
     return;
   for (auto& [where, x] : parts_)
     x.drop_checks();
-  constexpr size_t few = 16;
-  for (auto kept_max : {few, size_t{0}}) { // First where it saves most.
+  constexpr tunable<size_t> few{16, 1, 3};
+  for (auto kept_max : {few(), size_t{0}}) { // First where it saves most.
     if (encode().size() <= bytes_max)
       return;
     for (auto& [where, x] : parts_)
@@ -222,9 +223,9 @@ std::string join_pasts(std::string_view a, std::string_view b) {
     return std::string{a.empty() ? b : a};
   auto both = past::decode(a).value_or(past{});
   both.absorb(b);
-  constexpr size_t bytes_max = size_t{8} << 10;
-  if (a.size() + b.size() > bytes_max)
-    both.shrink(bytes_max);
+  constexpr tunable<size_t> bytes_max{size_t{8} << 10, 100, 800};
+  if (a.size() + b.size() > bytes_max())
+    both.shrink(bytes_max());
   return both.encode();
 }
 

@@ -23,8 +23,8 @@ void disk_pace::on_sync(monotonic began, monotonic ended) {
 void disk_pace::judge(monotonic now) {
   auto on_probation = held_.count() > 0;
   if (recent_ >= sync_times::slow_from && !on_probation) {
-    auto relapse = now < last_slow_ + probation_ + probation_max;
-    probation_ = relapse ? std::clamp<monotonic>(2 * probation_, probation_min, probation_max) : probation_min;
+    auto relapse = now < last_slow_ + probation_ + probation_max();
+    probation_ = relapse ? std::clamp<monotonic>(2 * probation_, probation_min(), probation_max()) : probation_min();
   }
   if (recent_ >= sync_times::slow_from / (on_probation ? 2 : 1)) {
     held_ = std::max(held_, recent_);

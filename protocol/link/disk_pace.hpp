@@ -2,6 +2,8 @@
 // disk is much slower than the others (docs/strong.md, "Slow disks").
 #pragma once
 
+#include "protocol/tunable.hpp"
+
 #include <array>
 #include <chrono>
 
@@ -21,7 +23,8 @@ public:
   using monotonic = std::chrono::nanoseconds;
   static constexpr std::chrono::seconds window{1};
   /// A slow disk has to be quick for the first time. Each relapse doubles that, up to the second.
-  static constexpr std::chrono::seconds probation_min{20}, probation_max{640};
+  static constexpr tunable_time probation_min{std::chrono::seconds{20}, 1000, 10000};
+  static constexpr tunable_time probation_max{std::chrono::seconds{640}, 20000, 40000};
 
   void on_sync(monotonic began, monotonic ended);
   sync_times times() const { return {recent_, held_}; }

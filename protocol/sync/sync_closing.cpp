@@ -1,6 +1,7 @@
 // Gaps of a clock that nobody will ever fill, because what they name is on no disk any more (docs/protocol.md, "Lost
 // writes").
 #include "protocol/sync/sync_planner.hpp"
+#include "protocol/tunable.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -10,7 +11,7 @@ namespace crema::protocol {
 namespace {
 
 /// Dots of a closing: each takes an entry in the log.
-constexpr uint64_t lost_at_once = 4096;
+constexpr tunable<uint64_t> lost_at_once{4096, 2, 8};
 /// No crash loses so many: who named a dot beyond them is broken, and the gap stays.
 constexpr uint64_t lost_in_a_row_max = 1 << 24;
 
@@ -67,9 +68,9 @@ void sync_planner::plan_closing(own_vnode& v, std::chrono::nanoseconds now, sync
       return;
   closing_task task{v.note.id, {}};
   for (auto r : v.missing->dots.ranges()) {
-    r.last = std::min(r.last, r.first + (lost_at_once - task.lost.size()) - 1);
+    r.last = std::min(r.last, r.first + (lost_at_once() - task.lost.size()) - 1);
     task.lost.add(r);
-    if (task.lost.size() == lost_at_once)
+    if (task.lost.size() == lost_at_once())
       break; // The rest in the next plan.
   }
   out.closings.push_back(std::move(task));

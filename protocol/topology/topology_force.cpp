@@ -2,6 +2,7 @@
 
 #include "protocol/counted_noun.hpp"
 #include "protocol/partition_ranges.hpp"
+#include "protocol/planted.hpp"
 #include "protocol/ring/claim_groups.hpp"
 #include "protocol/topology/topology_draft.hpp"
 #include "protocol/topology/topology_moves.hpp"
@@ -284,7 +285,7 @@ bool lacks_named_majority(const ring& now, const std::map<node_id, uint64_t>& di
 }
 
 bool has_moved_cleanly(const ring& now, const force_given& given, const std::map<node_id, uint64_t>& clean_copies) {
-  return std::all_of(now.members.begin(), now.members.end(), [&](const member& m) {
+  return !planted(bug::copies_never_vote) && std::all_of(now.members.begin(), now.members.end(), [&](const member& m) {
     auto runs_with = given.plan.directories.find(m.id);
     auto copy = clean_copies.find(m.id);
     return !m.votes() ||

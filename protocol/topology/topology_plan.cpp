@@ -1,5 +1,6 @@
 #include "protocol/topology/topology_plan.hpp"
 
+#include "protocol/planted.hpp"
 #include "protocol/ring/claim_groups.hpp"
 #include "protocol/topology/topology_draft.hpp"
 #include "protocol/topology/topology_epoch.hpp"
@@ -181,7 +182,7 @@ or_refused<topology_plan> plan_topology(const ring& now, const std::vector<topol
   plan.warnings = warnings(now, draft, next);
   std::set<node_id> gone;
   for (const auto& m : draft.members)
-    if (m.state == member_state::gone)
+    if (m.state == member_state::gone && !planted(bug::lost_writes_hidden))
       gone.insert(m.id);
   plan.at_risk = warn_of_writes_at_risk(now, gone, plan.warnings);
 

@@ -3,6 +3,7 @@
 #include "protocol/bytes.hpp"
 #include "protocol/planted.hpp"
 #include "protocol/sealed_text.hpp"
+#include "protocol/tunable.hpp"
 
 #include <xxhash.h>
 
@@ -26,13 +27,14 @@ uint64_t mark_of(const issuer& x) {
 } // namespace
 
 void session::take(timestamp time, std::string_view encoded_past, std::vector<vnode_id>* changed) {
-  constexpr size_t pasts_between_compactions = 16; // Compacting after each reply would cost more than the read.
+  constexpr tunable<size_t> pasts_between_compactions{16, 0,
+                                                      2}; // Compacting after each reply would cost more than the read.
   latest_ = std::max(latest_, time);
   if (encoded_past.empty())
     return;
   if (planted(bug::session_forgets))
     seen_ = {};
-  if (taken_bytes_ > pasts_between_compactions * bytes_max)
+  if (taken_bytes_ > pasts_between_compactions() * bytes_max())
     compact();
   seen_.absorb(encoded_past, changed);
   taken_bytes_ += encoded_past.size();
@@ -42,7 +44,7 @@ void session::compact() {
   if (std::exchange(taken_bytes_, 0) == 0)
     return;
   seen_.drop_overwritten();
-  seen_.shrink(bytes_max);
+  seen_.shrink(bytes_max());
 }
 
 std::string session::encoded_past() {

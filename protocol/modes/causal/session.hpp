@@ -3,6 +3,7 @@
 #pragma once
 
 #include "protocol/data/past.hpp"
+#include "protocol/tunable.hpp"
 
 #include <optional>
 #include <string>
@@ -20,7 +21,8 @@ struct issuer {
 
 class session {
 public:
-  static constexpr size_t bytes_max = 3000; ///< A token of 4 KiB; then it is told less exactly (past::shrink).
+  static constexpr tunable<size_t> bytes_max{3000, 40,
+                                             400}; ///< A token of 4 KiB; then it is told less exactly (past::shrink).
 
   /// What a reply says: the newest time that was seen, and the writes that others may lack.
   /// @param changed if not null, receives the partitions that gained a write.

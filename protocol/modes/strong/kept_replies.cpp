@@ -24,7 +24,7 @@ const kept_replies::kept* kept_replies::find(uint64_t client, uint64_t number) c
 
 void kept_replies::add(given_reply x, position at, std::chrono::nanoseconds now) {
   auto& [highest, replies] = clients_[x.client];
-  if (x.reply.size() > small_bytes_max)
+  if (x.reply.size() > small_bytes_max())
     large_.push_back({x.client, x.number, at});
   replies.insert(x.number > highest ? replies.end() : first_from(replies, x.number),
                  kept{x.number, at, now, std::move(x.reply)});

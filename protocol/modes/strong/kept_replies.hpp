@@ -4,6 +4,7 @@
 
 #include "protocol/flat_map.hpp"
 #include "protocol/modes/strong/log_message.hpp"
+#include "protocol/tunable.hpp"
 
 #include <chrono>
 #include <deque>
@@ -38,7 +39,7 @@ private:
     uint64_t highest = 0;
     std::deque<kept> replies; // By their numbers.
   };
-  static constexpr size_t small_bytes_max = 1024;
+  static constexpr tunable<size_t> small_bytes_max{1024, 1, 40};
   struct large {
     uint64_t client, number;
     position at;

@@ -15,7 +15,7 @@ const std::optional<entry>& key_changes::at(const std::string& key) {
     return changed->second;
   auto found = read_.find(key);
   if (found == read_.end()) {
-    if (read_bytes_ > read_bytes_max) {
+    if (read_bytes_ > read_bytes_max()) {
       auto last = read_.extract(last_read_);
       read_.clear();
       read_.insert(std::move(last));
@@ -24,7 +24,7 @@ const std::optional<entry>& key_changes::at(const std::string& key) {
     found = read_.emplace(key, stored_.read(key)).first;
     read_bytes_ += value_bytes_of(found->second);
   }
-  if (read_bytes_ > read_bytes_max)
+  if (read_bytes_ > read_bytes_max())
     last_read_ = key;
   return found->second;
 }

@@ -4,6 +4,7 @@
 #pragma once
 
 #include "protocol/data/object.hpp"
+#include "protocol/tunable.hpp"
 
 #include <cstdint>
 #include <map>
@@ -56,7 +57,8 @@ public:
   std::map<std::string, std::optional<entry>> take();
 
 private:
-  static constexpr size_t read_bytes_max = size_t{32} << 20; // Then they are read again if they are needed.
+  static constexpr tunable<size_t> read_bytes_max{size_t{32} << 20, 1,
+                                                  200}; // Then they are read again if they are needed.
   using entries = std::map<std::string, std::optional<entry>>;
   const std::optional<entry>& at(const std::string& key);
 

@@ -202,7 +202,7 @@ bool log_copy::take_entries(const log_message& m) {
 bool log_copy::has_gap(const log_message& states) const {
   auto before = states.after;
   for (const auto& x : states.records)
-    if (!primary_runs_.are_adjacent(std::exchange(before, x.at), x.at))
+    if (!primary_runs_.are_adjacent(std::exchange(before, x.at), x.at) && !planted(bug::log_gap_accepted))
       return true;
   return false;
 }

@@ -113,7 +113,7 @@ void log_leader::lead(node_id to, follower& x, monotonic now, const send_fn& sen
 void log_leader::on_time(monotonic now, const send_fn& send) {
   for (auto& [node, x] : followers_) {
     auto unknown = x.what == follower::stage::unknown;
-    auto patience = unknown ? monotonic{ask_again} * (1 + x.unanswered) : monotonic{stuck_after};
+    auto patience = unknown ? monotonic{ask_again()} * (1 + x.unanswered) : monotonic{stuck_after()};
     if (x.asked ? now < *x.asked + patience : !unknown)
       continue;
     x.unanswered = unknown && x.asked ? std::min(x.unanswered + 1, unanswered_max) : 0;
@@ -191,7 +191,7 @@ void log_leader::on_place(node_id from, follower& x, const log_message& m, monot
 /// Continues a catch-up or a full copy, or restarts it if the log has been trimmed beyond what the owner has.
 void log_leader::send_page(node_id to, follower& x, const std::vector<std::string>& keys, monotonic now,
                            const send_fn& send) {
-  if (x.has < copy_.trimmed())
+  if (x.has < copy_.trimmed() && !planted(bug::log_gap_accepted))
     return lead(to, x, now, send);
   x.filling ? send_range(to, x, false, now, send) : send_states(to, x, keys, now, send);
 }
@@ -296,7 +296,7 @@ bool log_leader::needs_an_epoch(monotonic now) const {
   if (resigning_ || std::any_of(asked_for_.begin(), asked_for_.end(), silent))
     return true;
   // An owner that follows and answers no beacon has given its word against this node. Then it answers again.
-  return begun_ && now > changed_ + forgiven_after && std::any_of(owners_.begin(), owners_.end(), [&](node_id node) {
+  return begun_ && now > changed_ + forgiven_after() && std::any_of(owners_.begin(), owners_.end(), [&](node_id node) {
            return roles_.in_sync.count(node) == 0 && has_all(node) && silent(node);
          });
 }
@@ -310,7 +310,7 @@ std::optional<partition_roles> log_leader::wish(node_id preferred, bool leaves, 
   facts.ready = begun_;
   facts.lapsed = [&](node_id node) {
     const auto& x = followers_[node];
-    return x.broken || (x.unlinked && now > *x.unlinked + unlinked_max) || leases_.has_lapsed(node, began_, now) ||
+    return x.broken || (x.unlinked && now > *x.unlinked + unlinked_max()) || leases_.has_lapsed(node, began_, now) ||
            slow.is_to_be_dropped(node);
   };
   facts.whole = up_to_date;
@@ -326,7 +326,7 @@ std::optional<partition_roles> log_leader::wish(node_id preferred, bool leaves, 
       hand_over(*other);
       next->in_sync.erase(self_);
     }
-  } else if (!next && begun_ && preferred != self_ && !leases_.leaves(preferred) && now > changed_ + balanced_after &&
+  } else if (!next && begun_ && preferred != self_ && !leases_.leaves(preferred) && now > changed_ + balanced_after() &&
              roles_.in_sync.count(preferred) > 0 && up_to_date(preferred)) {
     hand_over(preferred);
   }

@@ -11,6 +11,7 @@
 #include "protocol/modes/strong/leases.hpp"
 #include "protocol/modes/strong/log_copy.hpp"
 #include "protocol/modes/strong/roles.hpp"
+#include "protocol/tunable.hpp"
 
 #include <functional>
 #include <optional>
@@ -24,11 +25,16 @@ class log_leader {
 public:
   using monotonic = lease_view::monotonic;
   using send_fn = std::function<void(node_id to, const log_message& message)>;
-  static constexpr std::chrono::milliseconds ask_again{300};    ///< An owner that has not said where it is.
-  static constexpr std::chrono::milliseconds unlinked_max{300}; ///< Then it is not in sync any more.
-  static constexpr std::chrono::seconds stuck_after{2};         ///< Who owes an answer for so long is asked anew.
-  static constexpr std::chrono::seconds forgiven_after{3};      ///< Calm for so long, an owner's word is void.
-  static constexpr std::chrono::seconds balanced_after{10}; ///< Calm for so long, it goes to who should be the primary.
+  static constexpr tunable_time ask_again{std::chrono::milliseconds{300}, 100,
+                                          250}; ///< An owner that has not said where it is.
+  static constexpr tunable_time unlinked_max{std::chrono::milliseconds{300}, 1,
+                                             200}; ///< Then it is not in sync any more.
+  static constexpr tunable_time stuck_after{std::chrono::seconds{2}, 500,
+                                            1500}; ///< Who owes an answer for so long is asked anew.
+  static constexpr tunable_time forgiven_after{std::chrono::seconds{3}, 500,
+                                               2000}; ///< Calm for so long, an owner's word is void.
+  static constexpr tunable_time balanced_after{std::chrono::seconds{10}, 1000,
+                                               8000}; ///< Calm for so long, it goes to who should be the primary.
   /// An in-sync owner that was let read does so for that long. Clocks may run 15 % apart, so the primary counts on
   /// more.
   static constexpr std::chrono::milliseconds reads_for{480}, reads_at_most{680};

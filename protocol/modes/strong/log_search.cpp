@@ -15,7 +15,7 @@ auto length(const log_message& told) {
 } // namespace
 
 void log_search::on_time(monotonic now, const send_fn& send) {
-  if (asked_ && now < *asked_ + log_leader::ask_again)
+  if (asked_ && now < *asked_ + log_leader::ask_again())
     return;
   asked_ = now;
   log_message ask;

@@ -90,7 +90,7 @@ position partition::next() const {
 
 bool partition::run(asker from, uint64_t client, uint64_t number, const request& x, wall_time wall, monotonic now) {
   if (!runs_at_once(now)) {
-    if (early_.size() < early_max) // Else they end at their deadlines.
+    if (early_.size() < early_max()) // Else they end at their deadlines.
       early_.push_back({from, client, number, x, now});
     return false;
   }
@@ -135,7 +135,7 @@ std::string partition::kept_reply(uint64_t client, const kept_replies::kept& x) 
 }
 
 void partition::run_early(wall_time wall, monotonic now) {
-  auto is_awaited = [now](const early& x) { return now < x.came + early_kept; };
+  auto is_awaited = [now](const early& x) { return now < x.came + early_kept(); };
   early_.erase(early_.begin(), std::find_if(early_.begin(), early_.end(), is_awaited));
   if (early_.empty() || !may_begin(now))
     return;

@@ -11,6 +11,7 @@
 #include "protocol/modes/strong/log_search.hpp"
 #include "protocol/modes/strong/request.hpp"
 #include "protocol/planted.hpp"
+#include "protocol/tunable.hpp"
 
 #include <functional>
 #include <map>
@@ -38,7 +39,8 @@ struct partition_place {
 
 /// The time that expiries are measured by.
 struct wall_time {
-  wall_time(uint64_t since_1970_ms, bool by_majority = true) : ms(since_1970_ms), confirmed(by_majority) {}
+  wall_time(uint64_t since_1970_ms, bool by_majority = true)
+      : ms(since_1970_ms), confirmed(by_majority || planted(bug::unconfirmed_time_used)) {}
   uint64_t ms;
   bool confirmed; ///< By the clocks of most members. Until then no expiry is set, judged or carried out.
 };
@@ -47,16 +49,20 @@ class partition final : stored_keys {
 public:
   using monotonic = lease_view::monotonic;
   using send_fn = log_leader::send_fn;
-  static constexpr size_t page_keys_max = 1000, page_bytes_max = size_t{1} << 20; ///< Others wait meanwhile.
+  static constexpr tunable<size_t> page_keys_max{1000, 1, 4};
+  static constexpr tunable<size_t> page_bytes_max{size_t{1} << 20, 1, 40}; ///< Others wait meanwhile.
   /// Expired keys: of one partition of many, and of a whole bucket.
-  static constexpr size_t cleaned_at_once = 200, cleaned_of_bucket_at_once = 2000;
-  static constexpr uint64_t clean_again_ms = 5000; ///< What a primary has not removed yet.
+  static constexpr tunable<size_t> cleaned_at_once{200, 1, 2};
+  static constexpr tunable<size_t> cleaned_of_bucket_at_once{2000, 1, 2};
+  static constexpr tunable<uint64_t> clean_again_ms{5000, 100, 2000}; ///< What a primary has not removed yet.
   /// Watched keys that do not exist: of one partition of many, and of a whole bucket. Beyond that all are forgotten.
-  static constexpr size_t missing_max = 1000, missing_of_bucket_max = 100'000;
-  static constexpr size_t changed_bytes_max = size_t{128} << 20; ///< By one request.
-  static constexpr uint64_t clocks_apart_ms = 5000;              ///< More than the confirmed times of two nodes differ.
-  static constexpr size_t early_max = 10'000;
-  static constexpr std::chrono::seconds early_kept{5}; ///< Nobody waits for longer.
+  static constexpr tunable<size_t> missing_max{1000, 1, 3};
+  static constexpr tunable<size_t> missing_of_bucket_max{100'000, 1, 3};
+  static constexpr tunable<size_t> changed_bytes_max{size_t{128} << 20, 100, 600,
+                                                     limit_kind::overload}; ///< By one request.
+  static constexpr uint64_t clocks_apart_ms = 5000; ///< More than the confirmed times of two nodes differ.
+  static constexpr tunable<size_t> early_max{10'000, 1, 4, limit_kind::overload};
+  static constexpr tunable_time early_kept{std::chrono::seconds{5}, 500, 3000}; ///< Nobody waits for longer.
 
   /// Whom the shell is to answer.
   struct asker {
@@ -88,7 +94,7 @@ public:
 
   /// @param asked_for so long after it was first sent a request may still come: the patience of who asks, and the age
   /// of messages that are refused. Replies are kept for longer.
-  void keep_replies(monotonic asked_for) { replies_kept_ = (asked_for + early_kept) * 5 / 4; }
+  void keep_replies(monotonic asked_for) { replies_kept_ = (asked_for + early_kept()) * 5 / 4; }
   /// @pre on_ring() has not been called yet.
   void set_limits(const log_limits& limits) { limits_ = limits; }
   /// The replica may have forgotten entries that it acknowledged (log_copy::doubted). @pre likewise.
@@ -202,7 +208,7 @@ private:
   std::optional<std::string> page(const std::string& after, size_t count, uint64_t now_ms,
                                   std::vector<std::string>& keys);
   /// A bucket in one partition is listed and flushed at one moment, unless it is large.
-  size_t keys_at_once() const { return has_ ? page_keys_max : names_max; }
+  size_t keys_at_once() const { return has_ ? page_keys_max() : names_max; }
   reply run_page(const arguments& args, uint64_t now_ms);
   reply run_clear(key_changes& keys);
   void begin_to_lead(monotonic now);

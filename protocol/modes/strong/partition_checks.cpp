@@ -3,6 +3,7 @@
 // changed what it held, and nobody knows what else.
 #include "protocol/modes/strong/partition.hpp"
 #include "protocol/planted.hpp"
+#include "protocol/tunable.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -12,8 +13,8 @@ namespace crema::protocol::strong {
 using kind = log_message::kind;
 
 namespace {
-constexpr std::chrono::seconds comparison_max{3};
-constexpr uint64_t compared_bytes_max = uint64_t{128} << 10;
+constexpr tunable_time comparison_max{std::chrono::seconds{3}, 1000, 2000};
+constexpr tunable<uint64_t> compared_bytes_max{uint64_t{128} << 10, 1, 400};
 } // namespace
 
 void partition::compare(const std::string& after, monotonic now, const send_fn& send, const compared_fn& done) {
@@ -29,14 +30,14 @@ void partition::compare(const std::string& after, monotonic now, const send_fn& 
   m.until = copy_.last();
   auto& range = m.range.emplace();
   range.after = after;
-  auto own = copy_.sum_up(range, page_keys_max, compared_bytes_max);
+  auto own = copy_.sum_up(range, page_keys_max(), compared_bytes_max());
   found.keys = own.keys;
   found.bytes = own.bytes;
   found.to = range.to;
   found.last = range.last;
   found.partial = others->size() + 1 < leader_->owners();
   comparison_ =
-      open_comparison{std::move(found), std::move(*others), {{self_, own.digest}}, now + comparison_max, done};
+      open_comparison{std::move(found), std::move(*others), {{self_, own.digest}}, now + comparison_max(), done};
   for (auto node : comparison_->waits)
     send(node, m);
   if (comparison_->waits.empty())

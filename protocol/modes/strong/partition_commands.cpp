@@ -55,7 +55,7 @@ std::string partition::version_of(const std::string& key) {
 std::string partition::watch(const std::string& key, uint64_t now_ms) {
   if (auto version = version_of(key); !version.empty())
     return version;
-  if (missing_.size() >= (has_ ? missing_max : missing_of_bucket_max))
+  if (missing_.size() >= (has_ ? missing_max() : missing_of_bucket_max()))
     missing_.clear();
   time_ = next_time(now_ms);
   return version_text(roles_.reign, missing_.emplace(hash_of_key(key), time_).first->second);
@@ -101,8 +101,8 @@ reply partition::execute_commands(const request& x, key_changes& keys) {
     bytes += one.bytes();
     if (bytes > exchange_bytes_max)
       return give_up(too_large_a_reply());
-    if (keys.bytes() > changed_bytes_max)
-      return give_up(reply::error("TOOBIG a transaction that writes more than " + std::to_string(changed_bytes_max) +
+    if (keys.bytes() > changed_bytes_max())
+      return give_up(reply::error("TOOBIG a transaction that writes more than " + std::to_string(changed_bytes_max()) +
                                   " bytes; nothing was changed"));
   }
   return result;

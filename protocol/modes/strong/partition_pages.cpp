@@ -16,7 +16,7 @@ std::optional<std::string> partition::page(const std::string& after, size_t coun
   auto is_live = [&](const std::string& key, expiry_ms at) {
     return !(wall_.confirmed && at != 0 && at + clocks_apart_ms < now_ms) && !has_expired(key, at);
   };
-  auto bytes_max = count > page_keys_max ? name_bytes_max : page_bytes_max;
+  auto bytes_max = count > page_keys_max() ? name_bytes_max : page_bytes_max();
   store_.scan(after, [&](std::string_view key, std::string_view object) {
     more = seen++ == count || bytes > bytes_max || scanned > scanned_max;
     if (more)
@@ -45,7 +45,7 @@ std::optional<key_names> partition::names(uint64_t now_ms) {
   size_t bytes = 0;
   for (std::optional<std::string> after{""}; after;) {
     std::vector<std::string> keys;
-    after = page(*after, page_keys_max, now_ms, keys);
+    after = page(*after, page_keys_max(), now_ms, keys);
     for (auto& key : keys)
       bytes += all.insert(all.end(), std::move(key))->size();
     if (all.size() > names_max || bytes > name_bytes_max)
@@ -62,7 +62,7 @@ void partition::clean(wall_time wall) {
   auto next = UINT64_MAX;
   store_.scan_due(UINT64_MAX, [&](uint64_t due_ms, const std::string& key) {
     next = due_ms;
-    if (due_ms > now_ms || due.size() == (has_ ? cleaned_at_once : cleaned_of_bucket_at_once))
+    if (due_ms > now_ms || due.size() == (has_ ? cleaned_at_once() : cleaned_of_bucket_at_once()))
       return false;
     due.emplace_back(due_ms, key);
     next = UINT64_MAX;
@@ -81,13 +81,13 @@ void partition::clean(wall_time wall) {
       waits = true;
     }
   }
-  copy_.set_next_due(waits ? std::min(next, now_ms + clean_again_ms) : next);
+  copy_.set_next_due(waits ? std::min(next, now_ms + clean_again_ms()) : next);
 }
 
 /// kv.page AFTER [all] -> [where it ended or nil, key ...]
 reply partition::run_page(const arguments& args, uint64_t now_ms) {
   std::vector<std::string> keys;
-  auto ended = page(args.at(1), args.size() > 2 ? keys_at_once() : page_keys_max, now_ms, keys);
+  auto ended = page(args.at(1), args.size() > 2 ? keys_at_once() : page_keys_max(), now_ms, keys);
   std::vector<reply> items{ended ? reply::bulk(*ended) : reply{}};
   for (auto& key : keys)
     items.push_back(reply::bulk(std::move(key)));

@@ -2,6 +2,7 @@
 // and what comes together is written together.
 #pragma once
 
+#include "protocol/tunable.hpp"
 #include "protocol/types.hpp"
 
 #include <chrono>
@@ -14,10 +15,10 @@ namespace crema::protocol::strong {
 class request_origins {
 public:
   using monotonic = std::chrono::nanoseconds;
-  static constexpr uint32_t requests_min = 128; ///< In one sample,
-  static constexpr std::chrono::seconds sample_min{1};
-  static constexpr uint32_t samples_alike = 3;              ///< that must say the same one after the other.
-  static constexpr std::chrono::minutes forgotten_after{5}; ///< Without another one.
+  static constexpr tunable<uint32_t> requests_min{128, 2, 8}; ///< In one sample,
+  static constexpr tunable_time sample_min{std::chrono::seconds{1}, 10, 500};
+  static constexpr uint32_t samples_alike = 3; ///< that must say the same one after the other.
+  static constexpr tunable_time forgotten_after{std::chrono::minutes{5}, 2000, 30000}; ///< Without another one.
 
   /// @param by the node that its client talks to.
   void count(node_id by, monotonic now);

@@ -555,7 +555,7 @@ TEST_F(Refill, BringsNothingBackThatWasRemovedForGood) {
 }
 
 TEST_F(Refill, MuchThatMayGoGoesInSeveralSteps) {
-  auto count = shard::clean_at_once + 10;
+  auto count = shard::clean_at_once() + 10;
   for (size_t i = 1; i <= count; ++i)
     a_.apply({9, i}, at(1), "key " + std::to_string(i), true);
   settlement all{{{here, a_.clock(), at(3)}}, 0};

@@ -140,7 +140,7 @@ TEST_F(Desk, APeerThatDoesNotAnswerIsLeftOutBeforeItsQueueGrowsWithoutBound) {
         answer(i, replica_answer::kind::written);
     EXPECT_EQ(only_reply(id).status, errc::ok);
   }
-  EXPECT_LE(bytes_sent_to(2), request_peers::bytes_max + (2U << 20));
+  EXPECT_LE(bytes_sent_to(2), request_peers::bytes_max() + (2U << 20));
   EXPECT_GE(bytes_sent_to(1), 200U << 20);
 }
 
@@ -151,7 +151,7 @@ TEST_F(Desk, WhatWouldHoldTooMuchTogetherWaitsItsTurnAndIsRefusedAtTheDeadline) 
   for (uint64_t id = 0; id < 100; ++id)
     ask(id, client_request::kind::put, big);
   auto started = port.sent.size();
-  EXPECT_LE(started, request_desk::active_bytes_max >> 20);
+  EXPECT_LE(started, request_desk::active_bytes_max() >> 20);
   give(0, 1, big);
   answer(started, replica_answer::kind::written);
   EXPECT_EQ(only_reply(0).status, errc::ok);

@@ -60,7 +60,7 @@ TEST(Session, StaysSmall) {
     seen.add({3, static_cast<partition_id>(i % 16)}, "k" + std::to_string(i), {9, 7 * i}, i);
     x.take(i, seen.encode());
   }
-  EXPECT_LE(x.token({"shop"}).size(), 2 * session::bytes_max);
+  EXPECT_LE(x.token({"shop"}).size(), 2 * session::bytes_max());
   EXPECT_TRUE(x.seen().of_key({3, 5}, "k21").contains({9, 147}));
 }
 

@@ -128,7 +128,7 @@ TEST_F(LonePrimary, GivesALargeReplyAgainFromItsLog) {
 
 TEST_F(LonePrimary, KeepsOnlySoManyRequestsWhileItCannotServe) {
   x.on_ring({{1, 1, self, {self, node_id{1}}}, {self, node_id{1}}, {self, node_id{1}}, self}, now);
-  for (uint64_t number = 1; number <= 2 * partition::early_max; ++number)
+  for (uint64_t number = 1; number <= 2 * partition::early_max(); ++number)
     x.run({0, number}, 1, number, {{{"GET", "k"}}, false, {}}, 1000, now);
   EXPECT_TRUE(x.take_answers(now).empty());
   auto later = now + std::chrono::seconds{2}; // The other owner may not read any more.
@@ -136,7 +136,7 @@ TEST_F(LonePrimary, KeepsOnlySoManyRequestsWhileItCannotServe) {
   x.on_sync();
   x.on_disk(later, {});
   x.run_early(1000, later);
-  EXPECT_EQ(x.take_answers(later).size(), partition::early_max);
+  EXPECT_EQ(x.take_answers(later).size(), partition::early_max());
 }
 
 TEST_F(LonePrimary, RemovesWhatHasExpiredThoughNobodyAsks) {
