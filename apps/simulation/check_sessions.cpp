@@ -144,6 +144,15 @@ private:
            may_have_lost(e_, k, e_.operations[by], read.completed).tails > e_.bucket(k.bucket).n / 2;
   }
 
+  /// A session drops a write that loses to another one that it has seen, and so depends on that one alone.
+  bool lost_to_one_that_is_gone(const key_model& k, const write_record& x, size_t read) const {
+    for (size_t w = 0; w < k.writes.size(); ++w)
+      if (at_begin_[read][first_.at(&k) + w] && x.is_older(k.writes[w]) &&
+          (is_lost(k.writes[w]) || is_forgotten(k, w, e_.operations[read])))
+        return true;
+    return false;
+  }
+
   void check(const key_model& k, const operation& op, size_t i, const std::set<size_t>& shown) {
     auto lww = e_.bucket(k.bucket).conflict == conflict_rule::lww;
     auto first = first_.at(&k);
@@ -154,7 +163,7 @@ private:
       auto there = lww ? std::any_of(shown.begin(), shown.end(), [&](size_t s) { return !k.writes[s].is_older(x); })
                        : op.context.contains(x.id);
       if (there || is_lost(x) || (lww && op.values.empty() && may_leave_nothing(k, x, op.completed)) ||
-          is_forgotten(k, w, op))
+          is_forgotten(k, w, op) || (lww && lost_to_one_that_is_gone(k, x, i)))
         continue;
       out_.push_back({"sessions never go back in time",
                       fmt::format("{}. It had seen {}, or what came after that, when {}", describe(op, e_.cluster),

@@ -32,7 +32,9 @@ public:
   /// Starts the node after a while; it may die while it starts.
   void restart(size_t n);
   /// It stops, in good order or not, and is not started before that.
-  void stay_away(size_t n, sim_time duration);
+  void stay_away(size_t n, sim_time duration, bool in_good_order);
+  void jump_clock(size_t n, std::chrono::milliseconds by);
+  void set_clocks_right();
   /// The cluster begins without this one, which comes late: perhaps just when a disk was lost.
   void begin_without(size_t node);
   /// Brings back nodes that died of their own accord, of a disk that fails them; goes on until all is over.
@@ -57,6 +59,7 @@ public:
 
   // -- What operators do (topology_faults.cpp) -----------------------------------------------------------------------
   std::optional<size_t> dead;         ///< For good: its disk is destroyed, and it waits for its removal.
+  bool has_unclean_copies = false;    ///< Disks were copied from nodes that had not stopped in good order.
   std::optional<size_t> any_member(); ///< That runs.
   void plan(size_t at, std::vector<protocol::topology_change> changes, const std::function<void()>& done);
   std::optional<protocol::topology_change> random_change();
@@ -76,13 +79,16 @@ private:
   bool too_few_without_dead() const;
   /// A partition whose last owner in sync came back without its disk waits until an operator gives that node up.
   void give_up_lost_copy();
+  void force_new_disks();
   void keep_fewer_copies(std::vector<protocol::topology_change>& changes) const;
   /// Those that are no members any more are switched off, and their disks destroyed.
   void watch_members();
   void retire(size_t n);
 
   bool machines_crash_everywhere_;
-  int without_last_copy_ = 0; // For so many seconds.
+  int64_t right_clock_start_ms_; // What an undisturbed wall clock showed at the beginning.
+  int calm_seconds_ = 0;         // Since the faults have ended.
+  int without_last_copy_ = 0;    // For so many seconds.
   sim_time newcomer_due_{};
   std::vector<bool> restart_due_;
   std::vector<bool> vacant_;           // No member, and nothing on its disk.
@@ -102,6 +108,7 @@ public:
   virtual void end() {}
   /// A client had a write acknowledged by this node just now.
   virtual void acknowledged([[maybe_unused]] size_t node) {}
+  virtual void found_expired() {}
 };
 
 std::unique_ptr<fault> make_fault(fault_kind kind, fault_scene& scene);
@@ -116,5 +123,6 @@ std::unique_ptr<fault> make_busy_fault(fault_scene& scene);
 std::unique_ptr<fault> make_clock_fault(fault_scene& scene);
 std::unique_ptr<fault> make_disk_fault(fault_scene& scene);
 std::unique_ptr<fault> make_topology_fault(fault_scene& scene);
+std::unique_ptr<fault> make_outage_fault(fault_scene& scene);
 
 } // namespace crema::simulation

@@ -8,8 +8,9 @@ using std::chrono::milliseconds;
 
 fault_scene::fault_scene(world& world, random_stream r)
     : w(world), random(r), fragile(random.below(w.newest_ring().members.size())),
-      machines_crash_everywhere_(random.one_in(2)), restart_due_(w.nodes()), vacant_(w.nodes()), leaves_(w.nodes()),
-      seen_running_(w.nodes()) {
+      machines_crash_everywhere_(random.one_in(2)),
+      right_clock_start_ms_(static_cast<int64_t>(w.wall_ms(0)) - w.now() / milliseconds{1}), restart_due_(w.nodes()),
+      vacant_(w.nodes()), leaves_(w.nodes()), seen_running_(w.nodes()) {
   for (size_t n = 0; n < w.nodes(); ++n)
     vacant_[n] = !w.member(n);
 }
@@ -125,11 +126,26 @@ void fault_scene::restart(size_t n) {
   });
 }
 
-void fault_scene::stay_away(size_t n, sim_time duration) {
+void fault_scene::jump_clock(size_t n, milliseconds by) {
+  auto before = w.wall_ms(n);
+  w.jump_clock(n, by);
+  log.jumps.push_back({n, w.now(), before, w.wall_ms(n)});
+}
+
+void fault_scene::set_clocks_right() {
+  if (log.jumps.empty())
+    return;
+  for (size_t n = 0; n < w.nodes(); ++n) {
+    w.drift_clock(n, 0);
+    jump_clock(n, milliseconds{right_clock_start_ms_ + w.now() / milliseconds{1} - static_cast<int64_t>(w.wall_ms(n))});
+  }
+}
+
+void fault_scene::stay_away(size_t n, sim_time duration, bool in_good_order) {
   if (restart_due_[n] || !w.running(n))
     return;
   restart_due_[n] = true;
-  random.one_in(2) ? crash_process(n) : w.stop(n);
+  in_good_order ? w.stop(n) : crash_process(n);
   after(duration, [this, n] {
     restart_due_[n] = false;
     if (!over && n != dead)

@@ -24,7 +24,7 @@ bool fault_log::clock_changed(size_t node, sim_time from, sim_time to) const {
 }
 
 uint64_t fault_log::highest_wall_ms(sim_time from, sim_time until) const {
-  constexpr int64_t drift_share = 50; // At most a fiftieth (node_faults.cpp).
+  constexpr int64_t drift_share = 50;      // At most a fiftieth (node_faults.cpp).
   constexpr uint64_t compared_with = 1000; // A node may go by the clock of another, as far as messages tell it.
   auto ms = [](sim_time t) { return static_cast<uint64_t>(std::chrono::duration_cast<milliseconds>(t).count()); };
   if (jumps.empty())
@@ -91,6 +91,7 @@ struct fault_planner::impl {
     w.trace("faults end");
     for (auto& f : faults)
       f->end();
+    scene.set_clocks_right();
     bring_back(80);
   }
 
@@ -126,6 +127,14 @@ void fault_planner::acknowledged(size_t node) {
   for (auto& f : impl_->faults)
     f->acknowledged(node);
 }
+void fault_planner::found_expired() {
+  for (auto& f : impl_->faults)
+    f->found_expired();
+}
+void fault_planner::destroy(size_t node) {
+  impl_->scene.lose_disk(node);
+  impl_->scene.dead = node;
+}
 void fault_planner::end_all() { impl_->end_all(); }
 std::string fault_planner::settle() { return impl_->scene.settle(); }
 const fault_log& fault_planner::log() const { return impl_->scene.log; }
@@ -150,6 +159,7 @@ constexpr kind_entry kinds[] = {
     {fault_kind::clock, "clock", make_clock_fault},
     {fault_kind::disk, "disk", make_disk_fault},
     {fault_kind::topology, "topology", make_topology_fault},
+    {fault_kind::outage, "outage", make_outage_fault},
 };
 
 const kind_entry& entry_of(fault_kind kind) {

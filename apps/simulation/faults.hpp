@@ -32,8 +32,9 @@ struct fault_log {
   std::vector<loss> losses;
   std::vector<span> pauses; ///< A span may end early, with the process.
   std::vector<span> slow_disks;
-  std::vector<jump> jumps; ///< Of wall clocks, drift included.
-  uint64_t events = 0;     ///< Faults that struck.
+  std::vector<jump> jumps;        ///< Of wall clocks, drift included.
+  uint64_t events = 0;            ///< Faults that struck.
+  bool plan_named_losses = false; ///< The last plan said that partitions or acknowledged writes may be lost.
 
   /// How much of `from` .. `to` the node spent stopped.
   sim_time paused(size_t node, sim_time from, sim_time to) const;
@@ -51,6 +52,10 @@ public:
   void start();
   /// A client had a write acknowledged by `node` just now: some faults strike soon after one.
   void acknowledged(size_t node);
+  /// A client has just found that a key of a strong bucket has expired.
+  void found_expired();
+  /// The node is dead for good, with its disk. settle() removes it.
+  void destroy(size_t node);
   /// Ends every fault and starts every node.
   void end_all();
   /// After that, each second. @returns what changes of the members still wait for, in words.

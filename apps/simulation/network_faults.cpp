@@ -99,7 +99,7 @@ public:
   void strike() override {
     auto& w = s_.w;
     std::vector<bool> side(w.nodes());
-    switch (s_.random.below(7)) {
+    switch (s_.random.below(8)) {
     case 0: // Two sides, of any size.
       for (size_t n = 0; n < w.nodes(); ++n)
         side[n] = s_.random.one_in(2);
@@ -129,6 +129,12 @@ public:
     }
     case 5:
       return s_.cut_all_but(s_.any());
+    case 6: { // One link, which others relay around.
+      auto a = s_.any();
+      auto b = s_.other(a);
+      w.cut(a, b);
+      return w.cut(b, a);
+    }
     default: {
       auto a = s_.any();
       auto b = s_.other(a);

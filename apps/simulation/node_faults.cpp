@@ -119,24 +119,13 @@ private:
 
 class clock_fault final : public fault {
 public:
-  explicit clock_fault(fault_scene& scene)
-      : s_(scene), start_(static_cast<int64_t>(s_.w.wall_ms(0)) - now_ms()), wild_(s_.random.one_in(3)) {}
+  explicit clock_fault(fault_scene& scene) : s_(scene), wild_(s_.random.one_in(3)) {}
 
   void strike() override {
     auto n = s_.any();
     auto before = s_.w.wall_ms(n);
     change(n);
     s_.log.jumps.push_back({n, s_.w.now(), before, s_.w.wall_ms(n)});
-  }
-  void end() override {
-    if (s_.log.jumps.empty())
-      return;
-    for (size_t n = 0; n < s_.w.nodes(); ++n) {
-      auto before = s_.w.wall_ms(n);
-      s_.w.drift_clock(n, 0);
-      s_.w.jump_clock(n, milliseconds{start_ + now_ms() - static_cast<int64_t>(before)});
-      s_.log.jumps.push_back({n, s_.w.now(), before, s_.w.wall_ms(n)});
-    }
   }
 
 private:
@@ -157,11 +146,9 @@ private:
       return s_.w.jump_clock(n, milliseconds{up_to(61'000, 300'000)});
     }
   }
-  int64_t now_ms() const { return std::chrono::duration_cast<milliseconds>(s_.w.now()).count(); }
 
   fault_scene& s_;
-  int64_t start_; // What an undisturbed wall clock showed at the beginning.
-  bool wild_;     // In this run many go beyond the bound.
+  bool wild_; // In this run many go beyond the bound.
 };
 
 class disk_fault final : public fault {
@@ -218,7 +205,10 @@ public:
       }
       [[fallthrough]];
     default:
-      set_speed(n, milliseconds{random.one_in(4) ? random.between(100, 3000) : random.between(1, 100)});
+      auto dice = random.below(4); // Slow enough to hang, slow enough to be left out, or neither.
+      set_speed(n, milliseconds{dice == 0   ? random.between(1000, 3000)
+                                : dice == 1 ? random.between(100, 1000)
+                                            : random.between(1, 100)});
     }
   }
   void soothe() override {

@@ -21,20 +21,21 @@ std::optional<node_id> id_in(const protocol::ring& ring, const std::string& name
 
 constexpr uint64_t wall_start_micros = 1'700'000'000'000'000;
 
-/// The nodes' log lines, into the trace.
+/// Passes the nodes' log lines on, each with whether it is shown at the default level.
 class log_sink final : public spdlog::sinks::base_sink<spdlog::details::null_mutex> {
 public:
-  explicit log_sink(std::function<void(const std::string&)> out) : out_(std::move(out)) {}
+  explicit log_sink(std::function<void(const std::string&, bool)> out) : out_(std::move(out)) {}
 
 protected:
   void sink_it_(const spdlog::details::log_msg& msg) override {
     out_(std::string{msg.logger_name.data(), msg.logger_name.size()} +
-         " log: " + std::string{msg.payload.data(), msg.payload.size()});
+             " log: " + std::string{msg.payload.data(), msg.payload.size()},
+         msg.level >= spdlog::level::info);
   }
   void flush_() override {}
 
 private:
-  std::function<void(const std::string&)> out_;
+  std::function<void(const std::string&, bool)> out_;
 };
 
 } // namespace
@@ -106,6 +107,16 @@ private:
   size_t node_;
   uint64_t life_;
 };
+
+void world::impl::on_log(const std::string& line, bool shown) {
+  constexpr size_t repeats_max = 10; // In one second.
+  if (traced.to_file())
+    traced.line(now(), line);
+  if (auto second = now() / std::chrono::seconds{1}; std::exchange(log_second, second) != second)
+    logged.clear();
+  if (shown && ++logged[line] == repeats_max)
+    report({"logs are calm", "ten times in one second: " + line, now()});
+}
 
 void world::impl::write_later(size_t n, uint64_t life, std::function<void()> write) {
   if (nodes[n].life != life)
@@ -187,8 +198,8 @@ void world::impl::start(size_t n) {
   env->wall_micros = [clock = env->clock] { return clock->now(); };
   env->own_time = [this, rate = own_rate(n)] { return sim_time{now().count() / 1000 * rate}; };
   env->log = std::make_shared<spdlog::logger>(
-      name(n), std::make_shared<log_sink>([this](const std::string& text) { traced.line(now(), text); }));
-  env->log->set_level(traced.to_file() ? spdlog::level::debug : spdlog::level::off);
+      name(n), std::make_shared<log_sink>([this](const std::string& text, bool shown) { on_log(text, shown); }));
+  env->log->set_level(traced.to_file() ? spdlog::level::debug : spdlog::level::info);
   node_options o;
   o.store = store;
   o.id = x.id;

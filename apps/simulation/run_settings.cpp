@@ -94,6 +94,12 @@ config::cluster_config cluster_of(const run_options& o) {
   for (auto& b : default_buckets(o.nodes, widest))
     if (o.buckets.empty() ? protocol::is_oldest(b.mode) || !mixes_versions(o) : is_named(o, b))
       cluster.buckets.push_back(std::move(b));
+  random_stream dice{o.seed * 7};
+  for (auto& b : cluster.buckets)
+    if (b.has_primaries() && b.in_one_partition && dice.one_in(3))
+      b.durability = durability::interval;
+    else if (b.has_primaries() && dice.one_in(4))
+      b.set_min_in_sync(1);
   return cluster;
 }
 

@@ -5,9 +5,11 @@
 #include "apps/simulation/damage.hpp"
 #include "apps/simulation/faults.hpp"
 #include "apps/simulation/listings.hpp"
+#include "apps/simulation/lock_clients.hpp"
 #include "apps/simulation/run_settings.hpp"
 #include "apps/simulation/stored_vnodes.hpp"
 #include "apps/simulation/strong_clients.hpp"
+#include "apps/simulation/strong_watch.hpp"
 #include "apps/simulation/time_watch.hpp"
 #include "apps/simulation/workload.hpp"
 #include "protocol/planted.hpp"
@@ -40,8 +42,10 @@ public:
         clients_(world_, history_, seeds_.split(),
                  {o.clients, o.operations_max, [this](size_t node) { faults_.acknowledged(node); }}),
         faults_(world_, seeds_.split(), faults_of(o), o.fault_events_max), damages_(seeds_.split()),
-        strong_clients_(world_, seeds_.split(), std::max<size_t>(o.clients / 2, 1)), listings_(world_, seeds_.split()) {
-  }
+        strong_clients_(world_, faults_.log(), seeds_.split(), std::max<size_t>(o.clients / 2, 1)),
+        listings_(world_, seeds_.split()), locks_(world_, seeds_.split(),
+                                                  {[this] { return times_.look(faults_.log()), times_.is_excused(); },
+                                                   [this] { faults_.found_expired(); }}) {}
 
   void run() {
     // A few quiet moments in between: what goes wrong early is found early, and with its time.
@@ -53,6 +57,8 @@ public:
     clients_.start();
     strong_clients_.start();
     listings_.start();
+    locks_.start();
+    watch_tails();
     faults_.start();
     protocol::simulated_limits.overload = options_.seed % 5 == 0;
     scrubbing_ = options_.seed % 2 == 0;
@@ -69,10 +75,11 @@ public:
     clients_.stop();
     strong_clients_.stop();
     listings_.stop();
+    locks_.stop();
     scrubbing_ = false;
     faults_.end_all();
     protocol::simulated_limits.overload = false; // From here on, requests have to succeed.
-    if (!changes_end() || !times_become_right() || !undisturbed(converge_time))
+    if (!changes_end() || !times_become_right() || !partitions_recover() || !undisturbed(converge_time))
       return;
     if (until_times_have_passed() == sim_time{} && !converged())
       return;
@@ -89,8 +96,13 @@ public:
     listings_.list_everything(members());
     clients_.use_dropped();
     strong_clients_.use_everything(members());
-    if (advance(answer_time) && check([this](const evidence& e, const model& m, findings& out) { verdict(e, m, out); }))
-      repair_damage();
+    ask_every_primary(world_, members().front());
+    if (!advance(answer_time) ||
+        !check([this](const evidence& e, const model& m, findings& out) { verdict(e, m, out); }))
+      return;
+    repair_damage();
+    if (world_.violations().empty() && has_topology(options_) && options_.seed % 5 == 3 && members().size() >= 3)
+      lose_last_copies();
   }
 
   run_result result() {
@@ -268,6 +280,55 @@ private:
       if (!advance(seconds{1}))
         return false;
     }
+  }
+
+  /// Until every strong partition has a primary, and all of its owners in sync.
+  bool partitions_recover() {
+    auto until = world_.now() + change_time + protocol::disk_pace::probation_max();
+    for (auto waits_for = unhealthy_partition(world_); !waits_for.empty(); waits_for = unhealthy_partition(world_)) {
+      if (world_.now() > until)
+        world_.report({"serves again after faults", waits_for, world_.now()});
+      if (!advance(seconds{1}))
+        return false;
+    }
+    return true;
+  }
+
+  /// A node is destroyed that alone has some acknowledged writes, in a new bucket of one or two copies. The plan that
+  /// removes it has to say so, and the change has to end.
+  void lose_last_copies() {
+    auto nodes = members();
+    protocol::create_bucket fragile{"fragile", {}, conflict_rule::lww, {}};
+    fragile.settings = {options_.seed % 2 == 0 ? 1U : 2U, 1U, 1U, false, {}, {}};
+    auto commit = [this, at = nodes.front()](const std::string&) {
+      world_.order(at, {topology_order::kind::commit, {}, {}}, [](const std::string&) {});
+    };
+    world_.order(nodes.front(), {topology_order::kind::plan, {fragile}, {}}, commit);
+    if (!advance(seconds{2}) || !changes_end() || !advance(seconds{3}))
+      return;
+    for (auto n : nodes)
+      if (n != nodes.back())
+        world_.cut(nodes.back(), n);
+    auto acknowledged = std::make_shared<bool>(false);
+    for (char key = 'a'; key <= 'z'; ++key) {
+      client_request r;
+      r.what = client_request::kind::put;
+      r.bucket = world_.newest_ring().buckets.back().id;
+      r.key = r.value = {key};
+      auto note = [acknowledged](const client_reply& x) { *acknowledged = *acknowledged || x.status == errc::ok; };
+      world_.submit(nodes.back(), std::move(r), note, [] {});
+    }
+    advance(seconds{1});
+    faults_.destroy(nodes.back());
+    world_.heal_all();
+    if (changes_end() && *acknowledged && !faults_.log().plan_named_losses)
+      world_.report(
+          {"plans name what they lose", "the only copies of some writes were removed without a warning", world_.now()});
+  }
+
+  void watch_tails() {
+    check_tails(world_, faults_.log());
+    world_.after(milliseconds{200}, [this] { watch_tails(); });
   }
 
   void watch_times() {
@@ -470,6 +531,7 @@ private:
   random_stream damages_;
   strong_clients strong_clients_;
   listings listings_;
+  lock_clients locks_;
   time_watch times_{world_};
   bool scrubbing_ = false;
 };

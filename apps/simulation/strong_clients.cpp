@@ -1,5 +1,6 @@
 #include "apps/simulation/strong_clients.hpp"
 
+#include "apps/simulation/strong_watch.hpp"
 #include "protocol/modes/strong/request.hpp"
 
 #include <fmt/format.h>
@@ -68,7 +69,8 @@ struct strong_clients::impl {
     bool must_succeed = false;
   };
 
-  impl(world& world, random_stream r, size_t count) : w(world), random(r), clients(count) {
+  impl(world& world, const fault_log& log, random_stream r, size_t count)
+      : w(world), faults(log), random(r), clients(count) {
     for (const auto& b : w.cluster().buckets)
       if (b.has_primaries())
         buckets.push_back(b.id);
@@ -113,6 +115,7 @@ struct strong_clients::impl {
     }
     auto index = steps.size();
     steps.push_back(x.step);
+    buckets_of_steps.push_back(x.at.bucket);
     auto open = std::make_shared<bool>(true);
     auto end = [this, index, open, done = std::move(done)](const strong::reply* reply) {
       if (std::exchange(*open, false))
@@ -161,6 +164,8 @@ struct strong_clients::impl {
       step.keys.front().list = x.only_if;
       step.keys.front().before = length_of(*x.only_if);
     }
+    if (took_place && !step.element.empty())
+      check_copies(w, faults, x.at.bucket, x.all.front().command.at(1), step.element);
   }
 
   std::string describe(const ordered_step& x) const {
@@ -298,16 +303,18 @@ struct strong_clients::impl {
   }
 
   world& w;
+  const fault_log& faults;
   random_stream random;
   std::vector<bucket_id> buckets;
   std::vector<client> clients;
   std::vector<ordered_step> steps;
+  std::vector<bucket_id> buckets_of_steps;
   std::set<std::pair<bucket_id, std::string>> used;
   bool stopped = false;
 };
 
-strong_clients::strong_clients(world& w, random_stream random, size_t clients)
-    : impl_(std::make_unique<impl>(w, random, clients)) {}
+strong_clients::strong_clients(world& w, const fault_log& faults, random_stream random, size_t clients)
+    : impl_(std::make_unique<impl>(w, faults, random, clients)) {}
 strong_clients::~strong_clients() = default;
 
 void strong_clients::start() {
@@ -338,6 +345,16 @@ void strong_clients::use_everything(const std::vector<size_t>& nodes) {
   }
 }
 
-const std::vector<ordered_step>& strong_clients::steps() const { return impl_->steps; }
+std::vector<ordered_step> strong_clients::steps() const {
+  auto steps = impl_->steps;
+  for (auto bucket : impl_->buckets) {
+    auto from = may_forget_from(impl_->w, impl_->faults, bucket);
+    for (size_t i = 0; from && i < steps.size(); ++i)
+      if (auto& x = steps[i]; impl_->buckets_of_steps[i] == bucket && x.answered.value_or(*from) >= *from)
+        for (auto& k : x.keys) // As if there had been no reply.
+          k = {k.key, k.changed, {}, {}};
+  }
+  return steps;
+}
 
 } // namespace crema::simulation

@@ -17,6 +17,8 @@ public:
 
   /// Reports what is wrong. To be called now and then, from the beginning until the faults end.
   void look(const fault_log& faults);
+  /// Half of the members' clocks or more have been touched, as of the last look.
+  bool is_excused() const { return excused_; }
 
 private:
   world& w_;

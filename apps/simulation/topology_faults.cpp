@@ -98,8 +98,10 @@ private:
 
   /// One that has something of the bucket does not hear of it for long; it may come back to another one of that name.
   void drop_unseen(size_t at, const std::string& name) {
-    if (auto away = s_.other(at); away != at)
-      s_.stay_away(away, milliseconds{s_.random.between(5000, 60'000)});
+    if (auto away = s_.other(at); away != at) {
+      auto duration = milliseconds{s_.random.between(5000, 60'000)};
+      s_.stay_away(away, duration, s_.random.one_in(2));
+    }
     if (s_.random.one_in(2))
       return;
     auto again = s_.random_creation(name);
@@ -199,8 +201,9 @@ void fault_scene::plan(size_t at, std::vector<protocol::topology_change> changes
   w.order(at, {topology_order::kind::plan, std::move(changes), {}}, [this, done, had = dead](const std::string& told) {
     auto plan = nlohmann::json::parse(told);
     if (plan.contains("error"))
-      w.trace("no plan: " + plan["error"].get<std::string>());
-    else if (dead == had)
+      return w.trace("no plan: " + plan["error"].get<std::string>());
+    log.plan_named_losses = plan.value("lost", 0) + plan.value("at_risk", 0) > 0;
+    if (dead == had)
       done();
   });
 }
@@ -402,7 +405,22 @@ void fault_scene::give_up_lost_copy() {
   dead = fragile;
 }
 
+/// Always at the same node, and only once all members have had the time to meet. It refuses if nothing has to be
+/// forced.
+void fault_scene::force_new_disks() {
+  constexpr int patience = 10;
+  if (!has_unclean_copies || ++calm_seconds_ <= patience)
+    return;
+  const auto& members = w.newest_ring().members;
+  auto at = w.index_of(std::find_if(members.begin(), members.end(), [](const auto& m) { return m.votes(); })->id);
+  w.order(at, {order_kind::force, {}, {}}, [this, at](const std::string& told) {
+    if (auto plan = nlohmann::json::parse(told); plan.contains("next_epoch"))
+      w.order(at, {order_kind::force, {}, plan["next_epoch"].get<uint64_t>()}, [](const std::string&) {});
+  });
+}
+
 std::string fault_scene::settle() {
+  force_new_disks();
   give_up_lost_copy();
   const auto& ring = w.newest_ring();
   auto name = [this](size_t n) { return w.cluster().nodes[n].name; };
@@ -444,6 +462,9 @@ std::string fault_scene::settle() {
       return name(n) + (w.running(n) ? " has epoch " + std::to_string(w.epoch(n)) + " and not the newest, " +
                                            std::to_string(ring.epoch)
                                      : " does not run");
+  for (size_t n = 0; n < w.nodes(); ++n)
+    if (w.member(n) && !w.is_named(n))
+      return name(n) + " has a new disk, and no vote with it";
   return {};
 }
 

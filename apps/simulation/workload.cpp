@@ -1,5 +1,6 @@
 #include "apps/simulation/workload.hpp"
 
+#include "apps/simulation/needless_waits.hpp"
 #include "protocol/modes/causal/session.hpp"
 #include "protocol/modes/strong/request.hpp"
 
@@ -154,8 +155,10 @@ struct workload::impl {
   world::submission submission_of(client& c, const waiting& x, client_request r) {
     auto node = c.node;
     auto index = x.operation;
+    auto able = r.what == kind::get ? able_to_serve(w, vnode_of(r), r) : able_owners{};
     return {std::move(r),
-            [this, index, node, &c, answer = x.answer](const client_reply& reply) {
+            [this, index, node, &c, able, answer = x.answer](const client_reply& reply) {
+              check_refusal(w, able, h[index], reply);
               h.complete(index, reply, w.now(), w.time_ms(node));
               if (h[index].in_session)
                 for (const auto* past : {&reply.past, &reply.shown})

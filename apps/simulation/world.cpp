@@ -197,6 +197,7 @@ uint64_t world::starts_and_deaths() const {
   return count;
 }
 uint16_t world::message_version(size_t node) const { return impl_->nodes[node].speaks.newest; }
+bool world::mixes_versions() const { return impl_->opts.mixed_versions; }
 bool world::running(size_t node) const { return impl_->running(node); }
 
 bool world::submit(size_t node, client_request request, reply_fn done, lost_fn connection_lost) {
@@ -388,6 +389,10 @@ std::vector<size_t> world::owners(bucket_id bucket, const std::string& key) cons
 const protocol::ring& world::newest_ring() const { return *impl_->rings.back().ring; }
 const std::vector<world::known_ring>& world::rings() const { return impl_->rings; }
 bool world::member(size_t node) const { return newest_ring().find(impl_->name(node)) != nullptr; }
+bool world::is_named(size_t node) const {
+  auto copy = impl_->nodes[node].copy_id;
+  return copy == 0 || newest_ring().find(impl_->name(node))->directory == copy;
+}
 bool world::has_left(size_t node) const { return impl_->has_left(node); }
 uint64_t world::epoch(size_t node) const { return impl_->nodes[node].ring ? impl_->nodes[node].ring->epoch : 0; }
 void world::on_ring(std::function<void(size_t node)> what) { impl_->ring_written = std::move(what); }
@@ -486,7 +491,8 @@ void world::retire(size_t node) {
   x.restored = x.stopped_cleanly = false;
   x.new_id_due = true;
   x.member_by_order = true;
-  x.directory = 0;
+  x.directory = x.copy_id = 0;
+  x.clean_copy = false;
   impl_->has_ring(node, nullptr);
   x.epoch_synced = 0;
 }

@@ -88,6 +88,7 @@ public:
   uint64_t starts_and_deaths() const;
   /// The newest version of messages that the node speaks.
   uint16_t message_version(size_t node) const;
+  bool mixes_versions() const;
   /// Is the process running (it may be paused)?
   bool running(size_t node) const;
   /// Hands a request to one of the node's coordinators; `done` is called with its reply. Never called if the node dies
@@ -194,6 +195,8 @@ public:
   bool member(size_t node) const;
   /// A member, or running.
   bool present(size_t node) const { return member(node) || running(node); }
+  /// False if the disk of this member was moved, and the newest ring still names the one before.
+  bool is_named(size_t node) const;
   /// The epoch that it has on its disk.
   uint64_t epoch(size_t node) const;
   /// Calls `what` whenever a node has written a newer ring to its disk, which its actors are yet to learn.

@@ -92,6 +92,8 @@ struct world::impl final : network_host {
   std::string ask(size_t n, const std::function<void(const caf::actor&, std::function<void(std::string)>)>& send);
   /// Runs `write` when the node's store has room, if that life of the node still lasts.
   void write_later(size_t n, uint64_t life, std::function<void()> write);
+  /// @param shown at the default level of the log.
+  void on_log(const std::string& line, bool shown);
   void note_closed(size_t closer, const dot& id, vnode_id vnode);
   void report(violation v);
   void note(const std::string& text) { traced.note(now(), text); }
@@ -110,6 +112,8 @@ struct world::impl final : network_host {
   uint64_t next_request = 1;
   std::map<std::pair<vnode_id, dot>, named_write> writes;
   std::set<std::pair<vnode_id, dot>> closed;
+  int64_t log_second = 0;
+  std::map<std::string, size_t> logged; // How often each line has been in that second.
   std::vector<violation> violations;
   std::function<void(size_t)> ring_written;
 };
