@@ -26,6 +26,24 @@ std::string obstacle_of(const node_state& st, node_id owner) {
   return links.empty() ? "" : fmt::format("the link between {} and {} to be repaired", st.env->name, links);
 }
 
+std::function<bool(node_id)> who_takes_requests(const node_state& st) {
+  return [&st](node_id id) {
+    auto found = st.peers.find(id);
+    return id == st.env->self || (found != st.peers.end() && found->second.takes_requests());
+  };
+}
+
+/// Why a change or a failover cannot proceed because members are down; empty: that is not the case.
+std::string blocked_by_absence(const node_state& st) {
+  const auto& ring = *st.ring;
+  auto is_up = who_takes_requests(st);
+  auto changes = ring.joint() || !ring.former.empty();
+  if (auto cure = protocol::cure_of_minority(ring, is_up); !cure.empty() && (changes || !ring.roles.empty()))
+    return "changes and failovers wait for " + cure;
+  auto cure = protocol::cure_of_stalled_change(ring, is_up);
+  return cure.empty() ? "" : "the change waits for " + cure;
+}
+
 /// Of each strong bucket what is not as it should be, as this node sees it.
 /// @param counters get the numbers of such partitions in all of them.
 nlohmann::json strong_json(const node_state& st, std::map<std::string, uint64_t>& counters) {
@@ -33,10 +51,8 @@ nlohmann::json strong_json(const node_state& st, std::map<std::string, uint64_t>
   auto& read_only = counters["strong_partitions_read_only"];
   counters["time_unconfirmed"] = st.env->time_is_confirmed() ? 0 : 1;
   counters["disk_sync_ms"] = static_cast<uint64_t>(in_ms(st.env->leases->sync_times_of(st.env->self).recent));
-  auto is_up = [&st](node_id id) {
-    auto found = st.peers.find(id);
-    return id == st.env->self || (found != st.peers.end() && found->second.takes_requests());
-  };
+  auto is_up = who_takes_requests(st);
+  auto minority = protocol::cure_of_minority(*st.ring, is_up);
   auto list = nlohmann::json::array();
   for (const auto& b : st.ring->buckets) {
     if (!b.has_primaries())
@@ -47,7 +63,8 @@ nlohmann::json strong_json(const node_state& st, std::map<std::string, uint64_t>
     std::string lagging;
     for (const auto& [node, count] : found.lagging)
       lagging += fmt::format("{}{}: {}", lagging.empty() ? "" : ", ", st.env->name_of(node), count);
-    auto cure = protocol::cure_of(*st.ring, b, found);
+    auto is_stuck = !found.without_quorum.empty() || !found.read_only.empty();
+    auto cure = is_stuck && !minority.empty() ? minority : protocol::cure_of(*st.ring, b, found);
     for (const auto& [node, count] : found.lagging)
       if (auto obstacle = obstacle_of(st, node);
           is_up(node) && !obstacle.empty() && cure.find(obstacle) == std::string::npos)
@@ -173,8 +190,9 @@ struct gathering {
   void done() {
     if (--waiting > 0)
       return;
-    if (auto blocked = sums.find("agreement_blocked"); blocked != sums.end() && blocked->second > 0)
+    if (sums["agreement_blocked"] > 0)
       status["blocked"] = cure_of_new_directories;
+    sums["agreement_blocked"] = status.contains("blocked") ? 1 : 0;
     status["counters"] = sums;
     answer(json_text(status));
   }
@@ -188,6 +206,8 @@ void on_status(node_self self, const status_query& query) {
   all->status = status_json(self);
   if (auto strong = strong_json(st, all->sums); !strong.empty())
     all->status["strong"] = std::move(strong);
+  if (auto why = blocked_by_absence(st); !why.empty())
+    all->status["blocked"] = std::move(why);
   all->answer = query.answer;
   auto children = st.coordinators;
   children.insert(children.end(), st.replicas.begin(), st.replicas.end());

@@ -3,6 +3,7 @@
 #include "actors/link/handshake.hpp"
 #include "actors/topology/ring_manager_state.hpp"
 #include "config/json_text.hpp"
+#include "protocol/topology/topology_copies.hpp"
 #include "protocol/topology/topology_force.hpp"
 
 #include <fmt/format.h>
@@ -98,15 +99,6 @@ std::string too_old_for(const ring_manager_state& st, const protocol::ring& afte
 
 namespace {
 
-bool gains(const protocol::ring& after, node_id node) {
-  for (size_t p = 0; p < after.next.size(); ++p) {
-    auto is_in = [node](const auto& row) { return std::find(row.begin(), row.end(), node) != row.end(); };
-    if (is_in(after.next[p]) && !is_in(after.owners[p]))
-      return true;
-  }
-  return false;
-}
-
 /// Who leaves is waited for until it has handed over what it has, and who gets something until it has that.
 void warn_of_absent(const ring_manager_state& st, protocol::topology_plan& plan) {
   for (const auto& m : plan.after.members) {
@@ -118,7 +110,7 @@ void warn_of_absent(const ring_manager_state& st, protocol::topology_plan& plan)
                                           "over what it has. If it is dead for good, say so: remove {}, or replace {} "
                                           "... gone",
                                           m.name, st.env->name, m.name, m.name));
-    else if (!waits && gains(plan.after, m.id))
+    else if (!waits && protocol::gains_partitions(plan.after, m.id))
       plan.warnings.push_back(fmt::format("{} cannot be reached from {}: the change is not over before it has got what "
                                           "it is to get. Start it; if it is dead for good, say so: remove {}",
                                           m.name, st.env->name, m.name));

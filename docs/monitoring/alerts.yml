@@ -41,6 +41,25 @@ groups:
             `crema ctl status` shows what they wait for.
           docs: docs/strong.md#too-few-owners-in-sync
 
+      - alert: CremaAgreementBlocked
+        expr: max without (instance) (crema_node_agreement_blocked) > 0
+        for: 2m
+        labels: {severity: page}
+        annotations:
+          summary: >-
+            A change of the members or a failover cannot proceed: `crema ctl status` shows the cause and the way out under blocked.
+          docs: docs/members.md#stop-go-on-go-back
+
+      - alert: CremaTimeUnconfirmed
+        expr: crema_node_time_unconfirmed > 0
+        for: 2m
+        labels: {severity: page}
+        annotations:
+          summary: >-
+            The clocks of the members that {{ $labels.instance }} reaches disagree, so that it refuses keys with an expiry in strong
+            buckets: set the clocks, or start the members that `crema ctl status` shows as down.
+          docs: docs/strong.md#expiry
+
       - alert: CremaDiskAlmostFull
         expr: crema_node_disk_free_bytes < 2e9
         for: 2m

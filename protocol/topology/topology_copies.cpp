@@ -67,4 +67,12 @@ ring_table next_in_use(const ring& x) {
   return in_use(x.next, width);
 }
 
+bool gains_partitions(const ring& x, node_id node) {
+  auto is_in = [node](const auto& row) { return std::find(row.begin(), row.end(), node) != row.end(); };
+  for (size_t p = 0; p < x.next.size(); ++p)
+    if (is_in(x.next[p]) && !is_in(x.owners[p]))
+      return true;
+  return false;
+}
+
 } // namespace crema::protocol

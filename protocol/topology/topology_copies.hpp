@@ -39,5 +39,7 @@ ring_table in_use(ring_table table, uint32_t width);
 /// The nodes that hold some bucket of each partition, and those that are to. A group may have more nodes than that.
 ring_table owners_in_use(const ring& x);
 ring_table next_in_use(const ring& x);
+/// Does the change that is under way make the node an owner of further partitions?
+bool gains_partitions(const ring& x, node_id node);
 
 } // namespace crema::protocol

@@ -1,5 +1,6 @@
 #include "protocol/topology/topology_roles.hpp"
 
+#include "protocol/topology/topology_copies.hpp"
 #include "protocol/topology/topology_draft.hpp"
 #include "protocol/topology/topology_epoch.hpp"
 
@@ -33,15 +34,19 @@ strong::partition_roles first_roles(const ring& now, vnode_id vnode) {
 
 /// The plan that gives these members up. A removal is refused if fewer nodes would be left than a bucket has copies.
 std::string plan_without(const ring& now, const std::vector<std::string>& names) {
-  auto staying = static_cast<size_t>(
-      std::count_if(now.members.begin(), now.members.end(), [](const member& m) { return m.stays(); }));
-  auto too_few = std::any_of(now.buckets.begin(), now.buckets.end(),
-                             [&](const bucket& b) { return staying < b.least_copies() + names.size(); });
+  auto is_left = [&](const member& m) { return m.stays() && std::count(names.begin(), names.end(), m.name) == 0; };
+  auto left = static_cast<size_t>(std::count_if(now.members.begin(), now.members.end(), is_left));
+  auto too_few =
+      std::any_of(now.buckets.begin(), now.buckets.end(), [&](const bucket& b) { return left < b.least_copies(); });
   std::string changes;
   for (const auto& name : names)
     changes.append(changes.empty() ? "" : " + ")
         .append(too_few ? "replace " + name + " NEW_NODE gone" : "remove " + name);
   return "the plan `" + changes + "`";
+}
+
+std::string start_or_remove(const ring& now, const std::vector<std::string>& names) {
+  return listed(names) + " to be started, or if that is not possible " + plan_without(now, names);
 }
 
 } // namespace
@@ -206,8 +211,33 @@ std::string cure_of(const ring& now, const bucket& bucket, const strong_conditio
   for (auto node : condition.awaited)
     names.push_back(now.find(node)->name);
   if (!names.empty())
-    return listed(names) + " to be started, or if that is not possible " + plan_without(now, names);
+    return start_or_remove(now, names);
   return condition.read_only.empty() ? "" : "owners to catch up";
+}
+
+std::string cure_of_minority(const ring& now, const std::function<bool(node_id)>& is_up) {
+  size_t up = 0;
+  std::vector<std::string> down;
+  for (const auto& m : now.members)
+    if (m.votes() && is_up(m.id))
+      ++up;
+    else if (m.votes())
+      down.push_back(m.name);
+  if (up > down.size())
+    return {};
+  std::string command = "crema ctl force-epoch remove";
+  for (const auto& name : down)
+    command += " " + name;
+  return "a majority of the members: start " + listed(down) + ", or if they are gone for good run `" + command +
+         "`, which says what is lost";
+}
+
+std::string cure_of_stalled_change(const ring& now, const std::function<bool(node_id)>& is_up) {
+  std::vector<std::string> names;
+  for (const auto& m : now.members)
+    if (!is_up(m.id) && !is_gone(now, m.id) && (m.state == member_state::leaving || gains_partitions(now, m.id)))
+      names.push_back(m.name);
+  return names.empty() ? "" : start_or_remove(now, names);
 }
 
 std::optional<node_id> lost_last_copy(const ring& now, bucket_id bucket) {

@@ -50,6 +50,11 @@ struct strong_condition {
 strong_condition condition_of(const ring& now, const bucket& bucket, const std::function<bool(node_id)>& is_up);
 /// What the bucket waits for in order to serve all requests again, and what an operator can do. Empty: nothing.
 std::string cure_of(const ring& now, const bucket& bucket, const strong_condition& condition);
+/// Without a majority of the members no primary is replaced and no plan is accepted: what to do about it, in the form
+/// of cure_of(). Empty: a majority is up.
+std::string cure_of_minority(const ring& now, const std::function<bool(node_id)>& is_up);
+/// Likewise if the change that is under way waits for members that are down.
+std::string cure_of_stalled_change(const ring& now, const std::function<bool(node_id)>& is_up);
 /// Whose disk was lost when it alone was in sync with a partition of this bucket: it waits for an operator.
 std::optional<node_id> lost_last_copy(const ring& now, bucket_id bucket);
 /// What that operator may do. @param name of the node.
