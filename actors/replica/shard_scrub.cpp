@@ -68,11 +68,10 @@ std::optional<shard::failure> shard::read_keys(const scrub_read& request, scrub_
     return failed;
   if (auto failed = write_first(answer))
     return failed;
-  if (request.keys.size() > page_keys_max())
-    return failure{errc::too_big, "a malformed question"};
   size_t bytes = 0;
   for (const auto& key : request.keys) {
-    if (!states.objects.empty() && bytes >= std::min<size_t>(request.bytes_max, scrub_bytes_max()))
+    if (states.objects.size() == page_keys_max() ||
+        (!states.objects.empty() && bytes >= std::min<size_t>(request.bytes_max, scrub_bytes_max())))
       break;
     auto stored = store_->get(at->node.id(), key);
     if (!stored.what.ok())

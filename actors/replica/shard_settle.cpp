@@ -34,8 +34,8 @@ bool shard::settle(const settlement& what, const answer_fn& answer) {
   }
   ++settlements_;
   write_now(answer);
-  return left == 0 &&
-         graves_closed_ - closed_before >= clean_at_once() / 2; // Some have to stay, and would be met again.
+  // Some graves have to stay, and would be met again.
+  return left == 0 && 2 * (graves_closed_ - closed_before) >= clean_at_once();
 }
 
 void shard::trim(held& at, const dot_clock& stable) {

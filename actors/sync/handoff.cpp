@@ -120,8 +120,10 @@ void on_report(handoff_self self, shard_report& report) {
     return;
   st.planner->set_directories(st.directories_due);
   note_founding(self);
-  for (auto& [node, p] : st.peers)
+  for (auto& [node, p] : st.peers) {
     p.answers = p.asked_before;
+    p.resent = false;
+  }
   st.epoch_told = st.epoch_due;
   tell_all(self);
   tell_moves(self);
@@ -279,7 +281,9 @@ caf::behavior handoff(handoff_self self, const env_ptr& env, std::vector<caf::ac
         if (!self->state.env->speaks.include(x.version) || found == self->state.peers.end())
           return;
         self->state.planner->tell_all(x.from);
-        tell(self, x.from, found->second);
+        // The state may take several messages, each of which can cause another request. Those wait for the next round.
+        if (!std::exchange(found->second.resent, true))
+          tell(self, x.from, found->second);
       },
       [self](const sync_hurry& x) {
         if (self->state.env->speaks.include(x.version))

@@ -104,7 +104,7 @@ handoff_memory load_handoff_memory(const storage::store& store, const protocol::
     return std::none_of(ring.removed.begin(), ring.removed.end(), [&m](const auto& r) { return r.name == m.name; });
   };
   memory.scrubbed_ms = load(handoff_state::scrub_number);
-  memory.gaps_scrubbed = load(handoff_state::gaps_scrubbed_number).has_value();
+  memory.gaps_scrubbed = load(handoff_state::gaps_scrubbed_number) == 1U;
   memory.directories.own = load(directory_number).value_or(0);
   memory.founding = load(founding_number).value_or(0);
   memory.restored = {load(restored_newest_number).value_or(0), load(restored_when_number).value_or(0)};

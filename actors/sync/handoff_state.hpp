@@ -61,6 +61,7 @@ struct handoff_state {
     uint64_t asks = 0;         // Its last question,
     uint64_t asked_before = 0; // as it was when the present round began,
     uint64_t answers = 0;      // and the last one that ended.
+    bool resent = false;       // It has been told everything again since the last round.
     uint32_t page_bytes = page_bytes_first;
     std::optional<caf::actor_clock::time_point> stuck; // When a page of it was last waited for for long.
     uint32_t bearable = protocol::sync_budget::whole;  // What its clients bear of background work.

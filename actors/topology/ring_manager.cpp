@@ -72,8 +72,11 @@ bool ring_manager_state::persist(const std::string& record) {
   if (protocol::planted(protocol::bug::vote_unsaved) &&
       protocol::decode_agreement_record(record)->number == newest->epoch)
     return true;
-  auto written = save_ring_record(*store, record);
-  if (!written.ok())
+  return note_write(save_ring_record(*store, record));
+}
+
+bool ring_manager_state::note_write(const storage::status& written) {
+  if (!std::exchange(store_fails, !written.ok()) && store_fails)
     env->log->critical("the store failed: {}", written.error);
   return written.ok();
 }
@@ -106,8 +109,8 @@ void seal(ring_manager_state& st) {
   protocol::byte_writer{bytes}.u64(st.directory);
   auto batch = st.store->make_batch();
   batch->put_meta(sealed_name, bytes);
-  if (auto written = st.store->write(*batch); !written.ok())
-    return st.env->log->critical("the store failed: {}", written.error);
+  if (!st.note_write(st.store->write(*batch)))
+    return;
   st.sealed = true;
   st.agreed->set_sealed(true);
 }
@@ -167,10 +170,12 @@ void step_if_due(ring_manager_self self) {
     return st.step_seen.reset();
   if (!st.step_seen)
     st.step_seen = st.now();
-  if (st.now() - *st.step_seen < turn(st))
+  constexpr std::chrono::seconds after_failure{1};
+  if (st.now() - *st.step_seen < turn(st) || (st.no_majority && st.now() < *st.no_majority + after_failure))
     return;
   st.step_seen.reset();
-  st.env->log->info("proposing epoch {}: {}", step->next.epoch, step->why);
+  st.env->log->log(st.no_majority ? spdlog::level::debug : spdlog::level::info, "proposing epoch {}: {}",
+                   step->next.epoch, step->why);
   propose(self, step->next, {nullptr, step->why});
 }
 

@@ -44,6 +44,8 @@ struct ring_manager_state : protocol::agreement_outbox {
   // Effects of the agreement.
   void send(node_id to, protocol::agreement_message m) override;
   bool persist(const std::string& record) override;
+  /// Logs the first of a series of failed writes. @returns whether this one succeeded.
+  bool note_write(const storage::status& written);
   void decided(uint64_t number, const std::string& value) override;
   void attempt_ended(uint64_t request, const protocol::agreement_outcome& outcome) override;
 
@@ -79,6 +81,7 @@ struct ring_manager_state : protocol::agreement_outbox {
   /// releases ignore it.
   static constexpr uint8_t clean_copy_note = 100;
   std::map<node_id, uint64_t> clean_copies; // Their directory ids.
+  bool store_fails = false;                 // As last logged.
   bool majority_unnamed = false;            // protocol::lacks_named_majority, as last logged.
   bool sealed = false;                      // Persisted.
   std::vector<std::pair<uint64_t, protocol::agreement_outcome>> ended;

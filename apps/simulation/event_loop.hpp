@@ -52,7 +52,7 @@ public:
   void busy(size_t node, uint64_t one_in, sim_time up_to);
 
 private:
-  static constexpr uint64_t steps_per_instant_max = 20'000'000;
+  static constexpr uint64_t steps_per_instant_max = 2'000'000;
 
   struct config : caf::actor_system_config {
     config();

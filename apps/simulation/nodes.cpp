@@ -197,8 +197,10 @@ void world::impl::start(size_t n) {
   x.founding = env->founding;
   env->wall_micros = [clock = env->clock] { return clock->now(); };
   env->own_time = [this, rate = own_rate(n)] { return sim_time{now().count() / 1000 * rate}; };
-  env->log = std::make_shared<spdlog::logger>(
-      name(n), std::make_shared<log_sink>([this](const std::string& text, bool shown) { on_log(text, shown); }));
+  auto log = [this, n, life = x.life](const std::string& text, bool shown) {
+    on_log(text, shown && nodes[n].life == life);
+  };
+  env->log = std::make_shared<spdlog::logger>(name(n), std::make_shared<log_sink>(log));
   env->log->set_level(traced.to_file() ? spdlog::level::debug : spdlog::level::info);
   node_options o;
   o.store = store;
