@@ -341,10 +341,10 @@ class ClusterCase(unittest.TestCase):
     def total(self, states, name):
         return sum(state[name] for state in states)
 
-    def lose_objects(self, node, db, every):
+    def lose_objects(self, node, db, every, *forgotten):
         """What a bad disk does to a node that does not run: every EVERYth object is gone. -> how many."""
-        done = subprocess.run([LOSE_OBJECTS, f"{node.entry['data_dir']}/db", str(db), str(node.cluster.config["partitions"]), str(every)],
-                              stdout=subprocess.PIPE, check=True)
+        done = subprocess.run([LOSE_OBJECTS, f"{node.entry['data_dir']}/db", str(db), str(node.cluster.config["partitions"]), str(every),
+                               *forgotten], stdout=subprocess.PIPE, check=True)
         return int(done.stdout)
 
     def say(self, text):

@@ -1,4 +1,5 @@
-/* Preloaded: fdatasync() waits as long as the file exists that HOLD_FILE names. */
+/* Preloaded: fdatasync() waits as long as the file exists that HOLD_FILE names. It takes 400 ms more while
+   the file exists that SLOW_FILE names. */
 #define _GNU_SOURCE
 #include <stdlib.h>
 #include <sys/syscall.h>
@@ -8,5 +9,8 @@ int fdatasync(int descriptor) {
   const char* file = getenv("HOLD_FILE");
   while (file != NULL && access(file, F_OK) == 0)
     usleep(1000);
+  const char* slow = getenv("SLOW_FILE");
+  if (slow != NULL && access(slow, F_OK) == 0)
+    usleep(400 * 1000);
   return (int)syscall(SYS_fdatasync, descriptor);
 }

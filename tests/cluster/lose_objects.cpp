@@ -2,6 +2,7 @@
 // does not run, and leaves the clocks as they are.
 //
 //   lose_objects DATABASE BUCKET PARTITIONS EVERY      every EVERYth object of the bucket; prints how many
+//   lose_objects DATABASE BUCKET PARTITIONS EVERY NAME also sets the number that the node keeps under NAME to 0
 #include "storage/rocksdb_store.hpp"
 
 #include <cstdlib>
@@ -18,7 +19,7 @@ int fail(const std::string& why) {
   return EXIT_FAILURE;
 }
 
-int lose(const std::string& path, bucket_id bucket, uint32_t partitions, size_t every) {
+int lose(const std::string& path, bucket_id bucket, uint32_t partitions, size_t every, const char* number) {
   auto opened = storage::open_rocksdb(path, {}, false);
   if (!opened.opened)
     return fail(opened.what.error);
@@ -39,6 +40,8 @@ int lose(const std::string& path, bucket_id bucket, uint32_t partitions, size_t 
         return fail(scanned.error);
     }
   }
+  if (number != nullptr)
+    batch->put_meta(number, std::string(sizeof(uint64_t), '\0'));
   auto done = store.write(*batch);
   if (done.ok())
     done = store.sync();
@@ -51,10 +54,10 @@ int lose(const std::string& path, bucket_id bucket, uint32_t partitions, size_t 
 } // namespace
 
 int main(int argc, char** argv) {
-  if (argc != 5)
-    return fail("DATABASE BUCKET PARTITIONS EVERY");
+  if (argc != 5 && argc != 6)
+    return fail("DATABASE BUCKET PARTITIONS EVERY [NAME]");
   auto number = [&](int i) { return static_cast<uint32_t>(std::strtoul(argv[i], nullptr, 10)); };
   if (number(4) == 0)
     return fail("EVERY counts from 1");
-  return lose(argv[1], static_cast<bucket_id>(number(2)), number(3), number(4));
+  return lose(argv[1], static_cast<bucket_id>(number(2)), number(3), number(4), argv[5]);
 }

@@ -3,6 +3,7 @@
 import json
 import shutil
 
+import resp
 from harness import SLOWNESS, ClusterCase, wait_until
 from test_sloppy import explained
 
@@ -42,6 +43,70 @@ class TooFewOwners(ClusterCase):
         cluster.write_config()
         self.assertEqual([node.ctl(*words).returncode for words in (("apply", cluster.file), ("commit",))], [0, 0])
         wait_until(lambda: node.status()["buckets"][0]["min_in_sync"] == 2, RECOVERS, "it has the default again")
+
+    def test_without_a_majority_the_status_names_a_command_that_is_accepted(self):
+        cluster = self.cluster(buckets=[STRONG])
+        node = cluster["n1"]
+        answers(node, "OK", "SET", "k", "v")
+        cluster["n2"].kill()
+        cluster["n3"].kill()
+        wait_until(lambda: node.status()["counters"]["agreement_blocked"] == 1, RECOVERS, "the node is blocked")
+        status = node.status()
+        self.assertIn(status["strong"][0]["waits_for"], status["blocked"])
+        command = status["blocked"].split("`")[1].split()
+        self.assertEqual(command, "crema ctl force-epoch remove n2 n3".split())
+        wait_until(lambda: node.ctl(*command[2:], "--yes").returncode == 0, RECOVERS, "the epoch is forced")
+        answers(node, 2, "APPEND", "k", "w")
+
+    def test_a_change_that_waits_for_a_dead_member_names_a_plan_that_is_accepted(self):
+        cluster = self.cluster(4, buckets=[STRONG, {"name": "plain", "db": 1}], partitions=8)
+        node = cluster["n1"]
+        answers(node, "OK", "SET", "k", "v")
+        cluster["n4"].kill()
+        wait_until(lambda: node.ctl("plan", "leave", "n4").returncode == 0 and node.ctl("commit").returncode == 0, RECOVERS, "n4 leaves")
+        blocked = wait_until(lambda: node.status().get("blocked"), RECOVERS, "the change is blocked")
+        plan = blocked.split("`")[1].split()
+        wait_until(lambda: node.ctl("plan", *plan).returncode == 0 and node.ctl("commit").returncode == 0, RECOVERS, f"{plan} is agreed")
+        self.assertEqual(node.ctl("jobs", "--watch").returncode, 0)
+        self.assertNotIn("blocked", node.status())
+
+
+class Upgrade(ClusterCase):
+    def test_a_replica_with_a_gap_is_repaired_without_an_order(self):
+        cluster = self.cluster(buckets=[STRONG])
+        answers(cluster["n1"], "OK", "MSET", *[word for i in range(100) for word in (f"k{i}", i)])
+        self.assertEqual({node.terminate()[0] for node in cluster}, {0})
+        lost = [self.lose_objects(node, 0, 2 if node.name == "n3" else 1000, "gaps-scrubbed") for node in cluster]
+        self.assertEqual(lost, [0, 0, 50])
+        cluster.start()
+        wait_until(lambda: any("n3 holds something else" in node.log_text() for node in cluster), 2 * RECOVERS, "the gap is found")
+        wait_until(lambda: self.repair(cluster["n1"])[0] == 0, RECOVERS, "all owners hold the same")
+        self.assertEqual(cluster["n3"].ask("EXISTS", *[f"k{i}" for i in range(100)]), 100)
+
+
+class Wait(ClusterCase):
+    def test_it_counts_the_backups_in_sync(self):
+        cluster = self.cluster(buckets=[STRONG, {**STRONG, "name": "quick", "db": 1, "durability": "interval"}, {"name": "plain", "db": 2}])
+        node = cluster["n1"]
+        answers(node, "OK", "SET", "k", "v")
+        with node.client(RECOVERS) as client:
+            self.assertEqual(client.pipeline([("SET", "k", 1), ("WAIT", 2, 0), ("WAITAOF", 1, 2, 0), ("WAIT", 3, 50), ("GET", "k")]),
+                             ["OK", 2, [1, 2], 2, b"1"])
+            self.assert_error(client.call("WAIT", 1, -1), "ERR", "timeout is negative")
+            cluster["n3"].kill()
+            self.assertEqual(client.pipeline([("SET", "k", 2), ("WAIT", 2, 50), ("WAITAOF", 0, 1, 0)]), ["OK", 1, [1, 1]])
+            client.socket.sendall(resp.encode(("WAIT", 2, 0)))
+            cluster["n3"].start()
+            self.assertEqual(client.read_reply(), 2)
+        self.assert_error(node.ask("WAITAOF", 1, 1, 0, db=1), "ERR", "fsync", "quick")
+        self.assert_error(node.ask("WAIT", 1, 0, db=2), "ERR", "needs a strong bucket")
+
+    def test_a_client_that_hangs_up_while_it_waits_is_forgotten(self):
+        node = self.cluster(1, buckets=[STRONG])["n1"]
+        with node.client() as client:
+            client.socket.sendall(resp.encode(("WAIT", 1, 0)))
+            wait_until(lambda: b"cmd=wait" in node.ask("CLIENT", "LIST"), RECOVERS, "the client waits")
+        wait_until(lambda: b"connected_clients:1\r" in node.ask("INFO", "clients"), RECOVERS, "its connection is closed")
 
 
 class CopiedDirectories(ClusterCase):

@@ -1,0 +1,103 @@
+"""Nodes that are up and yet of little use: one broken link, one slow disk."""
+
+import pathlib
+import subprocess
+import unittest
+
+from harness import SANITIZED, SLOWNESS, ClusterCase, wait_until
+from network import Network
+from test_sloppy import explained
+
+APP = {"name": "app", "db": 0, "mode": "strong", "transactions": "bucket"}
+SETTLES = 40 * SLOWNESS
+
+
+def primary_of(cluster, node):
+    return cluster[explained(node.ask("KV.EXPLAIN", "GET", "k"))[0]["primary"].decode()]
+
+
+def lagging(node):
+    return node.status()["strong"][0]["not_in_sync"]
+
+
+class BrokenLink(ClusterCase):
+    def check_relaying(self, lanes):
+        network = Network(self, 3)
+        buckets = [APP, {"name": "shop", "db": 1, "mode": "strong"}, {"name": "all", "db": 2, "r": 3, "w": 3, "sloppy": False}]
+        cluster = self.cluster(network=network, buckets=buckets, partitions=8, storage={"shards": lanes})
+        self.assertEqual(cluster["n1"].ask("SET", "k", 0), "OK")
+        nodes = list(cluster)
+        far = primary_of(cluster, nodes[0])
+        near, third = [node for node in nodes if node is not far]
+        network.drop(nodes.index(near), [nodes.index(far)])
+        wait_until(lambda: f"requests go through {third.name}" in near.ctl("status").stdout, SETTLES, "there is a route")
+        wait_until(lambda: near.name in lagging(near), SETTLES, "the primary goes on without the node")
+        self.assertIn("to be repaired", near.status()["strong"][0]["waits_for"])
+        self.assertEqual([near.ask("INCR", "k") for _ in range(3)], [1, 2, 3])
+        keys = {f"k{i}".encode() for i in range(40)}
+        for db in (1, 2):
+            with near.client(db=db) as client:
+                self.assertEqual(client.pipeline([("SET", key, key) for key in keys]), ["OK"] * len(keys))
+                self.assertEqual(client.pipeline([("GET", key) for key in keys]), list(keys))
+                self.assertEqual(set(client.call("KEYS", "*")), keys)
+                wait_until(lambda client=client: client.call("DBSIZE") == len(keys), SETTLES, "all keys are counted")
+        with far.client() as listener:
+            listener.call("SUBSCRIBE", "news")
+            for text in (b"one", b"two"):
+                near.ask("PUBLISH", "news", text)
+                self.assertEqual(listener.read_reply(), [b"message", b"news", text])
+        network.heal()
+        wait_until(lambda: near.sees(far.name, "up") and not lagging(near), SETTLES, "the node is in sync again")
+        self.assertNotIn("requests go through", near.ctl("status").stdout)
+        self.assertEqual(near.ask("INCR", "k"), 4)
+
+    def test_clients_are_served_through_the_third_node(self):
+        self.check_relaying(lanes=1)
+
+    def test_the_same_with_two_lanes(self):
+        self.check_relaying(lanes=2)
+
+
+@unittest.skipIf(SANITIZED, "a sanitizer wants to be loaded first")
+class SlowOwner(ClusterCase):
+    def start(self):
+        cluster = self.cluster(start=False, buckets=[APP])
+        library = cluster.directory / "hold_sync.so"
+        subprocess.run(["cc", "-shared", "-fPIC", "-o", library, pathlib.Path(__file__).with_name("hold_sync.c")], check=True)
+        for node in cluster:
+            node.environment = {"LD_PRELOAD": str(library), "SLOW_FILE": str(cluster.directory / f"slow-{node.name}")}
+        self.assertEqual(cluster.start()["n1"].ask("SET", "k", 0), "OK")
+        self.count = 0
+        return cluster
+
+    def write_until(self, node, condition, what):
+        def written_and_true():
+            self.count += 1
+            self.assertEqual(node.ask("INCR", "k"), self.count)
+            return condition()
+        wait_until(written_and_true, SETTLES, what)
+
+    def test_a_slow_primary_is_left_out_until_it_is_needed(self):
+        cluster = self.start()
+        slow = primary_of(cluster, cluster["n1"])
+        node, other = [x for x in cluster if x is not slow]
+        (cluster.directory / f"slow-{slow.name}").touch()
+        self.write_until(node, lambda: slow.name in lagging(node), "the slow node is left out")
+        self.assertIsNot(primary_of(cluster, node), slow)
+        self.assertIn(f"the disk of {slow.name}", node.status()["strong"][0]["waits_for"])
+        other.kill()
+        wait_until(lambda: lagging(node).startswith(other.name) and slow.name not in lagging(node), SETTLES, "the slow node is taken in")
+        self.assertEqual(node.ask("INCR", "k"), self.count + 1)
+
+    def test_a_slow_backup_is_left_out_once_and_returns_when_it_is_quick(self):
+        cluster = self.start()
+        node = primary_of(cluster, cluster["n1"])
+        slow = next(x for x in cluster if x is not node)
+        switch = cluster.directory / f"slow-{slow.name}"
+        switch.touch()
+        self.write_until(node, lambda: slow.name in lagging(node), "the slow node is left out")
+        epoch, written = node.status()["epoch"], self.count
+        self.write_until(node, lambda: self.count > written + 200, "writes go on")
+        self.assertEqual(node.status()["epoch"], epoch, "the roles do not flap")
+        switch.unlink()
+        self.write_until(node, lambda: not lagging(node), "the node is in sync again")
