@@ -12,7 +12,10 @@
 #include "protocol/canonical.hpp"
 #include "protocol/data/past.hpp"
 
+#include <endian.h>
+
 #include <algorithm>
+#include <cstring>
 
 namespace crema::protocol {
 
@@ -96,7 +99,10 @@ private:
   uint64_t number() { return canonical_varint(in_); }
   /// 0: there is no such one.
   replica_id id(uint64_t i) const {
-    return i < ids_.size() / id_bytes ? byte_reader{ids_.substr(i * id_bytes)}.u64() : 0;
+    uint64_t little_endian = 0; // One load: this runs for each entry whenever an object is decoded.
+    if (i < ids_.size() / id_bytes)
+      std::memcpy(&little_endian, ids_.data() + i * id_bytes, id_bytes);
+    return le64toh(little_endian);
   }
   timestamp time() {
     auto age = number();
@@ -173,6 +179,6 @@ void past::absorb(std::string_view bytes, std::vector<vnode_id>* changed) {
 
 bool past::is_valid(std::string_view bytes) { return bytes.empty() || reader{bytes, nullptr}.read(); }
 
-timestamp newest_of_past(std::string_view bytes) { return past::is_valid(bytes) ? byte_reader{bytes}.u64() : 0; }
+timestamp newest_of_past(std::string_view bytes) { return byte_reader{bytes}.u64(); }
 
 } // namespace crema::protocol

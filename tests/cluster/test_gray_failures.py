@@ -13,7 +13,8 @@ SETTLES = 40 * SLOWNESS
 
 
 def primary_of(cluster, node):
-    return cluster[explained(node.ask("KV.EXPLAIN", "GET", "k"))[0]["primary"].decode()]
+    rows = explained(node.ask("KV.EXPLAIN", "GET", "k")[1])[1]
+    return next(cluster[row["node"].decode()] for row in rows if row["role"] == b"primary")
 
 
 def lagging(node):
