@@ -60,7 +60,8 @@ public:
       1000, 1, 8, protocol::limit_kind::overload}; ///< Who is further behind gets no repair of single keys.
   static constexpr uint64_t waiting_part = 16;     ///< So much of a full log at most are stable pieces that may grow.
   static constexpr uint64_t copied_reports = 10;   ///< A copy of which no part was asked for in so many is given up.
-  static constexpr protocol::tunable<size_t> clean_at_once{512, 1, 4}; ///< Graves looked at by one settle().
+  static constexpr protocol::tunable<size_t> clean_at_once{
+      512, 1, 4, protocol::limit_kind::overload}; ///< Graves looked at by one settle().
 
   /// @param index, count the partitions p with p % count == index belong to this shard.
   /// @param clocks of this node's vnodes, as storage::store::load_clocks returns them; others are ignored. Their
