@@ -3,6 +3,7 @@
 
 #include "actors/backend.hpp"
 #include "actors/interfaces.hpp"
+#include "actors/lane_watch.hpp"
 #include "actors/link/caf_links.hpp"
 #include "actors/link/lanes.hpp"
 #include "actors/modes/factory.hpp"
@@ -270,7 +271,11 @@ int serve(const config::cluster_config& file, const config::cluster_config& conf
   auto up = std::make_shared<shared_value<std::set<std::string>>>();
   options.up = [up](std::set<std::string> names) { up->set(std::move(names)); };
   auto coordinators = std::make_shared<std::promise<std::vector<caf::actor>>>();
-  options.spawned = [coordinators](const node_children& all) { coordinators->set_value(all.coordinators); };
+  auto stuck = std::make_shared<shared_value<std::string>>();
+  options.spawned = [coordinators, stuck, &system](const node_children& all) {
+    coordinators->set_value(all.coordinators);
+    watch_lanes(system, all, [stuck](std::string what) { stuck->set(std::move(what)); });
+  };
   options.ready = [ready, log, clients_of_node] {
     *ready = true;
     log->info("ready");
@@ -290,6 +295,7 @@ int serve(const config::cluster_config& file, const config::cluster_config& conf
   auto gateway_options = gateway::make_options(config, me);
   gateway_options.cluster_now = gateway::view_of(first_ring);
   gateway_options.serves_nobody = [unwell] { return unwell->get(); };
+  gateway_options.stuck = [stuck] { return stuck->get(); };
   gateway_options.up = [up] { return up->get(); };
   gateway_options.version = CREMA_VERSION;
   gateway_options.set_log_level = [log](const std::string& level) { return set_log_level(*log, level); };

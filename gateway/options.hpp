@@ -99,6 +99,8 @@ struct options {
   std::function<bool()> ready; ///< Commands wait until then (gateway::ready()). Unset: at once.
   /// Why no request can be served now although the node runs, for GET /health; empty: they can. From any thread.
   std::function<std::string()> serves_nobody;
+  /// Which part of the node does not answer, for GET /live; empty: none. From any thread.
+  std::function<std::string()> stuck;
   /// The members that are up, this node among them. From any thread. Unset: all.
   std::function<std::set<std::string>()> up;
   /// For INFO. Answers soon, from any thread. Unset: nothing is known.

@@ -5,6 +5,7 @@
 #include <fmt/format.h>
 
 #include <sstream>
+#include <stdexcept>
 #include <utility>
 
 namespace crema::gateway::http {
@@ -98,13 +99,15 @@ void connection::read_request(const error& of_read) {
   read_more(&connection::read_request);
 }
 
-connection::error connection::parse(const error& of_read) {
+connection::error connection::parse(const error& of_read) try {
   auto e = of_read;
   if (e == asio::error::eof)
     parser_->put_eof(e);
   else if (!e && buffer_.size() > 0)
     buffer_.consume(parser_->put(buffer_.data(), e));
   return e;
+} catch (const std::length_error&) { // Beast stores no field of 64 KiB or more.
+  return beast_http::error::header_limit;
 }
 
 void connection::read_header(const error& of_read) {
@@ -191,9 +194,10 @@ void connection::refuse_malformed(const error& e) {
     return;
   last_ = true;
   auto too_big = e == beast_http::error::header_limit;
-  answer(refuse(
-      {}, make_problem(too_big ? "header_too_big" : "bad_request",
-                       too_big ? fmt::format("the header has more than {} bytes", header_bytes_max) : e.message())));
+  answer(refuse({}, make_problem(too_big ? "header_too_big" : "bad_request",
+                                 too_big ? fmt::format("the header has more than {} bytes, or a field of 64 KiB",
+                                                       header_bytes_max)
+                                         : e.message())));
 }
 
 void connection::answer(response&& r) {

@@ -49,7 +49,7 @@ std::shared_ptr<node_calls::sink> node_calls::wait_for(size_t replies, on_reply 
   return std::make_shared<sink>(door_, last_);
 }
 
-void node_calls::answered(uint64_t question, client_reply&& reply) {
+void node_calls::answered(uint64_t question, client_reply&& reply) try {
   auto found = waiting_.find(question);
   if (found == waiting_.end())
     return;
@@ -58,6 +58,9 @@ void node_calls::answered(uint64_t question, client_reply&& reply) {
   auto then = std::move(found->second.then); // It may ask for more.
   waiting_.erase(found);
   then(reply.id, std::move(reply));
+} catch (...) {
+  waiting_.erase(question); // Else it would keep its connection open.
+  throw;
 }
 
 void node_calls::submit(std::vector<client_request> requests, on_reply then) {

@@ -43,8 +43,11 @@ const std::string_view openapi_text = R"json({
     },
     "/live": {
       "get": {
-        "summary": "Does the process answer?",
-        "responses": {"200": {"description": "Here it is", "content": {"text/plain": {"schema": {"type": "string"}}}}}
+        "summary": "Do all threads that serve requests answer?",
+        "responses": {
+          "200": {"description": "Here it is", "content": {"text/plain": {"schema": {"type": "string"}}}},
+          "503": {"description": "One is stuck", "content": {"text/plain": {"schema": {"type": "string"}}}}
+        }
       }
     },
     "/status": {

@@ -88,13 +88,10 @@ struct server::implementation {
     case page::home:
       return to->answer(web_page_for(asked));
     case page::health:
-    case page::ready: {
-      auto why_not = shown.not_ready ? shown.not_ready() : "";
-      return to->answer(make_response(asked, why_not.empty() ? status::ok : status::service_unavailable, "text/plain",
-                                      why_not.empty() ? "ok" : why_not));
-    }
+    case page::ready:
+      return tell_ok_unless(to, shown.not_ready);
     case page::live:
-      return to->answer(make_response(asked, status::ok, "text/plain", "ok"));
+      return tell_ok_unless(to, env.opts().stuck);
     case page::status:
       return tell_status(to);
     case page::metrics:
@@ -112,6 +109,23 @@ struct server::implementation {
     case page::key:
       return data.one_key(to, *who);
     }
+  }
+
+  static void tell_ok_unless(const exchange_ptr& to, const std::function<std::string()>& find_fault) {
+    auto fault = find_fault ? find_fault() : "";
+    to->answer(make_response(to->asked(), fault.empty() ? status::ok : status::service_unavailable, "text/plain",
+                             fault.empty() ? "ok" : fault));
+  }
+
+  /// A handler that throws lets go of its connection, which closes it.
+  void run() {
+    for (;;)
+      try {
+        loop.run();
+        return;
+      } catch (const std::exception& e) {
+        env.opts().log->error("an HTTP connection is closed after an internal error: {}", e.what());
+      }
   }
 
   /// `then` gets the first of answer and deadline; at the deadline the text is empty.
@@ -158,19 +172,23 @@ struct server::implementation {
     });
   }
 
+  void admit(tcp::socket socket) {
+    if (auto why = refusal_of(env, socket); !why.empty())
+      send_away(socket, forbidden(why));
+    else if (host.open < http_connections_max(env.opts().max_clients))
+      std::make_shared<connection>(std::move(socket), host)->begin();
+    else
+      send_away(socket, too_many_connections);
+  }
+
   void accept() {
     acceptor.async_accept([this](const error& e, tcp::socket socket) {
       if (!acceptor.is_open())
         return;
-      if (auto why = e ? "" : refusal_of(env, socket); !why.empty())
-        send_away(socket, forbidden(why));
-      else if (!e && host.open < http_connections_max(env.opts().max_clients))
-        std::make_shared<connection>(std::move(socket), host)->begin();
-      else if (!e)
-        send_away(socket, too_many_connections);
       if (!e) {
         failing = false;
-        return accept();
+        accept();
+        return admit(std::move(socket));
       }
       if (!std::exchange(failing, true)) // Out of descriptors, most likely.
         env.opts().log->warn("cannot accept HTTP connections: {}; trying again every {} ms", e.message(),
@@ -207,7 +225,7 @@ std::optional<std::string> server::start(const std::string& host, uint16_t port)
     return failure;
   port_ = x.acceptor.local_endpoint().port();
   x.accept();
-  x.thread = config::start_thread("crema-http", [&x] { x.loop.run(); });
+  x.thread = config::start_thread("crema-http", [&x] { x.run(); });
   return {};
 }
 

@@ -5,6 +5,7 @@
 #include "gateway/sockets.hpp"
 
 #include <fmt/format.h>
+#include <spdlog/logger.h>
 
 #include <netinet/in.h>
 #include <netinet/tcp.h>
@@ -146,12 +147,14 @@ void session::limit_handshake() {
   });
 }
 
-void session::on_readable() {
+void session::on_readable() try {
   if (!begun_ && !begin())
     return;
   for (int i = 0; i < reads_per_turn && may_read() && read_once(); ++i) {
   }
   pump();
+} catch (const std::exception& e) {
+  fail(e);
 }
 
 bool session::read_once() {
@@ -240,7 +243,7 @@ bool session::may_keep() const {
   return awaited_.out && (closing() || input_.size() - used_ < kept_max); // What comes behind the end is dropped.
 }
 
-void session::pump() {
+void session::pump() try {
   write();
   if (refusing_ && !awaited_.out) // Else the room would go to commands that have become overdue since the last look.
     measure_backlog();
@@ -261,6 +264,8 @@ void session::pump() {
       later(reading_more_, &session::on_readable);
   }
   check_end();
+} catch (const std::exception& e) {
+  fail(e);
 }
 
 void session::write() {
@@ -332,6 +337,11 @@ void session::send_away(std::string_view error) {
     return;
   break_off(error);
   pump();
+  close();
+}
+
+void session::fail(const std::exception& e) {
+  env().opts().log->error("the connection of {} is closed after an internal error: {}", info().address, e.what());
   close();
 }
 

@@ -30,6 +30,8 @@ public:
   void send_away(std::string_view error);
   /// Closes at once.
   void close();
+  /// Logs an exception that handling this connection has thrown, and closes it.
+  void fail(const std::exception& e);
   /// The client will send nothing more, even if some of its commands have not been read yet.
   bool has_hung_up() const;
   /// Closed, and nothing refers to it any more.

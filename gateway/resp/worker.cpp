@@ -279,8 +279,12 @@ void worker::route(client_reply&& reply) {
   free.next_free = free_slot_;
   free_slot_ = index;
   --in_flight_;
-  taken.owner->on_reply(taken.sequence, taken.part, std::move(reply)); // May ask for more: `free` is void then.
   auto* s = static_cast<session*>(taken.owner);
+  try {
+    s->on_reply(taken.sequence, taken.part, std::move(reply)); // May ask for more: `free` is void then.
+  } catch (const std::exception& e) {
+    s->fail(e);
+  }
   if (!s->touched) {
     s->touched = true;
     touched_.push_back(s);

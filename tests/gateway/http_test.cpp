@@ -60,6 +60,36 @@ TEST_F(Http, HealthTellsWhyANodeThatRunsServesNobody) {
   EXPECT_EQ(body(answer), "n2 refuses it: another cluster");
 }
 
+TEST_F(Http, LiveNamesWhatIsStuck) {
+  auto opts = resp::test_options();
+  opts.stuck = [] { return "a lane"; };
+  start(opts);
+  auto answer = get("/live");
+  EXPECT_EQ(first_line(answer), "HTTP/1.0 503 Service Unavailable");
+  EXPECT_EQ(body(answer), "a lane");
+}
+
+TEST_F(Http, RefusesAVeryLongHeaderField) {
+  start();
+  const std::string text(70'000, 'x');
+  for (const auto& field : {"Cookie: " + text, text + ": 1"})
+    EXPECT_EQ(first_line(ask("GET /live HTTP/1.0\r\n" + field + "\r\n\r\n")).substr(9, 3), "431");
+  EXPECT_EQ(body(get("/live")), "ok");
+}
+
+TEST_F(Http, AnExceptionClosesOnlyItsConnection) {
+  auto opts = resp::test_options();
+  opts.serves_nobody = []() -> std::string { throw std::runtime_error{"planted"}; };
+  opts.set_log_level = [](const std::string&) -> bool { throw std::runtime_error{"planted"}; };
+  start(opts);
+  EXPECT_EQ(get("/health"), "");
+  EXPECT_EQ(body(get("/live")), "ok");
+  test_client failing(gateway_->resp_port()), other(gateway_->resp_port());
+  failing.send(resp::encoded({"CONFIG", "SET", "loglevel", "debug"}));
+  EXPECT_EQ(failing.receive_all(), "");
+  EXPECT_EQ(other.call("PING\r\n", 7), "+PONG\r\n");
+}
+
 TEST_F(Http, TellsWhomItSendsAway) {
   auto opts = resp::test_options();
   opts.max_clients = 1;
