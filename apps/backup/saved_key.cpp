@@ -1,5 +1,6 @@
 #include "apps/backup/saved_key.hpp"
 
+#include "config/json_size.hpp"
 #include "config/json_text.hpp"
 #include "config/loose_json.hpp"
 #include "gateway/http/body_text.hpp"
@@ -41,6 +42,9 @@ std::string to_line(const saved_key& x) {
 }
 
 std::optional<saved_key> saved_key_in(std::string_view line) {
+  constexpr size_t depth_max = 8, values_max = 1'000'000;
+  if (!json_fits(line, depth_max, values_max))
+    return std::nullopt;
   auto tree = parse_json(line);
   auto key = tree.is_object() ? gateway::http::get_bytes(tree, "key") : std::nullopt;
   if (!key)

@@ -1,6 +1,7 @@
 #include "apps/dump/record.hpp"
 
 #include "config/json_reader.hpp"
+#include "config/json_size.hpp"
 #include "config/json_text.hpp"
 #include "gateway/http/body_text.hpp"
 #include "gateway/resp/commands.hpp"
@@ -127,6 +128,9 @@ std::string to_json(const record& x) {
 }
 
 std::variant<record, std::string> from_json(std::string_view line) {
+  constexpr size_t values_max = 1'000'000;
+  if (!json_fits(line, SIZE_MAX, values_max)) // read_json() limits the depth.
+    return "the line has more than " + std::to_string(values_max) + " JSON values" + allowed_json;
   std::vector<config::problem> problems;
   auto tree = config::read_json(line, problems);
   record x;

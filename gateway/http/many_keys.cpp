@@ -1,4 +1,5 @@
 // POST /buckets/{bucket}/keys: a list of operations, each on a key of its own and by itself.
+#include "config/json_size.hpp"
 #include "config/json_text.hpp"
 #include "gateway/http/body_text.hpp"
 #include "gateway/http/data_service.hpp"
@@ -61,7 +62,8 @@ key_operation parse_operation(const json& x) {
 
 /// @throws malformed
 std::vector<key_operation> parse_operations(const std::string& body) {
-  auto all = parse_json(body);
+  constexpr size_t depth_max = 8, values_per_operation = 10; // More than are valid: the errors below say more.
+  auto all = json_fits(body, depth_max, values_per_operation * operations_max) ? parse_json(body) : json{};
   if (!all.is_array() || all.size() > operations_max)
     throw malformed{fmt::format("the body is no list of up to {} operations", operations_max)};
   std::vector<key_operation> result;
