@@ -76,7 +76,7 @@ reply script_interpreter::run(const arguments& args, size_t begin, size_t keys_c
   auto* lua = lua_.get();
   lua_settop(lua, 0);
   lua_pushcfunction(lua, describe_error);
-  if (auto fault = fault_of(args[1], begin); !fault.empty())
+  if (auto fault = fault_of(args[1], begin, in_passing); !fault.empty())
     return reply::error(std::move(fault));
   auto first = args.begin() + 3;
   auto middle = first + static_cast<std::ptrdiff_t>(keys_count);
@@ -98,9 +98,11 @@ reply script_interpreter::run(const arguments& args, size_t begin, size_t keys_c
   return reply::error(context_.verdict());
 }
 
-std::string script_interpreter::fault_of(const std::string& script, size_t begin) {
-  if (compile(script, begin))
+std::string script_interpreter::fault_of(const std::string& script, size_t begin, bool in_passing) {
+  if (compile(script, begin, in_passing))
     return {};
+  if (context_.stopped())
+    return context_.verdict();
   return in_one_line(std::string{"ERR Error compiling script (new function): "} + lua_tostring(lua_.get(), -1));
 }
 
@@ -109,16 +111,17 @@ bool script_interpreter::worn() const {
          compiled_.size() > compiled_max || compiled_bytes_ > compiled_bytes_max;
 }
 
-bool script_interpreter::compile(const std::string& script, size_t begin) {
+bool script_interpreter::compile(const std::string& script, size_t begin, bool in_passing) {
   auto* lua = lua_.get();
   auto known = compiled_.find(script);
   if (known != compiled_.end()) {
     lua_rawgeti(lua, LUA_REGISTRYINDEX, known->second);
     return true;
   }
-  auto text = " " + script.substr(begin); // Byte code does not begin with a space.
-  lua_pushliteral(lua, "@user_script");   // On the stack, as the compiler does not keep it.
-  auto status = luaL_loadbuffer(lua, text.data(), text.size(), lua_tostring(lua, -1));
+  lua_pushliteral(lua, "@user_script"); // On the stack, as the compiler does not keep it.
+  context_.begin(lua, in_passing);
+  auto status = load_source(lua, std::string_view{script}.substr(begin), lua_tostring(lua, -1));
+  context_.end(lua);
   lua_remove(lua, -2);
   if (status != 0)
     return false;

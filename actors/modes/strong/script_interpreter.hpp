@@ -26,13 +26,13 @@ public:
   bool stopped() const { return context_.stopped(); }
   script_watch::cause why_stopped() const { return context_.why_stopped(); }
   /// What the compiler has to say against it, as an error of Redis; empty: nothing.
-  std::string fault_of(const std::string& script, size_t begin);
+  std::string fault_of(const std::string& script, size_t begin, bool in_passing);
   /// Should the next script get another interpreter?
   bool worn() const;
 
 private:
   /// Leaves the function on top of the stack, or what is wrong with the script.
-  bool compile(const std::string& script, size_t begin);
+  bool compile(const std::string& script, size_t begin, bool in_passing);
   protocol::strong::reply error_of(const std::string& script);
 
   script_limits limits_;

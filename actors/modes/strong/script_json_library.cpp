@@ -7,67 +7,115 @@ extern "C" {
 #include <lua5.1/lua-cjson.h>
 }
 
+#include <algorithm>
 #include <cstddef>
-#include <cstdint>
 #include <string_view>
 
 namespace crema {
 
 namespace {
 
-constexpr size_t text_bytes_max = size_t{1} << 29;   // cjson counts in int, and doubles.
 constexpr size_t buffer_bytes_max = size_t{1} << 20; // It keeps its buffer; a larger one goes with the interpreter.
+constexpr auto registered_sparse_options = "cjson.encode_sparse_array";
 
-/// Adds what cjson may need for the value on top. @returns false: that is too much.
-bool measure_json(lua_State* lua, size_t& bytes) {
-  bytes += lua_type(lua, -1) == LUA_TSTRING ? lua_objlen(lua, -1) * 6 + 2 : 32; // Six: \u0000
-  if (bytes > text_bytes_max)
-    return false;
-  if (lua_istable(lua, -1) && lua_checkstack(lua, 4) != 0) { // If it is nested too deeply, cjson says so.
-    lua_pushnil(lua);
-    while (lua_next(lua, -2) != 0) {
-      if (!measure_json(lua, bytes))
-        return false;
-      lua_pop(lua, 1);
-      if (lua_type(lua, -1) == LUA_TSTRING && !measure_json(lua, bytes))
-        return false;
-    }
+/// An upper bound of the text that cjson writes for a value. Each value counts as much as the longest number, which
+/// also bounds the time.
+class json_measure {
+public:
+  json_measure(lua_State* lua, size_t bytes_max) : lua_(lua), bytes_max_(static_cast<double>(bytes_max)) {
+    lua_getfield(lua, LUA_REGISTRYINDEX, registered_sparse_options);
+    lua_call(lua, 0, 3);
+    sparse_ratio_ = lua_tonumber(lua, -2);
+    sparse_safe_ = lua_tonumber(lua, -1);
+    lua_pop(lua, 3);
   }
-  return true;
+  size_t bytes() const { return static_cast<size_t>(bytes_); }
+
+  /// Adds the value on top. @returns false, with more on the stack, if that is too much.
+  bool add() {
+    constexpr double number_bytes = 24;
+    bytes_ += number_bytes;
+    if (lua_type(lua_, -1) == LUA_TSTRING)
+      add_string({lua_tostring(lua_, -1), lua_objlen(lua_, -1)});
+    auto has_members = lua_istable(lua_, -1) && lua_checkstack(lua_, 4) != 0; // Else cjson says that it is too deep.
+    return bytes_ <= bytes_max_ && (!has_members || add_members());
+  }
+
+private:
+  void add_string(std::string_view text) {
+    size_t bytes = 0;
+    for (unsigned char c : text)
+      bytes += c < ' ' || c == 0x7F ? 6 : c == '"' || c == '\\' || c == '/' ? 2 : 1;
+    bytes_ += static_cast<double>(bytes);
+  }
+
+  bool add_members() {
+    constexpr double hole_bytes = 5; // null,
+    double members = 0, highest = 0;
+    for (lua_pushnil(lua_); lua_next(lua_, -2) != 0; ++members) {
+      if (!add())
+        return false;
+      lua_pop(lua_, 1);
+      if (lua_type(lua_, -1) == LUA_TNUMBER)
+        highest = std::max(highest, lua_tonumber(lua_, -1));
+      else if (lua_type(lua_, -1) == LUA_TSTRING)
+        add_string({lua_tostring(lua_, -1), lua_objlen(lua_, -1)});
+    }
+    if (sparse_ratio_ > 0) // A table that is sparser is refused, or written as an object.
+      highest = std::min(highest, std::max(members * sparse_ratio_, sparse_safe_));
+    bytes_ += std::max(highest - members, 0.0) * hole_bytes;
+    return bytes_ <= bytes_max_;
+  }
+
+  lua_State* lua_;
+  double bytes_ = 0, bytes_max_;
+  double sparse_ratio_ = 0, sparse_safe_ = 0;
+};
+
+void collect_garbage_for(lua_State* lua, size_t bytes) {
+  if (bytes > script_context::of(lua).room())
+    lua_gc(lua, LUA_GCCOLLECT, 0);
 }
 
-/// Stops the script if there is no room even without its garbage.
-void make_room(lua_State* lua, size_t bytes) {
+/// Calls the guarded function of cjson so that it always gets to free its buffers.
+/// @param text what it parses, if anything. A stopped script's interpreter is discarded, so it may be overwritten.
+int call_cjson(lua_State* lua, std::string_view text) {
   auto& script = script_context::of(lua);
-  if (bytes > script.room())
-    lua_gc(lua, LUA_GCCOLLECT, 0);
-  if (!script.has_room(bytes))
-    script.raise(lua);
+  lua_pushvalue(lua, lua_upvalueindex(2));
+  lua_pushvalue(lua, 1);
+  script.begin_library_call(const_cast<char*>(text.data()), text.size());
+  auto status = lua_pcall(lua, 1, 1, 0);
+  script.end_library_call();
+  if (!script.has_time())
+    return script.raise(lua);
+  if (status == 0)
+    return 1;
+  luaL_where(lua, 1); // The line of the script, which cjson did not find as its caller.
+  lua_insert(lua, -2);
+  lua_concat(lua, 2);
+  return lua_error(lua);
 }
 
 int encode_json(lua_State* lua) {
-  auto count = lua_gettop(lua);
-  size_t bytes = 0;
-  if (count == 1)
-    make_room(lua, measure_json(lua, bytes) ? bytes : SIZE_MAX);
-  if (bytes > buffer_bytes_max)
-    script_context::of(lua).worn = true;
-  lua_settop(lua, count);
-  return guarded(lua);
-}
-
-/// At most, for the values of Lua.
-size_t memory_for_json(std::string_view text) {
-  auto bytes = text.size();
-  for (auto c : text)
-    bytes += c == '{' || c == '[' ? 112 : c == ':' ? 120 : c == ',' ? 48 : c == '"' ? 25 : 0;
-  return bytes;
+  if (lua_gettop(lua) != 1)
+    return guarded(lua);
+  auto& script = script_context::of(lua);
+  json_measure text{lua, script.memory_bytes_max()};
+  if (!text.add()) {
+    script.stop(script_watch::cause::memory);
+    return script.raise(lua);
+  }
+  script.worn = script.worn || text.bytes() > buffer_bytes_max;
+  collect_garbage_for(lua, text.bytes());
+  return call_cjson(lua, {});
 }
 
 int decode_json(lua_State* lua) {
-  if (lua_type(lua, 1) == LUA_TSTRING)
-    make_room(lua, memory_for_json({lua_tostring(lua, 1), lua_objlen(lua, 1)}));
-  return guarded(lua);
+  constexpr size_t usual_growth = 16;
+  if (lua_gettop(lua) != 1 || lua_type(lua, 1) != LUA_TSTRING)
+    return guarded(lua);
+  collect_garbage_for(lua, lua_objlen(lua, 1) * usual_growth);
+  return call_cjson(lua, {lua_tostring(lua, 1), lua_objlen(lua, 1)});
 }
 
 int set_json_option(lua_State* lua) {
@@ -80,6 +128,8 @@ int set_json_option(lua_State* lua) {
 void add_json_library(lua_State* lua) {
   lua_pushcfunction(lua, luaopen_cjson);
   lua_call(lua, 0, 1);
+  lua_getfield(lua, -1, "encode_sparse_array");
+  lua_setfield(lua, LUA_REGISTRYINDEX, registered_sparse_options);
   guard_functions(lua, {"encode"}, encode_json);
   guard_functions(lua, {"decode"}, decode_json);
   guard_functions(lua,

@@ -1,5 +1,7 @@
 #include "actors/modes/strong/script_libraries.hpp"
 
+#include "actors/modes/strong/script_watch.hpp"
+
 namespace crema {
 
 namespace {
@@ -58,6 +60,25 @@ void open_script_libraries(lua_State* lua) {
   lua_replace(lua, LUA_GLOBALSINDEX);
   lua_pushvalue(lua, LUA_GLOBALSINDEX);
   set_script_global(lua, "_G");
+}
+
+int load_source(lua_State* lua, std::string_view source, const char* name) {
+  struct pieces {
+    std::string_view rest;
+    size_t given = 0;
+  } all{source};
+  auto read = [](lua_State* reading, void* data, size_t* size) -> const char* {
+    constexpr size_t unchecked_pieces = 4;
+    auto& x = *static_cast<pieces*>(data);
+    if (x.given > unchecked_pieces && !script_watch::of(reading).has_time())
+      return nullptr;
+    auto piece = x.given == 0 ? " " : x.rest.substr(0, source_piece_bytes); // Byte code does not begin with a space.
+    x.rest.remove_prefix(x.given++ == 0 ? 0 : piece.size());
+    *size = piece.size();
+    return piece.data();
+  };
+  auto status = lua_load(lua, read, &all, name);
+  return script_watch::of(lua).stopped() ? LUA_ERRMEM : status;
 }
 
 void set_script_global(lua_State* lua, const char* name) {

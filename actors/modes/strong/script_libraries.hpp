@@ -3,7 +3,9 @@
 
 #include <lua5.1/lua.hpp>
 
+#include <cstddef>
 #include <initializer_list>
+#include <string_view>
 
 namespace crema {
 
@@ -11,6 +13,12 @@ namespace crema {
 void open_script_libraries(lua_State* lua);
 /// Makes the value on top the global KEYS or ARGV, and removes it.
 void set_script_global(lua_State* lua, const char* name);
+
+/// The compiler gets so much text between two looks at the clock.
+constexpr size_t source_piece_bytes = 1024;
+/// As luaL_loadbuffer, for source text only. It fails if the script is stopped meanwhile: the time of the compiler can
+/// grow with the square of the text.
+int load_source(lua_State* lua, std::string_view source, const char* name);
 
 // The parts of open_script_libraries(). Each adds to the table of globals on top.
 void add_lua_library(lua_State* lua);

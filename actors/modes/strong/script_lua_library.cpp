@@ -18,6 +18,17 @@ namespace crema {
 
 namespace {
 
+std::string_view checked_text(lua_State* lua, int index) {
+  size_t size = 0;
+  const auto* text = luaL_checklstring(lua, index, &size);
+  return {text, size};
+}
+
+void check_time(lua_State* lua) {
+  if (auto& script = script_context::of(lua); !script.has_time())
+    script.raise(lua);
+}
+
 int script_pairs(lua_State* lua) {
   luaL_checktype(lua, 1, LUA_TTABLE);
   lua_pushvalue(lua, lua_upvalueindex(1)); // next
@@ -49,32 +60,35 @@ int script_collectgarbage(lua_State* lua) {
   return 1;
 }
 
-/// Byte code could do anything; it does not begin with a space. The compiler of Lua 5.1 does not keep the name of what
-/// it compiles, so that is on the stack.
-int guard_loadstring(lua_State* lua) {
-  luaL_checkstring(lua, 1);
-  lua_settop(lua, 2);
-  if (lua_isnil(lua, 2)) {
-    lua_pushvalue(lua, 1);
-    lua_replace(lua, 2);
-  }
-  lua_pushliteral(lua, " ");
-  lua_pushvalue(lua, 1);
-  lua_concat(lua, 2);
-  lua_replace(lua, 1);
-  return guarded(lua);
+/// The compiler of Lua 5.1 does not keep the name of what it compiles, so that is on the stack.
+int script_loadstring(lua_State* lua) {
+  auto source = checked_text(lua, 1);
+  if (load_source(lua, source, luaL_optstring(lua, 2, source.data())) == 0)
+    return 1;
+  if (auto& script = script_context::of(lua); script.stopped())
+    return script.raise(lua);
+  lua_pushnil(lua);
+  lua_insert(lua, -2);
+  return 2;
 }
 
-/// A space, and then what the script's own function returns.
+/// Returns a space, and then what the script's own function returns, in pieces between which the time is checked.
+/// Upvalues: that function, the last text, and how much of it was passed on.
 int read_piece(lua_State* lua) {
-  if (lua_toboolean(lua, lua_upvalueindex(2)) == 0) {
-    lua_pushboolean(lua, 1);
+  check_time(lua);
+  auto passed = static_cast<size_t>(lua_tointeger(lua, lua_upvalueindex(3)));
+  if (passed == lua_objlen(lua, lua_upvalueindex(2))) {
+    lua_pushvalue(lua, lua_upvalueindex(1));
+    lua_call(lua, 0, 1);
+    if (lua_type(lua, -1) != LUA_TSTRING)
+      return 1;
     lua_replace(lua, lua_upvalueindex(2));
-    lua_pushliteral(lua, " ");
-    return 1;
+    passed = 0;
   }
-  lua_pushvalue(lua, lua_upvalueindex(1));
-  lua_call(lua, 0, 1);
+  auto piece = checked_text(lua, lua_upvalueindex(2)).substr(passed, source_piece_bytes);
+  lua_pushinteger(lua, static_cast<lua_Integer>(passed + piece.size()));
+  lua_replace(lua, lua_upvalueindex(3));
+  lua_pushlstring(lua, piece.data(), piece.size());
   return 1;
 }
 
@@ -86,8 +100,9 @@ int guard_load(lua_State* lua) {
     lua_replace(lua, 2);
   }
   lua_pushvalue(lua, 1);
-  lua_pushboolean(lua, 0);
-  lua_pushcclosure(lua, read_piece, 2);
+  lua_pushliteral(lua, " ");
+  lua_pushinteger(lua, 0);
+  lua_pushcclosure(lua, read_piece, 3);
   lua_replace(lua, 1);
   return guarded(lua);
 }
@@ -132,17 +147,40 @@ int guard_rep(lua_State* lua) {
   return guarded(lua);
 }
 
-/// So it moves up all places from this one on, also those below 1.
-int guard_insert(lua_State* lua) {
-  constexpr int place_min = -100'000;
-  luaL_argcheck(lua, lua_gettop(lua) != 3 || luaL_checkint(lua, 2) >= place_min, 2, "position out of bounds");
-  return guard_change(lua);
+/// table.insert and table.remove move every place from a position to the table's length, whether it is filled or not.
+/// The position may be negative, and the length of a table with 30 elements may be 2^30.
+template <int Arguments>
+int guard_shift(lua_State* lua) {
+  constexpr int64_t empty_places_max = 100'000, bytes_per_place = 16;
+  if (lua_gettop(lua) >= Arguments && lua_istable(lua, 1) && lua_isnumber(lua, 2) != 0) {
+    auto places = static_cast<int64_t>(lua_objlen(lua, 1)) - luaL_checkint(lua, 2);
+    auto filled_max = static_cast<int64_t>(script_context::of(lua).heap_bytes()) / bytes_per_place;
+    luaL_argcheck(lua, places <= filled_max + empty_places_max, 2, "position out of bounds");
+  }
+  return Arguments == 3 ? guard_change(lua) : guarded(lua);
 }
 
-std::string_view checked_text(lua_State* lua, int index) {
-  size_t size = 0;
-  const auto* text = luaL_checklstring(lua, index, &size);
-  return {text, size};
+/// Calls its upvalue with two arguments, or if that is nil compares them.
+int call_in_time(lua_State* lua) {
+  check_time(lua);
+  if (lua_isnil(lua, lua_upvalueindex(1))) {
+    lua_pushboolean(lua, lua_lessthan(lua, 1, 2));
+    return 1;
+  }
+  lua_pushvalue(lua, lua_upvalueindex(1));
+  lua_insert(lua, 1);
+  lua_call(lua, 2, 1);
+  return 1;
+}
+
+/// For functions that loop over a table. No instruction is counted unless their callback is written in Lua.
+template <bool HasDefault>
+int guard_callback(lua_State* lua) {
+  if (lua_istable(lua, 1) && (lua_iscfunction(lua, 2) != 0 || (HasDefault && lua_isnoneornil(lua, 2)))) {
+    lua_settop(lua, 2);
+    lua_pushcclosure(lua, call_in_time, 1);
+  }
+  return guarded(lua);
 }
 
 enum class searching : uint8_t { find, match, gmatch, gsub };
@@ -176,15 +214,21 @@ int guard_pattern(lua_State* lua) {
   if (calls > calls_max && !search.plain)
     return luaL_error(lua, "pattern too complex");
   auto& script = script_context::of(lua);
-  if (!count_matches(search, script.steps_max()))
+  auto matches = count_matches(search, script.steps_max());
+  // gsub goes through the replacement for each match, also where that adds nothing to the result.
+  auto replacement = How == searching::gsub && lua_type(lua, 3) == LUA_TSTRING ? lua_objlen(lua, 3) : 0;
+  if (!matches || *matches * replacement > script.steps_max())
     script.stop(script_watch::cause::instructions);
   return script.has_time() ? guarded(lua) : script.raise(lua);
 }
 
-/// bit.tohex takes -8 for eight large digits, and fails to negate the smallest int.
+/// bit.tohex takes -8 for eight large digits, and fails to negate the smallest int. It reads any number, or text of a
+/// number, as 32 bits; so it is given the result of that.
 int guard_tohex(lua_State* lua) {
-  if (lua_type(lua, 2) == LUA_TNUMBER && lua_tonumber(lua, 2) < -8) {
-    lua_pushinteger(lua, -8);
+  if (lua_isnumber(lua, 2) != 0) {
+    auto bits = std::fmod(std::nearbyint(lua_tonumber(lua, 2)), 0x1p32);
+    auto digits = std::isnan(bits) ? 0 : static_cast<int32_t>(static_cast<int64_t>(bits));
+    lua_pushinteger(lua, std::max(digits, -8));
     lua_replace(lua, 2);
   }
   return guarded(lua);
@@ -208,19 +252,23 @@ void add_lua_library(lua_State* lua) {
     lua_pushnil(lua);
     lua_setfield(lua, -2, name);
   }
-  constexpr luaL_Reg replaced[] = {
-      {"pcall", script_pcall}, {"collectgarbage", script_collectgarbage}, {nullptr, nullptr}};
+  constexpr luaL_Reg replaced[] = {{"pcall", script_pcall},
+                                   {"collectgarbage", script_collectgarbage},
+                                   {"loadstring", script_loadstring},
+                                   {nullptr, nullptr}};
   luaL_register(lua, nullptr, replaced);
   guard_functions(lua, {"rawset", "setmetatable"}, guard_change);
   guard_functions(lua, {"rawget", "next"}, guard_look);
   guard_functions(lua, {"unpack"}, guard_unpack);
   guard_functions(lua, {"load"}, guard_load);
-  guard_functions(lua, {"loadstring"}, guard_loadstring);
   lua_getfield(lua, -1, "next");
   lua_pushcclosure(lua, script_pairs, 1);
   lua_setfield(lua, -2, "pairs");
 
-  guard_library(lua, "table", {"insert"}, guard_insert);
+  guard_library(lua, "table", {"insert"}, guard_shift<3>);
+  guard_library(lua, "table", {"remove"}, guard_shift<2>);
+  guard_library(lua, "table", {"sort"}, guard_callback<true>);
+  guard_library(lua, "table", {"foreach", "foreachi"}, guard_callback<false>);
   guard_library(lua, "string", {"rep"}, guard_rep);
   guard_library(lua, "string", {"find"}, guard_pattern<searching::find>);
   guard_library(lua, "string", {"match"}, guard_pattern<searching::match>);

@@ -40,6 +40,13 @@ bool run_command(lua_State* lua) {
     return true;
   }
   auto& script = script_context::of(lua);
+  size_t bytes = 0; // Lua holds a string once, however often it is passed.
+  for (int i = 1; i <= lua_gettop(lua); ++i)
+    bytes += lua_type(lua, i) == LUA_TSTRING ? lua_objlen(lua, i) : 0;
+  if (bytes > script.memory_bytes_max()) {
+    script.stop(script_watch::cause::memory);
+    script.raise(lua);
+  }
   script.attempt([&] {
     script.answer = script.keys->run(take_arguments(lua));
     script.hold(script.keys->bytes());

@@ -78,8 +78,14 @@ reply script_runner::run(const arguments& args, protocol::strong::key_changes& k
 
 std::string fault_in_lua(const std::string& script) {
   auto header = read_script_header(script);
+  if (!header.fault.empty())
+    return header.fault;
+  script_limits limits;
+  limits.time_max = std::chrono::milliseconds{200}; // The caller's thread serves other clients too.
   script_log nobody;
-  return !header.fault.empty() ? header.fault : script_interpreter{{}, nobody}.fault_of(script, header.size);
+  script_interpreter compiler{limits, nobody};
+  auto fault = compiler.fault_of(script, header.size, false);
+  return compiler.why_stopped() == script_watch::cause::time ? "" : fault; // EVAL has more time to find out.
 }
 
 } // namespace crema

@@ -1,5 +1,6 @@
 #include "actors/modes/strong/script_watch.hpp"
 
+#include <algorithm>
 #include <cstdlib>
 
 namespace crema {
@@ -11,7 +12,7 @@ constexpr uint64_t instructions_in_passing = 10'000;
 // One instruction may compare, hash or move all that a script holds: the more that is, the sooner the next look.
 constexpr int instructions_between_looks = 1000, instructions_between_close_looks = 20;
 constexpr size_t much_bytes = size_t{2} << 20;
-constexpr size_t large_bytes = size_t{64} << 10; // Filling it takes long enough to look at the clock.
+constexpr size_t bytes_between_looks = size_t{64} << 10; // For C functions, which count no instructions.
 
 } // namespace
 
@@ -19,7 +20,7 @@ void* script_watch::allocate(void* watch, void* block, size_t old_bytes, size_t 
   auto& self = *static_cast<script_watch*>(watch);
   if (bytes > old_bytes && self.running_ != nullptr) {
     auto more = bytes - old_bytes;
-    if (!self.has_room(more) || (more >= large_bytes && !self.has_time()))
+    if (!self.grants(more))
       return nullptr;
     if (self.heap_bytes_ < much_bytes && self.heap_bytes_ + more >= much_bytes)
       lua_sethook(self.running_, count, LUA_MASKCOUNT, instructions_between_close_looks);
@@ -32,6 +33,21 @@ void* script_watch::allocate(void* watch, void* block, size_t old_bytes, size_t 
   return result;
 }
 
+bool script_watch::grants(size_t more_bytes) {
+  bytes_since_look_ += more_bytes;
+  if (bytes_since_look_ >= bytes_between_looks) {
+    bytes_since_look_ = 0;
+    has_time();
+  }
+  if (has_room(more_bytes))
+    return true;
+  if (library_input_)
+    std::fill_n(library_input_->first, std::exchange(library_input_->second, 0), '\0');
+  return library_input_.has_value();
+}
+
+void script_watch::begin_library_call(char* input, size_t size) { library_input_.emplace(input, size); }
+
 script_watch& script_watch::of(lua_State* lua) {
   void* watch = nullptr;
   lua_getallocf(lua, &watch);
@@ -41,7 +57,7 @@ script_watch& script_watch::of(lua_State* lua) {
 void script_watch::begin(lua_State* lua, bool in_passing) {
   running_ = lua;
   stopped_ = cause::none;
-  keys_bytes_ = 0;
+  keys_bytes_ = bytes_since_look_ = 0;
   bytes_max_ = heap_bytes_ + limits_.memory_bytes_max;
   instructions_ = 0;
   deadline_ = clock::now() + (in_passing ? limits_.in_passing_max : limits_.time_max);

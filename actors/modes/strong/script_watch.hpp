@@ -11,7 +11,9 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
+#include <utility>
 
 namespace crema {
 
@@ -27,6 +29,10 @@ public:
   /// Nothing is limited before begin() and after end(). @param in_passing far less is allowed.
   void begin(lua_State* lua, bool in_passing);
   void end(lua_State* lua);
+  /// Between these two, memory is never refused, because a library that is running would leak its own. Instead,
+  /// `input` is overwritten with zeros if the script is stopped, which makes a parser give up.
+  void begin_library_call(char* input, size_t size);
+  void end_library_call() { library_input_.reset(); }
   /// These two stop the script if the answer is no.
   bool has_room(size_t more_bytes);
   bool has_time();
@@ -36,6 +42,7 @@ public:
 
   /// Memory that the script may still take.
   size_t room() const;
+  size_t memory_bytes_max() const { return limits_.memory_bytes_max; }
   /// For one search of a pattern: each takes as long as some four instructions.
   uint64_t steps_max() const { return instructions_max_ / 4; }
   bool stopped() const { return stopped_ != cause::none; }
@@ -50,12 +57,15 @@ private:
   using clock = std::chrono::steady_clock;
   static void count(lua_State* lua, lua_Debug* where);
   void set_hook(lua_State* lua) const;
+  bool grants(size_t more_bytes);
 
   script_limits limits_;
   lua_State* running_ = nullptr;
   cause stopped_ = cause::none;
   size_t heap_bytes_ = 0, keys_bytes_ = 0;
   size_t bytes_max_ = 0; // With what the interpreter took before.
+  size_t bytes_since_look_ = 0; // At the clock.
+  std::optional<std::pair<char*, size_t>> library_input_;
   uint64_t instructions_ = 0, instructions_max_ = 0;
   clock::time_point deadline_;
 };

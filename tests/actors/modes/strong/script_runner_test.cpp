@@ -126,7 +126,8 @@ tostring(cjson.decode('[12345678901234567890]')[1]) | cjson.decode('{"a":') | cj
 cjson.decode('nope') | cjson.decode('') | cjson.decode('"\\u00fc\\ud83d\\ude00"') | cjson.decode({}) |
 cjson.decode(('['):rep(1001)) | #cjson.decode(('['):rep(900) .. (']'):rep(900)) | type(cjson.null) | cjson._VERSION |
 
-bit.tobit(2^32 + 5) | bit.tohex(255) | bit.tohex(-1, 4) | bit.tohex(48879, -4) | bit.tohex(1, -2147483648) | bit.bnot(0) |
+bit.tobit(2^32 + 5) | bit.tohex(255) | bit.tohex(-1, 4) | bit.tohex(48879, -4) | bit.tohex(1, -2147483648) | bit.tohex(171, '3') | bit.tohex(171, 2^32 - 3) |
+ bit.bnot(0) |
 bit.band(0xff, 0x0f, 6) | bit.bor(1, 2, 4) | bit.bxor(5, 3) | bit.lshift(1, 33) | bit.rshift(-1, 28) |
 bit.arshift(-16, 2) | bit.rol(0x12345678, 12) | bit.ror(0x12345678, 12) | bit.bswap(0x12345678) | bit.band('x') |
 
@@ -357,6 +358,37 @@ TEST_F(ScriptLimits, HoldForFewInstructionsThatTakeLong) {
   EXPECT_EQ(eval("table.insert({}, -2^31, 1)").what, reply::kind::error);
 }
 
+TEST_F(ScriptLimits, HoldInsideLibraryFunctions) {
+  limits.time_max = std::chrono::milliseconds{100};
+  const std::string sparse = "local t = {} for i = 29, 0, -1 do t[2^i] = 1 end ";
+  expect_stopped({"local s, t = ('\\0'):rep(1e5), {} for i = 1, 1e4 do t[i] = s end table.sort(t)",
+                  sparse + "table.foreachi(t, math.randomseed)",
+                  "loadstring(('x = a' .. (' and a'):rep(3e4) .. ' '):rep(50))",
+                  "load(function() return ('x = a' .. (' and a'):rep(3e4) .. ' '):rep(50) end)"},
+                 "ran for more than 100 ms");
+  expect_stopped({"local s = ('x'):rep(1e5):gsub('(y*)', ('%1'):rep(1e5))"}, "ran more than 1000000000 instructions");
+  for (std::string call : {"table.insert(t, 1, 1)", "table.remove(t, 1)"})
+    EXPECT_NE(eval(sparse + call).text.find("position out of bounds"), std::string::npos);
+  std::string slow_to_compile;
+  for (int i = 0; i < 1'500'000; ++i)
+    slow_to_compile += i % 30'000 == 0 ? " local x = a" : " and a";
+  EXPECT_NE(eval(slow_to_compile).text.find("ran for more than 100 ms"), std::string::npos);
+}
+
+TEST_F(ScriptRunner, WritesEightDigitsForTheSmallestCountHoweverItIsGiven) {
+  for (std::string count : {"2^31", "'-2147483648'", "2^31 + 2^40", "2^31 - 0.25"})
+    EXPECT_EQ(eval("return bit.tohex(65535, " + count + ")"), reply::bulk("0000FFFF")) << count;
+}
+
+TEST_F(ScriptRunner, TakesAJsonDocumentOfEightMegabytes) {
+  std::string text = "[";
+  while (text.size() < 8'000'000)
+    text += fmt::format(R"({{"id":{0},"name":"user {0}","ok":true,"n":1}},)", text.size());
+  text.back() = ']';
+  EXPECT_EQ(run({"eval", "return #cjson.encode(cjson.decode(ARGV[1]))", "0", text}),
+            reply::integer(static_cast<int64_t>(text.size())));
+}
+
 TEST_F(ScriptRunner, HandsOnWhatAScriptPublishes) {
   auto told = eval("redis.call('publish', 'news', 1) return 'done'");
   EXPECT_EQ(told, (reply{reply::kind::published, 0, {}, {reply::bulk("done"), reply::bulk("news"), reply::bulk("1")}}));
@@ -377,6 +409,10 @@ TEST_F(ScriptLimits, HoldForMemory) {
           "local t = {1} for i = 1, 15 do t = {map = {t, t, t, t}} end return t",
           "for i = 1, 1e6 do redis.call('publish', 'news', i) end",
           "return #cjson.decode('[' .. ('[],'):rep(1e5) .. '1]')",
+          "return #cjson.decode('[' .. ('1,'):rep(5e5) .. '1]')",
+          "cjson.encode_sparse_array(false, 0) return #cjson.encode({[5e8] = 1})",
+          "cjson.encode_sparse_array(false, 2, 6e8) return #cjson.encode({[5e8] = 1})",
+          "local s = ('x'):rep(1e6) redis.call('exists', s, s, s, s, s)",
           "for i = 1, 1e6 do redis.call('get', i) end",
           "for i = 1, 1e6 do redis.call('setrange', i, 1e6, 'x') end",
           "redis.call('setrange', 'a', 1e6, 'x') for i = 1, 1e6 do redis.call('copy', 'a', i) end",
