@@ -7,6 +7,7 @@
 #include "actors/link/caf_links.hpp"
 #include "actors/link/lanes.hpp"
 #include "actors/modes/factory.hpp"
+#include "actors/modes/strong/crash_report.hpp"
 #include "actors/node_setup.hpp"
 #include "apps/certificate_watch.hpp"
 #include "apps/file_limit.hpp"
@@ -397,6 +398,7 @@ int run_node(const config::cluster_config& file, const std::string& node_name,
   auto log = make_log(config, node_name, error);
   if (!log)
     return refuse(config, {{"logging.file", error, "a file that can be written, or null"}});
+  report_crashes(log);
   auto own_tls = tls::credentials::open(config, node_name);
   if (!own_tls.problems.empty())
     return refuse(config, own_tls.problems);

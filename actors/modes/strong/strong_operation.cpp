@@ -59,7 +59,18 @@ void strong_operation::ask_primary() {
   op.data = request.value;
   op.dot_replica = client_;
   op.dot_counter = id;
+  unanswered_ = true;
   ask(0, std::move(op), asked_++ > 0);
+}
+
+/// The request itself may be what ends primaries.
+void strong_operation::on_lost(node_id /*node*/) {
+  if (std::exchange(unanswered_, false) && ++lost_primaries_ == 2)
+    return room_.refuse(*this, errc::no_quorum,
+                        fmt::format("partition {} has lost its primary twice during this request, which is not sent "
+                                    "again; outcome unknown",
+                                    partition));
+  try_again_later();
 }
 
 void strong_operation::try_again_later() {
@@ -73,6 +84,7 @@ void strong_operation::hedge(bool /*soon*/) {
 }
 
 void strong_operation::on_answer(node_id /*from*/, replica_answer answer) {
+  unanswered_ = false;
   if (answer.what == replica_answer::kind::ran) {
     if (answer.time != 0)
       permits_[{bucket->id, partition}] = {asked_at_ + std::chrono::milliseconds{answer.time},
@@ -101,7 +113,8 @@ void strong_operation::on_deadline() {
                       room_.env->name_of(known->primary), x.why);
   else
     why = fmt::format("the primary of partition {}, {}, {}", partition, room_.env->name_of(known->primary),
-                      refusal_.empty() ? "does not reach all owners that are in sync" : "refuses: " + refusal_);
+                      refusal_.empty() ? "is busy, as with slow scripts, or does not reach all owners that are in sync"
+                                       : "refuses: " + refusal_);
   room_.refuse(*this, errc::no_quorum, why + (asked_ > 0 ? "; outcome unknown" : "; nothing was done"));
 }
 

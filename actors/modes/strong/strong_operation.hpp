@@ -20,7 +20,7 @@ public:
   void start() override;
   void on_answer(node_id from, replica_answer answer) override;
   void on_arrived(node_id /*node*/) override { ask_primary(); }
-  void on_lost(node_id /*node*/) override { try_again_later(); }
+  void on_lost(node_id node) override;
   void on_ring() override { ask_primary(); }
   void hedge(bool soon) override;
   void on_deadline() override;
@@ -45,6 +45,8 @@ private:
   uint64_t asked_ = 0;   // So often.
   bool waits_ = false;   // For a primary that can be asked.
   bool looking_ = false; // Here: the primary is asked next, if this owner cannot tell.
+  bool unanswered_ = false;    // A primary has the request.
+  uint8_t lost_primaries_ = 0; // That had it.
   std::string refusal_;
 };
 

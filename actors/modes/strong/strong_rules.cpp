@@ -1,5 +1,6 @@
 #include "actors/modes/strong/strong_rules.hpp"
 
+#include "actors/modes/strong/crash_report.hpp"
 #include "protocol/prefetch.hpp"
 
 #include <fmt/format.h>
@@ -56,7 +57,8 @@ using protocol::strong::partition;
 strong_rules::strong_rules(shard_room room) : room_(room) {
   scripts_.on_log([this](int level, const std::string& text) {
     constexpr int warning = 3; // redis.LOG_WARNING; the others are for who looks closely.
-    room_.env().log->log(level >= warning ? spdlog::level::warn : spdlog::level::debug, "a script says: {}", text);
+    room_.env().log->log(level >= warning ? spdlog::level::warn : spdlog::level::debug, "a script says: {}",
+                         printable(text));
   });
 }
 
@@ -189,6 +191,7 @@ void strong_rules::handle(size_t source, replica_op& op, held_vnode* /*at*/, con
   auto request = protocol::strong::decode_request(op.data);
   if (!request)
     return room_.refuse(source, op, errc::unknown_version, "the commands do not decode", answer);
+  running_request running{op.bucket, *request};
   if (look_as_primary(source, op, *request, *found->second, answer))
     return;
   auto now = env.own_time();

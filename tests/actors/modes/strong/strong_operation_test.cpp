@@ -72,6 +72,18 @@ TEST_F(StrongOperation, IsCountedAsWhatItIs) {
   EXPECT_EQ(counters["removes"], 0U);
 }
 
+TEST_F(StrongOperation, IsNotSentAgainAfterTwoPrimariesWereLostWithIt) {
+  ask(false);
+  for (int i = 0; i < 3; ++i) {
+    desk->on_node(primary, false, "connection lost");
+    desk->on_node(primary, true, "heard");
+    desk->on_time(now += std::chrono::seconds{1});
+  }
+  EXPECT_EQ(port.sent.size(), 2U);
+  ASSERT_EQ(port.replies.size(), 1U);
+  EXPECT_NE(port.replies.front().error.find("twice"), std::string::npos);
+}
+
 TEST_F(StrongOperation, LooksAtHomeAsLongAsThePrimaryHasSaid) {
   let_look();
   ask(true);
