@@ -1,4 +1,5 @@
 #include "messages/register.hpp"
+#include "messages/relayed.hpp"
 #include "protocol/data/vnode_clocks.hpp"
 
 #include <caf/binary_deserializer.hpp>
@@ -220,6 +221,8 @@ TEST_F(Messages, OfAVersionThatIsNotSpokenArriveWithItAndWithoutContent) {
   expect_only_the_version<sync_state>(system_);
   expect_only_the_version<sync_resend>(system_);
   expect_only_the_version<sync_hurry>(system_);
+  expect_only_the_version<relayed_batch>(system_);
+  expect_only_the_version<relayed_publication>(system_);
   expect_only_the_version<scrub_request>(system_);
   expect_only_the_version<scrub_found>(system_);
   expect_only_the_version<scrub_read>(system_);
@@ -478,7 +481,11 @@ TEST_F(Messages, AddressesKeepEveryField) {
 }
 
 TEST_F(Messages, HeartbeatsKeepEveryField) {
-  auto b = round_trip(system_, heartbeat{message_version_newest, node_id{4}, 5, 6, 7, 8, 9, 10, 11, 12, true, "1.2.3"});
+  auto b = round_trip(
+      system_,
+      heartbeat{
+          message_version_newest, node_id{4}, 5, 6, 7, 8, 9, 10, 11, 12, true, "1.2.3", 13, 14, 15, {node_id{2}}});
+  EXPECT_EQ(b.reaches, std::vector{node_id{2}});
   EXPECT_EQ(std::tie(b.version, b.epoch, b.epoch_taken, b.to_get, b.got, b.former, b.time),
             std::make_tuple(message_version_newest, 5U, 6U, 7U, 8U, 9U, 10));
   EXPECT_EQ(std::tie(b.stored, b.disk_free, b.drained, b.release),

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "protocol/ring/ring_encoding.hpp"
+#include "protocol/topology/topology_copies.hpp"
 #include "protocol/topology/topology_plan.hpp"
 #include "tests/protocol/least_moves.hpp"
 #include "tests/protocol/ring_laws.hpp"
@@ -246,7 +247,8 @@ private:
     if (plan.lost == 0) {
       EXPECT_EQ(copied, plan.moved);
     }
-    auto had = owned(now.owners, UINT32_MAX), has = owned(next, UINT32_MAX);
+    auto had = owned(owners_in_use(now), UINT32_MAX);
+    auto has = owned(after.joint() ? next_in_use(after) : owners_in_use(after), UINT32_MAX);
     for (const auto& s : plan.nodes) {
       EXPECT_EQ(s.before, had[s.id]);
       EXPECT_EQ(s.after, has[s.id]);

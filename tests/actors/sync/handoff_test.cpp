@@ -92,8 +92,10 @@ TEST_F(Handoff, AnswersAQuestionWithARoundThatBeganAfterIt) {
   auto again = told();
   EXPECT_TRUE(again.full);
   EXPECT_EQ(again.answers, 0U) << "that is still what was known before";
+  tell(sync_resend{message_version_newest, node_id{1}}); // It waits for the next round.
   tell(shard_report{0, {}, {}, 1});
   auto second = told();
+  EXPECT_TRUE(second.full);
   EXPECT_EQ(second.answers, 5U);
   EXPECT_GT(second.asks, first.asks);
   tell(peer_linked{node_id{1}, {{}, caf::actor_cast<caf::actor>(peer_), {}, {}}});
