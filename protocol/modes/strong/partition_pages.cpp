@@ -12,9 +12,11 @@ std::optional<std::string> partition::page(const std::string& after, size_t coun
   constexpr size_t scanned_max = size_t{128} << 20;
   size_t seen = 0, bytes = 0, scanned = 0;
   auto more = false;
-  // Only keys that expired a moment ago are removed here. A listing may meet millions of others, which clean() removes.
+  // A listing may meet millions of expired keys. Beyond some number it leaves those to clean() that have expired by
+  // every confirmed clock.
   auto is_live = [&](const std::string& key, expiry_ms at) {
-    return !(wall_.confirmed && at != 0 && at + clocks_apart_ms < now_ms) && !has_expired(key, at);
+    auto long_ago = wall_.confirmed && at != 0 && at + clocks_apart_ms < now_ms;
+    return !(long_ago && collected_.size() >= names_max) && !has_expired(key, at);
   };
   auto bytes_max = count > page_keys_max() ? name_bytes_max : page_bytes_max();
   store_.scan(after, [&](std::string_view key, std::string_view object) {
