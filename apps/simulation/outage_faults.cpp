@@ -1,9 +1,10 @@
-// Outages of the whole cluster, and a failover in which messages are lost at the worst moment. Each is a sequence of
-// faults that random single faults practically never form.
+// Outages of the whole cluster, and faults of strong partitions at the worst moment. Each is a sequence of faults that
+// random single faults practically never form.
 #include "apps/simulation/fault_kinds.hpp"
 
 #include <algorithm>
 #include <iterator>
+#include <set>
 #include <utility>
 
 namespace crema::simulation {
@@ -21,7 +22,7 @@ public:
     if (s_.w.now() < busy_until_)
       return;
     busy_until_ = s_.w.now() + seconds{s_.random.between(10, 60)};
-    switch (s_.random.below(5)) {
+    switch (s_.random.below(7)) {
     case 0:
       return move_disks();
     case 1:
@@ -29,6 +30,10 @@ public:
     case 2:
       awaits_expiry_ = true;
       return;
+    case 3:
+      return catch_up_slowly();
+    case 4:
+      return reboot_primary();
     default:
       return fail_over_unevenly();
     }
@@ -43,6 +48,11 @@ public:
       s_.stay_away(n, milliseconds{s_.random.between(100, 2000)}, false);
       s_.jump_clock(n, -back);
     }
+  }
+
+  void end() override {
+    for (auto [from, to] : delayed_)
+      s_.w.slow_link(from, to, {});
   }
 
 private:
@@ -93,37 +103,77 @@ private:
     }
   }
 
-  /// The last entries of a primary reach only the backup that does not take over, and then the new primary's messages
-  /// do not reach that backup for some time.
-  void fail_over_unevenly() {
+  /// Mostly of the last bucket, whose one partition gets most writes. Nobody is in sync if there is no strong bucket.
+  protocol::strong::partition_roles any_roles() {
     const auto& all = s_.w.newest_ring().roles;
     if (all.empty())
+      return {};
+    auto index = s_.random.one_in(4) ? s_.random.below(all.size()) : all.size() - 1;
+    return std::next(all.begin(), static_cast<std::ptrdiff_t>(index))->second;
+  }
+
+  /// A backup stays away for nearly as long as the log keeps replies. Then its answers are so slow that the log is
+  /// trimmed while it catches up.
+  void catch_up_slowly() {
+    auto roles = any_roles();
+    if (roles.in_sync.erase(roles.primary) == 0 || roles.in_sync.empty())
       return;
-    auto roles = std::next(all.begin(), static_cast<std::ptrdiff_t>(s_.random.one_in(2) ? all.size() - 1
-                                                                                        : s_.random.below(all.size())))
-                     ->second;
+    auto primary = s_.w.index_of(roles.primary), backup = s_.w.index_of(*roles.in_sync.begin());
+    milliseconds away{s_.random.between(15'000, 26'000)};
+    s_.stay_away(backup, away, false);
+    s_.after(away, [=] { set_delay(backup, primary, milliseconds{s_.random.between(300, 900)}); });
+    s_.after(away + seconds{30}, [=] { set_delay(backup, primary, {}); });
+  }
+
+  void set_delay(size_t from, size_t to, milliseconds delay) {
+    if (s_.over)
+      return;
+    delayed_.emplace(from, to);
+    s_.w.slow_link(from, to, delay);
+  }
+
+  /// The machine of a primary crashes as soon as it has something to lose, and is back before another one takes over.
+  void reboot_primary() {
+    if (auto roles = any_roles(); !roles.in_sync.empty())
+      reboot_when_unsynced(s_.w.index_of(roles.primary), s_.w.now() + seconds{30});
+  }
+
+  void reboot_when_unsynced(size_t n, sim_time until) {
+    if (s_.over || s_.w.now() > until || !s_.w.running(n) || !s_.machine_may_crash(n))
+      return;
+    if (s_.w.unsynced_batches(n) < 4)
+      return s_.after(milliseconds{20}, [=] { reboot_when_unsynced(n, until); });
+    s_.crash_machine(n);
+    s_.after(milliseconds{s_.random.between(10, 500)}, [this, n] {
+      if (!s_.over && n != s_.dead && s_.w.member(n))
+        s_.w.start(n);
+    });
+  }
+
+  /// The last entries of a primary reach only the backup that does not take over, and then the new primary's messages
+  /// reach that backup late.
+  void fail_over_unevenly() {
+    auto roles = any_roles();
     roles.in_sync.erase(roles.primary);
     if (roles.in_sync.size() < 2)
       return;
     auto primary = s_.w.index_of(roles.primary);
     auto successor = s_.w.index_of(*roles.in_sync.begin()), other = s_.w.index_of(*roles.in_sync.rbegin());
-    milliseconds window{s_.random.between(500, 4000)};
-    lose_batches(primary, successor, window);
+    milliseconds window{s_.random.between(500, 2000)};
+    for (size_t lane : {0, 1})
+      s_.w.stall_lane(primary, successor, lane, window, true);
     s_.after(window, [=] {
       if (s_.over)
         return;
       s_.stay_away(primary, seconds{s_.random.between(3, 15)}, false);
-      lose_batches(successor, other, milliseconds{s_.random.between(2000, 6000)});
+      set_delay(successor, other, milliseconds{s_.random.between(300, 800)});
+      s_.after(seconds{8}, [=] { set_delay(successor, other, {}); });
     });
-  }
-
-  void lose_batches(size_t from, size_t to, milliseconds duration) {
-    for (size_t lane : {0, 1})
-      s_.w.stall_lane(from, to, lane, duration, true);
   }
 
   fault_scene& s_;
   sim_time busy_until_{};
+  std::set<std::pair<size_t, size_t>> delayed_;
   bool moved_ = false;
   bool awaits_expiry_ = false;
 };

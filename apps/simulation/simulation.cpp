@@ -58,7 +58,7 @@ public:
     strong_clients_.start();
     listings_.start();
     locks_.start();
-    watch_tails();
+    watch_logs();
     faults_.start();
     protocol::simulated_limits.overload = options_.seed % 5 == 0;
     scrubbing_ = options_.seed % 2 == 0;
@@ -326,9 +326,9 @@ private:
           {"plans name what they lose", "the only copies of some writes were removed without a warning", world_.now()});
   }
 
-  void watch_tails() {
-    check_tails(world_, faults_.log());
-    world_.after(milliseconds{200}, [this] { watch_tails(); });
+  void watch_logs() {
+    check_logs(world_, faults_.log());
+    world_.after(milliseconds{200}, [this] { watch_logs(); });
   }
 
   void watch_times() {

@@ -40,15 +40,27 @@ private:
   std::map<size_t, std::map<vnode_id, protocol::dot_clock>> by_node_;
 };
 
+/// The entries of one reign have consecutive numbers.
+bool has_gap(const protocol::dot_clock& log) {
+  auto runs = log.ranges();
+  auto same_reign = [](const auto& a, const auto& b) { return a.replica == b.replica; };
+  return std::adjacent_find(runs.begin(), runs.end(), same_reign) != runs.end();
+}
+
 } // namespace
 
-void check_tails(world& w, const fault_log& faults) {
+void check_logs(world& w, const fault_log& faults) {
   constexpr std::chrono::seconds watched_for{5}; // After a change of the ring.
   const auto& ring = w.newest_ring();
   if (w.now() > w.rings().back().since + watched_for)
     return;
   stored_logs logs{w};
   for (const auto& [vnode, roles] : ring.roles) {
+    for (auto id : roles.in_sync)
+      if (has_gap(logs.of(w.index_of(id), vnode)))
+        w.report({"logs have no gaps",
+                  fmt::format("{}: {} is in sync, and lacks entries", name_of(w, vnode), ring.find(id)->name),
+                  w.now()});
     if (roles.deposed.empty() || ring.find_bucket(vnode.bucket)->durability != durability::fsync)
       continue;
     const auto& primary = logs.of(w.index_of(roles.primary), vnode);

@@ -8,8 +8,9 @@
 
 namespace crema::simulation {
 
-/// Reports a primary that has written an entry while an owner in sync still holds an older one that the primary lacks.
-void check_tails(world& w, const fault_log& faults);
+/// Reports a primary that has written an entry while an owner in sync still holds an older one that the primary lacks,
+/// and an owner in sync whose log has a gap.
+void check_logs(world& w, const fault_log& faults);
 
 /// Reports a list that has just been acknowledged with the element, and holds it on fewer disks than min_in_sync.
 void check_copies(world& w, const fault_log& faults, bucket_id bucket, const std::string& key,
