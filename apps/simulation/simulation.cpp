@@ -392,6 +392,7 @@ private:
       world_.begin_scrub(n);
     constexpr seconds scrub_time{120};
     auto begun = world_.now();
+    auto epoch = world_.newest_ring().epoch;
     scrub_tally tally;
     do {
       if (!advance(seconds{2}))
@@ -399,7 +400,8 @@ private:
       tally = scrubbed();
     } while (tally.running && world_.now() - begun < scrub_time);
     check([&](const evidence& e, const model& m, findings& out) {
-      if (tally.running || tally.differences != damaged || tally.busy > 0 || tally.partial > 0)
+      auto primaries_stayed = world_.newest_ring().epoch == epoch; // A node skips a partition that it has handed over.
+      if (tally.running || tally.differences != damaged || tally.busy > 0 || (tally.partial > 0 && primaries_stayed))
         out.push_back(
             {"damage is repaired",
              fmt::format("of {} damaged keys {} were found ({} busy, {} vnodes partial, {})", damaged,

@@ -391,7 +391,7 @@ const std::vector<world::known_ring>& world::rings() const { return impl_->rings
 bool world::member(size_t node) const { return newest_ring().find(impl_->name(node)) != nullptr; }
 bool world::is_named(size_t node) const {
   auto copy = impl_->nodes[node].copy_id;
-  return copy == 0 || newest_ring().find(impl_->name(node))->directory == copy;
+  return copy == 0 || newest_ring().epoch == 1 || newest_ring().find(impl_->name(node))->directory == copy;
 }
 bool world::has_left(size_t node) const { return impl_->has_left(node); }
 uint64_t world::epoch(size_t node) const { return impl_->nodes[node].ring ? impl_->nodes[node].ring->epoch : 0; }

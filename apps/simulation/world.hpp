@@ -195,7 +195,7 @@ public:
   bool member(size_t node) const;
   /// A member, or running.
   bool present(size_t node) const { return member(node) || running(node); }
-  /// False if the disk of this member was moved, and the newest ring still names the one before.
+  /// False if the disk of this member was moved, and the newest ring still names the one before. Epoch 1 names none.
   bool is_named(size_t node) const;
   /// The epoch that it has on its disk.
   uint64_t epoch(size_t node) const;
