@@ -2,3 +2,8 @@
 find_library(XXHASH_LIBRARY xxhash REQUIRED)
 crema_library(protocol ${XXHASH_LIBRARY})
 set_target_properties(crema_protocol PROPERTIES UNITY_BUILD_BATCH_SIZE 32)
+if(CREMA_COVERAGE)
+  # Counters are placed after early inlining, which would add the branches of the standard library to our lines.
+  target_compile_options(crema_protocol PRIVATE --coverage -fno-early-inlining)
+  target_link_options(crema_protocol INTERFACE --coverage)
+endif()

@@ -103,6 +103,9 @@ public:
   /// Answers that have waited.
   virtual void answer(const answer_fn& answer) = 0;
   virtual bool owes_answers() const = 0;
+  /// Is there work that was interrupted so that others are served? go_on() does some of it, and may write.
+  virtual bool has_paused() const = 0;
+  virtual void go_on(const answer_fn& answer) = 0;
   /// What was collected is written.
   virtual void compare(vnode_id id, const std::string& after, const std::function<void(partition_compared)>& done) = 0;
 };

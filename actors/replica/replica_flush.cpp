@@ -76,6 +76,17 @@ void want_reminder(replica_self self) {
     self->remind(due ? std::clamp(*due - st.env->own_time(), least, most) : most, caf::make_message(reminder{}));
 }
 
+/// Each turn is followed by a flush, which asks for the next one.
+void resume_paused(replica_self self) {
+  if (self->state.stops || !self->state.work->has_paused() || std::exchange(self->state.resumes, true))
+    return;
+  put_off(self, [self] {
+    self->state.resumes = false;
+    if (!self->state.stops)
+      self->state.work->go_on(answers(self));
+  });
+}
+
 } // namespace
 
 shard::answer_fn answers(replica_self self) {
@@ -119,6 +130,7 @@ void do_flush(replica_self self) {
   if (st.synced_batches != st.work->batches() || st.work->report_waits())
     want_tick(self);
   want_reminder(self);
+  resume_paused(self);
   auto now = self->clock().now();
   if (now >= began + st.flush_max)
     st.away_until = now + st.away_for;

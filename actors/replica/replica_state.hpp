@@ -42,6 +42,7 @@ struct replica_state {
   /// the repair of one key, which a read may wait for.
   std::deque<std::function<void()>> background;
   bool background_due = false;
+  bool resumes = false;                         // A turn of the shard's paused work is among them.
   settlement settled;                           // The newest.
   bool cleaning = false;                        // There is more that may go by it.
   std::vector<std::function<void()>> elsewhere; ///< What must not be done on a lane.

@@ -112,6 +112,9 @@ public:
   protocol::roles_by_vnode on_time(bool leaves, const answer_fn& answer);
   log_outbox& outgoing() { return outgoing_; }
   bool owes_answers() const;
+  /// As those of own_partitions.
+  bool has_paused() const;
+  void go_on(const answer_fn& answer);
   /// As own_partitions::flush_due, by node_env::own_time.
   std::optional<protocol::monotonic> flush_due() const;
   bool has_primaries() const { return !ring_->roles.empty(); }

@@ -40,6 +40,16 @@ bool shard::owes_answers() const {
   return owes;
 }
 
+bool shard::has_paused() const {
+  auto paused = false;
+  tell_partitions([&paused](const own_partitions& x) { paused = paused || x.has_paused(); });
+  return paused;
+}
+
+void shard::go_on(const answer_fn& answer) {
+  tell_partitions([&answer](own_partitions& x) { x.go_on(answer); });
+}
+
 void shard::on_message(node_id from, const protocol::strong::log_message& m, const answer_fn& answer) {
   const auto* bucket = ring_->find_bucket(m.vnode.bucket);
   auto* own = bucket != nullptr ? partitions_of(*bucket) : nullptr;

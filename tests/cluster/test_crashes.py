@@ -1,16 +1,21 @@
 """Requests that are meant to take a node down or to stall it, and what a node says if it goes down all the same."""
 
+import concurrent.futures
 import ctypes
 import http.client
 import pathlib
+import select
 import signal
 import unittest
 
 import resp
 from harness import SANITIZED, SLOWNESS, ClusterCase, wait_until
+from test_gray_failures import primary_of
 
 STRONG = {"name": "app", "db": 0, "mode": "strong", "transactions": "bucket"}
 SOON = 30 * SLOWNESS
+SLOW_INCREMENT = "local n = redis.call('get', 'k') + 1 for i = 1, 5e6 do end redis.call('set', 'k', n) return n"
+PTRACE_SEIZE, PTRACE_INTERRUPT, PTRACE_DETACH = 0x4206, 0x4207, 17
 
 
 def status_of(node, method, path, body=None):
@@ -48,10 +53,44 @@ class Crashes(ClusterCase):
             self.assertEqual(node.process.wait(SOON), -signal.SIGSEGV)
         self.assertRegex(node.log_tail(), r"crashed with signal 11 in a request .*: eval while true do\\x0aend$")
 
-    def test_live_fails_while_a_replica_does_not_answer(self):
-        node = self.cluster(1, buckets=[STRONG], timeouts={"write_ms": 60_000})["n1"]
-        self.assertEqual([node.ask("SET", "k", "v"), status_of(node, "GET", "/live")], ["OK", 200])
-        with node.client(2 * SOON) as client:
-            client.socket.sendall(b"".join(map(resp.encode, [("MULTI",), *[("EVAL", "while true do end", 0)] * 7, ("EXEC",)])))
+    @unittest.skipIf(SANITIZED, "the leak checker needs ptrace itself")
+    def test_live_fails_while_a_lane_stands_still(self):
+        node = self.cluster(1, storage={"shards": 1})["n1"]
+        self.assertEqual(status_of(node, "GET", "/live"), 200)
+        lane = next(int(task.name) for task in pathlib.Path(f"/proc/{node.process.pid}/task").iterdir()
+                    if (task / "comm").read_text().strip() == "caf.multiplexer")
+        ptrace = ctypes.CDLL(None).ptrace
+        if ptrace(PTRACE_SEIZE, lane, None, None) != 0:
+            self.skipTest("a thread cannot be stopped here")
+        try:
+            self.assertEqual(ptrace(PTRACE_INTERRUPT, lane, None, None), 0)
             wait_until(lambda: status_of(node, "GET", "/live") == 503, SOON, "/live fails", every=0.1)
-            wait_until(lambda: status_of(node, "GET", "/live") == 200, SOON, "/live succeeds again", every=0.1)
+        finally:
+            ptrace(PTRACE_DETACH, lane, None, None)
+        wait_until(lambda: status_of(node, "GET", "/live") == 200, SOON, "/live succeeds again", every=0.1)
+
+
+class SlowScripts(ClusterCase):
+    def test_other_buckets_and_reads_go_on_while_a_script_never_ends(self):
+        buckets = [STRONG, {**STRONG, "name": "other", "db": 1}, {"name": "plain", "db": 2, "n": 1}]
+        node = self.cluster(1, buckets=buckets, storage={"shards": 1}, timeouts={"write_ms": 60_000})["n1"]
+        self.assertEqual([node.ask("SET", "k", 1, db=db) for db in range(3)], ["OK"] * 3)
+        with node.client(SOON) as client:
+            client.socket.sendall(resp.encode(("EVAL", "redis.call('set', 'k', 7) while true do end", 0)))
+            wait_until(lambda: busiest_thread(node), SOON, "the script runs")
+            self.assertEqual([node.ask("GET", "k"), node.ask("EVAL", SLOW_INCREMENT, 0, db=1), node.ask("SET", "k", 2, db=2)], [b"1", 2, "OK"])
+            self.assertEqual(select.select([client.socket], [], [], 0)[0], [], "the script still runs")
+            self.assertEqual(node.ask("INCR", "k", timeout=SOON), 2)
+            self.assert_error(client.read_reply(), "ERR", "nothing was changed")
+
+    def test_each_happens_once_and_as_a_whole_while_the_primary_moves(self):
+        cluster = self.cluster(buckets=[STRONG], timeouts={"write_ms": 60_000})
+        self.assertEqual(cluster["n1"].ask("SET", "k", 0), "OK")
+        primary = primary_of(cluster, cluster["n1"])
+        node = next(x for x in cluster if x is not primary)
+        commands = [("EVAL", SLOW_INCREMENT, 0), ("INCR", "k")] * 30
+        with concurrent.futures.ThreadPoolExecutor(6) as pool:
+            replies = pool.map(lambda command: node.ask(*command, timeout=2 * SOON), commands)
+            wait_until(lambda: int(node.ask("GET", "k")) > 10, SOON, "some have run")
+            self.assertEqual(primary.ctl("drain").returncode, 0)
+            self.assertEqual(sorted(replies), list(range(1, len(commands) + 1)))

@@ -1,5 +1,7 @@
 #include "actors/modes/strong/script_watch.hpp"
 
+#include "actors/modes/strong/sliced_thread.hpp"
+
 #include <algorithm>
 #include <cstdlib>
 
@@ -87,7 +89,11 @@ bool script_watch::has_room(size_t more_bytes) {
 }
 
 bool script_watch::has_time() {
-  if (clock::now() >= deadline_)
+  auto now = clock::now();
+  if (now >= deadline_)
+    stop(cause::time);
+  deadline_ += sliced_thread::pause_if_due(now);
+  if (sliced_thread::is_cancelled())
     stop(cause::time);
   return !stopped();
 }

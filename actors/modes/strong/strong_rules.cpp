@@ -84,7 +84,10 @@ protocol::strong::reply strong_rules::run_script(const protocol::strong::argumen
                                                  protocol::strong::key_changes& keys) {
   if (in_passing_ && room_.env().own_time() > *in_passing_ + script_limits{}.in_passing_max)
     throw script_runner::too_long{}; // Those before it, in the same request.
-  return scripts_.run(args, keys, in_passing_.has_value());
+  auto result = scripts_.run(args, keys, in_passing_.has_value());
+  if (sliced_thread::is_cancelled())
+    throw sliced_thread::cancelled{};
+  return result;
 }
 
 void strong_rules::load(vnode_id id, const protocol::vnode_record& record, const protocol::dot_clock& logged) {
@@ -104,6 +107,10 @@ void strong_rules::on_ring() {
   auto now = env.own_time();
   env.leases->with([&](protocol::strong::node_leases& x) { x.on_epoch(ring.epoch); });
   named_ = env.leases->is_named(ring, env.self);
+  for (const auto& [id, x] : held_)
+    if (auto roles = ring.roles.find(id);
+        lines_.has(id) && (!named_ || roles == ring.roles.end() || !(roles->second == x->partition->roles())))
+      cancel_line(id);
   auto drop = [this](auto x) {
     busy_.erase(std::remove(busy_.begin(), busy_.end(), x->second.get()), busy_.end());
     x->second->store.drop();
@@ -191,30 +198,70 @@ void strong_rules::handle(size_t source, replica_op& op, held_vnode* /*at*/, con
   auto request = protocol::strong::decode_request(op.data);
   if (!request)
     return room_.refuse(source, op, errc::unknown_version, "the commands do not decode", answer);
-  running_request running{op.bucket, *request};
   if (look_as_primary(source, op, *request, *found->second, answer))
     return;
-  auto now = env.own_time();
+  auto hurried = room_.hurried();
+  if (lines_.has(op.vnode()) || (!lines_.may_start() && !hurried && has_script(*request)))
+    return lines_.wait({source, std::move(op), env.own_time()});
+  run(source, op, std::move(*request), *found->second, hurried, answer);
+}
+
+void strong_rules::run(size_t source, replica_op& op, protocol::strong::request what, held& x, bool hurried,
+                       const answer_fn& answer) {
+  auto now = room_.env().own_time();
+  auto scripted = has_script(what);
   // What is kept for later is carried out by a flush, where nothing may take long.
-  if (has_script(*request) && !found->second->partition->runs_at_once(now))
+  if (scripted && !x.partition->runs_at_once(now))
     return room_.refuse(source, op, errc::late, "it does not reach all owners that are in sync", answer);
-  in_passing_ = room_.hurried() || request->together ? std::optional{now} : std::nullopt;
+  partition::asker from{source, op.request, op.from};
+  if (scripted && !hurried && !what.together) {
+    auto job = [this, from, client = op.dot_replica, number = op.dot_counter, what = std::move(what), &x, now] {
+      carry_out(from, client, number, what, x, now);
+    };
+    return lines_.start({source, std::move(op), now}, std::move(job));
+  }
+  in_passing_ = now;
   try {
-    if (found->second->partition->run({source, op.request, op.from}, op.dot_replica, op.dot_counter, *request,
-                                      wall_time_of(env), now))
-      pace_.on_write();
+    carry_out(from, op.dot_replica, op.dot_counter, what, x, now);
   } catch (const script_runner::too_long&) {
-    in_passing_.reset();
-    if (!request->together)
-      return room_.put_off(source, std::move(op));
-    // One by one: each has a deadline and a moment of its own then.
-    auto nothing_done = encode(protocol::strong::reply{});
-    return answer(source, answer_of(*found->second->partition, {{source, op.request, op.from}, nothing_done}, now));
+    if (what.together) // One by one: each has a deadline and a moment of its own then.
+      answer(source, answer_of(*x.partition, {from, encode(protocol::strong::reply{})}, now));
+    else
+      room_.put_off(source, std::move(op));
   }
   in_passing_.reset();
+}
+
+void strong_rules::carry_out(partition::asker from, uint64_t client, uint64_t number,
+                             const protocol::strong::request& what, held& x, protocol::monotonic now) {
+  running_request running{x.id.bucket, what};
+  if (x.partition->run(from, client, number, what, wall_time_of(room_.env()), now))
+    pace_.on_write();
   ++ran_;
-  origins_[op.vnode().bucket].count(op.from, now);
-  wake(*found->second);
+  origins_[x.id.bucket].count(from.node, now);
+  wake(x);
+}
+
+/// A request ends only in a slice in which it could also begin, so it is as if all of it happened then.
+void strong_rules::go_on(const answer_fn& answer) {
+  if (lines_.empty())
+    return;
+  auto& x = *held_.at(lines_.next_turn());
+  auto now = room_.env().own_time();
+  if (lines_.is_paused(x.id))
+    return x.partition->runs_at_once(now) ? lines_.resume(x.id) : cancel_line(x.id);
+  while (room_.env().own_time() < now + sliced_thread::slice)
+    if (auto next = lines_.take(x.id); !next)
+      return;
+    else if (now < next->came + partition::early_kept()) // Else its reply might be forgotten before it is asked for.
+      run(next->source, next->op, protocol::strong::decode_request(next->op.data).value(), x, false, answer);
+    else
+      cancelled_.push_back(std::move(*next));
+}
+
+void strong_rules::cancel_line(vnode_id id) {
+  for (auto& x : lines_.cancel(id))
+    cancelled_.push_back(std::move(x));
 }
 
 bool strong_rules::answer_at_once(size_t source, const replica_op& op, const answer_fn& answer) {
@@ -344,7 +391,8 @@ protocol::roles_by_vnode strong_rules::on_time(bool leaves) {
   auto now = env.own_time();
   auto wall = wall_time_of(env);
   for (auto& [id, x] : held_) {
-    x->partition->clean(wall);
+    if (!lines_.is_paused(id))
+      x->partition->clean(wall);
     x->partition->on_time(wall, now, sender(*x));
     if (auto roles = x->partition->wish(leaves, origins_[id.bucket].most_by(now), now))
       wanted.emplace(id, std::move(*roles));
@@ -355,6 +403,8 @@ protocol::roles_by_vnode strong_rules::on_time(bool leaves) {
 }
 
 void strong_rules::answer(const answer_fn& answer) {
+  for (const auto& x : std::exchange(cancelled_, {}))
+    room_.refuse(x.source, x.op, errc::late, "it is busy with a slow script", answer);
   if (busy_.empty())
     return;
   auto now = room_.env().own_time();
@@ -374,7 +424,8 @@ void strong_rules::answer(const answer_fn& answer) {
 }
 
 bool strong_rules::owes_answers() const {
-  return std::any_of(busy_.begin(), busy_.end(), [](const held* x) { return x->partition->owes_answers(); });
+  return !lines_.empty() || !cancelled_.empty() ||
+         std::any_of(busy_.begin(), busy_.end(), [](const held* x) { return x->partition->owes_answers(); });
 }
 
 void strong_rules::compare(vnode_id id, const std::string& after, const std::function<void(partition_compared)>& done) {

@@ -2,6 +2,7 @@
 // what they have to say goes out with the next flush.
 #pragma once
 
+#include "actors/modes/strong/script_lines.hpp"
 #include "actors/modes/strong/script_runner.hpp"
 #include "actors/modes/strong/strong_store.hpp"
 #include "protocol/modes/strong/partition.hpp"
@@ -45,6 +46,8 @@ public:
   protocol::roles_by_vnode on_time(bool leaves) override;
   void answer(const answer_fn& answer) override;
   bool owes_answers() const override;
+  bool has_paused() const override { return !lines_.empty(); }
+  void go_on(const answer_fn& answer) override;
   void compare(vnode_id id, const std::string& after, const std::function<void(partition_compared)>& done) override;
 
 private:
@@ -59,6 +62,13 @@ private:
     bool on_disk = false;  // Its record has been synced at least once.
   };
   bool round_is_under_way() const;
+  /// @param hurried others wait meanwhile. @pre nothing of the partition is paused.
+  void run(size_t source, replica_op& op, protocol::strong::request what, held& x, bool hurried,
+           const answer_fn& answer);
+  void carry_out(protocol::strong::partition::asker from, uint64_t client, uint64_t number,
+                 const protocol::strong::request& what, held& x, protocol::monotonic now);
+  /// Their coordinators send them again.
+  void cancel_line(vnode_id id);
   /// Answers as an owner that is not the primary, if it can.
   void look(size_t source, const replica_op& op, const held& x, const answer_fn& answer);
   /// @returns whether the primary has answered, with what is committed already.
@@ -83,6 +93,8 @@ private:
   script_runner scripts_;
   std::optional<protocol::monotonic> in_passing_; // Since when a request is carried out for which others wait.
   uint64_t ran_ = 0, looks_ = 0, changes_ = 0, rounds_ = 0, taken_over_ = 0, lease_waits_ = 0;
+  std::vector<script_lines::waiting> cancelled_; // To be refused with the next answers.
+  script_lines lines_;                           // Last, because paused requests refer to all the rest.
 };
 
 } // namespace crema

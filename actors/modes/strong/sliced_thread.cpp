@@ -1,0 +1,84 @@
+#include "actors/modes/strong/sliced_thread.hpp"
+
+#include <pthread.h>
+
+#include <utility>
+
+namespace crema {
+
+namespace {
+
+thread_local sliced_thread* this_sliced_thread = nullptr;
+
+} // namespace
+
+sliced_thread::sliced_thread() : thread_([this] { serve(); }) {}
+
+sliced_thread::~sliced_thread() {
+  cancel();
+  {
+    std::lock_guard lock{mutex_};
+    job_runs_ = true; // Without a job.
+  }
+  turn_changed_.notify_one();
+  thread_.join();
+}
+
+void sliced_thread::serve() {
+  pthread_setname_np(pthread_self(), "crema-script");
+  this_sliced_thread = this;
+  {
+    std::unique_lock lock{mutex_};
+    turn_changed_.wait(lock, [this] { return job_runs_; });
+  }
+  while (job_) {
+    try {
+      job_();
+    } catch (...) {
+      failure_ = std::current_exception();
+    }
+    job_ = nullptr;
+    take_turns(false);
+  }
+}
+
+/// Hands over to the other side, and waits until that hands back.
+void sliced_thread::take_turns(bool job_runs) {
+  std::unique_lock lock{mutex_};
+  job_runs_ = job_runs;
+  turn_changed_.notify_one();
+  turn_changed_.wait(lock, [&] { return job_runs_ != job_runs; });
+}
+
+bool sliced_thread::start(std::function<void()> job) {
+  job_ = std::move(job);
+  cancelled_ = false;
+  return resume();
+}
+
+bool sliced_thread::resume() {
+  slice_end_ = clock::now() + slice;
+  take_turns(true);
+  if (failure_)
+    std::rethrow_exception(std::exchange(failure_, nullptr));
+  return !job_;
+}
+
+void sliced_thread::cancel() {
+  cancelled_ = true;
+  if (job_)
+    take_turns(true);
+  failure_ = nullptr; // Nobody wants its result.
+}
+
+sliced_thread::clock::duration sliced_thread::pause_if_due(clock::time_point now) {
+  auto* self = this_sliced_thread;
+  if (self == nullptr || self->cancelled_ || now < self->slice_end_)
+    return {};
+  self->take_turns(false);
+  return clock::now() - now;
+}
+
+bool sliced_thread::is_cancelled() { return this_sliced_thread != nullptr && this_sliced_thread->cancelled_; }
+
+} // namespace crema
