@@ -5,6 +5,7 @@
 #include "gateway/resp/commands.hpp"
 
 #include <algorithm>
+#include <cctype>
 
 namespace crema::gateway::acl {
 
@@ -69,13 +70,13 @@ std::optional<std::string> add_keys(selector& x, const std::string& word) {
   }
   if (x.has_all_keys())
     return added.text == "*" ? std::nullopt : std::optional{after_star("patterns", "allkeys", "resetkeys")};
-  if (added.text == "*" && added.reads && added.writes)
-    x.keys.clear();
   auto same = std::find_if(x.keys.begin(), x.keys.end(), [&](const auto& y) { return y.text == added.text; });
   if (same == x.keys.end())
-    x.keys.push_back(std::move(added));
+    x.keys.push_back(added);
   else
-    *same = {added.text, same->reads || added.reads, same->writes || added.writes};
+    *same = added = {added.text, same->reads || added.reads, same->writes || added.writes};
+  if (added.text == "*" && added.reads && added.writes)
+    x.keys = {added};
   return std::nullopt;
 }
 
@@ -89,6 +90,8 @@ void add_bucket(selector& x, std::string pattern) {
 /// @returns why not; nothing, and `known` false: it is not about a selector.
 std::optional<std::string> apply_to(selector& x, const std::string& word, bool& known) {
   known = true;
+  if (std::any_of(word.begin(), word.end(), [](unsigned char c) { return c == 0 || std::isspace(c) != 0; }))
+    return "Syntax error"; // Spaces separate the stored words.
   auto first = word.empty() ? '\0' : word.front();
   if (same_word(word, "allcommands"))
     return change_commands(x, '+', "@all");

@@ -44,6 +44,8 @@ users_wanted changed_user(const std::string& name, const std::string& before, co
     if (auto why = acl::change(who, word))
       return {{}, "Error in ACL SETUSER modifier '" + word.substr(0, 128) + "': " + *why};
   auto after = acl::to_words(who);
+  if (acl::to_words(acl::from_words(name, after)) != after)
+    return {{}, "Error in ACL SETUSER: these rules cannot be stored; a pattern in a selector must not end with ')'"};
   if (after == before)
     return {};
   return {{{name, before, std::move(after)}}, {}};

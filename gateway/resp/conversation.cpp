@@ -60,6 +60,8 @@ void conversation::follow_view() {
     if (now == nullptr)
       break_off("NOAUTH the user '" + user_->name + "' was deleted");
     become(std::move(now));
+    if (user_ != nullptr && !may_hear_on())
+      break_off("NOPERM this user may no longer receive what this connection listens to");
   }
   const auto* bucket = view_->find_bucket(bucket_->id);
   if (bucket == nullptr)

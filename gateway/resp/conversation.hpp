@@ -198,6 +198,8 @@ private:
   bool must_wait(const command& c, const std::vector<std::string_view>& args);
   bool still_blocked() const;
   void follow_view();
+  /// Could its user still begin all its subscriptions, and MONITOR if it has?
+  bool may_hear_on() const;
   uint64_t push(shape how);
   void send_items(uint64_t sequence, pending_command& command);
   void submit(uint64_t sequence, uint32_t part, client_request&& request, bool alone);

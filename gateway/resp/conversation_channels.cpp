@@ -1,18 +1,33 @@
 // What a client hears without having asked: messages of channels, and what others do (MONITOR).
+#include "gateway/acl/rights.hpp"
 #include "gateway/resp/commands.hpp"
 #include "gateway/resp/conversation.hpp"
 
+#include <algorithm>
 #include <utility>
 
 namespace crema::gateway::resp {
 
 void conversation::tell(const std::function<void(writer& out)>& write) {
+  follow_view();
+  if (closing_)
+    return;
   scratch_.clear();
   writer out(queue_.empty() ? out_ : scratch_, info_.resp3);
   write(out);
   if (!queue_.empty())
     put_behind_others();
   closing_ = closing_ || out_.size() - sent_ + bytes_ready_ > unasked_bytes_max;
+}
+
+bool conversation::may_hear_on() const {
+  auto may = [this](const std::vector<std::string_view>& args) {
+    return acl::judge(*user_, *find_named(args.front()), args, bucket_->name).why == acl::denial::none;
+  };
+  auto may_all = [&may](std::string_view command, const auto& names) {
+    return std::all_of(names.begin(), names.end(), [&](const auto& name) { return may({command, name}); });
+  };
+  return (!watches_ || may({"monitor"})) && may_all("subscribe", channels_) && may_all("psubscribe", patterns_);
 }
 
 void conversation::watch_commands(bool on) {

@@ -90,6 +90,24 @@ class Users(ClusterCase):
             self.assert_error(client.call("EVAL", "return 1", 0), "NOPERM", "'getdel'")
         self.assertIn(b"'getdel'", n1.ask("ACL", "DRYRUN", "app", "EVAL", "return 1", 0))
 
+    def test_rules_that_would_not_read_back_are_refused(self):
+        n1 = self.cluster(1, buckets=BUCKETS)["n1"]
+        for rules in (["~shop: ~*"], ["resetchannels", "&my channel"], ["bucket:a\tb"], ["(~a) +get)"]):
+            self.assert_error(n1.ask("ACL", "SETUSER", "default", "resetkeys", *rules), "ERR", "ACL SETUSER")
+        self.assertEqual(n1.ask("ACL", "SETUSER", "default", "resetkeys", "%R~*", "~a", "%W~*"), "OK")
+        self.assertEqual(n1.ask("SET", "b", 1), "OK")
+
+    def test_a_listener_that_loses_its_right_hears_no_more(self):
+        n1 = self.cluster(1, buckets=BUCKETS)["n1"]
+        for command, revocation in ((["SUBSCRIBE", "news"], ["SETUSER", "app", "resetchannels"]), (["PSUBSCRIBE", "n*"], ["DELUSER", "app"]),
+                                    (["MONITOR"], ["SETUSER", "app", "-monitor"])):
+            self.assertEqual(n1.ask("ACL", "SETUSER", "app", "reset", "on", "nopass", "&*", "+@all"), "OK")
+            with self.subTest(command), n1.client() as client:
+                self.assertNotIsInstance(client.pipeline([("AUTH", "app", "x"), command])[1], Error)
+                self.assertNotIsInstance(n1.ask("ACL", *revocation), Error)
+                n1.ask("PUBLISH", "news", "secret")
+                self.assertTrue(client.at_end())
+
     def test_a_password_counts_for_every_way_in(self):
         cluster = self.cluster(3, buckets=BUCKETS)
         n1, n2, n3 = cluster
