@@ -305,6 +305,8 @@ int serve(const config::cluster_config& file, const config::cluster_config& conf
   gateway_options.log = log;
   if (own_tls && own_tls->how().clients != tls::use::off)
     gateway_options.tls = own_tls;
+  if (own_tls)
+    gateway_options.certificate_ends = [own_tls] { return own_tls->ends_at(); };
   certificate_watch certificates{own_tls, log};
   storage::keyspace_counter keys{store, config.partitions, [env] { return env->wall_ms(); }};
   gateway_options.count_keys = [&keys](bucket_keys_answer answer) { keys.ask(std::move(answer)); };

@@ -101,6 +101,8 @@ struct options {
   std::function<std::string()> serves_nobody;
   /// Which part of the node does not answer, for GET /live; empty: none. From any thread.
   std::function<std::string()> stuck;
+  /// As tls::credentials::ends_at(). From any thread. Unset: the node has no certificate.
+  std::function<int64_t()> certificate_ends;
   /// The members that are up, this node among them. From any thread. Unset: all.
   std::function<std::set<std::string>()> up;
   /// For INFO. Answers soon, from any thread. Unset: nothing is known.

@@ -23,12 +23,6 @@ std::string path_of(const std::filesystem::path& directory, std::string path, co
   return (directory / path).lexically_normal().string();
 }
 
-std::string ends_soon(const std::string& file, std::time_t end) {
-  if (std::time(nullptr) + renew_before_s < end)
-    return {};
-  return fmt::format("{} ends on {}: renew it (crema tls add --force)", file, date_of(end));
-}
-
 /// @returns null, and why, if the files cannot be used.
 context_ptr make_context(const files& which, std::string& why) {
   ERR_clear_error();
@@ -77,6 +71,28 @@ std::string refusal_by_peers(const files& which) {
   return why;
 }
 
+/// Of the node's certificate and the authorities above it, the one that ends first.
+chain_end first_end(SSL_CTX* context, const files& which) {
+  auto* own = SSL_CTX_get0_certificate(context);
+  chain_end first{end_of(own), fmt::format("{} ends on {}: renew it (crema tls add --force)", which.certificate,
+                                           date_of(end_of(own)))};
+  STACK_OF(X509)* sent = nullptr;
+  SSL_CTX_get0_chain_certs(context, &sent);
+  verification_ptr verification{X509_STORE_CTX_new()};
+  if (!verification || X509_STORE_CTX_init(verification.get(), SSL_CTX_get_cert_store(context), own, sent) != 1)
+    return first;
+  X509_verify_cert(verification.get()); // It builds as much of the chain as there is, whether or not that is valid.
+  ERR_clear_error();
+  auto* chain = X509_STORE_CTX_get0_chain(verification.get());
+  for (int i = 1; i < sk_X509_num(chain); ++i)
+    if (auto* x = sk_X509_value(chain, i); end_of(x) < first.at)
+      first = {end_of(x), fmt::format("the authority '{}' above {} ends on {}: replace it", holder_of(x),
+                                      which.certificate, date_of(end_of(x)))};
+  return first;
+}
+
+std::string warning_of(const chain_end& end) { return std::time(nullptr) + renew_before_s < end.at ? "" : end.warning; }
+
 } // namespace
 
 files files_of(const config::cluster_config& config, const std::string& node) {
@@ -119,8 +135,8 @@ check_result check(const settings& how, const files& which, const std::string& n
     if (auto refusal = refusal_by_peers(which); !refusal.empty())
       report("certificate", fmt::format("other nodes would refuse {}: {}", which.certificate, refusal),
              "one that the authority of tls.authority has signed, for servers and clients");
-  if (result.problems.empty())
-    result.warning = ends_soon(which.certificate, end_of(certificate.get()));
+  if (auto context = result.problems.empty() ? make_context(which, why) : nullptr)
+    result.warning = warning_of(first_end(context.get(), which));
   return result;
 }
 
@@ -155,8 +171,9 @@ std::string credentials::read() {
         SSL_VERIFY_PEER | (how_.client_certificates == use::require ? SSL_VERIFY_FAIL_IF_NO_PEER_CERT : 0), nullptr);
     SSL_CTX_set_client_CA_list(clients.get(), SSL_load_client_CA_file(files_.authority.c_str()));
   }
-  end_ = end_of(SSL_CTX_get0_certificate(peers.get()));
+  auto end = first_end(peers.get(), files_);
   std::lock_guard lock{mutex_};
+  end_ = std::move(end);
   peers_ = std::move(peers);
   clients_ = std::move(clients);
   return {};
@@ -165,6 +182,11 @@ std::string credentials::read() {
 ssl_ptr credentials::connection(role other) const {
   std::lock_guard lock{mutex_};
   return ssl_ptr{SSL_new((other == role::peer ? peers_ : clients_).get())};
+}
+
+std::time_t credentials::ends_at() const {
+  std::lock_guard lock{mutex_};
+  return end_.at;
 }
 
 std::vector<std::string> credentials::state_of_files() const {
@@ -196,7 +218,7 @@ std::optional<credentials::news> credentials::refresh() {
   if (now - warned_ < warn_every_s)
     return std::nullopt;
   warned_ = now;
-  auto warning = ends_soon(files_.certificate, end_);
+  auto warning = warning_of(end_);
   return warning.empty() ? std::nullopt : std::optional{news{std::move(warning), true}};
 }
 

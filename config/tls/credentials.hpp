@@ -22,9 +22,14 @@ files files_of(const config::cluster_config& config, const std::string& node);
 /// With so little time left a certificate is warned of.
 constexpr std::time_t renew_before_s = std::time_t{30} * 24 * 3600;
 
+struct chain_end {
+  std::time_t at = 0;
+  std::string warning; ///< For when that is near.
+};
+
 struct check_result {
   std::vector<config::problem> problems;
-  std::string warning; ///< The certificate ends soon; empty: it does not.
+  std::string warning; ///< The certificate or an authority above it ends soon; empty: none does.
 };
 /// Can the node of this name use these files now?
 check_result check(const settings& how, const files& which, const std::string& node);
@@ -46,6 +51,9 @@ public:
   /// A connection to be, with the newest certificate.
   ssl_ptr connection(role other) const;
 
+  /// When the certificate ends, or before it an authority above it.
+  std::time_t ends_at() const;
+
   /// Looks whether the files have changed, and reads them. What cannot be used leaves everything as it was.
   /// @returns what is to be logged, if there is something: as a warning, if it is `bad`.
   struct news {
@@ -63,7 +71,8 @@ private:
   const files files_;
   const std::string node_;
   std::vector<std::string> seen_, last_look_; ///< state_of_files(): when they were read last, and when looked at.
-  std::time_t end_ = 0, warned_ = 0;
+  chain_end end_;
+  std::time_t warned_ = 0;
   mutable std::mutex mutex_;
   context_ptr peers_, clients_;
 };

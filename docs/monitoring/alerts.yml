@@ -124,6 +124,15 @@ groups:
             members: run NTP there until clock_ahead_ms in `crema ctl status` is near 0.
           docs: docs/operations.md#clocks
 
+      - alert: CremaCertificateEnds
+        expr: (crema_certificate_end_timestamp_seconds > 0) - time() < 21 * 86400
+        labels: {severity: ticket}
+        annotations:
+          summary: >-
+            The certificate of {{ $labels.instance }} or an authority above it ends in {{ $value | humanizeDuration }}: replace the one
+            that the node's log names, then check with `crema ctl status` that all members are up.
+          docs: docs/tls.md#renew-certificates
+
       - alert: CremaNotWatched
         # Of members that have no target nobody hears when they are down.
         expr: max without (instance) (crema_members) > count without (instance) (up{job="crema"})

@@ -7,9 +7,11 @@ import shutil
 import socket
 import ssl
 import subprocess
+import time
 import unittest
 import urllib.error
 import urllib.request
+import workload
 
 import resp
 import workload
@@ -102,6 +104,34 @@ class Certificates(TlsCase):
         self.assertEqual(cluster["n1"].process.wait(20 * SLOWNESS), 2)
         self.assertIn("tls.certificate", cluster["n1"].log_text())
         cluster["n1"].process = None
+
+
+class ForeignCertificates(TlsCase):
+    """Certificates as openssl makes them."""
+
+    def make(self, cluster, name, *options, days=365):
+        signed = [] if name == "ca" else ["-CA", "ca.crt", "-CAkey", "ca.key", "-addext", "basicConstraints=CA:FALSE"]
+        subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", f"/CN={name}",
+                        "-keyout", f"{name}.key", "-out", f"{name}.crt", "-days", str(days), *signed, *options],
+                       cwd=cluster.tls, check=True, capture_output=True)
+
+    def test_the_end_of_the_authority_is_warned_of(self):
+        cluster = self.prepared(1, tls={})
+        self.make(cluster, "ca", days=5)
+        self.make(cluster, "n1", "-addext", "subjectAltName=DNS:n1")
+        node = cluster.start()["n1"]
+        wait_until(lambda: "the authority 'ca' above" in node.log_text(), 10 * SLOWNESS, "the log has a warning")
+        with urllib.request.urlopen(f"http://{node.host}:{node.entry['http_port']}/metrics", timeout=10 * SLOWNESS) as answer:
+            line = next(x for x in answer if x.startswith(b"crema_certificate_end_timestamp_seconds"))
+        self.assertAlmostEqual((float(line.split()[1]) - time.time()) / 86400, 5, delta=0.1)
+
+    def test_one_without_names_is_no_node(self):
+        cluster = self.prepared(1, tls={"peers": "require"})
+        self.make(cluster, "reports")
+        node = cluster.start()["n1"]
+        with socket.create_connection((node.host, node.entry["peer_port"]), 10 * SLOWNESS) as plain, \
+                self.trust(cluster, "reports").wrap_socket(plain, server_hostname=node.host):
+            wait_until(lambda: "not for a node" in node.log_text(), 10 * SLOWNESS, "it is refused")
 
 
 class Clients(TlsCase):
