@@ -40,10 +40,10 @@ std::optional<std::string> from_base64(const std::string& text) {
   std::string bytes(text.size() / 4 * 3, '\0');
   auto size = EVP_DecodeBlock(reinterpret_cast<unsigned char*>(bytes.data()),
                               reinterpret_cast<const unsigned char*>(text.data()), static_cast<int>(text.size()));
-  if (text.size() % 4 != 0 || size < 0)
+  if (size < static_cast<int>(padding))
     return std::nullopt;
   bytes.resize(static_cast<size_t>(size) - padding);
-  return bytes;
+  return to_base64(bytes) == text ? std::optional{std::move(bytes)} : std::nullopt; // OpenSSL skips some mistakes.
 }
 
 std::string to_base64(std::string_view bytes) {

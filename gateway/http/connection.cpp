@@ -33,6 +33,23 @@ std::string text_of(const response& head) {
   return text.str();
 }
 
+/// A header that would make the body something else than the value, or a write conditional in an unknown way.
+std::optional<problem> check_meaning(const request& r) {
+  auto is_only = [&r](field name, const char* value) {
+    return r.count(name) == 0 || (r.count(name) == 1 && beast::iequals(r[name], value));
+  };
+  auto writes = r.method() != beast_http::verb::get && r.method() != beast_http::verb::head;
+  const auto* wrong = !is_only(field::transfer_encoding, "chunked")             ? "Transfer-Encoding (allowed: chunked)"
+                      : writes && !is_only(field::content_encoding, "identity") ? "Content-Encoding (allowed: identity)"
+                      : writes && r.count(field::content_range) > 0       ? "Content-Range (allowed: the whole value)"
+                      : writes && r.count(field::if_unmodified_since) > 0 ? "If-Unmodified-Since (allowed: If-Match)"
+                      : r.count(field::if_match) > 1 || (writes && r.count(field::if_none_match) > 1)
+                          ? "a repeated condition"
+                          : nullptr;
+  return wrong != nullptr ? std::optional{make_problem("bad_request", std::string{"not supported: "} + wrong)}
+                          : std::nullopt;
+}
+
 } // namespace
 
 connection::connection(asio::ip::tcp::socket socket, connection_host& host)
@@ -124,6 +141,8 @@ std::optional<problem> connection::check_form() {
   auto hosts = r.count(field::host);
   if (hosts > 1 || (hosts == 0 && r.version() >= 11))
     return make_problem("bad_request", hosts > 1 ? "there are several headers Host" : "the header Host is missing");
+  if (auto wrong = check_meaning(r))
+    return wrong;
   auto where = parse_target({r.target().data(), r.target().size()});
   if (!where)
     return make_problem("bad_request", "the path is malformed");
@@ -181,7 +200,7 @@ void connection::read_body(const error& of_read) {
 
 /// Its body is still to come, and is thrown away.
 void connection::refuse_unread(const problem& x) {
-  last_ = !parser_->is_done();
+  last_ = !parser_->is_done() || parser_->get().count(field::transfer_encoding) > 0; // Its end may be unknown.
   auto r = refuse(parser_->get(), x);
   if (route_ != nullptr && x.kind->answer == status::method_not_allowed)
     r.set(field::allow, beast::string_view(route_->methods.data(), route_->methods.size()));

@@ -35,6 +35,15 @@ std::optional<std::string> entity_tag(std::string_view text) {
   return std::string{text.substr(1, text.size() - 2)};
 }
 
+/// Empty: there is none. @returns nothing for one that no value can match: an empty or a weak ETag.
+std::optional<std::string> if_match_of(const request& asked) {
+  if (asked.count(field::if_match) == 0)
+    return "";
+  auto text = header(asked, field::if_match);
+  auto tag = entity_tag(text);
+  return tag == "" || text.substr(0, 2) == "W/" ? std::nullopt : tag;
+}
+
 /// @returns what is wrong with it.
 std::optional<problem> read_ttl(const std::string& name, const std::string& text, uint64_t& ttl_ms) {
   constexpr uint64_t longest = uint64_t{1} << 50; // Milliseconds; some 35,000 years.
@@ -159,12 +168,13 @@ void data_service::one_key(const exchange_ptr& to, const acl::user& who) {
     return to->answer(refuse(asked, *wrong));
   if (!read_parameters(to, *bucket, *what))
     return;
-  auto if_match = entity_tag(header(asked, field::if_match));
+  auto if_match = if_match_of(asked);
   auto if_none_match = header(asked, field::if_none_match);
   what->if_absent = if_none_match == "*" && what->what == kind::put;
   if (!if_match || (what->what != kind::get && !if_none_match.empty() && !what->if_absent))
-    return to->answer(refuse(asked, make_problem("bad_parameter", "a condition that is not known (allowed: If-Match "
-                                                                  "with one ETag or *, If-None-Match: * with PUT)")));
+    return to->answer(
+        refuse(asked, make_problem("bad_parameter", "a condition that is not known (allowed: If-Match "
+                                                    "with one strong ETag or *, If-None-Match: * with PUT)")));
   what->if_match = what->what == kind::get ? "" : std::move(*if_match);
   if (what->what == kind::put)
     what->value = asked.body();
@@ -252,6 +262,9 @@ response data_service::to_response(const request& asked, key_result&& result) co
   if (result.failed)
     return refuse(asked, *result.failed);
   auto reads = asked.method() == beast_http::verb::get || asked.method() == beast_http::verb::head;
+  if (auto wanted = if_match_of(asked).value_or("");
+      reads && !wanted.empty() && wanted != "*" && !same_value(wanted, result.etag))
+    return refuse(asked, make_problem("changed", "the key is not as the condition says"));
   auto known = reads ? entity_tag(header(asked, field::if_none_match)) : std::nullopt;
   auto fresh = known && !known->empty() && (*known == "*" || same_value(*known, result.etag));
   auto expires_at = result.values.size() == 1 ? result.values.front().expires_at : 0;

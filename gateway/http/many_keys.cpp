@@ -51,9 +51,10 @@ key_operation parse_operation(const json& x) {
   for (const auto& [name, field] : x.items()) {
     if (name == "ttl_ms" && result.what == kind::put && field.is_number_unsigned() && field > 0)
       result.ttl_ms = field;
-    else if (name == "if_match" && result.what != kind::get && field.is_string())
+    else if (name == "if_match" && result.what != kind::get && field.is_string() && field != "")
       result.if_match = field;
-    else if (name != "op" && name.rfind("key", 0) != 0 && name.rfind("value", 0) != 0)
+    else if (name != "op" && name != "key" && name != "key_base64" &&
+             (result.what != kind::put || (name != "value" && name != "value_base64")))
       throw malformed{"has a field '" + name.substr(0, 64) +
                       "' (allowed: op, key, value; ttl_ms and if_match where they mean something)"};
   }
@@ -236,6 +237,10 @@ void data_service::many_keys(const exchange_ptr& to, const acl::user_ptr& who) {
   // No page of another site can send this type without asking first.
   if (auto type = asked[field::content_type]; type.substr(0, 16) != "application/json")
     return to->answer(refuse(asked, make_problem("wrong_type", "the body is to be JSON")));
+  if (!to->where().parameters.empty() || asked.count(field::if_match) + asked.count(field::if_none_match) > 0)
+    return to->answer(
+        refuse(asked, make_problem("bad_parameter", "a list of operations takes no parameters or conditions (allowed: "
+                                                    "ttl_ms and if_match in each operation)")));
   auto session = session_of(asked);
   if (auto* wrong = std::get_if<problem>(&session))
     return to->answer(refuse(asked, *wrong));

@@ -70,7 +70,11 @@ void conversation::answered(uint64_t sequence, pending_command& command, std::st
 
 void conversation::count_error(const command* spec, std::string_view reply) {
   stats_.errors.add(1);
-  stats_.by_error.add(reply.substr(1), spec != nullptr ? spec->name : std::string_view());
+  constexpr size_t code_bytes_max = 64;
+  auto code = reply.substr(1, reply.find_first_of(" \r\n") - 1); // A script chooses it, and it becomes a label.
+  auto is_word = code.size() <= code_bytes_max &&
+                 std::all_of(code.begin(), code.end(), [](char c) { return c > ' ' && c <= '~'; });
+  stats_.by_error.add(is_word ? code : "OTHER", spec != nullptr ? spec->name : std::string_view());
 }
 
 /// For KV.TRACE, if the request was slow or the node could not do what it was asked for. What a client does wrong, such

@@ -8,6 +8,7 @@ import sys
 import unittest
 import urllib.request
 
+import resp
 from harness import SLOWNESS, ClusterCase, wait_until
 
 ROOT = pathlib.Path(__file__).parents[2]
@@ -37,6 +38,14 @@ class Monitoring(ClusterCase):
             for commands in re.findall(r'\bcommand!?[=~]+\\?"([^"\\]+)', text):
                 for command in commands.split("|"):
                     self.assertIsNotNone(node.ask("COMMAND", "INFO", command)[0], f"{path} names a command {command}")
+
+    def test_an_error_that_a_script_makes_up_is_a_label_only_if_it_is_a_word(self):
+        node = self.cluster(2, buckets=BUCKETS)["n1"]
+        with node.client(db=2) as client:
+            client.socket.sendall(resp.encode(("EVAL", "return redis.error_reply('\\254id is locked')", 0)))
+            self.assertEqual(client.socket.recv(4), b"-\xfeid")
+        self.assertIn("crema_commands_total", metrics_of(node))
+        self.assertIn(b"errorstat_OTHER:count=1", node.ask("INFO", "errorstats"))
 
 
 class MonitoringFiles(unittest.TestCase):

@@ -113,6 +113,30 @@ TEST_F(HttpData, AnUnchangedValueIsNotSentAgain) {
   EXPECT_EQ(ask("GET", "/buckets/default/keys/a", "", "If-None-Match: " + etag + "\r\n").body, "y");
 }
 
+TEST_F(HttpData, HeadersThatChangeTheMeaningAreHonouredOrRefused) {
+  const std::string path = "/buckets/default/keys/a";
+  ask("PUT", path, "old");
+  for (const std::string header :
+       {"Content-Range: bytes 1-1/3", "Content-Encoding: gzip", "Transfer-Encoding: identity", "If-Match: \"\"",
+        "If-Match:", "If-Match: W/\"x\"", "If-Unmodified-Since: Sun, 06 Nov 1994 08:49:37 GMT"})
+    EXPECT_EQ(ask("PUT", path, "x", header + "\r\n").status, 400) << header;
+  EXPECT_EQ(ask("GET", path, "", "If-Match: \"x\"\r\n").status, 412);
+  EXPECT_EQ(ask("GET", path, "", "If-Match: " + ask("GET", path).header("ETag") + "\r\n").body, "old");
+}
+
+TEST_F(HttpData, NothingInABatchIsIgnored) {
+  auto post = [this](const std::string& query, const std::string& fields) {
+    return ask("POST", "/buckets/default/keys" + query, R"([{"op": "put", "key": "a", )" + fields + "}]",
+               "Content-Type: application/json\r\n")
+        .status;
+  };
+  EXPECT_EQ(post("?ttl=60", R"("value": "1")"), 400);
+  for (const auto* fields : {R"("value": "1", "if_match": "")", R"("value": "1", "value_ttl": 5)",
+                             R"("value_base64": "QQ==QQ==")", R"("value_base64": "  ==")"})
+    EXPECT_EQ(post("", fields), 400) << fields;
+  EXPECT_EQ(post("", R"("value_base64": "QQ==")"), 200);
+}
+
 TEST_F(HttpData, WhatTheBucketCannotPromiseIsRefused) {
   for (const auto* condition : {"If-Match: \"x\"\r\n", "If-Match: *\r\n", "If-None-Match: *\r\n"}) {
     auto refused = ask("PUT", "/buckets/default/keys/a", "x", condition);
