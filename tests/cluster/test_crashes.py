@@ -34,6 +34,14 @@ def busiest_thread(node):
     return max(ticks, key=ticks.get) if max(ticks.values()) > 33 else None
 
 
+def lane_of(node):
+    """Of the threads that CAF names alike, the one that waits in epoll."""
+    for task in pathlib.Path(f"/proc/{node.process.pid}/task").iterdir():
+        if (task / "comm").read_text().strip() == "caf.multiplexer" and "poll" in (task / "wchan").read_text():
+            return int(task.name)
+    return None
+
+
 class Crashes(ClusterCase):
     def test_large_json_is_refused_before_it_is_parsed(self):
         node = self.cluster(1)["n1"]
@@ -57,8 +65,7 @@ class Crashes(ClusterCase):
     def test_live_fails_while_a_lane_stands_still(self):
         node = self.cluster(1, storage={"shards": 1})["n1"]
         self.assertEqual(status_of(node, "GET", "/live"), 200)
-        lane = next(int(task.name) for task in pathlib.Path(f"/proc/{node.process.pid}/task").iterdir()
-                    if (task / "comm").read_text().strip() == "caf.multiplexer")
+        lane = wait_until(lambda: lane_of(node), SOON, "the lane waits for its sockets")
         ptrace = ctypes.CDLL(None).ptrace
         if ptrace(PTRACE_SEIZE, lane, None, None) != 0:
             self.skipTest("a thread cannot be stopped here")
@@ -92,5 +99,5 @@ class SlowScripts(ClusterCase):
         with concurrent.futures.ThreadPoolExecutor(6) as pool:
             replies = pool.map(lambda command: node.ask(*command, timeout=2 * SOON), commands)
             wait_until(lambda: int(node.ask("GET", "k")) > 10, SOON, "some have run")
-            self.assertEqual(primary.ctl("drain").returncode, 0)
+            self.assertEqual(primary.ctl("drain", primary.name).returncode, 0)
             self.assertEqual(sorted(replies), list(range(1, len(commands) + 1)))
