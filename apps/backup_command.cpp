@@ -31,14 +31,16 @@ int list_backups(const archive& backups) {
                     x.cluster, std::to_string(x.buckets.size()), x.complete ? std::to_string(x.keys()) : "-",
                     protocol::bytes_in_words(x.bytes()), state_of(x)});
   std::cout << format_table(rows);
-  for (const auto& file : backups.damaged())
-    failed(file + " is damaged");
+  for (const auto& [number, what] : backups.damaged())
+    failed(what);
   return backups.damaged().empty() ? exit_ok : exit_failure;
 }
 
 int check_backups(archive& backups, bool quiet) {
   damage_check check{backups, quiet};
   auto code = backups.complete_ones().empty() ? failed("there is no complete backup") : exit_ok;
+  for (const auto& [number, what] : backups.damaged())
+    code = failed(what);
   for (const auto& x : backups.points()) {
     if (!x.complete)
       continue;

@@ -29,6 +29,14 @@ uint64_t number_of(const fs::path& folder) {
   return error == std::errc{} && end == name.data() + name.size() && name == folder_of(number) ? number : 0;
 }
 
+/// The manifest is the first file of a folder to be finished.
+bool has_only_begun(const fs::path& folder) {
+  std::error_code error;
+  fs::directory_iterator files{folder, error};
+  return !error &&
+         std::all_of(begin(files), end(files), [](const auto& x) { return x.path().extension() == unfinished_ending; });
+}
+
 } // namespace
 
 std::string folder_of(uint64_t number) { return fmt::format("{:04}", number); }
@@ -99,7 +107,7 @@ bool archive::reload() {
   std::sort(folders.begin(), folders.end(), [](const auto& a, const auto& b) { return number_of(a) < number_of(b); });
   for (const auto& folder : folders) {
     std::ifstream file{folder / manifest_name, std::ios::binary};
-    if (!file) // It had only begun.
+    if (!file && has_only_begun(folder))
       continue;
     std::string text{std::istreambuf_iterator<char>{file}, {}};
     last_ = number_of(folder);
@@ -107,7 +115,7 @@ bool archive::reload() {
     if (point && point->number == last_)
       points_.push_back(std::move(*point));
     else
-      damaged_.push_back(folder_of(last_) + "/" + manifest_name);
+      damaged_[last_] = folder_of(last_) + "/" + manifest_name + (file.is_open() ? " is damaged" : " is missing");
   }
   return true;
 }
@@ -144,9 +152,7 @@ bucket_chain archive::chain_of(const backup_point& point, const std::string& buc
     auto before = x->number - 1;
     x = find(before);
     if (x == nullptr) {
-      auto name = folder_of(before) + "/" + manifest_name;
-      auto is_there = std::find(damaged_.begin(), damaged_.end(), name) != damaged_.end();
-      fail(name + (is_there ? " is damaged" : " is missing"));
+      fail(damaged_.count(before) > 0 ? damaged_.at(before) : folder_of(before) + "/" + manifest_name + " is missing");
       return {};
     }
   }

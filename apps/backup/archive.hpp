@@ -8,6 +8,7 @@
 #include "apps/backup/point.hpp"
 
 #include <cstdint>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -34,8 +35,8 @@ public:
   const backup_point* newest_complete() const;
   /// "1, 2, 4"
   std::string complete_ones() const;
-  /// Files that say what a backup is made of, and are damaged.
-  const std::vector<std::string>& damaged() const { return damaged_; }
+  /// The backups whose backup.json is damaged or missing, by number, each with that finding in words.
+  const std::map<uint64_t, std::string>& damaged() const { return damaged_; }
 
   /// @returns nothing, and error() names the file, if a backup before this one is needed, and missing or damaged.
   bucket_chain chain_of(const backup_point& point, const std::string& bucket);
@@ -57,7 +58,7 @@ private:
   std::string directory_, error_;
   storage::descriptor lock_;
   std::vector<backup_point> points_;
-  std::vector<std::string> damaged_;
+  std::map<uint64_t, std::string> damaged_;
   uint64_t last_ = 0; ///< The highest number, damaged ones too.
 };
 

@@ -90,12 +90,20 @@ public:
   restore_plan result;
 
 private:
+  /// Applications select such a number to find a bucket of the backup, so no other one may get it.
+  bool is_in_backup(uint64_t db) const {
+    return std::any_of(point_.buckets.begin(), point_.buckets.end(),
+                       [db](const auto& b) { return number_in(b.settings, "db") == db; });
+  }
+
   void create(const saved_bucket& saved, const std::string& name) {
     auto settings = saved.settings;
     settings["name"] = name;
     auto db = number_in(settings, "db");
-    while (dbs_.size() <= protocol::db_max && !dbs_.insert(db).second)
-      db = db == protocol::db_max ? 0 : db + 1;
+    if (!dbs_.insert(db).second) {
+      for (uint64_t tried = 0; tried <= protocol::db_max && (is_in_backup(db) || !dbs_.insert(db).second); ++tried)
+        db = db == protocol::db_max ? 0 : db + 1;
+    }
     auto note = fit_copies(settings, point_.nodes, nodes_, has_groups_);
     if (db != number_in(settings, "db") && name == saved.name())
       note += fmt::format("{}db {} instead of {}, which is that of another bucket", note.empty() ? "" : "; ", db,

@@ -73,9 +73,16 @@ bool restore_run::prepare() {
 
 bool restore_run::choose_point() {
   point_ = o_.at == 0 ? archive_.newest_complete() : archive_.find(o_.at);
+  auto known = archive_.complete_ones();
+  const auto& damaged = archive_.damaged();
+  if (auto meant = o_.at != 0 ? damaged.find(o_.at) : damaged.upper_bound(point_ != nullptr ? point_->number : 0);
+      meant != damaged.end()) {
+    failed(meant->second + ", and nothing was changed" +
+           (known.empty() ? "" : " (allowed: --at one of " + known + ")"));
+    return false;
+  }
   if (point_ != nullptr && point_->complete)
     return true;
-  auto known = archive_.complete_ones();
   auto wanted = o_.at == 0 ? "no complete backup" : fmt::format("no complete backup {}", o_.at);
   failed(fmt::format("{} has {}{}", o_.directory, wanted, known.empty() ? "" : " (there are: " + known + ")"));
   return false;

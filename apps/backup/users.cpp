@@ -1,5 +1,6 @@
 #include "apps/backup/users.hpp"
 
+#include <algorithm>
 #include <map>
 #include <sstream>
 
@@ -18,6 +19,11 @@ std::pair<std::string, std::vector<std::string>> user_in(const std::string& line
   return {std::move(name), std::move(rights)};
 }
 
+bool needs_no_login(const std::vector<std::string>& rights) {
+  auto has = [&rights](const char* word) { return std::find(rights.begin(), rights.end(), word) != rights.end(); };
+  return has("on") && has("nopass");
+}
+
 } // namespace
 
 std::vector<std::string> restore_users(pipeline& nodes, const backup_point& point, failures& failed_ones) {
@@ -33,22 +39,28 @@ std::vector<std::string> restore_users(pipeline& nodes, const backup_point& poin
     there.insert(user_in(user.text));
   size_t made = 0;
   std::string kept;
-  for (const auto& line : point.users) {
+  auto lines = point.users; // The default user is last: its password ends this client's access.
+  std::stable_partition(lines.begin(), lines.end(), [](const auto& line) { return user_in(line).first != "default"; });
+  std::vector<std::string> notes;
+  for (const auto& line : lines) {
     auto [name, rights] = user_in(line);
-    if (auto known = there.find(name); known != there.end()) {
+    auto known = there.find(name);
+    auto closes = known != there.end() && name == "default" && needs_no_login(known->second) && !needs_no_login(rights);
+    if (known != there.end() && !closes) {
       if (known->second != rights)
         kept += (kept.empty() ? "" : ", ") + name;
       continue;
     }
-    std::vector<std::string> command{"ACL", "SETUSER", name};
+    std::vector<std::string> command{"ACL", "SETUSER", name, "reset"};
     command.insert(command.end(), rights.begin(), rights.end());
     auto reply = nodes.ask(command);
     if (!reply || reply->is_error())
       failed_ones.add("user " + name + ": " + (reply ? without_code(reply->text) : nodes.why()));
+    else if (closes)
+      notes.emplace_back("clients now have to log in, as in the cluster that was backed up");
     else
       ++made;
   }
-  std::vector<std::string> notes;
   if (made > 0)
     notes.push_back("users restored: " + std::to_string(made));
   if (!kept.empty())

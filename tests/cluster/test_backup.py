@@ -208,6 +208,39 @@ class Refused(BackupCase):
         self.crema(cluster, "restore", directory)
         self.check_filled(cluster["n1"], 500)
 
+    def test_no_harm_to_any_one_file_goes_unnoticed(self):
+        cluster = self.cluster(1, buckets=ONE_BUCKET)
+        directory = cluster.directory / "backups"
+        for value in ("old", "new"):
+            cluster["n1"].ask("MSET", "balance", value, value, 1)
+            self.crema(cluster, "backup", directory)
+        cluster["n1"].ask("FLUSHDB")
+        files = sorted(directory.glob("*/*"))
+        self.assertEqual(len(files), 6)
+        for file in files:
+            whole = file.read_bytes()
+            for harmed in (whole[:-3] + bytes([whole[-3] ^ 1]) + whole[-2:], whole[:len(whole) // 2], None):
+                file.unlink() if harmed is None else file.write_bytes(harmed)
+                for words in (("backup", directory, "--check"), ("restore", directory)):
+                    self.assertIn(str(file.relative_to(directory)), self.crema(cluster, *words, code=1)[1])
+                file.write_bytes(whole)
+        self.assertIsNone(cluster["n1"].ask("RANDOMKEY"))
+
+    def test_db_numbers_and_the_password_come_back(self):
+        source = self.cluster(1, buckets=[{"name": name} for name in ("app", "sessions", "cache")])
+        for db in range(3):
+            source["n1"].ask("SET", "db", db, db=db)
+        source["n1"].ask("ACL", "SETUSER", "web", "on", ">pw")
+        source["n1"].ask("CONFIG", "SET", "requirepass", "secret")
+        directory = source.directory / "backups"
+        subprocess.run(self.words(source, "backup", directory), env={**os.environ, "CREMA_PASSWORD": "secret"}, check=True, capture_output=True)
+        target = self.cluster(1, buckets=ONE_BUCKET)
+        self.assertIn(b"db 3 instead of 0", self.crema(target, "restore", directory)[0])
+        with target["n1"].client() as client:
+            self.assert_error(client.call("GET", "db"), "NOAUTH")
+            self.assertEqual(client.pipeline([("AUTH", "secret"), ("SELECT", 1), ("GET", "db"), ("SELECT", 2), ("GET", "db"), ("AUTH", "web", "pw")]),
+                             ["OK", "OK", b"1", "OK", b"2", "OK"])
+
     def test_what_is_there_is_not_replaced_unasked(self):
         cluster = self.cluster()
         self.fill(cluster["n1"], 100)
