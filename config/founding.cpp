@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <set>
+#include <utility>
 
 namespace crema::config {
 
@@ -107,8 +108,12 @@ std::vector<bucket_config> founding_buckets(const std::vector<bucket_config>& fi
   for (const auto& was : recorded) {
     auto bucket = was;
     const auto* now = find_named(file, was.name);
-    if (now != nullptr && now->n == was.n) { // r and w fit to it.
+    if (now != nullptr) {
       bucket = *now;
+      if (std::exchange(bucket.n, was.n) != was.n) { // The file's numbers belong to its own n.
+        bucket.r = bucket.w = protocol::usual_quorum(was.mode, was.n);
+        bucket.min_in_sync = std::min(bucket.min_in_sync, was.n);
+      }
       bucket.id = was.id;
       bucket.db = was.db;
       bucket.mode = was.mode;

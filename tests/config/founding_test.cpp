@@ -75,6 +75,9 @@ TEST_F(Founding, WhatNodesNeedNotAgreeOnIsAsTheFileSaysToday) {
   EXPECT_EQ(std::tie(result.db, result.conflict), std::make_tuple(0, conflict_rule::lww));
   now.n = 5;
   EXPECT_EQ(founding_buckets({now}, {bucket("default", 0)}, false).front().r, 2U) << "r and w belong to n";
+  now.durability = durability::fsync;
+  result = founding_buckets({now}, {bucket("default", 0)}, false).front();
+  EXPECT_EQ(std::tie(result.n, result.sloppy, result.durability), std::make_tuple(3U, false, durability::fsync));
 }
 
 TEST_F(Founding, AFileThatKeepsUpWithTheClusterIsFoundAgainByItsBuckets) {
