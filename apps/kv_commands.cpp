@@ -30,11 +30,35 @@ struct kv_options {
   bool all = false, raw = false, verbose = false;
 };
 
+/// Strong buckets have no contexts and quorums, and take Redis' own command. @returns nothing if the options need them.
+std::optional<std::vector<std::string>> plain_command(const kv_options& options, std::vector<std::string> words) {
+  if (!(options.context + options.context_out + options.quorum + options.owners).empty())
+    return std::nullopt;
+  words.front() = words.front() == "KV.GET" ? "GET" : words.front() == "KV.PUT" ? "SET" : "DEL";
+  return words;
+}
+
+/// The reply to a plain command in the form of that to `command`, with an empty context.
+resp_reply as_with_context(const std::string& command, resp_reply plain) {
+  resp_reply result;
+  if (command != "KV.GET")
+    return result;
+  result.elements.resize(2);
+  result.what = result.elements[1].what = resp_reply::kind::array;
+  if (plain.what != resp_reply::kind::nil)
+    result.elements[1].elements.push_back(std::move(plain));
+  return result;
+}
+
 /// Selects the bucket and sends the command, to one node after the other until it is carried out, or may have been.
 std::optional<resp_reply> ask(const kv_options& options, const std::vector<std::string>& words) {
   node_search search{options.nodes, std::chrono::milliseconds{options.timeout_ms}};
   while (auto client = search.next({"SELECT", options.bucket})) {
     auto reply = client->call(words);
+    auto is_strong = reply && reply->is_error() && reply->text.find("is for eventual buckets") != std::string::npos;
+    if (auto plain = is_strong ? plain_command(options, words) : std::nullopt)
+      if (reply = client->call(*plain); reply && !reply->is_error())
+        return as_with_context(words.front(), std::move(*reply));
     if (reply && !reply->is_error())
       return reply;
     search.give_up(reply ? reply->text : client->error());
@@ -64,7 +88,7 @@ bool read_context(std::string& context) {
 }
 
 int show_context(const kv_options& options, const std::string& context) {
-  if (options.verbose)
+  if (options.verbose && !context.empty())
     std::cerr << "context: " << context << "\n";
   if (options.context_out.empty())
     return exit_ok;

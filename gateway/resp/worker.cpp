@@ -226,7 +226,13 @@ void worker::list_keys(conversation& from, uint64_t sequence, key_query query) {
 
 void worker::info_with_keys(conversation& from, uint64_t sequence, std::string info) {
   // Perhaps called when the gateway is gone.
-  auto answer = [view = env_.view(), tell = text_to(from, sequence), info = std::move(info)](const auto& counted) {
+  auto answer = [view = env_.view(), tell = text_to(from, sequence), info = std::move(info),
+                 partitions = env_.opts().partitions](std::vector<bucket_keys> counted) {
+    for (auto& x : counted) // The estimates assume that all partitions hold as much as those that were counted.
+      if (const auto* bucket = view.find_bucket(x.bucket); bucket != nullptr && bucket->in_one_partition) {
+        x.keys /= partitions;
+        x.expiring /= partitions;
+      }
     tell(with_keyspace(info, view, counted));
   };
   if (!env_.opts().count_keys)

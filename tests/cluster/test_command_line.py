@@ -89,6 +89,27 @@ class Addresses(CommandLine):
             self.crema(cluster.directory, "cluster", "down")
 
 
+class EveryBucket(CommandLine):
+    def test_put_get_del_and_the_keyspace(self):
+        buckets = [{"name": "plain"}, {"name": "carts", "conflict": "siblings"}, {"name": "feed", "mode": "causal"},
+                   {"name": "shop", "mode": "strong"}, {"name": "app", "mode": "strong", "transactions": "bucket"}]
+        cluster = self.cluster(1, buckets=buckets)
+        node = cluster["n1"]
+
+        def run(db, *words):
+            done = subprocess.run([BINARY, *words, "--bucket", str(db), "--address", f"{node.host}:{node.port}"], capture_output=True,
+                                  text=True, timeout=30 * SLOWNESS, check=False)
+            return done.returncode, done.stdout
+        for db in range(len(buckets)):
+            with self.subTest(buckets[db]["name"]):
+                self.assertEqual([run(db, "put", "a", "1", "--ttl", "900000"), run(db, "put", "b", "2"), run(db, "get", "a")],
+                                 [(0, ""), (0, ""), (0, "1\n")])
+                line = f"db{db}:keys=2,expires=1,".encode()
+                wait_until(lambda line=line: line in node.ask("INFO", "keyspace"), 20 * SLOWNESS, "the keys are counted")
+                self.assertEqual([run(db, "del", "a"), run(db, "get", "a")], [(0, ""), (1, "")])
+        self.assertEqual(run(3, "put", "a", "1", "-w", "all")[0], 1)
+
+
 class Status(CommandLine):
     def test_it_fits_a_screen_and_shows_more_on_request(self):
         cluster = self.cluster(storage={"memory_mb": 400})
