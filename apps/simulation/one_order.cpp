@@ -206,7 +206,7 @@ private:
         ++changed;
         there += keys_[k.key].elements.count(x.element);
       }
-    if (there > 0 && there < changed)
+    if (there > 0 && there < changed && x.read_later)
       report("half of a transaction: " + describe(x, name_of_node_), x);
   }
 

@@ -33,6 +33,7 @@ struct ordered_step {
   std::vector<touched_key> keys;
   std::string error; ///< Why there was no answer.
   bool must_succeed = false;
+  bool read_later = true; ///< False if the history ends before each of its keys is read again.
 };
 
 /// How often a list was changed.

@@ -349,10 +349,14 @@ std::vector<ordered_step> strong_clients::steps() const {
   auto steps = impl_->steps;
   for (auto bucket : impl_->buckets) {
     auto from = may_forget_from(impl_->w, impl_->faults, bucket);
-    for (size_t i = 0; from && i < steps.size(); ++i)
-      if (auto& x = steps[i]; impl_->buckets_of_steps[i] == bucket && x.answered.value_or(*from) >= *from)
-        for (auto& k : x.keys) // As if there had been no reply.
-          k = {k.key, k.changed, {}, {}};
+    for (size_t i = 0; from && i < steps.size(); ++i) {
+      auto& x = steps[i];
+      if (impl_->buckets_of_steps[i] != bucket || x.answered.value_or(*from) < *from)
+        continue;
+      x.read_later = false;
+      for (auto& k : x.keys) // As if there had been no reply.
+        k = {k.key, k.changed, {}, {}};
+    }
   }
   return steps;
 }
