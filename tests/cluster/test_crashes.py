@@ -34,6 +34,10 @@ def busiest_thread(node):
     return max(ticks, key=ticks.get) if max(ticks.values()) > 33 else None
 
 
+def runs_script(node):
+    return any((task / "comm").read_text().strip() == "crema-script" for task in pathlib.Path(f"/proc/{node.process.pid}/task").iterdir())
+
+
 def lane_of(node):
     """Of the threads that CAF names alike, the one that waits in epoll."""
     for task in pathlib.Path(f"/proc/{node.process.pid}/task").iterdir():
@@ -85,10 +89,21 @@ class SlowScripts(ClusterCase):
         with node.client(SOON) as client:
             client.socket.sendall(resp.encode(("EVAL", "redis.call('set', 'k', 7) while true do end", 0)))
             wait_until(lambda: busiest_thread(node), SOON, "the script runs")
-            self.assertEqual([node.ask("GET", "k"), node.ask("EVAL", SLOW_INCREMENT, 0, db=1), node.ask("SET", "k", 2, db=2)], [b"1", 2, "OK"])
+            self.assertEqual([node.ask("GET", "k"), node.ask("EVAL", SLOW_INCREMENT, 0, db=1), node.ask("SET", "k", 2, db=2)],
+                             [b"1", 2, "OK"])
             self.assertEqual(select.select([client.socket], [], [], 0)[0], [], "the script still runs")
             self.assertEqual(node.ask("INCR", "k", timeout=SOON), 2)
             self.assert_error(client.read_reply(), "ERR", "nothing was changed")
+
+    def test_one_is_not_sent_to_a_third_primary(self):
+        cluster = self.cluster(5, buckets=[{**STRONG, "n": 4}], partitions=4, timeouts={"write_ms": 60_000})
+        self.assertEqual(cluster["n1"].ask("SET", "k", 0), "OK")
+        node = next(x for x in cluster if not x.status()["counters"].get("strong_partitions"))
+        with node.client(2 * SOON) as client:
+            client.socket.sendall(resp.encode(("EVAL", "while true do end", 0)))
+            for _ in range(2):
+                wait_until(lambda: next((x for x in cluster.running() if runs_script(x)), None), SOON, "the script runs").kill()
+            self.assert_error(client.read_reply(), "NOQUORUM", "twice", "outcome unknown")
 
     def test_each_happens_once_and_as_a_whole_while_the_primary_moves(self):
         cluster = self.cluster(buckets=[STRONG], timeouts={"write_ms": 60_000})

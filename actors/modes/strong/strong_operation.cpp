@@ -63,9 +63,11 @@ void strong_operation::ask_primary() {
   ask(0, std::move(op), asked_++ > 0);
 }
 
-/// The request itself may be what ends primaries.
-void strong_operation::on_lost(node_id /*node*/) {
-  if (std::exchange(unanswered_, false) && ++lost_primaries_ == 2)
+/// The request itself may be what ends primaries. One that is only silent, or was stopped in good order, has not
+/// crashed.
+void strong_operation::on_lost(node_id node) {
+  auto may_have_crashed = room_.peers[node].why == "connection lost";
+  if (std::exchange(unanswered_, false) && may_have_crashed && ++lost_primaries_ == 2)
     return room_.refuse(*this, errc::no_quorum,
                         fmt::format("partition {} has lost its primary twice during this request, which is not sent "
                                     "again; outcome unknown",

@@ -74,12 +74,12 @@ TEST_F(StrongOperation, IsCountedAsWhatItIs) {
 
 TEST_F(StrongOperation, IsNotSentAgainAfterTwoPrimariesWereLostWithIt) {
   ask(false);
-  for (int i = 0; i < 3; ++i) {
-    desk->on_node(primary, false, "connection lost");
+  for (const auto* why : {"silent for 1000 ms", "connection lost", "connection lost", "connection lost"}) {
+    desk->on_node(primary, false, why);
     desk->on_node(primary, true, "heard");
     desk->on_time(now += std::chrono::seconds{1});
   }
-  EXPECT_EQ(port.sent.size(), 2U);
+  EXPECT_EQ(port.sent.size(), 3U);
   ASSERT_EQ(port.replies.size(), 1U);
   EXPECT_NE(port.replies.front().error.find("twice"), std::string::npos);
 }
