@@ -2,12 +2,12 @@
 #include "apps/run_node.hpp"
 
 #include "actors/backend.hpp"
+#include "actors/crash_report.hpp"
 #include "actors/interfaces.hpp"
 #include "actors/lane_watch.hpp"
 #include "actors/link/caf_links.hpp"
 #include "actors/link/lanes.hpp"
 #include "actors/modes/factory.hpp"
-#include "actors/modes/strong/crash_report.hpp"
 #include "actors/node_setup.hpp"
 #include "apps/certificate_watch.hpp"
 #include "apps/file_limit.hpp"

@@ -144,7 +144,7 @@ void ask_every_primary(world& w, size_t node) {
     r.key = "-";
     r.value = protocol::strong::encode({{{"kv.copies"}}, false, {}});
     auto fail = [&w, name = name_of(w, vnode)](const std::string& why) {
-      w.report({"serves again after faults", name + ": " + why, w.now()});
+      w.report({"serves again after faults", fmt::format("{}: {}", name, why), w.now()});
     };
     auto answered = [fail](const client_reply& reply) { reply.status == errc::ok ? void() : fail(reply.error); };
     if (!w.submit(node, std::move(r), answered, [fail] { fail("the connection was lost"); }))

@@ -51,7 +51,8 @@ key_operation parse_operation(const json& x) {
   for (const auto& [name, field] : x.items()) {
     if (name == "ttl_ms" && result.what == kind::put && field.is_number_unsigned() && field > 0)
       result.ttl_ms = field;
-    else if (name == "if_match" && result.what != kind::get && field.is_string() && field != "")
+    else if (name == "if_match" && result.what != kind::get && field.is_string() &&
+             !field.get_ref<const std::string&>().empty())
       result.if_match = field;
     else if (name != "op" && name != "key" && name != "key_base64" &&
              (result.what != kind::put || (name != "value" && name != "value_base64")))

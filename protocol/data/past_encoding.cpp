@@ -12,8 +12,6 @@
 #include "protocol/canonical.hpp"
 #include "protocol/data/past.hpp"
 
-#include <endian.h>
-
 #include <algorithm>
 #include <cstring>
 
@@ -102,7 +100,7 @@ private:
     uint64_t little_endian = 0; // One load: this runs for each entry whenever an object is decoded.
     if (i < ids_.size() / id_bytes)
       std::memcpy(&little_endian, ids_.data() + i * id_bytes, id_bytes);
-    return le64toh(little_endian);
+    return __BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__ ? little_endian : __builtin_bswap64(little_endian);
   }
   timestamp time() {
     auto age = number();

@@ -1,4 +1,4 @@
-/* Preloaded: fdatasync() waits as long as the file exists that HOLD_FILE names. It takes 400 ms more while
+/* Preloaded: fdatasync() waits as long as the file exists that HOLD_FILE names. It takes 300 ms more while
    the file exists that SLOW_FILE names. */
 #define _GNU_SOURCE
 #include <stdlib.h>
@@ -11,6 +11,6 @@ int fdatasync(int descriptor) {
     usleep(1000);
   const char* slow = getenv("SLOW_FILE");
   if (slow != NULL && access(slow, F_OK) == 0)
-    usleep(400 * 1000);
+    usleep(300 * 1000);
   return (int)syscall(SYS_fdatasync, descriptor);
 }

@@ -233,13 +233,14 @@ class Refused(BackupCase):
         source["n1"].ask("ACL", "SETUSER", "web", "on", ">pw")
         source["n1"].ask("CONFIG", "SET", "requirepass", "secret")
         directory = source.directory / "backups"
-        subprocess.run(self.words(source, "backup", directory), env={**os.environ, "CREMA_PASSWORD": "secret"}, check=True, capture_output=True)
+        subprocess.run(self.words(source, "backup", directory), env={**os.environ, "CREMA_PASSWORD": "secret"},
+                       check=True, capture_output=True)
         target = self.cluster(1, buckets=ONE_BUCKET)
         self.assertIn(b"db 3 instead of 0", self.crema(target, "restore", directory)[0])
         with target["n1"].client() as client:
             self.assert_error(client.call("GET", "db"), "NOAUTH")
-            self.assertEqual(client.pipeline([("AUTH", "secret"), ("SELECT", 1), ("GET", "db"), ("SELECT", 2), ("GET", "db"), ("AUTH", "web", "pw")]),
-                             ["OK", "OK", b"1", "OK", b"2", "OK"])
+            commands = [("AUTH", "secret"), ("SELECT", 1), ("GET", "db"), ("SELECT", 2), ("GET", "db"), ("AUTH", "web", "pw")]
+            self.assertEqual(client.pipeline(commands), ["OK", "OK", b"1", "OK", b"2", "OK"])
 
     def test_what_is_there_is_not_replaced_unasked(self):
         cluster = self.cluster()

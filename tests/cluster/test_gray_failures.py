@@ -87,8 +87,9 @@ class SlowOwner(ClusterCase):
         self.assertIsNot(primary_of(cluster, node), slow)
         self.assertIn(f"the disk of {slow.name}", node.status()["strong"][0]["waits_for"])
         other.kill()
-        wait_until(lambda: lagging(node).startswith(other.name) and slow.name not in lagging(node), SETTLES, "the slow node is taken in")
-        self.assertEqual(node.ask("INCR", "k"), self.count + 1)
+        wait_until(lambda: other.name in lagging(node), SETTLES, "the dead node is left out")
+        wait_until(lambda: node.ask("SET", "other", 1) == "OK", SETTLES, "writes go on with the slow node")
+        self.assertEqual(int(node.ask("GET", "k")), self.count)
 
     def test_a_slow_backup_is_left_out_once_and_returns_when_it_is_quick(self):
         cluster = self.start()

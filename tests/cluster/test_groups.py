@@ -71,7 +71,8 @@ class UnevenGroups(ClusterCase):
             wait_until(lambda db=db: scan(node, "REACHABLE", db=db)[0] == in_a, SETTLES, f"db {db} lists group a")
             self.assertEqual(scan(node, "REACHABLE", db=db)[1].keys(), others.keys())
         for query in ("group=a", "reachable=true"):
-            with urllib.request.urlopen(f"http://{node.host}:{node.entry['http_port']}/buckets/feed/keys?{query}", timeout=SETTLES) as reply:
+            url = f"http://{node.host}:{node.entry['http_port']}/buckets/feed/keys?{query}"
+            with urllib.request.urlopen(url, timeout=SETTLES) as reply:
                 listing = json.load(reply)
             self.assertEqual((set(listing["keys"]), {x["partition"] for x in listing["left_out"]}), (in_a, set(others)))
         for options in (["--group", "a"], ["--reachable"]):

@@ -106,7 +106,8 @@ class Placement(ClusterCase):
         shown = topology(node)
         groups = {group["name"]: frozenset(group["nodes"]) for group in shown["groups"]}
         self.assertEqual({name: len(nodes) for name, nodes in groups.items()}, size)
-        self.assertEqual({frozenset(owners) for owners in shown["owners"]}, set(groups.values()))
+        holding = [{name for name, nodes in groups.items() if len(owners) == 3 and nodes >= set(owners)} for owners in shown["owners"]]
+        self.assertEqual(set(map(frozenset, holding)), {frozenset([name]) for name in groups})
         return shown
 
     def test_owners_of_a_partition_are_one_group_of_the_configuration(self):

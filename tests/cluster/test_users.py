@@ -99,7 +99,8 @@ class Users(ClusterCase):
 
     def test_a_listener_that_loses_its_right_hears_no_more(self):
         n1 = self.cluster(1, buckets=BUCKETS)["n1"]
-        for command, revocation in ((["SUBSCRIBE", "news"], ["SETUSER", "app", "resetchannels"]), (["PSUBSCRIBE", "n*"], ["DELUSER", "app"]),
+        for command, revocation in ((["SUBSCRIBE", "news"], ["SETUSER", "app", "resetchannels"]),
+                                    (["PSUBSCRIBE", "n*"], ["DELUSER", "app"]),
                                     (["MONITOR"], ["SETUSER", "app", "-monitor"])):
             self.assertEqual(n1.ask("ACL", "SETUSER", "app", "reset", "on", "nopass", "&*", "+@all"), "OK")
             with self.subTest(command), n1.client() as client:

@@ -1,6 +1,6 @@
 #include "actors/modes/strong/strong_rules.hpp"
 
-#include "actors/modes/strong/crash_report.hpp"
+#include "actors/crash_report.hpp"
 #include "protocol/prefetch.hpp"
 
 #include <fmt/format.h>

@@ -1,4 +1,4 @@
-#include "actors/modes/strong/crash_report.hpp"
+#include "actors/crash_report.hpp"
 
 #include <fmt/format.h>
 
