@@ -16,7 +16,7 @@ namespace crema::test {
 
 class certificates {
 public:
-  certificates() : path_(::testing::TempDir() + "crema-tls-XXXXXX"), authority_(tls::authority::create("test", 10)) {
+  certificates() : path_(::testing::TempDir() + "crema-tls-XXXXXX"), authority_(tls::authority::create("test", 1000)) {
     if (::mkdtemp(path_.data()) == nullptr)
       std::abort();
     std::filesystem::create_directory(path_ + "/tls");
