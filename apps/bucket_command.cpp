@@ -122,8 +122,10 @@ std::optional<agreed_change> change_at_once(const ctl_options& options, const st
     return std::nullopt;
   auto same_node = options; // Another one may have a plan of somebody else.
   same_node.where = {planned->from};
-  auto agreed = commit_at(same_node);
-  if (!agreed)
+  auto agreed = commit_at(same_node, [&] {
+    return (planned = topology_order_at(same_node, {"PLAN", changes})).has_value();
+  });
+  if (!agreed || !planned)
     return std::nullopt;
   auto epoch = number_in(agreed->tree, "epoch");
   return agreed_change{std::move(planned->tree), epoch, wait_until_known(options, epoch)};

@@ -35,7 +35,7 @@ std::optional<answer> topology_order_at(const ctl_options& options, const std::v
   return told;
 }
 
-std::optional<answer> commit_at(const ctl_options& options) {
+std::optional<answer> commit_at(const ctl_options& options, const std::function<bool()>& plan_again) {
   constexpr std::chrono::milliseconds between{500};
   constexpr std::chrono::seconds patience{10};
   auto end = std::chrono::steady_clock::now() + patience;
@@ -43,10 +43,19 @@ std::optional<answer> commit_at(const ctl_options& options) {
   for (std::string why;;) {
     if (auto told = ask_at(options.where, {"KV.TOPOLOGY", "COMMIT"}, why, commit_timeout))
       return told;
-    auto may_come = why.find(" cannot vote") != std::string::npos || why.find(" was never heard") != std::string::npos;
+    auto says = [&why](const char* words) { return why.find(words) != std::string::npos; };
+    auto in_time = std::chrono::steady_clock::now() <= end;
+    if (plan_again && in_time &&
+        (says("another change ") || says("nothing to commit"))) { // Primaries move, for example.
+      std::this_thread::sleep_for(between / 5);
+      if (!plan_again())
+        return std::nullopt;
+      continue;
+    }
+    auto may_come = says(" cannot vote") || says(" was never heard");
     if (may_come && !std::exchange(waits, true))
       std::cerr << fmt::format("waiting for members that have just been started, {} s at most\n", patience.count());
-    if (!may_come || std::chrono::steady_clock::now() > end) {
+    if (!may_come || !in_time) {
       tell_refusal(why);
       return std::nullopt;
     }

@@ -21,7 +21,8 @@ void add_password_command(const add_ctl_command& add, const std::shared_ptr<ctl_
 /// KV.TOPOLOGY with these words, and its answer. @returns nothing, and says why, if it was not carried out.
 std::optional<answer> topology_order_at(const ctl_options& options, const std::vector<std::string>& words);
 /// Commits the last plan. Nodes that have just been started for the first time cannot vote yet: they are waited for.
-std::optional<answer> commit_at(const ctl_options& options);
+/// @param plan_again if set, is called before another try when a different change came first. It says why it fails.
+std::optional<answer> commit_at(const ctl_options& options, const std::function<bool()>& plan_again = {});
 struct agreed_change {
   nlohmann::json plan;
   uint64_t epoch = 0;

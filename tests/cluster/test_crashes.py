@@ -96,7 +96,7 @@ class SlowScripts(ClusterCase):
             self.assert_error(client.read_reply(), "ERR", "nothing was changed")
 
     def test_one_is_not_sent_to_a_third_primary(self):
-        cluster = self.cluster(5, buckets=[{**STRONG, "n": 4}], partitions=4, timeouts={"write_ms": 60_000})
+        cluster = self.cluster(5, buckets=[{**STRONG, "n": 4}], partitions=8, timeouts={"write_ms": 60_000})
         self.assertEqual(cluster["n1"].ask("SET", "k", 0), "OK")
         node = next(x for x in cluster if not x.status()["counters"].get("strong_partitions"))
         with node.client(2 * SOON) as client:

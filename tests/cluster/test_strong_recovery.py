@@ -71,6 +71,18 @@ class TooFewOwners(ClusterCase):
         self.assertNotIn("blocked", node.status())
 
 
+class Restarts(ClusterCase):
+    def test_buckets_are_created_while_roles_change(self):
+        cluster = self.cluster(buckets=[{"name": "shop", "mode": "strong"}], partitions=16)
+        answers(cluster["n1"], "OK", "SET", "k", "v")
+        for number in range(3):
+            cluster["n2"].terminate()
+            cluster["n2"].start().wait_ready()
+            for node in ("n1", "n3"):
+                done = cluster[node].ctl("bucket", "create", f"new-{node}-{number}", "mode=strong")
+                self.assertEqual(done.returncode, 0, done.stderr)
+
+
 class Upgrade(ClusterCase):
     def test_a_replica_with_a_gap_is_repaired_without_an_order(self):
         cluster = self.cluster(buckets=[STRONG])
