@@ -2,8 +2,7 @@
 // the bucket says otherwise, and sees to it that its session never goes back in time:
 //
 //   read   An owner refuses if its version is older than one that the session has seen. The next one is asked, and the
-//   first one
-//          learns from it. If none in reach has it, all are asked again and again until the deadline.
+//          first one learns from it. If none in reach has it, all are asked again and again until the deadline.
 //   write  takes along what the session has seen. It is answered when all owners have it, or those in reach have had a
 //          few milliseconds: in the first case nobody need remember it. An owner that has not been heard of late is
 //          asked to name it only after it has answered a read.
