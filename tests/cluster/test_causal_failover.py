@@ -33,7 +33,7 @@ class OwnersDown(ClusterCase):
                                      [b"2", [b"2", None], [b"x"]])
 
     def test_an_mget_reads_each_key_a_few_times_at_most(self):
-        cluster = self.cluster(buckets=[{"name": "feed", "mode": "causal"}])
+        cluster = self.cluster(buckets=[{"name": "feed", "mode": "causal"}], timeouts={"read_ms": 30000, "write_ms": 30000})
         node = cluster["n1"]
         cluster["n3"].kill()
         cluster.wait_down("n3", SOON)

@@ -107,7 +107,7 @@ class Users(ClusterCase):
                 self.assertNotIsInstance(client.pipeline([("AUTH", "app", "x"), command])[1], Error)
                 self.assertNotIsInstance(n1.ask("ACL", *revocation), Error)
                 n1.ask("PUBLISH", "news", "secret")
-                self.assertTrue(client.at_end())
+                self.assertNotIn(b"secret", b"".join(iter(lambda client=client: client.socket.recv(4096), b"")))
 
     def test_a_password_counts_for_every_way_in(self):
         cluster = self.cluster(3, buckets=BUCKETS)
