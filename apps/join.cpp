@@ -34,6 +34,11 @@ join_request request_of(const config::cluster_config& config, const config::node
   return x;
 }
 
+/// The start has checked both files.
+peer_credentials credentials_of(const config::cluster_config& config, const config::node_config& me) {
+  return {tls::credentials::open(config, me.name).made, config::peer_secret::open(config).made};
+}
+
 std::string shape_file(const std::string& data_dir) { return data_dir + "/joined.json"; }
 
 } // namespace
@@ -66,7 +71,7 @@ std::optional<running_cluster> find_running_cluster(const config::cluster_config
                                                     const config::node_config& me) {
   joining_config settings;
   caf::actor_system system{settings};
-  auto own = tls::credentials::open(config, me.name).made;
+  auto own = credentials_of(config, me);
   for (const auto& other : config.nodes) {
     if (other.name == me.name)
       continue;
@@ -113,7 +118,7 @@ join_end join_client::ask(uint64_t directory, Done done) const {
   constexpr std::chrono::milliseconds held_least{500};
   joining_config settings;
   caf::actor_system system{settings};
-  auto own = tls::credentials::open(config_, me_.name).made;
+  auto own = credentials_of(config_, me_);
   auto request = request_of(config_, me_, directory);
   std::error_code error;
   auto space = std::filesystem::space(me_.data_dir, error); // It is there once it asks for more than the shape.

@@ -3,14 +3,22 @@
 #include "apps/commands.hpp"
 #include "apps/local_node.hpp"
 #include "apps/run_node.hpp"
+#include "apps/start_checks.hpp"
 #include "config/address.hpp"
 #include "config/host_check.hpp"
+#include "config/peer_secret.hpp"
 #include "config/tls/credentials.hpp"
+#include "storage/files.hpp"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
+#include <filesystem>
+#include <fstream>
 #include <iostream>
 #include <memory>
+
+#include <sys/stat.h>
 
 namespace crema::cli {
 
@@ -21,6 +29,7 @@ struct node_options {
   std::string node;
   bool force = false;
   std::string join;
+  std::string recovery_file;
 };
 
 int unknown_node(const config::cluster_config& config, const std::string& name) {
@@ -45,23 +54,29 @@ const config::node_config* node_of_this_machine(const config::cluster_config& co
 }
 
 int node(const node_options& options) {
+  start_options start;
+  if (!options.recovery_file.empty()) {
+    std::ifstream in{options.recovery_file};
+    if (!std::getline(in, start.recovery_password) || start.recovery_password.empty())
+      return failed("--recovery-password-file: the first line of " + options.recovery_file + " is no password"),
+             exit_usage;
+  }
   if (options.config.empty())
-    return run_node(config::single_node_config(), "n1");
+    return run_node(config::single_node_config(), "n1", start);
   auto config = load_or_complain(options.config);
   if (!config)
     return exit_usage;
-  std::optional<peer_address> join;
   if (!options.join.empty()) {
     config::address member;
     if (auto why = config::read_address(options.join, member, 0); !why.empty()) {
       std::cerr << "crema: --join: " << why << "; the port is the member's peer_port\n";
       return exit_usage;
     }
-    join = peer_address{member.host, member.port};
+    start.join = peer_address{member.host, member.port};
   }
   if (options.node.empty()) {
     if (const auto* me = node_of_this_machine(*config))
-      return run_node(*config, me->name, join);
+      return run_node(*config, me->name, start);
     std::cerr << fmt::format(
         "crema: {} has {} nodes, and not exactly one of them has an address of this machine as its "
         "host: say which to run with --node (allowed: {})\n",
@@ -70,7 +85,7 @@ int node(const node_options& options) {
   }
   if (config->find_node(options.node) == nullptr)
     return unknown_node(*config, options.node);
-  return run_node(*config, options.node, join);
+  return run_node(*config, options.node, start);
 }
 
 /// Buckets of which this node may have the only copy.
@@ -121,7 +136,7 @@ int config_check(const node_options& options) {
     const auto* me = config->find_node(options.node);
     if (me == nullptr)
       return unknown_node(*config, options.node);
-    problems = check_host(*config, me->name);
+    problems = check_start(*config, me->name);
     if (problems.empty())
       problems = check_certificate(*config, *me);
   } else if (config->tls) {
@@ -136,6 +151,21 @@ int config_check(const node_options& options) {
   }
   std::cout << fmt::format("{}: ok: cluster \"{}\", {} nodes, {} buckets, {} partitions\n", config->file,
                            config->cluster, config->nodes.size(), config->buckets.size(), config->partitions);
+  return exit_ok;
+}
+
+int write_secret(const std::string& file) {
+  std::error_code error;
+  if (std::filesystem::exists(file, error)) {
+    std::cout << file << " exists, and stays as it is\n";
+    return exit_ok;
+  }
+  auto bytes = config::random_bytes(config::peer_secret::proof_bytes);
+  auto line = fmt::format("{:02x}\n", fmt::join(std::vector<unsigned char>(bytes.begin(), bytes.end()), ""));
+  ::umask(S_IRWXG | S_IRWXO);
+  if (auto written = storage::write_file_atomically(std::filesystem::absolute(file).string(), line); !written.ok())
+    return failed(written.error);
+  std::cout << file << " has a new secret: copy it to every host, and name it in peers.secret_file\n";
   return exit_ok;
 }
 
@@ -177,6 +207,10 @@ void add_node_command(CLI::App& app, action& chosen) {
                    "member is told `crema ctl plan join NAME` and `crema ctl commit`. May stay on the command line "
                    "for later starts")
       ->needs(file);
+  command->add_option(
+      "--recovery-password-file", options->recovery_file,
+      "After a lost password: at this node the user crema-recovery has all rights, with the password in "
+      "this file");
   command->footer("Examples:\n  crema node\n  crema node --config config/three-nodes.json --node n1\n"
                   "  crema node --config n4.json --join 10.0.0.1:7101");
   command->callback([options, &chosen] { chosen = [options] { return node(*options); }; });
@@ -203,10 +237,14 @@ void add_config_commands(CLI::App& app, action& chosen) {
   family->footer("Example:\n  crema config check config/three-nodes.json");
   auto* check = family->add_subcommand("check", "Check a configuration file, and report all that is wrong with it");
   check->add_option("FILE", options->config, "The cluster's JSON file")->required();
-  check->add_option("--node", options->node, "Check as well that this node's ports can be bound on this host");
+  check->add_option("--node", options->node, "Also check what a start of this node checks on this host");
   check->footer("Example:\n  crema config check config/three-nodes.json --node n1");
   check->callback([options, &chosen] { chosen = [options] { return config_check(*options); }; });
   add_config_show(*family, chosen);
+  auto* secret = family->add_subcommand("secret", "Write a new cluster secret, unless the file exists");
+  secret->add_option("FILE", options->config, "The file that peers.secret_file is to name")->required();
+  secret->footer("Example:\n  crema config secret /etc/crema/secret");
+  secret->callback([options, &chosen] { chosen = [options] { return write_secret(options->config); }; });
 }
 
 } // namespace crema::cli

@@ -14,11 +14,14 @@
 #include "apps/join.hpp"
 #include "apps/logging.hpp"
 #include "apps/scheduling.hpp"
+#include "apps/service_manager.hpp"
+#include "apps/start_checks.hpp"
 #include "config/founding.hpp"
 #include "config/host_check.hpp"
 #include "config/share_of_cores.hpp"
 #include "config/share_of_memory.hpp"
 #include "gateway/gateway.hpp"
+#include "gateway/http/waiting_server.hpp"
 #include "storage/data_directory.hpp"
 #include "storage/identity_file.hpp"
 #include "storage/keyspace_counter.hpp"
@@ -46,41 +49,6 @@ namespace {
 
 constexpr int exit_ok = 0, exit_failure = 1, exit_configuration = 2;
 constexpr std::chrono::milliseconds stop_limit{4500}; // An orderly stop that takes longer has failed.
-
-storage::identity identity_of(const config::cluster_config& config, const std::string& node) {
-  storage::identity id;
-  id.cluster = config.cluster;
-  id.node = node;
-  id.partitions = config.partitions;
-  for (const auto& n : config.nodes)
-    id.members.push_back(fmt::format("{} {} {}{}{}", n.name, n.zone.empty() ? "-" : n.zone, n.weight,
-                                     n.group.empty() ? "" : " ", n.group));
-  std::sort(id.members.begin(), id.members.end());
-  for (const auto& b : config.buckets)
-    id.buckets.push_back({b.name, b.db, protocol::word_of(b.conflict), b.n, protocol::word_of(b.mode)});
-  std::sort(id.buckets.begin(), id.buckets.end(), [](const auto& a, const auto& b) { return a.id < b.id; });
-  return id;
-}
-
-/// Puts the buckets that the cluster began with, as the data directory records them, in place of the file's.
-void take_recorded(config::cluster_config& config, const std::string& data_dir) {
-  auto found = storage::read_identity(data_dir).record;
-  if (!found) // Or it cannot be read: check_host says why.
-    return;
-  std::vector<config::bucket_config> recorded;
-  for (const auto& b : found->who.buckets) {
-    config::bucket_config bucket;
-    bucket.name = b.name;
-    bucket.id = bucket.db = b.id;
-    bucket.n = b.n;
-    bucket.r = bucket.w = protocol::usual_quorum(bucket.mode, b.n); // That of an eventual bucket.
-    bucket.mode = protocol::mode_named(b.mode).value_or(bucket.mode);
-    bucket.conflict = b.conflict == "lww" ? conflict_rule::lww : conflict_rule::siblings;
-    recorded.push_back(std::move(bucket));
-  }
-  auto alone = found->who.members.size() == 1 && !found->members_agreed;
-  config.buckets = config::founding_buckets(config.buckets, recorded, alone);
-}
 
 int refuse(const config::cluster_config& config, const std::vector<config::problem>& problems) {
   for (const auto& p : problems)
@@ -156,12 +124,41 @@ void leave_orderly(const caf::actor& root, gateway::gateway& clients, bool has_p
     std::this_thread::sleep_for(look_every);
 }
 
+/// What the process has before its data directory is open.
+struct process {
+  std::shared_ptr<spdlog::logger> log;
+  sigset_t signals;
+  std::shared_ptr<tls::credentials> own_tls;
+  std::shared_ptr<const config::peer_secret> secret;
+  std::string recovery_password;
+  std::shared_ptr<shared_value<std::string>> stuck = std::make_shared<shared_value<std::string>>();
+  service_manager manager{[stuck = stuck] { return stuck->get().empty(); }};
+
+  std::shared_ptr<tls::credentials> tls_for_clients() const {
+    return own_tls && own_tls->how().clients != tls::use::off ? own_tls : nullptr;
+  }
+
+  /// Runs a step that waits for the cluster, perhaps for days. Supervisors see a live process meanwhile.
+  template <class Step>
+  join_end wait_for_cluster(const config::node_config& me, Step step) const {
+    constexpr auto why = "waiting to become a member";
+    gateway::http::waiting_server probes{why, tls_for_clients(), log};
+    if (auto failure = probes.start(me.http_host, me.http_port)) {
+      log->critical("HTTP: {}", *failure);
+      return join_end::refused;
+    }
+    manager.ready(why);
+    return step();
+  }
+};
+
 /// Everything between an open store and its end. @returns the exit code.
 /// @param file the configuration as it was read; `config` is what the cluster began with.
 int serve(const config::cluster_config& file, const config::cluster_config& config, const config::node_config& me,
-          const std::shared_ptr<storage::store>& store, storage::data_directory& directory,
-          const std::shared_ptr<spdlog::logger>& log, const sigset_t& signals, const join_client* joining,
-          const std::optional<running_cluster>& running, const std::shared_ptr<tls::credentials>& own_tls) {
+          const std::shared_ptr<storage::store>& store, storage::data_directory& directory, const process& self,
+          const join_client* joining, const std::optional<running_cluster>& running) {
+  const auto& log = self.log;
+  const auto& own_tls = self.own_tls;
   auto incarnation = random_u64();
   auto own = own_directory(*store, incarnation, directory.copied());
   if (!own.error.empty()) {
@@ -169,7 +166,8 @@ int serve(const config::cluster_config& file, const config::cluster_config& conf
     return exit_failure;
   }
   if (auto known = load_ring_record(*store); joining != nullptr && known.error.empty() && !known.record) {
-    if (auto end = joining->become_member(*store, own.id); end != join_end::done)
+    if (auto end = self.wait_for_cluster(me, [&] { return joining->become_member(*store, own.id); });
+        end != join_end::done)
       return end == join_end::stopped ? exit_ok : exit_configuration;
   }
   if (running && running->ring)
@@ -264,7 +262,7 @@ int serve(const config::cluster_config& file, const config::cluster_config& conf
       log->error("{}", noted.error);
     removed(why);
   };
-  caf_links links{system, env, options.fatal, may_stop, own_tls, threads.for_actors()};
+  caf_links links{system, env, options.fatal, may_stop, {own_tls, self.secret}, threads.for_actors()};
   options.peer_said_hello = [&links](node_id peer) { links.nudge(peer); };
   options.dial = [&links](node_id peer, const protocol::address& at) { links.move(peer, at.host, at.peer_port); };
   auto unwell = std::make_shared<shared_value<std::string>>();
@@ -272,13 +270,14 @@ int serve(const config::cluster_config& file, const config::cluster_config& conf
   auto up = std::make_shared<shared_value<std::set<std::string>>>();
   options.up = [up](std::set<std::string> names) { up->set(std::move(names)); };
   auto coordinators = std::make_shared<std::promise<std::vector<caf::actor>>>();
-  auto stuck = std::make_shared<shared_value<std::string>>();
+  auto stuck = self.stuck;
   options.spawned = [coordinators, stuck, &system](const node_children& all) {
     coordinators->set_value(all.coordinators);
     watch_lanes(system, all, [stuck](std::string what) { stuck->set(std::move(what)); });
   };
-  options.ready = [ready, log, clients_of_node] {
+  options.ready = [ready, log, clients_of_node, &self] {
     *ready = true;
+    self.manager.ready("serving");
     log->info("ready");
     clients_of_node.get()->ready();
   };
@@ -303,8 +302,12 @@ int serve(const config::cluster_config& file, const config::cluster_config& conf
   gateway_options.get_log_level = [log] { return log_level(*log); };
   gateway_options.ready = [ready] { return ready->load(); };
   gateway_options.log = log;
-  if (own_tls && own_tls->how().clients != tls::use::off)
-    gateway_options.tls = own_tls;
+  gateway_options.tls = self.tls_for_clients();
+  if (!self.recovery_password.empty()) {
+    log->warn("the user {} has all rights at this node, until it is restarted without --recovery-password-file",
+              gateway::acl::user_table::recovery_name);
+    gateway_options.recovery_password = self.recovery_password;
+  }
   if (own_tls)
     gateway_options.certificate_ends = [own_tls] { return own_tls->ends_at(); };
   certificate_watch certificates{own_tls, log};
@@ -323,31 +326,34 @@ int serve(const config::cluster_config& file, const config::cluster_config& conf
 
   auto code = exit_ok;
   auto error = clients.start().value_or("");
+  auto bound = me.listening();
   if (error.empty()) {
     links.follow(root, first_ring); // Before publish: a peer that says hello at once finds the dialers complete.
     error = links.publish(root);
     if (!error.empty())
-      error = fmt::format("cannot listen for peers on {}:{}: {}", me.host, me.peer_port, error);
+      error = fmt::format("cannot listen for peers on {}:{}: {}", bound.host, bound.peer_port, error);
   }
   if (error.empty()) {
     log->info("node {} of cluster {}: clients on {}:{} (RESP) and {}:{} (HTTP), peers on {}:{}, data in {}", me.name,
-              config.cluster, me.host, me.resp_port, me.http_host, me.http_port, me.host, me.peer_port, me.data_dir);
+              config.cluster, bound.host, bound.resp_port, me.http_host, me.http_port, bound.host, bound.peer_port,
+              me.data_dir);
     int signal = 0;
-    sigwait(&signals, &signal);
+    sigwait(&self.signals, &signal);
     *stopping = true;
     log->info("{}: stopping", signal == SIGTERM ? "SIGTERM" : "SIGINT");
   } else {
     log->critical("{}", error);
     code = exit_failure;
   }
-  watch_stop(signals, log);
+  self.manager.stopping();
+  watch_stop(self.signals, log);
   if (code == exit_ok)
     leave_orderly(root, clients, env->first_ring->members.size() > 1);
   clients.stop();
   {
-    caf::scoped_actor self{system};
-    self->send(root, stop_request{});
-    self->wait_for(root);
+    caf::scoped_actor waiting{system};
+    waiting->send(root, stop_request{});
+    waiting->wait_for(root);
   }
   links.stop();
   backend.reset();
@@ -357,42 +363,7 @@ int serve(const config::cluster_config& file, const config::cluster_config& conf
 
 } // namespace
 
-namespace {
-
-/// The data of a node whose data_dir is relative may be where its file is, and not in the working directory of today.
-/// @returns where, if nothing is here and it is there.
-std::string data_beside_file(const config::cluster_config& config, const config::node_config& node) {
-  std::error_code error;
-  auto there = std::filesystem::absolute(config.file, error).parent_path() / node.data_dir;
-  if (error || std::filesystem::path{node.data_dir}.is_absolute() || std::filesystem::exists(node.data_dir, error))
-    return {};
-  auto found = storage::read_identity(there.string()).record;
-  return found && found->who.cluster == config.cluster && found->who.node == node.name ? there.string() : "";
-}
-
-} // namespace
-
-std::vector<config::problem> check_host(const config::cluster_config& config, const std::string& node_name) {
-  const auto& node = *config.find_node(node_name);
-  auto path = config::node_path(config, node_name);
-  auto problems = config::check_ports(node, path);
-  auto directory_ok = storage::check_data_directory(node.data_dir, identity_of(config, node_name));
-  if (!directory_ok.ok())
-    problems.push_back(
-        {path + ".data_dir", directory_ok.error, "a directory of this node of this cluster, or a new one"});
-  if (auto there = data_beside_file(config, node); !there.empty())
-    problems.push_back({path + ".data_dir",
-                        fmt::format("\"{}\" is relative to the working directory, where it does not exist; the data of "
-                                    "{} is in {}",
-                                    node.data_dir, node.name, there),
-                        "to start it in the directory of the file, or an absolute path"});
-  for (auto& p : tls::credentials::open(config, node_name).problems)
-    problems.push_back(std::move(p));
-  return problems;
-}
-
-int run_node(const config::cluster_config& file, const std::string& node_name,
-             const std::optional<peer_address>& join) {
+int run_node(const config::cluster_config& file, const std::string& node_name, const start_options& options) {
   auto config = file;
   const auto* me = config.find_node(node_name);
   auto signals = block_signals();
@@ -404,17 +375,16 @@ int run_node(const config::cluster_config& file, const std::string& node_name,
   auto own_tls = tls::credentials::open(config, node_name);
   if (!own_tls.problems.empty())
     return refuse(config, own_tls.problems);
+  auto secret = config::peer_secret::open(config);
+  if (!secret.problems.empty())
+    return refuse(config, secret.problems);
+  const process self{log, signals, own_tls.made, secret.made, options.recovery_password};
   std::optional<join_client> joining;
-  if (join)
-    joining.emplace(config, *me, *join, log, signals);
+  if (options.join)
+    joining.emplace(config, *me, *options.join, log, signals);
   auto shape = kept_shape(me->data_dir);
-  if (!shape.error.empty()) { // Mostly because of the directory that it is in: that is said better below.
-    auto problems = check_host(config, node_name);
-    return refuse(config, problems.empty()
-                              ? std::vector<config::problem>{{config::node_path(config, node_name) + ".data_dir",
-                                                              shape.error, "a directory whose files can be read"}}
-                              : problems);
-  }
+  if (!shape.error.empty())
+    return refuse(config, check_start(config, node_name));
   auto empty = storage::read_identity(me->data_dir);
   std::optional<running_cluster> running;
   if (!joining && !shape.shape && !empty.record && empty.what.ok() && config.nodes.size() > 1 &&
@@ -432,8 +402,12 @@ int run_node(const config::cluster_config& file, const std::string& node_name,
     joining.emplace(config, *me, running->member, log, signals);
   }
   auto is_new = !shape.shape;
+  auto path = config::node_path(config, node_name);
+  if (auto problems = joining ? config::check_ports(*me, path) : std::vector<config::problem>{}; !problems.empty())
+    return refuse(config, problems);
   if (joining && is_new)
-    if (auto end = joining->fetch_shape(shape.shape.emplace()); end != join_end::done)
+    if (auto end = self.wait_for_cluster(*me, [&] { return joining->fetch_shape(shape.shape.emplace()); });
+        end != join_end::done)
       return end == join_end::stopped ? exit_ok : exit_configuration;
   if (shape.shape)
     shape.error = take_shape(config, *shape.shape, is_new ? "what the cluster says" : me->data_dir + "/joined.json");
@@ -442,7 +416,6 @@ int run_node(const config::cluster_config& file, const std::string& node_name,
     return exit_configuration;
   }
   take_recorded(config, me->data_dir);
-  auto path = config::node_path(config, node_name);
   auto identity = identity_of(config, node_name);
   auto problems = check_host(config, node_name);
   if (!problems.empty())
@@ -481,7 +454,9 @@ int run_node(const config::cluster_config& file, const std::string& node_name,
   };
   if (!joining && !is_new && !was_let_in()) {
     running_cluster found;
-    if (auto end = wait_for_running_cluster(config, *me, *log, signals, found); end != join_end::done)
+    if (auto end =
+            self.wait_for_cluster(*me, [&] { return wait_for_running_cluster(config, *me, *log, signals, found); });
+        end != join_end::done)
       return end == join_end::stopped ? exit_ok : exit_configuration;
     joining.emplace(config, *me, found.member, log, signals);
   }
@@ -490,8 +465,8 @@ int run_node(const config::cluster_config& file, const std::string& node_name,
       log->critical("{}", failed);
       return exit_failure;
     }
-  auto code = serve(file, config, *me, std::move(store.opened), *directory.opened, log, signals,
-                    joining ? &*joining : nullptr, running, own_tls.made);
+  auto code = serve(file, config, *me, std::move(store.opened), *directory.opened, self, joining ? &*joining : nullptr,
+                    running);
   if (code == exit_ok) {
     auto marked = directory.opened->mark_clean();
     if (!marked.ok()) {

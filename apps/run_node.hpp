@@ -9,14 +9,17 @@
 
 namespace crema {
 
-/// What keeps the node from running on this host as it is now: ports, data directory. Writes nothing.
-/// @pre `node_name` is a node of `config`.
-std::vector<config::problem> check_host(const config::cluster_config& config, const std::string& node_name);
-
 /// Where a member of a running cluster listens for peers.
 struct peer_address {
   std::string host;
   uint16_t port = 0;
+};
+
+struct start_options {
+  /// The node becomes a member of the cluster of this one, unless it is already: partitions, buckets and timeouts are
+  /// those of the cluster then, whatever the configuration says.
+  std::optional<peer_address> join;
+  std::string recovery_password; ///< Not empty: of a user with all rights, whom only this node knows.
 };
 
 /// Makes the copied data of a node, which is stopped, that of the cluster that `config` names.
@@ -25,11 +28,8 @@ std::string detach_copy(const config::cluster_config& config, const std::string&
 
 /// Runs one node in the foreground until SIGTERM or SIGINT.
 /// @pre `node_name` is a node of `config`.
-/// @param join becomes a member of the cluster of this one, unless it is already: partitions, buckets and timeouts are
-/// those of the cluster then, whatever `config` says.
 /// @returns the exit code: 0 after an orderly stop, 1 on a failure, 2 if the configuration cannot be used on this host.
-int run_node(const config::cluster_config& config, const std::string& node_name,
-             const std::optional<peer_address>& join = std::nullopt);
+int run_node(const config::cluster_config& config, const std::string& node_name, const start_options& options = {});
 
 /// Moves the data of a node that does not run aside, so that it begins empty (storage::set_aside).
 /// @pre `node_name` is a node of `config`.

@@ -17,15 +17,26 @@ namespace crema::config {
 
 struct node_config {
   std::string name;
-  std::string host; ///< Peer and RESP ports bind to it. Numeric address or host name.
+  std::string host; ///< Where peers and clients reach the node. Numeric address or host name.
   uint16_t peer_port = 7101;
   uint16_t resp_port = 6401;
   uint16_t http_port = 8101;
   std::string http_host = "127.0.0.1";
-  std::string data_dir; ///< Default "data/<name>"; relative to the working directory.
-  std::string zone;     ///< Default "".
-  uint32_t weight = 1;  ///< 1..1000.
-  std::string group;    ///< Placement `groups`: all nodes have one, or none has (then it is "").
+  std::string data_dir;      ///< Default "data/<name>"; relative to the working directory.
+  std::string zone;          ///< Default "".
+  uint32_t weight = 1;       ///< 1..1000.
+  std::string group;         ///< Placement `groups`: all nodes have one, or none has (then it is "").
+  std::string listen_host{}; ///< The next three: what the node binds, if that is not what others dial.
+  uint16_t listen_peer_port = 0, listen_resp_port = 0;
+
+  /// The same node with the host and ports that it binds.
+  node_config listening() const {
+    auto x = *this;
+    x.host = listen_host.empty() ? host : listen_host;
+    x.peer_port = listen_peer_port == 0 ? peer_port : listen_peer_port;
+    x.resp_port = listen_resp_port == 0 ? resp_port : listen_resp_port;
+    return x;
+  }
 };
 
 using protocol::bucket_mode;
@@ -44,6 +55,7 @@ struct cluster_config {
   /// While nobody needs a password, only clients on a node's own machine are let in. Absent: everybody is, with a
   /// warning.
   std::optional<bool> protected_mode;
+  bool slots_by_owner = false; ///< "cluster_clients": "owners". Else one node is named as the master of all slots.
   struct {
     std::string level = "info";      ///< trace, debug, info, warn, error, off.
     std::optional<std::string> file; ///< null: standard error.
@@ -71,6 +83,8 @@ struct cluster_config {
     std::chrono::milliseconds suspect_after{2000}; ///< Silence after which a peer counts as down.
     std::chrono::milliseconds connect_timeout{1000};
     uint16_t message_version = message_version_newest; ///< The newest that is spoken.
+    std::string secret_file;                           ///< Relative to the configuration file; empty: no secret.
+    bool secret_required = true;                       ///< False while a running cluster adopts the secret.
   } peers;
 
   struct {

@@ -50,7 +50,8 @@ std::string node_path(const cluster_config& config, const std::string& name) {
   return "nodes[\"" + name + "\"]";
 }
 
-std::vector<problem> check_ports(const node_config& node, std::string path) {
+std::vector<problem> check_ports(const node_config& configured, std::string path) {
+  auto node = configured.listening();
   if (path.empty())
     path = "nodes[\"" + node.name + "\"]";
   std::vector<problem> problems;

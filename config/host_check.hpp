@@ -13,6 +13,6 @@ std::string node_path(const cluster_config& config, const std::string& name);
 
 /// Binds each of the node's three ports for a moment: which are in use, or cannot be bound on this machine?
 /// @param path of the node, for the problems; "" stands for its name: nodes["n2"].
-std::vector<problem> check_ports(const node_config& node, std::string path = {});
+std::vector<problem> check_ports(const node_config& configured, std::string path = {});
 
 } // namespace crema::config

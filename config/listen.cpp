@@ -61,6 +61,11 @@ std::vector<std::string> listening_addresses(const std::string& host) {
   return result.empty() ? std::vector{host} : result;
 }
 
+bool is_local_only(const std::string& host) {
+  auto addresses = listening_addresses(host);
+  return std::all_of(addresses.begin(), addresses.end(), is_loopback);
+}
+
 std::string misleading_name(const std::string& host) {
   if (host == "localhost" || is_number(host))
     return {};

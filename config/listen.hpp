@@ -16,6 +16,9 @@ int try_bind(const addrinfo& address);
 /// is a number already stays as it is; so does a name without such an address: to listen there fails, and says why.
 std::vector<std::string> listening_addresses(const std::string& host);
 
+/// Whether a server with this host can be reached from this machine only.
+bool is_local_only(const std::string& host);
+
 /// If a name of this machine leads others to themselves: Debian's installer gives a machine's own name 127.0.1.1 in the
 /// hosts file. @returns what is wrong, in words, or nothing.
 std::string misleading_name(const std::string& host);

@@ -43,6 +43,9 @@ node_config parse_node(const json& value, const std::string& path, std::vector<p
   reader.integer("peer_port", node.peer_port, 1, 65535, "a port number");
   reader.integer("resp_port", node.resp_port, 1, 65535, "a port number");
   reader.integer("http_port", node.http_port, 1, 65535, "a port number");
+  reader.string("listen_host", node.listen_host, check_host, host_allowed);
+  reader.integer("listen_peer_port", node.listen_peer_port, 1, 65535, "a port number");
+  reader.integer("listen_resp_port", node.listen_resp_port, 1, 65535, "a port number");
   reader.string("http_host", node.http_host, check_host, host_allowed);
   if (!node.name.empty())
     node.data_dir = "data/" + node.name;
@@ -154,6 +157,10 @@ void parse_peers(const json& value, cluster_config& config, std::vector<problem>
   reader.milliseconds("connect_timeout_ms", peers.connect_timeout, 10, milliseconds_max);
   reader.integer("message_version", peers.message_version, message_version_oldest, message_version_newest,
                  "a version of messages");
+  reader.string("secret_file", peers.secret_file, check_path, "a file that `crema config secret` has written");
+  reader.choice<bool>("secret", peers.secret_required, {{"allow", false}, {"require", true}});
+  if (reader.has("secret") && !reader.has("secret_file"))
+    reader.report("secret", "is set, but peers.secret_file is not", "both, or neither");
   reader.report_unknown();
   if (peers.suspect_after < 2 * peers.heartbeat)
     reader.report("suspect_after_ms",
@@ -244,6 +251,7 @@ void parse_cluster(const json& value, bool with_nodes, cluster_config& config, s
   top.boolean("protected_mode", is_protected);
   if (top.has("protected_mode"))
     config.protected_mode = is_protected;
+  top.choice<bool>("cluster_clients", config.slots_by_owner, {{"one_master", false}, {"owners", true}});
   top.report_unknown();
 }
 

@@ -88,7 +88,9 @@ void check_listeners(const cluster_config& config, std::vector<problem>& problem
     const auto& node = config.nodes[i];
     check_listener(node, {node_path(i) + ".peer_port", &node.host, node.peer_port}, all, problems);
     check_listener(node, {node_path(i) + ".resp_port", &node.host, node.resp_port}, all, problems);
-    check_listener(node, {node_path(i) + ".http_port", &node.http_host, node.http_port}, all, problems);
+    if (node.listen_peer_port == 0 &&
+        node.listen_resp_port == 0) // Else it may have a network of its own, in a container.
+      check_listener(node, {node_path(i) + ".http_port", &node.http_host, node.http_port}, all, problems);
   }
 }
 
@@ -237,8 +239,9 @@ void check_clashes(const cluster_config& config, std::vector<problem>& problems)
       node_names.check(name, quoted(name), node_path(i) + ".name");
   for (size_t i = 0; i < config.nodes.size(); ++i)
     if (const auto& host = config.nodes[i].host; config.nodes.size() > 1 && is_wildcard(host))
-      problems.push_back({node_path(i) + ".host", quoted(host) + " is an address that no other node can dial",
-                          "the name or address by which the other nodes reach this one"});
+      problems.push_back(
+          {node_path(i) + ".host", quoted(host) + " is an address that no other node can dial",
+           "the name or address by which the other nodes reach this one; listen_host may be this address"});
   check_listeners(config, problems);
   check_data_dirs(config, problems);
   check_groups(config, problems);

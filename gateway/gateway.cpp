@@ -100,7 +100,8 @@ options make_options(const config::cluster_config& cluster, const config::node_c
   options opts;
   opts.cluster = cluster.cluster;
   opts.node = self.name;
-  opts.resp = {self.host, self.resp_port};
+  opts.resp = {self.listening().host, self.listening().resp_port};
+  opts.slots_by_owner = cluster.slots_by_owner;
   opts.http = {self.http_host, self.http_port};
   opts.http_names = cluster.http.names;
   opts.threads = cluster.limits.gateway_threads;

@@ -5,8 +5,6 @@
 #include <fmt/format.h>
 #include <spdlog/spdlog.h>
 
-#include <algorithm>
-
 namespace crema::gateway {
 
 using boost::asio::ip::tcp;
@@ -31,12 +29,7 @@ void warn_of_open_door(const resp::environment& env) {
   const auto& opts = env.opts();
   if (opts.protected_mode.has_value() || env.view().users->stranger() == nullptr)
     return;
-  auto all = config::listening_addresses(opts.resp.host);
-  auto is_local = [](const std::string& address) {
-    boost::system::error_code e;
-    return boost::asio::ip::make_address(address, e).is_loopback() && !e;
-  };
-  if (!std::all_of(all.begin(), all.end(), is_local))
+  if (!config::is_local_only(opts.resp.host))
     opts.log->warn(
         "whoever reaches {}:{} may read and write everything: nobody needs a password. Say "
         "\"protected_mode\": true in the configuration, and set a password for all nodes: redis-cli -h {} -p "

@@ -42,10 +42,6 @@ struct node_id_module final : caf::actor_system::module {
   caf::actor_system& system;
 };
 
-std::shared_ptr<const tls::credentials> for_peers(std::shared_ptr<const tls::credentials> own) {
-  return own && own->how().peers != tls::use::off ? std::move(own) : nullptr;
-}
-
 } // namespace
 
 void configure_caf(caf::actor_system_config& cfg) {
@@ -63,11 +59,10 @@ void configure_caf(caf::actor_system_config& cfg) {
 }
 
 caf_links::caf_links(caf::actor_system& system, env_ptr env, std::function<void(const std::string&)> fatal,
-                     std::function<void(const std::string&)> removed, std::shared_ptr<const tls::credentials> own,
-                     lane_loops lanes)
+                     std::function<void(const std::string&)> removed, peer_credentials own, lane_loops lanes)
     : system_(system), env_(std::move(env)), fatal_(std::move(fatal)), removed_(std::move(removed)),
-      lobby_(std::make_shared<lobby>(env_->log)), own_(for_peers(std::move(own))), lanes_(std::move(lanes)) {
-  if (own_)
+      lobby_(std::make_shared<lobby>(env_->log)), own_(std::move(own)), lanes_(std::move(lanes)) {
+  if (own_.tls || own_.secret)
     reception_ = std::make_shared<reception>(own_, lobby_, env_->config.peers.connect_timeout);
   // It reads from all sockets and writes to them: without it this node reaches nobody, and never will again.
   watched(system_.middleman().named_broker<caf::io::basp_broker>(caf::atom("BASP")), "broker of all links", stopping_);
@@ -90,23 +85,26 @@ caf::actor caf_links::connector(const flag& over, const std::string& peer) {
 
 lanes_to_link caf_links::lanes_for(const flag& over, const std::string& peer) const {
   auto limit = env_->config.peers.connect_timeout;
-  link_tls tls{own_, nullptr, peer};
-  return {lanes_, [limit, over, told = lobby_, tls](const std::string& host, uint16_t port) {
-            return connect_to_peer(host, port, limit, *over, *told, tls);
+  link_trust trust{own_, nullptr, peer};
+  return {lanes_, [limit, over, told = lobby_, trust](const std::string& host, uint16_t port) {
+            return connect_to_peer(host, port, limit, *over, *told, trust);
           }};
 }
 
 std::string caf_links::publish(const caf::actor& root) {
-  const auto* me = env_->config.find_node(env_->name);
-  if (auto misleading = config::misleading_name(me->host); !misleading.empty())
+  auto me = env_->config.find_node(env_->name)->listening();
+  if (auto misleading = config::misleading_name(me.host); !misleading.empty())
     env_->log->warn("host: {}", misleading);
+  if (!own_.requires_proof() && !config::is_local_only(me.host))
+    env_->log->warn("whoever reaches {}:{} is trusted as a node: set peers.secret_file, or tls.peers to \"require\"",
+                    me.host, me.peer_port);
   auto door = caf::actor_cast<caf::strong_actor_ptr>(
       watched(spawn_porter(system_, root, lobby_, env_, lanes_), "porter", stopping_));
   publisher_ = connector(stopping_, "");
   caf::scoped_actor self{system_};
   std::string error;
-  for (const auto& address : config::listening_addresses(me->host))
-    self->request(publisher_, std::chrono::seconds{10}, caf::publish_atom_v, me->peer_port, door,
+  for (const auto& address : config::listening_addresses(me.host))
+    self->request(publisher_, std::chrono::seconds{10}, caf::publish_atom_v, me.peer_port, door,
                   std::set<std::string>{}, address, true)
         .receive([](uint16_t) {}, [&](const caf::error& e) { error = text_of(e); });
   return error;
@@ -177,10 +175,10 @@ void caf_links::stop() {
 
 caf::expected<join_answer> ask_to_join(caf::actor_system& system, const std::string& host, uint16_t port,
                                        const join_request& request, std::chrono::milliseconds connect_timeout,
-                                       std::shared_ptr<const tls::credentials> own) {
+                                       peer_credentials own) {
   auto stopping = std::make_shared<std::atomic<bool>>(false);
   auto connector = spawn_connector(system, connect_timeout, stopping, std::make_shared<lobby>(nullptr),
-                                   {for_peers(std::move(own)), nullptr, ""});
+                                   {std::move(own), nullptr, ""});
   caf::scoped_actor self{system};
   caf::expected<join_answer> result{caf::sec::cannot_connect_to_node};
   caf::actor remote;

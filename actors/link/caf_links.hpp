@@ -30,11 +30,9 @@ public:
   /// @param fatal is told, from any thread, why an actor of the links has ended although it should not.
   /// @param removed is told, from any thread, that this node is no member any more, and that a majority of the others
   /// knows that.
-  /// @param own for TLS; null: it is off.
   /// @param lanes get links of their own, if there are several.
   caf_links(caf::actor_system& system, env_ptr env, std::function<void(const std::string&)> fatal,
-            std::function<void(const std::string&)> removed, std::shared_ptr<const tls::credentials> own = nullptr,
-            lane_loops lanes = {});
+            std::function<void(const std::string&)> removed, peer_credentials own = {}, lane_loops lanes = {});
 
   /// Listens on the node's peer address for those who have something to say to `root`. @returns an error in words, or
   /// nothing.
@@ -66,8 +64,8 @@ private:
     flag over = std::make_shared<std::atomic<bool>>(false); // Its actors may end.
   };
   std::shared_ptr<lobby> lobby_;
-  const std::shared_ptr<const tls::credentials> own_; // Null if tls.peers is off.
-  std::shared_ptr<reception> reception_;              // Likewise.
+  const peer_credentials own_;
+  std::shared_ptr<reception> reception_; // Null without TLS and secret.
   const lane_loops lanes_;
   caf::actor publisher_;
   std::shared_ptr<std::atomic<uint64_t>> epoch_ = std::make_shared<std::atomic<uint64_t>>(0); // Of the newest ring.
@@ -79,6 +77,6 @@ private:
 /// Asks a member to be let in, once. Blocks for some seconds at most.
 caf::expected<join_answer> ask_to_join(caf::actor_system& system, const std::string& host, uint16_t port,
                                        const join_request& request, std::chrono::milliseconds connect_timeout,
-                                       std::shared_ptr<const tls::credentials> own);
+                                       peer_credentials own);
 
 } // namespace crema

@@ -39,8 +39,8 @@ int wait_for(short what, int fd, std::chrono::milliseconds limit, const std::ato
 
 class dialling {
 public:
-  dialling(std::chrono::milliseconds limit, const std::atomic<bool>& stopping, const link_tls& tls, lobby& told)
-      : limit_(limit), stopping_(stopping), tls_(tls), told_(told) {}
+  dialling(std::chrono::milliseconds limit, const std::atomic<bool>& stopping, const link_trust& trust, lobby& told)
+      : limit_(limit), stopping_(stopping), trust_(trust), told_(told) {}
 
   /// A non-blocking connect with a deadline, to the first address where somebody speaks. CAF's broker gets the socket
   /// when the first bytes are there, and not before, for two reasons:
@@ -51,21 +51,22 @@ public:
   caf::expected<open_connection> connect(const std::string& host, uint16_t port) {
     auto found = config::resolve(host, std::to_string(port), AI_NUMERICSERV, limit_, [&] { return stopping_.load(); });
     why_ = caf::make_error(caf::sec::cannot_connect_to_node, host, port);
+    const auto& own = trust_.own;
     for (auto* a = found.list.get(); a != nullptr; a = a->ai_next) {
-      if (tls_.own) {
-        if (auto made = connect_to(*a, true))
+      answered_ = true;
+      for (auto [how, allowed] : {std::pair{proof::tls, own.tls != nullptr},
+                                  {proof::secret, own.secret && !own.requires_tls()},
+                                  {proof::none, !own.requires_proof()}})
+        if (auto made = allowed && answered_ ? connect_to(*a, how) : std::nullopt)
           return std::move(*made);
-        if (tls_.own->how().peers == tls::use::require || !answered_)
-          continue;
-      }
-      if (auto made = connect_to(*a, false))
-        return std::move(*made);
     }
     return why_;
   }
 
 private:
-  std::optional<open_connection> connect_to(const addrinfo& a, bool by_tls) {
+  enum class proof : uint8_t { tls, secret, none };
+
+  std::optional<open_connection> connect_to(const addrinfo& a, proof how) {
     answered_ = false;
     open_connection x{::socket(a.ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0)};
     if (x.fd < 0)
@@ -76,20 +77,40 @@ private:
     if (error != 0)
       return std::nullopt;
     answered_ = true;
-    if (by_tls)
+    if (how == proof::tls)
       return begin_tls(x) ? std::optional{std::move(x)} : std::nullopt;
+    if (how == proof::secret && !prove_secret(x))
+      return std::nullopt;
     if (wait_for(POLLIN, x.fd, limit_, stopping_) == 0)
       return x;
     why_ = caf::sec::connection_timeout;
     return std::nullopt;
   }
 
+  bool prove_secret(const open_connection& x) {
+    secret_exchange exchange{trust_.own.secret, x.fd, secret_exchange::side::dialled};
+    auto state = exchange.step();
+    for (; state == secret_exchange::state::wants_read; state = exchange.step())
+      if (wait_for(POLLIN, x.fd, limit_, stopping_) == ETIMEDOUT) {
+        answered_ = false;
+        why_ = caf::sec::connection_timeout;
+        return false;
+      }
+    if (state == secret_exchange::state::done)
+      return true;
+    why_ = caf::make_error(caf::sec::runtime_error, exchange.error());
+    if (!trust_.own.requires_proof() && exchange.is_answered())
+      told_.warn_once("the link to " + trust_.peer +
+                      " goes without the secret, which peers.secret allows: " + exchange.error());
+    return false;
+  }
+
   bool begin_tls(open_connection& x) {
-    x.tls = std::make_unique<tls::socket>(tls_.own->connection(tls::credentials::role::peer), x.fd,
+    x.tls = std::make_unique<tls::socket>(trust_.own.tls->connection(tls::credentials::role::peer), x.fd,
                                           tls::socket::side::dialled);
     if (!finish(x, &tls::socket::handshake))
       return false;
-    if (auto why = tls::objection_to(x.tls->shown(), tls_.peer); !why.empty())
+    if (auto why = tls::objection_to(x.tls->shown(), trust_.peer); !why.empty())
       return refuse(x, why);
     return finish(x, &tls::socket::peek); // Only now it is known whether the peer accepts the certificate of this node.
   }
@@ -114,14 +135,14 @@ private:
   /// A node that does not know TLS yet is no news on the way there; a bad certificate is.
   bool refuse(const open_connection& x, const std::string& why) {
     why_ = caf::make_error(caf::sec::runtime_error, "TLS: " + why);
-    if (tls_.own->how().peers == tls::use::allow && x.tls->is_answered())
-      told_.goes_without_tls(tls_.peer, why);
+    if (!trust_.own.requires_tls() && x.tls->is_answered())
+      told_.warn_once("the link to " + trust_.peer + " goes without TLS, which tls.peers allows: " + why);
     return false;
   }
 
   const std::chrono::milliseconds limit_;
   const std::atomic<bool>& stopping_;
-  const link_tls& tls_;
+  const link_trust& trust_;
   lobby& told_;
   bool answered_ = false; ///< Somebody listens at the last address.
   caf::error why_;
@@ -139,14 +160,15 @@ void limit_unsent(int fd) {
 class bounded_connector final : public caf::io::middleman_actor_impl {
 public:
   bounded_connector(caf::actor_config& cfg, caf::actor basp, std::chrono::milliseconds limit,
-                    std::shared_ptr<const std::atomic<bool>> stopping, std::shared_ptr<lobby> strangers, link_tls tls)
+                    std::shared_ptr<const std::atomic<bool>> stopping, std::shared_ptr<lobby> strangers,
+                    link_trust trust)
       : caf::io::middleman_actor_impl(cfg, std::move(basp)), limit_(limit), stopping_(std::move(stopping)),
-        lobby_(std::move(strangers)), tls_(std::move(tls)) {}
+        lobby_(std::move(strangers)), trust_(std::move(trust)) {}
   const char* name() const override { return "connector"; }
 
 protected:
   caf::expected<caf::io::scribe_ptr> connect(const std::string& host, uint16_t port) override {
-    auto made = connect_to_peer(host, port, limit_, *stopping_, *lobby_, tls_);
+    auto made = connect_to_peer(host, port, limit_, *stopping_, *lobby_, trust_);
     if (!made)
       return std::move(made.error());
     return make_peer_socket(system(), std::exchange(made->fd, -1), protocol::basp_gate::side::dialled, lobby_,
@@ -157,21 +179,22 @@ protected:
     if (!fd)
       return std::move(fd.error());
     limit_unsent(*fd); // Accepted connections inherit it.
-    return make_peer_acceptor(system(), *fd, lobby_, tls_.door);
+    return make_peer_acceptor(system(), *fd, lobby_, trust_.door);
   }
 
 private:
   std::chrono::milliseconds limit_;
   std::shared_ptr<const std::atomic<bool>> stopping_;
   std::shared_ptr<lobby> lobby_;
-  const link_tls tls_;
+  const link_trust trust_;
 };
 
 } // namespace
 
 caf::expected<open_connection> connect_to_peer(const std::string& host, uint16_t port, std::chrono::milliseconds limit,
-                                               const std::atomic<bool>& stopping, lobby& told, const link_tls& tls) {
-  auto made = dialling{limit, stopping, tls, told}.connect(host, port);
+                                               const std::atomic<bool>& stopping, lobby& told,
+                                               const link_trust& trust) {
+  auto made = dialling{limit, stopping, trust, told}.connect(host, port);
   if (made)
     limit_unsent(made->fd);
   return made;
@@ -179,10 +202,10 @@ caf::expected<open_connection> connect_to_peer(const std::string& host, uint16_t
 
 caf::actor spawn_connector(caf::actor_system& system, std::chrono::milliseconds limit,
                            std::shared_ptr<const std::atomic<bool>> stopping, std::shared_ptr<lobby> strangers,
-                           link_tls tls) {
+                           link_trust trust) {
   auto basp = system.middleman().named_broker<caf::io::basp_broker>(caf::atom("BASP"));
   return caf::actor_cast<caf::actor>(system.spawn<bounded_connector, caf::detached + caf::hidden>(
-      basp, limit, std::move(stopping), std::move(strangers), std::move(tls)));
+      basp, limit, std::move(stopping), std::move(strangers), std::move(trust)));
 }
 
 } // namespace crema

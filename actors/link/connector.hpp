@@ -14,10 +14,10 @@
 
 namespace crema {
 
-/// What a connector needs for TLS. Both are null where tls.peers is off.
-struct link_tls {
-  std::shared_ptr<const tls::credentials> own;
-  std::shared_ptr<reception> door; ///< For those who connect to this node.
+/// What a connector needs to prove who it is, and to check who the other side is.
+struct link_trust {
+  peer_credentials own;
+  std::shared_ptr<reception> door; ///< For those who connect to this node; null without TLS and secret.
   std::string peer;                ///< The node that is dialled; empty: any of the cluster.
 };
 
@@ -26,10 +26,10 @@ struct link_tls {
 /// @param stopping ends an attempt at once.
 caf::actor spawn_connector(caf::actor_system& system, std::chrono::milliseconds limit,
                            std::shared_ptr<const std::atomic<bool>> stopping, std::shared_ptr<lobby> strangers,
-                           link_tls tls);
+                           link_trust trust);
 
 /// What a connector does for caf::connect_atom before CAF hears of it. Blocks.
 caf::expected<open_connection> connect_to_peer(const std::string& host, uint16_t port, std::chrono::milliseconds limit,
-                                               const std::atomic<bool>& stopping, lobby& told, const link_tls& tls);
+                                               const std::atomic<bool>& stopping, lobby& told, const link_trust& trust);
 
 } // namespace crema

@@ -71,10 +71,10 @@ void lobby::refused(const std::string& from, std::string_view why, time_point no
              std::exchange(untold_, 0), from, why);
 }
 
-void lobby::goes_without_tls(const std::string& peer, const std::string& why) {
+void lobby::warn_once(const std::string& text) {
   std::lock_guard lock{mutex_};
-  if (log_ != nullptr && std::exchange(without_tls_[peer], why) != why)
-    log_->warn("the link to {} goes without TLS, which tls.peers allows: {}", peer, why);
+  if (log_ != nullptr && warned_.insert(text).second)
+    log_->warn("{}", text);
 }
 
 void lobby::vouch(const std::string& id, std::vector<std::string> names) {

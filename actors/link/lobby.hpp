@@ -41,8 +41,8 @@ public:
   void leave(int socket);
   /// Ends the connections of those that have been silent for too long.
   void send_away_silent(time_point now);
-  /// The connection to a peer is made without TLS, which is allowed, since it failed.
-  void goes_without_tls(const std::string& peer, const std::string& why);
+  /// Logs a warning that each attempt to connect would repeat.
+  void warn_once(const std::string& text);
   /// @param from its address.
   void refused(const std::string& from, std::string_view why, time_point now);
 
@@ -64,7 +64,7 @@ private:
   std::set<std::string> known_;
   std::map<std::string, std::vector<std::string>> certified_; // The names in their certificates, by id.
   std::map<int, time_point> strangers_;                       // When they were heard last.
-  std::map<std::string, std::string> without_tls_;            // Why, by peer: logged once, not at every attempt.
+  std::set<std::string> warned_;
   std::map<uint64_t, caf::actor> tickets_;
   time_point told_{};
   size_t untold_ = 0;

@@ -62,6 +62,8 @@ private:
     }
     if (gate_.peer().empty() && header.front() == tls::first_byte)
       return leave(loop); // A node that tries TLS first, and goes on without it next.
+    if (gate_.peer().empty() && header.front() == secret_exchange::prefix.front())
+      return refuse(loop, "it offers a cluster secret, and this node has no peers.secret_file");
     auto size = gate_.begin(header);
     if (!size)
       return refuse(loop, "not a header that a node sends");

@@ -19,7 +19,7 @@ namespace crema {
 caf::io::scribe_ptr make_peer_socket(caf::actor_system& system, int fd, protocol::basp_gate::side by,
                                      std::shared_ptr<lobby> strangers, std::unique_ptr<tls::socket> tls);
 /// Of a listening one.
-/// @param first gets whoever connects; null: TLS is off.
+/// @param first gets whoever connects; null: there is neither TLS nor a secret.
 caf::io::doorman_ptr make_peer_acceptor(caf::actor_system& system, int fd, std::shared_ptr<lobby> strangers,
                                         std::shared_ptr<reception> first);
 

@@ -15,8 +15,7 @@
 
 namespace crema {
 
-reception::reception(std::shared_ptr<const tls::credentials> own, std::shared_ptr<lobby> strangers,
-                     std::chrono::milliseconds limit)
+reception::reception(peer_credentials own, std::shared_ptr<lobby> strangers, std::chrono::milliseconds limit)
     : own_(std::move(own)), strangers_(std::move(strangers)), limit_(limit) {
   if (::pipe2(wake_, O_CLOEXEC | O_NONBLOCK) != 0)
     throw std::runtime_error("no pipe can be made");
@@ -30,13 +29,13 @@ reception::~reception() {
 }
 
 void reception::receive(int socket, admission admit) {
-  auto without_tls = own_->how().peers != tls::use::require;
   std::lock_guard lock{mutex_};
   if (stopping_) {
     ::close(socket);
     return;
   }
-  arrived_.push_back({socket, std::move(admit), clock::now() + (without_tls ? limit_ / 4 : limit_), nullptr, POLLIN});
+  arrived_.push_back(
+      {socket, std::move(admit), clock::now() + (own_.requires_proof() ? limit_ : limit_ / 4), nullptr, POLLIN});
   [[maybe_unused]] auto written = ::write(wake_[1], "", 1); // A full pipe wakes as well.
 }
 
@@ -87,21 +86,39 @@ bool reception::attend(guest& x, bool ready) {
   if (!ready) {
     if (clock::now() < x.until)
       return true;
-    if (x.tls || own_->how().peers == tls::use::require)
-      return refuse(x, x.tls ? "its TLS handshake took too long" : "it says nothing, and tls.peers requires TLS");
-    return admit(x);
+    return x.tls || x.secret ? refuse(x, "its handshake took too long") : admit_without_proof(x, "it says nothing");
   }
-  if (x.tls)
-    return shake_hands(x);
-  char first = 0;
-  auto got = ::recv(x.socket, &first, 1, MSG_PEEK | MSG_DONTWAIT);
-  if (got != 1 || first != tls::first_byte)
-    return own_->how().peers == tls::use::require ? refuse(x, "it does not speak TLS, which tls.peers requires")
-                                                  : admit(x);
-  x.tls = std::make_unique<tls::socket>(own_->connection(tls::credentials::role::peer), x.socket,
-                                        tls::socket::side::accepted);
-  x.until = clock::now() + limit_;
-  return shake_hands(x);
+  if (!x.tls && !x.secret) {
+    char first = 0;
+    auto got = ::recv(x.socket, &first, 1, MSG_PEEK | MSG_DONTWAIT);
+    if (got == 1 && first == tls::first_byte && own_.tls) {
+      x.tls = std::make_unique<tls::socket>(own_.tls->connection(tls::credentials::role::peer), x.socket,
+                                            tls::socket::side::accepted);
+    } else if (got == 1 && first == secret_exchange::prefix.front() && own_.secret && !own_.requires_tls()) {
+      x.secret.emplace(own_.secret, x.socket, secret_exchange::side::accepted);
+    } else if (got == 1 && first == tls::first_byte) { // A node that tries TLS first, and the secret next.
+      ::close(x.socket);
+      return false;
+    } else {
+      return admit_without_proof(x, own_.requires_tls() ? "it does not speak TLS" : "it offers no proof");
+    }
+    x.until = clock::now() + limit_;
+  }
+  return x.tls ? shake_hands(x) : check_secret(x);
+}
+
+bool reception::check_secret(guest& x) {
+  auto state = x.secret->step();
+  if (state == secret_exchange::state::wants_read)
+    return true;
+  return state == secret_exchange::state::done ? admit(x) : refuse(x, x.secret->error());
+}
+
+bool reception::admit_without_proof(guest& x, const char* why) {
+  if (!own_.requires_proof())
+    return admit(x);
+  return refuse(x, std::string{why} + (own_.requires_tls() ? ", and tls.peers requires TLS"
+                                                           : ", and peers.secret requires the cluster secret"));
 }
 
 bool reception::shake_hands(guest& x) {

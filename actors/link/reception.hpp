@@ -1,12 +1,13 @@
-// Before CAF hears of a connection to the peer port: does it begin with TLS, and if so, is a node there? On a thread of
-// its own, which waits for all of them together: one that says nothing keeps nobody waiting.
+// Before CAF hears of a connection to the peer port: does it prove, by TLS or the cluster secret, that a node is there?
+// On a thread of its own, which waits for all of them together: one that says nothing keeps nobody waiting.
 //
-// CAF's protocol begins with a word of the side that was dialled, TLS with one of the side that dials. So a connection
-// over which nothing comes for a moment is one without TLS.
+// CAF's protocol begins with a word of the side that was dialled, both proofs with one of the side that dials. So a
+// connection over which nothing comes for a moment is one without a proof.
 #pragma once
 
 #include "actors/link/lobby.hpp"
-#include "config/tls/credentials.hpp"
+#include "actors/link/peer_credentials.hpp"
+#include "actors/link/secret_exchange.hpp"
 #include "config/tls/socket.hpp"
 
 #include <chrono>
@@ -14,6 +15,7 @@
 #include <list>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <thread>
 
 namespace crema {
@@ -23,9 +25,8 @@ public:
   /// Gets a connection that may go on. @param tls null: it is not encrypted.
   using admission = std::function<void(int socket, std::unique_ptr<tls::socket> tls)>;
 
-  /// @param limit of a handshake. A quarter of it is waited for the first byte, if connections may do without TLS.
-  reception(std::shared_ptr<const tls::credentials> own, std::shared_ptr<lobby> strangers,
-            std::chrono::milliseconds limit);
+  /// @param limit of a handshake. A quarter of it is waited for the first byte, if connections may do without a proof.
+  reception(peer_credentials own, std::shared_ptr<lobby> strangers, std::chrono::milliseconds limit);
   ~reception();
   reception(const reception&) = delete;
   reception& operator=(const reception&) = delete;
@@ -42,18 +43,21 @@ private:
     int socket;
     admission admit;
     clock::time_point until;
-    std::unique_ptr<tls::socket> tls; ///< Null: nothing has come yet.
+    std::unique_ptr<tls::socket> tls; ///< Null: it has not begun with TLS.
     short waits_for;                  ///< POLLIN or POLLOUT.
+    std::optional<secret_exchange> secret{};
   };
 
   void run();
   /// @returns false if it has left, one way or the other.
   bool attend(guest& x, bool ready);
   bool shake_hands(guest& x);
+  bool check_secret(guest& x);
+  bool admit_without_proof(guest& x, const char* why);
   bool admit(guest& x);
   bool refuse(guest& x, const std::string& why);
 
-  const std::shared_ptr<const tls::credentials> own_;
+  const peer_credentials own_;
   const std::shared_ptr<lobby> strangers_;
   const std::chrono::milliseconds limit_;
   int wake_[2]{-1, -1}; ///< A pipe.

@@ -1,8 +1,13 @@
 #include "gateway/acl/user_table.hpp"
 
+#include "gateway/acl/passwords.hpp"
+
 namespace crema::gateway::acl {
 
-user_table::user_table(const stored_users& stored) {
+user_table::user_table(const stored_users& stored, std::string_view recovery_password) {
+  if (!recovery_password.empty())
+    recovery_ = std::make_shared<const user>(
+        from_words(std::string{recovery_name}, "on #" + digest_of(recovery_password) + " ~* &* +@all"));
   by_name_[std::string{default_name}] =
       std::make_shared<const user>(from_words(std::string{default_name}, default_words));
   for (const auto& [name, words] : stored)
@@ -10,6 +15,8 @@ user_table::user_table(const stored_users& stored) {
 }
 
 user_ptr user_table::find(std::string_view name) const {
+  if (recovery_ && name == recovery_name)
+    return recovery_;
   auto found = by_name_.find(name);
   return found == by_name_.end() ? nullptr : found->second;
 }

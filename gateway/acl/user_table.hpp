@@ -17,7 +17,8 @@ using stored_users = std::map<std::string, std::string>;
 
 class user_table {
 public:
-  explicit user_table(const stored_users& stored);
+  /// @param recovery_password if not empty, of a user with all rights who is neither stored nor listed by all().
+  explicit user_table(const stored_users& stored, std::string_view recovery_password = {});
 
   /// Null: there is none of that name.
   user_ptr find(std::string_view name) const;
@@ -26,11 +27,13 @@ public:
   user_ptr stranger() const;
 
   static constexpr std::string_view default_name = "default";
-  /// What this user may do as long as nobody has changed it.
+  static constexpr std::string_view recovery_name = "crema-recovery";
+  /// What the default user may do as long as nobody has changed it.
   static constexpr std::string_view default_words = "on nopass ~* &* +@all";
 
 private:
   std::map<std::string, user_ptr, std::less<>> by_name_;
+  user_ptr recovery_;
 };
 
 } // namespace crema::gateway::acl

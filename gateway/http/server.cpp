@@ -1,23 +1,20 @@
 #include "gateway/http/server.hpp"
 
 #include "config/json_text.hpp"
-#include "config/start_thread.hpp"
-#include "gateway/http/connection.hpp"
 #include "gateway/http/data_service.hpp"
 #include "gateway/http/guard.hpp"
+#include "gateway/http/listener.hpp"
 #include "gateway/http/login.hpp"
 #include "gateway/http/openapi.hpp"
 #include "gateway/http/slow_requests.hpp"
 #include "gateway/http/web_page.hpp"
 #include "gateway/protected_mode.hpp"
-#include "gateway/sockets.hpp"
 
 #include <boost/asio/steady_timer.hpp>
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 #include <spdlog/spdlog.h>
 
-#include <thread>
 #include <utility>
 
 namespace crema::gateway::http {
@@ -29,10 +26,6 @@ using error = boost::system::error_code;
 namespace {
 
 constexpr std::chrono::seconds status_timeout{5};
-constexpr std::chrono::milliseconds accept_pause{100};
-constexpr std::string_view too_many_connections = "HTTP/1.1 503 Service Unavailable\r\nConnection: close\r\n"
-                                                  "Content-Type: text/plain\r\nContent-Length: 21\r\n\r\n"
-                                                  "too many connections\n";
 
 /// To a client that is not let in, whatever it asks for.
 std::string forbidden(const std::string& why) {
@@ -46,8 +39,12 @@ std::string forbidden(const std::string& why) {
 
 struct server::implementation {
   implementation(resp::environment& e, client_backend& backend, pages x)
-      : env(e), shown(std::move(x)), node(backend, loop), data(env, node), users(env, node) {
+      : env(e), shown(std::move(x)), node(backend, port.loop()), data(env, node), users(env, node) {
     host.check = [this](const route& r, const exchange& of) { return check(r, of); };
+    port.refusal = [this](const tcp::socket& client) {
+      auto why = refusal_of(env, client);
+      return why.empty() ? why : forbidden(why);
+    };
     host.tls = env.opts().tls;
     host.to_redis =
         fmt::format("-ERR this port speaks HTTP; Redis clients connect to port {}\r\n", env.opts().resp.port);
@@ -117,17 +114,6 @@ struct server::implementation {
                              fault.empty() ? "ok" : fault));
   }
 
-  /// A handler that throws lets go of its connection, which closes it.
-  void run() {
-    for (;;)
-      try {
-        loop.run();
-        return;
-      } catch (const std::exception& e) {
-        env.opts().log->error("an HTTP connection is closed after an internal error: {}", e.what());
-      }
-  }
-
   /// `then` gets the first of answer and deadline; at the deadline the text is empty.
   void ask(void (node_calls::*question)(node_calls::on_reply), std::function<void(std::string json)> then) {
     struct asking {
@@ -135,7 +121,7 @@ struct server::implementation {
       asio::steady_timer deadline;
       bool answered = false;
     };
-    auto state = std::make_shared<asking>(loop);
+    auto state = std::make_shared<asking>(port.loop());
     auto answer = [state, then = std::move(then)](std::string json) {
       if (std::exchange(state->answered, true))
         return;
@@ -172,46 +158,13 @@ struct server::implementation {
     });
   }
 
-  void admit(tcp::socket socket) {
-    if (auto why = refusal_of(env, socket); !why.empty())
-      send_away(socket, forbidden(why));
-    else if (host.open < http_connections_max(env.opts().max_clients))
-      std::make_shared<connection>(std::move(socket), host)->begin();
-    else
-      send_away(socket, too_many_connections);
-  }
-
-  void accept() {
-    acceptor.async_accept([this](const error& e, tcp::socket socket) {
-      if (!acceptor.is_open())
-        return;
-      if (!e) {
-        failing = false;
-        accept();
-        return admit(std::move(socket));
-      }
-      if (!std::exchange(failing, true)) // Out of descriptors, most likely.
-        env.opts().log->warn("cannot accept HTTP connections: {}; trying again every {} ms", e.message(),
-                             accept_pause.count());
-      retry.expires_after(accept_pause);
-      retry.async_wait([this](const error& cancelled) {
-        if (!cancelled)
-          accept();
-      });
-    });
-  }
-
   resp::environment& env;
   pages shown;
-  bool failing = false; // The last accept did.
-  connection_host host; // Outlives the connections, which go with the loop.
-  asio::io_context loop{1};
+  connection_host host; // Outlives the connections, which go with the listener.
+  listener port{host, http_connections_max(env.opts().max_clients), env.opts().log};
   node_calls node;
   data_service data;
   login users;
-  tcp::acceptor acceptor{loop};
-  asio::steady_timer retry{loop};
-  std::thread thread;
 };
 
 server::server(resp::environment& env, client_backend& backend, pages shown)
@@ -220,22 +173,16 @@ server::server(resp::environment& env, client_backend& backend, pages shown)
 server::~server() { stop(); }
 
 std::optional<std::string> server::start(const std::string& host, uint16_t port) {
-  auto& x = *implementation_;
-  if (auto failure = listen(x.acceptor, host, port))
+  if (auto failure = implementation_->port.start(host, port))
     return failure;
-  port_ = x.acceptor.local_endpoint().port();
-  x.accept();
-  x.thread = config::start_thread("crema-http", [&x] { x.run(); });
+  port_ = implementation_->port.port();
   return {};
 }
 
 void server::stop() {
   if (!implementation_)
     return;
-  auto& x = *implementation_;
-  x.loop.stop();
-  if (x.thread.joinable())
-    x.thread.join();
+  implementation_->port.stop();
   implementation_.reset(); // With the loop go the connections.
 }
 

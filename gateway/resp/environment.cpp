@@ -34,7 +34,8 @@ void environment::set_view(cluster_view view) {
     auto same_users = old != nullptr && old->stored == view.stored;
     if (!same_users || old->buckets != view.buckets || old->nodes != view.nodes || old->groups != view.groups ||
         old->owners != view.owners) {
-      view.users = same_users ? old->users : std::make_shared<const acl::user_table>(view.stored);
+      view.users =
+          same_users ? old->users : std::make_shared<const acl::user_table>(view.stored, opts_.recovery_password);
       views_.push_back(std::make_unique<const cluster_view>(std::move(view)));
       view_.store(views_.back().get(), std::memory_order_release);
     }

@@ -3,26 +3,33 @@
 name: crema
 
 services:
-  n1: &node
+  secret: # Writes the cluster secret at the first start.
     build:
       context: ../..
       dockerfile: scripts/container/Dockerfile
     image: crema
+    command: config secret /var/lib/crema/secret
+    volumes: ["secret:/var/lib/crema"]
+  n1: &node
+    image: crema
+    pull_policy: never
+    depends_on:
+      secret: {condition: service_completed_successfully}
     hostname: n1
     command: node --config /etc/crema/three-nodes.json --node n1
     ports: ["127.0.0.1:6401:6401", "127.0.0.1:8101:8101"]
-    volumes: ["n1:/var/lib/crema"]
+    volumes: ["n1:/var/lib/crema", "secret:/var/lib/crema/shared:ro"]
   n2:
     <<: *node
     hostname: n2
     command: node --config /etc/crema/three-nodes.json --node n2
     ports: ["127.0.0.1:6402:6401", "127.0.0.1:8102:8101"]
-    volumes: ["n2:/var/lib/crema"]
+    volumes: ["n2:/var/lib/crema", "secret:/var/lib/crema/shared:ro"]
   n3:
     <<: *node
     hostname: n3
     command: node --config /etc/crema/three-nodes.json --node n3
     ports: ["127.0.0.1:6403:6401", "127.0.0.1:8103:8101"]
-    volumes: ["n3:/var/lib/crema"]
+    volumes: ["n3:/var/lib/crema", "secret:/var/lib/crema/shared:ro"]
 
-volumes: {n1: {}, n2: {}, n3: {}}
+volumes: {secret: {}, n1: {}, n2: {}, n3: {}}

@@ -1,0 +1,31 @@
+// Tells systemd that the node is ready, and keeps its watchdog quiet (sd_notify(3)). Without NOTIFY_SOCKET in the
+// environment it does nothing.
+#pragma once
+
+#include <functional>
+#include <future>
+#include <string>
+#include <thread>
+
+namespace crema {
+
+class service_manager {
+public:
+  /// @param is_live is asked on another thread. While it is false the watchdog runs out, and systemd restarts the node.
+  explicit service_manager(std::function<bool()> is_live);
+  ~service_manager();
+  service_manager(const service_manager&) = delete;
+  service_manager& operator=(const service_manager&) = delete;
+
+  void ready(const std::string& status) const { notify("READY=1\nSTATUS=" + status); }
+  void stopping() const { notify("STOPPING=1"); }
+
+private:
+  void notify(const std::string& state) const;
+
+  std::string socket_;
+  std::promise<void> end_;
+  std::thread watchdog_;
+};
+
+} // namespace crema

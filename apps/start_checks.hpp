@@ -1,0 +1,24 @@
+// What a node checks before it starts. `crema config check --node` runs the same checks.
+#pragma once
+
+#include "config/cluster_config.hpp"
+#include "storage/data_directory.hpp"
+
+#include <string>
+#include <vector>
+
+namespace crema {
+
+storage::identity identity_of(const config::cluster_config& config, const std::string& node);
+
+/// Puts the buckets that the cluster began with, as the data directory records them, in place of the file's.
+void take_recorded(config::cluster_config& config, const std::string& data_dir);
+
+/// What keeps the node from running on this host as it is now: ports, data directory, log file, certificate and secret.
+/// Writes nothing. @pre `node_name` is a node of `config`, and `config` is what the cluster began with.
+std::vector<config::problem> check_host(const config::cluster_config& config, const std::string& node_name);
+
+/// The same for a configuration file, which the data directory overrules in part.
+std::vector<config::problem> check_start(config::cluster_config file, const std::string& node_name);
+
+} // namespace crema
