@@ -2,7 +2,7 @@
 #include "apps/cluster_wait.hpp"
 #include "apps/commands.hpp"
 #include "apps/membership.hpp"
-#include "apps/run_node.hpp"
+#include "apps/start_checks.hpp"
 #include "config/host_check.hpp"
 #include "config/tls/credentials.hpp"
 #include "storage/identity_file.hpp"
@@ -66,7 +66,7 @@ int plan(const cluster_options& options, const config::cluster_config& config, s
                                   node.name, options.dir, running->config_file, running->pid));
       starting.process = *running;
     } else {
-      auto found = check_host(config, node.name);
+      auto found = check_start(config, node.name);
       if (auto stranger = found.empty() ? std::nullopt : explain_stranger(config, node)) {
         left_out.push_back(std::move(*stranger));
         continue;

@@ -30,8 +30,9 @@ struct ctl_options {
   std::string node;                 // drain, undrain
   std::string user = "default";     // password
   std::optional<uint64_t> job;      // cancel, pause, resume
-  std::string file;                 // apply; so is the one below.
-  bool drop = false;
+  std::string plan;                 // commit
+  std::string file;                 // apply; so are the three below.
+  bool drop = false, wait = false, detailed_exit_code = false;
   bool watch = false;      // jobs
   bool partitions = false; // ring
   bool details = false;    // status

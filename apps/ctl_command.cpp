@@ -29,13 +29,17 @@ int status(const ctl_options& options) {
   auto found = status_of(options.where, why);
   if (!found)
     return failed(why);
+  auto topology = ask_at({found->from}, {"KV.TOPOLOGY", "SHOW"}, no_topology);
   if (options.json) {
-    std::cout << found->text << "\n";
+    if (topology)
+      found->tree["waiting"] = list_in(topology->tree, "waiting");
+    std::cout << dump(found->tree);
     return exit_ok;
   }
   show_drained(found->tree);
-  if (auto topology = ask_at({found->from}, {"KV.TOPOLOGY", "SHOW"}, no_topology))
+  if (topology)
     add_topology(found->tree, topology->tree);
+  drop_unused_settings(found->tree);
   if (!options.details)
     shorten_status(found->tree);
   std::cout << format_status(found->tree);

@@ -26,6 +26,14 @@ bool lags(const json& peer) { return number_in(peer, "it_lacks") > 0 || number_i
 
 } // namespace
 
+void drop_unused_settings(json& status) {
+  if (auto buckets = status.find("buckets"); buckets != status.end() && buckets->is_array())
+    for (auto& bucket : *buckets)
+      if (bucket.is_object() && text_in(bucket, "mode") == "strong")
+        for (const char* name : {"r", "w", "conflict", "quorum", "read_repair"})
+          bucket.erase(name);
+}
+
 void shorten_status(json& status) {
   if (!status.is_object())
     return;

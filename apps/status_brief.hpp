@@ -6,5 +6,7 @@
 namespace crema::cli {
 
 void shorten_status(nlohmann::json& status);
+/// Leaves out the quorum settings of strong buckets, which have no effect there.
+void drop_unused_settings(nlohmann::json& status);
 
 } // namespace crema::cli

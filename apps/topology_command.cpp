@@ -5,7 +5,6 @@
 #include "apps/topology_table.hpp"
 #include "config/json_text.hpp"
 #include "config/topology_changes.hpp"
-#include "config/topology_difference.hpp"
 
 #include <fmt/format.h>
 
@@ -18,8 +17,6 @@
 namespace crema::cli {
 
 namespace {
-
-constexpr std::chrono::seconds commit_timeout{30}; // Nodes try for 15 s to find a majority.
 
 void tell_refusal(const std::string& why) { failed(harmless(why)); }
 
@@ -35,21 +32,30 @@ std::optional<answer> topology_order_at(const ctl_options& options, const std::v
   return told;
 }
 
-std::optional<answer> commit_at(const ctl_options& options, const std::function<bool()>& plan_again) {
+std::vector<std::string> commit_command(const std::string& plan) {
+  std::vector<std::string> words{"KV.TOPOLOGY", "COMMIT"};
+  if (!plan.empty())
+    words.push_back(plan);
+  return words;
+}
+
+std::optional<answer> commit_at(const ctl_options& options, std::string plan, const plan_again_fn& plan_again) {
   constexpr std::chrono::milliseconds between{500};
   constexpr std::chrono::seconds patience{10};
   auto end = std::chrono::steady_clock::now() + patience;
   auto waits = false;
   for (std::string why;;) {
-    if (auto told = ask_at(options.where, {"KV.TOPOLOGY", "COMMIT"}, why, commit_timeout))
+    if (auto told = ask_at(options.where, commit_command(plan), why, commit_timeout))
       return told;
     auto says = [&why](const char* words) { return why.find(words) != std::string::npos; };
     auto in_time = std::chrono::steady_clock::now() <= end;
     if (plan_again && in_time &&
         (says("another change ") || says("nothing to commit"))) { // Primaries move, for example.
       std::this_thread::sleep_for(between / 5);
-      if (!plan_again())
+      auto planned = plan_again();
+      if (!planned)
         return std::nullopt;
+      plan = text_in(planned->tree, "id");
       continue;
     }
     auto may_come = says(" cannot vote") || says(" was never heard");
@@ -88,14 +94,20 @@ int show(const ctl_options& options, const std::optional<answer>& told, std::str
   return exit_ok;
 }
 
+} // namespace
+
 int show_plan(const ctl_options& options, const std::string& changes) {
   auto planned = topology_order_at(options, {"PLAN", changes});
   auto code = show(options, planned, format_plan);
-  if (code == exit_ok && !options.json) // Only the node that made the plan has it.
-    std::cout << fmt::format("nothing is done yet: `crema ctl commit{}`\n",
-                             planned->from == address{} ? "" : " --address " + to_string(planned->from));
-  return code;
+  if (code != exit_ok || options.json)
+    return code;
+  auto id = harmless(text_in(planned->tree, "id"));
+  std::cout << fmt::format("nothing is done yet: `crema ctl commit{}{}`\n", id.empty() ? "" : " " + id,
+                           planned->from == address{} ? "" : " --address " + to_string(planned->from));
+  return exit_ok;
 }
+
+namespace {
 
 int plan(const ctl_options& options) {
   auto changes = changes_in_words(options.changes);
@@ -150,33 +162,8 @@ int force_epoch(const ctl_options& options) {
               });
 }
 
-/// Shows what has to be changed for the cluster to be as a file says.
-int apply(const ctl_options& options) {
-  auto loaded = config::load_config(options.file);
-  if (!loaded.config) {
-    for (const auto& p : loaded.problems)
-      failed(config::to_string(options.file, p));
-    return exit_usage;
-  }
-  auto now = topology_order_at(options, {"SHOW"});
-  if (!now)
-    return exit_failure;
-  auto compared = config::topology_difference_of(*loaded.config, now->tree, options.drop);
-  if (auto* no = std::get_if<protocol::refused>(&compared))
-    return failed(harmless(no->why));
-  const auto& difference = std::get<config::topology_difference>(compared);
-  if (!options.json)
-    for (const auto& note : difference.notes)
-      std::cout << harmless(note) << "\n";
-  if (difference.changes.empty()) {
-    std::cout << (options.json ? dump(nullptr) : "the cluster is as the file says\n");
-    return exit_ok;
-  }
-  return show_plan(options, dump(difference.changes));
-}
-
 int commit(const ctl_options& options) {
-  return show(options, commit_at(options), [](const nlohmann::json& told) {
+  return show(options, commit_at(options, options.plan), [](const nlohmann::json& told) {
     return fmt::format("epoch {}: agreed; `crema ctl jobs --watch` shows how far it is\n", number_in(told, "epoch"));
   });
 }
@@ -349,17 +336,14 @@ void add_topology_commands(const add_ctl_command& add, const std::shared_ptr<ctl
                    "A node that joins, or replaces another, has to run already and wait for it. `gone`: the process of "
                    "the replaced node\nis gone for good, like that of a removed one; else it hands over what it has.\n"
                    "Examples:\n  crema ctl plan join n5 + leave n2\n  crema ctl plan remove n4");
-  auto* applying =
-      add("apply", "Show what has to be changed for the cluster to be as a file says; nothing is done", apply);
-  applying->add_option("FILE", options->file, "The configuration file as it is to be")->required();
-  applying->add_flag("--drop", options->drop, "Also drop buckets that the file does not name");
-  applying->footer(
-      "Compared are nodes with their zones, weights and groups, and buckets. Nodes that the file does not "
-      "name leave; new ones have\nto run already and wait (crema node --join).\nExample:\n  crema ctl apply "
-      "cluster.json && crema ctl commit && crema ctl jobs --watch");
-  add("commit", "Do what the last plan of the asked node says, if the topology is still the same", commit)
-      ->footer("Goes on by itself, whoever is restarted meanwhile.\nExample:\n  crema ctl plan leave n4 && crema ctl "
-               "commit && crema ctl jobs --watch");
+  add_apply_command(add, options);
+  auto* committing =
+      add("commit", "Carry out a plan of the asked node, if members and buckets are still the same", commit);
+  committing->add_option("PLAN", options->plan, "The id that `plan` or `apply` has printed, or `last`");
+  committing->footer(
+      "Without an id it is refused if different changes were planned at the node within 15 minutes.\nThe "
+      "change goes on by itself, whoever is restarted meanwhile.\nExample:\n  crema ctl plan leave n4 && "
+      "crema ctl commit && crema ctl jobs --watch");
   auto* forcing = add("force-epoch", "A majority of the members is gone for good: go on without it", force_epoch);
   forcing->add_option("CHANGE", options->changes, "remove NODE [NODE]...: those that are gone; or new-disks")
       ->required();

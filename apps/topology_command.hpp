@@ -15,14 +15,23 @@ using add_ctl_command =
     std::function<CLI::App*(const char* name, const char* what, int (*run)(const ctl_options& options))>;
 
 void add_topology_commands(const add_ctl_command& add, const std::shared_ptr<ctl_options>& options);
+void add_apply_command(const add_ctl_command& add, const std::shared_ptr<ctl_options>& options);
 void add_bucket_command(const add_ctl_command& add, const std::shared_ptr<ctl_options>& options);
 void add_password_command(const add_ctl_command& add, const std::shared_ptr<ctl_options>& options);
 
 /// KV.TOPOLOGY with these words, and its answer. @returns nothing, and says why, if it was not carried out.
 std::optional<answer> topology_order_at(const ctl_options& options, const std::vector<std::string>& words);
-/// Commits the last plan. Nodes that have just been started for the first time cannot vote yet: they are waited for.
-/// @param plan_again if set, is called before another try when a different change came first. It says why it fails.
-std::optional<answer> commit_at(const ctl_options& options, const std::function<bool()>& plan_again = {});
+/// Plans changes, given as JSON, and prints the plan. @returns the exit code.
+int show_plan(const ctl_options& options, const std::string& changes);
+
+constexpr std::chrono::seconds commit_timeout{30}; ///< Nodes try for 15 s to find a majority.
+/// @param plan its id; older releases give none.
+std::vector<std::string> commit_command(const std::string& plan);
+/// Makes a new plan. @returns nothing, and says why, if that fails.
+using plan_again_fn = std::function<std::optional<answer>()>;
+/// Nodes that have just been started for the first time cannot vote yet: they are waited for.
+/// @param plan_again if set, is called before another try when a different change came first.
+std::optional<answer> commit_at(const ctl_options& options, std::string plan, const plan_again_fn& plan_again = {});
 struct agreed_change {
   nlohmann::json plan;
   uint64_t epoch = 0;

@@ -279,6 +279,11 @@ void add_topology(json& status, const json& topology) {
     for (auto& m : *members)
       if (auto state = m.is_object() ? states[text_in(m, "name")] : ""; !state.empty() && state != "member")
         m["state"] = text_in(m, "state") + ", " + state;
+  for (auto node : list_in(topology, "waiting"))
+    if (node.is_object()) {
+      node["next"] = "crema ctl plan join " + text_in(node, "name");
+      status["waiting to join"].push_back(std::move(node));
+    }
   const auto& job = job_of(topology);
   if (!job.is_object())
     return;

@@ -81,7 +81,10 @@ public:
     result += ",\n  \"partitions\": " + std::to_string(size_in(topology_, "owners"));
     result += ",\n  \"nodes\": " + list_of_lines(nodes);
     result += ",\n  \"buckets\": " + list_of_lines(buckets_now());
-    for (const auto& [name, section] : known_.sections.items())
+    auto sections = known_.sections;
+    if (auto secret = text_in(topology_, "secret_file"); !secret.empty() && !sections["peers"].contains("secret_file"))
+      sections["peers"]["secret_file"] = secret;
+    for (const auto& [name, section] : sections.items())
       result += ",\n  " + one_line(name) + ": " + one_line(section);
     return result + "\n}\n";
   }

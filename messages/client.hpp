@@ -126,7 +126,7 @@ struct topology_order {
   enum class kind : uint8_t {
     show,   ///< Epoch, members, the change that is under way, and how far it is.
     plan,   ///< What would `changes` mean? Nothing is done.
-    commit, ///< Do what the last plan of this node says.
+    commit, ///< Carry out a plan of this node.
     cancel, ///< Back to the owners of before.
     pause,
     resume,
@@ -139,6 +139,14 @@ struct topology_order {
   std::vector<protocol::topology_change> changes; ///< plan, force
   std::optional<uint64_t> confirmed; ///< force: the epoch that was shown; nothing: show it, and do nothing.
   std::vector<protocol::user_change> users{};
+  std::string plan{}; ///< commit: its id (protocol::pending_plans).
+};
+
+/// A SCRIPT LOAD or SCRIPT FLUSH, which all nodes are to know. Times are in milliseconds since 1970.
+struct script_news {
+  uint64_t flushed_ms = 0; ///< Scripts that were loaded until then are gone.
+  uint64_t loaded_ms = 0;
+  std::shared_ptr<const std::string> text; ///< Null: none was loaded.
 };
 
 /// The partitions that a listing is about. The others are left out, and named.

@@ -34,7 +34,8 @@ constexpr uint16_t first_with_fresh_writes = 19;
 constexpr uint16_t first_with_lane_links = 20;
 constexpr uint16_t first_with_min_in_sync = 21, first_without_log_gaps = 21;
 constexpr uint16_t first_with_excerpts = 22, first_with_whole_groups = 22, first_with_sync_times = 22,
-                   first_with_relays = 22;
+                   first_with_relays = 22, first_with_shared_candidates = 22, first_with_shared_scripts = 22,
+                   first_with_page_sizes = 22;
 
 struct spoken_versions {
   uint16_t oldest = message_version_oldest;

@@ -84,7 +84,7 @@ bool ring_manager_state::note_write(const storage::status& written) {
 void ring_manager_state::decided(uint64_t /*number*/, const std::string& value) {
   auto before = std::exchange(newest, std::make_shared<const protocol::ring>(*protocol::decode_ring(value)));
   env->log->info("epoch {}: {}", newest->epoch, describe_change(*before, *newest));
-  keep_plan(*this, *before);
+  plans.on_epoch(*before, ring());
   roles.clear(); // They were for this epoch.
   news = true;
 }

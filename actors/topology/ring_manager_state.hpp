@@ -5,6 +5,7 @@
 
 #include "actors/topology/ring_manager.hpp"
 #include "protocol/ring/ring_encoding.hpp"
+#include "protocol/topology/pending_plans.hpp"
 #include "protocol/topology/topology_force.hpp"
 
 #include <deque>
@@ -106,10 +107,10 @@ struct ring_manager_state : protocol::agreement_outbox {
   static constexpr std::chrono::milliseconds users_try_every{200}; // While votes are missing.
   protocol::roles_by_vnode roles;                                  // That the next epoch is to have.
   static constexpr std::chrono::milliseconds roles_again{500};
-  uint64_t ring_wanted_times = 0;              // Since the last tick.
-  monotonic_time roles_due{};                  // When it is looked again whether some are missing.
-  std::optional<monotonic_time> roles_missed;  // Since when they are.
-  std::optional<protocol::topology_plan> plan; // The last one that was asked for.
+  uint64_t ring_wanted_times = 0;             // Since the last tick.
+  monotonic_time roles_due{};                 // When it is looked again whether some are missing.
+  std::optional<monotonic_time> roles_missed; // Since when they are.
+  protocol::pending_plans plans;
   static constexpr std::chrono::minutes failure_counts{5};
   std::optional<monotonic_time> no_majority; // When an attempt at the next epoch last found none.
   struct candidate {
@@ -146,8 +147,6 @@ std::string too_old_for(const ring_manager_state& st, const protocol::ring& afte
 std::string not_proposable(const protocol::ring& next, bool alone);
 /// What is new in the newest epoch, for the log.
 std::string describe_change(const protocol::ring& before, const protocol::ring& now);
-/// The plan as one of the newest epoch, if nothing but roles has changed since it was made.
-void keep_plan(ring_manager_state& st, const protocol::ring& before);
 /// Does, or has agreed on, what an operator wants.
 void on_order(ring_manager_self self, topology_query& x);
 /// What is to be told of an attempt to have something agreed on.

@@ -190,6 +190,20 @@ nlohmann::json force(ring_manager_self self, const topology_order& order) {
   return {{"epoch", epoch}};
 }
 
+/// So that every member shows the waiting node, and can plan to let it in. Only the member that it asks answers it.
+void pass_on_join(ring_manager_self self, join_request x) {
+  const auto& peers = self->state.peers;
+  if (std::any_of(peers.begin(), peers.end(),
+                  [self](const auto& p) { return p.second.ring_manager == self->current_sender(); }))
+    return;
+  for (const auto& [node, peer] : peers) {
+    x.version = peer.version;
+    if (peer.version >= first_with_shared_candidates)
+      self->request(peer.ring_manager, ring_manager_state::candidate_kept, x)
+          .then([](const join_answer&) {}, [](const caf::error&) {}); // The node asks again within a second.
+  }
+}
+
 } // namespace
 
 std::map<node_id, uint64_t> known_directories(const ring_manager_state& st) {
@@ -257,6 +271,7 @@ caf::result<join_answer> on_join(ring_manager_self self, const join_request& x) 
   if (member == nullptr) {
     if (x.directory == 0)
       return answer;
+    pass_on_join(self, x);
     auto fresh = st.candidates.count(x.node) == 0;
     auto& candidate = st.candidates[x.node];
     candidate = {{x.node, x.host, x.peer_port, x.resp_port, x.zone, x.weight, x.directory, x.group},
@@ -307,9 +322,15 @@ void on_order(ring_manager_self self, topology_query& x) {
   case kind::show: {
     auto shown = to_json(st.env->addresses->in(st.ring()), st.state, st.env->config, st.usage, st.pace);
     shown["node"] = st.env->name;
+    shown["waiting"] = nlohmann::json::array();
+    for (const auto& [name, c] : st.candidates)
+      if (st.ring().find(name) == nullptr)
+        shown["waiting"].push_back({{"name", name}, {"host", c.node.host}, {"peer_port", c.node.peer_port}});
     return tell(shown);
   }
   case kind::plan: {
+    if (x.order.changes.empty())
+      return tell({{"id", st.plans.add({}, std::nullopt, st.now())}});
     if (auto error = fill_in(st, x.order.changes); !error.empty())
       return tell(error_json(error));
     auto result = protocol::plan_topology(st.ring(), x.order.changes, given(st));
@@ -317,21 +338,25 @@ void on_order(ring_manager_self self, topology_query& x) {
       return tell(error_json(no->why));
     if (auto error = too_old_for(st, std::get<protocol::topology_plan>(result).after); !error.empty())
       return tell(error_json(error));
-    st.plan = std::get<protocol::topology_plan>(std::move(result));
-    warn_of_absent(st, *st.plan);
-    return tell(show(st, *st.plan));
+    auto& plan = std::get<protocol::topology_plan>(result);
+    warn_of_absent(st, plan);
+    auto shown = show(st, plan);
+    shown["id"] = st.plans.add(x.order.changes, std::move(plan), st.now());
+    return tell(shown);
   }
-  case kind::commit:
-    if (!st.plan)
-      return tell(error_json("there is nothing to commit: plan first (`crema ctl plan --help`); a plan is void as soon "
-                             "as the epoch changes, and known to the node only that made it"));
-    protocol::learn_directories(st.plan->after.members, given(st).directories); // Of who was met after the plan.
-    if (auto why = not_proposable(st.plan->after, !st.agreed->may_vote()); !why.empty()) {
+  case kind::commit: {
+    auto found = st.plans.find(x.order.plan, st.now());
+    if (auto* no = std::get_if<protocol::refused>(&found))
+      return tell(error_json(no->why));
+    auto& after = *std::get<protocol::ring*>(found);
+    protocol::learn_directories(after.members, given(st).directories); // Of who was met after the plan.
+    if (auto why = not_proposable(after, !st.agreed->may_vote()); !why.empty()) {
       if (!st.agreed->may_vote())
         st.no_majority = st.now();
       return tell(error_json(why));
     }
-    return propose(self, st.plan->after, {x.answer, "commit"});
+    return propose(self, after, {x.answer, "commit"});
+  }
   case kind::cancel:
     return commit(protocol::cancel_change(st.ring()), "cancel");
   case kind::pause:

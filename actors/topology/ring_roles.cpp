@@ -70,19 +70,4 @@ std::string describe_change(const protocol::ring& before, const protocol::ring& 
                      other);
 }
 
-void keep_plan(ring_manager_state& st, const protocol::ring& before) {
-  if (!st.plan || !protocol::same_topology(before, st.ring()))
-    return st.plan.reset();
-  auto& after = st.plan->after;
-  auto planned_for = after.epoch;
-  after.roles = st.ring().roles;
-  after.users = st.ring().users;
-  after = protocol::as_next_epoch(st.ring(), std::move(after));
-  if (after.job && after.job->id == planned_for)
-    after.job->id = after.epoch;
-  for (auto& b : after.buckets)
-    if (b.created == planned_for)
-      b.created = after.epoch;
-}
-
 } // namespace crema

@@ -146,6 +146,7 @@ nlohmann::json to_json(const protocol::ring& ring, const protocol::topology_stat
           {"epoch", ring.epoch},
           {"majority_knows", protocol::known_to_majority(ring, epoch_of)},
           {"phase", phase_of(ring)},
+          {"secret_file", config.peers.secret_file},
           {"members", std::move(members)},
           {"groups", std::move(groups)},
           {"owners", table_json(ring, owners)},

@@ -5,6 +5,7 @@
 #include "protocol/planted.hpp"
 #include "protocol/ring/ring_encoding.hpp"
 #include "protocol/ring/slot.hpp"
+#include "protocol/topology/pending_plans.hpp"
 
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
@@ -441,6 +442,7 @@ void world::order(size_t node, topology_order what, std::function<void(const std
   std::string words;
   for (const auto& change : what.changes)
     words += " " + protocol::to_words(change);
+  what.plan = protocol::pending_plans::newest; // The simulated operators share their plans.
   constexpr std::array<const char*, 7> kinds{"show", "plan", "commit", "cancel", "pause", "resume", "force"};
   impl_->note(
       fmt::format("{} is given an order: {}{}", impl_->name(node), kinds[static_cast<size_t>(what.what)], words));

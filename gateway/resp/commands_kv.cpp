@@ -230,7 +230,7 @@ void run_kv_topology(call& c) {
     std::string_view word;
     kind what;
     size_t size_min = 2, size_max = 2;
-  } const orders[] = {{"show", kind::show},         {"plan", kind::plan, 3, 3}, {"commit", kind::commit},
+  } const orders[] = {{"show", kind::show},         {"plan", kind::plan, 3, 3}, {"commit", kind::commit, 2, 3},
                       {"cancel", kind::cancel},     {"pause", kind::pause},     {"resume", kind::resume},
                       {"force", kind::force, 3, 4}, {"drain", kind::drain},     {"undrain", kind::undrain}};
   for (const auto& x : orders) {
@@ -240,7 +240,9 @@ void run_kv_topology(call& c) {
       return wrong_arity(c, "kv.topology|" + std::string(x.word));
     topology_order order;
     order.what = x.what;
-    if (c.args.size() > 2 && (x.what != kind::force || c.args[2] != "[]")) { // A forced epoch need not remove anybody.
+    if (c.args.size() > 2 && x.what == kind::commit) {
+      order.plan = c.args[2];
+    } else if (c.args.size() > 2 && c.args[2] != "[]") {
       auto changes = config::topology_changes_from_json(c.args[2]);
       if (auto* no = std::get_if<protocol::refused>(&changes))
         return c.reply.error("ERR " + no->why);

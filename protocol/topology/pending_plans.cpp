@@ -1,0 +1,68 @@
+#include "protocol/topology/pending_plans.hpp"
+
+#include "protocol/ring/ring_encoding.hpp"
+#include "protocol/topology/topology_epoch.hpp"
+#include "protocol/topology/topology_roles.hpp"
+
+#include <xxhash.h>
+
+#include <algorithm>
+
+namespace crema::protocol {
+
+std::string pending_plans::add(const std::vector<topology_change>& changes, std::optional<topology_plan> plan,
+                               monotonic now) {
+  std::string words;
+  for (const auto& change : changes)
+    words += (words.empty() ? "" : " + ") + to_words(change);
+  auto bytes = plan ? encode_ring(plan->after) : "";
+  auto id = std::to_string(100'000'000 + XXH3_64bits(bytes.data(), bytes.size()) % 900'000'000);
+  plans_.erase(std::remove_if(plans_.begin(), plans_.end(), [&id](const pending& x) { return x.id == id; }),
+               plans_.end());
+  if (plans_.size() == kept_max)
+    plans_.pop_front();
+  plans_.push_back({id, std::move(words), std::move(plan), now});
+  return id;
+}
+
+or_refused<ring*> pending_plans::find(std::string_view id, monotonic now) {
+  auto named = !id.empty() && id != newest;
+  auto meant = std::find_if(plans_.rbegin(), plans_.rend(), [&](const pending& x) { return !named || x.id == id; });
+  std::string candidates;
+  auto is_ambiguous = false;
+  for (const auto& x : plans_)
+    if (id.empty() && x.plan && now - x.made < remembered_for) {
+      candidates += (candidates.empty() ? "" : "; ") + x.id + ": " + x.words;
+      is_ambiguous = is_ambiguous || x.words != meant->words;
+    }
+  if (is_ambiguous)
+    return refused{"nothing was changed: different changes were planned at this node, so name the plan: `crema ctl "
+                   "commit PLAN` (allowed: " +
+                   candidates + ")"};
+  if (meant == plans_.rend() || !meant->plan)
+    return refused{
+        "there is nothing to commit: plan first (`crema ctl plan --help`); a plan is void as soon as members "
+        "or buckets change, and only the node that made it knows it"};
+  return &meant->plan->after;
+}
+
+void pending_plans::on_epoch(const ring& before, const ring& now) {
+  if (plans_.empty() || !same_topology(before, now))
+    return plans_.clear();
+  for (auto& x : plans_) {
+    if (!x.plan)
+      continue;
+    auto& after = x.plan->after;
+    auto planned_for = after.epoch;
+    after.roles = now.roles;
+    after.users = now.users;
+    after = as_next_epoch(now, std::move(after));
+    if (after.job && after.job->id == planned_for)
+      after.job->id = after.epoch;
+    for (auto& b : after.buckets)
+      if (b.created == planned_for)
+        b.created = after.epoch;
+  }
+}
+
+} // namespace crema::protocol
