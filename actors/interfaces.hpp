@@ -202,6 +202,8 @@ struct node_options {
   std::function<void(node_id, const protocol::address&)> dial;
   /// Why the node can serve no client, in words; empty: it can. Told when that changes. May be empty.
   std::function<void(const std::string& why)> serves_nobody;
+  /// The buckets of which protocol::serves_bucket() holds. Told whenever that may have changed. May be empty.
+  std::function<void(std::set<bucket_id>)> served_buckets;
   /// Which members are up, this node among them. Told when that changes. May be empty.
   std::function<void(std::set<std::string> names)> up;
   std::shared_ptr<storage::store> store;

@@ -75,7 +75,16 @@ void tell_reach(node_self self) {
     else
       missing += fmt::format("{}{} ({})", missing.empty() ? "" : ", ", st.env->name_of(node), peer.why);
   }
-  auto why = st.begins || protocol::reaches_a_quorum(*st.ring, up) ? "" : "no quorum: cannot reach " + missing;
+  auto why = st.begins || protocol::reaches_a_quorum(*st.ring, up) ? ""
+             : missing.empty()                                     ? "no partition has a primary"
+                                                                   : "no quorum: cannot reach " + missing;
+  if (st.options.served_buckets) {
+    std::set<bucket_id> served;
+    for (const auto& b : st.ring->buckets)
+      if (protocol::serves_bucket(*st.ring, b, up))
+        served.insert(b.id);
+    st.options.served_buckets(std::move(served));
+  }
   if (std::exchange(st.serves_nobody, why) != why && st.options.serves_nobody)
     st.options.serves_nobody(why);
   if (std::exchange(st.up, names) != names && st.options.up)

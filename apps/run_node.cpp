@@ -267,6 +267,8 @@ int serve(const config::cluster_config& file, const config::cluster_config& conf
   options.dial = [&links](node_id peer, const protocol::address& at) { links.move(peer, at.host, at.peer_port); };
   auto unwell = std::make_shared<shared_value<std::string>>();
   options.serves_nobody = [unwell](const std::string& why) { unwell->set(why); };
+  auto served = std::make_shared<shared_value<std::set<bucket_id>>>();
+  options.served_buckets = [served](std::set<bucket_id> ids) { served->set(std::move(ids)); };
   auto up = std::make_shared<shared_value<std::set<std::string>>>();
   options.up = [up](std::set<std::string> names) { up->set(std::move(names)); };
   auto coordinators = std::make_shared<std::promise<std::vector<caf::actor>>>();
@@ -295,6 +297,7 @@ int serve(const config::cluster_config& file, const config::cluster_config& conf
   auto gateway_options = gateway::make_options(config, me);
   gateway_options.cluster_now = gateway::view_of(first_ring);
   gateway_options.serves_nobody = [unwell] { return unwell->get(); };
+  gateway_options.serves_bucket = [served](bucket_id id) { return served->get().count(id) > 0; };
   gateway_options.stuck = [stuck] { return stuck->get(); };
   gateway_options.up = [up] { return up->get(); };
   gateway_options.version = CREMA_VERSION;

@@ -101,6 +101,8 @@ struct options {
   std::function<bool()> ready; ///< Commands wait until then (gateway::ready()). Unset: at once.
   /// Why no request can be served now although the node runs, for GET /health; empty: they can. From any thread.
   std::function<std::string()> serves_nobody;
+  /// Whether the node reaches enough members for this bucket. From any thread. Unset: it does.
+  std::function<bool(bucket_id)> serves_bucket;
   /// Which part of the node does not answer, for GET /live; empty: none. From any thread.
   std::function<std::string()> stuck;
   /// As tls::credentials::ends_at(). From any thread. Unset: the node has no certificate.

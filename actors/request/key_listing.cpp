@@ -178,6 +178,8 @@ private:
     strong::arguments page{"kv.page", query_.what.after}, clear{"kv.clear"};
     if (query_.what.keys_max == 0)
       page.emplace_back("all");
+    else if (!port_.nodes().older_than(first_with_page_sizes)) // Older primaries take any word for "all".
+      page.push_back(std::to_string(query_.what.keys_max));
     client_request r;
     r.what = client_request::kind::run;
     r.bucket = bucket_.id;

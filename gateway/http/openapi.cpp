@@ -32,6 +32,8 @@ const std::string_view openapi_text = R"json({
     "/ready": {
       "get": {
         "summary": "The same, for load balancers",
+        "parameters": [{"name": "bucket", "in": "query", "description": "Can it serve this bucket? A name or a db",
+                        "schema": {"type": "string"}}],
         "responses": {
           "200": {"description": "Here it is", "content": {"text/plain": {"schema": {"type": "string"}}}},
           "503": {

@@ -86,7 +86,7 @@ struct server::implementation {
       return to->answer(web_page_for(asked));
     case page::health:
     case page::ready:
-      return tell_ok_unless(to, shown.not_ready);
+      return tell_ok_unless(to, [this, &to] { return not_ready(to->where()); });
     case page::live:
       return tell_ok_unless(to, env.opts().stuck);
     case page::status:
@@ -106,6 +106,17 @@ struct server::implementation {
     case page::key:
       return data.one_key(to, *who);
     }
+  }
+
+  std::string not_ready(const target& where) const {
+    auto named = false;
+    for (const auto& [name, value] : where.parameters)
+      if (name == "bucket") {
+        named = true;
+        if (auto why = env.not_ready_for(value); !why.empty())
+          return why.substr(why.find(' ') + 1);
+      }
+    return named ? "" : shown.not_ready();
   }
 
   static void tell_ok_unless(const exchange_ptr& to, const std::function<std::string()>& find_fault) {

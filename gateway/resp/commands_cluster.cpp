@@ -1,5 +1,6 @@
-// CLUSTER: clients that know Redis Cluster go straight to an owner of each key. They need not: any node answers for any
-// key, and nobody is ever sent elsewhere (MOVED).
+// CLUSTER: what clients that know Redis Cluster are told. Any node answers for any key, and nobody is ever sent
+// elsewhere (MOVED). So clients that add up DBSIZE or SCAN over all masters are right only if there is one master. That
+// is the default; "cluster_clients": "owners" sends them straight to an owner of each key instead.
 #include "gateway/resp/commands.hpp"
 #include "protocol/ring/slot.hpp"
 
@@ -33,6 +34,8 @@ struct served_slots {
   std::vector<bool> up; ///< By the places of nodes in the view.
   std::vector<slot_range> ranges;
 
+  /// A node without slots is shown as a replica of the first master.
+  bool is_replica_of(size_t node, size_t master) const { return !serves(node) && master == ranges.front().node; }
   bool serves(size_t node) const {
     return std::any_of(ranges.begin(), ranges.end(), [node](const slot_range& x) { return x.node == node; });
   }
@@ -50,6 +53,11 @@ served_slots find_served_slots(const environment& env) {
   for (auto owners = places.begin(); owners != places.end(); owners += all.view.copies, first += slots) {
     auto found = std::find_if(owners, owners + all.view.copies, [&all](size_t node) { return all.up[node]; });
     size_t node = found != owners + all.view.copies ? *found : *owners;
+    if (!env.opts().slots_by_owner) {
+      auto any = static_cast<size_t>(std::find(all.up.begin(), all.up.end(), true) - all.up.begin());
+      all.ranges.push_back({0, slot_count - 1, all.up[node] || any == all.up.size() ? node : any});
+      break;
+    }
     if (!all.ranges.empty() && all.ranges.back().node == node)
       all.ranges.back().last += slots;
     else
@@ -80,6 +88,23 @@ void walk_slot(call& c, uint32_t slot, key_walk::kind what, size_t enough) {
   x->slot = static_cast<int32_t>(slot);
   x->enough = enough;
   c.self.ask(std::move(x));
+}
+
+void write_shard_node(call& c, const cluster_view::node& node, bool is_master, bool is_up) {
+  c.reply.map(7);
+  for (const auto& [name, value] :
+       {std::pair<std::string_view, std::string>{"id", id_of(c.self.env().opts().cluster, node.name)},
+        {"ip", node.host},
+        {"endpoint", node.host},
+        {"role", is_master ? "master" : "replica"},
+        {"health", is_up ? "online" : "fail"}}) {
+    c.reply.bulk(name);
+    c.reply.bulk(value);
+  }
+  c.reply.bulk("port");
+  c.reply.integer(node.resp_port);
+  c.reply.bulk("replication-offset");
+  c.reply.integer(0);
 }
 
 } // namespace
@@ -128,7 +153,6 @@ void cluster_shards(call& c) {
   for (size_t i = 0; i < by_node.size(); ++i) {
     if (by_node[i].empty())
       continue;
-    const auto& node = all.view.nodes[i];
     c.reply.map(2);
     c.reply.bulk("slots");
     c.reply.array(2 * by_node[i].size());
@@ -137,21 +161,13 @@ void cluster_shards(call& c) {
       c.reply.integer(x.last);
     }
     c.reply.bulk("nodes");
-    c.reply.array(1);
-    c.reply.map(7);
-    for (const auto& [name, value] :
-         {std::pair<std::string_view, std::string>{"id", id_of(env.opts().cluster, node.name)},
-          {"ip", node.host},
-          {"endpoint", node.host},
-          {"role", "master"},
-          {"health", "online"}}) {
-      c.reply.bulk(name);
-      c.reply.bulk(value);
-    }
-    c.reply.bulk("port");
-    c.reply.integer(node.resp_port);
-    c.reply.bulk("replication-offset");
-    c.reply.integer(0);
+    std::vector<size_t> members{i};
+    for (size_t other = 0; other < by_node.size(); ++other)
+      if (all.is_replica_of(other, i))
+        members.push_back(other);
+    c.reply.array(members.size());
+    for (auto member : members)
+      write_shard_node(c, all.view.nodes[member], member == i, all.up[member]);
   }
 }
 
@@ -161,8 +177,11 @@ void cluster_nodes(call& c) {
   std::string text;
   for (size_t i = 0; i < all.view.nodes.size(); ++i) {
     const auto& node = all.view.nodes[i];
-    text += fmt::format("{} {}:{}@0 {}{} - 0 0 0 {}", id_of(env.opts().cluster, node.name), node.host, node.resp_port,
-                        node.name == env.opts().node ? "myself,master" : "master", all.up[i] ? "" : ",fail",
+    auto is_master = all.serves(i) || all.ranges.empty();
+    text += fmt::format("{} {}:{}@0 {}{}{} {} 0 0 0 {}", id_of(env.opts().cluster, node.name), node.host,
+                        node.resp_port, node.name == env.opts().node ? "myself," : "", is_master ? "master" : "slave",
+                        all.up[i] ? "" : ",fail",
+                        is_master ? "-" : id_of(env.opts().cluster, all.view.nodes[all.ranges.front().node].name),
                         all.up[i] ? "connected" : "disconnected");
     for (const auto& x : all.ranges)
       if (x.node == i)

@@ -160,10 +160,14 @@ void info_cluster(environment& env, info_text& out) {
   out.field("crema_partitions", env.opts().partitions);
   for (const auto& x : env.view().nodes)
     out.field("crema_node_" + x.name, "host=" + x.host + ",resp_port=" + std::to_string(x.resp_port));
-  for (const auto& x : env.view().buckets)
-    out.field("crema_bucket_" + x.name, "db=" + std::to_string(x.db) + ",conflict=" + protocol::word_of(x.conflict) +
-                                            ",n=" + protocol::copies_in_words(x.n) + ",r=" + std::to_string(x.r) +
-                                            ",w=" + std::to_string(x.w));
+  for (const auto& x : env.view().buckets) {
+    auto n = protocol::copies_in_words(x.n);
+    out.field("crema_bucket_" + x.name,
+              x.has_primaries() ? fmt::format("db={},mode=strong,n={},transactions={}", x.db, n,
+                                              x.in_one_partition ? "bucket" : "slot")
+                                : fmt::format("db={},conflict={},n={},r={},w={}{}", x.db, protocol::word_of(x.conflict),
+                                              n, x.r, x.w, x.has_sessions() ? ",mode=causal" : ""));
+  }
 }
 
 struct info_section {

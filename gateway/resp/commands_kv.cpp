@@ -174,10 +174,11 @@ void run_kv_explain(call& c) {
 }
 
 void run_kv_ready(call& c) {
-  if (c.self.env().ready())
-    c.reply.ok();
-  else
-    c.reply.error("ERR starting");
+  if (c.args.size() > 2)
+    return wrong_arity(c, c.spec.name);
+  const auto& env = c.self.env();
+  auto why = c.args.size() == 2 ? env.not_ready_for(c.args[1]) : env.ready() ? "" : "ERR starting";
+  why.empty() ? c.reply.ok() : c.reply.error(why);
 }
 
 void run_kv_status(call& c) { c.self.ask_status(); }

@@ -67,6 +67,19 @@ uint64_t environment::total(counter statistics::*field) const {
   return sum;
 }
 
+std::string environment::not_ready_for(std::string_view name_or_db) const {
+  const auto* bucket = view().find_bucket(name_or_db);
+  if (bucket == nullptr)
+    return "ERR no such bucket '" + std::string(name_or_db.substr(0, 128)) + "'";
+  if (drained())
+    return drained_text();
+  if (!ready())
+    return "ERR starting";
+  if (opts_.serves_bucket && !opts_.serves_bucket(bucket->id))
+    return "NOQUORUM this node reaches too few members to serve the bucket";
+  return {};
+}
+
 void environment::drain(std::optional<std::string> others) {
   std::lock_guard lock(others_mutex_);
   others_ = others.value_or("");

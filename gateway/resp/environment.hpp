@@ -49,6 +49,8 @@ public:
       opts_.settle(seen);
   }
   bool ready() const { return !opts_.ready || opts_.ready(); }
+  /// Why clients of this bucket should use another node, as an error reply; empty: this one serves them.
+  std::string not_ready_for(std::string_view name_or_db) const;
 
   /// While the node is drained, clients are to ask `others`, named in words; nothing: it is not drained.
   void drain(std::optional<std::string> others);

@@ -36,7 +36,7 @@ key_query key_walk::query() const {
   query.after = after;
   query.scope = scope;
   if (what == kind::scan && !whole)
-    query.keys_max = static_cast<uint32_t>(std::clamp<size_t>(enough, least, 1'000'000));
+    query.keys_max = static_cast<uint32_t>(std::clamp<size_t>(enough, begun || pattern != "*" ? least : 1, 1'000'000));
   else if (what == kind::random)
     query.keys_max = 10 * least;
   query.remove = what == kind::flush;
@@ -61,7 +61,12 @@ client_reply reply_of(key_page&& page) {
 }
 
 void key_walk::take(client_reply&& page) {
+  begun = true;
   for (auto key = page.values.begin() + 1; key != page.values.end(); ++key) {
+    if (what == kind::scan && !whole && found.size() == enough) {
+      after = found.back();
+      return;
+    }
     if (nothing || (slot >= 0 && protocol::slot_of(key->value) != slot) ||
         (pattern != "*" && !glob_matches(pattern, key->value, false)))
       continue;

@@ -30,6 +30,7 @@ struct key_walk {
   bool nothing = false;     ///< SCAN … TYPE of something that there is not.
   size_t enough = SIZE_MAX; ///< So many keys end it, or the page of a SCAN.
   bool whole = false;       ///< SCAN: but not before the end of a partition.
+  bool begun = false;       ///< A page has come.
   uint64_t random = 0;      ///< RANDOMKEY.
   listing_scope scope;
   std::vector<std::pair<partition_id, std::string>> left_out; ///< With the reasons.

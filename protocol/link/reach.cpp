@@ -1,22 +1,68 @@
 #include "protocol/link/reach.hpp"
 
+#include "protocol/topology/topology_roles.hpp"
+
 #include <algorithm>
 
 namespace crema::protocol {
 
+namespace {
+
+template <class Nodes>
+size_t count_up(const Nodes& nodes, const std::set<node_id>& up) {
+  return static_cast<size_t>(std::count_if(nodes.begin(), nodes.end(), [&up](node_id x) { return up.count(x) > 0; }));
+}
+
+bool primary_serves(const ring& ring, vnode_id vnode, const std::set<node_id>& up, bool has_majority) {
+  auto roles = ring.roles.find(vnode);
+  if (roles == ring.roles.end() || roles->second.unsure())
+    return false;
+  auto in_sync = count_up(roles->second.in_sync, up);
+  if (in_sync == roles->second.in_sync.size() && in_sync >= min_in_sync(ring, vnode))
+    return true;
+  return has_majority && in_sync > 0 &&
+         count_up(ring.holders_of(vnode.partition, *ring.find_bucket(vnode.bucket)), up) >= min_in_sync(ring, vnode);
+}
+
+/// Of a strong bucket: how many of its partitions take writes.
+size_t count_served(const ring& ring, const std::vector<vnode_id>& vnodes, const std::set<node_id>& up) {
+  auto has_majority = cure_of_minority(ring, [&up](node_id x) { return up.count(x) > 0; }).empty();
+  return static_cast<size_t>(std::count_if(vnodes.begin(), vnodes.end(),
+                                           [&](vnode_id x) { return primary_serves(ring, x, up, has_majority); }));
+}
+
+} // namespace
+
 bool reaches_a_quorum(const ring& ring, const std::set<node_id>& up) {
-  auto is_up = [&up](node_id node) { return up.count(node) > 0; };
   for (const auto& b : ring.buckets) {
+    if (b.has_primaries()) {
+      if (count_served(ring, strong_vnodes(ring, b), up) > 0)
+        return true;
+      continue;
+    }
     auto enough = std::min(b.r, b.w);
     if (b.sloppy && up.size() >= enough) // Others stand in for owners.
       return true;
-    for (uint32_t p = 0; p < ring.partitions(); ++p) {
-      auto owners = ring.owners_of(static_cast<partition_id>(p), b.n);
-      if (std::count_if(owners.begin(), owners.end(), is_up) >= static_cast<std::ptrdiff_t>(enough))
+    for (uint32_t p = 0; p < ring.partitions(); ++p)
+      if (count_up(ring.owners_of(static_cast<partition_id>(p), b.n), up) >= enough)
         return true;
-    }
   }
   return false;
+}
+
+bool serves_bucket(const ring& ring, const bucket& bucket, const std::set<node_id>& up) {
+  if (bucket.has_primaries()) {
+    auto vnodes = strong_vnodes(ring, bucket);
+    return 2 * count_served(ring, vnodes, up) > vnodes.size();
+  }
+  auto needed = std::max(bucket.r, bucket.w);
+  if (up.size() < needed)
+    return false;
+  uint32_t served = 0;
+  for (uint32_t p = 0; p < ring.partitions() && 2 * served <= ring.partitions(); ++p)
+    served +=
+        count_up(ring.owners_of(static_cast<partition_id>(p), bucket.n), up) >= (bucket.sloppy ? 1 : needed) ? 1 : 0;
+  return 2 * served > ring.partitions();
 }
 
 } // namespace crema::protocol

@@ -1,5 +1,6 @@
 // Many keys at a time: what SCAN, KEYS, RANDOMKEY and FLUSHDB need of a partition.
 #include "protocol/modes/strong/partition.hpp"
+#include "protocol/whole_number.hpp"
 
 #include <algorithm>
 
@@ -86,10 +87,13 @@ void partition::clean(wall_time wall) {
   copy_.set_next_due(waits ? std::min(next, now_ms + clean_again_ms()) : next);
 }
 
-/// kv.page AFTER [all] -> [where it ended or nil, key ...]
+/// kv.page AFTER [all | COUNT] -> [where it ended or nil, key ...]
 reply partition::run_page(const arguments& args, uint64_t now_ms) {
   std::vector<std::string> keys;
-  auto ended = page(args.at(1), args.size() > 2 ? keys_at_once() : page_keys_max(), now_ms, keys);
+  auto count = args.size() > 2 && args[2] == "all" ? keys_at_once() : page_keys_max();
+  if (auto wanted = args.size() > 2 ? to_integer(args[2]) : std::nullopt; wanted > 0)
+    count = std::min(count, static_cast<size_t>(*wanted));
+  auto ended = page(args.at(1), count, now_ms, keys);
   std::vector<reply> items{ended ? reply::bulk(*ended) : reply{}};
   for (auto& key : keys)
     items.push_back(reply::bulk(std::move(key)));
