@@ -41,6 +41,10 @@ void actor_backend::publish(std::string channel, std::string text) {
   caf::anon_send(node_, publication{message_version_newest, {}, std::move(channel), std::move(text)});
 }
 
+void actor_backend::share_script(script_news news, std::function<void()> done) {
+  caf::anon_send(node_, script_query{std::move(news), std::move(done)});
+}
+
 void actor_backend::count_keys(bucket_id bucket,
                                std::function<void(std::optional<uint64_t> count, std::string error)> answer) {
   caf::anon_send(node_, count_query{bucket, std::move(answer)});

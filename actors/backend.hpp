@@ -21,6 +21,7 @@ public:
   void repair(repair_order order, std::function<void(std::string json)> answer) override;
   void topology(topology_order order, std::function<void(std::string json)> answer) override;
   void publish(std::string channel, std::string text) override;
+  void share_script(script_news news, std::function<void()> done) override;
   void count_keys(bucket_id bucket,
                   std::function<void(std::optional<uint64_t> count, std::string error)> answer) override;
   void list_keys(key_query query, std::function<void(key_page)> answer) override;

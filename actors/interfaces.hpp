@@ -65,6 +65,8 @@ using replica_messages =
 using gossiper_messages =
     accepts<heartbeat, lease_note,   // From peers' gossipers.
             publication,             // Likewise; and from the node, to be told to all.
+            script_query,            // From the node. -> its callback
+            script_note,             // From peers' gossipers. -> script_note
             relayed_batch, relayed_publication, // From peers whose link to a third node is broken; passed on.
             answer_batch,            // From that node's replicas; passed back.
             relayed_listing,         // -> scrub_found
@@ -115,6 +117,7 @@ using node_messages =
             join_request,                            // To the ring manager.
             sync_point_query, repair_query,          // To handoff.
             count_query,                             // To a coordinator.
+            script_query,                            // To the gossiper.
             publication,                             // Of a client; to the gossiper.
             look_elsewhere, tick,
             stop_soon,                               // Drains the node whoever is left.

@@ -241,6 +241,7 @@ caf::behavior node(node_self self, env_ptr env, node_options options) {
       [self](const publication& x) {
         self->send(self->state.gossiper, publication{x.version, self->state.env->self, x.channel, x.text});
       },
+      [self](const script_query& x) { self->send(self->state.gossiper, x); },
       [self](const count_query& x) { self->send(self->state.coordinators.front(), x); },
       [self](stop_request) {
         auto& s = self->state;

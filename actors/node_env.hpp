@@ -7,6 +7,7 @@
 #include "actors/node_clock.hpp"
 #include "actors/settled_table.hpp"
 #include "config/cluster_config.hpp"
+#include "messages/client.hpp"
 #include "protocol/data/hybrid_clock.hpp"
 #include "protocol/link/failure_detector.hpp"
 #include "protocol/log_limits.hpp"
@@ -88,6 +89,10 @@ struct node_env {
   std::shared_ptr<spdlog::logger> log;
   /// A client of another node has published something. May be empty.
   std::function<void(const std::string& channel, const std::string& text)> published;
+  /// The scripts that clients have loaded: all that this node knows, and one of another node (was it new?). May be
+  /// empty.
+  std::function<std::vector<script_news>()> loaded_scripts;
+  std::function<bool(const script_news&)> learn_script;
 
   const std::string& name_of(node_id id) const {
     if (id == self)

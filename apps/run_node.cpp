@@ -252,6 +252,8 @@ int serve(const config::cluster_config& file, const config::cluster_config& conf
   env->published = [clients_of_node](const std::string& channel, const std::string& text) {
     clients_of_node.get()->published(channel, text);
   };
+  env->loaded_scripts = [clients_of_node] { return clients_of_node.get()->loaded_scripts(); };
+  env->learn_script = [clients_of_node](const script_news& x) { return clients_of_node.get()->learn_script(x); };
   options.drained = [clients_of_node](std::optional<std::string> others) {
     clients_of_node.get()->drain(std::move(others));
   };

@@ -85,6 +85,9 @@ void gateway::published(const std::string& channel, const std::string& text) {
   implementation_->env.tell_listeners(std::make_shared<const resp::published>(resp::published{channel, text}));
 }
 
+std::vector<script_news> gateway::loaded_scripts() const { return implementation_->env.scripts.all(); }
+bool gateway::learn_script(const script_news& news) { return implementation_->env.scripts.learn(news); }
+
 void gateway::ready() { implementation_->clients.ready(); }
 
 void gateway::drain(std::optional<std::string> others) {

@@ -32,6 +32,10 @@ public:
   /// A client of another node has published something. Thread-safe.
   void published(const std::string& channel, const std::string& text);
 
+  /// What SCRIPT LOAD has left here, and what it has done at another node. @returns whether that was new. Thread-safe.
+  std::vector<script_news> loaded_scripts() const;
+  bool learn_script(const script_news& news);
+
   /// The cluster has changed. Thread-safe.
   void set_view(cluster_view view);
 

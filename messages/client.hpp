@@ -209,6 +209,8 @@ public:
   virtual void list_keys(key_query query, std::function<void(key_page)> answer) = 0;
   /// Tells all other nodes of a message, for their clients. Who is away misses it.
   virtual void publish(std::string channel, std::string text) = 0;
+  /// `done` is called when all nodes that are linked know it, or after a second. The others learn it when they link.
+  virtual void share_script(script_news news, std::function<void()> done) = 0;
 };
 
 } // namespace crema

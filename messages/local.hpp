@@ -49,6 +49,10 @@ struct repair_query {
   repair_order order;
   std::function<void(std::string)> answer;
 };
+struct script_query {
+  script_news news;
+  std::function<void()> done;
+};
 struct count_query {
   bucket_id bucket = 0;
   std::function<void(std::optional<uint64_t>, std::string)> answer;
@@ -147,6 +151,7 @@ struct primary_tick {};
   each(sync_point_query) \
   each(repair_query) \
   each(kept_number) \
+  each(script_query) \
   each(count_query) \
   each(list_query) \
   each(stop_request) \

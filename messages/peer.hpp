@@ -157,6 +157,19 @@ struct publication {
   }
 };
 
+/// Gossiper -> gossiper: script_news. -> an empty script_note, when it is known there. Since version 22.
+struct script_note {
+  uint16_t version = message_version_newest;
+  bool pass_on = false; ///< It is fresh: the receiver tells its peers, whose link to the sender may be broken.
+  uint64_t flushed_ms = 0, loaded_ms = 0;
+  std::string text;
+
+  template <class Inspector>
+  friend typename Inspector::result_type inspect(Inspector& f, script_note& x) {
+    return inspect_versioned(f, "crema::script_note", x.version, x.pass_on, x.flushed_ms, x.loaded_ms, x.text);
+  }
+};
+
 /// Replica -> replica, about partitions that both have (protocol/modes/strong/log_message.hpp). Since version 15.
 struct log_batch {
   uint16_t version = message_version_newest;

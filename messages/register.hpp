@@ -57,7 +57,8 @@
   each(relayed_batch) \
   each(relayed_publication) \
   each(relayed_listing) \
-  each(relayed_count)
+  each(relayed_count) \
+  each(script_note)
 // clang-format on
 
 #define CREMA_ADD(type) CAF_ADD_TYPE_ID(crema, (crema::type))

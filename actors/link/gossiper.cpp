@@ -1,6 +1,7 @@
 #include "actors/interfaces.hpp"
 #include "actors/link/lease_keeper.hpp"
 #include "actors/link/relay.hpp"
+#include "actors/link/script_spread.hpp"
 #include "protocol/link/failure_detector.hpp"
 
 namespace crema {
@@ -33,6 +34,7 @@ struct gossiper_state {
   caf::actor ring_manager;     // Who has told a ring; null until then.
   std::unique_ptr<lease_keeper> leases;
   std::unique_ptr<relay> relays;
+  std::unique_ptr<script_spread> scripts;
 };
 using gossiper_self = caf::stateful_actor<gossiper_state>*;
 
@@ -169,6 +171,7 @@ caf::behavior gossiper(gossiper_self self, const env_ptr& env, std::vector<caf::
   st.listeners = std::move(listeners);
   st.time_users = std::move(time_users);
   st.relays = std::make_unique<relay>(*self, env, st.listeners);
+  st.scripts = std::make_unique<script_spread>(*self, env);
   st.epoch = env->first_ring->epoch;
   set_members(self, *env->first_ring);
   protocol::failure_detector::options options;
@@ -221,6 +224,8 @@ caf::behavior gossiper(gossiper_self self, const env_ptr& env, std::vector<caf::
           return s.env->published && s.env->speaks.include(x.version) ? s.env->published(x.channel, x.text) : void();
         s.relays->publish(x);
       },
+      [self](const script_query& x) { self->state.scripts->on_query(x); },
+      [self](const script_note& x) { return self->state.scripts->on_note(x); },
       [self](relayed_batch& x) { self->state.relays->forward(x); },
       [self](answer_batch& x) { self->state.relays->send_back(x); },
       [self](relayed_publication& x) { self->state.relays->forward(x); },
@@ -236,6 +241,7 @@ caf::behavior gossiper(gossiper_self self, const env_ptr& env, std::vector<caf::
         peer.gossiper = x.handles.gossiper;
         peer.version = x.version;
         s.relays->on_linked(x);
+        s.scripts->on_linked(x);
         on_peers_changed(self);
         publish(self, s.detector->linked(x.node, now(self)));
         beat(self, peer); // At once: who comes back is up without waiting for the next tick.
@@ -245,6 +251,7 @@ caf::behavior gossiper(gossiper_self self, const env_ptr& env, std::vector<caf::
         on_peers_changed(self);
         publish(self, self->state.detector->unlinked(x.node, x.why, now(self)));
         self->state.relays->on_unlinked(x.node);
+        self->state.scripts->on_unlinked(x.node);
       },
       [self](const ring_published& x) {
         auto& s = self->state;

@@ -3,18 +3,9 @@
 #include "gateway/resp/commands.hpp"
 #include "protocol/whole_number.hpp"
 
-#include <fmt/ranges.h>
-#include <openssl/sha.h>
-
 #include <string>
 
 namespace crema::gateway::resp {
-
-std::string sha1_of(std::string_view script) {
-  unsigned char digest[SHA_DIGEST_LENGTH];
-  SHA1(reinterpret_cast<const unsigned char*>(script.data()), script.size(), digest);
-  return fmt::format("{:02x}", fmt::join(digest, ""));
-}
 
 namespace {
 
@@ -22,8 +13,10 @@ void load_script(call& c) {
   const auto& check = c.self.env().opts().fault_of_script;
   if (auto fault = check ? check(std::string{c.args[2]}) : std::string{}; !fault.empty())
     return c.reply.error(fault);
-  c.self.env().scripts.add(c.args[2]);
-  c.reply.bulk(sha1_of(c.args[2]));
+  auto name = sha1_of(c.args[2]);
+  auto news = c.self.env().scripts.load(c.args[2], c.self.env().cluster_ms());
+  if (!news || !c.self.share_script(std::move(*news), shape::text, name))
+    c.reply.bulk(name);
 }
 
 void find_scripts(call& c) {
@@ -35,8 +28,8 @@ void find_scripts(call& c) {
 void flush_scripts(call& c) {
   if (c.args.size() > 3 || (c.args.size() == 3 && !same_word(c.args[2], "sync") && !same_word(c.args[2], "async")))
     return c.reply.error("ERR SCRIPT FLUSH only support SYNC|ASYNC option");
-  c.self.env().scripts.clear();
-  c.reply.ok();
+  if (!c.self.share_script(c.self.env().scripts.flush(c.self.env().cluster_ms()), shape::set_ok, {}))
+    c.reply.ok();
 }
 
 } // namespace

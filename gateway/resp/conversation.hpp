@@ -70,6 +70,8 @@ public:
   virtual void listen(conversation& /*who*/, const std::string& /*name*/, bool /*is_pattern*/, bool /*on*/) {}
   /// To whoever listens, at any node.
   virtual void send_to_channel(std::string name, std::string text) = 0;
+  /// Tells the other nodes. Unless `from` is null, the reply comes when they know it, and its value is `answer`.
+  virtual void share_script(conversation* from, uint64_t sequence, script_news news, std::string answer) = 0;
   /// How many commands one conversation may have in flight: fewer, the more there are of all. What the node cannot do
   /// yet waits with its client, and nobody's deadline passes in a queue.
   virtual size_t window() const { return commands_in_flight_max; }
@@ -186,6 +188,8 @@ public:
   void ask_sync_point(uint64_t id);
   void ask_repair(const repair_order& order);
   void ask_topology(topology_order order);
+  /// @returns false if the caller is to write the reply, because a part of EXEC cannot wait.
+  bool share_script(script_news news, shape how, std::string answer);
   void ask_count();
   void ask_info_with_keys(std::string info);
   uint64_t hash_of(std::string_view key) const;

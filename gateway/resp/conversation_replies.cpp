@@ -160,6 +160,13 @@ void conversation::ask_topology(topology_order order) {
   port_.topology(*this, sequence, std::move(order));
 }
 
+bool conversation::share_script(script_news news, shape how, std::string answer) {
+  auto waits = !transaction_.finishes;
+  outstanding_ += waits ? 1 : 0;
+  port_.share_script(waits ? this : nullptr, waits ? push(how) : 0, std::move(news), std::move(answer));
+  return waits;
+}
+
 void conversation::ask_count() {
   auto sequence = push(shape::integer);
   ++outstanding_;

@@ -177,6 +177,11 @@ std::function<void(std::string)> worker::text_to(conversation& from, uint64_t se
 
 void worker::ask_status(conversation& from, uint64_t sequence) { backend_.status(text_to(from, sequence)); }
 
+void worker::share_script(conversation* from, uint64_t sequence, script_news news, std::string answer) {
+  auto tell = from != nullptr ? text_to(*from, sequence) : [](const std::string&) {};
+  backend_.share_script(std::move(news), [tell, answer = std::move(answer)] { tell(answer); });
+}
+
 void worker::sync_point(conversation& from, uint64_t sequence, uint64_t id) {
   backend_.sync_point(id, text_to(from, sequence));
 }

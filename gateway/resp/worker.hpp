@@ -102,6 +102,7 @@ public:
   void watch_commands(conversation& who, bool on) override;
   void listen(conversation& who, const std::string& name, bool is_pattern, bool on) override;
   void send_to_channel(std::string channel, std::string text) override;
+  void share_script(conversation* from, uint64_t sequence, script_news news, std::string answer) override;
   size_t window() const override { return window_of(in_flight_, refusing); }
 
   size_t refusing = 0; ///< Its sessions that are behind, and have refused commands lately.

@@ -59,6 +59,10 @@ public:
   void change_users(conversation& from, uint64_t sequence, std::function<users_wanted()>, std::string) override {
     open_.push_back({&from, sequence, 0, {}});
   }
+  void share_script(conversation* from, uint64_t sequence, script_news, std::string) override {
+    if (from != nullptr)
+      open_.push_back({from, sequence, 0, {}});
+  }
   void remind(conversation& from, uint64_t sequence) override {
     client_reply hung_up;
     hung_up.status = errc::timeout;

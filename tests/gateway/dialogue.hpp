@@ -106,6 +106,11 @@ public:
     users.push_back({&from, sequence, prepare(), std::move(answer)});
   }
 
+  void share_script(conversation* from, uint64_t sequence, script_news, std::string answer) override {
+    if (from != nullptr)
+      users.push_back({from, sequence, {}, std::move(answer)});
+  }
+
   void remind(conversation& from, uint64_t sequence) override {
     questions.push_back({&from, sequence, {}, {}, {}, {}});
   }

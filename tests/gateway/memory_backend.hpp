@@ -16,6 +16,7 @@ public:
   std::string topology_json = R"({"epoch":1})";
 
   void publish(std::string channel, std::string text) override { published = channel + " " + text; }
+  void share_script(script_news, std::function<void()> done) override { done(); }
   std::string published; // The newest.
 
   void submit(client_batch batch) override {
