@@ -27,8 +27,9 @@ int list_backups(const archive& backups) {
   std::vector<std::vector<std::string>> rows{
       {"backup", "begun", "took", "cluster", "buckets", "keys", "added", "state"}};
   for (const auto& x : backups.points())
-    rows.push_back({std::to_string(x.number), moment_in_words(x.begun_ms), format_duration(x.ended_ms - x.begun_ms),
-                    x.cluster, std::to_string(x.buckets.size()), x.complete ? std::to_string(x.keys()) : "-",
+    rows.push_back({std::to_string(x.number), moment_in_words(x.begun_ms),
+                    x.ended_ms < x.begun_ms ? "-" : format_duration(x.ended_ms - x.begun_ms), x.cluster,
+                    std::to_string(x.buckets.size()), x.complete ? std::to_string(x.keys()) : "-",
                     protocol::bytes_in_words(x.bytes()), state_of(x)});
   std::cout << format_table(rows);
   for (const auto& [number, what] : backups.damaged())

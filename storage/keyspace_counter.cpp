@@ -15,7 +15,7 @@ namespace {
 
 constexpr uint64_t keys_to_go_by = 10'000;   // The estimate is right within some per cent then.
 constexpr uint64_t objects_per_look = 1'000; // ... at the clock.
-/// For all buckets. A partition that takes longer, with some 100,000 keys, is taken for smaller than it is.
+/// For all buckets. Of a partition that takes longer, with some 100,000 keys, the rest is estimated by its bytes.
 constexpr std::chrono::milliseconds counting_time_max{300};
 /// What was found is told again for so many times as long as it took: counting costs 2 % of a core at most.
 constexpr int told_again_for = 50;
@@ -101,28 +101,34 @@ std::vector<bucket_keys> keyspace_counter::count() const {
 std::optional<bucket_keys> keyspace_counter::estimate(bucket_id bucket, const std::vector<vnode_id>& places,
                                                       clock::time_point until) const {
   auto now_ms = now_ms_();
-  uint64_t seen = 0, keys = 0, expiring = 0, counted = 0; // The latter: partitions.
-  double left_ms = 0;                                     // Of all that expire, together.
+  uint64_t seen = 0, keys = 0, expiring = 0;
+  double counted = 0; // Partitions.
+  double left_ms = 0; // Of all that expire, together.
   auto in_time = true;
   for (auto place : places) {
     if (keys >= keys_to_go_by || !in_time)
       break;
-    auto scanned = store_->scan(place, {}, [&](std::string_view, std::string_view object) {
+    double share = 0;
+    auto scanned = store_->scan(place, {}, [&](std::string_view key, std::string_view object) {
       if (auto end = end_of_key(object, now_ms)) {
         ++keys;
         expiring += *end == 0 ? 0 : 1;
         left_ms += *end == 0 ? 0 : static_cast<double>(*end - now_ms);
       }
       in_time = ++seen % objects_per_look != 0 || clock::now() < until;
+      share = in_time ? 0 : store_->share_before(place, key);
       return in_time;
     });
     if (!scanned.ok())
       return std::nullopt;
-    ++counted;
+    counted += share > 0 ? share : 1;
   }
   if (counted == 0)
     return std::nullopt;
-  return bucket_keys{bucket, keys * partitions_ / counted, expiring * partitions_ / counted,
+  auto in_all = [&](uint64_t count) {
+    return static_cast<uint64_t>(static_cast<double>(count * partitions_) / counted);
+  };
+  return bucket_keys{bucket, in_all(keys), in_all(expiring),
                      expiring == 0 ? 0 : static_cast<uint64_t>(left_ms / static_cast<double>(expiring))};
 }
 

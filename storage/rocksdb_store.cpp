@@ -9,6 +9,7 @@
 #include "storage/worker_thread.hpp"
 
 #include <rocksdb/perf_level.h>
+#include <rocksdb/snapshot.h>
 
 #include <atomic>
 #include <cassert>
@@ -121,6 +122,16 @@ public:
                       [&](auto key, auto object) { return visit(key.substr(vnode_prefix_bytes), object); });
   }
 
+  std::unique_ptr<snapshot> take_snapshot(vnode_id vnode) const override {
+    return std::make_unique<vnode_snapshot>(*this, vnode);
+  }
+
+  double share_before(vnode_id vnode, std::string_view key) const override {
+    auto all = file_bytes_in(*database_, cf_data, vnode_prefix(vnode), vnode_end(vnode));
+    auto before = file_bytes_in(*database_, cf_data, vnode_prefix(vnode), data_key(vnode, key));
+    return all == 0 ? 0 : static_cast<double>(before) / static_cast<double>(all);
+  }
+
   status scan_log(vnode_id vnode, const std::vector<protocol::dot_range>& ranges,
                   const std::function<bool(const dot&, std::string_view)>& visit) const override {
     // One iterator for all: to make one costs as much as to walk over some thirty entries, and there may be a range for
@@ -219,6 +230,23 @@ public:
   }
 
 private:
+  class vnode_snapshot final : public snapshot {
+  public:
+    vnode_snapshot(const rocksdb_store& of, vnode_id vnode) : of_(of), vnode_(vnode), held_(&*of.database_->db) {}
+
+    status scan_from(std::string_view first,
+                     const std::function<bool(std::string_view, std::string_view)>& visit) const override {
+      return of_.scan_range(
+          cf_data, data_key(vnode_, first), prefix_end(vnode_prefix(vnode_)), vnode_,
+          [&](auto key, auto object) { return visit(key.substr(vnode_prefix_bytes), object); }, held_.snapshot());
+    }
+
+  private:
+    const rocksdb_store& of_;
+    vnode_id vnode_;
+    mutable rocksdb::ManagedSnapshot held_;
+  };
+
   rocksdb::ColumnFamilyHandle* family(column_family which) const { return database_->families[which]; }
 
   /// @returns nothing if the write would have had to wait, and was not to.
@@ -278,8 +306,9 @@ private:
   /// Visits begin <= key < end within one snapshot.
   template <class Visit>
   status scan_range(column_family which, const std::string& begin, const std::optional<std::string>& end,
-                    vnode_id vnode, Visit visit) const {
+                    vnode_id vnode, Visit visit, const rocksdb::Snapshot* as_of = nullptr) const {
     auto options = scanning();
+    options.snapshot = as_of;
     rocksdb::Slice bound;
     if (end) {
       bound = *end;

@@ -54,6 +54,15 @@ public:
   virtual void clear() = 0;
 };
 
+/// The objects of one vnode as they were at one moment. It must not outlive its store.
+class snapshot {
+public:
+  virtual ~snapshot() = default;
+  /// Like store::scan, but begins with `first`.
+  virtual status scan_from(std::string_view first,
+                           const std::function<bool(std::string_view key, std::string_view object)>& visit) const = 0;
+};
+
 /// After an error of write or sync the store stays failed: every later write and sync returns the first error. (After a
 /// failed fsync nobody knows what is on disk, and repeating it succeeds without having written anything.) Open it again
 /// to go on.
@@ -105,6 +114,11 @@ public:
   /// `visit` returns false. A consistent snapshot for the time of the call.
   virtual status scan(vnode_id vnode, std::string_view after,
                       const std::function<bool(std::string_view key, std::string_view object)>& visit) const = 0;
+
+  /// By default a copy in memory.
+  virtual std::unique_ptr<snapshot> take_snapshot(vnode_id vnode) const;
+  /// About which part of the vnode's bytes lies before this key. Cheap. 0: not known.
+  virtual double share_before(vnode_id /*vnode*/, std::string_view /*key*/) const { return 0; }
 
   /// Visits the logged dots of one vnode within `ranges` in order, until `visit` returns false. @pre the ranges are in
   /// order and disjoint, as those of a clock are; one that ends before it begins is empty.

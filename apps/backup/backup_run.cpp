@@ -1,6 +1,5 @@
 #include "apps/backup/backup_run.hpp"
 
-#include "apps/backup/bucket_saver.hpp"
 #include "apps/ctl_client.hpp"
 #include "apps/status_table.hpp"
 #include "config/current_file.hpp"
@@ -9,7 +8,9 @@
 
 #include <fmt/format.h>
 
+#include <filesystem>
 #include <iostream>
+#include <utility>
 
 namespace crema::cli {
 
@@ -23,6 +24,10 @@ constexpr size_t chain_max = 200;
 int backup_run::run() {
   if (!look())
     return failed(why_);
+  const auto* before = archive_.find(point_.number - 1);
+  auto since = before != nullptr && !before->complete
+                   ? fmt::format(", beyond what the interrupted backup {} has read", before->number)
+                   : "";
   progress_ = std::make_unique<progress>(o_.quiet, nodes_.estimate_keys(nodes_.buckets()));
   for (size_t i = 0; i < point_.buckets.size(); ++i)
     if (!save_bucket(i))
@@ -35,8 +40,8 @@ int backup_run::run() {
   auto code = failures_.tell();
   if (!o_.quiet)
     std::cout << fmt::format(
-        "backup {} is complete: {} keys, of which {} are new or changed, and {} gone; {} written\n", point_.number,
-        point_.keys(), changed_, gone_, protocol::bytes_in_words(point_.bytes()));
+        "backup {} is complete: {} keys, of which {} are new or changed, and {} gone{}; {} written\n", point_.number,
+        point_.keys(), changed_, gone_, since, protocol::bytes_in_words(point_.bytes()));
   return code;
 }
 
@@ -104,13 +109,29 @@ void backup_run::choose_chain(const nlohmann::ordered_json& settings) {
 }
 
 bool backup_run::save_bucket(size_t number) {
+  constexpr int tries_max = 5;
+  const auto& bucket = point_.buckets[number];
+  auto by_snapshots = text_in(bucket.settings, "mode") == "strong";
+  for (auto tries = 1;; ++tries) {
+    auto setback = bucket_saver::setback::none;
+    if (try_bucket(number, by_snapshots, setback))
+      return true;
+    if (setback == bucket_saver::setback::none || tries == tries_max)
+      return false;
+    by_snapshots = setback != bucket_saver::setback::no_snapshots;
+    progress_->clear();
+    std::cerr << fmt::format("bucket {} is {}: {}\n", bucket.name(),
+                             by_snapshots ? "read again" : "saved key by key, not as of one moment",
+                             harmless(std::exchange(why_, {})));
+  }
+}
+
+bool backup_run::try_bucket(size_t number, bool by_snapshots, bucket_saver::setback& setback) {
   auto& bucket = point_.buckets[number];
   auto order = order_of(bucket.settings, point_.partitions);
   merged_keys known{archive_.directory(), chains_[number], false, order};
-  if (!archive_.save(point_)) { // It makes the folder.
-    why_ = archive_.error();
+  if (!save_point()) // It makes the folder.
     return false;
-  }
   part_writer out{archive_.directory(), folder_of(point_.number) + "/" + bucket.name()};
   auto end_part = [&] {
     auto good = out.finish();
@@ -122,12 +143,25 @@ bool backup_run::save_bucket(size_t number) {
                        progress_->show(looked_at_, bytes_ + out.bytes(), looked_at_);
                        return !out.is_long() || end_part();
                      }};
-  auto whole = saver.save(bucket.name());
+  auto looked_at_before = looked_at_;
+  auto whole = saver.save(bucket.name(), by_snapshots);
+  if (saver.set_back_by() != bucket_saver::setback::none) {
+    looked_at_ = looked_at_before;
+    auto parts = std::exchange(bucket.parts, {});
+    if (!save_point())
+      return false;
+    for (const auto& part : parts)
+      for (const auto* file : {&part.keys, &part.values})
+        std::filesystem::remove(archive_.directory() + "/" + file->name);
+    setback = saver.set_back_by();
+    why_ = saver.error();
+    return false;
+  }
   bucket.keys = saver.keys();
   bucket.missing = saver.missing();
-  changed_ += saver.changed();
-  gone_ += saver.gone();
   auto ended = end_part(); // Also of one that was interrupted: nothing need be read twice.
+  changed_ += ended ? saver.changed() : 0;
+  gone_ += ended ? saver.gone() : 0;
   bytes_ += out.bytes();
   if (!whole || !ended)
     why_ = !saver.error().empty() ? saver.error() : !out.error().empty() ? out.error() : why_;
@@ -158,7 +192,7 @@ int backup_run::stop() {
   progress_->clear();
   failures_.tell();
   failed(why_);
-  if (changed_ + gone_ == 0)
+  if (point_.bytes() == 0)
     archive_.drop(point_.number);
   std::cerr << fmt::format("earlier backups are as they were, and {} keys need not be read again; to go on: crema "
                            "backup {}{}{}\n",

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "apps/backup/archive.hpp"
-#include "apps/backup/part_writer.hpp"
+#include "apps/backup/bucket_saver.hpp"
 #include "apps/dump/failures.hpp"
 #include "apps/dump/options.hpp"
 #include "apps/dump/pipeline.hpp"
@@ -35,6 +35,8 @@ private:
   bool may_read_all();
   void choose_chain(const nlohmann::ordered_json& settings);
   bool save_bucket(size_t number);
+  /// Keeps nothing of a try that has met a setback, since a later one reads the bucket as of another moment.
+  bool try_bucket(size_t number, bool by_snapshots, bucket_saver::setback& setback);
   void save_users();
   bool save_point();
   int stop();

@@ -4,6 +4,7 @@
 #include "config/json_reader.hpp"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 namespace crema::cli {
@@ -42,11 +43,88 @@ bool bucket_saver::goes_on() {
   return out_.error().empty() || fail(out_.error());
 }
 
-bool bucket_saver::save(const std::string& bucket) {
+bool bucket_saver::save(const std::string& bucket, bool by_snapshots) {
   bucket_ = bucket;
   next_known_ = known_.next();
   if (!nodes_.select(bucket))
     return lost_nodes();
+  if (!by_snapshots && !save_key_by_key())
+    return false;
+  for (uint32_t partition = 0; by_snapshots && partition < (order_.one_partition ? 1 : order_.partitions); ++partition)
+    if (!save_partition(partition))
+      return false;
+  while (next_known_ && goes_on()) {
+    out_.write({next_known_->key, {}, {}});
+    ++gone_;
+    next_known_ = known_.next();
+  }
+  return known_.error().empty() ? goes_on() : fail(known_.error());
+}
+
+std::optional<resp_reply> bucket_saver::ask_snapshot(const std::vector<std::string>& words) {
+  auto told = goes_on() ? nodes_.ask(words) : std::nullopt;
+  if (!told)
+    return lost_nodes(), std::nullopt;
+  if (!told->is_error())
+    return told;
+  if (told->text.rfind("NOSNAPSHOT", 0) == 0)
+    setback_ = setback::snapshot_ended;
+  else if (told->text.rfind("NOPERM", 0) == 0 || told->text.find("unknown command") != std::string::npos)
+    setback_ = setback::no_snapshots;
+  return fail(without_code(told->text)), std::nullopt;
+}
+
+bool bucket_saver::save_partition(uint32_t partition) {
+  auto number = std::to_string(partition);
+  auto opened = ask_snapshot({"KV.SNAPSHOT", number, "OPEN"});
+  if (!opened)
+    return false;
+  for (std::optional<std::string> after{""}; after;) {
+    auto listed =
+        ask_snapshot({"KV.SNAPSHOT", number, "LIST", opened->text, *after, std::to_string(nodes_.page_keys())});
+    if (!listed)
+      return false;
+    auto& parts = listed->elements;
+    if (parts.size() != 3 || parts[1].elements.size() != parts[2].elements.size())
+      return fail("the reply to KV.SNAPSHOT cannot be read");
+    if (!compare(parts[1].elements))
+      return false;
+    auto version = parts[2].elements.begin();
+    for (auto& x : page_)
+      if (x.listed) {
+        x.changed = version++->text != x.before;
+        ++keys_;
+      }
+    if (!read_from_snapshot({"KV.SNAPSHOT", number, "READ", opened->text}) || !after_page_(parts[1].elements.size()))
+      return fail(out_.error());
+    if (!nodes_.pace(parts[1].elements.size()))
+      return lost_nodes();
+    after = parts[0].what == reply_kind::nil ? std::nullopt : std::optional{parts[0].text};
+  }
+  return ask_snapshot({"KV.SNAPSHOT", number, "CLOSE", opened->text}).has_value();
+}
+
+bool bucket_saver::read_from_snapshot(const std::vector<std::string>& command) {
+  std::vector<looked_at*> changed;
+  for (auto& x : page_)
+    if (x.changed)
+      changed.push_back(&x);
+  for (auto next = changed.begin(); next != changed.end();) {
+    auto words = command;
+    std::transform(next, changed.end(), std::back_inserter(words), [](const looked_at* x) { return x->key; });
+    auto values = ask_snapshot(words);
+    if (!values)
+      return false;
+    if (values->elements.empty() || values->elements.size() > words.size() - command.size())
+      return fail("the reply to KV.SNAPSHOT cannot be read");
+    for (auto& value : values->elements)
+      write_reply(**next++, value);
+  }
+  write_gone(page_.size());
+  return goes_on();
+}
+
+bool bucket_saver::save_key_by_key() {
   std::string cursor = "0";
   do {
     auto listed = nodes_.ask({"SCAN", cursor, "COUNT", "1000"});
@@ -54,16 +132,12 @@ bool bucket_saver::save(const std::string& bucket) {
       return lost_nodes();
     if (listed->what != reply_kind::array || listed->elements.size() != 2)
       return fail(listed->is_error() ? without_code(listed->text) : "the reply to SCAN cannot be read");
-    if (!compare(listed->elements[1].elements) || !ask_versions() || !read_changed() || !after_page_(page_.size()))
+    if (!compare(listed->elements[1].elements) || !ask_versions() || !read_changed() ||
+        !after_page_(listed->elements[1].elements.size()))
       return fail(out_.error());
     cursor = listed->elements[0].text;
   } while (cursor != "0");
-  while (next_known_ && goes_on()) {
-    out_.write({next_known_->key, {}, {}});
-    ++gone_;
-    next_known_ = known_.next();
-  }
-  return known_.error().empty() ? goes_on() : fail(known_.error());
+  return true;
 }
 
 /// What is saved and not listed any more is gone.
@@ -109,7 +183,7 @@ bool bucket_saver::read_changed() {
     ++keys_;
     if (!x.changed)
       continue;
-    auto answered = [this, &x](std::vector<resp_reply>& replies) { write_reply(x, replies); };
+    auto answered = [this, &x](std::vector<resp_reply>& replies) { write_reply(x, replies.front()); };
     if (!nodes_.send({{{"KV.VERSION", x.key, "VALUES"}}, answered}))
       return lost_nodes();
     if (!goes_on())
@@ -130,9 +204,8 @@ void bucket_saver::write_gone(size_t until) {
 }
 
 /// Replies come in the order of the page.
-void bucket_saver::write_reply(looked_at& x, std::vector<resp_reply>& replies) {
+void bucket_saver::write_reply(looked_at& x, resp_reply& told) {
   write_gone(static_cast<size_t>(&x - page_.data()));
-  auto& told = replies.front();
   if (told.what == reply_kind::nil) { // Since it was listed.
     --keys_;
     x.listed = x.before.empty();

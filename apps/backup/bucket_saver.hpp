@@ -1,5 +1,5 @@
 // Saves what has changed in one bucket since the backup before: compares the versions of all keys with those that are
-// saved already, and reads only the values of others.
+// saved already, and reads only the values of others. A strong bucket is read from a snapshot of each partition.
 #pragma once
 
 #include "apps/backup/merged_keys.hpp"
@@ -23,7 +23,10 @@ public:
       : nodes_(nodes), known_(known), out_(out), order_(order), failures_(failed), after_page_(std::move(after_page)) {}
 
   /// @returns false, and error() says why, if it did not get to the end. What is written is right all the same.
-  bool save(const std::string& bucket);
+  bool save(const std::string& bucket, bool by_snapshots);
+  /// Why save() has failed, if another try may succeed.
+  enum class setback : uint8_t { none, snapshot_ended, no_snapshots };
+  setback set_back_by() const { return setback_; }
 
   uint64_t keys() const { return keys_; }
   uint64_t changed() const { return changed_; }
@@ -41,10 +44,14 @@ private:
 
   bool fail(std::string why);
   bool lost_nodes();
+  bool save_key_by_key();
+  bool save_partition(uint32_t partition);
+  bool read_from_snapshot(const std::vector<std::string>& command);
+  std::optional<resp_reply> ask_snapshot(const std::vector<std::string>& words);
   bool compare(const std::vector<resp_reply>& listed);
   bool ask_versions();
   bool read_changed();
-  void write_reply(looked_at& x, std::vector<resp_reply>& replies);
+  void write_reply(looked_at& x, resp_reply& told);
   /// All that are gone before this one.
   void write_gone(size_t until);
   void could_not_read(const looked_at& x, const std::string& why);
@@ -63,6 +70,7 @@ private:
   size_t written_ = 0; ///< So many of the page are done with.
   std::string last_;   ///< Of all keys that were listed.
   uint64_t keys_ = 0, changed_ = 0, gone_ = 0, missing_ = 0;
+  setback setback_ = setback::none;
   std::string error_;
 };
 

@@ -161,6 +161,7 @@ bool restore_run::write_bucket(const restore_step& step) {
   while (auto x = saved.next()) {
     if (++read_ <= o_.skip)
       continue;
+    progress_->resume_at(o_.skip);
     auto now = ms_since_1970();
     auto is_over = [now](const saved_value& v) { return v.expires_at > 0 && v.expires_at <= now; };
     x->values.erase(std::remove_if(x->values.begin(), x->values.end(), is_over), x->values.end());

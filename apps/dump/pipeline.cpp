@@ -129,11 +129,11 @@ void pipeline::send_to_node(const request& x) {
     node_->queue(command); // If it fails, there will be no answer.
 }
 
-bool pipeline::pace() {
+bool pipeline::pace(size_t keys) {
   if (rate_ == 0)
     return true;
   auto now = clock::now();
-  next_ = std::max(next_, now) + std::chrono::nanoseconds{std::chrono::seconds{1}} / rate_;
+  next_ = std::max(next_, now) + std::chrono::nanoseconds{std::chrono::seconds{keys}} / rate_;
   if (next_ - now < pause_of_pace)
     return true;
   auto answered = finish(); // What is there is not kept waiting.
@@ -142,7 +142,7 @@ bool pipeline::pace() {
 }
 
 bool pipeline::send(request&& x) {
-  if (!pace())
+  if (!pace(1))
     return false;
   if (waiting_.empty())
     last_success_ = clock::now(); // There was nothing to do until now.

@@ -55,14 +55,16 @@ public:
   bool finish();
   /// One command, by itself.
   std::optional<resp_reply> ask(const std::vector<std::string>& words);
+  /// Waits until so many more keys are within the rate. Each request counts as one by itself.
+  bool pace(size_t keys);
+  /// How many keys to ask for at once: what the rate allows in a second at most.
+  uint32_t page_keys() const { return rate_ == 0 || rate_ > 1000 ? 1000 : rate_; }
 
   const std::string& why() const { return why_; }
 
 private:
   using clock = std::chrono::steady_clock;
 
-  /// Waits until one more request may be sent.
-  bool pace();
   bool connect();
   bool take_answer();
   bool try_again(const std::string& cause);

@@ -33,14 +33,21 @@ void progress::show(uint64_t keys, uint64_t bytes, uint64_t done) {
     return;
   last_ = now;
   auto line = fmt::format("{} {}, {}, {} {}/s", keys, unit_, megabytes(bytes), keys_per_second(keys), unit_);
-  if (all_ > 0 && done > 0) {
-    done = std::min(done, all_);
-    auto left_ms = seconds_in(now - begin_) * 1000 * static_cast<double>(all_ - done) / static_cast<double>(done);
+  if (auto first = resumed_at_.value_or(0); done > first && done <= all_) { // Beyond an estimate nothing is known.
+    auto left_ms =
+        seconds_in(now - begin_) * 1000 * static_cast<double>(all_ - done) / static_cast<double>(done - first);
     line =
         fmt::format("{}  {}, {} left", progress_bar(done, all_), line, format_duration(static_cast<uint64_t>(left_ms)));
   }
   std::cerr << (terminal_ ? "\r\033[K" : "") << line << (terminal_ ? "" : "\n") << std::flush;
   shown_ = terminal_;
+}
+
+void progress::resume_at(uint64_t done) {
+  if (resumed_at_)
+    return;
+  resumed_at_ = done;
+  begin_ = clock::now();
 }
 
 void progress::clear() {

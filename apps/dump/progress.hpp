@@ -3,6 +3,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <optional>
 #include <string>
 
 namespace crema::cli {
@@ -17,6 +18,8 @@ public:
   progress& operator=(const progress&) = delete;
 
   void show(uint64_t keys, uint64_t bytes, uint64_t done);
+  /// So much was done by an earlier run, and says nothing about the speed of this one. Only the first call counts.
+  void resume_at(uint64_t done);
   /// Makes room for other lines.
   void clear();
   /// The last line: "loaded 1000 keys, 1.2 MB in 2.0 s (500 keys/s)".
@@ -30,6 +33,7 @@ private:
   bool quiet_, terminal_;
   bool shown_ = false; ///< There is a line that is to be written over.
   uint64_t all_;
+  std::optional<uint64_t> resumed_at_;
   std::string unit_;
   clock::time_point begin_ = clock::now(), last_ = begin_;
 };

@@ -75,6 +75,9 @@ verdict judge(const selector& x, const command& spec, const arguments& args, std
   verdict result;
   if (x.has_all_keys())
     return result;
+  auto reads_all = [](const key_pattern& pattern) { return pattern.reads && pattern.text == "*"; };
+  if (spec.run == resp::run_kv_snapshot && std::none_of(x.keys.begin(), x.keys.end(), reads_all))
+    return {denial::key, "*"};
   resp::for_each_key(spec, args, [&](std::string_view key, bool reads, bool writes) {
     if (!is_allowed(x, key, reads, writes))
       result = {denial::key, std::string{key}};

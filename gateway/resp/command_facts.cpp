@@ -109,6 +109,7 @@ const command_facts known_facts[] = {
     {"info", "loading stale", "slow dangerous",
      "nondeterministic_output request_policy:all_shards response_policy:special", ""},
     {"keys", "readonly", "keyspace read slow dangerous", "request_policy:all_shards nondeterministic_output_order", ""},
+    {"kv.snapshot", "readonly", "keyspace read slow", "", ""},
     {"latency", "", "slow", "", ""},
     {"latency|doctor", "admin noscript loading stale", "admin slow dangerous",
      "nondeterministic_output request_policy:all_nodes response_policy:special", ""},

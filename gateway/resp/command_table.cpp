@@ -47,6 +47,8 @@ const command table[] = {
      "Tell where a key lives, or run GET, KV.GET, SET, KV.PUT, DEL or KV.DEL and tell how it went"},
     {"kv.version", run_kv_version, -2, flag_readonly, 1, 1, 1, "kv", "0.2.0",
      "Get what is another text after each write of the key [VALUES: and all siblings, and when they expire]"},
+    {"kv.snapshot", run_kv_snapshot, -3, flag_readonly | flag_barrier | flag_refused, 0, 0, 0, "kv", "0.3.0",
+     "Read a strong partition as of one moment: partition OPEN | LIST id after count | READ id key ... | CLOSE id"},
     {"kv.ready", run_kv_ready, -1, flag_fast, 0, 0, 0, "kv", "0.1.0",
      "OK once the node has started; with [bucket]: if it can serve that now"},
     {"kv.status", run_kv_status, 1, flag_admin, 0, 0, 0, "kv", "0.1.0", "The node's status as JSON"},

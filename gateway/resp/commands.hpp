@@ -144,6 +144,7 @@ bool add_to_transaction(call& c, const std::vector<std::string_view>& args, cons
 void ask_primary_for_size(call& c, std::string key);
 /// For KV.VERSION.
 void ask_primary_for_version(call& c, std::string key, bool with_value);
+void run_kv_snapshot(call& c);
 void write_strong(writer& out, const protocol::strong::reply& x);
 
 // commands_scripts.cpp

@@ -125,6 +125,27 @@ void ask_primary_for_version(call& c, std::string key, bool with_value) {
   send_request(c, looks, {key}, shape::version_there);
 }
 
+void run_kv_snapshot(call& c) {
+  const auto& bucket = c.self.bucket();
+  if (!bucket.has_primaries())
+    return run_refused(c);
+  auto partitions = c.self.env().opts().partitions;
+  int64_t number = 0;
+  if (!parse_integer(c, c.args[1], number) || !check_size(c, bytes_of(c.args)))
+    return;
+  if (number < 0 || number >= (bucket.in_one_partition ? 1 : partitions))
+    return c.reply.error("ERR there is no such partition");
+  std::vector<std::string_view> args{c.args.begin() + 1, c.args.end()};
+  args.front() = c.spec.name;
+  client_request request;
+  request.what = client_request::kind::run;
+  request.bucket = bucket.id;
+  request.key = "-";
+  request.partition = bucket.in_one_partition ? bucket.partition_of({}, partitions) : static_cast<partition_id>(number);
+  request.value = strong::encode_command(args);
+  c.self.ask_primary(std::move(request), {}, shape::of_partition);
+}
+
 void write_strong(writer& out, const strong::reply& x) {
   switch (x.what) {
   case strong::reply::kind::nil:

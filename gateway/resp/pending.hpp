@@ -42,6 +42,7 @@ enum class shape : uint8_t {
   verbatim,        ///< INFO: the same, in RESP3 as text to be shown as it is
   integer,         ///< DBSIZE: the number in the first value
   strong,          ///< What the primary of a strong partition says
+  of_partition,    ///< The same to a request that names its partition instead of a key
   transaction,     ///< The same to EXEC
   watched,         ///< The same to WATCH: versions of keys
   walked,          ///< SCAN and others that look at all keys

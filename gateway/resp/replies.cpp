@@ -210,6 +210,7 @@ void write_own_reply(writer& out, const pending_command& command, const client_r
   case shape::integer:
     return out.integer(number_in(reply));
   case shape::strong:
+  case shape::of_partition:
   case shape::size_there:
   case shape::version_there:
   case shape::transaction:

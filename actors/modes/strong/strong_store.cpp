@@ -37,6 +37,11 @@ void strong_store::scan_log(const std::vector<protocol::dot_range>& ranges,
   }));
 }
 
+strong_store::snapshot strong_store::take_snapshot() {
+  return [this, held = std::shared_ptr<storage::snapshot>{room_.store().take_snapshot(id_)}](
+             const std::string& first, const auto& visit) { check(held->scan_from(first, visit)); };
+}
+
 void strong_store::put(const protocol::strong::key_state& x) {
   if (x.object.empty())
     batch().erase(id_, x.key);

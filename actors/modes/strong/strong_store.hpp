@@ -16,6 +16,7 @@ public:
             const std::function<bool(std::string_view key, std::string_view object)>& visit) override;
   void scan_log(const std::vector<protocol::dot_range>& ranges,
                 const std::function<bool(protocol::strong::position at, std::string_view record)>& visit) override;
+  snapshot take_snapshot() override;
   void put(const protocol::strong::key_state& x) override;
   void log(protocol::strong::position at, const std::string& record) override;
   void remove_log(uint64_t reign, uint64_t first, uint64_t last) override;

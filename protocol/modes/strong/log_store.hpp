@@ -24,6 +24,10 @@ public:
   /// Visits the entries of the log within `ranges` (`replica` is the reign), in order, until `visit` returns false.
   virtual void scan_log(const std::vector<dot_range>& ranges,
                         const std::function<bool(position at, std::string_view record)>& visit) = 0;
+  /// Visits the keys from `first` on, as they were when the function was made.
+  using snapshot = std::function<void(const std::string& first,
+                                      const std::function<bool(std::string_view key, std::string_view object)>& visit)>;
+  virtual snapshot take_snapshot() = 0;
 
   virtual void put(const key_state& x) = 0;
   virtual void log(position at, const std::string& record) = 0;

@@ -67,6 +67,7 @@ void partition::forget_clients() {
   missing_.clear();
   replies_.clear();
   written_.reset();
+  snapshots_.clear();
 }
 
 void partition::begin_to_lead(monotonic now) {
@@ -248,6 +249,7 @@ void partition::on_time(wall_time wall, monotonic now, const send_fn& send) {
   leader_->look(now);
   run_early(wall, now);
   trim(now);
+  snapshots_.on_time(now);
 }
 
 /// What every owner has, and nobody may ask for again.
@@ -312,8 +314,9 @@ std::optional<partition_roles> partition::wish(bool leaves, std::optional<node_i
     return search_->wish(copy_.extent());
   if (!leader_)
     return roles_.primary == self_ ? pass_on(now) : std::nullopt;
-  if (roles_.reign != reign_of_start_ || planted(bug::reign_kept))
-    return leader_->wish(clients_at && leader_->is_for(*clients_at) ? *clients_at : preferred_, leaves || damaged_, now,
+  auto best = clients_at && leader_->is_for(*clients_at) ? *clients_at : preferred_;
+  if (roles_.reign != reign_of_start_ || planted(bug::reign_kept)) // A move for speed alone waits for running backups.
+    return leader_->wish(snapshots_.empty() || leaves || damaged_ ? best : self_, leaves || damaged_, now,
                          drops_slow_disks_ ? min_in_sync_ : SIZE_MAX);
   auto next = roles_;
   next.reign = 0;

@@ -10,6 +10,7 @@
 #include "protocol/modes/strong/log_leader.hpp"
 #include "protocol/modes/strong/log_search.hpp"
 #include "protocol/modes/strong/request.hpp"
+#include "protocol/modes/strong/snapshots.hpp"
 #include "protocol/planted.hpp"
 #include "protocol/tunable.hpp"
 
@@ -266,6 +267,7 @@ private:
   std::vector<early> early_;
   monotonic replies_kept_{std::chrono::seconds{20}};
   kept_replies known_;
+  snapshots snapshots_;
 };
 
 } // namespace crema::protocol::strong

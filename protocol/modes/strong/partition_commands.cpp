@@ -11,7 +11,6 @@ namespace crema::protocol::strong {
 
 namespace {
 
-std::string version_text(uint64_t reign, timestamp time) { return std::to_string(reign) + "-" + std::to_string(time); }
 uint64_t hash_of_key(const std::string& key) { return XXH3_64bits(key.data(), key.size()); }
 
 } // namespace
@@ -70,6 +69,8 @@ reply partition::run_one(const arguments& args, key_changes& keys) {
     return run_page(args, keys.now_ms());
   if (name == "kv.clear")
     return run_clear(keys);
+  if (name == "kv.snapshot")
+    return snapshots_.run(args, store_, roles_.reign, wall_.confirmed ? wall_.ms : 0);
   if (name == "kv.copies") // Each of these owners has every acknowledged write.
     return reply::integer(static_cast<int64_t>(roles_.in_sync.size()));
   if (script_call_of(name))

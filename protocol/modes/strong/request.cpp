@@ -158,7 +158,8 @@ bool may_take_long(std::string_view request, const std::function<bool(std::strin
   for (uint64_t i = 0; i < commands && in.ok(); ++i) {
     auto size = in.varint();
     auto name = size > 0 ? in.bytes() : std::string_view{};
-    if (name == "kv.page" || name == "kv.clear" || is_word(name, "bitop") || is_about_all_keys(name))
+    if (name == "kv.page" || name == "kv.clear" || name == "kv.snapshot" || is_word(name, "bitop") ||
+        is_about_all_keys(name))
       return true;
     for (uint64_t j = 1; j < size && in.ok(); ++j)
       if (auto argument = in.bytes(); j == 1 && script_call_of(name) && is_slow(argument))

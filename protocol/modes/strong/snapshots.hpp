@@ -1,0 +1,51 @@
+// Snapshots of a partition, for backups (KV.SNAPSHOT). The store is written one whole log entry at a time, so a
+// snapshot holds the partition as of one log position. The reply that opens it waits until that position is committed,
+// like any read. Snapshots live in the primary's memory, and end with its term.
+#pragma once
+
+#include "protocol/modes/strong/commands.hpp"
+#include "protocol/modes/strong/log_store.hpp"
+
+#include <chrono>
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace crema::protocol::strong {
+
+/// What changes with each write of a key: the primary's term, and its time.
+std::string version_text(uint64_t reign, timestamp time);
+
+class snapshots {
+public:
+  static constexpr size_t open_max = 8; ///< One more ends the oldest.
+  static constexpr std::chrono::seconds idle_max{60};
+  static constexpr size_t reply_bytes_max = size_t{4} << 20;
+
+  /// @param args kv.snapshot, then
+  ///   open                -> id
+  ///   list ID AFTER COUNT -> [where it ended or nil, [key ...], [version ...]]
+  ///   read ID KEY ...     -> [[version, [value], [expiry]] or nil ...], for as many of the keys as fit into a reply
+  ///   close ID
+  /// @param now_ms keys that have expired by then are left out of a new snapshot; 0: none are.
+  reply run(const arguments& args, log_store& store, uint64_t reign, uint64_t now_ms);
+  void on_time(std::chrono::nanoseconds now);
+  bool empty() const { return open_.empty(); }
+  void clear() { open_.clear(); }
+
+private:
+  struct held {
+    std::string id;
+    log_store::snapshot scan;
+    uint64_t taken_ms = 0;
+    std::optional<std::chrono::nanoseconds> idle_since{};
+  };
+
+  static reply list(const held& x, const std::string& after, size_t count);
+  static reply read(const held& x, const arguments& args);
+
+  std::vector<held> open_; ///< Oldest first.
+  uint64_t opened_ = 0;
+};
+
+} // namespace crema::protocol::strong
