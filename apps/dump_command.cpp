@@ -8,6 +8,7 @@
 #include "apps/dump/progress.hpp"
 #include "apps/dump/record.hpp"
 #include "config/json_reader.hpp"
+#include "gateway/resp/dump_guard.hpp"
 #include "protocol/counted_noun.hpp"
 #include "protocol/partition_ranges.hpp"
 
@@ -17,6 +18,7 @@
 #include <filesystem>
 #include <map>
 #include <memory>
+#include <utility>
 
 #include <unistd.h>
 
@@ -38,6 +40,7 @@ struct dump_options : transfer_options {
 
 class dump_run {
   using kind = resp_reply::kind;
+  static constexpr uint64_t guarded_bytes_max = 1 << 20; ///< Redis holds a transaction in memory.
 
 public:
   explicit dump_run(const dump_options& o) : o_(o), nodes_(o.nodes, std::chrono::seconds{o.patience_s}, o.rate) {}
@@ -94,9 +97,9 @@ private:
     bucket_ = bucket;
     if (!nodes_.select(bucket.name))
       return false;
-    if (o_.format == "resp" && o_.bucket.empty()) {
+    if (o_.format == "resp" && o_.bucket.empty() && bucket.db == 0) {
       std::string select;
-      append_command(select, {"SELECT", std::to_string(bucket.db)});
+      append_command(select, {"SELECT", "0"});
       if (!out_.write(select))
         return false;
     }
@@ -108,8 +111,9 @@ private:
         refusal_ = page->is_error() ? without_code(page->text) : "the reply to SCAN cannot be read";
         return false;
       }
-      if (!dump_keys(page->elements[1].elements) || !out_.end_page())
+      if (!dump_keys(page->elements[1].elements) || !end_guard() || !out_.end_page())
         return false;
+      keys_kept_ = keys_;
       if (o_.is_limited())
         note_left_out(page->elements[2].elements);
       cursor_ = page->elements[0].text;
@@ -143,10 +147,7 @@ private:
   bool dump_keys(const std::vector<resp_reply>& keys) {
     for (const auto& key : keys) {
       pipeline::request request;
-      if (bucket_.strong)
-        request.commands = {{"GET", key.text}, {"PTTL", key.text}};
-      else
-        request.commands = {{"KV.GET", key.text, "TTL"}};
+      request.commands = {{"KV.VERSION", key.text, "VALUES"}};
       request.answered = [this, &key](auto& replies) { write(key.text, replies); };
       if (!nodes_.send(std::move(request)) || !out_.error().empty() || interrupted())
         return false;
@@ -160,28 +161,48 @@ private:
         return failures_.add(
             fmt::format("key {} of {}: {}", config::quoted(key), bucket_.name, without_code(reply.text)));
     record x{bucket_.name, key, {}};
-    auto add = [&](resp_reply& value, int64_t ttl_ms) {
-      if (value.what == kind::bulk && (ttl_ms > 0 || ttl_ms == -1)) // Else it has just gone.
-        x.values.push_back({std::move(value.text), ttl_ms > 0 ? static_cast<uint64_t>(ttl_ms) : 0});
-    };
-    auto& first = replies.front();
-    if (bucket_.strong)
-      add(first, replies.back().integer);
-    else if (first.elements.size() == 3 && first.elements[1].elements.size() == first.elements[2].elements.size())
-      for (size_t i = 0; i < first.elements[1].elements.size(); ++i)
-        add(first.elements[1].elements[i], first.elements[2].elements[i].integer);
-    else
-      return failures_.add("the reply to KV.GET cannot be read: the node is of another release");
-    if (x.values.empty())
+    auto& told = replies.front().elements; // [version, [value ...], [expiry ...]]; nothing if the key has just gone.
+    if (told.empty())
       return;
+    if (told.size() != 3 || told[1].elements.empty() || told[1].elements.size() != told[2].elements.size())
+      return failures_.add("the reply to KV.VERSION cannot be read: the node is of another release");
+    for (size_t i = 0; i < told[1].elements.size(); ++i)
+      x.values.push_back({std::move(told[1].elements[i].text), 0,
+                          static_cast<uint64_t>(std::max<int64_t>(told[2].elements[i].integer, 0))});
     std::string text;
     if (o_.format == "json")
       text = to_json(x);
     else
-      append_command(text, set_command(x, x.values.front()));
+      append_command(text = begin_guard(), set_command(x, x.values.front()));
     out_.write(text); // An error is seen by dump_keys().
+    if (guard_began_ && out_.bytes() - *guard_began_ > guarded_bytes_max)
+      end_guard();
     ++keys_;
     progress_->show(keys_, out_.bytes(), keys_);
+  }
+
+  /// See gateway/resp/dump_guard.hpp. @returns what has to come before the next key.
+  std::string begin_guard() {
+    std::string text;
+    if (guard_began_ || !o_.bucket.empty() || bucket_.db == 0)
+      return text;
+    guard_began_ = out_.bytes();
+    std::string key{gateway::resp::dump_guard_key};
+    for (const auto& words : std::vector<command_words>{{"SELECT", "0"},
+                                                        {"WATCH", key},
+                                                        {"SELECT", std::to_string(bucket_.db)},
+                                                        {"SET", key, ""},
+                                                        {"DEL", key},
+                                                        {"MULTI"}})
+      append_command(text, words);
+    return text;
+  }
+
+  bool end_guard() {
+    std::string text;
+    if (std::exchange(guard_began_, std::nullopt))
+      append_command(text, {"EXEC"});
+    return out_.write(text);
   }
 
   /// Says why, and how to go on.
@@ -205,7 +226,7 @@ private:
       command += " --format " + o_.format;
     if (!o_.output.empty())
       command += " --append --output " + shell_word(o_.output);
-    std::cerr << fmt::format("{} keys are dumped; to go on{}: {}\n", keys_,
+    std::cerr << fmt::format("{} keys are dumped; to go on{}: {}\n", keys_kept_,
                              o_.output.empty() ? ", and add to what there is" : "", command);
     return exit_failure;
   }
@@ -221,7 +242,8 @@ private:
   std::string cursor_ = "0";          ///< Of the page that is being dumped.
   std::string refusal_;
   std::map<std::pair<std::string, std::string>, std::vector<uint32_t>> left_out_; ///< By bucket and reason.
-  uint64_t keys_ = 0;
+  std::optional<uint64_t> guard_began_;                                           ///< Where in the output.
+  uint64_t keys_ = 0, keys_kept_ = 0;                                             ///< The latter: in whole pages.
 };
 
 int dump_keys_of(const dump_options& options) {

@@ -1,4 +1,5 @@
 // crema load: writes what `crema dump` has written, or SET commands, into the cluster.
+#include "apps/backup/point.hpp"
 #include "apps/commands.hpp"
 #include "apps/dump/failures.hpp"
 #include "apps/dump/interrupt.hpp"
@@ -10,6 +11,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <cstring>
 #include <memory>
@@ -54,6 +56,7 @@ public:
     if (!nodes_.open())
       return failed(nodes_.why());
     while (auto entry = reader_.next()) {
+      progress_->resume_at(o_.skip > 0 ? reader_.bytes_read() : 0);
       if (const auto* wrong = std::get_if<std::string>(&entry->what))
         fail(entry->number, *wrong);
       else if (!load(entry->number, std::get<record>(entry->what)))
@@ -63,6 +66,8 @@ public:
     if (!nodes_.finish() || interrupted() || !reader_.error().empty())
       return stop();
     progress_->end("loaded", keys_, reader_.bytes_read());
+    if (expired_ > 0 && !o_.quiet)
+      std::cerr << fmt::format("{} keys have expired since the dump, and were left out\n", expired_);
     return failures_.tell();
   }
 
@@ -71,7 +76,13 @@ private:
     failures_.add(fmt::format("{} {}: {}", reader_.unit(), number, why));
   }
 
-  bool load(uint64_t number, const record& x) {
+  bool load(uint64_t number, record& x) {
+    auto is_over = [now = ms_since_1970()](const stored_value& v) { return v.expires_at > 0 && v.expires_at <= now; };
+    x.values.erase(std::remove_if(x.values.begin(), x.values.end(), is_over), x.values.end());
+    if (x.values.empty()) {
+      ++expired_;
+      return true;
+    }
     const auto& name = !o_.bucket.empty() ? o_.bucket : !x.bucket.empty() ? x.bucket : default_bucket_;
     const auto* bucket = nodes_.find_bucket(name);
     if (bucket == nullptr) {
@@ -112,7 +123,7 @@ private:
   std::unique_ptr<progress> progress_;
   failures failures_;
   std::string refusal_;
-  uint64_t keys_ = 0;
+  uint64_t keys_ = 0, expired_ = 0;
   uint64_t done_; ///< Lines or commands, from the first on, that need not be loaded again.
 };
 

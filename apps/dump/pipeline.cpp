@@ -78,7 +78,7 @@ void pipeline::learn(const nlohmann::json& status) {
         nodes_.push_back(m.where);
   }
   for (const auto& b : list_in(status, "buckets"))
-    buckets_.push_back({text_in(b, "name"), number_in(b, "db"), text_in(b, "mode") == "strong",
+    buckets_.push_back({text_in(b, "name"), number_in(b, "db"),
                         text_in(b, "mode") == "eventual" && text_in(b, "conflict") == "siblings"});
   std::sort(buckets_.begin(), buckets_.end(), [](const auto& a, const auto& b) { return a.db < b.db; });
 }

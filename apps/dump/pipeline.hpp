@@ -21,7 +21,6 @@ namespace crema::cli {
 struct bucket_facts {
   std::string name;
   uint64_t db = 0;
-  bool strong = false;
   bool siblings = false; ///< Keeps concurrent values.
 };
 

@@ -2,6 +2,7 @@
 
 #include "apps/dump/interrupt.hpp"
 #include "gateway/resp/commands.hpp"
+#include "gateway/resp/dump_guard.hpp"
 #include "protocol/types.hpp"
 
 #include <cerrno>
@@ -108,6 +109,11 @@ std::optional<std::variant<record, std::string>> record_reader::read_line(std::s
 
 std::optional<std::variant<record, std::string>>
 record_reader::read_command(const std::vector<std::string_view>& words) {
+  auto of_guard = words.size() > 1 && words[1] == gateway::resp::dump_guard_key;
+  if (of_guard || (in_guard_ && words.size() == 1 && (words[0] == "MULTI" || words[0] == "EXEC"))) {
+    in_guard_ = words[0] != "EXEC";
+    return std::nullopt;
+  }
   if (words.size() != 2 || !gateway::resp::same_word(words[0], "select")) {
     auto read = from_command(words);
     if (auto* x = std::get_if<record>(&read))

@@ -24,15 +24,18 @@ using nlohmann::ordered_json;
 
 constexpr const char* allowed_json =
     R"( (allowed: {"bucket": "B", "key": "K", "value": "V", "ttl_ms": 1000}, without bucket and ttl_ms if you like; )"
+    R"("expires_at" in milliseconds since 1970; )"
     R"("key_base64", "value_base64"; "siblings": [{"value": "V"}, ...] in place of a value))";
-constexpr const char* allowed_commands =
-    " (allowed: SET key value [EX seconds | PX milliseconds], SETEX, PSETEX, SELECT; "
-    R"(or lines of JSON: {"key": "K", "value": "V"}))";
+constexpr const char* allowed_commands = " (allowed: SET key value [EX seconds | PX milliseconds | EXAT seconds | PXAT "
+                                         "milliseconds], SETEX, PSETEX, SELECT; "
+                                         R"(or lines of JSON: {"key": "K", "value": "V"}))";
 
 void put_value(ordered_json& object, const stored_value& x) {
   put_bytes(object, "value", x.value);
   if (x.ttl_ms > 0)
     object["ttl_ms"] = x.ttl_ms;
+  if (x.expires_at > 0)
+    object["expires_at"] = x.expires_at;
 }
 
 /// A field that is not known may be a misspelt one: "ttl" would make a value that never expires.
@@ -49,11 +52,13 @@ std::string get_value(const json& object, stored_value& x) {
   if (!value)
     return "no value, two of them, or one that is not text or base64";
   x.value = std::move(*value);
-  auto ttl = object.find("ttl_ms");
-  if (ttl == object.end())
-    return "";
-  x.ttl_ms = ttl->is_number_unsigned() ? ttl->get<uint64_t>() : 0;
-  return x.ttl_ms > 0 ? "" : "ttl_ms is no number from 1 up";
+  for (auto [name, number] : {std::pair{"ttl_ms", &x.ttl_ms}, {"expires_at", &x.expires_at}}) {
+    auto given = object.find(name);
+    *number = given != object.end() && given->is_number_unsigned() ? given->get<uint64_t>() : 0;
+    if (given != object.end() && *number == 0)
+      return std::string{name} + " is no number from 1 up";
+  }
+  return x.ttl_ms > 0 && x.expires_at > 0 ? "both ttl_ms and expires_at" : "";
 }
 
 std::string get_siblings(const json& list, std::vector<stored_value>& values) {
@@ -62,7 +67,7 @@ std::string get_siblings(const json& list, std::vector<stored_value>& values) {
   for (const auto& sibling : list) {
     if (!sibling.is_object())
       return "a sibling is no object";
-    auto wrong = unknown_field(sibling, {"value", "value_base64", "ttl_ms"});
+    auto wrong = unknown_field(sibling, {"value", "value_base64", "ttl_ms", "expires_at"});
     if (wrong.empty())
       wrong = get_value(sibling, values.emplace_back());
     if (!wrong.empty())
@@ -74,9 +79,10 @@ std::string get_siblings(const json& list, std::vector<stored_value>& values) {
 /// @returns what is wrong, or "".
 std::string read(const json& line, record& x) {
   auto siblings = line.find("siblings");
-  auto wrong = siblings == line.end()
-                   ? unknown_field(line, {"bucket", "key", "key_base64", "value", "value_base64", "ttl_ms"})
-                   : unknown_field(line, {"bucket", "key", "key_base64", "siblings"});
+  auto wrong =
+      siblings == line.end()
+          ? unknown_field(line, {"bucket", "key", "key_base64", "value", "value_base64", "ttl_ms", "expires_at"})
+          : unknown_field(line, {"bucket", "key", "key_base64", "siblings"});
   if (!wrong.empty())
     return wrong;
   if (auto bucket = line.find("bucket"); bucket != line.end()) {
@@ -144,6 +150,8 @@ command_words set_command(const record& x, const stored_value& value) {
   command_words words{"SET", x.key, value.value};
   if (value.ttl_ms > 0)
     words.insert(words.end(), {"PX", std::to_string(value.ttl_ms)});
+  else if (value.expires_at > 0)
+    words.insert(words.end(), {"PXAT", std::to_string(value.expires_at)});
   return words;
 }
 
@@ -151,10 +159,13 @@ std::variant<record, std::string> from_command(const std::vector<std::string_vie
   record x;
   std::string_view value, ttl;
   uint64_t unit_ms = 0;
+  auto is_moment = false;
   if (same_word(words[0], "set") && (words.size() == 3 || words.size() == 5)) {
     value = words[2];
     if (words.size() == 5) {
-      unit_ms = same_word(words[3], "ex") ? 1000 : same_word(words[3], "px") ? 1 : 0;
+      is_moment = same_word(words[3], "exat") || same_word(words[3], "pxat");
+      auto unit = is_moment ? words[3].substr(0, 2) : words[3];
+      unit_ms = same_word(unit, "ex") ? 1000 : same_word(unit, "px") ? 1 : 0;
       ttl = words[4];
       if (unit_ms == 0)
         return "SET with " + config::quoted(std::string{words[3]}) + allowed_commands;
@@ -171,7 +182,7 @@ std::variant<record, std::string> from_command(const std::vector<std::string_vie
   if (!ttl_ms)
     return "the expiry " + config::quoted(std::string{ttl}) + " is no number from 1 up" + allowed_commands;
   x.key = words[1];
-  x.values.push_back({std::string{value}, *ttl_ms});
+  x.values.push_back({std::string{value}, is_moment ? 0 : *ttl_ms, is_moment ? *ttl_ms : 0});
   return x;
 }
 

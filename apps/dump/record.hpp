@@ -1,6 +1,6 @@
 // A key with its values, as `crema dump` writes it and `crema load` reads it:
 //
-//   {"bucket": "carts", "key": "a", "value": "milk", "ttl_ms": 1234}
+//   {"bucket": "carts", "key": "a", "value": "milk", "expires_at": 1797829200000}
 //   {"bucket": "carts", "key_base64": "/w==", "siblings": [{"value": "milk"}, {"value_base64": "/g=="}]}
 //
 // or as the commands of Redis that write it.
@@ -16,7 +16,8 @@ namespace crema::cli {
 
 struct stored_value {
   std::string value;
-  uint64_t ttl_ms = 0; ///< What is left; 0: it does not expire.
+  uint64_t ttl_ms = 0;     ///< From the load on, as older dumps say it.
+  uint64_t expires_at = 0; ///< In milliseconds since 1970. Both 0: it does not expire.
 };
 
 struct record {
@@ -32,7 +33,7 @@ std::string to_json(const record& x);
 /// @returns the record, or what is wrong and what is allowed.
 std::variant<record, std::string> from_json(std::string_view line);
 
-/// SET with PX. @param value one of the record's.
+/// SET with PX or PXAT. @param value one of the record's.
 command_words set_command(const record& x, const stored_value& value);
 /// Of SET, SETEX and PSETEX. @returns the record, or what is wrong and what is allowed.
 std::variant<record, std::string> from_command(const std::vector<std::string_view>& words);

@@ -2,6 +2,7 @@
 
 #include "gateway/resp/command_keys.hpp"
 #include "gateway/resp/commands.hpp"
+#include "gateway/resp/dump_guard.hpp"
 
 #include <fmt/format.h>
 
@@ -248,6 +249,8 @@ bool conversation::carry_out(call& c) {
   }
   if (!is_permitted(c, refused) || !may_run_while_listening(c))
     return false;
+  if (follow_dump_guard(c))
+    return true;
   if (multi_refused_ && (current_->flags & flag_within_multi) == 0) {
     not_carried_out(c);
     return false;
@@ -257,6 +260,24 @@ bool conversation::carry_out(call& c) {
   else if (!bucket_->has_primaries() || !run_in_strong(c))
     current_->run(c);
   return !refused;
+}
+
+bool conversation::follow_dump_guard(call& c) {
+  auto begins = c.spec.run == run_watch && c.args.size() == 2 && c.args[1] == dump_guard_key && !transaction_.open;
+  if (!begins && !in_dump_guard_)
+    return false;
+  in_dump_guard_ = c.spec.run != run_exec;
+  if (begins || c.spec.run == run_multi) {
+    c.reply.ok();
+  } else if (c.spec.run == run_exec) {
+    c.reply.array(0);
+  } else if (c.spec.run == run_select) {
+    run_select(c);
+    closing_ = closing_ || view_->find_bucket(c.args[1]) != bucket_;
+  } else {
+    return false;
+  }
+  return true;
 }
 
 /// Not what later commands depend on, such as SELECT and WATCH; and nothing whose client would not hear of it.

@@ -233,6 +233,8 @@ private:
   void reply_out_of_turn(std::string_view error, size_t times = 1);
   void put_behind_others();
   bool carry_out(call& c);
+  /// @returns whether the command was a part of the guard of a dump (dump_guard.hpp), and is answered.
+  bool follow_dump_guard(call& c);
   bool is_permitted(call& c, bool refused);
   bool may_run_while_listening(call& c);
   void become(acl::user_ptr who);
@@ -255,6 +257,7 @@ private:
   bool by_db_ = true;              // How it was selected.
   uint16_t timed_as_ = 0;          // Its place in bucket_times.
   bool multi_refused_ = false;
+  bool in_dump_guard_ = false;
   acl::user_ptr user_;
   struct login {
     std::string name;
