@@ -1,5 +1,5 @@
-// Gives the disk the space of dropped vnodes back. To drop one is a range tombstone: what it hides stays in the files
-// until these are compacted, which nobody may do for weeks where little is written.
+// Gives the disk the space of dropped vnodes and erased keys back. A tombstone only hides what is in the files until
+// these are compacted, which RocksDB may not do for weeks where little is written.
 #pragma once
 
 #include "storage/rocksdb_open.hpp"
@@ -7,21 +7,31 @@
 #include <atomic>
 #include <chrono>
 #include <condition_variable>
+#include <map>
 #include <mutex>
 #include <set>
+#include <string>
 #include <thread>
 #include <vector>
 
 namespace crema::storage {
 
+/// About how much is in files from `begin` to before `end`, hidden or not.
+uint64_t file_bytes_in(database& db, column_family which, const std::string& begin, const std::string& end);
+
+/// Whether so many erased keys were at least a fifth of the vnode. It reads four keys for each at most, so to look and
+/// to compact costs a constant amount per delete.
+bool has_shrunk(database& db, vnode_id vnode, uint64_t erased, const std::atomic<bool>& stop);
+
 /// Compacts what is left of these vnodes; of what lies between them as well, where that is less than a file. Does
 /// nothing if it is not worth it. @param stop ends it early if it becomes true.
-rocksdb::Status reclaim(database& db, const std::set<vnode_id>& dropped, std::atomic<bool>& stop);
+rocksdb::Status reclaim(database& db, const std::set<vnode_id>& vnodes, std::atomic<bool>& stop);
 
-/// Does so in the background, when none was dropped for a while: a change of the members drops many.
+/// Does so in the background, when nothing was removed for a while: a flush or a change of the members removes much.
 class reclaimer {
 public:
   static constexpr std::chrono::seconds pause{10};
+  static constexpr std::chrono::minutes delay_max{5}; ///< Where deletes never pause.
 
   explicit reclaimer(database& db) : db_(db), thread_([this] { run(); }) {}
   /// What was not done yet is forgotten; the next compaction does it.
@@ -29,15 +39,23 @@ public:
   reclaimer(const reclaimer&) = delete;
   reclaimer& operator=(const reclaimer&) = delete;
 
-  void dropped(const std::vector<vnode_id>& vnodes);
+  /// @param erased a vnode for each key.
+  void note(const std::vector<vnode_id>& dropped, const std::vector<vnode_id>& erased);
 
 private:
+  struct erasures {
+    uint64_t count = 0;     ///< Since the vnode was last compacted here.
+    uint64_t looked_at = 0; ///< The count at which it had not shrunk yet.
+  };
+
   void run();
 
   database& db_;
+  std::map<vnode_id, erasures> history_; ///< Of the thread alone.
   std::mutex mutex_;
   std::condition_variable changed_;
   std::set<vnode_id> dropped_;
+  std::map<vnode_id, uint64_t> erased_;
   std::chrono::steady_clock::time_point last_;
   std::atomic<bool> stopping_{false};
   std::thread thread_; ///< Last: it uses all of the above.

@@ -47,6 +47,7 @@ public:
   void erase(vnode_id vnode, std::string_view key) override {
     write_data_key(key_, vnode, key);
     check(batch_.Delete(family(cf_data), key_));
+    erased_.push_back(vnode);
   }
   void unbury(vnode_id vnode, timestamp due, std::string_view key) override {
     write_grave_key(key_, vnode, due, key);
@@ -74,11 +75,14 @@ public:
   void clear() override {
     batch_.Clear();
     dropped_.clear();
+    erased_.clear();
     failure_ = {};
   }
 
   rocksdb::WriteBatch& raw() { return batch_; }
   const std::vector<vnode_id>& dropped() const { return dropped_; }
+  /// A vnode for each key that was erased.
+  const std::vector<vnode_id>& erased() const { return erased_; }
   /// Why an effect could not be added (a key or value above 4 GiB); the batch then must not be written.
   const rocksdb::Status& failure() const { return failure_; }
 
@@ -92,7 +96,7 @@ private:
 
   const std::vector<rocksdb::ColumnFamilyHandle*>* families_;
   rocksdb::WriteBatch batch_;
-  std::vector<vnode_id> dropped_;
+  std::vector<vnode_id> dropped_, erased_;
   std::string key_; ///< Reused.
   rocksdb::Status failure_;
 };

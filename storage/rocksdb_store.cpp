@@ -264,8 +264,8 @@ private:
       return std::nullopt;
     if (!s.ok())
       return fail("write", explain(s));
-    if (!mine.dropped().empty())
-      reclaimer_.dropped(mine.dropped());
+    if (!mine.dropped().empty() || !mine.erased().empty())
+      reclaimer_.note(mine.dropped(), mine.erased());
     return status{};
   }
 
