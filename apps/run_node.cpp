@@ -368,7 +368,7 @@ int serve(const config::cluster_config& file, const config::cluster_config& conf
 
 } // namespace
 
-int run_node(const config::cluster_config& file, const std::string& node_name, const start_options& options) {
+int run_node(const config::cluster_config& file, const std::string& node_name, const start_options& start) {
   auto config = file;
   const auto* me = config.find_node(node_name);
   auto signals = block_signals();
@@ -383,10 +383,10 @@ int run_node(const config::cluster_config& file, const std::string& node_name, c
   auto secret = config::peer_secret::open(config);
   if (!secret.problems.empty())
     return refuse(config, secret.problems);
-  const process self{log, signals, own_tls.made, secret.made, options.recovery_password};
+  const process self{log, signals, own_tls.made, secret.made, start.recovery_password};
   std::optional<join_client> joining;
-  if (options.join)
-    joining.emplace(config, *me, *options.join, log, signals);
+  if (start.join)
+    joining.emplace(config, *me, *start.join, log, signals);
   auto shape = kept_shape(me->data_dir);
   if (!shape.error.empty())
     return refuse(config, check_start(config, node_name));

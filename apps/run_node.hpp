@@ -29,7 +29,7 @@ std::string detach_copy(const config::cluster_config& config, const std::string&
 /// Runs one node in the foreground until SIGTERM or SIGINT.
 /// @pre `node_name` is a node of `config`.
 /// @returns the exit code: 0 after an orderly stop, 1 on a failure, 2 if the configuration cannot be used on this host.
-int run_node(const config::cluster_config& config, const std::string& node_name, const start_options& options = {});
+int run_node(const config::cluster_config& config, const std::string& node_name, const start_options& start = {});
 
 /// Moves the data of a node that does not run aside, so that it begins empty (storage::set_aside).
 /// @pre `node_name` is a node of `config`.

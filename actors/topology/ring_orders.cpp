@@ -170,6 +170,11 @@ nlohmann::json force(ring_manager_self self, const topology_order& order) {
       return error_json(fmt::format("{}: cannot be forced (allowed: remove)", protocol::to_words(change)));
     lost.push_back(removal->name);
   }
+  // A forced epoch that names an outdated directory of a member would leave that member without a vote.
+  for (const auto& [node, peer] : st.peers)
+    if (st.ring().find(node) != nullptr && st.state.directories.count(node) == 0)
+      return error_json(st.env->name_of(node) + " has just connected and has not yet reported its data directory: try "
+                                                "again in a second");
   auto result = protocol::plan_force(st.ring(), lost, given_to_force(st));
   if (auto* no = std::get_if<protocol::refused>(&result))
     return error_json(no->why);

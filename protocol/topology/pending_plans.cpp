@@ -31,7 +31,7 @@ or_refused<ring*> pending_plans::find(std::string_view id, monotonic now) {
   std::string candidates;
   auto is_ambiguous = false;
   for (const auto& x : plans_)
-    if (id.empty() && x.plan && now - x.made < remembered_for) {
+    if (id.empty() && x.plan && !x.commit_tried && now - x.made < remembered_for) {
       candidates += (candidates.empty() ? "" : "; ") + x.id + ": " + x.words;
       is_ambiguous = is_ambiguous || x.words != meant->words;
     }
@@ -43,6 +43,7 @@ or_refused<ring*> pending_plans::find(std::string_view id, monotonic now) {
     return refused{
         "there is nothing to commit: plan first (`crema ctl plan --help`); a plan is void as soon as members "
         "or buckets change, and only the node that made it knows it"};
+  meant->commit_tried = true;
   return &meant->plan->after;
 }
 

@@ -35,6 +35,7 @@ private:
     std::string id, words;
     std::optional<topology_plan> plan;
     monotonic made;
+    bool commit_tried = false; ///< Its author has committed it, so no commit without a name is still to come.
   };
   std::deque<pending> plans_; ///< Oldest first.
 };

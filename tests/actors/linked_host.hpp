@@ -83,8 +83,8 @@ public:
     env = e;
     links.emplace(
         system, env, [this](const std::string& why) { seen.note("fatal: " + why); },
-        [this](const std::string& why) { seen.note("removed: " + why); }, tls::credentials::open(cluster, name).made,
-        threads.for_actors());
+        [this](const std::string& why) { seen.note("removed: " + why); },
+        peer_credentials{tls::credentials::open(cluster, name).made, nullptr}, threads.for_actors());
     root = system.spawn([this](caf::event_based_actor*) -> caf::behavior {
       return {
           [this](const hello&) {

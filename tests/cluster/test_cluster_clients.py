@@ -16,7 +16,7 @@ class ClusterClients(ClusterCase):
         return served
 
     def test_every_slot_has_an_owner_that_is_up(self):
-        cluster = self.cluster(4, buckets=BUCKETS)
+        cluster = self.cluster(4, buckets=BUCKETS, cluster_clients="owners")
         before = self.slots(cluster["n1"])
         self.assertEqual(sum(before.values()), 16384)
         self.assertTrue(all(before.values()), before)
@@ -31,6 +31,17 @@ class ClusterClients(ClusterCase):
         cluster["n4"].kill()
         after = wait_until(lambda: (now := self.slots(cluster["n1"]))["n4"] == 0 and now, 20 * SLOWNESS, "n4 serves nothing")
         self.assertEqual(sum(after.values()), 16384)
+
+    def test_by_default_one_node_that_is_up_is_the_master_of_all_slots(self):
+        cluster = self.cluster(buckets=BUCKETS)
+        served = self.slots(cluster["n1"])
+        self.assertEqual(sorted(served.values()), [0, 0, 16384])
+        self.assertEqual([self.slots(node) for node in cluster], [served] * 3)
+        self.assertEqual(cluster["n1"].ask("CLUSTER", "NODES").count(b"slave"), 2)
+        self.assertEqual(len(self.ids(cluster["n1"])), 3)
+        master = max(served, key=served.get)
+        cluster[master].kill()
+        wait_until(lambda: self.slots(cluster.running()[0])[master] == 0, 20 * SLOWNESS, "another node is the master")
 
     def ids(self, node):
         """Of the nodes of all shards."""

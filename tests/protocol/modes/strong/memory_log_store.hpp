@@ -29,6 +29,12 @@ public:
         if (!visit({range.replica, i}, now_.log.at({range.replica, i})))
           return;
   }
+  snapshot take_snapshot() override {
+    return [keys = now_.keys](const std::string& first, const auto& visit) {
+      for (auto x = keys.lower_bound(first); x != keys.end() && visit(x->first, x->second); ++x)
+        ;
+    };
+  }
   void put(const key_state& x) override {
     if (x.object.empty())
       now_.keys.erase(x.key);

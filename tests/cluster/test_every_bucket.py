@@ -1,0 +1,127 @@
+"""Every command-line tool, HTTP route and INFO section, against every kind of bucket."""
+
+import json
+import re
+import subprocess
+
+from harness import SLOWNESS, wait_until
+from test_dump import BUCKETS, DumpCase
+from test_http import ask
+
+KEYS = 30
+SOON = 30 * SLOWNESS
+
+# Words, and a text in the output. {name} is the bucket's.
+TOOLS = [
+    ("put tool value --bucket {name}", ""),
+    ("get tool --bucket {name}", "value"),
+    ("del tool --bucket {name}", ""),
+    ("dump --bucket {name} --output {name}.jsonl", f"dumped {KEYS} keys"),
+    ("load {name}.jsonl", f"loaded {KEYS} keys"),
+    ("dump --bucket {name} --format resp --match key:7", "key:7"),
+    ("backup backups", f"{KEYS * len(BUCKETS)} keys"),
+    ("restore backups --bucket {name} --overwrite", f"restored {KEYS} keys"),
+    ("ctl repair --bucket {name}", "0 differed"),
+    ("ctl sync-point", "on the disks"),
+    ("ctl bucket list", "{name}"),
+    ("ctl bucket set {name} durability={durability}", "agreed"),
+    ("ctl status", "{name}"),
+    ("ctl ring", "n3"),
+    ("ctl jobs", ""),
+    ("ctl hints", "no writes are held"),
+]
+# Method, path, body, status, and a text in the response.
+ROUTES = [
+    ("PUT", "/buckets/{name}/keys/web?ttl=100", b"value", (200, 201, 204), ""),
+    ("GET", "/buckets/{name}/keys/web", None, (200,), "value"),
+    ("HEAD", "/buckets/{name}/keys/web", None, (200,), ""),
+    ("GET", "/buckets/{name}/keys?match=w*", None, (200,), '"web"'),
+    ("DELETE", "/buckets/{name}/keys/web", None, (200, 204), ""),
+    ("GET", "/buckets/{name}/keys/web", None, (404,), ""),
+    ("POST", "/buckets/{name}/keys", b'[{"op": "get", "key": "key:7"}]', (200,), "7777777777"),
+    ("GET", "/ready?bucket={name}", None, (200,), "ok"),
+    *[("GET", path, None, (200,), "{name}") for path in ("/buckets", "/status", "/topology", "/metrics")],
+    *[("GET", path, None, (200,), "") for path in ("/", "/health", "/live", "/slow", "/openapi.json")],
+]
+SECTIONS = "server clients memory persistence stats replication cpu commandstats errorstats latencystats cluster keyspace".split()
+
+
+class EveryBucket(DumpCase):
+    def filled(self):
+        cluster = self.cluster(buckets=BUCKETS, partitions=8)
+        for bucket in BUCKETS:
+            self.fill(cluster["n1"], KEYS, bucket["db"])
+        self.assertEqual(cluster["n1"].ctl("sync-point").returncode, 0)
+        return cluster
+
+    def test_tools(self):
+        cluster = self.filled()
+        for bucket in BUCKETS:
+            fields = {**bucket, "durability": "interval" if bucket.get("mode") == "strong" else "fsync"}
+            for words, expected in TOOLS:
+                with self.subTest(words.format(**fields)):
+                    out, errors = self.crema(cluster, *words.format(**fields).split())
+                    self.assertIn(expected.format(**fields), out.decode() + errors)
+            self.check_filled(cluster["n2"], KEYS, bucket["db"])
+        for row in re.findall(r"^\w+ +\d +strong .*", cluster["n1"].ctl("status").stdout, re.MULTILINE) or self.fail("no strong bucket"):
+            self.assertNotRegex(row, "lww|sloppy|strict")
+
+    def test_routes(self):
+        node = self.filled()["n1"]
+        described = json.loads(ask(node, "GET", "/openapi.json").body)["paths"]
+        tried = {re.sub(r"\?.*", "", path).replace("{name}", "{bucket}").replace("/web", "/{key}") for _, path, *_ in ROUTES}
+        self.assertEqual(tried, set(described))
+        for bucket in BUCKETS:
+            for method, path, body, statuses, expected in ROUTES:
+                with self.subTest(method=method, path=path.format(**bucket)):
+                    answer = ask(node, method, path.format(**bucket), body, Content_Type="application/json")
+                    self.assertIn(answer.status, statuses, answer.body)
+                    self.assertIn(expected.format(**bucket), answer.body.decode())
+            found, cursor = [], ""
+            while cursor is not None:
+                page = ask(node, "GET", f"/buckets/{bucket['name']}/keys?limit=7{cursor and '&cursor=' + cursor}").json()
+                self.assertLessEqual(len(page["keys"]), 7, bucket)
+                found, cursor = found + page["keys"], page["next"]
+            self.assertEqual(len(found), KEYS, bucket)
+
+    def test_info_and_listings(self):
+        cluster = self.filled()
+        node = cluster["n1"]
+        for bucket in BUCKETS:
+            with self.subTest(bucket["name"]), node.client(db=bucket["db"]) as client:
+                for section in SECTIONS:
+                    self.assertEqual(client.call("INFO", section).splitlines()[0].decode().lower(), f"# {section}")
+                wait_until(lambda b=bucket: f"db{b['db']}:keys={KEYS}," in node.ask("INFO", "keyspace").decode(), SOON, "keys are counted")
+                line = re.search(f"crema_bucket_{bucket['name']}:.*", client.call("INFO", "cluster").decode())[0]
+                self.assertEqual(",r=" in line, bucket.get("mode") != "strong", line)
+                self.assertEqual(len(client.call("SCAN", 0, "COUNT", 4)[1]), 4)
+                self.assertEqual(client.call("DBSIZE"), KEYS)
+        summary = subprocess.run(["redis-cli", "--cluster", "info", f"127.0.0.1:{node.port}"], capture_output=True, text=True, check=True)
+        self.assertIn(f"{KEYS} keys in 1 masters", summary.stdout)
+
+
+class Space(DumpCase):
+    def test_an_idle_node_gives_space_back_after_a_flush_or_mass_expiry(self):
+        kinds = [(BUCKETS[3], []), (BUCKETS[0], []), (BUCKETS[2], ["PX", 5000])]
+        nodes = [self.cluster(1, buckets=[{**bucket, "db": 0}])["n1"] for bucket, _ in kinds]
+        for node, (_, expiry) in zip(nodes, kinds):
+            with node.client(timeout=SOON) as client:
+                self.assertEqual(set(client.pipeline([("SET", i, self.random.randbytes(100_000), *expiry) for i in range(600)])), {"OK"})
+                self.assertEqual("OK" if expiry else client.call("FLUSHDB"), "OK")
+        for node, kind in zip(nodes, kinds):
+            files = node.cluster.directory / "data"
+            wait_until(lambda files=files: sum(x.stat().st_size for x in files.rglob("*")) < 20e6, 150, f"{kind} is small", every=1)
+
+
+class LoadedScripts(DumpCase):
+    def test_all_nodes_know_them_also_after_a_restart(self):
+        cluster = self.cluster(buckets=[{**BUCKETS[3], "db": 0}])
+        n1, n2, n3 = cluster
+        n3.kill()
+        cluster.wait_down("n3", SOON)
+        name = n1.ask("SCRIPT", "LOAD", "return 7")
+        wait_until(lambda: n2.ask("SCRIPT", "EXISTS", name) == [1], SOON, "a linked node knows it")
+        n3.start().wait_ready()
+        wait_until(lambda: n3.ask("EVALSHA", name, 0) == 7, SOON, "a node that was down knows it")
+        self.assertEqual(n2.ask("SCRIPT", "FLUSH"), "OK")
+        wait_until(lambda: [node.ask("SCRIPT", "EXISTS", name) for node in cluster] == [[0]] * 3, SOON, "all have forgotten it")
