@@ -21,6 +21,7 @@ find_package(spdlog REQUIRED)
 find_package(fmt REQUIRED)
 
 # One library per folder; each links only folders below it (docs/ARCHITECTURE.md).
+add_subdirectory(base)
 add_subdirectory(protocol)
 add_subdirectory(config)
 add_subdirectory(storage)

@@ -2,8 +2,8 @@
 // same one, and the operator has to find the client.
 #pragma once
 
+#include "base/types.hpp"
 #include "protocol/modes/strong/request.hpp"
-#include "protocol/types.hpp"
 
 #include <spdlog/logger.h>
 

@@ -1,8 +1,8 @@
 // errc between actors: as a caf::error of its own category, so that it crosses nodes and can be told apart on arrival.
 #pragma once
 
-#include "protocol/error_words.hpp"
-#include "protocol/types.hpp"
+#include "base/error_words.hpp"
+#include "base/types.hpp"
 
 #include <caf/atom.hpp>
 #include <caf/error.hpp>

@@ -213,7 +213,7 @@ struct node_options {
   replica_id id = 0;
   size_t shards = 1;
   size_t coordinators = 1;
-  /// Where they run: the first of each on the first, and so on (actors/link/lanes.hpp). Empty: in the scheduler.
+  /// Where they run: the first of each on the first, and so on (actors/loop/lanes.hpp). Empty: in the scheduler.
   std::vector<caf::execution_unit*> lanes;
   std::shared_ptr<const std::vector<std::pair<vnode_id, protocol::dot_clock>>> clocks;
   /// A child died for a reason that is not an orderly stop. In production: log and exit, a storage node fails fast.

@@ -2,10 +2,11 @@
 // output. Immutable and shared; production and simulation differ in how they fill it.
 #pragma once
 
-#include "actors/link/addresses.hpp"
-#include "actors/link/lease_table.hpp"
+#include "actors/membership/addresses.hpp"
+#include "actors/membership/lease_table.hpp"
 #include "actors/node_clock.hpp"
 #include "actors/settled_table.hpp"
+#include "base/types.hpp"
 #include "config/cluster_config.hpp"
 #include "messages/client.hpp"
 #include "protocol/data/hybrid_clock.hpp"
@@ -14,7 +15,6 @@
 #include "protocol/message_version.hpp"
 #include "protocol/ring/ring.hpp"
 #include "protocol/sync/log_trim.hpp"
-#include "protocol/types.hpp"
 
 #include <spdlog/logger.h>
 
@@ -83,7 +83,7 @@ struct node_env {
   std::shared_ptr<settled_table> settled = std::make_shared<settled_table>();
   /// sync_planner::founding(), from the moment it is known.
   std::shared_ptr<std::atomic<uint64_t>> founding = std::make_shared<std::atomic<uint64_t>>(0);
-  /// How many links of single lanes stand (actors/link/lane_link.hpp).
+  /// How many links of single lanes stand (actors/link/fast_path/lane_link.hpp).
   std::shared_ptr<std::atomic<size_t>> lane_links = std::make_shared<std::atomic<size_t>>(0);
   std::shared_ptr<node_clock> clock; ///< Null: the clocks of the members are not compared.
   std::shared_ptr<spdlog::logger> log;

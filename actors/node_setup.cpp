@@ -1,7 +1,7 @@
 #include "actors/node_setup.hpp"
 
 #include "actors/interfaces.hpp"
-#include "protocol/bytes.hpp"
+#include "base/bytes.hpp"
 #include "protocol/ring/claim_groups.hpp"
 #include "protocol/ring/ring_encoding.hpp"
 

@@ -16,11 +16,11 @@ function(crema_program name)
   endif()
 endfunction()
 
-file(GLOB sources CONFIGURE_DEPENDS *.cpp dump/*.cpp backup/*.cpp)
+file(GLOB sources CONFIGURE_DEPENDS *.cpp backup/*.cpp client/*.cpp cluster/*.cpp ctl/*.cpp dump/*.cpp node/*.cpp)
 list(REMOVE_ITEM sources ${CMAKE_CURRENT_SOURCE_DIR}/crema_sim.cpp)
 crema_program(crema ${sources})
 target_link_libraries(crema PRIVATE crema_actors crema_gateway ${ZSTD_LIBRARY})
-crema_precompile(crema CLI/CLI.hpp nlohmann/json.hpp PROJECT apps/resp_client.hpp apps/commands.hpp config/cluster_config.hpp)
+crema_precompile(crema CLI/CLI.hpp nlohmann/json.hpp PROJECT apps/client/resp_client.hpp apps/commands.hpp config/cluster_config.hpp)
 set_target_properties(crema PROPERTIES UNITY_BUILD_BATCH_SIZE 27)
 # `crema sim`: a program of its own, so that a first start need not compile it.
 crema_program(crema-sim crema_sim.cpp)

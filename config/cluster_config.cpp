@@ -1,6 +1,6 @@
 #include "config/cluster_config.hpp"
 
-#include "protocol/bytes.hpp"
+#include "base/bytes.hpp"
 
 #include <xxhash.h>
 

@@ -1,10 +1,10 @@
 // The configuration: one JSON file describes the cluster, and every host gets the same file (README, "Configuration").
 #pragma once
 
+#include "base/types.hpp"
 #include "config/tls/settings.hpp"
 #include "protocol/message_version.hpp"
 #include "protocol/ring/bucket.hpp"
-#include "protocol/types.hpp"
 
 #include <chrono>
 #include <cstdint>

@@ -1,6 +1,6 @@
 #include "gateway/options.hpp"
 
-#include "protocol/whole_number.hpp"
+#include "base/whole_number.hpp"
 
 #include <fmt/format.h>
 

@@ -1,7 +1,7 @@
 // The numbers of the gateway and of the node behind it for Prometheus, made when somebody asks.
 #pragma once
 
-#include "gateway/resp/environment.hpp"
+#include "gateway/context/environment.hpp"
 
 #include <prometheus/metric_family.h>
 

@@ -1,7 +1,7 @@
 // While nobody needs a password, only clients on the node's own machine are let in, if the configuration says so.
 #pragma once
 
-#include "gateway/resp/environment.hpp"
+#include "gateway/context/environment.hpp"
 
 #include <boost/asio/ip/tcp.hpp>
 

@@ -1,8 +1,8 @@
 // Node <-> node: where members are reached now (protocol/ring/address_book.hpp). Since version 14.
 #pragma once
 
+#include "base/types.hpp"
 #include "messages/versioned.hpp"
-#include "protocol/types.hpp"
 
 #include <cstdint>
 #include <string>

@@ -2,12 +2,12 @@
 // gateway can be built and tested without it.
 #pragma once
 
+#include "base/types.hpp"
 #include "protocol/data/dot_clock.hpp"
 #include "protocol/data/object.hpp"
 #include "protocol/data/read_mark.hpp"
 #include "protocol/ring/quorum_level.hpp"
 #include "protocol/topology/topology_change.hpp"
-#include "protocol/types.hpp"
 
 #include <cstdint>
 #include <functional>

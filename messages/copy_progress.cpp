@@ -1,6 +1,6 @@
 #include "messages/copy_progress.hpp"
 
-#include "protocol/bytes.hpp"
+#include "base/bytes.hpp"
 
 namespace crema {
 

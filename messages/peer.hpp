@@ -51,7 +51,7 @@ struct welcome {
   }
 };
 
-/// Between the ends of a lane's own link (actors/link/lane_link.hpp). Since version 20.
+/// Between the ends of a lane's own link (actors/link/fast_path/lane_link.hpp). Since version 20.
 struct lane_note {
   enum class kind : uint8_t {
     wanted = 0,   ///< To the peer's published actor.

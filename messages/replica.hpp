@@ -3,8 +3,8 @@
 // fields on its own (docs/adr/0004-batches-and-versions.md).
 #pragma once
 
+#include "base/types.hpp"
 #include "messages/versioned.hpp"
-#include "protocol/types.hpp"
 
 #include <caf/meta/load_callback.hpp>
 #include <caf/sec.hpp>

@@ -22,7 +22,7 @@
 // The kind's byte holds the flags as well. bytes: varint size, then so many.
 #include "messages/replica.hpp"
 
-#include "protocol/bytes.hpp"
+#include "base/bytes.hpp"
 #include "protocol/planted.hpp"
 
 #include <limits>

@@ -1,6 +1,5 @@
 # Pure decisions: no CAF, RocksDB, sockets, threads, clocks or randomness. xxhash is a function of its input.
-find_library(XXHASH_LIBRARY xxhash REQUIRED)
-crema_library(protocol ${XXHASH_LIBRARY})
+crema_library(protocol crema_base)
 set_target_properties(crema_protocol PROPERTIES UNITY_BUILD_BATCH_SIZE 32)
 if(CREMA_COVERAGE)
   # Counters are placed after early inlining, which would add the branches of the standard library to our lines.

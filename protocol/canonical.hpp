@@ -2,7 +2,7 @@
 // digests.
 #pragma once
 
-#include "protocol/bytes.hpp"
+#include "base/bytes.hpp"
 
 namespace crema::protocol {
 

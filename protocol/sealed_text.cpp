@@ -1,6 +1,6 @@
 #include "protocol/sealed_text.hpp"
 
-#include "protocol/bytes.hpp"
+#include "base/bytes.hpp"
 
 #include <xxhash.h>
 

@@ -2,7 +2,7 @@
 // another number. So what the cache has of it is never found again, and leaves it in time.
 #pragma once
 
-#include "protocol/types.hpp"
+#include "base/types.hpp"
 
 #include <boost/unordered/unordered_flat_map.hpp>
 

@@ -6,7 +6,7 @@
 //   <data_dir>/damaged/        db and identity.json that were set aside
 #pragma once
 
-#include "protocol/types.hpp"
+#include "base/types.hpp"
 #include "storage/store.hpp"
 
 #include <cstdint>

@@ -1,6 +1,6 @@
 #include "storage/keys.hpp"
 
-#include "protocol/bytes.hpp"
+#include "base/bytes.hpp"
 
 namespace crema::storage {
 

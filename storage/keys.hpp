@@ -11,7 +11,7 @@
 // The partition is that of the vnode, or has the bit 0x8000: then it is the vnode's second place.
 #pragma once
 
-#include "protocol/types.hpp"
+#include "base/types.hpp"
 
 #include <optional>
 #include <string>

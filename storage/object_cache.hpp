@@ -5,7 +5,7 @@
 // it came by last. No step takes longer because there are many objects: nobody waits while a large table is copied.
 #pragma once
 
-#include "protocol/types.hpp"
+#include "base/types.hpp"
 
 #include <boost/unordered/unordered_flat_map.hpp>
 

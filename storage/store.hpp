@@ -6,9 +6,9 @@
 // is made beside the data in use, is a vnode like any other (docs/storage.md, "Keys").
 #pragma once
 
+#include "base/types.hpp"
 #include "protocol/data/dot_clock.hpp"
 #include "protocol/data/vnode.hpp"
-#include "protocol/types.hpp"
 
 #include <functional>
 #include <memory>

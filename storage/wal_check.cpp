@@ -1,6 +1,6 @@
 #include "storage/wal_check.hpp"
 
-#include "protocol/bytes.hpp"
+#include "base/bytes.hpp"
 
 #include <rocksdb/write_batch.h>
 

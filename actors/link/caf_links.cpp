@@ -2,8 +2,8 @@
 
 #include "actors/errors.hpp"
 #include "actors/link/connector.hpp"
-#include "actors/link/links_loop.hpp"
 #include "actors/link/porter.hpp"
+#include "actors/loop/links_loop.hpp"
 #include "config/listen.hpp"
 #include "messages/local.hpp"
 #include "messages/register.hpp"

@@ -1,6 +1,6 @@
 #include "actors/link/peer_socket.hpp"
 
-#include "actors/link/short_way.hpp"
+#include "actors/link/fast_path/short_way.hpp"
 #include "actors/link/wide_scribe.hpp"
 
 #include <caf/all.hpp>

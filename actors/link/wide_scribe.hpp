@@ -2,8 +2,8 @@
 // for each message. And it sends once in each turn of the loop, without waiting until the kernel says that it may.
 #pragma once
 
-#include "actors/link/links_loop.hpp"
 #include "actors/link/open_connection.hpp"
+#include "actors/loop/links_loop.hpp"
 
 #include <caf/io/network/stream_impl.hpp>
 #include <caf/io/scribe.hpp>

@@ -1,10 +1,10 @@
 // A vnode as its shard holds it: the protocol's part, and what is kept beside it.
 #pragma once
 
+#include "base/distinct_counter.hpp"
 #include "messages/copy_progress.hpp"
 #include "protocol/data/vnode.hpp"
 #include "protocol/data/vnode_record.hpp"
-#include "protocol/distinct_counter.hpp"
 #include "storage/object_cache.hpp"
 #include "storage/store.hpp"
 

@@ -1,13 +1,13 @@
 // The replicas of other nodes, for partitions whose replicas speak to each other.
 #pragma once
 
-#include "actors/link/loop_actor.hpp"
+#include "actors/loop/loop_actor.hpp"
 #include "actors/node_env.hpp"
 #include "actors/replica/log_outbox.hpp"
+#include "base/tunable.hpp"
 #include "messages/local.hpp"
 #include "messages/peer.hpp"
 #include "protocol/link/pieces.hpp"
-#include "protocol/tunable.hpp"
 
 #include <chrono>
 #include <deque>

@@ -3,11 +3,11 @@
 #pragma once
 
 #include "actors/interfaces.hpp"
-#include "actors/link/loop_actor.hpp"
+#include "actors/loop/loop_actor.hpp"
 #include "actors/replica/paused_keys.hpp"
 #include "actors/replica/replica_links.hpp"
 #include "actors/replica/shard.hpp"
-#include "protocol/tunable.hpp"
+#include "base/tunable.hpp"
 
 #include <deque>
 #include <functional>

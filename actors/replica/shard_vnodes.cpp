@@ -1,9 +1,9 @@
 // Which vnodes a shard has, in which roles and states, and what of that is kept on disk.
 #include "actors/replica/shard.hpp"
 
+#include "base/tunable.hpp"
 #include "protocol/planted.hpp"
 #include "protocol/sync/vnode_turns.hpp"
-#include "protocol/tunable.hpp"
 
 #include <fmt/format.h>
 

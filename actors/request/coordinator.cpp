@@ -1,12 +1,12 @@
 #include "actors/errors.hpp"
 #include "actors/interfaces.hpp"
-#include "actors/link/loop_actor.hpp"
-#include "actors/link/short_way.hpp"
+#include "actors/link/fast_path/short_way.hpp"
+#include "actors/loop/loop_actor.hpp"
 #include "actors/request/everywhere_notes.hpp"
 #include "actors/request/key_listing.hpp"
 #include "actors/request/request_desk.hpp"
+#include "base/tunable.hpp"
 #include "protocol/planted.hpp"
-#include "protocol/tunable.hpp"
 
 #include <algorithm>
 #include <fmt/format.h>

@@ -2,8 +2,8 @@
 // microseconds, and in bad times that is too much for each.
 #pragma once
 
+#include "base/types.hpp"
 #include "protocol/link/failure_detector.hpp"
-#include "protocol/types.hpp"
 
 #include <algorithm>
 #include <cstdint>

@@ -6,8 +6,8 @@
 
 #include "actors/request/explain_pace.hpp"
 #include "actors/request/operation.hpp"
-#include "protocol/latency_tail.hpp"
-#include "protocol/tunable.hpp"
+#include "base/latency_tail.hpp"
+#include "base/tunable.hpp"
 
 #include <boost/unordered/unordered_flat_map.hpp>
 

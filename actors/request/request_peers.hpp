@@ -3,9 +3,9 @@
 #pragma once
 
 #include "actors/node_env.hpp"
+#include "base/tunable.hpp"
 #include "protocol/link/awaited_members.hpp"
 #include "protocol/link/failure_detector.hpp"
-#include "protocol/tunable.hpp"
 #include "protocol/usual_time.hpp"
 
 #include <map>

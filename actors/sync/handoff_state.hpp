@@ -6,10 +6,10 @@
 
 #include "actors/errors.hpp"
 #include "actors/interfaces.hpp"
+#include "base/tunable.hpp"
 #include "protocol/sync/sync_budget.hpp"
 #include "protocol/sync/sync_planner.hpp"
 #include "protocol/sync/upgrade_scrub.hpp"
-#include "protocol/tunable.hpp"
 
 #include <deque>
 #include <map>

@@ -1,7 +1,7 @@
 #include "apps/backup/backup_run.hpp"
 
-#include "apps/ctl_client.hpp"
-#include "apps/status_table.hpp"
+#include "apps/ctl/ctl_client.hpp"
+#include "apps/ctl/status_table.hpp"
 #include "config/current_file.hpp"
 #include "config/json_reader.hpp"
 #include "protocol/topology/topology_costs.hpp"

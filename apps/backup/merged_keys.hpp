@@ -3,7 +3,7 @@
 
 #include "apps/backup/archive.hpp"
 #include "apps/backup/saved_key.hpp"
-#include "protocol/types.hpp"
+#include "base/types.hpp"
 
 #include <cstdint>
 #include <memory>

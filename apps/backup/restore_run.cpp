@@ -3,8 +3,8 @@
 #include "apps/backup/damage_check.hpp"
 #include "apps/backup/merged_keys.hpp"
 #include "apps/backup/users.hpp"
+#include "apps/ctl/topology_command.hpp"
 #include "apps/dump/interrupt.hpp"
-#include "apps/topology_command.hpp"
 #include "config/json_reader.hpp"
 #include "config/json_text.hpp"
 

@@ -1,7 +1,7 @@
 // What `crema dump`, `load`, `backup` and `restore` have in common on the command line.
 #pragma once
 
-#include "apps/any_node.hpp"
+#include "apps/client/any_node.hpp"
 
 #include <CLI/CLI.hpp>
 

@@ -1,8 +1,8 @@
 #include "apps/dump/pipeline.hpp"
 
-#include "apps/ctl_client.hpp"
+#include "apps/ctl/ctl_client.hpp"
 #include "apps/dump/interrupt.hpp"
-#include "protocol/error_words.hpp"
+#include "base/error_words.hpp"
 
 #include <algorithm>
 #include <charconv>

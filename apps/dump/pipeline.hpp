@@ -3,7 +3,7 @@
 // repeated.
 #pragma once
 
-#include "apps/any_node.hpp"
+#include "apps/client/any_node.hpp"
 
 #include <nlohmann/json_fwd.hpp>
 

@@ -1,7 +1,7 @@
 #include "apps/dump/progress.hpp"
 
-#include "apps/status_table.hpp"
-#include "apps/topology_table.hpp"
+#include "apps/ctl/status_table.hpp"
+#include "apps/ctl/topology_table.hpp"
 
 #include <fmt/format.h>
 

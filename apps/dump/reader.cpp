@@ -1,9 +1,9 @@
 #include "apps/dump/reader.hpp"
 
 #include "apps/dump/interrupt.hpp"
+#include "base/types.hpp"
+#include "gateway/dispatch/dump_guard.hpp"
 #include "gateway/resp/commands.hpp"
-#include "gateway/resp/dump_guard.hpp"
-#include "protocol/types.hpp"
 
 #include <cerrno>
 #include <cstring>

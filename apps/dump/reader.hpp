@@ -48,7 +48,7 @@ private:
   bool started_ = false, commands_ = false, ended_ = false;
   bool broken_ = false; ///< Of commands: nothing more can be read.
   gateway::resp::request_parser parser_;
-  bool in_guard_ = false; ///< See gateway/resp/dump_guard.hpp.
+  bool in_guard_ = false; ///< See gateway/dispatch/dump_guard.hpp.
   std::string bucket_;    ///< Of the last SELECT.
   std::string error_;
 };

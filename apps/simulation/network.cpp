@@ -34,7 +34,8 @@ bool holds_puts(const caf::message& m) {
   return std::any_of(ops.begin(), ops.end(), [](const auto& op) { return op.what == replica_op::kind::put; });
 }
 
-/// 0: the link of the node. Else that of a lane (actors/link/lane_link.hpp); neighbouring actors are on different ones.
+/// 0: the link of the node. Else that of a lane (actors/link/fast_path/lane_link.hpp); neighbouring actors are on
+/// different ones.
 size_t way_of(const caf::strong_actor_ptr& sender, const caf::message& m) {
   auto is_batch =
       m.match_elements<replica_batch>() || m.match_elements<answer_batch>() || m.match_elements<log_batch>();

@@ -2,7 +2,7 @@
 
 #include "actors/node_setup.hpp"
 #include "apps/simulation/watched_store.hpp"
-#include "protocol/bytes.hpp"
+#include "base/bytes.hpp"
 
 #include <fmt/format.h>
 #include <spdlog/sinks/base_sink.h>

@@ -12,9 +12,9 @@
 #include "apps/simulation/strong_watch.hpp"
 #include "apps/simulation/time_watch.hpp"
 #include "apps/simulation/workload.hpp"
+#include "base/tunable.hpp"
 #include "protocol/planted.hpp"
 #include "protocol/sync/sync_planner.hpp"
-#include "protocol/tunable.hpp"
 
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>

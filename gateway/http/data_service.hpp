@@ -1,11 +1,11 @@
 // The data over HTTP: single keys, many of them in one request, and listings.
 #pragma once
 
+#include "gateway/context/causal_session.hpp"
+#include "gateway/context/environment.hpp"
 #include "gateway/http/exchange.hpp"
 #include "gateway/http/key_operation.hpp"
 #include "gateway/http/node_calls.hpp"
-#include "gateway/resp/client_session.hpp"
-#include "gateway/resp/environment.hpp"
 
 #include <memory>
 #include <string>

@@ -2,12 +2,12 @@
 // cluster (gateway/acl).
 #pragma once
 
+#include "gateway/context/environment.hpp"
 #include "gateway/http/exchange.hpp"
 #include "gateway/http/key_operation.hpp"
 #include "gateway/http/node_calls.hpp"
 #include "gateway/http/problem.hpp"
 #include "gateway/http/routes.hpp"
-#include "gateway/resp/environment.hpp"
 
 #include <functional>
 #include <optional>

@@ -1,6 +1,6 @@
 #include "gateway/http/node_calls.hpp"
 
-#include "gateway/resp/key_walk.hpp"
+#include "gateway/context/key_scan.hpp"
 
 #include <boost/asio/post.hpp>
 

@@ -1,7 +1,7 @@
 #include "gateway/http/problem.hpp"
 
+#include "base/error_words.hpp"
 #include "config/json_text.hpp"
-#include "protocol/error_words.hpp"
 
 #include <nlohmann/json.hpp>
 

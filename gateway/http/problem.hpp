@@ -2,8 +2,8 @@
 // the codes (docs/http.md); a test compares.
 #pragma once
 
+#include "base/types.hpp"
 #include "gateway/http/message.hpp"
-#include "protocol/types.hpp"
 
 #include <nlohmann/json_fwd.hpp>
 

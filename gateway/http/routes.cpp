@@ -1,6 +1,6 @@
 #include "gateway/http/routes.hpp"
 
-#include "protocol/types.hpp"
+#include "base/types.hpp"
 
 #include <algorithm>
 

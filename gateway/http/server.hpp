@@ -1,7 +1,7 @@
 // The HTTP server, on a thread of its own: the data (data_service.hpp), and pages for operators.
 #pragma once
 
-#include "gateway/resp/environment.hpp"
+#include "gateway/context/environment.hpp"
 #include "messages/client.hpp"
 
 #include <cstdint>

@@ -4,7 +4,7 @@
 #pragma once
 
 #include "gateway/acl/user.hpp"
-#include "gateway/resp/environment.hpp"
+#include "gateway/context/environment.hpp"
 
 #include <string>
 

@@ -1,7 +1,7 @@
 #include "gateway/resp/command_keys.hpp"
 
+#include "base/whole_number.hpp"
 #include "gateway/resp/command_facts.hpp"
-#include "protocol/whole_number.hpp"
 
 #include <algorithm>
 

@@ -1,8 +1,8 @@
 // The commands: a table of what clients may call, and how each is carried out.
 #pragma once
 
+#include "base/glob.hpp"
 #include "gateway/resp/conversation.hpp"
-#include "protocol/glob.hpp"
 
 #include <array>
 #include <string_view>

@@ -1,8 +1,8 @@
 // Commands on keys that Redis has too.
+#include "base/types.hpp"
+#include "base/whole_number.hpp"
 #include "gateway/resp/commands.hpp"
 #include "protocol/modes/strong/request.hpp"
-#include "protocol/types.hpp"
-#include "protocol/whole_number.hpp"
 
 #include <limits>
 #include <string>

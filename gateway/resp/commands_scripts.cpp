@@ -1,7 +1,7 @@
 // EVAL and its like, in strong buckets. The primary runs the script (actors/modes/strong/script_runner.hpp).
+#include "base/whole_number.hpp"
 #include "gateway/acl/rights.hpp"
 #include "gateway/resp/commands.hpp"
-#include "protocol/whole_number.hpp"
 
 #include <string>
 

@@ -1,8 +1,8 @@
 // Commands in strong buckets: the primary of the partition runs them (protocol/modes/strong), here they are only sent
 // there. A transaction is sent as a whole.
+#include "base/types.hpp"
 #include "gateway/resp/commands.hpp"
 #include "protocol/ring/slot.hpp"
-#include "protocol/types.hpp"
 
 #include <algorithm>
 #include <string>

@@ -1,8 +1,8 @@
 #include "gateway/resp/conversation.hpp"
 
+#include "gateway/dispatch/dump_guard.hpp"
 #include "gateway/resp/command_keys.hpp"
 #include "gateway/resp/commands.hpp"
-#include "gateway/resp/dump_guard.hpp"
 
 #include <fmt/format.h>
 

@@ -6,13 +6,13 @@
 // (conversation_primaries.cpp).
 #pragma once
 
-#include "gateway/resp/client_session.hpp"
-#include "gateway/resp/environment.hpp"
-#include "gateway/resp/key_locks.hpp"
+#include "gateway/connection/key_locks.hpp"
+#include "gateway/connection/pending.hpp"
+#include "gateway/connection/replica_wait.hpp"
+#include "gateway/connection/transaction.hpp"
+#include "gateway/context/causal_session.hpp"
+#include "gateway/context/environment.hpp"
 #include "gateway/resp/parser.hpp"
-#include "gateway/resp/pending.hpp"
-#include "gateway/resp/replica_wait.hpp"
-#include "gateway/resp/transaction.hpp"
 #include "gateway/resp/writer.hpp"
 
 #include <boost/container/small_vector.hpp>

@@ -1,6 +1,6 @@
 #include "gateway/resp/operator_seats.hpp"
 
-#include "gateway/resp/session.hpp"
+#include "gateway/resp/client_socket.hpp"
 
 #include <algorithm>
 

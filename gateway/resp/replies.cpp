@@ -1,8 +1,8 @@
 #include "gateway/resp/replies.hpp"
 
+#include "base/error_words.hpp"
 #include "gateway/resp/commands.hpp"
 #include "protocol/data/context.hpp"
-#include "protocol/error_words.hpp"
 
 #include <fmt/format.h>
 #include <xxhash.h>

@@ -1,7 +1,7 @@
 // What the backend answered, as the client expects to read it.
 #pragma once
 
-#include "gateway/resp/pending.hpp"
+#include "gateway/connection/pending.hpp"
 #include "gateway/resp/writer.hpp"
 
 namespace crema::gateway::resp {

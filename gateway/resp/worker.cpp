@@ -1,7 +1,7 @@
 #include "gateway/resp/worker.hpp"
 
+#include "gateway/resp/client_socket.hpp"
 #include "gateway/resp/commands.hpp"
-#include "gateway/resp/session.hpp"
 #include "gateway/resp/told.hpp"
 #include "gateway/sockets.hpp"
 

@@ -1,6 +1,6 @@
 // Of a worker: messages of channels, to its connections that listen.
+#include "gateway/resp/client_socket.hpp"
 #include "gateway/resp/commands.hpp"
-#include "gateway/resp/session.hpp"
 #include "gateway/resp/worker.hpp"
 
 #include <algorithm>

@@ -1,5 +1,5 @@
 // What a gateway thread does with all its connections.
-#include "gateway/resp/session.hpp"
+#include "gateway/resp/client_socket.hpp"
 #include "gateway/resp/worker.hpp"
 
 #include <algorithm>

@@ -29,7 +29,8 @@ struct peer_liveness {
   std::string why;
 };
 
-/// Gossiper -> node, coordinators: requests for a peer that is not up go through another one (actors/link/relay.hpp).
+/// Gossiper -> node, coordinators: requests for a peer that is not up go through another one
+/// (actors/membership/relay.hpp).
 struct peer_route {
   node_id node{};
   std::optional<node_id> via; ///< Nothing: there is no such route any more.

@@ -1,8 +1,8 @@
 // The handoff actor, and those that it has to do with inside its node.
 #pragma once
 
+#include "base/latency_tail.hpp"
 #include "messages/copy_progress.hpp"
-#include "protocol/latency_tail.hpp"
 #include "protocol/sync/sync_planner.hpp"
 
 #include <chrono>

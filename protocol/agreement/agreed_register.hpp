@@ -3,7 +3,7 @@
 // before it. The invariants, and who may vote, are in docs/topology.md, "Agreement".
 #pragma once
 
-#include "protocol/types.hpp"
+#include "base/types.hpp"
 
 #include <cstdint>
 #include <map>

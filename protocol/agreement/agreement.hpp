@@ -8,10 +8,10 @@
 //                  └── a while ◀──┘
 #pragma once
 
+#include "base/types.hpp"
 #include "protocol/agreement/agreed_register.hpp"
 #include "protocol/agreement/agreement_message.hpp"
 #include "protocol/agreement/agreement_record.hpp"
-#include "protocol/types.hpp"
 
 #include <chrono>
 #include <cstdint>

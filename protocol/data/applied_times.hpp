@@ -2,7 +2,7 @@
 // above what its slot holds is the newest of its key for sure, and the register need not be looked up.
 #pragma once
 
-#include "protocol/types.hpp"
+#include "base/types.hpp"
 
 #include <algorithm>
 #include <functional>

@@ -2,8 +2,8 @@
 // reflects, never per-id maxima. Bound to its bucket and partition, with a checksum, printable (base64url).
 #pragma once
 
+#include "base/types.hpp"
 #include "protocol/data/dot_clock.hpp"
-#include "protocol/types.hpp"
 
 #include <optional>
 #include <string>

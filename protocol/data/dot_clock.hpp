@@ -5,8 +5,8 @@
 //   {7: base 12, [15,15] [18,20]}   knows (7,1)..(7,12), (7,15), (7,18)..(7,20)
 #pragma once
 
-#include "protocol/bytes.hpp"
-#include "protocol/types.hpp"
+#include "base/bytes.hpp"
+#include "base/types.hpp"
 
 #include <optional>
 #include <string>

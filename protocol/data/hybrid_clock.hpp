@@ -6,7 +6,7 @@
 // every node does the same (node_env::time_limit).
 #pragma once
 
-#include "protocol/types.hpp"
+#include "base/types.hpp"
 
 #include <chrono>
 

@@ -8,8 +8,8 @@
 //             Eventually Consistent Stores", DAIS 2014): the values by dot, and `seen`, the dots known to be replaced.
 #pragma once
 
+#include "base/types.hpp"
 #include "protocol/data/dot_clock.hpp"
-#include "protocol/types.hpp"
 
 #include <optional>
 #include <string>

@@ -1,8 +1,8 @@
 #include "protocol/data/past.hpp"
 
+#include "base/tunable.hpp"
 #include "protocol/data/object.hpp"
 #include "protocol/planted.hpp"
-#include "protocol/tunable.hpp"
 
 #include <xxhash.h>
 

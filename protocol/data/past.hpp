@@ -3,8 +3,8 @@
 // nobody can miss it any more. So it is empty most of the time.
 #pragma once
 
+#include "base/types.hpp"
 #include "protocol/data/dot_clock.hpp"
-#include "protocol/types.hpp"
 
 #include <iterator>
 #include <map>

@@ -4,7 +4,7 @@
 // but one that ran beside it can: the question is read, then question and answer are written, then the answer is read.
 #pragma once
 
-#include "protocol/types.hpp"
+#include "base/types.hpp"
 
 #include <algorithm>
 #include <cstdint>

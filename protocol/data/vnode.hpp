@@ -4,9 +4,9 @@
 // The invariant everything rests on: a dot is in the clock if and only if its effect is in the state of its key.
 #pragma once
 
+#include "base/types.hpp"
 #include "protocol/data/dot_clock.hpp"
 #include "protocol/data/object.hpp"
-#include "protocol/types.hpp"
 
 #include <algorithm>
 #include <optional>

@@ -1,9 +1,9 @@
 // Sets of writes, by vnode, on their way between nodes.
 #pragma once
 
-#include "protocol/bytes.hpp"
+#include "base/bytes.hpp"
+#include "base/types.hpp"
 #include "protocol/data/dot_clock.hpp"
-#include "protocol/types.hpp"
 
 #include <optional>
 #include <string>

@@ -1,6 +1,6 @@
 #include "protocol/data/vnode_record.hpp"
 
-#include "protocol/bytes.hpp"
+#include "base/bytes.hpp"
 
 namespace crema::protocol {
 

@@ -1,8 +1,8 @@
 // What a node remembers of a vnode beside its objects, log and clock, across restarts.
 #pragma once
 
+#include "base/types.hpp"
 #include "protocol/data/dot_clock.hpp"
-#include "protocol/types.hpp"
 
 #include <optional>
 #include <string>

@@ -1,7 +1,7 @@
 #include "protocol/link/basp_gate.hpp"
 
-#include "protocol/bytes.hpp"
-#include "protocol/types.hpp"
+#include "base/bytes.hpp"
+#include "base/types.hpp"
 
 namespace crema::protocol {
 

@@ -13,7 +13,7 @@
 // this host shows; as soon as the node has compared it with another one.
 #pragma once
 
-#include "protocol/types.hpp"
+#include "base/types.hpp"
 
 #include <cstddef>
 #include <cstdint>

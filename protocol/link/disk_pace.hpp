@@ -2,7 +2,7 @@
 // disk is much slower than the others (docs/strong.md, "Slow disks").
 #pragma once
 
-#include "protocol/tunable.hpp"
+#include "base/tunable.hpp"
 
 #include <array>
 #include <chrono>

@@ -3,7 +3,7 @@
 // stopped process, a suspended machine) is not held against its peers.
 #pragma once
 
-#include "protocol/types.hpp"
+#include "base/types.hpp"
 
 #include <chrono>
 #include <cstdint>

@@ -1,6 +1,6 @@
 #include "protocol/link/pieces.hpp"
 
-#include "protocol/bytes.hpp"
+#include "base/bytes.hpp"
 
 #include <xxhash.h>
 

@@ -2,7 +2,7 @@
 // they reach themselves, so a route has one relay at most.
 #pragma once
 
-#include "protocol/types.hpp"
+#include "base/types.hpp"
 
 #include <chrono>
 #include <map>

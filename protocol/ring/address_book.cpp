@@ -1,6 +1,6 @@
 #include "protocol/ring/address_book.hpp"
 
-#include "protocol/bytes.hpp"
+#include "base/bytes.hpp"
 
 #include <algorithm>
 #include <utility>

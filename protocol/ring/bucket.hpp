@@ -1,9 +1,9 @@
 // What a bucket promises: how many copies it keeps, how many must answer, and how concurrent values are resolved.
 #pragma once
 
+#include "base/types.hpp"
 #include "protocol/ring/quorum_level.hpp"
 #include "protocol/ring/slot.hpp"
-#include "protocol/types.hpp"
 
 #include <algorithm>
 #include <array>

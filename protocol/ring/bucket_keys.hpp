@@ -1,7 +1,7 @@
 // What INFO says of the keys of a bucket. About: nobody looks at all of them to answer it.
 #pragma once
 
-#include "protocol/types.hpp"
+#include "base/types.hpp"
 
 #include <cstdint>
 #include <functional>

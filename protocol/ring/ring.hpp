@@ -2,9 +2,9 @@
 // evenly (Dynamo §6.2, strategy 3).
 #pragma once
 
+#include "base/types.hpp"
 #include "protocol/modes/strong/roles.hpp"
 #include "protocol/ring/bucket.hpp"
-#include "protocol/types.hpp"
 
 #include <map>
 #include <memory>

@@ -1,6 +1,6 @@
 #include "protocol/ring/ring_encoding.hpp"
 
-#include "protocol/bytes.hpp"
+#include "base/bytes.hpp"
 #include "protocol/ring/slot.hpp"
 
 #include <algorithm>

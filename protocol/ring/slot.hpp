@@ -1,7 +1,7 @@
 // Keys to slots to partitions. Slots are those of Redis Cluster: CRC16(key) mod 16384, hash tags honoured.
 #pragma once
 
-#include "protocol/types.hpp"
+#include "base/types.hpp"
 
 namespace crema::protocol {
 

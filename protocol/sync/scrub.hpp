@@ -2,9 +2,9 @@
 // what was read: clocks tell what an owner ought to hold, this looks at what it does hold.
 #pragma once
 
+#include "base/types.hpp"
 #include "protocol/data/dot_clock.hpp"
 #include "protocol/data/object.hpp"
-#include "protocol/types.hpp"
 
 #include <cstdint>
 #include <optional>

@@ -1,7 +1,7 @@
 // What is known of all writes together, in buckets with sessions (docs/causal.md).
 #pragma once
 
-#include "protocol/types.hpp"
+#include "base/types.hpp"
 
 namespace crema::protocol {
 

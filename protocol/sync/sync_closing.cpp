@@ -1,7 +1,7 @@
 // Gaps of a clock that nobody will ever fill, because what they name is on no disk any more (docs/protocol.md, "Lost
 // writes").
+#include "base/tunable.hpp"
 #include "protocol/sync/sync_planner.hpp"
-#include "protocol/tunable.hpp"
 
 #include <algorithm>
 #include <utility>

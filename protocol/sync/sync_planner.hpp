@@ -4,11 +4,11 @@
 // costs nothing.
 #pragma once
 
+#include "base/types.hpp"
 #include "protocol/data/dot_clock.hpp"
 #include "protocol/data/vnode_record.hpp"
 #include "protocol/ring/ring.hpp"
 #include "protocol/sync/settled_writes.hpp"
-#include "protocol/types.hpp"
 
 #include <chrono>
 #include <cstdint>

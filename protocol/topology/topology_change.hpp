@@ -1,8 +1,8 @@
 // What an operator may want of the members and of who owns what. Several of these make one plan (topology_plan.hpp).
 #pragma once
 
+#include "base/types.hpp"
 #include "protocol/topology/bucket_change.hpp"
-#include "protocol/types.hpp"
 
 #include <string>
 #include <utility>

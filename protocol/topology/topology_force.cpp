@@ -1,6 +1,6 @@
 #include "protocol/topology/topology_force.hpp"
 
-#include "protocol/counted_noun.hpp"
+#include "base/counted_noun.hpp"
 #include "protocol/partition_ranges.hpp"
 #include "protocol/planted.hpp"
 #include "protocol/ring/claim_groups.hpp"

@@ -1,4 +1,4 @@
-#include "protocol/counted_noun.hpp"
+#include "base/counted_noun.hpp"
 #include "protocol/partition_ranges.hpp"
 #include "protocol/topology/topology_moves.hpp"
 

@@ -1,4 +1,4 @@
-#include "actors/link/lease_table.hpp"
+#include "actors/membership/lease_table.hpp"
 
 #include <gtest/gtest.h>
 

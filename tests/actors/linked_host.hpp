@@ -3,7 +3,7 @@
 
 #include "actors/link/caf_links.hpp"
 #include "actors/link/handshake.hpp"
-#include "actors/link/lanes.hpp"
+#include "actors/loop/lanes.hpp"
 #include "actors/node_setup.hpp"
 #include "messages/local.hpp"
 

@@ -1,4 +1,4 @@
-#include "gateway/resp/pending.hpp"
+#include "gateway/connection/pending.hpp"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "gateway/resp/key_locks.hpp"
+#include "gateway/connection/key_locks.hpp"
 
 #include <gtest/gtest.h>
 #include <rapidcheck.h>

@@ -1,4 +1,4 @@
-#include "gateway/resp/script_cache.hpp"
+#include "gateway/context/script_cache.hpp"
 
 #include <gtest/gtest.h>
 

@@ -21,6 +21,7 @@ MAY_INCLUDE = {
     "gateway": {"gateway", "messages", "config", "protocol"},
     "apps": {"apps", "gateway", "actors", "messages", "storage", "config", "protocol"},
 }
+MAY_INCLUDE = {"base": {"base"}} | {folder: below | {"base"} for folder, below in MAY_INCLUDE.items()}
 OTHER_FOLDERS = {"tests", "bench"}  # Nobody includes them.
 
 # Library -> (how its includes begin, the folders that may use it).

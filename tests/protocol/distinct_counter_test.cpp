@@ -1,4 +1,4 @@
-#include "protocol/distinct_counter.hpp"
+#include "base/distinct_counter.hpp"
 
 #include <gtest/gtest.h>
 

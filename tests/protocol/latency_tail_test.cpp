@@ -1,4 +1,4 @@
-#include "protocol/latency_tail.hpp"
+#include "base/latency_tail.hpp"
 
 #include <gtest/gtest.h>
 

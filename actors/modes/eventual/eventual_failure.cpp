@@ -1,6 +1,6 @@
 #include "actors/modes/eventual/eventual_operation.hpp"
 
-#include "protocol/error_words.hpp"
+#include "base/error_words.hpp"
 
 #include <fmt/format.h>
 

@@ -5,8 +5,8 @@
 #pragma once
 
 #include "actors/modes/strong/sliced_thread.hpp"
+#include "base/types.hpp"
 #include "messages/replica.hpp"
-#include "protocol/types.hpp"
 
 #include <chrono>
 #include <deque>

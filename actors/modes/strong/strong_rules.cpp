@@ -1,7 +1,7 @@
 #include "actors/modes/strong/strong_rules.hpp"
 
 #include "actors/crash_report.hpp"
-#include "protocol/prefetch.hpp"
+#include "base/prefetch.hpp"
 
 #include <fmt/format.h>
 

@@ -5,7 +5,7 @@
 // came later: so they come to an end while clients go on writing.
 #pragma once
 
-#include "protocol/types.hpp"
+#include "base/types.hpp"
 
 #include <algorithm>
 #include <map>

@@ -1,9 +1,9 @@
 #include "protocol/modes/causal/session.hpp"
 
-#include "protocol/bytes.hpp"
+#include "base/bytes.hpp"
+#include "base/tunable.hpp"
 #include "protocol/planted.hpp"
 #include "protocol/sealed_text.hpp"
-#include "protocol/tunable.hpp"
 
 #include <xxhash.h>
 

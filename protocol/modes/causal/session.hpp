@@ -2,8 +2,8 @@
 // connection.
 #pragma once
 
+#include "base/tunable.hpp"
 #include "protocol/data/past.hpp"
-#include "protocol/tunable.hpp"
 
 #include <optional>
 #include <string>

@@ -13,9 +13,9 @@
 // that would know nothing of what the owner has.
 #pragma once
 
+#include "base/types.hpp"
 #include "protocol/data/object.hpp"
 #include "protocol/ring/quorum_level.hpp"
-#include "protocol/types.hpp"
 
 #include <cstdint>
 #include <optional>

@@ -18,8 +18,8 @@
 // nothing is asked, or what has been written is not answered, before it is there or given up.
 #pragma once
 
+#include "base/types.hpp"
 #include "protocol/ring/quorum_level.hpp"
-#include "protocol/types.hpp"
 
 #include <cstddef>
 #include <cstdint>

@@ -6,8 +6,8 @@
 // Invariant: a clock counts only for the digest of an object that was read under the very same clock.
 #pragma once
 
+#include "base/types.hpp"
 #include "protocol/planted.hpp"
-#include "protocol/types.hpp"
 
 #include <algorithm>
 #include <cstdint>

@@ -1,7 +1,7 @@
 // Bits are counted from the highest of the first byte.
+#include "base/types.hpp"
 #include "protocol/modes/strong/command_list.hpp"
 #include "protocol/modes/strong/numbers.hpp"
-#include "protocol/types.hpp"
 
 #include <algorithm>
 #include <functional>

@@ -1,6 +1,6 @@
 // Commands on all keys, as a part of a transaction or a script. By themselves they go page by page
 // (partition_pages.cpp).
-#include "protocol/glob.hpp"
+#include "base/glob.hpp"
 #include "protocol/modes/strong/command_list.hpp"
 #include "protocol/modes/strong/numbers.hpp"
 

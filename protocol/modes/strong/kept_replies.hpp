@@ -2,9 +2,9 @@
 // so nearly each one that comes is known to be new by its number alone.
 #pragma once
 
+#include "base/tunable.hpp"
 #include "protocol/flat_map.hpp"
 #include "protocol/modes/strong/log_message.hpp"
-#include "protocol/tunable.hpp"
 
 #include <chrono>
 #include <deque>

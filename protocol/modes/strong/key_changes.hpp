@@ -3,8 +3,8 @@
 // applied as a whole or not at all. What is replicated are the changes, never the commands.
 #pragma once
 
+#include "base/tunable.hpp"
 #include "protocol/data/object.hpp"
-#include "protocol/tunable.hpp"
 
 #include <cstdint>
 #include <map>

@@ -9,8 +9,8 @@
 // (roles.hpp).
 #pragma once
 
+#include "base/types.hpp"
 #include "protocol/link/disk_pace.hpp"
-#include "protocol/types.hpp"
 
 #include <chrono>
 #include <cstdint>

@@ -6,12 +6,12 @@
 // the new owner too, and nothing is served.
 #pragma once
 
+#include "base/tunable.hpp"
 #include "protocol/flat_map.hpp"
 #include "protocol/log_limits.hpp"
 #include "protocol/modes/strong/leases.hpp"
 #include "protocol/modes/strong/log_copy.hpp"
 #include "protocol/modes/strong/roles.hpp"
-#include "protocol/tunable.hpp"
 
 #include <functional>
 #include <optional>

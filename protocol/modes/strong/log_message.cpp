@@ -5,7 +5,7 @@
 //   record    strings keys | varint count | per reply: u64 client | varint number | bytes reply
 #include "protocol/modes/strong/log_message.hpp"
 
-#include "protocol/bytes.hpp"
+#include "base/bytes.hpp"
 
 namespace crema::protocol::strong {
 

@@ -13,8 +13,8 @@
 // new entry.
 #pragma once
 
+#include "base/types.hpp"
 #include "protocol/modes/strong/log_runs.hpp"
-#include "protocol/types.hpp"
 
 #include <cstdint>
 #include <optional>

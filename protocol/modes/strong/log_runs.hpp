@@ -3,7 +3,7 @@
 // share everything up to it.
 #pragma once
 
-#include "protocol/bytes.hpp"
+#include "base/bytes.hpp"
 
 #include <cstdint>
 #include <functional>

@@ -1,7 +1,7 @@
 // Numbers in values and arguments, read and written as Redis does.
 #pragma once
 
-#include "protocol/whole_number.hpp"
+#include "base/whole_number.hpp"
 
 #include <optional>
 #include <string>

@@ -6,13 +6,13 @@
 //                                                       entries to backups ──▶ on_message(taken)
 #pragma once
 
+#include "base/tunable.hpp"
 #include "protocol/modes/strong/kept_replies.hpp"
 #include "protocol/modes/strong/log_leader.hpp"
 #include "protocol/modes/strong/log_search.hpp"
 #include "protocol/modes/strong/request.hpp"
 #include "protocol/modes/strong/snapshots.hpp"
 #include "protocol/planted.hpp"
-#include "protocol/tunable.hpp"
 
 #include <functional>
 #include <map>

@@ -1,9 +1,9 @@
 // Do the owners of a partition hold the same? Where their logs end at the same entry, they must (log_copy.hpp). The
 // primary asks behind its last entry. Whoever holds something else than most takes a whole copy: a disk or memory has
 // changed what it held, and nobody knows what else.
+#include "base/tunable.hpp"
 #include "protocol/modes/strong/partition.hpp"
 #include "protocol/planted.hpp"
-#include "protocol/tunable.hpp"
 
 #include <algorithm>
 #include <utility>

@@ -1,6 +1,6 @@
 // Many keys at a time: what SCAN, KEYS, RANDOMKEY and FLUSHDB need of a partition.
+#include "base/whole_number.hpp"
 #include "protocol/modes/strong/partition.hpp"
-#include "protocol/whole_number.hpp"
 
 #include <algorithm>
 

@@ -5,7 +5,7 @@
 //   reply    u8 kind | varint number, zigzag | bytes text | varint count | replies
 #include "protocol/modes/strong/request.hpp"
 
-#include "protocol/bytes.hpp"
+#include "base/bytes.hpp"
 #include "protocol/modes/strong/command_list.hpp"
 
 #include <algorithm>

@@ -2,8 +2,8 @@
 // and what comes together is written together.
 #pragma once
 
-#include "protocol/tunable.hpp"
-#include "protocol/types.hpp"
+#include "base/tunable.hpp"
+#include "base/types.hpp"
 
 #include <chrono>
 #include <cstdint>

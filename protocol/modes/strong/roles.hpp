@@ -2,7 +2,7 @@
 // the other. A write is committed when all in-sync owners have it, so each of them may become the next primary.
 #pragma once
 
-#include "protocol/types.hpp"
+#include "base/types.hpp"
 
 #include <cstdint>
 #include <functional>

@@ -1,7 +1,7 @@
 #include "protocol/modes/strong/snapshots.hpp"
 
+#include "base/whole_number.hpp"
 #include "protocol/modes/strong/command_list.hpp"
-#include "protocol/whole_number.hpp"
 
 #include <algorithm>
 

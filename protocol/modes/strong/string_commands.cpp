@@ -1,6 +1,6 @@
+#include "base/types.hpp"
 #include "protocol/modes/strong/command_list.hpp"
 #include "protocol/modes/strong/numbers.hpp"
-#include "protocol/types.hpp"
 
 #include <algorithm>
 #include <utility>

@@ -2,8 +2,8 @@
 // about.
 #include "protocol/link/basp_gate.hpp"
 
-#include "protocol/bytes.hpp"
-#include "protocol/types.hpp"
+#include "base/bytes.hpp"
+#include "base/types.hpp"
 
 #include <gtest/gtest.h>
 

@@ -1,8 +1,8 @@
 // A redis-server of the test's own, spoken to over a socket in its own folder: what would Redis answer?
 #pragma once
 
+#include "base/types.hpp"
 #include "protocol/modes/strong/commands.hpp"
-#include "protocol/types.hpp"
 
 #include <gtest/gtest.h>
 

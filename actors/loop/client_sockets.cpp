@@ -1,0 +1,68 @@
+#include "actors/loop/client_sockets.hpp"
+
+#include <caf/io/network/event_handler.hpp>
+
+#include <utility>
+
+namespace crema {
+
+using caf::io::network::operation;
+
+/// Closes its socket when it is destroyed.
+class client_sockets::guest final : public caf::io::network::event_handler {
+public:
+  using event_handler::event_handler;
+
+  void await(watcher& who, directions wanted) {
+    who_ = &who;
+    change(operation::read, awaited_.in, wanted.in);
+    change(operation::write, awaited_.out, wanted.out);
+  }
+  void leave() {
+    who_ = nullptr;
+    change(operation::read, awaited_.in, false);
+    change(operation::write, awaited_.out, false);
+  }
+
+  void handle_event(operation op) override {
+    if (op == operation::propagate_error) // CAF forgets the socket then.
+      awaited_ = {};
+    if (who_ != nullptr)
+      who_->on_socket({op != operation::write, op != operation::read});
+  }
+  void removed_from_loop(operation) override {}
+  void graceful_shutdown() override {}
+
+private:
+  void change(operation op, bool& before, bool now) {
+    if (std::exchange(before, now) != now)
+      now ? backend().add(op, fd(), this) : backend().del(op, fd(), this);
+  }
+
+  watcher* who_ = nullptr;
+  directions awaited_;
+};
+
+client_sockets::client_sockets(links_loop& loop) : loop_(loop) {}
+
+client_sockets::~client_sockets() = default;
+
+void client_sockets::post(std::function<void()> what) { loop_.post(std::move(what)); }
+
+void client_sockets::watch(int socket, watcher& who, directions awaited) {
+  auto& x = guests_[socket];
+  if (!x)
+    x = std::make_unique<guest>(loop_, socket);
+  x->await(who, awaited);
+}
+
+void client_sockets::close(int socket) {
+  auto found = guests_.find(socket);
+  if (found == guests_.end())
+    return;
+  found->second->leave();
+  loop_.bury(std::move(found->second));
+  guests_.erase(found);
+}
+
+} // namespace crema

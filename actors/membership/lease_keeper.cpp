@@ -1,0 +1,113 @@
+#include "actors/membership/lease_keeper.hpp"
+
+#include <algorithm>
+#include <iterator>
+#include <tuple>
+#include <utility>
+#include <vector>
+
+namespace crema {
+
+using protocol::strong::node_leases;
+
+bool lease_keeper::on_ring(protocol::ring_ptr ring) {
+  ring_ = std::move(ring);
+  if (ring_->roles.empty())
+    return false;
+  env_->leases->with([this](node_leases& x) { x.on_epoch(ring_->epoch); });
+  return !std::exchange(runs_, true);
+}
+
+void lease_keeper::tell_all(const lease_note& note) {
+  for (const auto& m : ring_->members)
+    if (m.id != env_->self)
+      out_.send(m.id, note);
+}
+
+void lease_keeper::on_note(const lease_note& note) {
+  if (!takes_part())
+    return;
+  auto now = env_->own_time();
+  if (note.what == lease_note::kind::beacon)
+    env_->leases->set_sync_times(note.from, {monotonic{note.sync_recent}, monotonic{note.sync_held}});
+  auto response = env_->leases->with([&](node_leases& x) {
+    x.on_epoch(note.epoch);
+    if (note.what == lease_note::kind::beacon)
+      return x.on_beacon(note.from, note.epoch, now);
+    if (note.what == lease_note::kind::answer)
+      x.on_answer(note.from, monotonic{note.sent}, now);
+    else
+      x.on_word(note.from, note.against, note.epoch, now);
+    return node_leases::response::silence;
+  });
+  if (response != node_leases::response::answer)
+    return; // Who does not know the newest epoch hears of it by heartbeats.
+  lease_note answer;
+  answer.what = lease_note::kind::answer;
+  answer.epoch = ring_->epoch;
+  answer.sent = note.sent;
+  out_.send(note.from, answer);
+}
+
+bool lease_keeper::on_time() {
+  runs_ = !ring_->roles.empty();
+  auto now = env_->own_time();
+  auto hangs = env_->leases->disk_hangs(now);
+  if (!std::exchange(disk_hangs_, hangs) && hangs)
+    env_->log->warn("the disk does not finish a sync: strong buckets go on without this node until it has");
+  auto disk = env_->leases->sync_times_of(env_->self);
+  if (auto slow = disk.held.count() > 0; std::exchange(disk_is_slow_, slow) != slow)
+    slow ? env_->log->warn("the disk takes {} ms for a sync: strong buckets go on without this node where other owners "
+                           "are much quicker",
+                           disk.held / std::chrono::milliseconds{1})
+         : env_->log->info("the disk is quick again");
+  if (!takes_part()) {
+    listened_to_.clear();
+    return runs_;
+  }
+  std::vector<node_id> members;
+  for (const auto& m : ring_->members)
+    members.push_back(m.id);
+  auto [due, silent, epoch] = env_->leases->with([&](node_leases& x) {
+    for (auto node : members)
+      if (listened_to_.insert(node).second)
+        x.listen_to(node, now);
+    return std::tuple{x.beacon_is_due(now), x.give_words(members, now), x.epoch()};
+  });
+  lease_note note;
+  if (due) {
+    note.epoch = env_->leases->taken();
+    note.sent = now.count();
+    note.sync_recent = disk.recent.count();
+    note.sync_held = disk.held.count();
+    tell_all(note);
+  }
+  note.what = lease_note::kind::word;
+  note.epoch = epoch;
+  for (auto node : silent) {
+    note.against = node;
+    tell_all(note);
+  }
+  for (auto node : members)
+    take_over(node, now);
+  return true;
+}
+
+void lease_keeper::take_over(node_id silent, monotonic now) {
+  auto agreed = env_->leases->with([=](const node_leases& x) { return x.agree_against(silent, now); });
+  auto roles = protocol::roles_without(*ring_, silent, agreed);
+  if (roles.empty()) {
+    silent_.erase(silent);
+    return;
+  }
+  auto before_this_one = std::distance(agreed.begin(), agreed.lower_bound(env_->self));
+  if (now < silent_.emplace(silent, now).first->second + before_this_one * turn)
+    return;
+  if (std::exchange(told_in_[silent], ring_->epoch) != ring_->epoch)
+    env_->log->info("{}: others are to take over {} partitions of strong buckets",
+                    silent == env_->self ? "this node is not heard" : env_->name_of(silent) + " is silent",
+                    roles.size());
+  out_.propose({ring_->epoch, std::move(roles)});
+}
+
+} // namespace crema

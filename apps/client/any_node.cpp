@@ -1,0 +1,88 @@
+#include "apps/client/any_node.hpp"
+
+#include "apps/client/client_tls.hpp"
+#include "apps/cluster/cluster_command.hpp"
+
+#include <algorithm>
+
+namespace crema::cli {
+
+void add_address_option(CLI::App& command, std::vector<address>& nodes, const std::string& name) {
+  auto* option = command.add_option(
+      name,
+      [&nodes, name](const CLI::results_t& given) {
+        nodes.clear();
+        for (const auto& text : given)
+          if (auto why = config::read_addresses(text, nodes); !why.empty())
+            throw CLI::ValidationError(name, why);
+        return true;
+      },
+      "Nodes to ask, one after the other until one answers (default: " + to_string(address{}) +
+          ", then the others of the cluster that runs from ./" + cluster_options{}.dir + ")");
+  option->type_name("HOST:PORT[,...]")->type_size(1)->expected(1)->multi_option_policy(CLI::MultiOptionPolicy::TakeAll);
+  add_tls_options(command);
+}
+
+std::vector<address> nodes_to_ask(const std::vector<address>& given) {
+  if (!given.empty())
+    return given;
+  std::vector<address> nodes{address{}};
+  const auto dir = cluster_options{}.dir;
+  for (const auto& name : nodes_with_pid_file(dir)) {
+    auto process = find_running(dir, name);
+    if (!process)
+      continue;
+    auto loaded = config::load_config(process->config_file); // May have been edited since: then it is of no help.
+    if (loaded.config)
+      use_tls_of(*loaded.config);
+    for (const auto& node : loaded.config ? loaded.config->nodes : std::vector<config::node_config>{})
+      if (address where{node.host, node.resp_port}; std::find(nodes.begin(), nodes.end(), where) == nodes.end())
+        nodes.push_back(std::move(where));
+  }
+  return nodes;
+}
+
+bool may_do_elsewhere(const std::string& error) {
+  return error.rfind("NOQUORUM ", 0) == 0 || error.rfind("DRAINED ", 0) == 0 || error.rfind("BUSY ", 0) == 0;
+}
+
+node_search::node_search(const std::vector<address>& given, std::chrono::milliseconds timeout)
+    : nodes_(nodes_to_ask(given)), by_default_(given.empty()), timeout_(timeout), end_(clock::now() + timeout) {}
+
+std::unique_ptr<resp_client> node_search::next(const std::vector<std::string>& first) {
+  constexpr std::chrono::milliseconds part_min{100}; // For those that are asked when the time is up.
+  while (asked_ < nodes_.size()) {
+    // Each has an equal part of the time that is left: one that hangs must not use up that of the others.
+    auto left = std::chrono::duration_cast<std::chrono::milliseconds>(end_ - clock::now());
+    auto part = std::max(left / static_cast<int>(nodes_.size() - asked_), std::min(part_min, timeout_));
+    auto client = std::make_unique<resp_client>(part);
+    if (client->connect(nodes_[asked_++])) {
+      found_ = true;
+      auto reply = client->call(first);
+      if (reply && !reply->is_error()) {
+        client->set_timeout(timeout_);
+        return client;
+      }
+      give_up(reply ? reply->text : client->error());
+    } else {
+      give_up(client->error());
+    }
+  }
+  if (by_default_ && !found_)
+    why_ += " (--address HOST:PORT asks another node)";
+  return nullptr;
+}
+
+void node_search::give_up(const std::string& refusal) {
+  auto why = without_code(refusal);
+  if (why_.find(why) == std::string::npos)
+    why_ += (why_.empty() ? "" : "; ") + why;
+}
+
+void node_search::also(const std::vector<address>& nodes) {
+  for (const auto& where : nodes)
+    if (std::find(nodes_.begin(), nodes_.end(), where) == nodes_.end())
+      nodes_.push_back(where);
+}
+
+} // namespace crema::cli

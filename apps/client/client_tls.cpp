@@ -1,0 +1,87 @@
+#include "apps/client/client_tls.hpp"
+
+#include "config/tls/credentials.hpp"
+
+#include <openssl/err.h>
+#include <openssl/x509v3.h>
+
+#include <csignal>
+
+#include <unistd.h>
+
+namespace crema::cli {
+
+namespace {
+
+/// Empty authority: no TLS. Set while the command line is read, or at the beginning of a command.
+tls::files& chosen() {
+  static tls::files files;
+  return files;
+}
+
+tls::context_ptr make_context(const tls::files& files, std::string& why) {
+  std::signal(SIGPIPE, SIG_IGN); // OpenSSL writes to sockets as to files.
+  ERR_clear_error();
+  tls::context_ptr context{SSL_CTX_new(TLS_client_method())};
+  auto* c = context.get();
+  if (c == nullptr || SSL_CTX_load_verify_file(c, files.authority.c_str()) != 1)
+    why = "--cacert " + files.authority + ": " + tls::last_error();
+  else if (!files.certificate.empty() && SSL_CTX_use_certificate_chain_file(c, files.certificate.c_str()) != 1)
+    why = "--cert " + files.certificate + ": " + tls::last_error();
+  else if (!files.certificate.empty() && SSL_CTX_use_PrivateKey_file(c, files.key.c_str(), SSL_FILETYPE_PEM) != 1)
+    why = "--key " + files.key + ": " + tls::last_error();
+  if (!why.empty())
+    return nullptr;
+  SSL_CTX_set_min_proto_version(c, TLS1_2_VERSION);
+  SSL_CTX_set_verify(c, SSL_VERIFY_PEER, nullptr);
+  SSL_CTX_set_mode(c, SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
+  X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(c), X509_V_FLAG_PARTIAL_CHAIN);
+  return context;
+}
+
+} // namespace
+
+void add_tls_options(CLI::App& command) {
+  auto& files = chosen();
+  auto* authority = command
+                        .add_option("--cacert", files.authority,
+                                    "Connect by TLS, to nodes with a certificate of this authority (a PEM file)")
+                        ->envname("CREMA_CACERT");
+  auto* certificate =
+      command.add_option("--cert", files.certificate, "The certificate to show them")->envname("CREMA_CERT");
+  auto* key = command.add_option("--key", files.key, "Its key")->envname("CREMA_KEY");
+  certificate->needs(authority)->needs(key);
+  key->needs(certificate);
+}
+
+void use_tls_of(const config::cluster_config& config) {
+  if (uses_tls() || !config.tls || config.tls->clients != tls::use::require)
+    return;
+  for (const auto& node : config.nodes) {
+    auto files = tls::files_of(config, node.name);
+    if (::access(files.authority.c_str(), R_OK) != 0)
+      continue;
+    chosen() = {files.authority, "", ""};
+    if (::access(files.key.c_str(), R_OK) != 0)
+      continue;
+    chosen() = std::move(files);
+    return;
+  }
+}
+
+bool uses_tls() { return !chosen().authority.empty(); }
+
+tls::ssl_ptr connection_by_tls(const std::string& host, std::string& why) {
+  static auto context = make_context(chosen(), why);
+  if (!context)
+    return nullptr;
+  tls::ssl_ptr ssl{SSL_new(context.get())};
+  if (X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(ssl.get()), host.c_str()) != 1) {
+    SSL_set1_host(ssl.get(), host.c_str());
+    SSL_set_tlsext_host_name(ssl.get(), host.c_str());
+  }
+  ERR_clear_error();
+  return ssl;
+}
+
+} // namespace crema::cli

@@ -1,0 +1,96 @@
+// crema ctl password
+#include "apps/client/any_node.hpp"
+#include "apps/commands.hpp"
+#include "apps/ctl/ctl_client.hpp"
+#include "apps/ctl/topology_command.hpp"
+
+#include <iostream>
+#include <optional>
+
+#include <termios.h>
+#include <unistd.h>
+
+namespace crema::cli {
+
+namespace {
+
+/// Nobody is to read it from the screen.
+class hidden_input {
+public:
+  hidden_input() {
+    ::tcgetattr(STDIN_FILENO, &before_);
+    auto hidden = before_;
+    hidden.c_lflag &= ~static_cast<tcflag_t>(ECHO);
+    ::tcsetattr(STDIN_FILENO, TCSAFLUSH, &hidden);
+  }
+  ~hidden_input() { ::tcsetattr(STDIN_FILENO, TCSAFLUSH, &before_); }
+  hidden_input(const hidden_input&) = delete;
+  hidden_input& operator=(const hidden_input&) = delete;
+
+private:
+  termios before_{};
+};
+
+std::string read_line(const char* question) {
+  std::string line;
+  if (question != nullptr)
+    std::cerr << question << std::flush;
+  std::getline(std::cin, line);
+  if (question != nullptr)
+    std::cerr << "\n";
+  return line;
+}
+
+/// @returns nothing, and why, if there is none.
+std::optional<std::string> ask_for_password(std::string& why) {
+  std::string password;
+  if (::isatty(STDIN_FILENO) == 0) {
+    password = read_line(nullptr);
+  } else {
+    hidden_input hidden;
+    password = read_line("New password: ");
+    if (read_line("The same again: ") != password) {
+      why = "these were two different passwords; nothing was changed";
+      return std::nullopt;
+    }
+  }
+  if (password.empty())
+    why = "an empty password; nothing was changed";
+  return password.empty() ? std::nullopt : std::optional{password};
+}
+
+int set_password(const ctl_options& options) {
+  std::string why;
+  auto password = ask_for_password(why);
+  if (!password)
+    return failed(why);
+  node_search search{options.where, call_timeout * 2};
+  auto client = search.next({"KV.READY"});
+  if (!client)
+    return failed(search.why());
+  std::vector<std::string> words{"ACL", "SETUSER", options.user, "resetpass", ">" + *password};
+  if (options.user == "default")
+    words = {"CONFIG", "SET", "requirepass", *password};
+  auto reply = client->call(words);
+  if (!reply || reply->is_error())
+    return failed(reply ? without_code(reply->text) : client->error());
+  if (options.json)
+    std::cout << "{\"user\":\"" << options.user << "\"}\n";
+  else
+    std::cout << "All nodes take the new password of " << options.user
+              << ". These commands find it in the environment: CREMA_PASSWORD, and CREMA_USER if it is not default.\n";
+  return exit_ok;
+}
+
+} // namespace
+
+void add_password_command(const add_ctl_command& add, const std::shared_ptr<ctl_options>& options) {
+  auto* command = add("password", "Set the password of a user, on all nodes", set_password);
+  command->add_option("USER", options->user, "Who has not logged in is the user default")->capture_default_str();
+  command->footer(
+      "It is asked for, or read from standard input. From then on nobody gets in without it, unless another "
+      "user needs none.\nConnections that are open stay.\nExample:\n  crema ctl password --address "
+      "127.0.0.1:6401");
+}
+
+} // namespace crema::cli

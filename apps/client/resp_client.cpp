@@ -1,0 +1,318 @@
+#include "apps/client/resp_client.hpp"
+
+#include "apps/client/client_tls.hpp"
+#include "config/resolve.hpp"
+
+#include "base/types.hpp"
+
+#include <algorithm>
+#include <cerrno>
+#include <charconv>
+#include <cstdlib>
+#include <cstring>
+
+#include <netdb.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <poll.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+namespace crema::cli {
+
+namespace {
+
+constexpr size_t depth_max = 8;
+// A page of SCAN may have all keys of a partition.
+constexpr size_t elements_max = 100'000'000;
+constexpr size_t queued_bytes_max = size_t{256} * 1024;
+constexpr size_t line_bytes_max = size_t{64} * 1024;
+// All siblings of a key, and a context.
+constexpr size_t reply_bytes_max = (siblings_max + 2) * value_bytes_max;
+
+bool parse_number(std::string_view text, int64_t& number) {
+  auto [stop, error] = std::from_chars(text.data(), text.data() + text.size(), number);
+  return error == std::errc{} && stop == text.data() + text.size();
+}
+
+} // namespace
+
+std::string without_code(const std::string& refusal) {
+  return refusal.rfind("ERR ", 0) == 0 ? refusal.substr(4) : refusal;
+}
+
+void append_command(std::string& bytes, const std::vector<std::string>& words) {
+  bytes += "*" + std::to_string(words.size()) + "\r\n";
+  for (const auto& word : words) {
+    bytes += "$" + std::to_string(word.size()) + "\r\n";
+    bytes += word;
+    bytes += "\r\n";
+  }
+}
+
+resp_client::~resp_client() {
+  if (fd_ >= 0)
+    ::close(fd_);
+}
+
+bool resp_client::fail(std::string why) {
+  error_ = std::move(why);
+  if (fd_ >= 0)
+    ::close(fd_);
+  fd_ = -1;
+  return false;
+}
+
+/// Of what the other side sends: mostly it is another port of the node, or another program.
+bool resp_client::not_a_node(const char* why) {
+  return fail(to_string(where_) + " does not answer like a node: " + why +
+              " (allowed: the address where a node takes clients, its resp_port)");
+}
+
+bool resp_client::wait_for(int fd, short events) {
+  for (;;) {
+    auto left = std::chrono::duration_cast<std::chrono::milliseconds>(deadline_ - clock::now()).count();
+    pollfd waiting{fd, events, 0};
+    auto ready = ::poll(&waiting, 1, static_cast<int>(std::max<int64_t>(left, 0)));
+    if (ready > 0)
+      return true;
+    if (ready == 0) {
+      errno = ETIMEDOUT;
+      return false;
+    }
+    if (errno != EINTR)
+      return false;
+  }
+}
+
+bool resp_client::connect(const address& where) {
+  deadline_ = clock::now() + timeout_;
+  where_ = where;
+  auto found = config::resolve(where.host, std::to_string(where.port), AI_NUMERICSERV, timeout_);
+  if (found.error != 0)
+    return fail("cannot connect to " + to_string(where) +
+                ": the name cannot be looked up: " + ::gai_strerror(found.error));
+  int failure = 0;
+  for (const auto* a = found.list.get(); a != nullptr; a = a->ai_next) {
+    int fd = ::socket(a->ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    if (fd < 0) {
+      failure = errno;
+      continue;
+    }
+    int result = ::connect(fd, a->ai_addr, a->ai_addrlen) == 0 ? 0 : errno;
+    if (result == EINPROGRESS) {
+      socklen_t size = sizeof result;
+      if (!wait_for(fd, POLLOUT) || ::getsockopt(fd, SOL_SOCKET, SO_ERROR, &result, &size) != 0)
+        result = errno;
+    }
+    if (result == 0) {
+      int on = 1;
+      ::setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
+      fd_ = fd;
+      return (!uses_tls() || begin_tls()) && log_in();
+    }
+    failure = result;
+    ::close(fd);
+  }
+  return fail("cannot connect to " + to_string(where) + ": " + std::strerror(failure));
+}
+
+/// As the environment says, for there is nothing to be seen of that in a list of processes.
+bool resp_client::log_in() {
+  const auto* password = std::getenv("CREMA_PASSWORD");
+  if (password == nullptr || *password == '\0')
+    return true;
+  const auto* user = std::getenv("CREMA_USER");
+  auto reply = call({"AUTH", user != nullptr && *user != '\0' ? user : "default", password});
+  if (reply && reply->is_error())
+    return fail(to_string(where_) + " does not take the password in CREMA_PASSWORD: " + without_code(reply->text));
+  return reply.has_value();
+}
+
+bool resp_client::wait_for(tls::socket::state state) {
+  return wait_for(fd_, state == tls::socket::state::wants_write ? POLLOUT : POLLIN);
+}
+
+bool resp_client::begin_tls() {
+  std::string why;
+  auto ssl = connection_by_tls(where_.host, why);
+  if (!ssl)
+    return fail(why);
+  tls_ = std::make_unique<tls::socket>(std::move(ssl), fd_, tls::socket::side::dialled);
+  for (;;) {
+    auto state = tls_->handshake();
+    if (state == tls::socket::state::done)
+      return true;
+    if (state == tls::socket::state::closed || state == tls::socket::state::failed)
+      return fail("no TLS with " + to_string(where_) + ": " +
+                  (tls_->is_answered() ? tls_->error() : "it does not speak it, or not with this client"));
+    if (!wait_for(state))
+      return fail("no TLS with " + to_string(where_) + ": " + std::strerror(errno));
+  }
+}
+
+bool resp_client::send_all(std::string_view bytes) {
+  while (tls_ && !bytes.empty()) {
+    size_t sent = 0;
+    auto state = tls_->write(bytes.data(), bytes.size(), sent);
+    bytes.remove_prefix(sent);
+    if (state == tls::socket::state::closed || state == tls::socket::state::failed)
+      return fail("cannot send to " + to_string(where_) + ": " + tls_->error());
+    if (state != tls::socket::state::done && !wait_for(state))
+      return fail("cannot send to " + to_string(where_) + ": " + std::strerror(errno));
+  }
+  while (!bytes.empty()) {
+    auto sent = ::send(fd_, bytes.data(), bytes.size(), MSG_NOSIGNAL);
+    if (sent > 0)
+      bytes.remove_prefix(static_cast<size_t>(sent));
+    else if (errno == EAGAIN ? !wait_for(fd_, POLLOUT) : errno != EINTR)
+      return fail("cannot send to " + to_string(where_) + ": " + std::strerror(errno));
+  }
+  return true;
+}
+
+/// As recv().
+ssize_t resp_client::receive(char* to, size_t max) {
+  if (!tls_)
+    return ::recv(fd_, to, max, 0);
+  size_t size = 0;
+  auto state = tls_->read(to, max, size);
+  if (size > 0 || state == tls::socket::state::closed)
+    return static_cast<ssize_t>(size);
+  errno = state == tls::socket::state::failed ? EPROTO : EAGAIN;
+  return -1;
+}
+
+bool resp_client::fill() {
+  // While there are replies to take, commands gather.
+  if (!queued_.empty() && !send_queued())
+    return false;
+  if (read_ == buffer_.size()) {
+    buffer_.clear();
+    read_ = 0;
+  }
+  char chunk[64 * 1024];
+  for (;;) {
+    auto got = receive(chunk, sizeof chunk);
+    if (got > 0) {
+      buffer_.append(chunk, static_cast<size_t>(got));
+      return true;
+    }
+    if (got == 0)
+      return fail(to_string(where_) + " has closed the connection");
+    if (errno == EAGAIN ? !wait_for(fd_, POLLIN) : errno != EINTR)
+      return fail(errno == ETIMEDOUT
+                      ? to_string(where_) + " has not answered within " + std::to_string(timeout_.count()) + " ms"
+                      : "cannot receive from " + to_string(where_) + ": " +
+                            (errno == EPROTO && tls_ ? tls_->error() : std::strerror(errno)));
+  }
+}
+
+bool resp_client::read_line(std::string& line) {
+  for (size_t from = 0;;) {
+    auto end = buffer_.find("\r\n", read_ + from);
+    if (end != std::string::npos) {
+      line.assign(buffer_, read_, end - read_);
+      read_ = end + 2;
+      return true;
+    }
+    auto size = buffer_.size() - read_;
+    if (size > line_bytes_max)
+      return not_a_node("a line without end");
+    from = size > 0 ? size - 1 : 0; // The last byte may be the first half of the line's end.
+    if (!fill())
+      return false;
+  }
+}
+
+bool resp_client::read_bytes(size_t size, std::string& bytes) {
+  while (bytes.size() < size) {
+    if (read_ == buffer_.size() && !fill())
+      return false;
+    auto part = std::min(size - bytes.size(), buffer_.size() - read_);
+    bytes.append(buffer_, read_, part);
+    read_ += part;
+  }
+  return true;
+}
+
+bool resp_client::read_reply(resp_reply& reply, size_t depth) {
+  using kind = resp_reply::kind;
+  std::string line;
+  if (!read_line(line))
+    return false;
+  if (line.empty() || depth > depth_max)
+    return not_a_node("an empty line, or a reply nested too deeply");
+  reply.text = line.substr(1);
+  switch (line[0]) {
+  case '+':
+    reply.what = kind::text;
+    return true;
+  case '-':
+    if (reply.text.rfind("NOAUTH", 0) == 0)
+      reply.text += " (allowed: with the password in CREMA_PASSWORD, and the user in CREMA_USER if it is not default)";
+    reply.what = kind::error;
+    return true;
+  case ':':
+    reply.what = kind::integer;
+    return parse_number(reply.text, reply.integer) || not_a_node("a bad integer");
+  case '$':
+  case '*':
+    break;
+  default:
+    return not_a_node("it does not speak the protocol of Redis");
+  }
+  int64_t size = 0;
+  if (!parse_number(reply.text, size) || size < -1)
+    return not_a_node("a bad length");
+  reply.text.clear();
+  if (size == -1)
+    return true;
+  auto length = static_cast<size_t>(size);
+  if (line[0] == '$') {
+    reply.what = kind::bulk;
+    if (length > reply_bytes_max - reply_bytes_)
+      return fail("the reply of " + to_string(where_) + " is too long");
+    reply_bytes_ += length;
+    std::string end;
+    return read_bytes(length, reply.text) && read_bytes(2, end) && (end == "\r\n" || not_a_node("a bad end"));
+  }
+  reply.what = kind::array;
+  if (length > elements_max)
+    return fail("the reply of " + to_string(where_) + " has too many elements");
+  for (size_t i = 0; i < length; ++i)
+    if (!read_reply(reply.elements.emplace_back(), depth + 1))
+      return false;
+  return true;
+}
+
+bool resp_client::send_queued() {
+  auto sent = send_all(queued_);
+  queued_.clear();
+  return sent;
+}
+
+bool resp_client::queue(const std::vector<std::string>& words) {
+  if (fd_ < 0)
+    return false;
+  append_command(queued_, words);
+  if (queued_.size() < queued_bytes_max)
+    return true;
+  deadline_ = clock::now() + timeout_;
+  return send_queued();
+}
+
+std::optional<resp_reply> resp_client::receive() {
+  if (fd_ < 0)
+    return std::nullopt;
+  deadline_ = clock::now() + timeout_;
+  reply_bytes_ = 0;
+  resp_reply reply;
+  return read_reply(reply, 0) ? std::optional{std::move(reply)} : std::nullopt;
+}
+
+std::optional<resp_reply> resp_client::call(const std::vector<std::string>& words) {
+  return queue(words) ? receive() : std::nullopt;
+}
+
+} // namespace crema::cli

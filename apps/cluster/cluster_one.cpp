@@ -1,0 +1,80 @@
+// crema cluster start, stop, restart: nodes by name.
+#include "apps/cluster/cluster_command.hpp"
+#include "apps/commands.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <iostream>
+
+namespace crema::cli {
+
+namespace {
+
+void tell_unknown(const cluster_options& options, const std::string& name, const char* cure) {
+  std::string known;
+  for (const auto& other : nodes_ever_started(options.dir))
+    known += (known.empty() ? "" : ", ") + other;
+  std::cerr << fmt::format("crema: no node {} was ever started from {} (allowed: {}{})\n", name, options.dir,
+                           known.empty() ? "none" : known, cure);
+}
+
+/// The same options for one node, with the file that it is to run with; nothing, and says why, if there is none for it.
+std::optional<cluster_options> for_node(const cluster_options& options, const std::string& name) {
+  auto result = options;
+  result.names = {name};
+  if (options.file.empty())
+    result.file = last_config_file(options.dir, name);
+  if (result.file.empty()) {
+    tell_unknown(options, name, "; any node of a file with --config FILE");
+    return std::nullopt;
+  }
+  auto config = load_or_complain(result.file);
+  if (config && config->find_node(name) == nullptr)
+    std::cerr << fmt::format("crema: {} has no node \"{}\" (allowed: {})\n", result.file, name, node_names(*config));
+  return config && config->find_node(name) != nullptr ? std::optional{result} : std::nullopt;
+}
+
+/// Each node is served by `act` before the next one. Nothing is done if one of them has no usable file.
+int for_each_node(const cluster_options& options, int (*act)(const cluster_options&)) {
+  std::vector<cluster_options> nodes;
+  for (const auto& name : options.names) {
+    auto one = for_node(options, name);
+    if (!one)
+      return exit_usage;
+    nodes.push_back(std::move(*one));
+  }
+  for (const auto& one : nodes)
+    if (auto code = act(one); code != exit_ok)
+      return code;
+  return exit_ok;
+}
+
+/// Whatever file it runs with.
+int stop_one(const cluster_options& node) {
+  auto any_file = node;
+  any_file.file.clear();
+  return cluster_down(any_file);
+}
+
+} // namespace
+
+int cluster_start(const cluster_options& options) { return for_each_node(options, cluster_up); }
+
+int cluster_stop(const cluster_options& options) {
+  for (const auto& name : options.names)
+    if (last_config_file(options.dir, name).empty()) {
+      tell_unknown(options, name, "");
+      return exit_usage;
+    }
+  return stop_one(options);
+}
+
+int cluster_restart(const cluster_options& options) {
+  return for_each_node(options, [](const cluster_options& node) {
+    auto code = stop_one(node);
+    return code != exit_ok ? code : cluster_up(node);
+  });
+}
+
+} // namespace crema::cli

@@ -1,0 +1,156 @@
+// crema ctl bucket: buckets come, change and go while the cluster runs.
+#include "apps/commands.hpp"
+#include "apps/ctl/status_table.hpp"
+#include "apps/ctl/topology_command.hpp"
+#include "apps/ctl/topology_table.hpp"
+#include "config/topology_changes.hpp"
+
+#include <fmt/format.h>
+
+#include <iostream>
+#include <thread>
+#include <unistd.h>
+
+namespace crema::cli {
+
+namespace {
+
+std::string numbers_of(const nlohmann::json& x) {
+  return fmt::format("{} {} {}", harmless(text_in(x, "n")), number_in(x, "r"), number_in(x, "w"));
+}
+
+/// Of a bucket with primaries only the number of copies says something.
+std::string text_if(bool quorums, const nlohmann::json& bucket, const char* field) {
+  return quorums ? text_in(bucket, field) : "-";
+}
+
+std::string format_buckets(const nlohmann::json& topology) {
+  constexpr auto row = "{:<20} {:>4}  {:<8} {:<10} {:<9} {:<10} {:<7} {}\n";
+  auto text = fmt::format(row, "bucket", "db", "mode", "n r w", "conflict", "durability", "quorum", "read repair");
+  for (const auto& b : list_in(topology, "buckets")) {
+    auto next = b.find("next");
+    auto becomes = next != b.end() && next->is_object() ? " -> " + numbers_of(*next) : std::string();
+    auto quorums = b.find("transactions") == b.end();
+    text += fmt::format(row, harmless(text_in(b, "name")), number_in(b, "db"), text_in(b, "mode"),
+                        quorums ? numbers_of(b) + becomes : harmless(text_in(b, "n")), text_if(quorums, b, "conflict"),
+                        text_in(b, "durability"), text_if(quorums, b, "quorum"), text_if(quorums, b, "read_repair"));
+  }
+  return text;
+}
+
+/// Until all members that can be reached know the epoch: whoever asks one of them then finds the bucket as it is to be.
+/// @returns those that do not know it.
+std::vector<std::string> wait_until_known(const ctl_options& options, uint64_t epoch) {
+  constexpr std::chrono::milliseconds between{50};
+  constexpr std::chrono::seconds patience{5};
+  auto end = std::chrono::steady_clock::now() + patience;
+  for (std::string why;;) {
+    std::vector<std::string> unaware;
+    if (auto told = ask_at(options.where, {"KV.TOPOLOGY", "SHOW"}, why)) {
+      for (const auto& m : list_in(told->tree, "members"))
+        if (number_in(m, "epoch") < epoch)
+          unaware.push_back(text_in(m, "name"));
+      if (unaware.empty() && number_in(told->tree, "epoch") >= epoch)
+        return {};
+    }
+    if (std::chrono::steady_clock::now() > end)
+      return unaware;
+    std::this_thread::sleep_for(between);
+  }
+}
+
+bool confirmed(const ctl_options& options, const std::string& name) {
+  if (options.yes || options.json)
+    return options.yes;
+  if (isatty(STDIN_FILENO) == 0)
+    return false;
+  std::cout << fmt::format("Drop bucket {} with all that is in it, for good? Type its name: ", name) << std::flush;
+  std::string typed;
+  std::getline(std::cin, typed);
+  return typed == name;
+}
+
+/// Plans the change and does it at once.
+int change(const ctl_options& options) {
+  if (options.changes.empty()) {
+    failed("the name of the bucket is missing (crema ctl bucket --help)");
+    return exit_usage;
+  }
+  if (options.order == "drop" && !confirmed(options, options.changes.front())) {
+    failed(fmt::format("nothing was dropped: not confirmed (crema ctl bucket drop {} --yes)", options.changes.front()));
+    return exit_usage;
+  }
+  std::vector<std::string> words{options.order + "-bucket"};
+  words.insert(words.end(), options.changes.begin(), options.changes.end());
+  auto changes = changes_in_words(words);
+  if (!changes)
+    return exit_usage;
+  auto done = change_at_once(options, *changes);
+  if (!done)
+    return exit_failure;
+  if (options.json) {
+    std::cout << dump({{"epoch", done->epoch}, {"plan", done->plan}, {"not_known_to", done->unaware}});
+    return exit_ok;
+  }
+  for (const auto& warning : texts_in(done->plan, "warnings"))
+    std::cout << harmless(warning) << "\n";
+  std::cout << fmt::format("epoch {}: agreed", done->epoch);
+  std::string names;
+  for (const auto& name : done->unaware)
+    names += (names.empty() ? "" : ", ") + harmless(name);
+  std::cout << (done->unaware.empty() ? ", and known to all members\n" : "; not known yet to " + names + "\n");
+  if (!texts_in(done->plan, "changes").empty())
+    std::cout << "`crema ctl jobs --watch` shows how far it is\n";
+  return exit_ok;
+}
+
+int bucket(const ctl_options& options) {
+  if (options.order != "list")
+    return change(options);
+  auto told = topology_order_at(options, {"SHOW"});
+  if (!told)
+    return exit_failure;
+  std::cout << (options.json ? dump(told->tree["buckets"]) : format_buckets(told->tree));
+  return exit_ok;
+}
+
+} // namespace
+
+std::optional<agreed_change> change_at_once(const ctl_options& options, const std::string& changes) {
+  auto planned = topology_order_at(options, {"PLAN", changes});
+  if (!planned)
+    return std::nullopt;
+  auto same_node = options; // Another one may have a plan of somebody else.
+  same_node.where = {planned->from};
+  auto agreed = commit_at(same_node, text_in(planned->tree, "id"), [&] {
+    return planned = topology_order_at(same_node, {"PLAN", changes});
+  });
+  if (!agreed || !planned)
+    return std::nullopt;
+  auto epoch = number_in(agreed->tree, "epoch");
+  return agreed_change{std::move(planned->tree), epoch, wait_until_known(options, epoch)};
+}
+
+void add_bucket_command(const add_ctl_command& add, const std::shared_ptr<ctl_options>& options) {
+  auto* command = add("bucket", "Create, set, drop or list buckets, while the cluster runs", bucket);
+  command->add_option("ORDER", options->order, "create, set, drop or list")
+      ->required()
+      ->check(CLI::IsMember({"create", "set", "drop", "list"}));
+  command->add_option("NAME", options->changes, "The bucket, and what it is to be: FIELD=VALUE ...");
+  command->add_flag("--yes", options->yes, "drop: do not ask");
+  command->footer(
+      "Fields, as in the configuration file: n, r, w, sloppy, durability, read_repair; of a new one also db, conflict\n"
+      "and mode (eventual, causal or strong); of a strong one: n, min_in_sync, durability, transactions.\n"
+      "What is left out stays as it is; of a new one: n=3 (or as many as there are nodes), r and w a majority of n\n"
+      "(1 in a causal bucket), the lowest free db. r and w follow n if they were as usual for it. Another n adds or\n"
+      "removes copies, as a job (crema ctl jobs); the bucket is used meanwhile.\n"
+      "n=group keeps a copy on every node of a partition's replica group, in a causal or strong bucket.\n"
+      "Examples:\n"
+      "  crema ctl bucket create carts conflict=siblings\n"
+      "  crema ctl bucket create feed mode=causal\n"
+      "  crema ctl bucket create shop mode=strong transactions=bucket\n"
+      "  crema ctl bucket set carts n=5 w=4 r=2\n"
+      "  crema ctl bucket drop carts");
+}
+
+} // namespace crema::cli

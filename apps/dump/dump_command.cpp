@@ -1,0 +1,290 @@
+// crema dump: all keys of one bucket or of all, page by page as SCAN returns them.
+#include "apps/commands.hpp"
+#include "apps/dump/failures.hpp"
+#include "apps/dump/interrupt.hpp"
+#include "apps/dump/options.hpp"
+#include "apps/dump/output.hpp"
+#include "apps/dump/pipeline.hpp"
+#include "apps/dump/progress.hpp"
+#include "apps/dump/record.hpp"
+#include "base/counted_noun.hpp"
+#include "config/json_reader.hpp"
+#include "gateway/dispatch/dump_guard.hpp"
+#include "protocol/partition_ranges.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <filesystem>
+#include <map>
+#include <memory>
+#include <utility>
+
+#include <unistd.h>
+
+namespace crema::cli {
+
+namespace {
+
+struct dump_options : transfer_options {
+  std::string match = "*";
+  std::string output;
+  std::string format = "json";
+  std::string cursor; ///< BUCKET:CURSOR, as a dump that ended early has named it.
+  bool append = false;
+  std::string group;
+  bool reachable = false;
+
+  bool is_limited() const { return reachable || !group.empty(); }
+};
+
+class dump_run {
+  using kind = resp_reply::kind;
+  static constexpr uint64_t guarded_bytes_max = 1 << 20; ///< Redis holds a transaction in memory.
+
+public:
+  explicit dump_run(const dump_options& o) : o_(o), nodes_(o.nodes, std::chrono::seconds{o.patience_s}, o.rate) {}
+
+  int run() {
+    if (!nodes_.open())
+      return failed(nodes_.why());
+    if (auto code = choose_buckets(); code != exit_ok)
+      return code;
+    if (!out_.open(o_.output, o_.append, o_.format == "json"))
+      return failed(out_.error());
+    auto on_terminal = o_.output.empty() && ::isatty(STDOUT_FILENO) != 0; // Keys and progress would mix there.
+    progress_ = std::make_unique<progress>(o_.quiet || on_terminal, estimate());
+    auto whole = std::all_of(buckets_.begin(), buckets_.end(), [this](const auto& b) { return dump_bucket(b); });
+    if (!whole || !out_.finish())
+      return stop();
+    progress_->end("dumped", keys_, out_.bytes());
+    tell_left_out();
+    return failures_.tell();
+  }
+
+private:
+  int choose_buckets() {
+    auto wanted = o_.bucket;
+    if (!o_.cursor.empty()) {
+      auto colon = o_.cursor.rfind(':');
+      auto from = o_.cursor.substr(0, colon);
+      cursor_ = o_.cursor.substr(colon + 1);
+      if (wanted.empty())
+        first_ = from;
+      else if (nodes_.find_bucket(from) != nodes_.find_bucket(wanted))
+        return failed("--cursor is not one of bucket " + wanted), exit_usage;
+    }
+    for (const auto& name : {wanted, first_})
+      if (!name.empty() && nodes_.find_bucket(name) == nullptr)
+        return failed(
+            fmt::format("there is no bucket {} (there are: {})", config::quoted(name), nodes_.bucket_names()));
+    const auto* only = wanted.empty() ? nullptr : nodes_.find_bucket(wanted);
+    const auto* first = first_.empty() ? nullptr : nodes_.find_bucket(first_);
+    for (const auto& b : nodes_.buckets())
+      if (only != nullptr ? &b == only : first == nullptr || b.db >= first->db)
+        buckets_.push_back(b);
+    return exit_ok;
+  }
+
+  /// Of all keys that are to come; 0: not known.
+  uint64_t estimate() {
+    if (o_.quiet || o_.match != "*" || !o_.cursor.empty() || o_.is_limited())
+      return 0;
+    return nodes_.estimate_keys(buckets_);
+  }
+
+  bool dump_bucket(const bucket_facts& bucket) {
+    bucket_ = bucket;
+    if (!nodes_.select(bucket.name))
+      return false;
+    if (o_.format == "resp" && o_.bucket.empty() && bucket.db == 0) {
+      std::string select;
+      append_command(select, {"SELECT", "0"});
+      if (!out_.write(select))
+        return false;
+    }
+    do {
+      auto page = nodes_.ask(scan_command());
+      if (!page)
+        return false;
+      if (page->what != kind::array || page->elements.size() != (o_.is_limited() ? 3 : 2)) {
+        refusal_ = page->is_error() ? without_code(page->text) : "the reply to SCAN cannot be read";
+        return false;
+      }
+      if (!dump_keys(page->elements[1].elements) || !end_guard() || !out_.end_page())
+        return false;
+      keys_kept_ = keys_;
+      if (o_.is_limited())
+        note_left_out(page->elements[2].elements);
+      cursor_ = page->elements[0].text;
+    } while (cursor_ != "0");
+    return true;
+  }
+
+  std::vector<std::string> scan_command() const {
+    std::vector<std::string> words{"SCAN", cursor_, "MATCH", o_.match, "COUNT", "1000"};
+    if (!o_.group.empty())
+      words.insert(words.end(), {"GROUP", o_.group});
+    if (o_.reachable)
+      words.emplace_back("REACHABLE");
+    return words;
+  }
+
+  void note_left_out(const std::vector<resp_reply>& partitions) {
+    for (const auto& x : partitions)
+      if (x.elements.size() == 2)
+        left_out_[{bucket_.name, x.elements[1].text}].push_back(static_cast<uint32_t>(x.elements[0].integer));
+  }
+
+  /// Also with --quiet: a dump that is not complete must say so.
+  void tell_left_out() const {
+    for (const auto& [where, partitions] : left_out_)
+      std::cerr << fmt::format("left out of bucket {}: {} ({}): {}\n", where.first,
+                               protocol::number(partitions.size(), "partition"), protocol::ranges(partitions),
+                               where.second);
+  }
+
+  bool dump_keys(const std::vector<resp_reply>& keys) {
+    for (const auto& key : keys) {
+      pipeline::request request;
+      request.commands = {{"KV.VERSION", key.text, "VALUES"}};
+      request.answered = [this, &key](auto& replies) { write(key.text, replies); };
+      if (!nodes_.send(std::move(request)) || !out_.error().empty() || interrupted())
+        return false;
+    }
+    return nodes_.finish() && out_.error().empty();
+  }
+
+  void write(const std::string& key, std::vector<resp_reply>& replies) {
+    for (const auto& reply : replies)
+      if (reply.is_error())
+        return failures_.add(
+            fmt::format("key {} of {}: {}", config::quoted(key), bucket_.name, without_code(reply.text)));
+    record x{bucket_.name, key, {}};
+    auto& told = replies.front().elements; // [version, [value ...], [expiry ...]]; nothing if the key has just gone.
+    if (told.empty())
+      return;
+    if (told.size() != 3 || told[1].elements.empty() || told[1].elements.size() != told[2].elements.size())
+      return failures_.add("the reply to KV.VERSION cannot be read: the node is of another release");
+    for (size_t i = 0; i < told[1].elements.size(); ++i)
+      x.values.push_back({std::move(told[1].elements[i].text), 0,
+                          static_cast<uint64_t>(std::max<int64_t>(told[2].elements[i].integer, 0))});
+    std::string text;
+    if (o_.format == "json")
+      text = to_json(x);
+    else
+      append_command(text = begin_guard(), set_command(x, x.values.front()));
+    out_.write(text); // An error is seen by dump_keys().
+    if (guard_began_ && out_.bytes() - *guard_began_ > guarded_bytes_max)
+      end_guard();
+    ++keys_;
+    progress_->show(keys_, out_.bytes(), keys_);
+  }
+
+  /// See gateway/dispatch/dump_guard.hpp. @returns what has to come before the next key.
+  std::string begin_guard() {
+    std::string text;
+    if (guard_began_ || !o_.bucket.empty() || bucket_.db == 0)
+      return text;
+    guard_began_ = out_.bytes();
+    std::string key{gateway::resp::dump_guard_key};
+    for (const auto& words : std::vector<command_words>{{"SELECT", "0"},
+                                                        {"WATCH", key},
+                                                        {"SELECT", std::to_string(bucket_.db)},
+                                                        {"SET", key, ""},
+                                                        {"DEL", key},
+                                                        {"MULTI"}})
+      append_command(text, words);
+    return text;
+  }
+
+  bool end_guard() {
+    std::string text;
+    if (std::exchange(guard_began_, std::nullopt))
+      append_command(text, {"EXEC"});
+    return out_.write(text);
+  }
+
+  /// Says why, and how to go on.
+  int stop() {
+    progress_->clear();
+    out_.drop_page();
+    tell_left_out();
+    failures_.tell();
+    failed(!out_.error().empty() ? out_.error()
+           : !refusal_.empty()   ? refusal_
+           : interrupted()       ? "interrupted"
+                                 : nodes_.why());
+    auto command = "crema dump" + same_options(o_) + " --cursor " + shell_word(bucket_.name + ":" + cursor_);
+    if (o_.match != "*")
+      command += " --match " + shell_word(o_.match);
+    if (!o_.group.empty())
+      command += " --group " + shell_word(o_.group);
+    if (o_.reachable)
+      command += " --reachable";
+    if (o_.format != "json")
+      command += " --format " + o_.format;
+    if (!o_.output.empty())
+      command += " --append --output " + shell_word(o_.output);
+    std::cerr << fmt::format("{} keys are dumped; to go on{}: {}\n", keys_kept_,
+                             o_.output.empty() ? ", and add to what there is" : "", command);
+    return exit_failure;
+  }
+
+  const dump_options& o_;
+  pipeline nodes_;
+  dump_output out_;
+  std::unique_ptr<progress> progress_;
+  failures failures_;
+  std::vector<bucket_facts> buckets_; ///< To be dumped.
+  bucket_facts bucket_;               ///< The one that is being dumped.
+  std::string first_;                 ///< Buckets before this one are done.
+  std::string cursor_ = "0";          ///< Of the page that is being dumped.
+  std::string refusal_;
+  std::map<std::pair<std::string, std::string>, std::vector<uint32_t>> left_out_; ///< By bucket and reason.
+  std::optional<uint64_t> guard_began_;                                           ///< Where in the output.
+  uint64_t keys_ = 0, keys_kept_ = 0;                                             ///< The latter: in whole pages.
+};
+
+int dump_keys_of(const dump_options& options) {
+  std::error_code ignored;
+  if (options.append && options.output.empty())
+    return failed("--append needs --output FILE"), exit_usage;
+  if (!options.cursor.empty() && !options.append && !options.output.empty() &&
+      std::filesystem::file_size(options.output, ignored) > 0 && !ignored)
+    return failed(options.output + " has a dump already: --append adds the rest"), exit_usage;
+  watch_for_interrupts();
+  return dump_run{options}.run();
+}
+
+std::string check_cursor(const std::string& text) {
+  auto colon = text.rfind(':');
+  auto good = colon != std::string::npos && colon > 0 && colon + 1 < text.size() &&
+              text.find_first_not_of("0123456789", colon + 1) == std::string::npos;
+  return good ? "" : "must be BUCKET:NUMBER, as a dump that ended early names it";
+}
+
+} // namespace
+
+void add_dump_command(CLI::App& app, action& chosen) {
+  auto options = std::make_shared<dump_options>();
+  auto* command = app.add_subcommand("dump", "Write all keys with their values, as lines of JSON or commands of Redis");
+  add_transfer_options(*command, *options, "Name or db of the bucket (default: all buckets)");
+  command->add_option("--match", options->match, "Only keys that fit this pattern, as in SCAN")->capture_default_str();
+  command->add_option("--group", options->group, "Only the partitions of this replica group");
+  command->add_flag("--reachable", options->reachable,
+                    "Leave out the partitions that cannot be read now, and name them");
+  command->add_option("--output", options->output, "The file to write (default: standard output)");
+  command->add_option("--format", options->format, "json, or resp: SET commands for redis-cli --pipe")
+      ->capture_default_str()
+      ->check(CLI::IsMember({"json", "resp"}));
+  command->add_option("--cursor", options->cursor, "Where to go on, as a dump that ended early has said")
+      ->check(check_cursor);
+  command->add_flag("--append", options->append, "Add to the file instead of writing it anew");
+  command->footer("Examples:\n  crema dump --output all.jsonl\n"
+                  "  crema dump --bucket carts --match 'cart:*' | gzip > carts.jsonl.gz\n"
+                  "  crema dump --bucket default --format resp | redis-cli -p 6379 --pipe");
+  command->callback([options, &chosen] { chosen = [options] { return dump_keys_of(*options); }; });
+}
+
+} // namespace crema::cli

@@ -1,0 +1,176 @@
+#include "apps/node/join.hpp"
+
+#include "actors/errors.hpp"
+#include "actors/link/caf_links.hpp"
+#include "actors/node_setup.hpp"
+#include "protocol/ring/ring_encoding.hpp"
+#include "storage/files.hpp"
+
+#include <fmt/format.h>
+
+#include <filesystem>
+
+namespace crema {
+
+namespace {
+
+class joining_config : public caf::actor_system_config {
+public:
+  joining_config() { configure_caf(*this); }
+};
+
+join_request request_of(const config::cluster_config& config, const config::node_config& me, uint64_t directory) {
+  join_request x;
+  x.version = config.peers.message_version;
+  x.cluster = config.cluster;
+  x.node = me.name;
+  x.host = me.host;
+  x.peer_port = me.peer_port;
+  x.resp_port = me.resp_port;
+  x.zone = me.zone;
+  x.weight = me.weight;
+  x.group = me.group;
+  x.directory = directory;
+  return x;
+}
+
+/// The start has checked both files.
+peer_credentials credentials_of(const config::cluster_config& config, const config::node_config& me) {
+  return {tls::credentials::open(config, me.name).made, config::peer_secret::open(config).made};
+}
+
+std::string shape_file(const std::string& data_dir) { return data_dir + "/joined.json"; }
+
+} // namespace
+
+shape_result kept_shape(const std::string& data_dir) {
+  auto file = storage::read_file(shape_file(data_dir));
+  return {std::move(file.bytes), file.what.error};
+}
+
+std::string keep_shape(const std::string& data_dir, const std::string& shape) {
+  return storage::write_file_atomically(shape_file(data_dir), shape).error;
+}
+
+std::string take_shape(config::cluster_config& config, const std::string& shape, const std::string& from) {
+  auto parsed = config::parse_shape(shape, from);
+  if (!parsed.config)
+    return config::to_string(from, parsed.problems.front());
+  if (parsed.config->cluster != config.cluster)
+    return fmt::format("{}: cluster: \"{}\" is not what the cluster is called (allowed: \"{}\")", config.file,
+                       config.cluster, parsed.config->cluster);
+  config.partitions = parsed.config->partitions;
+  config.buckets = parsed.config->buckets;
+  config.read_timeout = parsed.config->read_timeout;
+  config.write_timeout = parsed.config->write_timeout;
+  config.durability_interval = parsed.config->durability_interval;
+  return {};
+}
+
+std::optional<running_cluster> find_running_cluster(const config::cluster_config& config,
+                                                    const config::node_config& me) {
+  joining_config settings;
+  caf::actor_system system{settings};
+  auto own = credentials_of(config, me);
+  for (const auto& other : config.nodes) {
+    if (other.name == me.name)
+      continue;
+    auto request = request_of(config, me, 0);
+    auto ask = [&] {
+      return ask_to_join(system, other.host, other.peer_port, request, config.peers.connect_timeout, own);
+    };
+    auto answer = ask();
+    while (!answer && errc_of(answer.error()) == errc::unknown_version && request.version > message_version_oldest) {
+      --request.version;
+      answer = ask();
+    }
+    if (answer) // Else it is not there, or refuses this node: then it says so again when they link.
+      return running_cluster{{other.host, other.peer_port}, answer->shape, protocol::decode_ring(answer->ring)};
+  }
+  return std::nullopt;
+}
+
+join_end wait_for_running_cluster(const config::cluster_config& config, const config::node_config& me,
+                                  spdlog::logger& log, const sigset_t& signals, running_cluster& found) {
+  constexpr timespec between{1, 0};
+  if (config.nodes.size() == 1) {
+    log.critical("{} has asked cluster {} to let it in, and {} names no other node to ask again: start it with --join",
+                 me.name, config.cluster, config.file);
+    return join_end::refused;
+  }
+  for (auto told = false;;) {
+    if (auto running = find_running_cluster(config, me)) {
+      found = std::move(*running);
+      return join_end::done;
+    }
+    if (!std::exchange(told, true))
+      log.warn("{} waits to become a member of cluster {}, and no other node of {} answers: trying again", me.name,
+               config.cluster, config.file);
+    if (sigtimedwait(&signals, nullptr, &between) > 0)
+      return join_end::stopped;
+  }
+}
+
+/// Until `done` with an answer, or refused, or told to stop.
+template <class Done>
+join_end join_client::ask(uint64_t directory, Done done) const {
+  constexpr timespec between{1, 0}, at_once{0, 0};
+  constexpr std::chrono::milliseconds held_least{500};
+  joining_config settings;
+  caf::actor_system system{settings};
+  auto own = credentials_of(config_, me_);
+  auto request = request_of(config_, me_, directory);
+  std::error_code error;
+  auto space = std::filesystem::space(me_.data_dir, error); // It is there once it asks for more than the shape.
+  request.disk_free = error ? 0 : space.available;
+  std::string told;
+  for (;;) {
+    auto asked = std::chrono::steady_clock::now();
+    auto answer = ask_to_join(system, member_.host, member_.port, request, config_.peers.connect_timeout, own);
+    if (answer) {
+      if (done(*answer))
+        return join_end::done;
+    } else if (errc_of(answer.error()) == errc::unknown_version && request.version > message_version_oldest) {
+      --request.version;
+      continue;
+    } else if (errc_of(answer.error()) != errc::ok) {
+      log_->critical("{}:{} refuses: {}", member_.host, member_.port, text_of(answer.error()));
+      return join_end::refused;
+    } else if (auto why = text_of(answer.error()); std::exchange(told, why) != why) {
+      log_->warn("no answer from {}:{}: {}; trying again", member_.host, member_.port, why);
+    }
+    // A member that holds its answer back gives it as soon as there is something to say: it is asked again at once.
+    auto held = answer && std::chrono::steady_clock::now() - asked >= held_least;
+    if (sigtimedwait(&signals_, nullptr, held ? &at_once : &between) > 0)
+      return join_end::stopped;
+  }
+}
+
+join_end join_client::fetch_shape(std::string& shape) const {
+  return ask(0, [&shape](const join_answer& answer) {
+    shape = answer.shape;
+    return true;
+  });
+}
+
+join_end join_client::become_member(storage::store& store, uint64_t directory) const {
+  auto waits = false;
+  std::string error;
+  auto end = ask(directory, [&](const join_answer& answer) {
+    if (answer.ring.empty()) {
+      if (!std::exchange(waits, true))
+        log_->info("waiting to become a member of cluster {}. At {}: crema ctl plan join {}, then crema ctl commit",
+                   config_.cluster, member_.host, me_.name);
+      return false;
+    }
+    auto ring = protocol::decode_ring(answer.ring);
+    error = ring ? adopt_ring(store, *ring) : "the ring that it sent does not decode";
+    return true;
+  });
+  if (error.empty())
+    return end;
+  log_->critical("{}:{}: {}", member_.host, member_.port, error);
+  return join_end::refused;
+}
+
+} // namespace crema

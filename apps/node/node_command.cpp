@@ -1,0 +1,250 @@
+// crema node, crema config check
+#include "apps/client/client_tls.hpp"
+#include "apps/cluster/local_node.hpp"
+#include "apps/commands.hpp"
+#include "apps/node/run_node.hpp"
+#include "apps/node/start_checks.hpp"
+#include "config/address.hpp"
+#include "config/host_check.hpp"
+#include "config/peer_secret.hpp"
+#include "config/tls/credentials.hpp"
+#include "storage/files.hpp"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <filesystem>
+#include <fstream>
+#include <iostream>
+#include <memory>
+
+#include <sys/stat.h>
+
+namespace crema::cli {
+
+namespace {
+
+struct node_options {
+  std::string config;
+  std::string node;
+  bool force = false;
+  std::string join;
+  std::string recovery_file;
+};
+
+int unknown_node(const config::cluster_config& config, const std::string& name) {
+  std::cerr << fmt::format("crema: {} has no node \"{}\" (allowed: {})\n", config.file, name, node_names(config));
+  return exit_usage;
+}
+
+/// So that several hosts can have the same file, and start their nodes in the same way.
+/// @returns nullptr if none or several nodes of the file belong on this machine.
+const config::node_config* node_of_this_machine(const config::cluster_config& config) {
+  if (config.nodes.size() == 1)
+    return &config.nodes.front();
+  const config::node_config* found = nullptr;
+  for (const auto& node : config.nodes) {
+    if (!is_this_machine(node.host))
+      continue;
+    if (found != nullptr)
+      return nullptr;
+    found = &node;
+  }
+  return found;
+}
+
+int node(const node_options& options) {
+  start_options start;
+  if (!options.recovery_file.empty()) {
+    std::ifstream in{options.recovery_file};
+    if (!std::getline(in, start.recovery_password) || start.recovery_password.empty())
+      return failed("--recovery-password-file: the first line of " + options.recovery_file + " is no password"),
+             exit_usage;
+  }
+  if (options.config.empty())
+    return run_node(config::single_node_config(), "n1", start);
+  auto config = load_or_complain(options.config);
+  if (!config)
+    return exit_usage;
+  if (!options.join.empty()) {
+    config::address member;
+    if (auto why = config::read_address(options.join, member, 0); !why.empty()) {
+      std::cerr << "crema: --join: " << why << "; the port is the member's peer_port\n";
+      return exit_usage;
+    }
+    start.join = peer_address{member.host, member.port};
+  }
+  if (options.node.empty()) {
+    if (const auto* me = node_of_this_machine(*config))
+      return run_node(*config, me->name, start);
+    std::cerr << fmt::format(
+        "crema: {} has {} nodes, and not exactly one of them has an address of this machine as its "
+        "host: say which to run with --node (allowed: {})\n",
+        config->file, config->nodes.size(), node_names(*config));
+    return exit_usage;
+  }
+  if (config->find_node(options.node) == nullptr)
+    return unknown_node(*config, options.node);
+  return run_node(*config, options.node, start);
+}
+
+/// Buckets of which this node may have the only copy.
+std::string only_copies(const config::cluster_config& config) {
+  std::string result;
+  for (const auto& b : config.buckets)
+    if (b.n == 1)
+      result += (result.empty() ? "" : ", ") + b.name;
+  return result;
+}
+
+int rebuild(const node_options& options) {
+  auto config = load_or_complain(options.config);
+  if (!config)
+    return exit_usage;
+  const auto* me = config->find_node(options.node);
+  if (me == nullptr)
+    return unknown_node(*config, options.node);
+  if (auto lost = only_copies(*config); !lost.empty() && !options.force)
+    return failed(fmt::format("no other node has what {} has of: {} (n = 1). It would be lost, for the node; --force "
+                              "does it all the same",
+                              me->name, lost));
+  if (auto error = set_aside(*config, me->name); !error.empty())
+    return failed(error);
+  std::cout << fmt::format("{0}: its data is in {1}/damaged now. Start it: it begins empty, gets back what the other "
+                           "owners have, and is ready for reads when it has.\nHow far it is: crema ctl status. Remove "
+                           "{1}/damaged when it is whole.\n",
+                           me->name, me->data_dir);
+  return exit_ok;
+}
+
+/// Says on standard error when it ends soon.
+std::vector<config::problem> check_certificate(const config::cluster_config& config, const config::node_config& node) {
+  if (!config.tls || !config.tls->is_on())
+    return {};
+  auto found = tls::check(*config.tls, tls::files_of(config, node.name), node.name);
+  if (!found.warning.empty())
+    std::cerr << "crema: " << found.warning << "\n";
+  return found.problems;
+}
+
+int config_check(const node_options& options) {
+  auto config = load_or_complain(options.config);
+  if (!config)
+    return exit_usage;
+  std::vector<config::problem> problems;
+  if (!options.node.empty()) {
+    const auto* me = config->find_node(options.node);
+    if (me == nullptr)
+      return unknown_node(*config, options.node);
+    problems = check_start(*config, me->name);
+    if (problems.empty())
+      problems = check_certificate(*config, *me);
+  } else if (config->tls) {
+    for (const auto& node : config->nodes) // Of other machines' nodes the files are not here.
+      if (is_this_machine(node.host))
+        for (auto& p : check_certificate(*config, node))
+          problems.push_back(std::move(p));
+  }
+  if (!problems.empty()) {
+    complain(config->file, problems);
+    return exit_usage;
+  }
+  std::cout << fmt::format("{}: ok: cluster \"{}\", {} nodes, {} buckets, {} partitions\n", config->file,
+                           config->cluster, config->nodes.size(), config->buckets.size(), config->partitions);
+  return exit_ok;
+}
+
+int write_secret(const std::string& file) {
+  std::error_code error;
+  if (std::filesystem::exists(file, error)) {
+    std::cout << file << " exists, and stays as it is\n";
+    return exit_ok;
+  }
+  auto bytes = config::random_bytes(config::peer_secret::proof_bytes);
+  auto line = fmt::format("{:02x}\n", fmt::join(std::vector<unsigned char>(bytes.begin(), bytes.end()), ""));
+  ::umask(S_IRWXG | S_IRWXO);
+  if (auto written = storage::write_file_atomically(std::filesystem::absolute(file).string(), line); !written.ok())
+    return failed(written.error);
+  std::cout << file << " has a new secret: copy it to every host, and name it in peers.secret_file\n";
+  return exit_ok;
+}
+
+} // namespace
+
+std::optional<config::cluster_config> load_or_complain(const std::string& file) {
+  auto result = config::load_config(file);
+  complain(file, result.problems);
+  if (result.config)
+    use_tls_of(*result.config); // Should the command ask the nodes.
+  return std::move(result.config);
+}
+
+void complain(const std::string& file, const std::vector<config::problem>& problems) {
+  for (const auto& p : problems)
+    std::cerr << config::to_string(file, p) << "\n";
+}
+
+std::string node_names(const config::cluster_config& config) {
+  std::string result;
+  for (const auto& node : config.nodes)
+    result += (result.empty() ? "" : ", ") + node.name;
+  return result;
+}
+
+void add_node_command(CLI::App& app, action& chosen) {
+  auto options = std::make_shared<node_options>();
+  auto* command = app.add_subcommand("node", "Run one node in the foreground, until SIGTERM or Ctrl-C");
+  auto* file = command->add_option("--config", options->config,
+                                   "The cluster's JSON file (default: a single node with its data in ./crema-data)");
+  command
+      ->add_option("--node", options->node,
+                   "Which node of the file to run (default: the one whose host is this machine)")
+      ->needs(file);
+  command
+      ->add_option("--join", options->join,
+                   "HOST:PEER_PORT of any member of a running cluster: become a member too. The file needs only the "
+                   "cluster's name and this node's own section; all else is the cluster's. The node waits until a "
+                   "member is told `crema ctl plan join NAME` and `crema ctl commit`. May stay on the command line "
+                   "for later starts")
+      ->needs(file);
+  command->add_option(
+      "--recovery-password-file", options->recovery_file,
+      "After a lost password: at this node the user crema-recovery has all rights, with the password in "
+      "this file");
+  command->footer("Examples:\n  crema node\n  crema node --config config/three-nodes.json --node n1\n"
+                  "  crema node --config n4.json --join 10.0.0.1:7101");
+  command->callback([options, &chosen] { chosen = [options] { return node(*options); }; });
+}
+
+void add_rebuild_command(CLI::App& app, action& chosen) {
+  auto options = std::make_shared<node_options>();
+  auto* command = app.add_subcommand(
+      "rebuild", "Set the damaged data of a node that is stopped aside, so that it is filled again by the others");
+  command->add_option("--config", options->config, "The cluster's JSON file")->required();
+  command->add_option("--node", options->node, "Which node of the file")->required();
+  command->add_flag("--force", options->force, "Also if no other node has a copy of some of it");
+  command->footer(
+      "To be run on the node's host. Nothing is removed: the data is moved to a directory beside it. Writes "
+      "that only this node has are not on the others: wait for crema ctl sync-point before, if it runs.\n"
+      "Example:\n  crema rebuild --config config/three-nodes.json --node n2");
+  command->callback([options, &chosen] { chosen = [options] { return rebuild(*options); }; });
+}
+
+void add_config_commands(CLI::App& app, action& chosen) {
+  auto options = std::make_shared<node_options>();
+  auto* family = app.add_subcommand("config", "Work with configuration files");
+  family->require_subcommand(1);
+  family->footer("Example:\n  crema config check config/three-nodes.json");
+  auto* check = family->add_subcommand("check", "Check a configuration file, and report all that is wrong with it");
+  check->add_option("FILE", options->config, "The cluster's JSON file")->required();
+  check->add_option("--node", options->node, "Also check what a start of this node checks on this host");
+  check->footer("Example:\n  crema config check config/three-nodes.json --node n1");
+  check->callback([options, &chosen] { chosen = [options] { return config_check(*options); }; });
+  add_config_show(*family, chosen);
+  auto* secret = family->add_subcommand("secret", "Write a new cluster secret, unless the file exists");
+  secret->add_option("FILE", options->config, "The file that peers.secret_file is to name")->required();
+  secret->footer("Example:\n  crema config secret /etc/crema/secret");
+  secret->callback([options, &chosen] { chosen = [options] { return write_secret(options->config); }; });
+}
+
+} // namespace crema::cli

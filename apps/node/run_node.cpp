@@ -1,0 +1,524 @@
+// Wires one node together and runs it until it is told to stop: checks, data directory, store, actors, links, gateway.
+#include "apps/node/run_node.hpp"
+
+#include "actors/backend.hpp"
+#include "actors/crash_report.hpp"
+#include "actors/interfaces.hpp"
+#include "actors/lane_watch.hpp"
+#include "actors/link/caf_links.hpp"
+#include "actors/loop/lanes.hpp"
+#include "actors/modes/factory.hpp"
+#include "actors/node_setup.hpp"
+#include "apps/node/certificate_watch.hpp"
+#include "apps/node/file_limit.hpp"
+#include "apps/node/join.hpp"
+#include "apps/node/logging.hpp"
+#include "apps/node/scheduling.hpp"
+#include "apps/node/service_manager.hpp"
+#include "apps/node/start_checks.hpp"
+#include "config/founding.hpp"
+#include "config/host_check.hpp"
+#include "config/share_of_cores.hpp"
+#include "config/share_of_memory.hpp"
+#include "gateway/gateway.hpp"
+#include "gateway/http/waiting_server.hpp"
+#include "storage/data_directory.hpp"
+#include "storage/identity_file.hpp"
+#include "storage/keyspace_counter.hpp"
+#include "storage/rocksdb_store.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <atomic>
+#include <cerrno>
+#include <csignal>
+#include <cstdio>
+#include <filesystem>
+#include <future>
+#include <map>
+#include <mutex>
+#include <random>
+#include <thread>
+
+#include <sys/resource.h>
+
+namespace crema {
+
+namespace {
+
+constexpr int exit_ok = 0, exit_failure = 1, exit_configuration = 2;
+constexpr std::chrono::milliseconds stop_limit{4500}; // An orderly stop that takes longer has failed.
+
+int refuse(const config::cluster_config& config, const std::vector<config::problem>& problems) {
+  for (const auto& p : problems)
+    fmt::print(stderr, "{}\n", config::to_string(config.file, p));
+  return exit_configuration;
+}
+
+/// Written by one thread, read by another.
+template <class T>
+class shared_value {
+public:
+  void set(T value) {
+    std::lock_guard lock{mutex_};
+    value_ = std::move(value);
+  }
+  T get() const {
+    std::lock_guard lock{mutex_};
+    return value_;
+  }
+
+private:
+  mutable std::mutex mutex_;
+  T value_;
+};
+
+class caf_config : public caf::actor_system_config {
+public:
+  caf_config() { configure_caf(*this); }
+};
+
+uint64_t random_u64() {
+  std::random_device random;
+  return uint64_t{random()} << 32 | random();
+}
+
+/// All threads are started with these blocked; main takes them with sigwait.
+sigset_t block_signals() {
+  sigset_t signals;
+  sigemptyset(&signals);
+  sigaddset(&signals, SIGTERM);
+  sigaddset(&signals, SIGINT);
+  pthread_sigmask(SIG_BLOCK, &signals, nullptr);
+  std::signal(SIGPIPE, SIG_IGN);
+  return signals;
+}
+
+/// Ends the process if an orderly stop hangs, or at the second signal.
+void watch_stop(sigset_t signals, std::shared_ptr<spdlog::logger> log) {
+  std::thread([signals, log = std::move(log)] {
+    auto end = std::chrono::steady_clock::now() + stop_limit;
+    int got = -1;
+    do { // A process that is stopped and continued (also by a debugger or a leak checker) ends the wait early.
+      auto left = std::max<std::chrono::nanoseconds>(end - std::chrono::steady_clock::now(), {});
+      timespec limit{};
+      limit.tv_sec = left / std::chrono::seconds{1};
+      limit.tv_nsec = left % std::chrono::seconds{1} / std::chrono::nanoseconds{1};
+      got = sigtimedwait(&signals, nullptr, &limit);
+    } while (got < 0 && errno == EINTR);
+    log->critical("{}", got > 0 ? "second signal: exit at once" : "the orderly stop hangs: exit at once");
+    log->flush();
+    std::_Exit(exit_failure);
+  }).detach();
+}
+
+/// Before it stops: clients go to other nodes, and other nodes stop counting on this one; what is under way is
+/// finished.
+void leave_orderly(const caf::actor& root, gateway::gateway& clients, bool has_peers) {
+  constexpr std::chrono::milliseconds clients_leave{1000}, requests_end{300}, look_every{5};
+  caf::anon_send(root, stop_soon{});
+  auto begun = std::chrono::steady_clock::now();
+  auto passed = [&] { return std::chrono::steady_clock::now() - begun; };
+  while ((clients.clients() > 0 && passed() < clients_leave) || (has_peers && passed() < requests_end))
+    std::this_thread::sleep_for(look_every);
+}
+
+/// What the process has before its data directory is open.
+struct process {
+  std::shared_ptr<spdlog::logger> log;
+  sigset_t signals;
+  std::shared_ptr<tls::credentials> own_tls;
+  std::shared_ptr<const config::peer_secret> secret;
+  std::string recovery_password;
+  std::shared_ptr<shared_value<std::string>> stuck = std::make_shared<shared_value<std::string>>();
+  service_manager manager{[stuck = stuck] { return stuck->get().empty(); }};
+
+  std::shared_ptr<tls::credentials> tls_for_clients() const {
+    return own_tls && own_tls->how().clients != tls::use::off ? own_tls : nullptr;
+  }
+
+  /// Runs a step that waits for the cluster, perhaps for days. Supervisors see a live process meanwhile.
+  template <class Step>
+  join_end wait_for_cluster(const config::node_config& me, Step step) const {
+    constexpr auto why = "waiting to become a member";
+    gateway::http::waiting_server probes{why, tls_for_clients(), log};
+    if (auto failure = probes.start(me.http_host, me.http_port)) {
+      log->critical("HTTP: {}", *failure);
+      return join_end::refused;
+    }
+    manager.ready(why);
+    return step();
+  }
+};
+
+/// Everything between an open store and its end. @returns the exit code.
+/// @param file the configuration as it was read; `config` is what the cluster began with.
+int serve(const config::cluster_config& file, const config::cluster_config& config, const config::node_config& me,
+          const std::shared_ptr<storage::store>& store, storage::data_directory& directory, const process& self,
+          const join_client* joining, const std::optional<running_cluster>& running) {
+  const auto& log = self.log;
+  const auto& own_tls = self.own_tls;
+  auto incarnation = random_u64();
+  auto own = own_directory(*store, incarnation, directory.copied());
+  if (!own.error.empty()) {
+    log->critical("{}", own.error);
+    return exit_failure;
+  }
+  if (auto known = load_ring_record(*store); joining != nullptr && known.error.empty() && !known.record) {
+    if (auto end = self.wait_for_cluster(me, [&] { return joining->become_member(*store, own.id); });
+        end != join_end::done)
+      return end == join_end::stopped ? exit_ok : exit_configuration;
+  }
+  if (running && running->ring)
+    if (auto failed = adopt_ring(*store, *running->ring); !failed.empty()) {
+      log->critical("{}", failed);
+      return exit_failure;
+    }
+  auto ring = load_or_claim_ring(*store, config);
+  if (!ring.ring) {
+    log->critical("{}", ring.error);
+    return ring.misconfigured ? exit_configuration : exit_failure;
+  }
+  if (has_left(*store, *ring.ring, me.name, own.id)) {
+    log->critical("{} is no member of cluster {} any more, as of epoch {}: to let it in again, give it an empty "
+                  "data_dir (now {}) and start it with --join",
+                  me.name, config.cluster, ring.ring->epoch, me.data_dir);
+    return exit_configuration;
+  }
+  auto note_change = [&directory, log](const protocol::ring& newest) {
+    if (newest.epoch == 1)
+      return;
+    if (auto noted = directory.note_members_agreed(); !noted.ok())
+      log->error("{}", noted.error);
+  };
+  note_change(*ring.ring);
+  for (const auto& p : config::differences(file, me.name, *ring.ring))
+    log->warn("{}", config::to_string(file.file, p));
+  auto clocks = store->load_clocks();
+  if (!clocks.what.ok()) {
+    log->critical("{}", clocks.what.error);
+    return exit_failure;
+  }
+  auto env = make_env(config, me.name, ring.ring, ring.origin);
+  if (ring.ring->epoch > 1) // Before that, who has other buckets might lose what is written to them.
+    for (const auto& buckets : config::buckets_once_filed(file.buckets, config.buckets, *ring.ring))
+      env->known_as.insert(fingerprint_with(*env, buckets));
+  env->incarnation = incarnation;
+  env->release = CREMA_VERSION;
+  env->restored = directory.copied();
+  env->copy_id = directory.copy_id();
+  env->clean_copy = directory.clean_copy();
+  env->log = log;
+  env->clock = make_node_clock();
+  env->wall_micros = [clock = env->clock] { return clock->now(); };
+
+  std::map<std::string, protocol::address> filed;
+  for (const auto& n : file.nodes)
+    filed[n.name] = {n.host, n.peer_port, n.resp_port};
+  if (auto failed = env->addresses->begin(*store, *ring.ring, env->self, filed[me.name], filed); !failed.empty()) {
+    log->critical("{}", failed);
+    return exit_failure;
+  }
+  auto first_ring = env->addresses->in(*ring.ring);
+
+  caf_config caf_settings;
+  caf::actor_system system{caf_settings};
+  lanes threads{system, config::lanes_of(config)};
+  auto ready = std::make_shared<std::atomic<bool>>(false);
+  node_options options;
+  options.store = store;
+  options.id = directory.replica();
+  options.shards = config.storage.shards;
+  options.coordinators = config.limits.coordinators;
+  options.lanes = threads.for_actors();
+  options.clocks =
+      std::make_shared<const std::vector<std::pair<vnode_id, protocol::dot_clock>>>(std::move(clocks.clocks));
+  options.fatal = [log](const std::string&) {
+    log->flush();
+    std::_Exit(exit_failure);
+  };
+  // Told from any thread, perhaps again and again, also while it stops: the process is to stop in good order.
+  auto stopping = std::make_shared<std::atomic<bool>>(false);
+  auto removed = [log, stopping](const std::string& why) {
+    if (stopping->exchange(true))
+      return;
+    log->warn("{}: stopping", why);
+    ::kill(::getpid(), SIGTERM);
+  };
+  options.removed = removed;
+  auto serving = std::make_shared<std::promise<gateway::gateway*>>();
+  auto clients_of_node = serving->get_future().share();
+  env->published = [clients_of_node](const std::string& channel, const std::string& text) {
+    clients_of_node.get()->published(channel, text);
+  };
+  env->loaded_scripts = [clients_of_node] { return clients_of_node.get()->loaded_scripts(); };
+  env->learn_script = [clients_of_node](const script_news& x) { return clients_of_node.get()->learn_script(x); };
+  options.drained = [clients_of_node](std::optional<std::string> others) {
+    clients_of_node.get()->drain(std::move(others));
+  };
+  auto may_stop = [log, store, stopping, removed](const std::string& why) {
+    if (*stopping)
+      return;
+    if (auto noted = note_left(*store); !noted.ok())
+      log->error("{}", noted.error);
+    removed(why);
+  };
+  caf_links links{system, env, options.fatal, may_stop, {own_tls, self.secret}, threads.for_actors()};
+  options.peer_said_hello = [&links](node_id peer) { links.nudge(peer); };
+  options.dial = [&links](node_id peer, const protocol::address& at) { links.move(peer, at.host, at.peer_port); };
+  auto unwell = std::make_shared<shared_value<std::string>>();
+  options.serves_nobody = [unwell](const std::string& why) { unwell->set(why); };
+  auto served = std::make_shared<shared_value<std::set<bucket_id>>>();
+  options.served_buckets = [served](std::set<bucket_id> ids) { served->set(std::move(ids)); };
+  auto up = std::make_shared<shared_value<std::set<std::string>>>();
+  options.up = [up](std::set<std::string> names) { up->set(std::move(names)); };
+  auto coordinators = std::make_shared<std::promise<std::vector<caf::actor>>>();
+  auto stuck = self.stuck;
+  options.spawned = [coordinators, stuck, &system](const node_children& all) {
+    coordinators->set_value(all.coordinators);
+    watch_lanes(system, all, [stuck](std::string what) { stuck->set(std::move(what)); });
+  };
+  options.ready = [ready, log, clients_of_node, &self] {
+    *ready = true;
+    self.manager.ready("serving");
+    log->info("ready");
+    clients_of_node.get()->ready();
+  };
+  auto followed = std::make_shared<std::promise<caf::actor>>();
+  options.ring_changed = [&links, note_change, root = followed->get_future().share(),
+                          clients_of_node](const protocol::ring_ptr& newest) {
+    note_change(*newest);
+    links.follow(root.get(), *newest);
+    clients_of_node.get()->set_view(gateway::view_of(*newest));
+  };
+  auto root = spawn_node(system, env, std::move(options));
+  followed->set_value(root);
+  auto backend = std::make_unique<actor_backend>(root, coordinators->get_future().get(), config.partitions);
+
+  auto gateway_options = gateway::make_options(config, me);
+  gateway_options.cluster_now = gateway::view_of(first_ring);
+  gateway_options.serves_nobody = [unwell] { return unwell->get(); };
+  gateway_options.serves_bucket = [served](bucket_id id) { return served->get().count(id) > 0; };
+  gateway_options.stuck = [stuck] { return stuck->get(); };
+  gateway_options.up = [up] { return up->get(); };
+  gateway_options.version = CREMA_VERSION;
+  gateway_options.set_log_level = [log](const std::string& level) { return set_log_level(*log, level); };
+  gateway_options.get_log_level = [log] { return log_level(*log); };
+  gateway_options.ready = [ready] { return ready->load(); };
+  gateway_options.log = log;
+  gateway_options.tls = self.tls_for_clients();
+  if (!self.recovery_password.empty()) {
+    log->warn("the user {} has all rights at this node, until it is restarted without --recovery-password-file",
+              gateway::acl::user_table::recovery_name);
+    gateway_options.recovery_password = self.recovery_password;
+  }
+  if (own_tls)
+    gateway_options.certificate_ends = [own_tls] { return own_tls->ends_at(); };
+  certificate_watch certificates{own_tls, log};
+  storage::keyspace_counter keys{store, config.partitions, [env] { return env->wall_ms(); }};
+  gateway_options.count_keys = [&keys](bucket_keys_answer answer) { keys.ask(std::move(answer)); };
+  gateway_options.origin = env->origin;
+  gateway_options.fault_of_script = fault_of_script;
+  gateway_options.cluster_ms = [env] { return env->wall_ms(); };
+  gateway_options.settle = [env](protocol::past& seen) { env->settled->settle(seen); };
+  gateway_options.founding = [env] { return env->founding->load(); };
+  gateway_options.restored = [env] { return env->settled->get().restored; };
+  if (config.limits.gateway_threads == 0)
+    gateway_options.loops = threads.for_clients();
+  gateway::gateway clients{gateway_options, *backend};
+  serving->set_value(&clients);
+
+  auto code = exit_ok;
+  auto error = clients.start().value_or("");
+  auto bound = me.listening();
+  if (error.empty()) {
+    links.follow(root, first_ring); // Before publish: a peer that says hello at once finds the dialers complete.
+    error = links.publish(root);
+    if (!error.empty())
+      error = fmt::format("cannot listen for peers on {}:{}: {}", bound.host, bound.peer_port, error);
+  }
+  if (error.empty()) {
+    log->info("node {} of cluster {}: clients on {}:{} (RESP) and {}:{} (HTTP), peers on {}:{}, data in {}", me.name,
+              config.cluster, bound.host, bound.resp_port, me.http_host, me.http_port, bound.host, bound.peer_port,
+              me.data_dir);
+    int signal = 0;
+    sigwait(&self.signals, &signal);
+    *stopping = true;
+    log->info("{}: stopping", signal == SIGTERM ? "SIGTERM" : "SIGINT");
+  } else {
+    log->critical("{}", error);
+    code = exit_failure;
+  }
+  self.manager.stopping();
+  watch_stop(self.signals, log);
+  if (code == exit_ok)
+    leave_orderly(root, clients, env->first_ring->members.size() > 1);
+  clients.stop();
+  {
+    caf::scoped_actor waiting{system};
+    waiting->send(root, stop_request{});
+    waiting->wait_for(root);
+  }
+  links.stop();
+  backend.reset();
+  root = nullptr;
+  return code;
+}
+
+} // namespace
+
+int run_node(const config::cluster_config& file, const std::string& node_name, const start_options& start) {
+  auto config = file;
+  const auto* me = config.find_node(node_name);
+  auto signals = block_signals();
+  std::string error;
+  auto log = make_log(config, node_name, error);
+  if (!log)
+    return refuse(config, {{"logging.file", error, "a file that can be written, or null"}});
+  report_crashes(log);
+  auto own_tls = tls::credentials::open(config, node_name);
+  if (!own_tls.problems.empty())
+    return refuse(config, own_tls.problems);
+  auto secret = config::peer_secret::open(config);
+  if (!secret.problems.empty())
+    return refuse(config, secret.problems);
+  const process self{log, signals, own_tls.made, secret.made, start.recovery_password};
+  std::optional<join_client> joining;
+  if (start.join)
+    joining.emplace(config, *me, *start.join, log, signals);
+  auto shape = kept_shape(me->data_dir);
+  if (!shape.error.empty())
+    return refuse(config, check_start(config, node_name));
+  auto empty = storage::read_identity(me->data_dir);
+  std::optional<running_cluster> running;
+  if (!joining && !shape.shape && !empty.record && empty.what.ok() && config.nodes.size() > 1 &&
+      check_host(config, node_name).empty())
+    running = find_running_cluster(config, *me);
+  if (running && running->ring) {
+    log->info("{} is a member of cluster {}, which runs, and begins with an empty data_dir", me->name, config.cluster);
+    if (auto parsed = config::parse_shape(running->shape, "what the cluster says"); parsed.config) {
+      config.partitions = parsed.config->partitions;
+      config.buckets = parsed.config->buckets;
+    }
+  } else if (running) {
+    log->warn("cluster {} runs at {}:{}, and {} is no member of it: it waits to become one, as with --join",
+              config.cluster, running->member.host, running->member.port, me->name);
+    joining.emplace(config, *me, running->member, log, signals);
+  }
+  auto is_new = !shape.shape;
+  auto path = config::node_path(config, node_name);
+  if (auto problems = joining ? config::check_ports(*me, path) : std::vector<config::problem>{}; !problems.empty())
+    return refuse(config, problems);
+  if (joining && is_new)
+    if (auto end = self.wait_for_cluster(*me, [&] { return joining->fetch_shape(shape.shape.emplace()); });
+        end != join_end::done)
+      return end == join_end::stopped ? exit_ok : exit_configuration;
+  if (shape.shape)
+    shape.error = take_shape(config, *shape.shape, is_new ? "what the cluster says" : me->data_dir + "/joined.json");
+  if (!shape.error.empty()) {
+    fmt::print(stderr, "{}\n", shape.error);
+    return exit_configuration;
+  }
+  take_recorded(config, me->data_dir);
+  auto identity = identity_of(config, node_name);
+  auto problems = check_host(config, node_name);
+  if (!problems.empty())
+    return refuse(config, problems);
+
+  prefer_batches(*log);
+  config::share_memory(config, me->host, config::usable_memory());
+  config::share_cores(config, me->host, config::usable_cores());
+  raise_file_limit(config, *log);
+  auto directory = storage::open_data_directory(me->data_dir, identity, storage::current_boot_id());
+  if (!directory.opened)
+    return refuse(
+        config, {{path + ".data_dir", directory.what.error, "a directory of this node of this cluster, or a new one"}});
+  if (directory.opened->created())
+    log->info("{} begins with an empty database in {}", me->name, std::filesystem::absolute(me->data_dir).string());
+  if (directory.opened->copied())
+    log->warn(
+        "{} is a copy of the directory that was used last: this node goes on under a new replica id, and is refilled "
+        "from its peers before it answers reads",
+        me->data_dir);
+  storage::rocksdb_options options;
+  options.cache_bytes = size_t{*config.storage.cache_mb} << 20;
+  options.memtable_bytes = size_t{config.storage.memtable_mb} << 20;
+  options.background_threads = static_cast<int>(config.storage.background_threads);
+  if (rlimit files{}; ::getrlimit(RLIMIT_NOFILE, &files) == 0)
+    options.table_files_max = storage::table_files_for(files.rlim_cur);
+  options.warn = [&log](const std::string& what) { log->warn("{}", what); };
+  auto store = storage::open_rocksdb(directory.opened->database_path(), options, directory.opened->created());
+  if (!store.opened) {
+    log->critical("{}", store.what.error);
+    return exit_failure;
+  }
+  auto was_let_in = [&store] { // Or it cannot be told: the node finds out what is wrong.
+    auto agreed = load_ring_record(*store.opened);
+    return agreed.record || !agreed.error.empty();
+  };
+  if (!joining && !is_new && !was_let_in()) {
+    running_cluster found;
+    if (auto end =
+            self.wait_for_cluster(*me, [&] { return wait_for_running_cluster(config, *me, *log, signals, found); });
+        end != join_end::done)
+      return end == join_end::stopped ? exit_ok : exit_configuration;
+    joining.emplace(config, *me, found.member, log, signals);
+  }
+  if (joining && is_new)
+    if (auto failed = keep_shape(me->data_dir, *shape.shape); !failed.empty()) {
+      log->critical("{}", failed);
+      return exit_failure;
+    }
+  auto code = serve(file, config, *me, std::move(store.opened), *directory.opened, self, joining ? &*joining : nullptr,
+                    running);
+  if (code == exit_ok) {
+    auto marked = directory.opened->mark_clean();
+    if (!marked.ok()) {
+      log->error("{}", marked.error);
+      code = exit_failure;
+    }
+  }
+  return code;
+}
+
+std::string detach_copy(const config::cluster_config& file, const std::string& node_name) {
+  auto config = file;
+  const auto& data_dir = config.find_node(node_name)->data_dir;
+  auto found = storage::read_identity(data_dir);
+  if (!found.record)
+    return found.what.ok() ? data_dir + ": there is no data of a node in it" : found.what.error;
+  auto old_cluster = found.record->who.cluster;
+  if (old_cluster == config.cluster)
+    return fmt::format("{}: is of a cluster \"{}\" already, and by that name nodes of the original would take it for "
+                       "their own: give the copy another name in {}",
+                       data_dir, old_cluster, config.file);
+  config.partitions = found.record->who.partitions;
+  take_recorded(config, data_dir);
+  auto identity = identity_of(config, node_name);
+  identity.cluster = old_cluster;
+  auto directory = storage::open_data_directory(data_dir, identity, storage::current_boot_id());
+  if (!directory.opened)
+    return directory.what.error;
+  auto store = storage::open_rocksdb(directory.opened->database_path(), {}, false);
+  if (!store.opened)
+    return store.what.error;
+  if (auto failed = make_own_cluster(*store.opened, config, old_cluster); !failed.empty())
+    return failed;
+  store.opened.reset();
+  auto shape = kept_shape(data_dir);
+  if (shape.error.empty() && shape.shape) { // It joined the original while that ran.
+    auto parsed = config::parse_shape(*shape.shape, data_dir + "/joined.json");
+    if (!parsed.config)
+      return config::to_string(data_dir + "/joined.json", parsed.problems.front());
+    parsed.config->cluster = config.cluster;
+    shape.error = keep_shape(data_dir, config::shape_of(*parsed.config));
+  }
+  return shape.error.empty() ? directory.opened->become(config.cluster).error : shape.error;
+}
+
+std::string set_aside(const config::cluster_config& config, const std::string& node_name) {
+  return storage::set_aside(config.find_node(node_name)->data_dir, identity_of(config, node_name)).error;
+}
+
+} // namespace crema

@@ -1,0 +1,54 @@
+// What went wrong, for people: cause and, where there is one, cure. to_string() has the names, for programs.
+#pragma once
+
+#include "base/types.hpp"
+
+#include <string_view>
+
+namespace crema {
+
+constexpr std::string_view in_words(errc code) {
+  switch (code) {
+  case errc::ok:
+    return "nothing went wrong";
+  case errc::timeout:
+    return "no quorum of answers before the deadline";
+  case errc::no_quorum:
+    return "too few owners can be reached";
+  case errc::busy:
+    return "too many requests in flight, try again later";
+  case errc::too_big:
+    return "longer than allowed";
+  case errc::invalid_context:
+    return "the context is damaged, or that of another key";
+  case errc::too_many_siblings:
+    return "too many siblings: read the key with KV.GET and write with its CONTEXT";
+  case errc::storage_failure:
+    return "the store failed: see the node's log";
+  case errc::stale_epoch:
+    return "the members or buckets have just changed, try again";
+  case errc::not_owner:
+    return "the node does not have what was asked of it";
+  case errc::clock_skew:
+    return "a time too far in the future: compare the clocks of the nodes";
+  case errc::unknown_version:
+    return "the nodes speak no common version of messages: upgrade the older one";
+  case errc::shutting_down:
+    return "the node is about to stop: ask another one";
+  case errc::unknown_outcome:
+    return "an owner was lost while it wrote; the write may have happened";
+  case errc::incomplete:
+    return "the node is still being filled";
+  case errc::behind:
+    return "too far behind to catch up: it has to be refilled";
+  case errc::late:
+    return "the message came too late, nothing was done";
+  case errc::removed:
+    return "the sender is no member of the cluster any more";
+  case errc::unseen:
+    return "no owner in reach has all that this session has seen";
+  }
+  return "an error that this version does not know";
+}
+
+} // namespace crema

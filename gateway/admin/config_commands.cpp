@@ -1,0 +1,153 @@
+// CONFIG: what clients and frameworks ask about the server, and the few settings that change while it runs.
+#include "base/types.hpp"
+#include "base/whole_number.hpp"
+#include "gateway/resp/commands.hpp"
+
+#include <algorithm>
+#include <functional>
+#include <limits>
+#include <optional>
+#include <set>
+
+namespace crema::gateway::resp {
+
+namespace {
+
+constexpr int64_t largest = std::numeric_limits<int64_t>::max();
+
+struct parameter {
+  std::string name;
+  std::string value;
+  /// @returns why not. Unset: it cannot be changed.
+  std::function<std::optional<std::string>(std::string_view)> set{};
+};
+
+const std::pair<std::string_view, std::string_view> level_names[] = {
+    {"verbose", "debug"}, {"notice", "info"}, {"warning", "warn"}, {"nothing", "off"}};
+
+std::optional<std::string> set_log_level(const options& opts, std::string_view text) {
+  auto level = to_lower(text.substr(0, 16));
+  for (const auto& [redis, ours] : level_names)
+    if (level == redis)
+      level = ours;
+  if (opts.set_log_level && opts.set_log_level(level))
+    return std::nullopt;
+  return "argument(s) must be one of the following: trace, debug, info, warn, error, off";
+}
+
+template <class Number>
+parameter number(std::string name, std::atomic<Number>& place, int64_t smallest) {
+  return {std::move(name), std::to_string(place.load()), [&place, smallest](auto text) -> std::optional<std::string> {
+            auto x = protocol::to_integer(text);
+            if (!x)
+              return "argument couldn't be parsed into an integer";
+            if (*x < smallest)
+              return "argument must be between " + std::to_string(smallest) + " and " + std::to_string(largest) +
+                     " inclusive";
+            place = static_cast<Number>(*x);
+            return std::nullopt;
+          }};
+}
+
+constexpr const char* requirepass = "requirepass";
+
+/// Nobody knows it any more.
+std::string password_shown(const environment& env) {
+  return env.view().users->find(acl::user_table::default_name)->passwords.empty() ? "" : "(hidden)";
+}
+
+// In the words of Redis; what has no meaning here says what comes nearest.
+std::vector<parameter> parameters(environment& env) {
+  const auto& opts = env.opts();
+  uint16_t last_db = 0;
+  for (const auto& x : env.view().buckets)
+    last_db = std::max(last_db, x.db);
+  return {{"save", ""},
+          {"appendonly", "no"},
+          {"appendfsync", "everysec"},
+          {"maxmemory", "0"},
+          {"maxmemory-policy", "noeviction"},
+          {"maxclients", std::to_string(opts.max_clients)},
+          {"databases", std::to_string(last_db + 1)},
+          {"loglevel", opts.get_log_level ? opts.get_log_level() : "info",
+           [&opts](auto level) { return set_log_level(opts, level); }},
+          {requirepass, password_shown(env)},
+          {"protected-mode", opts.protected_mode.value_or(false) ? "yes" : "no"},
+          {"port", std::to_string(opts.resp.port)},
+          {"bind", opts.resp.host},
+          {"timeout", "0"},
+          {"tcp-keepalive", "300"},
+          {"proto-max-bulk-len", std::to_string(value_bytes_max)},
+          {"cluster-enabled", "no"},
+          {"io-threads", std::to_string(opts.threads)},
+          {"notify-keyspace-events", ""}, // There are none.
+          {"lua-time-limit", "5000"},
+          {"busy-reply-threshold", "5000"},
+          {"latency-tracking", "yes"},
+          {"latency-tracking-info-percentiles", "50 99 99.9"},
+          number("latency-monitor-threshold", env.spikes.threshold_ms, 0),
+          number("slowlog-log-slower-than", env.slow.slower_than_us, -1),
+          number("slowlog-max-len", env.slow.entries_max, 0)};
+}
+
+void cannot_set(call& c, std::string_view name, const std::string& why) {
+  c.reply.error("ERR CONFIG SET failed (possibly related to argument '" + std::string(name) + "') - " + why);
+}
+
+} // namespace
+
+void config_get(call& c) {
+  auto all = parameters(c.self.env());
+  all.erase(std::remove_if(all.begin(), all.end(),
+                           [&](const auto& x) {
+                             return std::none_of(c.args.begin() + 2, c.args.end(),
+                                                 [&](auto pattern) { return glob_matches(pattern, x.name); });
+                           }),
+            all.end());
+  c.reply.map(all.size());
+  for (const auto& x : all) {
+    c.reply.bulk(x.name);
+    c.reply.bulk(x.value);
+  }
+}
+
+void config_set(call& c) {
+  if (c.args.size() % 2 != 0)
+    return wrong_arity(c, c.spec.name);
+  if (same_word(c.args[2], requirepass) && c.args.size() == 4)
+    return require_password(c, std::string{c.args[3]});
+  auto all = parameters(c.self.env());
+  std::set<std::string_view> given;
+  std::vector<std::pair<const parameter*, std::string_view>> changes;
+  for (size_t i = 2; i < c.args.size(); i += 2) {
+    auto found = std::find_if(all.begin(), all.end(), [&](const auto& x) { return same_word(c.args[i], x.name); });
+    // To what it is anyway, anything may be set: frameworks do that.
+    if (found == all.end() || (!found->set && c.args[i + 1] != found->value))
+      return c.reply.error("ERR Unknown option or number of arguments for CONFIG SET - '" +
+                           std::string(c.args[i].substr(0, 128)) + "'");
+    if (!given.insert(found->name).second)
+      return cannot_set(c, found->name, "duplicate parameter");
+    if (found->set)
+      changes.emplace_back(&*found, c.args[i + 1]);
+  }
+  for (auto x = changes.begin(); x != changes.end(); ++x) {
+    auto why = x->first->set(x->second);
+    if (!why)
+      continue;
+    for (auto done = changes.begin(); done != x; ++done) // All of them, or none.
+      done->first->set(done->first->value);
+    return cannot_set(c, x->first->name, *why);
+  }
+  c.reply.ok();
+}
+
+void config_resetstat(call& c) {
+  c.self.env().reset_statistics();
+  c.reply.ok();
+}
+
+void config_rewrite(call& c) {
+  c.reply.error("ERR CONFIG REWRITE is not available: what CONFIG SET changes lasts until the node stops");
+}
+
+} // namespace crema::gateway::resp

@@ -1,0 +1,150 @@
+// LATENCY and SLOWLOG: how long commands take, from when they were begun until their reply was there. That includes the
+// time that other nodes take.
+#include "base/whole_number.hpp"
+#include "gateway/resp/commands.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+namespace crema::gateway::resp {
+
+namespace {
+
+using protocol::duration_class;
+
+void write_histogram(writer& out, const command& x, const command_totals& counts) {
+  // By powers of two: of the classes with anything in them, how many commands were below the end.
+  std::vector<std::pair<uint64_t, uint64_t>> rows;
+  uint64_t seen = 0;
+  for (unsigned power = 0; power < duration_class::powers; ++power) {
+    auto before = seen;
+    for (auto i = duration_class::first_from(power); i < duration_class::first_from(power + 1); ++i)
+      seen += counts.took[i];
+    if (seen > before)
+      rows.emplace_back(uint64_t{2} << power, seen);
+  }
+  out.bulk(x.name);
+  out.map(2);
+  out.bulk("calls");
+  out.integer(static_cast<int64_t>(seen));
+  out.bulk("histogram_usec");
+  out.map(rows.size());
+  for (const auto& [micros, count] : rows) {
+    out.integer(static_cast<int64_t>(micros));
+    out.integer(static_cast<int64_t>(count));
+  }
+}
+
+std::string is_off() {
+  return "Slow moments are not recorded. CONFIG SET latency-monitor-threshold MILLISECONDS begins that; SLOWLOG GET "
+         "shows single commands, and LATENCY HISTOGRAM all of them.\n";
+}
+
+} // namespace
+
+void latency_histogram(call& c) {
+  std::vector<std::pair<const command*, command_totals>> rows;
+  auto add = [&](const command& x) {
+    auto counts = c.self.env().recent_of(x);
+    if (counts.timed() > 0 && std::none_of(rows.begin(), rows.end(), [&](const auto& row) { return row.first == &x; }))
+      rows.emplace_back(&x, counts);
+  };
+  if (c.args.size() == 2)
+    for (const auto& x : every_command())
+      add(x);
+  for (size_t i = 2; i < c.args.size(); ++i) {
+    const auto* x = find_named(c.args[i]);
+    if (x == nullptr)
+      continue;
+    add(*x);
+    for (const auto& part : subcommands_of(*x))
+      add(part);
+  }
+  c.reply.map(rows.size());
+  for (const auto& [x, counts] : rows)
+    write_histogram(c.reply, *x, counts);
+}
+
+void latency_latest(call& c) {
+  auto all = c.self.env().spikes.all();
+  c.reply.array(all.size());
+  for (const auto& [kind, history] : all) {
+    c.reply.array(4);
+    c.reply.bulk(kind);
+    c.reply.integer(static_cast<int64_t>(history.samples.back().at_s));
+    c.reply.integer(static_cast<int64_t>(history.samples.back().ms));
+    c.reply.integer(static_cast<int64_t>(history.ms_max));
+  }
+}
+
+void latency_history(call& c) {
+  auto all = c.self.env().spikes.all();
+  auto samples = all[to_lower(c.args[2])].samples;
+  c.reply.array(samples.size());
+  for (const auto& x : samples) {
+    c.reply.array(2);
+    c.reply.integer(static_cast<int64_t>(x.at_s));
+    c.reply.integer(static_cast<int64_t>(x.ms));
+  }
+}
+
+void latency_reset(call& c) {
+  auto& spikes = c.self.env().spikes;
+  int64_t cleared = 0;
+  if (c.args.size() == 2)
+    for (const auto& [kind, history] : spikes.all())
+      cleared += spikes.clear(kind) ? 1 : 0;
+  for (size_t i = 2; i < c.args.size(); ++i)
+    cleared += spikes.clear(to_lower(c.args[i])) ? 1 : 0;
+  c.reply.integer(cleared);
+}
+
+void latency_doctor(call& c) {
+  const auto& spikes = c.self.env().spikes;
+  auto all = spikes.all();
+  if (spikes.threshold_ms == 0 && all.empty())
+    return c.reply.verbatim(is_off());
+  auto text = fmt::format("Commands that took {} ms or more:\n", spikes.threshold_ms.load());
+  if (all.empty())
+    text += "none.\n";
+  for (const auto& [kind, history] : all)
+    text += fmt::format("{}: in {} seconds, {} ms at most, {} ms the last time\n", kind, history.samples.size(),
+                        history.ms_max, history.samples.back().ms);
+  c.reply.verbatim(text + "SLOWLOG GET names single commands. KV.EXPLAIN before a command tells which node it waits "
+                          "for.\n");
+}
+
+void slowlog_get(call& c) {
+  int64_t count = 10;
+  if (c.args.size() > 3)
+    return wrong_arity(c, c.spec.name);
+  if (c.args.size() == 3) {
+    auto given = protocol::to_integer(c.args[2]);
+    if (!given || *given < -1)
+      return c.reply.error("ERR count should be greater than or equal to -1");
+    count = *given;
+  }
+  auto entries = c.self.env().slow.newest(count < 0 ? SIZE_MAX : static_cast<size_t>(count));
+  c.reply.array(entries.size());
+  for (const auto& x : entries) {
+    c.reply.array(6);
+    c.reply.integer(static_cast<int64_t>(x.id));
+    c.reply.integer(static_cast<int64_t>(x.ended_s));
+    c.reply.integer(static_cast<int64_t>(x.micros));
+    c.reply.array(x.arguments.size());
+    for (const auto& argument : x.arguments)
+      c.reply.bulk(argument);
+    c.reply.bulk(x.client);
+    c.reply.bulk(x.client_name);
+  }
+}
+
+void slowlog_len(call& c) { c.reply.integer(static_cast<int64_t>(c.self.env().slow.size())); }
+
+void slowlog_reset(call& c) {
+  c.self.env().slow.clear();
+  c.reply.ok();
+}
+
+} // namespace crema::gateway::resp

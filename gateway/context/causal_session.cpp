@@ -1,0 +1,179 @@
+#include "gateway/context/causal_session.hpp"
+
+#include "protocol/ring/slot.hpp"
+
+#include <algorithm>
+#include <tuple>
+#include <utility>
+
+namespace crema::gateway::resp {
+
+namespace {
+
+protocol::causal::issuer issuer_of(const options& opts) {
+  return {opts.cluster, opts.origin, opts.founding ? opts.founding() : 0};
+}
+
+} // namespace
+
+void client_session::settle(const environment& env) {
+  if (reads_.size() < 2 || reads_[0].at.sequence != reads_[1].at.sequence)
+    env.settle(seen_.seen());
+}
+
+/// The keys of one MSET or DEL are written in no order, so none of the writes depends on another.
+std::string client_session::past_for(uint64_t sequence, bool alone) {
+  if (alone)
+    return seen_.encoded_past();
+  if (shared_past_.first != sequence)
+    shared_past_ = {sequence, seen_.encoded_past()};
+  return shared_past_.second;
+}
+
+void client_session::prepare(client_request& request, place at, uint32_t partitions, bool alone) {
+  auto& past = seen_.seen();
+  request.seen.latest = seen_.latest();
+  if (past.empty() && alone)
+    return;
+  if (request.what != client_request::kind::get)
+    request.seen.past = past_for(at.sequence, alone);
+  if (!request.begins_with_read())
+    return;
+  read x;
+  x.at = at;
+  x.where = {request.bucket, protocol::partition_of(request.key, partitions)};
+  request.seen.of_key = past.excerpt(x.where, request.key).encode();
+  if (request.what != client_request::kind::get || alone)
+    return;
+  x.wanted = past.of_key(x.where, request.key);
+  x.request = request;
+  reads_.insert(first_from(at), std::move(x)); // A command on many keys goes on asking while later ones run.
+}
+
+client_session::read_again client_session::again(read& x) {
+  x.answered = x.missed = false;
+  x.earlier = {};
+  x.wanted = seen_.seen().of_key(x.where, x.request.key);
+  x.request.seen.latest = seen_.latest();
+  x.request.seen.of_key = seen_.seen().excerpt(x.where, x.request.key).encode();
+  return {x.at, x.request};
+}
+
+std::vector<client_session::read>::iterator client_session::first_from(place at) {
+  return std::partition_point(reads_.begin(), reads_.end(), [&at](const read& x) {
+    return std::tie(x.at.sequence, x.at.part) < std::tie(at.sequence, at.part);
+  });
+}
+
+/// Has the session seen a write since the read was asked that its answer may have missed?
+bool client_session::lacks_something(const read& x) const {
+  return !x.wanted.covers(seen_.seen().of_key(x.where, x.request.key));
+}
+
+/// Adds the reply to the session. @returns the partitions that gained a write, sorted, if other reads are under way.
+std::vector<vnode_id> client_session::learn(const client_reply& reply, read* own) {
+  std::vector<vnode_id> changed;
+  auto of_own_key = [&] {
+    return own != nullptr ? seen_.seen().of_key(own->where, own->request.key) : protocol::dot_clock{};
+  };
+  auto before = of_own_key();
+  for (const auto* past : {&reply.past, &reply.shown})
+    seen_.take(reply.latest, *past, reads_.empty() ? nullptr : &changed);
+  if (own != nullptr) { // A read has not missed what it has shown itself.
+    auto gained = of_own_key();
+    gained.subtract(before);
+    own->wanted.join(gained);
+  }
+  std::sort(changed.begin(), changed.end());
+  return changed;
+}
+
+std::vector<client_session::read_again> client_session::take(place at, const client_reply& reply) {
+  auto found = first_from(at);
+  auto* own =
+      found != reads_.end() && found->at.sequence == at.sequence && found->at.part == at.part ? &*found : nullptr;
+  if (own != nullptr && own->missed)
+    return {again(*own)};
+  auto is_new = own == nullptr || own->mark.version != reply.mark.version;
+  auto changed = is_new || reply.mark.version == 0 ? learn(reply, own) : std::vector<vnode_id>{};
+  std::vector<read_again> result;
+  if (own != nullptr) {
+    own->mark = reply.mark;
+    own->answered = true;
+    if (is_new && at.sequence == reads_.front().at.sequence)
+      in_round_.add(reply.mark);
+    if (reply.status != errc::ok)
+      own->mark.settled = time_unknown; // An error contradicts nothing.
+    if (own->earlier.outdates(own->mark))
+      result.push_back(again(*own));
+  }
+  // The other reads of the same command are left to compare(), which looks at each of them once per round.
+  for (auto x = first_from({at.sequence + 1, 0}); x != reads_.end(); ++x) {
+    if (is_new)
+      x->earlier.add(reply.mark);
+    x->missed = x->missed || (std::binary_search(changed.begin(), changed.end(), x->where) && lacks_something(*x));
+    if (x->answered && (x->missed || x->earlier.outdates(x->mark)))
+      result.push_back(again(*x));
+  }
+  return result;
+}
+
+std::optional<std::vector<client_session::read_again>> client_session::compare(uint64_t sequence) {
+  constexpr uint32_t rounds_per_step = 4; // The first ones without a pause; then it doubles until it is long enough.
+  auto pause_ms = (1U << std::min(rounds_ / rounds_per_step, 8U)) / 2;
+  auto seen = std::exchange(in_round_, {});
+  std::vector<read_again> result;
+  for (auto x = first_from({sequence, 0}); x != reads_.end() && x->at.sequence == sequence; ++x)
+    if (seen.outdates(x->mark) || lacks_something(*x)) {
+      x->request.seen.pause_ms = pause_ms;
+      result.push_back(again(*x));
+    }
+  return result.empty() || ++rounds_ < rounds_max ? std::optional{std::move(result)} : std::nullopt;
+}
+
+client_reply client_session::restless_keys() {
+  client_reply r;
+  r.status = errc::unseen;
+  r.error = "the keys change faster than they can be read together; ask for fewer, or give them one {tag}";
+  return r;
+}
+
+void client_session::given_before(uint64_t sequence) {
+  reads_.erase(reads_.begin(), first_from({sequence, 0}));
+  in_round_ = {};
+  rounds_ = 0;
+}
+
+void tell_seen(key_query& query, client_session& session, const environment& env) {
+  auto& seen = session.seen().seen();
+  env.settle(seen);
+  query.seen.latest = session.seen().latest();
+  if (query.remove)
+    query.seen.past = session.seen().encoded_past();
+  query.seen.of_key = seen.excerpt({query.bucket, query.partition}).encode();
+}
+
+std::string token_of(client_session& session, environment& env) {
+  env.settle(session.seen().seen());
+  auto token = session.seen().token(issuer_of(env.opts()));
+  ++env.tokens;
+  env.token_bytes += token.size();
+  return token;
+}
+
+resumed_session resume_session(const environment& env, std::string_view token) {
+  resumed_session result;
+  result.session = protocol::causal::session::resume(issuer_of(env.opts()), token, result.why);
+  if (!result.session)
+    return result;
+  const auto& view = env.view();
+  result.session->seen().keep_buckets([&view](bucket_id id) { return view.find_bucket(id) != nullptr; });
+  const auto& restored = env.opts().restored;
+  if (restored && restored().lacks(result.session->latest())) {
+    result = {std::nullopt, "the cluster was restored from an older copy, which may lack what this session has seen",
+              true};
+  }
+  return result;
+}
+
+} // namespace crema::gateway::resp

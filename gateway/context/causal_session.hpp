@@ -1,0 +1,86 @@
+// What one client has seen in buckets with sessions (docs/causal.md). Several of its reads may be under way at once: if
+// the answer to one shows that another one, which the client gets to see later, may have missed something, that one is
+// asked again.
+#pragma once
+
+#include "gateway/context/environment.hpp"
+#include "messages/client.hpp"
+#include "protocol/modes/causal/session.hpp"
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+namespace crema::gateway::resp {
+
+class client_session {
+public:
+  /// A request of a command, as in request_port.
+  struct place {
+    uint64_t sequence = 0;
+    uint32_t part = 0;
+  };
+  struct read_again {
+    place at;
+    client_request request;
+  };
+
+  /// Forgets the writes that all owners have, unless compare() still has to look at them.
+  void settle(const environment& env);
+  /// Tells the request what the session has seen.
+  /// @param alone nothing else is under way whose answer could contradict its own.
+  void prepare(client_request& request, place at, uint32_t partitions, bool alone);
+  /// @returns what is to be asked again, perhaps the same: then this answer is void.
+  std::vector<read_again> take(place at, const client_reply& reply);
+  /// All reads of this command on several keys are answered. @returns those that are to be asked again, since another
+  /// one has shown something new; nothing: that has happened `rounds_max` times.
+  std::optional<std::vector<read_again>> compare(uint64_t sequence);
+  static constexpr uint32_t rounds_max = 64;
+  /// What the client is told then.
+  static client_reply restless_keys();
+  /// What was asked before this command has been given to the client.
+  void given_before(uint64_t sequence);
+
+  protocol::causal::session& seen() { return seen_; }
+  bool has_reads() const { return !reads_.empty(); }
+
+private:
+  struct read {
+    place at;
+    vnode_id where;
+    client_request request;
+    protocol::dot_clock wanted; ///< Who answers knows that.
+    bool answered = false;
+    bool missed = false;              ///< Something that an earlier command has seen since it was asked.
+    protocol::read_mark mark;         ///< Of its last answer.
+    protocol::seen_meanwhile earlier; ///< By earlier commands, since it was asked.
+  };
+  read_again again(read& x);
+  std::vector<read>::iterator first_from(place at);
+  bool lacks_something(const read& x) const;
+  std::vector<vnode_id> learn(const client_reply& reply, read* own);
+  std::string past_for(uint64_t sequence, bool alone);
+
+  protocol::causal::session seen_;
+  std::vector<read> reads_;           // Whose answers may turn out to be wrong, in their order.
+  protocol::seen_meanwhile in_round_; // By the first command of them, since compare().
+  uint32_t rounds_ = 0;
+  std::pair<uint64_t, std::string> shared_past_; // The last command that wrote several keys, and the past of them all.
+};
+
+/// What a listing has to know of a session.
+void tell_seen(key_query& query, client_session& session, const environment& env);
+
+std::string token_of(client_session& session, environment& env);
+
+struct resumed_session {
+  std::optional<protocol::causal::session> session;
+  std::string why;   ///< There is none, in words.
+  bool lost = false; ///< Since the cluster may lack what it has seen.
+};
+resumed_session resume_session(const environment& env, std::string_view token);
+
+} // namespace crema::gateway::resp

@@ -1,0 +1,105 @@
+// Everybody who is connected, for CLIENT LIST and CLIENT KILL.
+#pragma once
+
+#include "base/types.hpp"
+
+#include <atomic>
+#include <cstdint>
+#include <map>
+#include <mutex>
+#include <string>
+#include <vector>
+
+namespace crema::gateway::resp {
+
+struct command;
+
+/// What changes with every batch of commands.
+struct client_activity {
+  const command* last = nullptr; ///< The newest command; null: none, or an unknown one.
+  uint64_t last_us = 0;          ///< When it came, by environment::steady_us().
+  uint64_t input_bytes = 0;      ///< Read, but not carried out.
+  uint64_t output_bytes = 0;     ///< Replies that are to be written.
+  uint64_t output_memory = 0;    ///< ... and the memory that they are in.
+  uint64_t waiting_bytes = 0;    ///< Replies that wait for an earlier one.
+  uint64_t queued = not_queuing; ///< Commands since MULTI, in a strong bucket.
+
+  uint64_t memory() const { return input_bytes + output_memory + waiting_bytes; }
+
+  static constexpr uint64_t not_queuing = UINT64_MAX;
+};
+
+/// Where the thread of a connection shows it, at the price of some stores without a lock.
+class activity_board {
+public:
+  void show(const client_activity& x) {
+    last_.store(x.last, std::memory_order_relaxed);
+    for (size_t i = 0; i < std::size(fields); ++i)
+      values_[i].store(x.*fields[i], std::memory_order_relaxed);
+  }
+  /// From any thread. The fields may be of two batches.
+  client_activity seen() const {
+    client_activity x;
+    x.last = last_.load(std::memory_order_relaxed);
+    for (size_t i = 0; i < std::size(fields); ++i)
+      x.*fields[i] = values_[i].load(std::memory_order_relaxed);
+    return x;
+  }
+
+  std::atomic<bool> killed{false}; ///< By client_list::kill().
+
+private:
+  static constexpr uint64_t client_activity::*fields[] = {
+      &client_activity::last_us,       &client_activity::input_bytes,   &client_activity::output_bytes,
+      &client_activity::output_memory, &client_activity::waiting_bytes, &client_activity::queued};
+  std::atomic<const command*> last_{nullptr};
+  std::atomic<uint64_t> values_[std::size(fields)]{};
+};
+
+/// What CLIENT LIST shows of a connection.
+struct client_info {
+  uint64_t id = 0;
+  std::string address; ///< "ip:port" of the client.
+  std::string local_address;
+  int descriptor = -1;
+  std::string name;
+  std::string library;
+  std::string library_version;
+  size_t channels = 0, patterns = 0; ///< That it listens to.
+  std::string user;                  ///< Who has logged in; empty: nobody has.
+  bucket_id db = 0;
+  bool resp3 = false;
+  uint64_t connected_at_ms = 0;
+  /// The name in the certificate that it has shown; empty: none.
+  std::string certificate;
+  bool late = false;   ///< It came when the node was drained.
+  bool beyond = false; ///< It came when there were max_clients, and has no place of a client.
+};
+
+/// Thread-safe; touched when clients come, go or change their name, not per command.
+class client_list {
+public:
+  struct client {
+    client_info info;
+    client_activity activity;
+  };
+
+  uint64_t next_id() { return next_id_.fetch_add(1, std::memory_order_relaxed); }
+  /// @param board valid until remove().
+  void update(const client_info& info, activity_board& board);
+  void remove(uint64_t id);
+  /// From now on they begin no command and are not listed, although their threads close them only later.
+  void kill(const std::vector<uint64_t>& ids);
+  std::vector<client> all() const;
+
+private:
+  struct entry {
+    client_info info;
+    activity_board* board = nullptr;
+  };
+  std::atomic<uint64_t> next_id_{1};
+  mutable std::mutex mutex_;
+  std::map<uint64_t, entry> clients_;
+};
+
+} // namespace crema::gateway::resp

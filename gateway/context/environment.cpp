@@ -1,0 +1,95 @@
+#include "gateway/context/environment.hpp"
+
+#include "gateway/resp/commands.hpp"
+
+#include <algorithm>
+#include <cassert>
+
+namespace crema::gateway::resp {
+
+namespace {
+
+uint64_t wall_clock_ms(const options& opts) {
+  using namespace std::chrono;
+  if (opts.wall_clock_ms)
+    return opts.wall_clock_ms();
+  return static_cast<uint64_t>(duration_cast<milliseconds>(system_clock::now().time_since_epoch()).count());
+}
+
+} // namespace
+
+environment::environment(options opts)
+    : started_ms(wall_clock_ms(opts)), opts_(std::move(opts)), at_reset_(every_command().size()) {
+  assert(!opts_.cluster_now.buckets.empty() && opts_.threads > 0);
+  set_view(opts_.cluster_now);
+  for (uint32_t i = 0; i < opts_.threads; ++i)
+    statistics_.push_back(std::make_unique<statistics>(every_command().size()));
+}
+
+void environment::set_view(cluster_view view) {
+  auto epoch = view.epoch;
+  {
+    std::lock_guard lock(mutex_);
+    const auto* old = views_.empty() ? nullptr : views_.back().get();
+    auto same_users = old != nullptr && old->stored == view.stored;
+    if (!same_users || old->buckets != view.buckets || old->nodes != view.nodes || old->groups != view.groups ||
+        old->owners != view.owners) {
+      view.users =
+          same_users ? old->users : std::make_shared<const acl::user_table>(view.stored, opts_.recovery_password);
+      views_.push_back(std::make_unique<const cluster_view>(std::move(view)));
+      view_.store(views_.back().get(), std::memory_order_release);
+    }
+  }
+  news->heard(epoch);
+}
+
+uint64_t environment::now_ms() const { return wall_clock_ms(opts_); }
+
+uint64_t environment::steady_us() const {
+  using namespace std::chrono;
+  if (opts_.steady_us)
+    return opts_.steady_us();
+  return static_cast<uint64_t>(duration_cast<microseconds>(steady_clock::now().time_since_epoch()).count());
+}
+
+bool environment::take_place() {
+  auto taken = connected.load(std::memory_order_relaxed);
+  while (taken < opts_.max_clients)
+    if (connected.compare_exchange_weak(taken, taken + 1, std::memory_order_relaxed))
+      return true;
+  return false;
+}
+
+uint64_t environment::total(counter statistics::*field) const {
+  uint64_t sum = 0;
+  for (const auto& one : statistics_)
+    sum += ((*one).*field).get();
+  return sum;
+}
+
+std::string environment::not_ready_for(std::string_view name_or_db) const {
+  const auto* bucket = view().find_bucket(name_or_db);
+  if (bucket == nullptr)
+    return "ERR no such bucket '" + std::string(name_or_db.substr(0, 128)) + "'";
+  if (drained())
+    return drained_text();
+  if (!ready())
+    return "ERR starting";
+  if (opts_.serves_bucket && !opts_.serves_bucket(bucket->id))
+    return "NOQUORUM this node reaches too few members to serve the bucket";
+  return {};
+}
+
+void environment::drain(std::optional<std::string> others) {
+  std::lock_guard lock(others_mutex_);
+  others_ = others.value_or("");
+  drained_ = others.has_value();
+}
+
+std::string environment::drained_text() const {
+  std::lock_guard lock(others_mutex_);
+  return "DRAINED " + opts_.node +
+         " takes no requests now: " + (others_.empty() ? "and no other node is known that does" : "ask " + others_);
+}
+
+} // namespace crema::gateway::resp

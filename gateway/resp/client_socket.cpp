@@ -1,0 +1,361 @@
+#include "gateway/resp/client_socket.hpp"
+
+#include "config/tls/credentials.hpp"
+#include "gateway/resp/worker.hpp"
+#include "gateway/sockets.hpp"
+
+#include <fmt/format.h>
+#include <spdlog/logger.h>
+
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <poll.h>
+#include <sys/ioctl.h>
+#include <sys/socket.h>
+
+#include <cerrno>
+#include <utility>
+
+namespace crema::gateway::resp {
+
+using error = boost::system::error_code;
+
+namespace {
+
+// A connection with more to read lets the others have their turn after so many reads.
+constexpr int reads_per_turn = 4;
+// Of what a client still sends when it is sent away, this much is read: bytes left unread make the system reset the
+// connection, and then the client may lose the last reply.
+constexpr int last_reads = 16;
+
+// So much of one connection is not worth counting; all that is counted is together at most this on a node.
+constexpr size_t unfinished_free = size_t{64} << 10;
+constexpr uint64_t unfinished_max = uint64_t{256} << 20;
+// So much is taken from one client that does not read its replies, and from all such clients.
+constexpr size_t kept_max = size_t{32} << 20;
+constexpr uint64_t kept_by_all_max = uint64_t{128} << 20;
+// A connection whose kept commands run lets the others have their turn after so much output.
+constexpr int outputs_per_turn = 4;
+
+/// What is kept back is sent as well.
+void send_at_once(int socket) {
+  int on = 1;
+  ::setsockopt(socket, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
+}
+
+/// The same for TLS, whose records are not sent here.
+void keep_back(int socket, bool on) {
+  int value = on ? 1 : 0;
+  ::setsockopt(socket, IPPROTO_TCP, TCP_CORK, &value, sizeof value);
+}
+
+/// What the client has sent, and was not read yet.
+size_t unread_bytes(int socket) {
+  int size = 0;
+  return ::ioctl(socket, FIONREAD, &size) == 0 ? static_cast<size_t>(size) : 0;
+}
+
+} // namespace
+
+session::session(worker& home, client_info info)
+    : conversation(home.env(), home.stats(), home, std::move(info)), home_(home), socket_(this->info().descriptor),
+      begun_(env().opts().tls == nullptr), backlog_(uint64_t{env().opts().backlog_ms} * 1000) {
+  send_at_once(socket_);
+  watch_for_life(socket_);
+}
+
+void session::start() { await({true, false}); }
+
+void session::await(client_loop::directions wanted) {
+  if (closed_ || (wanted.in == awaited_.in && wanted.out == awaited_.out))
+    return;
+  awaited_ = wanted;
+  home_.loop().watch(socket_, *this, awaited_);
+}
+
+void session::on_socket(client_loop::directions ready) {
+  home_.look_at_clock();
+  if (ready.out && awaited_.out)
+    pump();
+  if (ready.in && awaited_.in && !closed_) {
+    if (!begun_ || may_read())
+      on_readable();
+    else
+      await({false, awaited_.out}); // Until pump() finds that there is room.
+  }
+  if (finished())
+    home_.destroy(*this);
+}
+
+void session::later(bool& waiting, void (session::*go_on)()) {
+  if (closed_ || std::exchange(waiting, true))
+    return;
+  ++turns_;
+  home_.post([this, &waiting, go_on] {
+    home_.look_at_clock();
+    --turns_;
+    waiting = false;
+    if (!closed_)
+      (this->*go_on)();
+    if (finished())
+      home_.destroy(*this);
+  });
+}
+
+bool session::begin() {
+  const auto& own = *env().opts().tls;
+  if (tls_)
+    return shake_hands();
+  char first = 0;
+  auto got = ::recv(socket_, &first, 1, MSG_PEEK | MSG_DONTWAIT);
+  if (got < 0 && (errno == EAGAIN || errno == EINTR))
+    return false;
+  if (got == 1 && first == tls::first_byte) {
+    tls_ = std::make_unique<tls::socket>(own.connection(tls::credentials::role::client), socket_,
+                                         tls::socket::side::accepted);
+    limit_handshake();
+    return shake_hands();
+  }
+  begun_ = true;
+  if (got == 1 && own.how().clients == tls::use::require)
+    break_off("ERR this node takes clients by TLS only: redis-cli --tls --cacert ca.crt, or rediss:// in place of "
+              "redis://");
+  return true;
+}
+
+bool session::shake_hands() {
+  auto state = tls_->handshake();
+  if (state == tls::socket::state::closed || state == tls::socket::state::failed) {
+    eof_ = true;
+    check_end(); // The client may read why.
+  }
+  if (state != tls::socket::state::done)
+    return false;
+  begun_ = true;
+  handshake_limit_.reset();
+  if (const auto* certificate = tls_->shown())
+    log_in_by_certificate(tls::holder_of(certificate));
+  return true;
+}
+
+void session::limit_handshake() {
+  handshake_limit_ = std::make_unique<timer>(home_.clock(), home_.loop());
+  handshake_limit_->start(handshake_max, [this] {
+    close();
+    if (finished())
+      home_.destroy(*this);
+  });
+}
+
+void session::on_readable() try {
+  if (!begun_ && !begin())
+    return;
+  for (int i = 0; i < reads_per_turn && may_read() && read_once(); ++i) {
+  }
+  pump();
+} catch (const std::exception& e) {
+  fail(e);
+}
+
+bool session::read_once() {
+  auto& buffer = home_.read_buffer();
+  error e;
+  auto size = read_some(socket_, tls_.get(), buffer.data(), buffer.size(), e);
+  if (e) {
+    if (e == boost::asio::error::eof)
+      eof_ = true; // It may still read the replies to what it sent.
+    else if (!would_block(e))
+      close();
+    return false;
+  }
+  home_.stats().bytes_in.add(size);
+  take_in(std::string_view(buffer.data(), size));
+  return size == buffer.size();
+}
+
+bool session::take_in(std::string_view fresh) {
+  if (input_.empty()) { // The usual case: nothing is left over, and nothing will be.
+    auto consumed = run_commands(fresh);
+    input_.assign(fresh.substr(consumed));
+    return consumed > 0;
+  }
+  input_.append(fresh);
+  auto consumed = run_commands(std::string_view(input_).substr(used_));
+  used_ += consumed;
+  if (used_ == input_.size()) {
+    std::string().swap(input_);
+    used_ = 0;
+  } else if (used_ > input_.size() / 2) {
+    input_.erase(0, used_);
+    used_ = 0;
+  }
+  count_input();
+  return consumed > 0;
+}
+
+size_t session::run_commands(std::string_view input) {
+  auto consumed = consume(input, backlog_.overdue());
+  backlog_.consumed(consumed);
+  return consumed;
+}
+
+void session::look_at_backlog() {
+  auto is_held_up = !input_.empty() && !wants_input();
+  if (closed_ || awaited_.out || (nothing_in_flight() && behind_ && unread_bytes(socket_) == 0))
+    backlog_.excuse();
+  else if (is_held_up && !nothing_in_flight())
+    measure_backlog();
+  if (std::exchange(behind_, backlog_.is_behind()) != backlog_.is_behind())
+    behind_ ? ++env().behind : --env().behind;
+  auto refusing = behind_ && backlog_.refuses(home_.stats().now_us);
+  if (std::exchange(refusing_, refusing) != refusing)
+    refusing ? ++home_.refusing : --home_.refusing;
+}
+
+void session::measure_backlog() {
+  if (auto now_us = home_.stats().now_us; backlog_.wants_look(now_us))
+    backlog_.look(input_.size() - used_ + unread_bytes(socket_), env().behind, now_us);
+}
+
+/// Each connection may hold one large command that is not whole yet, and some that wait, but not all of them at once.
+void session::count_input() {
+  auto now = input_.size() > unfinished_free ? input_.size() : 0;
+  auto waits = !wants_input();
+  if (now == counted_ && waits == kept_)
+    return;
+  auto counter = [this]() -> std::atomic<uint64_t>& { return kept_ ? env().kept : env().unfinished; };
+  counter() -= counted_;
+  kept_ = waits;
+  auto all = counter() += now;
+  auto before = std::exchange(counted_, now);
+  auto limit = kept_ ? kept_by_all_max : unfinished_max;
+  if (now <= before || all <= limit)
+    return;
+  break_off(fmt::format("BUSY {} MiB of commands that {} are held for all clients together; {}", limit >> 20,
+                        kept_ ? "wait until their replies are read" : "are not whole yet",
+                        kept_ ? "read replies while you send" : "send large values over fewer connections at once"));
+  std::string().swap(input_);
+  used_ = 0;
+  count_input();
+}
+
+bool session::may_keep() const {
+  return awaited_.out && (closing() || input_.size() - used_ < kept_max); // What comes behind the end is dropped.
+}
+
+void session::pump() try {
+  write();
+  if (refusing_ && !awaited_.out) // Else the room would go to commands that have become overdue since the last look.
+    measure_backlog();
+  // What was too much to take in may not be any more, now that this is written.
+  int turns = 0;
+  while (!closed_ && !input_.empty() && wants_input() && take_in({})) {
+    write();
+    if (++turns == outputs_per_turn)
+      return later(pumping_, &session::pump);
+  }
+  show_activity(input_.size() - used_);
+  look_at_backlog();
+  if (closed_)
+    return;
+  if (may_read()) {
+    await({true, awaited_.out});
+    if (tls_ && tls_->has_more()) // The system does not know of it.
+      later(reading_more_, &session::on_readable);
+  }
+  check_end();
+} catch (const std::exception& e) {
+  fail(e);
+}
+
+void session::write() {
+  auto last = env().drained() && !unsent().empty() && leaves_after_this();
+  if (last && tls_)
+    keep_back(socket_, true);
+  while (!closed_ && !unsent().empty()) {
+    error e;
+    auto rest = unsent();
+    // The end of the connection travels with the reply: a client that looks before it asks again sends nothing in vain.
+    auto size = write_some(socket_, tls_.get(), rest, e, last);
+    if (would_block(e)) {
+      if (last && tls_)
+        keep_back(socket_, false);
+      return await({awaited_.in, true});
+    }
+    if (e)
+      return close();
+    home_.stats().bytes_out.add(size);
+    sent(size);
+  }
+  await({awaited_.in, false});
+  if (last && leaves_after_this())
+    eof_ = true; // pump() closes.
+  else if (last)
+    tls_ ? keep_back(socket_, false) : send_at_once(socket_);
+}
+
+bool session::leaves_after_this() {
+  return !closed_ && has_done_its_work() && nothing_in_flight() && input_.empty() && unread_bytes(socket_) == 0;
+}
+
+void session::leave_if_idle() {
+  if (closed_ || !idle() || !input_.empty() || unread_bytes(socket_) > 0 || asked_by_operator())
+    return;
+  eof_ = true;
+  check_end();
+}
+
+bool session::has_hung_up() const {
+  pollfd socket{socket_, POLLRDHUP, 0};
+  return closed_ || eof_ || ::poll(&socket, 1, 0) > 0;
+}
+
+void session::check_end() {
+  if (closed_ || !idle() || !(eof_ || closing()))
+    return;
+  if (tls_)
+    tls_->say_end();
+  auto& rest = home_.read_buffer();
+  auto read_more = [&] { return ::recv(socket_, rest.data(), rest.size(), MSG_DONTWAIT) > 0; };
+  for (int i = 0; i < last_reads && read_more(); ++i) {
+  }
+  ::shutdown(socket_, SHUT_RDWR);
+  close();
+}
+
+void session::drain() {
+  if (closed_)
+    return;
+  eof_ = true;
+  input_.clear();
+  used_ = 0;
+  check_end();
+}
+
+void session::send_away(std::string_view error) {
+  if (closed_)
+    return;
+  break_off(error);
+  pump();
+  close();
+}
+
+void session::fail(const std::exception& e) {
+  env().opts().log->error("the connection of {} is closed after an internal error: {}", info().address, e.what());
+  close();
+}
+
+void session::close() {
+  if (closed_)
+    return;
+  closed_ = true;
+  input_.clear();
+  count_input();
+  look_at_backlog();
+  abandon();
+  handshake_limit_.reset();
+  home_.loop().close(socket_);
+  home_.closed(*this);
+}
+
+} // namespace crema::gateway::resp
