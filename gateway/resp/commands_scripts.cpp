@@ -1,4 +1,4 @@
-// EVAL and its like, in strong buckets. The primary runs the script (actors/modes/strong/script_runner.hpp).
+// EVAL and its like, in strong buckets. The primary runs the script (commands/scripting/script_runner.hpp).
 #include "base/whole_number.hpp"
 #include "gateway/acl/rights.hpp"
 #include "gateway/resp/commands.hpp"

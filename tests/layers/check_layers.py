@@ -16,10 +16,10 @@ MAY_INCLUDE = {
     "config": {"config", "protocol"},
     "storage": {"storage", "config", "protocol"},
     "messages": {"messages", "protocol"},
-    "actors": {"actors", "messages", "storage", "config", "protocol"},
+    "actors": {"actors", "commands", "messages", "storage", "config", "protocol"},
     # Beside the actors, not above: it asks through messages/client.hpp, and is built and tested without CAF.
     "gateway": {"gateway", "messages", "config", "protocol"},
-    "apps": {"apps", "gateway", "actors", "messages", "storage", "config", "protocol"},
+    "apps": {"apps", "commands", "gateway", "actors", "messages", "storage", "config", "protocol"},
 }
 MAY_INCLUDE = {"base": {"base"}} | {folder: below | {"base"} for folder, below in MAY_INCLUDE.items()}
 OTHER_FOLDERS = {"tests", "bench"}  # Nobody includes them.

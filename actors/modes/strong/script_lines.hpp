@@ -4,7 +4,7 @@
 // Invariant: while a request of a partition is paused, nothing else runs in that partition or changes its keys.
 #pragma once
 
-#include "actors/modes/strong/sliced_thread.hpp"
+#include "commands/scripting/sliced_thread.hpp"
 #include "base/types.hpp"
 #include "messages/replica.hpp"
 

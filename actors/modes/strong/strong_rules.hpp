@@ -3,7 +3,7 @@
 #pragma once
 
 #include "actors/modes/strong/script_lines.hpp"
-#include "actors/modes/strong/script_runner.hpp"
+#include "commands/scripting/script_runner.hpp"
 #include "actors/modes/strong/strong_store.hpp"
 #include "protocol/modes/strong/partition.hpp"
 #include "protocol/modes/strong/request_origins.hpp"

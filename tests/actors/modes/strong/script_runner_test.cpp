@@ -1,5 +1,5 @@
-#include "actors/modes/strong/script_pattern.hpp"
-#include "actors/modes/strong/script_runner.hpp"
+#include "commands/scripting/script_pattern.hpp"
+#include "commands/scripting/script_runner.hpp"
 #include "protocol/modes/strong/request.hpp"
 #include "tests/protocol/modes/strong/redis_process.hpp"
 

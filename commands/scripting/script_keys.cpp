@@ -1,4 +1,4 @@
-#include "actors/modes/strong/script_keys.hpp"
+#include "commands/scripting/script_keys.hpp"
 
 #include "protocol/modes/strong/command_list.hpp"
 

@@ -1,7 +1,7 @@
 // One state of Lua in which scripts run one after the other, with those that it has compiled.
 #pragma once
 
-#include "actors/modes/strong/script_context.hpp"
+#include "commands/scripting/script_context.hpp"
 #include "protocol/modes/strong/commands.hpp"
 
 #include <cstddef>

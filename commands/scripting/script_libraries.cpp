@@ -1,6 +1,6 @@
-#include "actors/modes/strong/script_libraries.hpp"
+#include "commands/scripting/script_libraries.hpp"
 
-#include "actors/modes/strong/script_watch.hpp"
+#include "commands/scripting/script_watch.hpp"
 
 namespace crema {
 

@@ -4,7 +4,7 @@
 // Lua counts no instructions while one of those runs. A script that catches the error meets it again at once.
 #pragma once
 
-#include "actors/modes/strong/script_settings.hpp"
+#include "commands/scripting/script_settings.hpp"
 
 #include <lua5.1/lua.hpp>
 

@@ -1,7 +1,7 @@
 // Lua 5.1 scripts as Redis runs them (EVAL).
 #pragma once
 
-#include "actors/modes/strong/script_settings.hpp"
+#include "commands/scripting/script_settings.hpp"
 #include "protocol/modes/strong/commands.hpp"
 
 #include <memory>

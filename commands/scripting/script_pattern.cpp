@@ -1,4 +1,4 @@
-#include "actors/modes/strong/script_pattern.hpp"
+#include "commands/scripting/script_pattern.hpp"
 
 #include <algorithm>
 #include <array>

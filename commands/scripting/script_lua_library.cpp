@@ -1,7 +1,7 @@
 // Lua's own libraries and bit, without what reaches beyond the script or takes the process down.
-#include "actors/modes/strong/script_context.hpp"
-#include "actors/modes/strong/script_libraries.hpp"
-#include "actors/modes/strong/script_pattern.hpp"
+#include "commands/scripting/script_context.hpp"
+#include "commands/scripting/script_libraries.hpp"
+#include "commands/scripting/script_pattern.hpp"
 
 extern "C" {
 #include <lua5.1/lua-bitop.h>

@@ -1,7 +1,7 @@
-#include "actors/modes/strong/script_runner.hpp"
+#include "commands/scripting/script_runner.hpp"
 
-#include "actors/modes/strong/script_header.hpp"
-#include "actors/modes/strong/script_interpreter.hpp"
+#include "commands/scripting/script_header.hpp"
+#include "commands/scripting/script_interpreter.hpp"
 #include "protocol/modes/strong/command_list.hpp"
 #include "protocol/modes/strong/numbers.hpp"
 #include "protocol/modes/strong/request.hpp"

@@ -1,6 +1,6 @@
-#include "actors/modes/strong/script_watch.hpp"
+#include "commands/scripting/script_watch.hpp"
 
-#include "actors/modes/strong/sliced_thread.hpp"
+#include "commands/scripting/sliced_thread.hpp"
 
 #include <algorithm>
 #include <cstdlib>

@@ -1,7 +1,7 @@
-#include "actors/modes/strong/script_interpreter.hpp"
+#include "commands/scripting/script_interpreter.hpp"
 
-#include "actors/modes/strong/script_libraries.hpp"
-#include "actors/modes/strong/script_values.hpp"
+#include "commands/scripting/script_libraries.hpp"
+#include "commands/scripting/script_values.hpp"
 
 #include <new>
 #include <utility>

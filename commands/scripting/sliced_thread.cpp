@@ -1,4 +1,4 @@
-#include "actors/modes/strong/sliced_thread.hpp"
+#include "commands/scripting/sliced_thread.hpp"
 
 #include <pthread.h>
 

@@ -1,4 +1,4 @@
-#include "actors/modes/strong/script_values.hpp"
+#include "commands/scripting/script_values.hpp"
 
 #include <fmt/format.h>
 #include <openssl/sha.h>

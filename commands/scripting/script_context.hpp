@@ -4,8 +4,8 @@
 // So whatever has a destructor is kept here, or in a function that calls nothing of Lua that may raise an error.
 #pragma once
 
-#include "actors/modes/strong/script_keys.hpp"
-#include "actors/modes/strong/script_watch.hpp"
+#include "commands/scripting/script_keys.hpp"
+#include "commands/scripting/script_watch.hpp"
 #include "protocol/modes/strong/reply.hpp"
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-#include "actors/modes/strong/script_header.hpp"
+#include "commands/scripting/script_header.hpp"
 
 #include <algorithm>
 #include <array>

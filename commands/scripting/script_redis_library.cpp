@@ -1,7 +1,7 @@
 // The table `redis` of scripts, as in Redis 7.0.
-#include "actors/modes/strong/script_context.hpp"
-#include "actors/modes/strong/script_libraries.hpp"
-#include "actors/modes/strong/script_values.hpp"
+#include "commands/scripting/script_context.hpp"
+#include "commands/scripting/script_libraries.hpp"
+#include "commands/scripting/script_values.hpp"
 
 #include <cstdio>
 #include <utility>

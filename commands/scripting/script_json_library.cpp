@@ -1,7 +1,7 @@
 // cjson, of which not everything is as safe as scripts need it: it takes memory that Lua does not count, loses some if
 // Lua refuses memory while it decodes, and writes a table as often as it is found in others.
-#include "actors/modes/strong/script_context.hpp"
-#include "actors/modes/strong/script_libraries.hpp"
+#include "commands/scripting/script_context.hpp"
+#include "commands/scripting/script_libraries.hpp"
 
 extern "C" {
 #include <lua5.1/lua-cjson.h>
