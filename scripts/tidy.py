@@ -16,18 +16,19 @@ import subprocess
 import tempfile
 from typing import NamedTuple
 
-from changes import ROOT, Added, direct_includes, sources, with_includes
+from changes import ROOT, Added, Ranges, direct_includes, sources, with_includes
 
 UNIT_FILES_MAX = 16
 CLEAN = ROOT / "build" / "lint"
 # Clang follows paths only in the main file, and in the .cpp files that a main file of this name includes.
 UNIT_NAME = "UnifiedSource.cpp"
 FLAGS = ["-x", "c++", "-std=c++17", "-w", f"-I{ROOT}", '-DCREMA_VERSION=""', '-DCREMA_SOURCE_DIR=""', '-DCREMA_BINARY_DIR=""',
-         "-DFMT_SHARED", "-DSPDLOG_COMPILED_LIB", "-DSPDLOG_FMT_EXTERNAL", "-DSPDLOG_SHARED_LIB",
+         "-DCREMA_FAST_PATH", "-DFMT_SHARED", "-DSPDLOG_COMPILED_LIB", "-DSPDLOG_FMT_EXTERNAL", "-DSPDLOG_SHARED_LIB",
          # An analyzer that follows calls into the standard library spends its budget there: it takes longer, and finds
          # half as many planted mistakes. The default budget, ten times this one, takes three times as long.
          "-Xclang", "-analyzer-config", "-Xclang", "c++-stdlib-inlining=false,max-nodes=20000"]
 FUNCTION_BODY = re.compile(r"[)\]][^;(){}]*\{")
+NO_CODE = re.compile(r'\s*($|//|#include ")')
 COMMENT = re.compile(r"//.*")
 
 
@@ -96,9 +97,16 @@ def has_functions(header: str) -> bool:
     return FUNCTION_BODY.search(COMMENT.sub("", (ROOT / header).read_text())) is not None
 
 
+def has_code(name: str, ranges: Ranges) -> bool:
+    """False if the added lines are only comments and includes of the project, as after a move of other files."""
+    lines = (ROOT / name).read_text().split("\n")
+    return any(not NO_CODE.match(line) for first, last in ranges for line in lines[first - 1:last])
+
+
 def units(added: Added) -> list[Unit]:
-    chosen = [name for name in added if name.endswith(".cpp")]
-    headers = [name for name in added if name.endswith(".hpp")]
+    changed = [name for name, ranges in added.items() if name.endswith((".cpp", ".hpp")) and has_code(name, ranges)]
+    chosen = [name for name in changed if name.endswith(".cpp")]
+    headers = [name for name in changed if name.endswith(".hpp")]
     for header in headers:
         if header not in with_includes(*chosen):
             chosen.append(source_for(header))
