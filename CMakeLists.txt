@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
-project(crema VERSION 0.1.0 LANGUAGES CXX DESCRIPTION "A distributed key-value store: eventual, causal and strong buckets on one ring")
+project(crema VERSION 0.3.0 LANGUAGES CXX DESCRIPTION "A distributed key-value store: eventual, causal and strong buckets on one ring")
 
 set(CMAKE_CXX_STANDARD 17)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
@@ -9,7 +9,8 @@ list(APPEND CMAKE_MODULE_PATH ${CMAKE_CURRENT_SOURCE_DIR}/cmake)
 
 option(CREMA_FUZZ "Build the libFuzzer targets (needs clang)" OFF)
 option(CREMA_CAF_FREE "Build only the libraries that do not use CAF (for ThreadSanitizer)" OFF)
-option(CREMA_PLANTED_BUGS "Build in bugs that the simulator must find (docs/simulation.md); never for production" OFF)
+option(CREMA_FAST_PATH "Build the transport \"direct\", which depends on the wire format of CAF 0.17.6" ON)
+option(CREMA_PLANTED_BUGS "Build in bugs that the simulator must find (docs/internals/testing.md); never for production" OFF)
 option(CREMA_COVERAGE "Count which branches of protocol/ run (scripts/coverage)" OFF)
 option(CREMA_SHARED_ROCKSDB "Use the shared library of RocksDB: updated with the system, and up to a tenth slower" OFF)
 set(CREMA_SANITIZE "" CACHE STRING "Sanitizers, as in -fsanitize=")
@@ -20,8 +21,9 @@ find_package(nlohmann_json REQUIRED)
 find_package(spdlog REQUIRED)
 find_package(fmt REQUIRED)
 
-# One library per folder; each links only folders below it (docs/ARCHITECTURE.md).
+# One library per folder; each links only folders below it (docs/internals/architecture.md).
 add_subdirectory(base)
+add_subdirectory(commands)
 add_subdirectory(protocol)
 add_subdirectory(config)
 add_subdirectory(storage)

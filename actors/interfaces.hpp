@@ -92,7 +92,7 @@ using ring_manager_messages =
             tick, stop_request>;
 
 /// Sync: what this node's vnodes and those of its peers have, and who has to catch up, be refilled or may forget.
-using handoff_messages =
+using anti_entropy_messages =
     accepts<sync_state, sync_resend, sync_hurry, // From peers' handoffs.
             shard_report,                        // From this node's replicas.
             foreground_load, // From coordinators: what clients feel; the background gives way.
@@ -168,7 +168,7 @@ ring_record_result load_ring_record(const storage::store& store);
 storage::status save_ring_record(storage::store& store, const std::string& record);
 
 /// What the handoff actor remembers from before the start.
-struct handoff_memory {
+struct anti_entropy_memory {
   std::optional<uint64_t> scrubbed_ms; ///< When the last scrub was finished; nothing: not known.
   bool gaps_scrubbed = false;          ///< protocol::upgrade_scrub is not due.
   protocol::known_directories directories;
@@ -178,7 +178,7 @@ struct handoff_memory {
   timestamp newest = 0;                 ///< No write that is here is later.
   std::string error;                    ///< Not empty: something cannot be read.
 };
-handoff_memory load_handoff_memory(const storage::store& store, const protocol::ring& ring);
+anti_entropy_memory load_anti_entropy_memory(const storage::store& store, const protocol::ring& ring);
 
 /// The id of this data directory: of the store's first start, and a new one when a backup was put in its place. On
 /// disk.
@@ -190,8 +190,8 @@ struct directory_id {
 /// @param restored it is an older copy of the directory that was used last.
 directory_id own_directory(storage::store& store, uint64_t fresh, bool restored);
 
-caf::actor spawn_handoff(caf::actor_system& system, env_ptr env, std::vector<caf::actor> local_replicas,
-                         caf::actor root, handoff_memory memory);
+caf::actor spawn_anti_entropy(caf::actor_system& system, env_ptr env, std::vector<caf::actor> local_replicas,
+                              caf::actor root, anti_entropy_memory memory);
 
 /// The actors of one node, once they are spawned.
 struct node_children {

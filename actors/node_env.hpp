@@ -83,7 +83,7 @@ struct node_env {
   std::shared_ptr<settled_table> settled = std::make_shared<settled_table>();
   /// sync_planner::founding(), from the moment it is known.
   std::shared_ptr<std::atomic<uint64_t>> founding = std::make_shared<std::atomic<uint64_t>>(0);
-  /// How many links of single lanes stand (actors/link/fast_path/lane_link.hpp).
+  /// How many links of single lanes stand (actors/link/fast_path/lane_link.cpp).
   std::shared_ptr<std::atomic<size_t>> lane_links = std::make_shared<std::atomic<size_t>>(0);
   std::shared_ptr<node_clock> clock; ///< Null: the clocks of the members are not compared.
   std::shared_ptr<spdlog::logger> log;
@@ -93,6 +93,8 @@ struct node_env {
   /// empty.
   std::function<std::vector<script_news>()> loaded_scripts;
   std::function<bool(const script_news&)> learn_script;
+  /// True if the gateway has a command of this name. Thread-safe; may be empty.
+  std::function<bool(std::string_view name)> is_client_command;
 
   const std::string& name_of(node_id id) const {
     if (id == self)

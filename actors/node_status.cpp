@@ -129,6 +129,7 @@ nlohmann::json status_json(node_self self) {
           {"clock_ahead_ms", st.env->clock ? st.env->clock->look().host_ahead / 1000 : 0},
           {"caches_mb", storage.cache_mb.value_or(0) + storage.object_cache_mb.value_or(0)},
           {"lanes", st.options.lanes.size()},
+          {"transport", st.env->config.peers.transport == config::transport::direct ? "direct" : "caf"},
           {"lane_links", st.env->lane_links->load()},
           {"members", std::move(members)},
           {"buckets", std::move(buckets)}};

@@ -1,5 +1,6 @@
 // crema: the one binary. Each family of subcommands has a file of its own; run_node.cpp is the node itself.
 #include "apps/commands.hpp"
+#include "gateway/dispatch/command_table.hpp"
 
 #include <cstdio>
 #include <exception>
@@ -46,6 +47,14 @@ int parse_and_run(int argc, char** argv) {
   add_restore_command(app, chosen);
   add_tls_commands(app, chosen);
   add_sim_command(app, chosen);
+  auto* reference = app.add_subcommand("commands", "List the Redis commands that a node serves, in Markdown");
+  reference->footer("Example:\n  crema commands | grep INCR");
+  reference->callback([&] {
+    chosen = [] {
+      std::cout << crema::gateway::resp::command_reference();
+      return exit_ok;
+    };
+  });
   auto* version = app.add_subcommand("version", "Print the version");
   version->footer("Example:\n  crema version");
   version->callback([&] {

@@ -134,7 +134,7 @@ int one_seed(const sim_options& o) {
 
 int simulate(const sim_options& o) {
   if (!o.bug.empty() && !protocol::bugs_available) {
-    std::cerr << "crema: --bug needs a build with planted bugs (cmake --preset bugs; docs/simulation.md)\n";
+    std::cerr << "crema: --bug needs a build with planted bugs (cmake --preset bugs; docs/internals/testing.md)\n";
     return exit_usage;
   }
   if (!o.bug.empty() && !protocol::plant(o.bug)) {

@@ -10,7 +10,7 @@ namespace crema {
 constexpr std::string_view in_words(errc code) {
   switch (code) {
   case errc::ok:
-    return "nothing went wrong";
+    return "no error";
   case errc::timeout:
     return "no quorum of answers before the deadline";
   case errc::no_quorum:
@@ -18,9 +18,9 @@ constexpr std::string_view in_words(errc code) {
   case errc::busy:
     return "too many requests in flight, try again later";
   case errc::too_big:
-    return "longer than allowed";
+    return "the key or value is longer than allowed";
   case errc::invalid_context:
-    return "the context is damaged, or that of another key";
+    return "the context is damaged, or belongs to another key";
   case errc::too_many_siblings:
     return "too many siblings: read the key with KV.GET and write with its CONTEXT";
   case errc::storage_failure:
@@ -28,7 +28,7 @@ constexpr std::string_view in_words(errc code) {
   case errc::stale_epoch:
     return "the members or buckets have just changed, try again";
   case errc::not_owner:
-    return "the node does not have what was asked of it";
+    return "the node does not own this partition: try again";
   case errc::clock_skew:
     return "a time too far in the future: compare the clocks of the nodes";
   case errc::unknown_version:
@@ -40,11 +40,13 @@ constexpr std::string_view in_words(errc code) {
   case errc::incomplete:
     return "the node is still being filled";
   case errc::behind:
-    return "too far behind to catch up: it has to be refilled";
+    return "the replica is too far behind to catch up and needs a full copy";
   case errc::late:
     return "the message came too late, nothing was done";
   case errc::removed:
-    return "the sender is no member of the cluster any more";
+    return "the sender has been removed from the cluster";
+  case errc::bad_request:
+    return "the request is invalid";
   case errc::unseen:
     return "no owner in reach has all that this session has seen";
   }

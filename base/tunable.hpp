@@ -1,5 +1,5 @@
 // Limits of the protocols that the simulator draws small for each seed, so that the code beyond each limit runs
-// although a simulated cluster holds little data (docs/simulation.md). Nodes always use the usual value.
+// although a simulated cluster holds little data (docs/internals/testing.md). Nodes always use the usual value.
 //
 //   constexpr tunable<size_t> page_keys_max{1000, 1, 4};   // 1000; in the simulator also 1 to 4.
 //   if (keys.size() == page_keys_max()) ...

@@ -40,6 +40,8 @@ std::string_view to_string(errc code) {
     return "late";
   case errc::removed:
     return "removed";
+  case errc::bad_request:
+    return "bad_request";
   case errc::unseen:
     return "unseen";
   }

@@ -1,4 +1,4 @@
-// The words that every part of crema shares (docs/protocol.md).
+// The words that every part of crema shares (docs/internals/eventual.md).
 #pragma once
 
 #include <cstdint>
@@ -30,13 +30,13 @@ struct vnode_id {
 };
 
 /// Every vnode has two places in its node's store, which keep its data under vnode ids of their own: one holds the
-/// vnode, in the other a copy may be made (docs/protocol.md, "Sync"). Partitions have numbers below this.
+/// vnode, in the other a copy may be made (docs/internals/eventual.md, "Sync"). Partitions have numbers below this.
 constexpr partition_id second_place = 0x8000;
 constexpr vnode_id other_place(vnode_id x) { return {x.bucket, static_cast<partition_id>(x.partition ^ second_place)}; }
 /// The vnode whose place `x` is.
 constexpr vnode_id vnode_at(vnode_id x) { return {x.bucket, static_cast<partition_id>(x.partition & ~second_place)}; }
 
-/// Random, 64 bit, never 0; belongs to a data directory, not to a role (docs/protocol.md, "Dots").
+/// Random, 64 bit, never 0; belongs to a data directory, not to a role (docs/internals/eventual.md, "Dots").
 using replica_id = uint64_t;
 
 /// Names one write of a vnode: the `counter`th (from 1) that `replica` gave a name to.
@@ -84,10 +84,15 @@ enum class errc : uint8_t {
   late,              ///< What its sender sends may be older than anybody waits for; nothing was done.
   removed,           ///< The sender was a member of the cluster, and is none any more.
   unseen,            ///< No owner in reach has all that the session has seen of the key.
+  bad_request,       ///< The client's input is invalid. Never sent between nodes.
 };
 
 /// A stable, lower-case name: "timeout", "no_quorum", ...
 std::string_view to_string(errc code);
+
+/// When a value expires, in milliseconds since 1970; 0: never.
+using expiry_ms = uint64_t;
+constexpr bool expired(expiry_ms expires_at, uint64_t now_ms) { return expires_at != 0 && expires_at <= now_ms; }
 
 constexpr size_t key_bytes_max = size_t{64} << 10;
 constexpr size_t value_bytes_max = size_t{16} << 20;

@@ -32,6 +32,9 @@ if(CMAKE_UNITY_BUILD AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   # Files that are compiled together see each other's names: what hides those is for the presets that compile them apart.
   target_compile_options(crema_options INTERFACE -Wno-shadow -Wshadow=local -Wno-subobject-linkage)
 endif()
+if(CREMA_FAST_PATH)
+  target_compile_definitions(crema_options INTERFACE CREMA_FAST_PATH)
+endif()
 if(CREMA_PLANTED_BUGS)
   target_compile_definitions(crema_options INTERFACE CREMA_PLANTED_BUGS)
 endif()
@@ -44,6 +47,7 @@ endif()
 # crema_library(NAME below...): the library of this folder from all its .cpp files, linked against the folders below it.
 function(crema_library name)
   file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.cpp)
+  list(FILTER sources EXCLUDE REGEX "/${name}/(scripting|link/fast_path)/[^/]*$") # Lua and the fast path are added separately.
   if(sources)
     add_library(crema_${name} STATIC ${sources})
     target_link_libraries(crema_${name} PUBLIC crema_options)

@@ -1,4 +1,5 @@
-// The configuration: one JSON file describes the cluster, and every host gets the same file (README, "Configuration").
+// The configuration: one JSON file describes the cluster, and every host gets the same file
+// (docs/reference/configuration.md).
 #pragma once
 
 #include "base/types.hpp"
@@ -14,6 +15,12 @@
 #include <vector>
 
 namespace crema::config {
+
+/// How this node sends and receives batches of requests. Nodes with different transports work together.
+enum class transport : uint8_t {
+  caf,    ///< As remote actor messages, which CAF's middleman serializes and routes.
+  direct, ///< Past CAF's broker (actors/link/fast_path.hpp).
+};
 
 struct node_config {
   std::string name;
@@ -85,6 +92,7 @@ struct cluster_config {
     uint16_t message_version = message_version_newest; ///< The newest that is spoken.
     std::string secret_file;                           ///< Relative to the configuration file; empty: no secret.
     bool secret_required = true;                       ///< False while a running cluster adopts the secret.
+    config::transport transport = config::transport::caf;
   } peers;
 
   struct {

@@ -157,6 +157,11 @@ void parse_peers(const json& value, cluster_config& config, std::vector<problem>
   reader.milliseconds("connect_timeout_ms", peers.connect_timeout, 10, milliseconds_max);
   reader.integer("message_version", peers.message_version, message_version_oldest, message_version_newest,
                  "a version of messages");
+  reader.choice<transport>("transport", peers.transport, {{"caf", transport::caf}, {"direct", transport::direct}});
+#ifndef CREMA_FAST_PATH
+  if (peers.transport == transport::direct)
+    reader.report("transport", "is \"direct\", which this build of crema does not have", "\"caf\"");
+#endif
   reader.string("secret_file", peers.secret_file, check_path, "a file that `crema config secret` has written");
   reader.choice<bool>("secret", peers.secret_required, {{"allow", false}, {"require", true}});
   if (reader.has("secret") && !reader.has("secret_file"))

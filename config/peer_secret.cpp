@@ -50,7 +50,7 @@ std::string peer_secret::proof(size_t which, std::string_view challenge) const {
 std::string random_bytes(size_t count) {
   std::string bytes(count, '\0');
   if (RAND_bytes(reinterpret_cast<unsigned char*>(bytes.data()), static_cast<int>(count)) != 1)
-    throw std::runtime_error{"the system has no random numbers"};
+    throw std::runtime_error{"the system has no random numbers: check that /dev/urandom is readable"};
   return bytes;
 }
 

@@ -16,7 +16,7 @@ target_sources(crema_gateway PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/web_page_text.c
 set_source_files_properties(${CMAKE_CURRENT_BINARY_DIR}/web_page_text.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON
   SKIP_PRECOMPILE_HEADERS ON)
 crema_precompile(crema_gateway boost/asio/ip/tcp.hpp nlohmann/json.hpp spdlog/spdlog.h
-  PROJECT gateway/resp/commands.hpp gateway/context/environment.hpp)
+  PROJECT gateway/dispatch/requester.hpp)
 if(CREMA_SANITIZE MATCHES thread AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   # ThreadSanitizer does not see Asio's fences; its locks, which order the same things, it does.
   target_compile_options(crema_gateway PUBLIC -Wno-tsan)

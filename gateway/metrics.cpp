@@ -1,6 +1,6 @@
 #include "gateway/metrics.hpp"
 
-#include "gateway/resp/commands.hpp"
+#include "gateway/dispatch/command_table.hpp"
 
 #include <limits>
 
@@ -24,8 +24,8 @@ MetricFamily command_seconds(const resp::environment& env) {
   MetricFamily family{
       "crema_command_seconds", "From when a command was begun until its reply was there", MetricType::Histogram, {}};
   for (const auto& [of, counts] : env.all_times()) {
-    const auto& spec = *(resp::every_command().begin() + of.second);
-    if ((spec.flags & resp::flag_admin) != 0)
+    const auto& spec = resp::every_command()[of.second];
+    if (spec.has(commands::flag::for_operators))
       continue;
     auto& metric = family.metric.emplace_back();
     metric.label = {{"command", std::string(spec.name)}};

@@ -69,7 +69,7 @@ struct cluster_view {
 };
 cluster_view view_of(const protocol::ring& ring);
 
-/// Beyond max_clients so many connections are let in for operators (docs/operations.md).
+/// Beyond max_clients so many connections are let in for operators (docs/reference/limits.md).
 constexpr uint32_t operators_max = 16;
 /// How many HTTP connections there may be at the same time beside so many clients.
 constexpr uint32_t http_connections_max(uint32_t max_clients) {

@@ -63,7 +63,7 @@ struct client_request {
   bool explain = false;    ///< The reply is to say how the request went.
   /// The reply may say so too if the request fails or takes longer than this; 0: it need not.
   uint64_t explain_after_us = 0;
-  /// In a bucket with sessions: what this one has seen (docs/causal.md).
+  /// In a bucket with sessions: what this one has seen (docs/internals/causal.md).
   struct session {
     timestamp latest = 0;  ///< What is written is later.
     std::string of_key;    ///< The key's excerpt of the past: an answer must not contradict it.
@@ -91,6 +91,7 @@ struct client_reply {
   std::string error; ///< Not ok: the cause in words without the code, e.g. "needed 2, reachable 1: n2 down, n3 down".
   /// get: the values that have not expired, newest first; empty: not found. run, amend: the encoded reply.
   std::vector<client_value> values;
+  uint64_t count = 0;          ///< The answer to a request for a number.
   bool existed = false;        ///< remove, put with read_first.
   protocol::dot_clock context; ///< get: exact context of what was read; put, remove: with the new write in it.
   std::shared_ptr<const explanation> explained; ///< If it was asked for.
@@ -121,7 +122,7 @@ struct repair_order {
   std::optional<partition_id> partition; ///< start; nothing: all.
 };
 
-/// What an operator wants of the topology (docs/operations.md).
+/// What an operator wants of the topology (docs/reference/kv-commands.md).
 struct topology_order {
   enum class kind : uint8_t {
     show,   ///< Epoch, members, the change that is under way, and how far it is.
@@ -197,8 +198,8 @@ public:
   /// [{"node": …, "writes": …, "linked": …}]}`. It is reached when everything that this node had when it was begun is
   /// on the disks of all its owners. `{"error": …}` if there is none of that id, or too many.
   virtual void sync_point(uint64_t id, std::function<void(std::string json)> answer) = 0;
-  /// Carries out the order, and tells how far the scrub is, as JSON text (docs/commands.md, KV.REPAIR). `{"error": …}`
-  /// if another one runs, or none that could be paused.
+  /// Carries out the order, and tells how far the scrub is, as JSON text (docs/reference/kv-commands.md, KV.REPAIR).
+  /// `{"error": …}` if another one runs, or none that could be paused.
   virtual void repair(repair_order order, std::function<void(std::string json)> answer) = 0;
   /// Carries out the order, and tells what came of it, as JSON text. `{"error": …}` says why not.
   virtual void topology(topology_order order, std::function<void(std::string json)> answer) = 0;

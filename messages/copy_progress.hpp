@@ -1,5 +1,5 @@
-// How far the copy of a vnode is that is being made (a refill, docs/protocol.md, "Sync"). Kept on disk with each part,
-// so that a process that died goes on where it stood.
+// How far the copy of a vnode is that is being made (a refill, docs/internals/eventual.md, "Sync"). Kept on disk with
+// each part, so that a process that died goes on where it stood.
 #pragma once
 
 #include "messages/sync.hpp"

@@ -51,12 +51,13 @@ struct welcome {
   }
 };
 
-/// Between the ends of a lane's own link (actors/link/fast_path/lane_link.hpp). Since version 20.
+/// Between the ends of a lane's own link (actors/link/fast_path/lane_link.cpp). Since version 20.
 struct lane_note {
   enum class kind : uint8_t {
     wanted = 0,   ///< To the peer's published actor.
     granted = 1,  ///< The connection that shows `ticket` is the link.
     switched = 2, ///< All later batches of the sender's lane go over it.
+    declined = 3, ///< The peer's transport has no such links. Since version 22.
   };
   uint16_t version = message_version_newest;
   kind what = kind::wanted;

@@ -1,6 +1,6 @@
 // Coordinator <-> replica: put, apply and read travel in batches, one message per destination and flush. Between nodes
 // the operations and answers of a batch are one string of bytes (replica_encoding.cpp): CAF would look at each of their
-// fields on its own (docs/adr/0004-batches-and-versions.md).
+// fields on its own (docs/internals/formats.md).
 #pragma once
 
 #include "base/types.hpp"
@@ -133,7 +133,7 @@ struct replica_batch {
   uint64_t epoch = 0;
   node_id from{};
   /// The newest time of the receiver's clock that the sender had heard. The batch is not older than that; if that is
-  /// long ago, its writes are refused (docs/protocol.md, "Late messages").
+  /// long ago, its writes are refused (docs/internals/eventual.md, "Late messages").
   int64_t heard = 0;
   std::vector<replica_op> ops;
 

@@ -1,5 +1,5 @@
-// Handoff <-> replica, handoff <-> handoff: sync (docs/protocol.md, "Sync"). Control traffic: one request, one
-// response.
+// Handoff <-> replica, handoff <-> handoff: sync (docs/internals/eventual.md, "Sync"). Control traffic: one request,
+// one response.
 #pragma once
 
 #include "messages/replica.hpp"
@@ -241,7 +241,8 @@ struct sync_hurry {
   }
 };
 
-/// Scrub (docs/protocol.md, "Scrub"): what does the vnode hold in the range `after` < key <= `until`? -> scrub_found.
+/// Scrub (docs/internals/eventual.md, "Scrub"): what does the vnode hold in the range `after` < key <= `until`? ->
+/// scrub_found.
 struct scrub_request : vnode_request<scrub_request> {
   std::string after; ///< Empty: from the beginning.
   std::string until; ///< Empty: to the end.

@@ -1,4 +1,4 @@
-// How messages of several versions travel (docs/adr/0011-message-versions.md). The version is the first field, and says
+// How messages of several versions travel (docs/internals/formats.md). The version is the first field, and says
 // which others follow: who sends sets it to what the receiver speaks, and fields that came later stay behind.
 #pragma once
 

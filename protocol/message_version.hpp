@@ -1,5 +1,5 @@
 // The versions of what nodes say to each other. A node speaks a range of them; on each link both speak the newest that
-// both know, so that a cluster can be upgraded node by node (docs/adr/0011-message-versions.md).
+// both know, so that a cluster can be upgraded node by node (docs/internals/formats.md).
 #pragma once
 
 #include <algorithm>
@@ -32,6 +32,7 @@ constexpr uint16_t first_with_pauses = 17, first_with_pieces = 17;
 constexpr uint16_t first_with_vouchers = 18;
 constexpr uint16_t first_with_fresh_writes = 19;
 constexpr uint16_t first_with_lane_links = 20;
+constexpr uint16_t first_with_transports = 22;
 constexpr uint16_t first_with_min_in_sync = 21, first_without_log_gaps = 21;
 constexpr uint16_t first_with_excerpts = 22, first_with_whole_groups = 22, first_with_sync_times = 22,
                    first_with_relays = 22, first_with_shared_candidates = 22, first_with_shared_scripts = 22,

@@ -1,5 +1,5 @@
-// Bugs planted on purpose, to prove that the simulator's checkers would find them (docs/simulation.md). Only the build
-// preset "bugs" has them; everywhere else planted() is false at compile time and costs nothing.
+// Bugs planted on purpose, to prove that the simulator's checkers would find them (docs/internals/testing.md). Only the
+// build preset "bugs" has them; everywhere else planted() is false at compile time and costs nothing.
 //
 //   if (planted(bug::ack_before_disk)) ...
 #pragma once

@@ -1,5 +1,5 @@
 find_package(RocksDB REQUIRED)
-# As a shared library it calls its own functions through a table (docs/adr/0001). Sanitizers suppress it by that name.
+# As a shared library it calls its own functions through a table (docs/internals/decisions.md). Sanitizers suppress it by that name.
 if(CREMA_SHARED_ROCKSDB OR CREMA_SANITIZE OR NOT TARGET RocksDB::rocksdb)
   set(rocksdb RocksDB::rocksdb-shared)
 else()

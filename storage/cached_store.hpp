@@ -3,9 +3,9 @@
 // The invariant: what the cache knows of a key is what the store would return. It holds because all writes to the
 // keys of a shard go through its one batch, and the cache changes only when the batch has been written.
 //
-// Writes stay blind (docs/storage.md): nothing is read to write. But where the object is known the result of the merge
-// is written instead of the operand, so that later reads find it at once, and a key that was written blind_max times
-// without anybody knowing it is read once: no read has to join more operands than that.
+// Writes stay blind (docs/internals/formats.md): nothing is read to write. But where the object is known the result of
+// the merge is written instead of the operand, so that later reads find it at once, and a key that was written
+// blind_max times without anybody knowing it is read once: no read has to join more operands than that.
 #pragma once
 
 #include "storage/cache_keys.hpp"

@@ -81,7 +81,8 @@ status foreign(const std::string& path, const std::string& holds) {
 
 status identity_lost(const std::string& path) {
   return {identity_path(path) + ": is missing, but " + db_path(path) +
-          " is there. Restore the whole data directory from a copy (docs/storage.md, \"Restoring a copy\"), or move it "
+          " is there. Restore the whole data directory from a copy (docs/guide/backup.md, \"Data directories\"), or "
+          "move it "
           "away: the node then starts empty."};
 }
 
@@ -108,7 +109,7 @@ status check_database_there(const std::string& path) {
   return {db_path(path) +
           ": is missing, but identity.json says that data was kept here. Starting empty under the old replica id would "
           "name new writes like old ones, which loses data. Restore the whole data directory from a copy "
-          "(docs/storage.md, \"Restoring a copy\"), or move it away: the node then starts empty under a new id."};
+          "(docs/guide/backup.md, \"Data directories\"), or move it away: the node then starts empty under a new id."};
 }
 
 struct inspection {

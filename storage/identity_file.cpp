@@ -85,10 +85,11 @@ std::optional<identity_record> from_json(const json& in) {
 }
 
 status broken(const std::string& path, const std::string& why) {
-  return {path + ": is damaged: " + why +
-          ". It says which replica id names this node's writes, so it cannot be made anew around the data: restore the "
-          "whole data directory from a copy (docs/storage.md, \"Restoring a copy\"), or move it away and let the node "
-          "start empty."};
+  return {
+      path + ": is damaged: " + why +
+      ". It says which replica id names this node's writes, so it cannot be made anew around the data: restore the "
+      "whole data directory from a copy (docs/guide/backup.md, \"Data directories\"), or move it away and let the node "
+      "start empty."};
 }
 
 std::string quoted(const std::string& x) { return '"' + x + '"'; }

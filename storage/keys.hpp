@@ -1,4 +1,5 @@
-// How keys look in RocksDB (docs/storage.md, "Keys"). On disk: a change here makes existing databases unreadable.
+// How keys look in RocksDB (docs/internals/formats.md, "Keys"). On disk: a change here makes existing databases
+// unreadable.
 //
 //   data   be16 bucket, be16 partition, key                          -> object
 //   log    be16 bucket, be16 partition, be64 replica id, be64 counter -> key

@@ -1,4 +1,4 @@
-// Opening a RocksDB directory without ever losing a synced write in silence (docs/storage.md, "Opening").
+// Opening a RocksDB directory without ever losing a synced write in silence (docs/internals/formats.md, "Opening").
 #pragma once
 
 #include "storage/rocksdb_store.hpp"

@@ -28,7 +28,7 @@ void count_nothing() { rocksdb::SetPerfLevel(rocksdb::PerfLevel::kDisable); }
 std::string explain(const rocksdb::Status& s) {
   auto text = s.ToString();
   return s.IsCorruption() ? text + ". The database is damaged: stop the node, and have it rebuilt from what the others "
-                                   "have (crema rebuild; docs/repair.md)"
+                                   "have (crema rebuild; docs/guide/troubleshooting.md)"
                           : text;
 }
 

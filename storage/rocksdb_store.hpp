@@ -1,4 +1,4 @@
-// store on RocksDB (DESIGN in docs/storage.md). Column families: `data` (objects join through a merge operator), `log`
+// store on RocksDB (docs/internals/formats.md). Column families: `data` (objects join through a merge operator), `log`
 // (vnode, replica id, counter -> key), `graves`, `meta`. Keys of the first three start with (bucket, partition) in
 // big-endian, so that a vnode is a range.
 #pragma once

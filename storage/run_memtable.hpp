@@ -4,7 +4,7 @@
 // A skip list finds the place of every entry as it is written, some twenty comparisons with keys that are in no cache
 // of the processor. But what crema writes it rarely reads from the memtable: objects come from the cache of objects,
 // the log is read in ranges and by those who lack something. Here a write appends to the run of its prefix, and a run
-// is sorted when it is read or flushed (docs/adr/0008-run-memtable.md has the figures).
+// is sorted when it is read or flushed (docs/internals/decisions.md has the figures).
 #pragma once
 
 #include <rocksdb/memtablerep.h>

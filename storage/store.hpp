@@ -3,7 +3,7 @@
 // the same batch, sync and crash semantics, for tests and simulation.
 //
 // A vnode_id names a place: to the store the second place of a vnode (same bucket, partition | 0x8000), in which a copy
-// is made beside the data in use, is a vnode like any other (docs/storage.md, "Keys").
+// is made beside the data in use, is a vnode like any other (docs/internals/formats.md, "Keys").
 #pragma once
 
 #include "base/types.hpp"

@@ -44,7 +44,8 @@ struct node_id_module final : caf::actor_system::module {
 
 } // namespace
 
-void configure_caf(caf::actor_system_config& cfg) {
+void configure_caf(caf::actor_system_config& cfg, config::transport transport) {
+  caf::put(cfg.content, direct_transport_key, transport == config::transport::direct);
   register_messages(cfg);
   cfg.load<caf::io::middleman, links_loop>();
   cfg.load<node_id_module>();

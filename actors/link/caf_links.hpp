@@ -1,7 +1,7 @@
-// The production transport: CAF's network-transparent messaging, with what it does not give by itself (docs/adr/0005):
-// a random node id per process, bounded connects, TCP_USER_TIMEOUT, a gate that strangers do not pass, a handshake, and
-// reconnects with capped backoff.
-// Tells the root actor of peers by peer_linked and peer_unlinked; a simulation sends these two by itself instead.
+// The production transport: CAF's network-transparent messaging, with what it does not give by itself
+// (docs/internals/architecture.md): a random node id per process, bounded connects, TCP_USER_TIMEOUT, a gate that
+// strangers do not pass, a handshake, and reconnects with capped backoff. Tells the root actor of peers by peer_linked
+// and peer_unlinked; a simulation sends these two by itself instead.
 #pragma once
 
 #include "actors/link/dialer.hpp"
@@ -23,7 +23,7 @@
 namespace crema {
 
 /// Sets what a node needs of CAF: I/O module, node id per incarnation, heartbeats, timeouts, scheduler.
-void configure_caf(caf::actor_system_config& cfg);
+void configure_caf(caf::actor_system_config& cfg, config::transport transport = config::transport::caf);
 
 class caf_links {
 public:

@@ -72,8 +72,10 @@ void link_lanes(dialer_self self, const caf::actor& porter, size_t lanes_there, 
   if (count < 2 || version < first_with_lane_links || st.env->self > st.peer)
     return;
   for (uint32_t lane = 0; lane < count; ++lane)
-    dial_lane_link({st.env, lane, st.lanes.loops[lane], version, self->address()}, st.peer, porter,
-                   [connect = st.lanes.connect, host = st.host, port = st.port] { return connect(host, port); });
+    if (auto* fast = fast_path_of(st.lanes.loops[lane]))
+      fast->dial_lane_link(
+          {st.env, lane, st.lanes.loops[lane], version, self->address()}, st.peer, porter,
+          [connect = st.lanes.connect, host = st.host, port = st.port] { return connect(host, port); });
 }
 
 void on_welcome(dialer_self self, const caf::actor& remote, const welcome& w) {

@@ -1,7 +1,7 @@
 // One peer: dial, say hello, watch, and dial again.
 #pragma once
 
-#include "actors/link/fast_path/lane_link.hpp"
+#include "actors/link/fast_path.hpp"
 #include "actors/node_env.hpp"
 
 #include <caf/all.hpp>

@@ -51,7 +51,7 @@ public:
   /// May the node with this id have this name? @returns why not, or nothing. Without TLS it may.
   std::string objection(const caf::node_id& id, const std::string& name) const;
 
-  /// @returns a random number: the connection that shows it is for this end of a lane's link (lane_link.hpp).
+  /// @returns a random number: the connection that shows it is for this end of a lane's link (lane_link.cpp).
   uint64_t give_ticket(caf::actor end);
   /// A ticket counts once. @returns null: there is no such ticket.
   caf::actor take_ticket(uint64_t ticket);

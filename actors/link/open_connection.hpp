@@ -26,7 +26,7 @@ struct open_connection {
   std::unique_ptr<tls::socket> tls; ///< Null: it is not encrypted.
 };
 
-/// To an end of a lane's link (lane_link.hpp): this is its connection.
+/// To an end of a lane's link (lane_link.cpp): this is its connection.
 struct lane_connected {
   std::shared_ptr<open_connection> connection;
 };

@@ -1,6 +1,6 @@
 #include "actors/link/peer_socket.hpp"
 
-#include "actors/link/fast_path/short_way.hpp"
+#include "actors/link/fast_path.hpp"
 #include "actors/link/wide_scribe.hpp"
 
 #include <caf/all.hpp>
@@ -25,7 +25,7 @@ constexpr size_t unread_max = size_t{1} << 20;
 constexpr size_t unseen_max = size_t{256} << 10;
 
 /// The broker asks for a header, then for as many bytes as it says, and so on. A stranger's frame is held back until it
-/// is whole and has been looked at, and so is one that may take the short way.
+/// is whole and has been looked at, and so is one that may take the fast path.
 class peer_socket final : public wide_scribe {
 public:
   peer_socket(links_loop& loop, int fd, basp_gate::side by, std::shared_ptr<lobby> strangers,
@@ -71,7 +71,7 @@ private:
       return leave_for_lane(loop, *ticket);
     begun_ = *size > 0;
     unseen_ += *size;
-    if (gate_.known() && (!gate_.plain_message() || unseen_ > unseen_max)) {
+    if (gate_.known() && (loop_.fast() == nullptr || !gate_.plain_message() || unseen_ > unseen_max)) {
       unseen_ = 0;
       return wide_scribe::consume(loop, header.data(), header.size());
     }
@@ -85,8 +85,7 @@ private:
   }
 
   bool finish_known(caf::execution_unit* loop, std::string_view payload) {
-    auto ends = detached() ? short_routes::ends{} : loop_.routes().ends_of(*this, *gate_.plain_message());
-    return ends.receiver && deliver_batch(loop_, std::move(ends), payload) ? skip() : pass(loop, payload);
+    return !detached() && loop_.fast()->deliver(*this, *gate_.plain_message(), payload) ? skip() : pass(loop, payload);
   }
 
   bool finish(caf::execution_unit* loop, std::string_view payload) {

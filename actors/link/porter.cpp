@@ -50,9 +50,13 @@ caf::behavior porter(porter_self self, caf::actor root, std::shared_ptr<lobby> s
         return self->delegate(caf::actor_cast<members>(self->state.root), x);
       },
       [self, env, lanes](const lane_note& x) {
-        if (env->speaks.include(x.version) && x.lane < lanes.size() && self->current_sender())
-          grant_lane_link({env, x.lane, lanes[x.lane], x.version, self->address()},
-                          caf::actor_cast<caf::actor>(self->current_sender()), self->state.strangers);
+        auto there = caf::actor_cast<caf::actor>(self->current_sender());
+        if (!env->speaks.include(x.version) || x.lane >= lanes.size() || !there)
+          return;
+        if (auto* fast = fast_path_of(lanes[x.lane]))
+          fast->grant_lane_link({env, x.lane, lanes[x.lane], x.version, self->address()}, there, self->state.strangers);
+        else if (x.version >= first_with_transports) // An older node shares CAF's link when it gets no answer.
+          self->send(there, lane_note{x.version, lane_note::kind::declined, x.lane, 0});
       },
       [self](tick) {
         self->state.strangers->send_away_silent(std::chrono::steady_clock::now());

@@ -2,7 +2,7 @@
 // and is known from its first welcome on. Sends away who is silent. A known peer may ask for links of lanes.
 #pragma once
 
-#include "actors/link/fast_path/lane_link.hpp"
+#include "actors/link/fast_path.hpp"
 #include "actors/link/lobby.hpp"
 
 #include <caf/all.hpp>

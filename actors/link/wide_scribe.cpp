@@ -1,5 +1,7 @@
 #include "actors/link/wide_scribe.hpp"
 
+#include "actors/link/fast_path.hpp"
+
 #include <caf/io/network/native_socket.hpp>
 #include <caf/policy/tcp.hpp>
 
@@ -65,7 +67,8 @@ wide_scribe::wide_scribe(links_loop& loop, caf::io::network::native_socket fd, s
       stream_(loop, fd, tls_.get()) {}
 
 bool wide_scribe::consume(caf::execution_unit* loop, const void* data, size_t size) {
-  loop_.routes().forget();
+  if (auto* fast = loop_.fast())
+    fast->on_broker_input();
   return scribe::consume(loop, data, size);
 }
 
@@ -89,7 +92,8 @@ void wide_scribe::configure_read(caf::io::receive_policy::config config) {
   stream_.configure_read(config);
   if (std::exchange(launched_, true))
     return;
-  loop_.routes().enter(*this);
+  if (auto* fast = loop_.fast())
+    fast->on_link_opened(*this);
   stream_.start(this);
   if (tls_ != nullptr) // The kernel does not tell of what has come with the end of the handshake.
     stream_.backend().post([self = caf::intrusive_ptr<wide_scribe>(this)] {
@@ -101,7 +105,8 @@ void wide_scribe::configure_read(caf::io::receive_policy::config config) {
 /// CAF drops the wish to join the loop and the wish to leave it if they come in one step of the broker. Then nobody
 /// tells the stream that it has left, and it would keep this scribe and its socket for ever.
 void wide_scribe::remove_from_loop() {
-  loop_.routes().leave(*this);
+  if (auto* fast = loop_.fast())
+    fast->on_link_closed(*this);
   stream_.passivate();
   if ((stream_.eventbf() & caf::io::network::input_mask) != 0)
     return;

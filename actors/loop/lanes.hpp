@@ -1,5 +1,5 @@
 // The threads that serve requests. Each lane has clients, a coordinator and a replica of its own (loop_actor.hpp). A
-// node's only lane is the thread of its links; several have links of their own (lane_link.hpp).
+// node's only lane is the thread of its links; several have links of their own (lane_link.cpp).
 #pragma once
 
 #include "actors/loop/client_sockets.hpp"

@@ -1,6 +1,6 @@
 #include "actors/loop/links_loop.hpp"
 
-#include "actors/link/fast_path/lane_socket.hpp"
+#include "actors/link/fast_path.hpp"
 #include "actors/link/wide_scribe.hpp"
 
 #include <caf/actor_system.hpp>
@@ -30,7 +30,12 @@ struct alarm final : caf::resumable {
 
 links_loop::links_loop(caf::actor_system* system)
     : default_multiplexer(system),
-      messages_max_(caf::get_or(system->config(), "scheduler.max-throughput", size_t{100})) {}
+      messages_max_(caf::get_or(system->config(), "scheduler.max-throughput", size_t{100})) {
+#ifdef CREMA_FAST_PATH
+  if (caf::get_or(system->config(), direct_transport_key, false))
+    fast_ = make_fast_path(*this);
+#endif
+}
 
 links_loop::~links_loop() {
   for (auto* list : {&ready_, &arrived_})
@@ -79,7 +84,8 @@ bool links_loop::take(work& to) {
 void links_loop::run_all(work& x) {
   for (auto* what : x) {
     auto result = what->resume(this, messages_max_);
-    routes_.has_run(what);
+    if (fast_)
+      fast_->on_resumed(what);
     switch (result) {
     case caf::resumable::resume_later:
       ready_.push_back(what);
@@ -100,8 +106,8 @@ void links_loop::send() {
   for (size_t i = 0; i < to_send_.size(); ++i)
     to_send_[i]->send();
   to_send_.clear();
-  for (auto x = own_links_.begin(); x != own_links_.end();)
-    (x++)->second->send(); // One that fails leaves.
+  if (fast_)
+    fast_->flush();
 }
 
 bool links_loop::fall_asleep() {

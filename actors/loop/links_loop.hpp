@@ -4,14 +4,12 @@
 // several lanes has one more such loop for each (lanes.hpp).
 #pragma once
 
-#include "actors/link/fast_path/short_routes.hpp"
 #include "actors/loop/loop_timers.hpp"
 
 #include <caf/io/network/default_multiplexer.hpp>
 #include <caf/resumable.hpp>
 
 #include <cstddef>
-#include <map>
 #include <memory>
 #include <mutex>
 #include <utility>
@@ -19,8 +17,11 @@
 
 namespace crema {
 
-class lane_socket;
+class fast_path;
 class wide_scribe;
+
+/// The key in the configuration of the actor system that gives its loops a fast path.
+constexpr caf::string_view direct_transport_key{"crema.direct-transport"};
 
 class links_loop final : public caf::io::network::default_multiplexer {
 public:
@@ -38,9 +39,8 @@ public:
   void bury(std::unique_ptr<caf::io::network::event_handler> x) { dead_.push_back(std::move(x)); }
   /// On its thread.
   loop_timers& timers() { return timers_; }
-  short_routes& routes() { return routes_; }
-  /// Of one of several lanes, by peer. Their output is sent before the loop looks for news.
-  std::map<caf::node_id, lane_socket*>& own_links() { return own_links_; }
+  /// Null unless the transport is "direct".
+  fast_path* fast() const { return fast_.get(); }
 
 private:
   using work = std::vector<caf::resumable*>; // Each with a reference that it owns.
@@ -57,8 +57,7 @@ private:
   std::vector<caf::intrusive_ptr<wide_scribe>> to_send_;
   std::vector<std::unique_ptr<caf::io::network::event_handler>> dead_;
   loop_timers timers_{*this};
-  short_routes routes_;
-  std::map<caf::node_id, lane_socket*> own_links_;
+  std::unique_ptr<fast_path> fast_;
   std::mutex mutex_;
   work arrived_;
   bool asleep_ = false;

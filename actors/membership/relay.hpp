@@ -1,5 +1,5 @@
 // The gossiper's part in getting around a broken link: it finds routes for this node's coordinators, and passes on the
-// messages of peers that use this node as their relay (docs/protocol.md, "Broken links").
+// messages of peers that use this node as their relay (docs/internals/eventual.md, "Broken links").
 #pragma once
 
 #include "actors/node_env.hpp"

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "actors/node_env.hpp"
+#include "actors/replica/group_commit.hpp"
 #include "actors/replica/held_vnode.hpp"
 #include "messages/local.hpp"
 #include "messages/replica.hpp"
@@ -22,22 +23,12 @@
 
 namespace crema {
 
-class shard;
-
-/// Answers for `source`, an index that the shell gave to the sender of the operations.
-using answer_fn = std::function<void(size_t source, replica_answer answer)>;
-
-/// To a write; sent when the batch is in the store, or on disk.
-struct write_answer {
-  size_t source = 0;
-  replica_answer answer;
-  bool fsync = false; ///< The bucket asks for it.
-};
+struct shard_parts;
 
 /// The shard as its rules see it.
 class shard_room {
 public:
-  explicit shard_room(shard& s) : shard_(s) {}
+  explicit shard_room(shard_parts& parts) : parts_(parts) {}
 
   const node_env& env() const;
   const protocol::ring& ring() const;
@@ -78,7 +69,7 @@ public:
   void fail(const std::string& error) const;
 
 private:
-  shard& shard_;
+  shard_parts& parts_;
 };
 
 /// What the shard tells a mode of its partitions. Between two writes its effects collect in the batch.

@@ -1,5 +1,5 @@
-// Keys whose writes wait a moment, so that a session can read them together with others (docs/causal.md). To a writer
-// that is a slow link: nothing but the reader's progress depends on it.
+// Keys whose writes wait a moment, so that a session can read them together with others (docs/internals/causal.md). To
+// a writer that is a slow link: nothing but the reader's progress depends on it.
 #pragma once
 
 #include "messages/replica.hpp"

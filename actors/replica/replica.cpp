@@ -17,7 +17,7 @@ void write_in_turn(replica_self self, Message& x, Work work) {
   });
 }
 
-caf::error to_error(const shard::failure& f) { return make_errc(f.why, f.text); }
+caf::error to_error(const failure& f) { return make_errc(f.why, f.text); }
 
 template <class Request>
 partition_id partition_of(const Request& x) {
@@ -28,20 +28,18 @@ partition_id partition_of(const count_request& x) { return x.partitions.empty() 
 
 /// Control requests start with a version and an epoch as well.
 template <class Request>
-std::optional<shard::failure> check(replica_self self, const Request& x) {
+result<void> check(replica_self self, const Request& x) {
   if (!self->state.env->speaks.include(x.version))
-    return shard::failure{errc::unknown_version,
-                          fmt::format("{} does not speak version {}", self->state.env->name, x.version)};
+    return fail(errc::unknown_version, fmt::format("{} does not speak version {}", self->state.env->name, x.version));
   if (self->state.work->stale(x.epoch, partition_of(x)))
-    return shard::failure{errc::stale_epoch,
-                          fmt::format("epoch {} is older than {}", x.epoch, self->state.work->epoch())};
+    return fail(errc::stale_epoch, fmt::format("epoch {} is older than {}", x.epoch, self->state.work->epoch()));
   return {};
 }
 
 /// What nobody needs any more goes as fast as requests allow: it may be made faster than settlements come.
 void clean_up(replica_self self) {
   auto& st = self->state;
-  if (!st.work->settle(st.settled, answers(self)) || std::exchange(st.cleaning, true))
+  if (!st.work->tombstones().settle(st.settled, answers(self)) || std::exchange(st.cleaning, true))
     return;
   put_off(self, [self] {
     self->state.cleaning = false;
@@ -49,20 +47,39 @@ void clean_up(replica_self self) {
   });
 }
 
+template <class Reply, class Request, class Work>
+result<Reply> checked(replica_self self, const Request& request, const Work& work) {
+  CREMA_CHECK(check(self, request));
+  CREMA_TRY(Reply reply, work(*self->state.work, request));
+  reply.version = request.version;
+  return reply;
+}
+
+result<clock_reply> read_clock(shard& work, const clock_request& x) {
+  clock_reply reply;
+  CREMA_TRY(reply.clock, work.clock_of({x.bucket, x.partition}));
+  return reply;
+}
+
+result<count_reply> count_keys(shard& work, const count_request& x) {
+  count_reply reply;
+  for (auto partition : x.partitions) {
+    CREMA_TRY(auto keys, work.count_keys({x.bucket, partition}));
+    reply.keys += keys;
+  }
+  return reply;
+}
+
 /// What `work` makes of the request, or why not; in its turn, unless it is to be at once.
 template <class Reply, class Request, class Work>
 caf::result<Reply> reply_to(replica_self self, Request& x, Work work, bool at_once = false) {
   auto promise = self->make_response_promise<Reply>();
   auto job = [self, promise, request = std::move(x), work]() mutable {
-    Reply reply;
-    reply.version = request.version;
-    auto failed = check(self, request);
-    if (!failed)
-      failed = work(*self->state.work, request, reply);
-    if (failed)
-      promise.deliver(to_error(*failed));
+    auto reply = checked<Reply>(self, request, work);
+    if (reply)
+      promise.deliver(std::move(*reply));
     else
-      promise.deliver(std::move(reply));
+      promise.deliver(to_error(reply.error()));
   };
   if (at_once) {
     do_elsewhere(self, [self, job = std::move(job)] {
@@ -113,22 +130,18 @@ caf::behavior replica(caf::stateful_actor<replica_state, loop_actor>* self, cons
       [self](const store_has_room& x) { on_room(self, x.error); },
       [self, store = options.store](tick) { on_tick(self, *store); },
       [self](const clock_request& x) -> caf::result<clock_reply> {
-        clock_reply reply;
-        reply.version = x.version;
-        auto failed = check(self, x);
-        if (!failed)
-          failed = self->state.work->clock_of({x.bucket, x.partition}, reply.clock);
-        if (failed)
-          return to_error(*failed);
-        return reply;
+        auto reply = checked<clock_reply>(self, x, read_clock);
+        if (!reply)
+          return to_error(reply.error());
+        return std::move(*reply);
       },
       [self](page_request& x) {
         auto asker = reinterpret_cast<uintptr_t>(self->current_sender().get());
         auto of_one_key = !x.key.empty();
         return reply_to<page_message>(
             self, x,
-            [self, asker](shard& work, const page_request& request, page_message& page) {
-              return work.make_page(request, page, answers(self), asker);
+            [self, asker](shard& work, const page_request& request) {
+              return work.pages().make_page(request, answers(self), asker);
             },
             of_one_key);
       },
@@ -136,46 +149,46 @@ caf::behavior replica(caf::stateful_actor<replica_state, loop_actor>* self, cons
         auto of_one_key = x.keys.size() == 1;
         return reply_to<page_applied>(
             self, x,
-            [self](shard& work, const page_message& page, page_applied& applied) {
+            [self](shard& work, const page_message& page) -> result<page_applied> {
               if (is_late(self, page.heard))
-                return std::optional{shard::failure{errc::late, "the page may be old"}};
-              return work.apply_page(page, applied, answers(self));
+                return fail(errc::late, "the page may be old");
+              return work.pages().apply_page(page, answers(self));
             },
             of_one_key);
       },
       [self](const fill_begin& x) -> caf::result<fill_begun> {
         auto promise = self->make_response_promise<fill_begun>();
         put_off(self, [self, promise, x]() mutable {
-          promise.deliver(fill_begun{self->state.work->begin_fill(x.task, answers(self))});
+          promise.deliver(fill_begun{self->state.work->refills().begin_fill(x.task, answers(self))});
         });
         return promise;
       },
       [self](const fill_abandon& x) {
-        put_off(self, [self, x] { self->state.work->abandon_fill(x.vnode, answers(self)); });
+        put_off(self, [self, x] { self->state.work->refills().abandon_fill(x.vnode, answers(self)); });
       },
       [self](fill_request& x) {
-        return reply_to<fill_page>(self, x, [self](shard& work, const fill_request& request, fill_page& page) {
-          return work.make_fill_page(request, page, answers(self));
+        return reply_to<fill_page>(self, x, [self](shard& work, const fill_request& request) {
+          return work.refills().make_fill_page(request, answers(self));
         });
       },
       [self](fill_page& x) {
-        return reply_to<page_applied>(self, x, [self](shard& work, const fill_page& page, page_applied&) {
-          return work.apply_fill_page(page, answers(self));
+        return reply_to<page_applied>(self, x, [self](shard& work, const fill_page& page) {
+          return work.refills().apply_fill_page(page, answers(self)).map([] { return page_applied{}; });
         });
       },
       [self](scrub_request& x) {
-        return reply_to<scrub_found>(self, x, [self](shard& work, const scrub_request& request, scrub_found& found) {
-          return work.look(request, found, answers(self));
+        return reply_to<scrub_found>(self, x, [self](shard& work, const scrub_request& request) {
+          return work.scrubs().hash_range(request, answers(self));
         });
       },
       [self](scrub_read& x) {
-        return reply_to<scrub_states>(self, x, [self](shard& work, const scrub_read& request, scrub_states& states) {
-          return work.read_keys(request, states, answers(self));
+        return reply_to<scrub_states>(self, x, [self](shard& work, const scrub_read& request) {
+          return work.scrubs().read_keys(request, answers(self));
         });
       },
       [self](key_repairs& x) {
-        return reply_to<keys_repaired>(self, x, [self](shard& work, const key_repairs& repairs, keys_repaired& done) {
-          return work.repair_keys(repairs, done, answers(self));
+        return reply_to<keys_repaired>(self, x, [self](shard& work, const key_repairs& repairs) {
+          return work.scrubs().repair_keys(repairs, answers(self));
         });
       },
       [self](kept_number& x) {
@@ -194,7 +207,8 @@ caf::behavior replica(caf::stateful_actor<replica_state, loop_actor>* self, cons
         });
       },
       [self](closing& x) {
-        write_in_turn(self, x, [self](shard& work, const closing& y) { work.close_gaps(y.task, answers(self)); });
+        write_in_turn(self, x,
+                      [self](shard& work, const closing& y) { work.tombstones().close_gaps(y.task, answers(self)); });
       },
       [self](drop_temporary& x) {
         write_in_turn(self, x, [self](shard& work, const drop_temporary& y) { work.drop(y.task, answers(self)); });
@@ -212,15 +226,10 @@ caf::behavior replica(caf::stateful_actor<replica_state, loop_actor>* self, cons
       [self](const count_request& x) -> caf::result<count_reply> {
         auto promise = self->make_response_promise<count_reply>();
         do_elsewhere(self, [self, x, promise]() mutable {
-          count_reply reply;
-          reply.version = x.version;
-          auto failed = check(self, x);
-          for (size_t i = 0; !failed && i < x.partitions.size(); ++i)
-            failed = self->state.work->count_keys({x.bucket, x.partitions[i]}, reply.keys);
-          if (failed)
-            promise.deliver(to_error(*failed));
+          if (auto reply = checked<count_reply>(self, x, count_keys))
+            promise.deliver(*reply);
           else
-            promise.deliver(reply);
+            promise.deliver(to_error(reply.error()));
         });
         return promise;
       },

@@ -1,6 +1,6 @@
 // When a replica writes what it has collected, has it synced, and sends its answers.
 #include "actors/errors.hpp"
-#include "actors/link/fast_path/short_way.hpp"
+#include "actors/link/fast_path.hpp"
 #include "actors/replica/replica_state.hpp"
 
 #include <algorithm>

@@ -1,6 +1,6 @@
 #include "actors/replica/replica_links.hpp"
 
-#include "actors/link/fast_path/short_way.hpp"
+#include "actors/link/fast_path.hpp"
 
 namespace crema {
 

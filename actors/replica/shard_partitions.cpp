@@ -12,21 +12,21 @@ void shard::tell_partitions(const std::function<void(own_partitions&)>& tell) co
 }
 
 void shard::collect() {
-  if (!waiting_)
+  if (!waiting())
     tell_partitions([](own_partitions& x) { x.collect(); });
 }
 
 bool shard::needs_sync() const {
-  if (waiting_ || syncing_)
+  if (waiting() || syncing())
     return false;
-  auto wanted = !synced_.empty() || probes_disk_;
+  auto wanted = commit_.has_unsynced_answers() || probes_disk_;
   tell_partitions([&wanted](const own_partitions& x) { wanted = wanted || x.wants_disk(); });
   return wanted;
 }
 
 std::optional<protocol::monotonic> shard::flush_due() const {
   std::optional<protocol::monotonic> first;
-  if (!waiting_) // Else it flushes when there is room.
+  if (!waiting()) // Else it flushes when there is room.
     tell_partitions([&first](const own_partitions& x) {
       if (auto due = x.flush_due())
         first = std::min(*due, first.value_or(*due));
@@ -35,7 +35,7 @@ std::optional<protocol::monotonic> shard::flush_due() const {
 }
 
 bool shard::owes_answers() const {
-  auto owes = syncing_ || !synced_.empty();
+  auto owes = syncing() || commit_.has_unsynced_answers();
   tell_partitions([&owes](const own_partitions& x) { owes = owes || x.owes_answers(); });
   return owes;
 }
@@ -51,7 +51,7 @@ void shard::go_on(const answer_fn& answer) {
 }
 
 void shard::on_message(node_id from, const protocol::strong::log_message& m, const answer_fn& answer) {
-  const auto* bucket = ring_->find_bucket(m.vnode.bucket);
+  const auto* bucket = vnodes_.ring().find_bucket(m.vnode.bucket);
   auto* own = bucket != nullptr ? partitions_of(*bucket) : nullptr;
   if (own != nullptr)
     own->on_message(from, m, answer);
@@ -63,8 +63,8 @@ void shard::on_link(node_id node, bool linked) {
 
 void shard::compare(const partition_check& what, const std::function<void(partition_compared)>& done,
                     const answer_fn& answer) {
-  write_now(answer);
-  const auto* bucket = ring_->find_bucket(what.vnode.bucket);
+  commit_.write_now(answer);
+  const auto* bucket = vnodes_.ring().find_bucket(what.vnode.bucket);
   if (auto* own = bucket != nullptr ? partitions_of(*bucket) : nullptr)
     return own->compare(what.vnode, what.after, done);
   partition_compared dropped;
@@ -77,7 +77,7 @@ protocol::roles_by_vnode shard::on_time(bool leaves, const answer_fn& answer) {
     put_number("disk-probe", 0); // The store skips a sync if nothing was written.
     probes_disk_ = true;
   }
-  write_now(answer);
+  commit_.write_now(answer);
   protocol::roles_by_vnode wanted;
   tell_partitions([&](own_partitions& x) {
     for (auto& [vnode, roles] : x.on_time(leaves))

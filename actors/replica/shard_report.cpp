@@ -1,60 +1,64 @@
-// What the handoff actor hears of the vnodes, once it is on disk.
+// What anti-entropy is told of the vnodes, once it is on disk.
 #include "actors/replica/shard.hpp"
-
-#include <fmt/format.h>
 
 #include <algorithm>
 #include <utility>
 
 namespace crema {
 
+using protocol::vnode_role;
+
 void shard::begin_report(const report_request& request, const answer_fn& answer) {
   if (report_)
     return;
-  if (request.newest_at_peers != 0 && !keeps_time_)
-    pass(request.newest_at_peers);
-  ++reports_;
-  ahead_.remove_if([&](const auto& a) { return reports_ > a.used + copied_reports; });
+  if (request.newest_at_peers != 0 && !clock_.keeps_time())
+    clock_.pass(request.newest_at_peers);
+  vnodes_.note_report();
+  pages_.forget_abandoned();
   auto wall = env_->wall_micros();
-  for (auto time : {request.newest_at_peers, request.newest_here, stored_time_})
-    clock_.observe(time, env_->time_limit());
+  for (auto time : {request.newest_at_peers, request.newest_here, clock_.stored_time()})
+    clock_.observe(time);
   // Time passes also when nobody writes, if a grave waits for it.
-  for (auto& [id, at] : vnodes_) {
+  for (auto& [id, at] : vnodes_.all()) {
     if (at.next_grave > clock_.latest() && to_micros(at.next_grave) <= wall)
-      clock_.now(wall);
-    if (!at.trim_later.empty() && reports_ >= at.copied_until)
-      trim(at, std::exchange(at.trim_later, {}));
+      clock_.hybrid().now(wall);
+    if (!at.trim_later.empty() && vnodes_.reports() >= at.copied_until)
+      tombstones_.trim(at, std::exchange(at.trim_later, {}));
   }
-  reserve_time(clock_.latest());
-  write_now(answer);
+  clock_.reserve_latest();
+  commit_.write_now(answer);
   waiting_report r;
-  r.what.shard = index_;
+  r.what.shard = vnodes_.index();
   r.what.latest = clock_.latest();
-  r.what.gone.swap(gone_);
+  r.what.gone = vnodes_.take_gone();
   auto now_ms = env_->wall_ms();
-  auto overdue = [&](const held& at) {
+  auto overdue = [&](const held_vnode& at) {
     const auto& hints = env_->config.hints;
     std::chrono::milliseconds age{now_ms - std::min(now_ms, at.since_ms)};
     return at.role == vnode_role::temporary && !at.former &&
            (age > hints.age_max || at.bytes > uint64_t{hints.vnode_mb_max} << 20);
   };
-  std::vector<held*> changed;
-  for (auto& [id, at] : vnodes_)
+  // The log is longer than an absent owner is waited for.
+  auto log_is_full = [this](const held_vnode& at) {
+    return at.node.clock().size() > at.trimmed.size() + env_->config.sync.log_entries_max;
+  };
+  std::vector<held_vnode*> changed;
+  for (auto& [id, at] : vnodes_.all())
     if (at.changed || overdue(at))
       changed.push_back(&at);
-  std::sort(changed.begin(), changed.end(), [](const held* a, const held* b) { return a->id < b->id; });
+  std::sort(changed.begin(), changed.end(), [](const held_vnode* a, const held_vnode* b) { return a->id < b->id; });
   for (auto* at : changed) {
     at->changed = false;
     r.what.changed.push_back({{at->id, at->role, at->state, at->node.clock(), false, at->copying},
-                              {at->has_graves || at->pasts_due != 0, overdue(*at), log_full(*at), at->after_crash,
+                              {at->has_graves || at->pasts_due != 0, overdue(*at), log_is_full(*at), at->after_crash,
                                at->bytes, at->keys != nullptr ? at->keys->count() : 0, at->since_ms, at->epoch}});
   }
-  r.written = store_->written();
+  r.written = commit_.store().written();
   report_ = std::move(r);
 }
 
 std::optional<shard_report> shard::take_report() {
-  if (!report_ || store_->synced() < report_->written)
+  if (!report_ || commit_.store().synced() < report_->written)
     return std::nullopt;
   auto what = std::move(report_->what);
   report_.reset();

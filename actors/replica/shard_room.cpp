@@ -1,48 +1,54 @@
 #include "actors/replica/partition_rules.hpp"
-#include "actors/replica/shard.hpp"
+#include "actors/replica/shard_parts.hpp"
 
 #include <utility>
 
 namespace crema {
 
-const node_env& shard_room::env() const { return *shard_.env_; }
-const protocol::ring& shard_room::ring() const { return *shard_.ring_; }
-replica_id shard_room::self() const { return shard_.self_; }
-protocol::hybrid_clock& shard_room::clock() const { return shard_.clock_; }
-protocol::applied_times& shard_room::times() const { return shard_.times_; }
-bool shard_room::keeps_time() const { return shard_.keeps_time_; }
-void shard_room::reserve_time(timestamp time) const { shard_.reserve_time(time); }
+const node_env& shard_room::env() const { return *parts_.env; }
+const protocol::ring& shard_room::ring() const { return parts_.vnodes.ring(); }
+replica_id shard_room::self() const { return parts_.vnodes.self(); }
+protocol::hybrid_clock& shard_room::clock() const { return parts_.clock.hybrid(); }
+protocol::applied_times& shard_room::times() const { return parts_.clock.applied(); }
+bool shard_room::keeps_time() const { return parts_.clock.keeps_time(); }
+void shard_room::reserve_time(timestamp time) const { parts_.clock.reserve_time(time); }
 
-storage::write_batch& shard_room::batch() const { return shard_.batch_; }
-storage::cached_store& shard_room::objects() const { return shard_.objects_; }
-void shard_room::write_now(const answer_fn& answer) const { shard_.write_now(answer); }
-void shard_room::note_dots(held_vnode& at, uint64_t count) const { shard_.note_dots(at, count); }
+storage::write_batch& shard_room::batch() const { return parts_.commit.batch(); }
+storage::cached_store& shard_room::objects() const { return parts_.commit.objects(); }
+void shard_room::write_now(const answer_fn& answer) const { parts_.commit.write_now(answer); }
+void shard_room::note_dots(held_vnode& at, uint64_t count) const { parts_.vnodes.note_dots(at, count); }
 
-std::vector<write_answer>& shard_room::writes() const { return shard_.writes_; }
+std::vector<write_answer>& shard_room::writes() const { return parts_.commit.writes(); }
 
 void shard_room::read(size_t source, replica_op& op, held_vnode& at, const answer_fn& answer) const {
   std::optional<protocol::dot_clock> seen;
   if (op.has_context && !(seen = protocol::dot_clock::decode(op.context)))
-    return shard_.refuse(source, op, errc::invalid_context, "the context does not decode", answer);
-  shard_.reads_.push_back(
+    return refuse(source, op, errc::invalid_context, "the context does not decode", answer);
+  parts_.reads.add(
       {source, op.request, &at, std::move(op.key), op.what, std::move(seen), std::move(op.past), op.by_clock});
 }
 
-bool shard_room::take_fresh_read() const { return std::exchange(shard_.fresh_read_, false); }
+bool shard_room::take_fresh_read() const { return parts_.reads.take_fresh_read(); }
 
-bool shard_room::hurried() const { return shard_.hurried_; }
-void shard_room::put_off(size_t source, replica_op op) const { shard_.put_off_.emplace_back(source, std::move(op)); }
+bool shard_room::hurried() const { return parts_.hurried; }
+void shard_room::put_off(size_t source, replica_op op) const { parts_.put_off.emplace_back(source, std::move(op)); }
 
-bool shard_room::has_partition(partition_id partition) const { return partition % shard_.count_ == shard_.index_; }
-storage::store& shard_room::store() const { return *shard_.store_; }
+bool shard_room::has_partition(partition_id partition) const { return parts_.vnodes.has_partition(partition); }
+storage::store& shard_room::store() const { return parts_.commit.store(); }
 void shard_room::send(node_id to, vnode_id vnode, const protocol::strong::log_message& m) const {
-  shard_.outgoing_.add(to, vnode, m);
+  parts_.outgoing.add(to, vnode, m);
 }
-void shard_room::fail(const std::string& error) const { shard_.failed_early_ = error; }
+void shard_room::fail(const std::string& error) const { parts_.commit.fail(error); }
 
 void shard_room::refuse(size_t source, const replica_op& op, errc why, std::string text,
                         const answer_fn& answer) const {
-  shard_.refuse(source, op, why, std::move(text), answer);
+  ++parts_.refused;
+  replica_answer a;
+  a.request = op.request;
+  a.status = why;
+  a.time = parts_.clock.latest() + 1;
+  a.data = std::move(text);
+  answer(source, std::move(a));
 }
 
 } // namespace crema

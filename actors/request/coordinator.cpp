@@ -1,6 +1,6 @@
 #include "actors/errors.hpp"
 #include "actors/interfaces.hpp"
-#include "actors/link/fast_path/short_way.hpp"
+#include "actors/link/fast_path.hpp"
 #include "actors/loop/loop_actor.hpp"
 #include "actors/request/everywhere_notes.hpp"
 #include "actors/request/key_listing.hpp"

@@ -195,7 +195,7 @@ private:
     auto wanted = query_.what.remove ? strong::reply::kind::integer : strong::reply::kind::array;
     if (!told || told->what != wanted || (!query_.what.remove && told->items.empty())) {
       page_.status = errc::storage_failure;
-      page_.error = "the primary's reply does not decode";
+      page_.error = "the primary's reply cannot be decoded: see its log";
       return;
     }
     if (query_.what.remove) {

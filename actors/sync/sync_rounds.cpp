@@ -1,5 +1,6 @@
-// Rounds: this node's shards report what they have on disk, and its peers are told.
-#include "actors/sync/handoff_state.hpp"
+#include "actors/sync/sync_rounds.hpp"
+
+#include "actors/sync/stored_numbers.hpp"
 
 #include <algorithm>
 
@@ -17,45 +18,71 @@ vnode_state_note to_wire(const protocol::vnode_note& note) {
           note.copying};
 }
 
-void send_state(handoff_self self, node_id node, const handoff_state::peer& to, sync_state message) {
-  auto& st = self->state;
-  message.version = to.version;
-  message.epoch = st.epoch_told;
-  message.from = st.env->self;
-  message.incarnation = st.env->incarnation;
-  message.sequence = ++st.sent[node];
-  message.asks = st.planner->ask();
-  message.answers = to.answers;
-  message.bearable = st.budget.share();
-  message.moves = moves(self);
-  message.waits = waits_for_long(st);
-  self->send(to.handoff, std::move(message));
-}
-
 } // namespace
 
-bool is_recent(handoff_self self, std::optional<caf::actor_clock::time_point> when) {
-  constexpr int rounds = 4;
-  return when && self->clock().now() - *when <= rounds * self->state.env->config.sync.interval;
+void sync_rounds::start(protocol::known_directories directories) {
+  shard_latest_.assign(ctx_.own_replicas().size(), 0);
+  directories_ = std::move(directories);
+  note_directory(ctx_.env->self, directories_.own);
 }
 
-bool moves(handoff_self self) {
-  auto& st = self->state;
-  return !st.sessions.empty() || st.repairs_running > 0 || is_recent(self, st.moved);
+bool sync_rounds::all_shards_reported() const {
+  return std::count(shard_latest_.begin(), shard_latest_.end(), timestamp{0}) == 0;
 }
 
-void tell(handoff_self self, node_id node, const handoff_state::peer& to) {
-  auto& st = self->state;
-  auto news = st.planner->take_news(node);
+void sync_rounds::on_report(shard_report& report) {
+  for (auto id : report.gone) // First: it may have come again since.
+    ctx_.planner->remove_own(id);
+  for (auto& [note, facts] : report.changed)
+    ctx_.planner->set_own(std::move(note), facts);
+  shard_latest_[report.shard] = std::max<timestamp>(report.latest, 1);
+  auto earliest = *std::min_element(shard_latest_.begin(), shard_latest_.end());
+  if (earliest != 0)
+    ctx_.planner->set_own_time(earliest, ctx_.env->wall_ms());
+}
+
+bool sync_rounds::end_if_last() {
+  if (--reports_due_ > 0)
+    return false;
+  ctx_.planner->set_directories(directories_due_);
+  for (auto& [node, p] : ctx_.peers) {
+    p.answers = p.asked_before;
+    p.resent = false;
+  }
+  epoch_told_ = epoch_due_;
+  return true;
+}
+
+void sync_rounds::next_if_wanted() {
+  if (round_wanted_)
+    ask_for_reports(false); // It is still an early one if anybody has asked for that.
+}
+
+void sync_rounds::send_state(node_id node, const sync_context::peer& to, activity own, sync_state message) {
+  message.version = to.version;
+  message.epoch = epoch_told_;
+  message.from = ctx_.env->self;
+  message.incarnation = ctx_.env->incarnation;
+  message.sequence = ++sent_[node];
+  message.asks = ctx_.planner->ask();
+  message.answers = to.answers;
+  message.bearable = ctx_.budget.share();
+  message.moves = own.moves;
+  message.waits = own.waits;
+  ctx_.self->send(to.handoff, std::move(message));
+}
+
+void sync_rounds::tell(node_id node, const sync_context::peer& to, activity own) {
+  auto news = ctx_.planner->take_news(node);
   sync_state message;
   message.full = news.full;
   size_t bytes = 0;
   auto add = [&](vnode_state_note note) {
     bytes += note.clock.size() + 16;
     message.notes.push_back(std::move(note));
-    if (bytes < handoff_state::notes_bytes_max())
+    if (bytes < notes_bytes_max())
       return;
-    send_state(self, node, to, std::move(message));
+    send_state(node, to, own, std::move(message));
     message = {};
     bytes = 0;
   };
@@ -67,64 +94,54 @@ void tell(handoff_self self, node_id node, const handoff_state::peer& to) {
     message.directory = news.directories->own;
     message.directories_met = std::move(news.directories->first);
   }
-  auto earliest = std::min_element(st.shard_latest.begin(), st.shard_latest.end());
+  auto earliest = std::min_element(shard_latest_.begin(), shard_latest_.end());
   message.latest = *earliest; // 0 until every shard has reported: then it says nothing.
-  message.wall_ms = st.env->wall_ms();
-  const auto& settled = st.planner->settled_here();
+  message.wall_ms = ctx_.env->wall_ms();
+  const auto& settled = ctx_.planner->settled_here();
   message.settled = settled.until;
   message.restored_newest = settled.restored.newest;
   message.restored_when = settled.restored.when;
-  send_state(self, node, to, std::move(message));
+  send_state(node, to, own, std::move(message));
 }
 
-void tell_all(handoff_self self) {
-  for (auto& [node, p] : self->state.peers)
-    tell(self, node, p);
-}
-
-uint64_t pace(handoff_self self) {
-  auto& st = self->state;
-  auto share = protocol::sync_budget::whole;
-  for (const auto& [node, p] : st.peers)
-    if (auto heard = st.heard.find(node); heard != st.heard.end() && is_recent(self, heard->second))
-      share = std::min(share, p.bearable);
-  return st.budget.rate(share);
-}
-
-void ask_for_reports(handoff_self self, bool soon) {
-  auto& st = self->state;
-  const auto& mine = st.replicas[st.env->self];
-  st.round_wanted = st.reports_due > 0;
-  st.soon_wanted = st.soon_wanted || soon;
-  if (st.round_wanted) {
-    if (soon && !std::exchange(st.round_hurries, true))
+void sync_rounds::ask_for_reports(bool soon) {
+  const auto& mine = ctx_.own_replicas();
+  round_wanted_ = reports_due_ > 0;
+  soon_wanted_ = soon_wanted_ || soon;
+  if (round_wanted_) {
+    if (soon && !std::exchange(round_hurries_, true))
       for (const auto& replica : mine)
-        self->send(replica, report_request{0, 0, true, true});
+        ctx_.self->send(replica, report_request{0, 0, true, true});
     return;
   }
-  st.round_hurries = std::exchange(st.soon_wanted, false);
-  st.reports_due = st.shard_latest.size();
-  st.directories_due = st.directories;
-  st.epoch_due = st.ring->epoch;
-  for (auto& [node, p] : st.peers)
+  round_hurries_ = std::exchange(soon_wanted_, false);
+  reports_due_ = shard_latest_.size();
+  directories_due_ = directories_;
+  epoch_due_ = ctx_.ring->epoch;
+  for (auto& [node, p] : ctx_.peers)
     p.asked_before = p.asks;
   for (const auto& replica : mine)
-    self->send(replica, report_request{*std::max_element(st.shard_latest.begin(), st.shard_latest.end()),
-                                       st.planner->newest_peer_time(), st.round_hurries});
+    ctx_.self->send(replica, report_request{*std::max_element(shard_latest_.begin(), shard_latest_.end()),
+                                            ctx_.planner->newest_peer_time(), round_hurries_});
 }
 
-void hurry_peers(handoff_self self) {
-  auto& st = self->state;
-  if (st.hurrying)
+void sync_rounds::hurry_peers() {
+  if (hurrying_)
     return;
-  st.hurrying = true;
-  self->delayed_send(self, handoff_state::hurry_interval, resume_session{[self] {
-                       auto& s = self->state;
-                       s.hurrying = false;
-                       for (auto& [node, p] : s.peers)
-                         if (s.planner->waits_for_round_of(node))
-                           self->send(p.handoff, sync_hurry{p.version, s.env->self});
-                     }});
+  hurrying_ = true;
+  ctx_.after(hurry_interval, [this] {
+    hurrying_ = false;
+    for (auto& [node, p] : ctx_.peers)
+      if (ctx_.planner->waits_for_round_of(node))
+        ctx_.self->send(p.handoff, sync_hurry{p.version, ctx_.env->self});
+  });
+}
+
+void sync_rounds::note_directory(node_id node, uint64_t directory) {
+  if (!directories_.first.emplace(node, directory).second)
+    return;
+  ctx_.keep(stored_number::first_directory_of(node), directory);
+  ask_for_reports(); // Births wait until it is known to be met.
 }
 
 } // namespace crema

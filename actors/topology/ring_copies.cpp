@@ -1,5 +1,5 @@
 // A copy of a data directory is a new voter, which a majority of the old ones must admit. After a move of the whole
-// cluster to new disks no such majority is left (docs/topology.md, "Copied data directories").
+// cluster to new disks no such majority is left (docs/internals/membership.md, "Copied data directories").
 #include "actors/topology/ring_manager_state.hpp"
 
 #include <algorithm>

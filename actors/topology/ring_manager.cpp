@@ -1,4 +1,4 @@
-// The newest ring: has the next one agreed on, keeps it on disk, and tells everybody (docs/topology.md).
+// The newest ring: has the next one agreed on, keeps it on disk, and tells everybody (docs/internals/membership.md).
 //
 //   decided ──▶ on disk ──▶ replicas ──▶ (all refuse older requests) ──▶ all others, peers by heartbeat
 //

@@ -24,7 +24,7 @@ std::string describe(const protocol::ring& ring);
 nlohmann::json error_json(const std::string& why);
 /// @param joint owners change.
 nlohmann::json to_json(const protocol::bucket& bucket, bool joint);
-/// The topology and how far its change is: docs/operations.md.
+/// The topology and how far its change is: docs/reference/kv-commands.md.
 /// @param usage,pace as far as it is known.
 nlohmann::json to_json(const protocol::ring& ring, const protocol::topology_state& state,
                        const config::cluster_config& config, const std::map<node_id, protocol::node_usage>& usage,

@@ -10,12 +10,12 @@ namespace crema {
 
 namespace {
 
-using result = protocol::agreement_outcome::result;
+using attempt_result = protocol::agreement_outcome::result;
 
 /// Another epoch may come first at any time, above all with strong buckets. And members that have just been started
 /// cannot vote yet.
 bool may_be_tried_again(const protocol::agreement_outcome& x) {
-  return x.what == result::other || x.what == result::busy || x.what == result::no_majority;
+  return x.what == attempt_result::other || x.what == attempt_result::busy || x.what == attempt_result::no_majority;
 }
 
 } // namespace
@@ -45,7 +45,7 @@ void propose_users(ring_manager_self self) {
       if (!may_be_tried_again(x) || st.now() > order.until)
         return false;
       st.user_orders.push_front(order);
-      if (x.what == result::no_majority)
+      if (x.what == attempt_result::no_majority)
         st.user_orders.front().next = st.now() + ring_manager_state::users_try_every;
       return true;
     };

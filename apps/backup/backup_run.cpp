@@ -82,7 +82,7 @@ bool backup_run::may_read_all() {
   else if (tried->text.rfind("NOPERM", 0) != 0 && tried->is_error())
     why_ = without_code(tried->text);
   else if (tried->is_error())
-    why_ = without_code(tried->text) + " (allowed: a user that may read everything, as docs/operations.md shows)";
+    why_ = without_code(tried->text) + " (allowed: a user that may read everything, as docs/guide/backup.md shows)";
   return why_.empty();
 }
 

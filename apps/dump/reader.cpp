@@ -2,8 +2,8 @@
 
 #include "apps/dump/interrupt.hpp"
 #include "base/types.hpp"
+#include "commands/table.hpp"
 #include "gateway/dispatch/dump_guard.hpp"
-#include "gateway/resp/commands.hpp"
 
 #include <cerrno>
 #include <cstring>
@@ -114,7 +114,7 @@ record_reader::read_command(const std::vector<std::string_view>& words) {
     in_guard_ = words[0] != "EXEC";
     return std::nullopt;
   }
-  if (words.size() != 2 || !gateway::resp::same_word(words[0], "select")) {
+  if (words.size() != 2 || !iequals(words[0], "select")) {
     auto read = from_command(words);
     if (auto* x = std::get_if<record>(&read))
       x->bucket = bucket_;

@@ -1,15 +1,14 @@
 #include "apps/dump/record.hpp"
 
+#include "commands/table.hpp"
 #include "config/json_reader.hpp"
 #include "config/json_size.hpp"
 #include "config/json_text.hpp"
 #include "gateway/http/body_text.hpp"
-#include "gateway/resp/commands.hpp"
 
 #include <nlohmann/json.hpp>
 
 #include <algorithm>
-#include <charconv>
 #include <optional>
 
 namespace crema::cli {
@@ -18,7 +17,6 @@ namespace {
 
 using gateway::http::get_bytes;
 using gateway::http::put_bytes;
-using gateway::resp::same_word;
 using nlohmann::json;
 using nlohmann::ordered_json;
 
@@ -109,15 +107,6 @@ std::string syntax_error(const std::vector<config::problem>& problems) {
   return why.size() <= bytes_max ? why : why.substr(0, bytes_max) + "...";
 }
 
-std::optional<uint64_t> ttl_of(std::string_view text, uint64_t unit_ms) {
-  constexpr uint64_t ttl_ms_max = uint64_t{1} << 53;
-  uint64_t number = 0;
-  auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (error != std::errc{} || end != text.data() + text.size() || number == 0 || number > ttl_ms_max / unit_ms)
-    return std::nullopt;
-  return number * unit_ms;
-}
-
 } // namespace
 
 std::string to_json(const record& x) {
@@ -156,33 +145,18 @@ command_words set_command(const record& x, const stored_value& value) {
 }
 
 std::variant<record, std::string> from_command(const std::vector<std::string_view>& words) {
-  record x;
-  std::string_view value, ttl;
-  uint64_t unit_ms = 0;
-  auto is_moment = false;
-  if (same_word(words[0], "set") && (words.size() == 3 || words.size() == 5)) {
-    value = words[2];
-    if (words.size() == 5) {
-      is_moment = same_word(words[3], "exat") || same_word(words[3], "pxat");
-      auto unit = is_moment ? words[3].substr(0, 2) : words[3];
-      unit_ms = same_word(unit, "ex") ? 1000 : same_word(unit, "px") ? 1 : 0;
-      ttl = words[4];
-      if (unit_ms == 0)
-        return "SET with " + config::quoted(std::string{words[3]}) + allowed_commands;
-    }
-  } else if ((same_word(words[0], "setex") || same_word(words[0], "psetex")) && words.size() == 4) {
-    unit_ms = same_word(words[0], "setex") ? 1000 : 1;
-    ttl = words[2];
-    value = words[3];
-  } else {
+  const auto* command = commands::data_commands().find(words[0]);
+  if (command == nullptr || command->run.as_put == nullptr || !command->accepts(words.size()))
     return "cannot load " + config::quoted(std::string{words[0]}) + " with " + std::to_string(words.size() - 1) +
            " arguments" + allowed_commands;
-  }
-  auto ttl_ms = unit_ms > 0 ? ttl_of(ttl, unit_ms) : std::optional<uint64_t>{0};
-  if (!ttl_ms)
-    return "the expiry " + config::quoted(std::string{ttl}) + " is no number from 1 up" + allowed_commands;
+  auto options = command->run.as_put({words, 2}, 0);
+  if (!options)
+    return options.error().text + allowed_commands;
+  if (auto option = options->conditional_option(); !option.empty())
+    return "SET with " + config::quoted(std::string{option}) + allowed_commands;
+  record x;
   x.key = words[1];
-  x.values.push_back({std::string{value}, is_moment ? 0 : *ttl_ms, is_moment ? *ttl_ms : 0});
+  x.values.push_back({std::string{options->value}, options->lives.ttl_ms, options->lives.expires_at});
   return x;
 }
 

@@ -20,6 +20,7 @@
 #include "config/host_check.hpp"
 #include "config/share_of_cores.hpp"
 #include "config/share_of_memory.hpp"
+#include "gateway/dispatch/command_table.hpp"
 #include "gateway/gateway.hpp"
 #include "gateway/http/waiting_server.hpp"
 #include "storage/data_directory.hpp"
@@ -76,7 +77,7 @@ private:
 
 class caf_config : public caf::actor_system_config {
 public:
-  caf_config() { configure_caf(*this); }
+  explicit caf_config(config::transport transport) { configure_caf(*this, transport); }
 };
 
 uint64_t random_u64() {
@@ -222,7 +223,7 @@ int serve(const config::cluster_config& file, const config::cluster_config& conf
   }
   auto first_ring = env->addresses->in(*ring.ring);
 
-  caf_config caf_settings;
+  caf_config caf_settings{config.peers.transport};
   caf::actor_system system{caf_settings};
   lanes threads{system, config::lanes_of(config)};
   auto ready = std::make_shared<std::atomic<bool>>(false);
@@ -253,6 +254,7 @@ int serve(const config::cluster_config& file, const config::cluster_config& conf
     clients_of_node.get()->published(channel, text);
   };
   env->loaded_scripts = [clients_of_node] { return clients_of_node.get()->loaded_scripts(); };
+  env->is_client_command = [](std::string_view name) { return gateway::resp::find_command(name) != nullptr; };
   env->learn_script = [clients_of_node](const script_news& x) { return clients_of_node.get()->learn_script(x); };
   options.drained = [clients_of_node](std::optional<std::string> others) {
     clients_of_node.get()->drain(std::move(others));

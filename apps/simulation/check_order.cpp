@@ -35,8 +35,8 @@ bool quorums_meet(const evidence& e, const key_model& k, const operation& earlie
   auto begins_with_read = later.is_read() || later.request.what == client_request::kind::amend;
   auto left = owners_of(bucket, *numbers, earlier, earlier.is_read());
   auto asked = owners_of(bucket, *numbers, later, begins_with_read);
-  // An owner that lost its disk acknowledges before it has met those who know the earlier one (docs/protocol.md, "Later
-  // writes win").
+  // An owner that lost its disk acknowledges before it has met those who know the earlier one
+  // (docs/internals/eventual.md, "Later writes win").
   auto lost = may_have_lost(e, k, earlier, later.completed).all();
   return left > lost && left - lost + asked > numbers->n &&
          ((lost == 0 && carried_over(e, k, earlier, later, left, asked)) ||

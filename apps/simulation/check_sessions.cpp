@@ -1,5 +1,5 @@
-// Buckets with sessions: nobody goes back in time, whichever nodes he asks (docs/causal.md). What a client has seen
-// follows from the operations alone: the versions that it read and wrote, and what their writers had seen.
+// Buckets with sessions: nobody goes back in time, whichever nodes he asks (docs/internals/causal.md). What a client
+// has seen follows from the operations alone: the versions that it read and wrote, and what their writers had seen.
 #include "apps/simulation/checkers.hpp"
 
 #include <fmt/format.h>

@@ -1,5 +1,5 @@
 // What must hold of every run. Each checker compares what clients saw, or what disks hold, with the model (model.hpp)
-// and adds what it finds in words that tell a user what went wrong (docs/simulation.md lists them).
+// and adds what it finds in words that tell a user what went wrong (docs/internals/testing.md lists them).
 #pragma once
 
 #include "apps/simulation/listings.hpp"

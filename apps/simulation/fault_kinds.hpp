@@ -49,7 +49,7 @@ public:
   std::optional<size_t> newcomer; ///< Has never been there yet.
   bool began_without = false;     ///< The cluster did, without one. Two owners that know nothing cannot be told apart.
   /// The one node that may lose its disk. With the W of the default buckets one disk may go without an acknowledged
-  /// write going with it (docs/simulation.md), once so many have met it that it is known to be lost.
+  /// write going with it (docs/internals/testing.md), once so many have met it that it is known to be lost.
   size_t fragile;
   bool disk_may_be_lost() const;
   size_t disks_left = 0; ///< To be lost.

@@ -97,7 +97,7 @@ private:
     }
   }
 
-  /// docs/protocol.md, "Later writes win": once more, as a write that was there was newer than the first.
+  /// docs/internals/eventual.md, "Later writes win": once more, as a write that was there was newer than the first.
   void add_second_rounds(matching& requests) {
     std::vector<std::vector<size_t>> writes_of(asked_.size());
     for (size_t n = 0; n < named_.size(); ++n)

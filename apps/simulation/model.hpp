@@ -62,8 +62,8 @@ struct key_model {
   std::vector<size_t> reads;        ///< Operations that were answered with values.
   std::vector<size_t> confirmed;    ///< Operations that were acknowledged.
   std::vector<size_t> removes;      ///< Operations that asked for one, however they ended.
-  /// Acknowledged puts and removes: the operation, and the write it became; of two (docs/protocol.md, "Later writes
-  /// win") the second. Which remove it was may be uncertain: `write` is the oldest that it may have been.
+  /// Acknowledged puts and removes: the operation, and the write it became; of two (docs/internals/eventual.md, "Later
+  /// writes win") the second. Which remove it was may be uncertain: `write` is the oldest that it may have been.
   struct acknowledgement {
     size_t operation;
     size_t write;

@@ -34,7 +34,7 @@ bool holds_puts(const caf::message& m) {
   return std::any_of(ops.begin(), ops.end(), [](const auto& op) { return op.what == replica_op::kind::put; });
 }
 
-/// 0: the link of the node. Else that of a lane (actors/link/fast_path/lane_link.hpp); neighbouring actors are on
+/// 0: the link of the node. Else that of a lane (actors/link/fast_path/lane_link.cpp); neighbouring actors are on
 /// different ones.
 size_t way_of(const caf::strong_actor_ptr& sender, const caf::message& m) {
   auto is_batch =

@@ -1,6 +1,6 @@
 // The simulated transport: connections between nodes, and messages under way on them. A handle to an actor of another
-// node is a proxy that hands what it gets to the network (docs/adr/0006); the actors cannot tell. What arrives has gone
-// through its bytes, as in production.
+// node is a proxy that hands what it gets to the network (docs/internals/testing.md); the actors cannot tell. What
+// arrives has gone through its bytes, as in production.
 #pragma once
 
 #include "apps/simulation/random.hpp"

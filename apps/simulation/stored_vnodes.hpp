@@ -1,4 +1,4 @@
-// What a node's disk holds of its vnodes, and where (docs/storage.md).
+// What a node's disk holds of its vnodes, and where (docs/internals/formats.md).
 #pragma once
 
 #include "protocol/data/dot_clock.hpp"

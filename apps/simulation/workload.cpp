@@ -197,7 +197,7 @@ struct workload::impl {
     c.founding = here != 0 ? here : c.founding;
   }
 
-  /// As the gateway does (client_session.hpp). The connection may be a new one: then a token has brought the session.
+  /// As the gateway does (causal_session.hpp). The connection may be a new one: then a token has brought the session.
   void take_session(client& c, client_request& r) const {
     if (!in_session(r))
       return;
@@ -563,7 +563,8 @@ void workload::write_through(const std::vector<size_t>& nodes, const std::string
   auto& c = impl_->clients.front();
   for (const auto& b : impl_->w.newest_ring().buckets) {
     for (auto node : b.has_primaries() ? std::vector<size_t>{} : nodes) {
-      // Clocks far ahead may have left registers that nothing can go beyond before its time (docs/protocol.md).
+      // Clocks far ahead may have left registers that nothing can go beyond before its time
+      // (docs/internals/eventual.md).
       auto r = impl_->request(c, kind::put, {b.id, impl::name(prefix, node)});
       r.value = impl_->fresh_value(c);
       r.write = r.write_owners = {};

@@ -510,7 +510,7 @@ size_t world::met_by(size_t node) const {
   const auto* self = newest_ring().find(impl_->name(node));
   for (size_t n = 0; n < nodes() && self != nullptr; ++n)
     if (n != node)
-      count += load_handoff_memory(*store(n), newest_ring()).directories.first.count(self->id);
+      count += load_anti_entropy_memory(*store(n), newest_ring()).directories.first.count(self->id);
   return count;
 }
 uint64_t world::wall_ms(size_t node) const { return impl_->wall_micros(node) / 1000; }

@@ -243,8 +243,8 @@ public:
   /// Counters of a node's actors (request_desk, shard, handoff), summed by name. Runs the simulation a little.
   std::map<std::string, uint64_t> counters(size_t node);
   void begin_scrub(size_t node);
-  /// Gives the node an order for its scrub. @returns what it says (docs/commands.md, KV.REPAIR); empty: nothing in
-  /// time. Runs the simulation a little.
+  /// Gives the node an order for its scrub. @returns what it says (docs/reference/kv-commands.md, KV.REPAIR); empty:
+  /// nothing in time. Runs the simulation a little.
   std::string repair(size_t node, repair_order order);
   const std::vector<violation>& violations() const;
   void report(violation v);

@@ -1,4 +1,4 @@
-# What `cmake --install` puts where, and the Debian package that CPack makes of it (docs/install.md, scripts/package).
+# What `cmake --install` puts where, and the Debian package that CPack makes of it (docs/guide/deploy.md, scripts/package).
 include(GNUInstallDirs)
 
 install(TARGETS crema)
@@ -6,6 +6,9 @@ install(FILES copyright DESTINATION ${CMAKE_INSTALL_DOCDIR})
 file(GLOB examples CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/config/*.json)
 install(FILES ${examples} DESTINATION ${CMAKE_INSTALL_DOCDIR}/examples)
 install(DIRECTORY ${PROJECT_SOURCE_DIR}/docs/monitoring DESTINATION ${CMAKE_INSTALL_DOCDIR}/examples)
+# Error messages cite these pages as docs/....
+install(DIRECTORY ${PROJECT_SOURCE_DIR}/docs DESTINATION ${CMAKE_INSTALL_DOCDIR} PATTERN crema.1 EXCLUDE)
+install(DIRECTORY ${PROJECT_SOURCE_DIR}/examples DESTINATION ${CMAKE_INSTALL_DOCDIR})
 install(FILES completion.bash DESTINATION ${CMAKE_INSTALL_DATADIR}/bash-completion/completions RENAME crema)
 
 # Debian wants these two compressed.
@@ -15,7 +18,7 @@ function(install_compressed file folder name)
     COMMAND_ERROR_IS_FATAL ANY)
   install(FILES ${CMAKE_CURRENT_BINARY_DIR}/${name}.gz DESTINATION ${folder})
 endfunction()
-install_compressed(docs/crema.1 ${CMAKE_INSTALL_MANDIR}/man1 crema.1)
+install_compressed(docs/reference/crema.1 ${CMAKE_INSTALL_MANDIR}/man1 crema.1)
 install_compressed(CHANGELOG.md ${CMAKE_INSTALL_DOCDIR} changelog)
 
 # The unit names the binary by its whole path, and `--prefix` may change that at the last moment.

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Writes the commands in docs/crema.1 anew, as `crema --help` and `crema COMMAND --help` tell them.
+"""Writes the commands in docs/reference/crema.1 anew, as `crema --help` and `crema COMMAND --help` tell them.
 
 usage: cmake/package/manual.py [--check] [BINARY]      default: build/release/crema
 
@@ -15,7 +15,7 @@ import re
 import subprocess
 import sys
 
-PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs" / "crema.1"
+PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs" / "reference" / "crema.1"
 MARKS = re.compile(r'(\.\\" Generated[^\n]*\n).*(\.\\" End of what is generated\.\n)', re.DOTALL)
 TEXT_COLUMN = 30  # Of the parser's help; a longer left side has a line of its own.
 # Options of which only one may be given are a group; what they are is indented further.
@@ -111,7 +111,7 @@ def main(arguments: list[str]) -> int:
     old = PAGE.read_text()
     new = MARKS.sub(lambda marks: marks[1] + generated + marks[2], old)
     if check and new != old:
-        print("docs/crema.1 does not say what `crema --help` says. To write it anew: cmake/package/manual.py")
+        print("docs/reference/crema.1 does not say what `crema --help` says. To write it anew: cmake/package/manual.py")
         return 1
     if not check:
         PAGE.write_text(new)

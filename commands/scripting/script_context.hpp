@@ -4,9 +4,9 @@
 // So whatever has a destructor is kept here, or in a function that calls nothing of Lua that may raise an error.
 #pragma once
 
+#include "commands/reply.hpp"
 #include "commands/scripting/script_keys.hpp"
 #include "commands/scripting/script_watch.hpp"
-#include "protocol/modes/strong/reply.hpp"
 
 #include <cstdint>
 #include <exception>
@@ -33,7 +33,7 @@ struct script_context final : script_watch {
 
   const script_log& log;
   script_keys* keys = nullptr;
-  protocol::strong::reply answer; ///< To the last command.
+  commands::reply answer; ///< To the last command.
   std::exception_ptr failure;
   uint64_t random = 0; ///< State of math.random.
   bool worn = false;   ///< The script has changed what others would see: they get another interpreter.

@@ -8,8 +8,8 @@
 
 namespace crema {
 
-using protocol::strong::arguments;
-using protocol::strong::reply;
+using commands::arguments;
+using commands::reply;
 
 namespace {
 

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "commands/scripting/script_context.hpp"
-#include "protocol/modes/strong/commands.hpp"
+#include "commands/table.hpp"
 
 #include <cstddef>
 #include <memory>
@@ -20,8 +20,8 @@ public:
   /// @param args as EVAL has them: its name, the script, the number of keys, keys ..., arguments ...
   /// @param begin where in the script Lua begins. @param keys_count is checked.
   /// Throws what a function of `keys` has thrown.
-  protocol::strong::reply run(const protocol::strong::arguments& args, size_t begin, size_t keys_count,
-                              script_keys& keys, bool in_passing);
+  commands::reply run(const commands::arguments& args, size_t begin, size_t keys_count, script_keys& keys,
+                      bool in_passing);
   /// Did the last script pass a limit? Then what it has changed does not count.
   bool stopped() const { return context_.stopped(); }
   script_watch::cause why_stopped() const { return context_.why_stopped(); }
@@ -33,7 +33,7 @@ public:
 private:
   /// Leaves the function on top of the stack, or what is wrong with the script.
   bool compile(const std::string& script, size_t begin, bool in_passing);
-  protocol::strong::reply error_of(const std::string& script);
+  commands::reply error_of(const std::string& script);
 
   script_limits limits_;
   script_context context_;

@@ -1,125 +1,61 @@
 #include "commands/scripting/script_keys.hpp"
 
-#include "protocol/modes/strong/command_list.hpp"
-
 #include <algorithm>
-#include <array>
 #include <string_view>
 #include <utility>
 
 namespace crema {
 
-using protocol::strong::arguments;
-using protocol::strong::entry;
-using protocol::strong::reply;
+using commands::arguments;
+using commands::entry;
+using commands::reply;
 
 namespace {
 
 constexpr size_t key_overhead_bytes = 200;
 constexpr std::string_view denied =
-    "NOPERM No permissions to access a key: a user who may not use all keys names those of a script in its arguments";
-
-/// With the arguments that are its keys: the first, the last (-1: of all arguments), and the distance between two.
-struct writing_command {
-  std::string_view name;
-  int first, last, step;
-};
-
-/// From the command table of Redis 7.0, in the order of their names.
-constexpr std::array writing_commands{
-    writing_command{"append", 1, 1, 1},      writing_command{"bitop", 2, -1, 1},   writing_command{"copy", 1, 2, 1},
-    writing_command{"decr", 1, 1, 1},        writing_command{"decrby", 1, 1, 1},   writing_command{"del", 1, -1, 1},
-    writing_command{"expire", 1, 1, 1},      writing_command{"expireat", 1, 1, 1}, writing_command{"flushall", 1, 0, 1},
-    writing_command{"flushdb", 1, 0, 1},     writing_command{"getdel", 1, 1, 1},   writing_command{"getex", 1, 1, 1},
-    writing_command{"getset", 1, 1, 1},      writing_command{"incr", 1, 1, 1},     writing_command{"incrby", 1, 1, 1},
-    writing_command{"incrbyfloat", 1, 1, 1}, writing_command{"kv.cas", 1, 1, 1},   writing_command{"mset", 1, -1, 2},
-    writing_command{"msetnx", 1, -1, 2},     writing_command{"persist", 1, 1, 1},  writing_command{"pexpire", 1, 1, 1},
-    writing_command{"pexpireat", 1, 1, 1},   writing_command{"psetex", 1, 1, 1},   writing_command{"rename", 1, 2, 1},
-    writing_command{"renamenx", 1, 2, 1},    writing_command{"set", 1, 1, 1},      writing_command{"setbit", 1, 1, 1},
-    writing_command{"setex", 1, 1, 1},       writing_command{"setnx", 1, 1, 1},    writing_command{"setrange", 1, 1, 1},
-    writing_command{"unlink", 1, -1, 1},
-};
-
-/// Of those that Redis keeps from scripts, the ones that crema has elsewhere.
-constexpr std::array commands_outside_scripts{"auth",         "discard", "eval",    "eval_ro",   "evalsha",
-                                              "evalsha_ro",   "exec",    "hello",   "multi",     "psubscribe",
-                                              "punsubscribe", "quit",    "reset",   "subscribe", "unsubscribe",
-                                              "unwatch",      "wait",    "waitaof", "watch"};
-
-const writing_command* find_writing(const std::string& name) {
-  const auto* found = std::lower_bound(writing_commands.begin(), writing_commands.end(), name,
-                                       [](const writing_command& c, const std::string& x) { return c.name < x; });
-  return found != writing_commands.end() && found->name == name ? found : nullptr;
-}
-
-std::vector<std::string_view> keys_of(const writing_command& x, const arguments& args) {
-  std::vector<std::string_view> keys;
-  auto end = x.last < 0 ? args.size() : std::min(args.size(), static_cast<size_t>(x.last) + 1);
-  for (auto i = static_cast<size_t>(x.first); i < end; i += static_cast<size_t>(x.step))
-    keys.emplace_back(args[i]);
-  return keys;
-}
-
-reply unknown_in_scripts(const std::string& name) {
-  auto elsewhere = std::find(commands_outside_scripts.begin(), commands_outside_scripts.end(), name) !=
-                   commands_outside_scripts.end();
-  return reply::error(elsewhere ? "ERR This Redis command is not allowed from script"
-                                : "ERR Unknown Redis command called from script");
-}
-
-/// Not a key's command, but rate limiters ask for it.
-reply tell_time(uint64_t now_ms) {
-  return reply::array({reply::bulk(std::to_string(now_ms / 1000)), reply::bulk(std::to_string(now_ms % 1000 * 1000))});
-}
+    "NOPERM No permissions to access a key: this user may not use all keys, so the script must declare it in KEYS";
 
 reply refuse_to_write() { return reply::error("ERR Write commands are not allowed from read-only scripts."); }
-reply wrong_arity() { return reply::error("ERR Wrong number of args calling Redis command from script"); }
-
-/// Not if it is MSET itself that complains: of an odd number.
-bool is_of_arity(const reply& x, const std::string& name, size_t count) {
-  return x.what == reply::kind::error && x.text == "ERR wrong number of arguments for '" + name + "' command" &&
-         (count < 3 || name.rfind("mset", 0) != 0);
-}
+reply wrong_arity_in_script() { return reply::error("ERR Wrong number of args calling Redis command from script"); }
 
 } // namespace
 
-script_keys::script_keys(protocol::strong::key_changes& all, bool read_only)
-    : all_(all), changes_(*this, all.now_ms()), read_only_(read_only) {}
+script_keys::script_keys(commands::keyspace& all, bool read_only, const script_name_check& is_client_command)
+    : all_(all), changes_(*this, all.now_ms()), read_only_(read_only), is_client_command_(is_client_command) {}
 
 reply script_keys::run(const arguments& args) {
-  auto name = protocol::strong::in_small_letters(args.front());
-  if (name == "time")
-    return args.size() == 1 ? tell_time(changes_.now_ms()) : wrong_arity();
-  if (name == "publish")
-    return args.size() == 3 ? publish(args) : wrong_arity();
-  if (!protocol::strong::is_command(name))
-    return unknown_in_scripts(name);
-  if (protocol::strong::is_about_all_keys(name)) {
+  const auto* command = commands::data_commands().find(args.front());
+  if (command == nullptr)
+    return run_without_keys(args);
+  if (!command->accepts(args.size()))
+    return wrong_arity_in_script();
+  if (command->run.as_listing != nullptr) {
     all_wanted_ = true;
     if (all_refused_)
-      return reply::error("NOPERM a script may call '" + name + "' only if its user may list and flush all keys");
+      return reply::error("NOPERM a script may call '" + std::string{command->name} +
+                          "' only if its user may list and flush all keys");
   }
-  const auto* writing = find_writing(name);
-  auto written = writing != nullptr ? keys_of(*writing, args) : std::vector<std::string_view>{};
-  strayed_ = std::any_of(written.begin(), written.end(),
-                         [this](auto key) { return allowed_ && !is_allowed(std::string{key}); });
-  if (strayed_)
-    return reply::error(std::string{denied});
-  auto refused = read_only_ && writing != nullptr;
-  protocol::strong::key_changes nowhere{*this, changes_.now_ms()}; // Redis looks at the number of arguments first.
-  auto result = protocol::strong::run(args, refused ? nowhere : changes_);
-  if (is_of_arity(result, name, args.size()))
-    return wrong_arity();
-  if (strayed_)
-    return reply::error(std::string{denied});
-  if (refused)
+  auto writes = command->has(commands::flag::write);
+  strayed_ = false;
+  if (writes) // Such a command need not read its keys.
+    command->for_each_key(args, [&](size_t i, unsigned /*use*/) { strayed_ = strayed_ || !is_allowed(args[i]); });
+  if (!strayed_ && writes && read_only_)
     return refuse_to_write();
-  if (result.what != reply::kind::error)
-    for (auto view : written) {
-      std::string key{view};
-      measure(key, changes_.find(key));
-    }
-  return result;
+  auto answer = strayed_ ? reply{} : commands::to_reply(command->run(args, changes_));
+  if (strayed_)
+    return reply::error(std::string{denied});
+  if (writes && answer.what != reply::kind::error)
+    command->for_each_key(args, [&](size_t i, unsigned /*use*/) { measure(args[i], changes_.find(args[i])); });
+  return answer;
+}
+
+reply script_keys::run_without_keys(const arguments& args) {
+  if (iequals(args.front(), "publish"))
+    return args.size() == 3 ? publish(args) : wrong_arity_in_script();
+  if (is_client_command_ && is_client_command_(args.front()))
+    return reply::error("ERR This Redis command is not allowed from script");
+  return reply::error("ERR Unknown Redis command called from script: '" + args.front().substr(0, 128) + "'");
 }
 
 /// Who listens is known at the client's node only, which sends the message when the script has happened.

@@ -11,8 +11,8 @@ namespace crema {
 namespace {
 
 /// @pre all are strings or numbers.
-protocol::strong::arguments take_arguments(lua_State* lua) {
-  protocol::strong::arguments result;
+commands::arguments take_arguments(lua_State* lua) {
+  commands::arguments result;
   for (int i = 1; i <= lua_gettop(lua); ++i)
     if (lua_type(lua, i) == LUA_TNUMBER) { // Lua itself would write 14 digits, and allocate.
       char digits[32];
@@ -55,7 +55,7 @@ bool run_command(lua_State* lua) {
     script.raise(lua);
   lua_settop(lua, 0);
   push_reply(lua, script.answer);
-  return script.answer.what == protocol::strong::reply::kind::error;
+  return script.answer.what == commands::reply::kind::error;
 }
 
 int redis_call(lua_State* lua) { return run_command(lua) ? lua_error(lua) : 1; }
@@ -138,7 +138,7 @@ int redis_set_repl(lua_State* /*lua*/) { return 0; }
 int redis_setresp(lua_State* lua) {
   if (lua_gettop(lua) == 1 && lua_tonumber(lua, 1) == 2)
     return 0;
-  push_script_error(lua, "ERR RESP version must be 2: scripts get no replies in RESP3");
+  push_script_error(lua, "ERR RESP version must be 2: scripts cannot receive RESP3 replies");
   return lua_error(lua);
 }
 

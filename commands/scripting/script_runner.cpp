@@ -1,19 +1,18 @@
 #include "commands/scripting/script_runner.hpp"
 
+#include "commands/script_call.hpp"
 #include "commands/scripting/script_header.hpp"
 #include "commands/scripting/script_interpreter.hpp"
-#include "protocol/modes/strong/command_list.hpp"
-#include "protocol/modes/strong/numbers.hpp"
-#include "protocol/modes/strong/request.hpp"
+#include "commands/table.hpp"
 
 #include <functional>
 #include <utility>
 
 namespace crema {
 
-using protocol::strong::arguments;
-using protocol::strong::reply;
-using protocol::strong::script_call;
+using commands::arguments;
+using commands::reply;
+using commands::script_call;
 
 namespace {
 
@@ -34,14 +33,14 @@ bool script_runner::is_slow(std::string_view script) const {
   return slow_.count(hash_of(script)) > 0;
 }
 
-reply script_runner::run(const arguments& args, protocol::strong::key_changes& keys, bool in_passing) {
-  auto [reach, read_only] = protocol::strong::script_call_of(args.front()).value();
+reply script_runner::run(const arguments& args, commands::keyspace& keys, bool in_passing) {
+  auto [reach, read_only] = commands::script_call_of(args.front()).value();
   if (args.size() < 3)
     return reply::error("ERR wrong number of arguments for '" + std::string{read_only ? "eval_ro" : "eval"} +
                         "' command");
-  auto keys_count = protocol::strong::to_integer(args[2]);
+  auto keys_count = commands::parse_integer(args[2]);
   if (!keys_count)
-    return protocol::strong::not_an_integer();
+    return reply::error(keys_count.error().text);
   if (*keys_count > static_cast<int64_t>(args.size() - 3))
     return reply::error("ERR Number of keys can't be greater than number of args");
   if (*keys_count < 0)
@@ -55,7 +54,7 @@ reply script_runner::run(const arguments& args, protocol::strong::key_changes& k
   auto interpreter = std::exchange(interpreter_, nullptr); // It does not come back after an exception.
   if (!interpreter)
     interpreter = std::make_unique<script_interpreter>(limits_, log_);
-  script_keys seen{keys, read_only || !header.writes};
+  script_keys seen{keys, read_only || !header.writes, is_client_command_};
   if (reach != script_call::reach::all || in_passing)
     seen.refuse_all_keys();
   if (reach == script_call::reach::declared)

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "commands/scripting/script_settings.hpp"
-#include "protocol/modes/strong/commands.hpp"
+#include "commands/table.hpp"
 
 #include <memory>
 #include <string_view>
@@ -25,13 +25,14 @@ public:
 
   /// For redis.log; until it is set nobody hears what scripts say.
   void on_log(script_log log) { log_ = std::move(log); }
+  /// Lets the error tell a command that scripts may not call from an unknown one.
+  void know_client_commands(script_name_check check) { is_client_command_ = std::move(check); }
 
   /// @param args "eval" or "eval_ro" in any case, script, number of keys, keys ..., arguments ...
   /// A script that passes a limit changes nothing; one that ends with an error keeps what it had changed, as in Redis.
   /// What the keys throw ends the script, and is thrown to the caller; then nothing is changed either.
   /// @param in_passing others wait meanwhile: a script that runs for long changes nothing, and too_long is thrown.
-  protocol::strong::reply run(const protocol::strong::arguments& args, protocol::strong::key_changes& keys,
-                              bool in_passing = false);
+  commands::reply run(const commands::arguments& args, commands::keyspace& keys, bool in_passing = false);
   struct too_long {};
   /// Not to be run in passing: that was thrown for it, or it may do without being counted what takes long.
   bool is_slow(std::string_view script) const;
@@ -39,6 +40,7 @@ public:
 private:
   limits limits_;
   script_log log_;
+  script_name_check is_client_command_;
   std::unordered_set<size_t> slow_;                 // Hashes.
   std::unique_ptr<script_interpreter> interpreter_; // From the first script on; sometimes it is replaced.
 };

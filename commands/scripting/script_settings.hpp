@@ -22,5 +22,7 @@ struct script_limits {
 
 /// Gets what scripts say. @param level from 0, redis.LOG_DEBUG, to 3, redis.LOG_WARNING.
 using script_log = std::function<void(int level, const std::string& text)>;
+/// True for a command that clients can call and that scripts cannot.
+using script_name_check = std::function<bool(std::string_view name)>;
 
 } // namespace crema

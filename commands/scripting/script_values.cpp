@@ -10,7 +10,7 @@
 
 namespace crema {
 
-using protocol::strong::reply;
+using commands::reply;
 
 namespace {
 

@@ -63,7 +63,7 @@ private:
   lua_State* running_ = nullptr;
   cause stopped_ = cause::none;
   size_t heap_bytes_ = 0, keys_bytes_ = 0;
-  size_t bytes_max_ = 0; // With what the interpreter took before.
+  size_t bytes_max_ = 0;        // With what the interpreter took before.
   size_t bytes_since_look_ = 0; // At the clock.
   std::optional<std::pair<char*, size_t>> library_input_;
   uint64_t instructions_ = 0, instructions_max_ = 0;

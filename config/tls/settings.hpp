@@ -1,4 +1,4 @@
-// The section "tls" of the configuration: what is encrypted, and with which files (docs/tls.md).
+// The section "tls" of the configuration: what is encrypted, and with which files (docs/guide/security.md).
 #pragma once
 
 #include <cstdint>

@@ -1,24 +1,25 @@
 #include "gateway/acl/rights.hpp"
 
-#include "gateway/resp/command_keys.hpp"
+#include "base/glob.hpp"
 
 #include <algorithm>
 
 namespace crema::gateway::acl {
 
+namespace flag = commands::flag;
 using resp::command;
 using arguments = std::vector<std::string_view>;
 
 namespace {
 
 bool is_allowed(const selector& x, const command& spec) {
-  auto number = resp::number_of(spec);
+  auto number = spec.number;
   return number < x.commands.size() && x.commands[number];
 }
 
 std::vector<const command*> commands_that(bool (*fit)(const command&)) {
   std::vector<const command*> result;
-  for (const auto& c : resp::all_commands())
+  for (const auto& c : resp::every_command())
     if (fit(c))
       result.push_back(&c);
   return result;
@@ -32,14 +33,13 @@ const command* first_denied(const selector& x, const std::vector<const command*>
 
 /// The primary that runs a script does not know the user, so the rights to all that it could call are needed ahead.
 const command* denied_in_scripts(const selector& x) {
-  static const auto needed =
-      commands_that([](const command& c) { return c.first_key > 0 && protocol::strong::is_command(c.name); });
+  static const auto needed = commands_that([](const command& c) { return c.run.data != nullptr && c.takes_keys(); });
   return first_denied(x, needed);
 }
 
 bool fits_any(const std::vector<std::string>& patterns, std::string_view text) {
   return std::any_of(patterns.begin(), patterns.end(),
-                     [&](const auto& pattern) { return resp::glob_matches(pattern, text, false); });
+                     [&](const auto& pattern) { return protocol::glob_matches(pattern, text, false); });
 }
 
 bool is_any(const std::vector<std::string>& patterns, std::string_view text) {
@@ -49,14 +49,14 @@ bool is_any(const std::vector<std::string>& patterns, std::string_view text) {
 
 bool is_allowed(const selector& x, std::string_view key, bool reads, bool writes) {
   return std::any_of(x.keys.begin(), x.keys.end(), [&](const key_pattern& pattern) {
-    return (pattern.reads || !reads) && (pattern.writes || !writes) && resp::glob_matches(pattern.text, key, false);
+    return (pattern.reads || !reads) && (pattern.writes || !writes) && protocol::glob_matches(pattern.text, key, false);
   });
 }
 
 /// @returns the first channel that is not allowed; nothing: all are.
 std::optional<std::string> denied_channel(const selector& x, const command& spec, const arguments& args) {
-  auto by_pattern = spec.name == "psubscribe"; // Then it must be one of the user's own.
-  auto last = spec.name == "publish" ? 2 : by_pattern || spec.name == "subscribe" ? args.size() : 0;
+  auto by_pattern = spec.has(flag::names_patterns); // Then it must be one of the user's own.
+  auto last = spec.has(flag::first_is_channel) ? 2 : by_pattern || spec.has(flag::names_channels) ? args.size() : 0;
   for (size_t i = 1; i < last; ++i)
     if (by_pattern ? !is_any(x.channels, args[i]) : !fits_any(x.channels, args[i]))
       return std::string{args[i]};
@@ -66,9 +66,9 @@ std::optional<std::string> denied_channel(const selector& x, const command& spec
 verdict judge(const selector& x, const command& spec, const arguments& args, std::string_view bucket) {
   if (!is_allowed(x, spec))
     return {denial::command, std::string{spec.name}};
-  if (const auto* lacked = spec.run == resp::run_eval ? denied_in_scripts(x) : nullptr)
+  if (const auto* lacked = spec.has(flag::runs_script) ? denied_in_scripts(x) : nullptr)
     return {denial::script, std::string{lacked->name}};
-  if ((spec.flags & (resp::flag_readonly | resp::flag_write)) != 0 && !fits_any(x.buckets, bucket))
+  if (spec.is_about_data() && !fits_any(x.buckets, bucket))
     return {denial::bucket, std::string{bucket}};
   if (auto channel = denied_channel(x, spec, args))
     return {denial::channel, std::move(*channel)};
@@ -76,12 +76,14 @@ verdict judge(const selector& x, const command& spec, const arguments& args, std
   if (x.has_all_keys())
     return result;
   auto reads_all = [](const key_pattern& pattern) { return pattern.reads && pattern.text == "*"; };
-  if (spec.run == resp::run_kv_snapshot && std::none_of(x.keys.begin(), x.keys.end(), reads_all))
+  if (spec.has(flag::reads_any_key) && std::none_of(x.keys.begin(), x.keys.end(), reads_all))
     return {denial::key, "*"};
-  resp::for_each_key(spec, args, [&](std::string_view key, bool reads, bool writes) {
-    if (!is_allowed(x, key, reads, writes))
-      result = {denial::key, std::string{key}};
-    return result.why == denial::none;
+  spec.for_each_key(args, [&](size_t i, unsigned declared) {
+    using namespace commands::key_use;
+    auto use = commands::actual_use(declared, args);
+    if (result.why == denial::none &&
+        !is_allowed(x, args[i], (use & accesses) != 0, (use & (updates | inserts | deletes)) != 0))
+      result = {denial::key, std::string{args[i]}};
   });
   return result;
 }
@@ -113,15 +115,16 @@ bool may_script_any_key(const user& who) {
 
 bool may_go_through_keys(const user& who) {
   static const auto needed =
-      commands_that([](const command& c) { return protocol::strong::is_about_all_keys(c.name); });
+      commands_that([](const command& c) { return c.run.data != nullptr && c.run.data->as_listing != nullptr; });
   return std::any_of(who.selectors.begin(), who.selectors.end(), [](const selector& x) {
     return x.has_all_keys() && x.has_all_buckets() && first_denied(x, needed) == nullptr;
   });
 }
 
-bool has_keys_denied(const user& who) {
-  return std::none_of(who.selectors.begin(), who.selectors.end(),
-                      [](const selector& x) { return x.has_all_keys() && x.has_all_buckets(); });
+bool may_see_trace(const user& who, std::string_view traced_user) {
+  return traced_user == who.name || std::any_of(who.selectors.begin(), who.selectors.end(), [](const selector& x) {
+           return x.has_all_keys() && x.has_all_buckets();
+         });
 }
 
 std::string in_words(const verdict& x) {

@@ -2,15 +2,12 @@
 #pragma once
 
 #include "gateway/acl/user.hpp"
+#include "gateway/dispatch/command_table.hpp"
 
 #include <cstdint>
 #include <string>
 #include <string_view>
 #include <vector>
-
-namespace crema::gateway::resp {
-struct command;
-}
 
 namespace crema::gateway::acl {
 
@@ -30,8 +27,8 @@ bool may_use_bucket(const user& who, std::string_view name);
 bool may_script_any_key(const user& who);
 /// May its scripts list and delete all keys?
 bool may_go_through_keys(const user& who);
-/// May it do nothing with some of the keys?
-bool has_keys_denied(const user& who);
+/// A user who may not use all keys sees only the traces of its own requests.
+bool may_see_trace(const user& who, std::string_view traced_user);
 
 /// As Redis says it: "NOPERM this user has no permissions to run the 'get' command".
 std::string in_words(const verdict& x);

@@ -1,8 +1,7 @@
 #include "gateway/acl/user.hpp"
 
 #include "gateway/acl/passwords.hpp"
-#include "gateway/resp/command_facts.hpp"
-#include "gateway/resp/commands.hpp"
+#include "gateway/dispatch/command_table.hpp"
 
 #include <algorithm>
 #include <cctype>
@@ -10,7 +9,6 @@
 namespace crema::gateway::acl {
 
 using resp::command;
-using resp::same_word;
 
 namespace {
 
@@ -21,35 +19,32 @@ std::string after_star(const char* what, const char* flag, const char* cure) {
          "' flag) is not valid and does not have any effect. Try '" + cure + "' to start with an empty list of " + what;
 }
 
-bool is_in(std::string_view category, const command& x) {
-  auto all = resp::split(resp::facts_of(x).categories);
-  return std::find(all.begin(), all.end(), category) != all.end();
-}
-
 /// The commands that "get", "client|list" or "@read" mean; none: there is no such thing.
 std::vector<const command*> commands_named(std::string_view name) {
   std::vector<const command*> found;
   if (name.substr(0, 1) == "@") {
     for (const auto& x : resp::every_command())
-      if (name == "@all" || is_in(name.substr(1), x))
+      if (name == "@all" || x.is_in(name.substr(1)))
         found.push_back(&x);
   } else if (const auto* one = resp::find_named(name)) {
     found.push_back(one);
-    for (const auto& x : resp::subcommands_of(*one))
-      found.push_back(&x);
+    for (const auto* x : resp::subcommands_of(one))
+      found.push_back(x);
   }
   return found;
 }
 
 std::optional<std::string> change_commands(selector& x, char sign, std::string_view text) {
-  auto name = resp::to_lower(text.substr(0, 128));
+  auto name = to_lower(text.substr(0, 128));
   auto meant = commands_named(name);
-  auto is_category = name.substr(0, 1) == "@";
-  if (meant.empty() && !(is_category && resp::is_category(name.substr(1))))
+  const auto& categories = commands::all_categories();
+  auto is_category =
+      name.substr(0, 1) == "@" && std::find(categories.begin(), categories.end(), name.substr(1)) != categories.end();
+  if (meant.empty() && !is_category)
     return "Unknown command or category name in ACL";
   x.commands.resize(resp::every_command().size());
   for (const auto* one : meant)
-    x.commands[resp::number_of(*one)] = sign == '+';
+    x.commands[one->number] = sign == '+';
   if (name == "@all")
     x.rules.clear();
   x.rules.erase(std::remove_if(x.rules.begin(), x.rules.end(), [&](const auto& y) { return y.substr(1) == name; }),
@@ -63,7 +58,7 @@ std::optional<std::string> add_keys(selector& x, const std::string& word) {
   key_pattern added{word.substr(1), true, true};
   if (word.front() == '%') {
     auto tilde = word.find('~');
-    auto access = resp::to_upper(word.substr(1, tilde - 1));
+    auto access = to_upper(word.substr(1, tilde - 1));
     if (tilde == std::string::npos || (access != "R" && access != "W" && access != "RW" && access != "WR"))
       return "Syntax error";
     added = {word.substr(tilde + 1), access != "W", access != "R"};
@@ -93,32 +88,32 @@ std::optional<std::string> apply_to(selector& x, const std::string& word, bool& 
   if (std::any_of(word.begin(), word.end(), [](unsigned char c) { return c == 0 || std::isspace(c) != 0; }))
     return "Syntax error"; // Spaces separate the stored words.
   auto first = word.empty() ? '\0' : word.front();
-  if (same_word(word, "allcommands"))
+  if (iequals(word, "allcommands"))
     return change_commands(x, '+', "@all");
-  if (same_word(word, "nocommands"))
+  if (iequals(word, "nocommands"))
     return change_commands(x, '-', "@all");
-  if (same_word(word, "allkeys"))
+  if (iequals(word, "allkeys"))
     return add_keys(x, "~*");
   if (first == '+' || first == '-')
     return change_commands(x, first, std::string_view(word).substr(1));
   if (first == '~' || first == '%')
     return add_keys(x, word);
-  if (first == '&' || same_word(word, "allchannels")) {
+  if (first == '&' || iequals(word, "allchannels")) {
     auto pattern = first == '&' ? word.substr(1) : "*";
     if (pattern == "*")
       x.channels.clear();
     else if (x.channels == std::vector<std::string>{"*"})
       return after_star("channels", "allchannels", "resetchannels");
     x.channels.push_back(std::move(pattern));
-  } else if (word.size() > bucket_word.size() && same_word(word.substr(0, bucket_word.size()), bucket_word)) {
+  } else if (word.size() > bucket_word.size() && iequals(word.substr(0, bucket_word.size()), bucket_word)) {
     add_bucket(x, word.substr(bucket_word.size()));
-  } else if (same_word(word, "resetkeys")) {
+  } else if (iequals(word, "resetkeys")) {
     x.keys.clear();
-  } else if (same_word(word, "resetchannels")) {
+  } else if (iequals(word, "resetchannels")) {
     x.channels.clear();
-  } else if (same_word(word, "allbuckets")) {
+  } else if (iequals(word, "allbuckets")) {
     x.buckets = {"*"};
-  } else if (same_word(word, "resetbuckets")) {
+  } else if (iequals(word, "resetbuckets")) {
     x.buckets.clear();
   } else {
     known = false;
@@ -128,7 +123,7 @@ std::optional<std::string> apply_to(selector& x, const std::string& word, bool& 
 
 std::vector<std::string> split_words(std::string_view text) {
   std::vector<std::string> words;
-  for (auto word : resp::split(text))
+  for (auto word : split(text))
     if (!word.empty())
       words.emplace_back(word);
   return words;
@@ -207,16 +202,16 @@ void user::look_whether_everything() {
 
 std::optional<std::string> change(user& who, const std::string& word) {
   auto& own = who.selectors.front();
-  if (same_word(word, "on") || same_word(word, "off")) {
-    who.enabled = same_word(word, "on");
-  } else if (same_word(word, "nopass") || same_word(word, "resetpass")) {
-    who.needs_no_password = same_word(word, "nopass");
+  if (iequals(word, "on") || iequals(word, "off")) {
+    who.enabled = iequals(word, "on");
+  } else if (iequals(word, "nopass") || iequals(word, "resetpass")) {
+    who.needs_no_password = iequals(word, "nopass");
     who.passwords.clear();
-  } else if (same_word(word, "reset")) {
+  } else if (iequals(word, "reset")) {
     who = user{who.name};
-  } else if (same_word(word, "clearselectors")) {
+  } else if (iequals(word, "clearselectors")) {
     who.selectors.resize(1);
-  } else if (same_word(word, "sanitize-payload") || same_word(word, "skip-sanitize-payload")) {
+  } else if (iequals(word, "sanitize-payload") || iequals(word, "skip-sanitize-payload")) {
     // About RESTORE, which there is not.
   } else if (!word.empty() && std::string_view("><#!").find(word.front()) != std::string_view::npos) {
     return change_passwords(who, word);

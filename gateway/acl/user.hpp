@@ -18,7 +18,7 @@ struct key_pattern {
 /// Commands, and on what they may be used.
 struct selector {
   std::vector<std::string> rules; ///< "+@all", "-get": one after the other, where nothing is allowed at first.
-  std::vector<bool> commands;     ///< What follows from them, by resp::number_of().
+  std::vector<bool> commands;     ///< What follows from them, by command_spec::number.
   std::vector<key_pattern> keys;
   std::vector<std::string> channels; ///< Patterns, as all that follows.
   std::vector<std::string> buckets{"*"};

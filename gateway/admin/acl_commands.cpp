@@ -1,8 +1,7 @@
 // ACL: users and what they may do. The cluster agrees on them (protocol/topology/user_change.hpp).
-#include "base/whole_number.hpp"
 #include "gateway/acl/rights.hpp"
-#include "gateway/resp/command_facts.hpp"
-#include "gateway/resp/commands.hpp"
+#include "gateway/admin/shared.hpp"
+#include "gateway/dispatch/requester.hpp"
 
 #include <fmt/format.h>
 #include <openssl/rand.h>
@@ -16,7 +15,7 @@ namespace {
 
 constexpr int64_t genpass_bits_max = 4096;
 constexpr int64_t genpass_bits = 256;
-constexpr size_t log_shown = 10;
+constexpr int64_t log_shown = 10;
 
 void write_selector(writer& out, const acl::selector& x) {
   out.bulk("commands");
@@ -30,8 +29,8 @@ void write_selector(writer& out, const acl::selector& x) {
 }
 
 /// What `name` may do now, as it is stored; empty: nothing is.
-std::string stored_words(const conversation& self, const std::string& name) {
-  const auto& stored = self.env().view().stored;
+std::string stored_words(const environment& env, const std::string& name) {
+  const auto& stored = env.view().stored;
   auto found = stored.find(name);
   return found == stored.end() ? "" : found->second;
 }
@@ -51,50 +50,55 @@ users_wanted changed_user(const std::string& name, const std::string& before, co
   return {{{name, before, std::move(after)}}, {}};
 }
 
+/// Later commands wait, because the change may concern what this client may do.
+void update_users(call& c, std::function<users_wanted()> prepare, completion_fn complete) {
+  c.requests.ask(c, user_update{std::move(prepare)}, std::move(complete));
+  c.requests.in_flight().raise_barrier();
+}
+
 void change_user(call& c, std::string name, std::vector<std::string> words) {
-  auto before = stored_words(c.self, name);
-  c.self.ask_users([name = std::move(name), before = std::move(before),
-                    words = std::move(words)] { return changed_user(name, before, words); },
-                   shape::set_ok);
+  auto before = stored_words(c.env, name);
+  update_users(
+      c,
+      [name = std::move(name), before = std::move(before), words = std::move(words)] {
+        return changed_user(name, before, words);
+      },
+      reply_ok());
 }
 
 bool is_user_name(std::string_view name) {
   return !name.empty() && name.find_first_of(std::string_view(" \0\r\n\t", 5)) == std::string_view::npos;
 }
 
-} // namespace
-
-void acl_setuser(call& c) {
+result<void> acl_setuser(call& c) {
   auto joined = acl::join_parentheses({c.args.begin() + 3, c.args.end()});
   if (auto* why = std::get_if<std::string>(&joined))
-    return c.reply.error("ERR " + *why);
+    return fail("ERR " + *why);
   if (!is_user_name(c.args[2]))
-    return c.reply.error("ERR Usernames can't contain spaces or null characters");
+    return fail("ERR Usernames can't contain spaces or null characters");
   change_user(c, std::string{c.args[2]}, std::get<std::vector<std::string>>(std::move(joined)));
+  return {};
 }
 
-void require_password(call& c, std::string password) {
-  auto words = password.empty() ? std::vector<std::string>{"nopass"}
-                                : std::vector<std::string>{"resetpass", ">" + std::move(password)};
-  change_user(c, std::string{acl::user_table::default_name}, std::move(words));
-}
-
-void acl_deluser(call& c) {
+result<void> acl_deluser(call& c) {
   users_wanted wanted;
   for (auto name = c.args.begin() + 2; name != c.args.end(); ++name) {
     if (*name == acl::user_table::default_name)
-      return c.reply.error("ERR The 'default' user cannot be removed");
+      return fail("ERR The 'default' user cannot be removed");
     auto known =
         std::any_of(wanted.changes.begin(), wanted.changes.end(), [&](const auto& x) { return x.name == *name; });
-    if (auto before = stored_words(c.self, std::string{*name}); !before.empty() && !known)
+    if (auto before = stored_words(c.env, std::string{*name}); !before.empty() && !known)
       wanted.changes.push_back({std::string{*name}, std::move(before), {}});
   }
-  auto count = std::to_string(wanted.changes.size());
-  c.self.ask_users([wanted = std::move(wanted)] { return wanted; }, shape::integer, std::move(count));
+  auto count = static_cast<int64_t>(wanted.changes.size());
+  update_users(
+      c, [wanted = std::move(wanted)] { return wanted; },
+      on_success([count](completion& done) { done.out.integer(count); }));
+  return {};
 }
 
 void acl_getuser(call& c) {
-  auto who = c.self.env().view().users->find(c.args[2]);
+  auto who = c.env.view().users->find(c.args[2]);
   if (who == nullptr)
     return c.reply.null();
   c.reply.map(7);
@@ -117,92 +121,91 @@ void acl_getuser(call& c) {
 }
 
 void acl_list(call& c) {
-  const auto& all = c.self.env().view().users->all();
+  const auto& all = c.env.view().users->all();
   c.reply.array(all.size());
   for (const auto& [name, who] : all)
     c.reply.bulk("user " + name + " " + to_words(*who));
 }
 
 void acl_users(call& c) {
-  const auto& all = c.self.env().view().users->all();
+  const auto& all = c.env.view().users->all();
   c.reply.array(all.size());
   for (const auto& [name, who] : all)
     c.reply.bulk(name);
 }
 
-void acl_whoami(call& c) { c.reply.bulk(c.self.user()->name); }
+void acl_whoami(call& c) { c.reply.bulk(c.client.user()->name); }
 
-void acl_cat(call& c) {
+result<void> acl_cat(call& c) {
   if (c.args.size() > 3)
-    return wrong_arity(c, c.spec.name);
-  std::vector<std::string_view> names;
-  if (c.args.size() == 2) {
-    names = all_categories();
-  } else {
+    return wrong_arity(c.spec.name);
+  auto names = commands::all_categories();
+  if (c.args.size() == 3) {
     auto wanted = to_lower(c.args[2].substr(0, 32));
-    if (!is_category(wanted) || wanted == "all")
-      return c.reply.error("ERR Unknown category '" + std::string(c.args[2].substr(0, 128)) + "'");
-    for (const auto& x : every_command()) {
-      auto categories = split(facts_of(x).categories);
-      if (std::find(categories.begin(), categories.end(), wanted) != categories.end())
+    if (std::find(names.begin(), names.end(), wanted) == names.end())
+      return fail("ERR Unknown category '" + std::string(c.args[2].substr(0, 128)) + "'");
+    names.clear();
+    for (const auto& x : every_command())
+      if (x.is_in(wanted))
         names.push_back(x.name);
-    }
   }
   c.reply.array(names.size());
   for (auto name : names)
     c.reply.bulk(name);
+  return {};
 }
 
-void acl_genpass(call& c) {
-  int64_t bits = genpass_bits;
+result<void> acl_genpass(call& c) {
   if (c.args.size() > 3)
-    return wrong_arity(c, c.spec.name);
-  if (c.args.size() == 3 && !parse_integer(c, c.args[2], bits))
-    return;
+    return wrong_arity(c.spec.name);
+  CREMA_TRY(auto bits, c.args.size() == 3 ? parse_integer(c.args[2]) : genpass_bits);
   if (bits <= 0 || bits > genpass_bits_max)
-    return c.reply.error("ERR ACL GENPASS argument must be the number of bits for the output password, a positive "
-                         "number up to " +
-                         std::to_string(genpass_bits_max));
+    return fail("ERR ACL GENPASS argument must be the number of bits for the output password, a positive "
+                "number up to " +
+                std::to_string(genpass_bits_max));
   std::vector<unsigned char> random(static_cast<size_t>((bits + 7) / 8));
   if (RAND_bytes(random.data(), static_cast<int>(random.size())) != 1)
-    return c.reply.error("ERR the system has no random numbers");
+    return fail("ERR the system has no random numbers: check that /dev/urandom is readable");
   std::string text;
   for (auto x : random)
     text += fmt::format("{:02x}", x);
   c.reply.bulk(text.substr(0, static_cast<size_t>((bits + 3) / 4)));
+  return {};
 }
 
-void acl_dryrun(call& c) {
-  auto who = c.self.env().view().users->find(c.args[2]);
+result<void> acl_dryrun(call& c) {
+  auto who = c.env.view().users->find(c.args[2]);
   if (who == nullptr)
-    return c.reply.error("ERR User '" + std::string(c.args[2].substr(0, 128)) + "' not found");
+    return fail("ERR User '" + std::string(c.args[2].substr(0, 128)) + "' not found");
   std::vector<std::string_view> args(c.args.begin() + 3, c.args.end());
   const auto* spec = find_command(args);
   if (spec == nullptr)
-    return c.reply.error("ERR Command '" + std::string(args.front().substr(0, 128)) + "' not found");
-  if (!arity_fits(*spec, args.size()))
-    return wrong_arity(c, spec->name);
-  auto found = acl::judge(*who, *spec, args, c.self.bucket().name);
-  if (found.why == acl::denial::none)
-    return c.reply.ok();
+    return fail("ERR Command '" + std::string(args.front().substr(0, 128)) + "' not found");
+  if (!spec->accepts(args.size()))
+    return wrong_arity(spec->name);
+  auto found = acl::judge(*who, *spec, args, c.client.bucket().name);
+  if (found.why == acl::denial::none) {
+    c.reply.ok();
+    return {};
+  }
   c.reply.bulk(found.why == acl::denial::key
                    ? "This user has no permissions to access the '" + found.what + "' key"
                    : "This" + acl::in_words(found).substr(std::string_view("NOPERM this").size()));
+  return {};
 }
 
-void acl_log(call& c) {
-  auto& denials = c.self.env().denials;
+result<void> acl_log(call& c) {
+  auto& denials = c.env.denials;
   if (c.args.size() > 3)
-    return wrong_arity(c, c.spec.name);
-  if (c.args.size() == 3 && same_word(c.args[2], "reset")) {
+    return wrong_arity(c.spec.name);
+  if (c.args.size() == 3 && iequals(c.args[2], "reset")) {
     denials.clear();
-    return c.reply.ok();
+    c.reply.ok();
+    return {};
   }
-  int64_t count = log_shown;
-  if (c.args.size() == 3 && !parse_integer(c, c.args[2], count))
-    return;
+  CREMA_TRY(auto count, c.args.size() == 3 ? parse_integer(c.args[2]) : log_shown);
   auto entries = denials.newest(static_cast<size_t>(std::max<int64_t>(count, 0)));
-  auto now = c.self.env().now_ms();
+  auto now = c.env.now_ms();
   c.reply.array(entries.size());
   for (const auto& x : entries) {
     c.reply.map(7);
@@ -220,6 +223,7 @@ void acl_log(call& c) {
       c.reply.bulk(value);
     }
   }
+  return {};
 }
 
 /// Each change is on the disks of a majority before it is answered.
@@ -227,5 +231,45 @@ void acl_save(call& c) { c.reply.ok(); }
 
 /// All nodes go by what was agreed last.
 void acl_load(call& c) { c.reply.ok(); }
+
+} // namespace
+
+void require_password(call& c, std::string password) {
+  auto words = password.empty() ? std::vector<std::string>{"nopass"}
+                                : std::vector<std::string>{"resetpass", ">" + std::move(password)};
+  change_user(c, std::string{acl::user_table::default_name}, std::move(words));
+}
+
+void add_acl_commands(command_table& table) {
+  using namespace commands::row_terms;
+  // clang-format off
+  table.add("server", "", {
+    {"acl", -2, for_operators | container, {}, {}, "6.0.0", "Manage users and their permissions"},
+    {"acl|cat", -2, noscript | any_time | for_operators, {}, acl_cat, "6.0.0",
+     "List the categories, or the commands of one"},
+    {"acl|deluser", -3, admin | noscript | any_time | for_operators, {}, acl_deluser, "6.0.0",
+     "Delete users, on all nodes"},
+    {"acl|dryrun", -4, admin | noscript | any_time | for_operators, {}, acl_dryrun, "7.0.0",
+     "Check whether a user may run a command"},
+    {"acl|genpass", -2, noscript | any_time | for_operators, {}, acl_genpass, "6.0.0",
+     "Generate a password of 256 [bits]"},
+    {"acl|getuser", 3, admin | noscript | any_time | for_operators, {}, acl_getuser, "6.0.0", "Describe a user"},
+    {"acl|help", 2, any_time | for_operators, {}, run_help, "6.0.0", "List the subcommands"},
+    {"acl|list", 2, admin | noscript | any_time | for_operators, {}, acl_list, "6.0.0", "Describe all users"},
+    {"acl|load", 2, admin | noscript | any_time | for_operators, {}, acl_load, "6.0.0",
+     "Has no effect: every node knows all users"},
+    {"acl|log", -2, admin | noscript | any_time | for_operators, {}, acl_log, "6.0.0",
+     "List what this node has denied [count|RESET]"},
+    {"acl|save", 2, admin | noscript | any_time | for_operators, {}, acl_save, "6.0.0",
+     "Has no effect: every change is saved at once"},
+    {"acl|setuser", -3, admin | noscript | any_time | has_secrets | for_operators, {}, acl_setuser, "6.0.0",
+     "Create or change a user, on all nodes: user rule [rule ...]"},
+    {"acl|users", 2, admin | noscript | any_time | for_operators, {}, acl_users, "6.0.0",
+     "List the names of all users"},
+    {"acl|whoami", 2, noscript | any_time | for_operators, {}, acl_whoami, "6.0.0",
+     "Return the name of this connection's user"},
+  });
+  // clang-format on
+}
 
 } // namespace crema::gateway::resp

@@ -1,8 +1,7 @@
 // CLIENT: this connection, and the others of this node.
 #include "base/whole_number.hpp"
-#include "gateway/resp/commands.hpp"
-
-#include <fmt/format.h>
+#include "gateway/admin/shared.hpp"
+#include "gateway/dispatch/requester.hpp"
 
 #include <algorithm>
 #include <optional>
@@ -19,43 +18,11 @@ bool printable(std::string_view text) {
   return std::all_of(text.begin(), text.end(), [](char x) { return x > ' ' && x <= '~'; });
 }
 
-/// As Redis: P if it listens to channels, x within MULTI, N if there is nothing to tell.
-std::string_view flags_of(const client& x) {
-  return x.info.channels + x.info.patterns > 0 ? "P" : x.activity.queued != client_activity::not_queuing ? "x" : "N";
-}
-
-} // namespace
-
-/// The fields of Redis 7.0 in its order, and those of the library. What there is not here is 0: subscriptions, and
-/// buffers that a connection holds while it is idle.
-std::string client_line(const client_list::client& x, const environment& env) {
-  const auto& info = x.info;
-  const auto& now = x.activity;
-  auto since = [](uint64_t then, uint64_t today, uint64_t unit) { return today > then ? (today - then) / unit : 0; };
-  auto queued = now.queued == client_activity::not_queuing ? -1 : static_cast<int64_t>(now.queued);
-  auto line = fmt::format("id={} addr={} laddr={} fd={} name={}", info.id, info.address, info.local_address,
-                          info.descriptor, info.name);
-  line += fmt::format(" age={} idle={} flags={} db={}", since(info.connected_at_ms, env.now_ms(), 1000),
-                      since(now.last_us, env.steady_us(), 1'000'000), flags_of(x), info.db);
-  line += fmt::format(" sub={} psub={} ssub=0 multi={} qbuf={} qbuf-free=0 argv-mem=0 multi-mem=0", info.channels,
-                      info.patterns, queued, now.input_bytes);
-  line +=
-      fmt::format(" rbs={0} rbp={0} obl={1} oll=0 omem={2} tot-mem={3} events={4}", now.output_memory, now.output_bytes,
-                  now.waiting_bytes, sizeof(conversation) + now.memory(), now.output_bytes > 0 ? "rw" : "r");
-  line += fmt::format(" cmd={} user={} redir=-1 resp={}", now.last != nullptr ? now.last->name : "NULL", info.user,
-                      info.resp3 ? 3 : 2);
-  return line + " lib-name=" + info.library + " lib-ver=" + info.library_version + "\n";
-}
-
-namespace {
-
-/// @returns false with the error written.
-bool check_type(call& c, std::string_view type) {
+result<void> check_type(std::string_view type) {
   constexpr std::string_view types[] = {"normal", "master", "replica", "slave", "pubsub"};
-  if (std::any_of(std::begin(types), std::end(types), [&](auto x) { return same_word(type, x); }))
-    return true;
-  c.reply.error("ERR Unknown client type '" + std::string(type.substr(0, 128)) + "'");
-  return false;
+  if (std::any_of(std::begin(types), std::end(types), [&](auto x) { return iequals(type, x); }))
+    return {};
+  return fail("ERR Unknown client type '" + std::string(type.substr(0, 128)) + "'");
 }
 
 /// Of CLIENT KILL.
@@ -71,159 +38,158 @@ struct choice {
   }
 };
 
-/// @returns false with the error written.
-bool parse_choice(call& c, choice& wanted) {
+result<choice> parse_choice(const call& c) {
+  choice wanted;
   for (size_t i = 2; i < c.args.size(); i += 2) {
     if (i + 1 == c.args.size())
-      return syntax_error(c), false;
+      return syntax_error();
     auto option = to_lower(c.args[i].substr(0, 16));
     auto value = c.args[i + 1];
     if (option == "id") {
       auto id = protocol::to_integer(value);
       if (!id || *id < 1)
-        return c.reply.error("ERR client-id should be greater than 0"), false;
+        return fail("ERR client-id should be greater than 0");
       wanted.id = static_cast<uint64_t>(*id);
     } else if (option == "type") {
-      if (!check_type(c, value))
-        return false;
-      wanted.nobody = wanted.nobody || !same_word(value, "normal");
+      CREMA_CHECK(check_type(value));
+      wanted.nobody = wanted.nobody || !iequals(value, "normal");
     } else if (option == "addr") {
       wanted.address = value;
     } else if (option == "laddr") {
       wanted.local_address = value;
     } else if (option == "user") {
       if (value != "default")
-        return c.reply.error("ERR No such user '" + std::string(value.substr(0, 128)) + "'"), false;
-    } else if (option == "skipme" && (same_word(value, "yes") || same_word(value, "no"))) {
-      wanted.skip_me = same_word(value, "yes");
+        return fail("ERR No such user '" + std::string(value.substr(0, 128)) + "'");
+    } else if (option == "skipme" && (iequals(value, "yes") || iequals(value, "no"))) {
+      wanted.skip_me = iequals(value, "yes");
     } else {
-      return syntax_error(c), false;
+      return syntax_error();
     }
   }
-  return true;
+  return wanted;
 }
 
 /// @returns how many.
 size_t close_those(call& c, const choice& wanted) {
-  auto me = c.self.info().id;
+  auto me = c.client.info.id;
   std::vector<uint64_t> ids;
-  for (const auto& x : c.self.env().clients.all())
+  for (const auto& x : c.env.clients.all())
     if (wanted.fits(x.info, me))
       ids.push_back(x.info.id);
   auto count = ids.size();
   if (auto own = std::find(ids.begin(), ids.end(), me); own != ids.end()) {
     ids.erase(own);
-    c.self.close_after_reply();
+    c.client.closing = true;
   }
-  c.self.env().clients.kill(ids);
+  c.env.clients.kill(ids);
   if (!ids.empty())
-    c.self.env().close_clients(ids);
+    c.env.close_clients(ids);
   return count;
 }
 
-/// CLIENT LIST [TYPE type] [ID id ...]. @returns false with the error written.
-bool choose_clients(call& c, std::vector<client>& all) {
+/// CLIENT LIST [TYPE type] [ID id ...].
+result<void> choose_clients(const call& c, std::vector<client>& all) {
   if (c.args.size() == 2)
-    return true;
-  if (c.args.size() == 4 && same_word(c.args[2], "type")) {
-    if (!check_type(c, c.args[3]))
-      return false;
-    if (!same_word(c.args[3], "normal")) // There are no others.
+    return {};
+  if (c.args.size() == 4 && iequals(c.args[2], "type")) {
+    CREMA_CHECK(check_type(c.args[3]));
+    if (!iequals(c.args[3], "normal")) // There are no others.
       all.clear();
-    return true;
+    return {};
   }
-  if (c.args.size() == 3 || !same_word(c.args[2], "id"))
-    return syntax_error(c), false;
+  if (c.args.size() == 3 || !iequals(c.args[2], "id"))
+    return syntax_error();
   std::vector<uint64_t> ids;
   for (size_t i = 3; i < c.args.size(); ++i) {
     auto id = protocol::to_integer(c.args[i]);
     if (!id)
-      return c.reply.error("ERR Invalid client ID"), false;
+      return fail("ERR Invalid client ID");
     ids.push_back(static_cast<uint64_t>(*id));
   }
   auto unwanted = [&](const auto& x) { return std::find(ids.begin(), ids.end(), x.info.id) == ids.end(); };
   all.erase(std::remove_if(all.begin(), all.end(), unwanted), all.end());
-  return true;
+  return {};
 }
 
-} // namespace
-
-bool check_name(call& c, std::string_view name) {
-  if (printable(name))
-    return true;
-  c.reply.error("ERR Client names cannot contain spaces, newlines or special characters.");
-  return false;
-}
-
-void set_name(conversation& self, std::string_view name) {
-  self.info().name = name;
-  self.publish();
-}
-
-void take_switch(call& c) {
-  same_word(c.args[2], "on") || same_word(c.args[2], "off") ? c.reply.ok() : syntax_error(c);
-}
-
-void client_id(call& c) { c.reply.integer(static_cast<int64_t>(c.self.info().id)); }
-
-void client_getname(call& c) { c.self.info().name.empty() ? c.reply.null() : c.reply.bulk(c.self.info().name); }
-
-void client_setname(call& c) {
-  if (!check_name(c, c.args[2]))
-    return;
-  set_name(c.self, c.args[2]);
+/// Accepts ON or OFF for a setting that changes nothing here.
+result<void> take_switch(call& c) {
+  if (!iequals(c.args[2], "on") && !iequals(c.args[2], "off"))
+    return syntax_error();
   c.reply.ok();
+  return {};
 }
 
-void client_setinfo(call& c) {
+void client_id(call& c) { c.reply.integer(static_cast<int64_t>(c.client.info.id)); }
+
+void client_getname(call& c) { c.client.info.name.empty() ? c.reply.null() : c.reply.bulk(c.client.info.name); }
+
+result<void> client_setname(call& c) {
+  CREMA_CHECK(check_client_name(c.args[2]));
+  c.client.info.name = c.args[2];
+  c.client.publish();
+  c.reply.ok();
+  return {};
+}
+
+result<void> client_setinfo(call& c) {
   auto attribute = to_lower(c.args[2].substr(0, 16));
   if (attribute != "lib-name" && attribute != "lib-ver")
-    return c.reply.error("ERR Unrecognized option '" + std::string(c.args[2].substr(0, 128)) + "'");
+    return fail("ERR Unrecognized option '" + std::string(c.args[2].substr(0, 128)) + "'");
   if (!printable(c.args[3]))
-    return c.reply.error("ERR " + attribute + " cannot contain spaces, newlines or special characters.");
-  (attribute == "lib-name" ? c.self.info().library : c.self.info().library_version) = c.args[3];
-  c.self.publish();
+    return fail("ERR " + attribute + " cannot contain spaces, newlines or special characters.");
+  (attribute == "lib-name" ? c.client.info.library : c.client.info.library_version) = c.args[3];
+  c.client.publish();
   c.reply.ok();
+  return {};
 }
 
-void client_describe(call& c) { c.reply.verbatim(client_line({c.self.info(), c.self.activity()}, c.self.env())); }
+void client_describe(call& c) { c.reply.verbatim(client_line({c.client.info, c.client.activity()}, c.env)); }
 
-void client_show(call& c) {
-  c.self.show_activity();
-  auto all = c.self.env().clients.all();
-  if (!choose_clients(c, all))
-    return;
+result<void> client_show(call& c) {
+  c.client.show_activity();
+  auto all = c.env.clients.all();
+  CREMA_CHECK(choose_clients(c, all));
   std::string lines;
   for (const auto& x : all)
-    lines += client_line(x, c.self.env());
+    lines += client_line(x, c.env);
   c.reply.verbatim(lines);
+  return {};
 }
 
-void client_kill(call& c) {
+result<void> client_kill(call& c) {
   choice wanted;
   if (c.args.size() == 3) { // The old form.
     wanted.address = c.args[2];
     wanted.skip_me = false;
-    return close_those(c, wanted) > 0 ? c.reply.ok() : c.reply.error("ERR No such client");
+    if (close_those(c, wanted) == 0)
+      return fail("ERR No such client");
+    {
+      c.reply.ok();
+      return {};
+    }
   }
-  if (parse_choice(c, wanted))
-    c.reply.integer(static_cast<int64_t>(close_those(c, wanted)));
+  CREMA_TRY(wanted, parse_choice(c));
+  c.reply.integer(static_cast<int64_t>(close_those(c, wanted)));
+  return {};
 }
 
-void client_reply_mode(call& c) {
-  using replies = conversation::replies;
-  if (same_word(c.args[2], "on")) {
-    c.self.set_replies(replies::on);
-    return c.reply.ok();
+result<void> client_reply_mode(call& c) {
+  auto& mode = c.client.replies;
+  if (iequals(c.args[2], "on")) {
+    mode = reply_mode::on;
+    c.reply.ok();
+  } else if (iequals(c.args[2], "off")) {
+    mode = reply_mode::off;
+  } else if (iequals(c.args[2], "skip")) {
+    mode = mode == reply_mode::off ? mode : reply_mode::skip_next;
+  } else {
+    return syntax_error();
   }
-  auto off = same_word(c.args[2], "off");
-  if (!off && !same_word(c.args[2], "skip"))
-    return syntax_error(c);
-  c.self.set_replies(off ? replies::off : replies::skip_next);
+  return {};
 }
 
 void client_tracking(call& c) {
-  same_word(c.args[2], "off") ? c.reply.ok() : c.reply.error("ERR client tracking is not available");
+  iequals(c.args[2], "off") ? c.reply.ok() : c.reply.error("ERR client tracking is not available");
 }
 
 void client_trackinginfo(call& c) {
@@ -239,12 +205,62 @@ void client_trackinginfo(call& c) {
 
 void client_getredir(call& c) { c.reply.integer(-1); }
 
-void client_unblock(call& c) {
-  int64_t id = 0;
-  if (parse_integer(c, c.args[2], id))
-    c.reply.integer(0);
+result<void> client_unblock(call& c) {
+  CREMA_CHECK(parse_integer(c.args[2]));
+  c.reply.integer(0);
+  return {};
 }
 
 void client_unpause(call& c) { c.reply.ok(); }
+
+} // namespace
+
+result<void> check_client_name(std::string_view name) {
+  if (!printable(name))
+    return fail("ERR Client names cannot contain spaces, newlines or special characters.");
+  return {};
+}
+
+void add_client_commands(command_table& table) {
+  using namespace commands::row_terms;
+  // clang-format off
+  table.add("connection", "", {
+    {"client", -2, for_operators | container, {}, {}, "2.4.0", "Inspect and manage client connections"},
+  });
+  table.add("connection", "connection", {
+    {"client|getname", 2, noscript | any_time | at_exec | for_operators, {}, client_getname, "2.6.9",
+     "Return the connection's name"},
+    {"client|getredir", 2, noscript | any_time | at_exec | for_operators, {}, client_getredir, "6.0.0",
+     "Return -1: there is no client tracking"},
+    {"client|help", 2, any_time | at_exec | for_operators, {}, run_help, "5.0.0", "List the subcommands"},
+    {"client|id", 2, noscript | any_time | at_exec | for_operators, {}, client_id, "5.0.0",
+     "Return the connection's ID"},
+    {"client|info", 2, noscript | any_time | at_exec | for_operators, {}, client_describe, "6.2.0",
+     "Describe this connection", tip::varies},
+    {"client|kill", -3, admin | noscript | any_time | for_operators, {}, client_kill, "2.4.0",
+     "Close connections: ip:port, or [ID id] [ADDR a] [LADDR a] [TYPE t] [USER u] [SKIPME yes|no]"},
+    {"client|list", -2, admin | noscript | any_time | at_exec | for_operators, {}, client_show, "2.4.0",
+     "List the clients of this node [TYPE type | ID id ...]", tip::varies},
+    {"client|no-evict", 3, admin | noscript | any_time | at_exec | for_operators, {}, take_switch, "7.0.0",
+     "Has no effect: clients are never evicted"},
+    {"client|no-touch", 3, noscript | any_time | at_exec | for_operators, {}, take_switch, "7.2.0",
+     "Has no effect: reads do not change keys"},
+    {"client|reply", 3, noscript | any_time | for_operators, {}, client_reply_mode, "3.2.0",
+     "Turn replies ON or OFF, or SKIP the next one"},
+    {"client|setinfo", 4, noscript | any_time | at_exec | for_operators, {}, client_setinfo, "7.2.0",
+     "Set the LIB-NAME or LIB-VER of the connection"},
+    {"client|setname", 3, noscript | any_time | at_exec | for_operators, {}, client_setname, "2.6.9",
+     "Name the connection"},
+    {"client|tracking", -3, noscript | any_time | at_exec | for_operators, {}, client_tracking, "6.0.0",
+     "Accept only OFF: there is no client tracking"},
+    {"client|trackinginfo", 2, noscript | any_time | at_exec | for_operators, {}, client_trackinginfo, "6.2.0",
+     "Return that tracking is off"},
+    {"client|unblock", -3, admin | noscript | any_time | at_exec | for_operators, {}, client_unblock, "5.0.0",
+     "Return 0: no command blocks its client"},
+    {"client|unpause", 2, admin | noscript | any_time | at_exec | for_operators, {}, client_unpause, "6.2.0",
+     "Has no effect: clients are never paused"},
+  });
+  // clang-format on
+}
 
 } // namespace crema::gateway::resp

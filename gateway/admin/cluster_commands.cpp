@@ -1,7 +1,8 @@
 // CLUSTER: what clients that know Redis Cluster are told. Any node answers for any key, and nobody is ever sent
 // elsewhere (MOVED). So clients that add up DBSIZE or SCAN over all masters are right only if there is one master. That
 // is the default; "cluster_clients": "owners" sends them straight to an owner of each key instead.
-#include "gateway/resp/commands.hpp"
+#include "gateway/dispatch/listing.hpp"
+#include "gateway/dispatch/requester.hpp"
 #include "protocol/ring/slot.hpp"
 
 #include <fmt/format.h>
@@ -66,34 +67,30 @@ served_slots find_served_slots(const environment& env) {
   return all;
 }
 
-/// @returns false with the error written.
-bool parse_slot(call& c, uint32_t& slot) {
-  int64_t number = 0;
-  if (!parse_integer(c, c.args[2], number))
-    return false;
+result<uint32_t> parse_slot(std::string_view text) {
+  CREMA_TRY(auto number, parse_integer(text));
   if (number < 0 || number >= slot_count)
-    return c.reply.error("ERR Invalid slot"), false;
-  slot = static_cast<uint32_t>(number);
-  return true;
+    return fail("ERR Invalid slot");
+  return static_cast<uint32_t>(number);
 }
 
 /// All keys of the partition that has the slot are looked at.
-void walk_slot(call& c, uint32_t slot, key_walk::kind what, size_t enough) {
-  const auto& bucket = c.self.bucket();
-  auto partitions = c.self.env().opts().partitions;
-  auto x = std::make_unique<key_walk>(walk_of(bucket, partitions, what));
+void walk_slot(call& c, uint32_t slot, key_scan::kind what, size_t enough) {
+  const auto& bucket = c.client.bucket();
+  auto partitions = c.env.opts().partitions;
+  auto x = walk_of(bucket, partitions, what);
   if (!bucket.in_one_partition)
-    x->next = protocol::partition_of_slot(static_cast<uint16_t>(slot), partitions);
-  x->left = 1;
-  x->slot = static_cast<int32_t>(slot);
-  x->enough = enough;
-  c.self.ask(std::move(x));
+    x.next = protocol::partition_of_slot(static_cast<uint16_t>(slot), partitions);
+  x.left = 1;
+  x.slot = static_cast<int32_t>(slot);
+  x.enough = enough;
+  run_scan(c, std::move(x));
 }
 
 void write_shard_node(call& c, const cluster_view::node& node, bool is_master, bool is_up) {
   c.reply.map(7);
   for (const auto& [name, value] :
-       {std::pair<std::string_view, std::string>{"id", id_of(c.self.env().opts().cluster, node.name)},
+       {std::pair<std::string_view, std::string>{"id", id_of(c.env.opts().cluster, node.name)},
         {"ip", node.host},
         {"endpoint", node.host},
         {"role", is_master ? "master" : "replica"},
@@ -107,16 +104,14 @@ void write_shard_node(call& c, const cluster_view::node& node, bool is_master, b
   c.reply.integer(0);
 }
 
-} // namespace
-
 void run_cluster(call& c) { c.reply.error("ERR This instance has cluster support disabled"); }
 
 void cluster_keyslot(call& c) { c.reply.integer(protocol::slot_of(c.args[2])); }
 
-void cluster_myid(call& c) { c.reply.bulk(id_of(c.self.env().opts().cluster, c.self.env().opts().node)); }
+void cluster_myid(call& c) { c.reply.bulk(id_of(c.env.opts().cluster, c.env.opts().node)); }
 
 void cluster_slots(call& c) {
-  const auto& env = c.self.env();
+  const auto& env = c.env;
   auto all = find_served_slots(env);
   const auto& nodes = all.view.nodes;
   // Clients remember those alone that are named. Some take a node for a primary or for a replica, not for both.
@@ -143,7 +138,7 @@ void cluster_slots(call& c) {
 }
 
 void cluster_shards(call& c) {
-  const auto& env = c.self.env();
+  const auto& env = c.env;
   auto all = find_served_slots(env);
   std::vector<std::vector<slot_range>> by_node(all.view.nodes.size());
   for (const auto& x : all.ranges)
@@ -172,7 +167,7 @@ void cluster_shards(call& c) {
 }
 
 void cluster_nodes(call& c) {
-  const auto& env = c.self.env();
+  const auto& env = c.env;
   auto all = find_served_slots(env);
   std::string text;
   for (size_t i = 0; i < all.view.nodes.size(); ++i) {
@@ -192,7 +187,7 @@ void cluster_nodes(call& c) {
 }
 
 void cluster_info(call& c) {
-  auto all = find_served_slots(c.self.env());
+  auto all = find_served_slots(c.env);
   size_t serving = 0;
   for (size_t i = 0; i < all.view.nodes.size(); ++i)
     serving += all.serves(i) ? 1 : 0;
@@ -202,22 +197,47 @@ void cluster_info(call& c) {
                                all.ranges.empty() ? 0 : slot_count, all.view.nodes.size(), serving));
 }
 
-void cluster_countkeysinslot(call& c) {
-  uint32_t slot = 0;
-  if (parse_slot(c, slot))
-    walk_slot(c, slot, key_walk::kind::count, SIZE_MAX);
+result<void> cluster_countkeysinslot(call& c) {
+  CREMA_TRY(auto slot, parse_slot(c.args[2]));
+  walk_slot(c, slot, key_scan::kind::count, SIZE_MAX);
+  return {};
 }
 
-void cluster_getkeysinslot(call& c) {
-  uint32_t slot = 0;
-  int64_t count = 0;
-  if (!parse_slot(c, slot) || !parse_integer(c, c.args[3], count))
-    return;
+result<void> cluster_getkeysinslot(call& c) {
+  CREMA_TRY(auto slot, parse_slot(c.args[2]));
+  CREMA_TRY(auto count, parse_integer(c.args[3]));
   if (count < 0)
-    return c.reply.error("ERR Invalid number of keys");
-  walk_slot(c, slot, key_walk::kind::keys, static_cast<size_t>(count));
+    return fail("ERR Invalid number of keys");
+  walk_slot(c, slot, key_scan::kind::keys, static_cast<size_t>(count));
+  return {};
 }
 
 void run_readonly(call& c) { c.reply.ok(); }
+
+} // namespace
+
+void add_cluster_commands(command_table& table) {
+  using namespace commands::row_terms;
+  // clang-format off
+  table.add("cluster", "", {
+    {"cluster", -2, container, {}, run_cluster, "3.0.0", "Describe the cluster to Redis Cluster clients"},
+    {"cluster|countkeysinslot", 3, stale | barrier | uses_bucket, {}, cluster_countkeysinslot, "3.0.0",
+     "Count the keys of a slot"},
+    {"cluster|getkeysinslot", 4, stale | barrier | uses_bucket, {}, cluster_getkeysinslot, "3.0.0",
+     "Find keys of a slot: slot count", tip::varies},
+    {"cluster|help", 2, any_time, {}, run_help, "5.0.0", "List the subcommands"},
+    {"cluster|info", 2, stale, {}, cluster_info, "3.0.0", "Count the slots and nodes", tip::varies},
+    {"cluster|keyslot", 3, stale, {}, cluster_keyslot, "3.0.0", "Return the slot of a key"},
+    {"cluster|myid", 2, stale, {}, cluster_myid, "3.0.0", "Return the ID of this node"},
+    {"cluster|nodes", 2, stale, {}, cluster_nodes, "3.0.0", "List the nodes with their slots, as text", tip::varies},
+    {"cluster|shards", 2, stale, {}, cluster_shards, "7.0.0", "List the nodes with their slots", tip::varies},
+    {"cluster|slots", 2, stale, {}, cluster_slots, "3.0.0", "List the slots with their nodes", tip::varies},
+  });
+  table.add("cluster", "connection", {
+    {"readonly", 1, any_time | fast, {}, run_readonly, "3.0.0", "Has no effect: every node serves every key"},
+    {"readwrite", 1, any_time | fast, {}, run_readonly, "3.0.0", "Has no effect: every node serves every key"},
+  });
+  // clang-format on
+}
 
 } // namespace crema::gateway::resp

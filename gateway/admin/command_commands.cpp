@@ -1,7 +1,6 @@
 // COMMAND: what clients ask to learn which commands there are, and where their keys are.
-#include "gateway/resp/command_facts.hpp"
-#include "gateway/resp/command_keys.hpp"
-#include "gateway/resp/commands.hpp"
+#include "base/glob.hpp"
+#include "gateway/dispatch/requester.hpp"
 
 #include <algorithm>
 
@@ -29,10 +28,10 @@ void write_place(writer& out, std::string_view name, std::string_view type,
   }
 }
 
-void write_keys(writer& out, const key_specification& x) {
+void write_keys(writer& out, const commands::key_spec& x) {
   out.map(3);
   out.bulk("flags");
-  write_words(out, x.flags);
+  write_words(out, commands::key_flag_names(x.use));
   write_place(out, "begin_search", "index", {{"index", x.first}});
   if (x.counted)
     write_place(out, "find_keys", "keynum", {{"keynumidx", 0}, {"firstkey", 1}, {"keystep", 1}});
@@ -40,87 +39,58 @@ void write_keys(writer& out, const key_specification& x) {
     write_place(out, "find_keys", "range", {{"lastkey", x.last}, {"keystep", x.step}, {"limit", 0}});
 }
 
+/// The first key, the last key and the step, for clients that do not read key specifications.
+std::array<int, 3> legacy_key_range(const command& x) {
+  if (!x.takes_keys() || x.has(flag::movablekeys))
+    return {0, 0, 0};
+  const auto& last = *(x.keys.end() - 1);
+  return {x.keys.begin()->first, last.last < 0 ? -1 : last.first + last.last, last.step};
+}
+
 void describe(writer& out, const command& x) {
-  auto facts = facts_of(x);
-  auto tips = split(facts.tips);
-  auto keys = key_specifications(facts);
-  auto subcommands = subcommands_of(x);
   out.array(10);
   out.bulk(x.name);
   out.integer(x.arity);
-  write_words(out, split(facts.flags));
-  out.integer(x.first_key);
-  out.integer(x.last_key);
-  out.integer(x.key_step);
-  write_words(out, split(facts.categories), "@");
+  write_words(out, x.flag_names());
+  for (auto number : legacy_key_range(x))
+    out.integer(number);
+  write_words(out, x.categories(), "@");
+  auto tips = split(x.tips);
   out.set(tips.size());
   for (auto tip : tips)
     out.bulk(tip);
-  out.set(keys.size());
-  for (const auto& one : keys)
-    write_keys(out, one);
+  out.set(static_cast<size_t>(x.keys.end() - x.keys.begin()));
+  for (const auto& run : x.keys)
+    write_keys(out, run);
+  auto subcommands = subcommands_of(&x);
   out.set(subcommands.size());
-  for (const auto& one : subcommands)
-    describe(out, one);
+  for (const auto* one : subcommands)
+    describe(out, *one);
 }
 
 void document(writer& out, const command& x) {
-  auto subcommands = subcommands_of(x);
+  auto subcommands = subcommands_of(&x);
   out.bulk(x.name);
-  out.map(subcommands.size() > 0 ? 4 : 3);
-  out.bulk("summary");
-  out.bulk(x.summary);
-  out.bulk("since");
-  out.bulk(x.since);
-  out.bulk("group");
-  out.bulk(x.group);
-  if (subcommands.size() == 0)
+  out.map(subcommands.empty() ? 3 : 4);
+  for (auto text : std::initializer_list<std::string_view>{"summary", x.summary, "since", x.since, "group", x.group})
+    out.bulk(text);
+  if (subcommands.empty())
     return;
   out.bulk("subcommands");
   out.map(subcommands.size());
-  for (const auto& one : subcommands)
-    document(out, one);
+  for (const auto* one : subcommands)
+    document(out, *one);
 }
 
 // The commands named from the third argument on, or all.
 std::vector<const command*> named_commands(call& c) {
-  std::vector<const command*> result;
-  for (size_t i = 2; i < c.args.size(); ++i)
-    result.push_back(find_named(c.args[i]));
   if (c.args.size() <= 2)
-    for (const auto& x : all_commands())
-      result.push_back(&x);
-  return result;
+    return subcommands_of(nullptr);
+  std::vector<const command*> named;
+  for (size_t i = 2; i < c.args.size(); ++i)
+    named.push_back(find_named(c.args[i]));
+  return named;
 }
-
-struct found_key {
-  std::string_view key;
-  std::vector<std::string_view> flags;
-};
-
-/// SET reads the old value only if it is asked to.
-std::vector<std::string_view> flags_in(const std::vector<std::string_view>& args, const key_specification& x) {
-  if (x.flags.back() != "variable_flags")
-    return x.flags;
-  return has_option_get(args) ? std::vector<std::string_view>{"RW", "access", "update"}
-                              : std::vector<std::string_view>{"OW", "update"};
-}
-
-std::vector<found_key> find_keys(const command& spec, const std::vector<std::string_view>& args) {
-  std::vector<found_key> found;
-  auto place = places_of_keys(spec).begin();
-  for (const auto& x : key_specifications(facts_of(spec))) {
-    auto [first, end] = range_of(*place, args);
-    for (auto i = first; i < end; i += place->step)
-      found.push_back({args[i], flags_in(args, x)});
-    ++place;
-  }
-  return found;
-}
-
-} // namespace
-
-void run_command(call& c) { c.args.size() == 1 ? command_info(c) : unknown_subcommand(c); }
 
 void command_info(call& c) {
   auto commands = named_commands(c);
@@ -133,6 +103,13 @@ void command_info(call& c) {
   }
 }
 
+result<void> run_command(call& c) {
+  if (c.args.size() > 1)
+    return unknown_subcommand(c);
+  command_info(c);
+  return {};
+}
+
 void command_docs(call& c) {
   auto commands = named_commands(c);
   commands.erase(std::remove(commands.begin(), commands.end(), nullptr), commands.end());
@@ -141,20 +118,18 @@ void command_docs(call& c) {
     document(c.reply, *x);
 }
 
-void command_count(call& c) { c.reply.integer(static_cast<int64_t>(all_commands().size())); }
+void command_count(call& c) { c.reply.integer(static_cast<int64_t>(subcommands_of(nullptr).size())); }
 
-void command_list(call& c) {
-  if (c.args.size() != 2 && (c.args.size() != 5 || !same_word(c.args[2], "filterby")))
-    return syntax_error(c);
+result<void> command_list(call& c) {
+  if (c.args.size() != 2 && (c.args.size() != 5 || !iequals(c.args[2], "filterby")))
+    return syntax_error();
   auto by = c.args.size() == 5 ? to_lower(c.args[3].substr(0, 16)) : "";
   if (!by.empty() && by != "module" && by != "aclcat" && by != "pattern")
-    return syntax_error(c);
+    return syntax_error();
   auto wanted = [&](const command& x) {
     if (by == "pattern")
-      return glob_matches(c.args[4], x.name);
-    auto categories = split(facts_of(x).categories);
-    return by.empty() || (by == "aclcat" && std::any_of(categories.begin(), categories.end(),
-                                                        [&](auto one) { return same_word(c.args[4], one); }));
+      return protocol::glob_matches(c.args[4], x.name);
+    return by.empty() || (by == "aclcat" && x.is_in(to_lower(c.args[4].substr(0, 32))));
   };
   std::vector<std::string_view> names;
   for (const auto& x : every_command())
@@ -163,27 +138,52 @@ void command_list(call& c) {
   c.reply.array(names.size());
   for (auto name : names)
     c.reply.bulk(name);
+  return {};
 }
 
-void command_getkeys(call& c) {
+template <bool WithFlags>
+result<void> command_getkeys(call& c) {
   std::vector<std::string_view> args(c.args.begin() + 2, c.args.end());
   const auto* spec = find_command(args);
   if (spec == nullptr)
-    return c.reply.error("ERR Invalid command specified");
-  if (facts_of(*spec).keys.empty())
-    return c.reply.error("ERR The command has no key arguments");
-  if (!arity_fits(*spec, args.size()))
-    return c.reply.error("ERR Invalid number of arguments specified for command");
-  auto found = find_keys(*spec, args);
-  auto with_flags = c.spec.name == "command|getkeysandflags";
+    return fail("ERR Invalid command specified");
+  if (!spec->takes_keys())
+    return fail("ERR The command has no key arguments");
+  if (!spec->accepts(args.size()))
+    return fail("ERR Invalid number of arguments specified for command");
+  std::vector<std::pair<size_t, unsigned>> found;
+  spec->for_each_key(args, [&found](size_t i, unsigned use) { found.emplace_back(i, use); });
   c.reply.array(found.size());
-  for (const auto& x : found) {
-    if (with_flags)
+  for (auto [i, use] : found) {
+    if (WithFlags)
       c.reply.array(2);
-    c.reply.bulk(x.key);
-    if (with_flags)
-      write_words(c.reply, x.flags);
+    c.reply.bulk(args[i]);
+    if (WithFlags)
+      write_words(c.reply, commands::key_flag_names(commands::actual_use(use, args)));
   }
+  return {};
+}
+
+} // namespace
+
+void add_command_commands(command_table& table) {
+  using namespace commands::row_terms;
+  // clang-format off
+  table.add("server", "connection", {
+    {"command", -1, any_time | at_exec | container, {}, run_command, "2.8.13", "Describe the commands", tip::any_order},
+    {"command|count", 2, any_time | at_exec, {}, command_count, "2.8.13", "Count the commands"},
+    {"command|docs", -2, any_time | at_exec, {}, command_docs, "7.0.0",
+     "Get the documentation of commands [name ...]", tip::any_order},
+    {"command|getkeys", -4, any_time | at_exec, {}, command_getkeys<false>, "2.8.13", "Find the keys in a command"},
+    {"command|getkeysandflags", -4, any_time | at_exec, {}, command_getkeys<true>, "7.0.0",
+     "Find the keys in a command, with their access flags"},
+    {"command|help", 2, any_time | at_exec, {}, run_help, "5.0.0", "List the subcommands"},
+    {"command|info", -2, any_time | at_exec, {}, command_info, "2.8.13",
+     "Get the arity, flags and keys of commands [name ...]", tip::any_order},
+    {"command|list", -2, any_time | at_exec, {}, command_list, "7.0.0",
+     "List the commands [FILTERBY MODULE m | ACLCAT category | PATTERN p]", tip::any_order},
+  });
+  // clang-format on
 }
 
 } // namespace crema::gateway::resp

@@ -1,7 +1,9 @@
 // CONFIG: what clients and frameworks ask about the server, and the few settings that change while it runs.
+#include "base/glob.hpp"
 #include "base/types.hpp"
 #include "base/whole_number.hpp"
-#include "gateway/resp/commands.hpp"
+#include "gateway/admin/shared.hpp"
+#include "gateway/dispatch/requester.hpp"
 
 #include <algorithm>
 #include <functional>
@@ -90,18 +92,16 @@ std::vector<parameter> parameters(environment& env) {
           number("slowlog-max-len", env.slow.entries_max, 0)};
 }
 
-void cannot_set(call& c, std::string_view name, const std::string& why) {
-  c.reply.error("ERR CONFIG SET failed (possibly related to argument '" + std::string(name) + "') - " + why);
+unexpected cannot_set(std::string_view name, const std::string& why) {
+  return fail("ERR CONFIG SET failed (possibly related to argument '" + std::string(name) + "') - " + why);
 }
 
-} // namespace
-
 void config_get(call& c) {
-  auto all = parameters(c.self.env());
+  auto all = parameters(c.env);
   all.erase(std::remove_if(all.begin(), all.end(),
                            [&](const auto& x) {
                              return std::none_of(c.args.begin() + 2, c.args.end(),
-                                                 [&](auto pattern) { return glob_matches(pattern, x.name); });
+                                                 [&](auto pattern) { return protocol::glob_matches(pattern, x.name); });
                            }),
             all.end());
   c.reply.map(all.size());
@@ -111,22 +111,26 @@ void config_get(call& c) {
   }
 }
 
-void config_set(call& c) {
+result<void> config_set(call& c) {
   if (c.args.size() % 2 != 0)
-    return wrong_arity(c, c.spec.name);
-  if (same_word(c.args[2], requirepass) && c.args.size() == 4)
-    return require_password(c, std::string{c.args[3]});
-  auto all = parameters(c.self.env());
+    return wrong_arity(c.spec.name);
+  if (iequals(c.args[2], requirepass) && c.args.size() == 4) {
+    if (c.in_exec)
+      return cannot_set(requirepass, "it cannot be a part of a transaction: send it before MULTI or after EXEC");
+    require_password(c, std::string{c.args[3]});
+    return {};
+  }
+  auto all = parameters(c.env);
   std::set<std::string_view> given;
   std::vector<std::pair<const parameter*, std::string_view>> changes;
   for (size_t i = 2; i < c.args.size(); i += 2) {
-    auto found = std::find_if(all.begin(), all.end(), [&](const auto& x) { return same_word(c.args[i], x.name); });
+    auto found = std::find_if(all.begin(), all.end(), [&](const auto& x) { return iequals(c.args[i], x.name); });
     // To what it is anyway, anything may be set: frameworks do that.
     if (found == all.end() || (!found->set && c.args[i + 1] != found->value))
-      return c.reply.error("ERR Unknown option or number of arguments for CONFIG SET - '" +
-                           std::string(c.args[i].substr(0, 128)) + "'");
+      return fail("ERR Unknown option or number of arguments for CONFIG SET - '" +
+                  std::string(c.args[i].substr(0, 128)) + "'");
     if (!given.insert(found->name).second)
-      return cannot_set(c, found->name, "duplicate parameter");
+      return cannot_set(found->name, "duplicate parameter");
     if (found->set)
       changes.emplace_back(&*found, c.args[i + 1]);
   }
@@ -136,18 +140,39 @@ void config_set(call& c) {
       continue;
     for (auto done = changes.begin(); done != x; ++done) // All of them, or none.
       done->first->set(done->first->value);
-    return cannot_set(c, x->first->name, *why);
+    return cannot_set(x->first->name, *why);
   }
   c.reply.ok();
+  return {};
 }
 
 void config_resetstat(call& c) {
-  c.self.env().reset_statistics();
+  c.env.reset_statistics();
   c.reply.ok();
 }
 
 void config_rewrite(call& c) {
   c.reply.error("ERR CONFIG REWRITE is not available: what CONFIG SET changes lasts until the node stops");
+}
+
+} // namespace
+
+void add_config_commands(command_table& table) {
+  using namespace commands::row_terms;
+  // clang-format off
+  table.add("server", "", {
+    {"config", -2, for_operators | container, {}, {}, "2.0.0", "Get and set the run-time settings of this node"},
+    {"config|get", -3, admin | noscript | any_time | at_exec | for_operators, {}, config_get, "2.0.0",
+     "Get the settings that match patterns"},
+    {"config|help", 2, any_time | at_exec | for_operators, {}, run_help, "5.0.0", "List the subcommands"},
+    {"config|resetstat", 2, admin | noscript | any_time | at_exec | for_operators, {}, config_resetstat, "2.0.0",
+     "Reset the counters of INFO"},
+    {"config|rewrite", 2, admin | noscript | any_time | at_exec | for_operators, {}, config_rewrite, "2.8.0",
+     "Always fails: edit the configuration file instead"},
+    {"config|set", -4, admin | noscript | any_time | has_secrets | at_exec | for_operators, {}, config_set, "2.0.0",
+     "Change settings until the node stops: name value [name value ...]", tip::on_all_nodes},
+  });
+  // clang-format on
 }
 
 } // namespace crema::gateway::resp

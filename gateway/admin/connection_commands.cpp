@@ -1,69 +1,84 @@
 // Commands about the connection itself.
 #include "base/whole_number.hpp"
+#include "gateway/acl/passwords.hpp"
 #include "gateway/acl/rights.hpp"
-#include "gateway/resp/commands.hpp"
+#include "gateway/admin/shared.hpp"
+#include "gateway/dispatch/requester.hpp"
 
 #include <algorithm>
 #include <optional>
 
 namespace crema::gateway::resp {
 
-void run_ping(call& c) {
-  if (c.args.size() > 2)
-    return wrong_arity(c, c.spec.name);
-  if (c.self.subscriptions() > 0 && !c.self.resp3()) {
-    c.reply.array(2);
-    c.reply.bulk("pong");
-    return c.reply.bulk(c.args.size() == 2 ? c.args[1] : "");
+namespace {
+
+using welcome_fn = std::function<void(client_state& client, writer& out)>;
+
+void end_login(client_state& client, writer& out, const std::string& name, bool is_right, const welcome_fn& welcome) {
+  auto who = client.view().users->find(name);
+  if (!is_right || who == nullptr) {
+    client.note_denied("auth", "auth", name);
+    return out.error("WRONGPASS invalid username-password pair or user is disabled.");
   }
-  c.args.size() == 2 ? c.reply.bulk(c.args[1]) : c.reply.simple("PONG");
+  client.log_in(std::move(who));
+  welcome(client, out);
 }
 
-void run_echo(call& c) { c.reply.bulk(c.args[1]); }
+/// `welcome` writes the reply if the password is right. Later commands wait until that is known.
+void log_in(call& c, const std::string& name, std::string_view password, const welcome_fn& welcome) {
+  auto who = c.client.view().users->find(name);
+  if (who == nullptr || !who->enabled)
+    return end_login(c.client, c.reply, name, false, welcome);
+  auto digest = acl::digest_of(password);
+  if (who->needs_no_password || c.env.passwords.remembers(*who, digest))
+    return end_login(c.client, c.reply, name, true, welcome);
+  c.requests.ask(c, password_check{std::move(who), std::move(digest)}, on_success([name, welcome](completion& done) {
+                   end_login(done.client, done.out, name, done.reply.count == 1, welcome);
+                 }));
+  c.requests.in_flight().raise_barrier();
+}
 
 void run_quit(call& c) {
   c.reply.ok();
-  c.self.close_after_reply();
+  c.client.closing = true;
 }
 
 void run_reset(call& c) {
-  c.self.set_multi_refused(false);
-  c.self.current_transaction().clear();
-  c.self.set_replies(conversation::replies::on);
-  c.self.watch_commands(false);
-  c.self.listen_no_more();
-  set_name(c.self, "");
-  c.self.set_resp3(false);
-  c.self.session().seen() = {};
-  c.self.log_out();
-  c.self.select(c.self.env().view().default_bucket());
+  c.client.multi.clear();
+  c.client.replies = reply_mode::on;
+  c.client.stop_listening();
+  c.client.info.name.clear();
+  c.client.info.resp3 = false;
+  c.client.session.seen() = {};
+  c.client.log_out();
+  c.client.select(c.env.view().default_bucket());
   c.reply.simple("RESET");
 }
 
-void run_auth(call& c) {
+result<void> run_auth(call& c) {
   if (c.args.size() > 3)
-    return syntax_error(c);
+    return syntax_error();
   auto name = c.args.size() == 3 ? c.args[1] : acl::user_table::default_name;
-  if (c.args.size() == 2 && c.self.env().view().users->find(name)->needs_no_password)
-    return c.reply.error("ERR AUTH <password> called without any password configured for the default user. Are you "
-                         "sure your configuration is correct?");
-  c.self.log_in(c.reply, name, c.args.back(), [](auto&, writer& out) { out.ok(); });
+  if (c.args.size() == 2 && c.env.view().users->find(name)->needs_no_password)
+    return fail("ERR AUTH <password> called without any password configured for the default user. Are you "
+                "sure your configuration is correct?");
+  log_in(c, std::string{name}, c.args.back(), [](auto&, writer& out) { out.ok(); });
+  return {};
 }
 
-namespace {
-
-void say_hello(conversation& self, writer& out, bool resp3) {
-  self.set_resp3(resp3);
+void say_hello(client_state& client, writer& out, bool resp3) {
+  client.info.resp3 = resp3;
+  client.publish();
   out = writer(out.out(), resp3);
   out.map(7);
   out.bulk("server");
   out.bulk("crema");
   out.bulk("version");
-  out.bulk(self.env().opts().version);
+  out.bulk(client.env.opts().version);
   out.bulk("proto");
   out.integer(resp3 ? 3 : 2);
   out.bulk("id");
-  out.integer(static_cast<int64_t>(self.info().id));
+  out.integer(static_cast<int64_t>(client.info.id));
   out.bulk("mode");
   out.bulk("standalone");
   out.bulk("role");
@@ -72,60 +87,79 @@ void say_hello(conversation& self, writer& out, bool resp3) {
   out.array(0);
 }
 
-} // namespace
-
-void run_hello(call& c) {
-  bool resp3 = c.self.resp3();
+result<void> run_hello(call& c) {
+  bool resp3 = c.client.info.resp3;
   if (c.args.size() > 1) {
     if (!protocol::to_integer(c.args[1]))
-      return c.reply.error("ERR Protocol version is not an integer or out of range");
+      return fail("ERR Protocol version is not an integer or out of range");
     if (c.args[1] != "2" && c.args[1] != "3")
-      return c.reply.error("NOPROTO unsupported protocol version");
+      return fail("NOPROTO unsupported protocol version");
     resp3 = c.args[1] == "3";
   }
   std::optional<std::string> name; // Set when all else has been understood.
   size_t login = 0;                // Where the user is named.
   for (size_t i = 2; i < c.args.size(); ++i) {
     auto left = c.args.size() - i - 1;
-    if (same_word(c.args[i], "auth") && left >= 2) {
+    if (iequals(c.args[i], "auth") && left >= 2) {
       login = i + 1;
       i += 2;
       continue;
     }
-    if (!same_word(c.args[i], "setname") || left < 1)
-      return c.reply.error("ERR Syntax error in HELLO option '" + std::string(c.args[i].substr(0, 128)) + "'");
+    if (!iequals(c.args[i], "setname") || left < 1)
+      return fail("ERR Syntax error in HELLO option '" + std::string(c.args[i].substr(0, 128)) + "'");
     name = c.args[++i];
-    if (!check_name(c, *name))
-      return;
+    CREMA_CHECK(check_client_name(*name));
   }
-  auto welcome = [name, resp3](conversation& self, writer& out) {
-    if (name)
-      set_name(self, *name);
-    say_hello(self, out, resp3);
+  auto welcome = [name, resp3](client_state& client, writer& out) {
+    client.info.name = name.value_or(client.info.name);
+    say_hello(client, out, resp3);
   };
-  if (login > 0)
-    return c.self.log_in(c.reply, c.args[login], c.args[login + 1], welcome);
-  if (c.self.user() == nullptr)
-    return c.reply.error("NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO AUTH "
-                         "<user> <pass> option can be used to authenticate the client and select the RESP protocol "
-                         "version at the same time");
-  welcome(c.self, c.reply);
+  if (login == 0 && c.client.user() == nullptr)
+    return fail("NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO AUTH "
+                "<user> <pass> option can be used to authenticate the client and select the RESP protocol "
+                "version at the same time");
+  login > 0 ? log_in(c, std::string{c.args[login]}, c.args[login + 1], welcome) : welcome(c.client, c.reply);
+  return {};
 }
 
-void run_select(call& c) {
-  const auto* bucket = c.self.env().view().find_bucket(c.args[1]);
-  if (bucket != nullptr && c.self.user() != nullptr && !acl::may_use_bucket(*c.self.user(), bucket->name)) {
-    c.self.note_denied("bucket", bucket->name, c.self.user()->name);
-    return c.reply.error(acl::in_words({acl::denial::bucket, bucket->name}));
+result<void> run_select(call& c) {
+  const auto* bucket = c.env.view().find_bucket(c.args[1]);
+  auto is_allowed = bucket != nullptr && acl::may_use_bucket(*c.client.user(), bucket->name);
+  if (!is_allowed && c.client.in_dump_guard) // The keys that follow must not go to the wrong bucket.
+    c.client.closing = true;
+  if (bucket != nullptr && !is_allowed) {
+    c.client.note_denied("bucket", bucket->name, c.client.user()->name);
+    return fail(acl::in_words({acl::denial::bucket, bucket->name}));
   }
   if (bucket != nullptr) {
-    c.self.select(*bucket, c.args[1] != bucket->name);
-    return c.reply.ok();
+    c.client.select(*bucket, c.args[1] != bucket->name);
+    c.reply.ok();
+    return {};
   }
   auto digit = [](char x) { return x >= '0' && x <= '9'; };
   if (std::all_of(c.args[1].begin(), c.args[1].end(), digit) && !c.args[1].empty())
-    return c.reply.error("ERR DB index is out of range");
+    return fail("ERR DB index is out of range");
   c.reply.error("ERR no such bucket '" + std::string(c.args[1].substr(0, 128)) + "'");
+  return {};
+}
+
+} // namespace
+
+void add_connection_commands(command_table& table) {
+  using namespace commands::row_terms;
+  // clang-format off
+  table.add("connection", "connection", {
+    {"auth", -2, noscript | any_time | fast | no_auth | allow_busy | has_secrets, {}, run_auth, "1.0.0",
+     "Log in: AUTH [user] password"},
+    {"hello", -1, noscript | any_time | fast | no_auth | allow_busy | has_secrets, {}, run_hello, "6.0.0",
+     "Choose the protocol version"},
+    {"quit", -1, noscript | any_time | fast | no_auth | allow_busy | controls_transaction | while_subscribed, {},
+     run_quit, "1.0.0", "Close the connection"},
+    {"reset", 1, noscript | any_time | fast | no_auth | allow_busy | controls_transaction | while_subscribed, {},
+     run_reset, "6.2.0", "Reset the connection"},
+    {"select", 2, any_time | fast, {}, run_select, "1.0.0", "Choose a bucket by name or db"},
+  });
+  // clang-format on
 }
 
 } // namespace crema::gateway::resp

@@ -1,5 +1,6 @@
 // INFO, in the sections and fields of Redis 7.0 that have a meaning here.
-#include "gateway/resp/commands.hpp"
+#include "gateway/admin/shared.hpp"
+#include "gateway/dispatch/requester.hpp"
 
 #include <fmt/format.h>
 
@@ -190,23 +191,24 @@ const info_section info_sections[] = {
     {"cluster", info_cluster},
 };
 
-} // namespace
-
 void run_info(call& c) {
   info_text out;
   auto wanted = [&](std::string_view section, bool by_default = true) {
     return (c.args.size() == 1 && by_default) || std::any_of(c.args.begin() + 1, c.args.end(), [&](auto arg) {
-             return same_word(arg, section) || same_word(arg, "all") || same_word(arg, "everything") ||
-                    (by_default && same_word(arg, "default"));
+             return iequals(arg, section) || iequals(arg, "all") || iequals(arg, "everything") ||
+                    (by_default && iequals(arg, "default"));
            });
   };
   for (const auto& section : info_sections)
     if (wanted(section.name, section.by_default))
-      section.write(c.self.env(), out);
-  if (wanted("keyspace") && !c.self.current_transaction().finishes)
-    return c.self.ask_info_with_keys(std::move(out.text));
-  c.reply.verbatim(out.text);
+      section.write(c.env, out);
+  if (!wanted("keyspace") || c.in_exec)
+    return c.reply.verbatim(out.text);
+  c.requests.ask(c, keyspace_request{std::move(out.text)},
+                 on_success([](completion& done) { done.out.verbatim(done.text()); }));
 }
+
+} // namespace
 
 std::string with_keyspace(std::string info, const cluster_view& view, const std::vector<bucket_keys>& counted) {
   info_text out{std::move(info)};
@@ -219,6 +221,16 @@ std::string with_keyspace(std::string info, const cluster_view& view, const std:
                                                       ",avg_ttl=" + std::to_string(x->ttl_ms_avg));
   }
   return std::move(out.text);
+}
+
+void add_info_commands(command_table& table) {
+  using namespace commands::row_terms;
+  // clang-format off
+  table.add("server", "", {
+    {"info", -1, any_time | dangerous | served_when_drained | at_exec, {}, run_info, "1.0.0",
+     "Get information about the node", tip::report_by_shard},
+  });
+  // clang-format on
 }
 
 } // namespace crema::gateway::resp

@@ -1,7 +1,7 @@
 // LATENCY and SLOWLOG: how long commands take, from when they were begun until their reply was there. That includes the
 // time that other nodes take.
 #include "base/whole_number.hpp"
-#include "gateway/resp/commands.hpp"
+#include "gateway/dispatch/requester.hpp"
 
 #include <fmt/format.h>
 
@@ -41,12 +41,10 @@ std::string is_off() {
          "shows single commands, and LATENCY HISTOGRAM all of them.\n";
 }
 
-} // namespace
-
 void latency_histogram(call& c) {
   std::vector<std::pair<const command*, command_totals>> rows;
   auto add = [&](const command& x) {
-    auto counts = c.self.env().recent_of(x);
+    auto counts = c.env.recent_of(x);
     if (counts.timed() > 0 && std::none_of(rows.begin(), rows.end(), [&](const auto& row) { return row.first == &x; }))
       rows.emplace_back(&x, counts);
   };
@@ -58,8 +56,8 @@ void latency_histogram(call& c) {
     if (x == nullptr)
       continue;
     add(*x);
-    for (const auto& part : subcommands_of(*x))
-      add(part);
+    for (const auto* part : subcommands_of(x))
+      add(*part);
   }
   c.reply.map(rows.size());
   for (const auto& [x, counts] : rows)
@@ -67,7 +65,7 @@ void latency_histogram(call& c) {
 }
 
 void latency_latest(call& c) {
-  auto all = c.self.env().spikes.all();
+  auto all = c.env.spikes.all();
   c.reply.array(all.size());
   for (const auto& [kind, history] : all) {
     c.reply.array(4);
@@ -79,7 +77,7 @@ void latency_latest(call& c) {
 }
 
 void latency_history(call& c) {
-  auto all = c.self.env().spikes.all();
+  auto all = c.env.spikes.all();
   auto samples = all[to_lower(c.args[2])].samples;
   c.reply.array(samples.size());
   for (const auto& x : samples) {
@@ -90,7 +88,7 @@ void latency_history(call& c) {
 }
 
 void latency_reset(call& c) {
-  auto& spikes = c.self.env().spikes;
+  auto& spikes = c.env.spikes;
   int64_t cleared = 0;
   if (c.args.size() == 2)
     for (const auto& [kind, history] : spikes.all())
@@ -101,7 +99,7 @@ void latency_reset(call& c) {
 }
 
 void latency_doctor(call& c) {
-  const auto& spikes = c.self.env().spikes;
+  const auto& spikes = c.env.spikes;
   auto all = spikes.all();
   if (spikes.threshold_ms == 0 && all.empty())
     return c.reply.verbatim(is_off());
@@ -115,17 +113,17 @@ void latency_doctor(call& c) {
                           "for.\n");
 }
 
-void slowlog_get(call& c) {
+result<void> slowlog_get(call& c) {
   int64_t count = 10;
   if (c.args.size() > 3)
-    return wrong_arity(c, c.spec.name);
+    return wrong_arity(c.spec.name);
   if (c.args.size() == 3) {
     auto given = protocol::to_integer(c.args[2]);
     if (!given || *given < -1)
-      return c.reply.error("ERR count should be greater than or equal to -1");
+      return fail("ERR count should be greater than or equal to -1");
     count = *given;
   }
-  auto entries = c.self.env().slow.newest(count < 0 ? SIZE_MAX : static_cast<size_t>(count));
+  auto entries = c.env.slow.newest(count < 0 ? SIZE_MAX : static_cast<size_t>(count));
   c.reply.array(entries.size());
   for (const auto& x : entries) {
     c.reply.array(6);
@@ -138,13 +136,44 @@ void slowlog_get(call& c) {
     c.reply.bulk(x.client);
     c.reply.bulk(x.client_name);
   }
+  return {};
 }
 
-void slowlog_len(call& c) { c.reply.integer(static_cast<int64_t>(c.self.env().slow.size())); }
+void slowlog_len(call& c) { c.reply.integer(static_cast<int64_t>(c.env.slow.size())); }
 
 void slowlog_reset(call& c) {
-  c.self.env().slow.clear();
+  c.env.slow.clear();
   c.reply.ok();
+}
+
+} // namespace
+
+void add_latency_commands(command_table& table) {
+  using namespace commands::row_terms;
+  // clang-format off
+  table.add("server", "", {
+    {"latency", -2, for_operators | container, {}, {}, "2.8.13", "Inspect command latency"},
+    {"latency|doctor", 2, admin | noscript | any_time | for_operators, {}, latency_doctor, "2.8.13",
+     "Summarize the latency spikes", tip::report_by_node},
+    {"latency|help", 2, any_time | for_operators, {}, run_help, "2.8.13", "List the subcommands"},
+    {"latency|histogram", -2, admin | noscript | any_time | for_operators, {}, latency_histogram, "7.0.0",
+     "Count commands by their duration [command ...]", tip::report_by_node},
+    {"latency|history", 3, admin | noscript | any_time | for_operators, {}, latency_history, "2.8.13",
+     "Get the worst latency of each second", tip::report_by_node},
+    {"latency|latest", 2, admin | noscript | any_time | for_operators, {}, latency_latest, "2.8.13",
+     "Get the latest and the worst spikes", tip::report_by_node},
+    {"latency|reset", -2, admin | noscript | any_time | for_operators, {}, latency_reset, "2.8.13",
+     "Delete the recorded spikes [event ...]", tip::on_all_nodes},
+    {"slowlog", -2, for_operators | container, {}, {}, "2.2.12", "Inspect slow commands"},
+    {"slowlog|get", -2, admin | any_time | for_operators, {}, slowlog_get, "2.2.12",
+     "Get the newest 10 or [count] entries; -1 gets all", "request_policy:all_nodes nondeterministic_output"},
+    {"slowlog|help", 2, any_time | for_operators, {}, run_help, "6.2.0", "List the subcommands"},
+    {"slowlog|len", 2, admin | any_time | for_operators, {}, slowlog_len, "2.2.12",
+     "Count the entries", "request_policy:all_nodes response_policy:agg_sum nondeterministic_output"},
+    {"slowlog|reset", 2, admin | any_time | for_operators, {}, slowlog_reset, "2.2.12",
+     "Delete all entries", tip::on_all_nodes},
+  });
+  // clang-format on
 }
 
 } // namespace crema::gateway::resp

@@ -1,5 +1,7 @@
 // MEMORY: what the process uses, and what a key takes.
-#include "gateway/resp/commands.hpp"
+#include "gateway/admin/shared.hpp"
+#include "gateway/dispatch/kv_commands.hpp"
+#include "gateway/dispatch/requester.hpp"
 
 #include <fmt/format.h>
 
@@ -9,6 +11,50 @@
 #include <unistd.h>
 
 namespace crema::gateway::resp {
+
+namespace {
+
+uint64_t bytes_of_clients(const environment& env) {
+  uint64_t sum = 0;
+  for (const auto& x : env.clients.all())
+    sum += x.activity.memory();
+  return sum;
+}
+
+result<void> memory_usage(call& c) {
+  if (c.args.size() > 3 && (c.args.size() != 5 || !iequals(c.args[3], "samples")))
+    return syntax_error();
+  if (c.args.size() == 5) // Only collections have samples.
+    CREMA_CHECK(parse_integer(c.args[4]));
+  return read_key(c, c.args[2], true, [key_bytes = c.args[2].size()](writer& out, const key_result& found) {
+    auto bytes = key_bytes;
+    for (const auto& x : found.values)
+      bytes += x.length();
+    out.integer(static_cast<int64_t>(bytes));
+  });
+}
+
+void memory_stats(call& c) {
+  auto now = resident_bytes();
+  const std::pair<std::string_view, uint64_t> rows[] = {{"peak.allocated", std::max(now, resident_bytes_max())},
+                                                        {"total.allocated", now},
+                                                        {"clients.normal", bytes_of_clients(c.env)}};
+  c.reply.map(std::size(rows));
+  for (const auto& [name, bytes] : rows) {
+    c.reply.bulk(name);
+    c.reply.integer(static_cast<int64_t>(bytes));
+  }
+}
+
+void memory_doctor(call& c) {
+  constexpr uint64_t mib = uint64_t{1} << 20;
+  c.reply.verbatim(fmt::format(
+      "This node uses {} MiB, and never used more than {}. Its clients take {} KiB of that. Data "
+      "is on disk: memory has caches and what was written last.\n",
+      resident_bytes() / mib, std::max(resident_bytes(), resident_bytes_max()) / mib, bytes_of_clients(c.env) >> 10));
+}
+
+} // namespace
 
 uint64_t resident_bytes() {
   std::ifstream statm("/proc/self/statm");
@@ -23,54 +69,18 @@ uint64_t resident_bytes_max() {
   return static_cast<uint64_t>(usage.ru_maxrss) * 1024;
 }
 
-namespace {
-
-uint64_t bytes_of_clients(const environment& env) {
-  uint64_t sum = 0;
-  for (const auto& x : env.clients.all())
-    sum += x.activity.memory();
-  return sum;
-}
-
-} // namespace
-
-void memory_usage(call& c) {
-  int64_t samples = 0; // Of what has elements.
-  if (c.args.size() > 3 && (c.args.size() != 5 || !same_word(c.args[3], "samples")))
-    return syntax_error(c);
-  if (c.args.size() == 5 && !parse_integer(c, c.args[4], samples))
-    return;
-  if (c.self.bucket().has_primaries())
-    return ask_primary_for_size(c, std::string(c.args[2]));
-  if (!check_key(c, c.args[2]))
-    return;
-  client_request request;
-  request.what = client_request::kind::get;
-  request.bucket = c.self.bucket().id;
-  request.key = c.args[2];
-  request.sizes_only = true;
-  c.self.ask(std::move(request), shape::memory);
-}
-
-void memory_stats(call& c) {
-  auto now = resident_bytes();
-  const std::pair<std::string_view, uint64_t> rows[] = {{"peak.allocated", std::max(now, resident_bytes_max())},
-                                                        {"total.allocated", now},
-                                                        {"clients.normal", bytes_of_clients(c.self.env())}};
-  c.reply.map(std::size(rows));
-  for (const auto& [name, bytes] : rows) {
-    c.reply.bulk(name);
-    c.reply.integer(static_cast<int64_t>(bytes));
-  }
-}
-
-void memory_doctor(call& c) {
-  constexpr uint64_t mib = uint64_t{1} << 20;
-  c.reply.verbatim(
-      fmt::format("This node uses {} MiB, and never used more than {}. Its clients take {} KiB of that. Data "
-                  "is on disk: memory has caches and what was written last.\n",
-                  resident_bytes() / mib, std::max(resident_bytes(), resident_bytes_max()) / mib,
-                  bytes_of_clients(c.self.env()) >> 10));
+void add_memory_commands(command_table& table) {
+  using namespace commands::row_terms;
+  // clang-format off
+  table.add("server", "", {
+    {"memory", -2, for_operators | container, {}, {}, "4.0.0", "Inspect memory use"},
+    {"memory|doctor", 2, for_operators, {}, memory_doctor, "4.0.0", "Summarize memory use", tip::report_by_shard},
+    {"memory|help", 2, any_time | for_operators, {}, run_help, "4.0.0", "List the subcommands"},
+    {"memory|stats", 2, for_operators, {}, memory_stats, "4.0.0", "Get figures on memory use", tip::report_by_shard},
+    {"memory|usage", -3, readonly, key(2, read_only), memory_usage, "4.0.0",
+     "Get the size of a key and its value in bytes"},
+  });
+  // clang-format on
 }
 
 } // namespace crema::gateway::resp

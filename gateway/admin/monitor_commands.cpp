@@ -1,10 +1,8 @@
-// MONITOR: shows an operator what this node is asked for, as it comes.
-#include "gateway/resp/command_facts.hpp"
-#include "gateway/resp/commands.hpp"
+#include "gateway/admin/monitor_commands.hpp"
+#include "gateway/dispatch/requester.hpp"
 
 #include <fmt/format.h>
 
-#include <algorithm>
 #include <memory>
 
 namespace crema::gateway::resp {
@@ -28,24 +26,32 @@ void append_quoted(std::string& out, std::string_view text) {
   out += '"';
 }
 
-} // namespace
-
 void run_monitor(call& c) {
   c.reply.ok();
-  c.self.watch_commands(true);
+  c.client.monitor(true);
 }
 
-/// Not of operators, as in Redis, and no passwords.
-void show_to_monitors(const conversation& from, const command& spec, const std::vector<std::string_view>& args) {
-  auto words = split(facts_of(spec).flags);
-  if (spec.run == run_auth || spec.run == run_hello || std::find(words.begin(), words.end(), "admin") != words.end())
+} // namespace
+
+void show_to_monitors(const call& c) {
+  if (c.spec.has(flag::admin | flag::has_secrets))
     return;
-  const auto& env = from.env();
+  const auto& env = c.env;
   auto now = env.now_ms();
-  auto line = fmt::format("{}.{:06} [{} {}]", now / 1000, now % 1000 * 1000, from.info().db, from.info().address);
-  for (auto argument : args)
+  auto line = fmt::format("{}.{:06} [{} {}]", now / 1000, now % 1000 * 1000, c.client.info.db, c.client.info.address);
+  for (auto argument : c.args)
     append_quoted(line, argument);
   env.tell_monitors(std::make_shared<const std::string>(std::move(line)));
+}
+
+void add_monitor_commands(command_table& table) {
+  using namespace commands::row_terms;
+  // clang-format off
+  table.add("server", "", {
+    {"monitor", 1, admin | noscript | any_time | for_operators, {}, run_monitor, "1.0.0",
+     "Stream every command that this node receives"},
+  });
+  // clang-format on
 }
 
 } // namespace crema::gateway::resp

@@ -1,7 +1,7 @@
 // KV.TRACE: which requests were slow or failed lately, and how that came about.
 #include "base/whole_number.hpp"
 #include "gateway/acl/rights.hpp"
-#include "gateway/resp/commands.hpp"
+#include "gateway/dispatch/requester.hpp"
 
 #include <fmt/chrono.h>
 #include <fmt/format.h>
@@ -39,33 +39,28 @@ void write_trace(writer& out, const request_trace& x) {
       out.bulk(in_one_line(row));
 }
 
-} // namespace
-
-bool may_see_trace(const acl::user& who, const request_trace& x) {
-  return x.user == who.name || !acl::has_keys_denied(who);
-}
-
-void trace_last(call& c) {
+result<void> trace_last(call& c) {
   if (c.args.size() > 4)
-    return wrong_arity(c, c.spec.name);
+    return wrong_arity(c.spec.name);
   size_t count = 10;
   if (c.args.size() > 2) {
     auto given = protocol::to_integer(c.args[2]);
     if (!given || *given < 1)
-      return c.reply.error("ERR the number of requests is at least 1");
+      return fail("ERR the number of requests must be 1 or more");
     count = static_cast<size_t>(*given);
   }
   auto kind = c.args.size() > 3 ? to_upper(c.args[3].substr(0, 32)) : std::string();
-  auto who = c.self.user();
-  auto found = c.self.env().traces.last(
-      count, kind, [&who](const request_trace& x) { return who != nullptr && may_see_trace(*who, x); });
+  auto who = c.client.user();
+  auto found = c.env.traces.last(
+      count, kind, [&who](const request_trace& x) { return who != nullptr && acl::may_see_trace(*who, x.user); });
   c.reply.array(found.size());
   for (const auto& x : found)
     write_trace(c.reply, *x);
+  return {};
 }
 
 void trace_kinds(call& c) {
-  auto all = c.self.env().traces.kinds();
+  auto all = c.env.traces.kinds();
   c.reply.array(all.size());
   for (const auto& x : all) {
     c.reply.map(4);
@@ -81,8 +76,25 @@ void trace_kinds(call& c) {
 }
 
 void trace_reset(call& c) {
-  c.self.env().traces.clear();
+  c.env.traces.clear();
   c.reply.ok();
+}
+
+} // namespace
+
+void add_trace_commands(command_table& table) {
+  using namespace commands::row_terms;
+  // clang-format off
+  table.add("kv", "", {
+    {"kv.trace", -2, admin | for_operators | container, {}, {}, "0.2.0", "Inspect slow and failed requests"},
+    {"kv.trace|help", 2, admin | for_operators, {}, run_help, "0.2.0", "List the subcommands"},
+    {"kv.trace|kinds", 2, admin | for_operators, {}, trace_kinds, "0.2.0",
+     "Count the slow and the failed requests by kind"},
+    {"kv.trace|last", -2, admin | for_operators, {}, trace_last, "0.2.0",
+     "Get the newest 10 or [count] traces, optionally of one [kind]"},
+    {"kv.trace|reset", 2, admin | for_operators, {}, trace_reset, "0.2.0", "Delete all traces"},
+  });
+  // clang-format on
 }
 
 } // namespace crema::gateway::resp

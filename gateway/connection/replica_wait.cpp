@@ -59,7 +59,7 @@ void replica_wait::take(size_t index, const client_reply& reply) {
   --awaited_;
   auto told = reply.values.empty() ? std::nullopt : strong::decode_reply(reply.values.front().value);
   if (told && told->what != strong::reply::kind::integer)
-    error_ = "ERR a primary runs an older release, which cannot count its replicas";
+    error_ = "ERR a primary runs an older release, which cannot count its replicas: finish the upgrade";
   auto copies = told ? std::clamp<int64_t>(told->number, 1, not_asked - 1) : 1; // Without a primary none is confirmed.
   copies_[asked_[index].bucket][asked_[index].partition] = static_cast<uint8_t>(copies);
   least_ = std::min(least_, copies);

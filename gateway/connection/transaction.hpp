@@ -16,10 +16,12 @@ struct transaction {
     std::string error; ///< Its reply, if it cannot be run.
   };
 
-  bool open = false;     ///< Commands are queued until EXEC.
-  bool failed = false;   ///< One of them was refused.
+  bool open = false;   ///< Commands are queued until EXEC.
+  bool failed = false; ///< One of them was refused.
+  /// The bucket has no transactions, and MULTI was refused. The commands behind it were meant to be atomic, so none of
+  /// them runs until the client ends the transaction.
+  bool refused = false;
   bool outdated = false; ///< Nobody can tell whether the watched keys have changed: EXEC does nothing.
-  bool finishes = false; ///< Its own commands are being run: they cannot ask the backend.
   std::vector<protocol::strong::arguments> commands; ///< For the primary.
   std::vector<own_command> own;
   std::string first_key; ///< Says which primary.

@@ -16,13 +16,13 @@ protocol::causal::issuer issuer_of(const options& opts) {
 
 } // namespace
 
-void client_session::settle(const environment& env) {
+void causal_session::settle(const environment& env) {
   if (reads_.size() < 2 || reads_[0].at.sequence != reads_[1].at.sequence)
     env.settle(seen_.seen());
 }
 
 /// The keys of one MSET or DEL are written in no order, so none of the writes depends on another.
-std::string client_session::past_for(uint64_t sequence, bool alone) {
+std::string causal_session::past_for(uint64_t sequence, bool alone) {
   if (alone)
     return seen_.encoded_past();
   if (shared_past_.first != sequence)
@@ -30,7 +30,7 @@ std::string client_session::past_for(uint64_t sequence, bool alone) {
   return shared_past_.second;
 }
 
-void client_session::prepare(client_request& request, place at, uint32_t partitions, bool alone) {
+void causal_session::prepare(client_request& request, place at, uint32_t partitions, bool alone) {
   auto& past = seen_.seen();
   request.seen.latest = seen_.latest();
   if (past.empty() && alone)
@@ -50,7 +50,7 @@ void client_session::prepare(client_request& request, place at, uint32_t partiti
   reads_.insert(first_from(at), std::move(x)); // A command on many keys goes on asking while later ones run.
 }
 
-client_session::read_again client_session::again(read& x) {
+causal_session::read_again causal_session::again(read& x) {
   x.answered = x.missed = false;
   x.earlier = {};
   x.wanted = seen_.seen().of_key(x.where, x.request.key);
@@ -59,19 +59,19 @@ client_session::read_again client_session::again(read& x) {
   return {x.at, x.request};
 }
 
-std::vector<client_session::read>::iterator client_session::first_from(place at) {
+std::vector<causal_session::read>::iterator causal_session::first_from(place at) {
   return std::partition_point(reads_.begin(), reads_.end(), [&at](const read& x) {
     return std::tie(x.at.sequence, x.at.part) < std::tie(at.sequence, at.part);
   });
 }
 
 /// Has the session seen a write since the read was asked that its answer may have missed?
-bool client_session::lacks_something(const read& x) const {
+bool causal_session::lacks_something(const read& x) const {
   return !x.wanted.covers(seen_.seen().of_key(x.where, x.request.key));
 }
 
 /// Adds the reply to the session. @returns the partitions that gained a write, sorted, if other reads are under way.
-std::vector<vnode_id> client_session::learn(const client_reply& reply, read* own) {
+std::vector<vnode_id> causal_session::learn(const client_reply& reply, read* own) {
   std::vector<vnode_id> changed;
   auto of_own_key = [&] {
     return own != nullptr ? seen_.seen().of_key(own->where, own->request.key) : protocol::dot_clock{};
@@ -88,7 +88,9 @@ std::vector<vnode_id> client_session::learn(const client_reply& reply, read* own
   return changed;
 }
 
-std::vector<client_session::read_again> client_session::take(place at, const client_reply& reply) {
+std::vector<causal_session::read_again> causal_session::take(place at, const client_reply& reply) {
+  if (reads_.empty() && reply.latest == 0)
+    return {};
   auto found = first_from(at);
   auto* own =
       found != reads_.end() && found->at.sequence == at.sequence && found->at.part == at.part ? &*found : nullptr;
@@ -118,7 +120,7 @@ std::vector<client_session::read_again> client_session::take(place at, const cli
   return result;
 }
 
-std::optional<std::vector<client_session::read_again>> client_session::compare(uint64_t sequence) {
+std::optional<std::vector<causal_session::read_again>> causal_session::compare(uint64_t sequence) {
   constexpr uint32_t rounds_per_step = 4; // The first ones without a pause; then it doubles until it is long enough.
   auto pause_ms = (1U << std::min(rounds_ / rounds_per_step, 8U)) / 2;
   auto seen = std::exchange(in_round_, {});
@@ -131,20 +133,20 @@ std::optional<std::vector<client_session::read_again>> client_session::compare(u
   return result.empty() || ++rounds_ < rounds_max ? std::optional{std::move(result)} : std::nullopt;
 }
 
-client_reply client_session::restless_keys() {
+client_reply causal_session::restless_keys() {
   client_reply r;
   r.status = errc::unseen;
   r.error = "the keys change faster than they can be read together; ask for fewer, or give them one {tag}";
   return r;
 }
 
-void client_session::given_before(uint64_t sequence) {
+void causal_session::given_before(uint64_t sequence) {
   reads_.erase(reads_.begin(), first_from({sequence, 0}));
   in_round_ = {};
   rounds_ = 0;
 }
 
-void tell_seen(key_query& query, client_session& session, const environment& env) {
+void tell_seen(key_query& query, causal_session& session, const environment& env) {
   auto& seen = session.seen().seen();
   env.settle(seen);
   query.seen.latest = session.seen().latest();
@@ -153,7 +155,7 @@ void tell_seen(key_query& query, client_session& session, const environment& env
   query.seen.of_key = seen.excerpt({query.bucket, query.partition}).encode();
 }
 
-std::string token_of(client_session& session, environment& env) {
+std::string token_of(causal_session& session, environment& env) {
   env.settle(session.seen().seen());
   auto token = session.seen().token(issuer_of(env.opts()));
   ++env.tokens;

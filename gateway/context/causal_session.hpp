@@ -1,6 +1,6 @@
-// What one client has seen in buckets with sessions (docs/causal.md). Several of its reads may be under way at once: if
-// the answer to one shows that another one, which the client gets to see later, may have missed something, that one is
-// asked again.
+// What one client has seen in buckets with sessions (docs/internals/causal.md). Several of its reads may be under way
+// at once: if the answer to one shows that another one, which the client gets to see later, may have missed something,
+// that one is asked again.
 #pragma once
 
 #include "gateway/context/environment.hpp"
@@ -16,7 +16,7 @@
 
 namespace crema::gateway::resp {
 
-class client_session {
+class causal_session {
 public:
   /// A request of a command, as in request_port.
   struct place {
@@ -72,9 +72,9 @@ private:
 };
 
 /// What a listing has to know of a session.
-void tell_seen(key_query& query, client_session& session, const environment& env);
+void tell_seen(key_query& query, causal_session& session, const environment& env);
 
-std::string token_of(client_session& session, environment& env);
+std::string token_of(causal_session& session, environment& env);
 
 struct resumed_session {
   std::optional<protocol::causal::session> session;

@@ -1,6 +1,6 @@
 #include "gateway/context/channel_table.hpp"
 
-#include "gateway/resp/commands.hpp"
+#include "base/glob.hpp"
 
 namespace crema::gateway::resp {
 
@@ -21,7 +21,7 @@ size_t channel_table::receivers(std::string_view channel) const {
   auto found = channels_.find(channel);
   auto count = found == channels_.end() ? 0 : found->second;
   for (const auto& [pattern, listeners] : patterns_)
-    count += glob_matches(pattern, channel, false) ? listeners : 0;
+    count += protocol::glob_matches(pattern, channel, false) ? listeners : 0;
   return count;
 }
 
@@ -35,7 +35,7 @@ std::vector<std::string> channel_table::channels(std::string_view pattern) const
   std::lock_guard lock{mutex_};
   std::vector<std::string> names;
   for (const auto& [name, listeners] : channels_)
-    if (glob_matches(pattern, name, false))
+    if (protocol::glob_matches(pattern, name, false))
       names.push_back(name);
   return names;
 }

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "base/types.hpp"
+#include "gateway/dispatch/command_table.hpp"
 
 #include <atomic>
 #include <cstdint>
@@ -11,8 +12,6 @@
 #include <vector>
 
 namespace crema::gateway::resp {
-
-struct command;
 
 /// What changes with every batch of commands.
 struct client_activity {

@@ -1,6 +1,6 @@
 #include "gateway/context/environment.hpp"
 
-#include "gateway/resp/commands.hpp"
+#include "gateway/dispatch/command_table.hpp"
 
 #include <algorithm>
 #include <cassert>

@@ -1,6 +1,7 @@
 #include "gateway/context/key_scan.hpp"
 
-#include "gateway/resp/commands.hpp"
+#include "base/glob.hpp"
+#include "protocol/ring/slot.hpp"
 
 #include <xxhash.h>
 
@@ -23,12 +24,12 @@ uint64_t cursor_of(const scan_cursors::place& x) {
 
 } // namespace
 
-bool key_walk::done() const {
+bool key_scan::done() const {
   return left == 0 || (found.size() >= enough && !(whole && !after.empty())) ||
          (what == kind::random && !found.empty());
 }
 
-key_query key_walk::query() const {
+key_query key_scan::query() const {
   constexpr size_t least = 100; // Patterns leave out some, and others are gone.
   key_query query;
   query.bucket = bucket;
@@ -60,7 +61,7 @@ client_reply reply_of(key_page&& page) {
   return reply;
 }
 
-void key_walk::take(client_reply&& page) {
+void key_scan::take(client_reply&& page) {
   begun = true;
   for (auto key = page.values.begin() + 1; key != page.values.end(); ++key) {
     if (what == kind::scan && !whole && found.size() == enough) {
@@ -68,7 +69,7 @@ void key_walk::take(client_reply&& page) {
       return;
     }
     if (nothing || (slot >= 0 && protocol::slot_of(key->value) != slot) ||
-        (pattern != "*" && !glob_matches(pattern, key->value, false)))
+        (pattern != "*" && !protocol::glob_matches(pattern, key->value, false)))
       continue;
     auto there = key->expires_at == 0;
     if (versions)
@@ -123,8 +124,8 @@ std::optional<scan_cursors::place> scan_cursors::find(uint64_t cursor, bucket_id
   return found != places_.end() && found->second.bucket == bucket ? found->second : begin;
 }
 
-key_walk walk_of(const protocol::bucket& bucket, uint32_t partitions, key_walk::kind what) {
-  key_walk x;
+key_scan walk_of(const protocol::bucket& bucket, uint32_t partitions, key_scan::kind what) {
+  key_scan x;
   x.what = what;
   x.bucket = bucket.id;
   x.partitions = partitions;
@@ -133,7 +134,7 @@ key_walk walk_of(const protocol::bucket& bucket, uint32_t partitions, key_walk::
   return x;
 }
 
-bool go_on_at(key_walk& walk, const protocol::bucket& bucket, const scan_cursors& cursors, uint64_t cursor) {
+bool go_on_at(key_scan& walk, const protocol::bucket& bucket, const scan_cursors& cursors, uint64_t cursor) {
   auto place = cursors.find(cursor, walk.bucket, walk.partitions);
   if (!place || (bucket.in_one_partition && place->next != walk.next))
     return false;

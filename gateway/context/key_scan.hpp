@@ -2,6 +2,7 @@
 // at a time.
 #pragma once
 
+#include "commands/table.hpp"
 #include "messages/client.hpp"
 #include "protocol/modes/causal/listed_keys.hpp"
 #include "protocol/ring/bucket.hpp"
@@ -17,8 +18,8 @@
 
 namespace crema::gateway::resp {
 
-struct key_walk {
-  enum class kind : uint8_t { scan, keys, count, random, flush };
+struct key_scan {
+  using kind = commands::listing_options::kind;
   kind what = kind::keys;
   bucket_id bucket = 0;
   uint32_t partitions = 0; ///< Of the cluster; behind the last one comes the first.
@@ -78,8 +79,8 @@ private:
 };
 
 /// From the beginning.
-key_walk walk_of(const protocol::bucket& bucket, uint32_t partitions, key_walk::kind what);
+key_scan walk_of(const protocol::bucket& bucket, uint32_t partitions, key_scan::kind what);
 /// @returns false if it is no cursor of this bucket.
-bool go_on_at(key_walk& walk, const protocol::bucket& bucket, const scan_cursors& cursors, uint64_t cursor);
+bool go_on_at(key_scan& walk, const protocol::bucket& bucket, const scan_cursors& cursors, uint64_t cursor);
 
 } // namespace crema::gateway::resp

@@ -3,10 +3,10 @@
 #include "config/bucket_settings.hpp"
 #include "config/json_text.hpp"
 #include "gateway/acl/rights.hpp"
+#include "gateway/dispatch/errors.hpp"
 #include "gateway/http/body_text.hpp"
 #include "gateway/http/login.hpp"
 #include "gateway/http/routes.hpp"
-#include "gateway/resp/replies.hpp"
 
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
@@ -85,7 +85,7 @@ data_service::session_of(const request& asked) const {
 }
 
 std::string data_service::token(told_session& session, const protocol::bucket& bucket) const {
-  if (!session.told && !bucket.has_sessions())
+  if (!session.told && !resp::route_of(bucket).has_sessions())
     return {};
   return resp::token_of(session.seen, env_);
 }
@@ -125,7 +125,7 @@ void data_service::tell_buckets(const exchange_ptr& to, const acl::user& who) co
 bool data_service::read_parameters(const exchange_ptr& to, const protocol::bucket& bucket, key_operation& what) const {
   auto puts = what.what == kind::put;
   auto reads = what.what == kind::get;
-  auto quorums = !bucket.has_primaries();
+  auto quorums = !resp::route_of(bucket).is_atomic();
   for (const auto& [name, value] : to->where().parameters) {
     auto* level = reads && name == "r"     ? &what.read
                   : reads && name == "pr"  ? &what.read_owners
@@ -188,13 +188,11 @@ void data_service::one_key(const exchange_ptr& to, const acl::user& who) {
   auto seen = std::get<std::shared_ptr<told_session>>(session);
   auto& first = std::get<client_request>(request);
   first.explain_after_us = env_.slow.explain_after_us();
-  if (bucket->has_sessions())
-    seen->seen.prepare(first, {1, 0}, partitions, true);
+  resp::route_of(*bucket).add_session(first, seen->seen, env_, {1, 0}, true);
   auto then = [this, to, what, seen, bucket, partitions, user = who.name,
                began_us = env_.steady_us()](size_t, client_reply&& reply) {
     keep_trace(*bucket, user, *what, began_us, reply);
-    if (bucket->has_sessions())
-      seen->seen.take({1, 0}, reply);
+    seen->seen.take({1, 0}, reply);
     auto result = to_response(to->asked(), result_of(*bucket, partitions, *what, std::move(reply)));
     tell_session(result, *seen, *bucket);
     to->answer(std::move(result));

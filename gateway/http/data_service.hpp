@@ -31,7 +31,7 @@ public:
 private:
   /// What the client has seen in causal buckets, by the header that it sends.
   struct told_session {
-    resp::client_session seen;
+    resp::causal_session seen;
     bool told = false;
   };
   std::variant<std::shared_ptr<told_session>, problem> session_of(const request& asked) const;

@@ -9,7 +9,7 @@ namespace crema::gateway::http {
 
 namespace {
 
-std::string in_small_letters(std::string_view text) {
+std::string to_lower(std::string_view text) {
   std::string result{text};
   for (auto& c : result)
     c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
@@ -20,7 +20,7 @@ std::string in_small_letters(std::string_view text) {
 std::string host_in(std::string_view authority) {
   if (!authority.empty() && authority.front() == '[')
     return std::string{authority.substr(1, authority.find(']') - 1)};
-  auto name = in_small_letters(authority.substr(0, authority.find(':')));
+  auto name = to_lower(authority.substr(0, authority.find(':')));
   if (!name.empty() && name.back() == '.')
     name.pop_back();
   return name;
@@ -39,13 +39,13 @@ bool is_local_name(const std::string& host) {
 }
 
 bool is_known(const std::string& host, const options& opts, const cluster_view& view) {
-  if (is_address(host) || is_local_name(host) || host == in_small_letters(opts.http.host))
+  if (is_address(host) || is_local_name(host) || host == to_lower(opts.http.host))
     return true;
   for (const auto& name : opts.http_names)
-    if (name == "*" || host == in_small_letters(name))
+    if (name == "*" || host == to_lower(name))
       return true;
   return std::any_of(view.nodes.begin(), view.nodes.end(), [&host](const cluster_view::node& n) {
-    return host == in_small_letters(n.host) || host == in_small_letters(n.name);
+    return host == to_lower(n.host) || host == to_lower(n.name);
   });
 }
 
@@ -60,7 +60,7 @@ std::optional<problem> guard(std::string_view host, std::string_view origin, con
     return std::nullopt;
   auto scheme = origin.find("://");
   auto asked_from = scheme == std::string_view::npos ? std::string_view{} : origin.substr(scheme + 3);
-  if (asked_from.empty() || in_small_letters(asked_from) != in_small_letters(host))
+  if (asked_from.empty() || to_lower(asked_from) != to_lower(host))
     return make_problem("foreign_origin", "a page of '" + std::string(origin.substr(0, 128)) + "' asks");
   return std::nullopt;
 }

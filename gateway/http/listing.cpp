@@ -34,18 +34,18 @@ struct data_service::listing : std::enable_shared_from_this<listing> {
   exchange_ptr to;
   protocol::bucket bucket;
   std::shared_ptr<told_session> session;
-  resp::key_walk walk;
+  resp::key_scan walk;
   uint64_t left; // Keys that the client still wants.
   bool begun = false, first = true;
 
-  listing(data_service& s, exchange_ptr x, protocol::bucket b, std::shared_ptr<told_session> seen, resp::key_walk w,
+  listing(data_service& s, exchange_ptr x, protocol::bucket b, std::shared_ptr<told_session> seen, resp::key_scan w,
           uint64_t limit)
       : service(s), to(std::move(x)), bucket(std::move(b)), session(std::move(seen)), walk(std::move(w)), left(limit) {}
 
   void ask() {
     walk.enough = left;
     auto query = walk.query();
-    if (bucket.has_sessions())
+    if (resp::route_of(bucket).has_sessions())
       resp::tell_seen(query, session->seen, service.env_);
     service.node_.list(std::move(query),
                        [self = shared_from_this()](size_t, client_reply&& page) { self->take(std::move(page)); });
@@ -54,8 +54,7 @@ struct data_service::listing : std::enable_shared_from_this<listing> {
   void take(client_reply&& page) {
     if (page.status != errc::ok)
       return fail(problem_of(page.status, page.error, false));
-    if (bucket.has_sessions())
-      session->seen.take({1, 0}, page);
+    session->seen.take({1, 0}, page);
     walk.take(std::move(page));
     std::string piece = begun ? "" : R"({"keys":[)";
     begin();
@@ -114,7 +113,7 @@ void data_service::list_keys(const exchange_ptr& to, const acl::user& who) {
   if (auto denied = may_use(who, *bucket, std::nullopt, {}))
     return to->answer(refuse(asked, *denied));
   auto wrong = [&](std::string why) { to->answer(refuse(asked, make_problem("bad_parameter", std::move(why)))); };
-  auto walk = resp::walk_of(*bucket, env_.opts().partitions, resp::key_walk::kind::scan);
+  auto walk = resp::walk_of(*bucket, env_.opts().partitions, resp::key_scan::kind::scan);
   uint64_t limit = UINT64_MAX, cursor = 0;
   for (const auto& [name, value] : to->where().parameters) {
     if (name == "match")

@@ -122,7 +122,7 @@ struct data_service::many : std::enable_shared_from_this<many> {
         continue;
       }
       // What a session writes comes after all that it has seen.
-      auto alone = bucket.has_sessions() && operations[next].what != kind::get;
+      auto alone = resp::route_of(bucket).has_sessions() && operations[next].what != kind::get;
       if (alone && !requests.empty())
         break;
       auto request = request_for(bucket, service.env_.opts().partitions, operations[next]);
@@ -144,9 +144,8 @@ struct data_service::many : std::enable_shared_from_this<many> {
 
   void prepare(client_request& r, size_t place) {
     r.explain_after_us = service.env_.slow.explain_after_us();
-    if (bucket.has_sessions())
-      session->seen.prepare(r, {round, static_cast<uint32_t>(place)}, service.env_.opts().partitions,
-                            operations.size() == 1);
+    resp::route_of(bucket).add_session(r, session->seen, service.env_, {round, static_cast<uint32_t>(place)},
+                                       operations.size() == 1);
   }
 
   void ask(std::vector<client_request> requests, std::vector<size_t> places) {
@@ -159,17 +158,16 @@ struct data_service::many : std::enable_shared_from_this<many> {
 
   void take(size_t place, client_reply&& reply) {
     auto outdated = false;
-    if (bucket.has_sessions())
-      for (auto& again : session->seen.take({round, static_cast<uint32_t>(place)}, reply)) {
-        outdated = outdated || again.at.part == place;
-        ask({std::move(again.request)}, {again.at.part});
-      }
+    for (auto& again : session->seen.take({round, static_cast<uint32_t>(place)}, reply)) {
+      outdated = outdated || again.at.part == place;
+      ask({std::move(again.request)}, {again.at.part});
+    }
     --waiting;
     if (!outdated)
       service.keep_trace(bucket, who->name, operations[place], began_us, reply);
     if (!outdated)
       note(place, result_of(bucket, service.env_.opts().partitions, operations[place], std::move(reply)));
-    if (waiting == 0 && bucket.has_sessions())
+    if (waiting == 0 && session->seen.has_reads())
       compare();
     if (waiting > 0)
       return;
@@ -182,7 +180,7 @@ struct data_service::many : std::enable_shared_from_this<many> {
     auto again = session->seen.compare(round);
     for (auto place = first; !again && place < next; ++place)
       note(place,
-           result_of(bucket, service.env_.opts().partitions, operations[place], resp::client_session::restless_keys()));
+           result_of(bucket, service.env_.opts().partitions, operations[place], resp::causal_session::restless_keys()));
     if (!again || again->empty())
       return;
     std::vector<client_request> requests;

@@ -28,12 +28,12 @@ const std::vector<problem_kind>& all_problems() {
       {"no_such_bucket", status::not_found, "GET /buckets lists the buckets; 'crema ctl bucket create' makes one"},
       {"no_such_path", status::not_found, "GET /openapi.json lists the paths; '/' in a bucket's name is %2F"},
       {"wrong_method", status::method_not_allowed, "the header Allow lists the methods"},
-      {"changed", status::precondition_failed, "read the key again, and decide anew"},
+      {"changed", status::precondition_failed, "read the key again, and retry with its new ETag"},
       {"needs_strong_bucket", status::conflict,
        "use a bucket of mode strong; in one with siblings If-Match takes the ETag of a read"},
       {"too_many_siblings", status::conflict, "read the key, merge its values, and write with If-Match"},
       {"too_big", status::payload_too_large, "the message says how much is allowed"},
-      {"header_too_big", status::request_header_fields_too_large, "send less in the headers and the path"},
+      {"header_too_big", status::request_header_fields_too_large, "shorten the headers or the path"},
       {"wrong_type", status::unsupported_media_type, "send Content-Type: application/json"},
       {"wrong_expectation", status::expectation_failed, "only Expect: 100-continue is known"},
       {"session_lost", status::conflict, "begin a new session: leave the header out"},
@@ -44,8 +44,8 @@ const std::vector<problem_kind>& all_problems() {
       {"busy", status::service_unavailable, "ask again later, with fewer requests at a time"},
       {"starting", status::service_unavailable, "ask again in a moment, or another node"},
       {"drained", status::service_unavailable, "ask the nodes that the message names"},
-      {"timeout", status::gateway_timeout, "ask again; after a write read first, since it may have happened"},
-      {"failed", status::internal_server_error, "the node's log says more"},
+      {"timeout", status::gateway_timeout, "retry; a write may have happened, so read the key first"},
+      {"failed", status::internal_server_error, "see the node's log"},
   };
   return all;
 }

@@ -1,5 +1,5 @@
 // What can go wrong with an HTTP request, told as JSON: a code for programs, the cause, and the cure. The manual lists
-// the codes (docs/http.md); a test compares.
+// the codes (docs/reference/http.md); a test compares.
 #pragma once
 
 #include "base/types.hpp"

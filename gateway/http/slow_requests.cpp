@@ -1,7 +1,7 @@
 #include "gateway/http/slow_requests.hpp"
 
 #include "config/json_text.hpp"
-#include "gateway/resp/commands.hpp"
+#include "gateway/acl/rights.hpp"
 
 #include <nlohmann/json.hpp>
 
@@ -48,7 +48,8 @@ std::string slow_requests(const resp::environment& env, const acl::user& who) {
                         {"client", x.client},
                         {"client_name", x.client_name}});
   auto traces = ordered_json::array();
-  for (const auto& x : env.traces.last(traces_max, {}, [&who](const auto& t) { return resp::may_see_trace(who, t); }))
+  for (const auto& x :
+       env.traces.last(traces_max, {}, [&who](const auto& t) { return acl::may_see_trace(who, t.user); }))
     traces.push_back({{"id", x->id},
                       {"ended_ms", x->ended_ms},
                       {"micros", x->micros},

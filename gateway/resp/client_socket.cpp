@@ -57,23 +57,23 @@ size_t unread_bytes(int socket) {
 
 } // namespace
 
-session::session(worker& home, client_info info)
-    : conversation(home.env(), home.stats(), home, std::move(info)), home_(home), socket_(this->info().descriptor),
+client_socket::client_socket(worker& home, client_info info)
+    : connection(home.env(), home.stats(), home, std::move(info)), home_(home), socket_(this->info().descriptor),
       begun_(env().opts().tls == nullptr), backlog_(uint64_t{env().opts().backlog_ms} * 1000) {
   send_at_once(socket_);
   watch_for_life(socket_);
 }
 
-void session::start() { await({true, false}); }
+void client_socket::start() { await({true, false}); }
 
-void session::await(client_loop::directions wanted) {
+void client_socket::await(client_loop::directions wanted) {
   if (closed_ || (wanted.in == awaited_.in && wanted.out == awaited_.out))
     return;
   awaited_ = wanted;
   home_.loop().watch(socket_, *this, awaited_);
 }
 
-void session::on_socket(client_loop::directions ready) {
+void client_socket::on_socket(client_loop::directions ready) {
   home_.look_at_clock();
   if (ready.out && awaited_.out)
     pump();
@@ -87,7 +87,7 @@ void session::on_socket(client_loop::directions ready) {
     home_.destroy(*this);
 }
 
-void session::later(bool& waiting, void (session::*go_on)()) {
+void client_socket::later(bool& waiting, void (client_socket::*go_on)()) {
   if (closed_ || std::exchange(waiting, true))
     return;
   ++turns_;
@@ -102,7 +102,7 @@ void session::later(bool& waiting, void (session::*go_on)()) {
   });
 }
 
-bool session::begin() {
+bool client_socket::begin() {
   const auto& own = *env().opts().tls;
   if (tls_)
     return shake_hands();
@@ -123,7 +123,7 @@ bool session::begin() {
   return true;
 }
 
-bool session::shake_hands() {
+bool client_socket::shake_hands() {
   auto state = tls_->handshake();
   if (state == tls::socket::state::closed || state == tls::socket::state::failed) {
     eof_ = true;
@@ -138,7 +138,7 @@ bool session::shake_hands() {
   return true;
 }
 
-void session::limit_handshake() {
+void client_socket::limit_handshake() {
   handshake_limit_ = std::make_unique<timer>(home_.clock(), home_.loop());
   handshake_limit_->start(handshake_max, [this] {
     close();
@@ -147,7 +147,7 @@ void session::limit_handshake() {
   });
 }
 
-void session::on_readable() try {
+void client_socket::on_readable() try {
   if (!begun_ && !begin())
     return;
   for (int i = 0; i < reads_per_turn && may_read() && read_once(); ++i) {
@@ -157,7 +157,7 @@ void session::on_readable() try {
   fail(e);
 }
 
-bool session::read_once() {
+bool client_socket::read_once() {
   auto& buffer = home_.read_buffer();
   error e;
   auto size = read_some(socket_, tls_.get(), buffer.data(), buffer.size(), e);
@@ -173,7 +173,7 @@ bool session::read_once() {
   return size == buffer.size();
 }
 
-bool session::take_in(std::string_view fresh) {
+bool client_socket::take_in(std::string_view fresh) {
   if (input_.empty()) { // The usual case: nothing is left over, and nothing will be.
     auto consumed = run_commands(fresh);
     input_.assign(fresh.substr(consumed));
@@ -193,13 +193,13 @@ bool session::take_in(std::string_view fresh) {
   return consumed > 0;
 }
 
-size_t session::run_commands(std::string_view input) {
+size_t client_socket::run_commands(std::string_view input) {
   auto consumed = consume(input, backlog_.overdue());
   backlog_.consumed(consumed);
   return consumed;
 }
 
-void session::look_at_backlog() {
+void client_socket::look_at_backlog() {
   auto is_held_up = !input_.empty() && !wants_input();
   if (closed_ || awaited_.out || (nothing_in_flight() && behind_ && unread_bytes(socket_) == 0))
     backlog_.excuse();
@@ -212,13 +212,13 @@ void session::look_at_backlog() {
     refusing ? ++home_.refusing : --home_.refusing;
 }
 
-void session::measure_backlog() {
+void client_socket::measure_backlog() {
   if (auto now_us = home_.stats().now_us; backlog_.wants_look(now_us))
     backlog_.look(input_.size() - used_ + unread_bytes(socket_), env().behind, now_us);
 }
 
 /// Each connection may hold one large command that is not whole yet, and some that wait, but not all of them at once.
-void session::count_input() {
+void client_socket::count_input() {
   auto now = input_.size() > unfinished_free ? input_.size() : 0;
   auto waits = !wants_input();
   if (now == counted_ && waits == kept_)
@@ -239,11 +239,11 @@ void session::count_input() {
   count_input();
 }
 
-bool session::may_keep() const {
+bool client_socket::may_keep() const {
   return awaited_.out && (closing() || input_.size() - used_ < kept_max); // What comes behind the end is dropped.
 }
 
-void session::pump() try {
+void client_socket::pump() try {
   write();
   if (refusing_ && !awaited_.out) // Else the room would go to commands that have become overdue since the last look.
     measure_backlog();
@@ -252,7 +252,7 @@ void session::pump() try {
   while (!closed_ && !input_.empty() && wants_input() && take_in({})) {
     write();
     if (++turns == outputs_per_turn)
-      return later(pumping_, &session::pump);
+      return later(pumping_, &client_socket::pump);
   }
   show_activity(input_.size() - used_);
   look_at_backlog();
@@ -261,14 +261,14 @@ void session::pump() try {
   if (may_read()) {
     await({true, awaited_.out});
     if (tls_ && tls_->has_more()) // The system does not know of it.
-      later(reading_more_, &session::on_readable);
+      later(reading_more_, &client_socket::on_readable);
   }
   check_end();
 } catch (const std::exception& e) {
   fail(e);
 }
 
-void session::write() {
+void client_socket::write() {
   auto last = env().drained() && !unsent().empty() && leaves_after_this();
   if (last && tls_)
     keep_back(socket_, true);
@@ -294,23 +294,23 @@ void session::write() {
     tls_ ? keep_back(socket_, false) : send_at_once(socket_);
 }
 
-bool session::leaves_after_this() {
+bool client_socket::leaves_after_this() {
   return !closed_ && has_done_its_work() && nothing_in_flight() && input_.empty() && unread_bytes(socket_) == 0;
 }
 
-void session::leave_if_idle() {
+void client_socket::leave_if_idle() {
   if (closed_ || !idle() || !input_.empty() || unread_bytes(socket_) > 0 || asked_by_operator())
     return;
   eof_ = true;
   check_end();
 }
 
-bool session::has_hung_up() const {
+bool client_socket::has_hung_up() const {
   pollfd socket{socket_, POLLRDHUP, 0};
   return closed_ || eof_ || ::poll(&socket, 1, 0) > 0;
 }
 
-void session::check_end() {
+void client_socket::check_end() {
   if (closed_ || !idle() || !(eof_ || closing()))
     return;
   if (tls_)
@@ -323,7 +323,7 @@ void session::check_end() {
   close();
 }
 
-void session::drain() {
+void client_socket::drain() {
   if (closed_)
     return;
   eof_ = true;
@@ -332,7 +332,7 @@ void session::drain() {
   check_end();
 }
 
-void session::send_away(std::string_view error) {
+void client_socket::send_away(std::string_view error) {
   if (closed_)
     return;
   break_off(error);
@@ -340,12 +340,12 @@ void session::send_away(std::string_view error) {
   close();
 }
 
-void session::fail(const std::exception& e) {
+void client_socket::fail(const std::exception& e) {
   env().opts().log->error("the connection of {} is closed after an internal error: {}", info().address, e.what());
   close();
 }
 
-void session::close() {
+void client_socket::close() {
   if (closed_)
     return;
   closed_ = true;

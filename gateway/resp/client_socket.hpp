@@ -1,10 +1,10 @@
-// One client's socket around its conversation. Reads and writes are tried at once; only when the socket would block
+// One client's socket around its connection. Reads and writes are tried at once; only when the socket would block
 // does it wait for it.
 #pragma once
 
 #include "config/tls/socket.hpp"
+#include "gateway/connection/connection.hpp"
 #include "gateway/resp/backlog.hpp"
-#include "gateway/resp/conversation.hpp"
 #include "gateway/resp/timer.hpp"
 
 #include <memory>
@@ -14,10 +14,10 @@ namespace crema::gateway::resp {
 
 class worker;
 
-class session final : public conversation, private client_loop::watcher {
+class client_socket final : public connection, private client_loop::watcher {
 public:
   /// @param info its descriptor belongs to the session from now on.
-  session(worker& home, client_info info);
+  client_socket(worker& home, client_info info);
 
   void start();
   /// Something has changed (replies, room to write): take in what may be taken in, write what there is.
@@ -61,7 +61,7 @@ private:
   /// Is what is to be written the end of all that was asked, on a node that is drained?
   bool leaves_after_this();
   /// In its next turn, once, unless the connection is closed by then.
-  void later(bool& waiting, void (session::*go_on)());
+  void later(bool& waiting, void (client_socket::*go_on)());
   void await(client_loop::directions wanted);
   void check_end();
 

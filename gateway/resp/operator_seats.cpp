@@ -23,13 +23,13 @@ bool operator_seats::make_room() {
   return true;
 }
 
-void operator_seats::take(session& s) {
+void operator_seats::take(client_socket& s) {
   seats_.push_back({&s, false});
   if (seats_.size() == 1)
     watch_silence();
 }
 
-void operator_seats::leave(session& s) {
+void operator_seats::leave(client_socket& s) {
   auto is_it = [&s](const seat& x) { return x.who == &s; };
   seats_.erase(std::remove_if(seats_.begin(), seats_.end(), is_it), seats_.end());
 }
@@ -38,7 +38,7 @@ void operator_seats::watch_silence() {
   constexpr std::chrono::seconds patience{1};
   silence_.start(patience, [this] {
     free_those_of_clients();
-    std::vector<session*> silent;
+    std::vector<client_socket*> silent;
     for (auto& x : seats_)
       if (!x.who->asked_by_operator() && std::exchange(x.was_silent, true))
         silent.push_back(x.who);

@@ -1,7 +1,7 @@
 // How many commands one connection may have in flight. What the node cannot do yet waits with its client.
 #pragma once
 
-#include "gateway/resp/conversation.hpp"
+#include "gateway/connection/connection.hpp"
 
 #include <algorithm>
 #include <cstddef>

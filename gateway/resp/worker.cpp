@@ -1,11 +1,8 @@
 #include "gateway/resp/worker.hpp"
 
 #include "gateway/resp/client_socket.hpp"
-#include "gateway/resp/commands.hpp"
-#include "gateway/resp/told.hpp"
+#include "gateway/resp/node_requests.hpp"
 #include "gateway/sockets.hpp"
-
-#include <nlohmann/json.hpp>
 
 namespace crema::gateway::resp {
 
@@ -93,7 +90,7 @@ void worker::adopt_later(tcp::socket socket, const tcp::endpoint& peer, bool bey
 }
 
 /// One that waits for nothing, and has no place of a client.
-void worker::send_away(session& s) {
+void worker::send_away(client_socket& s) {
   env_.rejected.fetch_add(1, std::memory_order_relaxed);
   s.send_away(environment::full_text);
   if (s.finished())
@@ -107,7 +104,7 @@ void worker::adopt(int socket, client_info info) {
   info.connected_at_ms = env_.now_ms();
   info.late = env_.drained();
   auto beyond = info.beyond;
-  auto owned = std::make_unique<session>(*this, std::move(info));
+  auto owned = std::make_unique<client_socket>(*this, std::move(info));
   auto& s = *owned;
   sessions_.emplace(&s, std::move(owned));
   if (beyond)
@@ -119,9 +116,9 @@ void worker::adopt(int socket, client_info info) {
     destroy(s);
 }
 
-void worker::destroy(session& s) { sessions_.erase(&s); }
+void worker::destroy(client_socket& s) { sessions_.erase(&s); }
 
-void worker::closed(session& s) {
+void worker::closed(client_socket& s) {
   seats_.leave(s);
   if (!s.info().beyond)
     env_.connected.fetch_sub(1, std::memory_order_relaxed);
@@ -129,23 +126,21 @@ void worker::closed(session& s) {
     post([this] { end(); });
 }
 
-uint64_t worker::new_id(conversation& from, uint64_t sequence, uint32_t part) {
+uint64_t worker::new_id(reply_address from) {
   if (free_slot_ == no_slot) {
     free_slot_ = static_cast<uint32_t>(slots_.size());
-    slots_.push_back({nullptr, 0, 0, 0, no_slot});
+    slots_.push_back({{}, 0, no_slot});
   }
   auto index = free_slot_;
   auto& s = slots_[index];
   free_slot_ = s.next_free;
-  s.owner = &from;
-  s.sequence = sequence;
-  s.part = part;
+  s.from = from;
   ++in_flight_;
   return uint64_t{s.generation} << 32 | index;
 }
 
-void worker::submit(conversation& from, uint64_t sequence, uint32_t part, client_request&& request) {
-  request.id = new_id(from, sequence, part);
+void worker::submit(reply_address from, client_request&& request) {
+  request.id = new_id(from);
   if (outgoing_.empty())
     outgoing_.reserve(last_batch_);
   outgoing_.push_back(std::move(request));
@@ -166,96 +161,27 @@ void worker::flush() {
   backend_.submit({inbox_, std::move(requests)});
 }
 
-std::function<void(std::string)> worker::text_to(conversation& from, uint64_t sequence) {
-  return [sink = inbox_, id = new_id(from, sequence, 0)](std::string text) {
-    client_reply reply;
-    reply.id = id;
-    reply.values.push_back({std::move(text), 0, 0});
-    sink->deliver({std::move(reply)});
-  };
-}
-
-void worker::ask_status(conversation& from, uint64_t sequence) { backend_.status(text_to(from, sequence)); }
-
-void worker::share_script(conversation* from, uint64_t sequence, script_news news, std::string answer) {
-  auto tell = from != nullptr ? text_to(*from, sequence) : [](const std::string&) {};
-  backend_.share_script(std::move(news), [tell, answer = std::move(answer)] { tell(answer); });
-}
-
-void worker::sync_point(conversation& from, uint64_t sequence, uint64_t id) {
-  backend_.sync_point(id, text_to(from, sequence));
-}
-
-void worker::repair(conversation& from, uint64_t sequence, const repair_order& order) {
-  backend_.repair(order, text_to(from, sequence));
-}
-
-void worker::topology(conversation& from, uint64_t sequence, topology_order order) {
-  backend_.topology(std::move(order), [sink = inbox_, id = new_id(from, sequence, 0)](std::string text) {
-    client_reply reply;
-    reply.id = id;
-    if (auto why = error_in(text)) {
-      reply.status = errc::storage_failure; // Shown as ERR and the cause.
-      reply.error = std::move(*why);
-    } else {
-      reply.values.push_back({std::move(text), 0, 0});
-    }
-    sink->deliver({std::move(reply)});
-  });
-}
-
-void worker::count_keys(conversation& from, uint64_t sequence, bucket_id bucket) {
-  auto id = new_id(from, sequence, 0);
-  backend_.count_keys(bucket, [sink = inbox_, id](std::optional<uint64_t> count, const std::string& error) {
-    client_reply reply;
-    reply.id = id;
-    if (count) {
-      reply.values.push_back({std::to_string(*count), 0, 0});
-    } else {
-      constexpr std::string_view code = "NOQUORUM ";
-      auto has_code = error.compare(0, code.size(), code) == 0;
-      reply.status = has_code ? errc::no_quorum : errc::storage_failure;
-      reply.error = error.empty() ? "the keys cannot be counted" : error.substr(has_code ? code.size() : 0);
-    }
-    sink->deliver({std::move(reply)});
-  });
-}
-
-void worker::list_keys(conversation& from, uint64_t sequence, key_query query) {
-  backend_.list_keys(std::move(query), [sink = inbox_, id = new_id(from, sequence, 0)](key_page page) {
-    auto reply = reply_of(std::move(page));
+void worker::ask(reply_address from, node_request request) {
+  auto id = from.to != nullptr ? new_id(from) : uint64_t{no_slot};
+  if (std::holds_alternative<delay_request>(request))
+    return remind(id);
+  ask_node(env_, backend_, std::move(request), [sink = inbox_, id](client_reply reply) {
     reply.id = id;
     sink->deliver({std::move(reply)});
   });
 }
 
-void worker::info_with_keys(conversation& from, uint64_t sequence, std::string info) {
-  // Perhaps called when the gateway is gone.
-  auto answer = [view = env_.view(), tell = text_to(from, sequence), info = std::move(info),
-                 partitions = env_.opts().partitions](std::vector<bucket_keys> counted) {
-    for (auto& x : counted) // The estimates assume that all partitions hold as much as those that were counted.
-      if (const auto* bucket = view.find_bucket(x.bucket); bucket != nullptr && bucket->in_one_partition) {
-        x.keys /= partitions;
-        x.expiring /= partitions;
-      }
-    tell(with_keyspace(info, view, counted));
-  };
-  if (!env_.opts().count_keys)
-    return answer(std::vector<bucket_keys>());
-  env_.opts().count_keys(std::move(answer));
-}
-
-void worker::remind(conversation& from, uint64_t sequence) {
+void worker::remind(uint64_t id) {
   constexpr std::chrono::milliseconds delay{10};
-  reminders_.push_back(new_id(from, sequence, 0));
+  reminders_.push_back(id);
   if (reminders_.size() > 1)
     return;
   reminder_timer_.start(delay, [this] {
     std::vector<client_reply> replies;
-    for (auto id : std::exchange(reminders_, {})) {
+    for (auto due : std::exchange(reminders_, {})) {
       auto& reply = replies.emplace_back();
-      reply.id = id;
-      if (static_cast<session*>(slots_[static_cast<uint32_t>(id)].owner)->has_hung_up())
+      reply.id = due;
+      if (static_cast<client_socket*>(slots_[static_cast<uint32_t>(due)].from.to)->has_hung_up())
         reply.status = errc::timeout;
     }
     inbox_->deliver(std::move(replies));
@@ -267,7 +193,7 @@ void worker::on_arrived() {
   inbox_->take(batches_);
   for (auto& batch : batches_)
     for (auto& reply : batch)
-      route(std::move(reply));
+      pass_reply(std::move(reply));
   batches_.clear();
   for (auto* s : touched_) {
     s->touched = false;
@@ -278,21 +204,21 @@ void worker::on_arrived() {
   touched_.clear();
 }
 
-void worker::route(client_reply&& reply) {
+void worker::pass_reply(client_reply&& reply) {
   auto index = static_cast<uint32_t>(reply.id);
   auto generation = static_cast<uint32_t>(reply.id >> 32);
-  if (index >= slots_.size() || slots_[index].owner == nullptr || slots_[index].generation != generation)
+  if (index >= slots_.size() || slots_[index].from.to == nullptr || slots_[index].generation != generation)
     return;
   auto& free = slots_[index];
   auto taken = free;
-  free.owner = nullptr;
+  free.from.to = nullptr;
   ++free.generation;
   free.next_free = free_slot_;
   free_slot_ = index;
   --in_flight_;
-  auto* s = static_cast<session*>(taken.owner);
+  auto* s = static_cast<client_socket*>(taken.from.to);
   try {
-    s->on_reply(taken.sequence, taken.part, std::move(reply)); // May ask for more: `free` is void then.
+    s->on_reply(taken.from.sequence, taken.from.part, std::move(reply)); // May ask for more: `free` is void then.
   } catch (const std::exception& e) {
     s->fail(e);
   }

@@ -5,7 +5,7 @@
 #pragma once
 
 #include "gateway/client_thread.hpp"
-#include "gateway/resp/conversation.hpp"
+#include "gateway/connection/connection.hpp"
 #include "gateway/resp/operator_seats.hpp"
 #include "gateway/resp/window.hpp"
 
@@ -23,7 +23,7 @@
 
 namespace crema::gateway::resp {
 
-class session;
+class client_socket;
 class worker;
 
 /// Where the backend's replies arrive, from any thread. Outlives its worker as long as the backend holds on to it.
@@ -77,9 +77,9 @@ public:
   // On the worker's thread:
   client_loop& loop() { return loop_; }
   boost::asio::io_context& clock() { return clock_; }
-  void destroy(session& s);
+  void destroy(client_socket& s);
   /// A connection has been closed; its session may live on until its requests are answered.
-  void closed(session& s);
+  void closed(client_socket& s);
   void on_arrived();
   /// Room to read into, shared by all connections: an idle connection holds no buffer.
   std::array<char, 65536>& read_buffer() { return read_buffer_; }
@@ -87,50 +87,35 @@ public:
   environment& env() { return env_; }
   void look_at_clock() { stats_.look_at_clock(env_.steady_us()); }
 
-  void submit(conversation& from, uint64_t sequence, uint32_t part, client_request&& request) override;
-  void ask_status(conversation& from, uint64_t sequence) override;
-  void sync_point(conversation& from, uint64_t sequence, uint64_t id) override;
-  void repair(conversation& from, uint64_t sequence, const repair_order& order) override;
-  void topology(conversation& from, uint64_t sequence, topology_order order) override;
-  void count_keys(conversation& from, uint64_t sequence, bucket_id bucket) override;
-  void list_keys(conversation& from, uint64_t sequence, key_query query) override;
-  void info_with_keys(conversation& from, uint64_t sequence, std::string info) override;
-  void check_password(conversation& from, uint64_t sequence, acl::user_ptr who, std::string digest) override;
-  void change_users(conversation& from, uint64_t sequence, std::function<users_wanted()> prepare,
-                    std::string answer) override;
-  void remind(conversation& from, uint64_t sequence) override;
-  void watch_commands(conversation& who, bool on) override;
-  void listen(conversation& who, const std::string& name, bool is_pattern, bool on) override;
+  void submit(reply_address from, client_request&& request) override;
+  void ask(reply_address from, node_request request) override;
+  void watch_commands(connection& who, bool on) override;
+  void listen(connection& who, const std::string& name, bool is_pattern, bool on) override;
   void send_to_channel(std::string channel, std::string text) override;
-  void share_script(conversation* from, uint64_t sequence, script_news news, std::string answer) override;
   size_t window() const override { return window_of(in_flight_, refusing); }
 
   size_t refusing = 0; ///< Its sessions that are behind, and have refused commands lately.
 
 private:
-  /// The answer to a question that is answered with text.
-  std::function<void(std::string)> text_to(conversation& from, uint64_t sequence);
-
   /// A request in flight. Its id is (generation, index), so that a reply that comes twice finds nobody.
   struct slot {
-    conversation* owner = nullptr;
-    uint64_t sequence = 0;
-    uint32_t part = 0;
+    reply_address from;
     uint32_t generation = 0;
     uint32_t next_free = 0;
   };
   static constexpr uint32_t no_slot = UINT32_MAX;
 
   void adopt(int socket, client_info info);
-  uint64_t new_id(conversation& from, uint64_t sequence, uint32_t part);
-  void route(client_reply&& reply);
+  uint64_t new_id(reply_address from);
+  void remind(uint64_t id);
+  void pass_reply(client_reply&& reply);
   void flush();
   void begin_drain(std::chrono::milliseconds grace);
   void send_idle_away();
   /// Does it with every connection, and forgets those that are finished then.
   template <class F>
   void for_each_session(F what);
-  void send_away(session& s);
+  void send_away(client_socket& s);
   void pass_on(const published& x);
   void end();
 
@@ -147,12 +132,12 @@ private:
   timer idle_timer_{clock_, loop_}; // While the node is drained.
   timer reminder_timer_{clock_, loop_};
   std::vector<uint64_t> reminders_; // The ids of the replies that are due then.
-  operator_seats seats_{clock_, loop_, [this](session& s) { send_away(s); }};
+  operator_seats seats_{clock_, loop_, [this](client_socket& s) { send_away(s); }};
   std::shared_ptr<inbox> inbox_ = std::make_shared<inbox>(*this);
   bool draining_ = false;
   size_t open_ = 0; // Connections.
 
-  std::unordered_map<session*, std::unique_ptr<session>> sessions_;
+  std::unordered_map<client_socket*, std::unique_ptr<client_socket>> sessions_;
   std::vector<slot> slots_;
   uint32_t free_slot_ = no_slot;
   size_t in_flight_ = 0;
@@ -160,12 +145,12 @@ private:
   size_t last_batch_ = 0;
   bool flush_posted_ = false;
   std::vector<std::vector<client_reply>> batches_; // Reused.
-  std::vector<session*> monitors_;
+  std::vector<client_socket*> monitors_;
   std::atomic<bool> has_monitors_{false};
-  using listeners = std::map<std::string, std::vector<session*>, std::less<>>;
+  using listeners = std::map<std::string, std::vector<client_socket*>, std::less<>>;
   listeners channels_, patterns_;
   std::atomic<bool> has_listeners_{false};
-  std::vector<session*> touched_; // By the replies being handled.
+  std::vector<client_socket*> touched_; // By the replies being handled.
   std::array<char, 65536> read_buffer_;
 };
 

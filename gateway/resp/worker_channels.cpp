@@ -1,6 +1,6 @@
 // Of a worker: messages of channels, to its connections that listen.
+#include "base/glob.hpp"
 #include "gateway/resp/client_socket.hpp"
-#include "gateway/resp/commands.hpp"
 #include "gateway/resp/worker.hpp"
 
 #include <algorithm>
@@ -8,9 +8,9 @@
 
 namespace crema::gateway::resp {
 
-void worker::listen(conversation& who, const std::string& name, bool is_pattern, bool on) {
+void worker::listen(connection& who, const std::string& name, bool is_pattern, bool on) {
   auto& all = is_pattern ? patterns_ : channels_;
-  auto* s = static_cast<session*>(&who);
+  auto* s = static_cast<client_socket*>(&who);
   auto& listeners = all[name];
   if (on)
     listeners.push_back(s);
@@ -32,8 +32,8 @@ void worker::tell_listeners(const std::shared_ptr<const published>& x) {
 }
 
 void worker::pass_on(const published& x) {
-  std::set<session*> told;
-  auto tell = [&](const std::vector<session*>& listeners, const std::string* pattern) {
+  std::set<client_socket*> told;
+  auto tell = [&](const std::vector<client_socket*>& listeners, const std::string* pattern) {
     for (auto* s : listeners) {
       if (s->closing())
         continue;
@@ -51,7 +51,7 @@ void worker::pass_on(const published& x) {
   if (auto found = channels_.find(x.channel); found != channels_.end())
     tell(found->second, nullptr);
   for (const auto& [pattern, listeners] : patterns_)
-    if (glob_matches(pattern, x.channel, false))
+    if (protocol::glob_matches(pattern, x.channel, false))
       tell(listeners, &pattern);
   for (auto* s : told) {
     s->closing() ? s->close() : s->pump(); // Who does not read is not waited for.

@@ -16,7 +16,7 @@ void worker::drained() {
 
 template <class F>
 void worker::for_each_session(F what) {
-  std::vector<session*> all;
+  std::vector<client_socket*> all;
   for (const auto& [s, owned] : sessions_)
     all.push_back(s);
   for (auto* s : all) {
@@ -29,13 +29,13 @@ void worker::for_each_session(F what) {
 void worker::ready() {
   post([this] {
     look_at_clock();
-    for_each_session([](session& s) { s.pump(); });
+    for_each_session([](client_socket& s) { s.pump(); });
   });
 }
 
 void worker::close_clients(const std::vector<uint64_t>& ids) {
   post([this, ids] {
-    for_each_session([&ids](session& s) {
+    for_each_session([&ids](client_socket& s) {
       if (std::find(ids.begin(), ids.end(), s.info().id) != ids.end())
         s.close();
     });
@@ -46,7 +46,7 @@ void worker::tell_monitors(const std::shared_ptr<const std::string>& line) {
   if (!has_monitors_)
     return;
   post([this, line] {
-    for (auto* s : std::vector<session*>(monitors_)) {
+    for (auto* s : std::vector<client_socket*>(monitors_)) {
       if (s->closing())
         continue;
       s->tell([&line](writer& out) { out.simple(*line); });
@@ -57,8 +57,8 @@ void worker::tell_monitors(const std::shared_ptr<const std::string>& line) {
   });
 }
 
-void worker::watch_commands(conversation& who, bool on) {
-  auto* s = static_cast<session*>(&who);
+void worker::watch_commands(connection& who, bool on) {
+  auto* s = static_cast<client_socket*>(&who);
   if (on)
     monitors_.push_back(s);
   else
@@ -72,7 +72,7 @@ void worker::send_idle_away() {
   idle_timer_.start(patience, [this] {
     if (!env_.drained())
       return;
-    for_each_session([](session& s) { s.leave_if_idle(); });
+    for_each_session([](client_socket& s) { s.leave_if_idle(); });
     send_idle_away();
   });
 }
@@ -82,7 +82,7 @@ void worker::begin_drain(std::chrono::milliseconds grace) {
   idle_timer_.cancel();
   seats_.stop();
   grace_timer_.start(grace, [this] { end(); });
-  for_each_session([](session& s) { s.drain(); });
+  for_each_session([](client_socket& s) { s.drain(); });
   if (open_ == 0)
     end();
 }

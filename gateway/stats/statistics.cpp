@@ -1,5 +1,5 @@
 #include "gateway/context/environment.hpp"
-#include "gateway/resp/commands.hpp"
+#include "gateway/dispatch/command_table.hpp"
 
 #include <numeric>
 
@@ -43,13 +43,13 @@ uint64_t environment::per_second(pace statistics::*field) const {
 command_totals environment::total_of(const command& x) const {
   command_totals sum;
   for (const auto& one : statistics_)
-    add(sum, one->by_command[number_of(x)]);
+    add(sum, one->by_command[x.number]);
   return sum;
 }
 
 command_totals environment::recent_of(const command& x) const {
   auto sum = total_of(x);
-  add(sum, at_reset_.by_command[number_of(x)], -1);
+  add(sum, at_reset_.by_command[x.number], -1);
   return sum;
 }
 
@@ -82,7 +82,7 @@ void environment::reset_statistics() {
     (at_reset_.*field).set(total(field));
   for (const auto& x : every_command()) {
     auto sum = total_of(x);
-    auto& before = at_reset_.by_command[number_of(x)];
+    auto& before = at_reset_.by_command[x.number];
     before.calls.set(sum.calls);
     before.failed.set(sum.failed);
     before.rejected.set(sum.rejected);

@@ -105,7 +105,7 @@ struct alignas(64) statistics {
   counter bytes_in;
   counter bytes_out;
   pace commands_pace, bytes_in_pace, bytes_out_pace;
-  std::vector<command_counts> by_command; ///< By number_of().
+  std::vector<command_counts> by_command; ///< By command_spec::number.
   bucket_times by_bucket;
   error_counts by_error;
 };

@@ -1,6 +1,6 @@
 // The state of one key. Every write is a delta, and a delta is itself an object: applying a write is joining two
 // objects. Join is associative, commutative and idempotent, so replicas may see deltas in any order and any number of
-// times (docs/protocol.md; spec.py, class Replica).
+// times (docs/internals/eventual.md; spec.py, class Replica).
 //
 // Two kinds, chosen per bucket:
 //   lww       a register; the larger (timestamp, dot) wins. A delete is a tombstone that takes part in this.
@@ -20,7 +20,7 @@
 namespace crema::protocol {
 
 /// Milliseconds since 1970 at which a value expires; 0: never. Part of the object: the same on every replica.
-using expiry_ms = uint64_t;
+using crema::expiry_ms;
 
 /// Where a write stands among all writes of its key: the largest wins.
 struct write_place {
@@ -136,7 +136,7 @@ siblings_object without_known(siblings_object expanded, const dot_clock& mine);
 
 // -- Reading --
 
-constexpr bool expired(expiry_ms expires_at, uint64_t now_ms) { return expires_at != 0 && expires_at <= now_ms; }
+using crema::expired;
 /// @param ttl_ms 0: never.
 constexpr expiry_ms expiry_after(uint64_t now_ms, uint64_t ttl_ms) {
   return ttl_ms == 0 ? 0 : ttl_ms > UINT64_MAX - now_ms ? UINT64_MAX : now_ms + ttl_ms;

@@ -1,6 +1,6 @@
 // What somebody has seen and others may still lack: the writes that a session has read or written, and those that the
-// writer of a value had seen (docs/causal.md). A write is left out as soon as all owners of its key have it: then
-// nobody can miss it any more. So it is empty most of the time.
+// writer of a value had seen (docs/internals/causal.md). A write is left out as soon as all owners of its key have it:
+// then nobody can miss it any more. So it is empty most of the time.
 #pragma once
 
 #include "base/types.hpp"

@@ -1,4 +1,5 @@
-// What tells whether reads that were made side by side fit together, in buckets with sessions (docs/causal.md).
+// What tells whether reads that were made side by side fit together, in buckets with sessions
+// (docs/internals/causal.md).
 //
 // A value does not name the writes before it that all owners had by then. A read that begins later cannot miss them,
 // but one that ran beside it can: the question is read, then question and answer are written, then the answer is read.

@@ -1,5 +1,6 @@
-// The replica of one (bucket, partition): its clock, and the rules by which writes enter it (docs/protocol.md; spec.py,
-// class Replica). Pure: what is to be stored goes out through `sink`, all effects of one call in one atomic batch.
+// The replica of one (bucket, partition): its clock, and the rules by which writes enter it
+// (docs/internals/eventual.md; spec.py, class Replica). Pure: what is to be stored goes out through `sink`, all effects
+// of one call in one atomic batch.
 //
 // The invariant everything rests on: a dot is in the clock if and only if its effect is in the state of its key.
 #pragma once
@@ -115,7 +116,8 @@ public:
   std::optional<std::string> joined(std::string_view mine, std::string_view theirs, const dot_clock& their_clock) const;
   void take_clock(const dot_clock& their_clock) { clock_.join(their_clock); }
 
-  /// What may go of the stored bytes of a key for which bury() was called with `due` (docs/protocol.md, "Deletes").
+  /// What may go of the stored bytes of a key for which bury() was called with `due` (docs/internals/eventual.md,
+  /// "Deletes").
   /// @param horizon every dot with a time up to this one is known to all owners, and none such can still turn up.
   /// @param expired_ms values that expire at or before this are expired for every node.
   /// @param settled every write with a time up to this one, of whatever vnode, is known to all its owners.

@@ -19,7 +19,7 @@ enum operation : uint8_t {
 };
 
 constexpr uint32_t handshake_bytes_min = 16;
-// Messages are cut at 512 KiB (docs/adr/0004) unless one object is longer, and objects are bounded.
+// Messages are cut at 512 KiB (docs/internals/formats.md) unless one object is longer, and objects are bounded.
 constexpr uint32_t peer_bytes_max = static_cast<uint32_t>(2 * object_bytes_max);
 
 constexpr uint64_t plain_message_id = uint64_t{1} << 60; // caf::make_message_id().

@@ -1,5 +1,5 @@
 // How long this node's disk takes for a sync. Nodes tell each other, so that a primary can go on without an owner whose
-// disk is much slower than the others (docs/strong.md, "Slow disks").
+// disk is much slower than the others (docs/internals/strong.md, "Slow disks").
 #pragma once
 
 #include "base/tunable.hpp"

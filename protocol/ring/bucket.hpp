@@ -19,7 +19,7 @@ enum class bucket_mode : uint8_t { eventual, causal, strong };
 constexpr std::array<bucket_mode, 3> bucket_modes{bucket_mode::eventual, bucket_mode::causal, bucket_mode::strong};
 /// Has each partition of such a bucket a primary, with a log? Else its vnodes sync.
 constexpr bool has_primaries(bucket_mode mode) { return mode == bucket_mode::strong; }
-/// Do clients see what they have seen and written before, whomever they ask (docs/causal.md)?
+/// Do clients see what they have seen and written before, whomever they ask (docs/internals/causal.md)?
 constexpr bool has_sessions(bucket_mode mode) { return mode == bucket_mode::causal; }
 /// Has it been there since the first release? Older programs know no other one.
 constexpr bool is_oldest(bucket_mode mode) { return mode == bucket_mode::eventual; }
@@ -64,7 +64,7 @@ struct bucket {
   bool sloppy = true;
   crema::durability durability = crema::durability::interval;
   protocol::read_repair read_repair = protocol::read_repair::background; ///< Or foreground.
-  /// While these change (docs/topology.md). Joint: what is to be; after that, what was before.
+  /// While these change (docs/internals/membership.md). Joint: what is to be; after that, what was before.
   std::optional<quorums> other{};
   uint64_t created = 1; ///< The epoch that created it.
   /// Strong: transactions may be about any of its keys. Else about those of one slot.
@@ -92,7 +92,7 @@ struct bucket {
     w = x.w;
   }
   /// While joint: more owners may lack a write than the numbers to be allow, so that those that stay have to meet the
-  /// others as well (docs/topology.md, rule R3).
+  /// others as well (docs/internals/membership.md, rule R3).
   bool owners_must_meet() const {
     return other && (other->n == whole_group ? w < other->w : n - w > other->n - other->w);
   }

@@ -7,7 +7,7 @@ namespace crema::protocol {
 
 namespace {
 
-bool same_word(std::string_view text, std::string_view lower_case) {
+bool iequals(std::string_view text, std::string_view lower_case) {
   auto lower = [](char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c; };
   return std::equal(text.begin(), text.end(), lower_case.begin(), lower_case.end(),
                     [&](char x, char y) { return lower(x) == y; });
@@ -16,11 +16,11 @@ bool same_word(std::string_view text, std::string_view lower_case) {
 } // namespace
 
 std::optional<quorum_level> quorum_level::parse(std::string_view text) {
-  if (same_word(text, "one"))
+  if (iequals(text, "one"))
     return quorum_level{kind::one, 0};
-  if (same_word(text, "quorum"))
+  if (iequals(text, "quorum"))
     return quorum_level{kind::quorum, 0};
-  if (same_word(text, "all"))
+  if (iequals(text, "all"))
     return quorum_level{kind::all, 0};
   uint32_t number = 0;
   const auto* end = text.data() + text.size();

@@ -1,5 +1,5 @@
 // The keys of one partition, as several of its owners list them: what a listing can say at once, and what has to be
-// read first (docs/protocol.md, "Listing keys").
+// read first (docs/internals/eventual.md, "Listing keys").
 #pragma once
 
 #include <cstdint>

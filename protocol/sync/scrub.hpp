@@ -1,5 +1,5 @@
-// What owners compare in a scrub, and what is right where they differ (docs/protocol.md, "Scrub"). Pure functions of
-// what was read: clocks tell what an owner ought to hold, this looks at what it does hold.
+// What owners compare in a scrub, and what is right where they differ (docs/internals/eventual.md, "Scrub"). Pure
+// functions of what was read: clocks tell what an owner ought to hold, this looks at what it does hold.
 #pragma once
 
 #include "base/types.hpp"

@@ -1,4 +1,4 @@
-// What is known of all writes together, in buckets with sessions (docs/causal.md).
+// What is known of all writes together, in buckets with sessions (docs/internals/causal.md).
 #pragma once
 
 #include "base/types.hpp"

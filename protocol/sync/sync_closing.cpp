@@ -1,5 +1,5 @@
-// Gaps of a clock that nobody will ever fill, because what they name is on no disk any more (docs/protocol.md, "Lost
-// writes").
+// Gaps of a clock that nobody will ever fill, because what they name is on no disk any more
+// (docs/internals/eventual.md, "Lost writes").
 #include "base/tunable.hpp"
 #include "protocol/sync/sync_planner.hpp"
 

@@ -1,7 +1,7 @@
-// Who lacks what, and what to do about it (docs/protocol.md, "Sync"). One per node, in its handoff actor: it holds the
-// clocks of this node's vnodes and a mirror of those that its peers announced, all as of the last completed fsync, and
-// turns them into tasks. It looks only at vnodes of which something has changed or is waited for, so an idle cluster
-// costs nothing.
+// Who lacks what, and what to do about it (docs/internals/eventual.md, "Sync"). One per node, in its handoff actor: it
+// holds the clocks of this node's vnodes and a mirror of those that its peers announced, all as of the last completed
+// fsync, and turns them into tasks. It looks only at vnodes of which something has changed or is waited for, so an idle
+// cluster costs nothing.
 #pragma once
 
 #include "base/types.hpp"
@@ -130,7 +130,8 @@ struct sync_plan {
   uint64_t expired_ms = 0; ///< What expires at or before this is expired for every node; 0: unknown.
 };
 
-/// What a node knows of data directories, each named by a random id that is never 0 (docs/protocol.md, "Births").
+/// What a node knows of data directories, each named by a random id that is never 0 (docs/internals/eventual.md, "New
+/// vnodes").
 struct known_directories {
   uint64_t own = 0;                  ///< 0: unknown.
   std::map<node_id, uint64_t> first; ///< The first one that it met of each member, itself included.
@@ -243,7 +244,7 @@ public:
   std::vector<node_id> owners_of(vnode_id vnode) const;
   /// and those who are to be, too.
   std::vector<node_id> holders_of(vnode_id vnode) const;
-  /// Vnodes that this node is to own, and how many of them it has whole, on disk (docs/topology.md).
+  /// Vnodes that this node is to own, and how many of them it has whole, on disk (docs/internals/membership.md).
   struct progress {
     uint64_t to_get = 0;
     uint64_t got = 0;
@@ -251,13 +252,13 @@ public:
   };
   progress moving() const;
   /// Members that have bound this node to its data directory, on disk, and know no epoch after the first
-  /// (docs/topology.md, "Agreement").
+  /// (docs/internals/membership.md, "Agreement").
   size_t bound_by() const;
   /// The data directories that members have told they have, over links that are there, and this node's.
   std::map<node_id, uint64_t> directories() const;
   const std::map<node_id, uint64_t>& first_met() const { return directories_.first; }
-  /// What tells this cluster from others that were founded from the same file (docs/causal.md, "Tokens"). Whoever gets
-  /// a number, at whatever time, gets the same. 0: it cannot be told, or not yet.
+  /// What tells this cluster from others that were founded from the same file (docs/internals/causal.md, "Tokens").
+  /// Whoever gets a number, at whatever time, gets the same. 0: it cannot be told, or not yet.
   uint64_t founding() const;
   /// The owners that have all they should and can be asked, this node perhaps among them; in ring order.
   std::vector<node_id> complete_owners(vnode_id vnode) const;
@@ -289,7 +290,7 @@ private:
     std::optional<std::set<node_id>> born_with; // Who was unsure then, and has been up since.
     std::set<node_id> behind;                   // Found to lack what these have trimmed.
     std::optional<uint64_t> asked;              // When the copy was whole.
-    /// Of an owner that has to meet the others although it is complete (docs/topology.md, rule R3).
+    /// Of an owner that has to meet the others although it is complete (docs/internals/membership.md, rule R3).
     struct meeting {
       uint64_t since = 0; // The epoch that asks for it.
       uint64_t asked = 0; // When that became known.

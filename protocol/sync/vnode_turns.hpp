@@ -12,7 +12,8 @@
 namespace crema::protocol {
 
 /// Is the vnode of a bucket that was created at run time certainly new? This data directory was there before the
-/// bucket, so if the vnode is not in it there never was one: nothing can have been lost (docs/protocol.md, "Births").
+/// bucket, so if the vnode is not in it there never was one: nothing can have been lost (docs/internals/eventual.md,
+/// "New vnodes").
 /// @pre the vnode is not in the directory, and never was. @param directory its id; 0: not known.
 bool begins_complete(const ring& ring, node_id self, uint64_t directory, const bucket& bucket, partition_id partition);
 

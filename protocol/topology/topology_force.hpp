@@ -1,5 +1,6 @@
 // A majority of the members is gone for good, and nothing can be agreed on any more: an operator decides alone
-// (docs/topology.md, "Force"). Pure: from the ring that is known to the one that is to replace whatever others know.
+// (docs/internals/membership.md, "Force"). Pure: from the ring that is known to the one that is to replace whatever
+// others know.
 //
 //   a b c d e, three owners of each partition    c d e are gone
 //   a c d  ->  a, and then a b                   only c and d had it: lost

@@ -77,7 +77,8 @@ inline config::cluster_config cluster_at(const std::vector<uint16_t>& ports) {
 class linked_host {
 public:
   linked_host(const config::cluster_config& cluster, const std::string& name, size_t lane_count = 1)
-      : ring_(std::make_shared<protocol::ring>(claim_ring(cluster))), system(config_), threads(system, lane_count) {
+      : config_(cluster.peers.transport), ring_(std::make_shared<protocol::ring>(claim_ring(cluster))), system(config_),
+        threads(system, lane_count) {
     auto e = make_env(cluster, name, ring_);
     e->log = std::make_shared<spdlog::logger>(name, std::make_shared<spdlog::sinks::ostream_sink_mt>(log_, true));
     env = e;
@@ -110,7 +111,7 @@ public:
 
 private:
   struct caf_config : caf::actor_system_config {
-    caf_config() { configure_caf(*this); }
+    explicit caf_config(config::transport transport) { configure_caf(*this, transport); }
   };
   caf_config config_;
   std::ostringstream log_; // Read by nobody while the system runs.

@@ -138,7 +138,7 @@ TEST(NodeSetup, CopiesThatBecomeAClusterKnowEachOtherAndNotTheOriginal) {
   }
 }
 
-// docs/topology.md, "Who has left".
+// docs/internals/membership.md, "Removed nodes".
 TEST(NodeSetup, WhoWasRemovedStartsAgainUntilItWasToldThatEnoughOthersKnow) {
   auto store = storage::open_memory(storage::make_memory_disk());
   auto ring = claim_ring(grouped({{"n1", ""}, {"n2", ""}}, 1));

@@ -1,15 +1,14 @@
-"""The examples of docs/clients.md, taken out of the page, go on while a node is killed."""
+"""The examples in examples/ go on while a node is killed."""
 
 import os
 import pathlib
-import re
 import subprocess
 import unittest
 
 from harness import ClusterCase, child_setup
 from test_applications import NODE, PYTHON
 
-PAGE = pathlib.Path(__file__).parents[2] / "docs/clients.md"
+EXAMPLES = pathlib.Path(__file__).parents[2] / "examples"
 
 # What is done with them: 300 writes and reads; a node is killed when it says `begun`.
 PYTHON_USE = """
@@ -51,7 +50,7 @@ puts "done"
 class Clients(ClusterCase):
     def example(self, language, cluster):
         """Its code, with the ports of the cluster."""
-        code = re.search(rf"^```{language}\n(.*?)^```", PAGE.read_text(), re.MULTILINE | re.DOTALL)[1]
+        code = (EXAMPLES / f"failover.{language}").read_text().removeprefix("<?php")
         for number, node in enumerate(cluster, 1):
             self.assertIn(f"640{number}", code)
             code = code.replace(f"640{number}", str(node.port))
@@ -70,7 +69,7 @@ class Clients(ClusterCase):
             cluster.stop()
 
     def test_python(self):
-        self.goes_on("python", PYTHON_USE, PYTHON, "-c")
+        self.goes_on("py", PYTHON_USE, PYTHON, "-c")
 
     def test_javascript(self):
         self.goes_on("js", JAVASCRIPT_USE, NODE, "-e")
@@ -79,7 +78,7 @@ class Clients(ClusterCase):
         self.goes_on("php", PHP_USE, "php", "-r")
 
     def test_ruby(self):
-        self.goes_on("ruby", RUBY_USE, "ruby", "-e")
+        self.goes_on("rb", RUBY_USE, "ruby", "-e")
 
 
 if __name__ == "__main__":

@@ -1,4 +1,4 @@
-"""The connections that lanes have with the same lanes of other nodes (docs/adr/0016-lanes.md)."""
+"""The connections that lanes have with the same lanes of other nodes (docs/internals/architecture.md)."""
 
 import json
 import random
@@ -15,6 +15,7 @@ from test_tls import TlsCase
 from workload import Load
 
 BUCKETS = [{"name": "default", "db": 0, "r": 3, "w": 3}, {"name": "locks", "db": 1, "mode": "strong"}]
+DIRECT = {"transport": "direct"}
 CHANGE = 30 * SLOWNESS
 
 
@@ -37,7 +38,7 @@ class LaneLinks(TlsCase):
                 self.assertTrue(cluster["n3"].ask("GET", key, db=db) == value)
 
     def test_they_are_for_lanes_that_both_nodes_have_and_go_with_the_node(self):
-        cluster = self.cluster(buckets=BUCKETS, start=False)
+        cluster = self.cluster(peers=DIRECT, buckets=BUCKETS, start=False)
         for node, lanes in zip(cluster, (4, 2, 3)):
             start_with(node, lanes)
         cluster.wait_ready()
@@ -45,7 +46,8 @@ class LaneLinks(TlsCase):
         self.write_and_read(cluster)
         cluster["n2"].kill()
         wait_for_links(cluster, 3, 3)
-        cluster["n2"].file.write_text(json.dumps({**cluster.config, "storage": {"shards": 2}, "peers": {"message_version": 19}}))
+        old = {**DIRECT, "message_version": 19}
+        cluster["n2"].file.write_text(json.dumps({**cluster.config, "storage": {"shards": 2}, "peers": old}))
         cluster["n2"].start()
         self.assertEqual(cluster["n3"].terminate()[0], 0)
         start_with(cluster["n3"], 4)
@@ -53,8 +55,19 @@ class LaneLinks(TlsCase):
         wait_for_links(cluster, 4, 0, 4)
         self.write_and_read(cluster)
 
+    def test_nodes_with_different_transports_work_together(self):
+        cluster = self.cluster(buckets=BUCKETS, storage={"shards": 2}, start=False)
+        for node in (cluster["n1"], cluster["n2"]):
+            node.file = cluster.directory / f"{node.name}.json"
+            node.file.write_text(json.dumps({**cluster.config, "peers": DIRECT}))
+        cluster.start()
+        self.assertEqual([node.status()["transport"] for node in cluster], ["direct", "direct", "caf"])
+        wait_for_links(cluster, 2, 2, 0)
+        self.write_and_read(cluster)
+        self.assertNotIn("shares the node's link", "".join(node.log_text() for node in cluster))
+
     def test_they_carry_large_values_by_tls(self):
-        cluster = self.prepared(buckets=BUCKETS, storage={"shards": 2}, timeouts={"read_ms": 9000, "write_ms": 9000})
+        cluster = self.prepared(peers=DIRECT, buckets=BUCKETS, storage={"shards": 2}, timeouts={"read_ms": 9000, "write_ms": 9000})
         for node in cluster:
             self.use(cluster, node, peers="require")
         cluster.start()
@@ -63,7 +76,7 @@ class LaneLinks(TlsCase):
         self.assertNotIn("shares the node's link", "".join(node.log_text() for node in cluster))
 
     def test_a_ticket_that_no_lane_gave_is_refused(self):
-        node = self.cluster(1, storage={"shards": 2})["n1"]
+        node = self.cluster(1, peers=DIRECT, storage={"shards": 2})["n1"]
         with socket.create_connection((node.host, node.entry["peer_port"]), CHANGE) as stranger:
             stranger.sendall(struct.pack(">c7xQ16x", b"L", 7))
             while stranger.recv(4096):
@@ -74,7 +87,8 @@ class LaneLinks(TlsCase):
     def test_a_lane_whose_link_is_cut_shares_that_of_its_node_until_it_gets_another(self):
         require(self, "ss")
         network = Network(self, 3)
-        cluster = self.cluster(network=network, buckets=[{"name": "default", "db": 0}, BUCKETS[1]], storage={"shards": 2})
+        cluster = self.cluster(peers=DIRECT, network=network, buckets=[{"name": "default", "db": 0}, BUCKETS[1]],
+                               storage={"shards": 2})
         n1 = cluster["n1"]
         wait_for_links(cluster, 4, 4, 4)
         port = port_of_idle_link(network.namespaces[0])

@@ -1,4 +1,4 @@
-"""Partitions between hosts, and what is level again after them, without a read (docs/repair.md)."""
+"""Partitions between hosts, and what is level again after them, without a read (docs/guide/troubleshooting.md)."""
 
 import concurrent.futures
 import time

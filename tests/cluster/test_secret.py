@@ -29,7 +29,7 @@ class Secret(ClusterCase):
         count = 0
         for use in ("allow", "require"):
             for node in cluster:
-                self.restart_with(cluster, node, secret_file="secret", secret=use)
+                self.restart_with(cluster, node, secret_file="secret", secret=use, transport="direct")
                 cluster.wait_ready(SOON)
                 count += 1
                 self.assertEqual(node.ask("INCR", "k"), count)

@@ -1,4 +1,4 @@
-"""TLS between nodes and for clients, with certificates that `crema tls` makes (docs/tls.md)."""
+"""TLS between nodes and for clients, with certificates that `crema tls` makes (docs/guide/security.md)."""
 
 import functools
 import json

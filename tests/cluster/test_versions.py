@@ -1,4 +1,4 @@
-"""Nodes that speak different versions of messages (docs/adr/0011-message-versions.md).
+"""Nodes that speak different versions of messages (docs/internals/formats.md).
 
 An older release is played by `peers.message_version`. With CREMA_OLD_BINARY a real one is used, which speaks 12 at most.
 """

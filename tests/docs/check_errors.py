@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Every error that reaches a client stands in docs/errors.md, with its cause and its cure.
+"""Every error that reaches a client stands in docs/reference/errors.md, with its cause and its fix.
 
 usage: check_errors.py ROOT
 
@@ -10,10 +10,10 @@ import pathlib
 import re
 import sys
 
-PLACES = ["gateway", "protocol/modes/strong", "actors/modes", "actors/request", "actors/replica/shard.cpp"]
-CODES = ("BUSY|CAUSALLOST|CAUSALWAIT|CROSSSLOT|DENIED|DRAINED|ERR|EXECABORT|NOAUTH|NOPERM|NOPROTO|NOQUORUM|NOSCRIPT|TIMEOUT|TOOBIG"
-         "|UNKILLABLE|WRONGPASS|WRONGTYPE")
-# As gateway/resp/replies.cpp says it; all others are ERR.
+PLACES = ["commands", "gateway", "protocol/modes/strong", "actors/modes", "actors/request", "actors/replica/shard.cpp"]
+CODES = ("BUSY|CAUSALLOST|CAUSALWAIT|CROSSSLOT|DENIED|DRAINED|ERR|EXECABORT|NOAUTH|NOPERM|NOPROTO|NOQUORUM|NOSCRIPT|NOSNAPSHOT"
+         "|TIMEOUT|TOOBIG|UNKILLABLE|WRONGPASS|WRONGTYPE")
+# As gateway/dispatch/errors.cpp says it; all others are ERR.
 CODE_OF = {"timeout": "TIMEOUT", "unknown_outcome": "TIMEOUT", "no_quorum": "NOQUORUM", "incomplete": "NOQUORUM", "busy": "BUSY",
            "too_big": "TOOBIG", "unseen": "CAUSALWAIT"}
 AMONG_NODES = {"behind", "late", "stale_epoch"}  # The coordinator asks another node then.
@@ -71,7 +71,7 @@ def sources(root):
 
 
 def main(root):
-    page = root / "docs/errors.md"
+    page = root / "docs/reference/errors.md"
     cells = re.findall(r"^\| (`.+?)(?<!\\) \| ", page.read_text(encoding="utf-8"), re.MULTILINE)
     errors = [error.replace("\\|", "|") for cell in cells for error in re.findall(r"`(.+?)`", cell)]
     known = [re.compile(".*".join(map(re.escape, error.split("…")))) for error in errors if FIRST.match(error)]
@@ -82,7 +82,7 @@ def main(root):
             if told and not any(row.fullmatch(error) for row in known):
                 missing.setdefault(error, path.relative_to(root))
     for error, path in missing.items():
-        print(f"{path}: docs/errors.md lacks: {error}")
+        print(f"{path}: docs/reference/errors.md lacks: {error}")
     return 1 if missing else 0
 
 

@@ -1,6 +1,6 @@
 // libFuzzer: no bytes of a client make the parser or the commands crash, hang or hold memory that was only announced;
 // and how the bytes are split into reads does not change what is answered.
-#include "gateway/resp/conversation.hpp"
+#include "gateway/connection/connection.hpp"
 
 #include <algorithm>
 #include <cstddef>
@@ -18,7 +18,7 @@ using namespace crema::gateway::resp;
 /// Answers every request with something that depends on its key only.
 class fuzz_port : public request_port {
 public:
-  void submit(conversation& from, uint64_t sequence, uint32_t part, client_request&& request) override {
+  void submit(reply_address from, client_request&& request) override {
     if (request.key.empty() || request.key.size() > key_bytes_max || request.value.size() > value_bytes_max)
       std::abort();
     client_reply reply;
@@ -28,45 +28,19 @@ public:
     reply.existed = first % 2 == 0;
     if (first % 3 == 0)
       reply.values.push_back({request.key, first, 0});
-    open_.push_back({&from, sequence, part, std::move(reply)});
+    open_.push_back({from, std::move(reply)});
   }
-  void ask_status(conversation& from, uint64_t sequence) override { open_.push_back({&from, sequence, 0, {}}); }
-  void sync_point(conversation& from, uint64_t sequence, uint64_t) override {
-    open_.push_back({&from, sequence, 0, {}});
-  }
-  void repair(conversation& from, uint64_t sequence, const repair_order&) override {
-    open_.push_back({&from, sequence, 0, {}});
-  }
-  void count_keys(conversation& from, uint64_t sequence, bucket_id) override {
-    open_.push_back({&from, sequence, 0, {}});
-  }
-  void topology(conversation& from, uint64_t sequence, topology_order) override {
-    open_.push_back({&from, sequence, 0, {}});
-  }
-  void list_keys(conversation& from, uint64_t sequence, key_query) override {
-    key_page page;
-    page.end = true;
-    open_.push_back({&from, sequence, 0, reply_of(std::move(page))});
-  }
-  void info_with_keys(conversation& from, uint64_t sequence, std::string) override {
-    open_.push_back({&from, sequence, 0, {}});
-  }
-  void check_password(conversation& from, uint64_t sequence, gateway::acl::user_ptr, std::string) override {
+  void ask(reply_address from, node_request request) override {
     client_reply reply;
-    reply.values.push_back({"wrong", 0, 0});
-    open_.push_back({&from, sequence, 0, std::move(reply)});
-  }
-  void change_users(conversation& from, uint64_t sequence, std::function<users_wanted()>, std::string) override {
-    open_.push_back({&from, sequence, 0, {}});
-  }
-  void share_script(conversation* from, uint64_t sequence, script_news, std::string) override {
-    if (from != nullptr)
-      open_.push_back({from, sequence, 0, {}});
-  }
-  void remind(conversation& from, uint64_t sequence) override {
-    client_reply hung_up;
-    hung_up.status = errc::timeout;
-    open_.push_back({&from, sequence, 0, std::move(hung_up)});
+    if (std::holds_alternative<key_query>(request)) {
+      key_page page;
+      page.end = true;
+      reply = reply_of(std::move(page));
+    } else if (std::holds_alternative<delay_request>(request)) {
+      reply.status = errc::timeout; // The client has hung up.
+    }
+    if (from.to != nullptr)
+      open_.push_back({from, std::move(reply)});
   }
   void send_to_channel(std::string, std::string) override {}
   /// Answers the newest request first. @returns false if there is none.
@@ -75,15 +49,13 @@ public:
       return false;
     auto x = std::move(open_.back());
     open_.pop_back();
-    x.from->on_reply(x.sequence, x.part, std::move(x.reply));
+    x.from.to->on_reply(x.from.sequence, x.from.part, std::move(x.reply));
     return true;
   }
 
 private:
   struct asked {
-    conversation* from;
-    uint64_t sequence;
-    uint32_t part;
+    reply_address from;
     client_reply reply;
   };
   std::vector<asked> open_;
@@ -107,7 +79,7 @@ std::string converse(std::string_view stream, size_t step) {
   environment env(fuzz_options());
   fuzz_port port;
   std::string input, told;
-  conversation talk(env, env.of_thread(0), port, {});
+  connection talk(env, env.of_thread(0), port, {});
   for (size_t at = 0; at < stream.size() && !talk.closing(); at += step) {
     input += stream.substr(at, step);
     for (bool more = true; more;) {

@@ -19,17 +19,17 @@ const std::string nobody = "-NOAUTH Authentication required.\r\n";
 
 /// As the cluster would, with what was asked for last.
 void agree(dialogue& d) {
-  auto order = std::move(d.port.users.back());
-  d.port.users.pop_back();
-  ASSERT_EQ(order.what.refused, "");
+  auto order = d.port.take_question();
+  auto wanted = order.as<user_update>().prepare();
+  ASSERT_EQ(wanted.refused, "");
   auto view = d.env.view();
-  for (const auto& x : order.what.changes)
+  for (const auto& x : wanted.changes)
     if (x.after.empty())
       view.stored.erase(x.name);
     else
       view.stored[x.name] = x.after;
   d.env.set_view(std::move(view));
-  order.from->on_reply(order.sequence, 0, value_reply(order.answer));
+  order.from->on_reply(order.sequence, 0, {});
   d.go_on();
 }
 
@@ -43,15 +43,15 @@ TEST(AclCommands, NobodyGetsInWithoutAPassword) {
 
   // What comes behind it waits.
   d.send_bytes(encoded({"AUTH", "wrong"}) + encoded({"PING"}));
-  ASSERT_EQ(d.port.passwords.size(), 1U);
-  EXPECT_EQ(d.port.passwords[0].digest, acl::digest_of("wrong"));
+  ASSERT_EQ(d.port.questions.size(), 1U);
+  EXPECT_EQ(d.port.questions[0].as<password_check>().digest, acl::digest_of("wrong"));
   EXPECT_EQ(d.heard(), "");
-  d.talk.on_reply(d.port.passwords[0].sequence, 0, value_reply("wrong"));
+  d.talk.on_reply(d.port.questions[0].sequence, 0, count_reply(0));
   d.go_on();
   EXPECT_EQ(d.heard(), "-WRONGPASS invalid username-password pair or user is disabled.\r\n" + nobody);
 
   d.send_bytes(encoded({"HELLO", "3", "AUTH", "default", "secret", "SETNAME", "me"}) + encoded({"CLIENT", "GETNAME"}));
-  d.talk.on_reply(d.port.passwords[1].sequence, 0, value_reply("right"));
+  d.talk.on_reply(d.port.questions[1].sequence, 0, count_reply(1));
   d.go_on();
   auto reply = d.heard();
   EXPECT_EQ(reply.substr(0, 4), "%7\r\n");
@@ -93,9 +93,8 @@ TEST(AclCommands, UsersAreChangedTogetherWithTheCluster) {
   EXPECT_EQ(d.call({"ACL", "GETUSER", "nobody"}), "$-1\r\n");
 
   d.send({"ACL", "SETUSER", "app", "+nosuch"});
-  EXPECT_EQ(d.port.users.back().what.refused,
+  EXPECT_EQ(d.port.take_question().as<user_update>().prepare().refused,
             "Error in ACL SETUSER modifier '+nosuch': Unknown command or category name in ACL");
-  d.port.users.pop_back();
   dialogue other;
   EXPECT_EQ(other.call({"ACL", "SETUSER", "a b", "on"}), "-ERR Usernames can't contain spaces or null characters\r\n");
   EXPECT_EQ(other.call({"ACL", "DELUSER", "default"}), "-ERR The 'default' user cannot be removed\r\n");

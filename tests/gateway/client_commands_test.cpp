@@ -1,6 +1,6 @@
 #include "dialogue.hpp"
 
-#include "gateway/resp/commands.hpp"
+#include "gateway/dispatch/command_table.hpp"
 
 #include <gtest/gtest.h>
 
@@ -63,9 +63,9 @@ TEST(ClientCommands, InfoHasTheFieldsOfRedisInItsOrder) {
 TEST(ClientCommands, ListShowsAllClientsThatAreConnected) {
   dialogue d;
   {
-    conversation other(d.env, d.env.of_thread(0), d.port, test_client(77, "other"));
+    connection other(d.env, d.env.of_thread(0), d.port, test_client(77, "other"));
     other.consume(encoded({"GET", "k"}));
-    other.show_activity();
+    other.show_activity(0);
     EXPECT_TRUE(contains(d.call({"CLIENT", "LIST"}), "id=77 addr=other"));
     EXPECT_TRUE(contains(d.call({"CLIENT", "LIST", "ID", "77"}), " cmd=get "));
     EXPECT_FALSE(contains(d.call({"CLIENT", "LIST", "ID", "77"}), "id=1 "));
@@ -80,7 +80,7 @@ TEST(ClientCommands, KillNamesThoseThatAreToGo) {
   dialogue d;
   std::vector<uint64_t> closed;
   d.env.close_clients = [&closed](const auto& ids) { closed = ids; };
-  conversation other(d.env, d.env.of_thread(0), d.port, test_client(77, "other"));
+  connection other(d.env, d.env.of_thread(0), d.port, test_client(77, "other"));
   EXPECT_EQ(d.call({"CLIENT", "KILL", "ADDR", "nobody"}), ":0\r\n");
   EXPECT_EQ(d.call({"CLIENT", "KILL", "nobody"}), "-ERR No such client\r\n");
   EXPECT_EQ(d.call({"CLIENT", "KILL", "TYPE", "replica"}), ":0\r\n");
@@ -97,7 +97,7 @@ TEST(ClientCommands, KillNamesThoseThatAreToGo) {
 TEST(ClientCommands, AKillHoldsBeforeTheThreadOfTheClientHasClosedIt) {
   dialogue d;
   d.env.close_clients = [](const auto&) {};
-  conversation other(d.env, d.env.of_thread(0), d.port, test_client(77, "other"));
+  connection other(d.env, d.env.of_thread(0), d.port, test_client(77, "other"));
   EXPECT_EQ(d.call({"CLIENT", "KILL", "ID", "77"}), ":1\r\n");
   other.consume(encoded({"SET", "k", "v"}));
   EXPECT_TRUE(d.port.open.empty());

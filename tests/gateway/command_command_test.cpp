@@ -1,10 +1,12 @@
 // COMMAND. tests/cluster/test_redis_commands.py compares all of it with redis-server.
 #include "dialogue.hpp"
 
-#include "gateway/resp/command_facts.hpp"
-#include "gateway/resp/commands.hpp"
+#include "gateway/dispatch/command_table.hpp"
 
 #include <gtest/gtest.h>
+
+#include <fstream>
+#include <sstream>
 
 namespace crema::gateway::resp::command_command_test {
 namespace {
@@ -13,7 +15,7 @@ bool contains(const std::string& text, const std::string& part) { return text.fi
 
 TEST(CommandCommand, DescribesTheTable) {
   dialogue d;
-  auto count = std::to_string(all_commands().size());
+  auto count = std::to_string(subcommands_of(nullptr).size());
   EXPECT_EQ(d.call({"COMMAND", "COUNT"}), ":" + count + "\r\n");
   EXPECT_EQ(d.call({"COMMAND"}).substr(0, 2 + count.size()), "*" + count + "\r");
   EXPECT_EQ(
@@ -53,9 +55,10 @@ TEST(CommandCommand, FindsKeys) {
   EXPECT_EQ(d.call({"COMMAND", "GETKEYSANDFLAGS", "SET", "a", "b"}), "*1\r\n*2\r\n$1\r\na\r\n*2\r\n+OW\r\n+update\r\n");
 }
 
-TEST(CommandCommand, EveryKeyOfTheTableHasASpecification) {
-  for (const auto& x : every_command())
-    EXPECT_EQ(x.first_key > 0, !facts_of(x).keys.empty() && !key_specifications(facts_of(x)).front().counted) << x.name;
+TEST(CommandTable, IsWhatTheReferencePageShows) {
+  std::ostringstream page;
+  page << std::ifstream{CREMA_SOURCE_DIR "/docs/reference/commands.md"}.rdbuf();
+  EXPECT_TRUE(page.str() == command_reference()) << "run: crema commands > docs/reference/commands.md";
 }
 
 } // namespace

@@ -1,6 +1,9 @@
 #include "dialogue.hpp"
 
-#include "gateway/resp/commands.hpp"
+#include "base/glob.hpp"
+#include "base/text.hpp"
+#include "gateway/admin/shared.hpp"
+#include "gateway/dispatch/command_table.hpp"
 
 #include <gtest/gtest.h>
 
@@ -110,8 +113,8 @@ TEST(ServerCommands, InfoHasTheSectionsThatToolsRead) {
   dialogue d;
   auto info_with_keys = [&d](const std::vector<std::string>& args) {
     d.send(args);
-    auto asked = std::exchange(d.port.infos, {}).at(0);
-    auto text = with_keyspace(asked.text, d.env.view(), {{0, 12, 3, 4500}});
+    auto asked = d.port.take_question();
+    auto text = with_keyspace(asked.as<keyspace_request>().info, d.env.view(), {{0, 12, 3, 4500}});
     asked.from->on_reply(asked.sequence, 0, value_reply(text));
     return d.heard();
   };
@@ -137,12 +140,9 @@ TEST(ServerCommands, ClusterKeyslotHonoursHashTags) {
 }
 
 TEST(CommandTable, FindsEveryCommandInAnyCase) {
-  for (const auto& x : all_commands()) {
-    std::string upper(x.name);
-    for (auto& c : upper)
-      c = static_cast<char>(std::toupper(static_cast<unsigned char>(c)));
-    EXPECT_EQ(find_command(x.name), &x);
-    EXPECT_EQ(find_command(upper), &x);
+  for (const auto* x : subcommands_of(nullptr)) {
+    EXPECT_EQ(find_command(x->name), x);
+    EXPECT_EQ(find_command(to_upper(x->name)), x);
   }
   EXPECT_EQ(find_command(""), nullptr);
   EXPECT_EQ(find_command("ge"), nullptr);
@@ -150,6 +150,7 @@ TEST(CommandTable, FindsEveryCommandInAnyCase) {
 }
 
 TEST(Glob, MatchesAsRedisDoes) {
+  using protocol::glob_matches;
   EXPECT_TRUE(glob_matches("*", ""));
   EXPECT_TRUE(glob_matches("*", "anything"));
   EXPECT_TRUE(glob_matches("a*c", "abbbc"));

@@ -1,5 +1,7 @@
 #include "dialogue.hpp"
 
+#include "gateway/dispatch/multi_key_command.hpp"
+
 #include <gtest/gtest.h>
 
 namespace crema::gateway::resp::data_commands_test {
@@ -143,13 +145,38 @@ TEST(DataCommands, AnOversizedArgumentIsRefusedAndTheConversationGoesOn) {
 
 TEST(DataCommands, WhatNeedsAStrongBucketIsRefused) {
   dialogue d;
-  EXPECT_EQ(d.call({"SET", "k", "v", "NX"}), "-ERR SET with NX needs a strong bucket\r\n");
-  EXPECT_EQ(d.call({"SET", "k", "v", "EX", "1", "XX"}), "-ERR SET with XX needs a strong bucket\r\n");
-  EXPECT_EQ(d.call({"SET", "k", "v", "get"}), "-ERR SET with GET needs a strong bucket\r\n");
-  EXPECT_EQ(d.call({"SET", "k", "v", "KEEPTTL"}), "-ERR SET with KEEPTTL needs a strong bucket\r\n");
+  EXPECT_EQ(d.call({"SET", "k", "v", "NX"}), strong_bucket_needed("SET with NX"));
+  EXPECT_EQ(d.call({"SET", "k", "v", "EX", "1", "XX"}), strong_bucket_needed("SET with XX"));
+  EXPECT_EQ(d.call({"SET", "k", "v", "get"}), strong_bucket_needed("SET with GET"));
+  EXPECT_EQ(d.call({"SET", "k", "v", "KEEPTTL"}), strong_bucket_needed("SET with KEEPTTL"));
   for (const std::string name : {"INCR", "DECR", "APPEND", "SETNX", "GETSET", "GETDEL", "WATCH", "MSETNX", "INCRBY"})
-    EXPECT_EQ(d.call({name, "k", "1"}), "-ERR " + name + " needs a strong bucket\r\n");
+    EXPECT_EQ(d.call({name, "k", "1"}), strong_bucket_needed(name));
   EXPECT_TRUE(d.port.open.empty());
+}
+
+TEST(DataCommands, OptionsAreParsedAsByRedisInEveryMode) {
+  dialogue d;
+  d.send({"SET", "k", "v", "EX", "10", "EX", "20"});
+  ASSERT_EQ(d.port.open.size(), 1U) << d.heard();
+  EXPECT_EQ(d.port.open[0].request.ttl_ms, 20'000U);
+}
+
+TEST(DataCommands, ReadOnlyCommandsRunOnTheValueThatTheQuorumReturned) {
+  const std::pair<std::vector<std::string>, std::string> cases[]{{{"GETRANGE", "k", "1", "2"}, "$2\r\nbc\r\n"},
+                                                                 {{"GETBIT", "k", "1"}, ":1\r\n"},
+                                                                 {{"BITCOUNT", "k"}, ":10\r\n"},
+                                                                 {{"BITPOS", "k", "1"}, ":1\r\n"},
+                                                                 {{"TOUCH", "k"}, ":1\r\n"}};
+  for (const auto* bucket : {"default", "carts"})
+    for (const auto& [args, expected] : cases) {
+      dialogue d;
+      d.call({"SELECT", bucket});
+      d.send(args);
+      ASSERT_EQ(d.port.open.size(), 1U) << args[0];
+      EXPECT_EQ(d.port.open[0].request.what, kind::get);
+      d.answer(0, value_reply("abc"));
+      EXPECT_EQ(d.heard(), expected) << args[0] << " in " << bucket;
+    }
 }
 
 TEST(DataCommands, DelReadsFirstAndCountsWhatExisted) {
@@ -256,7 +283,7 @@ TEST(DataCommands, ManyKeysAreAskedForAFewAtATime) {
   d.send(args);
   size_t asked = 0;
   while (!d.port.open.empty()) {
-    EXPECT_LE(d.port.open.size(), wide_command::window);
+    EXPECT_LE(d.port.open.size(), keys_in_flight_max);
     EXPECT_EQ(d.port.open[0].request.key, "k" + std::to_string(asked));
     d.answer(0, {});
     ++asked;
@@ -278,7 +305,7 @@ TEST(DataCommands, TtlIsWhatIsLeft) {
   EXPECT_EQ(told("PTTL", value_reply("v")), ":-1\r\n");
   EXPECT_EQ(told("TTL", value_reply("v", test_now_ms + 9600)), ":10\r\n");
   EXPECT_EQ(told("PTTL", value_reply("v", test_now_ms + 9600)), ":9600\r\n");
-  EXPECT_EQ(told("PTTL", value_reply("v", test_now_ms - 1)), ":0\r\n");
+  EXPECT_EQ(told("PTTL", value_reply("v", test_now_ms - 1)), ":1\r\n") << "it was alive when the quorum read it";
 }
 
 TEST(DataCommands, StrlenAndTypeTellOfTheValue) {
@@ -302,8 +329,8 @@ TEST(DataCommands, DbsizeCountsTheSelectedBucketAfterAllEarlierCommands) {
   EXPECT_TRUE(d.port.questions.empty());
   d.answer(0, {});
   ASSERT_EQ(d.port.questions.size(), 1U);
-  EXPECT_EQ(d.port.questions[0].count_of, bucket_id{1});
-  d.talk.on_reply(d.port.questions[0].sequence, 0, value_reply("42"));
+  EXPECT_EQ(d.port.questions[0].as<key_count_request>().bucket, bucket_id{1});
+  d.talk.on_reply(d.port.questions[0].sequence, 0, count_reply(42));
   EXPECT_EQ(d.heard(), "+OK\r\n:42\r\n");
 }
 

@@ -1,7 +1,7 @@
-// A conversation without sockets, against a backend whose answers the test gives by hand.
+// A connection without sockets, against a backend whose answers the test gives by hand.
 #pragma once
 
-#include "gateway/resp/conversation.hpp"
+#include "gateway/connection/connection.hpp"
 
 #include <map>
 #include <optional>
@@ -34,85 +34,29 @@ inline options test_options() {
 class scripted_port : public request_port {
 public:
   struct asked {
-    conversation* from;
+    connection* from;
     uint64_t sequence;
     uint32_t part;
     client_request request;
   };
+  /// A request that is not about one key.
   struct question {
-    conversation* from;
+    connection* from;
     uint64_t sequence;
-    std::optional<bucket_id> count_of;
-    std::optional<uint64_t> sync_point;
-    std::optional<repair_order> repair;
-    std::optional<topology_order> topology; ///< All unset: the status.
-  };
-  /// INFO, but for the counts of keys.
-  struct unfinished_info {
-    conversation* from;
-    uint64_t sequence;
-    std::string text;
+    node_request request;
+
+    template <class Request>
+    const Request& as() const {
+      return std::get<Request>(request);
+    }
   };
 
-  struct wanted_page {
-    conversation* from;
-    uint64_t sequence;
-    key_query query;
-  };
-
-  struct wanted_login {
-    conversation* from;
-    uint64_t sequence;
-    acl::user_ptr who;
-    std::string digest;
-  };
-  struct wanted_users {
-    conversation* from;
-    uint64_t sequence;
-    users_wanted what;
-    std::string answer;
-  };
-
-  void submit(conversation& from, uint64_t sequence, uint32_t part, client_request&& request) override {
-    open.push_back({&from, sequence, part, std::move(request)});
+  void submit(reply_address from, client_request&& request) override {
+    open.push_back({from.to, from.sequence, from.part, std::move(request)});
   }
-  void ask_status(conversation& from, uint64_t sequence) override {
-    questions.push_back({&from, sequence, {}, {}, {}, {}});
-  }
-  void sync_point(conversation& from, uint64_t sequence, uint64_t id) override {
-    questions.push_back({&from, sequence, {}, id, {}, {}});
-  }
-  void repair(conversation& from, uint64_t sequence, const repair_order& order) override {
-    questions.push_back({&from, sequence, {}, {}, order, {}});
-  }
-  void topology(conversation& from, uint64_t sequence, topology_order order) override {
-    questions.push_back({&from, sequence, {}, {}, {}, std::move(order)});
-  }
-  void count_keys(conversation& from, uint64_t sequence, bucket_id bucket) override {
-    questions.push_back({&from, sequence, bucket, {}, {}, {}});
-  }
-  void list_keys(conversation& from, uint64_t sequence, key_query query) override {
-    pages.push_back({&from, sequence, std::move(query)});
-  }
-  void info_with_keys(conversation& from, uint64_t sequence, std::string info) override {
-    infos.push_back({&from, sequence, std::move(info)});
-  }
-
-  void check_password(conversation& from, uint64_t sequence, acl::user_ptr who, std::string digest) override {
-    passwords.push_back({&from, sequence, std::move(who), std::move(digest)});
-  }
-  void change_users(conversation& from, uint64_t sequence, std::function<users_wanted()> prepare,
-                    std::string answer) override {
-    users.push_back({&from, sequence, prepare(), std::move(answer)});
-  }
-
-  void share_script(conversation* from, uint64_t sequence, script_news, std::string answer) override {
-    if (from != nullptr)
-      users.push_back({from, sequence, {}, std::move(answer)});
-  }
-
-  void remind(conversation& from, uint64_t sequence) override {
-    questions.push_back({&from, sequence, {}, {}, {}, {}});
+  void ask(reply_address from, node_request request) override {
+    if (from.to != nullptr)
+      questions.push_back({from.to, from.sequence, std::move(request)});
   }
   void send_to_channel(std::string name, std::string text) override { messages.push_back(name + " " + text); }
 
@@ -125,13 +69,16 @@ public:
     x.from->on_reply(x.sequence, x.part, std::move(reply));
   }
 
+  /// Removes the newest question and returns it.
+  question take_question() {
+    auto newest = std::move(questions.at(questions.size() - 1));
+    questions.pop_back();
+    return newest;
+  }
+
   std::vector<asked> open;
   std::vector<question> questions;
-  std::vector<unfinished_info> infos;
-  std::vector<wanted_page> pages;
   std::vector<std::string> messages;
-  std::vector<wanted_login> passwords;
-  std::vector<wanted_users> users;
   size_t allowed = commands_in_flight_max;
 };
 
@@ -139,6 +86,17 @@ inline client_reply value_reply(std::string value, protocol::expiry_ms expires_a
   client_reply reply;
   reply.values.push_back({std::move(value), expires_at, 0});
   return reply;
+}
+
+inline client_reply count_reply(uint64_t count) {
+  client_reply reply;
+  reply.count = count;
+  return reply;
+}
+
+inline std::string strong_bucket_needed(const std::string& what) {
+  return "-ERR " + what +
+         " needs a strong bucket: SELECT one, or create one with `crema ctl bucket create NAME mode=strong`\r\n";
 }
 
 inline client_reply error_reply(errc status, std::string why = "") {
@@ -163,7 +121,7 @@ inline client_info test_client(uint64_t id, std::string address = "1.2.3.4:5") {
   return info;
 }
 
-/// One client's side of a conversation.
+/// One client's side of a connection.
 class dialogue {
 public:
   explicit dialogue(options opts = test_options())
@@ -203,7 +161,7 @@ public:
 
   environment env;
   scripted_port port;
-  conversation talk;
+  connection talk;
 
 private:
   std::string input_;

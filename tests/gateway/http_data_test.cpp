@@ -416,7 +416,7 @@ TEST_F(HttpData, TheDocumentNamesWhatTheServerAnswers) {
 }
 
 TEST(HttpProblems, AreAllInTheManual) {
-  std::ifstream file(CREMA_SOURCE_DIR "/docs/http.md");
+  std::ifstream file(CREMA_SOURCE_DIR "/docs/reference/http.md");
   std::stringstream manual;
   manual << file.rdbuf();
   for (const auto& x : http::all_problems())

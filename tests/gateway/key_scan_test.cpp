@@ -64,10 +64,9 @@ TEST(Scan, ReturnsEnoughKeysAndGoesOnThere) {
   dialogue d;
   d.send({"SCAN", "0", "COUNT", "2", "MATCH", "k*"});
   auto answer = [&d](client_reply reply) {
-    auto x = d.port.pages.back();
-    d.port.pages.pop_back();
+    auto x = d.port.take_question();
     x.from->on_reply(x.sequence, 0, std::move(reply));
-    return x.query;
+    return x.as<key_query>();
   };
   EXPECT_EQ(answer(page({"a", "k1"}, true)).partition, 0);
   EXPECT_EQ(answer(page({"k2", "z"}, false)).partition, 1);
@@ -77,7 +76,7 @@ TEST(Scan, ReturnsEnoughKeysAndGoesOnThere) {
   d.send({"SCAN", cursor.substr(0, cursor.find('\r'))});
   auto asked = answer(page({}, true));
   EXPECT_EQ(asked.partition, 1);
-  EXPECT_EQ(asked.after, "z");
+  EXPECT_EQ(asked.after, "k2") << "the page ended when it had COUNT keys";
 }
 
 TEST(Scan, TellsWhyThereIsNoPage) {
@@ -86,7 +85,7 @@ TEST(Scan, TellsWhyThereIsNoPage) {
   key_page none;
   none.status = errc::no_quorum;
   none.error = "needed 2 owners to list keys, reachable 1";
-  auto x = d.port.pages.back();
+  auto x = d.port.questions.back();
   x.from->on_reply(x.sequence, 0, reply_of(std::move(none)));
   EXPECT_EQ(d.heard(), "-NOQUORUM needed 2 owners to list keys, reachable 1\r\n");
   EXPECT_EQ(d.call({"SCAN", "x"}), "-ERR invalid cursor\r\n");

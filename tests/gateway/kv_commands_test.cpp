@@ -110,9 +110,10 @@ TEST(KvCommands, VersionInAStrongBucketIsThePrimarys) {
   };
   using protocol::strong::reply;
   auto version = reply::array({reply::bulk("1-2")});
-  EXPECT_EQ(answered({"KV.VERSION", "k"}, {reply::integer(-1), version}), bulk("1-2"));
-  EXPECT_EQ(answered({"KV.VERSION", "k"}, {reply::integer(-2), version}), "$-1\r\n") << "expired, and not removed yet";
-  EXPECT_EQ(answered({"KV.VERSION", "k", "VALUES"}, {reply::integer(900), version, reply::bulk("v")}),
+  EXPECT_EQ(answered({"KV.VERSION", "k"}, {reply::integer(1), reply::integer(-1), version}), bulk("1-2"));
+  EXPECT_EQ(answered({"KV.VERSION", "k"}, {reply::integer(0), reply::integer(-2), version}), "$-1\r\n")
+      << "expired, and not removed yet";
+  EXPECT_EQ(answered({"KV.VERSION", "k", "VALUES"}, {reply::bulk("v"), reply::integer(900), version}),
             "*3\r\n" + bulk("1-2") + "*1\r\n" + bulk("v") + "*1\r\n:900\r\n");
 }
 
@@ -280,7 +281,7 @@ TEST(KvCommands, ExplainRefusesWhatItCannotRun) {
     EXPECT_EQ(d.call(args),
               "-ERR KV.EXPLAIN takes a key, or one of GET, KV.GET, SET, KV.PUT, DEL and KV.DEL with one key\r\n");
   EXPECT_EQ(d.call({"KV.EXPLAIN", "GET", "a", "b"}), "-ERR wrong number of arguments for 'get' command\r\n");
-  EXPECT_EQ(d.call({"KV.EXPLAIN", "SET", "a", "b", "NX"}), "-ERR SET with NX needs a strong bucket\r\n");
+  EXPECT_EQ(d.call({"KV.EXPLAIN", "SET", "a", "b", "NX"}), strong_bucket_needed("SET with NX"));
   EXPECT_EQ(d.call({"KV.EXPLAIN"}), "-ERR wrong number of arguments for 'kv.explain' command\r\n");
 }
 
@@ -317,14 +318,14 @@ TEST(KvCommands, SyncpointBeginsOneOrAsksAboutOne) {
   d.send({"KV.SYNCPOINT"});
   d.send({"KV.SYNCPOINT", "7"});
   ASSERT_EQ(d.port.questions.size(), 2U);
-  EXPECT_EQ(d.port.questions[0].sync_point, 0U);
-  EXPECT_EQ(d.port.questions[1].sync_point, 7U);
+  EXPECT_EQ(d.port.questions[0].as<sync_point_request>().id, 0U);
+  EXPECT_EQ(d.port.questions[1].as<sync_point_request>().id, 7U);
   for (const auto& q : d.port.questions)
     d.talk.on_reply(q.sequence, 0, value_reply("{}"));
   EXPECT_EQ(d.heard(), "$2\r\n{}\r\n$2\r\n{}\r\n");
-  EXPECT_EQ(d.call({"KV.SYNCPOINT", "0"}), "-ERR ids of sync points count from 1\r\n");
+  EXPECT_EQ(d.call({"KV.SYNCPOINT", "0"}), "-ERR the id of a sync point must be 1 or more\r\n");
   EXPECT_EQ(d.call({"KV.SYNCPOINT", "x"}), "-ERR value is not an integer or out of range\r\n");
-  EXPECT_EQ(d.call({"KV.SYNCPOINT", "1", "2"}), "-ERR KV.SYNCPOINT takes nothing, or the id of a sync point\r\n");
+  EXPECT_EQ(d.call({"KV.SYNCPOINT", "1", "2"}), "-ERR KV.SYNCPOINT takes no argument, or the id of a sync point\r\n");
 }
 
 TEST(KvCommands, RepairTakesOneOrderAndSaysOfWhat) {
@@ -334,7 +335,7 @@ TEST(KvCommands, RepairTakesOneOrderAndSaysOfWhat) {
   d.send({"KV.REPAIR", "Pause"});
   ASSERT_EQ(d.port.questions.size(), 3U);
   using what = repair_order::kind;
-  auto order = [&](size_t i) { return d.port.questions[i].repair.value_or(repair_order{}); };
+  auto order = [&](size_t i) { return d.port.questions[i].as<repair_order>(); };
   EXPECT_EQ(order(0).what, what::start);
   EXPECT_EQ(order(0).bucket, bucket_id{0});
   EXPECT_EQ(order(0).partition, partition_id{17});
@@ -362,8 +363,7 @@ TEST(KvCommands, TopologyTakesOneOrder) {
   dialogue d;
   for (const auto& [word, expected] : orders) {
     d.send({"KV.TOPOLOGY", word});
-    ASSERT_TRUE(d.port.questions.back().topology) << word;
-    EXPECT_EQ(d.port.questions.back().topology->what, expected);
+    EXPECT_EQ(d.port.questions.back().as<topology_order>().what, expected) << word;
     d.talk.on_reply(d.port.questions.back().sequence, 0, value_reply("{}"));
     EXPECT_EQ(d.heard(), "$2\r\n{}\r\n");
   }
@@ -381,17 +381,17 @@ TEST(KvCommands, TopologyPlanTakesChangesAsJson) {
   dialogue d;
   d.send({"KV.TOPOLOGY", "plan", R"([{"join": "n5"}, {"leave": "n2"}])"});
   ASSERT_EQ(d.port.questions.size(), 1U);
-  const auto& order = *d.port.questions[0].topology;
+  const auto& order = d.port.questions[0].as<topology_order>();
   EXPECT_EQ(order.what, topology_order::kind::plan);
   ASSERT_EQ(order.changes.size(), 2U);
   EXPECT_EQ(protocol::to_words(order.changes[0]), "join n5");
   EXPECT_EQ(protocol::to_words(order.changes[1]), "leave n2");
   d.talk.on_reply(d.port.questions[0].sequence, 0, error_reply(errc::storage_failure, "leave n2: no\r\nsuch node"));
   EXPECT_EQ(d.heard(), "-ERR leave n2: no  such node\r\n");
-  EXPECT_EQ(d.call({"KV.TOPOLOGY", "PLAN", "[]"}),
-            "-ERR changes: has 0 elements (allowed: a list of 1 to 1000 changes)\r\n");
   EXPECT_EQ(d.call({"KV.TOPOLOGY", "PLAN", "[{\"leave\": 4}]"}),
             "-ERR changes[0].leave: 4 is not a name (allowed: 1 to 64 letters, digits, '.', '_' or '-')\r\n");
+  d.send({"KV.TOPOLOGY", "PLAN", "[]"});
+  EXPECT_TRUE(d.port.questions.at(1).as<topology_order>().changes.empty());
 }
 
 TEST(KvCommands, TopologyForceTakesWhoIsGoneAndTheEpochThatWasShown) {
@@ -399,7 +399,7 @@ TEST(KvCommands, TopologyForceTakesWhoIsGoneAndTheEpochThatWasShown) {
   d.send({"KV.TOPOLOGY", "FORCE", R"([{"remove": "n3"}, {"remove": "n4"}])"});
   d.send({"KV.TOPOLOGY", "force", R"([{"remove": "n3"}])", "1048600"});
   ASSERT_EQ(d.port.questions.size(), 2U);
-  auto order = [&](size_t i) { return *d.port.questions[i].topology; };
+  auto order = [&](size_t i) { return d.port.questions[i].as<topology_order>(); };
   EXPECT_EQ(order(0).what, topology_order::kind::force);
   EXPECT_EQ(order(0).changes.size(), 2U);
   EXPECT_FALSE(order(0).confirmed);
@@ -408,7 +408,7 @@ TEST(KvCommands, TopologyForceTakesWhoIsGoneAndTheEpochThatWasShown) {
     d.talk.on_reply(q.sequence, 0, value_reply("{}"));
   d.heard();
   auto confirm = [&d](const char* epoch) { return d.call({"KV.TOPOLOGY", "FORCE", R"([{"remove": "n3"}])", epoch}); };
-  EXPECT_EQ(confirm("0"), "-ERR the epoch to confirm is at least 1\r\n");
+  EXPECT_EQ(confirm("0"), "-ERR the epoch to confirm must be 1 or more\r\n");
   EXPECT_EQ(confirm("yes"), "-ERR value is not an integer or out of range\r\n");
 }
 
@@ -416,7 +416,7 @@ TEST(KvCommands, StatusReturnsWhatTheBackendTells) {
   dialogue d;
   d.send({"KV.STATUS"});
   ASSERT_EQ(d.port.questions.size(), 1U);
-  EXPECT_FALSE(d.port.questions[0].count_of);
+  EXPECT_TRUE(std::holds_alternative<status_request>(d.port.questions[0].request));
   d.talk.on_reply(d.port.questions[0].sequence, 0, value_reply("{}"));
   EXPECT_EQ(d.heard(), "$2\r\n{}\r\n");
 }

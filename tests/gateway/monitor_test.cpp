@@ -34,7 +34,7 @@ TEST(Monitor, LinesStandBetweenReplies) {
 
 TEST(Monitor, WhoDoesNotReadIsSentAway) {
   dialogue d;
-  for (size_t sent = 0; sent < conversation::unasked_bytes_max; sent += size_t{1} << 20) {
+  for (size_t sent = 0; sent < connection::unasked_bytes_max; sent += size_t{1} << 20) {
     EXPECT_FALSE(d.talk.closing());
     d.talk.tell([](writer& out) { out.simple(std::string(size_t{1} << 20, 'x')); });
   }

@@ -1,4 +1,4 @@
-// Program order and back-pressure of one conversation.
+// Program order and back-pressure of one connection.
 #include "dialogue.hpp"
 
 #include <gtest/gtest.h>

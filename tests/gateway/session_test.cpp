@@ -1,6 +1,8 @@
 // Connections in a causal bucket: what they tell the node of what they have seen, and in which order they ask.
 #include "dialogue.hpp"
 
+#include "gateway/dispatch/multi_key_command.hpp"
+
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -141,11 +143,11 @@ TEST_F(Sessions, ReadEachOfManyKeysTwiceAtMostIfAllShowOnePartitionsWrites) {
 
 TEST_F(Sessions, WriteAllKeysOfOneCommandWithThePastBeforeIt) {
   std::string command = "MSET";
-  for (size_t i = 0; i <= wide_command::window; ++i)
+  for (size_t i = 0; i <= keys_in_flight_max; ++i)
     command += " k" + std::to_string(i) + " v";
   d.send_bytes(command + "\r\n");
   d.answer(0, reply("", 6, past_with("k0", 1)));
-  ASSERT_EQ(d.port.open.size(), wide_command::window);
+  ASSERT_EQ(d.port.open.size(), keys_in_flight_max);
   EXPECT_EQ(d.port.open.back().request.seen.past, "");
 }
 

@@ -101,7 +101,7 @@ TEST(Trace, HasNothingThatIsTheClientsOwnMistake) {
   d.call({"INCR", "k"});
   d.call({"KV.TRACE", "LAST", "0"});
   EXPECT_EQ(d.call({"KV.TRACE", "LAST"}), "*0\r\n");
-  EXPECT_EQ(d.call({"KV.TRACE", "LAST", "x"}), "-ERR the number of requests is at least 1\r\n");
+  EXPECT_EQ(d.call({"KV.TRACE", "LAST", "x"}), "-ERR the number of requests must be 1 or more\r\n");
   EXPECT_EQ(d.call({"KV.TRACE", "NOSUCH"}), "-ERR unknown subcommand 'NOSUCH'. Try KV.TRACE HELP.\r\n");
   EXPECT_TRUE(contains(d.call({"KV.TRACE", "HELP"}), "+KV.TRACE LAST: "));
 }

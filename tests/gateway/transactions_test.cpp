@@ -9,7 +9,7 @@ namespace {
 
 bool begins(const std::string& text, const std::string& with) { return text.compare(0, with.size(), with) == 0; }
 
-const std::string refused_multi = "-ERR MULTI needs a strong bucket\r\n";
+const std::string refused_multi = strong_bucket_needed("MULTI");
 
 TEST(Transactions, NothingIsCarriedOutBetweenARefusedMultiAndExec) {
   dialogue d;

@@ -1,8 +1,8 @@
+#include "base/text.hpp"
 #include "gateway/acl/passwords.hpp"
 #include "gateway/acl/rights.hpp"
 #include "gateway/acl/user_table.hpp"
-#include "gateway/resp/command_facts.hpp"
-#include "gateway/resp/commands.hpp"
+#include "gateway/dispatch/command_table.hpp"
 
 #include <gtest/gtest.h>
 
@@ -25,7 +25,7 @@ std::string why_not(const std::vector<std::string>& words, const std::string& la
   return change(who, last).value_or("");
 }
 
-denial result(const user& who, const std::vector<std::string_view>& args, std::string_view bucket = "default") {
+denial verdict_on(const user& who, const std::vector<std::string_view>& args, std::string_view bucket = "default") {
   return judge(who, *resp::find_command(args), args, bucket).why;
 }
 
@@ -79,29 +79,32 @@ TEST(User, PasswordsAreStoredSlowly) {
 
 TEST(Rights, AreThoseOfOneSelector) {
   auto who = make({"+get", "+set", "~app:*", "%R~ro:*", "%W~wo:*", "(+del ~app:*)"});
-  EXPECT_EQ(result(who, {"get", "app:1"}), denial::none);
-  EXPECT_EQ(result(who, {"get", "x"}), denial::key);
-  EXPECT_EQ(result(who, {"get", "ro:1"}), denial::none);
-  EXPECT_EQ(result(who, {"get", "wo:1"}), denial::key);
-  EXPECT_EQ(result(who, {"set", "wo:1", "v"}), denial::none);
-  EXPECT_EQ(result(who, {"set", "wo:1", "v", "GET"}), denial::key);
-  EXPECT_EQ(result(who, {"set", "ro:1", "v"}), denial::key);
-  EXPECT_EQ(result(who, {"del", "app:1"}), denial::none);
-  EXPECT_EQ(result(who, {"del", "app:1", "ro:1"}), denial::key);
-  EXPECT_EQ(result(who, {"mget", "app:1"}), denial::command);
-  EXPECT_EQ(result(who, {"config", "get", "x"}), denial::command);
-  EXPECT_TRUE(has_keys_denied(who));
+  EXPECT_EQ(verdict_on(who, {"get", "app:1"}), denial::none);
+  EXPECT_EQ(verdict_on(who, {"get", "x"}), denial::key);
+  EXPECT_EQ(verdict_on(who, {"get", "ro:1"}), denial::none);
+  EXPECT_EQ(verdict_on(who, {"get", "wo:1"}), denial::key);
+  EXPECT_EQ(verdict_on(who, {"set", "wo:1", "v"}), denial::none);
+  EXPECT_EQ(verdict_on(who, {"set", "wo:1", "v", "GET"}), denial::key);
+  EXPECT_EQ(verdict_on(who, {"set", "ro:1", "v"}), denial::key);
+  EXPECT_EQ(verdict_on(who, {"del", "app:1"}), denial::none);
+  EXPECT_EQ(verdict_on(who, {"del", "app:1", "ro:1"}), denial::key);
+  EXPECT_EQ(verdict_on(who, {"mget", "app:1"}), denial::command);
+  EXPECT_EQ(verdict_on(who, {"config", "get", "x"}), denial::command);
+  EXPECT_FALSE(may_see_trace(who, "another"));
+  EXPECT_TRUE(may_see_trace(who, who.name));
   EXPECT_FALSE(may_script_any_key(who));
 }
 
 /// As many as the command needs, and its name first.
 std::vector<std::string_view> fewest_arguments(const resp::command& x) {
-  auto args = resp::split(x.name, "|");
+  auto args = split(x.name, '|');
   args.resize(std::max<size_t>(args.size(), static_cast<size_t>(std::abs(x.arity))), "1");
   return args;
 }
 
-denial given_alone(const resp::command& x) { return x.run == resp::run_eval ? denial::script : denial::none; }
+denial given_alone(const resp::command& x) {
+  return x.has(commands::flag::runs_script) ? denial::script : denial::none;
+}
 
 TEST(Rights, EachCommandCanBeGivenAndTaken) {
   for (const auto& x : resp::every_command()) {
@@ -116,7 +119,7 @@ TEST(Rights, EachCommandCanBeGivenAndTaken) {
 }
 
 TEST(Rights, EachCategoryCanBeGivenAndTaken) {
-  for (auto category : resp::all_categories()) {
+  for (auto category : commands::all_categories()) {
     auto name = std::string{category};
     auto only = make({"~*", "&*", "-@all", "+@" + name});
     auto others = make({"~*", "&*", "+@all", "-@" + name});
@@ -124,7 +127,7 @@ TEST(Rights, EachCategoryCanBeGivenAndTaken) {
       auto args = fewest_arguments(x);
       if (judge(make({"~*", "&*", "-@all"}), x, args, "default").why == denial::none)
         continue;
-      auto categories = resp::split(resp::facts_of(x).categories);
+      auto categories = x.categories();
       auto in_it = std::find(categories.begin(), categories.end(), category) != categories.end();
       auto of_command = [&](const user& who) { // A script also needs rights of other categories.
         auto why = judge(who, x, args, "default").why;
@@ -139,28 +142,28 @@ TEST(Rights, EachCategoryCanBeGivenAndTaken) {
 TEST(Rights, ForScriptsAreThoseOfOneSelector) {
   EXPECT_TRUE(may_script_any_key(make({"+@read", "+@write", "+eval", "~*"})));
   EXPECT_FALSE(may_script_any_key(make({"+get", "~*", "(+@all ~app:*)"})));
-  EXPECT_NE(result(make({"+eval", "~other", "(+@all ~app:*)"}), {"eval", "return 1", "1", "other"}), denial::none);
+  EXPECT_NE(verdict_on(make({"+eval", "~other", "(+@all ~app:*)"}), {"eval", "return 1", "1", "other"}), denial::none);
 }
 
 TEST(Rights, OfBuckets) {
   auto who = make({"allkeys", "allcommands", "bucket:shop*"});
   EXPECT_FALSE(who.may_do_everything());
-  EXPECT_EQ(result(who, {"get", "a"}), denial::bucket);
-  EXPECT_EQ(result(who, {"get", "a"}, "shops"), denial::none);
-  EXPECT_EQ(result(who, {"ping"}), denial::none);
+  EXPECT_EQ(verdict_on(who, {"get", "a"}), denial::bucket);
+  EXPECT_EQ(verdict_on(who, {"get", "a"}, "shops"), denial::none);
+  EXPECT_EQ(verdict_on(who, {"ping"}), denial::none);
   EXPECT_TRUE(may_use_bucket(who, "shop"));
   EXPECT_FALSE(may_use_bucket(who, "default"));
 }
 
 TEST(Rights, ForScriptsAreThoseForAllTheyCouldCall) {
   std::vector<std::string_view> script{"eval", "return 1", "0"};
-  EXPECT_EQ(result(make({"+@all", "-@dangerous", "-@admin", "~app:*"}), script), denial::none);
-  EXPECT_EQ(result(make({"+@read", "+@write", "+eval", "~*"}), script), denial::none);
-  EXPECT_EQ(result(make({"+@all", "-set", "~*"}), script), denial::script);
-  EXPECT_EQ(result(make({"+@all", "-kv.cas", "~*"}), script), denial::script);
+  EXPECT_EQ(verdict_on(make({"+@all", "-@dangerous", "-@admin", "~app:*"}), script), denial::none);
+  EXPECT_EQ(verdict_on(make({"+@read", "+@write", "+eval", "~*"}), script), denial::none);
+  EXPECT_EQ(verdict_on(make({"+@all", "-set", "~*"}), script), denial::script);
+  EXPECT_EQ(verdict_on(make({"+@all", "-kv.cas", "~*"}), script), denial::script);
   auto who = make({"+@all", "~app:*"});
-  EXPECT_EQ(result(who, {"eval", "return 1", "1", "app:1", "x"}), denial::none);
-  EXPECT_EQ(result(who, {"eval", "return 1", "2", "app:1", "x"}), denial::key);
+  EXPECT_EQ(verdict_on(who, {"eval", "return 1", "1", "app:1", "x"}), denial::none);
+  EXPECT_EQ(verdict_on(who, {"eval", "return 1", "2", "app:1", "x"}), denial::key);
 }
 
 TEST(UserTable, HasAlwaysADefaultUser) {

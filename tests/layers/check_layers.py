@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Arrows point down only (docs/ARCHITECTURE.md): which folder may include what.
+"""Arrows point down only (docs/internals/architecture.md): which folder may include what.
 
   check_layers.py ROOT         prints file:line and the rule for each violation; exit code 1 if there is one
   check_layers.py --self-test  plants each kind of violation in a temporary tree and checks that it is found
@@ -16,12 +16,22 @@ MAY_INCLUDE = {
     "config": {"config", "protocol"},
     "storage": {"storage", "config", "protocol"},
     "messages": {"messages", "protocol"},
-    "actors": {"actors", "commands", "messages", "storage", "config", "protocol"},
+    "actors": {"actors", "messages", "storage", "config", "protocol"},
     # Beside the actors, not above: it asks through messages/client.hpp, and is built and tested without CAF.
     "gateway": {"gateway", "messages", "config", "protocol"},
-    "apps": {"apps", "commands", "gateway", "actors", "messages", "storage", "config", "protocol"},
+    "apps": {"apps", "gateway", "actors", "messages", "storage", "config", "protocol"},
 }
-MAY_INCLUDE = {"base": {"base"}} | {folder: below | {"base"} for folder, below in MAY_INCLUDE.items()}
+MAY_INCLUDE = {"base": {"base"}, "commands": {"commands", "base"}} | {
+    folder: below | {"commands", "base"} for folder, below in MAY_INCLUDE.items()}
+PURE = re.compile(r"(base|protocol|commands(?!/scripting/))/")
+PURE_LIBRARIES = re.compile(r"xxhash\.h$|tl/expected\.hpp$|boost/container/")
+# Files -> subfolders that they may not include, and why.
+CLOSED = [
+    (re.compile(r"(?!commands/scripting/|actors/|apps/)"), "commands/scripting/", "only actors/ and apps/ may depend on Lua"),
+    (re.compile(r"(?!actors/link/fast_path/)"), "actors/link/fast_path/", "a build may leave it out: include actors/link/fast_path.hpp"),
+    (re.compile(r"gateway/(http|acl)/"), "gateway/resp/", "HTTP and access control do not depend on the RESP socket code"),
+]
+LIBRARY_FOLDERS = {"scripting": "commands"}
 OTHER_FOLDERS = {"tests", "bench"}  # Nobody includes them.
 
 # Library -> (how its includes begin, the folders that may use it).
@@ -31,7 +41,7 @@ LIBRARIES = {
     "Asio and Beast": (re.compile(r"(boost/)?(asio|beast)([/.]|$)"), {"gateway", "apps"}),
 }
 
-# protocol/ is pure: the C++ standard library without these, and xxhash.
+# Pure code may use the C++ standard library without these.
 IMPURE_HEADERS = {
     "atomic", "barrier", "condition_variable", "filesystem", "fstream", "future", "iostream", "latch", "mutex",
     "random", "semaphore", "shared_mutex", "stop_token", "syncstream", "thread", "ctime", "csignal",
@@ -147,21 +157,24 @@ def check_source(root, source):
             if folder not in allowed:
                 yield include.line, (f"{source.folder}/ may not include {folder}/ ({target}); it may include "
                                      + ", ".join(name + "/" for name in MAY_INCLUDE if name in allowed))
+            for files, closed, why in CLOSED:
+                if files.match(source.path) and target.startswith(closed):
+                    yield include.line, f"{closed} may not be included here: {why}"
             continue
         for library, (pattern, folders) in LIBRARIES.items():
             if pattern.match(include.name) and source.folder not in folders:
                 yield include.line, (f"{library} ({include.name}) may be used only in "
                                      + ", ".join(name + "/" for name in MAY_INCLUDE if name in folders))
-        if source.folder == "protocol":
+        if PURE.match(source.path):
             name = include.name
-            if name in IMPURE_HEADERS or (name != "xxhash.h" and re.search(r"[/.]", name)):
-                yield include.line, (f"protocol/ is pure: <{name}> brings IO, threads, clocks, randomness or a library; "
-                                     "allowed are xxhash and the rest of the standard library")
-    if source.folder == "protocol":
+            if name in IMPURE_HEADERS or (not PURE_LIBRARIES.match(name) and re.search(r"[/.]", name)):
+                yield include.line, (f"{source.folder}/ is pure: <{name}> brings IO, threads, clocks, randomness or a library; "
+                                     "allowed are xxhash, tl::expected, Boost.Container and the rest of the standard library")
+    if PURE.match(source.path):
         for number, line in enumerate(source.code, 1):
             found = IMPURE_CODE.search(line)
             if found:
-                yield number, (f"protocol/ is pure: {found.group(0).strip()} is a clock, randomness or hidden state; time "
+                yield number, (f"{source.folder}/ is pure: {found.group(0).strip()} is a clock, randomness or hidden state; time "
                                "and random numbers come in as arguments")
 
 
@@ -205,7 +218,7 @@ def check_links(root):
             text = re.sub(r"#[^\n]*", blank, file.read())
         for command in re.finditer(r"\b(?:crema_library|target_link_libraries)\s*\(([^)]*)\)", text):
             for library in re.finditer(r"\bcrema_(\w+)", command.group(1)):
-                if library.group(1) not in allowed:
+                if LIBRARY_FOLDERS.get(library.group(1), library.group(1)) not in allowed:
                     line = text.count("\n", 0, command.start(1) + library.start()) + 1
                     yield path, line, f"{folder}/ may not be linked against {library.group(0)}"
 
@@ -226,6 +239,7 @@ CLEAN = [
                            '// steady_clock::now() is not used here\nconst char* s = "std::random_device";\n'
                            'int runtime(int); int x = runtime(0); int y = p.time(0);\n'),
     ("protocol/raw.cpp", 'auto s = R"x(\n#include <thread>\n)x";\n'),
+    ("commands/scripting/a.cpp", '#include <lua.hpp>\n#include <thread>\n#include "commands/scripting/a.hpp"\n'),
     ("config/a.cpp", '#include "a.hpp"\n#include <nlohmann/json.hpp>\n#include <random>\n'),
     ("config/a.hpp", '#include "protocol/ring/ring.hpp"\n'),
     ("storage/a.cpp", '#include <rocksdb/db.h>\n#include "config/a.hpp"\n'),
@@ -284,6 +298,12 @@ VIOLATIONS = [
     ("actors/v.cpp", '#include "protocol/modes/strong/log.hpp"\n', 1, "only actors/modes/factory.cpp"),
     ("actors/modes/causal/v.cpp", '#include "protocol/modes/strong/log.hpp"\n', 1, "only actors/modes/factory.cpp"),
     ("actors/v.cpp", "\nif (b.mode == bucket_mode::strong) {}\n", 2, "belongs to actors/modes"),
+    ("base/v.hpp", '#include "commands/table.hpp"\n', 1, "base/ may not include commands/"),
+    ("commands/v.cpp", '#include "protocol/ring/ring.hpp"\n', 1, "commands/ may not include protocol/"),
+    ("commands/v.cpp", "#include <thread>\n", 1, "pure"),
+    ("protocol/v.cpp", '#include "commands/scripting/a.hpp"\n', 1, "may depend on Lua"),
+    ("actors/v.cpp", '#include "actors/link/fast_path/a.hpp"\n', 1, "a build may leave it out"),
+    ("gateway/http/v.cpp", '#include "gateway/resp/a.hpp"\n', 1, "RESP socket code"),
 ]
 
 

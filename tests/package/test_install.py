@@ -35,6 +35,8 @@ class Install(unittest.TestCase):
 
     def test_files_are_where_debian_expects_them(self):
         examples = {f"usr/share/doc/crema/examples/{path.name}" for path in (ROOT / "config").glob("*.json")}
+        pages = [path for folder in ("docs", "examples") for path in (ROOT / folder).rglob("*") if path.is_file()]
+        examples |= {f"usr/share/doc/crema/{path.relative_to(ROOT)}" for path in pages if path.name != "crema.1"}
         self.assertEqual({str(path.relative_to(self.root)) for path in self.root.rglob("*") if path.is_file()}, examples | {
             "usr/bin/crema",
             "usr/lib/systemd/system/crema.service",
@@ -49,6 +51,7 @@ class Install(unittest.TestCase):
     def test_the_unit_starts_the_installed_binary(self):
         unit = (self.root / "usr/lib/systemd/system/crema.service").read_text()
         self.assertIn("\nExecStart=/usr/bin/crema node --config /etc/crema/crema.json ", unit)
+        self.assertIn("\nType=notify\n", unit)
         self.assertNotRegex(unit, "@[a-z]+@")
 
     def test_the_packaged_configuration_is_accepted(self):
@@ -65,7 +68,7 @@ class Install(unittest.TestCase):
         return set(output_of("bash", "-c", COMPLETE, "bash", ROOT / "cmake/package/completion.bash", self.binary, *words).split())
 
     def test_the_completion_knows_every_command_and_option_of_the_manual(self):
-        manual = (ROOT / "docs/crema.1").read_text().replace("\\-", "-")
+        manual = (ROOT / "docs/reference/crema.1").read_text().replace("\\-", "-")
         sections = re.findall(r"^\.SS crema ([a-z -]+?)(?= [^a-z]|$)(.*?)(?=^\.S)", manual, re.MULTILINE | re.DOTALL)
         self.assertGreater(len(sections), 20)
         for command, text in sections:

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "apps/simulation/world.hpp"
+#include "commands/table.hpp"
 #include "protocol/modes/strong/request.hpp"
 
 #include <gtest/gtest.h>
@@ -94,7 +95,7 @@ struct strong_world : small_world {
   std::shared_ptr<std::string> ask(size_t node, const std::vector<std::string_view>& args) {
     client_request r;
     r.what = client_request::kind::run;
-    r.only_looks = protocol::strong::only_looks(args[0]);
+    r.only_looks = commands::allows_follower_read(*commands::data_commands().find(args[0]));
     r.key = args[1];
     r.value = protocol::strong::encode_command(args);
     auto got = std::make_shared<std::string>();

@@ -220,7 +220,7 @@ TEST_F(DataDirectory, CountsEveryUncleanStopAsARebootWhereTheBootIsUnknown) {
   EXPECT_EQ(run(true, ""), clean);
 }
 
-TEST_F(DataDirectory, TakesANewReplicaIdWhenTheRecordedOneIsErased) { // docs/storage.md, "Restoring a copy"
+TEST_F(DataDirectory, TakesANewReplicaIdWhenTheRecordedOneIsErased) { // docs/guide/backup.md, "Data directories"
   auto first = run(true, "boot 1");
   char hex[17];
   std::snprintf(hex, sizeof hex, "%016llx", static_cast<unsigned long long>(first));

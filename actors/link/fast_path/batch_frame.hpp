@@ -1,5 +1,5 @@
 // A batch as a frame of BASP, byte for byte as CAF writes it. CAF's serializer makes a virtual call and an error object
-// for each field, which a lone request feels (docs/performance.md).
+// for each field, which a lone request feels (docs/reference/performance.md).
 #pragma once
 
 #include "messages/peer.hpp"

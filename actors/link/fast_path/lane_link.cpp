@@ -1,6 +1,22 @@
-#include "actors/link/fast_path/lane_link.hpp"
-
+// A lane's own link to the same lane of a peer, beside CAF's link between the two nodes
+// (docs/internals/architecture.md). Each end is an actor on its lane. They agree over CAF's link (──▶), and end with
+// it:
+//
+//   the end that dials                 the peer
+//        ── wanted ──────────────────▶ its porter starts the other end
+//        ◀─ granted, with a ticket ──
+//        ══ the ticket ══════════════▶ a new connection to the peer port; sends over it from now on
+//        ◀─ switched ────────────────
+//   reads and sends over it
+//        ── switched ────────────────▶ reads from it
+//
+// A peer with the transport "caf" declines, and the lane shares CAF's link.
+//
+// Invariant: the batches of one actor for another arrive in order. `switched` is behind the last one that went over
+// CAF's link, and nothing is read before it. Only if the connection breaks, batches on it may be lost or come late;
+// the next ones go over CAF's link until there is another.
 #include "actors/errors.hpp"
+#include "actors/link/fast_path/direct_transport.hpp"
 #include "actors/link/fast_path/lane_socket.hpp"
 #include "actors/loop/loop_actor.hpp"
 #include "messages/local.hpp"
@@ -146,6 +162,8 @@ caf::behavior dialling_end(lane_link_self self, const lane_link_end& here, const
       [self, attempt](const lane_note& x) {
         if (x.what == lane_note::kind::granted)
           return on_granted(self, attempt, x.ticket);
+        if (x.what == lane_note::kind::declined)
+          return self->quit();
         if (!self->state.socket)
           return fail_lane_link(self, "somebody else has used its ticket");
         switch_sending(self);
@@ -182,12 +200,13 @@ caf::behavior granting_end(lane_link_self self, const lane_link_end& here, const
 
 } // namespace
 
-void dial_lane_link(const lane_link_end& here, node_id peer, const caf::actor& porter,
-                    std::function<caf::expected<open_connection>()> connect) {
+void direct_transport::dial_lane_link(const lane_link_end& here, node_id peer, const caf::actor& porter,
+                                      std::function<caf::expected<open_connection>()> connect) {
   spawn_on_loop(here.loop->system(), here.loop, dialling_end, here, lane_attempt{peer, porter, std::move(connect)});
 }
 
-void grant_lane_link(const lane_link_end& here, const caf::actor& there, std::shared_ptr<lobby> strangers) {
+void direct_transport::grant_lane_link(const lane_link_end& here, const caf::actor& there,
+                                       std::shared_ptr<lobby> strangers) {
   spawn_on_loop(here.loop->system(), here.loop, granting_end, here, there, std::move(strangers));
 }
 

@@ -1,6 +1,6 @@
 #include "actors/link/fast_path/lane_socket.hpp"
 
-#include "actors/link/fast_path/short_way.hpp"
+#include "actors/link/fast_path/direct_transport.hpp"
 
 #include <caf/io/basp_broker.hpp>
 #include <caf/io/middleman.hpp>
@@ -38,7 +38,7 @@ lane_socket::~lane_socket() { close(); }
 
 void lane_socket::begin_sending() {
   if (fd_ >= 0)
-    lane_.own_links()[there_->node()] = this;
+    direct_transport::of(lane_).own_links[there_->node()] = this;
 }
 
 void lane_socket::begin_reading() {
@@ -126,7 +126,7 @@ void lane_socket::fail(const std::string& why) {
 }
 
 void lane_socket::close() {
-  auto& links = lane_.own_links();
+  auto& links = direct_transport::of(lane_).own_links;
   if (auto found = links.find(there_->node()); found != links.end() && found->second == this)
     links.erase(found);
   sockets_.close(std::exchange(fd_, -1));

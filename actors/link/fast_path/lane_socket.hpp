@@ -1,4 +1,4 @@
-// The connection of one lane with the same lane of a peer (lane_link.hpp). It carries batches in CAF's frames, and no
+// The connection of one lane with the same lane of a peer (lane_link.cpp). It carries batches in CAF's frames, and no
 // other thread touches it.
 #pragma once
 

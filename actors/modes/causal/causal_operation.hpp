@@ -1,5 +1,5 @@
-// A request for a causal bucket (docs/causal.md). It reads and writes as in an eventual one, with quorums of one unless
-// the bucket says otherwise, and sees to it that its session never goes back in time:
+// A request for a causal bucket (docs/internals/causal.md). It reads and writes as in an eventual one, with quorums of
+// one unless the bucket says otherwise, and sees to it that its session never goes back in time:
 //
 //   read   An owner refuses if its version is older than one that the session has seen. The next one is asked, and the
 //          first one learns from it. If none in reach has it, all are asked again and again until the deadline.

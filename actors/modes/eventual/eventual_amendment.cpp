@@ -1,13 +1,11 @@
-// EXPIRE and its like (docs/protocol.md, "Amendments"). Each is a function of the value that a quorum read, and if it
-// changes when that expires, the value is written once more, in the place of the first write.
+// EXPIRE and its like (docs/internals/eventual.md, "Amendments"). Each is a function of the value that a quorum read,
+// and if it changes when that expires, the value is written once more, in the place of the first write.
 #include "actors/modes/eventual/eventual_operation.hpp"
 #include "protocol/modes/strong/request.hpp"
 
 #include <fmt/format.h>
 
 namespace crema {
-
-namespace commands = protocol::strong;
 
 namespace {
 
@@ -28,7 +26,7 @@ private:
 
 void eventual_operation::amend(const std::string& object) {
   auto x = protocol::decode_lww(object);
-  auto asked = commands::decode_request(request.value);
+  auto asked = protocol::strong::decode_request(request.value);
   if ((!x && !object.empty()) || !asked || asked->commands.size() != 1)
     return room_.refuse(*this, errc::storage_failure, "a replica returned a malformed object");
   if (auto old = room_.peers.older_than(first_with_amendments))
@@ -38,8 +36,8 @@ void eventual_operation::amend(const std::string& object) {
                                     room_.env->name_of(*old)));
   one_key stored{x};
   auto now_ms = room_.env->wall_ms();
-  commands::key_changes keys{stored, now_ms};
-  reply_ = commands::encode(commands::run(asked->commands.front(), keys));
+  commands::keyspace keys{stored, now_ms};
+  reply_ = protocol::strong::encode(commands::run(asked->commands.front(), keys));
   auto changes = keys.take();
   if (changes.empty()) {
     client_reply r;

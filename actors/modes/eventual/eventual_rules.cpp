@@ -16,7 +16,8 @@ void eventual_rules::handle(size_t source, replica_op& op, held_vnode* vnode, co
   auto& at = *vnode;
   const auto& name = room_.env().name;
   if (op.gives() && !room_.keeps_time())
-    return room_.refuse(source, op, errc::incomplete, fmt::format("{} has not heard its peers yet", name), answer);
+    return room_.refuse(source, op, errc::incomplete,
+                        fmt::format("{} has just started and has not heard from its peers yet", name), answer);
   // Until it is open it takes deltas, but cannot tell what is newest.
   if (at.state != protocol::vnode_state::complete && op.what != replica_op::kind::apply)
     return room_.refuse(source, op, errc::incomplete, fmt::format("{} is being filled", name), answer);
@@ -74,8 +75,8 @@ void eventual_rules::amend(size_t source, replica_op& op, held_vnode& at, const 
   if (!read || read->tombstone)
     return room_.refuse(source, op, errc::storage_failure, "an amendment of no value", answer);
   if (op.fallback)
-    return room_.refuse(source, op, errc::no_quorum, "no owner can be reached, and others cannot change an expiry",
-                        answer);
+    return room_.refuse(source, op, errc::no_quorum,
+                        "no owner can be reached, and a fallback node cannot change an expiry", answer);
   room_.write_now(answer);
   auto stored = room_.objects().get(at.node.id(), op.key);
   if (!stored.what.ok())

@@ -1,5 +1,5 @@
 // The replicas of eventual buckets: a write gets its dot from one owner and goes to the others as a delta
-// (docs/protocol.md, "Dots").
+// (docs/internals/eventual.md, "Dots").
 #pragma once
 
 #include "actors/replica/partition_rules.hpp"
@@ -16,7 +16,7 @@ public:
 
   void handle(size_t source, replica_op& op, held_vnode* at, const answer_fn& answer) override;
   bool reads_first(const replica_op& op) const override;
-  /// Those who hold the newer of two writes tell (docs/protocol.md, "Later writes win").
+  /// Those who hold the newer of two writes tell (docs/internals/eventual.md, "Later writes win").
   void on_written() override;
   void count(std::map<std::string, uint64_t>& counters) const override;
 

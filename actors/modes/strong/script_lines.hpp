@@ -1,11 +1,11 @@
 // Requests with scripts that take long run in slices, so that the other partitions of their shard go on meanwhile. The
-// requests for the same partition wait in a line (docs/strong.md, "Slow scripts").
+// requests for the same partition wait in a line (docs/internals/strong.md, "Slow scripts").
 //
 // Invariant: while a request of a partition is paused, nothing else runs in that partition or changes its keys.
 #pragma once
 
-#include "commands/scripting/sliced_thread.hpp"
 #include "base/types.hpp"
+#include "commands/scripting/sliced_thread.hpp"
 #include "messages/replica.hpp"
 
 #include <chrono>

@@ -55,6 +55,7 @@ using protocol::strong::log_message;
 using protocol::strong::partition;
 
 strong_rules::strong_rules(shard_room room) : room_(room) {
+  scripts_.know_client_commands(room_.env().is_client_command);
   scripts_.on_log([this](int level, const std::string& text) {
     constexpr int warning = 3; // redis.LOG_WARNING; the others are for who looks closely.
     room_.env().log->log(level >= warning ? spdlog::level::warn : spdlog::level::debug, "a script says: {}",
@@ -81,7 +82,7 @@ strong_rules::held& strong_rules::add(vnode_id id, std::string_view saved, bool 
 }
 
 protocol::strong::reply strong_rules::run_script(const protocol::strong::arguments& args,
-                                                 protocol::strong::key_changes& keys) {
+                                                 protocol::strong::keyspace& keys) {
   if (in_passing_ && room_.env().own_time() > *in_passing_ + script_limits{}.in_passing_max)
     throw script_runner::too_long{}; // Those before it, in the same request.
   auto result = scripts_.run(args, keys, in_passing_.has_value());
@@ -225,7 +226,7 @@ void strong_rules::run(size_t source, replica_op& op, protocol::strong::request 
     carry_out(from, op.dot_replica, op.dot_counter, what, x, now);
   } catch (const script_runner::too_long&) {
     if (what.together) // One by one: each has a deadline and a moment of its own then.
-      answer(source, answer_of(*x.partition, {from, encode(protocol::strong::reply{})}, now));
+      answer(source, answer_of(*x.partition, {from, protocol::strong::encode(protocol::strong::reply{})}, now));
     else
       room_.put_off(source, std::move(op));
   }
@@ -282,7 +283,7 @@ bool strong_rules::look_as_primary(size_t source, const replica_op& op, const pr
     return false;
   ++ran_;
   origins_[op.bucket].count(op.from, now);
-  answer(source, answer_of(*x.partition, {{source, op.request, op.from}, encode(*reply)}, now));
+  answer(source, answer_of(*x.partition, {{source, op.request, op.from}, protocol::strong::encode(*reply)}, now));
   return true;
 }
 
@@ -296,7 +297,7 @@ void strong_rules::look(size_t source, const replica_op& op, const held& x, cons
   replica_answer a;
   a.request = op.request;
   a.what = replica_answer::kind::ran;
-  a.data = encode(*reply);
+  a.data = protocol::strong::encode(*reply);
   answer(source, std::move(a));
 }
 

@@ -3,8 +3,8 @@
 #pragma once
 
 #include "actors/modes/strong/script_lines.hpp"
-#include "commands/scripting/script_runner.hpp"
 #include "actors/modes/strong/strong_store.hpp"
+#include "commands/scripting/script_runner.hpp"
 #include "protocol/modes/strong/partition.hpp"
 #include "protocol/modes/strong/request_origins.hpp"
 #include "protocol/modes/strong/round_pace.hpp"
@@ -75,7 +75,7 @@ private:
   bool look_as_primary(size_t source, const replica_op& op, const protocol::strong::request& what, held& x,
                        const answer_fn& answer);
   held& add(vnode_id id, std::string_view saved, bool has_all, const protocol::dot_clock& logged);
-  protocol::strong::reply run_script(const protocol::strong::arguments& args, protocol::strong::key_changes& keys);
+  protocol::strong::reply run_script(const protocol::strong::arguments& args, protocol::strong::keyspace& keys);
   void place_new_disks();
   void wake(held& x);
   protocol::strong::log_leader::send_fn sender(const held& x) const;

@@ -1,4 +1,5 @@
-// The keys of a whole bucket, such that none is shown without those that its writer had seen (docs/causal.md).
+// The keys of a whole bucket, such that none is shown without those that its writer had seen
+// (docs/internals/causal.md).
 //
 // Partitions are listed one after the other, so the first pass may miss a question and find its answer. All that it
 // has found depends on older writes only. Further passes add what was written up to its newest time, and leave out what

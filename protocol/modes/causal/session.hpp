@@ -1,5 +1,5 @@
-// What one client has seen in causal buckets (docs/causal.md): a connection has one, and a token carries it to another
-// connection.
+// What one client has seen in causal buckets (docs/internals/causal.md): a connection has one, and a token carries it
+// to another connection.
 #pragma once
 
 #include "base/tunable.hpp"

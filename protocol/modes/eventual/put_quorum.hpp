@@ -1,6 +1,6 @@
 // Decides when one coordinated write has reached its write quorum (Dynamo §4.5). One node, the giver, names the write
 // by a dot and applies it; then the delta goes to the others in parallel; W acknowledgements answer the client. A giver
-// whose clock is ahead gives nothing, and the next is asked (docs/protocol.md, "Timestamps").
+// whose clock is ahead gives nothing, and the next is asked (docs/internals/eventual.md, "Timestamps").
 //
 //   start ──▶ waiting for the dot ──▶ waiting for W acks ──▶ replied ──▶ done (every node asked has answered or is
 //                    ▲                        │                                lost)
@@ -8,8 +8,8 @@
 //
 // With clocks that differ a new write may be older than one that was acknowledged before (lww buckets). Whoever holds
 // the newer one says so with its acknowledgement, and the value is written once more, with a later time and under a dot
-// of its own (docs/protocol.md, "Later writes win"). What lies so far ahead that others would refuse to go beyond it is
-// left to those who hold it: their acknowledgements do not count while there are enough of others.
+// of its own (docs/internals/eventual.md, "Later writes win"). What lies so far ahead that others would refuse to go
+// beyond it is left to those who hold it: their acknowledgements do not count while there are enough of others.
 //
 // An owner that cannot be had is replaced by the next fallback (sloppy quorum, Dynamo §4.6), which counts for W like
 // any other, but not for PW. In a strict bucket there are no fallbacks.
@@ -56,7 +56,7 @@ struct write_set {
   std::vector<node_id> awaited{}; ///< Those of `nodes` that are not reachable yet, and soon will be.
 };
 
-/// While owners change (docs/topology.md) a write needs a quorum of two sets of nodes. Those that are only
+/// While owners change (docs/internals/membership.md) a write needs a quorum of two sets of nodes. Those that are only
 /// in the second one get the delta, and give no dots; a fallback counts for both.
 ///
 /// Invariant: over its lifetime exactly one reply, whatever the order, loss or repetition of events.

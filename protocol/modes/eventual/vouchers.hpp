@@ -1,4 +1,4 @@
-// Owners that take part in a quorum read without reading (docs/protocol.md, "Reads of what is not in memory").
+// Owners that take part in a quorum read without reading (docs/internals/eventual.md, "Reads that miss the cache").
 //
 // A dot is in a clock if and only if its effect is in the state of its key. So two owners whose clocks are equal hold
 // the same, and one that would have to go to its disk for a digest tells a hash of its clock instead.

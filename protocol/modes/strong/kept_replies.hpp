@@ -3,8 +3,9 @@
 #pragma once
 
 #include "base/tunable.hpp"
-#include "protocol/flat_map.hpp"
 #include "protocol/modes/strong/log_message.hpp"
+
+#include <boost/container/flat_map.hpp>
 
 #include <chrono>
 #include <deque>
@@ -45,7 +46,7 @@ private:
     position at;
   };
   std::vector<large> large_; // In the order of the log.
-  flat_map<uint64_t, of_client> clients_;
+  boost::container::flat_map<uint64_t, of_client> clients_;
   position forgotten_;
 };
 

@@ -14,8 +14,8 @@ namespace {
 
 /// Does somebody still read who need not have what is committed next?
 template <class Awaited>
-bool is_read_without(const flat_map<node_id, log_leader::monotonic>& reading, log_leader::monotonic now,
-                     Awaited awaited) {
+bool is_read_without(const boost::container::flat_map<node_id, log_leader::monotonic>& reading,
+                     log_leader::monotonic now, Awaited awaited) {
   return !planted(bug::readers_forgotten) && std::any_of(reading.begin(), reading.end(), [&](const auto& x) {
     return now < x.second && !awaited(x.first);
   });

@@ -7,11 +7,12 @@
 #pragma once
 
 #include "base/tunable.hpp"
-#include "protocol/flat_map.hpp"
 #include "protocol/log_limits.hpp"
 #include "protocol/modes/strong/leases.hpp"
 #include "protocol/modes/strong/log_copy.hpp"
 #include "protocol/modes/strong/roles.hpp"
+
+#include <boost/container/flat_map.hpp>
 
 #include <functional>
 #include <optional>
@@ -121,13 +122,13 @@ private:
   partition_roles roles_;
   monotonic changed_{};
   std::set<node_id> owners_; // That are to be in sync.
-  flat_map<node_id, follower> followers_;
-  position last_sent_;                   // An own entry, or what was found.
-  position syncing_;                     // On its way to the disk.
-  position own_;                         // On this node's disk.
-  position had_;                         // By all owners in sync;
-  position committed_;                   // and nobody reads without knowing of it.
-  flat_map<node_id, monotonic> reading_; // Owners that may read, until then.
+  boost::container::flat_map<node_id, follower> followers_;
+  position last_sent_;                                     // An own entry, or what was found.
+  position syncing_;                                       // On its way to the disk.
+  position own_;                                           // On this node's disk.
+  position had_;                                           // By all owners in sync;
+  position committed_;                                     // and nobody reads without knowing of it.
+  boost::container::flat_map<node_id, monotonic> reading_; // Owners that may read, until then.
   monotonic others_read_;
   bool begun_ = false;
   std::set<node_id> asked_for_; // The ring may have taken them in.

@@ -1,5 +1,6 @@
 #include "protocol/modes/strong/partition.hpp"
 
+#include "protocol/data/object.hpp"
 #include "protocol/planted.hpp"
 
 #include <algorithm>

@@ -85,7 +85,7 @@ public:
   partition(node_id self, const lease_view& leases, log_store& store, std::string_view saved, bool has_all,
             const std::vector<dot_range>& logged);
 
-  using script_fn = std::function<reply(const arguments& args, key_changes& keys)>;
+  using script_fn = std::function<reply(const arguments& args, keyspace& keys)>;
   /// What carries out EVAL. @param has whether a key belongs to this partition: a script may name others.
   /// Empty: all of the bucket do.
   void set_scripts(script_fn f, std::function<bool(const std::string& key)> has) {
@@ -198,11 +198,11 @@ private:
   std::optional<key_names> names(uint64_t now_ms) override;
   std::optional<reply> read_at(const request& x, position committed, wall_time wall) const;
   reply execute(const request& x, wall_time wall, outcome& done);
-  reply execute_commands(const request& x, key_changes& keys);
+  reply execute_commands(const request& x, keyspace& keys);
   bool has_expired(const std::string& key, expiry_ms at);
   /// Why no write may be acknowledged now; empty: it may.
   std::string lack_of_copies() const;
-  reply run_one(const arguments& args, key_changes& keys);
+  reply run_one(const arguments& args, keyspace& keys);
   std::string version_of(const std::string& key);
   std::string watch(const std::string& key, uint64_t now_ms);
   timestamp next_time(uint64_t now_ms) const;
@@ -211,7 +211,7 @@ private:
   /// A bucket in one partition is listed and flushed at one moment, unless it is large.
   size_t keys_at_once() const { return has_ ? page_keys_max() : names_max; }
   reply run_page(const arguments& args, uint64_t now_ms);
-  reply run_clear(key_changes& keys);
+  reply run_clear(keyspace& keys);
   void begin_to_lead(monotonic now);
   void forget_clients();
   /// What it wrote before a restart may be on the disks of others only, under positions that it would use again.

@@ -1,5 +1,6 @@
 // How the primary carries out one request: the keys that it watches, its commands, and whether their changes are taken.
-#include "protocol/modes/strong/command_list.hpp"
+#include "commands/table.hpp"
+#include "protocol/data/object.hpp"
 #include "protocol/modes/strong/partition.hpp"
 
 #include <xxhash.h>
@@ -63,7 +64,7 @@ std::string partition::watch(const std::string& key, uint64_t now_ms) {
 /// Of the changes of the request that is carried out now.
 timestamp partition::next_time(uint64_t now_ms) const { return std::max(time_ + 1, from_micros(now_ms * 1000)); }
 
-reply partition::run_one(const arguments& args, key_changes& keys) {
+reply partition::run_one(const arguments& args, keyspace& keys) {
   std::string_view name = args.front();
   if (name == "kv.page" && args.size() >= 2)
     return run_page(args, keys.now_ms());
@@ -74,11 +75,11 @@ reply partition::run_one(const arguments& args, key_changes& keys) {
   if (name == "kv.copies") // Each of these owners has every acknowledged write.
     return reply::integer(static_cast<int64_t>(roles_.in_sync.size()));
   if (script_call_of(name))
-    return scripts_ ? scripts_(args, keys) : reply::error("ERR there are no scripts here");
+    return scripts_ ? scripts_(args, keys) : reply::error("ERR the simulator cannot run scripts");
   if (name == "kv.stamp") // The version of all that this request changes.
     return reply::bulk(version_text(roles_.reign, next_time(keys.now_ms())));
   if (name != "kv.versions" && name != "kv.watch")
-    return strong::run(args, keys);
+    return commands::run(args, keys);
   std::vector<reply> versions;
   for (auto key = args.begin() + 1; key != args.end(); ++key)
     versions.push_back(reply::bulk(name == "kv.watch" ? watch(*key, keys.now_ms()) : version_of(*key)));
@@ -86,7 +87,7 @@ reply partition::run_one(const arguments& args, key_changes& keys) {
 }
 
 /// After an error of the request as a whole, `keys` holds no changes.
-reply partition::execute_commands(const request& x, key_changes& keys) {
+reply partition::execute_commands(const request& x, keyspace& keys) {
   for (const auto& [key, version] : x.watched)
     if (watch(key, keys.now_ms()) != version)
       return {};
@@ -101,7 +102,7 @@ reply partition::execute_commands(const request& x, key_changes& keys) {
     one = run_one(args, keys);
     bytes += one.bytes();
     if (bytes > exchange_bytes_max)
-      return give_up(too_large_a_reply());
+      return give_up(commands::to_reply(commands::too_large_a_reply()));
     if (keys.bytes() > changed_bytes_max())
       return give_up(reply::error("TOOBIG a transaction that writes more than " + std::to_string(changed_bytes_max()) +
                                   " bytes; nothing was changed"));
@@ -112,7 +113,7 @@ reply partition::execute_commands(const request& x, key_changes& keys) {
 reply partition::execute(const request& x, wall_time wall, outcome& done) {
   wall_ = wall;
   strayed_ = needs_time_ = false; // A script that did not come to its end may have set them.
-  key_changes keys{*this, wall.ms};
+  keyspace keys{*this, wall.ms};
   auto result = execute_commands(x, keys);
   auto changes = keys.take();
   for (const auto& [key, holds] : changes) { // Nobody has looked at what a script writes.

@@ -1,6 +1,7 @@
 // Reads that wait for no commit. The primary knows what is committed. Another owner was told so by the primary, which
 // commits nothing without it for a while. So both have every change that a client may know of. A key whose last change
 // may not be committed yet is left to partition::run().
+#include "protocol/data/object.hpp"
 #include "protocol/modes/strong/partition.hpp"
 
 namespace crema::protocol::strong {
@@ -55,11 +56,11 @@ std::optional<reply> partition::look_as_primary(const request& x, wall_time wall
 
 std::optional<reply> partition::read_at(const request& x, position committed, wall_time wall) const {
   committed_keys stored{store_, committed, copy_.last_removal(), wall};
-  key_changes keys{stored, wall.ms};
+  keyspace keys{stored, wall.ms};
   std::vector<reply> replies;
   size_t bytes = 0;
   for (const auto& args : x.commands) {
-    bytes += replies.emplace_back(strong::run(args, keys)).bytes();
+    bytes += replies.emplace_back(commands::run(args, keys)).bytes();
     if (bytes > exchange_bytes_max)
       return std::nullopt;
   }

@@ -1,5 +1,6 @@
 // Many keys at a time: what SCAN, KEYS, RANDOMKEY and FLUSHDB need of a partition.
 #include "base/whole_number.hpp"
+#include "protocol/data/object.hpp"
 #include "protocol/modes/strong/partition.hpp"
 
 #include <algorithm>
@@ -101,7 +102,7 @@ reply partition::run_page(const arguments& args, uint64_t now_ms) {
 }
 
 /// Removes as many keys. @returns whether there are more.
-reply partition::run_clear(key_changes& keys) {
+reply partition::run_clear(keyspace& keys) {
   std::vector<std::string> all;
   auto ended = page({}, keys_at_once(), keys.now_ms(), all);
   for (const auto& key : all)

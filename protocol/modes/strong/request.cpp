@@ -6,20 +6,14 @@
 #include "protocol/modes/strong/request.hpp"
 
 #include "base/bytes.hpp"
-#include "protocol/modes/strong/command_list.hpp"
 
 #include <algorithm>
-#include <array>
 
 namespace crema::protocol::strong {
 
 namespace {
 
 constexpr int nested_max = reply::nested_max + 2; // In a transaction, and beside what was published.
-
-/// By script_call: two for each reach.
-constexpr std::array<std::string_view, 6> script_names{"eval",        "eval_ro", "kv.named",
-                                                       "kv.named_ro", "kv.eval", "kv.eval_ro"};
 
 void write(byte_writer& out, const reply& x) {
   out.u8(static_cast<uint8_t>(x.what));
@@ -60,8 +54,10 @@ reply read(byte_reader& in, int depth) {
 } // namespace
 
 bool only_looks(const request& x) {
-  return x.watched.empty() && std::all_of(x.commands.begin(), x.commands.end(),
-                                          [](const auto& args) { return !args.empty() && only_looks(args.front()); });
+  return x.watched.empty() && std::all_of(x.commands.begin(), x.commands.end(), [](const auto& args) {
+           const auto* command = args.empty() ? nullptr : commands::data_commands().find(args.front());
+           return command != nullptr && allows_follower_read(*command);
+         });
 }
 
 bool has_script(const request& x) {
@@ -140,17 +136,6 @@ std::optional<request> decode_request(std::string_view bytes) {
   return in.finished() ? std::optional{std::move(x)} : std::nullopt;
 }
 
-std::string_view name_of(script_call x) {
-  return script_names[2 * static_cast<size_t>(x.keys) + (x.read_only ? 1 : 0)];
-}
-
-std::optional<script_call> script_call_of(std::string_view name) {
-  for (size_t i = 0; i < script_names.size(); ++i)
-    if (is_word(name, script_names[i]))
-      return script_call{static_cast<script_call::reach>(i / 2), i % 2 == 1};
-  return std::nullopt;
-}
-
 bool may_take_long(std::string_view request, const std::function<bool(std::string_view script)>& is_slow) {
   byte_reader in{request};
   in.u8();
@@ -158,8 +143,9 @@ bool may_take_long(std::string_view request, const std::function<bool(std::strin
   for (uint64_t i = 0; i < commands && in.ok(); ++i) {
     auto size = in.varint();
     auto name = size > 0 ? in.bytes() : std::string_view{};
-    if (name == "kv.page" || name == "kv.clear" || name == "kv.snapshot" || is_word(name, "bitop") ||
-        is_about_all_keys(name))
+    const auto* command = commands::data_commands().find(name);
+    if (command != nullptr ? command->has(commands::flag::may_be_slow)
+                           : name == "kv.page" || name == "kv.clear" || name == "kv.snapshot")
       return true;
     for (uint64_t j = 1; j < size && in.ok(); ++j)
       if (auto argument = in.bytes(); j == 1 && script_call_of(name) && is_slow(argument))

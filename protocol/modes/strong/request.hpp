@@ -2,8 +2,8 @@
 // script are one request each, and happen as a whole.
 #pragma once
 
-#include "protocol/modes/strong/commands.hpp"
-#include "protocol/modes/strong/reply.hpp"
+#include "commands/script_call.hpp"
+#include "commands/table.hpp"
 
 #include <functional>
 #include <optional>
@@ -12,6 +12,9 @@
 #include <vector>
 
 namespace crema::protocol::strong {
+
+using commands::arguments, commands::entry, commands::key_names, commands::keyspace, commands::stored_keys;
+using commands::exchange_bytes_max, commands::reply, commands::script_call_of;
 
 /// WATCH: a transaction does nothing if the key has changed since.
 struct watched_key {
@@ -37,20 +40,6 @@ std::string encode_command(const std::vector<std::string_view>& args);
 /// The commands of these requests, `together`. @pre each is by encode_command().
 std::string encode_together(const std::vector<std::string_view>& requests);
 std::optional<request> decode_request(std::string_view bytes);
-
-/// What a script may do. It travels as the name of the command.
-struct script_call {
-  enum class reach : uint8_t {
-    all,      ///< Also KEYS, FLUSHDB and their like.
-    named,    ///< Any key whose name it knows.
-    declared, ///< The keys among its arguments.
-  };
-  reach keys = reach::all;
-  bool read_only = false;
-};
-std::string_view name_of(script_call x);
-/// Nothing: the command, in any case of letters, is no script.
-std::optional<script_call> script_call_of(std::string_view name);
 
 /// Of an encoded request: are there commands about whole partitions or many large values in it, or scripts that are
 /// known to be slow?

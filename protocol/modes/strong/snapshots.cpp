@@ -1,7 +1,8 @@
 #include "protocol/modes/strong/snapshots.hpp"
 
 #include "base/whole_number.hpp"
-#include "protocol/modes/strong/command_list.hpp"
+#include "commands/table.hpp"
+#include "protocol/data/object.hpp"
 
 #include <algorithm>
 
@@ -10,24 +11,24 @@ namespace crema::protocol::strong {
 std::string version_text(uint64_t reign, timestamp time) { return std::to_string(reign) + "-" + std::to_string(time); }
 
 reply snapshots::run(const arguments& args, log_store& store, uint64_t reign, uint64_t now_ms) {
-  if (args.size() == 2 && is_word(args[1], "open")) {
+  if (args.size() == 2 && iequals(args[1], "open")) {
     if (open_.size() == open_max)
       open_.erase(open_.begin());
     return reply::bulk(open_.emplace_back(held{version_text(reign, ++opened_), store.take_snapshot(), now_ms}).id);
   }
   if (args.size() < 3)
-    return syntax_error();
+    return commands::to_reply(commands::syntax_error());
   auto x = std::find_if(open_.begin(), open_.end(), [&args](const held& one) { return one.id == args[2]; });
-  if (args.size() == 3 && is_word(args[1], "close")) {
+  if (args.size() == 3 && iequals(args[1], "close")) {
     open_.erase(x, x == open_.end() ? x : x + 1);
-    return ok();
+    return reply::ok();
   }
   if (x == open_.end())
     return reply::error("NOSNAPSHOT the snapshot has ended: its primary has changed, or it was not used for a minute");
   x->idle_since.reset();
-  if (auto count = args.size() == 5 && is_word(args[1], "list") ? to_integer(args[4]) : std::nullopt; count > 0)
+  if (auto count = args.size() == 5 && iequals(args[1], "list") ? to_integer(args[4]) : std::nullopt; count > 0)
     return list(*x, args[3], static_cast<size_t>(std::min<int64_t>(*count, 1000)));
-  return is_word(args[1], "read") ? read(*x, args) : syntax_error();
+  return iequals(args[1], "read") ? read(*x, args) : commands::to_reply(commands::syntax_error());
 }
 
 reply snapshots::list(const held& x, const std::string& after, size_t count) {

@@ -3,8 +3,8 @@
 // like any read. Snapshots live in the primary's memory, and end with its term.
 #pragma once
 
-#include "protocol/modes/strong/commands.hpp"
 #include "protocol/modes/strong/log_store.hpp"
+#include "protocol/modes/strong/request.hpp"
 
 #include <chrono>
 #include <optional>

@@ -84,13 +84,12 @@ TEST_F(ShardSessions, AreToldWhatOthersMayLack) {
   EXPECT_FALSE(read().fresh);
   put();
   EXPECT_TRUE(read().fresh);
-  std::string clock;
-  ASSERT_FALSE(work->clock_of(here, clock));
+  auto clock = work->clock_of(here).value();
   protocol::settle_task known{here, *protocol::dot_clock::decode(clock), 0, false};
-  work->settle({{known}, 0}, answer);
+  work->tombstones().settle({{known}, 0}, answer);
   EXPECT_TRUE(read().fresh) << "only those have it that are up";
   known.by_all = true;
-  work->settle({{known}, 0}, answer);
+  work->tombstones().settle({{known}, 0}, answer);
   EXPECT_FALSE(read().fresh);
 }
 
@@ -107,8 +106,7 @@ TEST_F(ShardSessions, WaitAfterACrashOfTheMachineForWhatAllOwnersHad) {
       continue;
     start(8, how);
     EXPECT_EQ(read().status, errc::incomplete) << "still";
-    std::string clock;
-    ASSERT_FALSE(work->clock_of(here, clock));
+    auto clock = work->clock_of(here).value();
     work->open({{here, *protocol::dot_clock::decode(clock), 0}}, answer);
     EXPECT_EQ(read().what, replica_answer::kind::object);
     store = storage::open_memory(storage::make_memory_disk());

@@ -116,7 +116,8 @@ TEST(ShardTimes, TakesAnyTimeUnlessANodeIsLinkedThatDoesNot) {
   EXPECT_EQ(protocol::decode_lww(answers[3].data)->expires_at, wall / 1000 + 50'000);
 }
 
-// Rule R3 of docs/topology.md: it met others for an earlier plan, and some of these may be no owners any more.
+// Rule R3 of docs/internals/membership.md: it met others for an earlier plan, and some of these may be no owners any
+// more.
 TEST_F(Shard, HasToMeetTheOwnersOfEachPlanAnew) {
   auto reported = [this] {
     work_.begin_report({}, answer_);
@@ -391,12 +392,10 @@ protected:
       return a.status != errc::ok ? -1 : x ? static_cast<int64_t>(x->id.counter) : 0;
     }
     protocol::dot_clock clock() {
-      std::string bytes;
-      EXPECT_FALSE(work->clock_of(here, bytes));
-      return protocol::dot_clock::decode(bytes).value_or(protocol::dot_clock{});
+      return protocol::dot_clock::decode(work->clock_of(here).value()).value_or(protocol::dot_clock{});
     }
     /// All that it has is stable.
-    void settle(timestamp horizon = 0) { work->settle({{{here, clock(), horizon}}, 0}, answer); }
+    void settle(timestamp horizon = 0) { work->tombstones().settle({{{here, clock(), horizon}}, 0}, answer); }
     size_t logged(const protocol::dot_range& dots) const {
       size_t count = 0;
       EXPECT_TRUE(store->scan_log(here, {dots}, [&](const dot&, auto) { return ++count > 0; }).ok());
@@ -409,21 +408,26 @@ protected:
     }
   };
 
+  template <class T>
+  static errc why_failed(const result<T>& outcome) {
+    return outcome ? errc::ok : outcome.error().why;
+  }
+
   /// Copies part after part, or goes on with what is there. @returns what ended it early.
-  static std::optional<shard::failure> refill(owner& to, owner& from, size_t parts_max = SIZE_MAX) {
-    auto progress = to.work->begin_fill({here, source, true}, to.answer);
+  static std::optional<failure> refill(owner& to, owner& from, size_t parts_max = SIZE_MAX) {
+    auto progress = to.work->refills().begin_fill({here, source, true}, to.answer);
     EXPECT_TRUE(progress);
     progress->next.about(1, here);
     progress->next.bytes_max = 1;
     for (size_t part = 0; part < parts_max; ++part) {
-      fill_page page;
-      if (auto failed = from.work->make_fill_page(progress->next, page, from.answer))
-        return failed;
-      if (auto failed = to.work->apply_fill_page(page, to.answer))
-        return failed;
-      if (page.done && page.stage == fill_stage::rest)
+      auto page = from.work->refills().make_fill_page(progress->next, from.answer);
+      if (!page)
+        return page.error();
+      if (auto applied = to.work->refills().apply_fill_page(*page, to.answer); !applied)
+        return applied.error();
+      if (page->done && page->stage == fill_stage::rest)
         return {};
-      progress->advance(page);
+      progress->advance(*page);
     }
     return {};
   }
@@ -465,11 +469,10 @@ TEST_F(Refill, StaysOpenAndKeepsWhatOnlyItHas) {
   page_request request;
   request.about(1, here);
   request.bytes_max = 1000;
-  page_message page;
   request.clock = protocol::dot_clock{}.encode();
-  EXPECT_EQ(a_.work->make_page(request, page, a_.answer)->why, errc::behind);
+  EXPECT_EQ(why_failed(a_.work->pages().make_page(request, a_.answer)), errc::behind);
   request.clock = b_.clock().encode();
-  ASSERT_FALSE(a_.work->make_page(request, page, a_.answer));
+  auto page = a_.work->pages().make_page(request, a_.answer).value();
   ASSERT_EQ(page.keys.size(), 1U);
   EXPECT_EQ(page.keys[0].key, "mine");
 }
@@ -484,11 +487,9 @@ TEST_F(Refill, SeveralCatchUpKeyByKeyWhileItIsWrittenTo) {
     request.about(1, here);
     request.bytes_max = 1;
     request.clock = peer.clock().encode();
-    page_message page;
-    ASSERT_FALSE(a_.work->make_page(request, page, a_.answer, asker));
+    auto page = a_.work->pages().make_page(request, a_.answer, asker).value();
     ASSERT_LE(page.keys.size(), 1U);
-    page_applied applied;
-    ASSERT_FALSE(peer.work->apply_page(page, applied, peer.answer));
+    ASSERT_TRUE(peer.work->pages().apply_page(page, peer.answer));
   };
   uint64_t written = 6;
   for (int i = 0; i < 3; ++i) {
@@ -555,13 +556,13 @@ TEST_F(Refill, BringsNothingBackThatWasRemovedForGood) {
 }
 
 TEST_F(Refill, MuchThatMayGoGoesInSeveralSteps) {
-  auto count = shard::clean_at_once() + 10;
+  auto count = tombstone_gc::clean_at_once() + 10;
   for (size_t i = 1; i <= count; ++i)
     a_.apply({9, i}, at(1), "key " + std::to_string(i), true);
   settlement all{{{here, a_.clock(), at(3)}}, 0};
-  EXPECT_TRUE(a_.work->settle(all, a_.answer));
+  EXPECT_TRUE(a_.work->tombstones().settle(all, a_.answer));
   EXPECT_EQ(a_.keys_in(here), 10U);
-  EXPECT_FALSE(a_.work->settle(all, a_.answer));
+  EXPECT_FALSE(a_.work->tombstones().settle(all, a_.answer));
   EXPECT_EQ(a_.keys_in(here), 0U);
 }
 
@@ -573,7 +574,7 @@ TEST_F(Refill, OfABackupForgetsWhatWasRemovedForGood) {
   a_.start(11, 0, true);
   EXPECT_EQ(a_.read("k"), -1) << "it may lack what it acknowledged since";
   b_.apply({9, 3}, at(3), "k", true);
-  b_.work->settle({{{here, {}, at(4)}}, 0}, b_.answer);
+  b_.work->tombstones().settle({{{here, {}, at(4)}}, 0}, b_.answer);
   ASSERT_EQ(b_.keys_in(here), 0U);
   EXPECT_FALSE(refill(a_, b_));
   a_.work->open({{here, a_.clock()}}, a_.answer);
@@ -589,17 +590,15 @@ TEST_F(Refill, OfACopyForgetsWhatWasRemovedForGoodAfterItWasMade) {
   b_.apply({9, 2}, at(2), "k", true);
   owner c{3};
   EXPECT_FALSE(refill(c, a_));
-  b_.work->settle({{{here, {}, at(4)}}, 0}, b_.answer);
+  b_.work->tombstones().settle({{{here, {}, at(4)}}, 0}, b_.answer);
   ASSERT_EQ(b_.keys_in(here), 0U);
   ASSERT_EQ(b_.logged({9, 2, 2}), 1U);
   page_request request;
   request.about(1, here);
   request.bytes_max = 1000;
   request.clock = c.clock().encode();
-  page_message page;
-  auto failed = b_.work->make_page(request, page, b_.answer);
-  ASSERT_TRUE(failed);
-  EXPECT_EQ(failed->why, errc::behind) << "its log reaches back, but the page would leave the register where it is";
+  EXPECT_EQ(why_failed(b_.work->pages().make_page(request, b_.answer)), errc::behind)
+      << "its log reaches back, but the page would leave the register where it is";
   EXPECT_FALSE(refill(c, b_));
   c.work->open({{here, c.clock()}}, c.answer);
   EXPECT_EQ(c.read("k"), 0);
@@ -609,18 +608,18 @@ TEST_F(Refill, OfACopyForgetsWhatWasRemovedForGoodAfterItWasMade) {
 TEST_F(Refill, GoesOnWhileItsSourceIsWrittenTo) {
   for (uint64_t i = 1; i < 9; ++i)
     b_.apply({8, i}, at(i), "k" + std::to_string(i));
-  EXPECT_TRUE(a_.work->begin_fill({here, source, true}, a_.answer));
+  EXPECT_TRUE(a_.work->refills().begin_fill({here, source, true}, a_.answer));
   fill_request next;
   next.about(1, here);
-  fill_page begin, rest;
-  ASSERT_FALSE(b_.work->make_fill_page(next, begin, b_.answer));
+  auto begin = b_.work->refills().make_fill_page(next, b_.answer).value();
   b_.apply({8, 9}, at(9), "k9");
   b_.settle(); // All have it.
   next.source = begin.source;
   next.clock = begin.clock;
   next.stage = fill_stage::rest;
-  EXPECT_FALSE(b_.work->make_fill_page(next, rest, b_.answer)) << "what has changed is still in the log";
-  EXPECT_EQ(rest.dots.size(), 1U);
+  auto rest = b_.work->refills().make_fill_page(next, b_.answer);
+  ASSERT_TRUE(rest) << "what has changed is still in the log";
+  EXPECT_EQ(rest->dots.size(), 1U);
   auto logged = [&] { return b_.logged({8, 1, 9}); };
   EXPECT_EQ(logged(), 9U);
   for (int round = 0; round < 2; ++round) {
@@ -640,7 +639,7 @@ TEST_F(Refill, TrimsTheLogInLongPiecesWhileMoreIsWritten) {
     protocol::dot_clock clock;
     for (const auto& r : stable)
       clock.add(r);
-    a_.work->settle({{{here, clock, 0}}, 0}, a_.answer);
+    a_.work->tombstones().settle({{{here, clock, 0}}, 0}, a_.answer);
     EXPECT_TRUE(a_.work->flush(a_.answer).ok());
   };
   settle({{8, 1, 900}});
@@ -666,11 +665,11 @@ TEST_F(Refill, TrimsShortPiecesWhenManyDotsAreInThem) {
     if (i / gap % 2 == 0)
       stable.add(dot{8, i});
     if (i == all / 2) {
-      a_.work->settle({{{here, stable, 0}}, 0}, a_.answer);
+      a_.work->tombstones().settle({{{here, stable, 0}}, 0}, a_.answer);
       EXPECT_EQ(a_.work->counters().at("log_entries_trimmed"), 0U);
     }
   }
-  a_.work->settle({{{here, stable, 0}}, 0}, a_.answer);
+  a_.work->tombstones().settle({{{here, stable, 0}}, 0}, a_.answer);
   EXPECT_EQ(a_.work->counters().at("log_entries_trimmed"), stable.size());
 }
 
@@ -680,7 +679,7 @@ TEST_F(Refill, RemovesNoTombstoneBesideACopy) {
   EXPECT_FALSE(refill(a_, b_, 1));
   a_.settle(at(2));
   EXPECT_EQ(a_.keys_in(here), 1U);
-  a_.work->abandon_fill(here, a_.answer);
+  a_.work->refills().abandon_fill(here, a_.answer);
   a_.settle(at(2));
   EXPECT_EQ(a_.keys_in(here), 0U);
 }
@@ -692,7 +691,7 @@ TEST_F(Refill, LeavesTheVnodeAsItWasWhenItBreaksOff) {
   b_.settle();
   EXPECT_FALSE(refill(a_, b_, 4));
   EXPECT_GT(a_.keys_in(other_place(here)), 0U);
-  a_.work->abandon_fill(here, a_.answer);
+  a_.work->refills().abandon_fill(here, a_.answer);
   EXPECT_EQ(a_.keys_in(other_place(here)), 0U);
   EXPECT_FALSE(refill(a_, b_, 4));
   a_.start(1); // Its process died.
@@ -775,8 +774,7 @@ TEST_F(Refill, BeginsAnewWhenItsSourceWasRepaired) {
   repairs.clock = b_.clock().encode();
   auto stored = b_.store->get(here, "k").object.value();
   repairs.keys = {{"k", protocol::hash_content(conflict_rule::lww, stored, 0).held, stored}};
-  keys_repaired done;
-  ASSERT_FALSE(b_.work->repair_keys(repairs, done, b_.answer));
+  auto done = b_.work->scrubs().repair_keys(repairs, b_.answer).value();
   ASSERT_EQ(done.repaired, 1U);
   b_.start(2);
   auto failed = refill(c, b_);
@@ -803,13 +801,12 @@ TEST_F(Refill, BeginsAnewWhenItsSourceDiedAmidARepair) {
     repairs.about(1, here);
     repairs.clock = from.clock().encode();
     storage::fail_writes(*from.disk, writes);
-    keys_repaired done;
-    auto failed = from.work->repair_keys(repairs, done, from.answer);
+    auto done = from.work->scrubs().repair_keys(repairs, from.answer);
     from.store = storage::open_memory(from.disk);
     auto repaired = from.store->get(here, "k1").object.value().size() > large.size();
-    half_done += failed && repaired ? 1 : 0;
+    half_done += !done && repaired ? 1 : 0;
     from.start(2);
-    failed = refill(to, from);
+    auto failed = refill(to, from);
     EXPECT_EQ(failed ? failed->why : errc::ok, repaired ? errc::behind : errc::ok) << writes;
   }
   EXPECT_GT(half_done, 0U);
@@ -836,7 +833,7 @@ TEST_F(Refill, BeginsAnewWhenItsSourceLostSomething) {
   auto failed = refill(c, b_);
   ASSERT_TRUE(failed);
   EXPECT_EQ(failed->why, errc::behind);
-  c.work->abandon_fill(here, c.answer);
+  c.work->refills().abandon_fill(here, c.answer);
   EXPECT_EQ(c.keys_in(other_place(here)), 0U);
   EXPECT_FALSE(refill(c, b_));
 }
@@ -846,12 +843,12 @@ TEST_F(Refill, GoesOnWithWhomItWasBegunAndWithAnotherAfterThatWasGivenUp) {
   owner c{3};
   EXPECT_FALSE(refill(c, b_, 2));
   c.start(3);
-  auto begun = c.work->begin_fill({here, node_id{2}, false}, c.answer);
+  auto begun = c.work->refills().begin_fill({here, node_id{2}, false}, c.answer);
   ASSERT_TRUE(begun);
   EXPECT_EQ(begun->from, source);
   EXPECT_EQ(begun->next.stage, fill_stage::log);
-  c.work->abandon_fill(here, c.answer);
-  begun = c.work->begin_fill({here, node_id{2}, false}, c.answer);
+  c.work->refills().abandon_fill(here, c.answer);
+  begun = c.work->refills().begin_fill({here, node_id{2}, false}, c.answer);
   ASSERT_TRUE(begun);
   EXPECT_EQ(begun->from, node_id{2});
   EXPECT_EQ(begun->next.stage, fill_stage::begin);
@@ -868,38 +865,35 @@ TEST_F(Refill, ForgetsAPartOfACopyWhereTheVnodeIsWhole) {
 
 TEST_F(Refill, TakesNoPartThatItDoesNotExpect) {
   owner c{3};
-  auto begun = c.work->begin_fill({here, source, false}, c.answer);
+  auto begun = c.work->refills().begin_fill({here, source, false}, c.answer);
   ASSERT_TRUE(begun);
   for (auto stage : {fill_stage::data, fill_stage::log, fill_stage::rest}) {
     fill_page page;
     page.about(1, here);
     page.stage = stage;
     page.done = true;
-    EXPECT_TRUE(c.work->apply_fill_page(page, c.answer));
+    EXPECT_FALSE(c.work->refills().apply_fill_page(page, c.answer));
   }
   EXPECT_FALSE(refill(c, b_, 1));
   fill_page empty;
   empty.about(1, here);
   empty.stage = fill_stage::data;
-  EXPECT_TRUE(c.work->apply_fill_page(empty, c.answer)) << "it does not say how to go on";
+  EXPECT_FALSE(c.work->refills().apply_fill_page(empty, c.answer)) << "it does not say how to go on";
 }
 
 TEST_F(Refill, IsNotContinuedFromASourceThatWasRefilledItself) {
   for (uint64_t i = 1; i < 5; ++i)
     b_.apply({8, i}, at(i), "k" + std::to_string(i));
-  EXPECT_TRUE(a_.work->begin_fill({here, source, true}, a_.answer));
+  EXPECT_TRUE(a_.work->refills().begin_fill({here, source, true}, a_.answer));
   fill_request next;
   next.about(1, here);
-  fill_page page;
-  ASSERT_FALSE(b_.work->make_fill_page(next, page, b_.answer));
+  auto page = b_.work->refills().make_fill_page(next, b_.answer).value();
   owner c{3};
   c.work->be_born({here}, c.answer);
   EXPECT_FALSE(refill(b_, c));
   next.source = page.source;
   next.stage = fill_stage::data;
-  auto failed = b_.work->make_fill_page(next, page, b_.answer);
-  ASSERT_TRUE(failed);
-  EXPECT_EQ(failed->why, errc::behind);
+  EXPECT_EQ(why_failed(b_.work->refills().make_fill_page(next, b_.answer)), errc::behind);
 }
 
 // Writes that were lost with the only disk that had them.
@@ -907,16 +901,14 @@ TEST_F(Refill, OwnersLearnOfClosedGapsByCatchUpAndByCopies) {
   a_.apply({9, 2}, at(2), "k");
   b_.apply({9, 2}, at(2), "k");
   auto lost = a_.clock().gaps();
-  a_.work->close_gaps({here, lost}, a_.answer);
+  a_.work->tombstones().close_gaps({here, lost}, a_.answer);
   EXPECT_EQ(a_.clock().base(9), 2U);
   page_request request;
   request.about(1, here);
   request.clock = b_.clock().encode();
   request.bytes_max = 1000;
-  page_message page;
-  ASSERT_FALSE(a_.work->make_page(request, page, a_.answer));
-  page_applied applied;
-  ASSERT_FALSE(b_.work->apply_page(page, applied, b_.answer));
+  auto page = a_.work->pages().make_page(request, a_.answer).value();
+  auto applied = b_.work->pages().apply_page(page, b_.answer).value();
   EXPECT_EQ(applied.dots_new, 1U);
   EXPECT_EQ(b_.clock(), a_.clock());
   EXPECT_EQ(b_.read("k"), 2);
@@ -924,7 +916,7 @@ TEST_F(Refill, OwnersLearnOfClosedGapsByCatchUpAndByCopies) {
   EXPECT_FALSE(refill(c, a_));
   EXPECT_EQ(c.clock(), a_.clock());
   b_.apply({9, 4}, at(4), "k");
-  b_.work->close_gaps({here, b_.clock().gaps()}, b_.answer);
+  b_.work->tombstones().close_gaps({here, b_.clock().gaps()}, b_.answer);
   EXPECT_FALSE(refill(b_, a_)) << "what only it has closed is joined into its copy";
   EXPECT_EQ(b_.clock().base(9), 4U);
   auto clock = b_.clock();
@@ -935,7 +927,7 @@ TEST_F(Refill, OwnersLearnOfClosedGapsByCatchUpAndByCopies) {
 TEST_F(Refill, ClosesNothingBesideACopy) {
   a_.apply({9, 2}, at(2), "k");
   EXPECT_FALSE(refill(a_, b_, 1));
-  a_.work->close_gaps({here, a_.clock().gaps()}, a_.answer);
+  a_.work->tombstones().close_gaps({here, a_.clock().gaps()}, a_.answer);
   EXPECT_EQ(a_.clock().base(9), 0U);
 }
 
@@ -963,9 +955,7 @@ protected:
     request.keys_max = keys_max;
     request.bytes_max = 1000;
     request.list = true;
-    scrub_found found;
-    EXPECT_FALSE(a_.work->look(request, found, a_.answer));
-    return found;
+    return a_.work->scrubs().hash_range(request, a_.answer).value();
   }
   /// @returns how many keys were repaired; -1: refused as a whole.
   int64_t repair(const protocol::dot_clock& then, std::vector<key_repair> keys) {
@@ -973,11 +963,11 @@ protected:
     request.about(1, here);
     request.clock = then.encode();
     request.keys = std::move(keys);
-    keys_repaired done;
-    if (a_.work->repair_keys(request, done, a_.answer))
+    auto done = a_.work->scrubs().repair_keys(request, a_.answer);
+    if (!done)
       return -1;
-    EXPECT_EQ(done.repaired + done.refused.size(), request.keys.size());
-    return static_cast<int64_t>(done.repaired);
+    EXPECT_EQ(done->repaired + done->refused.size(), request.keys.size());
+    return static_cast<int64_t>(done->repaired);
   }
   std::string stored(const std::string& key) { return a_.store->get(here, key).object.value_or(""); }
 };
@@ -1046,8 +1036,7 @@ TEST_F(Scrub, RepairsNothingThatItsLogOrACopyDoesNotSpeakFor) {
   EXPECT_EQ(repair(future, {{"k", 0, reg(2)}}), 0) << "it has forgotten something";
   fill_request next;
   next.about(1, here);
-  fill_page page;
-  ASSERT_FALSE(a_.work->make_fill_page(next, page, a_.answer));
+  ASSERT_TRUE(a_.work->refills().make_fill_page(next, a_.answer));
   EXPECT_EQ(repair(a_.clock(), {{"k", 0, reg(2)}}), 0) << "it is being copied";
   EXPECT_EQ(repair(a_.clock(), {{"k", 0, reg(2)}, {"a", 0, reg(2)}}), -1) << "malformed";
 }

@@ -82,7 +82,7 @@ TEST_F(Topology, LosesNothingWhenANodeLeaves) {
     expect_all(at);
 }
 
-// docs/topology.md, "Who has left".
+// docs/internals/membership.md, "Removed nodes".
 TEST_F(Topology, TellsWhoHasLeftThatItMayBeSwitchedOffOnlyWhenAMajorityKnows) {
   auto said_to_n4 = [this](size_t at) {
     auto answer = c.say_hello(at, c.nodes[3].handles.self);

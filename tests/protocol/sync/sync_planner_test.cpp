@@ -143,7 +143,7 @@ TEST_F(SyncPlanner, IsRefilledByTheOneWhoseLogDoesNotReachBack) {
   EXPECT_EQ(planner.incomplete(), 0U) << "it stays open";
 }
 
-// docs/topology.md, rule R3: a read of one owner is to find what two of three acknowledged.
+// docs/internals/membership.md, rule R3: a read of one owner is to find what two of three acknowledged.
 TEST_F(SyncPlanner, MeetsTheOthersBeforeFewerMayLackAWrite) {
   planner.set_own(owner(clock({{ra, 1, 5}})), {});
   auto joint = *make_ring();
@@ -314,7 +314,8 @@ TEST_F(SyncPlanner, TellsWhetherVnodesWithoutAnOwnerThatServesAreAboutToBegin) {
   EXPECT_EQ(planner.beginning(), 0U);
 }
 
-// Rule R3 of docs/topology.md: who did not know of the change when it told may have acknowledged more by the old epoch.
+// Rule R3 of docs/internals/membership.md: who did not know of the change when it told may have acknowledged more by
+// the old epoch.
 TEST_F(SyncPlanner, OpensACopyWhenOthersHaveToldWhatTheyHadAfterTheyKnewOfTheChange) {
   auto changed = std::make_shared<ring>(*make_ring());
   changed->epoch = 2;

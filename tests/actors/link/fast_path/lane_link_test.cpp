@@ -1,7 +1,6 @@
 // Two processes of several lanes, each of them a CAF of its own in this one.
-#include "actors/link/fast_path/lane_link.hpp"
+#include "actors/link/fast_path.hpp"
 
-#include "actors/link/fast_path/short_way.hpp"
 #include "messages/register.hpp"
 #include "tests/actors/linked_host.hpp"
 
@@ -56,6 +55,7 @@ caf::behavior keep_sending(on_lane self, const caf::actor& peer, const std::func
 
 TEST(LaneLink, TakesOverWithoutOvertakingAndThenNeedsNoOtherThread) {
   auto cluster = cluster_at({free_port(), free_port()});
+  cluster.peers.transport = config::transport::direct;
   diary seen;
   linked_host n1{cluster, "n1", lane_count}, n2{cluster, "n2", lane_count};
   auto there = spawn_on_loop(n2.system, n2.threads.for_actors().back(), send_back);

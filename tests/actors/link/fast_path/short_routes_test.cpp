@@ -1,4 +1,4 @@
-#include "actors/link/fast_path/short_routes.hpp"
+#include "actors/link/fast_path/direct_transport.hpp"
 
 #include "actors/link/caf_links.hpp"
 #include "actors/link/wide_scribe.hpp"
@@ -48,7 +48,7 @@ private:
 
 TEST(ShortRoutes, LeadOverTheLinkThatTheBrokerWouldTake) {
   caf::actor_system_config settings;
-  configure_caf(settings);
+  configure_caf(settings, config::transport::direct);
   caf::actor_system system{settings};
   auto handle = system.middleman().named_broker<caf::io::basp_broker>(caf::atom("BASP"));
   auto& broker = *static_cast<caf::io::basp_broker*>(caf::actor_cast<caf::abstract_actor*>(handle));
@@ -71,7 +71,7 @@ TEST(ShortRoutes, LeadOverTheLinkThatTheBrokerWouldTake) {
   auto node = *caf::make_node_id(1, std::string(40, 'a'));
   auto& table = broker.instance.tbl();
   caf::strong_actor_ptr there;
-  auto taken = [&] { return loop.routes().link_to(*there); };
+  auto taken = [&] { return direct_transport::of(loop).routes.link_to(*there); };
 
   when_idle([&] {
     table.add_direct(first.emplace(loop, broker).scribe->hdl(), node);
@@ -80,7 +80,7 @@ TEST(ShortRoutes, LeadOverTheLinkThatTheBrokerWouldTake) {
   });
   when_idle([&] {
     EXPECT_EQ(taken(), first->scribe.get());
-    EXPECT_EQ(loop.routes().link_to(*broker.ctrl()), nullptr);
+    EXPECT_EQ(direct_transport::of(loop).routes.link_to(*broker.ctrl()), nullptr);
     table.select_alternative(second->scribe->hdl(), node);
     second->hear_heartbeat(loop); // In place of the handshake that selects it.
     EXPECT_EQ(taken(), second->scribe.get());

@@ -1,5 +1,5 @@
 // Batches between two processes, each of them a CAF of its own in this one.
-#include "actors/link/fast_path/short_way.hpp"
+#include "actors/link/fast_path.hpp"
 
 #include "actors/loop/links_loop.hpp"
 #include "messages/register.hpp"
@@ -52,6 +52,7 @@ caf::behavior ask(on_loop self, const caf::actor& peer, diary* seen) {
 
 TEST(ShortWay, KeepsBatchesWholeAndInOrderWhicheverWayEachTakes) {
   auto cluster = cluster_at({free_port(), free_port()});
+  cluster.peers.transport = config::transport::direct;
   diary seen;
   linked_host n1{cluster, "n1"}, n2{cluster, "n2"};
   auto there = spawn_on_loop(n2.system, &loop_of(n2.system), echo);
@@ -73,7 +74,7 @@ TEST(LoopActor, IsRemindedInTheOrderOfTimesAndFlushesBehindItsMailbox) {
   diary seen;
   std::string order;
   caf::actor_system_config settings;
-  configure_caf(settings);
+  configure_caf(settings, config::transport::direct);
   caf::actor_system system{settings};
   auto x = spawn_on_loop(system, &loop_of(system), [&](on_loop self) -> caf::behavior {
     auto flushed = [&] { order += "F"; };

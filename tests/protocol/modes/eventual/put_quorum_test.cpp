@@ -674,7 +674,7 @@ TEST(PutQuorum, IsWrittenWhateverTheOrderWhenEveryOwnerAcknowledges) {
   }
 }
 
-// -- While owners change (docs/topology.md)
+// -- While owners change (docs/internals/membership.md)
 // ----------------------------------------------------------------
 
 namespace {

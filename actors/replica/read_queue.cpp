@@ -1,0 +1,145 @@
+#include "actors/replica/read_queue.hpp"
+
+#include "protocol/data/outline.hpp"
+#include "protocol/data/past.hpp"
+#include "protocol/planted.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+namespace crema {
+
+using protocol::bug;
+using protocol::planted;
+
+namespace {
+
+/// To a read of this kind.
+replica_answer::kind answer_of(replica_op::kind read) {
+  using answer = replica_answer::kind;
+  return read == replica_op::kind::digest    ? answer::digest
+         : read == replica_op::kind::outline ? answer::outline
+                                             : answer::object;
+}
+
+} // namespace
+
+void read_queue::answer_nothing(size_t source, const replica_op& op, const protocol::vnode& empty,
+                                const answer_fn& answer) {
+  replica_answer a;
+  a.request = op.request;
+  a.what = answer_of(op.what);
+  if (op.what != replica_op::kind::digest)
+    a.data = empty.expanded({}).value_or("");
+  ++reads_done_;
+  answer(source, std::move(a));
+}
+
+void read_queue::answer_reads(const answer_fn& answer) {
+  if (!commit_.healthy()) // Clocks know of writes that the store lacks. The node stops at the next flush.
+    return reads_.clear();
+  reads_done_ += reads_.size();
+  // A read waits for the flush before its own as well. If each may take a third of its time, it is answered or refused
+  // before its deadline however many come, as long as the disk serves reads_at_once of them in much less than that.
+  auto until =
+      reads_.size() > reads_at_once() ? env_->own_time() + env_->config.read_timeout / 3 : protocol::monotonic{};
+  for (size_t from = 0; from < reads_.size(); from += reads_at_once())
+    answer_reads(from, std::min(from + reads_at_once(), reads_.size()), from > 0 && env_->own_time() > until, answer);
+  reads_.clear();
+}
+
+/// Not while the clock has writes that reads do not see yet.
+bool read_queue::tells_clock(const read& r) const {
+  return r.by_clock && !r.seen && !commit_.waiting() && commit_.batch().operations() == 0;
+}
+
+/// For a key that is not in memory: the clock in place of its digest, or a refusal.
+std::optional<replica_answer> read_queue::answer_without_disk(const read& r, bool late) {
+  auto vouches = r.what == replica_op::kind::digest && tells_clock(r);
+  if (!vouches && !late)
+    return std::nullopt;
+  replica_answer a;
+  a.request = r.request;
+  if (vouches) {
+    a.what = replica_answer::kind::digest;
+    a.clock = r.at->node.clock().hash();
+    ++vouched_;
+  } else {
+    a.status = errc::busy;
+    a.data = fmt::format("the disk of {} is too slow for so many reads; nothing was done", env_->name);
+  }
+  return a;
+}
+
+void read_queue::answer_reads(size_t from, size_t to, bool late, const answer_fn& answer) {
+  std::vector<storage::store::key_ref> keys;
+  keys.reserve(to - from);
+  for (size_t i = from; i < to; ++i)
+    keys.push_back({reads_[i].at->node.id(), reads_[i].key});
+  auto visit = [&](size_t i, std::string_view stored, const storage::status& what) {
+    const auto& r = reads_[from + i];
+    answer(r.source, answer_to(r, stored, what));
+  };
+  auto spares = [&](size_t i) {
+    const auto& r = reads_[from + i];
+    auto a = answer_without_disk(r, late);
+    if (a)
+      answer(r.source, std::move(*a));
+    return a.has_value();
+  };
+  commit_.objects().read(keys, std::ref(visit), std::ref(spares));
+}
+
+/// A session must not go back in time: a replica that lacks a write that the session has seen of the key does not
+/// answer, unless the stored version has replaced that write.
+std::optional<replica_answer> read_queue::refuse_as_behind(const read& r, std::string_view stored) const {
+  auto lacking = *r.seen;
+  lacking.subtract(r.at->node.clock());
+  if (const auto* unwritten = commit_.unwritten(r.at->node.id())) {
+    auto not_yet = *r.seen;
+    not_yet.meet(*unwritten);
+    lacking.join(not_yet);
+  }
+  if (!lacking.empty() && !r.excerpt.empty() && !planted(bug::overwritten_awaited))
+    if (auto excerpt = protocol::past::decode(r.excerpt))
+      lacking.meet(excerpt->not_replaced_by(stored));
+  if (lacking.empty() || planted(bug::session_ignored))
+    return std::nullopt;
+  replica_answer a;
+  a.request = r.request;
+  a.status = errc::behind;
+  a.data = fmt::format("{} lacks {} of the writes that the session has seen", env_->name, lacking.size());
+  return a;
+}
+
+replica_answer read_queue::answer_to(const read& r, std::string_view stored, const storage::status& what) {
+  if (r.seen && !r.seen->empty())
+    if (auto refused = refuse_as_behind(r, stored))
+      return std::move(*refused);
+  replica_answer a;
+  a.request = r.request;
+  auto digest = what.ok() ? r.at->node.digest(stored) : std::nullopt;
+  if (!digest) {
+    a.status = errc::storage_failure;
+    a.data = fmt::format("{}: {}", env_->name, what.ok() ? "a stored object does not decode" : what.error);
+    env_->log->error("read failed in bucket {} partition {}: {}; the other owners still answer, restore or wipe this "
+                     "node's data directory",
+                     r.at->id.bucket, r.at->id.partition, a.data);
+    return a;
+  }
+  a.what = answer_of(r.what);
+  a.digest = *digest;
+  a.fresh = r.seen && !protocol::is_covered(stored, r.at->everywhere);
+  fresh_read_ = fresh_read_ || a.fresh;
+  if (r.what != replica_op::kind::digest) {
+    a.clock = tells_clock(r) ? r.at->node.clock().hash() : 0;
+    std::optional<std::string> outlined;
+    if (r.what == replica_op::kind::outline && (outlined = protocol::outline(stored)))
+      stored = *outlined;
+    a.data = r.at->node.expanded(stored, commit_.unwritten(r.at->node.id())).value_or("");
+  }
+  return a;
+}
+
+} // namespace crema

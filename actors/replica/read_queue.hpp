@@ -1,0 +1,52 @@
+// The reads that a shard has collected. They are answered after the writes that arrived with them.
+#pragma once
+
+#include "actors/node_env.hpp"
+#include "actors/replica/group_commit.hpp"
+#include "actors/replica/held_vnode.hpp"
+
+namespace crema {
+
+class read_queue {
+public:
+  /// The number of values that are in memory together.
+  static constexpr protocol::tunable<size_t> reads_at_once{64, 1, 3};
+
+  struct read {
+    size_t source;
+    uint64_t request;
+    held_vnode* at;
+    std::string key;
+    replica_op::kind what;                   // get, digest or outline.
+    std::optional<protocol::dot_clock> seen; // By the session that asks.
+    std::string excerpt;                     // replica_op::past
+    bool by_clock;
+  };
+
+  read_queue(env_ptr env, group_commit& commit) : env_(std::move(env)), commit_(commit) {}
+
+  void add(read x) { reads_.push_back(std::move(x)); }
+  void answer_reads(const answer_fn& answer);
+  /// Answers a read of a temporary vnode that does not exist. @param empty a vnode without data in its place.
+  void answer_nothing(size_t source, const replica_op& op, const protocol::vnode& empty, const answer_fn& answer);
+  /// True if, since the last call, a session has read a write that some owner may lack.
+  bool take_fresh_read() { return std::exchange(fresh_read_, false); }
+  void count(std::map<std::string, uint64_t>& counters) const {
+    counters.insert({{"reads", reads_done_}, {"reads_vouched", vouched_}});
+  }
+
+private:
+  void answer_reads(size_t from, size_t to, bool late, const answer_fn& answer);
+  bool tells_clock(const read& r) const;
+  std::optional<replica_answer> answer_without_disk(const read& r, bool late);
+  replica_answer answer_to(const read& r, std::string_view stored, const storage::status& what);
+  std::optional<replica_answer> refuse_as_behind(const read& r, std::string_view stored) const;
+
+  env_ptr env_;
+  group_commit& commit_;
+  std::vector<read> reads_;
+  bool fresh_read_ = false;
+  uint64_t reads_done_ = 0, vouched_ = 0;
+};
+
+} // namespace crema

@@ -1,0 +1,287 @@
+#include "actors/replica/refill.hpp"
+
+#include "protocol/planted.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <set>
+
+namespace crema {
+
+using protocol::bug;
+using protocol::dot_clock;
+using protocol::planted;
+using protocol::vnode_role;
+using protocol::vnode_state;
+
+result<fill_page> refill::make_fill_page(const fill_request& request, const answer_fn& answer) {
+  auto id = request.vnode();
+  CREMA_TRY(auto* at, vnodes_.complete_owner(id));
+  // A process that dies leaves what it has given parts of: to go on is right as long as the log tells what has changed.
+  auto source = vnodes_.self() + at->remade;
+  if (request.stage != fill_stage::begin && request.source != source)
+    return fail(errc::behind, fmt::format("{} lost its disk, or was refilled or repaired", env_->name));
+  commit_.write_now(answer);
+  at->copied_until = vnodes_.reports() + vnode_table::copied_reports;
+  fill_page page;
+  page.about(vnodes_.ring().epoch, id);
+  page.stage = request.stage;
+  page.source = source;
+  page.done = true;
+  size_t bytes = 0;
+  auto room = [&](size_t more) {
+    page.done = bytes == 0 || bytes + more <= request.bytes_max;
+    bytes += page.done ? more : 0;
+    return page.done;
+  };
+  storage::status scanned;
+  auto clock = dot_clock::decode(request.clock);
+  switch (request.stage) {
+  case fill_stage::begin:
+    page.clock = at->node.clock().encode();
+    page.trimmed = at->trimmed.encode();
+    return page;
+  case fill_stage::data:
+    scanned =
+        commit_.store().scan(at->node.id(), request.after_key, [&](std::string_view key, std::string_view object) {
+          if (!room(key.size() + object.size()))
+            return false;
+          page.keys.push_back({std::string{key}, std::string{object}, true});
+          return true;
+        });
+    break;
+  case fill_stage::log: {
+    auto trimmed = dot_clock::decode(request.trimmed);
+    if (!clock || !trimmed)
+      return fail(errc::invalid_context, "the clock does not decode");
+    dot after{request.after_replica, request.after_counter};
+    auto ranges = clock->missing_from(*trimmed);
+    for (auto& r : ranges)
+      if (r.replica < after.replica)
+        r.last = r.first - 1; // Empty.
+      else if (r.replica == after.replica)
+        r.first = std::max(r.first, after.counter + 1);
+    scanned = commit_.store().scan_log(at->node.id(), ranges, [&](const dot& d, std::string_view key) {
+      if (!room(16 + key.size()))
+        return false;
+      page.dots.push_back({d.replica, d.counter, std::string{key}});
+      return true;
+    });
+    break;
+  }
+  case fill_stage::rest: {
+    if (!clock)
+      return fail(errc::invalid_context, "the clock does not decode");
+    if (!clock->covers(at->trimmed))
+      return fail(errc::behind, "the log does not reach back far enough");
+    std::set<std::string, std::less<>> seen;
+    std::string failed;
+    auto news = at->node.clock().missing_from(*clock);
+    scanned = commit_.store().scan_log(at->node.id(), news, [&](const dot& d, std::string_view key) {
+      if (!key.empty() && seen.find(key) == seen.end()) {
+        auto stored = commit_.store().get(at->node.id(), key);
+        failed = stored.what.error;
+        if (!failed.empty() || !room(key.size() + stored.object.value_or("").size()))
+          return false;
+        seen.emplace(key);
+        page.keys.push_back({std::string{key}, stored.object.value_or(""), stored.object.has_value()});
+      }
+      page.dots.push_back({d.replica, d.counter, std::string{key}});
+      clock->add(d);
+      page.done = page.dots.size() < vnode_table::page_dots_max();
+      return page.done;
+    });
+    if (!failed.empty())
+      return fail(errc::storage_failure, failed);
+    if (page.done && *clock != at->node.clock())
+      return fail(errc::behind, "the log has holes");
+    page.clock = clock->encode();
+    page.trimmed = at->trimmed.encode();
+    page.latest = clock_.latest();
+    if (page.done)
+      at->copied_until = vnodes_.reports() + 1; // Unless it is asked for again.
+    break;
+  }
+  }
+  CREMA_CHECK(to_result(scanned));
+  return page;
+}
+
+std::optional<copy_progress> refill::begin_fill(const protocol::refill_task& task, const answer_fn& answer) {
+  auto* at = vnodes_.find(task.vnode).value_or(nullptr);
+  if (at == nullptr || at->role != vnode_role::owner)
+    return std::nullopt;
+  at->changed = true; // If the planner has not heard of it yet.
+  if (at->whole() && !task.behind)
+    return std::nullopt;
+  if (at->progress) { // Whoever it was begun with is waited for like any source that is away.
+    ++resumed_;
+    return at->progress;
+  }
+  if (!at->whole())
+    at->state = vnode_state::filling;
+  set_copying(*at, copy_progress{task.from, {}}, answer);
+  return commit_.healthy() ? at->progress : std::nullopt;
+}
+
+/// Either way nothing is left of a copy that was begun before.
+void refill::set_copying(held_vnode& at, std::optional<copy_progress> progress, const answer_fn& answer) {
+  at.copying = progress.has_value();
+  at.progress = std::move(progress);
+  at.changed = true;
+  commit_.batch().drop_vnode(other_place(at.node.id()));
+  vnodes_.save_record(at);
+  commit_.write_now(answer);
+}
+
+void refill::abandon_fill(vnode_id vnode, const answer_fn& answer) {
+  auto* at = vnodes_.find(vnode).value_or(nullptr);
+  if (at != nullptr && at->copying)
+    set_copying(*at, std::nullopt, answer);
+}
+
+result<void> refill::apply_fill_page(const fill_page& page, const answer_fn& answer) {
+  auto* at = vnodes_.find(page.vnode()).value_or(nullptr);
+  if (at == nullptr || !at->progress)
+    return fail(errc::not_owner, "not being filled");
+  if (!at->progress->expects(page))
+    return fail(errc::invalid_context, "an answer to another question");
+  held_vnode copy(at->id,
+                  protocol::vnode{other_place(at->node.id()), at->node.rule(), vnodes_.self(), {}, at->node.counter()});
+  noting_sink sink{commit_.batch(), copy};
+  for (const auto& k : page.keys) {
+    if (k.key.empty() || k.key.size() > key_bytes_max)
+      return fail(errc::too_big, "a malformed page");
+    if (!k.present) {
+      commit_.batch().erase(copy.node.id(), k.key);
+      continue;
+    }
+    auto newest = protocol::newest_time(k.object);
+    clock_.note_stored_time(newest);
+    clock_.applied().note(at->id, k.key, newest);
+    if (!copy.node.adopt(k.key, k.object, sink))
+      return fail(errc::storage_failure, "an object of the page does not decode");
+  }
+  for (const auto& d : page.dots) {
+    if (!protocol::valid({d.replica, d.counter}) || d.key.size() > key_bytes_max)
+      return fail(errc::storage_failure, "a page with an impossible dot");
+    commit_.batch().log(copy.node.id(), {d.replica, d.counter}, d.key);
+  }
+  if (page.stage == fill_stage::rest && page.done) {
+    auto clock = dot_clock::decode(page.clock);
+    auto trimmed = dot_clock::decode(page.trimmed);
+    if (!clock || !trimmed)
+      return fail(errc::invalid_context, "the clock does not decode");
+    clock_.pass(page.latest);
+    copy.node.take_clock(*clock);
+    copy.trimmed = std::move(*trimmed);
+    CREMA_CHECK(take_place(*at, std::move(copy), answer));
+  } else {
+    at->progress->advance(page);
+    vnodes_.save_record(*at);
+  }
+  return commit_.write_first(answer);
+}
+
+/// The copy is whole. What the vnode has beyond it is joined into it, while nobody can see it; then it is the vnode.
+/// A process that dies on the way leaves the vnode as it is, and a copy that belongs to nobody.
+result<void> refill::take_place(held_vnode& at, held_vnode copy, const answer_fn& answer) {
+  at.progress.reset(); // What is joined into it is not a part of a copy: it is not to be gone on with.
+  vnodes_.save_record(at);
+  commit_.write_now(answer);
+  reads_.answer_reads(answer); // Of the place that goes.
+  auto by_log = copy.node.clock().covers(at.trimmed);
+  if (!planted(bug::own_forgotten))
+    CREMA_CHECK(by_log ? catch_up_copy(at, copy, answer) : join_into_copy(at, copy, answer));
+  for (const auto& r : copy.trimmed.ranges()) // Copied from the source's log before it was trimmed there.
+    commit_.batch().trim_log(copy.node.id(), r);
+  commit_.batch().save_clock(copy.node.id(), copy.node.clock());
+  commit_.batch().drop_vnode(at.node.id());
+  pages_.forget_ahead(at.id);
+  copy.state = at.state == vnode_state::complete ? vnode_state::complete : vnode_state::catching_up;
+  copy.epoch = at.epoch;
+  copy.has_graves = true; // Until looked for.
+  copy.remade = at.remade + 1;
+  at = std::move(copy);
+  vnodes_.save_record(at);
+  ++filled_;
+  return {};
+}
+
+/// Like any catch-up, but all in one go: nothing may come in between.
+result<void> refill::catch_up_copy(const held_vnode& at, held_vnode& copy, const answer_fn& answer) {
+  noting_sink sink{commit_.batch(), copy};
+  while (!copy.node.clock().covers(at.node.clock())) {
+    protocol::missing_keys keys{env_->pages.ahead_bytes};
+    CREMA_CHECK(pages_.look_up(at, copy.node.clock(), {}, keys));
+    size_t added = 0;
+    for (const auto* next = keys.next(nullptr); next != nullptr; next = keys.next(&next->first)) {
+      protocol::key_page page{next->first, {}, next->second};
+      CREMA_TRY(page.object, pages_.expanded_state(at, page.key));
+      added += copy.node.apply_page(page, sink);
+      commit_.write_if_large(answer);
+    }
+    commit_.write_now(answer);
+    if (added == 0)
+      return join_into_copy(at, copy, answer); // The log has holes.
+  }
+  return {};
+}
+
+/// Each of the two has trimmed what the other lacks, as when each was given up on once: no log says which keys differ,
+/// so all are joined. Each once: until the clocks are united, a second time would bring back what the first removed.
+result<void> refill::join_into_copy(const held_vnode& at, held_vnode& copy, const answer_fn& answer) {
+  auto mine = copy.node.id(), theirs = at.node.id();
+  auto only_mine = [&](const std::string& key) { return !commit_.store().get(theirs, key).object; };
+  // First what the copy alone has: what follows adds keys to it.
+  CREMA_CHECK(join_keys(mine, only_mine, at, copy, answer));
+  CREMA_CHECK(join_keys(theirs, {}, at, copy, answer));
+  auto missing = at.node.clock().missing_from(copy.node.clock());
+  auto scanned = commit_.store().scan_log(theirs, missing, [&](const dot& d, std::string_view key) {
+    commit_.batch().log(mine, d, key);
+    return true;
+  });
+  CREMA_CHECK(to_result(scanned));
+  for (const auto& r : at.trimmed.missing_from(copy.node.clock()))
+    copy.trimmed.add(r);
+  copy.node.take_clock(at.node.clock());
+  return {};
+}
+
+/// Of the keys that are stored in `place`, those that are `wanted`.
+result<void> refill::join_keys(vnode_id place, const std::function<bool(const std::string&)>& wanted,
+                               const held_vnode& at, held_vnode& copy, const answer_fn& answer) {
+  noting_sink sink{commit_.batch(), copy};
+  std::string after;
+  for (;;) {
+    std::vector<std::string> keys; // A part: nothing is written while they are visited.
+    auto scanned = commit_.store().scan(place, after, [&](std::string_view key, std::string_view) {
+      keys.emplace_back(key);
+      return keys.size() < vnode_table::page_keys_max();
+    });
+    CREMA_CHECK(to_result(scanned));
+    if (keys.empty())
+      return {};
+    after = keys.back();
+    for (const auto& key : keys) {
+      if (wanted && !wanted(key))
+        continue;
+      auto mine = commit_.store().get(copy.node.id(), key);
+      auto theirs = commit_.store().get(at.node.id(), key);
+      if (!mine.what.ok() || !theirs.what.ok())
+        return fail(errc::storage_failure, mine.what.ok() ? theirs.what.error : mine.what.error);
+      auto result = copy.node.joined(mine.object.value_or(""), theirs.object.value_or(""), at.node.clock());
+      if (!result)
+        return fail(errc::storage_failure, "an object does not decode");
+      if (result->empty())
+        commit_.batch().erase(copy.node.id(), key);
+      else if (result != mine.object)
+        copy.node.adopt(key, *result, sink);
+      commit_.write_if_large(answer);
+    }
+    commit_.write_now(answer);
+  }
+}
+
+} // namespace crema

@@ -1,0 +1,129 @@
+#include "actors/replica/scrub_reader.hpp"
+
+#include "protocol/sync/scrub.hpp"
+
+#include <algorithm>
+
+namespace crema {
+
+using protocol::dot_clock;
+
+result<scrub_found> scrub_reader::hash_range(const scrub_request& request, const answer_fn& answer) {
+  CREMA_TRY(auto* at, vnodes_.complete_owner(request.vnode()));
+  CREMA_CHECK(commit_.write_first(answer));
+  auto keys_max = std::min<size_t>(request.keys_max, vnode_table::page_keys_max());
+  auto bytes_max = std::min<size_t>(request.bytes_max, scrub_bytes_max());
+  protocol::range_hash range;
+  scrub_found found;
+  found.end = true;
+  auto scanned = commit_.store().scan(at->node.id(), request.after, [&](std::string_view key, std::string_view object) {
+    if (!request.until.empty() && key > request.until)
+      return false;
+    found.end = found.keys == 0 || (found.keys < keys_max && found.bytes < bytes_max); // One is always looked at.
+    if (!found.end)
+      return false;
+    ++found.keys;
+    found.bytes += key.size() + object.size();
+    found.until = key;
+    auto hashes = protocol::hash_content(at->node.rule(), object, request.expires_ms);
+    range.add(key, hashes.visible);
+    if (request.list)
+      found.listed.push_back({std::string{key}, hashes.visible, hashes.held});
+    return true;
+  });
+  CREMA_CHECK(to_result(scanned));
+  found.hash = range.value();
+  if (request.list)
+    found.clock = at->node.clock().encode();
+  return found;
+}
+
+result<scrub_states> scrub_reader::read_keys(const scrub_read& request, const answer_fn& answer) {
+  CREMA_TRY(auto* at, vnodes_.complete_owner(request.vnode()));
+  CREMA_CHECK(commit_.write_first(answer));
+  scrub_states states;
+  size_t bytes = 0;
+  for (const auto& key : request.keys) {
+    if (states.objects.size() == vnode_table::page_keys_max() ||
+        (!states.objects.empty() && bytes >= std::min<size_t>(request.bytes_max, scrub_bytes_max())))
+      break;
+    auto stored = commit_.store().get(at->node.id(), key);
+    CREMA_CHECK(to_result(stored.what));
+    states.objects.push_back(stored.object.value_or(""));
+    bytes += key.size() + states.objects.back().size();
+  }
+  states.clock = at->node.clock().encode();
+  return states;
+}
+
+/// The keys of all writes that were learned since the clock was `then`; nothing, if that cannot be told.
+result<std::optional<scrub_reader::key_set>> scrub_reader::keys_since(const held_vnode& at,
+                                                                      const dot_clock& then) const {
+  // A copy that is being made has read some keys already, and would not be told. The log must say all that was learned.
+  if (at.copying || vnodes_.reports() < at.copied_until || !then.covers(at.trimmed) || !at.node.clock().covers(then))
+    return std::nullopt;
+  auto learned = at.node.clock().missing_from(then);
+  if (protocol::count(learned) > vnode_table::page_dots_max())
+    return std::nullopt;
+  std::set<std::string> found;
+  auto scanned = commit_.store().scan_log(at.node.id(), learned, [&](const dot&, std::string_view key) {
+    found.emplace(key);
+    return true;
+  });
+  CREMA_CHECK(to_result(scanned));
+  return std::optional{std::move(found)};
+}
+
+result<keys_repaired> scrub_reader::repair_keys(const key_repairs& repairs, const answer_fn& answer) {
+  CREMA_TRY(auto* at, vnodes_.complete_owner(repairs.vnode()));
+  auto then = dot_clock::decode(repairs.clock);
+  if (!then)
+    return fail(errc::invalid_context, "the clock does not decode");
+  CREMA_CHECK(commit_.write_first(answer));
+  CREMA_TRY(auto learned, keys_since(*at, *then));
+  keys_repaired done;
+  const std::string* before = nullptr;
+  for (uint32_t i = 0; i < repairs.keys.size(); ++i) {
+    const auto& x = repairs.keys[i];
+    if (x.key.empty() || x.key.size() > key_bytes_max || (before != nullptr && x.key <= *before))
+      return fail(errc::too_big, "a malformed repair");
+    before = &x.key;
+    CREMA_TRY(auto repaired, learned && learned->count(x.key) == 0 ? repair_key(*at, x) : false);
+    if (!repaired) {
+      done.refused.push_back(i);
+    } else if (++done.repaired == 1) { // In one batch with it: a crash may come before the last one is written.
+      ++at->remade;
+      vnodes_.save_record(*at);
+    }
+    commit_.write_if_large(answer);
+  }
+  CREMA_CHECK(commit_.write_through(*vnodes_.ring().find_bucket(repairs.bucket), answer));
+  return done;
+}
+
+/// In place of what is stored, of which the cache may know better: it learns of the batch what the key holds.
+result<bool> scrub_reader::repair_key(held_vnode& at, const key_repair& x) {
+  auto stored = commit_.store().get(at.node.id(), x.key);
+  CREMA_CHECK(to_result(stored.what));
+  if (protocol::hash_content(at.node.rule(), stored.object.value_or(""), 0).held != x.held)
+    return false;
+  auto right = protocol::restored(at.node.rule(), at.node.clock(), x.object);
+  if (!right || right->size() > object_bytes_max)
+    return false;
+  auto newest = protocol::newest_time(*right);
+  if (!clock_.observe(newest))
+    return false;
+  clock_.reserve_latest();
+  clock_.applied().note(at.id, x.key, newest);
+  noting_sink sink{commit_.batch(), at};
+  if (right->empty())
+    commit_.batch().erase(at.node.id(), x.key);
+  else
+    at.node.adopt(x.key, *right, sink);
+  at.changed = at.changed || at.has_graves;
+  ++keys_restored_;
+  env_->log->debug("bucket {} partition {}: a scrub repaired {}", at.id.bucket, at.id.partition, x.key);
+  return true;
+}
+
+} // namespace crema

@@ -1,0 +1,23 @@
+// The state that a shard shares with the rules of the modes, which reach it through shard_room.
+#pragma once
+
+#include "actors/replica/log_outbox.hpp"
+#include "actors/replica/read_queue.hpp"
+#include "actors/replica/shard_clock.hpp"
+#include "actors/replica/vnode_table.hpp"
+
+namespace crema {
+
+struct shard_parts {
+  env_ptr env;
+  group_commit& commit;
+  shard_clock& clock;
+  vnode_table& vnodes;
+  read_queue& reads;
+  log_outbox outgoing{};
+  bool hurried = false;                                 ///< Clients or peers wait for what the shard does now.
+  std::vector<std::pair<size_t, replica_op>> put_off{}; ///< Slow operations and their sources.
+  uint64_t refused = 0;
+};
+
+} // namespace crema

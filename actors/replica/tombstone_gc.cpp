@@ -1,0 +1,130 @@
+#include "actors/replica/tombstone_gc.hpp"
+
+#include "protocol/sync/log_trim.hpp"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+namespace crema {
+
+using protocol::dot_clock;
+using protocol::vnode_role;
+using protocol::vnode_state;
+
+bool tombstone_gc::settle(const settlement& what, const answer_fn& answer) {
+  auto left = clean_at_once(); // Requests wait meanwhile.
+  auto closed_before = graves_closed_;
+  for (size_t i = 0; i < what.tasks.size(); ++i) {
+    const auto& task = what.tasks[(i + settlements_) % what.tasks.size()]; // Each comes first once.
+    auto* found = vnodes_.get(task.vnode);
+    if (found == nullptr || found->role != vnode_role::owner || !found->whole())
+      continue;
+    if (task.by_all && vnodes_.ring().find_bucket(task.vnode.bucket)->has_sessions())
+      found->everywhere.join(task.stable);
+    trim(*found, task.stable);
+    // Not beside a copy: it may hold what lost to a tombstone that would go here.
+    auto& pasts_due = found->pasts_due;
+    pasts_due -= pasts_due > 1 ? 1 : 0;
+    if ((found->has_graves || pasts_due == 1) && left > 0 && !found->copying)
+      left -= clean(*found, task.horizon, what, left, answer);
+  }
+  ++settlements_;
+  commit_.write_now(answer);
+  // Some graves have to stay, and would be met again.
+  return left == 0 && 2 * (graves_closed_ - closed_before) >= clean_at_once();
+}
+
+void tombstone_gc::trim(held_vnode& at, const dot_clock& stable) {
+  if (vnodes_.reports() < at.copied_until) { // The copy would have to begin anew, under load again and again.
+    at.trim_later = stable;
+    return;
+  }
+  auto ranges = protocol::ranges_to_trim(at.node.clock(), at.trimmed, stable, env_->trims,
+                                         env_->config.sync.log_entries_max / waiting_part);
+  if (ranges.empty())
+    return;
+  auto id = at.node.id();
+  commit_.batch().save_clock(id, at.node.clock());
+  at.unsaved = 0;
+  dot_clock trimmed;
+  for (const auto& r : ranges) {
+    commit_.batch().trim_log(id, r);
+    trimmed.add(r);
+  }
+  at.trimmed.join(trimmed);
+  vnodes_.save_record(at);
+  trimmed_ += protocol::count(ranges);
+}
+
+size_t tombstone_gc::clean(held_vnode& at, timestamp horizon, const settlement& all, size_t graves_max,
+                           const answer_fn& answer) {
+  commit_.write_now(answer); // What is read below must be all there is.
+  auto id = at.node.id();
+  auto expired = std::min(all.expired_ms, to_micros(UINT64_MAX) / 1000) * 1000;
+  struct grave {
+    timestamp due;
+    std::string key;
+  };
+  std::vector<grave> graves;
+  auto only_pasts = !at.has_graves; // They stay until they are settled, whatever time it is.
+  auto until = only_pasts ? all.settled : std::max({horizon, from_micros(expired), all.settled});
+  at.next_grave = 0;
+  auto scanned = commit_.store().scan_graves(id, UINT64_MAX, [&](timestamp due, std::string_view key) {
+    if (due > until)
+      at.next_grave = due;
+    else
+      graves.push_back({due, std::string{key}});
+    return due <= until && graves.size() < graves_max;
+  });
+  auto pasts = only_pasts && std::exchange(at.next_grave, 0) != 0;
+  auto others = graves.size() == graves_max || at.next_grave != 0; // Than those of pasts.
+  std::set<std::string_view> touched;                              // By what is not written yet.
+  for (const auto& g : graves) {
+    if (!touched.insert(g.key).second) {
+      commit_.write_now(answer);
+      touched = {g.key};
+    }
+    auto stored = commit_.store().get(id, g.key);
+    if (!scanned.ok() || !stored.what.ok()) {
+      commit_.fail(scanned.ok() ? stored.what.error : scanned.error);
+      return graves.size();
+    }
+    protocol::cleanup what;
+    what.settled = !stored.object;
+    if (stored.object)
+      what = at.node.clean(*stored.object, g.due, horizon, all.expired_ms, all.settled);
+    if (what.erase)
+      commit_.batch().erase(id, g.key);
+    else if (what.replace)
+      commit_.batch().replace(id, g.key, *what.replace);
+    if (what.settled)
+      commit_.batch().unbury(id, g.due, g.key);
+    cleaned_ += what.erase ? 1 : 0;
+    graves_closed_ += what.erase || (what.settled && what.replace) ? 1 : 0;
+    (what.past_stays ? pasts : others) |= !what.settled;
+  }
+  commit_.write_now(answer);
+  at.has_graves = others;
+  at.pasts_due = pasts ? held_vnode::pasts_rest : 0;
+  at.changed = at.changed || !(others || pasts);
+  return graves.size();
+}
+
+void tombstone_gc::close_gaps(const protocol::closing_task& task, const answer_fn& answer) {
+  auto* found = vnodes_.get(task.vnode);
+  if (found == nullptr || found->role != vnode_role::owner || found->state != vnode_state::complete || found->copying)
+    return;
+  auto& at = *found;
+  noting_sink sink{commit_.batch(), at};
+  auto closed = at.node.close(task.lost, sink);
+  vnodes_.note_dots(at, closed);
+  closed_ += closed;
+  commit_.write_now(answer);
+  if (closed > 0)
+    env_->log->info(
+        "bucket {} partition {}: {} writes were lost with the only disks that had them; no longer waited for",
+        at.id.bucket, at.id.partition, closed);
+}
+
+} // namespace crema

@@ -1,0 +1,39 @@
+// Removes what all owners have: entries of the dot log, tombstones, expired values and causal dependencies.
+#pragma once
+
+#include "actors/replica/vnode_table.hpp"
+#include "messages/local.hpp"
+
+namespace crema {
+
+class tombstone_gc {
+public:
+  /// At most this fraction of a full log consists of stable pieces that are left to grow before they are trimmed.
+  static constexpr uint64_t waiting_part = 16;
+  /// The most entries of the tombstone queues that one call of settle() looks at.
+  static constexpr protocol::tunable<size_t> clean_at_once{512, 1, 4, protocol::limit_kind::overload};
+
+  tombstone_gc(env_ptr env, group_commit& commit, vnode_table& vnodes)
+      : env_(std::move(env)), commit_(commit), vnodes_(vnodes) {}
+
+  /// @returns true if much more can be removed, in which case it is to be called again.
+  bool settle(const settlement& what, const answer_fn& answer);
+  void trim(held_vnode& at, const protocol::dot_clock& stable);
+  /// Stops waiting for writes that were lost with the only disks that had them.
+  void close_gaps(const protocol::closing_task& task, const answer_fn& answer);
+  void count(std::map<std::string, uint64_t>& counters) const {
+    counters.insert({{"log_entries_trimmed", trimmed_}, {"keys_cleaned", cleaned_}, {"dots_closed", closed_}});
+  }
+
+private:
+  /// @returns how many entries of the queue it looked at.
+  size_t clean(held_vnode& at, timestamp horizon, const settlement& all, size_t graves_max, const answer_fn& answer);
+
+  env_ptr env_;
+  group_commit& commit_;
+  vnode_table& vnodes_;
+  size_t settlements_ = 0;
+  uint64_t trimmed_ = 0, cleaned_ = 0, graves_closed_ = 0, closed_ = 0;
+};
+
+} // namespace crema

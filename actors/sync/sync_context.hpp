@@ -1,0 +1,77 @@
+// What all parts of anti-entropy share: the peers, the planner, and the budget for background traffic.
+#pragma once
+
+#include "actors/errors.hpp"
+#include "actors/interfaces.hpp"
+#include "protocol/sync/sync_budget.hpp"
+#include "protocol/sync/sync_planner.hpp"
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <vector>
+
+namespace crema {
+
+struct sync_context {
+  using time_point = caf::actor_clock::time_point;
+  static constexpr uint32_t page_bytes_first = 32 * 1024;
+  /// How long a replica may take for a page before it is asked whether the page was lost.
+  static constexpr std::chrono::seconds page_timeout{5};
+
+  struct peer {
+    caf::actor handoff;
+    uint16_t version = message_version_newest;
+    uint64_t received = 0;     // Sequence number of the last sync_state from it.
+    uint64_t incarnation = 0;  // Of the process that sent that.
+    uint64_t asks = 0;         // Its last question,
+    uint64_t asked_before = 0; // as it was when the present round began,
+    uint64_t answers = 0;      // and the last one that ended.
+    bool resent = false;       // It has been told everything again since the last round.
+    uint32_t page_bytes = page_bytes_first;
+    std::optional<time_point> stuck;                  // When a page of it was last waited for for long.
+    uint32_t bearable = protocol::sync_budget::whole; // What its clients bear of background work.
+    std::optional<time_point> moved;                  // When it last said that it does some.
+    time_point just_back_until;                       // What it tells is fetched at once.
+  };
+
+  caf::event_based_actor* self = nullptr;
+  env_ptr env;
+  protocol::ring_ptr ring; ///< All shards know it.
+  std::unique_ptr<protocol::sync_planner> planner;
+  std::map<node_id, std::vector<caf::actor>> replicas; ///< Those of this node and of linked peers.
+  std::map<node_id, peer> peers;                       ///< Linked ones.
+  std::map<node_id, time_point> heard;                 ///< When each peer last reported what it has.
+  std::map<node_id, int64_t> times;                    ///< The newest known time of each peer's clock.
+  protocol::sync_budget budget{uint64_t{1} << 20};
+  std::optional<time_point> moved; ///< When this node last moved data in the background.
+
+  time_point now() const { return self->clock().now(); }
+  /// True if it was within the last few rounds. The rounds of different nodes begin at different times.
+  bool is_recent(std::optional<time_point> when) const;
+  /// Runs `next` behind the messages that are in the mailbox now.
+  void soon(std::function<void()> next) const { self->send(self, resume_session{std::move(next)}); }
+  void after(std::chrono::nanoseconds delay, std::function<void()> next) const {
+    self->delayed_send(self, delay, resume_session{std::move(next)});
+  }
+
+  const std::vector<caf::actor>& own_replicas() const { return replicas.at(env->self); }
+  /// Null if the node is not linked.
+  const caf::actor* replica_of(node_id node, partition_id partition) const;
+  /// The version of messages to a linked node, or to this one.
+  uint16_t spoken_with(node_id node) const;
+  /// Persists a number, which load_anti_entropy_memory() finds after the next start.
+  void keep(std::string name, uint64_t number) const {
+    self->send(own_replicas().front(), kept_number{std::move(name), number});
+  }
+
+  /// The bytes per second that background work may move now without slowing the clients of any node.
+  uint64_t pace() const;
+  /// Charges moved bytes to the budget. @returns how long to wait before moving more.
+  std::chrono::nanoseconds book(size_t bytes);
+  /// Charges moved bytes, and runs `next` when the budget allows more.
+  void pay(size_t bytes, std::function<void()> next);
+};
+
+} // namespace crema

@@ -1,0 +1,44 @@
+// ASCII case and splitting.
+#pragma once
+
+#include <algorithm>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace crema {
+
+constexpr char to_lower(char x) { return x >= 'A' && x <= 'Z' ? static_cast<char>(x - 'A' + 'a') : x; }
+constexpr char to_upper(char x) { return x >= 'a' && x <= 'z' ? static_cast<char>(x - 'a' + 'A') : x; }
+
+inline std::string to_lower(std::string_view text) {
+  std::string lower{text};
+  for (auto& x : lower)
+    x = to_lower(x);
+  return lower;
+}
+
+inline std::string to_upper(std::string_view text) {
+  std::string upper{text};
+  for (auto& x : upper)
+    x = to_upper(x);
+  return upper;
+}
+
+/// Compares without regard to case. @param lower is in lower case.
+inline bool iequals(std::string_view text, std::string_view lower) {
+  return std::equal(text.begin(), text.end(), lower.begin(), lower.end(),
+                    [](char x, char y) { return to_lower(x) == y; });
+}
+
+/// An empty text has no parts, and a separator at the end starts none.
+inline std::vector<std::string_view> split(std::string_view text, char separator = ' ') {
+  std::vector<std::string_view> parts;
+  while (!text.empty()) {
+    parts.push_back(text.substr(0, text.find(separator)));
+    text.remove_prefix(std::min(parts.back().size() + 1, text.size()));
+  }
+  return parts;
+}
+
+} // namespace crema

@@ -1,0 +1,113 @@
+// Commands on keys of any type, and the commands without keys that transactions and scripts can contain.
+#include "commands/table.hpp"
+
+#include <utility>
+
+namespace crema::commands {
+
+namespace {
+
+result<reply> del(const arguments& args, keyspace& keys) {
+  int64_t count = 0;
+  for (size_t i = 1; i < args.size(); ++i)
+    count += keys.erase(args[i]) ? 1 : 0;
+  return reply::integer(count);
+}
+
+/// Also TOUCH, because nothing is evicted by its last use. A key that is named twice counts twice.
+result<reply> exists(const arguments& args, keyspace& keys) {
+  int64_t count = 0;
+  for (size_t i = 1; i < args.size(); ++i)
+    count += keys.find(args[i]) != nullptr ? 1 : 0;
+  return reply::integer(count);
+}
+
+result<reply> type_of_key(const arguments& args, keyspace& keys) {
+  const auto* found = keys.find(args[1]);
+  return reply::status(std::string{found != nullptr ? type_name(found->type) : "none"});
+}
+
+/// The expiry moves with the value.
+result<reply> rename_key(const arguments& args, keyspace& keys) {
+  const auto* found = keys.find(args[1]);
+  if (found == nullptr)
+    return fail("ERR no such key");
+  if (args[1] != args[2]) {
+    auto moved = *found;
+    keys.erase(args[1]);
+    keys.put(args[2], std::move(moved));
+  }
+  return reply::ok();
+}
+
+result<reply> renamenx(const arguments& args, keyspace& keys) {
+  if (keys.find(args[1]) != nullptr && keys.find(args[2]) != nullptr)
+    return reply::integer(0);
+  CREMA_CHECK(rename_key(args, keys));
+  return reply::integer(1);
+}
+
+result<reply> copy_key(const arguments& args, keyspace& keys) {
+  auto replace = false;
+  for (argument_reader in{args, 3}; in.more(); replace = true) {
+    if (in.take_with_value("db")) {
+      CREMA_CHECK(parse_integer(in.next()));
+      return fail(
+          "ERR a key cannot be copied into another bucket: read it, SELECT the other bucket and write it there");
+    }
+    if (!in.take("replace"))
+      return syntax_error();
+  }
+  if (args[1] == args[2])
+    return fail("ERR source and destination objects are the same");
+  const auto* found = keys.find(args[1]);
+  if (found == nullptr || (!replace && keys.find(args[2]) != nullptr))
+    return reply::integer(0);
+  keys.put(args[2], *found);
+  return reply::integer(1);
+}
+
+result<reply> ping(const arguments& args, keyspace& /*keys*/) {
+  if (args.size() > 2)
+    return wrong_arity(args[0]);
+  return args.size() > 1 ? reply::bulk(args[1]) : reply::status("PONG");
+}
+
+result<reply> echo(const arguments& args, keyspace& /*keys*/) { return reply::bulk(args[1]); }
+
+result<reply> current_time(const arguments& /*args*/, keyspace& keys) {
+  auto now_ms = keys.now_ms();
+  return reply::array({reply::bulk(std::to_string(now_ms / 1000)), reply::bulk(std::to_string(now_ms % 1000 * 1000))});
+}
+
+} // namespace
+
+void add_key_commands(data_table& table) {
+  using namespace row_terms;
+  // clang-format off
+  table.add("generic", "keyspace", {
+    {"copy", -3, write | denyoom, key(1, read_value) + key(2, replace_value), copy_key, "6.2.0", "Copy a key"},
+    {"del", -2, write | removes | explainable, keys_from(1, remove_key), del, "1.0.0", "Delete keys", tip::sum_by_key},
+    {"exists", -2, readonly | fast | metadata_only, keys_from(1, read_only), exists, "1.0.0",
+     "Count the keys that exist", tip::sum_by_key},
+    {"rename", 3, write, key(1, read_write | accesses | deletes) + key(2, replace_value), rename_key, "1.0.0",
+     "Rename a key"},
+    {"renamenx", 3, write | fast, key(1, read_write | accesses | deletes) + key(2, overwrite | inserts), renamenx,
+     "1.0.0", "Rename a key if the new name is free"},
+    {"touch", -2, readonly | fast | metadata_only, keys_from(1, read_only), exists, "3.2.1",
+     "Count the keys that exist", tip::sum_by_key},
+    {"type", 2, readonly | fast | metadata_only, key(1, read_only), type_of_key, "1.0.0", "Get the type of a key"},
+    {"unlink", -2, write | fast | removes | explainable, keys_from(1, remove_key), del, "4.0.0",
+     "Delete keys", tip::sum_by_key},
+  });
+  table.add("connection", "connection", {
+    {"echo", 2, any_time | fast, {}, echo, "1.0.0", "Echo the argument"},
+    {"ping", -1, fast | while_subscribed, {}, ping, "1.0.0", "Ping the server", tip::on_all_shards},
+  });
+  table.add("server", "", {
+    {"time", 1, any_time | fast | at_exec, {}, current_time, "2.6.0", "Get the time of the node", tip::varies},
+  });
+  // clang-format on
+}
+
+} // namespace crema::commands

@@ -1,0 +1,68 @@
+// A table of command rows with their handlers, searched by name.
+#pragma once
+
+#include "base/text.hpp"
+#include "commands/spec.hpp"
+
+#include <initializer_list>
+#include <unordered_map>
+
+namespace crema::commands {
+
+template <class Handler>
+struct row : command_spec {
+  row(const command_spec& spec, Handler handler) : command_spec(spec), run(handler) {}
+  row(std::string_view row_name, int row_arity, uint64_t row_flags, key_specs row_keys, Handler handler,
+      std::string_view row_since, std::string_view row_summary, std::string_view row_tips = {})
+      : row({row_name, row_arity, row_flags, row_keys, row_since, row_summary, row_tips}, handler) {}
+
+  Handler run;
+};
+
+template <class Handler>
+class row_table {
+public:
+  using row_type = row<Handler>;
+
+  /// @param category the ACL category that the flags do not imply; may be empty.
+  void add(std::string_view group, std::string_view category, std::initializer_list<row_type> rows) {
+    for (auto x : rows) {
+      x.group = group;
+      x.category = category;
+      x.flags |= x.run.implied_flags(x) | (x.keys.runs[0].counted ? uint64_t{flag::movablekeys} : 0);
+      rows_.push_back(x);
+    }
+  }
+
+  /// Sorts the rows by name and indexes them. Nothing may be added afterwards.
+  void seal() {
+    std::sort(rows_.begin(), rows_.end(), [](const auto& a, const auto& b) { return a.name < b.name; });
+    for (auto& x : rows_) {
+      x.number = by_name_.size();
+      by_name_.emplace(x.name, &x);
+    }
+  }
+
+  /// Includes the subcommands.
+  const std::vector<row_type>& rows() const { return rows_; }
+
+  /// @param name, subcommand in any case. @returns null if there is no such row.
+  const row_type* find(std::string_view name, std::string_view subcommand = {}) const {
+    constexpr size_t name_bytes_max = 32;
+    if (name.size() + subcommand.size() >= name_bytes_max)
+      return nullptr;
+    char lower[name_bytes_max];
+    size_t size = 0;
+    for (auto part : {name, std::string_view{"|", subcommand.empty() ? 0U : 1U}, subcommand})
+      for (auto x : part)
+        lower[size++] = to_lower(x);
+    auto found = by_name_.find({lower, size});
+    return found == by_name_.end() ? nullptr : found->second;
+  }
+
+private:
+  std::vector<row_type> rows_;
+  std::unordered_map<std::string_view, const row_type*> by_name_;
+};
+
+} // namespace crema::commands

@@ -1,0 +1,28 @@
+#include "commands/script_call.hpp"
+
+#include "base/text.hpp"
+
+#include <array>
+
+namespace crema::commands {
+
+namespace {
+
+/// By script_call: two for each reach.
+constexpr std::array<std::string_view, 6> script_names{"eval",        "eval_ro", "kv.named",
+                                                       "kv.named_ro", "kv.eval", "kv.eval_ro"};
+
+} // namespace
+
+std::string_view name_of(script_call x) {
+  return script_names[2 * static_cast<size_t>(x.keys) + (x.read_only ? 1 : 0)];
+}
+
+std::optional<script_call> script_call_of(std::string_view name) {
+  for (size_t i = 0; i < script_names.size(); ++i)
+    if (iequals(name, script_names[i]))
+      return script_call{static_cast<script_call::reach>(i / 2), i % 2 == 1};
+  return std::nullopt;
+}
+
+} // namespace crema::commands

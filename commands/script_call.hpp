@@ -1,0 +1,24 @@
+// The permissions of a script, on their way from the client's node to the primary.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string_view>
+
+namespace crema::commands {
+
+/// What a script may do. It travels as the name of the command.
+struct script_call {
+  enum class reach : uint8_t {
+    all,      ///< Also KEYS, FLUSHDB and their like.
+    named,    ///< Any key whose name it knows.
+    declared, ///< The keys among its arguments.
+  };
+  reach keys = reach::all;
+  bool read_only = false;
+};
+std::string_view name_of(script_call x);
+/// Nothing: the command, in any case of letters, is no script.
+std::optional<script_call> script_call_of(std::string_view name);
+
+} // namespace crema::commands

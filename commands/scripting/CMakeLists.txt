@@ -1,0 +1,6 @@
+find_package(OpenSSL REQUIRED)
+find_path(LUA_INCLUDES lua5.1/lua.hpp REQUIRED)
+find_library(LUA_LIBRARY lua5.1 REQUIRED)
+find_library(LUA_JSON_LIBRARY lua5.1-cjson REQUIRED)
+find_library(LUA_BIT_LIBRARY lua5.1-bitop REQUIRED)
+crema_library(scripting crema_commands OpenSSL::Crypto ${LUA_JSON_LIBRARY} ${LUA_BIT_LIBRARY} ${LUA_LIBRARY})

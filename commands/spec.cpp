@@ -1,0 +1,68 @@
+#include "commands/spec.hpp"
+
+#include "base/text.hpp"
+
+namespace crema::commands {
+
+namespace {
+
+std::vector<std::string_view> names_of_bits(uint64_t bits, std::initializer_list<std::string_view> names) {
+  std::vector<std::string_view> set;
+  for (auto name : names) {
+    if ((bits & 1) != 0)
+      set.push_back(name);
+    bits >>= 1;
+  }
+  return set;
+}
+
+} // namespace
+
+std::vector<std::string_view> command_spec::flag_names() const {
+  return names_of_bits(flags, {"write", "readonly", "denyoom", "admin", "pubsub", "noscript", "loading", "stale",
+                               "skip_monitor", "skip_slowlog", "fast", "no_auth", "no_mandatory_keys", "movablekeys",
+                               "allow_busy"});
+}
+
+bool command_spec::is_in(std::string_view acl_category) const {
+  const std::pair<std::string_view, bool> implied[] = {{"read", has(flag::readonly) && !has(flag::runs_script)},
+                                                       {"write", has(flag::write)},
+                                                       {"pubsub", has(flag::pubsub)},
+                                                       {"admin", has(flag::admin)},
+                                                       {"fast", has(flag::fast)},
+                                                       {"slow", !has(flag::fast)},
+                                                       {"dangerous", has(flag::admin | flag::dangerous)}};
+  for (auto [implied_name, applies] : implied)
+    if (acl_category == implied_name)
+      return applies;
+  return !category.empty() && acl_category == category;
+}
+
+std::vector<std::string_view> command_spec::categories() const {
+  std::vector<std::string_view> own;
+  for (auto x : all_categories())
+    if (is_in(x))
+      own.push_back(x);
+  return own;
+}
+
+unsigned actual_use(unsigned use, const std::vector<std::string_view>& args) {
+  if ((use & key_use::variable) == 0)
+    return use;
+  auto gets = std::any_of(args.begin() + 3, args.end(), [](auto option) { return iequals(option, "get"); });
+  return gets ? key_use::modify : key_use::replace_value;
+}
+
+std::vector<std::string_view> key_flag_names(unsigned use) {
+  return names_of_bits(use, {"RO", "RW", "OW", "RM", "access", "update", "insert", "delete", "variable_flags"});
+}
+
+const std::vector<std::string_view>& all_categories() {
+  static const std::vector<std::string_view> all{
+      "keyspace", "read",   "write",       "set",       "sortedset",  "list",        "hash",
+      "string",   "bitmap", "hyperloglog", "geo",       "stream",     "pubsub",      "admin",
+      "fast",     "slow",   "blocking",    "dangerous", "connection", "transaction", "scripting"};
+  return all;
+}
+
+} // namespace crema::commands

@@ -1,0 +1,194 @@
+// The row that describes a command. It stands beside the handler, and everything else is derived from it: arity, keys,
+// ACL categories, script rights, COMMAND INFO and DOCS, the modes that serve the command, and the reference page.
+//
+//   {"getex", -2, write | fast | expiry_only, key(1, modify), getex, "6.2.0", "Get a value and set its expiry"}
+//
+// Other code asks for flags and never compares names or handlers.
+#pragma once
+
+#include "base/whole_number.hpp"
+
+#include <algorithm>
+#include <array>
+#include <cstdint>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+namespace crema::commands {
+
+namespace flag {
+enum : uint64_t {
+  // Redis' flags, in the order in which COMMAND INFO lists them.
+  write = 1ULL << 0,
+  readonly = 1ULL << 1,
+  denyoom = 1ULL << 2,
+  admin = 1ULL << 3,
+  pubsub = 1ULL << 4,
+  noscript = 1ULL << 5,
+  loading = 1ULL << 6,
+  stale = 1ULL << 7,
+  skip_monitor = 1ULL << 8,
+  skip_slowlog = 1ULL << 9,
+  fast = 1ULL << 10,
+  no_auth = 1ULL << 11,
+  no_mandatory_keys = 1ULL << 12,
+  movablekeys = 1ULL << 13, ///< Derived from the keys.
+  allow_busy = 1ULL << 14,
+  any_time = loading | stale,
+
+  // Which buckets serve the command, and how. A read-only data command works in all of them.
+  strong_only = 1ULL << 16,    ///< Derived for a data command that writes and has no form that a quorum can serve.
+  quorum_only = 1ULL << 17,    ///< Needs an eventual or causal bucket.
+  returns_values = 1ULL << 18, ///< The reply is the stored value of each key.
+  puts_pairs = 1ULL << 19,     ///< The arguments are keys and the values to store.
+  removes = 1ULL << 20,        ///< Removes its keys and counts those that existed.
+  expiry_only = 1ULL << 21,    ///< Changes only the expiry of its key, which last-write-wins buckets can do.
+  metadata_only = 1ULL << 22,  ///< Needs only the type, length and expiry of its keys.
+  reads_time = 1ULL << 23,     ///< The reply tells of an expiry, so only the primary may answer.
+  may_be_slow = 1ULL << 24,    ///< Runs off the thread that serves other clients.
+  uses_bucket = 1ULL << 25,    ///< Reads the bucket although Redis does not flag it as read-only.
+
+  // Order and transactions.
+  barrier = 1ULL << 28,              ///< Waits for all earlier commands of the connection, and later ones wait for it.
+  controls_transaction = 1ULL << 29, ///< Runs at once after MULTI. The handler itself checks the mode of the bucket.
+  ends_transaction = 1ULL << 30,     ///< Discards the open transaction even if the arity is wrong.
+  watches = 1ULL << 31,              ///< A later EXEC depends on it: it is never shed, and its failure fails that EXEC.
+  at_exec = 1ULL << 32,       ///< After MULTI it is queued at the client's node, and runs there after the commit.
+  queues_itself = 1ULL << 33, ///< After MULTI the handler runs, and queues the command.
+  runs_script = 1ULL << 34,
+
+  // The connection.
+  container = 1ULL << 38,           ///< The first argument names a subcommand with a row of its own: "client|list".
+  while_subscribed = 1ULL << 39,    ///< Allowed on a RESP2 connection that has subscriptions.
+  for_operators = 1ULL << 40,       ///< Served by a drained or full node, and left out of the latency metrics.
+  served_when_drained = 1ULL << 41, ///< Served by a drained or full node.
+  ends_work = 1ULL << 42,           ///< A drained node may close the connection after it, as after a data command.
+  has_secrets = 1ULL << 43,         ///< The arguments may hold passwords, so SLOWLOG and MONITOR omit the command.
+  explains = 1ULL << 44,            ///< The arguments may be another command, which is run and explained.
+  explainable = 1ULL << 45,         ///< Can be explained in eventual and causal buckets.
+
+  // Access control.
+  dangerous = 1ULL << 48,        ///< In the category @dangerous, as every admin command is.
+  first_is_channel = 1ULL << 49, ///< The first argument is a channel.
+  names_channels = 1ULL << 50,   ///< All arguments are channels.
+  names_patterns = 1ULL << 51,   ///< All arguments are channel patterns.
+  reads_any_key = 1ULL << 52,    ///< Returns values of keys that it does not name.
+};
+} // namespace flag
+
+/// What a command does with a key: the flags of Redis' key specifications.
+namespace key_use {
+enum : uint16_t {
+  read_only = 1 << 0,
+  read_write = 1 << 1,
+  overwrite = 1 << 2,
+  removal = 1 << 3,
+  accesses = 1 << 4, ///< The client learns something of the value.
+  updates = 1 << 5,
+  inserts = 1 << 6,
+  deletes = 1 << 7,
+  variable = 1 << 8, ///< Without the option GET the key is only overwritten.
+
+  read_value = read_only | accesses,
+  modify = read_write | accesses | updates,
+  modify_blindly = read_write | updates,
+  replace_value = overwrite | updates,
+  remove_key = removal | deletes,
+};
+} // namespace key_use
+
+/// A run of arguments that are keys.
+struct key_spec {
+  int first = 0; ///< 0: there are no keys.
+  int last = 0;  ///< Counted from `first`; -1: up to the last argument.
+  int step = 1;
+  unsigned use = 0;
+  bool counted = false; ///< The argument at `first` is the number of keys that follow it.
+};
+
+struct key_specs {
+  std::array<key_spec, 2> runs{};
+
+  const key_spec* begin() const { return runs.data(); }
+  const key_spec* end() const { return begin() + (runs[1].first > 0 ? 2 : runs[0].first > 0 ? 1 : 0); }
+  friend key_specs operator+(const key_specs& a, const key_specs& b) { return {{a.runs[0], b.runs[0]}}; }
+};
+
+/// The words in which rows are written.
+namespace row_terms {
+using namespace flag;
+using namespace key_use;
+
+inline key_specs key_range(int first, int last, unsigned use) { return {{key_spec{first, last - first, 1, use}}}; }
+inline key_specs key(int at, unsigned use) { return key_range(at, at, use); }
+inline key_specs keys_from(int first, unsigned use, int step = 1) { return {{key_spec{first, -1, step, use}}}; }
+inline key_specs counted_keys(int at, unsigned use) { return {{key_spec{at, 0, 1, use, true}}}; }
+
+/// Redis' command tips for cluster clients.
+namespace tip {
+constexpr std::string_view varies = "nondeterministic_output";
+constexpr std::string_view any_order = "nondeterministic_output_order";
+constexpr std::string_view sum_by_key = "request_policy:multi_shard response_policy:agg_sum";
+constexpr std::string_view on_all_nodes = "request_policy:all_nodes response_policy:all_succeeded";
+constexpr std::string_view on_all_shards = "request_policy:all_shards response_policy:all_succeeded";
+constexpr std::string_view report_by_node = "nondeterministic_output request_policy:all_nodes response_policy:special";
+constexpr std::string_view report_by_shard =
+    "nondeterministic_output request_policy:all_shards response_policy:special";
+} // namespace tip
+} // namespace row_terms
+
+struct command_spec {
+  std::string_view name; ///< In lower case.
+  int arity = 0;         ///< Counts the name, as in Redis; -n: at least n.
+  uint64_t flags = 0;
+  key_specs keys;
+  std::string_view since; ///< The version of Redis that introduced the command; of crema for KV.*.
+  std::string_view summary, tips;
+  std::string_view group{}, category{}; ///< Set by the table: the group in COMMAND DOCS, and an ACL category.
+  size_t number = 0;                    ///< Set by the table: the position in it.
+
+  /// True if any of these flags is set.
+  bool has(uint64_t wanted) const { return (flags & wanted) != 0; }
+  bool accepts(size_t argument_count) const {
+    auto count = static_cast<int64_t>(argument_count);
+    return arity >= 0 ? count == arity : count >= -arity;
+  }
+  bool is_subcommand() const { return name.find('|') != std::string_view::npos; }
+  bool takes_keys() const { return keys.runs[0].first > 0; }
+  bool takes_one_key() const {
+    return keys.end() == keys.begin() + 1 && keys.runs[0].last == 0 && !has(flag::movablekeys);
+  }
+  bool is_about_data() const { return has(flag::write | flag::readonly | flag::strong_only | flag::uses_bucket); }
+  /// Includes scripts and transactions, which Redis does not flag as writes.
+  bool may_write() const { return has(flag::write) || (has(flag::strong_only) && !has(flag::readonly)); }
+
+  /// Redis' names of the flags and ACL categories.
+  std::vector<std::string_view> flag_names() const;
+  std::vector<std::string_view> categories() const;
+  bool is_in(std::string_view acl_category) const;
+
+  /// Calls `visit(index, use)` for each key. A count of keys that exceeds the arguments yields none.
+  /// @pre accepts(args.size())
+  template <class Arguments, class Visit>
+  void for_each_key(const Arguments& args, Visit visit) const {
+    for (const auto& run : keys) {
+      auto first = static_cast<size_t>(run.first);
+      auto end = run.last < 0 ? args.size() : std::min(args.size(), first + static_cast<size_t>(run.last) + 1);
+      if (run.counted) {
+        auto count = static_cast<uint64_t>(protocol::to_integer(args[first++]).value_or(0));
+        end = first + (count <= args.size() - first ? count : 0);
+      }
+      for (auto i = first; i < end; i += static_cast<size_t>(run.step))
+        visit(i, run.use);
+    }
+  }
+};
+
+/// Resolves key_use::variable by the options of the command.
+unsigned actual_use(unsigned use, const std::vector<std::string_view>& args);
+std::vector<std::string_view> key_flag_names(unsigned use);
+/// All ACL categories of Redis, including those that have no commands here.
+const std::vector<std::string_view>& all_categories();
+
+} // namespace crema::commands

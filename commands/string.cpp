@@ -1,0 +1,256 @@
+// Commands on strings, including counters.
+#include "commands/numbers.hpp"
+#include "commands/table.hpp"
+
+#include <algorithm>
+#include <cmath>
+#include <utility>
+
+namespace crema::commands {
+
+namespace {
+
+reply value_or_nil(const entry* x) { return x != nullptr ? reply::bulk(x->value) : reply{}; }
+reply length_of(const entry* x) { return reply::integer(x != nullptr ? static_cast<int64_t>(x->length()) : 0); }
+unexpected too_long() { return fail("ERR string exceeds maximum allowed size (proto-max-bulk-len)"); }
+
+result<reply> get(const arguments& args, keyspace& keys) { return keys.find_string(args[1]).map(value_or_nil); }
+result<reply> string_length(const arguments& args, keyspace& keys) { return keys.find_string(args[1]).map(length_of); }
+
+result<reply> mget(const arguments& args, keyspace& keys) {
+  std::vector<reply> values;
+  for (size_t i = 1, bytes = 0; i < args.size(); ++i) {
+    bytes += values.emplace_back(value_or_nil(keys.find_string(args[i]).value_or(nullptr))).bytes();
+    if (bytes > exchange_bytes_max)
+      return too_large_a_reply();
+  }
+  return reply::array(std::move(values));
+}
+
+result<put_options> set(argument_reader in, uint64_t now_ms) {
+  put_options options{in.next(), {}};
+  expiry_option expiry;
+  while (in.more()) {
+    if (!options.if_present && in.take("nx"))
+      options.if_absent = true;
+    else if (!options.if_absent && in.take("xx"))
+      options.if_present = true;
+    else if (in.take("get"))
+      options.returns_old = true;
+    else if (!expiry.take_from(in, "keepttl"))
+      return syntax_error();
+  }
+  options.keeps_expiry = expiry.is_word();
+  CREMA_TRY(options.lives, expiry.to_lifetime(in.command(), now_ms));
+  return options;
+}
+
+result<put_options> set_with_expiry(argument_reader in, uint64_t now_ms, expiry_option::kind unit) {
+  CREMA_TRY(auto lives, expiry_option(unit, in.next()).to_lifetime(in.command(), now_ms));
+  return put_options{in.next(), lives};
+}
+
+result<put_options> setex(argument_reader in, uint64_t now_ms) {
+  return set_with_expiry(in, now_ms, expiry_option::kind::ex);
+}
+result<put_options> psetex(argument_reader in, uint64_t now_ms) {
+  return set_with_expiry(in, now_ms, expiry_option::kind::px);
+}
+
+result<reply> setnx(const arguments& args, keyspace& keys) {
+  if (keys.find(args[1]) != nullptr)
+    return reply::integer(0);
+  keys.put(args[1], {args[2]});
+  return reply::integer(1);
+}
+
+result<reply> mset(const arguments& args, keyspace& keys) {
+  if (args.size() % 2 == 0)
+    return wrong_arity(args[0]);
+  for (size_t i = 1; i < args.size(); i += 2)
+    keys.put(args[i], {args[i + 1]});
+  return reply::ok();
+}
+
+result<reply> msetnx(const arguments& args, keyspace& keys) {
+  if (args.size() % 2 == 0)
+    return wrong_arity(args[0]);
+  for (size_t i = 1; i < args.size(); i += 2)
+    if (keys.find(args[i]) != nullptr)
+      return reply::integer(0);
+  CREMA_CHECK(mset(args, keys));
+  return reply::integer(1);
+}
+
+result<reply> getset(const arguments& args, keyspace& keys) {
+  CREMA_TRY(auto old, get(args, keys));
+  keys.put(args[1], {args[2]});
+  return old;
+}
+
+result<reply> getdel(const arguments& args, keyspace& keys) {
+  CREMA_TRY(auto old, get(args, keys));
+  keys.erase(args[1]);
+  return old;
+}
+
+result<reply> getex(const arguments& args, keyspace& keys) {
+  expiry_option expiry;
+  for (argument_reader in{args, 2}; in.more();)
+    if (!expiry.take_from(in, "persist"))
+      return syntax_error();
+  CREMA_TRY(const auto* found, keys.find_string(args[1]));
+  if (found == nullptr)
+    return reply{};
+  CREMA_TRY(auto lives, expiry.to_lifetime(args[0], keys.now_ms()));
+  auto value = reply::bulk(found->value);
+  if (auto deadline = lives.deadline_ms(keys.now_ms()); expiry.given() && deadline != found->expires_at)
+    keys.set_expiry(args[1], deadline);
+  return value;
+}
+
+/// Writes `part` into the value at `offset`, and fills a gap with zeros. @returns the new length.
+result<reply> write_at(const std::string& key, const entry* old, uint64_t offset, const std::string& part,
+                       keyspace& keys) {
+  if (offset > value_bytes_max || offset + part.size() > value_bytes_max)
+    return too_long();
+  auto changed = old != nullptr ? *old : entry{};
+  changed.value.resize(std::max(changed.value.size(), offset + part.size()));
+  changed.value.replace(offset, part.size(), part);
+  auto length = length_of(&changed);
+  keys.put(key, std::move(changed));
+  return length;
+}
+
+result<reply> append(const arguments& args, keyspace& keys) {
+  CREMA_TRY(const auto* old, keys.find_string(args[1]));
+  return write_at(args[1], old, old != nullptr ? old->value.size() : 0, args[2], keys);
+}
+
+result<reply> setrange(const arguments& args, keyspace& keys) {
+  CREMA_TRY(auto offset, parse_integer(args[2]));
+  if (offset < 0)
+    return fail("ERR offset is out of range");
+  CREMA_TRY(const auto* old, keys.find_string(args[1]));
+  return args[3].empty() ? length_of(old) : write_at(args[1], old, static_cast<uint64_t>(offset), args[3], keys);
+}
+
+result<reply> getrange(const arguments& args, keyspace& keys) {
+  CREMA_TRY(auto first, parse_integer(args[2]));
+  CREMA_TRY(auto last, parse_integer(args[3]));
+  CREMA_TRY(const auto* found, keys.find_string(args[1]));
+  if (found == nullptr || (first < 0 && last < 0 && first > last))
+    return reply::bulk({});
+  auto [from, to] = clamp_range(first, last, static_cast<int64_t>(found->value.size()));
+  return reply::bulk(from > to ? ""
+                               : found->value.substr(static_cast<size_t>(from), static_cast<size_t>(to - from + 1)));
+}
+
+/// KV.CAS key expected new: sets the key if it holds the expected value, and keeps its expiry.
+result<reply> kv_cas(const arguments& args, keyspace& keys) {
+  CREMA_TRY(const auto* found, keys.find_string(args[1]));
+  if (found == nullptr || found->value != args[2])
+    return reply{};
+  keys.put(args[1], {args[3], found->expires_at});
+  return reply::ok();
+}
+
+/// Keeps the expiry.
+result<reply> add_to_counter(const std::string& key, int64_t increment, keyspace& keys) {
+  CREMA_TRY(const auto* old, keys.find_string(key));
+  CREMA_TRY(auto number, parse_integer(old != nullptr ? std::string_view{old->value} : "0"));
+  if (__builtin_add_overflow(number, increment, &number))
+    return fail("ERR increment or decrement would overflow");
+  keys.put(key, {std::to_string(number), old != nullptr ? old->expires_at : 0});
+  return reply::integer(number);
+}
+
+result<reply> incr(const arguments& args, keyspace& keys) { return add_to_counter(args[1], 1, keys); }
+result<reply> decr(const arguments& args, keyspace& keys) { return add_to_counter(args[1], -1, keys); }
+
+result<reply> incrby(const arguments& args, keyspace& keys) {
+  CREMA_TRY(auto increment, parse_integer(args[2]));
+  return add_to_counter(args[1], increment, keys);
+}
+
+result<reply> decrby(const arguments& args, keyspace& keys) {
+  CREMA_TRY(auto decrement, parse_integer(args[2]));
+  if (decrement == INT64_MIN)
+    return fail("ERR decrement would overflow");
+  return add_to_counter(args[1], -decrement, keys);
+}
+
+result<reply> incrbyfloat(const arguments& args, keyspace& keys) {
+  CREMA_TRY(const auto* old, keys.find_string(args[1]));
+  auto number = old != nullptr ? to_float(old->value) : std::optional<long double>{0};
+  auto increment = to_float(args[2]);
+  if (!number || !increment)
+    return fail("ERR value is not a valid float");
+  auto sum = *number + *increment;
+  if (std::isnan(sum) || std::isinf(sum))
+    return fail("ERR increment would produce NaN or Infinity");
+  auto text = to_text(sum);
+  keys.put(args[1], {text, old != nullptr ? old->expires_at : 0});
+  return reply::bulk(std::move(text));
+}
+
+} // namespace
+
+result<reply> run_put(const std::string& key, const put_options& options, keyspace& keys) {
+  auto expires_at = options.lives.deadline_ms(keys.now_ms());
+  auto answer = reply::ok();
+  if (!options.conditional_option().empty()) { // Otherwise nothing has to be read.
+    const auto* old = keys.find(key);
+    if (options.returns_old) {
+      CREMA_TRY(answer, keys.find_string(key).map(value_or_nil));
+    }
+    if (old != nullptr ? options.if_absent : options.if_present)
+      return options.returns_old ? answer : reply{};
+    if (options.keeps_expiry && old != nullptr)
+      expires_at = old->expires_at;
+  }
+  keys.put(key, {std::string{options.value}, expires_at});
+  return answer;
+}
+
+void add_string_commands(data_table& table) {
+  using namespace row_terms;
+  // clang-format off
+  table.add("string", "string", {
+    {"append", 3, write | denyoom | fast, key(1, read_write | inserts), append, "2.0.0", "Append to a value"},
+    {"decr", 2, write | denyoom | fast, key(1, modify), decr, "1.0.0", "Subtract one"},
+    {"decrby", 3, write | denyoom | fast, key(1, modify), decrby, "1.0.0", "Subtract a number"},
+    {"get", 2, readonly | fast | returns_values | explainable, key(1, read_value), get, "1.0.0",
+     "Get the value of a key"},
+    {"getdel", 2, write | fast, key(1, read_write | accesses | deletes), getdel, "6.2.0",
+     "Get a value and delete the key"},
+    {"getex", -2, write | fast | expiry_only, key(1, modify), getex, "6.2.0", "Get a value and set its expiry"},
+    {"getrange", 4, readonly, key(1, read_value), getrange, "2.4.0", "Get a part of a value"},
+    {"getset", 3, write | denyoom | fast, key(1, modify), getset, "1.0.0", "Set a value and get the previous one"},
+    {"incr", 2, write | denyoom | fast, key(1, modify), incr, "1.0.0", "Add one"},
+    {"incrby", 3, write | denyoom | fast, key(1, modify), incrby, "1.0.0", "Add a number"},
+    {"incrbyfloat", 3, write | denyoom | fast, key(1, modify), incrbyfloat, "2.6.0", "Add a floating-point number"},
+    {"mget", -2, readonly | fast | returns_values, keys_from(1, read_value), mget, "1.0.0",
+     "Get the values of several keys", "request_policy:multi_shard"},
+    {"mset", -3, write | denyoom | puts_pairs, keys_from(1, replace_value, 2), mset, "1.0.1",
+     "Set several keys", "request_policy:multi_shard response_policy:all_succeeded"},
+    {"msetnx", -3, write | denyoom, keys_from(1, overwrite | inserts, 2), msetnx, "1.0.1",
+     "Set several keys if none of them exists", "request_policy:multi_shard response_policy:agg_min"},
+    {"psetex", 4, write | denyoom, key(1, replace_value), psetex, "2.6.0", "Set value and expiry in milliseconds"},
+    {"set", -3, write | denyoom | explainable, key(1, modify | variable), set, "1.0.0",
+     "Set the value of a key [NX|XX] [GET] [EX s|PX ms|EXAT s|PXAT ms|KEEPTTL]"},
+    {"setex", 4, write | denyoom, key(1, replace_value), setex, "2.0.0", "Set value and expiry in seconds"},
+    {"setnx", 3, write | denyoom | fast, key(1, overwrite | inserts), setnx, "1.0.0",
+     "Set a value if the key does not exist"},
+    {"setrange", 4, write | denyoom, key(1, modify_blindly), setrange, "2.2.0", "Overwrite a part of a value"},
+    {"strlen", 2, readonly | fast | metadata_only, key(1, read_only), string_length, "2.2.0",
+     "Get the length of a value"},
+    {"substr", 4, readonly, key(1, read_value), getrange, "1.0.0", "Get a part of a value"},
+  });
+  table.add("kv", "keyspace", {
+    {"kv.cas", 4, write, key(1, modify), kv_cas, "0.2.0", "Set a value if it is as expected: key expected new"},
+  });
+  // clang-format on
+}
+
+} // namespace crema::commands

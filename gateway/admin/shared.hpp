@@ -1,0 +1,22 @@
+// What admin commands of different families, and the worker, need from each other.
+#pragma once
+
+#include "gateway/dispatch/call.hpp"
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace crema::gateway::resp {
+
+/// CONFIG SET requirepass. An empty password removes it.
+void require_password(call& c, std::string password);
+/// Fails if CLIENT LIST could not show the name.
+result<void> check_client_name(std::string_view name);
+/// The resident memory of this process, now and at its peak.
+uint64_t resident_bytes();
+uint64_t resident_bytes_max();
+/// Appends the last section of INFO, which needs the counts of keys.
+std::string with_keyspace(std::string info, const cluster_view& view, const std::vector<bucket_keys>& counted);
+
+} // namespace crema::gateway::resp

@@ -1,0 +1,100 @@
+// What a client has chosen or built up on its connection: user, bucket, transaction, session and subscriptions.
+#pragma once
+
+#include "gateway/connection/replica_wait.hpp"
+#include "gateway/connection/request_port.hpp"
+#include "gateway/connection/transaction.hpp"
+#include "gateway/context/causal_session.hpp"
+#include "gateway/context/environment.hpp"
+
+#include <set>
+#include <string>
+
+namespace crema::gateway::resp {
+
+/// CLIENT REPLY.
+enum class reply_mode : uint8_t { on, off, skip_next, skipping };
+
+class client_state {
+public:
+  client_state(environment& shared, statistics& of_thread, request_port& port, connection& owner,
+               const pipeline& output, client_info details);
+  client_state(const client_state&) = delete;
+  client_state& operator=(const client_state&) = delete;
+  ~client_state();
+
+  environment& env;
+  statistics& stats;
+  client_info info; ///< Call publish() after a change.
+  transaction multi;
+  causal_session session; ///< Covers all causal buckets.
+  replica_wait replicas;  ///< Covers all strong buckets.
+  reply_mode replies = reply_mode::on;
+  bool closing = false;       ///< The connection is closed when all replies are written.
+  bool token_due = false;     ///< The client has brought a session and will ask for its token.
+  bool in_dump_guard = false; ///< See dispatch/dump_guard.hpp.
+
+  /// Adopts changed buckets and users. Fails, with the error for the client, if the connection has to be closed.
+  result<void> follow_view();
+  const cluster_view& view() const { return *view_; }
+  const protocol::bucket& bucket() const { return *bucket_; }
+  const route& via() const { return *route_; }
+  /// The place of the bucket in bucket_times.
+  uint16_t timed_as() const { return timed_as_; }
+  /// @param by_db the client gave a number or nothing. If the bucket is dropped, its successor with that number counts.
+  void select(const protocol::bucket& bucket, bool by_db = true);
+  uint64_t hash_of(std::string_view key) const {
+    return std::hash<std::string_view>{}(key) + bucket_->id * 0x9E3779B97F4A7C15U;
+  }
+
+  /// Null until the client has logged in, unless it need not.
+  const acl::user_ptr& user() const { return user_; }
+  void log_in(acl::user_ptr who);
+  void log_out() { log_in(view_->users->stranger()); }
+  /// A user with the name in the client's certificate needs no password.
+  void log_in_by_certificate(std::string name);
+  /// Adds an entry to ACL LOG.
+  void note_denied(std::string reason, std::string object, std::string user);
+
+  void monitor(bool on);
+  void subscribe(const std::string& name, bool is_pattern, bool on);
+  /// Ends MONITOR and all subscriptions.
+  void stop_listening();
+  const std::set<std::string>& subscribed(bool patterns) const { return patterns ? patterns_ : channels_; }
+  size_t subscriptions() const { return channels_.size() + patterns_.size(); }
+
+  // What CLIENT LIST shows.
+  void publish() { env.clients.update(info, board_); }
+  void note_command(const command* spec) {
+    last_command_ = spec;
+    last_us_ = stats.now_us;
+  }
+  client_activity activity() const;
+  /// Call it once per batch of commands. @param waiting bytes that were read and not consumed.
+  void show_activity(size_t waiting = 0);
+  bool killed() const { return board_.killed; }
+
+private:
+  bool may_keep_listening() const;
+
+  request_port& port_;
+  connection& owner_;
+  const pipeline& output_;
+  const cluster_view* view_;
+  const protocol::bucket* bucket_; // In view_, or in an older view if it has been dropped.
+  const route* route_;
+  bool by_db_ = true;
+  uint16_t timed_as_ = 0;
+  acl::user_ptr user_;
+  bool monitors_ = false;
+  std::set<std::string> channels_, patterns_;
+  activity_board board_;
+  const command* last_command_ = nullptr;
+  uint64_t last_us_;
+  size_t input_waiting_ = 0;
+};
+
+/// One line of CLIENT LIST.
+std::string client_line(const client_list::client& x, const environment& env);
+
+} // namespace crema::gateway::resp

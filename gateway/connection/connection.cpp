@@ -1,0 +1,75 @@
+#include "gateway/connection/connection.hpp"
+
+#include <string>
+#include <utility>
+
+namespace crema::gateway::resp {
+
+connection::connection(environment& env, statistics& stats, request_port& port, client_info info)
+    : client_(env, stats, port, *this, pipeline_, std::move(info)), requests_(*this, client_, pipeline_, port),
+      dispatcher_(client_, pipeline_, requests_) {}
+
+bool connection::wants_input() const {
+  return !client_.closing && !requests_.abandoned() && !client_.killed() &&
+         pipeline_.has_room(requests_.port().window()) && !dispatcher_.waits_for_node();
+}
+
+void connection::follow_view() {
+  if (auto followed = client_.follow_view(); !followed)
+    break_off(followed.error().text);
+}
+
+size_t connection::consume(std::string_view input, size_t overdue) {
+  follow_view();
+  auto used = run_commands(input, overdue);
+  dispatcher_.report_shed();
+  requests_.send_lined_up();
+  return used;
+}
+
+size_t connection::run_commands(std::string_view input, size_t overdue) {
+  size_t used = 0;
+  while (used < input.size() && wants_input()) {
+    pipeline_.resume();
+    auto next = parser_.next(input.substr(used));
+    switch (next.what) {
+    case request_parser::status::incomplete:
+      return used + next.consumed;
+    case request_parser::status::error:
+      break_off("ERR Protocol error: " + parser_.error_text());
+      break;
+    case request_parser::status::oversized:
+      dispatcher_.reject("TOOBIG an argument of " + std::to_string(parser_.oversized_bytes()) + " bytes, at most " +
+                         std::to_string(bulk_bytes_kept_max) + " are allowed");
+      break;
+    case request_parser::status::command:
+      if (!dispatcher_.try_run(parser_.arguments(), input.substr(used, next.consumed), used + next.consumed <= overdue))
+        return used;
+      break;
+    }
+    used += next.consumed;
+  }
+  return client_.closing ? input.size() : used;
+}
+
+void connection::tell(const std::function<void(writer& out)>& write) {
+  follow_view();
+  if (client_.closing)
+    return;
+  writer out(pipeline_.begin_reply(), client_.info.resp3);
+  write(out);
+  pipeline_.end_reply();
+  client_.closing = unsent().size() + pipeline_.waiting_bytes() > unasked_bytes_max;
+}
+
+void connection::abandon() {
+  client_.stop_listening();
+  requests_.abandon();
+}
+
+void connection::log_in_by_certificate(std::string name) {
+  follow_view();
+  client_.log_in_by_certificate(std::move(name));
+}
+
+} // namespace crema::gateway::resp

@@ -1,0 +1,69 @@
+// One RESP client without its socket: bytes in, requests to the node out; replies in, bytes out.
+//
+//   bytes ─▶ parser ─▶ dispatcher ─▶ handler or route ─▶ requester ─▶ node
+//   bytes ◀──────────── pipeline ◀──────── completion ◀─ requester ◀─┘
+#pragma once
+
+#include "gateway/dispatch/dispatcher.hpp"
+#include "gateway/resp/parser.hpp"
+
+#include <functional>
+#include <string_view>
+
+namespace crema::gateway::resp {
+
+class connection {
+public:
+  /// A subscriber or monitor that has more than this to read is disconnected.
+  static constexpr size_t unasked_bytes_max = size_t{32} * 1024 * 1024;
+
+  connection(environment& env, statistics& stats, request_port& port, client_info info);
+  connection(const connection&) = delete;
+  connection& operator=(const connection&) = delete;
+
+  /// Runs the commands at the front of `input` that may run now. @returns the number of bytes consumed. The rest is to
+  /// be offered again when more has arrived or wants_input() has become true.
+  /// @param overdue commands on keys that end within this many bytes are answered BUSY.
+  size_t consume(std::string_view input, size_t overdue = 0);
+  void on_reply(uint64_t sequence, uint32_t part, client_reply&& reply) {
+    requests_.on_reply(sequence, part, std::move(reply));
+  }
+  /// True if the limits and the order of commands allow another command to start.
+  bool wants_input() const;
+
+  std::string_view unsent() const { return pipeline_.unsent(); }
+  /// The socket has taken `size` bytes of unsent().
+  void sent(size_t size) { pipeline_.sent(size); }
+  size_t output_memory() const { return pipeline_.output_memory(); }
+  /// Writes a message that the client has not asked for, behind the replies that are in flight.
+  void tell(const std::function<void(writer& out)>& write);
+  /// Sends an error and closes the connection after it.
+  void break_off(std::string_view error) { dispatcher_.break_off(error); }
+  /// The socket is gone, so replies are dropped from now on.
+  void abandon();
+
+  bool closing() const { return client_.closing; }
+  bool nothing_in_flight() const { return pipeline_.empty(); }
+  bool idle() const { return nothing_in_flight() && unsent().empty(); }
+  /// Requests that the node has not answered yet.
+  size_t outstanding() const { return requests_.outstanding(); }
+  bool has_done_its_work() const { return dispatcher_.has_done_its_work(); }
+  bool asked_by_operator() const { return dispatcher_.asked_by_operator(); }
+
+  environment& env() const { return client_.env; }
+  const client_info& info() const { return client_.info; }
+  void show_activity(size_t waiting) { client_.show_activity(waiting); }
+  void log_in_by_certificate(std::string name);
+
+private:
+  size_t run_commands(std::string_view input, size_t overdue);
+  void follow_view();
+
+  request_parser parser_;
+  pipeline pipeline_;
+  client_state client_;
+  requester requests_;
+  dispatcher dispatcher_;
+};
+
+} // namespace crema::gateway::resp

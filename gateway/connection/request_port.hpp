@@ -1,0 +1,77 @@
+// What a connection asks of its node.
+#pragma once
+
+#include "gateway/acl/user_table.hpp"
+#include "gateway/connection/pipeline.hpp"
+#include "messages/client.hpp"
+
+#include <functional>
+#include <string>
+#include <variant>
+#include <vector>
+
+namespace crema::gateway::resp {
+
+class connection;
+
+/// The reply is passed to `to->on_reply(sequence, part, ...)`.
+struct reply_address {
+  connection* to = nullptr; ///< Null: nobody waits for a reply.
+  uint64_t sequence = 0;
+  uint32_t part = 0;
+};
+
+/// The changes to the users, or the reason why there are none.
+struct users_wanted {
+  std::vector<protocol::user_change> changes;
+  std::string refused;
+};
+
+// Requests other than those about one key. A reply that is a text has it as its only value.
+struct status_request {};
+struct sync_point_request {
+  uint64_t id = 0;
+};
+/// The reply has `count`.
+struct key_count_request {
+  bucket_id bucket = 0;
+};
+/// The reply is this text of INFO followed by the keyspace section.
+struct keyspace_request {
+  std::string info;
+};
+/// The reply has `count` 1 if the password is right.
+struct password_check {
+  acl::user_ptr who;
+  std::string digest;
+};
+/// Changes users on all nodes. `prepare` is slow, so it runs on another thread.
+struct user_update {
+  std::function<users_wanted()> prepare;
+};
+/// Answered after some milliseconds. The reply is a failure if the client has closed the connection.
+struct delay_request {};
+
+/// A key_query is answered by reply_of() the page, and script_news when the other nodes know it.
+using node_request = std::variant<status_request, sync_point_request, repair_order, topology_order, key_count_request,
+                                  key_query, keyspace_request, password_check, user_update, script_news, delay_request>;
+
+class request_port {
+public:
+  virtual ~request_port() = default;
+  /// Requests about one key have a method of their own, so that they are not moved into a variant and out again.
+  virtual void submit(reply_address from, client_request&& request) = 0;
+  virtual void ask(reply_address from, node_request request) = 0;
+
+  /// Starts or stops MONITOR.
+  virtual void watch_commands(connection& /*who*/, bool /*on*/) {}
+  /// Subscribes to a channel or pattern, or unsubscribes.
+  virtual void listen(connection& /*who*/, const std::string& /*name*/, bool /*is_pattern*/, bool /*on*/) {}
+  /// Publishes to the subscribers at all nodes.
+  virtual void send_to_channel(std::string name, std::string text) = 0;
+  /// How many commands one connection may have in flight: the busier the thread, the fewer. Work that the node cannot
+  /// start yet stays with its client, so that no deadline passes in a queue.
+  virtual size_t window() const { return commands_in_flight_max; }
+};
+
+} // namespace crema::gateway::resp

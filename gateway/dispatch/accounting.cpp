@@ -1,0 +1,116 @@
+#include "gateway/dispatch/accounting.hpp"
+
+#include <algorithm>
+#include <charconv>
+#include <utility>
+
+namespace crema::gateway::resp {
+
+namespace {
+
+/// Counts the hits and misses in a reply that consists of values.
+void count_values(std::string_view reply, statistics& stats) {
+  uint64_t found = 0, missing = 0;
+  if (reply.front() == '*')
+    reply.remove_prefix(reply.find('\n') + 1);
+  while (!reply.empty()) {
+    auto line = reply.find('\n') + 1;
+    size_t length = 0;
+    auto is_value = reply.front() == '$' && reply[1] != '-';
+    if (is_value)
+      std::from_chars(reply.data() + 1, reply.data() + line, length);
+    ++(is_value ? found : missing);
+    reply.remove_prefix(std::min(reply.size(), line + (is_value ? length + 2 : 0)));
+  }
+  stats.found.add(found);
+  stats.missing.add(missing);
+}
+
+/// @param bucket its place in bucket_times. @param arguments returns them for SLOWLOG.
+template <class Arguments>
+void count_call(client_state& client, const command& spec, uint16_t bucket, uint64_t micros, bool failed,
+                Arguments arguments) {
+  auto& env = client.env;
+  auto& counts = client.stats.by_command[spec.number];
+  counts.calls.add(1);
+  counts.micros.add(micros);
+  counts.took[protocol::duration_class::of(micros)].add(1);
+  client.stats.by_bucket.add(spec.is_about_data() ? bucket : bucket_times::no_bucket, spec.number, micros);
+  if (failed)
+    counts.failed.add(1);
+  if (env.spikes.wants(micros))
+    env.spikes.add(spec.has(flag::fast) ? "fast-command" : "command", {env.now_ms() / 1000, micros / 1000});
+  if (env.slow.wants(micros) && !spec.has(flag::has_secrets))
+    env.slow.add({0, env.now_ms() / 1000, micros, arguments(), client.info.address, client.info.name});
+}
+
+/// Keeps a request that was slow or that the node could not carry out. A client's mistake is not a failure.
+void keep_trace(completion& done, uint64_t micros, std::string_view reply, const command_head& head) {
+  auto& client = done.client;
+  auto failed = done.reply.status != errc::ok;
+  if (!(failed || client.env.slow.wants(micros)) || !done.command.spec->is_about_data())
+    return;
+  request_trace x;
+  if (failed) { // With KV.EXPLAIN the error is the first of two replies.
+    x.error = reply.substr(std::min(reply.find('-'), reply.size() - 1) + 1);
+    x.error.resize(std::min(x.error.find('\r'), x.error.size()));
+  }
+  x.ended_ms = client.env.now_ms();
+  x.explained = done.reply.explained;
+  client.env.traces.take(std::move(x), [&](request_trace& kept) {
+    kept.micros = micros;
+    kept.bucket = client.stats.by_bucket.name_of(done.command.timed_as);
+    kept.user = client.info.user;
+    kept.arguments = head.arguments();
+    kept.client = client.info.address;
+    kept.client_name = client.info.name;
+  });
+}
+
+} // namespace
+
+void count_answered(const call& c, std::string_view reply, uint64_t micros, bool was_run) {
+  auto failed = !reply.empty() && reply.front() == '-';
+  if (failed)
+    count_error(c.client.stats, c.spec.name, reply);
+  if (!was_run) {
+    c.client.stats.by_command[c.spec.number].rejected.add(1);
+  } else if (reply != "+QUEUED\r\n") { // EXEC counts a queued command.
+    count_call(c.client, c.spec, c.client.timed_as(), micros, failed, [&c] {
+      command_head head;
+      head.take(c.text);
+      return head.arguments();
+    });
+  }
+}
+
+void count_completed(completion& done, std::string_view reply, const command_head& head) {
+  auto& command = done.command;
+  auto& stats = done.client.stats;
+  auto failed = reply.front() == '-';
+  if (failed)
+    count_error(stats, command.spec->name, reply);
+  if (std::exchange(command.counted, true)) // The read was repeated (causal_session.hpp).
+    return;
+  auto micros = std::max(stats.now_us, command.began_us) - command.began_us;
+  count_call(done.client, *command.spec, command.timed_as, micros, failed, [&head] { return head.arguments(); });
+  keep_trace(done, micros, reply, head);
+  if (command.spec->has(flag::returns_values) && !failed && !command.explained)
+    count_values(reply, stats);
+}
+
+void count_queued(statistics& stats, std::string_view name) {
+  if (const auto* spec = find_command(name))
+    stats.by_command[spec->number].calls.add(1);
+}
+
+void count_error(statistics& stats, std::string_view command, std::string_view reply) {
+  stats.errors.add(1);
+  constexpr size_t code_bytes_max = 64;
+  auto code = reply.substr(1, reply.find_first_of(" \r\n") - 1); // A script chooses it, and it becomes a label.
+  auto is_printable = code.size() <= code_bytes_max &&
+                      std::all_of(code.begin(), code.end(), [](char c) { return c > ' ' && c <= '~'; });
+  stats.by_error.add(is_printable ? code : "OTHER", command);
+}
+
+} // namespace crema::gateway::resp

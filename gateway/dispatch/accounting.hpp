@@ -1,0 +1,19 @@
+// Counts commands for INFO, SLOWLOG, KV.TRACE and the metrics. Every command passes through here, so nothing takes a
+// lock or reads a clock unless the command was slow or failed.
+#pragma once
+
+#include "gateway/dispatch/call.hpp"
+
+#include <string_view>
+
+namespace crema::gateway::resp {
+
+/// Counts a command that was answered without a request. @param was_run false: it was rejected before its handler.
+void count_answered(const call& c, std::string_view reply, uint64_t micros, bool was_run);
+void count_completed(completion& done, std::string_view reply, const command_head& head);
+/// Counts a command that runs as a part of EXEC.
+void count_queued(statistics& stats, std::string_view name);
+/// @param command empty if it is unknown.
+void count_error(statistics& stats, std::string_view command, std::string_view reply);
+
+} // namespace crema::gateway::resp

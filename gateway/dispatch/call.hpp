@@ -1,0 +1,69 @@
+// What handlers and completions work with.
+#pragma once
+
+#include "gateway/connection/client_state.hpp"
+#include "gateway/dispatch/errors.hpp"
+#include "gateway/dispatch/families.hpp"
+#include "gateway/resp/writer.hpp"
+
+#include <utility>
+
+namespace crema::gateway::resp {
+
+using commands::parse_integer, commands::syntax_error, commands::wrong_arity;
+
+class requester;
+
+/// One command that is being run. Its handler either writes to `reply` or starts one request through `requests`.
+struct call {
+  client_state& client;
+  requester& requests;
+  environment& env;
+  const command& spec;
+  const argument_views& args;
+  writer reply;
+  std::string_view text{}; ///< The command as the client sent it.
+  uint64_t began_us = 0;
+  bool explained = false; ///< The command is the argument of KV.EXPLAIN.
+  bool in_exec = false;   ///< The command runs as a part of EXEC, so it cannot start a request.
+  bool asked = false;     ///< A request was started, and its completion writes the reply.
+};
+
+/// A reply of the node to a pending command.
+struct completion {
+  client_state& client;
+  requester& requests;
+  pending_command& command;
+  uint64_t sequence;
+  uint32_t part;
+  client_reply& reply;
+  writer out;
+
+  /// The text that a node_request was answered with.
+  std::string_view text() const { return reply.values.empty() ? std::string_view{} : reply.values.front().value; }
+  void write_failure() { out.error(error_line(reply.status, reply.error, command.write)); }
+};
+
+/// The completion of a single request: `write(completion&)` if it succeeded, and the error otherwise. It allocates
+/// nothing if `write` captures at most two plain words.
+template <class Write>
+completion_fn on_success(Write write) {
+  return [write = std::move(write)](completion& done) {
+    if (done.reply.status == errc::ok)
+      write(done);
+    else
+      done.write_failure();
+    return true;
+  };
+}
+
+inline completion_fn reply_ok() {
+  return on_success([](completion& done) { done.out.ok(); });
+}
+
+/// Runs the handler of a command that has passed all checks, and writes its failure, if any.
+void execute(call& c);
+void write_reply(writer& out, const commands::reply& x);
+unexpected unknown_subcommand(const call& c);
+
+} // namespace crema::gateway::resp

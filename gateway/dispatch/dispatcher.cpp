@@ -1,0 +1,252 @@
+#include "gateway/dispatch/dispatcher.hpp"
+
+#include "gateway/acl/rights.hpp"
+#include "gateway/admin/monitor_commands.hpp"
+#include "gateway/dispatch/accounting.hpp"
+#include "gateway/dispatch/route.hpp"
+#include "gateway/dispatch/transactions.hpp"
+
+#include <fmt/format.h>
+
+#include <utility>
+
+namespace crema::gateway::resp {
+
+namespace {
+
+// A command with more arguments than this waits for all earlier ones instead of looking for those it conflicts with.
+constexpr size_t arguments_compared_max = 128;
+// Errors of shed commands are written in groups of at most this many. The limit on unsent bytes sees them only then.
+constexpr size_t shed_together_max = 256;
+
+} // namespace
+
+bool dispatcher::try_run(const argument_views& parsed, std::string_view text, bool overdue) {
+  const auto& args = look_up(parsed);
+  if (overdue && shed())
+    return true;
+  report_shed();
+  if (current_ != nullptr && !client_.multi.refused && must_wait(*current_, args))
+    return false;
+  client_.stats.commands.add(1);
+  client_.note_command(current_);
+  if (is_sent_away())
+    return true;
+  if (client_.replies == reply_mode::skip_next)
+    client_.replies = reply_mode::skipping;
+  current_ != nullptr ? run(args, text) : run_unknown(args);
+  if (client_.replies == reply_mode::skipping)
+    client_.replies = reply_mode::on;
+  return true;
+}
+
+/// Sets current_. @returns its arguments.
+const argument_views& dispatcher::look_up(const argument_views& args) {
+  explained_args_.clear();
+  current_ = find_command(args);
+  const auto* inner =
+      current_ != nullptr && current_->has(flag::explains) && args.size() > 2 ? find_command(args[1]) : nullptr;
+  if (inner == nullptr || !client_.via().can_explain(*inner, args.size() - 1))
+    return args;
+  current_ = inner;
+  explained_args_.assign(args.begin() + 1, args.end());
+  return explained_args_;
+}
+
+/// Never sheds a command on which later ones depend, such as SELECT or WATCH, or one whose client would not be told.
+bool dispatcher::shed() {
+  if (current_ == nullptr || !current_->takes_keys() || current_->has(flag::watches) ||
+      client_.replies != reply_mode::on || pipeline_.has_barrier())
+    return false;
+  client_.stats.by_command[current_->number].rejected.add(1);
+  if (++shed_ == shed_together_max)
+    report_shed();
+  return true;
+}
+
+bool dispatcher::must_wait(const command& spec, const argument_views& args) {
+  waits_for_node_ = false;
+  if (pipeline_.wait_for_barrier())
+    return true;
+  if (!spec.accepts(args.size()))
+    return false;
+  // A node that has just started does not know yet which of its peers would answer.
+  const auto& via = client_.via();
+  waits_for_node_ = spec.is_about_data() && via.serves(spec) && !client_.env.ready();
+  if (waits_for_node_ || pipeline_.empty())
+    return waits_for_node_;
+  size_t keys = 0;
+  spec.for_each_key(args, [&keys](size_t, unsigned) { ++keys; });
+  if (spec.has(flag::barrier) || (spec.has(flag::runs_script) && keys == 0))
+    return pipeline_.wait_for_all();
+  auto order = via.order_of(spec, client_.multi.open, !explained_args_.empty());
+  if (order == route::order::lined_up || (order == route::order::by_key && keys == 0))
+    return false;
+  // A command must not overtake those that are lined up for another bucket either.
+  if (order == route::order::after_all || args.size() > arguments_compared_max ||
+      (!client_.multi.open && !requests_.line().empty()))
+    return pipeline_.wait_for_all();
+  auto waits = false;
+  spec.for_each_key(args, [&](size_t i, unsigned) {
+    waits = waits || pipeline_.wait_for_key(client_.hash_of(args[i]), spec.may_write());
+  });
+  return waits;
+}
+
+/// A client that connected while the node was drained is not served. One that connected earlier is, and is disconnected
+/// after its reply (client_socket.cpp). A client beyond max_clients is served only if another one has left since.
+bool dispatcher::is_sent_away() {
+  auto& info = client_.info;
+  auto& env = client_.env;
+  auto by_operator = current_ != nullptr && current_->has(flag::for_operators | flag::served_when_drained);
+  (by_operator ? asked_by_operator_ : asked_for_data_) = true;
+  if (by_operator || !(info.late || info.beyond))
+    return false;
+  if (info.late && env.drained()) {
+    break_off(env.drained_text());
+    return true;
+  }
+  info.beyond = info.beyond && !env.take_place();
+  if (info.beyond) {
+    env.rejected.fetch_add(1, std::memory_order_relaxed);
+    break_off(environment::full_text);
+  }
+  return info.beyond;
+}
+
+void dispatcher::run(const argument_views& args, std::string_view text) {
+  auto& env = client_.env;
+  const auto& spec = *current_;
+  auto& buffer = pipeline_.begin_reply();
+  auto start = buffer.size();
+  // A command without keys may take long here (INFO, CLIENT LIST). For all others the time of the thread is enough.
+  auto is_timed = !spec.takes_keys() && !spec.has(flag::fast);
+  call c{client_,
+         requests_,
+         env,
+         spec,
+         args,
+         writer(buffer, client_.info.resp3),
+         text,
+         is_timed ? env.steady_us() : client_.stats.now_us,
+         !explained_args_.empty()};
+  if (env.monitors.load(std::memory_order_relaxed) > 0)
+    show_to_monitors(c);
+  auto admitted = admit(c);
+  if (!admitted && !answer_http(args, c.reply))
+    c.reply.error(admitted.error().text);
+  else if (admitted)
+    client_.multi.open && !spec.has(flag::controls_transaction) ? queue_for_exec(c) : execute(c);
+  if (c.asked)
+    return;
+  auto reply = std::string_view(buffer).substr(start);
+  auto failed = !reply.empty() && reply.front() == '-';
+  if (failed)
+    note_rejected(client_, &spec, admitted.has_value());
+  count_answered(c, reply, is_timed ? env.steady_us() - c.began_us : 0,
+                 admitted && (!failed || client_.via().serves(spec)));
+  if (client_.replies != reply_mode::on)
+    buffer.resize(start);
+  pipeline_.end_reply();
+}
+
+result<void> dispatcher::admit(call& c) {
+  const auto& spec = c.spec;
+  auto is_served = client_.via().serves(spec); // If it is not, the client is told that, whatever else is wrong.
+  if (is_served && !spec.accepts(c.args.size())) {
+    if (spec.has(flag::ends_transaction) && std::exchange(client_.multi, {}).open)
+      return fail("EXECABORT Transaction discarded because of: wrong number of arguments for 'exec' command");
+    return wrong_arity(spec.name);
+  }
+  if (client_.user() == nullptr && !spec.has(flag::no_auth))
+    return fail("NOAUTH Authentication required.");
+  if (is_served && !spec.has(flag::no_auth))
+    CREMA_CHECK(check_permission(c));
+  if (client_.subscriptions() > 0 && !client_.info.resp3 && !spec.has(flag::while_subscribed))
+    return fail("ERR Can't execute '" + std::string(spec.name) +
+                "': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context");
+  if (spec.has(flag::controls_transaction))
+    return {};
+  if (client_.multi.refused)
+    return fail("ERR '" + std::string(spec.name) +
+                "' was not carried out: MULTI was refused, so no command runs until EXEC or DISCARD");
+  if (!is_served)
+    return client_.via().refusal(spec);
+  return {};
+}
+
+result<void> dispatcher::check_permission(const call& c) {
+  const auto& user = *client_.user();
+  if (user.may_do_everything())
+    return {};
+  auto found = acl::judge(user, c.spec, c.args, client_.bucket().name);
+  if (found.why == acl::denial::none)
+    return {};
+  constexpr const char* reasons[] = {"", "command", "command", "bucket", "key", "channel"};
+  client_.note_denied(reasons[static_cast<size_t>(found.why)], found.what, user.name);
+  return fail(acl::in_words(found));
+}
+
+void dispatcher::run_unknown(const argument_views& args) {
+  auto& buffer = pipeline_.begin_reply();
+  writer out(buffer);
+  if (!answer_http(args, out)) {
+    constexpr size_t shown_max = 128;
+    auto text = "ERR unknown command '" + std::string(args[0].substr(0, shown_max)) + "', with args beginning with: ";
+    auto limit = text.size() + shown_max;
+    for (size_t i = 1; i < args.size() && text.size() < limit; ++i)
+      text.append("'").append(args[i].substr(0, limit - text.size())).append("' ");
+    note_rejected(client_, nullptr, false);
+    count_error(client_.stats, {}, "-ERR");
+    if (client_.replies == reply_mode::on)
+      out.error(text);
+  }
+  pipeline_.end_reply();
+}
+
+/// Tells a browser that it has the wrong port. A web page that makes a browser post to this port must not get its body
+/// executed. @returns true if the client speaks HTTP.
+bool dispatcher::answer_http(const argument_views& args, writer& out) {
+  auto is_request_line =
+      args.size() == 3 && args[2].substr(0, 5) == "HTTP/" && (current_ == nullptr || !current_->accepts(3));
+  if (!is_request_line && !iequals(args[0], "post") && !iequals(args[0], "host:"))
+    return false;
+  client_.closing = true;
+  if (!is_request_line)
+    return true;
+  auto text = fmt::format("This port is for Redis clients. HTTP is at port {}.\n", client_.env.opts().http.port);
+  out.raw(fmt::format("HTTP/1.1 400 Bad Request\r\nConnection: close\r\nContent-Type: text/plain\r\n"
+                      "Content-Length: {}\r\n\r\n{}",
+                      text.size(), text));
+  return true;
+}
+
+void dispatcher::write_errors(std::string_view error, size_t times) {
+  client_.multi.failed = client_.multi.open;
+  client_.stats.errors.add(times);
+  client_.stats.by_error.add(error, {}, times);
+  pipeline_.add_errors(error, times);
+}
+
+void dispatcher::report_shed() {
+  if (shed_ > 0)
+    write_errors("BUSY overloaded; nothing was done", std::exchange(shed_, 0));
+}
+
+void dispatcher::reject(std::string_view error) {
+  report_shed();
+  write_errors(error, 1);
+}
+
+void dispatcher::break_off(std::string_view error) {
+  reject(error);
+  client_.closing = true;
+}
+
+bool dispatcher::has_done_its_work() const {
+  if (current_ == nullptr || client_.token_due || client_.multi.open || !client_.multi.watched.empty())
+    return false;
+  return current_->has(flag::ends_work) || (current_->is_about_data() && !current_->has(flag::at_exec));
+}
+
+} // namespace crema::gateway::resp

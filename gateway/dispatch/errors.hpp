@@ -1,0 +1,20 @@
+// Error replies that several commands, or both RESP and HTTP, share.
+#pragma once
+
+#include "base/result.hpp"
+
+#include <string>
+#include <string_view>
+
+namespace crema::gateway::resp {
+
+/// The error reply to a failed request: "TIMEOUT ...; outcome unknown", "NOQUORUM needed 2, reachable 1: n2 down".
+std::string error_line(errc status, std::string_view cause, bool write);
+
+/// @param what a command, perhaps with an option. @param or_else another kind of bucket that would do.
+unexpected needs_strong_bucket(std::string_view what, std::string_view or_else = {});
+/// These two check the length.
+result<void> check_key(std::string_view key);
+result<void> check_value(std::string_view value);
+
+} // namespace crema::gateway::resp

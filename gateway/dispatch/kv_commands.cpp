@@ -1,0 +1,232 @@
+#include "gateway/dispatch/kv_commands.hpp"
+
+#include "gateway/dispatch/primary_route.hpp"
+#include "gateway/dispatch/requester.hpp"
+#include "protocol/data/context.hpp"
+#include "protocol/ring/slot.hpp"
+
+#include <algorithm>
+#include <set>
+
+namespace crema::gateway::resp {
+
+namespace {
+
+vnode_id vnode_of(const call& c) {
+  return {c.client.bucket().id, protocol::partition_of(c.args[1], c.env.opts().partitions)};
+}
+
+result<protocol::quorum_level> parse_level(const protocol::bucket& bucket, const std::string& option,
+                                           std::string_view text) {
+  auto level = protocol::quorum_level::parse(text);
+  if (!level)
+    return fail("ERR " + option + " is one, quorum, all or a number from 1 up");
+  if (auto most = std::min(bucket.n, protocol::copies_max); !level->resolve(most, 1))
+    return fail("ERR " + option + " is larger than the " + std::to_string(most) + " replicas of bucket '" +
+                bucket.name + "'");
+  return *level;
+}
+
+/// @param option in capitals.
+result<void> apply_option(const call& c, const std::string& option, std::string_view value, client_request& request) {
+  auto is_get = request.what == client_request::kind::get;
+  if (option == (is_get ? "R" : "W")) {
+    CREMA_TRY((is_get ? request.read : request.write), parse_level(c.client.bucket(), option, value));
+  } else if (option == (is_get ? "PR" : "PW")) {
+    CREMA_TRY((is_get ? request.read_owners : request.write_owners), parse_level(c.client.bucket(), option, value));
+  } else if (is_get && option == "REPAIR") {
+    if (!iequals(value, "foreground") && !iequals(value, "background"))
+      return fail("ERR REPAIR is foreground or background");
+    request.repair =
+        iequals(value, "foreground") ? protocol::read_repair::foreground : protocol::read_repair::background;
+  } else if (!is_get && option == "CONTEXT") {
+    std::string why;
+    request.context = protocol::decode_context(vnode_of(c), value, why);
+    if (!request.context)
+      return fail("ERR invalid context: " + why);
+  } else if (request.what == client_request::kind::put && (option == "PX" || option == "PXAT") && request.ttl_ms == 0 &&
+             request.expires_at == 0) {
+    using unit = commands::expiry_option::kind;
+    CREMA_TRY(auto lives, commands::expiry_option(option == "PX" ? unit::px : unit::pxat, value)
+                              .to_lifetime(c.spec.name, c.env.now_ms()));
+    request.ttl_ms = lives.ttl_ms;
+    request.expires_at = lives.expires_at;
+  } else {
+    return syntax_error();
+  }
+  return {};
+}
+
+/// @param options_at the position of the first option. Each has a value and may be given once.
+result<client_request> parse_kv_request(const call& c, client_request::kind what, size_t options_at) {
+  CREMA_CHECK(check_key(c.args[1]));
+  client_request request;
+  request.what = what;
+  request.bucket = c.client.bucket().id;
+  request.key = c.args[1];
+  std::set<std::string> given;
+  for (commands::argument_reader in{c.args, options_at}; in.more();) {
+    auto option = to_upper(in.next().substr(0, 16));
+    if (!in.more() || !given.insert(option).second)
+      return syntax_error();
+    CREMA_CHECK(apply_option(c, option, in.next(), request));
+  }
+  return request;
+}
+
+void write_values(writer& out, const std::vector<client_value>& values) {
+  out.array(values.size());
+  for (const auto& x : values)
+    out.bulk(x.value);
+}
+
+/// Writes -1 for a value that does not expire. @param from_ms the moment from which the numbers count.
+void write_expiries(writer& out, const std::vector<client_value>& values, uint64_t from_ms) {
+  out.array(values.size());
+  for (const auto& x : values)
+    out.integer(x.expires_at == 0 ? -1 : static_cast<int64_t>(x.expires_at - std::min(x.expires_at, from_ms)));
+}
+
+completion_fn reply_context(vnode_id where) {
+  return on_success([where](completion& done) { done.out.bulk(protocol::encode_context(where, done.reply.context)); });
+}
+
+result<void> run_kv_get(call& c) {
+  auto with_ttl = c.args.size() > 2 && iequals(c.args[2], "ttl");
+  CREMA_TRY(auto request, parse_kv_request(c, client_request::kind::get, with_ttl ? 3 : 2));
+  c.requests.ask(c, std::move(request), on_success([where = vnode_of(c), with_ttl](completion& done) {
+                   done.out.array(with_ttl ? 3 : 2);
+                   done.out.bulk(protocol::encode_context(where, done.reply.context));
+                   write_values(done.out, done.reply.values);
+                   if (with_ttl)
+                     write_expiries(done.out, done.reply.values, done.client.env.cluster_ms());
+                 }));
+  return {};
+}
+
+result<void> run_kv_put(call& c) {
+  CREMA_CHECK(check_value(c.args[2]));
+  CREMA_TRY(auto request, parse_kv_request(c, client_request::kind::put, 3));
+  request.value = c.args[2];
+  c.requests.ask(c, std::move(request), reply_context(vnode_of(c)));
+  return {};
+}
+
+result<void> run_kv_del(call& c) {
+  CREMA_TRY(auto request, parse_kv_request(c, client_request::kind::remove, 2));
+  // Without a context it deletes the siblings that a quorum read sees.
+  request.read_first = !request.context && c.client.bucket().conflict == conflict_rule::siblings;
+  c.requests.ask(c, std::move(request), reply_context(vnode_of(c)));
+  return {};
+}
+
+result<void> run_kv_version(call& c) {
+  auto with_values = c.args.size() == 3 && iequals(c.args[2], "values");
+  if (c.args.size() > 2 && !with_values)
+    return syntax_error();
+  return read_key(c, c.args[1], !with_values, [with_values](writer& out, const key_result& found) {
+    if (!with_values)
+      return out.bulk(found.version);
+    out.array(3);
+    out.bulk(found.version);
+    write_values(out, found.values);
+    write_expiries(out, found.values, 0);
+  });
+}
+
+/// The dispatcher itself runs a command that can be explained.
+result<void> run_kv_explain(call& c) {
+  if (c.args.size() > 2)
+    return fail("ERR KV.EXPLAIN takes a key, or one of GET, KV.GET, SET, KV.PUT, DEL and KV.DEL with one key");
+  CREMA_TRY(auto request, parse_kv_request(c, client_request::kind::explain, 2));
+  c.requests.ask(c, std::move(request), on_success([](completion& done) { write_explanation(done.out, done.reply); }));
+  return {};
+}
+
+result<void> run_kv_snapshot(call& c) {
+  const auto& bucket = c.client.bucket();
+  auto partitions = c.env.opts().partitions;
+  CREMA_TRY(auto number, parse_integer(c.args[1]));
+  CREMA_CHECK(check_request_size(c.args));
+  if (number < 0 || number >= (bucket.in_one_partition ? 1 : partitions))
+    return fail("ERR there is no such partition");
+  argument_views args{c.args.begin() + 1, c.args.end()};
+  args.front() = c.spec.name;
+  client_request request;
+  request.what = client_request::kind::run;
+  request.bucket = bucket.id;
+  request.key = "-";
+  request.partition = bucket.in_one_partition ? bucket.partition_of({}, partitions) : static_cast<partition_id>(number);
+  request.value = protocol::strong::encode_command(args);
+  c.requests.ask(c, std::move(request), write_primary_reply());
+  return {};
+}
+
+result<void> run_kv_session(call& c) {
+  auto resumes = iequals(c.args[1], "resume");
+  auto exports = iequals(c.args[1], "token");
+  if (!resumes && !exports && !iequals(c.args[1], "reset"))
+    return fail("ERR unknown subcommand '" + std::string(c.args[1].substr(0, 128)) +
+                "' (allowed: TOKEN, RESUME or RESET)");
+  if (c.args.size() != (resumes ? 3 : 2))
+    return wrong_arity("kv.session|" + to_lower(c.args[1]));
+  c.client.token_due = !exports;
+  if (exports) {
+    c.reply.bulk(token_of(c.client.session, c.env));
+    return {};
+  }
+  auto resumed = resumes ? resume_session(c.env, c.args[2]) : resumed_session{protocol::causal::session{}, {}};
+  if (resumed.lost)
+    return fail("CAUSALLOST " + resumed.why + ": begin a new one (KV.SESSION RESET)");
+  if (!resumed.session)
+    return fail("ERR invalid session token: " + resumed.why);
+  c.client.session.seen() = std::move(*resumed.session);
+  c.reply.ok();
+  return {};
+}
+
+} // namespace
+
+result<void> read_key(call& c, std::string_view key, bool metadata_only,
+                      std::function<void(writer&, const key_result&)> write) {
+  CREMA_CHECK(check_key(key));
+  key_operation what;
+  what.key = key;
+  what.metadata_only = metadata_only;
+  const auto* bucket = &c.client.bucket(); // Views live as long as the environment.
+  CREMA_TRY(auto request, c.client.via().request_for(*bucket, c.env.opts().partitions, what));
+  c.requests.ask(c, std::move(request), on_success([bucket, what, write = std::move(write)](completion& done) {
+                   auto found =
+                       done.command.via->result_of(*bucket, done.client.env.opts().partitions, what, done.reply);
+                   if (!found)
+                     return done.out.error(found.error().text);
+                   found->values.empty() ? done.out.null() : write(done.out, *found);
+                 }));
+  return {};
+}
+
+void add_kv_commands(command_table& table) {
+  using namespace commands::row_terms;
+  // clang-format off
+  table.add("kv", "keyspace", {
+    {"kv.del", -2, write | quorum_only | explainable, key(1, modify), run_kv_del, "0.1.0",
+     "Delete a key [CONTEXT c] [W n] [PW n]"},
+    {"kv.explain", -2, readonly | explains, key(1, read_value), run_kv_explain, "0.1.0",
+     "Show where a key is stored, or run a command and show which nodes took part"},
+    {"kv.get", -2, readonly | quorum_only | explainable, key(1, read_value), run_kv_get, "0.1.0",
+     "Get the context and all siblings [TTL] [R n] [PR n] [REPAIR foreground|background]"},
+    {"kv.put", -3, write | quorum_only | explainable, key(1, modify), run_kv_put, "0.1.0",
+     "Put a value [CONTEXT c] [W n] [PW n] [PX ms|PXAT ms]"},
+    {"kv.snapshot", -3, readonly | strong_only | barrier | reads_any_key, {}, run_kv_snapshot, "0.3.0",
+     "Read a snapshot of a partition: partition OPEN | LIST id after count | READ id key ... | CLOSE id"},
+    {"kv.version", -2, readonly, key(1, read_value), run_kv_version, "0.2.0",
+     "Get a version string that changes on every write [VALUES]"},
+  });
+  table.add("kv", "connection", {
+    {"kv.session", -2, fast | barrier | ends_work, {}, run_kv_session, "0.2.0",
+     "Export, import or reset the causal session: TOKEN | RESUME token | RESET"},
+  });
+  // clang-format on
+}
+
+} // namespace crema::gateway::resp

@@ -1,0 +1,175 @@
+#include "gateway/dispatch/multi_key_command.hpp"
+
+#include "gateway/dispatch/requester.hpp"
+
+#include <algorithm>
+#include <memory>
+#include <unordered_map>
+#include <unordered_set>
+
+namespace crema::gateway::resp {
+
+namespace {
+
+constexpr size_t collected_bytes_max = size_t{64} << 20;
+
+struct fetched_keys final : commands::stored_keys {
+  std::unordered_map<std::string_view, const client_value*> values;
+
+  std::optional<commands::entry> read(const std::string& key) override {
+    auto found = values.find(key);
+    if (found == values.end())
+      return std::nullopt;
+    const auto& x = *found->second;
+    return commands::entry{x.value, x.expires_at, commands::value_type::string, x.size};
+  }
+};
+
+class multi_key_command {
+public:
+  /// @param keys their positions in the arguments.
+  multi_key_command(const call& c, client_request each, std::vector<size_t> keys)
+      : args_(c.args.begin(), c.args.end()), keys_(std::move(keys)), each_(std::move(each)),
+        values_(reads() ? args_.size() : 0) {}
+
+  void send_more(requester& requests, uint64_t sequence) {
+    auto window = reads() ? std::min(keys_in_flight_max, requests.in_flight().read_window()) : keys_in_flight_max;
+    while (next_ < keys_.size() && outstanding_ < window && failure_.status == errc::ok) {
+      auto request = each_;
+      request.key = args_[keys_[next_]];
+      if (request.what == client_request::kind::put)
+        request.value = std::move(args_[keys_[next_] + 1]);
+      ++outstanding_;
+      requests.send({sequence, static_cast<uint32_t>(next_++)}, std::move(request), keys_.size() == 1);
+    }
+  }
+
+  bool on_reply(completion& done) {
+    --outstanding_;
+    if (reads())
+      done.requests.in_flight().note_read_size(done.text().size());
+    if (done.reply.explained && (done.reply.status != errc::ok || !failure_.explained))
+      failure_.explained = done.reply.explained;
+    collect(done.part, done.reply);
+    send_more(done.requests, done.sequence);
+    if (outstanding_ == 0 && failure_.status == errc::ok && done.client.session.has_reads())
+      repeat_inconsistent_reads(done);
+    if (outstanding_ > 0)
+      return false;
+    done.reply = std::move(failure_); // For KV.TRACE.
+    write(done);
+    values_ = {};
+    return true;
+  }
+
+private:
+  bool reads() const { return each_.what == client_request::kind::get; }
+
+  /// The client is told of the first key, in its own order, that failed.
+  void note_failure(size_t part, errc why, std::string text) {
+    if (part >= failed_part_)
+      return;
+    failed_part_ = part;
+    failure_.status = why;
+    failure_.error = std::move(text);
+    values_ = {};
+  }
+
+  void collect(size_t part, client_reply& reply) {
+    if (reply.status != errc::ok)
+      return note_failure(part, reply.status, std::move(reply.error));
+    ++succeeded_;
+    existed_ += reply.existed ? 1 : 0;
+    if (values_.empty())
+      return;
+    auto& value = values_[keys_[part]]; // A repeated read may return another value.
+    value_bytes_ -= value ? value->value.size() : 0;
+    value = reply.values.empty() ? std::nullopt : std::optional{std::move(reply.values.front())};
+    value_bytes_ += value ? value->value.size() : 0;
+    if (value_bytes_ > collected_bytes_max)
+      note_failure(part, errc::too_big,
+                   "the values are longer than " + std::to_string(collected_bytes_max) + " bytes together");
+  }
+
+  /// In a causal bucket the values of all keys must be consistent with each other.
+  void repeat_inconsistent_reads(completion& done) {
+    auto again = done.client.session.compare(done.sequence);
+    if (!again) {
+      auto why = causal_session::restless_keys();
+      return note_failure(0, why.status, std::move(why.error));
+    }
+    outstanding_ += again->size();
+    for (auto& x : *again)
+      done.requests.send_as_is(x.at, std::move(x.request));
+  }
+
+  void write(completion& done) {
+    auto& out = done.out;
+    if (done.reply.status != errc::ok) {
+      auto text = error_line(done.reply.status, done.reply.error, !reads());
+      if (!reads() && keys_.size() > 1)
+        text += "; done for " + std::to_string(succeeded_) + " of " + std::to_string(keys_.size()) + " keys";
+      return out.error(text);
+    }
+    if (!reads())
+      return each_.what == client_request::kind::put ? out.ok() : out.integer(existed_);
+    if (!done.command.spec->has(flag::returns_values))
+      return run_on_values(done, args_, values_);
+    out.array(keys_.size());
+    for (auto i : keys_)
+      values_[i] ? out.bulk(values_[i]->value) : out.null();
+  }
+
+  commands::arguments args_; // A copy, because the connection's input buffer moves on.
+  std::vector<size_t> keys_;
+  client_request each_;
+  std::vector<std::optional<client_value>> values_; // By position in args_.
+  size_t next_ = 0, outstanding_ = 0, succeeded_ = 0, value_bytes_ = 0;
+  int64_t existed_ = 0;
+  size_t failed_part_ = SIZE_MAX;
+  client_reply failure_; // Also holds the explanation of a request that failed, or else of one that was slow.
+};
+
+/// Of several writes to the same key only the last one counts.
+void drop_repeated(std::vector<size_t>& keys, const argument_views& args) {
+  std::unordered_set<std::string_view> seen;
+  auto kept = std::remove_if(keys.rbegin(), keys.rend(), [&](size_t i) { return !seen.insert(args[i]).second; });
+  keys.erase(keys.begin(), kept.base());
+}
+
+} // namespace
+
+result<void> run_on_each_key(call& c, client_request each) {
+  std::vector<size_t> keys;
+  c.spec.for_each_key(c.args, [&keys](size_t i, unsigned /*use*/) { keys.push_back(i); });
+  for (auto i : keys) {
+    CREMA_CHECK(check_key(c.args[i]));
+    if (each.what == client_request::kind::put)
+      CREMA_CHECK(check_value(c.args[i + 1]));
+  }
+  if (each.what != client_request::kind::get)
+    drop_repeated(keys, c.args);
+  auto state = std::make_shared<multi_key_command>(c, std::move(each), std::move(keys));
+  auto sequence = c.requests.begin_with_keys(c, [state](completion& done) { return state->on_reply(done); });
+  auto& command = c.requests.in_flight().at(sequence);
+  command.sizes_reads = true;
+  c.requests.in_flight().lock(command);
+  state->send_more(c.requests, sequence);
+  return {};
+}
+
+void run_on_values(completion& done, const commands::arguments& args,
+                   std::vector<std::optional<client_value>>& values) {
+  auto now_ms = done.client.env.cluster_ms();
+  fetched_keys fetched;
+  for (size_t i = 0; i < values.size(); ++i)
+    if (auto& x = values[i]) {
+      if (expired(x->expires_at, now_ms)) // The coordinator has decided that it is alive.
+        now_ms = x->expires_at - 1;
+      fetched.values.emplace(args[i], &*x);
+    }
+  commands::keyspace keys{fetched, now_ms};
+  write_reply(done.out, commands::to_reply((*done.command.spec->run.data)(args, keys)));
+}
+
+} // namespace crema::gateway::resp

@@ -1,0 +1,18 @@
+// A command on several keys of an eventual or causal bucket. It takes one request per key, and is not atomic.
+#pragma once
+
+#include "gateway/dispatch/call.hpp"
+
+namespace crema::gateway::resp {
+
+/// The most requests that one command has in flight.
+constexpr size_t keys_in_flight_max = 128;
+
+/// @param each the request for every key, without the key and the value.
+result<void> run_on_each_key(call& c, client_request each);
+
+/// Runs a read-only command on what quorums returned, and writes its reply.
+/// @param values by the position of their key in `args`; nothing if the key does not exist.
+void run_on_values(completion& done, const commands::arguments& args, std::vector<std::optional<client_value>>& values);
+
+} // namespace crema::gateway::resp

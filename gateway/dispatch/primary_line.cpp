@@ -1,0 +1,87 @@
+#include "gateway/dispatch/primary_line.hpp"
+
+#include "gateway/dispatch/primary_route.hpp"
+#include "gateway/dispatch/requester.hpp"
+#include "protocol/ring/slot.hpp"
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+namespace crema::gateway::resp {
+
+namespace {
+
+constexpr size_t batch_bytes_max = size_t{512} << 10;
+constexpr std::ptrdiff_t batch_commands_max = 256;
+
+} // namespace
+
+void primary_line::send_ready(requester& requests) {
+  auto& sent = requests.in_flight();
+  auto may_leave = [&sent](const batched_command& x) {
+    return x.in_one_partition ? !sent.has_locks() : !sent.conflicts(sent.at(x.sequence));
+  };
+  auto first = waiting_.begin();
+  while (first != waiting_.end() && may_leave(*first)) {
+    auto bytes = first->request.size();
+    auto joins = [&](const batched_command& x) {
+      return !first->alone && !x.alone && x.bucket == first->bucket &&
+             (x.in_one_partition || protocol::slot_of(x.key) == protocol::slot_of(first->key)) && may_leave(x) &&
+             (bytes += x.request.size()) <= batch_bytes_max;
+    };
+    auto end = std::find_if_not(first + 1, first + std::min(waiting_.end() - first, batch_commands_max), joins);
+    send(first, end, requests);
+    first = end;
+  }
+  waiting_.erase(waiting_.begin(), first);
+}
+
+void primary_line::send(batch::iterator first, batch::iterator end, requester& requests) {
+  auto sequence = first->sequence;
+  client_request request;
+  request.what = client_request::kind::run;
+  request.bucket = first->bucket;
+  request.only_looks = std::all_of(first, end, [](const batched_command& x) { return x.follower_read; });
+  for (auto x = first; x != end; ++x)
+    requests.in_flight().lock(requests.in_flight().at(x->sequence));
+  if (end - first == 1) {
+    request.key = std::move(first->key);
+    request.value = std::move(first->request);
+  } else {
+    auto& all = in_flight_[sequence] = {std::make_move_iterator(first), std::make_move_iterator(end)};
+    std::vector<std::string_view> encoded(all.size());
+    std::transform(all.begin(), all.end(), encoded.begin(), [](const auto& x) { return std::string_view{x.request}; });
+    request.key = all.front().key;
+    request.value = protocol::strong::encode_together(encoded);
+  }
+  requests.send({sequence, 0}, std::move(request), false);
+}
+
+bool primary_line::take_batch_reply(uint64_t sequence, client_reply& reply, requester& requests) {
+  auto found = in_flight_.extract(sequence);
+  if (!found)
+    return false;
+  auto& all = found.mapped();
+  auto answers = primary_reply(reply);
+  if (reply.status == errc::ok &&
+      (answers.what != commands::reply::kind::array || answers.items.size() != all.size())) {
+    // The primary changed nothing, because of one command or of the size or duration of all. Each is sent alone now.
+    for (auto& x : all) {
+      x.alone = true;
+      requests.in_flight().unlock(requests.in_flight().at(x.sequence));
+    }
+    waiting_.insert(waiting_.begin(), std::make_move_iterator(all.begin()), std::make_move_iterator(all.end()));
+    return true;
+  }
+  reply.values.clear();
+  for (size_t i = 0; i < all.size(); ++i) {
+    auto own = reply;
+    if (reply.status == errc::ok)
+      own.values.push_back({protocol::strong::encode(answers.items[i])});
+    requests.complete({all[i].sequence, 0}, own);
+  }
+  return true;
+}
+
+} // namespace crema::gateway::resp

@@ -1,0 +1,220 @@
+#include "gateway/dispatch/primary_route.hpp"
+
+#include "gateway/acl/rights.hpp"
+#include "gateway/dispatch/requester.hpp"
+#include "gateway/dispatch/route.hpp"
+#include "protocol/ring/slot.hpp"
+
+#include <utility>
+
+namespace crema::gateway::resp {
+
+namespace {
+
+using answer_kind = commands::reply::kind;
+using operation_kind = key_operation::kind;
+
+/// Stands for the key of a request that has none.
+constexpr std::string_view any_key = "-";
+
+size_t bytes_of(const argument_views& args) {
+  constexpr size_t beside_each = 40; // Its length, or the version of a watched key.
+  size_t bytes = 0;
+  for (auto argument : args)
+    bytes += beside_each + argument.size();
+  return bytes;
+}
+
+/// One primary can run only what concerns its own partition.
+/// @param first the first key of the transaction so far, if any. @returns the first key, if there is one now.
+result<std::string_view> check_keys(const call& c, std::string_view first) {
+  result<void> checked;
+  c.spec.for_each_key(c.args, [&](size_t i, unsigned /*use*/) {
+    auto key = c.args[i];
+    if (checked)
+      checked = check_key(key);
+    if (first.empty())
+      first = key;
+    else if (checked && !c.client.bucket().in_one_partition && protocol::slot_of(key) != protocol::slot_of(first))
+      checked = fail("CROSSSLOT Keys in request don't hash to the same slot (give them one {tag}, or use a bucket with "
+                     "\"transactions\": \"bucket\")");
+  });
+  return checked.map([first] { return first; });
+}
+
+client_request primary_request(const protocol::bucket& bucket, std::string_view key, std::string encoded,
+                               bool follower_read) {
+  client_request request;
+  request.what = client_request::kind::run;
+  request.bucket = bucket.id;
+  request.key = key.empty() ? any_key : key;
+  request.value = std::move(encoded);
+  request.only_looks = follower_read;
+  return request;
+}
+
+/// For a later WAIT.
+void note_write(call& c, const client_request& request) {
+  auto partitions = c.env.opts().partitions;
+  if (c.spec.may_write() && !request.only_looks && !c.spec.has(flag::watches))
+    c.client.replicas.note_write({request.bucket, c.client.bucket().partition_of(request.key, partitions)}, partitions);
+}
+
+protocol::strong::request commands_for(const key_operation& what) {
+  protocol::strong::request all;
+  all.transaction = true;
+  if (what.what == operation_kind::get)
+    all.commands = {
+        {what.metadata_only ? "strlen" : "get", what.key}, {"pexpiretime", what.key}, {"kv.versions", what.key}};
+  else if (what.what == operation_kind::remove)
+    all.commands = {{"del", what.key}};
+  else
+    all.commands = {{"set", what.key, what.value}, {"kv.stamp"}};
+  auto& first = all.commands.front();
+  if (what.what == operation_kind::put && what.ttl_ms > 0)
+    first.insert(first.end(), {"px", std::to_string(what.ttl_ms)});
+  if (what.if_absent || (what.if_match == "*" && what.what == operation_kind::put))
+    first.emplace_back(what.if_absent ? "nx" : "xx");
+  if (!what.if_match.empty() && what.if_match != "*")
+    all.watched.push_back({what.key, what.if_match});
+  return all;
+}
+
+/// The entity tag of a key is its version.
+class primary_route final : public route {
+public:
+  bool is_atomic() const override { return true; }
+
+  unexpected refusal(const command& spec) const override {
+    return fail("ERR " + std::string(spec.name) +
+                " is for eventual buckets: a strong bucket has no contexts, so use GET, SET or DEL");
+  }
+
+  bool can_explain(const command& spec, size_t /*argument_count*/) const override {
+    return spec.run.data != nullptr && spec.takes_keys();
+  }
+
+  /// A command that does not line up, such as WATCH, must not overtake those that do.
+  order order_of(const command& spec, bool in_multi, bool explained) const override {
+    if (in_multi || !spec.takes_keys())
+      return order::by_key;
+    return !explained && (spec.run.data != nullptr || spec.has(flag::runs_script)) ? order::lined_up : order::after_all;
+  }
+
+  result<void> run(call& c) const override {
+    for (auto argument : c.args)
+      CREMA_CHECK(check_value(argument));
+    return send_to_primary(c, c.args, write_primary_reply());
+  }
+
+  result<client_request> request_for(const protocol::bucket& bucket, uint32_t /*partitions*/,
+                                     const key_operation& what) const override {
+    return primary_request(bucket, what.key, protocol::strong::encode(commands_for(what)), false);
+  }
+
+  result<key_result> result_of(const protocol::bucket& /*bucket*/, uint32_t /*partitions*/, const key_operation& what,
+                               client_reply& reply) const override {
+    key_result found;
+    auto answer = primary_reply(reply);
+    found.condition_failed = answer.what == answer_kind::nil; // A watched key had another version.
+    if (found.condition_failed)
+      return found;
+    auto& items = answer.items;
+    if (answer.what == answer_kind::error)
+      return fail(errc::storage_failure, std::move(answer.text));
+    if (items.size() != (what.what == operation_kind::get   ? 3U
+                         : what.what == operation_kind::put ? 2U
+                                                            : 1U) ||
+        (what.what == operation_kind::get && items[2].items.empty()))
+      return fail(errc::storage_failure, primary_reply({}).text);
+    if (items[0].what == answer_kind::error)
+      return fail(std::move(items[0].text));
+    if (what.what == operation_kind::put) {
+      found.condition_failed = items[0].what == answer_kind::nil;
+      found.etag = std::move(items[1].text);
+    } else if (what.what == operation_kind::remove) {
+      found.condition_failed = items[0].number == 0 && what.if_match == "*";
+    } else if (auto expires_at = items[1].number; expires_at != -2) { // -2: there is no such key.
+      found.values.push_back({std::move(items[0].text), expires_at > 0 ? static_cast<uint64_t>(expires_at) : 0, 0,
+                              static_cast<uint64_t>(items[0].number)});
+      found.etag = found.version = std::move(items[2].items.front().text);
+    }
+    return found;
+  }
+};
+
+} // namespace
+
+const route& strong_route() {
+  static const primary_route instance;
+  return instance;
+}
+
+result<void> check_request_size(const argument_views& args, size_t bytes_before) {
+  if (bytes_before + bytes_of(args) > commands::exchange_bytes_max)
+    return fail("TOOBIG a command or transaction of more than " + std::to_string(commands::exchange_bytes_max) +
+                " bytes");
+  return {};
+}
+
+result<void> add_to_transaction(call& c, const argument_views& args) {
+  auto& multi = c.client.multi;
+  CREMA_TRY(auto first, check_keys(c, multi.first_key));
+  CREMA_CHECK(check_request_size(args, multi.bytes));
+  multi.bytes += bytes_of(args);
+  if (multi.first_key.empty())
+    multi.first_key = first;
+  return {};
+}
+
+result<void> send_to_primary(call& c, const argument_views& args, completion_fn complete) {
+  if (c.client.multi.open) {
+    CREMA_CHECK(add_to_transaction(c, args));
+    c.client.multi.commands.emplace_back(args.begin(), args.end());
+    c.reply.simple("QUEUED");
+    return {};
+  }
+  CREMA_TRY(auto key, check_keys(c, {}));
+  CREMA_CHECK(check_request_size(args));
+  const auto& bucket = c.client.bucket();
+  auto follower_read = c.spec.run.data != nullptr && commands::allows_follower_read(c.spec);
+  auto request = primary_request(bucket, key, protocol::strong::encode_command(args), follower_read);
+  note_write(c, request);
+  if (c.explained)
+    c.requests.ask(c, std::move(request), std::move(complete));
+  else
+    c.requests.line().add({c.requests.begin_with_keys(c, std::move(complete)), bucket.id, std::move(request.key),
+                           std::move(request.value), follower_read, bucket.in_one_partition});
+  return {};
+}
+
+void ask_primary(call& c, const protocol::strong::request& what, std::string_view key, completion_fn complete) {
+  auto request =
+      primary_request(c.client.bucket(), key, protocol::strong::encode(what), protocol::strong::only_looks(what));
+  note_write(c, request);
+  c.requests.ask(c, std::move(request), std::move(complete));
+}
+
+commands::reply primary_reply(const client_reply& reply) {
+  auto decoded = reply.values.empty() ? std::nullopt : protocol::strong::decode_reply(reply.values.front().value);
+  return decoded ? std::move(*decoded)
+                 : commands::reply::error("ERR the primary's reply cannot be decoded: see its log");
+}
+
+completion_fn write_primary_reply() {
+  return on_success([](completion& done) { write_reply(done.out, primary_reply(done.reply)); });
+}
+
+void publish_for_script(completion& done, const commands::reply& answer, const acl::user& by) {
+  const auto& bucket = done.client.stats.by_bucket.name_of(done.command.timed_as);
+  for (size_t i = 1; answer.what == answer_kind::published && i < answer.items.size(); i += 2) {
+    const auto &channel = answer.items[i].text, &message = answer.items[i + 1].text;
+    argument_views args{"publish", channel, message};
+    if (acl::judge(by, *find_command(args), args, bucket).why == acl::denial::none)
+      done.requests.port().send_to_channel(channel, message);
+    else
+      done.client.note_denied("channel", channel, by.name);
+  }
+}
+
+} // namespace crema::gateway::resp

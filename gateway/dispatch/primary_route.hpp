@@ -1,0 +1,24 @@
+// Sends commands to the primaries of a strong bucket, which run them (protocol/modes/strong).
+#pragma once
+
+#include "gateway/dispatch/call.hpp"
+#include "protocol/modes/strong/request.hpp"
+
+namespace crema::gateway::resp {
+
+/// Sends a command, or queues it after MULTI. Its keys are those of `c`.
+/// @param args what the primary runs, which for a script differs from what the client sent.
+result<void> send_to_primary(call& c, const argument_views& args, completion_fn complete);
+/// Sends a request at once. @param key selects the primary; empty: any will do.
+void ask_primary(call& c, const protocol::strong::request& what, std::string_view key, completion_fn complete);
+/// Adds the size and the keys of the command to the transaction. Fails if one primary cannot take all of it.
+result<void> add_to_transaction(call& c, const argument_views& args);
+result<void> check_request_size(const argument_views& args, size_t bytes_before = 0);
+
+/// Decodes the reply of a primary. The result is an error reply if there is none.
+commands::reply primary_reply(const client_reply& reply);
+completion_fn write_primary_reply();
+/// Publishes the messages that a script returned, with the permissions that its client had when it sent the script.
+void publish_for_script(completion& done, const commands::reply& answer, const acl::user& by);
+
+} // namespace crema::gateway::resp

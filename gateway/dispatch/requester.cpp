@@ -1,0 +1,143 @@
+#include "gateway/dispatch/requester.hpp"
+
+#include "gateway/dispatch/accounting.hpp"
+#include "gateway/dispatch/route.hpp"
+
+#include <utility>
+
+namespace crema::gateway::resp {
+
+namespace {
+
+void write_fields(writer& out, const explanation::fields& fields) {
+  for (const auto& [name, value] : fields) {
+    out.bulk(name);
+    out.bulk(value);
+  }
+}
+
+void write_rows(writer& out, std::string_view name, const std::vector<explanation::fields>& rows) {
+  out.bulk(name);
+  out.array(rows.size());
+  for (const auto& fields : rows) {
+    out.map(fields.size());
+    write_fields(out, fields);
+  }
+}
+
+} // namespace
+
+void write_explanation(writer& out, const client_reply& reply) {
+  static const explanation nothing;
+  const auto& x = reply.explained ? *reply.explained : nothing;
+  out.map(x.summary.size() + (x.exchanges.empty() ? 1 : 2));
+  write_fields(out, x.summary);
+  write_rows(out, "nodes", x.nodes);
+  if (!x.exchanges.empty())
+    write_rows(out, "exchanges", x.exchanges);
+}
+
+uint64_t requester::begin(call& c, completion_fn complete) {
+  c.asked = true;
+  if (c.spec.has(flag::barrier))
+    pipeline_.raise_barrier();
+  pending_command command;
+  command.spec = &c.spec;
+  command.via = &client_.via();
+  command.complete = std::move(complete);
+  command.began_us = c.began_us;
+  command.resp3 = client_.info.resp3;
+  command.write = c.spec.may_write();
+  command.explained = c.explained;
+  command.muted = client_.replies != reply_mode::on;
+  command.timed_as = client_.timed_as();
+  return pipeline_.push(std::move(command), c.text);
+}
+
+uint64_t requester::begin_with_keys(call& c, completion_fn complete) {
+  auto sequence = begin(c, std::move(complete));
+  auto& command = pipeline_.at(sequence);
+  auto is_first = true;
+  c.spec.for_each_key(c.args, [&](size_t i, unsigned /*use*/) {
+    (std::exchange(is_first, false) ? command.hash : command.more_hashes.emplace_back()) = client_.hash_of(c.args[i]);
+  });
+  if (is_first) // A command without keys may touch any key.
+    pipeline_.raise_barrier();
+  return sequence;
+}
+
+void requester::ask(call& c, client_request&& request, completion_fn complete) {
+  auto sequence = begin_with_keys(c, std::move(complete));
+  pipeline_.lock(pipeline_.at(sequence));
+  request.explain = c.explained;
+  send({sequence, 0}, std::move(request), pipeline_.size() == 1);
+}
+
+void requester::send(place at, client_request&& request, bool alone) {
+  request.explain_after_us = client_.env.slow.explain_after_us();
+  if (pipeline_.at(at.sequence).via->add_session(request, client_.session, client_.env, at, alone)) {
+    client_.stats.session_requests.add(1);
+    client_.stats.session_bytes.add(request.seen.past.size() + request.seen.of_key.size());
+  }
+  send_as_is(at, std::move(request));
+}
+
+void requester::send_as_is(place at, client_request&& request) {
+  ++outstanding_;
+  port_.submit({&owner_, at.sequence, at.part}, std::move(request));
+}
+
+void requester::send(place at, node_request request) {
+  ++outstanding_;
+  port_.ask({&owner_, at.sequence, at.part}, std::move(request));
+}
+
+void requester::on_reply(uint64_t sequence, uint32_t part, client_reply&& reply) {
+  --outstanding_;
+  if (abandoned_)
+    return;
+  if (!line_.take_batch_reply(sequence, reply, *this) && !repeat_outdated_reads({sequence, part}, reply))
+    complete({sequence, part}, reply);
+  send_lined_up();
+}
+
+/// Repeats the reads that the reply shows to be outdated. @returns true if the reply itself is one of them.
+bool requester::repeat_outdated_reads(place at, const client_reply& reply) {
+  auto is_outdated = false;
+  for (auto& x : client_.session.take(at, reply)) {
+    if (x.at.sequence == at.sequence)
+      is_outdated = true;
+    else
+      pipeline_.reopen(x.at.sequence);
+    send_as_is(x.at, std::move(x.request));
+  }
+  return is_outdated;
+}
+
+void requester::complete(place at, client_reply& reply) {
+  auto& command = pipeline_.at(at.sequence);
+  auto& buffer = pipeline_.buffer_of(at.sequence);
+  auto start = buffer.size();
+  completion done{client_, *this, command, at.sequence, at.part, reply, writer(buffer, command.resp3)};
+  if (command.explained) // Such a command has only one request.
+    done.out.array(2);
+  if (!command.complete(done))
+    return;
+  if (command.explained)
+    write_explanation(done.out, reply);
+  count_completed(done, std::string_view(buffer).substr(start), pipeline_.head_of(at.sequence));
+  auto bytes = buffer.size() - start;
+  if (command.muted)
+    buffer.resize(start);
+  pipeline_.finish(at.sequence, bytes);
+  if (at.sequence < pipeline_.first() && client_.session.has_reads())
+    client_.session.given_before(pipeline_.first());
+}
+
+void requester::abandon() {
+  abandoned_ = true;
+  pipeline_.abandon();
+  line_ = {};
+}
+
+} // namespace crema::gateway::resp

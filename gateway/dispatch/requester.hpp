@@ -1,0 +1,57 @@
+// Sends the requests of one connection to the node, and passes each reply to the completion of its command.
+#pragma once
+
+#include "gateway/dispatch/call.hpp"
+#include "gateway/dispatch/primary_line.hpp"
+
+namespace crema::gateway::resp {
+
+class requester {
+public:
+  requester(connection& owner, client_state& client, pipeline& in_flight, request_port& port)
+      : owner_(owner), client_(client), pipeline_(in_flight), port_(port) {}
+
+  /// Puts the command into the pipeline. @returns its sequence number.
+  uint64_t begin(call& c, completion_fn complete);
+  /// The same, and notes the keys that the row of the command names, which the caller may then lock.
+  uint64_t begin_with_keys(call& c, completion_fn complete);
+  /// The command becomes one request about its key, which is locked until the reply.
+  void ask(call& c, client_request&& request, completion_fn complete);
+  void ask(call& c, node_request request, completion_fn complete) {
+    send({begin(c, std::move(complete)), 0}, std::move(request));
+  }
+
+  // Further requests of a command that has begun.
+  using place = causal_session::place;
+  /// Adds what the route of the command needs. @param alone no other request of the session is in flight.
+  void send(place at, client_request&& request, bool alone);
+  void send_as_is(place at, client_request&& request);
+  void send(place at, node_request request);
+
+  primary_line& line() { return line_; }
+  void send_lined_up() { line_.send_ready(*this); }
+  void on_reply(uint64_t sequence, uint32_t part, client_reply&& reply);
+  /// Passes a reply to the completion of its command, and finishes the command if that has written its reply.
+  void complete(place at, client_reply& reply);
+
+  pipeline& in_flight() { return pipeline_; }
+  request_port& port() const { return port_; }
+  size_t outstanding() const { return outstanding_; }
+  void abandon();
+  bool abandoned() const { return abandoned_; }
+
+private:
+  bool repeat_outdated_reads(place at, const client_reply& reply);
+
+  connection& owner_;
+  client_state& client_;
+  pipeline& pipeline_;
+  request_port& port_;
+  primary_line line_;
+  size_t outstanding_ = 0;
+  bool abandoned_ = false;
+};
+
+void write_explanation(writer& out, const client_reply& reply);
+
+} // namespace crema::gateway::resp

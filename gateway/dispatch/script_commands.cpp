@@ -1,0 +1,135 @@
+// EVAL and SCRIPT. The primary runs the script (commands/scripting).
+#include "gateway/acl/rights.hpp"
+#include "gateway/dispatch/primary_route.hpp"
+#include "gateway/dispatch/requester.hpp"
+#include "gateway/dispatch/transactions.hpp"
+
+#include <string>
+
+namespace crema::gateway::resp {
+
+namespace {
+
+/// Tells the other nodes and replies when they know it. A part of EXEC replies at once.
+template <class Write>
+void share_script(call& c, script_news news, Write write) {
+  if (!c.in_exec)
+    return c.requests.ask(c, std::move(news), on_success([write](completion& done) { write(done.out); }));
+  c.requests.port().ask({}, std::move(news));
+  write(c.reply);
+}
+
+result<void> load_script(call& c) {
+  if (c.args.size() != 3)
+    return wrong_arity("script|load");
+  const auto& check = c.env.opts().fault_of_script;
+  if (auto fault = check ? check(std::string{c.args[2]}) : std::string{}; !fault.empty())
+    return fail(std::move(fault));
+  auto write = [name = sha1_of(c.args[2])](writer& out) { out.bulk(name); };
+  if (auto news = c.env.scripts.load(c.args[2], c.env.cluster_ms()))
+    share_script(c, std::move(*news), write);
+  else
+    write(c.reply);
+  return {};
+}
+
+result<void> find_scripts(call& c) {
+  if (c.args.size() < 3)
+    return wrong_arity("script|exists");
+  c.reply.array(c.args.size() - 2);
+  for (size_t i = 2; i < c.args.size(); ++i)
+    c.reply.integer(c.env.scripts.find(to_lower(c.args[i])) ? 1 : 0);
+  return {};
+}
+
+result<void> flush_scripts(call& c) {
+  if (c.args.size() > 3 || (c.args.size() == 3 && !iequals(c.args[2], "sync") && !iequals(c.args[2], "async")))
+    return fail("ERR SCRIPT FLUSH only support SYNC|ASYNC option");
+  share_script(c, c.env.scripts.flush(c.env.cluster_ms()), [](writer& out) { out.ok(); });
+  return {};
+}
+
+result<void> run_script(call& c) {
+  auto loads = iequals(c.args[1], "load");
+  if (c.client.multi.open) {
+    if (loads && c.args.size() == 3) // An EVALSHA may follow in the same transaction.
+      c.env.scripts.add(c.args[2]);
+    return queue_locally(c);
+  }
+  if (loads)
+    return load_script(c);
+  if (iequals(c.args[1], "exists"))
+    return find_scripts(c);
+  if (iequals(c.args[1], "flush"))
+    return flush_scripts(c);
+  if (iequals(c.args[1], "kill")) // Scripts run at their primaries, which stop them.
+    return fail("NOTBUSY No scripts in execution right now.");
+  return unknown_subcommand(c);
+}
+
+result<void> check_key_count(const argument_views& args) {
+  CREMA_TRY(auto count, parse_integer(args[2]));
+  if (count < 0)
+    return fail("ERR Number of keys can't be negative");
+  if (static_cast<uint64_t>(count) > args.size() - 3)
+    return fail("ERR Number of keys can't be greater than number of args");
+  return {};
+}
+
+/// @param script null if it is not in the cache.
+result<void> send_script(call& c, const std::string_view* script) {
+  auto checked = check_key_count(c.args);
+  if (checked && script == nullptr)
+    checked = fail("NOSCRIPT No matching script. Please use EVAL.");
+  if (!checked) // After MULTI the error becomes a part of the reply to EXEC.
+    return c.client.multi.open ? queue_locally(c, std::move(checked.error().text)) : checked;
+  using reach = commands::script_call::reach;
+  const auto& user = c.client.user();
+  auto keys = user->may_do_everything()         ? reach::all
+              : !acl::may_script_any_key(*user) ? reach::declared
+              : acl::may_go_through_keys(*user) ? reach::all
+                                                : reach::named;
+  auto args = c.args;
+  args[0] = commands::name_of({keys, c.spec.has(flag::readonly)});
+  args[1] = *script;
+  return send_to_primary(c, args, on_success([user](completion& done) {
+                           auto answer = primary_reply(done.reply);
+                           publish_for_script(done, answer, *user);
+                           write_reply(done.out, answer);
+                         }));
+}
+
+result<void> run_eval(call& c) {
+  c.env.scripts.add(c.args[1]);
+  return send_script(c, &c.args[1]);
+}
+
+result<void> run_evalsha(call& c) {
+  auto cached = c.env.scripts.find(to_lower(c.args[1]));
+  auto script = cached ? std::string_view{*cached} : std::string_view{};
+  return send_script(c, cached ? &script : nullptr);
+}
+
+} // namespace
+
+void add_script_commands(command_table& table) {
+  using namespace commands::row_terms;
+  // clang-format off
+  table.add("scripting", "scripting", {
+    {"eval", -3, noscript | stale | skip_monitor | no_mandatory_keys | strong_only | queues_itself | runs_script,
+     counted_keys(2, modify), run_eval, "2.6.0", "Run a Lua script: script numkeys key ... arg ..."},
+    {"eval_ro", -3,
+     readonly | noscript | stale | skip_monitor | no_mandatory_keys | strong_only | queues_itself | runs_script, counted_keys(2, read_value), run_eval, "7.0.0", "Run a script that only reads"},
+    {"evalsha", -3, noscript | stale | skip_monitor | no_mandatory_keys | strong_only | queues_itself | runs_script,
+     counted_keys(2, modify), run_evalsha, "2.6.0", "Run a cached script by its SHA-1"},
+    {"evalsha_ro", -3,
+     readonly | noscript | stale | skip_monitor | no_mandatory_keys | strong_only | queues_itself | runs_script, counted_keys(2, read_value), run_evalsha, "7.0.0", "Run a cached script that only reads"},
+  });
+  table.add("scripting", "", {
+    {"script", -2, strong_only | queues_itself | at_exec, {}, run_script, "2.6.0",
+     "Manage the script cache: LOAD script | EXISTS sha ... | FLUSH | KILL"},
+  });
+  // clang-format on
+}
+
+} // namespace crema::gateway::resp

@@ -1,0 +1,199 @@
+#include "gateway/dispatch/transactions.hpp"
+
+#include "gateway/dispatch/accounting.hpp"
+#include "gateway/dispatch/dump_guard.hpp"
+#include "gateway/dispatch/primary_route.hpp"
+#include "gateway/dispatch/requester.hpp"
+#include "gateway/dispatch/route.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace crema::gateway::resp {
+
+namespace {
+
+using local_commands = std::vector<transaction::own_command>;
+
+result<void> queue_command(call& c) {
+  const auto* data = c.spec.run.data;
+  if (c.spec.has(flag::at_exec))
+    return queue_locally(c);
+  if (data == nullptr)
+    return fail("ERR " + to_upper(c.spec.name) +
+                " cannot be a part of a transaction: send it before MULTI or after EXEC");
+  if (data->as_listing != nullptr && !c.client.bucket().in_one_partition)
+    return fail("ERR " + std::string(c.spec.name) +
+                " is about all partitions: send it outside MULTI, or use a bucket with \"transactions\": \"bucket\"");
+  return c.client.via().run(c);
+}
+
+/// Writes the reply to EXEC, and runs the local commands in their places among those of the primary.
+void finish_transaction(client_state& client, requester& requests, writer& out, const local_commands& local,
+                        const std::vector<commands::reply>& of_primary) {
+  out.array(of_primary.size() + local.size());
+  size_t written = 0;
+  auto write_up_to = [&](size_t count) {
+    while (written < std::min(count, of_primary.size()))
+      write_reply(out, of_primary[written++]);
+  };
+  for (const auto& x : local) {
+    write_up_to(x.behind);
+    if (!x.error.empty()) {
+      out.error(x.error);
+      continue;
+    }
+    argument_views args{x.args.begin(), x.args.end()};
+    call c{client, requests, client.env, *find_command(args), args, out};
+    c.in_exec = true;
+    count_queued(client.stats, args.front());
+    execute(c);
+  }
+  write_up_to(SIZE_MAX);
+}
+
+result<void> run_multi(call& c) {
+  auto& multi = c.client.multi;
+  if (multi.open)
+    return fail("ERR MULTI calls can not be nested");
+  if (!c.client.in_dump_guard) {
+    multi.open = c.client.via().is_atomic();
+    multi.refused = !multi.open;
+  }
+  if (multi.refused)
+    return c.client.via().refusal(c.spec);
+  c.reply.ok();
+  return {};
+}
+
+result<void> run_exec(call& c) {
+  if (std::exchange(c.client.in_dump_guard, false)) {
+    c.reply.array(0);
+    return {};
+  }
+  if (std::exchange(c.client.multi.refused, false))
+    return fail("EXECABORT Transaction discarded because of previous errors: MULTI needs a strong bucket");
+  if (!c.client.multi.open)
+    return fail("ERR EXEC without MULTI");
+  auto multi = std::exchange(c.client.multi, {});
+  if (multi.failed)
+    return fail("EXECABORT Transaction discarded because of previous errors.");
+  if (multi.outdated) {
+    c.reply.null_array();
+    return {};
+  }
+  if (multi.commands.empty() && multi.watched.empty()) {
+    finish_transaction(c.client, c.requests, c.reply, multi.own, {});
+    return {};
+  }
+  for (const auto& args : multi.commands)
+    count_queued(c.client.stats, args.front());
+  auto complete = [local = std::move(multi.own), user = c.client.user()](completion& done) {
+    auto answer = primary_reply(done.reply);
+    if (answer.what != commands::reply::kind::array) // Nil: a watched key has changed.
+      return answer.what == commands::reply::kind::nil ? done.out.null_array() : write_reply(done.out, answer);
+    for (const auto& x : answer.items)
+      publish_for_script(done, x, *user);
+    finish_transaction(done.client, done.requests, done.out, local, answer.items);
+  };
+  ask_primary(c, {std::move(multi.commands), true, std::move(multi.watched)}, multi.first_key,
+              on_success(std::move(complete)));
+  return {};
+}
+
+result<void> run_discard(call& c) {
+  if (!c.client.multi.refused && !c.client.multi.open)
+    return fail("ERR DISCARD without MULTI");
+  c.client.multi.clear();
+  c.reply.ok();
+  return {};
+}
+
+/// Nothing has run since WATCH, so its keys are the last ones that are watched.
+bool complete_watch(completion& done) {
+  auto& multi = done.client.multi;
+  auto versions = primary_reply(done.reply);
+  if (versions.what != commands::reply::kind::array || versions.items.size() > multi.watched.size()) {
+    multi.outdated = true;
+  } else {
+    auto at = multi.watched.size() - versions.items.size();
+    for (auto& version : versions.items)
+      multi.watched[at++].version = std::move(version.text);
+  }
+  done.reply.status == errc::ok ? done.out.ok() : done.write_failure();
+  return true;
+}
+
+result<void> run_watch(call& c) {
+  auto& multi = c.client.multi;
+  if (multi.open)
+    return fail("ERR WATCH inside MULTI is not allowed");
+  if (c.args.size() == 2 && c.args[1] == dump_guard_key) {
+    c.client.in_dump_guard = true;
+    c.reply.ok();
+    return {};
+  }
+  if (!c.client.via().is_atomic())
+    return c.client.via().refusal(c.spec);
+  CREMA_CHECK(add_to_transaction(c, c.args));
+  commands::arguments args{c.args.begin(), c.args.end()};
+  args.front() = "kv.watch";
+  for (auto key = args.begin() + 1; key != args.end(); ++key)
+    multi.watched.push_back({*key, {}}); // The reply tells the version.
+  ask_primary(c, {{std::move(args)}, false, {}}, c.args[1], complete_watch);
+  c.requests.in_flight().raise_barrier();
+  return {};
+}
+
+void run_unwatch(call& c) {
+  c.client.multi.clear();
+  c.reply.ok();
+}
+
+} // namespace
+
+void queue_for_exec(call& c) {
+  if (c.spec.has(flag::queues_itself) || c.spec.run.empty())
+    return execute(c);
+  if (auto queued = queue_command(c); !queued)
+    c.reply.error(queued.error().text);
+}
+
+result<void> queue_locally(call& c, std::string error) {
+  auto& multi = c.client.multi;
+  CREMA_CHECK(error.empty() ? add_to_transaction(c, c.args) : check_request_size(c.args, multi.bytes));
+  multi.bytes += error.size();
+  multi.own.push_back({multi.commands.size(),
+                       error.empty() ? commands::arguments(c.args.begin(), c.args.end()) : commands::arguments{},
+                       std::move(error)});
+  c.reply.simple("QUEUED");
+  return {};
+}
+
+void note_rejected(client_state& client, const command* spec, bool was_run) {
+  auto& multi = client.multi;
+  if (multi.open) // As in Redis, a nested MULTI or WATCH does not fail the transaction.
+    multi.failed = multi.failed || !was_run || !spec->has(flag::controls_transaction);
+  else if (spec != nullptr && spec->has(flag::watches) && client.via().is_atomic())
+    multi.outdated = true;
+}
+
+void add_transaction_commands(command_table& table) {
+  using namespace commands::row_terms;
+  // clang-format off
+  table.add("transactions", "transaction", {
+    {"discard", 1, noscript | any_time | fast | allow_busy | strong_only | controls_transaction, {}, run_discard,
+     "2.0.0", "Discard the commands queued after MULTI"},
+    {"exec", 1, noscript | any_time | skip_slowlog | strong_only | barrier | controls_transaction | ends_transaction,
+     {}, run_exec, "1.2.0", "Run the commands queued after MULTI"},
+    {"multi", 1, noscript | any_time | fast | allow_busy | strong_only | controls_transaction, {}, run_multi, "1.2.0",
+     "Begin a transaction"},
+    {"unwatch", 1, noscript | any_time | fast | allow_busy | strong_only | ends_work | at_exec, {}, run_unwatch,
+     "2.2.0", "Forget the watched keys"},
+    {"watch", -2, noscript | any_time | fast | allow_busy | strong_only | controls_transaction | watches, keys_from(1,
+     read_only), run_watch, "2.2.0", "Make EXEC fail if one of the keys changes"},
+  });
+  // clang-format on
+}
+
+} // namespace crema::gateway::resp

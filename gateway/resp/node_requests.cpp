@@ -1,0 +1,132 @@
+#include "gateway/resp/node_requests.hpp"
+
+#include "config/json_text.hpp"
+#include "gateway/admin/shared.hpp"
+
+#include <nlohmann/json.hpp>
+
+#include <utility>
+
+namespace crema::gateway::resp {
+
+namespace {
+
+client_reply reply_with_text(std::string text) {
+  client_reply reply;
+  reply.values.push_back({std::move(text), 0, 0});
+  return reply;
+}
+
+client_reply reply_with_count(uint64_t count) {
+  client_reply reply;
+  reply.count = count;
+  return reply;
+}
+
+client_reply failed_reply(errc why, std::string text) {
+  client_reply reply;
+  reply.status = why;
+  reply.error = std::move(text);
+  return reply;
+}
+
+/// A refused topology order is answered with an object that has only the field "error". Other answers may be large.
+client_reply topology_reply(std::string text) {
+  auto tree = text.rfind(R"({"error":)", 0) == 0 ? parse_json(text) : nlohmann::json{};
+  if (tree.is_object() && tree["error"].is_string())
+    return failed_reply(errc::bad_request, tree["error"].get<std::string>());
+  return reply_with_text(std::move(text));
+}
+
+struct node_visitor {
+  environment& env;
+  client_backend& backend;
+  std::function<void(client_reply)> answer;
+
+  std::function<void(std::string)> with_text() const {
+    return [answer = answer](std::string text) { answer(reply_with_text(std::move(text))); };
+  }
+
+  /// Hashing a password is slow, so it has a thread of its own.
+  void on_password_thread(std::function<void()> job) const {
+    if (!env.passwords.later(std::move(job)))
+      answer(failed_reply(errc::busy, "too many passwords are being checked: try again"));
+  }
+
+  void operator()(status_request) const { backend.status(with_text()); }
+  void operator()(sync_point_request x) const { backend.sync_point(x.id, with_text()); }
+  void operator()(const repair_order& x) const { backend.repair(x, with_text()); }
+  void operator()(delay_request) const { assert(!"the worker has the timer"); }
+
+  void operator()(topology_order& x) const {
+    backend.topology(std::move(x), [answer = answer](std::string text) { answer(topology_reply(std::move(text))); });
+  }
+
+  void operator()(key_query& x) const {
+    backend.list_keys(std::move(x), [answer = answer](key_page page) { answer(reply_of(std::move(page))); });
+  }
+
+  void operator()(script_news& x) const {
+    backend.share_script(std::move(x), [answer = answer] { answer({}); });
+  }
+
+  void operator()(key_count_request x) const {
+    backend.count_keys(x.bucket, [answer = answer](std::optional<uint64_t> count, const std::string& why) {
+      constexpr std::string_view code = "NOQUORUM ";
+      if (count)
+        answer(reply_with_count(*count));
+      else if (why.rfind(code, 0) == 0)
+        answer(failed_reply(errc::no_quorum, why.substr(code.size())));
+      else
+        answer(failed_reply(errc::storage_failure, why.empty() ? "the keys cannot be counted" : why));
+    });
+  }
+
+  void operator()(keyspace_request& x) const {
+    auto finish = [view = env.view(), tell = with_text(), info = std::move(x.info),
+                   partitions = env.opts().partitions](std::vector<bucket_keys> counted) {
+      for (auto& one : counted) // The estimates assume that every partition holds as much as those that were counted.
+        if (const auto* bucket = view.find_bucket(one.bucket); bucket != nullptr && bucket->in_one_partition) {
+          one.keys /= partitions;
+          one.expiring /= partitions;
+        }
+      tell(with_keyspace(info, view, counted));
+    };
+    env.opts().count_keys ? env.opts().count_keys(std::move(finish)) : finish({});
+  }
+
+  void operator()(password_check& x) const {
+    on_password_thread([answer = answer, check = std::move(x), &passwords = env.passwords] {
+      answer(reply_with_count(passwords.is_right(*check.who, check.digest) ? 1 : 0));
+    });
+  }
+
+  /// The reply waits until this node's gateway knows the new users.
+  void operator()(user_update& x) const {
+    on_password_thread([answer = answer, prepare = std::move(x.prepare), news = env.news, &node = backend] {
+      auto wanted = prepare();
+      if (!wanted.refused.empty())
+        return answer(failed_reply(errc::bad_request, std::move(wanted.refused)));
+      if (wanted.changes.empty())
+        return answer({});
+      topology_order order;
+      order.what = topology_order::kind::users;
+      order.users = std::move(wanted.changes);
+      node.topology(std::move(order), [answer, news](const std::string& text) {
+        if (auto reply = topology_reply(text); reply.status != errc::ok)
+          return answer(std::move(reply));
+        auto tree = parse_json(text);
+        news->when(tree.is_object() ? tree.value("epoch", uint64_t{0}) : 0, [answer] { answer({}); });
+      });
+    });
+  }
+};
+
+} // namespace
+
+void ask_node(environment& env, client_backend& backend, node_request request,
+              std::function<void(client_reply)> answer) {
+  std::visit(node_visitor{env, backend, std::move(answer)}, request);
+}
+
+} // namespace crema::gateway::resp
