@@ -1,4 +1,4 @@
-"""How fast a new node is filled when nothing holds it back (`scripts/bench --refill`; docs/adr/0010-refill-by-pages.md): three nodes, a
+"""How fast a new node is filled when nothing holds it back (`scripts/bench --refill`): three nodes, a
 fourth joins them, values of 1 and of 10 KB, no clients, sync.mb_per_s_max as high as it goes."""
 
 import json
