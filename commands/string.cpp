@@ -146,6 +146,98 @@ result<reply> getrange(const arguments& args, keyspace& keys) {
                                : found->value.substr(static_cast<size_t>(from), static_cast<size_t>(to - from + 1)));
 }
 
+/// The lengths of the longest common subsequences of all prefixes of two strings.
+class lcs_table {
+public:
+  /// Bounds the time for which LCS holds up other clients. It also keeps every length below 2^16.
+  static constexpr size_t cells_max = size_t{1} << 24;
+
+  lcs_table(std::string_view a, std::string_view b) : columns_(b.size() + 1), cells_((a.size() + 1) * columns_) {
+    for (size_t i = 1; i <= a.size(); ++i)
+      for (size_t j = 1; j <= b.size(); ++j)
+        cells_[i * columns_ + j] =
+            a[i - 1] == b[j - 1] ? static_cast<uint16_t>(at(i - 1, j - 1) + 1) : std::max(at(i - 1, j), at(i, j - 1));
+  }
+  uint16_t at(size_t i, size_t j) const { return cells_[i * columns_ + j]; }
+
+private:
+  size_t columns_;
+  std::vector<uint16_t> cells_;
+};
+
+/// A run of bytes that two strings share.
+struct common_run {
+  size_t in_a = 0, in_b = 0, length = 0;
+};
+
+/// The runs of a longest common subsequence, last one first.
+std::vector<common_run> common_runs(std::string_view a, std::string_view b) {
+  lcs_table table{a, b};
+  std::vector<common_run> runs;
+  for (size_t i = a.size(), j = b.size(); i > 0 && j > 0;) {
+    if (a[i - 1] == b[j - 1]) {
+      if (runs.empty() || runs.back().in_a != i || runs.back().in_b != j)
+        runs.emplace_back();
+      runs.back() = {--i, --j, runs.back().length + 1};
+    } else {
+      --(table.at(i - 1, j) > table.at(i, j - 1) ? i : j);
+    }
+  }
+  return runs;
+}
+
+reply match_of(const common_run& run, bool with_length) {
+  auto number = [](size_t x) { return reply::integer(static_cast<int64_t>(x)); };
+  auto range = [&](size_t first) { return reply::array({number(first), number(first + run.length - 1)}); };
+  auto match = reply::array({range(run.in_a), range(run.in_b)});
+  if (with_length)
+    match.items.push_back(number(run.length));
+  return match;
+}
+
+result<reply> lcs(const arguments& args, keyspace& keys) {
+  auto first = keys.find_string(args[1]), second = keys.find_string(args[2]);
+  if (!first || !second)
+    return fail("ERR The specified keys must contain string values");
+  bool only_length = false, indexes = false, match_lengths = false;
+  int64_t shortest_match = 0;
+  for (argument_reader in{args, 3}; in.more();) {
+    if (in.take("len")) {
+      only_length = true;
+    } else if (in.take("idx")) {
+      indexes = true;
+    } else if (in.take("withmatchlen")) {
+      match_lengths = true;
+    } else if (in.take_with_value("minmatchlen")) {
+      CREMA_TRY(shortest_match, parse_integer(in.next()));
+    } else {
+      return syntax_error();
+    }
+  }
+  if (only_length && indexes)
+    return fail("ERR If you want both the length and indexes, please just use IDX.");
+  auto text_of = [](const entry* x) { return x != nullptr ? std::string_view{x->value} : std::string_view{}; };
+  auto a = text_of(*first), b = text_of(*second);
+  if (a.size() * b.size() > lcs_table::cells_max)
+    return fail("TOOBIG the product of the two lengths exceeds " + std::to_string(lcs_table::cells_max) +
+                ": compare shorter values");
+
+  std::string common;
+  std::vector<reply> matches;
+  for (const auto& run : common_runs(a, b)) {
+    common.insert(0, a.substr(run.in_a, run.length));
+    if (indexes && static_cast<int64_t>(run.length) >= shortest_match)
+      matches.push_back(match_of(run, match_lengths));
+  }
+  auto length = reply::integer(static_cast<int64_t>(common.size()));
+  if (indexes)
+    return reply{reply::kind::map,
+                 0,
+                 {},
+                 {reply::bulk("matches"), reply::array(std::move(matches)), reply::bulk("len"), length}};
+  return only_length ? length : reply::bulk(std::move(common));
+}
+
 /// KV.CAS key expected new: sets the key if it holds the expected value, and keeps its expiry.
 result<reply> kv_cas(const arguments& args, keyspace& keys) {
   CREMA_TRY(const auto* found, keys.find_string(args[1]));
@@ -230,6 +322,8 @@ void add_string_commands(data_table& table) {
     {"incr", 2, write | denyoom | fast, key(1, modify), incr, "1.0.0", "Add one"},
     {"incrby", 3, write | denyoom | fast, key(1, modify), incrby, "1.0.0", "Add a number"},
     {"incrbyfloat", 3, write | denyoom | fast, key(1, modify), incrbyfloat, "2.6.0", "Add a floating-point number"},
+    {"lcs", -3, readonly | may_be_slow, key_range(1, 2, read_value), lcs, "7.0.0",
+     "Find the longest common subsequence of two values"},
     {"mget", -2, readonly | fast | returns_values, keys_from(1, read_value), mget, "1.0.0",
      "Get the values of several keys", "request_policy:multi_shard"},
     {"mset", -3, write | denyoom | puts_pairs, keys_from(1, replace_value, 2), mset, "1.0.1",

@@ -58,6 +58,8 @@ TEST(StrongCommands, AnswerAsRedisDoes) {
     auto args = random.next();
     auto expected = redis.ask(args);
     auto got = store.run(args, now_ms());
+    if (got.what == reply::kind::map)
+      got.what = reply::kind::array; // As in RESP2.
     auto same_time = tells_time(args.front()) && got.what == expected.what && got.number > 0 &&
                      std::abs(got.number - expected.number) < late;
     if (!same_time) {
@@ -106,6 +108,13 @@ TEST_F(StrongKeys, NeverHoldMoreThanAValueMay) {
   EXPECT_EQ(run({"SETBIT", "j", std::to_string(value_bytes_max * 8), "1"}).what, reply::kind::error);
   EXPECT_EQ(run({"STRLEN", "k"}), reply::integer(value_bytes_max));
   EXPECT_EQ(run({"EXISTS", "j"}), reply::integer(0));
+}
+
+TEST_F(StrongKeys, AreComparedByLcsUpToALimit) {
+  run({"MSET", "a", std::string(4096, 'x'), "b", std::string(4096, 'x')});
+  EXPECT_EQ(run({"LCS", "a", "b", "LEN"}), reply::integer(4096));
+  run({"APPEND", "a", "x"});
+  EXPECT_EQ(run({"LCS", "a", "b", "LEN"}).text.substr(0, 7), "TOOBIG ");
 }
 
 TEST_F(StrongKeys, OfAnotherTypeAreRefusedByStringCommands) {

@@ -179,6 +179,14 @@ TEST(DataCommands, ReadOnlyCommandsRunOnTheValueThatTheQuorumReturned) {
     }
 }
 
+TEST(DataCommands, LcsReadsBothKeysByQuorum) {
+  dialogue d;
+  d.send({"LCS", "a", "b"});
+  d.answer(0, value_reply("espresso"));
+  d.answer(0, value_reply("pressure"));
+  EXPECT_EQ(d.heard(), "$5\r\npress\r\n");
+}
+
 TEST(DataCommands, DelReadsFirstAndCountsWhatExisted) {
   dialogue d;
   d.send({"DEL", "k"});
