@@ -27,16 +27,20 @@ target_link_libraries(crema_options INTERFACE Threads::Threads)
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   # A precompiled header must not change with the debug prefix; GCC otherwise cannot be cached.
   target_compile_options(crema_options INTERFACE -fpch-preprocess)
+  # Files that are compiled together see each other's names. All presets use the same rule, so that CI checks it for all.
+  target_compile_options(crema_options INTERFACE -Wno-shadow -Wshadow=local)
 endif()
 if(CMAKE_UNITY_BUILD AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
-  # Files that are compiled together see each other's names: what hides those is for the presets that compile them apart.
-  target_compile_options(crema_options INTERFACE -Wno-shadow -Wshadow=local -Wno-subobject-linkage)
+  target_compile_options(crema_options INTERFACE -Wno-subobject-linkage)
 endif()
 if(CREMA_FAST_PATH)
   target_compile_definitions(crema_options INTERFACE CREMA_FAST_PATH)
 endif()
 if(CREMA_PLANTED_BUGS)
   target_compile_definitions(crema_options INTERFACE CREMA_PLANTED_BUGS)
+endif()
+if(CREMA_FUZZ) # Without it libFuzzer would see no coverage in the libraries.
+  target_compile_options(crema_options INTERFACE -fsanitize=fuzzer-no-link)
 endif()
 if(CREMA_SANITIZE)
   # Reports end the program. Null references may be recoverable, else scripts/sanitizers/ubsan.supp has no effect on CAF's own.

@@ -82,15 +82,17 @@ result<void> run_kv_topology(call& c) {
 result<repair_order> parse_repair_order(const call& c, repair_order::kind what) {
   repair_order order;
   order.what = what;
-  for (commands::argument_reader in{c.args, 2}; in.more();) {
-    if (!order.bucket && in.take_with_value("bucket")) {
-      auto name = in.next();
+  if (c.args.size() % 2 != 0)
+    return syntax_error();
+  for (size_t i = 2; i < c.args.size(); i += 2) {
+    if (!order.bucket && iequals(c.args[i], "bucket")) {
+      auto name = c.args[i + 1];
       const auto* bucket = c.env.view().find_bucket(name);
       if (bucket == nullptr)
         return fail("ERR no such bucket '" + std::string(name.substr(0, 128)) + "'");
       order.bucket = bucket->id;
-    } else if (!order.partition && in.take_with_value("partition")) {
-      CREMA_TRY(auto number, parse_integer(in.next()));
+    } else if (!order.partition && iequals(c.args[i], "partition")) {
+      CREMA_TRY(auto number, parse_integer(c.args[i + 1]));
       if (number < 0 || number >= second_place)
         return fail("ERR there is no such partition");
       order.partition = static_cast<partition_id>(number);

@@ -72,7 +72,7 @@ std::string secure_stream::shown_name() const {
 
 void secure_stream::read_some(char* to, size_t max, on_done then) {
   error e = boost::asio::error::operation_aborted;
-  auto size = socket_.is_open() ? gateway::read_some(socket_.native_handle(), tls_.get(), to, max, e) : 0;
+  auto size = socket_.is_open() ? crema::gateway::read_some(socket_.native_handle(), tls_.get(), to, max, e) : 0;
   if (!would_block(e))
     return tell(std::move(then), e, size);
   wait(tcp::socket::wait_read,

@@ -5,6 +5,7 @@
 #include "tests/gateway/memory_backend.hpp"
 #include "tests/gateway/test_client.hpp"
 
+#include <csignal>
 #include <cstdlib>
 
 namespace crema::gateway::http_fuzz {
@@ -25,6 +26,10 @@ options with_all_modes() {
 
 struct node {
   node() {
+    sigset_t alarm; // libFuzzer's timer would interrupt the waits of test_client, which has a time limit of its own.
+    sigemptyset(&alarm);
+    sigaddset(&alarm, SIGALRM);
+    pthread_sigmask(SIG_BLOCK, &alarm, nullptr);
     if (server.start())
       std::abort();
   }
@@ -34,7 +39,7 @@ struct node {
 
 /// test_client throws if the server neither answers nor closes the connection, which ends the run.
 void exchange(std::string_view bytes) {
-  static node running;
+  static auto& running = *new node; // Never destroyed: OpenSSL would clean up before its threads end.
   test_client client{running.server.http_port()};
   if (client.try_send(bytes) < 0)
     std::abort();
