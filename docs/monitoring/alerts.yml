@@ -1,4 +1,4 @@
-# Alert rules for Prometheus. How to load them: docs/operations.md, "Prometheus and Grafana".
+# Alert rules for Prometheus. How to load them: docs/guide/troubleshooting.md, "Monitoring".
 #
 #   page    requests fail, or are about to: get up
 #   ticket  the cluster serves its clients, but something will not heal by itself: look at it by day
@@ -18,7 +18,7 @@ groups:
           summary: >-
             {{ $value | humanizePercentage }} of all requests fail: see with `redis-cli KV.TRACE LAST` why, and start the members
             that `crema ctl status` shows as down.
-          docs: docs/operations.md#why-did-a-request-fail
+          docs: docs/guide/troubleshooting.md#why-did-a-request-fail
 
       - alert: CremaStrongPartitionsDown
         # As a node sees it that serves clients. A primary that dies is replaced within seconds.
@@ -29,7 +29,7 @@ groups:
           summary: >-
             {{ $value }} strong partitions have no quorum, so that requests for their keys fail: start the members that
             `crema ctl status` shows as down.
-          docs: docs/strong.md#what-you-see
+          docs: docs/guide/troubleshooting.md#is-the-cluster-healthy
 
       - alert: CremaStrongPartitionsReadOnly
         expr: max without (instance) (crema_node_strong_partitions_read_only) > 0
@@ -39,7 +39,7 @@ groups:
           summary: >-
             {{ $value }} strong partitions have fewer owners in sync than min_in_sync, so that writes to their keys fail:
             `crema ctl status` shows what they wait for.
-          docs: docs/strong.md#too-few-owners-in-sync
+          docs: docs/guide/consistency.md#strong-buckets
 
       - alert: CremaAgreementBlocked
         expr: max without (instance) (crema_node_agreement_blocked) > 0
@@ -48,7 +48,7 @@ groups:
         annotations:
           summary: >-
             A change of the members or a failover cannot proceed: `crema ctl status` shows the cause and the way out under blocked.
-          docs: docs/members.md#stop-go-on-go-back
+          docs: docs/guide/change-the-cluster.md#plan-commit-watch
 
       - alert: CremaTimeUnconfirmed
         expr: crema_node_time_unconfirmed > 0
@@ -58,7 +58,7 @@ groups:
           summary: >-
             The clocks of the members that {{ $labels.instance }} reaches disagree, so that it refuses keys with an expiry in strong
             buckets: set the clocks, or start the members that `crema ctl status` shows as down.
-          docs: docs/strong.md#expiry
+          docs: docs/guide/deploy.md#clocks
 
       - alert: CremaDiskAlmostFull
         expr: crema_node_disk_free_bytes < 2e9
@@ -68,7 +68,7 @@ groups:
           summary: >-
             {{ $labels.instance }} has {{ $value | humanize1024 }}B left on the disk of its data, and stops when that is full: make
             room there, and then add a node with `crema ctl plan join`.
-          docs: docs/operations.md#data-directories
+          docs: docs/guide/deploy.md#sizing
 
       - alert: CremaNodesDown
         # Two or more, or all that there are, or the job has no targets.
@@ -82,7 +82,7 @@ groups:
           summary: >-
             Only {{ $value }} of the nodes answer Prometheus: start those that `crema ctl status` shows as down,
             or, if it shows none, look at the scrape job.
-          docs: docs/operations.md#start-and-stop
+          docs: docs/guide/deploy.md#starting-and-stopping
 
       - alert: CremaClientsTurnedAway
         expr: increase(crema_clients_rejected_total[5m]) > 10
@@ -92,7 +92,7 @@ groups:
           summary: >-
             {{ $labels.instance }} has no room for more clients: see with `redis-cli CLIENT LIST` who has so many connections,
             and close these or raise limits.max_clients.
-          docs: docs/operations.md#clients-and-open-files
+          docs: docs/guide/deploy.md#sizing
 
       - alert: CremaClientsNearLimit
         expr: crema_clients_connected / crema_clients_max > 0.9
@@ -102,7 +102,7 @@ groups:
           summary: >-
             {{ $value | humanizePercentage }} of the clients that {{ $labels.instance }} takes are there: see with
             `redis-cli CLIENT LIST` who has so many connections, and close these or raise limits.max_clients.
-          docs: docs/operations.md#clients-and-open-files
+          docs: docs/guide/deploy.md#sizing
 
       - alert: CremaDiskFillsUp
         expr: predict_linear(crema_node_disk_free_bytes[6h], 3 * 86400) < 0 and crema_node_disk_free_bytes < 100e9
@@ -112,7 +112,7 @@ groups:
           summary: >-
             At the pace of the last six hours the disk of {{ $labels.instance }} is full within three days: make room, or add a
             node with `crema ctl plan join`.
-          docs: docs/members.md#a-node-joins
+          docs: docs/guide/change-the-cluster.md#add-a-node
 
       - alert: CremaClockWrong
         expr: abs(crema_clock_ahead_seconds) > 2
@@ -122,7 +122,7 @@ groups:
           summary: >-
             The clock of {{ $labels.instance }} is {{ $value | humanizeDuration }} off, so that one more wrong clock may mislead all
             members: run NTP there until clock_ahead_ms in `crema ctl status` is near 0.
-          docs: docs/operations.md#clocks
+          docs: docs/guide/deploy.md#clocks
 
       - alert: CremaCertificateEnds
         expr: (crema_certificate_end_timestamp_seconds > 0) - time() < 21 * 86400
@@ -131,7 +131,7 @@ groups:
           summary: >-
             The certificate of {{ $labels.instance }} or an authority above it ends in {{ $value | humanizeDuration }}: replace the one
             that the node's log names, then check with `crema ctl status` that all members are up.
-          docs: docs/tls.md#renew-certificates
+          docs: docs/guide/security.md#renewing-certificates
 
       - alert: CremaNotWatched
         # Of members that have no target nobody hears when they are down.
@@ -141,7 +141,7 @@ groups:
         annotations:
           summary: >-
             The cluster has {{ $value }} members, and Prometheus asks fewer: add those that `crema ctl status` shows to the targets.
-          docs: docs/operations.md#prometheus-and-grafana
+          docs: docs/guide/troubleshooting.md#monitoring
 
       - alert: CremaChangePaused
         expr: max without (instance) (crema_node_change_paused) > 0
@@ -151,7 +151,7 @@ groups:
           summary: >-
             A change of the members has been paused for four hours, and the cluster keeps old copies meanwhile: go on with
             `crema ctl resume`, or back with `crema ctl cancel`.
-          docs: docs/members.md#stop-go-on-go-back
+          docs: docs/guide/change-the-cluster.md#plan-commit-watch
 
       - alert: CremaNodeDown
         expr: up{job="crema"} == 0
@@ -161,7 +161,7 @@ groups:
           summary: >-
             {{ $labels.instance }} does not answer Prometheus: start the node, or, if its machine is gone for good,
             replace it with `crema ctl plan replace`.
-          docs: docs/members.md#a-node-is-replaced
+          docs: docs/guide/change-the-cluster.md#remove-or-replace-a-node
 
       - alert: CremaMemberUnreachable
         # All nodes answer Prometheus, but one does not hear another, or has not heard it since its own start.
@@ -174,7 +174,7 @@ groups:
           summary: >-
             {{ $labels.instance }} hears nothing from member {{ $labels.peer }}: see with `crema ctl status` why,
             and start the member or open its peer_port.
-          docs: docs/operations.md#logs
+          docs: docs/guide/troubleshooting.md#log-messages
 
       - alert: CremaCopiesStandStill
         # After a lost disk, or in a change of the members.
@@ -185,7 +185,7 @@ groups:
           summary: >-
             {{ $labels.instance }} lacks {{ $value }} vnodes and copies nothing: start the member that `crema ctl jobs` or the
             node's log waits for, or let a paused change go on with `crema ctl resume`.
-          docs: docs/repair.md#what-happens-after-a-fault
+          docs: docs/guide/troubleshooting.md#what-repairs-itself
 
       - alert: CremaOwnersDiffer
         # No news while a member is down or being filled. One that comes back has half an hour to catch up.
@@ -198,7 +198,7 @@ groups:
           summary: >-
             Some writes have not reached all their owners for {{ $value | humanizeDuration }}: see with `crema ctl sync-point`
             who lacks them, and look at that node's log and disk.
-          docs: docs/repair.md#sync-points
+          docs: docs/guide/troubleshooting.md#what-repairs-itself
 
       - alert: CremaStrongOwnersLag
         expr: |
@@ -210,7 +210,7 @@ groups:
           summary: >-
             {{ $value }} copies of strong partitions are not in sync, so the next fault may cost a quorum: look at the log and
             disk of the nodes that `crema ctl status` shows as not_in_sync.
-          docs: docs/strong.md#what-you-see
+          docs: docs/guide/troubleshooting.md#is-the-cluster-healthy
 
       - alert: CremaScrubFoundDifferences
         expr: increase(crema_node_scrub_differences[1d]) > 0
@@ -219,7 +219,7 @@ groups:
           summary: >-
             Owners held different data though they knew the same writes: check disk and memory of the node that the log of
             {{ $labels.instance }} names, then compare again with `crema ctl repair`.
-          docs: docs/repair.md#scrub
+          docs: docs/guide/troubleshooting.md#what-repairs-itself
 
       - alert: CremaScrubIncomplete
         expr: increase(crema_node_scrub_errors[1d]) > 0
@@ -228,4 +228,4 @@ groups:
           summary: >-
             An owner did not answer the scrub of {{ $labels.instance }}: run `crema ctl repair` when all members are up, and if
             it fails again, rebuild the node that the log names.
-          docs: docs/repair.md#a-damaged-database
+          docs: docs/guide/troubleshooting.md#a-damaged-database

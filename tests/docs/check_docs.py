@@ -12,7 +12,8 @@ import sys
 import tempfile
 
 LINE_MAX = 160  # Outside tables and code, where a line cannot be wrapped.
-SOURCE_FOLDERS = ("actors", "apps", "base", "bench", "cmake", "commands", "config", "gateway", "messages", "protocol", "scripts", "storage", "tests")
+SOURCE_FOLDERS = ("actors", "apps", "base", "bench", "cmake", "commands", "config", "gateway", "messages", "protocol", "scripts",
+                  "storage", "tests")
 SOURCES = (".cpp", ".hpp", ".c", ".py", ".txt", ".cmake", "")
 
 LINK = re.compile(r"\[[^\]]*\]\(([^()\s]+)\)")

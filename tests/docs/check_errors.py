@@ -79,7 +79,8 @@ def main(root):
     for path in sources(root):
         for error in errors_in(path.read_text(encoding="utf-8")):
             told = re.search("[a-z]", error)  # Else only a code stands there, and the words are elsewhere.
-            if told and not any(row.fullmatch(error) for row in known):
+            as_in_redis = path.parent == root / "commands" and error.startswith("ERR ")  # The page does not list these.
+            if told and not as_in_redis and not any(row.fullmatch(error) for row in known):
                 missing.setdefault(error, path.relative_to(root))
     for error, path in missing.items():
         print(f"{path}: docs/reference/errors.md lacks: {error}")
