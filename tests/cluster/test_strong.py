@@ -34,10 +34,10 @@ class Clients:
             thread.start()
 
     def run(self, turn):
-        client = None
+        client, place = None, turn + 1
         while not self.stopped.is_set():
             turn += 1
-            node = self.nodes[turn % len(self.nodes)]
+            node = self.nodes[place % len(self.nodes)]
             try:
                 client = client or resp.Client(node.port, node.host, 15 * SLOWNESS, self.db)
                 begun = time.monotonic()
@@ -45,6 +45,7 @@ class Clients:
                 self.slowest = max(self.slowest, time.monotonic() - begun)
             except (OSError, ValueError):
                 client = None  # Its node has died: the outcome is not known.
+                place += 1  # A paused node accepts connections, so it must not be tried twice in a row.
         if client is not None:
             client.close()
 
