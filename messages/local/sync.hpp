@@ -1,4 +1,4 @@
-// The handoff actor, and those that it has to do with inside its node.
+// The messages between the anti-entropy actor and other actors of its node.
 #pragma once
 
 #include "base/latency_tail.hpp"

@@ -1,7 +1,7 @@
-// Who lacks what, and what to do about it (docs/internals/eventual.md, "Sync"). One per node, in its handoff actor: it
-// holds the clocks of this node's vnodes and a mirror of those that its peers announced, all as of the last completed
-// fsync, and turns them into tasks. It looks only at vnodes of which something has changed or is waited for, so an idle
-// cluster costs nothing.
+// Who lacks what, and what to do about it (docs/internals/eventual.md, "Sync"). One per node, in its anti-entropy
+// actor: it holds the clocks of this node's vnodes and a mirror of those that its peers announced, all as of the last
+// completed fsync, and turns them into tasks. It looks only at vnodes of which something has changed or is waited for,
+// so an idle cluster costs nothing.
 #pragma once
 
 #include "base/types.hpp"
