@@ -167,7 +167,7 @@ ring_record_result load_ring_record(const storage::store& store);
 /// On disk when it returns. @param record encoded.
 storage::status save_ring_record(storage::store& store, const std::string& record);
 
-/// What the anti-entropy actor remembers from before the start.
+/// The persistent state of the anti-entropy actor, loaded when the node starts.
 struct anti_entropy_memory {
   std::optional<uint64_t> scrubbed_ms; ///< When the last scrub was finished; nothing: not known.
   bool gaps_scrubbed = false;          ///< protocol::upgrade_scrub is not due.

@@ -14,7 +14,7 @@ namespace {
 
 int64_t in_ms(protocol::monotonic time) { return std::chrono::duration_cast<std::chrono::milliseconds>(time).count(); }
 
-/// What keeps an owner that runs from getting in sync, in words; empty: nothing that is known here.
+/// The reason why a running replica is not in sync, for the status; empty if this node knows of none.
 std::string obstacle_of(const node_state& st, node_id owner) {
   if (auto held = st.env->leases->sync_times_of(owner).held; held.count() > 0)
     return fmt::format("the disk of {} to be quick again (a sync took {} ms), or the node to be replaced",

@@ -14,7 +14,7 @@
 
 namespace crema {
 
-/// What a connector needs to prove who it is, and to check who the other side is.
+/// The credentials for mutual authentication on links between nodes.
 struct link_trust {
   peer_credentials own;
   std::shared_ptr<reception> door; ///< For those who connect to this node; null without TLS and secret.

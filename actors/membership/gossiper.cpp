@@ -260,13 +260,13 @@ caf::behavior gossiper(gossiper_self self, const env_ptr& env, std::vector<caf::
         if (s.leases->on_ring(x.ring))
           self->delayed_send(self, lease_keeper::interval, primary_tick{});
         set_members(self, *x.ring);
-        beat_all(self); // Who is behind asks at once.
+        beat_all(self); // Peers with an older epoch then request the new ring at once.
       },
       [self](const own_progress& x) { self->state.progress = x.what; },
       [self](const own_usage& x) { self->state.usage = x.what; },
       [self](const own_drain& x) {
         self->state.drained = x.drained;
-        beat_all(self); // Whoever counts on this node, counts on others from now on.
+        beat_all(self); // Peers learn of the drain at once, and prefer other nodes.
       },
       [self](stop_request) { self->quit(caf::exit_reason::user_shutdown); });
 }

@@ -113,7 +113,7 @@ private:
   std::vector<uint64_t> taken_; // By replica.
   std::multiset<monotonic> syncs_;
   protocol::disk_pace pace_;
-  std::map<node_id, protocol::sync_times> sync_times_; // Of peers.
+  std::map<node_id, protocol::sync_times> sync_times_; // Disk sync latencies that peers have reported.
   std::set<node_id> leaving_;
   std::optional<protocol::strong::node_leases> leases_;
 };

@@ -16,7 +16,8 @@ public:
 
   void handle(size_t source, replica_op& op, held_vnode* at, const answer_fn& answer) override;
   bool reads_first(const replica_op& op) const override;
-  /// Those who hold the newer of two writes tell (docs/internals/eventual.md, "Later writes win").
+  /// Adds the timestamp of any newer stored value to the acknowledgement of a write
+  /// (docs/internals/eventual.md, "Later writes win").
   void on_written() override;
   void count(std::map<std::string, uint64_t>& counters) const override;
 

@@ -42,11 +42,11 @@ private:
   strong_requests::permits& permits_;
   protocol::monotonic asked_at_{}; // The last time.
   uint8_t round_ = 0;
-  uint64_t asked_ = 0;   // So often.
-  bool waits_ = false;   // For a primary that can be asked.
-  bool looking_ = false; // Here: the primary is asked next, if this owner cannot tell.
+  uint64_t asked_ = 0;         // So often.
+  bool waits_ = false;         // For a primary that can be asked.
+  bool looking_ = false;       // Here: the primary is asked next, if this owner cannot tell.
   bool unanswered_ = false;    // A primary has the request.
-  uint8_t lost_primaries_ = 0; // That had it.
+  uint8_t lost_primaries_ = 0; // Primaries that were lost while the request was in flight.
   std::string refusal_;
 };
 
