@@ -3,18 +3,22 @@ find_package(Boost 1.81 REQUIRED)
 find_package(OpenSSL REQUIRED)
 find_package(prometheus-cpp REQUIRED COMPONENTS core)
 crema_library(gateway crema_protocol crema_config Boost::headers spdlog::spdlog fmt::fmt nlohmann_json::nlohmann_json prometheus-cpp::core OpenSSL::SSL crypt)
-# The page at / is part of the binary.
-set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS http/page.html)
-file(READ http/page.html page)
-file(CONFIGURE OUTPUT web_page_text.cpp @ONLY CONTENT [[
-#include "gateway/http/web_page.hpp"
+# Compiles http/<file> into the binary as <name>_text, which http/<name>.hpp declares.
+function(crema_embed name file)
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS http/${file})
+  file(READ http/${file} text)
+  set(source ${CMAKE_CURRENT_BINARY_DIR}/${name}_text.cpp)
+  file(CONFIGURE OUTPUT ${source} @ONLY CONTENT [[
+#include "gateway/http/@name@.hpp"
 
-const std::string_view crema::gateway::http::web_page_text = R"page(@page@)page";
+const std::string_view crema::gateway::http::@name@_text = R"embedded(@text@)embedded";
 ]])
-target_sources(crema_gateway PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/web_page_text.cpp)
-# Alone, so that a changed page is there in a second.
-set_source_files_properties(${CMAKE_CURRENT_BINARY_DIR}/web_page_text.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON
-  SKIP_PRECOMPILE_HEADERS ON)
+  target_sources(crema_gateway PRIVATE ${source})
+  # Compiled alone, so that a change to the file rebuilds in a second.
+  set_source_files_properties(${source} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON SKIP_PRECOMPILE_HEADERS ON)
+endfunction()
+crema_embed(web_page page.html)
+crema_embed(openapi openapi.json)
 crema_precompile(crema_gateway boost/asio/ip/tcp.hpp nlohmann/json.hpp spdlog/spdlog.h
   PROJECT gateway/dispatch/requester.hpp)
 if(CREMA_SANITIZE MATCHES thread AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")

@@ -1,4 +1,5 @@
-// GET /openapi.json: what the server answers, for programs that write clients. A test compares it with the server.
+// GET /openapi.json: the description of the HTTP API. CMake puts openapi.json into the binary; a test compares it with
+// the server.
 #pragma once
 
 #include <string_view>
