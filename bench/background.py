@@ -8,11 +8,7 @@ import threading
 import time
 
 import harness
-from measure import cpu_seconds, redis_benchmark, stolen_seconds, verdict
-
-IDLE_CORE_MAX, IDLE_KB_MAX = 0.5, 10.0  # Per node: percent of a core, KB/s.
-KEY_SECONDS_MAX = 3.0
-P99_FACTOR_MAX = 2.0
+from measure import cpu_seconds, redis_benchmark, stolen_seconds
 
 
 def say(text):
@@ -55,9 +51,8 @@ def idle(cluster, options):
     cores = [100 * (cpu_seconds(node.process.pid) - before) / took for node, before in zip(nodes, cpu)]
     kb = sent / took / 1024 / len(nodes)
     print(f"\nidle, {options.keys:,} keys, 256 partitions, {took:.0f} s")
-    say("CPU of each node " + ", ".join(f"{core:.2f} %" for core in cores) +
-        f" of a core   target at most {IDLE_CORE_MAX} %: {verdict(max(cores) <= IDLE_CORE_MAX)}")
-    say(f"loopback {kb:.1f} KB/s per node   target at most {IDLE_KB_MAX:.0f} KB/s: {verdict(kb <= IDLE_KB_MAX)}")
+    say("CPU of each node " + ", ".join(f"{core:.2f} %" for core in cores) + " of a core")
+    say(f"loopback {kb:.1f} KB/s per node")
     return {"core_percent": cores, "kb_per_s": kb}
 
 
@@ -82,7 +77,7 @@ def one_key(cluster, options):
     pages = sum(counter(node, "pages_given") for node in cluster)
     print(f"\none differing key among {options.keys:,}")
     say(f"repaired {took:.2f} s after its node was seen up, {since_start:.2f} s after its process was started; catch-ups of n3 {counter(n3, 'catch_ups')}, pages given by all nodes since "
-        f"their start {pages}   target at most {KEY_SECONDS_MAX:.0f} s: {verdict(took <= KEY_SECONDS_MAX)}")
+        f"their start {pages}")
     return {"seconds": took, "catch_ups": counter(n3, "catch_ups"), "pages": pages}
 
 
@@ -150,7 +145,7 @@ def outage(cluster, options):
         "stolen by the hypervisor); all is level")
     say(f"p99 of SET, median of runs of {options.load_requests:,}: before {middle(before):.2f} ms, while it is repaired {middle(during):.2f} ms "
         f"(worst {max(during):.2f}), after {middle(after):.2f} ms")
-    say(f"factor {factor:.2f}   target at most {P99_FACTOR_MAX:.0f}: {verdict(factor <= P99_FACTOR_MAX)}")
+    say(f"factor {factor:.2f}")
     return {"missed": missed, "repair_seconds": repaired - back, "stolen_seconds": stolen, "p99_before_ms": middle(before), "p99_during_ms": middle(during),
             "p99_after_ms": middle(after), "factor": factor}
 

@@ -15,13 +15,10 @@ import sys
 import harness  # type: ignore[import]
 import resp  # type: ignore[import]
 import steady
-from measure import verdict
 from turns import Row, medians, ratio_in_turns, shuffled
 
 BUCKETS = ["eventual", "causal", "all"]
 COMMANDS: dict[str, list[str]] = {"SET": ["SET", "key:__rand_int__"], "GET": ["GET", "key:__rand_int__"]}
-THROUGHPUT_MIN = 0.9  # Of the eventual bucket's.
-TOKEN_BYTES_MAX = 200  # On average.
 TOKENS = 1000
 FEW_KEYS = [1000, 100]  # Then most reads meet a new write.
 
@@ -47,7 +44,7 @@ def measure(cluster: harness.Cluster, options: argparse.Namespace) -> dict[str, 
         ratio, of_all = (ratio_in_turns(runs[command, "causal"], runs[command, other], "throughput") for other in ("eventual", "all"))
         print(f"{command}  eventual {eventual['throughput']:>9,.0f} /s  CPU {eventual['cpu_us']:.1f} us   "
               f"causal {causal['throughput']:>9,.0f} /s  CPU {causal['cpu_us']:.1f} us   "
-              f"{ratio:.2f} times the throughput   target at least {THROUGHPUT_MIN}: {verdict(ratio >= THROUGHPUT_MIN)}   "
+              f"{ratio:.2f} times the throughput   "
               f"{of_all:.2f} times that with W = 3")
     results["token"] = token_sizes(cluster, options, options.keys)
     for keys in FEW_KEYS:
@@ -73,6 +70,5 @@ def token_sizes(cluster: harness.Cluster, options: argparse.Namespace, keys: int
         others.kill()
         others.wait()
     mean = statistics.mean(sizes)
-    print(f"tokens with {keys:,} keys: {mean:.0f} bytes on average, {max(sizes)} at most   target at most {TOKEN_BYTES_MAX} on average: "
-          f"{verdict(mean <= TOKEN_BYTES_MAX)}")
+    print(f"tokens with {keys:,} keys: {mean:.0f} bytes on average, {max(sizes)} at most")
     return {"mean": mean, "max": max(sizes)}

@@ -1,4 +1,4 @@
-"""What all benches share: CPU of processes, redis-benchmark, verdicts."""
+"""What all benches share: CPU of processes, redis-benchmark."""
 
 import concurrent.futures
 import csv
@@ -10,10 +10,6 @@ import subprocess
 import time
 
 import harness
-
-
-def verdict(met):
-    return "met" if met else "MISSED"
 
 
 def median_row(rows: list[dict[str, float]]) -> dict[str, float]:

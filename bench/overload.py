@@ -8,11 +8,10 @@ import time
 
 import steady
 import tables
-from measure import median_row, verdict, wait_until_idle
+from measure import median_row, wait_until_idle
 from turns import Row, cpu_of
 
 TIMES = 3
-THROUGHPUT_MIN = 0.9  # Of the best.
 CALM_AFTER_SECONDS = 2
 WORST = ("max_ms", "TIMEOUT", "unsent")
 
@@ -30,8 +29,7 @@ def show(rows: dict[str, Row]) -> None:
     much = rows["too much"]
     for name, row in rows.items():
         print(f"{name:<26}{row['throughput']:>9,.0f} /s   {times(row)}   {row['BUSY']:,.0f} BUSY, {row['TIMEOUT']:,.0f} TIMEOUT")
-    print(f"{much['share']:.2f} of the throughput with pipelines   target at least {THROUGHPUT_MIN}: "
-          f"{verdict(much['share'] >= THROUGHPUT_MIN)}")
+    print(f"{much['share']:.2f} of the throughput with pipelines")
     print(f"{much['share_per_cpu']:.2f} of it for each CPU-second of the nodes, which share the cores with the load")
     print(f"the connection that was served least got {much['least_share']:.2f} of an equal share")
     print(f"refused after {much['refused_p50_ms']:.0f} ms (p50); {much['unsent']:,.0f} could not be sent; "

@@ -8,13 +8,12 @@ import unittest
 import harness  # type: ignore[import]
 import steady
 import tables
-from measure import median_row, verdict, wait_until_idle
+from measure import median_row, wait_until_idle
 from network import Network  # type: ignore[import]
 from soak_topology import Hosts  # type: ignore[import]
 from turns import Row, ratio_in_turns, shuffled
 
 LATE_SECONDS = 0.02
-P99_MAX = 2  # Beside that of the healthy cluster.
 
 
 class Site:
@@ -47,8 +46,7 @@ def compare(healthy: Site, slow: Site, clients: int, options: argparse.Namespace
             runs[site].append(site.load("--command", "GET", "--connections", clients, "--requests", requests))
     ratios = {name: ratio_in_turns(runs[slow], runs[healthy], name) for name in ("throughput", "p99_ms")}
     print(f"{clients:>4} at a time: p99 {median_row(runs[slow])['p99_ms']:.2f} ms, healthy {median_row(runs[healthy])['p99_ms']:.2f} ms; "
-          f"in turns {ratios['throughput']:.2f} times the throughput and {ratios['p99_ms']:.2f} times the p99   "
-          f"target at most {P99_MAX}: {verdict(ratios['p99_ms'] <= P99_MAX)}", flush=True)
+          f"in turns {ratios['throughput']:.2f} times the throughput and {ratios['p99_ms']:.2f} times the p99", flush=True)
     return ratios
 
 

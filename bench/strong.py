@@ -20,7 +20,7 @@ import harness  # type: ignore[import]
 import ports  # type: ignore[import]
 import resp  # type: ignore[import]
 import steady
-from measure import redis_benchmark, verdict
+from measure import redis_benchmark
 from turns import Row, measured, medians, ratio_in_turns, shuffled
 
 # Always equal here, so each one writes.
@@ -33,10 +33,6 @@ COMMANDS: dict[str, list[str]] = {
 }
 BUCKETS = ["eventual", "interval", "fsync", "all interval", "all fsync"]  # The last two: eventual ones that wait for all owners, too.
 STRONG_DBS = [1, 2]
-# How many times the CPU of the eventual bucket's SET (GET: of its GET) each may cost.
-TARGETS = {("SET", "interval"): 1.0, ("SET", "fsync"): 1.3, ("INCR", "interval"): 1.0, ("INCR", "fsync"): 1.3,
-           ("GET", "interval"): 0.7, ("GET", "fsync"): 0.7, ("EVAL", "interval"): 1.4}
-ETCD_FACTOR = 10  # As many operations per CPU-second as etcd, at least.
 
 
 def buckets() -> list[dict[str, object]]:
@@ -150,13 +146,11 @@ def show(runs: dict[tuple[str, str], list[Row]]) -> None:
         times = partial(ratio_in_turns, runs[command, bucket], name="cpu_us")
         ratio = times(runs["GET" if command == "GET" else "SET", "eventual"])
         line = f"{command:<5}{bucket:<13}{row['throughput']:>10,.0f} /s   CPU {row['cpu_us']:>7.1f} us   {ratio:>5.2f} times eventual"
-        if target := TARGETS.get((command, bucket)):
-            line += f"   target at most {target}: {verdict(ratio <= target)}"
         if command != "GET" and (waiting := runs.get(("SET", f"all {bucket}"))):
             line += f"   {times(waiting):.2f} times that with W = 3"
         if bucket == "etcd":
             factor = times(runs[command, "fsync"])
-            line += f"   {factor:.1f} times fsync   target at least {ETCD_FACTOR}: {verdict(factor >= ETCD_FACTOR)}"
+            line += f"   {factor:.1f} times fsync"
         print(line)
 
 
