@@ -25,6 +25,14 @@ struct duration_class {
   static uint64_t end(size_t i) { return ((parts + i % parts + 1) << (i / parts)) / parts; }
   /// All durations below 2^power microseconds are in classes below this one. The first class has 0 as well.
   static constexpr size_t first_from(unsigned power) { return size_t{power} * parts; }
+  /// The end of the class that holds the `rank`th shortest duration, counted from 1. @param in_class counts by class.
+  template <class Counts>
+  static uint64_t at_rank(const Counts& in_class, uint64_t rank) {
+    size_t i = 0;
+    for (uint64_t seen = in_class[0]; seen < rank && i + 1 < count;)
+      seen += in_class[++i];
+    return end(i);
+  }
 };
 
 } // namespace crema::protocol

@@ -2,9 +2,10 @@
 // tenth to it.
 #pragma once
 
+#include "base/duration_class.hpp"
+
 #include <array>
 #include <chrono>
-#include <cstddef>
 #include <cstdint>
 
 namespace crema::protocol {
@@ -20,11 +21,8 @@ public:
   std::chrono::microseconds tail() const;
 
 private:
-  static constexpr unsigned parts = 4; ///< Of each power of two.
-  static constexpr size_t classes = size_t{30} * parts;
-
   uint64_t count_ = 0;
-  std::array<uint32_t, classes> in_class_{};
+  std::array<uint32_t, duration_class::count> in_class_{};
 };
 
 } // namespace crema::protocol

@@ -1,6 +1,8 @@
 #include "gateway/context/environment.hpp"
 #include "gateway/dispatch/command_table.hpp"
 
+#include <algorithm>
+#include <cmath>
 #include <numeric>
 
 namespace crema::gateway::resp {
@@ -22,14 +24,8 @@ void add(command_totals& sum, const command_counts& x, int64_t sign = 1) {
 uint64_t command_totals::timed() const { return std::accumulate(took.begin(), took.end(), uint64_t{0}); }
 
 uint64_t command_totals::percentile(double percent) const {
-  auto wanted = percent / 100 * static_cast<double>(timed());
-  uint64_t seen = 0;
-  for (size_t i = 0; i < took.size(); ++i) {
-    seen += took[i];
-    if (seen > 0 && static_cast<double>(seen) >= wanted)
-      return protocol::duration_class::end(i);
-  }
-  return protocol::duration_class::end(took.size() - 1);
+  auto rank = static_cast<uint64_t>(std::ceil(percent / 100 * static_cast<double>(timed())));
+  return protocol::duration_class::at_rank(took, std::max<uint64_t>(rank, 1));
 }
 
 uint64_t environment::per_second(pace statistics::*field) const {
