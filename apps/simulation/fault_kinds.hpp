@@ -17,6 +17,8 @@ public:
   fault_scene(world& world, random_stream r);
 
   void after(sim_time delay, std::function<void()> what) { w.after(delay, std::move(what)); }
+  /// Like after(), but `what` is skipped if the faults have ended by then.
+  void after_unless_over(sim_time delay, std::function<void()> what);
   /// A member, or one that runs.
   size_t any();
   size_t other(size_t than);
@@ -69,7 +71,6 @@ public:
   std::string settle();
 
 private:
-  std::vector<size_t> all_present() const;
   std::optional<protocol::topology_change> random_numbers(size_t members);
   protocol::bucket_settings random_settings(size_t members, bool few);
   void end_pause(size_t n);
@@ -98,6 +99,7 @@ private:
 
 class fault {
 public:
+  explicit fault(fault_scene& scene) : s_(scene) {}
   virtual ~fault() = default;
   /// The first clients come, and faults may strike from now on.
   virtual void begin() {}
@@ -109,6 +111,9 @@ public:
   /// A client had a write acknowledged by this node just now.
   virtual void acknowledged([[maybe_unused]] size_t node) {}
   virtual void found_expired() {}
+
+protected:
+  fault_scene& s_;
 };
 
 std::unique_ptr<fault> make_fault(fault_kind kind, fault_scene& scene);

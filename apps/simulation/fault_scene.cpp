@@ -15,30 +15,26 @@ fault_scene::fault_scene(world& world, random_stream r)
     vacant_[n] = !w.member(n);
 }
 
-std::vector<size_t> fault_scene::all_present() const {
-  std::vector<size_t> nodes;
-  for (size_t n = 0; n < w.nodes(); ++n)
-    if (w.present(n))
-      nodes.push_back(n);
-  return nodes;
+void fault_scene::after_unless_over(sim_time delay, std::function<void()> what) {
+  after(delay, [this, what = std::move(what)] {
+    if (!over)
+      what();
+  });
 }
 
 size_t fault_scene::any() {
-  auto nodes = all_present();
+  auto nodes = w.present_nodes();
   return nodes[random.below(nodes.size())];
 }
 
 size_t fault_scene::other(size_t than) {
-  auto nodes = all_present();
+  auto nodes = w.present_nodes();
   nodes.erase(std::remove(nodes.begin(), nodes.end(), than), nodes.end());
   return nodes.empty() ? than : nodes[random.below(nodes.size())];
 }
 
 size_t fault_scene::down() const {
-  size_t count = 0;
-  for (size_t n = 0; n < w.nodes(); ++n)
-    count += w.member(n) && !w.running(n) ? 1 : 0;
-  return count;
+  return w.nodes_where([this](size_t n) { return w.member(n) && !w.running(n); }).size();
 }
 
 bool fault_scene::may_strike() {

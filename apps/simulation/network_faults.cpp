@@ -22,7 +22,7 @@ void set_network(fault_scene& s, const network_profile& p) {
 
 class delay_fault final : public fault {
 public:
-  explicit delay_fault(fault_scene& scene) : s_(scene) {}
+  using fault::fault;
 
   void strike() override {
     auto& random = s_.random;
@@ -64,13 +64,12 @@ public:
   }
 
 private:
-  fault_scene& s_;
   std::set<std::pair<size_t, size_t>> late_; // Directions in which messages may be minutes on their way.
 };
 
 class loss_fault final : public fault {
 public:
-  explicit loss_fault(fault_scene& scene) : s_(scene) {}
+  using fault::fault;
 
   void strike() override {
     auto& random = s_.random;
@@ -87,14 +86,11 @@ public:
       s_.w.set_network({});
   }
   void end() override { s_.w.set_network({}); }
-
-private:
-  fault_scene& s_;
 };
 
 class partition_fault final : public fault {
 public:
-  explicit partition_fault(fault_scene& scene) : s_(scene) {}
+  using fault::fault;
 
   void strike() override {
     auto& w = s_.w;
@@ -167,13 +163,11 @@ private:
       s_.after(milliseconds{s_.random.between(20, 2000)}, [this, a, b, times] { flap(a, b, times - 1); });
     });
   }
-
-  fault_scene& s_;
 };
 
 class connection_fault final : public fault {
 public:
-  explicit connection_fault(fault_scene& scene) : s_(scene) {}
+  using fault::fault;
 
   void strike() override {
     auto a = s_.any();
@@ -192,8 +186,6 @@ private:
     milliseconds duration{s_.random.between(1, 10'000)}; // Until a link that does not come to stand is given up.
     s_.w.stall_lane(from, to, lane, duration, s_.random.one_in(2));
   }
-
-  fault_scene& s_;
 };
 
 } // namespace

@@ -12,7 +12,7 @@ using std::chrono::seconds;
 
 class crash_fault final : public fault {
 public:
-  explicit crash_fault(fault_scene& scene) : s_(scene), power_failures_(s_.random.one_in(4)) {}
+  explicit crash_fault(fault_scene& scene) : fault(scene), power_failures_(s_.random.one_in(4)) {}
 
   void strike() override {
     auto& random = s_.random;
@@ -48,9 +48,7 @@ public:
       stop(node);
     if (!std::exchange(power_fails_, false))
       return;
-    s_.after(std::chrono::microseconds{s_.random.between(0, 60'000)}, [this] {
-      if (s_.over)
-        return;
+    s_.after_unless_over(std::chrono::microseconds{s_.random.between(0, 60'000)}, [this] {
       s_.w.trace("power fails");
       for (size_t n = 0; n < s_.w.nodes(); ++n)
         if (s_.w.present(n) && n != s_.dead)
@@ -74,7 +72,6 @@ private:
     });
   }
 
-  fault_scene& s_;
   bool power_failures_;      // In this run.
   bool power_fails_ = false; // After the next acknowledgement.
   bool stops_ = false;       // The node of the next acknowledgement.
@@ -82,21 +79,18 @@ private:
 
 class pause_fault final : public fault {
 public:
-  explicit pause_fault(fault_scene& scene) : s_(scene) {}
+  using fault::fault;
 
   void strike() override {
     auto n = s_.any();
     auto longer = s_.random.one_in(3); // Than every timeout.
     s_.pause(n, milliseconds{longer ? s_.random.between(3000, 15'000) : s_.random.between(50, 3000)});
   }
-
-private:
-  fault_scene& s_;
 };
 
 class busy_fault final : public fault {
 public:
-  explicit busy_fault(fault_scene& scene) : s_(scene) {}
+  using fault::fault;
 
   void strike() override {
     auto n = s_.any();
@@ -112,14 +106,11 @@ public:
     for (size_t n = 0; n < s_.w.nodes(); ++n)
       s_.w.busy(n, 0, {});
   }
-
-private:
-  fault_scene& s_;
 };
 
 class clock_fault final : public fault {
 public:
-  explicit clock_fault(fault_scene& scene) : s_(scene), wild_(s_.random.one_in(3)) {}
+  explicit clock_fault(fault_scene& scene) : fault(scene), wild_(s_.random.one_in(3)) {}
 
   void strike() override {
     auto n = s_.any();
@@ -147,13 +138,12 @@ private:
     }
   }
 
-  fault_scene& s_;
   bool wild_; // In this run many go beyond the bound.
 };
 
 class disk_fault final : public fault {
 public:
-  explicit disk_fault(fault_scene& scene) : s_(scene), slow_since_(s_.w.nodes(), sim_time{-1}) {
+  explicit disk_fault(fault_scene& scene) : fault(scene), slow_since_(s_.w.nodes(), sim_time{-1}) {
     s_.disks_left = s_.random.one_in(2) ? 1 : 0;
   }
 
@@ -228,20 +218,14 @@ public:
   void acknowledged([[maybe_unused]] size_t node) override {
     if (s_.over || !std::exchange(at_worst_, false))
       return;
-    s_.after(std::chrono::microseconds{s_.random.between(0, 20'000)}, [this] {
-      if (!s_.over)
-        lose_disk();
-    });
+    s_.after_unless_over(std::chrono::microseconds{s_.random.between(0, 20'000)}, [this] { lose_disk(); });
   }
 
 private:
   /// What is acknowledged now is mostly on two nodes: that one, and one that cannot tell the third.
   void part_others() {
     s_.cut_all_but(s_.fragile);
-    s_.after(seconds{s_.random.between(5, 40)}, [this] {
-      if (!s_.over)
-        s_.w.heal_all();
-    });
+    s_.after_unless_over(seconds{s_.random.between(5, 40)}, [this] { s_.w.heal_all(); });
   }
   /// Half of what it says is lost before its disk is: of what it gave some is on others, and some, older, is nowhere.
   void lose_disk_after_words() {
@@ -278,7 +262,6 @@ private:
     s_.w.slow_disk(n, per_sync);
   }
 
-  fault_scene& s_;
   std::vector<sim_time> slow_since_; // Negative: the disk is as fast as ever.
   bool backed_up_ = false;           // It comes back as it was then.
   bool at_worst_ = false;            // One of them is, as soon as a write is acknowledged.

@@ -16,7 +16,7 @@ using std::chrono::seconds;
 
 class outage_fault final : public fault {
 public:
-  explicit outage_fault(fault_scene& scene) : s_(scene) {}
+  using fault::fault;
 
   void strike() override {
     if (s_.w.now() < busy_until_)
@@ -96,10 +96,7 @@ private:
       if (i >= (nodes.size() - 1) / 2)
         continue;
       s_.jump_clock(nodes[i], ahead);
-      s_.after(seconds{20}, [this, n = nodes[i], ahead] {
-        if (!s_.over)
-          s_.jump_clock(n, -ahead);
-      });
+      s_.after_unless_over(seconds{20}, [this, n = nodes[i], ahead] { s_.jump_clock(n, -ahead); });
     }
   }
 
@@ -162,16 +159,13 @@ private:
     milliseconds window{s_.random.between(500, 2000)};
     for (size_t lane : {0, 1})
       s_.w.stall_lane(primary, successor, lane, window, true);
-    s_.after(window, [=] {
-      if (s_.over)
-        return;
+    s_.after_unless_over(window, [=] {
       s_.stay_away(primary, seconds{s_.random.between(3, 15)}, false);
       set_delay(successor, other, milliseconds{s_.random.between(300, 800)});
       s_.after(seconds{8}, [=] { set_delay(successor, other, {}); });
     });
   }
 
-  fault_scene& s_;
   sim_time busy_until_{};
   std::set<std::pair<size_t, size_t>> delayed_;
   bool moved_ = false;

@@ -17,7 +17,7 @@ using order_kind = topology_order::kind;
 
 class topology_fault final : public fault {
 public:
-  explicit topology_fault(fault_scene& scene) : s_(scene) {
+  explicit topology_fault(fault_scene& scene) : fault(scene) {
     if (s_.disks_left == 0 && s_.random.one_in(3))
       s_.disks_left = 1;
   }
@@ -41,17 +41,12 @@ public:
       return;
     order(*at);
     if (auto other = s_.any_member(); other && s_.random.one_in(4)) // Two operators who do not know of each other.
-      s_.after(milliseconds{s_.random.between(0, 20)}, [this, n = *other] {
-        if (!s_.over)
-          order(n);
-      });
+      s_.after_unless_over(milliseconds{s_.random.between(0, 20)}, [this, n = *other] { order(n); });
   }
 
 private:
   void later(uint64_t least, void (topology_fault::*what)()) {
-    s_.after(milliseconds{s_.random.between(least, 20'000)}, [this, what] {
-      if (s_.over)
-        return;
+    s_.after_unless_over(milliseconds{s_.random.between(least, 20'000)}, [this, what] {
       if (s_.may_strike())
         (this->*what)();
       later(1000, what);
@@ -129,9 +124,7 @@ private:
   void leave_behind() {
     auto behind = std::set<size_t>{s_.any(), s_.any()};
     auto way = s_.random.below(3);
-    s_.after(milliseconds{s_.random.one_in(2) ? 0 : s_.random.between(0, 3000)}, [this, behind, way] {
-      if (s_.over)
-        return;
+    s_.after_unless_over(milliseconds{s_.random.one_in(2) ? 0 : s_.random.between(0, 3000)}, [this, behind, way] {
       for (size_t n = 0; n < s_.w.nodes(); ++n)
         for (auto b : behind) {
           if (behind.count(n) > 0)
@@ -155,9 +148,7 @@ private:
   /// One or two do not learn of it though they can be reached, and meet those who have.
   void hold_rings() {
     auto behind = std::set<size_t>{s_.any(), s_.any()};
-    s_.after(milliseconds{s_.random.one_in(2) ? 0 : s_.random.between(0, 3000)}, [this, behind] {
-      if (s_.over)
-        return;
+    s_.after_unless_over(milliseconds{s_.random.one_in(2) ? 0 : s_.random.between(0, 3000)}, [this, behind] {
       auto time = milliseconds{s_.random.between(200, 10'000)};
       for (auto b : behind)
         s_.w.hold_ring(b, time);
@@ -181,8 +172,6 @@ private:
     s_.machine_may_crash(at) && s_.random.one_in(2) ? s_.crash_machine(at) : s_.crash_process(at);
     s_.restart(at);
   }
-
-  fault_scene& s_;
 };
 
 } // namespace
@@ -190,10 +179,7 @@ private:
 // -- What operators do ------------------------------------------------------------------------------------------------
 
 std::optional<size_t> fault_scene::any_member() {
-  std::vector<size_t> up;
-  for (size_t n = 0; n < w.nodes(); ++n)
-    if (w.member(n) && w.running(n))
-      up.push_back(n);
+  auto up = w.nodes_where([this](size_t n) { return w.member(n) && w.running(n); });
   return up.empty() ? std::nullopt : std::optional{up[random.below(up.size())]};
 }
 
@@ -435,10 +421,7 @@ std::string fault_scene::settle() {
   if (!at)
     return "no member runs";
   auto order = [this, n = *at](topology_order::kind what) { w.order(n, {what, {}, {}}, [](const std::string&) {}); };
-  std::vector<size_t> vacant;
-  for (size_t n = 0; n < w.nodes(); ++n)
-    if (vacant_[n])
-      vacant.push_back(n);
+  auto vacant = w.nodes_where([this](size_t n) -> bool { return vacant_[n]; });
   auto burial = dead ? bury(vacant) : std::nullopt;
   if (ring.joint() && ring.job && ring.job->paused) {
     order(topology_order::kind::resume);

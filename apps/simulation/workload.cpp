@@ -235,10 +235,7 @@ struct workload::impl {
 
   /// Clients know of new members soon, and of those that have gone as long as they run.
   size_t some_node(client& c) const {
-    std::vector<size_t> present;
-    for (size_t n = 0; n < w.nodes(); ++n)
-      if (w.present(n))
-        present.push_back(n);
+    auto present = w.present_nodes();
     return present[c.random.below(present.size())];
   }
 
@@ -552,11 +549,7 @@ void workload::read_everything() {
 }
 
 void workload::write_once_more(const std::string& prefix) {
-  std::vector<size_t> members;
-  for (size_t node = 0; node < impl_->w.nodes(); ++node)
-    if (impl_->w.member(node))
-      members.push_back(node);
-  write_through(members, prefix);
+  write_through(impl_->w.nodes_where([this](size_t n) { return impl_->w.member(n); }), prefix);
 }
 
 void workload::write_through(const std::vector<size_t>& nodes, const std::string& prefix) {

@@ -221,7 +221,6 @@ bool world::submit_together(size_t node, std::vector<submission> requests) {
   caf::anon_send(all[impl_->random.below(all.size())], std::move(batch));
   return true;
 }
-size_t world::requests_in_flight() const { return impl_->requests.size(); }
 
 void world::crash_process(size_t node) { impl_->die(node); }
 void world::amid_work(size_t node, uint64_t steps, std::function<void()> crash) {
@@ -390,6 +389,13 @@ std::vector<size_t> world::owners(bucket_id bucket, const std::string& key) cons
 const protocol::ring& world::newest_ring() const { return *impl_->rings.back().ring; }
 const std::vector<world::known_ring>& world::rings() const { return impl_->rings; }
 bool world::member(size_t node) const { return newest_ring().find(impl_->name(node)) != nullptr; }
+std::vector<size_t> world::nodes_where(const std::function<bool(size_t)>& holds) const {
+  std::vector<size_t> result;
+  for (size_t n = 0; n < nodes(); ++n)
+    if (holds(n))
+      result.push_back(n);
+  return result;
+}
 bool world::is_named(size_t node) const {
   auto copy = impl_->nodes[node].copy_id;
   return copy == 0 || newest_ring().epoch == 1 || newest_ring().find(impl_->name(node))->directory == copy;

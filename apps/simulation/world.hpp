@@ -105,8 +105,6 @@ public:
   };
   /// The same for several at once: they reach one coordinator, in one batch, as a pipeline does.
   bool submit_together(size_t node, std::vector<submission> requests);
-  /// Requests that have neither been answered nor lost.
-  size_t requests_in_flight() const;
 
   // -- Faults --------------------------------------------------------------------------------------------------------
   /// The process dies; written data survives, the replica id too.
@@ -195,6 +193,11 @@ public:
   bool member(size_t node) const;
   /// A member, or running.
   bool present(size_t node) const { return member(node) || running(node); }
+  /// The indexes of the nodes that satisfy the predicate, in ascending order.
+  std::vector<size_t> nodes_where(const std::function<bool(size_t)>& holds) const;
+  std::vector<size_t> present_nodes() const {
+    return nodes_where([this](size_t n) { return present(n); });
+  }
   /// False if the disk of this member was moved, and the newest ring still names the one before. Epoch 1 names none.
   bool is_named(size_t node) const;
   /// The epoch that it has on its disk.
