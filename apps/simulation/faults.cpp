@@ -43,101 +43,85 @@ uint64_t fault_log::highest_wall_ms(sim_time from, sim_time until) const {
   return highest + compared_with;
 }
 
-struct fault_planner::impl {
-  impl(world& world, random_stream r, const std::set<fault_kind>& kinds, uint64_t max)
-      : w(world), random(r), scene(w, random.split()) {
-    scene.events_max = max;
-    for (auto kind : kinds)
-      faults.push_back(make_fault(kind, scene));
-  }
-
-  void calm() {
-    if (scene.over)
-      return;
-    w.after(seconds{random.between(4, 30)}, [this] { burst(); });
-  }
-
-  void burst() {
-    if (scene.over)
-      return;
-    auto end = w.now() + seconds{random.between(3, 40)};
-    auto count = random.between(1, std::min<uint64_t>(3, faults.size()));
-    std::set<size_t> chosen;
-    while (chosen.size() < count)
-      chosen.insert(random.below(faults.size()));
-    for (auto i : chosen)
-      strike_later(*faults[i], end, random.between(300, 12'000));
-    w.after(end - w.now(), [this] {
-      for (auto& f : faults)
-        f->soothe();
-      calm();
-    });
-  }
-
-  /// @param often mean milliseconds between two strikes.
-  void strike_later(fault& f, sim_time end, uint64_t often) {
-    w.after(milliseconds{random.between(0, 2 * often)}, [this, &f, end, often] {
-      if (scene.over || w.now() >= end)
-        return;
-      if (!scene.may_strike())
-        return;
-      f.strike();
-      strike_later(f, end, often);
-    });
-  }
-
-  void end_all() {
-    scene.over = true;
-    w.trace("faults end");
-    for (auto& f : faults)
-      f->end();
-    scene.set_clocks_right();
-    bring_back(80);
-  }
-
-  /// A node may still be about to die, or to stop, when the faults end.
-  void bring_back(uint64_t times) {
-    for (size_t n = 0; n < w.nodes(); ++n)
-      if (w.member(n) && n != scene.dead)
-        w.start(n);
-    if (times > 0)
-      w.after(milliseconds{500}, [this, times] { bring_back(times - 1); });
-  }
-
-  world& w;
-  random_stream random;
-  fault_scene scene;
-  std::vector<std::unique_ptr<fault>> faults;
-};
-
 fault_planner::fault_planner(world& w, random_stream random, const std::set<fault_kind>& kinds, uint64_t events_max)
-    : impl_(std::make_unique<impl>(w, random, kinds, events_max)) {}
+    : w_(w), random_(random), scene_(std::make_unique<fault_scene>(w, random_.split())) {
+  scene_->events_max = events_max;
+  for (auto kind : kinds)
+    faults_.push_back(make_fault(kind, *scene_));
+}
 fault_planner::~fault_planner() = default;
 
-void fault_planner::begin_without(size_t node) { impl_->scene.begin_without(node); }
 void fault_planner::start() {
-  if (impl_->faults.empty())
+  if (faults_.empty())
     return;
-  for (auto& f : impl_->faults)
+  for (auto& f : faults_)
     f->begin();
-  impl_->calm();
-  impl_->scene.watch();
+  calm();
+  scene_->watch();
 }
+
+void fault_planner::calm() {
+  if (!scene_->over)
+    scene_->after_unless_over(seconds{random_.between(4, 30)}, [this] { burst(); });
+}
+
+void fault_planner::burst() {
+  auto end = w_.now() + seconds{random_.between(3, 40)};
+  auto count = random_.between(1, std::min<uint64_t>(3, faults_.size()));
+  std::set<size_t> chosen;
+  while (chosen.size() < count)
+    chosen.insert(random_.below(faults_.size()));
+  for (auto i : chosen)
+    strike_later(*faults_[i], end, random_.between(300, 12'000));
+  w_.after(end - w_.now(), [this] {
+    for (auto& f : faults_)
+      f->soothe();
+    calm();
+  });
+}
+
+void fault_planner::strike_later(fault& f, sim_time end, uint64_t often) {
+  scene_->after_unless_over(milliseconds{random_.between(0, 2 * often)}, [this, &f, end, often] {
+    if (w_.now() >= end || !scene_->may_strike())
+      return;
+    f.strike();
+    strike_later(f, end, often);
+  });
+}
+
+void fault_planner::end_all() {
+  scene_->over = true;
+  w_.trace("faults end");
+  for (auto& f : faults_)
+    f->end();
+  scene_->set_clocks_right();
+  bring_back(80);
+}
+
+/// A node may still be about to die, or to stop, when the faults end.
+void fault_planner::bring_back(uint64_t times) {
+  for (size_t n = 0; n < w_.nodes(); ++n)
+    if (w_.member(n) && n != scene_->dead)
+      w_.start(n);
+  if (times > 0)
+    w_.after(milliseconds{500}, [this, times] { bring_back(times - 1); });
+}
+
+void fault_planner::begin_without(size_t node) { scene_->begin_without(node); }
 void fault_planner::acknowledged(size_t node) {
-  for (auto& f : impl_->faults)
+  for (auto& f : faults_)
     f->acknowledged(node);
 }
 void fault_planner::found_expired() {
-  for (auto& f : impl_->faults)
+  for (auto& f : faults_)
     f->found_expired();
 }
 void fault_planner::destroy(size_t node) {
-  impl_->scene.lose_disk(node);
-  impl_->scene.dead = node;
+  scene_->lose_disk(node);
+  scene_->dead = node;
 }
-void fault_planner::end_all() { impl_->end_all(); }
-std::string fault_planner::settle() { return impl_->scene.settle(); }
-const fault_log& fault_planner::log() const { return impl_->scene.log; }
+std::string fault_planner::settle() { return scene_->settle(); }
+const fault_log& fault_planner::log() const { return scene_->log; }
 
 // -- Kinds ----------------------------------------------------------------------------------------------------------
 

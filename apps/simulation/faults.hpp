@@ -43,6 +43,9 @@ struct fault_log {
   uint64_t highest_wall_ms(sim_time from, sim_time until) const;
 };
 
+class fault;
+class fault_scene;
+
 class fault_planner {
 public:
   /// @param events_max stop after so many faults (for shrinking); 0: no limit.
@@ -63,8 +66,16 @@ public:
   const fault_log& log() const;
 
 private:
-  struct impl;
-  std::unique_ptr<impl> impl_;
+  void calm();
+  void burst();
+  /// @param often mean milliseconds between two strikes.
+  void strike_later(fault& f, sim_time end, uint64_t often);
+  void bring_back(uint64_t times);
+
+  world& w_;
+  random_stream random_;
+  std::unique_ptr<fault_scene> scene_;
+  std::vector<std::unique_ptr<fault>> faults_;
 };
 
 /// "delay", "loss", ...

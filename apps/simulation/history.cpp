@@ -1,5 +1,7 @@
 #include "apps/simulation/history.hpp"
 
+#include "base/text.hpp"
+
 #include <fmt/format.h>
 
 namespace crema::simulation {
@@ -66,11 +68,8 @@ std::vector<std::string_view> elements_of(std::string_view value) {
   auto bar = value.find('|');
   if (bar == std::string_view::npos)
     return result;
-  for (auto rest = value.substr(bar + 1); !rest.empty();) {
-    auto comma = rest.find(',');
-    result.push_back(rest.substr(0, comma));
-    rest = comma == std::string_view::npos ? std::string_view{} : rest.substr(comma + 1);
-  }
+  for (auto element : split(value.substr(bar + 1), ','))
+    result.push_back(element);
   return result;
 }
 

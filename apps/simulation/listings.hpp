@@ -5,7 +5,6 @@
 #include "apps/simulation/random.hpp"
 #include "apps/simulation/world.hpp"
 
-#include <memory>
 #include <string>
 #include <vector>
 
@@ -27,18 +26,21 @@ struct listed_page {
 class listings {
 public:
   /// They use all buckets but strong ones.
-  listings(world& w, random_stream random);
-  ~listings();
+  listings(world& w, random_stream random) : w_(w), random_(random) {}
   void start();
   /// Nothing new is asked; what is under way may end.
-  void stop();
+  void stop() { stopped_ = true; }
   /// Lists all there is, each bucket through one of these nodes; that must succeed.
   void list_everything(const std::vector<size_t>& nodes);
-  const std::vector<listed_page>& pages() const;
+  const std::vector<listed_page>& pages() const { return pages_; }
 
 private:
-  struct impl;
-  std::unique_ptr<impl> impl_;
+  void ask(size_t node, key_query query, bool must_succeed);
+
+  world& w_;
+  random_stream random_;
+  bool stopped_ = false;
+  std::vector<listed_page> pages_;
 };
 
 } // namespace crema::simulation

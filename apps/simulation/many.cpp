@@ -24,7 +24,7 @@ using std::chrono::steady_clock;
 /// What a worker says after each seed, followed by `text_size` bytes: checker, a zero, what it saw.
 struct record {
   uint64_t seed = 0;
-  uint64_t messages = 0, steps = 0, operations = 0, lost = 0;
+  uint64_t messages = 0, operations = 0, lost = 0;
   int64_t simulated_ns = 0;
   int64_t failed_at_ns = 0;
   uint32_t failed = 0;
@@ -59,7 +59,6 @@ struct worker {
     record r;
     r.seed = seed;
     r.messages = result.messages;
-    r.steps = result.steps;
     r.operations = result.operations;
     r.lost = result.lost;
     r.simulated_ns = result.simulated.count();
