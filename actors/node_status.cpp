@@ -1,6 +1,7 @@
 #include "actors/node_state.hpp"
 #include "actors/request/exchange_log.hpp"
 #include "actors/topology/ring_manager.hpp"
+#include "base/text.hpp"
 #include "config/json_text.hpp"
 #include "protocol/partition_ranges.hpp"
 #include "protocol/topology/topology_copies.hpp"
@@ -136,10 +137,7 @@ nlohmann::json status_json(node_self self) {
 }
 
 std::string names_of(const node_env& env, const std::vector<node_id>& nodes) {
-  std::string names;
-  for (auto id : nodes)
-    names += (names.empty() ? "" : ", ") + env.name_of(id);
-  return names;
+  return joined(nodes, ", ", [&](node_id id) { return env.name_of(id); });
 }
 
 /// What operators want to know of sync; of hints the oldest.

@@ -2,6 +2,7 @@
 #include "apps/simulation/faults.hpp"
 #include "apps/simulation/history.hpp"
 #include "apps/simulation/many.hpp"
+#include "base/text.hpp"
 #include "protocol/planted.hpp"
 
 #include <CLI/CLI.hpp>
@@ -14,7 +15,6 @@
 #include <cstring>
 #include <iostream>
 #include <memory>
-#include <sstream>
 
 namespace {
 
@@ -34,10 +34,9 @@ struct sim_options {
 
 std::vector<std::string> words_of(const std::string& list) {
   std::vector<std::string> result;
-  std::istringstream in{list};
-  for (std::string word; std::getline(in, word, ',');)
+  for (auto word : split(list, ','))
     if (!word.empty())
-      result.push_back(word);
+      result.emplace_back(word);
   return result;
 }
 

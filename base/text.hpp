@@ -1,7 +1,8 @@
-// ASCII case and splitting.
+// ASCII case, splitting and joining.
 #pragma once
 
 #include <algorithm>
+#include <functional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -39,6 +40,19 @@ inline std::vector<std::string_view> split(std::string_view text, char separator
     text.remove_prefix(std::min(parts.back().size() + 1, text.size()));
   }
   return parts;
+}
+
+/// The texts that `text_of` gives for the items, with the separator between them.
+template <class Items, class TextOf>
+std::string joined(const Items& items, std::string_view separator, TextOf text_of) {
+  std::string text;
+  for (const auto& item : items)
+    text.append(text.empty() ? "" : separator).append(std::invoke(text_of, item));
+  return text;
+}
+
+inline std::string joined(const std::vector<std::string>& words, std::string_view separator = ", ") {
+  return joined(words, separator, [](const std::string& word) { return word; });
 }
 
 } // namespace crema

@@ -1,5 +1,6 @@
 #include "config/current_file.hpp"
 
+#include "base/text.hpp"
 #include "config/bucket_settings.hpp"
 #include "config/json_text.hpp"
 #include "config/loose_json.hpp"
@@ -35,10 +36,7 @@ std::string one_line(const ordered_json& value) {
 }
 
 std::string list_of_lines(const std::vector<ordered_json>& objects) {
-  std::string text;
-  for (const auto& object : objects)
-    text += (text.empty() ? "\n    " : ",\n    ") + one_line(object);
-  return "[" + text + "\n  ]";
+  return (objects.empty() ? "[" : "[\n    ") + joined(objects, ",\n    ", one_line) + "\n  ]";
 }
 
 /// A name may hold anything, as the one who told it wishes.

@@ -1,5 +1,6 @@
 #include "config/rules.hpp"
 
+#include "base/text.hpp"
 #include "config/json_reader.hpp"
 
 #include <algorithm>
@@ -19,17 +20,11 @@ bool is_one_of(char c, const char* more) {
 
 std::string node_path(size_t index) { return "nodes[" + std::to_string(index) + "]"; }
 
-std::string lower(std::string text) {
-  for (auto& c : text)
-    c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
-  return text;
-}
-
 bool is_wildcard(const std::string& host) { return host == "0.0.0.0" || host == "::"; }
 
 /// One spelling per address, as far as that can be told without asking the network.
 std::string canonical(const std::string& host) {
-  auto result = lower(host);
+  auto result = to_lower(host);
   return result == "localhost" ? "127.0.0.1" : result;
 }
 
@@ -41,7 +36,7 @@ std::string machine(const node_config& node) {
 }
 
 bool overlap(const std::string& a, const std::string& b) {
-  auto both = [](const std::string& x, const std::string& y) { return lower(x) == "localhost" && y == "::1"; };
+  auto both = [](const std::string& x, const std::string& y) { return to_lower(x) == "localhost" && y == "::1"; };
   return canonical(a) == canonical(b) || is_wildcard(a) || is_wildcard(b) || both(a, b) || both(b, a);
 }
 

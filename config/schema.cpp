@@ -1,9 +1,9 @@
 #include "config/schema.hpp"
 
+#include "base/text.hpp"
 #include "config/json_text.hpp"
 
 #include <algorithm>
-#include <cctype>
 
 namespace crema::config {
 
@@ -12,9 +12,8 @@ namespace {
 using nlohmann::json;
 
 std::string fold(const std::string& word) {
-  auto result = word;
-  for (auto& c : result)
-    c = c == '-' ? '_' : static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
+  auto result = to_lower(word);
+  std::replace(result.begin(), result.end(), '-', '_');
   return result;
 }
 
@@ -36,13 +35,6 @@ size_t edits(const std::string& a, const std::string& b) {
     }
   }
   return row[b.size()];
-}
-
-std::string join(const std::vector<std::string>& words) {
-  std::string result;
-  for (const auto& word : words)
-    result += (result.empty() ? "" : ", ") + word;
-  return result;
 }
 
 std::string describe(const json& value) {
@@ -174,7 +166,7 @@ size_t object_reader::read_choice(const std::string& name, const std::vector<std
   const auto* field = any(name);
   if (field == nullptr)
     return words.size();
-  auto allowed = "one of " + join(words);
+  auto allowed = "one of " + joined(words);
   if (!field->is_string()) {
     report(name, wrong_type(*field, "a string"), allowed);
     return words.size();
@@ -198,7 +190,7 @@ void object_reader::report_unknown() {
       return;
     auto guess = nearest(name, known_);
     report(name, "unknown field" + (guess.empty() ? "" : ", did you mean \"" + guess + "\"?"),
-           "one of " + join(known_));
+           "one of " + joined(known_));
   }
 }
 

@@ -1,4 +1,5 @@
 // Changes of the topology in words (topology_changes.hpp).
+#include "base/text.hpp"
 #include "config/schema.hpp"
 #include "config/topology_changes.hpp"
 
@@ -131,17 +132,12 @@ protocol::or_refused<json> one_change(const arguments& words) {
       continue;
     if (auto value = kind.read({words.begin() + 1, words.end()}))
       return json{{kind.name, std::move(*value)}};
-    std::string text;
-    for (const auto& word : words)
-      text += (text.empty() ? "" : " ") + word;
-    return protocol::refused{text + ": not understood (allowed: " + kind.usage + ")"};
+    return protocol::refused{joined(words, " ") + ": not understood (allowed: " + kind.usage + ")"};
   }
-  std::string allowed;
-  for (const auto& name : names)
-    allowed += (allowed.empty() ? "" : ", ") + name;
   auto guess = nearest(words.front(), names);
   return protocol::refused{config::quoted(words.front()) + " is no change" +
-                           (guess.empty() ? "" : ", did you mean \"" + guess + "\"?") + " (allowed: " + allowed + ")"};
+                           (guess.empty() ? "" : ", did you mean \"" + guess + "\"?") + " (allowed: " + joined(names) +
+                           ")"};
 }
 
 } // namespace

@@ -1,6 +1,7 @@
 // crema cluster start, stop, restart: nodes by name.
 #include "apps/cluster/cluster_command.hpp"
 #include "apps/commands.hpp"
+#include "base/text.hpp"
 
 #include <fmt/format.h>
 
@@ -12,9 +13,7 @@ namespace crema::cli {
 namespace {
 
 void tell_unknown(const cluster_options& options, const std::string& name, const char* cure) {
-  std::string known;
-  for (const auto& other : nodes_ever_started(options.dir))
-    known += (known.empty() ? "" : ", ") + other;
+  auto known = joined(nodes_ever_started(options.dir));
   std::cerr << fmt::format("crema: no node {} was ever started from {} (allowed: {}{})\n", name, options.dir,
                            known.empty() ? "none" : known, cure);
 }

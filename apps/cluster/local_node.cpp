@@ -1,6 +1,7 @@
 #include "apps/cluster/local_node.hpp"
 
 #include "apps/client/resp_client.hpp"
+#include "base/text.hpp"
 #include "config/resolve.hpp"
 
 #include <fmt/format.h>
@@ -81,11 +82,11 @@ std::vector<std::string> names_of_files(const fs::path& dir, const char* extensi
 }
 
 /// @returns the value behind an option of a command line, or nothing.
-std::optional<std::string> option_value(const std::vector<std::string>& words, const std::string& option) {
+std::optional<std::string> option_value(const std::vector<std::string_view>& words, const std::string& option) {
   auto found = std::find(words.begin(), words.end(), option);
   if (found == words.end() || std::next(found) == words.end())
     return std::nullopt;
-  return *std::next(found);
+  return std::string{*std::next(found)};
 }
 
 /// In the child, between fork and exec: system calls only. Does not return.
@@ -138,10 +139,7 @@ std::optional<node_process> find_running(const fs::path& dir, const std::string&
     return std::nullopt;
   // Empty for a process that has ended and is not reaped yet.
   auto text = read_all("/proc/" + std::to_string(*pid) + "/cmdline");
-  std::vector<std::string> words;
-  std::istringstream in{text};
-  for (std::string word; std::getline(in, word, '\0');)
-    words.push_back(word);
+  auto words = split(text, '\0');
   auto file = option_value(words, "--config");
   if (words.size() < 2 || words[1] != "node" || option_value(words, "--node") != node || !file)
     return std::nullopt;

@@ -3,6 +3,7 @@
 #include "apps/ctl/status_table.hpp"
 #include "apps/ctl/topology_command.hpp"
 #include "apps/ctl/topology_table.hpp"
+#include "base/text.hpp"
 #include "config/topology_changes.hpp"
 
 #include <fmt/format.h>
@@ -95,9 +96,7 @@ int change(const ctl_options& options) {
   for (const auto& warning : texts_in(done->plan, "warnings"))
     std::cout << harmless(warning) << "\n";
   std::cout << fmt::format("epoch {}: agreed", done->epoch);
-  std::string names;
-  for (const auto& name : done->unaware)
-    names += (names.empty() ? "" : ", ") + harmless(name);
+  auto names = harmless(joined(done->unaware));
   std::cout << (done->unaware.empty() ? ", and known to all members\n" : "; not known yet to " + names + "\n");
   if (!texts_in(done->plan, "changes").empty())
     std::cout << "`crema ctl jobs --watch` shows how far it is\n";

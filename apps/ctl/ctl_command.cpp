@@ -6,6 +6,7 @@
 #include "apps/ctl/status_table.hpp"
 #include "apps/ctl/topology_command.hpp"
 #include "apps/ctl/topology_table.hpp"
+#include "base/text.hpp"
 
 #include <fmt/format.h>
 
@@ -56,12 +57,8 @@ int drain_or_not(const ctl_options& options, const char* word, const char* text)
     return failed(why);
   auto members = members_in(first->tree);
   auto found = std::find_if(members.begin(), members.end(), [&](const member& m) { return m.name == options.node; });
-  if (found == members.end()) {
-    std::string names;
-    for (const auto& m : members)
-      names += (names.empty() ? "" : ", ") + m.name;
-    return failed(fmt::format("there is no node {} (allowed: {})", options.node, names));
-  }
+  if (found == members.end())
+    return failed(fmt::format("there is no node {} (allowed: {})", options.node, joined(members, ", ", &member::name)));
   auto told = ask_at({found->where}, {"KV.TOPOLOGY", word}, why);
   if (!told)
     return failed(fmt::format("{}: {}", options.node, why));

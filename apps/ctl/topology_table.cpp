@@ -2,6 +2,7 @@
 
 #include "apps/ctl/ctl_client.hpp"
 #include "apps/ctl/status_table.hpp"
+#include "base/text.hpp"
 #include "protocol/topology/topology_costs.hpp"
 
 #include <fmt/format.h>
@@ -19,13 +20,6 @@ using row = std::vector<std::string>;
 
 constexpr size_t ring_bar_width = 40;
 constexpr uint64_t job_bar_width = 24;
-
-std::string joined(const std::vector<std::string>& words, const char* between) {
-  std::string text;
-  for (const auto& word : words)
-    text += (text.empty() ? "" : between) + word;
-  return text;
-}
 
 std::string indented(const std::string& table) {
   std::string text = "  ";

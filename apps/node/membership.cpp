@@ -2,15 +2,14 @@
 
 #include "apps/ctl/ctl_client.hpp"
 #include "apps/ctl/status_table.hpp"
+#include "base/text.hpp"
 
 #include <fmt/format.h>
 
 namespace crema::cli {
 
 std::string membership::explain(const std::string& node, bool runs) const {
-  std::string all;
-  for (const auto& name : names)
-    all += (all.empty() ? "" : ", ") + harmless(name);
+  auto all = joined(names, ", ", harmless);
   auto cure = runs ? fmt::format("to let it in: crema ctl plan join {}, then crema ctl commit", node)
                    : std::string{"to let it in, give it an empty data_dir and start it with --join"};
   return fmt::format("{} is no member of the cluster, which is {} now; {}", node, all, cure);

@@ -4,6 +4,7 @@
 #include "apps/commands.hpp"
 #include "apps/node/run_node.hpp"
 #include "apps/node/start_checks.hpp"
+#include "base/text.hpp"
 #include "config/address.hpp"
 #include "config/host_check.hpp"
 #include "config/peer_secret.hpp"
@@ -185,10 +186,7 @@ void complain(const std::string& file, const std::vector<config::problem>& probl
 }
 
 std::string node_names(const config::cluster_config& config) {
-  std::string result;
-  for (const auto& node : config.nodes)
-    result += (result.empty() ? "" : ", ") + node.name;
-  return result;
+  return joined(config.nodes, ", ", &config::node_config::name);
 }
 
 void add_node_command(CLI::App& app, action& chosen) {

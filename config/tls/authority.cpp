@@ -1,5 +1,7 @@
 #include "config/tls/authority.hpp"
 
+#include "base/text.hpp"
+
 #include <openssl/err.h>
 #include <openssl/evp.h>
 #include <openssl/pem.h>
@@ -68,10 +70,7 @@ std::string alternative_names(const holder& whom) {
   for (const auto& host : whom.hosts)
     if (auto name = (is_address(host) ? "IP:" : "DNS:") + host; std::find(all.begin(), all.end(), name) == all.end())
       all.push_back(std::move(name));
-  std::string result;
-  for (const auto& name : all)
-    result += (result.empty() ? "" : ",") + name;
-  return result;
+  return joined(all, ",");
 }
 
 template <class Write>

@@ -1,5 +1,7 @@
 #include "gateway/stats/request_traces.hpp"
 
+#include "base/text.hpp"
+
 #include <algorithm>
 #include <set>
 #include <utility>
@@ -78,10 +80,7 @@ void request_traces::clear() {
 }
 
 std::string in_one_line(const explanation::fields& fields) {
-  std::string text;
-  for (const auto& [name, value] : fields)
-    text.append(text.empty() ? "" : ", ").append(name).append(": ").append(value);
-  return text;
+  return joined(fields, ", ", [](const auto& field) { return std::string{field.first} + ": " + field.second; });
 }
 
 } // namespace crema::gateway::resp

@@ -1,5 +1,6 @@
 #include "protocol/topology/pending_plans.hpp"
 
+#include "base/text.hpp"
 #include "protocol/ring/ring_encoding.hpp"
 #include "protocol/topology/topology_epoch.hpp"
 #include "protocol/topology/topology_roles.hpp"
@@ -12,9 +13,7 @@ namespace crema::protocol {
 
 std::string pending_plans::add(const std::vector<topology_change>& changes, std::optional<topology_plan> plan,
                                monotonic now) {
-  std::string words;
-  for (const auto& change : changes)
-    words += (words.empty() ? "" : " + ") + to_words(change);
+  auto words = joined(changes, " + ", [](const topology_change& change) { return to_words(change); });
   auto bytes = plan ? encode_ring(plan->after) : "";
   auto id = std::to_string(100'000'000 + XXH3_64bits(bytes.data(), bytes.size()) % 900'000'000);
   plans_.erase(std::remove_if(plans_.begin(), plans_.end(), [&id](const pending& x) { return x.id == id; }),

@@ -1,4 +1,5 @@
 // The changes, one by one (topology_draft.hpp).
+#include "base/text.hpp"
 #include "protocol/topology/topology_draft.hpp"
 #include "protocol/topology/topology_roles.hpp"
 
@@ -97,9 +98,8 @@ private:
     auto by = c.by;
     by.weight = m->weight;
     by.group.clear();
-    for (const auto& g : x_.groups)
-      if (std::find(g.nodes.begin(), g.nodes.end(), old) != g.nodes.end())
-        by.group = g.name;
+    if (const auto* group = x_.group_of(old))
+      by.group = group->name;
     x_.replaced[old] = node_id{x_.next_id};
     return come(by);
   }
@@ -276,10 +276,8 @@ private:
   }
 
   reason unknown_bucket(const std::string& what, const std::string& name) const {
-    std::vector<std::string> names;
-    for (const auto& b : now_.buckets)
-      names.push_back(b.name);
-    return what + " bucket " + name + ": there is no such bucket (allowed: one of " + listed(names) + ")";
+    auto names = joined(now_.buckets, ", ", &bucket::name);
+    return what + " bucket " + name + ": there is no such bucket (allowed: one of " + names + ")";
   }
 
   reason come(const new_node& node) {

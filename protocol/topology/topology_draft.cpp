@@ -1,5 +1,7 @@
 #include "protocol/topology/topology_draft.hpp"
 
+#include "base/text.hpp"
+
 #include <algorithm>
 #include <iterator>
 
@@ -51,9 +53,7 @@ std::string check_groups(const topology_draft& draft, const ring& now) {
 } // namespace
 
 std::string listed(const std::vector<std::string>& names) {
-  std::string result;
-  for (const auto& n : names)
-    result += (result.empty() ? "" : ", ") + n;
+  auto result = joined(names);
   return result.empty() ? "none" : result;
 }
 

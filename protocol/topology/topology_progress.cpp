@@ -1,5 +1,6 @@
 #include "protocol/topology/topology_progress.hpp"
 
+#include "base/text.hpp"
 #include "protocol/planted.hpp"
 #include "protocol/topology/topology_plan.hpp"
 #include "protocol/topology/topology_roles.hpp"
@@ -61,10 +62,7 @@ std::string name_of(const ring& now, node_id node) {
 
 template <class Nodes>
 std::string names_of(const ring& now, const Nodes& nodes) {
-  std::string text;
-  for (auto node : nodes)
-    text += (text.empty() ? "" : ", ") + name_of(now, node);
-  return text;
+  return joined(nodes, ", ", [&](node_id node) { return name_of(now, node); });
 }
 
 /// A member that runs with another data directory than the one that it is known by lost its disk, or is heard for the

@@ -1,5 +1,6 @@
 #include "protocol/topology/topology_roles.hpp"
 
+#include "base/text.hpp"
 #include "protocol/topology/topology_copies.hpp"
 #include "protocol/topology/topology_draft.hpp"
 #include "protocol/topology/topology_epoch.hpp"
@@ -38,11 +39,8 @@ std::string plan_without(const ring& now, const std::vector<std::string>& names)
   auto left = static_cast<size_t>(std::count_if(now.members.begin(), now.members.end(), is_left));
   auto too_few =
       std::any_of(now.buckets.begin(), now.buckets.end(), [&](const bucket& b) { return left < b.least_copies(); });
-  std::string changes;
-  for (const auto& name : names)
-    changes.append(changes.empty() ? "" : " + ")
-        .append(too_few ? "replace " + name + " NEW_NODE gone" : "remove " + name);
-  return "the plan `" + changes + "`";
+  auto change_of = [&](const auto& name) { return too_few ? "replace " + name + " NEW_NODE gone" : "remove " + name; };
+  return "the plan `" + joined(names, " + ", change_of) + "`";
 }
 
 std::string start_or_remove(const ring& now, const std::vector<std::string>& names) {
