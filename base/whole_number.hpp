@@ -1,4 +1,4 @@
-// Whole numbers in values and arguments of commands, read as Redis does.
+// Reading whole numbers from text.
 #pragma once
 
 #include <charconv>
@@ -8,15 +8,22 @@
 
 namespace crema::protocol {
 
+/// @returns nothing unless the whole text is a number that fits into T.
+template <class T>
+std::optional<T> parse_whole(std::string_view text, int base = 10) {
+  T x = 0;
+  const auto* end = text.data() + text.size();
+  auto [rest, error] = std::from_chars(text.data(), end, x, base);
+  return rest == end && error == std::errc{} ? std::optional{x} : std::nullopt;
+}
+
 /// Only the one way in which Redis would write it: no '+', no spaces, no leading zeros.
 inline std::optional<int64_t> to_integer(std::string_view text) {
-  int64_t x = 0;
-  const auto* end = text.data() + text.size();
-  auto [rest, error] = std::from_chars(text.data(), end, x);
-  if (text.empty() || rest != end || error != std::errc{})
+  auto x = parse_whole<int64_t>(text);
+  if (!x)
     return std::nullopt;
   auto digits = text.front() == '-' ? text.substr(1) : text;
-  return digits.front() == '0' && text != "0" ? std::nullopt : std::optional{x};
+  return digits.front() == '0' && text != "0" ? std::nullopt : x;
 }
 
 } // namespace crema::protocol

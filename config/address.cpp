@@ -1,10 +1,10 @@
 #include "config/address.hpp"
 
+#include "base/whole_number.hpp"
 #include "config/json_reader.hpp"
 #include "config/rules.hpp"
 
 #include <algorithm>
-#include <charconv>
 
 namespace crema::config {
 
@@ -15,10 +15,7 @@ bool all_digits(const std::string& text) {
 }
 
 /// @returns 0 if it is none.
-uint16_t read_port(const std::string& text) {
-  uint16_t port = 0;
-  return all_digits(text) && std::from_chars(text.data(), text.data() + text.size(), port).ec == std::errc{} ? port : 0;
-}
+uint16_t read_port(const std::string& text) { return protocol::parse_whole<uint16_t>(text).value_or(0); }
 
 struct host_and_port {
   std::string host;

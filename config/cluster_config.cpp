@@ -1,11 +1,11 @@
 #include "config/cluster_config.hpp"
 
 #include "base/bytes.hpp"
+#include "base/whole_number.hpp"
 
 #include <xxhash.h>
 
 #include <algorithm>
-#include <charconv>
 
 namespace crema::config {
 
@@ -35,11 +35,7 @@ const node_config* cluster_config::find_node(std::string_view name) const { retu
 const bucket_config* cluster_config::find_bucket(std::string_view name_or_db) const {
   if (const auto* bucket = find_name(buckets, name_or_db))
     return bucket;
-  bucket_id db = 0;
-  const auto* end = name_or_db.data() + name_or_db.size();
-  auto [stop, error] = std::from_chars(name_or_db.data(), end, db);
-  if (error != std::errc{} || stop != end)
-    return nullptr;
+  auto db = protocol::parse_whole<bucket_id>(name_or_db);
   auto found = std::find_if(buckets.begin(), buckets.end(), [&](const bucket_config& x) { return x.db == db; });
   return found == buckets.end() ? nullptr : &*found;
 }

@@ -1,12 +1,12 @@
 #include "config/topology_changes.hpp"
 
+#include "base/whole_number.hpp"
 #include "config/bucket_settings.hpp"
 #include "config/json_reader.hpp"
 #include "config/rules.hpp"
 #include "config/schema.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <iterator>
 
 namespace crema::config {
@@ -27,14 +27,9 @@ constexpr size_t shown_max = 3;
 std::string check_zone_name(const std::string& zone) { return zone.empty() ? "" : check_name(zone); }
 const char* const zone_allowed = "0 to 64 letters, digits, '.', '_' or '-'";
 
-bool parse_hex(const std::string& text, uint64_t& number) {
-  const auto* end = text.data() + text.size();
-  auto [stop, error] = std::from_chars(text.data(), end, number, 16);
-  return error == std::errc{} && stop == end && text.size() <= 16;
-}
 std::string check_directory(const std::string& text) {
-  uint64_t number = 0;
-  return !parse_hex(text, number) ? "is no hexadecimal number" : number == 0 ? "is 0, which no directory has" : "";
+  auto number = protocol::parse_whole<uint64_t>(text, 16);
+  return !number || text.size() > 16 ? "is no hexadecimal number" : number == 0U ? "is 0, which no directory has" : "";
 }
 
 /// A value that is a name itself.
@@ -73,7 +68,7 @@ protocol::new_node read_node(const json& value, const std::string& path, problem
   reader.string("directory", directory, check_directory, "1 to 16 hexadecimal digits, not 0");
   reader.string("group", node.group, check_name, name_allowed);
   reader.report_unknown();
-  parse_hex(directory, node.directory);
+  node.directory = protocol::parse_whole<uint64_t>(directory, 16).value_or(0);
   return node;
 }
 

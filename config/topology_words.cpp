@@ -1,10 +1,10 @@
 // Changes of the topology in words (topology_changes.hpp).
 #include "base/text.hpp"
+#include "base/whole_number.hpp"
 #include "config/schema.hpp"
 #include "config/topology_changes.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <iterator>
 #include <optional>
 
@@ -15,12 +15,7 @@ namespace {
 using nlohmann::json;
 using arguments = std::vector<std::string>;
 
-std::optional<uint64_t> number_of(const std::string& text) {
-  uint64_t number = 0;
-  const auto* end = text.data() + text.size();
-  auto [stop, error] = std::from_chars(text.data(), end, number);
-  return error == std::errc{} && stop == end ? std::optional{number} : std::nullopt;
-}
+std::optional<uint64_t> number_of(const std::string& text) { return protocol::parse_whole<uint64_t>(text); }
 
 /// Each returns what the JSON object says of its kind; nothing if the words do not fit the usage.
 std::optional<json> one_name(const arguments& words) {

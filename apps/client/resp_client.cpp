@@ -1,13 +1,13 @@
 #include "apps/client/resp_client.hpp"
 
 #include "apps/client/client_tls.hpp"
+#include "base/whole_number.hpp"
 #include "config/resolve.hpp"
 
 #include "base/types.hpp"
 
 #include <algorithm>
 #include <cerrno>
-#include <charconv>
 #include <cstdlib>
 #include <cstring>
 
@@ -29,11 +29,6 @@ constexpr size_t queued_bytes_max = size_t{256} * 1024;
 constexpr size_t line_bytes_max = size_t{64} * 1024;
 // All siblings of a key, and a context.
 constexpr size_t reply_bytes_max = (siblings_max + 2) * value_bytes_max;
-
-bool parse_number(std::string_view text, int64_t& number) {
-  auto [stop, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  return error == std::errc{} && stop == text.data() + text.size();
-}
 
 } // namespace
 
@@ -255,20 +250,24 @@ bool resp_client::read_reply(resp_reply& reply, size_t depth) {
     return true;
   case ':':
     reply.what = kind::integer;
-    return parse_number(reply.text, reply.integer) || not_a_node("a bad integer");
+    if (auto number = protocol::parse_whole<int64_t>(reply.text)) {
+      reply.integer = *number;
+      return true;
+    }
+    return not_a_node("a bad integer");
   case '$':
   case '*':
     break;
   default:
     return not_a_node("it does not speak the protocol of Redis");
   }
-  int64_t size = 0;
-  if (!parse_number(reply.text, size) || size < -1)
+  auto size = protocol::parse_whole<int64_t>(reply.text);
+  if (!size || *size < -1)
     return not_a_node("a bad length");
   reply.text.clear();
   if (size == -1)
     return true;
-  auto length = static_cast<size_t>(size);
+  auto length = static_cast<size_t>(*size);
   if (line[0] == '$') {
     reply.what = kind::bulk;
     if (length > reply_bytes_max - reply_bytes_)

@@ -2,13 +2,13 @@
 
 #include "apps/client/resp_client.hpp"
 #include "base/text.hpp"
+#include "base/whole_number.hpp"
 #include "config/resolve.hpp"
 
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <cerrno>
-#include <charconv>
 #include <csignal>
 #include <cstring>
 #include <ctime>
@@ -37,14 +37,8 @@ std::string read_all(const fs::path& file) {
 
 std::optional<pid_t> read_pid(const fs::path& file) {
   auto text = read_all(file);
-  while (!text.empty() && (text.back() == '\n' || text.back() == ' '))
-    text.pop_back();
-  pid_t pid = 0;
-  auto [stop, error] = std::from_chars(text.data(), text.data() + text.size(), pid);
-  // kill() gives 0, 1 and negative numbers other meanings.
-  if (error != std::errc{} || stop != text.data() + text.size() || pid <= 1)
-    return std::nullopt;
-  return pid;
+  auto pid = protocol::parse_whole<pid_t>(text.substr(0, text.find_last_not_of("\n ") + 1));
+  return pid > 1 ? pid : std::nullopt; // kill() gives 0, 1 and negative numbers other meanings.
 }
 
 /// Through a temporary file: a reader never sees half a number.
@@ -167,12 +161,11 @@ std::optional<std::chrono::milliseconds> uptime(pid_t pid) {
   std::string word;
   for (int i = 0; i < 20; ++i)
     in >> word;
-  int64_t ticks = 0;
+  auto ticks = protocol::parse_whole<int64_t>(word);
   timespec now{};
-  if (std::from_chars(word.data(), word.data() + word.size(), ticks).ec != std::errc{} ||
-      ::clock_gettime(CLOCK_BOOTTIME, &now) != 0)
+  if (!ticks || ::clock_gettime(CLOCK_BOOTTIME, &now) != 0)
     return std::nullopt;
-  auto started_ms = ticks * 1000 / ::sysconf(_SC_CLK_TCK);
+  auto started_ms = *ticks * 1000 / ::sysconf(_SC_CLK_TCK);
   return std::chrono::milliseconds{std::max<int64_t>(0, now.tv_sec * 1000 + now.tv_nsec / 1000000 - started_ms)};
 }
 
