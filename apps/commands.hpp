@@ -23,6 +23,12 @@ inline int failed(const std::string& why) {
   return exit_failure;
 }
 
+/// Says why on standard error. @returns exit_usage.
+inline int misused(const std::string& why) {
+  failed(why);
+  return exit_usage;
+}
+
 /// What the chosen command does. Returns the exit code.
 using action = std::function<int()>;
 
@@ -44,6 +50,8 @@ void add_tls_commands(CLI::App& app, action& chosen);
 /// Loads a configuration, or prints all its problems on standard error.
 std::optional<config::cluster_config> load_or_complain(const std::string& file);
 void complain(const std::string& file, const std::vector<config::problem>& problems);
+/// Says on standard error if the configuration has no such node.
+bool has_node_or_complain(const config::cluster_config& config, const std::string& name);
 /// "n1, n2, n3"
 std::string node_names(const config::cluster_config& config);
 

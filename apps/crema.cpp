@@ -86,9 +86,7 @@ int main(int argc, char** argv) {
   }
   // A full disk behind standard output must not look like success.
   std::cout.flush();
-  if (code == exit_ok && (!std::cout || std::fflush(stdout) != 0)) {
-    std::cerr << "crema: cannot write to standard output\n";
-    code = exit_failure;
-  }
+  if (code == exit_ok && (!std::cout || std::fflush(stdout) != 0))
+    return failed("cannot write to standard output");
   return code;
 }

@@ -1,4 +1,5 @@
 // crema-sim, the program behind `crema sim`.
+#include "apps/commands.hpp"
 #include "apps/simulation/faults.hpp"
 #include "apps/simulation/history.hpp"
 #include "apps/simulation/many.hpp"
@@ -13,15 +14,13 @@
 #include <chrono>
 #include <cstdio>
 #include <cstring>
-#include <iostream>
-#include <memory>
+#include <fstream>
 
 namespace {
 
 using namespace crema;
+using namespace crema::cli;
 using namespace crema::simulation;
-
-constexpr int exit_ok = 0, exit_failure = 1, exit_usage = 2;
 
 struct sim_options {
   uint64_t seed = 1;
@@ -103,12 +102,6 @@ run_options run_of(const sim_options& o) {
   return r;
 }
 
-/// @returns what is wrong; empty: nothing.
-std::string check_writable(const std::string& file) {
-  std::unique_ptr<std::FILE, int (*)(std::FILE*)> opened{std::fopen(file.c_str(), "w"), std::fclose};
-  return opened ? std::string{} : std::strerror(errno);
-}
-
 int one_seed(const sim_options& o) {
   auto options = run_of(o);
   auto begin = std::chrono::steady_clock::now();
@@ -132,20 +125,13 @@ int one_seed(const sim_options& o) {
 }
 
 int simulate(const sim_options& o) {
-  if (!o.bug.empty() && !protocol::bugs_available) {
-    std::cerr << "crema: --bug needs a build with planted bugs (cmake --preset bugs; docs/internals/testing.md)\n";
-    return exit_usage;
-  }
-  if (!o.bug.empty() && !protocol::plant(o.bug)) {
-    std::cerr << fmt::format("crema: there is no bug \"{}\"; there are {}\n", o.bug,
-                             fmt::join(protocol::bug_names.begin() + 1, protocol::bug_names.end(), ", "));
-    return exit_usage;
-  }
-  if (!o.trace.empty())
-    if (auto wrong = check_writable(o.trace); !wrong.empty()) {
-      std::cerr << fmt::format("crema: cannot write the trace {}: {}\n", o.trace, wrong);
-      return exit_usage;
-    }
+  if (!o.bug.empty() && !protocol::bugs_available)
+    return misused("--bug needs a build with planted bugs (cmake --preset bugs; docs/internals/testing.md)");
+  if (!o.bug.empty() && !protocol::plant(o.bug))
+    return misused(fmt::format("there is no bug \"{}\"; there are {}", o.bug,
+                               fmt::join(protocol::bug_names.begin() + 1, protocol::bug_names.end(), ", ")));
+  if (!o.trace.empty() && !std::ofstream{o.trace})
+    return misused(fmt::format("cannot write the trace {}: {}", o.trace, std::strerror(errno)));
   if (o.seeds.empty())
     return one_seed(o);
   many_options many;
@@ -217,7 +203,6 @@ int main(int argc, char** argv) {
   try {
     return parse_and_run(argc, argv);
   } catch (const std::exception& error) {
-    std::cerr << "crema: " << error.what() << "\n";
-    return exit_failure;
+    return failed(error.what());
   }
 }

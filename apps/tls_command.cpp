@@ -103,12 +103,12 @@ std::string already_there(const certificate_directory& directory, const std::str
 }
 
 int issue_for_nodes(const tls::authority& authority, const certificate_directory& directory,
-                    const std::vector<const config::node_config*>& nodes, int days) {
-  for (const auto* node : nodes) {
-    if (auto why = directory.write(node->name, authority.issue({node->name, hosts_of(*node), true}, days));
-        !why.empty())
+                    const config::cluster_config& config, const std::vector<std::string>& nodes, int days) {
+  for (const auto& name : nodes) {
+    auto issued = authority.issue({name, hosts_of(*config.find_node(name)), true}, days);
+    if (auto why = directory.write(name, issued); !why.empty())
       return failed(why);
-    std::cout << fmt::format("{} and .key: for node {}\n", directory.file(node->name, ".crt"), node->name);
+    std::cout << fmt::format("{} and .key: for node {}\n", directory.file(name, ".crt"), name);
   }
   return exit_ok;
 }
@@ -118,12 +118,9 @@ int init(const tls_options& options) {
   if (!config)
     return exit_usage;
   auto directory = directory_of(options, *config);
-  std::vector<const config::node_config*> nodes;
-  for (const auto& node : config->nodes)
-    nodes.push_back(&node);
   std::vector<std::string> names{"ca"};
-  for (const auto* node : nodes)
-    names.push_back(node->name);
+  for (const auto& node : config->nodes)
+    names.push_back(node.name);
   if (std::count(names.begin(), names.end(), "ca") > 1)
     return failed("a node is called ca, like the files of the authority: make its certificate in another way");
   for (const auto& name : names)
@@ -135,7 +132,8 @@ int init(const tls_options& options) {
   std::cout << fmt::format("{0}: the authority, for all nodes and clients\n{1}: its key. Whoever has it can make "
                            "certificates: no node needs it, so keep it elsewhere\n",
                            directory.file("ca", ".crt"), directory.file("ca", ".key"));
-  if (auto code = issue_for_nodes(authority, directory, nodes, options.days); code != exit_ok)
+  names.erase(names.begin());
+  if (auto code = issue_for_nodes(authority, directory, *config, names, options.days); code != exit_ok)
     return code;
   std::cout << "\nNext:\n"
                "1. Copy ca.crt and the node's own two files to the folder tls beside the configuration of each node.\n"
@@ -158,26 +156,20 @@ int add(const tls_options& options) {
   if (!config)
     return exit_usage;
   auto directory = directory_of(options, *config);
-  std::vector<const config::node_config*> nodes;
   for (const auto& name : options.nodes) {
-    nodes.push_back(config->find_node(name));
-    if (nodes.back() == nullptr) {
-      std::cerr << fmt::format("crema: {} has no node \"{}\" (allowed: {})\n", config->file, name, node_names(*config));
+    if (!has_node_or_complain(*config, name))
       return exit_usage;
-    }
     if (!options.force && directory.has(name))
       return failed(already_there(directory, name));
   }
   auto authority = load_authority(directory);
-  return authority ? issue_for_nodes(*authority, directory, nodes, options.days) : exit_failure;
+  return authority ? issue_for_nodes(*authority, directory, *config, options.nodes, options.days) : exit_failure;
 }
 
 int client(const tls_options& options) {
-  if (auto wrong = config::check_name(options.client); !wrong.empty() || options.client == "ca") {
-    std::cerr << fmt::format("crema: the name {} (allowed: {}, but not ca)\n", wrong.empty() ? "is ca" : wrong,
-                             config::name_allowed);
-    return exit_usage;
-  }
+  if (auto wrong = config::check_name(options.client); !wrong.empty() || options.client == "ca")
+    return misused(
+        fmt::format("the name {} (allowed: {}, but not ca)", wrong.empty() ? "is ca" : wrong, config::name_allowed));
   certificate_directory directory{options.out.empty() ? "tls" : options.out};
   if (!options.force && directory.has(options.client))
     return failed(already_there(directory, options.client));

@@ -126,12 +126,10 @@ int cluster_down(const cluster_options& options) {
       std::cout << fmt::format("{}: not running\n", name);
       forget(options, name);
     } else if (!options.file.empty() && running->config_file != absolute_file(options.file)) {
-      std::cerr << fmt::format("crema: {} (pid {}) runs with another configuration, {}: left alone\n", name,
-                               running->pid, running->config_file);
-      code = exit_failure;
+      code = failed(fmt::format("{} (pid {}) runs with another configuration, {}: left alone", name, running->pid,
+                                running->config_file));
     } else if (::kill(running->pid, SIGTERM) != 0 && errno != ESRCH) {
-      std::cerr << fmt::format("crema: {} (pid {}) cannot be stopped: {}\n", name, running->pid, std::strerror(errno));
-      code = exit_failure;
+      code = failed(fmt::format("{} (pid {}) cannot be stopped: {}", name, running->pid, std::strerror(errno)));
     } else {
       stopping.push_back({name, running->pid});
     }
@@ -147,11 +145,9 @@ int cluster_down(const cluster_options& options) {
     }
     wait_until_gone(options, stopping, std::chrono::seconds{5});
   }
-  for (const auto& node : stopping) {
-    std::cerr << fmt::format("crema: {} (pid {}) is still running{}\n", node.name, node.pid,
-                             options.force ? "" : "; --force kills it");
-    code = exit_failure;
-  }
+  for (const auto& node : stopping)
+    code = failed(
+        fmt::format("{} (pid {}) is still running{}", node.name, node.pid, options.force ? "" : "; --force kills it"));
   return code;
 }
 

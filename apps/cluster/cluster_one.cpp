@@ -5,17 +5,14 @@
 
 #include <fmt/format.h>
 
-#include <algorithm>
-#include <iostream>
-
 namespace crema::cli {
 
 namespace {
 
-void tell_unknown(const cluster_options& options, const std::string& name, const char* cure) {
+int tell_unknown(const cluster_options& options, const std::string& name, const char* cure) {
   auto known = joined(nodes_ever_started(options.dir));
-  std::cerr << fmt::format("crema: no node {} was ever started from {} (allowed: {}{})\n", name, options.dir,
-                           known.empty() ? "none" : known, cure);
+  return misused(fmt::format("no node {} was ever started from {} (allowed: {}{})", name, options.dir,
+                             known.empty() ? "none" : known, cure));
 }
 
 /// The same options for one node, with the file that it is to run with; nothing, and says why, if there is none for it.
@@ -29,9 +26,7 @@ std::optional<cluster_options> for_node(const cluster_options& options, const st
     return std::nullopt;
   }
   auto config = load_or_complain(result.file);
-  if (config && config->find_node(name) == nullptr)
-    std::cerr << fmt::format("crema: {} has no node \"{}\" (allowed: {})\n", result.file, name, node_names(*config));
-  return config && config->find_node(name) != nullptr ? std::optional{result} : std::nullopt;
+  return config && has_node_or_complain(*config, name) ? std::optional{result} : std::nullopt;
 }
 
 /// Each node is served by `act` before the next one. Nothing is done if one of them has no usable file.
@@ -62,10 +57,8 @@ int cluster_start(const cluster_options& options) { return for_each_node(options
 
 int cluster_stop(const cluster_options& options) {
   for (const auto& name : options.names)
-    if (last_config_file(options.dir, name).empty()) {
-      tell_unknown(options, name, "");
-      return exit_usage;
-    }
+    if (last_config_file(options.dir, name).empty())
+      return tell_unknown(options, name, "");
   return stop_one(options);
 }
 

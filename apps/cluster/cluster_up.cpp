@@ -78,11 +78,8 @@ int plan(const cluster_options& options, const config::cluster_config& config, s
   complain(options.file, problems);
   if (!problems.empty())
     return exit_usage;
-  if (nodes.empty() && left_out.empty()) {
-    std::cerr << fmt::format("crema: none of the nodes of {} has an address of this machine as its host\n",
-                             options.file);
-    return exit_usage;
-  }
+  if (nodes.empty() && left_out.empty())
+    return misused(fmt::format("none of the nodes of {} has an address of this machine as its host", options.file));
   return exit_ok;
 }
 

@@ -73,14 +73,11 @@ bool confirmed(const ctl_options& options, const std::string& name) {
 
 /// Plans the change and does it at once.
 int change(const ctl_options& options) {
-  if (options.changes.empty()) {
-    failed("the name of the bucket is missing (crema ctl bucket --help)");
-    return exit_usage;
-  }
-  if (options.order == "drop" && !confirmed(options, options.changes.front())) {
-    failed(fmt::format("nothing was dropped: not confirmed (crema ctl bucket drop {} --yes)", options.changes.front()));
-    return exit_usage;
-  }
+  if (options.changes.empty())
+    return misused("the name of the bucket is missing (crema ctl bucket --help)");
+  const auto& name = options.changes.front();
+  if (options.order == "drop" && !confirmed(options, name))
+    return misused(fmt::format("nothing was dropped: not confirmed (crema ctl bucket drop {} --yes)", name));
   std::vector<std::string> words{options.order + "-bucket"};
   words.insert(words.end(), options.changes.begin(), options.changes.end());
   auto changes = changes_in_words(words);

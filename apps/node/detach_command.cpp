@@ -18,13 +18,8 @@ struct detach_options {
 
 int detach(const detach_options& options) {
   auto config = load_or_complain(options.config);
-  if (!config)
+  if (!config || (!options.node.empty() && !has_node_or_complain(*config, options.node)))
     return exit_usage;
-  if (!options.node.empty() && config->find_node(options.node) == nullptr) {
-    std::cerr << fmt::format("crema: {} has no node \"{}\" (allowed: {})\n", config->file, options.node,
-                             node_names(*config));
-    return exit_usage;
-  }
   size_t done = 0;
   auto code = exit_ok;
   for (const auto& node : config->nodes) {

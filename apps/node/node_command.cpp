@@ -33,11 +33,6 @@ struct node_options {
   std::string recovery_file;
 };
 
-int unknown_node(const config::cluster_config& config, const std::string& name) {
-  std::cerr << fmt::format("crema: {} has no node \"{}\" (allowed: {})\n", config.file, name, node_names(config));
-  return exit_usage;
-}
-
 /// So that several hosts can have the same file, and start their nodes in the same way.
 /// @returns nullptr if none or several nodes of the file belong on this machine.
 const config::node_config* node_of_this_machine(const config::cluster_config& config) {
@@ -59,8 +54,7 @@ int node(const node_options& options) {
   if (!options.recovery_file.empty()) {
     std::ifstream in{options.recovery_file};
     if (!std::getline(in, start.recovery_password) || start.recovery_password.empty())
-      return failed("--recovery-password-file: the first line of " + options.recovery_file + " is no password"),
-             exit_usage;
+      return misused("--recovery-password-file: the first line of " + options.recovery_file + " is no password");
   }
   if (options.config.empty())
     return run_node(config::single_node_config(), "n1", start);
@@ -69,24 +63,18 @@ int node(const node_options& options) {
     return exit_usage;
   if (!options.join.empty()) {
     config::address member;
-    if (auto why = config::read_address(options.join, member, 0); !why.empty()) {
-      std::cerr << "crema: --join: " << why << "; the port is the member's peer_port\n";
-      return exit_usage;
-    }
+    if (auto why = config::read_address(options.join, member, 0); !why.empty())
+      return misused("--join: " + why + "; the port is the member's peer_port");
     start.join = peer_address{member.host, member.port};
   }
   if (options.node.empty()) {
     if (const auto* me = node_of_this_machine(*config))
       return run_node(*config, me->name, start);
-    std::cerr << fmt::format(
-        "crema: {} has {} nodes, and not exactly one of them has an address of this machine as its "
-        "host: say which to run with --node (allowed: {})\n",
-        config->file, config->nodes.size(), node_names(*config));
-    return exit_usage;
+    return misused(fmt::format("{} has {} nodes, and not exactly one of them has an address of this machine as its "
+                               "host: say which to run with --node (allowed: {})",
+                               config->file, config->nodes.size(), node_names(*config)));
   }
-  if (config->find_node(options.node) == nullptr)
-    return unknown_node(*config, options.node);
-  return run_node(*config, options.node, start);
+  return has_node_or_complain(*config, options.node) ? run_node(*config, options.node, start) : exit_usage;
 }
 
 /// Buckets of which this node may have the only copy.
@@ -100,11 +88,9 @@ std::string only_copies(const config::cluster_config& config) {
 
 int rebuild(const node_options& options) {
   auto config = load_or_complain(options.config);
-  if (!config)
+  if (!config || !has_node_or_complain(*config, options.node))
     return exit_usage;
   const auto* me = config->find_node(options.node);
-  if (me == nullptr)
-    return unknown_node(*config, options.node);
   if (auto lost = only_copies(*config); !lost.empty() && !options.force)
     return failed(fmt::format("no other node has what {} has of: {} (n = 1). It would be lost, for the node; --force "
                               "does it all the same",
@@ -134,12 +120,11 @@ int config_check(const node_options& options) {
     return exit_usage;
   std::vector<config::problem> problems;
   if (!options.node.empty()) {
-    const auto* me = config->find_node(options.node);
-    if (me == nullptr)
-      return unknown_node(*config, options.node);
-    problems = check_start(*config, me->name);
+    if (!has_node_or_complain(*config, options.node))
+      return exit_usage;
+    problems = check_start(*config, options.node);
     if (problems.empty())
-      problems = check_certificate(*config, *me);
+      problems = check_certificate(*config, *config->find_node(options.node));
   } else if (config->tls) {
     for (const auto& node : config->nodes) // Of other machines' nodes the files are not here.
       if (is_this_machine(node.host))
@@ -183,6 +168,12 @@ std::optional<config::cluster_config> load_or_complain(const std::string& file) 
 void complain(const std::string& file, const std::vector<config::problem>& problems) {
   for (const auto& p : problems)
     std::cerr << config::to_string(file, p) << "\n";
+}
+
+bool has_node_or_complain(const config::cluster_config& config, const std::string& name) {
+  if (config.find_node(name) == nullptr)
+    failed(fmt::format("{} has no node \"{}\" (allowed: {})", config.file, name, node_names(config)));
+  return config.find_node(name) != nullptr;
 }
 
 std::string node_names(const config::cluster_config& config) {

@@ -80,7 +80,6 @@ private:
   bool act(caf::resumable* job);
   void unpark(caf::actor_id id);
   void own_new_actors(caf::actor_id before, size_t node);
-  void advance(sim_time until);
 
   random_stream& random_;
   config config_;
