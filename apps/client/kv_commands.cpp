@@ -172,14 +172,17 @@ void add_common(CLI::App& command, kv_options& options) {
   command.add_flag("-v,--verbose", options.verbose, "Show the context on standard error");
 }
 
+/// @param letter "r" or "w".
+void add_quorum_options(CLI::App& command, kv_options& options, const std::string& letter) {
+  auto help = "Replicas that must answer: all, quorum, one or a number (default: the bucket's " + letter + ")";
+  command.add_option("-" + letter, options.quorum, help)->check(check_quorum);
+  command.add_option("--p" + letter, options.owners, "How many of them must be owners, not fallbacks")
+      ->check(check_quorum);
+}
+
 void add_write_options(CLI::App& command, kv_options& options) {
   command.add_option("--context", options.context, "What the write replaces: a context, or @FILE from --context-out");
-  command
-      .add_option("-w", options.quorum,
-                  "Copies that must be written: all, quorum, one or a number (default: the bucket's w)")
-      ->check(check_quorum);
-  command.add_option("--pw", options.owners, "How many of them owners must have, fallbacks not counted")
-      ->check(check_quorum);
+  add_quorum_options(command, options, "w");
 }
 
 } // namespace
@@ -188,12 +191,7 @@ void add_kv_commands(CLI::App& app, action& chosen) {
   auto options = std::make_shared<kv_options>();
   auto* get_command = app.add_subcommand("get", "Print the value of a key; exit code 1 if there is none");
   add_common(*get_command, *options);
-  get_command
-      ->add_option("-r", options->quorum,
-                   "Copies that must be read: all, quorum, one or a number (default: the bucket's r)")
-      ->check(check_quorum);
-  get_command->add_option("--pr", options->owners, "How many of them must be owners', fallbacks not counted")
-      ->check(check_quorum);
+  add_quorum_options(*get_command, *options, "r");
   get_command->add_flag("--all", options->all, "All concurrent values, one a line, newest first");
   get_command->add_flag("--raw", options->raw, "The bytes alone, without a line end");
   get_command->footer(

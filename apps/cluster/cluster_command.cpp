@@ -182,31 +182,29 @@ void add_cluster_commands(CLI::App& app, action& chosen) {
   auto* family = app.add_subcommand("cluster", "Run the nodes of a file on this machine, in the background");
   family->require_subcommand(1);
   family->footer("Example:\n  crema cluster up config/three-nodes.json");
-  auto add = [&](const char* name, const char* what, bool file_required, int (*run)(const cluster_options&)) {
+  enum class takes : uint8_t { file, optional_file, nodes }; // What the positional arguments are.
+  auto add = [&](const char* name, const char* what, takes given, int (*run)(const cluster_options&)) {
     auto* command = family->add_subcommand(name, what);
-    auto* file = command->add_option("FILE", options->file,
-                                     file_required ? "The cluster's JSON file"
-                                                   : "The cluster's JSON file (default: what the pid files say)");
-    file->required(file_required);
+    if (given == takes::nodes)
+      command->add_option("NODE", options->names, "Names of nodes")->required();
+    else if (given == takes::file)
+      command->add_option("FILE", options->file, "The cluster's JSON file")->required();
+    else
+      command->add_option("FILE", options->file, "The cluster's JSON file (default: what the pid files say)");
     command->add_option("--dir", options->dir, "Directory of pid and log files")->capture_default_str();
     command->callback([options, run, &chosen] { chosen = [options, run] { return run(*options); }; });
     return command;
   };
-  auto* up = add("up", "Start every node whose host is this machine, and wait until they are ready", true, cluster_up);
+  auto* up =
+      add("up", "Start every node whose host is this machine, and wait until they are ready", takes::file, cluster_up);
   up->add_option("--timeout", options->timeout_s, "Seconds to wait")->capture_default_str()->check(CLI::Range(1, 3600));
   up->footer("Example:\n  crema cluster up config/three-nodes.json --dir /var/run/crema");
-  auto* down = add("down", "Stop the nodes in good order", false, cluster_down);
+  auto* down = add("down", "Stop the nodes in good order", takes::optional_file, cluster_down);
   down->add_flag("--force", options->force, "Kill the nodes that have not stopped after 10 seconds");
   down->footer("Example:\n  crema cluster down");
-  auto* status = add("status", "Show the nodes; exit code 0 if all are ready, 1 if not", false, cluster_status);
+  auto* status =
+      add("status", "Show the nodes; exit code 0 if all are ready, 1 if not", takes::optional_file, cluster_status);
   status->footer("Example:\n  crema cluster status config/three-nodes.json");
-  auto add_for_names = [&](const char* name, const char* what, int (*run)(const cluster_options&)) {
-    auto* command = family->add_subcommand(name, what);
-    command->add_option("NODE", options->names, "Names of nodes")->required();
-    command->add_option("--dir", options->dir, "Directory of pid and log files")->capture_default_str();
-    command->callback([options, run, &chosen] { chosen = [options, run] { return run(*options); }; });
-    return command;
-  };
   auto add_start = [&](CLI::App* command) {
     command->add_option("--config", options->file, "The cluster's JSON file (default: the one it ran with last)");
     command->add_option("--timeout", options->timeout_s, "Seconds to wait until it is ready")
@@ -216,13 +214,13 @@ void add_cluster_commands(CLI::App& app, action& chosen) {
   auto add_stop = [&](CLI::App* command) {
     command->add_flag("--force", options->force, "Kill a node that has not stopped after 10 seconds");
   };
-  auto* start = add_for_names("start", "Start single nodes, and wait until they are ready", cluster_start);
+  auto* start = add("start", "Start single nodes, and wait until they are ready", takes::nodes, cluster_start);
   add_start(start);
   start->footer("Example:\n  crema cluster start n2");
-  auto* stop = add_for_names("stop", "Stop single nodes in good order", cluster_stop);
+  auto* stop = add("stop", "Stop single nodes in good order", takes::nodes, cluster_stop);
   add_stop(stop);
   stop->footer("Example:\n  crema cluster stop n2");
-  auto* restart = add_for_names("restart", "Stop and start nodes, one after the other", cluster_restart);
+  auto* restart = add("restart", "Stop and start nodes, one after the other", takes::nodes, cluster_restart);
   add_start(restart);
   add_stop(restart);
   restart->footer("The file is checked before anything is stopped.\nExamples:\n  crema cluster restart n2\n"
