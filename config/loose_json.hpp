@@ -10,9 +10,12 @@
 
 namespace crema::config {
 
+/// Null if there is no such field.
+const nlohmann::json& field_in(const nlohmann::json& tree, const char* name);
 /// The objects of a list.
 std::vector<nlohmann::json> list_in(const nlohmann::json& tree, const char* name);
 /// A string as it is, anything else as JSON.
+std::string text_of(const nlohmann::json& value);
 std::string text_in(const nlohmann::json& tree, const char* name);
 std::vector<std::string> texts_in(const nlohmann::json& tree, const char* name);
 /// Of a list, whatever is in it.

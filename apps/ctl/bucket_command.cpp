@@ -29,8 +29,7 @@ std::string format_buckets(const nlohmann::json& topology) {
   constexpr auto row = "{:<20} {:>4}  {:<8} {:<10} {:<9} {:<10} {:<7} {}\n";
   auto text = fmt::format(row, "bucket", "db", "mode", "n r w", "conflict", "durability", "quorum", "read repair");
   for (const auto& b : list_in(topology, "buckets")) {
-    auto next = b.find("next");
-    auto becomes = next != b.end() && next->is_object() ? " -> " + numbers_of(*next) : std::string();
+    auto becomes = field_in(b, "next").is_object() ? " -> " + numbers_of(b["next"]) : std::string();
     auto quorums = b.find("transactions") == b.end();
     text += fmt::format(row, harmless(text_in(b, "name")), number_in(b, "db"), text_in(b, "mode"),
                         quorums ? numbers_of(b) + becomes : harmless(text_in(b, "n")), text_if(quorums, b, "conflict"),

@@ -14,6 +14,7 @@
 
 namespace crema::cli {
 
+using config::field_in;
 using config::list_in;
 using config::number_in;
 using config::text_in;

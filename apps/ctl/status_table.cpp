@@ -1,6 +1,6 @@
 #include "apps/ctl/status_table.hpp"
 
-#include "config/json_text.hpp"
+#include "config/loose_json.hpp"
 
 #include <fmt/format.h>
 
@@ -12,8 +12,6 @@ namespace {
 
 using nlohmann::json;
 using row = std::vector<std::string>;
-
-std::string cell(const json& value) { return value.is_string() ? value.get<std::string>() : json_text(value); }
 
 /// The names in `first`, then all others: what the reader looks for comes first.
 row ordered_names(const row& names, const row& first) {
@@ -40,11 +38,11 @@ std::string format_list(const json& list) {
   for (const auto& element : list) {
     auto& cells = rows.emplace_back();
     if (!element.is_object()) {
-      cells.push_back(cell(element));
+      cells.push_back(config::text_of(element));
       continue;
     }
     for (const auto& name : names)
-      cells.push_back(element.contains(name) ? cell(element[name]) : "-");
+      cells.push_back(element.contains(name) ? config::text_of(element[name]) : "-");
   }
   if (names.empty())
     rows.erase(rows.begin());
@@ -54,7 +52,7 @@ std::string format_list(const json& list) {
 std::string format_lines(const json& object) {
   std::vector<row> rows;
   for (const auto& [name, value] : object.items())
-    rows.push_back({name, cell(value)});
+    rows.push_back({name, config::text_of(value)});
   return format_table(rows);
 }
 
@@ -66,7 +64,7 @@ std::string harmless(std::string text) {
   return text;
 }
 
-std::string format_table(const std::vector<row>& rows) {
+std::string format_table(const std::vector<row>& rows, const std::string& indent) {
   std::vector<size_t> widths;
   for (const auto& cells : rows)
     for (size_t i = 0; i < cells.size(); ++i) {
@@ -79,7 +77,7 @@ std::string format_table(const std::vector<row>& rows) {
     for (size_t i = 0; i < cells.size(); ++i)
       line += i + 1 < cells.size() ? fmt::format("{:<{}}  ", harmless(cells[i]), widths[i]) : harmless(cells[i]);
     line.erase(line.find_last_not_of(' ') + 1);
-    text += line + "\n";
+    text.append(indent).append(line).append("\n");
   }
   return text;
 }
@@ -102,16 +100,16 @@ std::string format_hints(const json& hints) {
   for (const auto& h : hints) {
     auto& cells = rows.emplace_back();
     for (const char* name : {"on", "for", "bucket", "partition", "keys", "writes", "bytes"})
-      cells.push_back(cell(h.value(name, json{})));
+      cells.push_back(config::text_of(h.value(name, json{})));
     auto age = h.value("age_ms", json{});
-    cells.push_back(age.is_number_unsigned() ? format_duration(age.get<uint64_t>()) : cell(age));
+    cells.push_back(age.is_number_unsigned() ? format_duration(age.get<uint64_t>()) : config::text_of(age));
   }
   return format_table(rows);
 }
 
 std::string format_status(const json& status) {
   if (!status.is_object())
-    return harmless(cell(status)) + "\n";
+    return harmless(config::text_of(status)) + "\n";
   row plain, nested;
   for (const auto& [name, value] : status.items())
     if (name != "hints")
@@ -122,7 +120,7 @@ std::string format_status(const json& status) {
     if (name == "uptime_ms" && value.is_number_unsigned())
       rows.push_back({"uptime", format_duration(value.get<uint64_t>())});
     else
-      rows.push_back({name, cell(value)});
+      rows.push_back({name, config::text_of(value)});
   }
   auto text = format_table(rows);
   for (const auto& name : ordered_names(nested, {"members", "buckets", "strong", "sync"})) {

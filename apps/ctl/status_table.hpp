@@ -12,7 +12,7 @@ namespace crema::cli {
 std::string harmless(std::string text);
 
 /// Columns aligned, two spaces apart; the first row is the head.
-std::string format_table(const std::vector<std::vector<std::string>>& rows);
+std::string format_table(const std::vector<std::vector<std::string>>& rows, const std::string& indent = "");
 
 /// "950 ms", "12 s", "3 min 4 s", "2 h 5 min", "9 d 3 h"
 std::string format_duration(uint64_t ms);

@@ -16,19 +16,13 @@
 
 namespace crema::cli {
 
-namespace {
-
-void tell_refusal(const std::string& why) { failed(harmless(why)); }
-
-} // namespace
-
 std::optional<answer> topology_order_at(const ctl_options& options, const std::vector<std::string>& words) {
   std::string why;
   std::vector<std::string> all{"KV.TOPOLOGY"};
   all.insert(all.end(), words.begin(), words.end());
   auto told = ask_at(options.where, all, why, commit_timeout);
   if (!told)
-    tell_refusal(why);
+    failed(harmless(why));
   return told;
 }
 
@@ -62,7 +56,7 @@ std::optional<answer> commit_at(const ctl_options& options, std::string plan, co
     if (may_come && !std::exchange(waits, true))
       std::cerr << fmt::format("waiting for members that have just been started, {} s at most\n", patience.count());
     if (!may_come || !in_time) {
-      tell_refusal(why);
+      failed(harmless(why));
       return std::nullopt;
     }
     std::this_thread::sleep_for(between);
@@ -94,20 +88,14 @@ int show(const ctl_options& options, const std::optional<answer>& told, std::str
   return exit_ok;
 }
 
-} // namespace
-
-int show_plan(const ctl_options& options, const std::string& changes) {
-  auto planned = topology_order_at(options, {"PLAN", changes});
-  auto code = show(options, planned, format_plan);
-  if (code != exit_ok || options.json)
-    return code;
-  auto id = harmless(text_in(planned->tree, "id"));
-  std::cout << fmt::format("nothing is done yet: `crema ctl commit{}{}`\n", id.empty() ? "" : " " + id,
-                           planned->from == address{} ? "" : " --address " + to_string(planned->from));
+/// Prints the epoch that an order has led to, and what it means. @returns the exit code.
+int show_epoch(const ctl_options& options, const std::optional<answer>& told, const char* meaning) {
+  if (!told)
+    return exit_failure;
+  std::cout << (options.json ? told->text : fmt::format("epoch {}: {}", number_in(told->tree, "epoch"), meaning))
+            << "\n";
   return exit_ok;
 }
-
-namespace {
 
 int plan(const ctl_options& options) {
   auto changes = changes_in_words(options.changes);
@@ -147,59 +135,41 @@ int force_epoch(const ctl_options& options) {
     std::cout << format_plan(shown->tree);
   else if (!options.yes)
     std::cout << shown->text + "\n";
-  if (!options.yes && (options.json || isatty(STDIN_FILENO) == 0)) {
-    if (!options.json)
-      return failed("nothing is done: say --yes, or answer on a terminal");
-    return exit_ok;
-  }
+  if (!options.yes && (options.json || isatty(STDIN_FILENO) == 0))
+    return options.json ? exit_ok : failed("nothing is done: say --yes, or answer on a terminal");
   if (!options.yes && !confirmed())
     return failed("nothing is done");
-  return show(options,
-              topology_order_at(options, {"FORCE", *changes, std::to_string(number_in(shown->tree, "next_epoch"))}),
-              [](const nlohmann::json& told) {
-                return fmt::format("epoch {}: forced; `crema ctl jobs --watch` shows how far the copies are\n",
-                                   number_in(told, "epoch"));
-              });
+  auto epoch = std::to_string(number_in(shown->tree, "next_epoch"));
+  return show_epoch(options, topology_order_at(options, {"FORCE", *changes, epoch}),
+                    "forced; `crema ctl jobs --watch` shows how far the copies are");
 }
 
 int commit(const ctl_options& options) {
-  return show(options, commit_at(options, options.plan), [](const nlohmann::json& told) {
-    return fmt::format("epoch {}: agreed; `crema ctl jobs --watch` shows how far it is\n", number_in(told, "epoch"));
-  });
+  return show_epoch(options, commit_at(options, options.plan), "agreed; `crema ctl jobs --watch` shows how far it is");
 }
 
 /// @param word CANCEL, PAUSE, RESUME: of the change that is under way, if it is the one that is meant.
-int change_job(const ctl_options& options, const char* word, std::string (*text)(const nlohmann::json&)) {
+int change_job(const ctl_options& options, const char* word, const char* meaning) {
   if (options.job) {
     auto now = topology_order_at(options, {"SHOW"});
     if (!now)
       return exit_failure;
-    auto job = now->tree.find("job");
-    auto id = job != now->tree.end() && job->is_object() ? std::optional{number_in(*job, "id")} : std::nullopt;
+    const auto& job = field_in(now->tree, "job");
+    auto id = job.is_object() ? std::optional{number_in(job, "id")} : std::nullopt;
     if (id != options.job)
       return failed(id ? fmt::format("job {} is not under way (allowed: {})", *options.job, *id)
                        : fmt::format("job {} is not under way (allowed: none is)", *options.job));
   }
-  return show(options, topology_order_at(options, {word}), text);
+  return show_epoch(options, topology_order_at(options, {word}), meaning);
 }
 
 int cancel(const ctl_options& options) {
-  return change_job(options, "CANCEL", [](const nlohmann::json& told) {
-    return fmt::format("epoch {}: cancelled, owners are those of before\n", number_in(told, "epoch"));
-  });
+  return change_job(options, "CANCEL", "cancelled, owners are those of before");
 }
 
-int pause(const ctl_options& options) {
-  return change_job(options, "PAUSE", [](const nlohmann::json& told) {
-    return fmt::format("epoch {}: paused until `crema ctl resume`\n", number_in(told, "epoch"));
-  });
-}
+int pause(const ctl_options& options) { return change_job(options, "PAUSE", "paused until `crema ctl resume`"); }
 
-int resume(const ctl_options& options) {
-  return change_job(options, "RESUME", [](const nlohmann::json& told) {
-    return fmt::format("epoch {}: goes on\n", number_in(told, "epoch"));
-  });
-}
+int resume(const ctl_options& options) { return change_job(options, "RESUME", "goes on"); }
 
 int ring(const ctl_options& options) {
   return show(options, topology_order_at(options, {"SHOW"}), options.partitions ? format_partitions : format_ring);
@@ -213,10 +183,9 @@ size_t line_width() {
 }
 
 nlohmann::json job_json(const nlohmann::json& topology) {
-  auto job = topology.find("job");
   return {{"epoch", number_in(topology, "epoch")},
           {"phase", text_in(topology, "phase")},
-          {"job", job != topology.end() ? *job : nlohmann::json(nullptr)}};
+          {"job", field_in(topology, "job")}};
 }
 
 /// Of the node that was asked, in its own words; empty: it is no member any more.
@@ -261,10 +230,7 @@ public:
   }
 
 private:
-  bool runs() const {
-    auto job = now_.find("job");
-    return job != now_.end() && job->is_object() && number_in(*job, "id") == id_;
-  }
+  bool runs() const { return field_in(now_, "job").is_object() && number_in(now_["job"], "id") == id_; }
 
   /// A node that is being restarted is waited for. @returns false, and says why, if it takes too long.
   bool ask_again() {
@@ -318,13 +284,24 @@ int jobs(const ctl_options& options) {
   auto now = topology_order_at(options, {"SHOW"});
   if (!now)
     return exit_failure;
-  if (options.watch && now->tree.contains("job") && now->tree["job"].is_object())
+  if (options.watch && field_in(now->tree, "job").is_object())
     return job_watch{options, std::move(now->tree)}.run();
   std::cout << (options.json ? dump(job_json(now->tree)) : format_job(now->tree));
   return exit_ok;
 }
 
 } // namespace
+
+int show_plan(const ctl_options& options, const std::string& changes) {
+  auto planned = topology_order_at(options, {"PLAN", changes});
+  auto code = show(options, planned, format_plan);
+  if (code != exit_ok || options.json)
+    return code;
+  auto id = harmless(text_in(planned->tree, "id"));
+  std::cout << fmt::format("nothing is done yet: `crema ctl commit{}{}`\n", id.empty() ? "" : " " + id,
+                           planned->from == address{} ? "" : " --address " + to_string(planned->from));
+  return exit_ok;
+}
 
 void add_topology_commands(const add_ctl_command& add, const std::shared_ptr<ctl_options>& options) {
   auto* planning = add("plan", "Show what changes of the members would do; nothing is done", plan);

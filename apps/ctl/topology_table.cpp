@@ -2,6 +2,7 @@
 
 #include "apps/ctl/ctl_client.hpp"
 #include "apps/ctl/status_table.hpp"
+#include "base/counted_noun.hpp"
 #include "base/text.hpp"
 #include "protocol/topology/topology_costs.hpp"
 
@@ -21,25 +22,7 @@ using row = std::vector<std::string>;
 constexpr size_t ring_bar_width = 40;
 constexpr uint64_t job_bar_width = 24;
 
-std::string indented(const std::string& table) {
-  std::string text = "  ";
-  for (size_t i = 0; i < table.size(); ++i) {
-    text += table[i];
-    if (table[i] == '\n' && i + 1 < table.size())
-      text += "  ";
-  }
-  return text;
-}
-
-std::string plural(uint64_t n, const char* one, const char* many) {
-  return fmt::format("{} {}", n, n == 1 ? one : many);
-}
-
-const json& job_of(const json& topology) {
-  static const json nothing;
-  auto found = topology.find("job");
-  return found != topology.end() && found->is_object() ? *found : nothing;
-}
+const json& job_of(const json& topology) { return field_in(topology, "job"); }
 
 std::string phase_of(const json& topology) {
   auto paused = text_in(job_of(topology), "paused") == "true";
@@ -50,23 +33,23 @@ std::string phase_of(const json& topology) {
 std::string done_of(const json& job) {
   auto to_get = number_in(job, "vnodes_to_get");
   auto text = to_get > 0
-                  ? fmt::format("{} of {} copied", number_in(job, "vnodes_got"), plural(to_get, "vnode", "vnodes"))
+                  ? fmt::format("{} of {} copied", number_in(job, "vnodes_got"), protocol::number(to_get, "vnode"))
                   : std::string();
   if (auto bytes = number_in(job, "bytes_to_get"); to_get > 0 && bytes > 0)
     text += fmt::format(", about {} of {}", protocol::bytes_in_words(number_in(job, "bytes_got")),
                         protocol::bytes_in_words(bytes));
   if (auto former = number_in(job, "vnodes_to_hand_over"); former > 0)
-    text += (text.empty() ? "" : ", ") + plural(former, "vnode", "vnodes") + " to hand over";
+    text += (text.empty() ? "" : ", ") + protocol::number(former, "vnode") + " to hand over";
   return text;
 }
 
 /// ", 2.5 vnodes/s, about 9 s left"; empty as long as nobody knows.
 std::string pace_of(const json& job) {
-  auto pace = job.find("vnodes_per_second"), left = job.find("ms_left");
-  if (pace == job.end() || !pace->is_number() || left == job.end() || !left->is_number_unsigned())
+  const auto &pace = field_in(job, "vnodes_per_second"), &left = field_in(job, "ms_left");
+  if (!pace.is_number() || !left.is_number_unsigned())
     return "";
-  return fmt::format(", {:.1f} vnodes/s, about {} left", pace->get<double>(),
-                     format_duration(std::max<uint64_t>(left->get<uint64_t>(), 1000)));
+  return fmt::format(", {:.1f} vnodes/s, about {} left", pace.get<double>(),
+                     format_duration(std::max<uint64_t>(left.get<uint64_t>(), 1000)));
 }
 
 std::string waiting_of(const json& job) {
@@ -146,7 +129,7 @@ std::string format_plan(const json& plan) {
       moves.back().push_back(protocol::bytes_in_words(number_in(t, "bytes")));
   }
   if (!transfers.empty())
-    text += "copies\n" + indented(format_table(moves));
+    text += "copies\n" + format_table(moves, "  ");
   std::vector<row> nodes{{"name", "partitions", "then", ""}};
   if (bytes_known)
     nodes.back().insert(nodes.back().end(), {"stored", "gets", "free on disk"});
@@ -164,9 +147,10 @@ std::string format_plan(const json& plan) {
       nodes.back().insert(nodes.back().end(),
                           {size_in(n, "stored"), size_in(n, "bytes_to_get"), size_in(n, "disk_free")});
   }
-  text += "nodes\n" + indented(format_table(nodes));
+  text += "nodes\n" + format_table(nodes, "  ");
   auto moved = number_in(plan, "moved"), added = number_in(plan, "added"), least = number_in(plan, "added_at_least");
-  text += moved == 0 ? "nothing is copied" : plural(moved, "copy", "copies") + " of a partition to make";
+  text += moved == 0 ? "nothing is copied"
+                     : fmt::format("{} {} of a partition to make", moved, moved == 1 ? "copy" : "copies");
   if (added != moved)
     text += fmt::format(", {} of them beyond the change under way", added);
   if (moved > 0)
@@ -180,9 +164,9 @@ std::string format_plan(const json& plan) {
                     protocol::bytes_in_words(number_in(plan, "bytes_per_second_max")));
   add_list(text, "warnings", texts_in(plan, "warnings"));
   if (auto lost = number_in(plan, "lost"); lost > 0)
-    return text + fmt::format("DATA IS LOST: {} whose owners are all gone\n", plural(lost, "partition", "partitions"));
+    return text + fmt::format("DATA IS LOST: {} whose owners are all gone\n", protocol::number(lost, "partition"));
   if (auto at_risk = number_in(plan, "at_risk"); at_risk > 0)
-    return text + fmt::format("ACKNOWLEDGED WRITES MAY BE LOST in {}\n", plural(at_risk, "partition", "partitions"));
+    return text + fmt::format("ACKNOWLEDGED WRITES MAY BE LOST in {}\n", protocol::number(at_risk, "partition"));
   return text + "no partition is lost\n";
 }
 
@@ -192,9 +176,8 @@ std::string format_ring(const json& topology) {
   uint64_t most = 1;
   for (const auto& [name, s] : shares)
     most = std::max(most, s.kept + s.gained + s.given);
-  auto text =
-      fmt::format("epoch {}, {}: {}\n", number_in(topology, "epoch"), phase_of(topology),
-                  plural(topology.contains("owners") ? topology["owners"].size() : 0, "partition", "partitions"));
+  auto text = fmt::format("epoch {}, {}: {}\n", number_in(topology, "epoch"), phase_of(topology),
+                          protocol::number(field_in(topology, "owners").size(), "partition"));
   auto& job = job_of(topology);
   add_list(text, "changes", texts_in(job, "changes"));
   std::map<std::string, std::string> groups;
