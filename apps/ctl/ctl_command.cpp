@@ -11,6 +11,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <deque>
 #include <iostream>
 #include <iterator>
 #include <memory>
@@ -105,54 +106,52 @@ int hints(const ctl_options& options) {
   return code;
 }
 
-/// One member's part of a sync point.
-class waiting_member {
+/// One member's part of a sync point or a repair: a connection to the member, and the state that it reported last.
+class member_task {
 public:
-  explicit waiting_member(member m) : m_(std::move(m)) {}
-
-  /// @returns false, and error() says why, if it cannot be asked.
-  bool begin() {
-    if (client_.connect(m_.where))
-      return take({"KV.SYNCPOINT"});
-    error_ = client_.error();
-    return false;
+  /// Connects, and sends the first command.
+  member_task(const member& m, const std::vector<std::string>& words) : name_(m.name) {
+    if (client_.connect(m.where))
+      update(words);
+    else
+      error_ = client_.error();
   }
-  bool ask_again() { return take({"KV.SYNCPOINT", id_}); }
 
-  const std::string& name() const { return m_.name; }
-  const std::string& error() const { return error_; }
-  bool reached() const { return reached_; }
-  /// Who lacks what of that which it has.
-  const std::vector<nlohmann::json>& waiting_for() const { return waiting_for_; }
-
-private:
-  bool take(const std::vector<std::string>& words) {
+  /// @returns false, and error() says why, if the member cannot be asked or refuses.
+  bool update(const std::vector<std::string>& words) {
     auto told = ask(client_, words, error_);
     if (told && told->tree.contains("error"))
       error_ = text_in(told->tree, "error");
     if (!told || !error_.empty())
       return false;
-    id_ = text_in(told->tree, "id");
-    reached_ = text_in(told->tree, "reached") == "true";
-    waiting_for_ = list_in(told->tree, "waiting_for");
+    state_ = std::move(told->tree);
     return true;
   }
+  void fail(std::string why) { error_ = std::move(why); }
 
-  member m_;
+  const std::string& name() const { return name_; }
+  const std::string& error() const { return error_; }
+  const nlohmann::json& state() const { return state_; }
+  std::string text(const char* field) const { return text_in(state_, field); }
+  uint64_t number(const char* field) const { return number_in(state_, field); }
+
+private:
+  std::string name_, error_;
   resp_client client_{call_timeout};
-  std::string id_, error_;
-  bool reached_ = false;
-  std::vector<nlohmann::json> waiting_for_;
+  nlohmann::json state_ = nlohmann::json::object();
 };
+using member_tasks = std::deque<member_task>; // A connection cannot be moved.
 
-std::string lacking(const std::vector<std::unique_ptr<waiting_member>>& members) {
+bool is_syncing(const member_task& m) { return m.text("reached") != "true"; }
+
+std::string lacking(const member_tasks& members) {
   std::string text;
   for (const auto& m : members)
-    if (!m->reached() && m->waiting_for().empty())
-      text += fmt::format("{} is still writing to its disk\n", m->name());
+    if (is_syncing(m) && list_in(m.state(), "waiting_for").empty())
+      text += fmt::format("{} is still writing to its disk\n", m.name());
     else
-      for (const auto& w : m->waiting_for())
-        text += fmt::format("{} lacks {} writes that {} has{}\n", text_in(w, "node"), text_in(w, "writes"), m->name(),
+      for (const auto& w : list_in(m.state(), "waiting_for"))
+        text += fmt::format("{} lacks {} writes that {} has{}\n", text_in(w, "node"), text_in(w, "writes"), m.name(),
                             text_in(w, "linked") == "false" ? ", and cannot be reached" : "");
   return text;
 }
@@ -165,23 +164,20 @@ int sync_point(const ctl_options& options) {
   auto first = status_of(options.where, why);
   if (!first)
     return failed(why);
-  std::vector<std::unique_ptr<waiting_member>> members;
+  member_tasks members;
   std::string unknown; // Members that cannot tell what they have.
-  for (auto& m : members_in(first->tree)) {
-    auto one = std::make_unique<waiting_member>(std::move(m));
-    if (one->begin())
-      members.push_back(std::move(one));
-    else
-      unknown +=
-          fmt::format("{} cannot be asked, so what only it has is not waited for: {}\n", one->name(), one->error());
-  }
-  auto waits = [&] { return std::any_of(members.begin(), members.end(), [](const auto& m) { return !m->reached(); }); };
+  for (const auto& m : members_in(first->tree))
+    if (const auto& error = members.emplace_back(m, std::vector<std::string>{"KV.SYNCPOINT"}).error(); !error.empty()) {
+      unknown += fmt::format("{} cannot be asked, so what only it has is not waited for: {}\n", m.name, error);
+      members.pop_back();
+    }
+  auto waits = [&] { return std::any_of(members.begin(), members.end(), is_syncing); };
   auto shown = begun;
   while (waits() && std::chrono::steady_clock::now() - begun < std::chrono::seconds{options.timeout_s}) {
     std::this_thread::sleep_for(between);
     for (auto& m : members)
-      if (!m->reached() && !m->ask_again())
-        return failed(fmt::format("{}: {}", m->name(), m->error()));
+      if (is_syncing(m) && !m.update({"KV.SYNCPOINT", m.text("id")}))
+        return failed(fmt::format("{}: {}", m.name(), m.error()));
     if (auto now = std::chrono::steady_clock::now(); !options.json && now - shown > std::chrono::seconds{2}) {
       shown = now;
       std::cerr << lacking(members);
@@ -192,8 +188,8 @@ int sync_point(const ctl_options& options) {
   if (options.json) {
     auto all = nlohmann::json::array();
     for (const auto& m : members)
-      for (auto w : m->waiting_for()) {
-        w["of"] = m->name();
+      for (auto w : list_in(m.state(), "waiting_for")) {
+        w["of"] = m.name();
         all.push_back(std::move(w));
       }
     std::cout << dump({{"reached", reached}, {"seconds", seconds}, {"waiting_for", all}});
@@ -206,83 +202,36 @@ int sync_point(const ctl_options& options) {
   return reached ? exit_ok : exit_failure;
 }
 
-/// One member's part of a repair: the vnodes that it is the first to compare.
-class repairing_member {
-public:
-  explicit repairing_member(member m) : m_(std::move(m)) {}
+bool is_repairing(const member_task& m) {
+  return m.error().empty() && (m.text("state") == "running" || m.text("state") == "paused");
+}
 
-  /// @returns false, and error() says why, if the member cannot be asked or refuses.
-  bool order(const std::vector<std::string>& words) {
-    if (client_.connect(m_.where))
-      return take(words);
-    error_ = client_.error();
-    return false;
-  }
-  bool ask_again() {
-    auto id = text_in(state_, "id");
-    if (!take({"KV.REPAIR", "STATUS"}))
-      return false;
-    if (text_in(state_, "id") != id)
-      error_ = "its repair is gone: the node was restarted, or another one was begun";
-    return error_.empty();
-  }
-
-  const std::string& name() const { return m_.name; }
-  const std::string& error() const { return error_; }
-  const nlohmann::json& state() const { return state_; }
-  bool runs() const { return error_.empty() && (is("running") || is("paused")); }
-  bool is(const std::string& word) const { return text_in(state_, "state") == word; }
-  uint64_t number(const char* name) const { return number_in(state_, name); }
-
-private:
-  bool take(const std::vector<std::string>& words) {
-    auto told = ask(client_, words, error_);
-    if (told && told->tree.contains("error"))
-      error_ = text_in(told->tree, "error");
-    if (!told || !error_.empty())
-      return false;
-    state_ = std::move(told->tree);
-    return true;
-  }
-
-  member m_;
-  resp_client client_{call_timeout};
-  std::string error_;
-  nlohmann::json state_ = nlohmann::json::object();
-};
-using repairing_members = std::vector<std::unique_ptr<repairing_member>>;
-
-std::string format_repair(const repairing_member& m) {
+std::string format_repair(const member_task& m) {
   if (!m.error().empty())
     return fmt::format("{}: {}\n", m.name(), m.error());
-  if (m.is("none"))
+  if (m.text("state") == "none")
     return fmt::format("{}: nothing was compared since its start\n", m.name());
   return fmt::format("{}: {}{}, {} of {} vnodes, {} keys, {} differed, {} repaired, {} busy{}\n", m.name(),
-                     text_in(m.state(), "state"), text_in(m.state(), "by_itself") == "true" ? " by itself" : "",
-                     m.number("vnodes_done"), m.number("vnodes"), m.number("keys"), m.number("differences"),
-                     m.number("repaired"), m.number("busy"), m.runs() ? "; now " + text_in(m.state(), "now") : "");
+                     m.text("state"), m.text("by_itself") == "true" ? " by itself" : "", m.number("vnodes_done"),
+                     m.number("vnodes"), m.number("keys"), m.number("differences"), m.number("repaired"),
+                     m.number("busy"), is_repairing(m) ? "; now " + m.text("now") : "");
 }
 
-std::string format_repair(const repairing_members& members) {
-  std::string text;
-  for (const auto& m : members)
-    text += format_repair(*m);
-  return text;
-}
+std::string format_repairs(const member_tasks& members) { return joined(members, "", format_repair); }
 
 /// Until it has ended everywhere; shows how far it is.
-void watch_repair(const repairing_members& members, bool show) {
+void watch_repair(member_tasks& members, bool show) {
   constexpr std::chrono::milliseconds between{200};
   constexpr std::chrono::seconds between_lines{2};
   auto shown = std::chrono::steady_clock::now();
-  while (std::any_of(members.begin(), members.end(), [](const auto& m) { return m->runs(); })) {
+  while (std::any_of(members.begin(), members.end(), is_repairing)) {
     std::this_thread::sleep_for(between);
-    for (const auto& m : members)
-      if (m->runs())
-        m->ask_again();
+    for (auto& m : members)
+      if (auto id = m.text("id"); is_repairing(m) && m.update({"KV.REPAIR", "STATUS"}) && m.text("id") != id)
+        m.fail("its repair is gone: the node was restarted, or another one was begun");
     if (auto now = std::chrono::steady_clock::now(); show && now - shown > between_lines) {
       shown = now;
-      std::cerr << format_repair(members);
+      std::cerr << format_repairs(members);
     }
   }
 }
@@ -298,26 +247,24 @@ int repair(const ctl_options& options) {
     words.insert(words.end(), {"BUCKET", options.bucket});
   if (options.order == "start" && !options.partition.empty())
     words.insert(words.end(), {"PARTITION", options.partition});
-  repairing_members members;
-  for (auto& m : members_in(first->tree)) {
-    members.push_back(std::make_unique<repairing_member>(std::move(m)));
-    members.back()->order(words);
-  }
+  member_tasks members;
+  for (const auto& m : members_in(first->tree))
+    members.emplace_back(m, words);
   if (options.order == "start")
     watch_repair(members, !options.json);
   auto all = nlohmann::json::array();
   bool good = true, left_out = false;
   for (const auto& m : members) {
-    auto one = m->state();
-    one["node"] = m->name();
-    if (!m->error().empty())
-      one["error"] = m->error();
+    auto one = m.state();
+    one["node"] = m.name();
+    if (!m.error().empty())
+      one["error"] = m.error();
     all.push_back(std::move(one));
-    auto whole = options.order != "start" || (m->is("finished") && m->number("partial") == 0);
-    left_out = left_out || (m->error().empty() && !whole);
-    good = good && m->error().empty() && whole;
+    auto whole = options.order != "start" || (m.text("state") == "finished" && m.number("partial") == 0);
+    left_out = left_out || (m.error().empty() && !whole);
+    good = good && m.error().empty() && whole;
   }
-  std::cout << (options.json ? dump(all) : format_repair(members));
+  std::cout << (options.json ? dump(all) : format_repairs(members));
   if (left_out && !options.json)
     std::cerr << "not everything was compared: the log of each node says what was left out\n";
   return good ? exit_ok : exit_failure;
