@@ -110,10 +110,9 @@ int start(const cluster_options& options, const config::cluster_config& config, 
     std::error_code ignored;
     auto size = fs::file_size(log_file(options.dir, name), ignored);
     node.log_before = ignored ? 0 : size;
-    std::string error;
-    auto process = spawn_node(options.dir, file, name, error);
+    auto process = spawn_node(options.dir, file, name);
     if (!process)
-      return failed(fmt::format("{}: {}", name, error));
+      return failed(fmt::format("{}: {}", name, process.error().text));
     node.process = *process;
     node.ours = true;
     std::cout << fmt::format("{}: started (pid {}, log {})\n", name, process->pid, log_file(options.dir, name).string())

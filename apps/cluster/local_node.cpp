@@ -4,6 +4,7 @@
 #include "base/text.hpp"
 #include "base/whole_number.hpp"
 #include "config/resolve.hpp"
+#include "storage/files.hpp"
 
 #include <fmt/format.h>
 
@@ -23,6 +24,7 @@
 #include <ifaddrs.h>
 #include <netdb.h>
 #include <netinet/in.h>
+#include <spawn.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -39,19 +41,6 @@ std::optional<pid_t> read_pid(const fs::path& file) {
   auto text = read_all(file);
   auto pid = protocol::parse_whole<pid_t>(text.substr(0, text.find_last_not_of("\n ") + 1));
   return pid > 1 ? pid : std::nullopt; // kill() gives 0, 1 and negative numbers other meanings.
-}
-
-/// Through a temporary file: a reader never sees half a number.
-bool write_pid(const fs::path& file, pid_t pid) {
-  auto temporary = file;
-  temporary += ".new";
-  std::ofstream out{temporary, std::ios::trunc};
-  out << pid << "\n";
-  out.close();
-  std::error_code error;
-  if (out)
-    fs::rename(temporary, file, error);
-  return out && !error;
 }
 
 fs::path config_link(const fs::path& dir, const std::string& node) { return dir / (node + ".config"); }
@@ -83,20 +72,21 @@ std::optional<std::string> option_value(const std::vector<std::string_view>& wor
   return std::string{*std::next(found)};
 }
 
-/// In the child, between fork and exec: system calls only. Does not return.
-[[noreturn]] void become_node(int log, int report, char* const* arguments) {
-  ::setsid();
-  int null = ::open("/dev/null", O_RDONLY);
-  if (null >= 0 && ::dup2(null, STDIN_FILENO) >= 0 && ::dup2(log, STDOUT_FILENO) >= 0 &&
-      ::dup2(log, STDERR_FILENO) >= 0) {
-    if (null > STDERR_FILENO)
-      ::close(null);
-    // This very binary, even if its file has been replaced since.
-    ::execv("/proc/self/exe", arguments);
-  }
-  int error = errno;
-  [[maybe_unused]] auto written = ::write(report, &error, sizeof error);
-  ::_exit(127);
+/// Starts this program in a session of its own, with its output going to `log`. @returns 0 or an errno.
+int spawn_self(pid_t& pid, int log, const char* const* arguments) {
+  posix_spawnattr_t attributes;
+  ::posix_spawnattr_init(&attributes);
+  ::posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSID);
+  posix_spawn_file_actions_t files;
+  ::posix_spawn_file_actions_init(&files);
+  ::posix_spawn_file_actions_adddup2(&files, log, STDOUT_FILENO);
+  ::posix_spawn_file_actions_adddup2(&files, log, STDERR_FILENO);
+  ::posix_spawn_file_actions_addopen(&files, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
+  // This very binary, even if its file has been replaced since.
+  int error = ::posix_spawn(&pid, "/proc/self/exe", &files, &attributes, const_cast<char* const*>(arguments), environ);
+  ::posix_spawn_file_actions_destroy(&files);
+  ::posix_spawnattr_destroy(&attributes);
+  return error;
 }
 
 bool same_address(const sockaddr* a, const sockaddr* b) {
@@ -169,55 +159,24 @@ std::optional<std::chrono::milliseconds> uptime(pid_t pid) {
   return std::chrono::milliseconds{std::max<int64_t>(0, now.tv_sec * 1000 + now.tv_nsec / 1000000 - started_ms)};
 }
 
-std::optional<node_process> spawn_node(const fs::path& dir, const std::string& config_file, const std::string& node,
-                                       std::string& error) {
-  if (auto link = config_link(dir, node); !write_config_link(link, config_file)) {
-    error = "cannot write the link " + link.string();
-    return std::nullopt;
-  }
+result<node_process> spawn_node(const fs::path& dir, const std::string& config_file, const std::string& node) {
+  if (auto link = config_link(dir, node); !write_config_link(link, config_file))
+    return fail("cannot write the link " + link.string());
   auto log_path = log_file(dir, node);
-  int log = ::open(log_path.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0644);
-  if (log < 0) {
-    error = "cannot write " + log_path.string() + ": " + std::strerror(errno);
-    return std::nullopt;
-  }
-  // Closed by a successful exec; carries errno otherwise.
-  int report[2];
-  if (::pipe2(report, O_CLOEXEC) != 0) {
-    error = std::string{"cannot make a pipe: "} + std::strerror(errno);
-    ::close(log);
-    return std::nullopt;
-  }
-  std::error_code ignored;
-  auto self = fs::read_symlink("/proc/self/exe", ignored).string();
-  std::vector<std::string> words{self.empty() ? "crema" : self, "node", "--config", config_file, "--node", node};
-  std::vector<char*> arguments;
-  arguments.reserve(words.size() + 1);
-  for (auto& word : words)
-    arguments.push_back(word.data());
-  arguments.push_back(nullptr);
-  auto pid = ::fork();
-  if (pid == 0)
-    become_node(log, report[1], arguments.data());
-  int fork_error = errno;
-  ::close(log);
-  ::close(report[1]);
-  int exec_error = 0;
-  bool failed = pid < 0;
-  if (failed)
-    error = std::string{"cannot start a process: "} + std::strerror(fork_error);
-  else if (::read(report[0], &exec_error, sizeof exec_error) == sizeof exec_error) {
-    failed = true;
-    error = std::string{"cannot execute "} + words[0] + ": " + std::strerror(exec_error);
-  }
-  ::close(report[0]);
-  if (failed)
-    return std::nullopt;
-  if (!write_pid(pid_file(dir, node), pid)) {
+  storage::descriptor log{::open(log_path.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0644)};
+  if (!log.valid())
+    return fail("cannot write " + log_path.string() + ": " + std::strerror(errno));
+  std::error_code unknown;
+  auto self = fs::read_symlink("/proc/self/exe", unknown);
+  const char* program = unknown ? "crema" : self.c_str();
+  const char* arguments[] = {program, "node", "--config", config_file.c_str(), "--node", node.c_str(), nullptr};
+  pid_t pid = 0;
+  if (int error = spawn_self(pid, log.get(), arguments); error != 0)
+    return fail(fmt::format("cannot execute {}: {}", program, std::strerror(error)));
+  if (!storage::write_file_atomically(pid_file(dir, node).string(), std::to_string(pid) + "\n").ok()) {
     // A node that nobody could stop later must not stay.
     ::kill(pid, SIGTERM);
-    error = "cannot write " + pid_file(dir, node).string();
-    return std::nullopt;
+    return fail("cannot write " + pid_file(dir, node).string());
   }
   return node_process{pid, config_file};
 }

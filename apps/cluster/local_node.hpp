@@ -8,6 +8,7 @@
 // running only if the command line of that process says so.
 #pragma once
 
+#include "base/result.hpp"
 #include "config/cluster_config.hpp"
 
 #include <chrono>
@@ -39,9 +40,7 @@ std::string last_config_file(const fs::path& dir, const std::string& node);
 std::optional<std::chrono::milliseconds> uptime(pid_t pid);
 
 /// Starts a node in the background, in a session of its own, and writes its pid file.
-/// @returns nothing, and why, if it could not be started.
-std::optional<node_process> spawn_node(const fs::path& dir, const std::string& config_file, const std::string& node,
-                                       std::string& error);
+result<node_process> spawn_node(const fs::path& dir, const std::string& config_file, const std::string& node);
 
 /// Does the host name or address belong to this machine? Loopback, an address of an interface, or the host's own name.
 /// Says so on standard error if the name cannot be looked up: then it does not.
