@@ -16,7 +16,6 @@
 #include <netinet/tcp.h>
 #include <poll.h>
 #include <sys/socket.h>
-#include <unistd.h>
 
 namespace crema::cli {
 
@@ -45,16 +44,9 @@ void append_command(std::string& bytes, const std::vector<std::string>& words) {
   }
 }
 
-resp_client::~resp_client() {
-  if (fd_ >= 0)
-    ::close(fd_);
-}
-
 bool resp_client::fail(std::string why) {
   error_ = std::move(why);
-  if (fd_ >= 0)
-    ::close(fd_);
-  fd_ = -1;
+  socket_ = {};
   return false;
 }
 
@@ -89,12 +81,9 @@ bool resp_client::connect(const address& where) {
                 ": the name cannot be looked up: " + ::gai_strerror(found.error));
   int failure = 0;
   for (const auto* a = found.list.get(); a != nullptr; a = a->ai_next) {
-    int fd = ::socket(a->ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-    if (fd < 0) {
-      failure = errno;
-      continue;
-    }
-    int result = ::connect(fd, a->ai_addr, a->ai_addrlen) == 0 ? 0 : errno;
+    storage::descriptor attempt{::socket(a->ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0)};
+    int fd = attempt.get();
+    int result = attempt.valid() && ::connect(fd, a->ai_addr, a->ai_addrlen) == 0 ? 0 : errno;
     if (result == EINPROGRESS) {
       socklen_t size = sizeof result;
       if (!wait_for(fd, POLLOUT) || ::getsockopt(fd, SOL_SOCKET, SO_ERROR, &result, &size) != 0)
@@ -103,11 +92,10 @@ bool resp_client::connect(const address& where) {
     if (result == 0) {
       int on = 1;
       ::setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
-      fd_ = fd;
+      socket_ = std::move(attempt);
       return (!uses_tls() || begin_tls()) && log_in();
     }
     failure = result;
-    ::close(fd);
   }
   return fail("cannot connect to " + to_string(where) + ": " + std::strerror(failure));
 }
@@ -125,7 +113,7 @@ bool resp_client::log_in() {
 }
 
 bool resp_client::wait_for(tls::socket::state state) {
-  return wait_for(fd_, state == tls::socket::state::wants_write ? POLLOUT : POLLIN);
+  return wait_for(socket_.get(), state == tls::socket::state::wants_write ? POLLOUT : POLLIN);
 }
 
 bool resp_client::begin_tls() {
@@ -133,7 +121,7 @@ bool resp_client::begin_tls() {
   auto ssl = connection_by_tls(where_.host, why);
   if (!ssl)
     return fail(why);
-  tls_ = std::make_unique<tls::socket>(std::move(ssl), fd_, tls::socket::side::dialled);
+  tls_ = std::make_unique<tls::socket>(std::move(ssl), socket_.get(), tls::socket::side::dialled);
   for (;;) {
     auto state = tls_->handshake();
     if (state == tls::socket::state::done)
@@ -157,10 +145,10 @@ bool resp_client::send_all(std::string_view bytes) {
       return fail("cannot send to " + to_string(where_) + ": " + std::strerror(errno));
   }
   while (!bytes.empty()) {
-    auto sent = ::send(fd_, bytes.data(), bytes.size(), MSG_NOSIGNAL);
+    auto sent = ::send(socket_.get(), bytes.data(), bytes.size(), MSG_NOSIGNAL);
     if (sent > 0)
       bytes.remove_prefix(static_cast<size_t>(sent));
-    else if (errno == EAGAIN ? !wait_for(fd_, POLLOUT) : errno != EINTR)
+    else if (errno == EAGAIN ? !wait_for(socket_.get(), POLLOUT) : errno != EINTR)
       return fail("cannot send to " + to_string(where_) + ": " + std::strerror(errno));
   }
   return true;
@@ -169,7 +157,7 @@ bool resp_client::send_all(std::string_view bytes) {
 /// As recv().
 ssize_t resp_client::receive(char* to, size_t max) {
   if (!tls_)
-    return ::recv(fd_, to, max, 0);
+    return ::recv(socket_.get(), to, max, 0);
   size_t size = 0;
   auto state = tls_->read(to, max, size);
   if (size > 0 || state == tls::socket::state::closed)
@@ -195,7 +183,7 @@ bool resp_client::fill() {
     }
     if (got == 0)
       return fail(to_string(where_) + " has closed the connection");
-    if (errno == EAGAIN ? !wait_for(fd_, POLLIN) : errno != EINTR)
+    if (errno == EAGAIN ? !wait_for(socket_.get(), POLLIN) : errno != EINTR)
       return fail(errno == ETIMEDOUT
                       ? to_string(where_) + " has not answered within " + std::to_string(timeout_.count()) + " ms"
                       : "cannot receive from " + to_string(where_) + ": " +
@@ -292,7 +280,7 @@ bool resp_client::send_queued() {
 }
 
 bool resp_client::queue(const std::vector<std::string>& words) {
-  if (fd_ < 0)
+  if (!socket_.valid())
     return false;
   append_command(queued_, words);
   if (queued_.size() < queued_bytes_max)
@@ -302,7 +290,7 @@ bool resp_client::queue(const std::vector<std::string>& words) {
 }
 
 std::optional<resp_reply> resp_client::receive() {
-  if (fd_ < 0)
+  if (!socket_.valid())
     return std::nullopt;
   deadline_ = clock::now() + timeout_;
   reply_bytes_ = 0;

@@ -4,6 +4,7 @@
 
 #include "config/address.hpp"
 #include "config/tls/socket.hpp"
+#include "storage/files.hpp"
 
 #include <chrono>
 #include <cstdint>
@@ -39,9 +40,6 @@ public:
   explicit resp_client(std::chrono::milliseconds timeout) : timeout_(timeout) {}
   /// From the next call on.
   void set_timeout(std::chrono::milliseconds timeout) { timeout_ = timeout; }
-  resp_client(const resp_client&) = delete;
-  resp_client& operator=(const resp_client&) = delete;
-  ~resp_client();
 
   /// @returns false, and error() says why.
   bool connect(const address& where);
@@ -78,7 +76,7 @@ private:
   std::chrono::milliseconds timeout_;
   clock::time_point deadline_;
   address where_;
-  int fd_ = -1;
+  storage::descriptor socket_;
   std::unique_ptr<tls::socket> tls_; ///< Null: the connection is not encrypted.
   std::string queued_;               ///< Not sent yet.
   std::string buffer_;               ///< Received, from read_ on not used yet.

@@ -5,6 +5,7 @@
 #include "apps/node/start_checks.hpp"
 #include "config/host_check.hpp"
 #include "config/tls/credentials.hpp"
+#include "storage/files.hpp"
 #include "storage/identity_file.hpp"
 
 #include <fmt/format.h>
@@ -15,29 +16,10 @@
 
 #include <fcntl.h>
 #include <sys/file.h>
-#include <unistd.h>
 
 namespace crema::cli {
 
 namespace {
-
-/// Two `up` in one directory must not both start a node. Released when the nodes are started, not when they are ready.
-class directory_lock {
-public:
-  explicit directory_lock(const fs::path& dir) : fd_(::open(dir.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC)) {
-    if (fd_ >= 0)
-      ::flock(fd_, LOCK_EX);
-  }
-  directory_lock(const directory_lock&) = delete;
-  directory_lock& operator=(const directory_lock&) = delete;
-  ~directory_lock() {
-    if (fd_ >= 0)
-      ::close(fd_);
-  }
-
-private:
-  int fd_;
-};
 
 /// What is wrong with this machine is no obstacle if it is that of a node whose place another one has taken.
 std::optional<std::string> explain_stranger(const config::cluster_config& config, const config::node_config& node) {
@@ -144,7 +126,9 @@ int cluster_up(const cluster_options& options) {
   if (error)
     return failed(fmt::format("cannot create {}: {}", options.dir, error.message()));
   {
-    directory_lock lock{options.dir};
+    // Two `up` in one directory must not both start a node. Released when the nodes are started, before they are ready.
+    storage::descriptor lock{::open(options.dir.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC)};
+    ::flock(lock.get(), LOCK_EX);
     // Once more: somebody else may have started nodes before we held the lock.
     if (int code = plan(options, *config, nodes, left_out); code != exit_ok)
       return code;

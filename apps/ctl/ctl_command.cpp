@@ -11,7 +11,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <deque>
 #include <iostream>
 #include <iterator>
 #include <memory>
@@ -140,7 +139,7 @@ private:
   resp_client client_{call_timeout};
   nlohmann::json state_ = nlohmann::json::object();
 };
-using member_tasks = std::deque<member_task>; // A connection cannot be moved.
+using member_tasks = std::vector<member_task>;
 
 bool is_syncing(const member_task& m) { return m.text("reached") != "true"; }
 
