@@ -71,6 +71,16 @@ nlohmann::json settings_of(const protocol::bucket& bucket) {
   return settings;
 }
 
+nlohmann::json definition_of(const protocol::bucket& bucket) {
+  auto all = settings_of(bucket);
+  all.update({{"name", bucket.name}, {"db", bucket.db}, {"mode", protocol::word_of(bucket.mode)}});
+  if (bucket.has_primaries())
+    all["transactions"] = transactions_of(bucket);
+  else
+    all["conflict"] = protocol::word_of(bucket.conflict);
+  return all;
+}
+
 const char* transactions_of(const protocol::bucket& bucket) { return bucket.in_one_partition ? "bucket" : "slot"; }
 
 void read_bucket_kind(object_reader& reader, bucket_mode& mode, conflict_rule& conflict, bool& in_one_partition) {

@@ -22,6 +22,8 @@ nlohmann::json copies_json(uint32_t n);
 uint32_t copies_of(const nlohmann::json& bucket);
 /// The reverse of read_bucket_settings().
 nlohmann::json settings_of(const protocol::bucket& bucket);
+/// The settings, and the fields that are fixed when the bucket is created.
+nlohmann::json definition_of(const protocol::bucket& bucket);
 /// What a bucket is from its first to its last day: mode, conflict, and whether it is in one partition.
 void read_bucket_kind(object_reader& reader, bucket_mode& mode, conflict_rule& conflict, bool& in_one_partition);
 const char* transactions_of(const protocol::bucket& bucket);

@@ -86,22 +86,11 @@ const json::array_t& parse_list(object_reader& top, const std::string& name, siz
                                 std::vector<problem>& problems) {
   static const json::array_t none;
   const auto* list = top.any(name);
-  if (list == nullptr)
-    return none;
   auto allowed = "a list of 1 to " + std::to_string(max) + " objects";
-  if (!list->is_array()) {
-    problems.push_back({name, wrong_type(*list, "a list"), allowed});
-    return none;
-  }
-  if (list->empty() || list->size() > max) {
-    problems.push_back({name, "has " + std::to_string(list->size()) + " elements", allowed});
-    return none;
-  }
-  return list->get_ref<const json::array_t&>();
+  return list != nullptr ? read_list(*list, name, 1, max, allowed, problems) : none;
 }
 
-void parse_logging(const json& value, cluster_config& config, std::vector<problem>& problems) {
-  object_reader reader{value, "logging", problems};
+void parse_logging(object_reader& reader, cluster_config& config) {
   auto& logging = config.logging;
   reader.choice<std::string>(
       "level", logging.level,
@@ -111,32 +100,26 @@ void parse_logging(const json& value, cluster_config& config, std::vector<proble
     logging.file.emplace();
     reader.string("file", *logging.file, check_path, "a path, or null for standard error");
   }
-  reader.report_unknown();
 }
 
-void parse_storage(const json& value, cluster_config& config, std::vector<problem>& problems) {
-  object_reader reader{value, "storage", problems};
+void parse_storage(object_reader& reader, cluster_config& config) {
   reader.integer("memory_mb", config.storage.memory_mb, 0, 16777216, "megabytes (0: a share of the machine's)");
   reader.integer("cache_mb", config.storage.cache_mb, 1, 1048576, "megabytes");
   reader.integer("object_cache_mb", config.storage.object_cache_mb, 0, 1048576, "megabytes");
   reader.integer("memtable_mb", config.storage.memtable_mb, 1, 4096, "megabytes");
   reader.integer("background_threads", config.storage.background_threads, 1, 64, "a number");
   reader.integer("shards", config.storage.shards, 0, 64, "a number (0: one per two cores)");
-  reader.report_unknown();
 }
 
-void parse_limits(const json& value, cluster_config& config, std::vector<problem>& problems) {
-  object_reader reader{value, "limits", problems};
+void parse_limits(object_reader& reader, cluster_config& config) {
   reader.integer("gateway_threads", config.limits.gateway_threads, 0, 64, "a number (0: no threads for clients only)");
   reader.integer("coordinators", config.limits.coordinators, 0, 64, "a number (0: as many as storage.shards)");
   reader.integer("max_clients", config.limits.max_clients, 1, 1000000, "a number");
   reader.integer("backlog_ms", config.limits.backlog_ms, 0, 600000, "milliseconds (0: commands wait for ever)");
-  reader.report_unknown();
 }
 
-void parse_http(const json& value, cluster_config& config, std::vector<problem>& problems) {
+void parse_http(object_reader& reader, cluster_config& config) {
   constexpr const char* allowed = "a list of host names, or [\"*\"] for any";
-  object_reader reader{value, "http", problems};
   const auto* names = reader.any("names");
   if (names != nullptr && !names->is_array())
     reader.report("names", wrong_type(*names, "a list"), allowed);
@@ -146,11 +129,9 @@ void parse_http(const json& value, cluster_config& config, std::vector<problem>&
     else
       reader.report("names", json_text(name) + " is no host name", allowed);
   }
-  reader.report_unknown();
 }
 
-void parse_peers(const json& value, cluster_config& config, std::vector<problem>& problems) {
-  object_reader reader{value, "peers", problems};
+void parse_peers(object_reader& reader, cluster_config& config) {
   auto& peers = config.peers;
   reader.milliseconds("heartbeat_ms", peers.heartbeat, 10, 60000);
   reader.milliseconds("suspect_after_ms", peers.suspect_after, 20, milliseconds_max);
@@ -166,7 +147,6 @@ void parse_peers(const json& value, cluster_config& config, std::vector<problem>
   reader.choice<bool>("secret", peers.secret_required, {{"allow", false}, {"require", true}});
   if (reader.has("secret") && !reader.has("secret_file"))
     reader.report("secret", "is set, but peers.secret_file is not", "both, or neither");
-  reader.report_unknown();
   if (peers.suspect_after < 2 * peers.heartbeat)
     reader.report("suspect_after_ms",
                   std::to_string(peers.suspect_after.count()) + " is less than two heartbeats of " +
@@ -174,29 +154,24 @@ void parse_peers(const json& value, cluster_config& config, std::vector<problem>
                   "at least twice peers.heartbeat_ms");
 }
 
-void parse_sync(const json& value, cluster_config& config, std::vector<problem>& problems) {
-  object_reader reader{value, "sync", problems};
+void parse_sync(object_reader& reader, cluster_config& config) {
   reader.milliseconds("interval_ms", config.sync.interval, 10, 60000);
   reader.integer("mb_per_s_max", config.sync.mb_per_s_max, 1, 100000, "MiB per second");
   reader.integer("log_entries_max", config.sync.log_entries_max, 1000, 1'000'000'000, "entries");
   reader.integer("scrub_days", config.sync.scrub_days, 0, 365, "days, 0: only when asked");
-  reader.report_unknown();
 }
 
-void parse_hints(const json& value, cluster_config& config, std::vector<problem>& problems) {
-  object_reader reader{value, "hints", problems};
+void parse_hints(object_reader& reader, cluster_config& config) {
   uint32_t seconds = static_cast<uint32_t>(config.hints.age_max.count());
   reader.integer("age_max_s", seconds, 1, 31'536'000, "seconds");
   config.hints.age_max = std::chrono::seconds{seconds};
   reader.integer("vnode_mb_max", config.hints.vnode_mb_max, 1, 1'048'576, "MiB");
-  reader.report_unknown();
 }
 
-void parse_tls(const json& value, cluster_config& config, std::vector<problem>& problems) {
+void parse_tls(object_reader& reader, cluster_config& config) {
   const std::vector<std::pair<const char*, tls::use>> uses{
       {"off", tls::use::off}, {"allow", tls::use::allow}, {"require", tls::use::require}};
   constexpr const char* file = "a PEM file; {node} in its path stands for the node's name";
-  object_reader reader{value, "tls", problems};
   auto& section = config.tls.emplace();
   reader.string("authority", section.authority, check_path, file);
   reader.string("certificate", section.certificate, check_path, file);
@@ -204,14 +179,11 @@ void parse_tls(const json& value, cluster_config& config, std::vector<problem>& 
   reader.choice("peers", section.peers, uses);
   reader.choice("clients", section.clients, uses);
   reader.choice("client_certificates", section.client_certificates, uses);
-  reader.report_unknown();
 }
 
-void parse_timeouts(const json& value, cluster_config& config, std::vector<problem>& problems) {
-  object_reader reader{value, "timeouts", problems};
+void parse_timeouts(object_reader& reader, cluster_config& config) {
   reader.milliseconds("read_ms", config.read_timeout, 1, milliseconds_max);
   reader.milliseconds("write_ms", config.write_timeout, 1, milliseconds_max);
-  reader.report_unknown();
 }
 
 void parse_partitions(object_reader& top, cluster_config& config) {
@@ -243,14 +215,17 @@ void parse_cluster(const json& value, bool with_nodes, cluster_config& config, s
     config.buckets.push_back(bucket);
   }
 
-  using section = void (*)(const json&, cluster_config&, std::vector<problem>&);
+  using section = void (*)(object_reader&, cluster_config&);
   const std::pair<const char*, section> sections[] = {
       {"timeouts", parse_timeouts}, {"logging", parse_logging}, {"storage", parse_storage},
       {"limits", parse_limits},     {"http", parse_http},       {"peers", parse_peers},
       {"sync", parse_sync},         {"hints", parse_hints},     {"tls", parse_tls}};
   for (auto [name, parse] : sections)
-    if (const auto* object = top.any(name))
-      parse(*object, config, problems);
+    if (const auto* object = top.any(name)) {
+      object_reader reader{*object, name, problems};
+      parse(reader, config);
+      reader.report_unknown();
+    }
   top.milliseconds("durability_interval_ms", config.durability_interval, 1, 60000);
   auto is_protected = false;
   top.boolean("protected_mode", is_protected);
@@ -261,14 +236,8 @@ void parse_cluster(const json& value, bool with_nodes, cluster_config& config, s
 }
 
 load_result unreadable(std::string what, std::string allowed) {
-  load_result result;
-  result.problems.push_back({"", std::move(what), std::move(allowed)});
-  return result;
+  return {std::nullopt, {{"", std::move(what), std::move(allowed)}}};
 }
-
-} // namespace
-
-namespace {
 
 load_result parse(std::string_view json_text, const std::string& file, bool with_nodes) {
   load_result result;
@@ -292,15 +261,8 @@ load_result parse_shape(std::string_view json_text, const std::string& file) { r
 
 std::string shape_of(const cluster_config& config) {
   auto buckets = json::array();
-  for (const auto& b : config.buckets) {
-    json bucket{{"name", b.name}, {"db", b.db}, {"mode", protocol::word_of(b.mode)}};
-    if (b.has_primaries())
-      bucket["transactions"] = transactions_of(b);
-    else
-      bucket["conflict"] = protocol::word_of(b.conflict);
-    bucket.update(settings_of(b));
-    buckets.push_back(std::move(bucket));
-  }
+  for (const auto& b : config.buckets)
+    buckets.push_back(definition_of(b));
   return json_text(
       json{{"cluster", config.cluster},
            {"partitions", config.partitions},

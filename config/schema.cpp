@@ -65,6 +65,16 @@ std::string wrong_type(const json& value, const std::string& expected) {
   return shown + " not " + expected;
 }
 
+const json::array_t& read_list(const json& value, const std::string& path, size_t min, size_t max,
+                               const std::string& allowed, std::vector<problem>& problems) {
+  static const json::array_t none;
+  if (value.is_array() && value.size() >= min && value.size() <= max)
+    return value.get_ref<const json::array_t&>();
+  auto what = value.is_array() ? "has " + std::to_string(value.size()) + " elements" : wrong_type(value, "a list");
+  problems.push_back({path, what, allowed});
+  return none;
+}
+
 std::string nearest(const std::string& word, const std::vector<std::string>& candidates) {
   constexpr size_t word_bytes_max = 64; // The work is quadratic, and what is longer is no slip of the finger.
   if (word.size() > word_bytes_max)

@@ -31,6 +31,7 @@ public:
   void require(const std::string& name, const std::string& allowed);
   bool has(const std::string& name) const { return find(name) != nullptr; }
   std::string path_of(const std::string& name) const { return member_path(path_, name); }
+  std::vector<problem>& problems() const { return problems_; }
   void report(const std::string& name, std::string what, std::string allowed);
 
   /// Sets `target` to 0 if the field is wrong, so that later checks can leave it alone.
@@ -88,6 +89,10 @@ private:
 
 /// "\"7101\" is a string, not an integer"
 std::string wrong_type(const nlohmann::json& value, const std::string& expected);
+
+/// @returns the elements of a list of `min` to `max` elements. Anything else is reported, and has none.
+const nlohmann::json::array_t& read_list(const nlohmann::json& value, const std::string& path, size_t min, size_t max,
+                                         const std::string& allowed, std::vector<problem>& problems);
 
 /// The candidate with the fewest edits (insert, delete, replace, swap neighbours), without regard to case and dashes;
 /// "" if none is near.

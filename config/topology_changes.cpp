@@ -76,53 +76,35 @@ topology_change read_join(const json& value, const std::string& path, problems& 
   return protocol::join_node{read_node(value, path, found)};
 }
 
-topology_change read_leave(const json& value, const std::string& path, problems& found) {
-  return protocol::leave_node{read_name(value, path, found)};
+/// A change that consists of a name.
+template <class Change>
+topology_change read_named(const json& value, const std::string& path, problems& found) {
+  return Change{read_name(value, path, found)};
 }
 
-topology_change read_remove(const json& value, const std::string& path, problems& found) {
-  return protocol::remove_node{read_name(value, path, found)};
-}
-
-topology_change read_replace(const json& value, const std::string& path, problems& found) {
-  protocol::replace_node change;
-  object_reader reader{value, path, found};
+void read_fields(object_reader& reader, protocol::replace_node& change) {
   required_name(reader, "name", change.name);
   reader.require("by", "the name of a node that waits to join, or an object");
   if (const auto* by = reader.any("by"))
-    change.by = read_node(*by, reader.path_of("by"), found);
+    change.by = read_node(*by, reader.path_of("by"), reader.problems());
   reader.boolean("gone", change.gone);
-  reader.report_unknown();
-  return change;
 }
 
-topology_change read_set_weight(const json& value, const std::string& path, problems& found) {
-  protocol::set_weight change;
-  object_reader reader{value, path, found};
+void read_fields(object_reader& reader, protocol::set_weight& change) {
   required_name(reader, "name", change.name);
   reader.require("weight", "an integer, 1 to 1000");
   reader.integer("weight", change.weight, 1, 1000, "an integer");
-  reader.report_unknown();
-  return change;
 }
 
-topology_change read_set_zone(const json& value, const std::string& path, problems& found) {
-  protocol::set_zone change;
-  object_reader reader{value, path, found};
+void read_fields(object_reader& reader, protocol::set_zone& change) {
   required_name(reader, "name", change.name);
   reader.require("zone", zone_allowed);
   reader.string("zone", change.zone, check_zone_name, zone_allowed);
-  reader.report_unknown();
-  return change;
 }
 
-topology_change read_set_group(const json& value, const std::string& path, problems& found) {
-  protocol::set_group change;
-  object_reader reader{value, path, found};
+void read_fields(object_reader& reader, protocol::set_group& change) {
   required_name(reader, "name", change.name);
   required_name(reader, "group", change.group);
-  reader.report_unknown();
-  return change;
 }
 
 std::vector<std::string> read_nodes_of_group(const json* value, const std::string& path, problems& found) {
@@ -130,15 +112,7 @@ std::vector<std::string> read_nodes_of_group(const json* value, const std::strin
   if (value == nullptr)
     return names;
   auto allowed = "a list of 1 to " + std::to_string(members_max) + " names of nodes";
-  if (!value->is_array()) {
-    found.push_back({path, wrong_type(*value, "a list"), allowed});
-    return names;
-  }
-  if (value->empty() || value->size() > members_max) {
-    found.push_back({path, "has " + std::to_string(value->size()) + " elements", allowed});
-    return names;
-  }
-  for (const auto& name : *value)
+  for (const auto& name : read_list(*value, path, 1, members_max, allowed, found))
     names.push_back(read_name(name, path + "[" + std::to_string(names.size()) + "]", found));
   return names;
 }
@@ -146,15 +120,7 @@ std::vector<std::string> read_nodes_of_group(const json* value, const std::strin
 topology_change read_set_groups(const json& value, const std::string& path, problems& found) {
   protocol::set_groups change;
   auto allowed = "a list of at most " + std::to_string(groups_max) + " objects with name and nodes; none: no groups";
-  if (!value.is_array()) {
-    found.push_back({path, wrong_type(value, "a list"), allowed});
-    return change;
-  }
-  if (value.size() > groups_max) {
-    found.push_back({path, "has " + std::to_string(value.size()) + " elements", allowed});
-    return change;
-  }
-  for (const auto& element : value) {
+  for (const auto& element : read_list(value, path, 0, groups_max, allowed, found)) {
     auto& [name, nodes] = change.groups.emplace_back();
     object_reader reader{element, path + "[" + std::to_string(change.groups.size() - 1) + "]", found};
     required_name(reader, "name", name);
@@ -176,34 +142,29 @@ void required_bucket(object_reader& reader, std::string& target) {
   reader.string("name", target, check_bucket_name, bucket_name_allowed);
 }
 
-topology_change read_create_bucket(const json& value, const std::string& path, problems& found) {
-  protocol::create_bucket change;
-  object_reader reader{value, path, found};
+void read_fields(object_reader& reader, protocol::create_bucket& change) {
   required_bucket(reader, change.name);
-  uint16_t db = 0;
-  reader.integer("db", db, 0, protocol::db_max, "a number");
-  if (reader.has("db"))
-    change.db = db;
+  reader.integer("db", change.db, 0, protocol::db_max, "a number");
   read_bucket_kind(reader, change.mode, change.conflict, change.in_one_partition);
   change.settings = read_bucket_settings(reader);
-  reader.report_unknown();
-  return change;
 }
 
-topology_change read_set_bucket(const json& value, const std::string& path, problems& found) {
-  protocol::set_bucket change;
-  object_reader reader{value, path, found};
+void read_fields(object_reader& reader, protocol::set_bucket& change) {
   required_bucket(reader, change.name);
   for (const auto* fixed : {"mode", "conflict", "db", "transactions"})
     if (reader.any(fixed) != nullptr)
       reader.report(fixed, "cannot be changed", "only when the bucket is created");
   change.settings = read_bucket_settings(reader);
-  reader.report_unknown();
-  return change;
 }
 
-topology_change read_drop_bucket(const json& value, const std::string& path, problems& found) {
-  return protocol::drop_bucket{read_name(value, path, found)};
+/// A change that is an object, with the fields that read_fields() names.
+template <class Change>
+topology_change read_object(const json& value, const std::string& path, problems& found) {
+  Change change;
+  object_reader reader{value, path, found};
+  read_fields(reader, change);
+  reader.report_unknown();
+  return change;
 }
 
 struct change_kind {
@@ -211,17 +172,17 @@ struct change_kind {
   topology_change (*read)(const json& value, const std::string& path, problems& found);
 };
 constexpr change_kind kinds[] = {{"join", read_join},
-                                 {"leave", read_leave},
-                                 {"remove", read_remove},
-                                 {"replace", read_replace},
-                                 {"set-weight", read_set_weight},
-                                 {"set-zone", read_set_zone},
-                                 {"set-group", read_set_group},
+                                 {"leave", read_named<protocol::leave_node>},
+                                 {"remove", read_named<protocol::remove_node>},
+                                 {"replace", read_object<protocol::replace_node>},
+                                 {"set-weight", read_object<protocol::set_weight>},
+                                 {"set-zone", read_object<protocol::set_zone>},
+                                 {"set-group", read_object<protocol::set_group>},
                                  {"set-groups", read_set_groups},
                                  {"rebalance", read_rebalance},
-                                 {"create-bucket", read_create_bucket},
-                                 {"set-bucket", read_set_bucket},
-                                 {"drop-bucket", read_drop_bucket}};
+                                 {"create-bucket", read_object<protocol::create_bucket>},
+                                 {"set-bucket", read_object<protocol::set_bucket>},
+                                 {"drop-bucket", read_named<protocol::drop_bucket>}};
 
 void read_change(const json& value, const std::string& path, std::vector<topology_change>& changes, problems& found) {
   object_reader reader{value, path, found};
@@ -257,10 +218,9 @@ protocol::or_refused<std::vector<topology_change>> topology_changes_from_json(st
       p.allowed = "a JSON list of changes"; // It says "one JSON object", as of a file.
     return refusal(found);
   }
-  if (!tree->is_array() || tree->empty() || tree->size() > topology_changes_max) {
-    auto what = !tree->is_array() ? wrong_type(*tree, "a list") : "has " + std::to_string(tree->size()) + " elements";
-    return refusal({{"", what, "a list of 1 to " + std::to_string(topology_changes_max) + " changes"}});
-  }
+  auto allowed = "a list of 1 to " + std::to_string(topology_changes_max) + " changes";
+  if (problems wrong; read_list(*tree, "", 1, topology_changes_max, allowed, wrong).empty())
+    return refusal(wrong);
   std::vector<topology_change> changes;
   size_t at = 0;
   for (const auto& element : *tree) {

@@ -3,10 +3,9 @@
 #include "config/bucket_settings.hpp"
 #include "config/loose_json.hpp"
 
-#include <algorithm>
+#include <fmt/format.h>
+
 #include <map>
-#include <optional>
-#include <set>
 
 namespace crema::config {
 
@@ -109,28 +108,19 @@ private:
       auto known = there.find(b.name);
       auto all = settings_of(b);
       if (known == there.end()) {
-        all["name"] = b.name;
-        all["db"] = b.db;
-        all["mode"] = protocol::word_of(b.mode);
-        if (b.has_primaries())
-          all["transactions"] = transactions_of(b);
-        else
-          all["conflict"] = protocol::word_of(b.conflict);
-        result_.changes.push_back({{"create-bucket", std::move(all)}});
+        result_.changes.push_back({{"create-bucket", definition_of(b)}});
         continue;
       }
       const auto& now = known->second;
       auto kind = [](uint64_t db, const std::string& conflict, const std::string& mode) {
-        std::string text = "db ";
-        return text.append(std::to_string(db)).append(", conflict ").append(conflict).append(", mode ").append(mode);
+        return fmt::format("db {}, conflict {}, mode {}", db, conflict, mode);
       };
       auto here = kind(b.db, protocol::word_of(b.conflict), protocol::word_of(b.mode));
       auto created = kind(number_in(now, "db"), text_in(now, "conflict"), text_in(now, "mode"));
-      if (here != created) {
-        std::string text = "bucket ";
-        text.append(b.name).append(": the file says ").append(here).append(", the cluster has ").append(created);
-        return text.append(" (allowed: what it was created with, or another name)");
-      }
+      if (here != created)
+        return fmt::format(
+            "bucket {}: the file says {}, the cluster has {} (allowed: what it was created with, or another name)",
+            b.name, here, created);
       auto before = fields_now(now);
       json settings{{"name", b.name}};
       if (b.has_primaries() && now.contains("min_in_sync") && b.min_in_sync_of(b.n) != 0) // Older releases lack it.
