@@ -1,5 +1,6 @@
 #include "config/tls/certificate.hpp"
 
+#include <fmt/chrono.h>
 #include <fmt/format.h>
 #include <openssl/err.h>
 #include <openssl/pem.h>
@@ -89,13 +90,7 @@ std::time_t end_of(const X509* certificate) {
   return ASN1_TIME_to_tm(X509_get0_notAfter(certificate), &end) == 1 ? ::timegm(&end) : 0;
 }
 
-std::string date_of(std::time_t time) {
-  std::tm parts{};
-  char text[16]{};
-  ::gmtime_r(&time, &parts);
-  std::strftime(text, sizeof text, "%Y-%m-%d", &parts);
-  return text;
-}
+std::string date_of(std::time_t time) { return fmt::format("{:%Y-%m-%d}", fmt::gmtime(time)); }
 
 std::string last_error() {
   auto code = ERR_peek_last_error();

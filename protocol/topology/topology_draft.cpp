@@ -11,13 +11,6 @@ namespace {
 
 constexpr uint32_t weight_max = 1000;
 
-void take_out(std::vector<replica_group>& groups, node_id node) {
-  for (auto& g : groups)
-    g.nodes.erase(std::remove(g.nodes.begin(), g.nodes.end(), node), g.nodes.end());
-  groups.erase(std::remove_if(groups.begin(), groups.end(), [](const auto& g) { return g.nodes.empty(); }),
-               groups.end());
-}
-
 const std::vector<replica_group>& groups_before(const ring& now) {
   return now.job && now.joint() ? now.job->groups_before : now.groups;
 }
@@ -51,6 +44,13 @@ std::string check_groups(const topology_draft& draft, const ring& now) {
 }
 
 } // namespace
+
+void take_out_of_groups(std::vector<replica_group>& groups, const std::function<bool(node_id)>& is_gone) {
+  for (auto& g : groups)
+    g.nodes.erase(std::remove_if(g.nodes.begin(), g.nodes.end(), is_gone), g.nodes.end());
+  groups.erase(std::remove_if(groups.begin(), groups.end(), [](const auto& g) { return g.nodes.empty(); }),
+               groups.end());
+}
 
 std::string listed(const std::vector<std::string>& names) {
   auto result = joined(names);
@@ -88,7 +88,7 @@ std::string topology_draft::group_names() const {
 }
 
 void topology_draft::put(node_id node, const std::string& group) {
-  take_out(groups, node);
+  take_out_of_groups(groups, [&](node_id x) { return x == node; });
   auto i = std::find_if(groups.begin(), groups.end(), [&](const replica_group& g) { return g.name == group; });
   if (i == groups.end())
     i = groups.insert(i, {group, {}});
@@ -97,7 +97,7 @@ void topology_draft::put(node_id node, const std::string& group) {
 
 void topology_draft::forget(node_id node) {
   members.erase(std::find_if(members.begin(), members.end(), [&](const member& m) { return m.id == node; }));
-  take_out(groups, node);
+  take_out_of_groups(groups, [&](node_id x) { return x == node; });
 }
 
 bool fits_every_row(const ring& now, const bucket& b) { return b.n == whole_group && !groups_before(now).empty(); }

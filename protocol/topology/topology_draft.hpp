@@ -7,6 +7,7 @@
 #include "protocol/topology/topology_plan.hpp"
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <string>
 #include <vector>
@@ -51,6 +52,8 @@ bool change_quorums(const std::vector<bucket>& buckets);
 
 /// "n1, n2, n3"
 std::string listed(const std::vector<std::string>& names);
+/// Removes the nodes from their groups, and the groups that become empty.
+void take_out_of_groups(std::vector<replica_group>& groups, const std::function<bool(node_id)>& is_gone);
 
 or_refused<topology_draft> draft_topology(const ring& now, const std::vector<topology_change>& changes);
 

@@ -157,12 +157,7 @@ private:
         m.state = member_state::full;
       base.members.push_back(std::move(m));
     }
-    for (auto& g : base.groups)
-      g.nodes.erase(std::remove_if(g.nodes.begin(), g.nodes.end(), [this](node_id x) { return lost_.count(x) > 0; }),
-                    g.nodes.end());
-    base.groups.erase(
-        std::remove_if(base.groups.begin(), base.groups.end(), [](const auto& g) { return g.nodes.empty(); }),
-        base.groups.end());
+    take_out_of_groups(base.groups, [this](node_id x) { return lost_.count(x) > 0; });
     base.owners = left_of(now_.owners);
     base.former = left_of(now_.former);
     base.next.clear();

@@ -1,4 +1,5 @@
 // The steps of a change after its plan (topology_plan.hpp).
+#include "protocol/topology/topology_draft.hpp"
 #include "protocol/topology/topology_epoch.hpp"
 #include "protocol/topology/topology_plan.hpp"
 #include "protocol/topology/topology_roles.hpp"
@@ -60,12 +61,7 @@ or_refused<ring> settle_change(const ring& now) {
     else
       after.removed.push_back({m.id, m.name, m.directory});
   }
-  for (auto& g : after.groups)
-    g.nodes.erase(std::remove_if(g.nodes.begin(), g.nodes.end(), [&](node_id n) { return after.find(n) == nullptr; }),
-                  g.nodes.end());
-  after.groups.erase(
-      std::remove_if(after.groups.begin(), after.groups.end(), [](const auto& g) { return g.nodes.empty(); }),
-      after.groups.end());
+  take_out_of_groups(after.groups, [&](node_id n) { return after.find(n) == nullptr; });
   return as_next_epoch(now, std::move(after));
 }
 
