@@ -63,11 +63,21 @@ uint64_t origin_of(const config::cluster_config& config, protocol::ring first) {
 }
 
 constexpr const char* origin_name = "origin";
+constexpr const char* left_name = "left";
 
 std::string encode_origin(uint64_t origin) {
   std::string bytes;
   protocol::byte_writer{bytes}.u64(origin);
   return bytes;
+}
+
+/// Writes the named values in one batch, and syncs the store.
+storage::status save_meta(storage::store& store, const std::vector<std::pair<std::string, std::string>>& values) {
+  auto batch = store.make_batch();
+  for (const auto& [name, value] : values)
+    batch->put_meta(name, value);
+  auto written = store.write(*batch);
+  return written.ok() ? store.sync() : written;
 }
 
 /// The configuration with the nodes that the ring has, whatever its file says today.
@@ -81,10 +91,8 @@ config::cluster_config with_nodes_of(config::cluster_config config, const protoc
       node.host = m.host;
     node.zone = m.zone;
     node.weight = m.weight;
-    node.group.clear();
-    for (const auto& g : ring.groups)
-      if (std::find(g.nodes.begin(), g.nodes.end(), m.id) != g.nodes.end())
-        node.group = g.name;
+    const auto* group = ring.group_of(m.id);
+    node.group = group != nullptr ? group->name : "";
     nodes.push_back(std::move(node));
   }
   config.nodes = std::move(nodes);
@@ -104,11 +112,7 @@ ring_result with_origin(storage::store& store, const config::cluster_config& con
     return {nullptr, "the stored origin of the cluster does not decode"};
   }
   result.origin = origin_of(with_nodes_of(config, *result.ring), *result.ring);
-  auto batch = store.make_batch();
-  batch->put_meta(origin_name, encode_origin(result.origin));
-  auto written = store.write(*batch);
-  if (written.ok())
-    written = store.sync();
+  auto written = save_meta(store, {{origin_name, encode_origin(result.origin)}});
   return written.ok() ? result : ring_result{nullptr, written.error};
 }
 
@@ -141,12 +145,7 @@ ring_result load_or_claim_ring(storage::store& store, const config::cluster_conf
     return {nullptr, stored.what.error};
   if (!stored.object) {
     auto ring = std::make_shared<protocol::ring>(claim_ring(config));
-    auto batch = store.make_batch();
-    batch->put_meta("ring", protocol::encode_ring(*ring));
-    auto written = store.write(*batch);
-    if (written.ok())
-      written = store.sync();
-    if (!written.ok())
+    if (auto written = save_meta(store, {{"ring", protocol::encode_ring(*ring)}}); !written.ok())
       return {nullptr, written.error};
     return with_origin(store, config, {ring, {}});
   }
@@ -179,12 +178,10 @@ std::string adopt_ring(storage::store& store, const protocol::ring& ring) {
   if (ring.epoch == 1) { // What the cluster began with; nothing was agreed on yet.
     auto first = ring;
     first.origin = 0;
-    auto batch = store.make_batch();
-    batch->put_meta("ring", protocol::encode_ring(first));
+    std::vector<std::pair<std::string, std::string>> values{{"ring", protocol::encode_ring(first)}};
     if (ring.origin != 0) // Releases before message version 14 do not tell it.
-      batch->put_meta(origin_name, encode_origin(ring.origin));
-    auto written = store.write(*batch);
-    return written.ok() ? store.sync().error : written.error;
+      values.emplace_back(origin_name, encode_origin(ring.origin));
+    return save_meta(store, values).error;
   }
   auto record = protocol::agreement_record::first(protocol::encode_ring(ring));
   record.number = ring.epoch;
@@ -211,13 +208,8 @@ std::string make_own_cluster(storage::store& store, const config::cluster_config
     protocol::byte_writer out{bytes};
     out.bytes(config.cluster);
     out.u64(old_origin);
-    auto batch = store.make_batch();
-    batch->put_meta(copied_name, bytes);
-    batch->put_meta("addresses", ""); // Those of the original.
-    auto written = store.write(*batch);
-    if (written.ok())
-      written = store.sync();
-    if (!written.ok())
+    // The stored addresses are those of the original.
+    if (auto written = save_meta(store, {{copied_name, bytes}, {"addresses", ""}}); !written.ok())
       return written.error;
   }
   auto text = fmt::format("{} {}", config.cluster, old_origin);
@@ -231,10 +223,6 @@ std::string make_own_cluster(storage::store& store, const config::cluster_config
   return adopt_ring(store, ring);
 }
 
-namespace {
-constexpr const char* left_name = "left";
-} // namespace
-
 bool has_left(const storage::store& store, const protocol::ring& ring, const std::string& name, uint64_t directory) {
   auto in_use = ring.find(name) != nullptr; // By this node, or by another one.
   const auto& all = ring.removed;
@@ -243,12 +231,7 @@ bool has_left(const storage::store& store, const protocol::ring& ring, const std
   return in_use || ring.find_removed(name)->directory != directory || store.get_meta(left_name).object.has_value();
 }
 
-storage::status note_left(storage::store& store) {
-  auto batch = store.make_batch();
-  batch->put_meta(left_name, "1");
-  auto written = store.write(*batch);
-  return written.ok() ? store.sync() : written;
-}
+storage::status note_left(storage::store& store) { return save_meta(store, {{left_name, "1"}}); }
 
 uint64_t fingerprint_with(const node_env& env, const std::vector<config::bucket_config>& buckets) {
   auto config = env.config;
