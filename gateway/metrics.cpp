@@ -11,12 +11,6 @@ namespace {
 using prometheus::MetricFamily;
 using prometheus::MetricType;
 
-MetricFamily family(const char* name, const char* help, MetricType type, uint64_t value) {
-  prometheus::ClientMetric metric;
-  (type == MetricType::Counter ? metric.counter.value : metric.gauge.value) = static_cast<double>(value);
-  return {name, help, type, {std::move(metric)}};
-}
-
 /// Commands by how long they took. Each is a dozen lines for each bucket, so only those of applications that have been
 /// called are here.
 MetricFamily command_seconds(const resp::environment& env) {
@@ -59,32 +53,36 @@ MetricFamily errors_by_kind(const resp::environment& env) {
 
 } // namespace
 
+MetricFamily single_metric(std::string name, const char* help, MetricType type, double value) {
+  prometheus::ClientMetric metric;
+  (type == MetricType::Counter ? metric.counter.value : metric.gauge.value) = value;
+  return {std::move(name), help, type, {std::move(metric)}};
+}
+
 std::vector<MetricFamily> collect_metrics(resp::environment& env) {
   using resp::statistics;
-  auto counter = [](const char* name, const char* help, uint64_t value) {
-    return family(name, help, MetricType::Counter, value);
-  };
   std::vector<MetricFamily> all;
-  all.push_back(family("crema_clients_connected", "RESP connections", MetricType::Gauge, env.connected));
-  all.push_back(family("crema_clients_max", "So many may connect", MetricType::Gauge, env.opts().max_clients));
-  all.push_back(counter("crema_clients_accepted_total", "RESP connections accepted so far", env.accepted));
-  all.push_back(counter("crema_clients_rejected_total", "RESP connections beyond max_clients", env.rejected));
-  all.push_back(counter("crema_commands_total", "Commands received", env.total(&statistics::commands)));
-  all.push_back(counter("crema_command_errors_total", "Error replies", env.total(&statistics::errors)));
-  all.push_back(counter("crema_key_requests_total", "Requests for one key", env.total(&statistics::requests)));
-  all.push_back(counter("crema_request_batches_total", "Batches of requests", env.total(&statistics::batches)));
-  all.push_back(
-      counter("crema_session_requests_total", "Requests in causal buckets", env.total(&statistics::session_requests)));
-  all.push_back(counter("crema_session_bytes_total", "What these told of what their sessions have seen",
-                        env.total(&statistics::session_bytes)));
-  all.push_back(counter("crema_session_tokens_total", "Tokens that clients were given", env.tokens));
-  all.push_back(counter("crema_session_token_bytes_total", "Their lengths", env.token_bytes));
-  all.push_back(counter("crema_client_bytes_in_total", "Bytes read from clients", env.total(&statistics::bytes_in)));
-  all.push_back(counter("crema_client_bytes_out_total", "Bytes written to clients", env.total(&statistics::bytes_out)));
+  auto add = [&all](const char* name, const char* help, uint64_t value, MetricType type = MetricType::Counter) {
+    all.push_back(single_metric(name, help, type, static_cast<double>(value)));
+  };
+  add("crema_clients_connected", "RESP connections", env.connected, MetricType::Gauge);
+  add("crema_clients_max", "So many may connect", env.opts().max_clients, MetricType::Gauge);
+  add("crema_clients_accepted_total", "RESP connections accepted so far", env.accepted);
+  add("crema_clients_rejected_total", "RESP connections beyond max_clients", env.rejected);
+  add("crema_commands_total", "Commands received", env.total(&statistics::commands));
+  add("crema_command_errors_total", "Error replies", env.total(&statistics::errors));
+  add("crema_key_requests_total", "Requests for one key", env.total(&statistics::requests));
+  add("crema_request_batches_total", "Batches of requests", env.total(&statistics::batches));
+  add("crema_session_requests_total", "Requests in causal buckets", env.total(&statistics::session_requests));
+  add("crema_session_bytes_total", "What these told of what their sessions have seen",
+      env.total(&statistics::session_bytes));
+  add("crema_session_tokens_total", "Tokens that clients were given", env.tokens);
+  add("crema_session_token_bytes_total", "Their lengths", env.token_bytes);
+  add("crema_client_bytes_in_total", "Bytes read from clients", env.total(&statistics::bytes_in));
+  add("crema_client_bytes_out_total", "Bytes written to clients", env.total(&statistics::bytes_out));
   const auto& ends = env.opts().certificate_ends;
-  all.push_back(family("crema_certificate_end_timestamp_seconds",
-                       "When the certificate or an authority above it ends; 0 without TLS", MetricType::Gauge,
-                       ends ? static_cast<uint64_t>(ends()) : 0));
+  add("crema_certificate_end_timestamp_seconds", "When the certificate or an authority above it ends; 0 without TLS",
+      ends ? static_cast<uint64_t>(ends()) : 0, MetricType::Gauge);
   all.push_back(command_seconds(env));
   all.push_back(errors_by_kind(env));
   return all;

@@ -10,6 +10,9 @@
 
 namespace crema::gateway {
 
+/// A counter or a gauge with one value and no labels.
+prometheus::MetricFamily single_metric(std::string name, const char* help, prometheus::MetricType type, double value);
+
 std::vector<prometheus::MetricFamily> collect_metrics(resp::environment& env);
 
 /// The "counters" in a node's status (client_backend::status), each as crema_node_NAME; none if it does not parse.

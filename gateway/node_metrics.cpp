@@ -39,9 +39,7 @@ bool is_gauge(std::string_view name) {
 }
 
 MetricFamily gauge_of(const char* name, const char* help, double value) {
-  prometheus::ClientMetric metric;
-  metric.gauge.value = value;
-  return {name, help, MetricType::Gauge, {std::move(metric)}};
+  return single_metric(name, help, MetricType::Gauge, value);
 }
 
 void add_member_metrics(const nlohmann::json& status, std::vector<MetricFamily>& all) {
@@ -97,10 +95,9 @@ std::vector<MetricFamily> node_metrics(const std::string& status_json) {
   for (const auto& [name, value] : status["counters"].items()) {
     if (!value.is_number())
       continue;
-    prometheus::ClientMetric metric;
     auto type = is_gauge(name) ? MetricType::Gauge : MetricType::Counter;
-    (type == MetricType::Gauge ? metric.gauge.value : metric.counter.value) = value.get<double>();
-    all.push_back({"crema_node_" + name, "Of the node's actors, as in /status", type, {std::move(metric)}});
+    all.push_back(
+        single_metric("crema_node_" + name, "Of the node's actors, as in /status", type, value.get<double>()));
   }
   add_member_metrics(status, all);
   add_sync_metrics(status, all);
