@@ -73,20 +73,6 @@ std::optional<resp_reply> ask(const kv_options& options, const std::vector<std::
   return std::nullopt;
 }
 
-/// The token itself, or @FILE: what --context-out wrote.
-bool read_context(std::string& context) {
-  if (context.rfind('@', 0) != 0)
-    return true;
-  std::ifstream in{context.substr(1)};
-  std::string token;
-  if (!std::getline(in, token)) {
-    failed("cannot read a context from " + context.substr(1));
-    return false;
-  }
-  context = token;
-  return true;
-}
-
 int show_context(const kv_options& options, const std::string& context) {
   if (options.verbose && !context.empty())
     std::cerr << "context: " << context << "\n";
@@ -125,8 +111,10 @@ int get(const kv_options& options) {
 }
 
 int write(kv_options& options, std::vector<std::string> words) {
-  if (!read_context(options.context))
-    return exit_failure;
+  // The context is the token itself, or @FILE: a file that --context-out wrote.
+  if (auto given = options.context; given.rfind('@', 0) == 0)
+    if (std::ifstream in{given.substr(1)}; !std::getline(in, options.context))
+      return failed("cannot read a context from " + given.substr(1));
   if (!options.context.empty())
     words.insert(words.end(), {"CONTEXT", options.context});
   if (!options.quorum.empty())

@@ -3,9 +3,9 @@
 #include "apps/commands.hpp"
 #include "apps/ctl/ctl_client.hpp"
 #include "apps/ctl/topology_command.hpp"
+#include "base/result.hpp"
 
 #include <iostream>
-#include <optional>
 
 #include <termios.h>
 #include <unistd.h>
@@ -41,29 +41,25 @@ std::string read_line(const char* question) {
   return line;
 }
 
-/// @returns nothing, and why, if there is none.
-std::optional<std::string> ask_for_password(std::string& why) {
+result<std::string> ask_for_password() {
   std::string password;
   if (::isatty(STDIN_FILENO) == 0) {
     password = read_line(nullptr);
   } else {
     hidden_input hidden;
     password = read_line("New password: ");
-    if (read_line("The same again: ") != password) {
-      why = "these were two different passwords; nothing was changed";
-      return std::nullopt;
-    }
+    if (read_line("The same again: ") != password)
+      return fail("these were two different passwords; nothing was changed");
   }
   if (password.empty())
-    why = "an empty password; nothing was changed";
-  return password.empty() ? std::nullopt : std::optional{password};
+    return fail("an empty password; nothing was changed");
+  return password;
 }
 
 int set_password(const ctl_options& options) {
-  std::string why;
-  auto password = ask_for_password(why);
+  auto password = ask_for_password();
   if (!password)
-    return failed(why);
+    return failed(password.error().text);
   node_search search{options.where, call_timeout * 2};
   auto client = search.next({"KV.READY"});
   if (!client)

@@ -174,10 +174,6 @@ private:
   std::vector<bool> shown_;
 };
 
-} // namespace
-
-namespace {
-
 /// By write.
 std::vector<size_t> acknowledgements(const key_model& k) {
   std::vector<size_t> result(k.writes.size(), history::none);
