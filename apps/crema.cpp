@@ -32,7 +32,7 @@ int parse_and_run(int argc, char** argv) {
   app.footer(
       "Example:\n  crema cluster up config/three-nodes.json && crema put greeting hello && crema get greeting\n\n"
       "Exit codes: 0 done, 1 failed or key not found, 2 wrong usage or configuration.\n"
-      "'crema COMMAND --help' tells more about a command.");
+      "'crema COMMAND --help' describes a command.");
   action chosen;
   add_node_command(app, chosen);
   add_cluster_commands(app, chosen);

@@ -47,7 +47,7 @@ std::string check_words(const std::string& list, const std::vector<std::string>&
     if (std::find(known.begin(), known.end(), word) == known.end())
       return fmt::format("\"{}\" is none of {}", word, fmt::join(known, ", "));
     if ((word == "all" || word == "none") && words.size() > 1)
-      return fmt::format("\"{}\" stands alone", word);
+      return fmt::format("\"{}\" cannot be combined with other values", word);
   }
   return {};
 }
@@ -55,7 +55,7 @@ std::string check_words(const std::string& list, const std::vector<std::string>&
 /// CLI11 reads "-1" as the largest number there is.
 std::string check_digits(const std::string& text) {
   auto digits = text.find_first_not_of("0123456789") == std::string::npos && !text.empty();
-  return digits ? std::string{} : fmt::format("\"{}\" is no number from 0 on", text);
+  return digits ? std::string{} : fmt::format("\"{}\" is not a non-negative integer", text);
 }
 
 std::vector<std::string> fault_words() {
@@ -149,9 +149,8 @@ int simulate(const sim_options& o) {
 
 int parse_and_run(int argc, char** argv) {
   sim_options o;
-  CLI::App app{"Run a whole cluster under a seed, in one thread and virtual time, with faults and checkers",
-               "crema sim"};
-  auto* seed = app.add_option("--seed", o.seed, "Everything that happens follows from it")
+  CLI::App app{"Simulate a cluster from a seed, in virtual time, with injected faults and checkers", "crema sim"};
+  auto* seed = app.add_option("--seed", o.seed, "Random seed; it determines the whole run")
                    ->capture_default_str()
                    ->check(check_digits);
   auto* seeds = app.add_option("--seeds", o.seeds, "Many runs: FIRST..LAST")->excludes(seed);
@@ -165,25 +164,25 @@ int parse_and_run(int argc, char** argv) {
       ->check(CLI::Range(1, 100'000));
   app.add_option("--clients", o.clients, "How many clients at once")->capture_default_str()->check(CLI::Range(1, 1000));
   app.add_option("--faults", o.faults,
-                 fmt::format("Which may strike, separated by commas: {}", fmt::join(fault_words(), ", ")))
+                 fmt::format("Faults to inject, separated by commas: {}", fmt::join(fault_words(), ", ")))
       ->capture_default_str()
       ->check([](const std::string& text) { return check_words(text, fault_words()); });
   app.add_option("--buckets", o.buckets,
-                 fmt::format("Which are used, separated by commas: {}", fmt::join(bucket_words(), ", ")))
+                 fmt::format("Buckets to use, separated by commas: {}", fmt::join(bucket_words(), ", ")))
       ->capture_default_str()
       ->check([](const std::string& text) { return check_words(text, bucket_words()); });
-  app.add_option("--operations", o.operations, "End the load after so many client operations (0: no limit)")
+  app.add_option("--operations", o.operations, "End the load after this many operations (0: no limit)")
       ->check(check_digits);
-  app.add_option("--fault-events", o.fault_events, "End the faults after so many (0: no limit)")->check(check_digits);
+  app.add_option("--fault-events", o.fault_events, "Maximum number of faults (0: no limit)")->check(check_digits);
   app.add_option("--trace", o.trace, "Write everything that happens into this file")->excludes(seeds);
   app.add_option("--jobs", o.jobs, "Worker processes for --seeds")->capture_default_str()->check(CLI::Range(1, 256));
   app.add_flag("--shrink", o.shrink, "Look for a smaller run that fails in the same way");
-  app.add_option("--shrink-attempts", o.shrink_attempts, "How many runs that may cost")
+  app.add_option("--shrink-attempts", o.shrink_attempts, "Maximum number of runs for --shrink")
       ->capture_default_str()
       ->check(check_digits);
   app.add_flag("--fail-fast", o.fail_fast, "Stop at the first seed that fails");
   app.add_flag("--quiet", o.quiet, "No progress on standard error");
-  app.add_option("--bug", o.bug, "Plant a bug, in builds that have them: what do the checkers say?");
+  app.add_option("--bug", o.bug, "Plant a known bug to test the checkers (needs a build with planted bugs)");
   app.footer("Examples:\n"
              "  crema sim --seed 42\n"
              "  crema sim --seeds 1..1000 --jobs 2\n"

@@ -46,8 +46,8 @@ int start_simulator(std::vector<std::string> words) {
 } // namespace
 
 void add_sim_command(CLI::App& app, action& chosen) {
-  auto* command = app.add_subcommand(
-      "sim", "Run a whole cluster under a seed, in one thread and virtual time, with faults and checkers");
+  auto* command =
+      app.add_subcommand("sim", "Simulate a cluster from a seed, in virtual time, with injected faults and checkers");
   command->set_help_flag(); // The simulator has its own, and reads all that follows.
   command->prefix_command();
   command->callback([command, &chosen] { chosen = [words = command->remaining()] { return start_simulator(words); }; });

@@ -122,15 +122,15 @@ int init(const tls_options& options) {
   for (const auto& node : config->nodes)
     names.push_back(node.name);
   if (std::count(names.begin(), names.end(), "ca") > 1)
-    return failed("a node is called ca, like the files of the authority: make its certificate in another way");
+    return failed("the node name ca collides with the files of the authority: rename the node");
   for (const auto& name : names)
     if (!options.force && directory.has(name))
       return failed(already_there(directory, name));
   auto authority = tls::authority::create(config->cluster, days_of_authority);
   if (auto why = directory.write("ca", authority.to_pem()); !why.empty())
     return failed(why);
-  std::cout << fmt::format("{0}: the authority, for all nodes and clients\n{1}: its key. Whoever has it can make "
-                           "certificates: no node needs it, so keep it elsewhere\n",
+  std::cout << fmt::format("{0}: the authority, for all nodes and clients\n{1}: its private key, which signs "
+                           "certificates. No node needs it: keep it elsewhere\n",
                            directory.file("ca", ".crt"), directory.file("ca", ".key"));
   names.erase(names.begin());
   if (auto code = issue_for_nodes(authority, directory, *config, names, options.days); code != exit_ok)
@@ -208,7 +208,7 @@ void add_tls_commands(CLI::App& app, action& chosen) {
   first->footer("Example:\n  crema tls init --config shop.json");
   first->callback([options, &chosen] { chosen = [options] { return init(*options); }; });
 
-  auto* next = family->add_subcommand("add", "Make certificates for more nodes, or new ones in time");
+  auto* next = family->add_subcommand("add", "Issue certificates for new nodes, or renew existing ones");
   next->add_option("NODE", options->nodes, "Nodes of the file")->required();
   next->add_option("--config", options->config, "A JSON file with these nodes")->required();
   add_common(next, beside);
@@ -216,8 +216,8 @@ void add_tls_commands(CLI::App& app, action& chosen) {
       "Examples:\n  crema tls add n4 --config n4.json --out tls\n  crema tls add n1 n2 n3 --config shop.json --force");
   next->callback([options, &chosen] { chosen = [options] { return add(*options); }; });
 
-  auto* person = family->add_subcommand("client", "Make a certificate by which nodes know a client");
-  person->add_option("NAME", options->client, "Whom it is for")->required();
+  auto* person = family->add_subcommand("client", "Issue a client certificate");
+  person->add_option("NAME", options->client, "Name of the client")->required();
   add_common(person, "The directory of the certificates (default: tls)");
   person->footer("Example:\n  crema tls client reports");
   person->callback([options, &chosen] { chosen = [options] { return client(*options); }; });

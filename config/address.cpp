@@ -48,7 +48,7 @@ std::string read_address(const std::string& text, address& result, uint16_t port
     return quoted(text) + " " + what + " (allowed: HOST:PORT, as in " + to_string({"127.0.0.1", example}) + ")";
   };
   if (text.empty())
-    return wrong("is no address");
+    return wrong("is not an address");
   auto given = split(text, port_if_missing == 0);
   if (given.host.empty())
     return wrong("has no host");

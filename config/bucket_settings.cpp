@@ -25,7 +25,7 @@ std::optional<T> choice_in(object_reader& reader, const std::string& name,
 
 std::string check_bucket_name(const std::string& name) {
   if (!name.empty() && std::all_of(name.begin(), name.end(), [](char c) { return c >= '0' && c <= '9'; }))
-    return "is a number, and SELECT takes numbers for dbs";
+    return "is a number, which SELECT would read as a db";
   return check_name(name);
 }
 
@@ -93,13 +93,13 @@ void read_bucket_kind(object_reader& reader, bucket_mode& mode, conflict_rule& c
   reader.choice("transactions", in_one_partition, {{"slot", false}, {"bucket", true}});
   for (const auto* name : {"transactions", "min_in_sync"})
     if (!protocol::has_primaries(mode) && reader.any(name) != nullptr)
-      reader.report(name, "a bucket without primaries has none", "only with \"mode\": \"strong\"");
+      reader.report(name, "applies only to strong buckets", "only with \"mode\": \"strong\"");
   for (const auto* name : {"conflict", "r", "w", "sloppy", "read_repair"})
     if (protocol::has_primaries(mode) && reader.any(name) != nullptr)
-      reader.report(name, "has no meaning in a strong bucket: every owner that is in sync takes part",
+      reader.report(name, "has no meaning in a strong bucket: every in-sync replica takes part",
                     "n, min_in_sync, durability and transactions");
   if (const auto* sloppy = reader.any("sloppy"); sloppy != nullptr && *sloppy == true && protocol::has_sessions(mode))
-    reader.report("sloppy", "has no meaning in a causal bucket: one owner is enough there", "false");
+    reader.report("sloppy", "has no meaning in a causal bucket: one replica is enough", "false");
 }
 
 } // namespace crema::config

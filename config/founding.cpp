@@ -65,7 +65,7 @@ public:
     auto created_with = [&](const char* field, const std::string& here, const std::string& there) {
       if (here != there)
         add(std::string{path}.append(".").append(field), here + " does not count: the bucket was created with " + there,
-            "that, or a bucket of another name");
+            "the original value, or a bucket with another name");
     };
     created_with("mode", quoted(word_of(bucket.mode)), quoted(word_of(known->mode)));
     created_with("conflict", quoted(word_of(bucket.conflict)), quoted(word_of(known->conflict)));

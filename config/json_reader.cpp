@@ -110,7 +110,7 @@ private:
     auto closes = at < text_.size() && (text_[at] == '}' || text_[at] == ']');
     auto before = closes && at > 0 ? text_.find_last_not_of(" \t\r\n", at - 1) : std::string_view::npos;
     auto comma = before != std::string_view::npos && text_[before] == ',';
-    return comma ? "; there is a comma behind the last element" : "";
+    return comma ? "; remove the comma after the last element" : "";
   }
 
   size_t here() const { return static_cast<size_t>(*position_ - text_.data()) - 1; }

@@ -72,10 +72,9 @@ std::string misleading_name(const std::string& host) {
   auto addresses = listening_addresses(host);
   if (!std::all_of(addresses.begin(), addresses.end(), is_loopback))
     return {};
-  return fmt::format(
-      "\"{}\" is {} on this machine, so no other machine reaches it (allowed: an address of the network, or "
-      "a name that /etc/hosts gives one here as well)",
-      host, addresses.front());
+  return fmt::format("\"{}\" is {} on this machine, so no other machine reaches it (allowed: a network address, or a "
+                     "name that /etc/hosts maps to one)",
+                     host, addresses.front());
 }
 
 } // namespace crema::config

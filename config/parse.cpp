@@ -112,10 +112,10 @@ void parse_storage(object_reader& reader, cluster_config& config) {
 }
 
 void parse_limits(object_reader& reader, cluster_config& config) {
-  reader.integer("gateway_threads", config.limits.gateway_threads, 0, 64, "a number (0: no threads for clients only)");
+  reader.integer("gateway_threads", config.limits.gateway_threads, 0, 64, "a number (0: no dedicated client threads)");
   reader.integer("coordinators", config.limits.coordinators, 0, 64, "a number (0: as many as storage.shards)");
   reader.integer("max_clients", config.limits.max_clients, 1, 1000000, "a number");
-  reader.integer("backlog_ms", config.limits.backlog_ms, 0, 600000, "milliseconds (0: commands wait for ever)");
+  reader.integer("backlog_ms", config.limits.backlog_ms, 0, 600000, "milliseconds (0: commands wait forever)");
 }
 
 void parse_http(object_reader& reader, cluster_config& config) {
@@ -127,7 +127,7 @@ void parse_http(object_reader& reader, cluster_config& config) {
     if (name.is_string() && (name == "*" || check_host(name).empty()))
       config.http.names.push_back(name);
     else
-      reader.report("names", json_text(name) + " is no host name", allowed);
+      reader.report("names", json_text(name) + " is not a host name", allowed);
   }
 }
 
@@ -137,7 +137,7 @@ void parse_peers(object_reader& reader, cluster_config& config) {
   reader.milliseconds("suspect_after_ms", peers.suspect_after, 20, milliseconds_max);
   reader.milliseconds("connect_timeout_ms", peers.connect_timeout, 10, milliseconds_max);
   reader.integer("message_version", peers.message_version, message_version_oldest, message_version_newest,
-                 "a version of messages");
+                 "a message version");
   reader.choice<transport>("transport", peers.transport, {{"caf", transport::caf}, {"direct", transport::direct}});
 #ifndef CREMA_FAST_PATH
   if (peers.transport == transport::direct)

@@ -149,7 +149,7 @@ void check_groups(const cluster_config& config, std::vector<problem>& problems) 
     if (config.buckets[i].n == protocol::whole_group && !groups.empty() && (none || too_large))
       problems.push_back({"buckets[" + std::to_string(i) + "].n",
                           "\"group\" needs replica groups of up to " + std::to_string(protocol::copies_max) + " nodes",
-                          "a number, or such a group for each node"});
+                          "a number, or a replica group for each node"});
   if (none)
     return;
   auto named = groups.rbegin();
@@ -198,7 +198,7 @@ std::string check_host(const std::string& host) {
   if (std::count(host.begin(), host.end(), ':') == 1)
     return "has a port";
   if (auto meant = meant_by_odd_address(host); !meant.empty())
-    return "is an odd way to write " + meant;
+    return "is a non-standard spelling of " + meant;
   return {};
 }
 

@@ -29,7 +29,9 @@ const char* const zone_allowed = "0 to 64 letters, digits, '.', '_' or '-'";
 
 std::string check_directory(const std::string& text) {
   auto number = protocol::parse_whole<uint64_t>(text, 16);
-  return !number || text.size() > 16 ? "is no hexadecimal number" : number == 0U ? "is 0, which no directory has" : "";
+  return !number || text.size() > 16 ? "is not a hexadecimal number"
+         : number == 0U              ? "is not a valid directory id"
+                                     : "";
 }
 
 /// A value that is a name itself.

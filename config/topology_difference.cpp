@@ -47,7 +47,7 @@ private:
 
   reason compare_cluster() {
     if (auto cluster = text_in(now_, "cluster"); cluster != wanted_.cluster)
-      return "the file is of cluster \"" + wanted_.cluster + "\", the node is of \"" + cluster +
+      return "the file is for cluster \"" + wanted_.cluster + "\", but the node belongs to \"" + cluster +
              "\" (allowed: a node of the same cluster)";
     if (auto partitions = size_in(now_, "owners"); partitions != wanted_.partitions)
       return "partitions: the file says " + std::to_string(wanted_.partitions) + ", the cluster has " +
@@ -67,8 +67,7 @@ private:
       }
       auto state = text_in(member->second, "state");
       if (state != "member" && state != "joining")
-        return n.name + " is on its way out of the cluster (allowed: after `crema ctl jobs --watch`; or without it in "
-                        "the file)";
+        return n.name + " is leaving the cluster: wait with `crema ctl jobs --watch`, or remove it from the file";
       if (number_in(member->second, "weight") != n.weight)
         result_.changes.push_back({{"set-weight", {{"name", n.name}, {"weight", n.weight}}}});
       if (text_in(member->second, "zone") != n.zone)

@@ -130,7 +130,7 @@ protocol::or_refused<json> one_change(const arguments& words) {
     return protocol::refused{joined(words, " ") + ": not understood (allowed: " + kind.usage + ")"};
   }
   auto guess = nearest(words.front(), names);
-  return protocol::refused{config::quoted(words.front()) + " is no change" +
+  return protocol::refused{config::quoted(words.front()) + " is not a known change" +
                            (guess.empty() ? "" : ", did you mean \"" + guess + "\"?") + " (allowed: " + joined(names) +
                            ")"};
 }

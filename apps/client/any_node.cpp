@@ -17,7 +17,7 @@ void add_address_option(CLI::App& command, std::vector<address>& nodes, const st
             throw CLI::ValidationError(name, why);
         return true;
       },
-      "Nodes to ask, one after the other until one answers (default: " + to_string(address{}) +
+      "Nodes to try in order, until one answers (default: " + to_string(address{}) +
           ", then the others of the cluster that runs from ./" + cluster_options{}.dir + ")");
   option->type_name("HOST:PORT[,...]")->type_size(1)->expected(1)->multi_option_policy(CLI::MultiOptionPolicy::TakeAll);
   add_tls_options(command);

@@ -45,11 +45,10 @@ void add_tls_options(CLI::App& command) {
   auto& files = chosen();
   auto* authority = command
                         .add_option("--cacert", files.authority,
-                                    "Connect by TLS, to nodes with a certificate of this authority (a PEM file)")
+                                    "Connect with TLS, and trust this certificate authority (a PEM file)")
                         ->envname("CREMA_CACERT");
-  auto* certificate =
-      command.add_option("--cert", files.certificate, "The certificate to show them")->envname("CREMA_CERT");
-  auto* key = command.add_option("--key", files.key, "Its key")->envname("CREMA_KEY");
+  auto* certificate = command.add_option("--cert", files.certificate, "The client certificate")->envname("CREMA_CERT");
+  auto* key = command.add_option("--key", files.key, "Private key of the client certificate")->envname("CREMA_KEY");
   certificate->needs(authority)->needs(key);
   key->needs(certificate);
 }

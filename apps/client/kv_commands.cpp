@@ -95,7 +95,7 @@ int get(const kv_options& options) {
     return exit_failure;
   using kind = resp_reply::kind;
   if (reply->what != kind::array || reply->elements.size() != 2 || reply->elements[1].what != kind::array)
-    return failed("the answer cannot be read: it does not come from a node of crema, or from one of another release");
+    return failed("unexpected reply: check that --address names a crema node of a compatible release");
   // A key that does not exist has a context too.
   auto shown = show_context(options, reply->elements[0].text);
   const auto& values = reply->elements[1].elements;
@@ -169,7 +169,7 @@ void add_quorum_options(CLI::App& command, kv_options& options, const std::strin
 }
 
 void add_write_options(CLI::App& command, kv_options& options) {
-  command.add_option("--context", options.context, "What the write replaces: a context, or @FILE from --context-out");
+  command.add_option("--context", options.context, "Context of the values to replace, or @FILE from --context-out");
   add_quorum_options(command, options, "w");
 }
 
@@ -180,8 +180,8 @@ void add_kv_commands(CLI::App& app, action& chosen) {
   auto* get_command = app.add_subcommand("get", "Print the value of a key; exit code 1 if there is none");
   add_common(*get_command, *options);
   add_quorum_options(*get_command, *options, "r");
-  get_command->add_flag("--all", options->all, "All concurrent values, one a line, newest first");
-  get_command->add_flag("--raw", options->raw, "The bytes alone, without a line end");
+  get_command->add_flag("--all", options->all, "Print all siblings, one per line, newest first");
+  get_command->add_flag("--raw", options->raw, "Print the value without a trailing newline");
   get_command->footer(
       "Examples:\n  crema get greeting\n  crema get cart:7 --bucket carts --all --context-out cart.context");
   get_command->callback([options, &chosen] { chosen = [options] { return get(*options); }; });

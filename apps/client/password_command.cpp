@@ -48,11 +48,11 @@ result<std::string> ask_for_password() {
   } else {
     hidden_input hidden;
     password = read_line("New password: ");
-    if (read_line("The same again: ") != password)
-      return fail("these were two different passwords; nothing was changed");
+    if (read_line("Repeat the password: ") != password)
+      return fail("the passwords do not match; nothing was changed");
   }
   if (password.empty())
-    return fail("an empty password; nothing was changed");
+    return fail("the password is empty; nothing was changed");
   return password;
 }
 
@@ -73,8 +73,8 @@ int set_password(const ctl_options& options) {
   if (options.json)
     std::cout << "{\"user\":\"" << options.user << "\"}\n";
   else
-    std::cout << "All nodes take the new password of " << options.user
-              << ". These commands find it in the environment: CREMA_PASSWORD, and CREMA_USER if it is not default.\n";
+    std::cout << "All nodes accept the new password of " << options.user
+              << ". To log in, set CREMA_PASSWORD, and CREMA_USER for a user other than default.\n";
   return exit_ok;
 }
 
@@ -82,11 +82,10 @@ int set_password(const ctl_options& options) {
 
 void add_password_command(const add_ctl_command& add, const std::shared_ptr<ctl_options>& options) {
   auto* command = add("password", "Set the password of a user, on all nodes", set_password);
-  command->add_option("USER", options->user, "Who has not logged in is the user default")->capture_default_str();
-  command->footer(
-      "It is asked for, or read from standard input. From then on nobody gets in without it, unless another "
-      "user needs none.\nConnections that are open stay.\nExample:\n  crema ctl password --address "
-      "127.0.0.1:6401");
+  command->add_option("USER", options->user, "Name of the user")->capture_default_str();
+  command->footer("Prompts for the password, or reads it from standard input. New connections need it to log in as "
+                  "this user.\nOpen connections are not affected.\nExample:\n  crema ctl password --address "
+                  "127.0.0.1:6401");
 }
 
 } // namespace crema::cli

@@ -128,7 +128,8 @@ bool resp_client::begin_tls() {
       return true;
     if (state == tls::socket::state::closed || state == tls::socket::state::failed)
       return fail("no TLS with " + to_string(where_) + ": " +
-                  (tls_->is_answered() ? tls_->error() : "it does not speak it, or not with this client"));
+                  (tls_->is_answered() ? tls_->error()
+                                       : "the handshake was refused: check tls.clients of the node, and --cert"));
     if (!wait_for(state))
       return fail("no TLS with " + to_string(where_) + ": " + std::strerror(errno));
   }
@@ -201,7 +202,7 @@ bool resp_client::read_line(std::string& line) {
     }
     auto size = buffer_.size() - read_;
     if (size > line_bytes_max)
-      return not_a_node("a line without end");
+      return not_a_node("a line is too long");
     from = size > 0 ? size - 1 : 0; // The last byte may be the first half of the line's end.
     if (!fill())
       return false;
@@ -262,7 +263,8 @@ bool resp_client::read_reply(resp_reply& reply, size_t depth) {
       return fail("the reply of " + to_string(where_) + " is too long");
     reply_bytes_ += length;
     std::string end;
-    return read_bytes(length, reply.text) && read_bytes(2, end) && (end == "\r\n" || not_a_node("a bad end"));
+    return read_bytes(length, reply.text) && read_bytes(2, end) &&
+           (end == "\r\n" || not_a_node("a string lacks its final CRLF"));
   }
   reply.what = kind::array;
   if (length > elements_max)

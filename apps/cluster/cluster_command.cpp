@@ -190,7 +190,7 @@ void add_cluster_commands(CLI::App& app, action& chosen) {
     else if (given == takes::file)
       command->add_option("FILE", options->file, "The cluster's JSON file")->required();
     else
-      command->add_option("FILE", options->file, "The cluster's JSON file (default: what the pid files say)");
+      command->add_option("FILE", options->file, "The cluster's JSON file (default: from the pid files)");
     command->add_option("--dir", options->dir, "Directory of pid and log files")->capture_default_str();
     command->callback([options, run, &chosen] { chosen = [options, run] { return run(*options); }; });
     return command;
@@ -199,7 +199,7 @@ void add_cluster_commands(CLI::App& app, action& chosen) {
       add("up", "Start every node whose host is this machine, and wait until they are ready", takes::file, cluster_up);
   up->add_option("--timeout", options->timeout_s, "Seconds to wait")->capture_default_str()->check(CLI::Range(1, 3600));
   up->footer("Example:\n  crema cluster up config/three-nodes.json --dir /var/run/crema");
-  auto* down = add("down", "Stop the nodes in good order", takes::optional_file, cluster_down);
+  auto* down = add("down", "Stop the nodes gracefully", takes::optional_file, cluster_down);
   down->add_flag("--force", options->force, "Kill the nodes that have not stopped after 10 seconds");
   down->footer("Example:\n  crema cluster down");
   auto* status =
@@ -214,10 +214,10 @@ void add_cluster_commands(CLI::App& app, action& chosen) {
   auto add_stop = [&](CLI::App* command) {
     command->add_flag("--force", options->force, "Kill a node that has not stopped after 10 seconds");
   };
-  auto* start = add("start", "Start single nodes, and wait until they are ready", takes::nodes, cluster_start);
+  auto* start = add("start", "Start the named nodes, and wait until they are ready", takes::nodes, cluster_start);
   add_start(start);
   start->footer("Example:\n  crema cluster start n2");
-  auto* stop = add("stop", "Stop single nodes in good order", takes::nodes, cluster_stop);
+  auto* stop = add("stop", "Stop the named nodes gracefully", takes::nodes, cluster_stop);
   add_stop(stop);
   stop->footer("Example:\n  crema cluster stop n2");
   auto* restart = add("restart", "Stop and start nodes, one after the other", takes::nodes, cluster_restart);

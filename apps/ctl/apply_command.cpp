@@ -103,7 +103,7 @@ private:
       return why_.find("force-epoch") != std::string::npos ? needs_force : needs_retry;
     }
     changed_ = true;
-    why_ = "the change is agreed, and not over yet";
+    why_ = "the change is committed but has not finished";
     return std::nullopt;
   }
 
@@ -155,20 +155,19 @@ int apply(const ctl_options& options) {
 } // namespace
 
 void add_apply_command(const add_ctl_command& add, const std::shared_ptr<ctl_options>& options) {
-  auto* command =
-      add("apply", "Show what has to change for the cluster to be as a file says; with --yes, do it", apply);
-  command->add_option("FILE", options->file, "The configuration file as it is to be")->required();
+  auto* command = add("apply", "Show how the cluster differs from a file; with --yes, apply the file", apply);
+  command->add_option("FILE", options->file, "The desired configuration")->required();
   command->add_flag("--drop", options->drop, "Also drop buckets that the file does not name");
   auto* yes = command->add_flag("--yes", options->yes, "Plan and commit in one step");
-  auto* wait = command->add_flag("--wait", options->wait, "Until the cluster is as the file says")->needs(yes);
+  auto* wait = command->add_flag("--wait", options->wait, "Wait until the cluster matches the file")->needs(yes);
   command->add_option("--timeout", options->timeout_s, "Seconds to wait")->capture_default_str()->needs(wait);
   command->add_flag("--detailed-exit-code", options->detailed_exit_code, "Return 3 if nothing had to change");
   command->footer(
-      "Compared are nodes with their zones, weights and groups, and buckets. Nodes that the file does not name leave; "
-      "new ones have\nto run already and wait (crema node --join).\nExit codes, and the field `result` of --json: 0 "
+      "Compares buckets, and nodes with their zones, weights and groups. Nodes that are not in the file leave.\nNew "
+      "nodes must already be running (crema node --join).\nExit codes, and the field `result` of --json: 0 "
       "done "
-      "or unchanged; 1 refused; 4 needs-force: a member that is needed is down,\nand has to be started or removed; 5 "
-      "retry: the change is not over, so run the same command again.\nExample:\n  crema ctl apply cluster.json --yes "
+      "or unchanged; 1 refused; 4 needs-force: a required member is down,\nso start or remove it; 5 retry: the change "
+      "has not finished, so run the same command again.\nExample:\n  crema ctl apply cluster.json --yes "
       "--wait --timeout 600");
 }
 

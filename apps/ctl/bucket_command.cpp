@@ -64,7 +64,7 @@ bool confirmed(const ctl_options& options, const std::string& name) {
     return options.yes;
   if (isatty(STDIN_FILENO) == 0)
     return false;
-  std::cout << fmt::format("Drop bucket {} with all that is in it, for good? Type its name: ", name) << std::flush;
+  std::cout << fmt::format("Drop bucket {} and all its data permanently? Type its name: ", name) << std::flush;
   std::string typed;
   std::getline(std::cin, typed);
   return typed == name;
@@ -131,14 +131,14 @@ void add_bucket_command(const add_ctl_command& add, const std::shared_ptr<ctl_op
   command->add_option("ORDER", options->order, "create, set, drop or list")
       ->required()
       ->check(CLI::IsMember({"create", "set", "drop", "list"}));
-  command->add_option("NAME", options->changes, "The bucket, and what it is to be: FIELD=VALUE ...");
-  command->add_flag("--yes", options->yes, "drop: do not ask");
+  command->add_option("NAME", options->changes, "Name of the bucket, then its settings: FIELD=VALUE ...");
+  command->add_flag("--yes", options->yes, "Drop without asking for confirmation");
   command->footer(
-      "Fields, as in the configuration file: n, r, w, sloppy, durability, read_repair; of a new one also db, conflict\n"
-      "and mode (eventual, causal or strong); of a strong one: n, min_in_sync, durability, transactions.\n"
-      "What is left out stays as it is; of a new one: n=3 (or as many as there are nodes), r and w a majority of n\n"
-      "(1 in a causal bucket), the lowest free db. r and w follow n if they were as usual for it. Another n adds or\n"
-      "removes copies, as a job (crema ctl jobs); the bucket is used meanwhile.\n"
+      "Fields, as in the configuration file: n, r, w, sloppy, durability, read_repair. create also takes db, "
+      "conflict\nand mode (eventual, causal or strong). Strong buckets take n, min_in_sync, durability, transactions.\n"
+      "set keeps omitted fields. create defaults to n=3 (at most the number of nodes), r and w a majority of n\n(1 in "
+      "a causal bucket), and the lowest free db. Default values of r and w follow n. Changing n adds or\nremoves "
+      "replicas in a background job (crema ctl jobs); the bucket stays available.\n"
       "n=group keeps a copy on every node of a partition's replica group, in a causal or strong bucket.\n"
       "Examples:\n"
       "  crema ctl bucket create carts conflict=siblings\n"

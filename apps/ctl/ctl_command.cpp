@@ -90,7 +90,7 @@ int hints(const ctl_options& options) {
   for (const auto& [name, where] : members_in(first->tree)) {
     auto status = name == text_in(first->tree, "node") ? first : status_of({where}, why);
     if (!status) {
-      code = failed(fmt::format("{} is not asked: {}", name, why));
+      code = failed(fmt::format("cannot query {}: {}", name, why));
       continue;
     }
     for (auto hint : list_in(status->tree, "hints")) {
@@ -167,7 +167,7 @@ int sync_point(const ctl_options& options) {
   std::string unknown; // Members that cannot tell what they have.
   for (const auto& m : members_in(first->tree))
     if (const auto& error = members.emplace_back(m, std::vector<std::string>{"KV.SYNCPOINT"}).error(); !error.empty()) {
-      unknown += fmt::format("{} cannot be asked, so what only it has is not waited for: {}\n", m.name, error);
+      unknown += fmt::format("{} cannot be asked, so its unreplicated writes are not covered: {}\n", m.name, error);
       members.pop_back();
     }
   auto waits = [&] { return std::any_of(members.begin(), members.end(), is_syncing); };
@@ -227,7 +227,7 @@ void watch_repair(member_tasks& members, bool show) {
     std::this_thread::sleep_for(between);
     for (auto& m : members)
       if (auto id = m.text("id"); is_repairing(m) && m.update({"KV.REPAIR", "STATUS"}) && m.text("id") != id)
-        m.fail("its repair is gone: the node was restarted, or another one was begun");
+        m.fail("the repair was lost: the node restarted, or another repair replaced it; run it again");
     if (auto now = std::chrono::steady_clock::now(); show && now - shown > between_lines) {
       shown = now;
       std::cerr << format_repairs(members);
@@ -273,39 +273,36 @@ int repair(const ctl_options& options) {
 
 void add_ctl_commands(CLI::App& app, action& chosen) {
   auto options = std::make_shared<ctl_options>();
-  auto* family = app.add_subcommand("ctl", "Ask a running node");
+  auto* family = app.add_subcommand("ctl", "Inspect and administer a running cluster");
   family->require_subcommand(1);
   family->footer("Example:\n  crema ctl status --address 127.0.0.1:6402");
   auto add = [&](const char* name, const char* what, int (*run)(const ctl_options&)) {
     auto* command = family->add_subcommand(name, what);
     add_address_option(*command, options->where);
-    command->add_flag("--json", options->json, "For programs");
+    command->add_flag("--json", options->json, "Print JSON");
     command->callback([options, run, &chosen] { chosen = [options, run] { return run(*options); }; });
     return command;
   };
-  auto* view =
-      add("status", "Show a node's view of the cluster: members, buckets, and what is not as it should be", status);
-  view->add_flag("--details", options->details, "With counters, and how the node stands with each peer");
+  auto* view = add("status", "Show a node's view of the cluster: members, buckets and problems", status);
+  view->add_flag("--details", options->details, "Also show counters and the sync state of each peer");
   view->footer("Example:\n  crema ctl status --json | jq .members");
   auto of_node = [&](CLI::App* command, const char* footer) {
     command->add_option("NODE", options->node, "Name of a member")->required();
     command->footer(footer);
   };
-  of_node(
-      add("drain", "Send the clients of a node to others; no data moves", drain),
-      "Each connection is closed behind the reply to its next command, or when it was idle for a second; on new ones "
-      "only operators are\nanswered. Until `undrain`, or the node's restart. A node that is stopped in good order "
-      "(SIGTERM) does the same by itself.\nExample:\n  crema ctl drain n2");
-  of_node(add("undrain", "Let a node that is drained take clients again", undrain), "Example:\n  crema ctl undrain n2");
-  add("hints", "List what nodes hold for owners that could not be reached: for whom, how much, since when", hints)
-      ->footer("All members are asked; 1 is returned if one does not answer.\nExample:\n  crema ctl hints --address "
+  of_node(add("drain", "Send the clients of a node to others; no data moves", drain),
+          "Closes each connection after its next reply, or after one idle second. New connections may only run "
+          "admin\ncommands. This lasts until `undrain` or a restart. A node also drains itself on SIGTERM.\nExample:\n "
+          " crema ctl drain n2");
+  of_node(add("undrain", "Let a drained node serve clients again", undrain), "Example:\n  crema ctl undrain n2");
+  add("hints", "List the hints held for unreachable owners, with their size and age", hints)
+      ->footer("Queries all members; the exit code is 1 if one does not answer.\nExample:\n  crema ctl hints --address "
                "127.0.0.1:6402");
-  auto* point = add("sync-point", "Wait until everything written before is on the disks of all its owners", sync_point);
+  auto* point = add("sync-point", "Wait until all earlier writes are durable on all their replicas", sync_point);
   point->add_option("--timeout", options->timeout_s, "Seconds to wait")->capture_default_str();
-  point->footer("Returns 1, and says who lacks how much, if that is not so in time, or if a member cannot be asked.\n"
-                "Example, before a node is taken away:\n  crema ctl sync-point --timeout 600");
-  auto* scrub =
-      add("repair", "Compare what owners hold, also where their clocks agree, and repair what is wrong", repair);
+  point->footer("On a timeout, or if a member is unreachable, lists the lagging replicas and exits with 1.\nExample, "
+                "before removing a node:\n  crema ctl sync-point --timeout 600");
+  auto* scrub = add("repair", "Compare the data of all replicas, and repair any differences", repair);
   scrub->add_option("--bucket", options->bucket, "Only this bucket (name or db)");
   scrub->add_option("--partition", options->partition, "Only this partition");
   auto* orders = scrub->add_option_group("orders");
@@ -313,14 +310,15 @@ void add_ctl_commands(CLI::App& app, action& chosen) {
     orders->add_flag_callback(
         flag, [options, word] { options->order = word; }, what);
   };
-  order("--status", "status", "Show how far it is");
-  order("--pause", "pause", "Stop until --resume");
-  order("--resume", "resume", "Go on");
-  order("--cancel", "cancel", "End it");
+  order("--status", "status", "Show the progress");
+  order("--pause", "pause", "Pause the repair");
+  order("--resume", "resume", "Resume a paused repair");
+  order("--cancel", "cancel", "Cancel the repair");
   orders->require_option(0, 1);
-  scrub->footer("Every member compares its part. Returns 1 if a member cannot be asked, or if a vnode was not compared "
-                "with all of its owners. Interrupted, it goes on on the nodes.\nExample:\n  crema ctl repair --bucket "
-                "default");
+  scrub->footer(
+      "The exit code is 1 if a member is unreachable, or if a vnode was not compared with all of its replicas.\nThe "
+      "repair continues on the nodes if this command is interrupted.\nExample:\n  crema ctl repair --bucket "
+      "default");
   add_topology_commands(add, options);
   add_bucket_command(add, options);
   add_password_command(add, options);

@@ -114,7 +114,7 @@ std::optional<std::string> forced_changes(const std::vector<std::string>& words)
   if (words == std::vector<std::string>{"new-disks"})
     return "[]";
   if (words.size() < 2 || words.front() != "remove") {
-    failed("which members are gone for good? (allowed: force-epoch remove NODE [NODE]...; force-epoch new-disks)");
+    failed("name the permanently lost members (allowed: force-epoch remove NODE [NODE]...; force-epoch new-disks)");
     return std::nullopt;
   }
   std::vector<std::string> wanted{"remove", words[1]};
@@ -136,7 +136,7 @@ int force_epoch(const ctl_options& options) {
   else if (!options.yes)
     std::cout << shown->text + "\n";
   if (!options.yes && (options.json || isatty(STDIN_FILENO) == 0))
-    return options.json ? exit_ok : failed("nothing is done: say --yes, or answer on a terminal");
+    return options.json ? exit_ok : failed("nothing is done: pass --yes, or confirm on a terminal");
   if (!options.yes && !confirmed())
     return failed("nothing is done");
   auto epoch = std::to_string(number_in(shown->tree, "next_epoch"));
@@ -158,13 +158,13 @@ int change_job(const ctl_options& options, const char* word, const char* meaning
     auto id = job.is_object() ? std::optional{number_in(job, "id")} : std::nullopt;
     if (id != options.job)
       return failed(id ? fmt::format("job {} is not under way (allowed: {})", *options.job, *id)
-                       : fmt::format("job {} is not under way (allowed: none is)", *options.job));
+                       : fmt::format("job {} is not under way (no job is running)", *options.job));
   }
   return show_epoch(options, topology_order_at(options, {word}), meaning);
 }
 
 int cancel(const ctl_options& options) {
-  return change_job(options, "CANCEL", "cancelled, owners are those of before");
+  return change_job(options, "CANCEL", "cancelled, the previous owners are restored");
 }
 
 int pause(const ctl_options& options) { return change_job(options, "PAUSE", "paused until `crema ctl resume`"); }
@@ -249,8 +249,8 @@ private:
         return true;
       }
       if (std::chrono::steady_clock::now() - begun > patience)
-        return failed(harmless(why) + (own_state(now_) == "leaving" ? "; it was leaving: ask another node" : "")) ==
-               exit_ok;
+        return failed(harmless(why) +
+                      (own_state(now_) == "leaving" ? "; the node was leaving: ask another node" : "")) == exit_ok;
       std::this_thread::sleep_for(between);
     }
   }
@@ -304,48 +304,46 @@ int show_plan(const ctl_options& options, const std::string& changes) {
 }
 
 void add_topology_commands(const add_ctl_command& add, const std::shared_ptr<ctl_options>& options) {
-  auto* planning = add("plan", "Show what changes of the members would do; nothing is done", plan);
-  planning->add_option("CHANGE", options->changes, "What to do, in words; several with + between them")->required();
+  auto* planning = add("plan", "Preview a membership change without applying it", plan);
+  planning->add_option("CHANGE", options->changes, "The change; separate several with +")->required();
   std::string changes = "Changes:\n";
   for (const auto& usage : config::topology_change_usages())
     changes += "  " + usage + "\n";
-  planning->footer(changes +
-                   "A node that joins, or replaces another, has to run already and wait for it. `gone`: the process of "
-                   "the replaced node\nis gone for good, like that of a removed one; else it hands over what it has.\n"
-                   "Examples:\n  crema ctl plan join n5 + leave n2\n  crema ctl plan remove n4");
+  planning->footer(changes + "A joining or replacing node must already be running (crema node --join). `gone` means "
+                             "that the replaced node\nis permanently down; without it, that node hands over its data.\n"
+                             "Examples:\n  crema ctl plan join n5 + leave n2\n  crema ctl plan remove n4");
   add_apply_command(add, options);
   auto* committing =
-      add("commit", "Carry out a plan of the asked node, if members and buckets are still the same", commit);
+      add("commit", "Apply a plan made at this node, unless members or buckets have changed since", commit);
   committing->add_option("PLAN", options->plan, "The id that `plan` or `apply` has printed, or `last`");
-  committing->footer(
-      "Without an id it is refused if different changes were planned at the node within 15 minutes.\nThe "
-      "change goes on by itself, whoever is restarted meanwhile.\nExample:\n  crema ctl plan leave n4 && "
-      "crema ctl commit && crema ctl jobs --watch");
-  auto* forcing = add("force-epoch", "A majority of the members is gone for good: go on without it", force_epoch);
-  forcing->add_option("CHANGE", options->changes, "remove NODE [NODE]...: those that are gone; or new-disks")
-      ->required();
-  forcing->add_flag("--yes", options->yes, "Do not ask");
+  committing->footer("The id is required if different changes were planned at the node within 15 minutes.\nThe change "
+                     "runs in the background and survives restarts.\nExample:\n  crema ctl plan leave n4 && "
+                     "crema ctl commit && crema ctl jobs --watch");
+  auto* forcing = add("force-epoch", "Recover from the permanent loss of a majority of the members", force_epoch);
+  forcing->add_option("CHANGE", options->changes, "remove NODE [NODE]... (the lost members), or new-disks")->required();
+  forcing->add_flag("--yes", options->yes, "Do not ask for confirmation");
   forcing->footer(
-      "Only if a majority is gone for good; else `plan remove` and `commit` do, and lose less. Shows what is lost, and "
-      "asks before anything is\ndone. The named are no members from then on, stop when they hear of it, and must not "
-      "come back with their data.\nPartitions get their copies again from who is left, and more nodes may join. With "
-      "--json the plan alone is told;\n--json --yes does it.\n"
+      "Use it only if a majority is permanently lost; otherwise `plan remove` and `commit` lose less. Shows the data "
+      "loss\nand asks for confirmation. The named nodes are removed, stop when they learn of it, and must not return "
+      "with\ntheir data. The remaining nodes restore the replicas, and new nodes may join. --json only prints the "
+      "plan;\n--json --yes applies it.\n"
       "new-disks removes nobody. It lets members vote again after most of them were started with new or restored data\n"
       "directories.\nExamples:\n  crema ctl force-epoch remove n3 n4 n5\n  crema ctl force-epoch new-disks");
   auto of_job = [&](CLI::App* command, const char* example) {
-    command->add_option("JOB", options->job, "Only if it is this one (`crema ctl jobs`)");
+    command->add_option("JOB", options->job, "Act only if this job is running (`crema ctl jobs`)");
     command->footer(example);
   };
-  of_job(add("cancel", "Go back to the owners of before the change that is under way", cancel),
-         "Possible as long as data is moved.\nExample:\n  crema ctl cancel");
-  of_job(add("pause", "Copy nothing more for the change that is under way, until `resume`", pause),
+  of_job(add("cancel", "Cancel the running change, and restore the previous owners", cancel),
+         "Possible only while data is still being copied.\nExample:\n  crema ctl cancel");
+  of_job(add("pause", "Pause the copying of data for the running change, until `resume`", pause),
          "Example:\n  crema ctl pause");
-  of_job(add("resume", "Let the change that is under way go on", resume), "Example:\n  crema ctl resume");
-  auto* following = add("jobs", "Show the change that is under way, how far it is, and what it waits for", jobs);
-  following->add_flag("--watch", options->watch, "Until it has ended, and a majority of the members knows that");
-  following->footer("With --watch 0 is returned when the change is done, 1 if it was cancelled.\nExample:\n  crema ctl "
-                    "jobs --watch");
-  auto* drawing = add("ring", "Draw who owns how much, and what is to move", ring);
+  of_job(add("resume", "Resume a paused change", resume), "Example:\n  crema ctl resume");
+  auto* following = add("jobs", "Show the running change, its progress, and what it waits for", jobs);
+  following->add_flag("--watch", options->watch, "Follow the change until a majority knows that it has ended");
+  following->footer(
+      "With --watch, the exit code is 0 when the change is done, and 1 if it was cancelled.\nExample:\n  crema ctl "
+      "jobs --watch");
+  auto* drawing = add("ring", "Draw each node's share of the partitions, and pending moves", ring);
   drawing->add_flag("--partitions", options->partitions, "List the owners of each partition");
   drawing->footer("Example:\n  crema ctl ring --partitions");
 }

@@ -48,16 +48,15 @@ int show(const show_options& options) {
 
 void add_config_show(CLI::App& family, action& chosen) {
   auto options = std::make_shared<show_options>();
-  auto* command = family.add_subcommand("show", "Write today's configuration file, as a running cluster knows it");
+  auto* command = family.add_subcommand("show", "Print the current configuration of a running cluster");
   add_address_option(*command, options->from, "--from");
   command
       ->add_option("--config", options->files,
                    "An older file, of the cluster or of one of its nodes; may be given several times")
       ->allow_extra_args(false);
-  command->footer(
-      "It says who is a member, where each is reached now, and which buckets there are. Only nodes' own files "
-      "say data_dir,\nhttp_port, timeouts and the like: these come from --config, or have their defaults, and a "
-      "comment says so.\nExample:\n  crema config show --from 10.0.0.1:6401 --config old.json > cluster.json");
+  command->footer("Lists the members, their current addresses and the buckets. Local settings such as data_dir, "
+                  "http_port and\ntimeouts come from --config; otherwise they keep their defaults, and a comment says "
+                  "so.\nExample:\n  crema config show --from 10.0.0.1:6401 --config old.json > cluster.json");
   command->callback([options, &chosen] { chosen = [options] { return show(*options); }; });
 }
 

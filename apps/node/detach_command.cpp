@@ -29,7 +29,8 @@ int detach(const detach_options& options) {
     if (auto failed_why = detach_copy(*config, node.name); !failed_why.empty())
       code = failed(failed_why);
     else
-      std::cout << fmt::format("{}: its data in {} is of cluster {} now\n", node.name, node.data_dir, config->cluster);
+      std::cout << fmt::format("{}: its data in {} now belongs to cluster {}\n", node.name, node.data_dir,
+                               config->cluster);
     ++done;
   }
   return done > 0 ? code : failed("none of the nodes in " + config->file + " has its data_dir on this machine");
@@ -39,12 +40,12 @@ int detach(const detach_options& options) {
 
 void add_detach_command(CLI::App& app, action& chosen) {
   auto options = std::make_shared<detach_options>();
-  auto* command = app.add_subcommand("detach", "Make copied data of a cluster a cluster of its own");
+  auto* command = app.add_subcommand("detach", "Turn a copy of a cluster's data into an independent cluster");
   command->add_option("--config", options->config, "The JSON file of the copy: another cluster name, its own addresses")
       ->required();
   command->add_option("--node", options->node, "Only this node (default: all whose data is on this machine)");
-  command->footer("To be run on each machine of the copy, before its nodes are started; those of the original may run. "
-                  "Copy all nodes' data at one moment: what a copy lacks is lost for the new cluster.\n"
+  command->footer("Run it on each machine of the copy before you start its nodes; the original may keep running.\nCopy "
+                  "the data of all nodes at the same moment: the new cluster has only what was copied.\n"
                   "Example:\n  crema detach --config test.json");
   command->callback([options, &chosen] { chosen = [options] { return detach(*options); }; });
 }

@@ -57,7 +57,7 @@ std::string take_shape(config::cluster_config& config, const std::string& shape,
   if (!parsed.config)
     return config::to_string(from, parsed.problems.front());
   if (parsed.config->cluster != config.cluster)
-    return fmt::format("{}: cluster: \"{}\" is not what the cluster is called (allowed: \"{}\")", config.file,
+    return fmt::format("{}: cluster: \"{}\" is not the name of the running cluster (allowed: \"{}\")", config.file,
                        config.cluster, parsed.config->cluster);
   config.partitions = parsed.config->partitions;
   config.buckets = parsed.config->buckets;
@@ -164,7 +164,7 @@ join_end join_client::become_member(storage::store& store, uint64_t directory) c
       return false;
     }
     auto ring = protocol::decode_ring(answer.ring);
-    error = ring ? adopt_ring(store, *ring) : "the ring that it sent does not decode";
+    error = ring ? adopt_ring(store, *ring) : "the ring that it sent cannot be decoded";
     return true;
   });
   if (error.empty())

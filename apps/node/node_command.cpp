@@ -54,7 +54,8 @@ int node(const node_options& options) {
   if (!options.recovery_file.empty()) {
     std::ifstream in{options.recovery_file};
     if (!std::getline(in, start.recovery_password) || start.recovery_password.empty())
-      return misused("--recovery-password-file: the first line of " + options.recovery_file + " is no password");
+      return misused("--recovery-password-file: the first line of " + options.recovery_file +
+                     " is empty or unreadable: put the password there");
   }
   if (options.config.empty())
     return run_node(config::single_node_config(), "n1", start);
@@ -70,9 +71,9 @@ int node(const node_options& options) {
   if (options.node.empty()) {
     if (const auto* me = node_of_this_machine(*config))
       return run_node(*config, me->name, start);
-    return misused(fmt::format("{} has {} nodes, and not exactly one of them has an address of this machine as its "
-                               "host: say which to run with --node (allowed: {})",
-                               config->file, config->nodes.size(), node_names(*config)));
+    return misused(fmt::format(
+        "{} has {} nodes, and none or several of them are on this machine: say which to run with --node (allowed: {})",
+        config->file, config->nodes.size(), node_names(*config)));
   }
   return has_node_or_complain(*config, options.node) ? run_node(*config, options.node, start) : exit_usage;
 }
@@ -92,15 +93,15 @@ int rebuild(const node_options& options) {
     return exit_usage;
   const auto* me = config->find_node(options.node);
   if (auto lost = only_copies(*config); !lost.empty() && !options.force)
-    return failed(fmt::format("no other node has what {} has of: {} (n = 1). It would be lost, for the node; --force "
-                              "does it all the same",
-                              me->name, lost));
+    return failed(fmt::format(
+        "{} has the only replica of its data in: {} (n = 1). A rebuild loses that data; pass --force to accept this",
+        me->name, lost));
   if (auto error = set_aside(*config, me->name); !error.empty())
     return failed(error);
-  std::cout << fmt::format("{0}: its data is in {1}/damaged now. Start it: it begins empty, gets back what the other "
-                           "owners have, and is ready for reads when it has.\nHow far it is: crema ctl status. Remove "
-                           "{1}/damaged when it is whole.\n",
-                           me->name, me->data_dir);
+  std::cout << fmt::format(
+      "{0}: its data is in {1}/damaged now. Start the node: it copies its data from the other replicas, and then "
+      "serves reads.\n`crema ctl status` shows the progress. Remove {1}/damaged afterwards.\n",
+      me->name, me->data_dir);
   return exit_ok;
 }
 
@@ -191,15 +192,12 @@ void add_node_command(CLI::App& app, action& chosen) {
       ->needs(file);
   command
       ->add_option("--join", options->join,
-                   "HOST:PEER_PORT of any member of a running cluster: become a member too. The file needs only the "
-                   "cluster's name and this node's own section; all else is the cluster's. The node waits until a "
-                   "member is told `crema ctl plan join NAME` and `crema ctl commit`. May stay on the command line "
-                   "for later starts")
+                   "Join a running cluster through the member at HOST:PEER_PORT. The file needs only the cluster's "
+                   "name and this node's section. The node waits for `crema ctl plan join NAME` and `crema ctl "
+                   "commit`. The option may be kept for later starts")
       ->needs(file);
-  command->add_option(
-      "--recovery-password-file", options->recovery_file,
-      "After a lost password: at this node the user crema-recovery has all rights, with the password in "
-      "this file");
+  command->add_option("--recovery-password-file", options->recovery_file,
+                      "Enable the user crema-recovery on this node, with all rights and the password in this file");
   command->footer("Examples:\n  crema node\n  crema node --config config/three-nodes.json --node n1\n"
                   "  crema node --config n4.json --join 10.0.0.1:7101");
   command->callback([options, &chosen] { chosen = [options] { return node(*options); }; });
@@ -208,14 +206,13 @@ void add_node_command(CLI::App& app, action& chosen) {
 void add_rebuild_command(CLI::App& app, action& chosen) {
   auto options = std::make_shared<node_options>();
   auto* command = app.add_subcommand(
-      "rebuild", "Set the damaged data of a node that is stopped aside, so that it is filled again by the others");
+      "rebuild", "Set a stopped node's damaged data aside, so that it is copied from other replicas");
   command->add_option("--config", options->config, "The cluster's JSON file")->required();
   command->add_option("--node", options->node, "Which node of the file")->required();
-  command->add_flag("--force", options->force, "Also if no other node has a copy of some of it");
-  command->footer(
-      "To be run on the node's host. Nothing is removed: the data is moved to a directory beside it. Writes "
-      "that only this node has are not on the others: wait for crema ctl sync-point before, if it runs.\n"
-      "Example:\n  crema rebuild --config config/three-nodes.json --node n2");
+  command->add_flag("--force", options->force, "Proceed even if some data has no other replica");
+  command->footer("Run it on the node's host. The data is moved to DATA_DIR/damaged, not deleted. Unreplicated writes "
+                  "are not\nrecovered: if the node still runs, use `crema ctl sync-point` before you stop it.\n"
+                  "Example:\n  crema rebuild --config config/three-nodes.json --node n2");
   command->callback([options, &chosen] { chosen = [options] { return rebuild(*options); }; });
 }
 
@@ -226,12 +223,12 @@ void add_config_commands(CLI::App& app, action& chosen) {
   family->footer("Example:\n  crema config check config/three-nodes.json");
   auto* check = family->add_subcommand("check", "Check a configuration file, and report all that is wrong with it");
   check->add_option("FILE", options->config, "The cluster's JSON file")->required();
-  check->add_option("--node", options->node, "Also check what a start of this node checks on this host");
+  check->add_option("--node", options->node, "Also run this node's startup checks on this host");
   check->footer("Example:\n  crema config check config/three-nodes.json --node n1");
   check->callback([options, &chosen] { chosen = [options] { return config_check(*options); }; });
   add_config_show(*family, chosen);
   auto* secret = family->add_subcommand("secret", "Write a new cluster secret, unless the file exists");
-  secret->add_option("FILE", options->config, "The file that peers.secret_file is to name")->required();
+  secret->add_option("FILE", options->config, "The file to write, for peers.secret_file")->required();
   secret->footer("Example:\n  crema config secret /etc/crema/secret");
   secret->callback([options, &chosen] { chosen = [options] { return write_secret(options->config); }; });
 }

@@ -94,7 +94,7 @@ std::vector<config::problem> check_host(const config::cluster_config& config, co
   for (auto& p : config::peer_secret::open(config).problems)
     problems.push_back(std::move(p));
   if (config.logging.file && !can_write(*config.logging.file))
-    problems.push_back({"logging.file", *config.logging.file + " cannot be written", "a file that can be, or null"});
+    problems.push_back({"logging.file", *config.logging.file + " cannot be written", "a writable file, or null"});
   return problems;
 }
 

@@ -108,7 +108,7 @@ std::optional<authority> authority::load(const std::string& certificate, const s
     return std::nullopt;
   if (X509_check_private_key(x.get(), k.get()) != 1 || X509_check_ca(x.get()) == 0) {
     ERR_clear_error();
-    why = key + " and " + certificate + " are no authority: another key, or a certificate that may sign none";
+    why = key + " and " + certificate + " are not an authority: the key does not match, or the certificate is not a CA";
     return std::nullopt;
   }
   return authority{std::move(x), std::move(k)};

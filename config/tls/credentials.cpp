@@ -126,7 +126,7 @@ check_result check(const settings& how, const files& which, const std::string& n
     report("certificate", fmt::format("{} ended on {}", which.certificate, date_of(end_of(certificate.get()))),
            "one that is valid; crema tls add --force makes a new one");
   else if (X509_cmp_current_time(X509_get0_notBefore(certificate.get())) > 0)
-    report("certificate", which.certificate + " is not valid yet", "one that is; or is this machine's clock wrong?");
+    report("certificate", which.certificate + " is not valid yet", "a valid one; check this machine's clock");
   auto names = names_in(certificate.get());
   if (std::find(names.begin(), names.end(), node) == names.end())
     report("certificate", fmt::format("{} is for {}, not for {}", which.certificate, in_words(names), node),
@@ -150,7 +150,7 @@ credentials::opened credentials::open(const config::cluster_config& config, cons
   auto found = check(result->how_, result->files_, result->node_);
   if (found.problems.empty())
     if (auto why = result->read(); !why.empty())
-      found.problems.push_back({"tls", why, "files that fit together"});
+      found.problems.push_back({"tls", why, "a matching certificate, key and authority"});
   if (!found.problems.empty())
     return {nullptr, std::move(found.problems)};
   return {std::move(result), {}};

@@ -141,7 +141,7 @@ class Files(CommandLine):
     def test_of_several_nodes_on_one_machine_one_has_to_be_named(self):
         cluster = self.cluster(2, start=False)
         told = self.crema(cluster.directory, "node", "--config", cluster.file, code=2)
-        self.assertIn("has 2 nodes, and not exactly one of them has an address of this machine as its host", told)
+        self.assertIn("has 2 nodes, and none or several of them are on this machine", told)
 
     def test_the_file_of_today_names_the_buckets_that_were_created(self):
         cluster = self.cluster()

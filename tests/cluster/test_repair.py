@@ -63,7 +63,7 @@ class Repair(ClusterCase):
         done = self.sync_point(cluster["n1"], 2)
         self.assertEqual((done.returncode, done.stdout), (1, ""))
         self.assertIn(f"n3 lacks {KEYS} writes that n1 has, and cannot be reached", done.stderr)
-        self.assertIn("n3 cannot be asked, so what only it has is not waited for", done.stderr)
+        self.assertIn("n3 cannot be asked, so its unreplicated writes are not covered", done.stderr)
         cluster["n3"].start()
         cluster.wait_ready()
         self.assertEqual(self.sync_point(cluster["n1"], 60).returncode, 0)

@@ -182,7 +182,7 @@ class Topology(ClusterCase):
                               stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as watching:
             self.assertRegex(watching.stdout.readline(), r"^(job 2 \(|no change)")
             wait_until(lambda: self.topology(cluster["n1"])["phase"] == "moving", CHANGE, "n1 moves")
-            self.assertRegex(self.ctl(cluster["n1"], "cancel").stdout, r"^epoch \d+: cancelled, owners are those of before\n$")
+            self.assertRegex(self.ctl(cluster["n1"], "cancel").stdout, r"^epoch \d+: cancelled, the previous owners are restored\n$")
             cluster["n3"].resume()
             told = watching.stdout.read()
         self.assertEqual((watching.returncode, "job 2 was cancelled" in told), (1, True), told)
@@ -557,14 +557,14 @@ class Topology(ClusterCase):
                 (("plan", "leave", "n9"), 1, "leave n9: there is no such node (allowed: one of n1, n2, n3, n4)"),
                 (("plan", "leave", "n4", "+", "leave", "n3"), 1, "only 2 nodes would be left for 3 owners"),
                 (("plan", "leave", "n4", "+", "remove", "n4"), 1, "two changes of n4"),
-                (("plan", "leav", "n4"), 2, '"leav" is no change, did you mean "leave"?'),
+                (("plan", "leav", "n4"), 2, '"leav" is not a known change, did you mean "leave"?'),
                 (("plan", "set-weight", "n4", "1001"), 2, "1001 is out of range (allowed: an integer, 1 to 1000)"),
                 (("plan", "set-weight", "n4", "1"), 1, "this would change nothing"),
                 (("plan",), 2, "CHANGE is required"),
                 (("commit",), 1, "there is nothing to commit: plan first"),
                 (("cancel",), 1, "cancel: no change is under way"),
                 (("pause",), 1, "pause: no change is under way"),
-                (("resume", "7"), 1, "job 7 is not under way (allowed: none is)")]:
+                (("resume", "7"), 1, "job 7 is not under way (no job is running)")]:
             done = self.ctl(node, *words, code=code)
             self.assertEqual(done.stdout, "", words)
             self.assertIn(why, done.stderr)

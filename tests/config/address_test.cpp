@@ -36,7 +36,7 @@ TEST(Address, APortAloneIsRefusedAndShownWithAHost) {
 }
 
 TEST(Address, WhatIsWrongIsSaidWithWhatIsAllowed) {
-  expect_refused("", "is no address");
+  expect_refused("", "is not an address");
   expect_refused(":6401", "has no host");
   expect_refused("n1:", "has no port from 1 to 65535");
   expect_refused("n1:0", "has no port from 1 to 65535");
@@ -58,6 +58,6 @@ TEST(Address, SeveralHaveCommasBetweenThem) {
   std::vector<address> found;
   EXPECT_EQ(read_addresses("n1, n2:6402,n1:6401,[::1]:6403", found), "");
   EXPECT_EQ(found, (std::vector<address>{{"n1", 6401}, {"n2", 6402}, {"::1", 6403}}));
-  EXPECT_NE(read_addresses("n1,,n2", found).find("\"\" is no address"), std::string::npos);
+  EXPECT_NE(read_addresses("n1,,n2", found).find("\"\" is not an address"), std::string::npos);
   EXPECT_NE(read_addresses("n1,6402", found).find("\"6402\" is a port without a host"), std::string::npos);
 }

@@ -62,7 +62,6 @@ TEST(ConfigText, InUtf16IsRefusedWithTheCure) {
 }
 
 TEST(ConfigText, ACommaBehindTheLastElementIsNamed) {
-  EXPECT_NE(problems_of("{\"nodes\": [1, 2,\r\n]}").find("there is a comma behind the last element"),
-            std::string::npos);
-  EXPECT_EQ(problems_of("{\"nodes\": [1, 2 3]}").find("comma behind"), std::string::npos);
+  EXPECT_NE(problems_of("{\"nodes\": [1, 2,\r\n]}").find("remove the comma after the last element"), std::string::npos);
+  EXPECT_EQ(problems_of("{\"nodes\": [1, 2 3]}").find("remove the comma"), std::string::npos);
 }

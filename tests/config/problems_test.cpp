@@ -248,10 +248,10 @@ TEST(ConfigProblems, AHostIsANameOrAnAddressWithoutPort) {
       {with("/nodes/1/host", "\"10.0.0.2 \""), "nodes[1].host", "has a space"},
       {with("/nodes/1/host", "\"10.0.0.2:7101\""), "nodes[1].host", "\"10.0.0.2:7101\" has a port"},
       {with("/nodes/1/host", "\"http://a\""), "nodes[1].host", "has a character that is not allowed"},
-      {with("/nodes/1/host", "\"127.1\""), "nodes[1].host", "\"127.1\" is an odd way to write 127.0.0.1"},
-      {with("/nodes/1/host", "\"2130706433\""), "nodes[1].host", "is an odd way to write 127.0.0.1"},
-      {with("/nodes/1/host", "\"0x7f000001\""), "nodes[1].host", "is an odd way to write 127.0.0.1"},
-      {with("/nodes/1/http_host", "\"010.0.0.1\""), "nodes[1].http_host", "is an odd way to write 8.0.0.1"},
+      {with("/nodes/1/host", "\"127.1\""), "nodes[1].host", "\"127.1\" is a non-standard spelling of 127.0.0.1"},
+      {with("/nodes/1/host", "\"2130706433\""), "nodes[1].host", "is a non-standard spelling of 127.0.0.1"},
+      {with("/nodes/1/host", "\"0x7f000001\""), "nodes[1].host", "is a non-standard spelling of 127.0.0.1"},
+      {with("/nodes/1/http_host", "\"010.0.0.1\""), "nodes[1].http_host", "is a non-standard spelling of 8.0.0.1"},
       {with("/nodes/1/http_host", "\"\""), "nodes[1].http_host", "\"\" is empty"},
       {with("/nodes/1/http_host", "\"a b\""), "nodes[1].http_host", "\"a b\" has a space"},
   });
@@ -264,7 +264,7 @@ TEST(ConfigProblems, WordsMustBeOnesThatAreKnown) {
   expect_each_is_refused({
       {with("/buckets/1/mode", "\"strongest\""), "buckets[1].mode",
        "\"strongest\" is unknown, did you mean \"strong\"?"},
-      {with("/buckets/0/transactions", "\"bucket\""), "buckets[0].transactions", "a bucket without primaries has none"},
+      {with("/buckets/0/transactions", "\"bucket\""), "buckets[0].transactions", "applies only to strong buckets"},
       {with("/buckets/1/conflict", "\"sibling\""), "buckets[1].conflict", "did you mean \"siblings\"?"},
       {with("/buckets/1/conflict", "\"LWW\""), "buckets[1].conflict", "\"LWW\" is unknown, did you mean \"lww\"?"},
       {with("/buckets/1/read_repair", "\"none\""), "buckets[1].read_repair",

@@ -85,7 +85,7 @@ TEST(TopologyChanges, EveryKindIsUnderstood) {
 TEST(TopologyChanges, WhatABucketIsForItsWholeLifeCannotBeSet) {
   EXPECT_EQ(refusal(R"([{"set-bucket": {"name": "carts", "conflict": "lww"}}])"),
             "changes[0].set-bucket.conflict: cannot be changed (allowed: only when the bucket is created)");
-  EXPECT_NE(refusal(R"([{"create-bucket": {"name": "17"}}])").find("is a number, and SELECT takes numbers for dbs"),
+  EXPECT_NE(refusal(R"([{"create-bucket": {"name": "17"}}])").find("is a number, which SELECT would read as a db"),
             std::string::npos);
   EXPECT_NE(refusal(R"([{"create-bucket": {"name": "x", "mode": "causal", "sloppy": true}}])")
                 .find("has no meaning in a causal bucket"),
@@ -203,7 +203,7 @@ TEST(TopologyWords, ThatAreNotUnderstoodAreAnsweredWithTheUsage) {
     auto* no = std::get_if<protocol::refused>(&result);
     return no != nullptr ? no->why : "understood";
   };
-  EXPECT_EQ(why({"leav", "n4"}).substr(0, 47), "\"leav\" is no change, did you mean \"leave\"? (all");
+  EXPECT_EQ(why({"leav", "n4"}).substr(0, 56), "\"leav\" is not a known change, did you mean \"leave\"? (all");
   EXPECT_EQ(why({"set-weight", "n4", "two"}), "set-weight n4 two: not understood (allowed: set-weight NODE WEIGHT)");
   EXPECT_EQ(why({"leave", "n4", "n5"}), "leave n4 n5: not understood (allowed: leave NODE)");
   for (const auto& words : std::vector<std::vector<std::string>>{{}, {"+"}, {"leave", "n4", "+"}, {"+", "leave", "n4"}})

@@ -129,9 +129,9 @@ TEST_F(Difference, SaysWhatCannotBeChanged) {
   EXPECT_NE(refusal().find("bucket default: the file says db 0, conflict siblings"), std::string::npos);
   wanted.buckets[0].conflict = conflict_rule::lww;
   now["members"][1]["state"] = "leaving";
-  EXPECT_NE(refusal().find("n2 is on its way out of the cluster"), std::string::npos);
+  EXPECT_NE(refusal().find("n2 is leaving the cluster"), std::string::npos);
   wanted.cluster = "other";
-  EXPECT_NE(refusal().find("the file is of cluster \"other\", the node is of \"shop\""), std::string::npos);
+  EXPECT_NE(refusal().find("the file is for cluster \"other\", but the node belongs to \"shop\""), std::string::npos);
 }
 
 TEST_F(Difference, WhateverTheNodeTellsDoesNotHurt) {
