@@ -7,6 +7,7 @@
 #include "actors/node_clock.hpp"
 #include "actors/settled_table.hpp"
 #include "base/types.hpp"
+#include "commands/keyspace.hpp"
 #include "config/cluster_config.hpp"
 #include "messages/client.hpp"
 #include "protocol/data/hybrid_clock.hpp"
@@ -54,6 +55,12 @@ private:
 /// No replica gives a time beyond a bound that is on disk, which is so far above what it has given.
 constexpr uint64_t time_reserve_micros = 1'000'000;
 
+/// Connects the shards with the ring manager until the cluster stores collections (topology/ring_settings.cpp).
+struct collection_gate {
+  std::atomic<commands::collection_support> support{commands::collection_support::on_request};
+  std::atomic<bool> wanted{false}; ///< A request waits to write the first collection.
+};
+
 struct node_env {
   node_id self{};
   std::string name;
@@ -81,6 +88,7 @@ struct node_env {
   std::function<std::chrono::nanoseconds()> own_time;
   std::shared_ptr<lease_table> leases = std::make_shared<lease_table>();
   std::shared_ptr<settled_table> settled = std::make_shared<settled_table>();
+  std::shared_ptr<collection_gate> collections = std::make_shared<collection_gate>();
   /// sync_planner::founding(), from the moment it is known.
   std::shared_ptr<std::atomic<uint64_t>> founding = std::make_shared<std::atomic<uint64_t>>(0);
   /// How many links of single lanes stand (actors/link/fast_path/lane_link.cpp).
@@ -89,6 +97,8 @@ struct node_env {
   std::shared_ptr<spdlog::logger> log;
   /// A client of another node has published something. May be empty.
   std::function<void(const std::string& channel, const std::string& text)> published;
+  /// Sends a keyspace notification to the subscribers at all nodes. Thread-safe; may be empty.
+  std::function<void(std::string channel, std::string text)> publish;
   /// The scripts that clients have loaded: all that this node knows, and one of another node (was it new?). May be
   /// empty.
   std::function<std::vector<script_news>()> loaded_scripts;

@@ -3,6 +3,7 @@
 #include "base/whole_number.hpp"
 #include "commands/reply.hpp"
 
+#include <charconv>
 #include <utility>
 
 namespace crema::commands {
@@ -25,6 +26,34 @@ result<int64_t> parse_integer(std::string_view text) {
   if (auto number = protocol::to_integer(text))
     return *number;
   return fail("ERR value is not an integer or out of range");
+}
+
+result<int64_t> parse_in_range(std::string_view text, int64_t least, int64_t most, std::string_view error) {
+  auto number = parse_integer(text);
+  if (number && *number >= least && *number <= most)
+    return number;
+  if (!error.empty())
+    return fail("ERR " + std::string{error});
+  CREMA_CHECK(number);
+  return fail("ERR value is out of range, value must between " + std::to_string(least) + " and " +
+              std::to_string(most));
+}
+
+result<int64_t> parse_positive(std::string_view text) {
+  return parse_in_range(text, 0, INT64_MAX, "value is out of range, must be positive");
+}
+
+result<uint64_t> parse_cursor(std::string_view text) {
+  uint64_t cursor = 0;
+  auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), cursor);
+  if (error != std::errc{} || end != text.data() + text.size())
+    return fail("ERR invalid cursor");
+  return cursor;
+}
+
+unexpected unknown_subcommand(std::string_view command, std::string_view subcommand) {
+  return fail("ERR unknown subcommand '" + std::string{subcommand.substr(0, 128)} + "'. Try " + to_upper(command) +
+              " HELP.");
 }
 
 bool expiry_option::take_from(argument_reader& in, std::string_view word) {

@@ -21,6 +21,12 @@ unexpected wrong_arity(std::string_view command);
 unexpected invalid_expiry(std::string_view command);
 unexpected too_large_a_reply();
 result<int64_t> parse_integer(std::string_view text);
+/// @param error replaces both the error for a text that is no integer and the error for one outside the range.
+result<int64_t> parse_in_range(std::string_view text, int64_t least, int64_t most, std::string_view error = {});
+/// Accepts zero, as Redis does.
+result<int64_t> parse_positive(std::string_view text);
+result<uint64_t> parse_cursor(std::string_view text);
+unexpected unknown_subcommand(std::string_view command, std::string_view subcommand);
 
 class argument_reader {
 public:
@@ -30,12 +36,15 @@ public:
 
   std::string_view command() const { return at(0); }
   bool more() const { return next_ < size_; }
+  size_t position() const { return next_; }
+  size_t left() const { return more() ? size_ - next_ : 0; }
+  void skip(size_t count) { next_ += count; }
   /// @pre more()
   std::string_view next() { return at(next_++); }
   /// Consumes the next argument if it is this option, in any case.
   bool take(std::string_view option) { return take_if(option, 0); }
   /// As take(), but only if a value follows, which next() then returns.
-  bool take_with_value(std::string_view option) { return take_if(option, 1); }
+  bool take_with_value(std::string_view option, size_t values = 1) { return take_if(option, values); }
 
 private:
   std::string_view at(size_t i) const { return views_ != nullptr ? views_[i] : std::string_view{strings_[i]}; }

@@ -1,4 +1,5 @@
 // Commands on the bits of strings. Bits are counted from the highest bit of the first byte.
+#include "commands/collections/paged_string.hpp"
 #include "commands/numbers.hpp"
 #include "commands/table.hpp"
 
@@ -80,21 +81,23 @@ result<reply> setbit(const arguments& args, keyspace& keys) {
   CREMA_TRY(auto offset, parse_bit_offset(args[2], value_bytes_max));
   if (args[3] != "0" && args[3] != "1")
     return fail("ERR bit is not an integer or out of range");
-  CREMA_TRY(const auto* old, keys.find_string(args[1]));
-  auto changed = old != nullptr ? *old : entry{};
-  auto was = bit_in(changed.value, offset);
-  changed.value.resize(std::max(changed.value.size(), offset / 8 + 1));
-  auto mask = 0x80U >> offset % 8;
-  auto byte = static_cast<unsigned char>(changed.value[offset / 8]);
-  changed.value[offset / 8] = static_cast<char>(args[3] == "1" ? byte | mask : byte & ~mask);
-  keys.put(args[1], std::move(changed));
+  CREMA_TRY(const auto* old, keys.find_as(args[1], value_type::string));
+  auto stored = read_string(keys, old, offset / 8, 1);
+  auto was = bit_in(stored, offset % 8);
+  if (stored.empty() || was != (args[3] == "1")) {
+    auto mask = 0x80U >> offset % 8;
+    auto byte = stored.empty() ? 0U : static_cast<unsigned char>(stored[0]);
+    write_string(keys, args[1], offset / 8,
+                 std::string(1, static_cast<char>(args[3] == "1" ? byte | mask : byte & ~mask)));
+    keys.notify(event_class::string, "setbit", args[1]);
+  }
   return reply::integer(was ? 1 : 0);
 }
 
 result<reply> getbit(const arguments& args, keyspace& keys) {
   CREMA_TRY(auto offset, parse_bit_offset(args[2], size_t{512} << 20)); // The longest value in Redis.
-  CREMA_TRY(const auto* found, keys.find_string(args[1]));
-  return reply::integer(found != nullptr && bit_in(found->value, offset) ? 1 : 0);
+  CREMA_TRY(const auto* found, keys.find_as(args[1], value_type::string));
+  return reply::integer(bit_in(read_string(keys, found, offset / 8, 1), offset % 8) ? 1 : 0);
 }
 
 result<reply> bitcount(const arguments& args, keyspace& keys) {
@@ -148,10 +151,12 @@ result<reply> bitop(const arguments& args, keyspace& keys) {
   if (what == "not")
     std::transform(combined.begin(), combined.end(), combined.begin(), std::bit_not<>{});
   auto size = combined.size();
-  if (size == 0)
+  if (size == 0) {
     keys.erase(args[2]);
-  else
+  } else {
     keys.put(args[2], {std::move(combined)});
+    keys.notify(event_class::string, "set", args[2]);
+  }
   return reply::integer(static_cast<int64_t>(size));
 }
 

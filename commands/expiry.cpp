@@ -45,10 +45,12 @@ result<reply> set_expiry(const arguments& args, keyspace& keys, int64_t unit_ms,
   const auto* found = keys.find(args[1]);
   if (found == nullptr || !conditions.allow(static_cast<int64_t>(found->expires_at), at))
     return reply::integer(0);
-  if (at <= static_cast<int64_t>(keys.now_ms()))
+  if (at <= static_cast<int64_t>(keys.now_ms())) {
     keys.erase(args[1]);
-  else
+  } else {
     keys.set_expiry(args[1], static_cast<expiry_ms>(at));
+    keys.notify(event_class::generic, "expire", args[1]);
+  }
   return reply::integer(1);
 }
 
@@ -75,6 +77,7 @@ result<reply> persist(const arguments& args, keyspace& keys) {
   if (found == nullptr || found->expires_at == 0)
     return reply::integer(0);
   keys.set_expiry(args[1], 0);
+  keys.notify(event_class::generic, "persist", args[1]);
   return reply::integer(1);
 }
 

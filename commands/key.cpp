@@ -1,4 +1,5 @@
 // Commands on keys of any type, and the commands without keys that transactions and scripts can contain.
+#include "commands/collections/head.hpp"
 #include "commands/table.hpp"
 
 #include <utility>
@@ -27,15 +28,17 @@ result<reply> type_of_key(const arguments& args, keyspace& keys) {
   return reply::status(std::string{found != nullptr ? type_name(found->type) : "none"});
 }
 
-/// The expiry moves with the value.
+/// The expiry moves with the value. The pages of a collection stay where they are.
 result<reply> rename_key(const arguments& args, keyspace& keys) {
   const auto* found = keys.find(args[1]);
   if (found == nullptr)
     return fail("ERR no such key");
   if (args[1] != args[2]) {
     auto moved = *found;
-    keys.erase(args[1]);
-    keys.put(args[2], std::move(moved));
+    keys.update(args[1], std::nullopt);
+    keys.change(args[2], std::move(moved));
+    keys.notify(event_class::generic, "rename_from", args[1]);
+    keys.notify(event_class::generic, "rename_to", args[2]);
   }
   return reply::ok();
 }
@@ -63,7 +66,16 @@ result<reply> copy_key(const arguments& args, keyspace& keys) {
   const auto* found = keys.find(args[1]);
   if (found == nullptr || (!replace && keys.find(args[2]) != nullptr))
     return reply::integer(0);
-  keys.put(args[2], *found);
+  auto copy = *found;
+  if (copy.is_head()) {
+    auto head = collection_head::decode(copy.value);
+    if (!head)
+      abort_as_damaged();
+    head->copy_pages(keys.pages());
+    copy.value = head->encode();
+  }
+  keys.put(args[2], std::move(copy));
+  keys.notify(event_class::generic, "copy_to", args[2]);
   return reply::integer(1);
 }
 

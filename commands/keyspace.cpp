@@ -1,5 +1,8 @@
 #include "commands/keyspace.hpp"
 
+#include "commands/collections/head.hpp"
+#include "commands/collections/paged_string.hpp"
+
 #include <utility>
 
 namespace crema::commands {
@@ -13,6 +16,29 @@ size_t value_bytes_of(const std::optional<entry>& x) { return x ? x->value.size(
 std::string_view type_name(value_type type) {
   constexpr std::string_view names[] = {"string", "list", "set", "zset", "hash", "stream"};
   return names[static_cast<size_t>(type)];
+}
+
+unsigned event_class_of(value_type type) {
+  constexpr unsigned classes[] = {event_class::string, event_class::list, event_class::set,
+                                  event_class::zset,   event_class::hash, event_class::stream};
+  return classes[static_cast<size_t>(type)];
+}
+
+unexpected wrong_type() { return fail("WRONGTYPE Operation against a key holding the wrong kind of value"); }
+
+/// A damaged head leaks its pages, so that the key can still be deleted.
+void discard_pages(const entry& x, page_overlay& pages) {
+  if (auto head = x.is_head() ? collection_head::decode(x.value) : std::nullopt)
+    for (auto& root : head->as_garbage())
+      pages.discard(std::move(root));
+}
+
+/// SplitMix64. The bias of the remainder is negligible for the sizes of collections.
+uint64_t keyspace::random_below(uint64_t bound) {
+  auto x = options_.seed += 0x9E3779B97F4A7C15;
+  x = (x ^ x >> 30) * 0xBF58476D1CE4E5B9;
+  x = (x ^ x >> 27) * 0x94D049BB133111EB;
+  return (x ^ x >> 31) % bound;
 }
 
 const std::optional<entry>& keyspace::at(const std::string& key) {
@@ -35,6 +61,23 @@ const std::optional<entry>& keyspace::at(const std::string& key) {
 }
 
 void keyspace::change(const std::string& key, std::optional<entry> x) {
+  if (read_.count(key) > 0 || may_have_pages(key))
+    if (const auto& old = at(key))
+      discard_pages(*old, pages_);
+  update(key, std::move(x));
+}
+
+void keyspace::update(const std::string& key, std::optional<entry> x) {
+  if (x && x->is_head() && expired(x->expires_at, now_ms_)) { // No later command could find it to free its pages.
+    discard_pages(*x, pages_);
+    x.reset();
+  }
+  if (x && (options_.events & event_class::new_key) != 0 && find(key) == nullptr)
+    notify(event_class::new_key, "new", key);
+  store(key, std::move(x));
+}
+
+void keyspace::store(const std::string& key, std::optional<entry> x) {
   auto read = read_.extract(key);
   if (read)
     read.mapped().reset();
@@ -49,26 +92,53 @@ const entry* keyspace::find(const std::string& key) {
   return x && !expired(x->expires_at, now_ms_) ? &*x : nullptr;
 }
 
-result<const entry*> keyspace::find_string(const std::string& key) {
+result<const entry*> keyspace::find_as(const std::string& key, value_type type) {
   const auto* found = find(key);
-  if (found != nullptr && found->type != value_type::string)
-    return fail("WRONGTYPE Operation against a key holding the wrong kind of value");
+  if (found != nullptr && found->type != type)
+    return wrong_type();
   return found;
 }
 
-void keyspace::put(const std::string& key, entry x) { change(key, std::move(x)); }
+result<const entry*> keyspace::find_string(const std::string& key) {
+  CREMA_TRY(const auto* found, find_as(key, value_type::string));
+  if (found == nullptr || !found->paged)
+    return found;
+  assembled_.resize(2);
+  return &(assembled_[assembled_count_++ % 2] = {read_string(*this, found, 0, SIZE_MAX), found->expires_at});
+}
+
+void keyspace::put(const std::string& key, entry x) {
+  auto is_large = !x.is_head() && x.value.size() >= paged_when_set_bytes() && x.value.size() <= value_bytes_max;
+  change(key, is_large && options_.collections == collection_support::enabled ? to_paged(*this, x) : std::move(x));
+}
 
 void keyspace::set_expiry(const std::string& key, expiry_ms at) {
-  auto changed = *find(key);
+  constexpr size_t factor = 8; // Paging pays only if the expiry changes again, so the string must be that much larger.
+  const auto& old = *find(key);
+  auto changed = !old.is_head() && is_worth_paging(*this, old.value.size() / factor) ? to_paged(*this, old) : old;
   changed.expires_at = at;
-  put(key, std::move(changed));
+  update(key, std::move(changed));
 }
 
 bool keyspace::erase(const std::string& key) {
   if (find(key) == nullptr)
     return false;
   change(key, std::nullopt);
+  notify(event_class::generic, "del", key);
   return true;
+}
+
+void keyspace::notify(unsigned event_class, std::string_view name, const std::string& key) {
+  if ((options_.events & event_class) != 0)
+    events_.push_back({std::string{name}, key});
+}
+
+void keyspace::absorb(keyspace& upper) {
+  for (auto& [key, holds] : upper.take()) // Also a key that has come and gone: somebody may watch it.
+    store(key, std::move(holds));
+  pages_.absorb(upper.pages_);
+  for (auto& x : upper.take_events())
+    events_.push_back(std::move(x));
 }
 
 std::optional<key_names> keyspace::names() {

@@ -5,82 +5,146 @@
 
 #include "base/result.hpp"
 #include "base/tunable.hpp"
+#include "commands/collections/pages.hpp"
+#include "commands/events.hpp"
 
 #include <cstdint>
 #include <map>
 #include <optional>
 #include <set>
 #include <string>
+#include <utility>
 
 namespace crema::commands {
 
-/// Redis' types of values. Only strings can be created so far.
-enum class value_type : uint8_t { string, list, set, zset, hash, stream };
+/// Redis' types of values. The numbers are stored.
+enum class value_type : uint8_t { string = 0, list = 1, set = 2, zset = 3, hash = 4, stream = 5 };
 /// As TYPE reports it.
 std::string_view type_name(value_type type);
+unsigned event_class_of(value_type type);
+unexpected wrong_type();
 
 /// What a key holds.
 struct entry {
-  std::string value;
+  std::string value;        ///< A string, or the head of a collection (collections/head.hpp).
   expiry_ms expires_at = 0; ///< 0: never.
   value_type type = value_type::string;
   size_t omitted_bytes = 0; ///< The length of a value that was not fetched (flag `metadata_only`).
+  bool paged = false;       ///< A string that is stored like a collection (collections/paged_string.hpp).
 
+  bool is_head() const { return paged || type != value_type::string; }
   size_t length() const { return value.size() + omitted_bytes; }
   friend bool operator==(const entry& a, const entry& b) {
-    return a.value == b.value && a.expires_at == b.expires_at && a.type == b.type;
+    return a.value == b.value && a.expires_at == b.expires_at && a.type == b.type && a.paged == b.paged;
   }
 };
 
 using key_names = std::set<std::string>;
 
-class stored_keys {
+/// By itself it has no keys.
+class stored_keys : public page_source {
 public:
   static constexpr size_t names_max = 100'000, name_bytes_max = size_t{16} << 20;
 
-  virtual ~stored_keys() = default;
   /// Nothing: there is no such key. What has expired may still be there.
-  virtual std::optional<entry> read(const std::string& key) = 0;
+  virtual std::optional<entry> read(const std::string& /*key*/) { return std::nullopt; }
   /// Of all keys of the bucket that live at that time. Nothing: they are not all here, or too many.
   virtual std::optional<key_names> names(uint64_t /*now_ms*/) { return std::nullopt; }
+  /// False if the key certainly has no pages. It can then be overwritten without being read.
+  virtual bool may_have_pages(const std::string& /*key*/) { return false; }
+};
+
+/// How far the cluster is from storing collections, which released versions cannot read.
+enum class collection_support : uint8_t {
+  refused,    ///< A member runs an older release.
+  on_request, ///< The first collection waits until the members have agreed on the new format.
+  ready,      ///< The same, and all members are up, so they agree at once.
+  enabled,
+};
+
+struct keyspace_options {
+  collection_support collections = collection_support::on_request;
+  unsigned events = 0; ///< The event classes to report.
+  uint64_t seed = 0;
+  bool in_script = false;
+};
+
+/// The report of a blocking command that has found nothing to return.
+struct blocked_on {
+  std::vector<std::string> keys;
+  uint64_t timeout_ms = 0; ///< 0: none.
+  /// If a key has nothing for one command, it has nothing for others with the same interest. Empty: this is not known.
+  std::string interest{};
+  bool ends_on_removal = false;          ///< The removal of a key ends the wait.
+  std::vector<std::string> retry_args{}; ///< The command to run next time; empty: the same one.
 };
 
 class keyspace {
 public:
   /// @param now_ms the moment at which everything happens.
-  keyspace(stored_keys& stored, uint64_t now_ms) : stored_(stored), now_ms_(now_ms) {}
+  keyspace(stored_keys& stored, uint64_t now_ms, keyspace_options options = {})
+      : stored_(stored), now_ms_(now_ms), options_(options), pages_(stored) {}
 
   uint64_t now_ms() const { return now_ms_; }
+  const keyspace_options& options() const { return options_; }
+  uint64_t random_below(uint64_t bound);
+
   /// Null: there is no such key, or it has expired. Valid until the key is changed, or two others are asked for.
   const entry* find(const std::string& key);
   /// As find(), but fails with WRONGTYPE if the key holds another type.
+  result<const entry*> find_as(const std::string& key, value_type type);
+  /// As find_as(), and the entry has the whole value even if the string is paged.
   result<const entry*> find_string(const std::string& key);
-  void put(const std::string& key, entry x);
-  /// @param at 0: never. @pre The key exists.
-  void set_expiry(const std::string& key, expiry_ms at);
-  /// @returns whether the key was there.
-  bool erase(const std::string& key);
-  /// Whatever was there. Nothing in place of an entry: the key is removed.
-  void change(const std::string& key, std::optional<entry> x);
-  /// Of the values that were put, and are still there.
-  size_t bytes() const { return changed_bytes_; }
+  bool may_have_pages(const std::string& key) { return changed_.count(key) > 0 || stored_.may_have_pages(key); }
   /// As stored_keys::names.
   std::optional<key_names> names();
 
+  // These replace whatever the key holds, and free its pages.
+  void put(const std::string& key, entry x);
+  /// Reports the event `del`. @returns whether the key was there.
+  bool erase(const std::string& key);
   /// Nothing in place of an entry: the key is removed.
+  void change(const std::string& key, std::optional<entry> x);
+
+  /// As change(), but the caller takes care of the key's pages.
+  void update(const std::string& key, std::optional<entry> x);
+  /// @param at 0: never. @pre The key exists.
+  void set_expiry(const std::string& key, expiry_ms at);
+  page_overlay& pages() { return pages_; }
+  void notify(unsigned event_class, std::string_view name, const std::string& key);
+
+  /// The size of the values and pages that were written, and are still there.
+  size_t bytes() const { return changed_bytes_ + pages_.bytes(); }
+  size_t page_bytes() const { return pages_.bytes(); }
+  /// Nothing in place of an entry: the key is removed. Changed pages are taken from pages().
   std::map<std::string, std::optional<entry>> take();
+  std::vector<key_event> take_events() { return std::exchange(events_, {}); }
+  /// Moves all changes and events of a keyspace that lies on top of this one.
+  void absorb(keyspace& upper);
+
+  std::optional<blocked_on> blocked; ///< A blocking command sets it, and returns the reply for "nothing".
+  bool was_blocked = false;          ///< The command runs again for a client that is waiting.
 
 private:
   static constexpr protocol::tunable<size_t> read_bytes_max{size_t{32} << 20, 1,
                                                             200}; // Then they are read again if they are needed.
   using entries = std::map<std::string, std::optional<entry>>;
   const std::optional<entry>& at(const std::string& key);
+  void store(const std::string& key, std::optional<entry> x);
 
   stored_keys& stored_;
   uint64_t now_ms_;
+  keyspace_options options_;
   entries read_, changed_; // No key is in both.
   std::string last_read_;
   size_t read_bytes_ = 0, changed_bytes_ = 0;
+  page_overlay pages_;
+  std::vector<key_event> events_;
+  std::vector<entry> assembled_; // The last two paged strings that find_string() has returned.
+  size_t assembled_count_ = 0;
 };
+
+/// Adds the pages of a key that is being removed to the garbage.
+void discard_pages(const entry& x, page_overlay& pages);
 
 } // namespace crema::commands

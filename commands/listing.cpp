@@ -3,7 +3,6 @@
 #include "base/glob.hpp"
 #include "commands/table.hpp"
 
-#include <charconv>
 #include <iterator>
 
 namespace crema::commands {
@@ -24,10 +23,7 @@ result<listing_options> flushdb(argument_reader in) {
 
 result<listing_options> scan(argument_reader in) {
   listing_options options{listing_kind::scan};
-  auto cursor = in.next();
-  auto [end, error] = std::from_chars(cursor.data(), cursor.data() + cursor.size(), options.cursor);
-  if (error != std::errc{} || end != cursor.data() + cursor.size())
-    return fail("ERR invalid cursor");
+  CREMA_TRY(options.cursor, parse_cursor(in.next()));
   while (in.more()) {
     if (in.take_with_value("match")) {
       options.pattern = in.next();
@@ -86,7 +82,7 @@ result<reply> run_listing(std::string_view command, const listing_options& optio
     break;
   }
   for (const auto& key : *all)
-    keys.erase(key);
+    keys.change(key, std::nullopt); // As in Redis, a flush reports no events.
   return reply::ok();
 }
 

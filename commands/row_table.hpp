@@ -24,12 +24,18 @@ class row_table {
 public:
   using row_type = row<Handler>;
 
-  /// @param category the ACL category that the flags do not imply; may be empty.
+  /// @param category the ACL categories that the flags do not imply, separated by spaces; may be empty.
   void add(std::string_view group, std::string_view category, std::initializer_list<row_type> rows) {
+    add(group, category, 0, rows);
+  }
+
+  /// @param flags are added to each row.
+  void add(std::string_view group, std::string_view category, uint64_t flags, std::initializer_list<row_type> rows) {
     for (auto x : rows) {
       x.group = group;
       x.category = category;
-      x.flags |= x.run.implied_flags(x) | (x.keys.runs[0].counted ? uint64_t{flag::movablekeys} : 0);
+      auto moves = x.keys.runs[0].is_movable() || x.keys.runs[1].is_movable();
+      x.flags |= flags | x.run.implied_flags(x) | (moves ? uint64_t{flag::movablekeys} : 0);
       rows_.push_back(x);
     }
   }
@@ -58,6 +64,16 @@ public:
         lower[size++] = to_lower(x);
     auto found = by_name_.find({lower, size});
     return found == by_name_.end() ? nullptr : found->second;
+  }
+
+  /// The subcommand that the arguments name, or else the command. @pre There is an argument.
+  template <class Arguments>
+  const row_type* find_for(const Arguments& args) const {
+    const auto* found = find(args.front());
+    if (found == nullptr || found->is_subcommand())
+      return nullptr;
+    const auto* subcommand = found->has(flag::container) && args.size() > 1 ? find(found->name, args[1]) : nullptr;
+    return subcommand != nullptr ? subcommand : found;
   }
 
 private:

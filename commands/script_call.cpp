@@ -14,14 +14,26 @@ constexpr std::array<std::string_view, 6> script_names{"eval",        "eval_ro",
 
 } // namespace
 
-std::string_view name_of(script_call x) {
-  return script_names[2 * static_cast<size_t>(x.keys) + (x.read_only ? 1 : 0)];
+std::string name_of(const script_call& x) {
+  std::string name{script_names[2 * static_cast<size_t>(x.keys) + (x.read_only ? 1 : 0)]};
+  if (x.denied.empty() && x.function.empty())
+    return name;
+  name += ' ';
+  for (const auto& command : x.denied)
+    name.append(command).append(",");
+  return name + ' ' + x.function;
 }
 
 std::optional<script_call> script_call_of(std::string_view name) {
-  for (size_t i = 0; i < script_names.size(); ++i)
-    if (iequals(name, script_names[i]))
-      return script_call{static_cast<script_call::reach>(i / 2), i % 2 == 1};
+  for (size_t i = 0; i < script_names.size(); ++i) {
+    if (!iequals(name.substr(0, name.find(' ')), script_names[i]))
+      continue;
+    auto parts = split(name);
+    parts.resize(3);
+    auto denied = split(parts[1], ',');
+    return script_call{
+        static_cast<script_call::reach>(i / 2), i % 2 == 1, {denied.begin(), denied.end()}, std::string{parts[2]}};
+  }
   return std::nullopt;
 }
 

@@ -3,11 +3,14 @@
 
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <string_view>
+#include <vector>
 
 namespace crema::commands {
 
-/// What a script may do. It travels as the name of the command.
+/// What a script may do. It travels as the name of the command: "eval", or "eval DENIED,DENIED FUNCTION".
+/// Released versions know only the first form.
 struct script_call {
   enum class reach : uint8_t {
     all,      ///< Also KEYS, FLUSHDB and their like.
@@ -16,8 +19,10 @@ struct script_call {
   };
   reach keys = reach::all;
   bool read_only = false;
+  std::vector<std::string> denied{}; ///< Commands that its user must not run.
+  std::string function{};            ///< Not empty: the script is a library, and this function of it is called.
 };
-std::string_view name_of(script_call x);
+std::string name_of(const script_call& x);
 /// Nothing: the command, in any case of letters, is no script.
 std::optional<script_call> script_call_of(std::string_view name);
 

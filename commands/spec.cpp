@@ -19,9 +19,9 @@ std::vector<std::string_view> names_of_bits(uint64_t bits, std::initializer_list
 } // namespace
 
 std::vector<std::string_view> command_spec::flag_names() const {
-  return names_of_bits(flags, {"write", "readonly", "denyoom", "admin", "pubsub", "noscript", "loading", "stale",
-                               "skip_monitor", "skip_slowlog", "fast", "no_auth", "no_mandatory_keys", "movablekeys",
-                               "allow_busy"});
+  return names_of_bits(flags, {"write", "readonly", "denyoom", "admin", "pubsub", "noscript", "blocking", "loading",
+                               "stale", "skip_monitor", "skip_slowlog", "fast", "no_auth", "no_mandatory_keys",
+                               "movablekeys", "allow_busy"});
 }
 
 bool command_spec::is_in(std::string_view acl_category) const {
@@ -29,13 +29,15 @@ bool command_spec::is_in(std::string_view acl_category) const {
                                                        {"write", has(flag::write)},
                                                        {"pubsub", has(flag::pubsub)},
                                                        {"admin", has(flag::admin)},
+                                                       {"blocking", has(flag::blocking)},
                                                        {"fast", has(flag::fast)},
                                                        {"slow", !has(flag::fast)},
                                                        {"dangerous", has(flag::admin | flag::dangerous)}};
   for (auto [implied_name, applies] : implied)
     if (acl_category == implied_name)
       return applies;
-  return !category.empty() && acl_category == category;
+  auto own = split(category);
+  return std::find(own.begin(), own.end(), acl_category) != own.end();
 }
 
 std::vector<std::string_view> command_spec::categories() const {
@@ -44,6 +46,12 @@ std::vector<std::string_view> command_spec::categories() const {
     if (is_in(x))
       own.push_back(x);
   return own;
+}
+
+std::string command_spec::help_line() const {
+  auto line = to_upper(name);
+  std::replace(line.begin(), line.end(), '|', ' ');
+  return line.append(": ").append(summary);
 }
 
 unsigned actual_use(unsigned use, const std::vector<std::string_view>& args) {

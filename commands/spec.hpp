@@ -7,11 +7,13 @@
 #pragma once
 
 #include "base/whole_number.hpp"
+#include "commands/arguments.hpp"
 
 #include <algorithm>
 #include <array>
 #include <cstdint>
 #include <string_view>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -26,15 +28,16 @@ enum : uint64_t {
   admin = 1ULL << 3,
   pubsub = 1ULL << 4,
   noscript = 1ULL << 5,
-  loading = 1ULL << 6,
-  stale = 1ULL << 7,
-  skip_monitor = 1ULL << 8,
-  skip_slowlog = 1ULL << 9,
-  fast = 1ULL << 10,
-  no_auth = 1ULL << 11,
-  no_mandatory_keys = 1ULL << 12,
-  movablekeys = 1ULL << 13, ///< Derived from the keys.
-  allow_busy = 1ULL << 14,
+  blocking = 1ULL << 6, ///< The handler may set keyspace::blocked.
+  loading = 1ULL << 7,
+  stale = 1ULL << 8,
+  skip_monitor = 1ULL << 9,
+  skip_slowlog = 1ULL << 10,
+  fast = 1ULL << 11,
+  no_auth = 1ULL << 12,
+  no_mandatory_keys = 1ULL << 13,
+  movablekeys = 1ULL << 14, ///< Derived from the keys.
+  allow_busy = 1ULL << 15,
   any_time = loading | stale,
 
   // Which buckets serve the command, and how. A read-only data command works in all of them.
@@ -48,6 +51,9 @@ enum : uint64_t {
   reads_time = 1ULL << 23,     ///< The reply tells of an expiry, so only the primary may answer.
   may_be_slow = 1ULL << 24,    ///< Runs off the thread that serves other clients.
   uses_bucket = 1ULL << 25,    ///< Reads the bucket although Redis does not flag it as read-only.
+  /// Released versions lack the command. A strong bucket refuses it while one of them is a member.
+  needs_upgrade = 1ULL << 26,
+  on_collections = strong_only | needs_upgrade,
 
   // Order and transactions.
   barrier = 1ULL << 28,              ///< Waits for all earlier commands of the connection, and later ones wait for it.
@@ -74,6 +80,7 @@ enum : uint64_t {
   names_channels = 1ULL << 50,   ///< All arguments are channels.
   names_patterns = 1ULL << 51,   ///< All arguments are channel patterns.
   reads_any_key = 1ULL << 52,    ///< Returns values of keys that it does not name.
+  reads_by_pattern = 1ULL << 53, ///< The options BY and GET read keys that it does not name.
 };
 } // namespace flag
 
@@ -95,16 +102,25 @@ enum : uint16_t {
   modify_blindly = read_write | updates,
   replace_value = overwrite | updates,
   remove_key = removal | deletes,
+  insert_into = read_write | inserts,
+  take_from = read_write | accesses | deletes,
+  delete_from = read_write | deletes,
 };
 } // namespace key_use
+
+/// Parses the options of a command to find its keys. @returns their positions [first, second).
+using key_finder = std::pair<size_t, size_t> (*)(argument_reader in);
 
 /// A run of arguments that are keys.
 struct key_spec {
   int first = 0; ///< 0: there are no keys.
-  int last = 0;  ///< Counted from `first`; -1: up to the last argument.
+  int last = 0;  ///< Counted from `first`; -1: up to the last argument; -2: up to the one before.
   int step = 1;
   unsigned use = 0;
-  bool counted = false; ///< The argument at `first` is the number of keys that follow it.
+  bool counted = false;        ///< The argument at `first` is the number of keys that follow it.
+  key_finder finder = nullptr; ///< If set, it gets the arguments from `first` on.
+
+  bool is_movable() const { return counted || finder != nullptr; }
 };
 
 struct key_specs {
@@ -123,7 +139,9 @@ using namespace key_use;
 inline key_specs key_range(int first, int last, unsigned use) { return {{key_spec{first, last - first, 1, use}}}; }
 inline key_specs key(int at, unsigned use) { return key_range(at, at, use); }
 inline key_specs keys_from(int first, unsigned use, int step = 1) { return {{key_spec{first, -1, step, use}}}; }
+inline key_specs keys_but_last(int first, unsigned use) { return {{key_spec{first, -2, 1, use}}}; }
 inline key_specs counted_keys(int at, unsigned use) { return {{key_spec{at, 0, 1, use, true}}}; }
+inline key_specs found_keys(int from, key_finder f, unsigned use) { return {{key_spec{from, 0, 1, use, false, f}}}; }
 
 /// Redis' command tips for cluster clients.
 namespace tip {
@@ -145,7 +163,7 @@ struct command_spec {
   key_specs keys;
   std::string_view since; ///< The version of Redis that introduced the command; of crema for KV.*.
   std::string_view summary, tips;
-  std::string_view group{}, category{}; ///< Set by the table: the group in COMMAND DOCS, and an ACL category.
+  std::string_view group{}, category{}; ///< Set by the table: the group in COMMAND DOCS, and ACL categories.
   size_t number = 0;                    ///< Set by the table: the position in it.
 
   /// True if any of these flags is set.
@@ -167,6 +185,8 @@ struct command_spec {
   std::vector<std::string_view> flag_names() const;
   std::vector<std::string_view> categories() const;
   bool is_in(std::string_view acl_category) const;
+  /// The line of a subcommand in the reply to HELP.
+  std::string help_line() const;
 
   /// Calls `visit(index, use)` for each key. A count of keys that exceeds the arguments yields none.
   /// @pre accepts(args.size())
@@ -174,7 +194,10 @@ struct command_spec {
   void for_each_key(const Arguments& args, Visit visit) const {
     for (const auto& run : keys) {
       auto first = static_cast<size_t>(run.first);
-      auto end = run.last < 0 ? args.size() : std::min(args.size(), first + static_cast<size_t>(run.last) + 1);
+      auto end = run.last < 0 ? args.size() - static_cast<size_t>(-1 - run.last)
+                              : std::min(args.size(), first + static_cast<size_t>(run.last) + 1);
+      if (run.finder != nullptr)
+        std::tie(first, end) = run.finder({args, first});
       if (run.counted) {
         auto count = static_cast<uint64_t>(protocol::to_integer(args[first++]).value_or(0));
         end = first + (count <= args.size() - first ? count : 0);

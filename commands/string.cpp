@@ -1,4 +1,5 @@
 // Commands on strings, including counters.
+#include "commands/collections/paged_string.hpp"
 #include "commands/numbers.hpp"
 #include "commands/table.hpp"
 
@@ -11,11 +12,18 @@ namespace crema::commands {
 namespace {
 
 reply value_or_nil(const entry* x) { return x != nullptr ? reply::bulk(x->value) : reply{}; }
-reply length_of(const entry* x) { return reply::integer(x != nullptr ? static_cast<int64_t>(x->length()) : 0); }
+reply length_of(const entry* x) { return reply::count(string_size(x)); }
 unexpected too_long() { return fail("ERR string exceeds maximum allowed size (proto-max-bulk-len)"); }
 
 result<reply> get(const arguments& args, keyspace& keys) { return keys.find_string(args[1]).map(value_or_nil); }
-result<reply> string_length(const arguments& args, keyspace& keys) { return keys.find_string(args[1]).map(length_of); }
+result<reply> string_length(const arguments& args, keyspace& keys) {
+  return keys.find_as(args[1], value_type::string).map(length_of);
+}
+
+void set_string(keyspace& keys, const std::string& key, entry x, std::string_view event = "set") {
+  keys.put(key, std::move(x));
+  keys.notify(event_class::string, event, key);
+}
 
 result<reply> mget(const arguments& args, keyspace& keys) {
   std::vector<reply> values;
@@ -60,7 +68,7 @@ result<put_options> psetex(argument_reader in, uint64_t now_ms) {
 result<reply> setnx(const arguments& args, keyspace& keys) {
   if (keys.find(args[1]) != nullptr)
     return reply::integer(0);
-  keys.put(args[1], {args[2]});
+  set_string(keys, args[1], {args[2]});
   return reply::integer(1);
 }
 
@@ -68,7 +76,7 @@ result<reply> mset(const arguments& args, keyspace& keys) {
   if (args.size() % 2 == 0)
     return wrong_arity(args[0]);
   for (size_t i = 1; i < args.size(); i += 2)
-    keys.put(args[i], {args[i + 1]});
+    set_string(keys, args[i], {args[i + 1]});
   return reply::ok();
 }
 
@@ -84,7 +92,7 @@ result<reply> msetnx(const arguments& args, keyspace& keys) {
 
 result<reply> getset(const arguments& args, keyspace& keys) {
   CREMA_TRY(auto old, get(args, keys));
-  keys.put(args[1], {args[2]});
+  set_string(keys, args[1], {args[2]});
   return old;
 }
 
@@ -104,46 +112,47 @@ result<reply> getex(const arguments& args, keyspace& keys) {
     return reply{};
   CREMA_TRY(auto lives, expiry.to_lifetime(args[0], keys.now_ms()));
   auto value = reply::bulk(found->value);
-  if (auto deadline = lives.deadline_ms(keys.now_ms()); expiry.given() && deadline != found->expires_at)
+  if (auto deadline = lives.deadline_ms(keys.now_ms()); expiry.given() && deadline != found->expires_at) {
     keys.set_expiry(args[1], deadline);
+    keys.notify(event_class::generic,
+                deadline == 0                      ? "persist"
+                : expired(deadline, keys.now_ms()) ? "del"
+                                                   : "expire",
+                args[1]);
+  }
   return value;
 }
 
-/// Writes `part` into the value at `offset`, and fills a gap with zeros. @returns the new length.
-result<reply> write_at(const std::string& key, const entry* old, uint64_t offset, const std::string& part,
-                       keyspace& keys) {
-  if (offset > value_bytes_max || offset + part.size() > value_bytes_max)
+/// Writes the last argument into the value at `offset`. @returns the new length.
+result<reply> write_at(const arguments& args, uint64_t offset, std::string_view event, keyspace& keys) {
+  if (offset > value_bytes_max || offset + args.back().size() > value_bytes_max)
     return too_long();
-  auto changed = old != nullptr ? *old : entry{};
-  changed.value.resize(std::max(changed.value.size(), offset + part.size()));
-  changed.value.replace(offset, part.size(), part);
-  auto length = length_of(&changed);
-  keys.put(key, std::move(changed));
-  return length;
+  auto length = write_string(keys, args[1], offset, args.back());
+  keys.notify(event_class::string, event, args[1]);
+  return reply::count(length);
 }
 
 result<reply> append(const arguments& args, keyspace& keys) {
-  CREMA_TRY(const auto* old, keys.find_string(args[1]));
-  return write_at(args[1], old, old != nullptr ? old->value.size() : 0, args[2], keys);
+  CREMA_TRY(const auto* old, keys.find_as(args[1], value_type::string));
+  return write_at(args, string_size(old), "append", keys);
 }
 
 result<reply> setrange(const arguments& args, keyspace& keys) {
   CREMA_TRY(auto offset, parse_integer(args[2]));
   if (offset < 0)
     return fail("ERR offset is out of range");
-  CREMA_TRY(const auto* old, keys.find_string(args[1]));
-  return args[3].empty() ? length_of(old) : write_at(args[1], old, static_cast<uint64_t>(offset), args[3], keys);
+  CREMA_TRY(const auto* old, keys.find_as(args[1], value_type::string));
+  return args[3].empty() ? length_of(old) : write_at(args, static_cast<uint64_t>(offset), "setrange", keys);
 }
 
 result<reply> getrange(const arguments& args, keyspace& keys) {
   CREMA_TRY(auto first, parse_integer(args[2]));
   CREMA_TRY(auto last, parse_integer(args[3]));
-  CREMA_TRY(const auto* found, keys.find_string(args[1]));
-  if (found == nullptr || (first < 0 && last < 0 && first > last))
+  CREMA_TRY(const auto* found, keys.find_as(args[1], value_type::string));
+  auto [from, to] = clamp_range(first, last, static_cast<int64_t>(string_size(found)));
+  if (from > to || (first < 0 && last < 0 && first > last))
     return reply::bulk({});
-  auto [from, to] = clamp_range(first, last, static_cast<int64_t>(found->value.size()));
-  return reply::bulk(from > to ? ""
-                               : found->value.substr(static_cast<size_t>(from), static_cast<size_t>(to - from + 1)));
+  return reply::bulk(read_string(keys, found, static_cast<size_t>(from), static_cast<size_t>(to - from + 1)));
 }
 
 /// The lengths of the longest common subsequences of all prefixes of two strings.
@@ -243,7 +252,7 @@ result<reply> kv_cas(const arguments& args, keyspace& keys) {
   CREMA_TRY(const auto* found, keys.find_string(args[1]));
   if (found == nullptr || found->value != args[2])
     return reply{};
-  keys.put(args[1], {args[3], found->expires_at});
+  set_string(keys, args[1], {args[3], found->expires_at});
   return reply::ok();
 }
 
@@ -253,7 +262,7 @@ result<reply> add_to_counter(const std::string& key, int64_t increment, keyspace
   CREMA_TRY(auto number, parse_integer(old != nullptr ? std::string_view{old->value} : "0"));
   if (__builtin_add_overflow(number, increment, &number))
     return fail("ERR increment or decrement would overflow");
-  keys.put(key, {std::to_string(number), old != nullptr ? old->expires_at : 0});
+  set_string(keys, key, {std::to_string(number), old != nullptr ? old->expires_at : 0}, "incrby");
   return reply::integer(number);
 }
 
@@ -282,7 +291,7 @@ result<reply> incrbyfloat(const arguments& args, keyspace& keys) {
   if (std::isnan(sum) || std::isinf(sum))
     return fail("ERR increment would produce NaN or Infinity");
   auto text = to_text(sum);
-  keys.put(args[1], {text, old != nullptr ? old->expires_at : 0});
+  set_string(keys, args[1], {text, old != nullptr ? old->expires_at : 0}, "incrbyfloat");
   return reply::bulk(std::move(text));
 }
 
@@ -301,7 +310,9 @@ result<reply> run_put(const std::string& key, const put_options& options, keyspa
     if (options.keeps_expiry && old != nullptr)
       expires_at = old->expires_at;
   }
-  keys.put(key, {std::string{options.value}, expires_at});
+  set_string(keys, key, {std::string{options.value}, expires_at});
+  if (expires_at != 0 && !options.keeps_expiry)
+    keys.notify(event_class::generic, "expire", key);
   return answer;
 }
 

@@ -5,6 +5,8 @@ namespace crema::commands {
 uint64_t handler::implied_flags(const command_spec& spec) const {
   if (as_listing != nullptr)
     return flag::barrier | flag::may_be_slow;
+  if (spec.has(flag::blocking))
+    return flag::barrier;
   auto suits_quorums = as_put != nullptr || spec.has(flag::puts_pairs | flag::removes | flag::expiry_only);
   return spec.has(flag::write) && !suits_quorums ? uint64_t{flag::strong_only} : 0;
 }
@@ -24,7 +26,11 @@ const data_table& data_commands() {
   static const auto table = [] {
     data_table all;
     for (auto add :
-         {add_bitmap_commands, add_expiry_commands, add_key_commands, add_listing_commands, add_string_commands})
+         {add_bitfield_commands, add_bitmap_commands,       add_expiry_commands,       add_geo_commands,
+          add_hash_commands,     add_hyperloglog_commands,  add_key_commands,          add_list_commands,
+          add_listing_commands,  add_object_commands,       add_set_commands,          add_sort_commands,
+          add_stream_commands,   add_stream_group_commands, add_stream_info_commands,  add_stream_read_commands,
+          add_string_commands,   add_zset_commands,         add_zset_combine_commands, add_zset_range_commands})
       add(all);
     all.seal();
     return all;
@@ -37,12 +43,35 @@ reply to_reply(result<reply>&& outcome) {
 }
 
 reply run(const arguments& args, keyspace& keys) {
-  const auto* command = args.empty() ? nullptr : data_commands().find(args.front());
+  const auto* command = args.empty() ? nullptr : data_commands().find_for(args);
   if (command == nullptr)
     return reply::error("ERR unknown command '" + (args.empty() ? "" : args.front()) + "'");
   if (!command->accepts(args.size()))
     return to_reply(wrong_arity(command->name));
-  return to_reply(command->run(args, keys));
+  return run(*command, args, keys);
+}
+
+reply run(const data_command& command, const arguments& args, keyspace& keys) {
+  if (command.has(flag::needs_upgrade) && keys.options().collections == collection_support::refused)
+    return to_reply(unfinished_upgrade(command.name));
+  return to_reply(command.run(args, keys));
+}
+
+unexpected unfinished_upgrade(std::string_view command) {
+  return fail("ERR '" + std::string{command} +
+              "' is not available while a member runs an older release: finish the upgrade");
+}
+
+result<reply> refuse_subcommand(const arguments& args, keyspace& /*keys*/) {
+  return unknown_subcommand(args[0], args[1]);
+}
+
+result<reply> list_subcommands(const arguments& args, keyspace& /*keys*/) {
+  auto lines = reply::array({});
+  for (const auto& x : data_commands().rows())
+    if (x.name.rfind(to_lower(args[0]) + '|', 0) == 0)
+      lines.items.push_back(reply::status(x.help_line()));
+  return lines;
 }
 
 } // namespace crema::commands

@@ -60,6 +60,9 @@ using data_table = row_table<handler>;
 const data_table& data_commands();
 /// Looks the command up, checks its arity and runs it. A failure becomes an error reply.
 reply run(const arguments& args, keyspace& keys);
+/// @pre The arity is right.
+reply run(const data_command& command, const arguments& args, keyspace& keys);
+unexpected unfinished_upgrade(std::string_view command);
 reply to_reply(result<reply>&& outcome);
 /// True if a backup of a strong partition may answer the command in place of the primary.
 inline bool allows_follower_read(const command_spec& x) {
@@ -67,12 +70,34 @@ inline bool allows_follower_read(const command_spec& x) {
 }
 
 // The families, one file each.
+void add_bitfield_commands(data_table& table);
 void add_bitmap_commands(data_table& table);
 void add_expiry_commands(data_table& table);
+void add_geo_commands(data_table& table);
+void add_hash_commands(data_table& table);
+void add_hyperloglog_commands(data_table& table);
 void add_key_commands(data_table& table);
+void add_list_commands(data_table& table);
 void add_listing_commands(data_table& table);
+void add_object_commands(data_table& table);
+void add_set_commands(data_table& table);
+void add_sort_commands(data_table& table);
+void add_stream_commands(data_table& table);
+void add_stream_group_commands(data_table& table);
+void add_stream_info_commands(data_table& table);
+void add_stream_read_commands(data_table& table);
 void add_string_commands(data_table& table);
+void add_zset_commands(data_table& table);
+void add_zset_combine_commands(data_table& table);
+void add_zset_range_commands(data_table& table);
 
+/// The handlers of a container, and of its subcommand HELP.
+result<reply> refuse_subcommand(const arguments& args, keyspace& keys);
+result<reply> list_subcommands(const arguments& args, keyspace& keys);
+/// True if the arguments of SORT make it read keys that they do not name.
+bool sorts_by_pattern(const argument_views& args);
+/// [type, number of elements or bytes, estimated bytes], or nil if the key does not exist.
+reply describe_key(const std::string& key, keyspace& keys);
 result<reply> run_put(const std::string& key, const put_options& options, keyspace& keys);
 result<reply> run_listing(std::string_view command, const listing_options& options, keyspace& keys);
 

@@ -49,6 +49,11 @@ std::string cluster_view::check_group(std::string_view name) const {
                      groups.empty() ? "none, the cluster has no groups" : fmt::format("{}", fmt::join(groups, ", ")));
 }
 
+std::string cluster_view::setting(const std::string& name) const {
+  auto found = settings->find(name);
+  return found != settings->end() ? found->second : "";
+}
+
 cluster_view view_of(const protocol::ring& ring) {
   cluster_view view;
   view.buckets = ring.buckets;
@@ -63,6 +68,7 @@ cluster_view view_of(const protocol::ring& ring) {
       view.copies = std::max(view.copies, static_cast<uint32_t>(row.size()));
   view.epoch = ring.epoch;
   view.stored = ring.users;
+  view.settings = std::make_shared<const std::map<std::string, std::string>>(ring.settings);
   for (uint32_t p = 0; p < ring.partitions(); ++p) {
     auto partition =
         bucket.in_one_partition ? bucket.partition_of({}, ring.partitions()) : static_cast<partition_id>(p);

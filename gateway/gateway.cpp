@@ -46,11 +46,12 @@ std::string not_serving(const resp::environment& env) {
 
 struct gateway::implementation {
   implementation(options opts, client_backend& backend)
-      : env(with_defaults(std::move(opts))), clients(env, backend),
+      : node(backend), env(with_defaults(std::move(opts))), clients(env, backend),
         web(env, backend,
             {[this] { return not_serving(env); },
              [this](const std::string& json) { return metrics_page(env, json); }}) {}
 
+  client_backend& node;
   resp::environment env;
   resp::server clients;
   http::server web;
@@ -83,6 +84,11 @@ void gateway::set_view(cluster_view view) { implementation_->env.set_view(std::m
 
 void gateway::published(const std::string& channel, const std::string& text) {
   implementation_->env.tell_listeners(std::make_shared<const resp::published>(resp::published{channel, text}));
+}
+
+void gateway::publish(std::string channel, std::string text) {
+  published(channel, text);
+  implementation_->node.publish(std::move(channel), std::move(text));
 }
 
 std::vector<script_news> gateway::loaded_scripts() const { return implementation_->env.scripts.all(); }

@@ -31,6 +31,8 @@ public:
 
   /// A client of another node has published something. Thread-safe.
   void published(const std::string& channel, const std::string& text);
+  /// Sends a message to the subscribers at this node and at all others. Thread-safe.
+  void publish(std::string channel, std::string text);
 
   /// What SCRIPT LOAD has left here, and what it has done at another node. @returns whether that was new. Thread-safe.
   std::vector<script_news> loaded_scripts() const;

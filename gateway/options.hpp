@@ -11,6 +11,7 @@
 #include <chrono>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <set>
@@ -57,7 +58,12 @@ struct cluster_view {
   uint64_t epoch = 0;
   acl::stored_users stored;
   std::shared_ptr<const acl::user_table> users; ///< What `stored` means. The environment sets it.
+  /// protocol::ring::settings; never null. Views with equal settings share them.
+  std::shared_ptr<const std::map<std::string, std::string>> settings =
+      std::make_shared<std::map<std::string, std::string>>();
 
+  /// Empty if it is not set.
+  std::string setting(const std::string& name) const;
   /// By name or, if it is a number, by db.
   const protocol::bucket* find_bucket(std::string_view name_or_db) const;
   const protocol::bucket* find_named(std::string_view name) const;
@@ -111,6 +117,8 @@ struct options {
   std::function<std::set<std::string>()> up;
   /// For INFO. Answers soon, from any thread. Unset: nothing is known.
   std::function<void(bucket_keys_answer)> count_keys;
+  /// True while a member runs a release without collections. From any thread.
+  std::function<bool()> has_older_members = [] { return false; };
   /// For SCRIPT LOAD: an error, or nothing. From any thread. Unset: all are taken.
   std::function<std::string(const std::string& script)> fault_of_script;
   /// Forgets what all owners have, of what a session has seen. From any thread. Unset: it remembers everything.

@@ -60,6 +60,7 @@ struct client_request {
   bool read_first = false;
   bool sizes_only = false; ///< get: the values themselves are not wanted.
   bool only_looks = false; ///< run: another owner than the primary may answer, if it can.
+  bool is_poll = false;    ///< run: the primary may hold it for seconds, which says nothing of the load.
   bool explain = false;    ///< The reply is to say how the request went.
   /// The reply may say so too if the request fails or takes longer than this; 0: it need not.
   uint64_t explain_after_us = 0;
@@ -167,6 +168,7 @@ struct key_query {
   bool remove = false;          ///< Deletes what it finds, and tells no keys.
   client_request::session seen; ///< In a bucket with sessions; `of_key` is about all keys of the partition.
   listing_scope scope{};
+  std::string type{}; ///< Not empty: only keys of this type, in lower case.
 };
 struct key_page {
   errc status = errc::ok;

@@ -22,8 +22,9 @@ namespace crema {
 ///   21  rings with min_in_sync; a backup refuses a log with a gap
 ///   22  replica_op::past in reads; buckets with a copy on every node of a group; sync times in beacons; relayed
 ///   messages
+///   23  collections and their pages, blocking commands, and rings with settings
 constexpr uint16_t message_version_oldest = 12;
-constexpr uint16_t message_version_newest = 22;
+constexpr uint16_t message_version_newest = 23;
 /// A node that speaks an older one cannot be in a cluster with other than eventual buckets.
 constexpr uint16_t first_with_modes = 15;
 /// Who speaks an older one cannot read what EXPIRE writes in an eventual bucket.
@@ -37,6 +38,7 @@ constexpr uint16_t first_with_min_in_sync = 21, first_without_log_gaps = 21;
 constexpr uint16_t first_with_excerpts = 22, first_with_whole_groups = 22, first_with_sync_times = 22,
                    first_with_relays = 22, first_with_shared_candidates = 22, first_with_shared_scripts = 22,
                    first_with_page_sizes = 22;
+constexpr uint16_t first_with_collections = 23;
 
 struct spoken_versions {
   uint16_t oldest = message_version_oldest;

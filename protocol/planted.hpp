@@ -102,6 +102,10 @@ enum class bug : uint8_t {
   copies_never_vote,
   orphans_wait,
   lost_writes_hidden,
+  overwrite_leaks_pages,
+  declined_offer_dropped,
+  timeout_ignores_claim,
+  waiters_forgotten,
   count,
 };
 
@@ -197,6 +201,10 @@ constexpr std::array<std::string_view, static_cast<size_t>(bug::count)> bug_name
     "copies-never-vote",
     "orphans-wait",
     "lost-writes-hidden",
+    "overwrite-leaks-pages",
+    "declined-offer-dropped",
+    "timeout-ignores-claim",
+    "waiters-forgotten",
 };
 
 #ifdef CREMA_PLANTED_BUGS

@@ -51,6 +51,9 @@ public:
   void read(const std::vector<store::key_ref>& keys, const visit_fn& visit,
             const std::function<bool(size_t i)>& spares = {});
   store::read_result get(vnode_id vnode, std::string_view key);
+  bool is_cached(vnode_id vnode, std::string_view key);
+  /// Offers the cache an object that was read elsewhere. @pre The store still holds it.
+  void admit(vnode_id vnode, std::string_view key, std::string_view object);
 
   uint64_t hits() const { return hits_; }
   uint64_t misses() const { return misses_; }

@@ -9,7 +9,8 @@
 //          "name/", name                                             -> administrative value
 //          "format"                                                  -> version of all of this
 //
-// The partition is that of the vnode, or has the bit 0x8000: then it is the vnode's second place.
+// The partition is that of the vnode, or has the bit 0x8000: then it is the vnode's second place. With the bit
+// 0x4000 it is the place of a strong partition's pages.
 #pragma once
 
 #include "base/types.hpp"
@@ -27,6 +28,11 @@ constexpr std::string_view record_prefix = "vnode/";
 constexpr std::string_view name_prefix = "name/";
 constexpr std::string_view format_key = "format";
 constexpr std::string_view format_version = "2";
+
+/// The place in which a strong partition keeps the pages of its collections.
+constexpr vnode_id place_of_pages(vnode_id vnode) {
+  return {vnode.bucket, static_cast<partition_id>(vnode.partition | 0x4000)};
+}
 
 /// The functions that write into `out` replace its content: a batch uses one buffer for all its keys.
 void write_data_key(std::string& out, vnode_id vnode, std::string_view key);

@@ -90,6 +90,15 @@ public:
     return to_result(s, vnode, std::move(value));
   }
 
+  void get_later(vnode_id vnode, const std::string& key,
+                 const std::function<void(read_result, std::chrono::nanoseconds)>& done) override {
+    loader_.add([this, vnode, key, done] {
+      auto began = std::chrono::steady_clock::now();
+      auto found = get(vnode, key);
+      done(std::move(found), std::chrono::steady_clock::now() - began);
+    });
+  }
+
   std::vector<read_result> get_many(const std::vector<key_ref>& keys) const override {
     std::vector<std::string> encoded;
     encoded.reserve(keys.size());
@@ -394,6 +403,7 @@ private:
   reclaimer reclaimer_;             ///< It compacts the database.
   sync_thread background_;          ///< It syncs this.
   worker_thread syncer_;            ///< The same, for whoever waits for it.
+  worker_thread loader_;            ///< It reads for get_later().
   worker_thread writer_;            ///< Last: it writes what had to wait.
 };
 

@@ -10,6 +10,7 @@
 #include "protocol/data/dot_clock.hpp"
 #include "protocol/data/vnode.hpp"
 
+#include <chrono>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -103,6 +104,11 @@ public:
     status what;
   };
   virtual read_result get(vnode_id vnode, std::string_view key) const = 0;
+  /// Reads while the caller goes on. `done` is called from any thread, with the time that the read itself took.
+  virtual void get_later(vnode_id vnode, const std::string& key,
+                         const std::function<void(read_result, std::chrono::nanoseconds)>& done) {
+    done(get(vnode, key), {});
+  }
   struct key_ref {
     vnode_id vnode;
     std::string_view key;

@@ -29,6 +29,8 @@ public:
   void begin() {
     if (auto why = why_out_of_scope(); !why.empty())
       return leave_out(std::move(why));
+    if (!query_.what.type.empty() && query_.what.type != "string" && !has_types())
+      return leave_out({}); // There is nothing to list.
     if (bucket_.has_primaries())
       return ask_primary();
     const auto& nodes = port_.nodes();
@@ -75,6 +77,7 @@ public:
 
 private:
   vnode_id vnode() const { return {bucket_.id, query_.what.partition}; }
+  bool has_types() const { return bucket_.has_primaries() && !port_.nodes().older_than(first_with_collections); }
   /// A session has to learn what it sees here, also that a key is gone: no other owner may contradict it later.
   bool learns() const { return bucket_.has_sessions() && !query_.what.remove; }
 
@@ -180,6 +183,8 @@ private:
       page.emplace_back("all");
     else if (!port_.nodes().older_than(first_with_page_sizes)) // Older primaries take any word for "all".
       page.push_back(std::to_string(query_.what.keys_max));
+    if (!query_.what.type.empty() && has_types())
+      page.push_back(query_.what.type);
     client_request r;
     r.what = client_request::kind::run;
     r.bucket = bucket_.id;

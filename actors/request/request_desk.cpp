@@ -116,7 +116,7 @@ partition_id request_desk::partition_of(const client_request& request, const pro
 /// A strong bucket carries out commands: only whether they change something is known here.
 void request_desk::count(const client_request& request) {
   using kind = client_request::kind;
-  if (request.what == kind::explain)
+  if (request.what == kind::explain || request.is_poll)
     return;
   ++requests_;
   auto& counted = request.what == kind::get      ? gets
@@ -211,7 +211,8 @@ void request_desk::start_waiting() {
 }
 
 void request_desk::leave(operation& x) {
-  load_.took.add(std::chrono::duration_cast<std::chrono::microseconds>(now - x.began));
+  if (!x.request.is_poll)
+    load_.took.add(std::chrono::duration_cast<std::chrono::microseconds>(now - x.began));
   x.answered = true;
   (x.started ? active_bytes_ : waiting_bytes_) -= x.weight;
   x.weight = 0;

@@ -242,6 +242,7 @@ caf::behavior ring_manager(ring_manager_self self, const ring_manager_options& o
                                           agreement::options{});
   st.directory = options.directory;
   st.sealed = load_sealed(*st.store, st.directory);
+  st.upgraded = load_upgraded(*st.store);
   st.agreed->set_sealed(st.sealed);
   st.news = true;
   st.env->log->info("epoch {}: {}", st.newest->epoch, describe(*st.newest));
@@ -253,6 +254,7 @@ caf::behavior ring_manager(ring_manager_self self, const ring_manager_options& o
         if (std::exchange(s.ring_wanted_times, 0) > 1)
           ask_for_ring(s);
         s.agreed->on_tick(s.now(), s);
+        offer_collections(s);
         settle(self);
         step_if_due(self);
         settle(self);
@@ -314,6 +316,7 @@ caf::behavior ring_manager(ring_manager_self self, const ring_manager_options& o
       [self](const peer_linked& x) {
         auto& s = self->state;
         s.peers[x.node] = {x.handles.ring_manager, x.version};
+        note_version(s, x.node, x.version);
         s.send(x.node, want_newer(s)); // It may not take this node for a peer, and tell it nothing by itself.
       },
       [self](const peer_unlinked& x) {

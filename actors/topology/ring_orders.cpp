@@ -74,6 +74,8 @@ std::string fill_in(const ring_manager_state& st, std::vector<protocol::topology
 } // namespace
 
 std::string too_old_for(const ring_manager_state& st, const protocol::ring& after) {
+  if (st.ring().settings.empty() && !after.settings.empty())
+    return too_old_for_settings(st);
   std::vector<std::pair<uint16_t, std::string>> features; // Each with the first version that knows it.
   if (!after.users.empty())
     features.emplace_back(first_with_modes, "users");
@@ -261,6 +263,12 @@ caf::result<join_answer> on_join(ring_manager_self self, const join_request& x) 
   if (!st.env->speaks.include(x.version))
     return refuse(errc::unknown_version, fmt::format("it speaks messages of version {}, {} those of {}", x.version,
                                                      st.env->name, to_words(st.env->speaks)));
+  if (!ring.settings.empty() && x.version < first_with_collections)
+    return refuse(
+        errc::unknown_version,
+        fmt::format(
+            "{} runs an older release, which cannot read the collections or settings of this cluster: upgrade it",
+            x.node));
   if (x.cluster != st.env->config.cluster)
     return refuse(errc::not_owner, fmt::format("{} is to join cluster \"{}\", {} belongs to cluster \"{}\"", x.node,
                                                x.cluster, st.env->name, st.env->config.cluster));

@@ -57,6 +57,10 @@ void propose_roles(ring_manager_self self) {
 std::string describe_change(const protocol::ring& before, const protocol::ring& now) {
   if (before.users != now.users)
     return fmt::format("users or their rights have changed, there are {}", now.users.size());
+  if (before.stores_collections() != now.stores_collections())
+    return "the cluster stores collections from now on, so no member can go back to an older release";
+  if (before.settings != now.settings)
+    return "functions or keyspace notifications have changed";
   if (now.roles.empty() || !protocol::same_topology(before, now))
     return describe(now);
   size_t moved = 0, other = 0;

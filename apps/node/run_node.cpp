@@ -253,6 +253,9 @@ int serve(const config::cluster_config& file, const config::cluster_config& conf
   env->published = [clients_of_node](const std::string& channel, const std::string& text) {
     clients_of_node.get()->published(channel, text);
   };
+  env->publish = [clients_of_node](std::string channel, std::string text) {
+    clients_of_node.get()->publish(std::move(channel), std::move(text));
+  };
   env->loaded_scripts = [clients_of_node] { return clients_of_node.get()->loaded_scripts(); };
   env->is_client_command = [](std::string_view name) { return gateway::resp::find_command(name) != nullptr; };
   env->learn_script = [clients_of_node](const script_news& x) { return clients_of_node.get()->learn_script(x); };
@@ -322,6 +325,9 @@ int serve(const config::cluster_config& file, const config::cluster_config& conf
   gateway_options.count_keys = [&keys](bucket_keys_answer answer) { keys.ask(std::move(answer)); };
   gateway_options.origin = env->origin;
   gateway_options.fault_of_script = fault_of_script;
+  gateway_options.has_older_members = [env] {
+    return env->collections->support == commands::collection_support::refused;
+  };
   gateway_options.cluster_ms = [env] { return env->wall_ms(); };
   gateway_options.settle = [env](protocol::past& seen) { env->settled->settle(seen); };
   gateway_options.founding = [env] { return env->founding->load(); };

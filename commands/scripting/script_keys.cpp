@@ -16,20 +16,29 @@ constexpr size_t key_overhead_bytes = 200;
 constexpr std::string_view denied =
     "NOPERM No permissions to access a key: this user may not use all keys, so the script must declare it in KEYS";
 
+commands::keyspace_options options_of_script(commands::keyspace& all) {
+  return {all.options().collections, all.options().events, all.random_below(UINT64_MAX), true};
+}
+
 reply refuse_to_write() { return reply::error("ERR Write commands are not allowed from read-only scripts."); }
 reply wrong_arity_in_script() { return reply::error("ERR Wrong number of args calling Redis command from script"); }
 
 } // namespace
 
 script_keys::script_keys(commands::keyspace& all, bool read_only, const script_name_check& is_client_command)
-    : all_(all), changes_(*this, all.now_ms()), read_only_(read_only), is_client_command_(is_client_command) {}
+    : all_(all), changes_(*this, all.now_ms(), options_of_script(all)), read_only_(read_only),
+      is_client_command_(is_client_command) {}
 
 reply script_keys::run(const arguments& args) {
-  const auto* command = commands::data_commands().find(args.front());
+  const auto* command = commands::data_commands().find_for(args);
   if (command == nullptr)
     return run_without_keys(args);
   if (!command->accepts(args.size()))
     return wrong_arity_in_script();
+  if (command->has(commands::flag::noscript))
+    return reply::error("ERR This Redis command is not allowed from script");
+  if (std::find(denied_.begin(), denied_.end(), command->name) != denied_.end())
+    return reply::error("NOPERM this user has no permissions to run the '" + std::string{command->name} + "' command");
   if (command->run.as_listing != nullptr) {
     all_wanted_ = true;
     if (all_refused_)
@@ -37,14 +46,14 @@ reply script_keys::run(const arguments& args) {
                           "' only if its user may list and flush all keys");
   }
   auto writes = command->has(commands::flag::write);
-  strayed_ = false;
-  if (writes) // Such a command need not read its keys.
-    command->for_each_key(args, [&](size_t i, unsigned /*use*/) { strayed_ = strayed_ || !is_allowed(args[i]); });
-  if (!strayed_ && writes && read_only_)
-    return refuse_to_write();
-  auto answer = strayed_ ? reply{} : commands::to_reply(command->run(args, changes_));
-  if (strayed_)
+  auto strays = allowed_ && command->has(commands::flag::reads_by_pattern) &&
+                commands::sorts_by_pattern({args.begin(), args.end()});
+  command->for_each_key(args, [&](size_t i, unsigned /*use*/) { strays = strays || !is_allowed(args[i]); });
+  if (strays)
     return reply::error(std::string{denied});
+  if (writes && read_only_)
+    return refuse_to_write();
+  auto answer = commands::run(*command, args, changes_);
   if (writes && answer.what != reply::kind::error)
     command->for_each_key(args, [&](size_t i, unsigned /*use*/) { measure(args[i], changes_.find(args[i])); });
   return answer;
@@ -68,8 +77,7 @@ reply script_keys::publish(const arguments& args) {
 }
 
 reply script_keys::keep(reply result) {
-  for (auto& [key, holds] : changes_.take()) // Also a key that has come and gone: somebody may watch it.
-    all_.change(key, std::move(holds));
+  all_.absorb(changes_);
   if (published_.empty())
     return result;
   published_.insert(published_.begin(), std::move(result));
@@ -77,7 +85,6 @@ reply script_keys::keep(reply result) {
 }
 
 std::optional<entry> script_keys::read(const std::string& key) {
-  strayed_ = strayed_ || !is_allowed(key);
   const auto* x = all_.find(key);
   measure(key, x);
   return x != nullptr ? std::optional{*x} : std::nullopt;

@@ -21,6 +21,8 @@ public:
 
   /// All other keys are refused.
   void allow_only(std::set<std::string> keys) { allowed_ = std::move(keys); }
+  /// These commands are refused.
+  void deny(std::vector<std::string> commands) { denied_ = std::move(commands); }
   /// KEYS, FLUSHDB and their like are refused.
   void refuse_all_keys() { all_refused_ = true; }
   bool wanted_all_keys() const { return all_wanted_; }
@@ -30,11 +32,14 @@ public:
   /// Hands over what was changed. @returns the script's result, with what it has published.
   commands::reply keep(commands::reply result);
   /// Memory for the keys that were read or changed.
-  size_t bytes() const { return bytes_; }
+  size_t bytes() const { return bytes_ + changes_.page_bytes(); }
 
 private:
   std::optional<commands::entry> read(const std::string& key) override;
   std::optional<commands::key_names> names(uint64_t /*now_ms*/) override { return all_.names(); }
+  std::string read_page(const std::string& name) override { return all_.pages().read_page(name); }
+  std::string new_tree_id() override { return all_.pages().new_tree_id(); }
+  bool may_have_pages(const std::string& key) override { return all_.may_have_pages(key); }
   commands::reply run_without_keys(const commands::arguments& args);
   commands::reply publish(const commands::arguments& args);
   bool is_allowed(const std::string& key) const { return !allowed_ || allowed_->count(key) > 0; }
@@ -46,7 +51,7 @@ private:
   const script_name_check& is_client_command_;
   bool all_refused_ = false, all_wanted_ = false;
   std::optional<std::set<std::string>> allowed_;
-  bool strayed_ = false; // The command asks for another one.
+  std::vector<std::string> denied_;
   std::unordered_map<std::string, size_t> sizes_;
   std::vector<commands::reply> published_; // Channel and text in turns.
   size_t bytes_ = 0;

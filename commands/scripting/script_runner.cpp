@@ -34,7 +34,7 @@ bool script_runner::is_slow(std::string_view script) const {
 }
 
 reply script_runner::run(const arguments& args, commands::keyspace& keys, bool in_passing) {
-  auto [reach, read_only] = commands::script_call_of(args.front()).value();
+  auto [reach, read_only, denied, function] = commands::script_call_of(args.front()).value();
   if (args.size() < 3)
     return reply::error("ERR wrong number of arguments for '" + std::string{read_only ? "eval_ro" : "eval"} +
                         "' command");
@@ -55,6 +55,7 @@ reply script_runner::run(const arguments& args, commands::keyspace& keys, bool i
   if (!interpreter)
     interpreter = std::make_unique<script_interpreter>(limits_, log_);
   script_keys seen{keys, read_only || !header.writes, is_client_command_};
+  seen.deny(std::move(denied));
   if (reach != script_call::reach::all || in_passing)
     seen.refuse_all_keys();
   if (reach == script_call::reach::declared)

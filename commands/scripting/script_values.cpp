@@ -155,6 +155,7 @@ void push_reply(lua_State* lua, const reply& x) {
   luaL_checkstack(lua, 4, "a reply is nested too deeply");
   switch (x.what) {
   case reply::kind::nil:
+  case reply::kind::nil_array:
     return lua_pushboolean(lua, 0);
   case reply::kind::status:
     return push_field(lua, "ok", x.text);
@@ -163,7 +164,19 @@ void push_reply(lua_State* lua, const reply& x) {
   case reply::kind::integer:
     return lua_pushnumber(lua, static_cast<lua_Number>(x.number));
   case reply::kind::bulk:
+  case reply::kind::real:
     return lua_pushlstring(lua, x.text.data(), x.text.size());
+  case reply::kind::entries:
+    lua_createtable(lua, static_cast<int>(x.items.size() / 2), 0);
+    for (size_t i = 0; i < x.items.size(); i += 2) {
+      lua_createtable(lua, 2, 0);
+      for (size_t part = 0; part < 2; ++part) {
+        push_reply(lua, x.items[i + part]);
+        lua_rawseti(lua, -2, static_cast<int>(part + 1));
+      }
+      lua_rawseti(lua, -2, static_cast<int>(i / 2 + 1));
+    }
+    return;
   default: // A list: no command answers with the types that only scripts make.
     lua_createtable(lua, static_cast<int>(x.items.size()), 0);
     for (size_t i = 0; i < x.items.size(); ++i) {

@@ -31,9 +31,11 @@ const command* first_denied(const selector& x, const std::vector<const command*>
   return found == among.end() ? nullptr : *found;
 }
 
-/// The primary that runs a script does not know the user, so the rights to all that it could call are needed ahead.
+/// The primary that runs a script does not know the user, and a released one cannot be told. So the rights to the
+/// commands of released versions are needed ahead.
 const command* denied_in_scripts(const selector& x) {
-  static const auto needed = commands_that([](const command& c) { return c.run.data != nullptr && c.takes_keys(); });
+  static const auto needed = commands_that(
+      [](const command& c) { return c.run.data != nullptr && c.takes_keys() && !c.has(flag::needs_upgrade); });
   return first_denied(x, needed);
 }
 
@@ -76,7 +78,9 @@ verdict judge(const selector& x, const command& spec, const arguments& args, std
   if (x.has_all_keys())
     return result;
   auto reads_all = [](const key_pattern& pattern) { return pattern.reads && pattern.text == "*"; };
-  if (spec.has(flag::reads_any_key) && std::none_of(x.keys.begin(), x.keys.end(), reads_all))
+  auto reads_any =
+      spec.has(flag::reads_any_key) || (spec.has(flag::reads_by_pattern) && commands::sorts_by_pattern(args));
+  if (reads_any && std::none_of(x.keys.begin(), x.keys.end(), reads_all))
     return {denial::key, "*"};
   spec.for_each_key(args, [&](size_t i, unsigned declared) {
     using namespace commands::key_use;
@@ -111,6 +115,17 @@ bool may_script_any_key(const user& who) {
   return std::any_of(who.selectors.begin(), who.selectors.end(), [](const selector& x) {
     return x.has_all_keys() && x.has_all_buckets() && denied_in_scripts(x) == nullptr;
   });
+}
+
+std::vector<std::string> denied_to_scripts(const user& who) {
+  static const auto later =
+      commands_that([](const command& c) { return c.has(flag::needs_upgrade) && c.takes_keys(); });
+  std::vector<std::string> names;
+  for (const auto* c : later)
+    if (std::any_of(who.selectors.begin(), who.selectors.end(),
+                    [c](const selector& x) { return denied_in_scripts(x) == nullptr && !is_allowed(x, *c); }))
+      names.emplace_back(c->name);
+  return names;
 }
 
 bool may_go_through_keys(const user& who) {

@@ -25,6 +25,8 @@ verdict judge(const user& who, const resp::command& spec, const std::vector<std:
 bool may_use_bucket(const user& who, std::string_view name);
 /// May its scripts use keys that their arguments do not name? That is looked at where they run.
 bool may_script_any_key(const user& who);
+/// The commands that the user's scripts must not call. The primary checks them call by call.
+std::vector<std::string> denied_to_scripts(const user& who);
 /// May its scripts list and delete all keys?
 bool may_go_through_keys(const user& who);
 /// A user who may not use all keys sees only the traces of its own requests.

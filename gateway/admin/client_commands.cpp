@@ -206,8 +206,18 @@ void client_trackinginfo(call& c) {
 void client_getredir(call& c) { c.reply.integer(-1); }
 
 result<void> client_unblock(call& c) {
-  CREMA_CHECK(parse_integer(c.args[2]));
-  c.reply.integer(0);
+  if (c.args.size() > 4)
+    return syntax_error();
+  auto with_error = c.args.size() == 4 && iequals(c.args[3], "error");
+  if (c.args.size() == 4 && !with_error && !iequals(c.args[3], "timeout"))
+    return fail("ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR");
+  CREMA_TRY(auto id, parse_integer(c.args[2]));
+  auto is_blocked = c.env.clients.is_blocked(static_cast<uint64_t>(id));
+  if (is_blocked)
+    c.env.unblock_client(static_cast<uint64_t>(id),
+                         with_error ? commands::reply::error("UNBLOCKED client unblocked via CLIENT UNBLOCK")
+                                    : commands::reply::nil_array());
+  c.reply.integer(is_blocked ? 1 : 0);
   return {};
 }
 
@@ -256,7 +266,7 @@ void add_client_commands(command_table& table) {
     {"client|trackinginfo", 2, noscript | any_time | at_exec | for_operators, {}, client_trackinginfo, "6.2.0",
      "Return that tracking is off"},
     {"client|unblock", -3, admin | noscript | any_time | at_exec | for_operators, {}, client_unblock, "5.0.0",
-     "Return 0: no command blocks its client"},
+     "End the blocking command of a client of this node [TIMEOUT|ERROR]"},
     {"client|unpause", 2, admin | noscript | any_time | at_exec | for_operators, {}, client_unpause, "6.2.0",
      "Has no effect: clients are never paused"},
   });

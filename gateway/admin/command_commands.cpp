@@ -32,6 +32,10 @@ void write_keys(writer& out, const commands::key_spec& x) {
   out.map(3);
   out.bulk("flags");
   write_words(out, commands::key_flag_names(x.use));
+  if (x.finder != nullptr) { // Clients then use COMMAND GETKEYS.
+    write_place(out, "begin_search", "unknown", {});
+    return write_place(out, "find_keys", "unknown", {});
+  }
   write_place(out, "begin_search", "index", {{"index", x.first}});
   if (x.counted)
     write_place(out, "find_keys", "keynum", {{"keynumidx", 0}, {"firstkey", 1}, {"keystep", 1}});
@@ -41,10 +45,10 @@ void write_keys(writer& out, const commands::key_spec& x) {
 
 /// The first key, the last key and the step, for clients that do not read key specifications.
 std::array<int, 3> legacy_key_range(const command& x) {
-  if (!x.takes_keys() || x.has(flag::movablekeys))
+  if (!x.takes_keys() || x.keys.begin()->is_movable())
     return {0, 0, 0};
-  const auto& last = *(x.keys.end() - 1);
-  return {x.keys.begin()->first, last.last < 0 ? -1 : last.first + last.last, last.step};
+  const auto& last = x.has(flag::movablekeys) ? *x.keys.begin() : *(x.keys.end() - 1);
+  return {x.keys.begin()->first, last.last < 0 ? last.last : last.first + last.last, last.step};
 }
 
 void describe(writer& out, const command& x) {

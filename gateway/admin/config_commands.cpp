@@ -4,6 +4,7 @@
 #include "base/whole_number.hpp"
 #include "gateway/admin/shared.hpp"
 #include "gateway/dispatch/requester.hpp"
+#include "gateway/dispatch/route.hpp"
 
 #include <algorithm>
 #include <functional>
@@ -82,7 +83,7 @@ std::vector<parameter> parameters(environment& env) {
           {"proto-max-bulk-len", std::to_string(value_bytes_max)},
           {"cluster-enabled", "no"},
           {"io-threads", std::to_string(opts.threads)},
-          {"notify-keyspace-events", ""}, // There are none.
+          {protocol::setting::events, env.view().setting(protocol::setting::events)},
           {"lua-time-limit", "5000"},
           {"busy-reply-threshold", "5000"},
           {"latency-tracking", "yes"},
@@ -111,6 +112,22 @@ void config_get(call& c) {
   }
 }
 
+/// The setting holds for the whole cluster. @returns nothing if it has this value already.
+result<std::optional<protocol::user_change>> change_of_events(const call& c, std::string_view letters) {
+  constexpr auto name = protocol::setting::events;
+  auto classes = commands::parse_event_classes(letters);
+  if (!classes)
+    return cannot_set(name, classes.error().text);
+  protocol::user_change change{name, c.env.view().setting(name), commands::event_letters(*classes), true};
+  if (change.before == change.after)
+    return std::nullopt;
+  if (c.in_exec)
+    return cannot_set(name, "it cannot be a part of a transaction: send it before MULTI or after EXEC");
+  if (!change.after.empty() && !c.client.via().is_atomic())
+    return cannot_set(name, "only strong buckets report keyspace events: SELECT one first");
+  return change;
+}
+
 result<void> config_set(call& c) {
   if (c.args.size() % 2 != 0)
     return wrong_arity(c.spec.name);
@@ -123,7 +140,12 @@ result<void> config_set(call& c) {
   auto all = parameters(c.env);
   std::set<std::string_view> given;
   std::vector<std::pair<const parameter*, std::string_view>> changes;
+  std::optional<protocol::user_change> events;
   for (size_t i = 2; i < c.args.size(); i += 2) {
+    if (iequals(c.args[i], protocol::setting::events)) {
+      CREMA_TRY(events, change_of_events(c, c.args[i + 1]));
+      continue;
+    }
     auto found = std::find_if(all.begin(), all.end(), [&](const auto& x) { return iequals(c.args[i], x.name); });
     // To what it is anyway, anything may be set: frameworks do that.
     if (found == all.end() || (!found->set && c.args[i + 1] != found->value))
@@ -142,7 +164,10 @@ result<void> config_set(call& c) {
       done->first->set(done->first->value);
     return cannot_set(x->first->name, *why);
   }
-  c.reply.ok();
+  if (events)
+    c.requests.ask(c, user_update{[change = *events] { return users_wanted{{change}, {}}; }}, reply_ok());
+  else
+    c.reply.ok();
   return {};
 }
 

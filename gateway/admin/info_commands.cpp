@@ -53,7 +53,7 @@ void info_clients(environment& env, info_text& out) {
   out.section("Clients");
   out.field("connected_clients", env.connected);
   out.field("maxclients", env.opts().max_clients);
-  out.field("blocked_clients", 0);
+  out.field("blocked_clients", env.blocked.load());
   out.field("tracking_clients", 0);
 }
 

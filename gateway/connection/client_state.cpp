@@ -12,8 +12,10 @@ namespace crema::gateway::resp {
 
 namespace {
 
-/// As Redis: P if it listens to channels, x within MULTI, N if there is nothing to tell.
+/// As Redis: b if it is blocked, P if it listens to channels, x within MULTI, N if there is nothing to tell.
 std::string_view flags_of(const client_list::client& x) {
+  if (x.activity.blocked != 0)
+    return "b";
   return x.info.channels + x.info.patterns > 0 ? "P" : x.activity.queued != client_activity::not_queuing ? "x" : "N";
 }
 
@@ -117,8 +119,17 @@ void client_state::stop_listening() {
       subscribe(name, is_pattern, false);
 }
 
+bool client_state::set_blocked(bool on) {
+  if (std::exchange(blocked_, on) == on)
+    return on;
+  show_activity(input_waiting_);
+  on ? ++env.blocked : --env.blocked;
+  return !on;
+}
+
 client_activity client_state::activity() const {
   client_activity x;
+  x.blocked = blocked_ ? 1 : 0;
   x.last = last_command_;
   x.last_us = last_us_;
   x.input_bytes = input_waiting_;

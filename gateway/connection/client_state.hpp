@@ -63,6 +63,10 @@ public:
   const std::set<std::string>& subscribed(bool patterns) const { return patterns ? patterns_ : channels_; }
   size_t subscriptions() const { return channels_.size() + patterns_.size(); }
 
+  /// Notes whether a blocking command waits for an element. @returns whether one did.
+  bool set_blocked(bool on);
+  bool blocked() const { return blocked_; }
+
   // What CLIENT LIST shows.
   void publish() { env.clients.update(info, board_); }
   void note_command(const command* spec) {
@@ -86,7 +90,7 @@ private:
   bool by_db_ = true;
   uint16_t timed_as_ = 0;
   acl::user_ptr user_;
-  bool monitors_ = false;
+  bool monitors_ = false, blocked_ = false;
   std::set<std::string> channels_, patterns_;
   activity_board board_;
   const command* last_command_ = nullptr;

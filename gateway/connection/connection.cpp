@@ -64,6 +64,7 @@ void connection::tell(const std::function<void(writer& out)>& write) {
 
 void connection::abandon() {
   client_.stop_listening();
+  client_.set_blocked(false);
   requests_.abandon();
 }
 

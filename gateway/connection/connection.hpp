@@ -42,6 +42,10 @@ public:
   /// The socket is gone, so replies are dropped from now on.
   void abandon();
 
+  /// Its blocking command has found nothing, and waits.
+  void mark_blocked() { client_.set_blocked(true); }
+  bool blocked() const { return client_.blocked(); }
+
   bool closing() const { return client_.closing; }
   bool nothing_in_flight() const { return pipeline_.empty(); }
   bool idle() const { return nothing_in_flight() && unsent().empty(); }

@@ -45,16 +45,22 @@ struct password_check {
   acl::user_ptr who;
   std::string digest;
 };
-/// Changes users on all nodes. `prepare` is slow, so it runs on another thread.
+/// Changes users or settings on all nodes. `prepare` is slow, so it runs on another thread.
 struct user_update {
   std::function<users_wanted()> prepare;
 };
 /// Answered after some milliseconds. The reply is a failure if the client has closed the connection.
 struct delay_request {};
+/// A command that may block. The reply is encoded like that of a primary.
+struct blocking_request {
+  vnode_id where;
+  commands::arguments command;
+};
 
 /// A key_query is answered by reply_of() the page, and script_news when the other nodes know it.
-using node_request = std::variant<status_request, sync_point_request, repair_order, topology_order, key_count_request,
-                                  key_query, keyspace_request, password_check, user_update, script_news, delay_request>;
+using node_request =
+    std::variant<status_request, sync_point_request, repair_order, topology_order, key_count_request, key_query,
+                 keyspace_request, password_check, user_update, script_news, delay_request, blocking_request>;
 
 class request_port {
 public:

@@ -19,6 +19,12 @@ void client_list::kill(const std::vector<uint64_t>& ids) {
       found->second.board->killed = true;
 }
 
+bool client_list::is_blocked(uint64_t id) const {
+  std::lock_guard lock{mutex_};
+  auto found = clients_.find(id);
+  return found != clients_.end() && found->second.board->seen().blocked != 0;
+}
+
 std::vector<client_list::client> client_list::all() const {
   std::lock_guard lock(mutex_);
   std::vector<client> result;

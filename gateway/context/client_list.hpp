@@ -22,6 +22,7 @@ struct client_activity {
   uint64_t output_memory = 0;    ///< ... and the memory that they are in.
   uint64_t waiting_bytes = 0;    ///< Replies that wait for an earlier one.
   uint64_t queued = not_queuing; ///< Commands since MULTI, in a strong bucket.
+  uint64_t blocked = 0;          ///< 1 while a blocking command waits.
 
   uint64_t memory() const { return input_bytes + output_memory + waiting_bytes; }
 
@@ -50,7 +51,8 @@ public:
 private:
   static constexpr uint64_t client_activity::*fields[] = {
       &client_activity::last_us,       &client_activity::input_bytes,   &client_activity::output_bytes,
-      &client_activity::output_memory, &client_activity::waiting_bytes, &client_activity::queued};
+      &client_activity::output_memory, &client_activity::waiting_bytes, &client_activity::queued,
+      &client_activity::blocked};
   std::atomic<const command*> last_{nullptr};
   std::atomic<uint64_t> values_[std::size(fields)]{};
 };
@@ -90,6 +92,7 @@ public:
   /// From now on they begin no command and are not listed, although their threads close them only later.
   void kill(const std::vector<uint64_t>& ids);
   std::vector<client> all() const;
+  bool is_blocked(uint64_t id) const;
 
 private:
   struct entry {

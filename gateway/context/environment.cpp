@@ -32,8 +32,10 @@ void environment::set_view(cluster_view view) {
     std::lock_guard lock(mutex_);
     const auto* old = views_.empty() ? nullptr : views_.back().get();
     auto same_users = old != nullptr && old->stored == view.stored;
-    if (!same_users || old->buckets != view.buckets || old->nodes != view.nodes || old->groups != view.groups ||
-        old->owners != view.owners) {
+    if (old != nullptr && *old->settings == *view.settings)
+      view.settings = old->settings;
+    if (!same_users || old->settings != view.settings || old->buckets != view.buckets || old->nodes != view.nodes ||
+        old->groups != view.groups || old->owners != view.owners) {
       view.users =
           same_users ? old->users : std::make_shared<const acl::user_table>(view.stored, opts_.recovery_password);
       views_.push_back(std::make_unique<const cluster_view>(std::move(view)));

@@ -92,13 +92,15 @@ public:
   const std::shared_ptr<view_news> news = std::make_shared<view_news>();
   /// Ends these connections, soon. Set before there are any.
   std::function<void(const std::vector<uint64_t>& ids)> close_clients = [](const auto&) {};
+  /// Ends the blocking command of this connection with a reply, soon. Set before there are any.
+  std::function<void(uint64_t id, const commands::reply& last)> unblock_client = [](auto, const auto&) {};
   /// Shows a line to everybody who has said MONITOR: so many connections. Set before there are any.
   std::function<void(const std::shared_ptr<const std::string>&)> tell_monitors = [](const auto&) {};
   /// Passes a message on to all connections that listen. Set before there are any.
   std::function<void(const std::shared_ptr<const published>&)> tell_listeners = [](const auto&) {};
   channel_table channels;
   std::atomic<uint32_t> monitors{0};
-  std::atomic<uint64_t> connected{0};
+  std::atomic<uint64_t> connected{0}, blocked{0};
   std::atomic<uint64_t> unfinished{0}; ///< Bytes of input that is no whole command yet, of all connections.
   std::atomic<uint64_t> kept{0};       ///< Of commands that wait until their client reads replies.
   std::atomic<uint32_t> behind{0};     ///< Connections whose commands wait to be begun (backlog.hpp).

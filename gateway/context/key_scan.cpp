@@ -36,8 +36,10 @@ key_query key_scan::query() const {
   query.partition = next;
   query.after = after;
   query.scope = scope;
+  query.type = type;
   if (what == kind::scan && !whole)
-    query.keys_max = static_cast<uint32_t>(std::clamp<size_t>(enough, begun || pattern != "*" ? least : 1, 1'000'000));
+    query.keys_max = static_cast<uint32_t>(
+        std::clamp<size_t>(enough, begun || pattern != "*" || !type.empty() ? least : 1, 1'000'000));
   else if (what == kind::random)
     query.keys_max = 10 * least;
   query.remove = what == kind::flush;
@@ -68,7 +70,7 @@ void key_scan::take(client_reply&& page) {
       after = found.back();
       return;
     }
-    if (nothing || (slot >= 0 && protocol::slot_of(key->value) != slot) ||
+    if ((slot >= 0 && protocol::slot_of(key->value) != slot) ||
         (pattern != "*" && !protocol::glob_matches(pattern, key->value, false)))
       continue;
     auto there = key->expires_at == 0;

@@ -28,7 +28,7 @@ struct key_scan {
   std::string after; ///< In `next`.
   std::string pattern = "*";
   int32_t slot = -1;        ///< Not negative: only keys of this slot of Redis Cluster.
-  bool nothing = false;     ///< SCAN … TYPE of something that there is not.
+  std::string type;         ///< SCAN … TYPE, in lower case; empty: any.
   size_t enough = SIZE_MAX; ///< So many keys end it, or the page of a SCAN.
   bool whole = false;       ///< SCAN: but not before the end of a partition.
   bool begun = false;       ///< A page has come.

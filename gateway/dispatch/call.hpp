@@ -4,7 +4,7 @@
 #include "gateway/connection/client_state.hpp"
 #include "gateway/dispatch/errors.hpp"
 #include "gateway/dispatch/families.hpp"
-#include "gateway/resp/writer.hpp"
+#include "gateway/dispatch/reply_writer.hpp"
 
 #include <utility>
 
@@ -63,7 +63,6 @@ inline completion_fn reply_ok() {
 
 /// Runs the handler of a command that has passed all checks, and writes its failure, if any.
 void execute(call& c);
-void write_reply(writer& out, const commands::reply& x);
 unexpected unknown_subcommand(const call& c);
 
 } // namespace crema::gateway::resp

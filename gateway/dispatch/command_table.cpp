@@ -34,13 +34,7 @@ const command* find_command(std::string_view name) {
   return found == nullptr || found->is_subcommand() ? nullptr : found;
 }
 
-const command* find_command(const argument_views& args) {
-  const auto* found = find_command(args.front());
-  if (found == nullptr || !found->has(flag::container) || args.size() == 1)
-    return found;
-  const auto* subcommand = all_rows().find(found->name, args[1]);
-  return subcommand != nullptr ? subcommand : found;
-}
+const command* find_command(const argument_views& args) { return all_rows().find_for(args); }
 
 std::vector<const command*> subcommands_of(const command* container) {
   std::vector<const command*> found;

@@ -44,8 +44,9 @@ bool dispatcher::try_run(const argument_views& parsed, std::string_view text, bo
 const argument_views& dispatcher::look_up(const argument_views& args) {
   explained_args_.clear();
   current_ = find_command(args);
-  const auto* inner =
-      current_ != nullptr && current_->has(flag::explains) && args.size() > 2 ? find_command(args[1]) : nullptr;
+  const auto* inner = current_ != nullptr && current_->has(flag::explains) && args.size() > 2
+                          ? find_command(argument_views{args.begin() + 1, args.end()})
+                          : nullptr;
   if (inner == nullptr || !client_.via().can_explain(*inner, args.size() - 1))
     return args;
   current_ = inner;

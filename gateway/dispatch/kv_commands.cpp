@@ -127,6 +127,8 @@ result<void> run_kv_version(call& c) {
   return read_key(c, c.args[1], !with_values, [with_values](writer& out, const key_result& found) {
     if (!with_values)
       return out.bulk(found.version);
+    if (found.holds)
+      return out.error(commands::wrong_type().value().text);
     out.array(3);
     out.bulk(found.version);
     write_values(out, found.values);
@@ -152,12 +154,8 @@ result<void> run_kv_snapshot(call& c) {
     return fail("ERR there is no such partition");
   argument_views args{c.args.begin() + 1, c.args.end()};
   args.front() = c.spec.name;
-  client_request request;
-  request.what = client_request::kind::run;
-  request.bucket = bucket.id;
-  request.key = "-";
+  auto request = primary_request(bucket, {}, protocol::strong::encode_command(args), false);
   request.partition = bucket.in_one_partition ? bucket.partition_of({}, partitions) : static_cast<partition_id>(number);
-  request.value = protocol::strong::encode_command(args);
   c.requests.ask(c, std::move(request), write_primary_reply());
   return {};
 }
@@ -218,7 +216,7 @@ void add_kv_commands(command_table& table) {
     {"kv.put", -3, write | quorum_only | explainable, key(1, modify), run_kv_put, "0.1.0",
      "Put a value [CONTEXT c] [W n] [PW n] [PX ms|PXAT ms]"},
     {"kv.snapshot", -3, readonly | strong_only | barrier | reads_any_key, {}, run_kv_snapshot, "0.3.0",
-     "Read a snapshot of a partition: partition OPEN | LIST id after count | READ id key ... | CLOSE id"},
+     "Read a snapshot of a partition: partition OPEN | LIST id after count | READ id key ... | EXPORT id key cursor | CLOSE id"},
     {"kv.version", -2, readonly, key(1, read_value), run_kv_version, "0.2.0",
      "Get a version string that changes on every write [VALUES]"},
   });

@@ -56,7 +56,8 @@ void ask_for_page(requester& requests, client_state& client, uint64_t sequence, 
 
 result<void> apply_scan_options(const call& c, const commands::listing_options& options, key_scan& scan) {
   scan.enough = options.count;
-  scan.nothing = options.type && !iequals(*options.type, "string");
+  if (options.type)
+    scan.type = options.type->empty() ? "none" : to_lower(options.type->substr(0, 16));
   scan.scope = {std::string{options.group.value_or("")}, options.reachable};
   if (auto why = options.group ? c.client.view().check_group(*options.group) : ""; !why.empty())
     return fail("ERR " + why);

@@ -42,17 +42,6 @@ result<std::string_view> check_keys(const call& c, std::string_view first) {
   return checked.map([first] { return first; });
 }
 
-client_request primary_request(const protocol::bucket& bucket, std::string_view key, std::string encoded,
-                               bool follower_read) {
-  client_request request;
-  request.what = client_request::kind::run;
-  request.bucket = bucket.id;
-  request.key = key.empty() ? any_key : key;
-  request.value = std::move(encoded);
-  request.only_looks = follower_read;
-  return request;
-}
-
 /// For a later WAIT.
 void note_write(call& c, const client_request& request) {
   auto partitions = c.env.opts().partitions;
@@ -60,12 +49,31 @@ void note_write(call& c, const client_request& request) {
     c.client.replicas.note_write({request.bucket, c.client.bucket().partition_of(request.key, partitions)}, partitions);
 }
 
+/// The time for which the client is blocked does not count as the command's.
+result<void> run_blocking(call& c) {
+  CREMA_TRY(auto key, check_keys(c, {}));
+  CREMA_CHECK(check_request_size(c.args));
+  auto partitions = c.env.opts().partitions;
+  vnode_id where{c.client.bucket().id, c.client.bucket().partition_of(key.empty() ? any_key : key, partitions)};
+  if (c.spec.may_write())
+    c.client.replicas.note_write(where, partitions);
+  c.requests.ask(c, blocking_request{where, {c.args.begin(), c.args.end()}}, [](completion& done) {
+    if (done.client.set_blocked(false))
+      done.command.began_us = done.client.stats.now_us;
+    done.reply.status == errc::ok ? write_encoded_reply(done.out, done.text()) : done.write_failure();
+    return true;
+  });
+  return {};
+}
+
 protocol::strong::request commands_for(const key_operation& what) {
   protocol::strong::request all;
   all.transaction = true;
   if (what.what == operation_kind::get)
-    all.commands = {
-        {what.metadata_only ? "strlen" : "get", what.key}, {"pexpiretime", what.key}, {"kv.versions", what.key}};
+    all.commands = {{what.metadata_only ? "strlen" : "get", what.key},
+                    {"pexpiretime", what.key},
+                    {"kv.versions", what.key},
+                    {"kv.describe", what.key}}; // An older primary fails the last one.
   else if (what.what == operation_kind::remove)
     all.commands = {{"del", what.key}};
   else
@@ -104,6 +112,8 @@ public:
   result<void> run(call& c) const override {
     for (auto argument : c.args)
       CREMA_CHECK(check_value(argument));
+    if (c.spec.has(flag::blocking) && !c.client.multi.open && !c.explained)
+      return run_blocking(c);
     return send_to_primary(c, c.args, write_primary_reply());
   }
 
@@ -122,11 +132,16 @@ public:
     auto& items = answer.items;
     if (answer.what == answer_kind::error)
       return fail(errc::storage_failure, std::move(answer.text));
-    if (items.size() != (what.what == operation_kind::get   ? 3U
+    if (items.size() != (what.what == operation_kind::get   ? 4U
                          : what.what == operation_kind::put ? 2U
                                                             : 1U) ||
         (what.what == operation_kind::get && items[2].items.empty()))
       return fail(errc::storage_failure, primary_reply({}).text);
+    if (what.what == operation_kind::get && items[3].items.size() == 3 && items[3].items[0].text != "string") {
+      auto& described = items[3].items;
+      found.holds = {std::move(described[0].text), static_cast<uint64_t>(described[1].number)};
+      items[0] = std::move(described[2]);
+    }
     if (items[0].what == answer_kind::error)
       return fail(std::move(items[0].text));
     if (what.what == operation_kind::put) {
@@ -144,6 +159,17 @@ public:
 };
 
 } // namespace
+
+client_request primary_request(const protocol::bucket& bucket, std::string_view key, std::string encoded,
+                               bool follower_read) {
+  client_request request;
+  request.what = client_request::kind::run;
+  request.bucket = bucket.id;
+  request.key = key.empty() ? any_key : key;
+  request.value = std::move(encoded);
+  request.only_looks = follower_read;
+  return request;
+}
 
 const route& strong_route() {
   static const primary_route instance;
@@ -197,12 +223,11 @@ void ask_primary(call& c, const protocol::strong::request& what, std::string_vie
 
 commands::reply primary_reply(const client_reply& reply) {
   auto decoded = reply.values.empty() ? std::nullopt : protocol::strong::decode_reply(reply.values.front().value);
-  return decoded ? std::move(*decoded)
-                 : commands::reply::error("ERR the primary's reply cannot be decoded: see its log");
+  return decoded ? std::move(*decoded) : commands::reply::error(std::string{undecodable_reply});
 }
 
 completion_fn write_primary_reply() {
-  return on_success([](completion& done) { write_reply(done.out, primary_reply(done.reply)); });
+  return on_success([](completion& done) { write_encoded_reply(done.out, done.text()); });
 }
 
 void publish_for_script(completion& done, const commands::reply& answer, const acl::user& by) {

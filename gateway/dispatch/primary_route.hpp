@@ -6,6 +6,9 @@
 
 namespace crema::gateway::resp {
 
+/// @param key selects the primary; empty: any will do.
+client_request primary_request(const protocol::bucket& bucket, std::string_view key, std::string encoded,
+                               bool follower_read);
 /// Sends a command, or queues it after MULTI. Its keys are those of `c`.
 /// @param args what the primary runs, which for a script differs from what the client sent.
 result<void> send_to_primary(call& c, const argument_views& args, completion_fn complete);

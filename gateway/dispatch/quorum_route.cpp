@@ -114,7 +114,9 @@ std::string version_of(const std::vector<client_value>& values) {
 
 class quorum_route : public route {
 public:
-  unexpected refusal(const command& spec) const override { return needs_strong_bucket(to_upper(spec.name)); }
+  unexpected refusal(const command& spec) const override {
+    return needs_strong_bucket(to_upper(spec.name.substr(0, spec.name.find('|'))));
+  }
 
   bool can_explain(const command& spec, size_t argument_count) const override {
     return spec.has(flag::explainable) && (spec.takes_one_key() || argument_count == 2);

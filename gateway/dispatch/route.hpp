@@ -32,6 +32,12 @@ struct key_result {
   std::vector<client_value> values; ///< get: newest first; empty if the key does not exist.
   std::string etag;                 ///< Without quotes; empty if none is known.
   std::string version;              ///< get: what KV.VERSION reports.
+  /// get: set if the key holds a collection. Its one value is then empty, and has the estimated size.
+  struct collection {
+    std::string type;
+    uint64_t elements = 0;
+  };
+  std::optional<collection> holds;
 };
 
 class route {

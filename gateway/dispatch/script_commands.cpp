@@ -90,7 +90,11 @@ result<void> send_script(call& c, const std::string_view* script) {
               : acl::may_go_through_keys(*user) ? reach::all
                                                 : reach::named;
   auto args = c.args;
-  args[0] = commands::name_of({keys, c.spec.has(flag::readonly)});
+  commands::script_call rights{keys, c.spec.has(flag::readonly)};
+  if (!user->may_do_everything() && !c.env.opts().has_older_members()) // Until then the primary refuses these commands.
+    rights.denied = acl::denied_to_scripts(*user);
+  auto name = commands::name_of(rights);
+  args[0] = name;
   args[1] = *script;
   return send_to_primary(c, args, on_success([user](completion& done) {
                            auto answer = primary_reply(done.reply);

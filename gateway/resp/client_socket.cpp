@@ -201,7 +201,7 @@ size_t client_socket::run_commands(std::string_view input) {
 
 void client_socket::look_at_backlog() {
   auto is_held_up = !input_.empty() && !wants_input();
-  if (closed_ || awaited_.out || (nothing_in_flight() && behind_ && unread_bytes(socket_) == 0))
+  if (closed_ || awaited_.out || blocked() || (nothing_in_flight() && behind_ && unread_bytes(socket_) == 0))
     backlog_.excuse();
   else if (is_held_up && !nothing_in_flight())
     measure_backlog();
@@ -240,7 +240,8 @@ void client_socket::count_input() {
 }
 
 bool client_socket::may_keep() const {
-  return awaited_.out && (closing() || input_.size() - used_ < kept_max); // What comes behind the end is dropped.
+  return (awaited_.out || blocked()) &&
+         (closing() || input_.size() - used_ < kept_max); // What comes behind the end is dropped.
 }
 
 void client_socket::pump() try {
@@ -298,7 +299,16 @@ bool client_socket::leaves_after_this() {
   return !closed_ && has_done_its_work() && nothing_in_flight() && input_.empty() && unread_bytes(socket_) == 0;
 }
 
+void client_socket::on_blocked() {
+  if (closed_)
+    return;
+  mark_blocked();
+  later(pumping_, &client_socket::pump);
+}
+
 void client_socket::leave_if_idle() {
+  if (blocked()) // It reconnects elsewhere.
+    return close();
   if (closed_ || !idle() || !input_.empty() || unread_bytes(socket_) > 0 || asked_by_operator())
     return;
   eof_ = true;
@@ -311,6 +321,8 @@ bool client_socket::has_hung_up() const {
 }
 
 void client_socket::check_end() {
+  if (blocked() && (eof_ || closing()))
+    return close();
   if (closed_ || !idle() || !(eof_ || closing()))
     return;
   if (tls_)
@@ -353,6 +365,7 @@ void client_socket::close() {
   count_input();
   look_at_backlog();
   abandon();
+  home_.desk().unblock(*this, {});
   handshake_limit_.reset();
   home_.loop().close(socket_);
   home_.closed(*this);

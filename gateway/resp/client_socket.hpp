@@ -32,6 +32,8 @@ public:
   void close();
   /// Logs an exception that handling this connection has thrown, and closes it.
   void fail(const std::exception& e);
+  /// Its blocking command has begun to wait. It must not be closed from here, because the desk is calling.
+  void on_blocked();
   /// The client will send nothing more, even if some of its commands have not been read yet.
   bool has_hung_up() const;
   /// Closed, and nothing refers to it any more.
@@ -55,7 +57,8 @@ private:
   void look_at_backlog();
   void measure_backlog();
   bool may_read() const { return !eof_ && (wants_input() || may_keep()); }
-  /// Many clients send all they have before they read a reply. Both sides would wait for ever.
+  /// Many clients send all they have before they read a reply. Both sides would wait for ever. A blocked client is
+  /// read too, so that its end is noticed.
   bool may_keep() const;
   void write();
   /// Is what is to be written the end of all that was asked, on a node that is drained?

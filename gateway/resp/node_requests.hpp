@@ -8,7 +8,8 @@
 
 namespace crema::gateway::resp {
 
-/// `answer` is called once, from any thread, perhaps after the gateway has stopped. @pre It is no delay_request.
+/// `answer` is called once, from any thread, perhaps after the gateway has stopped. @pre It is no delay_request or
+/// blocking_request.
 void ask_node(environment& env, client_backend& backend, node_request request,
               std::function<void(client_reply)> answer);
 

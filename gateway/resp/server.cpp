@@ -29,6 +29,10 @@ server::server(environment& env, client_backend& backend) : env_(env) {
     for (auto& w : workers_)
       w->close_clients(ids);
   };
+  env_.unblock_client = [this](uint64_t id, const commands::reply& last) {
+    for (auto& w : workers_)
+      w->unblock_client(id, last);
+  };
   env_.tell_listeners = [this](const std::shared_ptr<const published>& x) {
     for (auto& w : workers_)
       w->tell_listeners(x);

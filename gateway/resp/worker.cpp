@@ -141,6 +141,16 @@ uint64_t worker::new_id(reply_address from) {
 
 void worker::submit(reply_address from, client_request&& request) {
   request.id = new_id(from);
+  send(std::move(request));
+}
+
+void worker::deliver(client_reply reply) {
+  std::vector<client_reply> one;
+  one.push_back(std::move(reply));
+  inbox_->deliver(std::move(one));
+}
+
+void worker::send(client_request&& request) {
   if (outgoing_.empty())
     outgoing_.reserve(last_batch_);
   outgoing_.push_back(std::move(request));
@@ -165,6 +175,8 @@ void worker::ask(reply_address from, node_request request) {
   auto id = from.to != nullptr ? new_id(from) : uint64_t{no_slot};
   if (std::holds_alternative<delay_request>(request))
     return remind(id);
+  if (auto* blocking = std::get_if<blocking_request>(&request))
+    return desk_.run(*static_cast<client_socket*>(from.to), id, std::move(*blocking));
   ask_node(env_, backend_, std::move(request), [sink = inbox_, id](client_reply reply) {
     reply.id = id;
     sink->deliver({std::move(reply)});
@@ -206,6 +218,8 @@ void worker::on_arrived() {
 
 void worker::pass_reply(client_reply&& reply) {
   auto index = static_cast<uint32_t>(reply.id);
+  if (index == blocking_desk::own_slot)
+    return desk_.on_reply(std::move(reply));
   auto generation = static_cast<uint32_t>(reply.id >> 32);
   if (index >= slots_.size() || slots_[index].from.to == nullptr || slots_[index].generation != generation)
     return;

@@ -6,6 +6,7 @@
 
 #include "gateway/client_thread.hpp"
 #include "gateway/connection/connection.hpp"
+#include "gateway/resp/blocking_desk.hpp"
 #include "gateway/resp/operator_seats.hpp"
 #include "gateway/resp/window.hpp"
 
@@ -68,6 +69,8 @@ public:
 
   /// Ends those of these connections that are its own. Thread-safe.
   void close_clients(const std::vector<uint64_t>& ids);
+  /// As environment::unblock_client, if the connection is its own. Thread-safe.
+  void unblock_client(uint64_t id, const commands::reply& last);
   /// To those of its connections that have said MONITOR. Thread-safe.
   void tell_monitors(const std::shared_ptr<const std::string>& line);
 
@@ -81,6 +84,11 @@ public:
   /// A connection has been closed; its session may live on until its requests are answered.
   void closed(client_socket& s);
   void on_arrived();
+  blocking_desk& desk() { return desk_; }
+  /// Adds a request that has its id to the next batch.
+  void send(client_request&& request);
+  /// Passes a reply to its connection in a later turn.
+  void deliver(client_reply reply);
   /// Room to read into, shared by all connections: an idle connection holds no buffer.
   std::array<char, 65536>& read_buffer() { return read_buffer_; }
   statistics& stats() { return stats_; }
@@ -92,7 +100,7 @@ public:
   void watch_commands(connection& who, bool on) override;
   void listen(connection& who, const std::string& name, bool is_pattern, bool on) override;
   void send_to_channel(std::string channel, std::string text) override;
-  size_t window() const override { return window_of(in_flight_, refusing); }
+  size_t window() const override { return window_of(in_flight_ - desk_.size(), refusing); }
 
   size_t refusing = 0; ///< Its sessions that are behind, and have refused commands lately.
 
@@ -134,6 +142,7 @@ private:
   std::vector<uint64_t> reminders_; // The ids of the replies that are due then.
   operator_seats seats_{clock_, loop_, [this](client_socket& s) { send_away(s); }};
   std::shared_ptr<inbox> inbox_ = std::make_shared<inbox>(*this);
+  blocking_desk desk_{*this};
   bool draining_ = false;
   size_t open_ = 0; // Connections.
 

@@ -42,6 +42,14 @@ void worker::close_clients(const std::vector<uint64_t>& ids) {
   });
 }
 
+void worker::unblock_client(uint64_t id, const commands::reply& last) {
+  post([this, id, last] {
+    for (const auto& [s, owned] : sessions_)
+      if (s->info().id == id && s->blocked())
+        desk_.unblock(*s, last);
+  });
+}
+
 void worker::tell_monitors(const std::shared_ptr<const std::string>& line) {
   if (!has_monitors_)
     return;
@@ -95,6 +103,7 @@ void worker::end() {
     s->close();
   grace_timer_.cancel();
   reminder_timer_.cancel();
+  desk_.stop();
   end_.set_value(); // This object may go now.
 }
 

@@ -10,7 +10,7 @@ namespace crema::protocol {
 
 namespace {
 using kind = agreement_message::kind;
-using result = agreement_outcome::result;
+using attempt_result = agreement_outcome::result;
 
 constexpr uint64_t forced_ahead = uint64_t{1} << 20;
 
@@ -183,9 +183,9 @@ bool agreement::learn(uint64_t number, const std::string& value, agreement_outbo
   if (!attempt_)
     return true;
   if (next_one && attempt_->wanted == state_.value)
-    end(result::chosen, out);
+    end(attempt_result::chosen, out);
   else
-    end(next_one || !attempt_->offered ? result::other : result::unknown, out);
+    end(next_one || !attempt_->offered ? attempt_result::other : attempt_result::unknown, out);
   return true;
 }
 

@@ -8,14 +8,14 @@ namespace crema::protocol {
 namespace {
 using kind = agreement_message::kind;
 using phase = register_attempt::phase;
-using result = agreement_outcome::result;
+using attempt_result = agreement_outcome::result;
 } // namespace
 
 void agreement::propose(uint64_t request, std::string value, monotonic now, agreement_outbox& out) {
   if (busy())
-    return out.attempt_ended(request, {result::busy, number() + 1, {}});
+    return out.attempt_ended(request, {attempt_result::busy, number() + 1, {}});
   if (!valid(value))
-    return out.attempt_ended(request, {result::invalid, number() + 1, {}});
+    return out.attempt_ended(request, {attempt_result::invalid, number() + 1, {}});
   start(request, std::move(value), now,
         out); // In place of an attempt to finish something: it takes over what it finds.
   hear_myself(now, out);
@@ -37,7 +37,7 @@ void agreement::begin(monotonic now, agreement_outbox& out) {
   auto next = state_;
   next.round = std::max({state_.round, state_.cast.promised.round, attempt_->outbid_by}) + 1;
   if (next.round > agreement_number_max || !keep(std::move(next), out))
-    return end(result::disk_failed, out);
+    return end(attempt_result::disk_failed, out);
   std::vector<node_id> nodes;
   for (const auto& x : voters_)
     nodes.push_back(x.node);
@@ -110,7 +110,7 @@ void agreement::on_decided(monotonic now, agreement_outbox& out) {
   auto tell_to = voters_;
   auto value = attempt_->running->value();
   if (!learn(attempt_->number, value, out))
-    return end(result::disk_failed, out);
+    return end(attempt_result::disk_failed, out);
   tell_to.insert(tell_to.end(), voters_.begin(), voters_.end());
   for (const auto& x : tell_to) // The others hear by gossip.
     tell(x.node, now, out);
@@ -132,13 +132,15 @@ bool agreement::hopeless() const {
   return voters_.size() - static_cast<size_t>(cannot) <= voters_.size() / 2;
 }
 
-void agreement::give_up(agreement_outbox& out) { end(attempt_->offered ? result::unknown : result::no_majority, out); }
+void agreement::give_up(agreement_outbox& out) {
+  end(attempt_->offered ? attempt_result::unknown : attempt_result::no_majority, out);
+}
 
-void agreement::end(result what, agreement_outbox& out) {
+void agreement::end(attempt_result what, agreement_outbox& out) {
   auto ended = std::move(*attempt_);
   attempt_.reset();
   agreement_outcome outcome{what, ended.number, {}};
-  if ((what == result::unknown || what == result::no_majority) && ended.running)
+  if ((what == attempt_result::unknown || what == attempt_result::no_majority) && ended.running)
     for (auto node : ended.running->silent()) {
       auto said = ended.said.find(node);
       outcome.missing.push_back({node, said == ended.said.end() ? std::nullopt : std::optional{said->second}});

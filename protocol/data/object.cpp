@@ -1,5 +1,6 @@
 #include "protocol/data/object.hpp"
 
+#include "protocol/data/page.hpp"
 #include "protocol/data/past.hpp"
 #include "protocol/planted.hpp"
 
@@ -98,9 +99,11 @@ std::optional<std::string> join_encoded_siblings(std::string_view a, std::string
 } // namespace
 
 std::optional<std::string> join_encoded(std::string_view a, std::string_view b) {
+  if (is_page_record(b))
+    return join_page(a, b);
   if (a.empty() || b.empty()) {
     auto only = a.empty() ? b : a;
-    if (only.empty() || decode_lww(only) || view_siblings(only))
+    if (only.empty() || is_page_record(only) || decode_lww(only) || view_siblings(only))
       return std::string{only};
     return std::nullopt;
   }

@@ -42,6 +42,8 @@ struct lww_view {
   /// EXPIRE and its like write a value once more, with another expiry. Such an amendment stands in the place of the
   /// write that first had the value, so that whatever has replaced the value replaces it too. Time 0: it is none.
   write_place amends{};
+  /// In strong buckets: the value is the head of a collection of this commands::value_type.
+  std::optional<uint8_t> head_type{};
 
   write_place place() const { return amends.time != 0 ? amends : write_place{time, id}; }
 };
@@ -86,6 +88,7 @@ using siblings_view = basic_siblings<std::string_view>;
 //             with a past: another tag, and be32 size | past in front of the value
 //             an amendment: another tag, and be64 time | be64 replica | be64 counter of what it amends in front of the
 //             expiry, which is 0 if it has none
+//             a head: another tag, and u8 type in front of the value
 //   siblings  tag | varint count | per sibling: u64 replica, varint counter, u64 time, varint expiry, bytes value
 //             | clock `seen`
 //             with a past: another tag, and varint size | past in front of the count
@@ -114,7 +117,8 @@ bool wins(const lww_view& a, const lww_view& b);
 void join(siblings_object& into, const siblings_object& from);
 void join(siblings_view& into, const siblings_view& from);
 
-/// The join of encoded objects of one kind; what the storage merge operator calls. Empty input bytes mean "no object".
+/// The join of encoded objects of one kind; what the storage merge operator calls. Pages join as in page.hpp.
+/// Empty input bytes mean "no object".
 /// @returns nothing if either is malformed or the kinds differ.
 std::optional<std::string> join_encoded(std::string_view a, std::string_view b);
 

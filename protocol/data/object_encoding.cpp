@@ -14,6 +14,8 @@ constexpr uint8_t tag_lww_tombstone = 0x11;
 constexpr uint8_t tag_lww_expiring = 0x12;
 constexpr uint8_t tag_lww_amendment = 0x13;
 constexpr uint8_t with_past = 0x04; // Beside each of these.
+constexpr uint8_t with_head = 0x08; // Beside the tags of values. Since message version 23.
+constexpr uint8_t head_type_max = 5;
 constexpr uint8_t tag_siblings = 0x20;
 constexpr uint8_t tag_siblings_with_past = 0x21;
 
@@ -113,12 +115,12 @@ bool take_past(lww_view& x) {
 std::string encode_lww(const lww_view& x) {
   auto amendment = !x.tombstone && x.amends.time != 0;
   auto expiring = !x.tombstone && (amendment || x.expires_at != 0);
-  std::array<char, lww_header_bytes + place_bytes + 8> header;
+  std::array<char, lww_header_bytes + place_bytes + 9> header;
   auto tag = x.tombstone ? tag_lww_tombstone
              : amendment ? tag_lww_amendment
              : expiring  ? tag_lww_expiring
                          : tag_lww_value;
-  header[0] = static_cast<char>(x.past.empty() ? tag : tag | with_past);
+  header[0] = static_cast<char>(tag | (x.past.empty() ? 0 : with_past) | (x.head_type ? with_head : 0));
   // Fixed width and big-endian: the order of registers is the order of these bytes.
   store_be64(&header[1], x.time);
   store_be64(&header[9], x.id.replica);
@@ -132,6 +134,8 @@ std::string encode_lww(const lww_view& x) {
   }
   store_be64(&header[size], x.expires_at);
   size += expiring ? 8 : 0;
+  if (x.head_type)
+    header[size++] = static_cast<char>(*x.head_type);
   std::string bytes;
   auto value = x.tombstone ? std::string_view{} : x.value;
   bytes.reserve(size + value.size() + (x.past.empty() ? 0 : past_size_bytes + x.past.size()));
@@ -155,7 +159,8 @@ std::optional<lww_view> decode_lww(std::string_view bytes) {
   x.value = bytes.substr(lww_header_bytes);
   if (!valid(x.id))
     return std::nullopt;
-  switch (tag & ~with_past) {
+  auto is_head = tag == (tag_lww_value | with_head) || tag == (tag_lww_expiring | with_head);
+  switch (tag & ~(is_head ? with_head : with_past)) {
   case tag_lww_value:
     break;
   case tag_lww_tombstone:
@@ -180,6 +185,12 @@ std::optional<lww_view> decode_lww(std::string_view bytes) {
     break;
   default:
     return std::nullopt;
+  }
+  if (is_head) {
+    if (x.value.empty() || static_cast<uint8_t>(x.value[0]) > head_type_max)
+      return std::nullopt;
+    x.head_type = static_cast<uint8_t>(x.value[0]);
+    x.value.remove_prefix(1);
   }
   if ((tag & with_past) != 0 && !take_past(x))
     return std::nullopt;

@@ -126,7 +126,7 @@ void note_named(const ring& before, ring& next) {
 bool operator==(const ring& a, const ring& b) {
   auto fields = [](const ring& x) {
     return std::tie(x.epoch, x.origin, x.members, x.removed, x.next_id, x.groups, x.buckets, x.next_bucket, x.owners,
-                    x.next, x.former, x.since, x.job, x.roles, x.users);
+                    x.next, x.former, x.since, x.job, x.roles, x.users, x.settings);
   };
   return fields(a) == fields(b);
 }

@@ -103,6 +103,13 @@ ring_table claim(const ring_table& old, const std::vector<member>& members, uint
 /// The number of (partition, owner) pairs of `to` that are not in `from`.
 size_t moved(const ring_table& from, const ring_table& to);
 
+/// The names in ring::settings.
+namespace setting {
+constexpr const char* collections = "collections"; ///< Set before the first collection is stored, and never removed.
+constexpr const char* events = "notify-keyspace-events";
+constexpr const char* library_prefix = "library/"; ///< Before the name of a library of FUNCTION LOAD.
+} // namespace setting
+
 /// The agreed topology: who is a member, and who owns what (docs/internals/membership.md). Immutable once published.
 ///
 /// While owners change, a partition has two sets of them. *Joint*: `owners` are read, and writes need a quorum of
@@ -129,7 +136,10 @@ struct ring {
   std::map<vnode_id, strong::partition_roles> roles;
   /// Clients by name, and what each may do, in the words of the gateway (gateway/acl/user.hpp).
   std::map<std::string, std::string> users;
+  /// Values that hold for the whole cluster. A ring that has any can be read only by nodes of message version 23.
+  std::map<std::string, std::string> settings;
 
+  bool stores_collections() const { return settings.count(setting::collections) > 0; }
   uint32_t partitions() const { return static_cast<uint32_t>(owners.size()); }
   const member* find(node_id id) const;
   const member* find(std::string_view name) const;

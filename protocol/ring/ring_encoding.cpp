@@ -14,10 +14,13 @@ constexpr uint8_t format = 3;             // 2, without buckets, was never relea
 constexpr uint8_t format_roles = 4;       // With strong buckets. Message version 15.
 constexpr uint8_t format_users = 5;       // With users, and all that 4 has.
 constexpr uint8_t format_min_in_sync = 6; // With that setting of buckets, and all that 5 has. Message version 21.
+constexpr uint8_t format_settings = 7;    // With settings, and all that 6 has. Message version 23.
 
 /// The oldest format that can hold the ring, so that older releases read it for as long as possible.
 uint8_t format_of(const ring& x) {
   auto any_bucket = [&x](auto has) { return std::any_of(x.buckets.begin(), x.buckets.end(), has); };
+  if (!x.settings.empty())
+    return format_settings;
   if (any_bucket([](const bucket& b) { return b.min_in_sync != 0; }))
     return format_min_in_sync;
   if (!x.users.empty())
@@ -105,6 +108,21 @@ void write_roles(byte_writer& out, const std::map<vnode_id, strong::partition_ro
     out.varint(to_index(x.primary));
     write_nodes(out, x.in_sync);
     write_nodes(out, x.deposed);
+  }
+}
+
+void write_texts(byte_writer& out, const std::map<std::string, std::string>& texts) {
+  out.varint(texts.size());
+  for (const auto& [name, text] : texts) {
+    out.bytes(name);
+    out.bytes(text);
+  }
+}
+
+void read_texts(byte_reader& in, std::map<std::string, std::string>& texts) {
+  for (auto count = in.varint(); count > 0 && in.ok(); --count) {
+    std::string name{in.bytes()};
+    texts[std::move(name)] = in.bytes();
   }
 }
 
@@ -262,10 +280,10 @@ bool read_rest(byte_reader& in, uint8_t its_format, ring& x) {
   x.next_bucket = in.be16();
   if (its_format >= format_roles)
     read_roles(in, x);
-  for (auto users = its_format >= format_users ? in.varint() : 0; users > 0 && in.ok(); --users) {
-    std::string name{in.bytes()};
-    x.users[std::move(name)] = in.bytes();
-  }
+  if (its_format >= format_users)
+    read_texts(in, x.users);
+  if (its_format >= format_settings)
+    read_texts(in, x.settings);
   if (in.u8() == 0)
     return in.ok();
   x.job.emplace();
@@ -308,11 +326,9 @@ std::string encode_ring(const ring& x) {
   if (its_format >= format_roles)
     write_roles(out, x.roles);
   if (its_format >= format_users)
-    out.varint(x.users.size());
-  for (const auto& [name, rights] : x.users) {
-    out.bytes(name);
-    out.bytes(rights);
-  }
+    write_texts(out, x.users);
+  if (its_format >= format_settings)
+    write_texts(out, x.settings);
   out.u8(x.job ? 1 : 0);
   if (!x.job)
     return bytes;
@@ -330,7 +346,7 @@ std::optional<ring> decode_ring(std::string_view bytes) {
   byte_reader in{bytes};
   ring x;
   auto its_format = in.u8();
-  if (its_format != format_first && (its_format < format || its_format > format_min_in_sync))
+  if (its_format != format_first && (its_format < format || its_format > format_settings))
     return {};
   x.epoch = in.varint();
   if (!read_members(in, its_format, x.members) || x.members.empty())

@@ -56,6 +56,7 @@ void pending_plans::on_epoch(const ring& before, const ring& now) {
     auto planned_for = after.epoch;
     after.roles = now.roles;
     after.users = now.users;
+    after.settings = now.settings;
     after = as_next_epoch(now, std::move(after));
     if (after.job && after.job->id == planned_for)
       after.job->id = after.epoch;

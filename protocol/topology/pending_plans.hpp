@@ -27,7 +27,7 @@ public:
   std::string add(const std::vector<topology_change>& changes, std::optional<topology_plan> plan, monotonic now);
   /// @param id may be empty. @returns the ring to propose, which stays valid until the next change of the plans.
   or_refused<ring*> find(std::string_view id, monotonic now);
-  /// A plan stays valid while new epochs change nothing but roles and users.
+  /// A plan stays valid while new epochs change nothing but roles, users and settings.
   void on_epoch(const ring& before, const ring& now);
 
 private:

@@ -18,11 +18,12 @@ struct refused {
 template <class T>
 using or_refused = std::variant<T, refused>;
 
-/// Of ring::users. Empty rights: there is no such user.
+/// A change of one entry of ring::users or ring::settings. An empty text means that there is no such entry.
 struct user_change {
   std::string name;
   std::string before; ///< What it is based on: with anything else in the ring it is refused.
   std::string after;
+  bool is_setting = false;
 };
 
 /// A node that is to become a member.

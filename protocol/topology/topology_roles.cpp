@@ -173,6 +173,7 @@ bool same_topology(const ring& a, const ring& b) {
   auto like_a = b;
   like_a.roles = a.roles;
   like_a.users = a.users;
+  like_a.settings = a.settings;
   like_a.epoch = a.epoch;
   return like_a == a;
 }

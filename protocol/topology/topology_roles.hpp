@@ -37,7 +37,7 @@ void keep_roles_of_members(ring& next);
 bool roles_complete(const ring& now);
 /// Has nobody a role who is not an owner?
 bool roles_settled(const ring& now);
-/// Do the two rings differ in nothing but roles and users?
+/// Do the two rings differ in nothing but roles, users and settings?
 bool same_topology(const ring& a, const ring& b);
 
 /// What is not as it should be in a strong bucket.

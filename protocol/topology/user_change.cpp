@@ -9,26 +9,32 @@ namespace crema::protocol {
 namespace {
 
 /// Every epoch carries them, and each node keeps them in memory.
-constexpr size_t users_bytes_max = size_t{1} << 20;
+bool is_too_large(const std::map<std::string, std::string>& texts) {
+  size_t bytes = 0;
+  for (const auto& [name, text] : texts)
+    bytes += name.size() + text.size();
+  return bytes > size_t{1} << 20;
+}
 
 } // namespace
 
 or_refused<ring> with_users(const ring& now, const std::vector<user_change>& changes) {
   auto next = now;
   for (const auto& x : changes) {
-    auto known = next.users.find(x.name);
-    if ((known == next.users.end() ? "" : known->second) != x.before)
-      return refused{"user '" + x.name + "' was changed by somebody else at the same time: look at it, and try again"};
+    auto& texts = x.is_setting ? next.settings : next.users;
+    auto known = texts.find(x.name);
+    if ((known == texts.end() ? "" : known->second) != x.before)
+      return refused{(x.is_setting ? "'" : "user '") + x.name +
+                     "' was changed by somebody else at the same time: look at it, and try again"};
     if (x.after.empty())
-      next.users.erase(x.name);
+      texts.erase(x.name);
     else
-      next.users[x.name] = x.after;
+      texts[x.name] = x.after;
   }
-  size_t bytes = 0;
-  for (const auto& [name, rights] : next.users)
-    bytes += name.size() + rights.size();
-  if (bytes > users_bytes_max)
+  if (is_too_large(next.users))
     return refused{"there are too many users: their rules take more than 1 MiB together"};
+  if (is_too_large(next.settings))
+    return refused{"the function libraries would take more than 1 MiB together: delete one, or use EVALSHA"};
   return as_next_epoch(now, std::move(next));
 }
 

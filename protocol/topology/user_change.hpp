@@ -1,4 +1,4 @@
-// Users in the ring: their changes are epochs, so that all nodes know the same.
+// Users and settings in the ring: their changes are epochs, so that all nodes know the same.
 #pragma once
 
 #include "protocol/ring/ring.hpp"

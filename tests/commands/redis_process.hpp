@@ -113,11 +113,16 @@ private:
       auto text = take(std::stoul(rest) + 2);
       return reply::bulk(text.substr(0, text.size() - 2));
     }
+    case '_':
+      return {};
+    case ',':
+      return {reply::kind::real, 0, rest, {}};
     default: {
-      std::vector<reply> items;
-      for (auto i = std::stoll(rest); i > 0; --i)
-        items.push_back(read());
-      return reply::array(std::move(items));
+      auto what = head.front() == '%' ? reply::kind::map : head.front() == '~' ? reply::kind::set : reply::kind::array;
+      reply all{rest == "-1" ? reply::kind::nil_array : what, 0, {}, {}};
+      for (auto i = std::stoll(rest) * (what == reply::kind::map ? 2 : 1); i > 0; --i)
+        all.items.push_back(read());
+      return all;
     }
     }
   }

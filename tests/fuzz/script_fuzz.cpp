@@ -9,13 +9,9 @@
 namespace crema::script_fuzz {
 namespace {
 
-struct no_keys final : commands::stored_keys {
-  std::optional<commands::entry> read(const std::string& /*key*/) override { return std::nullopt; }
-};
-
 commands::reply run(const commands::arguments& args) {
   static script_runner runner{{10'000'000, size_t{8} << 20, std::chrono::milliseconds{100}}};
-  no_keys stored;
+  commands::stored_keys stored;
   commands::keyspace keys{stored, 1'700'000'000'000};
   return runner.run(args, keys);
 }

@@ -30,6 +30,18 @@ protocol::strong::wall_time wall_time_of(const node_env& env) {
   return {env.wall_ms(), confirmed};
 }
 
+/// A read that would take long is left to the primary's ordinary path.
+template <class Read>
+std::optional<protocol::strong::reply> unless_long(const Read& read) {
+  try {
+    return read();
+  } catch (const script_runner::too_long&) {
+    return std::nullopt;
+  } catch (const cold_reads::not_loaded&) {
+    return std::nullopt;
+  }
+}
+
 /// With the permission for its node to read by itself, if it may.
 replica_answer answer_of(protocol::strong::partition& primary, protocol::strong::partition::answer x,
                          protocol::monotonic now) {
@@ -55,6 +67,7 @@ using protocol::strong::log_message;
 using protocol::strong::partition;
 
 strong_rules::strong_rules(shard_room room) : room_(room) {
+  options_.seed = room_.env().incarnation;
   scripts_.know_client_commands(room_.env().is_client_command);
   scripts_.on_log([this](int level, const std::string& text) {
     constexpr int warning = 3; // redis.LOG_WARNING; the others are for who looks closely.
@@ -65,11 +78,12 @@ strong_rules::strong_rules(shard_room room) : room_(room) {
 
 strong_rules::held& strong_rules::add(vnode_id id, std::string_view saved, bool has_all,
                                       const protocol::dot_clock& logged) {
-  auto& x = *(held_[id] = std::make_unique<held>(room_, id));
+  auto& x = *(held_[id] = std::make_unique<held>(room_, id, cold_));
   by_id_[id] = &x;
   x.partition.emplace(room_.env().self, *room_.env().leases, x.store, saved, has_all, logged.ranges());
   const auto& config = room_.env().config;
   x.partition->keep_replies(primary_timeout(config) + late_after(config));
+  x.partition->set_options(options_);
   x.partition->set_limits(room_.env().logs);
   const auto& ring = room_.ring();
   std::function<bool(const std::string&)> has;
@@ -105,6 +119,7 @@ void strong_rules::on_ring() {
   const auto& env = room_.env();
   if (ring.roles.empty() && held_.empty())
     return;
+  follow_settings();
   auto now = env.own_time();
   env.leases->with([&](protocol::strong::node_leases& x) { x.on_epoch(ring.epoch); });
   named_ = env.leases->is_named(ring, env.self);
@@ -114,6 +129,7 @@ void strong_rules::on_ring() {
       cancel_line(id);
   auto drop = [this](auto x) {
     busy_.erase(std::remove(busy_.begin(), busy_.end(), x->second.get()), busy_.end());
+    with_waiters_ -= x->second->has_waiters ? 1 : 0;
     x->second->store.drop();
     by_id_.erase(x->first);
     return held_.erase(x);
@@ -154,6 +170,18 @@ void strong_rules::on_ring() {
   }
 }
 
+void strong_rules::follow_settings() {
+  const auto& ring = room_.ring();
+  using commands::collection_support;
+  // The shard's own ring decides, because its backups get the same ring before the first entry that has a collection.
+  options_.collections = ring.stores_collections()
+                             ? collection_support::enabled
+                             : std::min(room_.env().collections->support.load(), collection_support::ready);
+  auto letters = ring.settings.find(protocol::setting::events);
+  auto classes = letters != ring.settings.end() ? commands::parse_event_classes(letters->second).value_or(0) : 0;
+  options_.events = (classes & (commands::event_class::by_key | commands::event_class::by_event)) != 0 ? classes : 0;
+}
+
 /// What a node has said counts for the disk that it had then.
 void strong_rules::place_new_disks() {
   for (const auto& m : room_.ring().members) {
@@ -186,57 +214,96 @@ void strong_rules::expect(const replica_op& op) const {
 }
 
 void strong_rules::handle(size_t source, replica_op& op, held_vnode* /*at*/, const answer_fn& answer) {
-  const auto& env = room_.env();
+  if (!cold_.empty() && op.what == replica_op::kind::run)
+    cold_.forget(op);
+  serve({source, std::move(op), room_.env().own_time()}, room_.hurried(), answer);
+}
+
+void strong_rules::serve(cold_reads::put_aside request, bool hurried, const answer_fn& answer) {
+  auto source = request.source;
+  auto& op = request.op;
   auto found = by_id_.find(op.vnode());
   if (op.what == replica_op::kind::look && found != by_id_.end())
     return look(source, op, *found->second, answer);
   if (found == by_id_.end() || !found->second->partition->leads())
     return room_.refuse(source, op, errc::not_owner,
-                        fmt::format("{} is not the primary of partition {}", env.name, op.partition), answer);
+                        fmt::format("{} is not the primary of partition {}", room_.env().name, op.partition), answer);
   protocol::prefetch_whole(*found->second->partition->leader());
   if (op.what != replica_op::kind::run)
     return room_.refuse(source, op, errc::unknown_version, "strong buckets know no such operation", answer);
-  auto request = protocol::strong::decode_request(op.data);
-  if (!request)
+  auto what = protocol::strong::decode_request(op.data);
+  if (!what)
     return room_.refuse(source, op, errc::unknown_version, "the commands do not decode", answer);
-  if (look_as_primary(source, op, *request, *found->second, answer))
+  if (look_as_primary(source, op, *what, *found->second, answer))
     return;
-  auto hurried = room_.hurried();
-  if (lines_.has(op.vnode()) || (!lines_.may_start() && !hurried && has_script(*request)))
-    return lines_.wait({source, std::move(op), env.own_time()});
-  run(source, op, std::move(*request), *found->second, hurried, answer);
+  if (lines_.has(op.vnode()) || (!lines_.may_start() && !hurried && has_script(*what)))
+    return lines_.wait({source, std::move(op), request.came});
+  run(std::move(request), std::move(*what), *found->second, hurried, answer);
 }
 
-void strong_rules::run(size_t source, replica_op& op, protocol::strong::request what, held& x, bool hurried,
+/// A request is first tried in passing. If it takes long, it leaves the lane and then runs in slices.
+void strong_rules::run(cold_reads::put_aside request, protocol::strong::request what, held& x, bool hurried,
                        const answer_fn& answer) {
   auto now = room_.env().own_time();
+  auto source = request.source;
+  auto& op = request.op;
   auto scripted = has_script(what);
   // What is kept for later is carried out by a flush, where nothing may take long.
   if (scripted && !x.partition->runs_at_once(now))
     return room_.refuse(source, op, errc::late, "it does not reach all owners that are in sync", answer);
+  if ((!scripted || hurried || what.together) && run_in_passing(request, what, x))
+    return;
   partition::asker from{source, op.request, op.from};
-  if (scripted && !hurried && !what.together) {
-    auto job = [this, from, client = op.dot_replica, number = op.dot_counter, what = std::move(what), &x, now] {
-      carry_out(from, client, number, what, x, now);
-    };
-    return lines_.start({source, std::move(op), now}, std::move(job));
-  }
-  in_passing_ = now;
+  if (what.together) // One by one: each has a deadline and a moment of its own then.
+    return answer(source, answer_of(*x.partition, {from, protocol::strong::encode(protocol::strong::reply{})}, now));
+  if (hurried)
+    return room_.put_off(source, std::move(op));
+  if (!lines_.may_start())
+    return lines_.wait({source, std::move(op), request.came});
+  auto job = [this, from, client = op.dot_replica, number = op.dot_counter, what = std::move(what), &x, now] {
+    carry_out(from, client, number, what, x, now, [](const std::string& /*name*/, bool /*is_page*/) {
+      sliced_thread::pause_if_due(sliced_thread::clock::now());
+      if (sliced_thread::is_cancelled())
+        throw sliced_thread::cancelled{};
+    });
+  };
+  lines_.start({source, std::move(op), now}, std::move(job));
+}
+
+bool strong_rules::run_in_passing(cold_reads::put_aside& request, const protocol::strong::request& what, held& x) {
+  const auto& op = request.op;
+  auto is_done = true;
+  in_passing_ = room_.env().own_time();
   try {
-    carry_out(from, op.dot_replica, op.dot_counter, what, x, now);
+    carry_out({request.source, op.request, op.from}, op.dot_replica, op.dot_counter, what, x, *in_passing_,
+              short_reads(x, request.loads < cold_reads::loads_per_request_max));
   } catch (const script_runner::too_long&) {
-    if (what.together) // One by one: each has a deadline and a moment of its own then.
-      answer(source, answer_of(*x.partition, {from, protocol::strong::encode(protocol::strong::reply{})}, now));
-    else
-      room_.put_off(source, std::move(op));
+    is_done = false;
+  } catch (const cold_reads::not_loaded& record) {
+    cold_.load(record, std::move(request), room_.store());
   }
   in_passing_.reset();
+  return is_done;
+}
+
+strong_rules::read_hook strong_rules::short_reads(held& x, bool may_wait) {
+  constexpr size_t pages_max = 1000;
+  pages_left_ = pages_max;
+  if (!may_wait)
+    return [](const std::string& /*name*/, bool /*is_page*/) { throw script_runner::too_long{}; };
+  return [this, &x](const std::string& name, bool is_page) {
+    if (is_page && pages_left_-- == 0)
+      throw script_runner::too_long{};
+    x.store.require_loaded(name, is_page);
+  };
 }
 
 void strong_rules::carry_out(partition::asker from, uint64_t client, uint64_t number,
-                             const protocol::strong::request& what, held& x, protocol::monotonic now) {
+                             const protocol::strong::request& what, held& x, protocol::monotonic now,
+                             const read_hook& before_read) {
   running_request running{x.id.bucket, what};
-  if (x.partition->run(from, client, number, what, wall_time_of(room_.env()), now))
+  wake(x); // Even a request that is given up may have removed an expired key.
+  if (x.partition->run(from, client, number, what, wall_time_of(room_.env()), now, before_read))
     pace_.on_write();
   ++ran_;
   origins_[x.id.bucket].count(from.node, now);
@@ -245,19 +312,40 @@ void strong_rules::carry_out(partition::asker from, uint64_t client, uint64_t nu
 
 /// A request ends only in a slice in which it could also begin, so it is as if all of it happened then.
 void strong_rules::go_on(const answer_fn& answer) {
+  auto now = room_.env().own_time();
+  for (auto& x : cold_.take_ready())
+    if (now < x.came + partition::early_kept())
+      serve(std::move(x), false, answer);
+    else
+      room_.refuse(x.source, x.op, errc::late, "its disk is slow", answer);
+  cold_.end_turn();
   if (lines_.empty())
     return;
   auto& x = *held_.at(lines_.next_turn());
-  auto now = room_.env().own_time();
   if (lines_.is_paused(x.id))
     return x.partition->runs_at_once(now) ? lines_.resume(x.id) : cancel_line(x.id);
-  while (room_.env().own_time() < now + sliced_thread::slice)
-    if (auto next = lines_.take(x.id); !next)
+  while (room_.env().own_time() < now + sliced_thread::slice) {
+    auto next = lines_.take(x.id);
+    if (!next)
       return;
-    else if (now < next->came + partition::early_kept()) // Else its reply might be forgotten before it is asked for.
-      run(next->source, next->op, protocol::strong::decode_request(next->op.data).value(), x, false, answer);
-    else
+    if (now >= next->came + partition::early_kept()) { // Its reply might be forgotten before it is asked for.
       cancelled_.push_back(std::move(*next));
+      continue;
+    }
+    auto what = protocol::strong::decode_request(next->op.data).value();
+    cold_.forget(next->op);
+    run({next->source, std::move(next->op), next->came}, std::move(what), x, false, answer);
+  }
+}
+
+/// The thread that loads records does not wake the shard, which looks again soon instead.
+std::optional<protocol::monotonic> strong_rules::flush_due() const {
+  if (cold_.has_ready())
+    return protocol::monotonic{};
+  if (!cold_.empty())
+    return std::min(room_.env().own_time() + std::chrono::microseconds{250},
+                    pace_.waits_until().value_or(protocol::monotonic::max()));
+  return busy_.empty() ? std::nullopt : pace_.waits_until();
 }
 
 void strong_rules::cancel_line(vnode_id id) {
@@ -278,7 +366,8 @@ bool strong_rules::look_as_primary(size_t source, const replica_op& op, const pr
   if (!only_looks(what)) // Writes are spared two looks at clocks.
     return false;
   auto now = room_.env().own_time();
-  auto reply = x.partition->look_as_primary(what, wall_time_of(room_.env()), now);
+  auto reply = unless_long(
+      [&] { return x.partition->look_as_primary(what, wall_time_of(room_.env()), now, short_reads(x, true)); });
   if (!reply || x.store.has_failed())
     return false;
   ++ran_;
@@ -287,10 +376,13 @@ bool strong_rules::look_as_primary(size_t source, const replica_op& op, const pr
   return true;
 }
 
-void strong_rules::look(size_t source, const replica_op& op, const held& x, const answer_fn& answer) {
+void strong_rules::look(size_t source, const replica_op& op, held& x, const answer_fn& answer) {
   auto request = protocol::strong::decode_request(op.data);
-  auto reply =
-      request ? x.partition->look(*request, {op.dot_replica, op.dot_counter}, wall_time_of(room_.env())) : std::nullopt;
+  auto reply = unless_long([&] {
+    return request ? x.partition->look(*request, {op.dot_replica, op.dot_counter}, wall_time_of(room_.env()),
+                                       short_reads(x, true))
+                   : std::nullopt;
+  });
   if (!reply || x.store.has_failed())
     return room_.refuse(source, op, errc::behind, "only the primary can tell", answer);
   ++looks_;
@@ -391,13 +483,16 @@ protocol::roles_by_vnode strong_rules::on_time(bool leaves) {
   const auto& env = room_.env();
   auto now = env.own_time();
   auto wall = wall_time_of(env);
+  follow_settings();
   for (auto& [id, x] : held_) {
-    if (!lines_.is_paused(id))
+    if (!lines_.is_paused(id)) {
       x->partition->clean(wall);
+      x->partition->serve_waiters(wall, now);
+    }
     x->partition->on_time(wall, now, sender(*x));
     if (auto roles = x->partition->wish(leaves, origins_[id.bucket].most_by(now), now))
       wanted.emplace(id, std::move(*roles));
-    if (x->partition->is_busy())
+    if (x->partition->is_busy() || x->has_waiters != x->partition->has_waiters())
       wake(*x);
   }
   return wanted;
@@ -405,13 +500,14 @@ protocol::roles_by_vnode strong_rules::on_time(bool leaves) {
 
 void strong_rules::answer(const answer_fn& answer) {
   for (const auto& x : std::exchange(cancelled_, {}))
-    room_.refuse(x.source, x.op, errc::late, "it is busy with a slow script", answer);
+    room_.refuse(x.source, x.op, errc::late, "it is busy with a slow script or command", answer);
   if (busy_.empty())
     return;
   auto now = room_.env().own_time();
   if (!round_is_under_way())
     pace_.on_ended(now);
   for (auto* x : busy_) {
+    publish_events(*x);
     for (auto& y : x->partition->take_answers(now)) {
       auto source = y.to.source;
       answer(source, answer_of(*x->partition, std::move(y), now));
@@ -419,13 +515,30 @@ void strong_rules::answer(const answer_fn& answer) {
     auto counted = x->partition->take_tally();
     changes_ += counted.changes;
     lease_waits_ += counted.lease_waits;
+    if (counted.wants_collections)
+      room_.env().collections->wanted = true;
+    if (counted.leaks > 0)
+      room_.env().log->error(
+          "partition {} of bucket {} has a damaged page, so the space of a deleted collection cannot be freed",
+          x->id.partition, x->id.bucket);
+    if (auto has_waiters = x->partition->has_waiters(); std::exchange(x->has_waiters, has_waiters) != has_waiters)
+      has_waiters ? ++with_waiters_ : --with_waiters_;
     x->busy = x->partition->is_busy();
   }
   busy_.erase(std::remove_if(busy_.begin(), busy_.end(), [](const held* x) { return !x->busy; }), busy_.end());
 }
 
+void strong_rules::publish_events(held& x) {
+  const auto& publish = room_.env().publish;
+  for (const auto& event : x.partition->take_events())
+    for (auto& [channel, text] :
+         commands::event_messages(event, options_.events, room_.ring().find_bucket(x.id.bucket)->db))
+      if (publish)
+        publish(std::move(channel), std::move(text));
+}
+
 bool strong_rules::owes_answers() const {
-  return !lines_.empty() || !cancelled_.empty() ||
+  return with_waiters_ > 0 || !cold_.empty() || !lines_.empty() || !cancelled_.empty() ||
          std::any_of(busy_.begin(), busy_.end(), [](const held* x) { return x->partition->owes_answers(); });
 }
 
@@ -469,6 +582,7 @@ void strong_rules::count(std::map<std::string, uint64_t>& counters) const {
   counters["strong_looks"] += looks_;
   counters["strong_rounds"] += rounds_;
   counters["strong_partitions_taken_over"] += taken_over_;
+  counters["strong_partitions_with_waiters"] += with_waiters_;
   counters["strong_lease_waits"] += lease_waits_;
 }
 

@@ -35,9 +35,7 @@ public:
   void load(vnode_id id, const protocol::vnode_record& record, const protocol::dot_clock& logged) override;
   void on_ring() override;
   void collect() override;
-  std::optional<protocol::monotonic> flush_due() const override {
-    return busy_.empty() ? std::nullopt : pace_.waits_until();
-  }
+  std::optional<protocol::monotonic> flush_due() const override;
   bool wants_disk() const override;
   void on_sync() override;
   void on_disk() override;
@@ -46,31 +44,41 @@ public:
   protocol::roles_by_vnode on_time(bool leaves) override;
   void answer(const answer_fn& answer) override;
   bool owes_answers() const override;
-  bool has_paused() const override { return !lines_.empty(); }
+  bool has_paused() const override { return !lines_.empty() || cold_.has_ready(); }
   void go_on(const answer_fn& answer) override;
   void compare(vnode_id id, const std::string& after, const std::function<void(partition_compared)>& done) override;
 
 private:
   static constexpr std::chrono::milliseconds round_max{10}; // One that lasts longer is waited for no more.
   struct held {
-    held(shard_room room, vnode_id i) : id(i), store(room, i) {}
+    held(shard_room room, vnode_id i, cold_reads& cold) : id(i), store(room, i, cold) {}
     vnode_id id;
     strong_store store;
     std::optional<protocol::strong::partition> partition;
-    bool busy = false;     // It is in busy_.
-    bool in_round = false; // The last one.
-    bool on_disk = false;  // Its record has been synced at least once.
+    bool busy = false;        // It is in busy_.
+    bool in_round = false;    // The last one.
+    bool has_waiters = false; // It counts in with_waiters_.
+    bool on_disk = false;     // Its record has been synced at least once.
   };
   bool round_is_under_way() const;
-  /// @param hurried others wait meanwhile. @pre nothing of the partition is paused.
-  void run(size_t source, replica_op& op, protocol::strong::request what, held& x, bool hurried,
+  using read_hook = protocol::strong::partition::read_hook;
+  /// @param hurried others wait meanwhile.
+  void serve(cold_reads::put_aside request, bool hurried, const answer_fn& answer);
+  /// @pre nothing of the partition is paused.
+  void run(cold_reads::put_aside request, protocol::strong::request what, held& x, bool hurried,
            const answer_fn& answer);
+  /// @returns false if the request takes too long, and has done nothing.
+  bool run_in_passing(cold_reads::put_aside& request, const protocol::strong::request& what, held& x);
   void carry_out(protocol::strong::partition::asker from, uint64_t client, uint64_t number,
-                 const protocol::strong::request& what, held& x, protocol::monotonic now);
+                 const protocol::strong::request& what, held& x, protocol::monotonic now, const read_hook& before_read);
+  /// Lets a request that others wait for read a few pages, and none from a slow disk if it `may_wait`.
+  read_hook short_reads(held& x, bool may_wait);
+  void follow_settings();
+  void publish_events(held& x);
   /// Their coordinators send them again.
   void cancel_line(vnode_id id);
   /// Answers as an owner that is not the primary, if it can.
-  void look(size_t source, const replica_op& op, const held& x, const answer_fn& answer);
+  void look(size_t source, const replica_op& op, held& x, const answer_fn& answer);
   /// @returns whether the primary has answered, with what is committed already.
   bool look_as_primary(size_t source, const replica_op& op, const protocol::strong::request& what, held& x,
                        const answer_fn& answer);
@@ -82,6 +90,10 @@ private:
   bool needs_fsync(const held& x) const;
 
   shard_room room_;
+  cold_reads cold_;
+  commands::keyspace_options options_; // Of all partitions.
+  size_t with_waiters_ = 0;            // Partitions that have blocked clients.
+  size_t pages_left_ = 0;              // For the request that others wait for.
   std::map<vnode_id, std::unique_ptr<held>> held_;
   boost::unordered_flat_map<vnode_id, held*, std::hash<vnode_id>> by_id_; // The same, for each request.
   std::vector<held*> busy_;                                               // Something was collected, or is awaited.

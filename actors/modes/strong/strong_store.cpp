@@ -2,9 +2,12 @@
 
 #include "protocol/data/vnode_record.hpp"
 #include "storage/cached_store.hpp"
+#include "storage/keys.hpp"
 
 namespace crema {
 
+using protocol::strong::is_page_name;
+using protocol::strong::page_prefix;
 using protocol::strong::position;
 
 storage::write_batch& strong_store::batch() {
@@ -19,10 +22,40 @@ void strong_store::check(const storage::status& what) {
   room_.fail(what.error);
 }
 
+storage::store::key_ref strong_store::locate(std::string_view name) const {
+  if (is_page_name(name))
+    return {storage::place_of_pages(id_), name.substr(page_prefix.size())};
+  return {id_, name};
+}
+
 std::string strong_store::read(const std::string& key) {
-  auto found = room_.objects().get(id_, key);
+  auto [place, name] = locate(key);
+  auto& objects = room_.objects();
+  if (const auto* loaded = cold_.find(place, name); loaded != nullptr && loaded->what.ok() && !unwritten_) {
+    auto record = loaded->object.value_or("");
+    objects.admit(place, name, record);
+    return record;
+  }
+  auto misses = objects.misses();
+  auto began = room_.env().own_time();
+  auto found = objects.get(place, name);
+  if (objects.misses() != misses)
+    cold_.note_read(room_.env().own_time() - began);
   check(found.what);
   return std::move(found.object).value_or("");
+}
+
+void strong_store::require_loaded(const std::string& name, bool is_page) {
+  auto place = is_page ? storage::place_of_pages(id_) : id_;
+  if (cold_.is_disk_slow() && !room_.objects().is_cached(place, name) && cold_.find(place, name) == nullptr)
+    throw cold_reads::not_loaded{place, name};
+}
+
+void strong_store::scan_pages(const std::string& after,
+                              const std::function<bool(std::string_view, std::string_view)>& visit) {
+  check(room_.store().scan(storage::place_of_pages(id_), locate(after).key, [&visit](auto name, auto record) {
+    return visit(protocol::strong::full_page_name(name), record);
+  }));
 }
 
 void strong_store::scan(const std::string& after,
@@ -37,16 +70,31 @@ void strong_store::scan_log(const std::vector<protocol::dot_range>& ranges,
   }));
 }
 
+/// Nothing is written while a request runs, so the two snapshots show the same moment.
 strong_store::snapshot strong_store::take_snapshot() {
-  return [this, held = std::shared_ptr<storage::snapshot>{room_.store().take_snapshot(id_)}](
-             const std::string& first, const auto& visit) { check(held->scan_from(first, visit)); };
+  std::shared_ptr<storage::snapshot> keys = room_.store().take_snapshot(id_),
+                                     pages = room_.store().take_snapshot(storage::place_of_pages(id_));
+  return [this, keys, pages](const std::string& first, const auto& visit) {
+    if (!is_page_name(first))
+      return check(keys->scan_from(first, visit));
+    check(pages->scan_from(locate(first).key, [&visit](auto name, auto record) {
+      return visit(protocol::strong::full_page_name(name), record);
+    }));
+  };
 }
 
+/// A page that is written whole enters the cache, because its tree is likely to need it again soon.
 void strong_store::put(const protocol::strong::key_state& x) {
+  auto [place, name] = locate(x.key);
+  cold_.on_written(place, name);
   if (x.object.empty())
-    batch().erase(id_, x.key);
+    batch().erase(place, name);
+  else if (place == id_)
+    batch().replace(place, name, x.object);
+  else if (protocol::is_patch(x.object))
+    batch().merge(place, name, x.object);
   else
-    batch().replace(id_, x.key, x.object);
+    batch().merge_known(place, name, x.object, x.object);
 }
 
 void strong_store::log(position at, const std::string& record) { batch().log(id_, {at.reign, at.index}, record); }
@@ -64,7 +112,11 @@ void strong_store::scan_due(uint64_t now_ms, const std::function<bool(uint64_t, 
       id_, now_ms, [&visit](timestamp due, std::string_view key) { return visit(due, std::string{key}); }));
 }
 
-void strong_store::clear() { batch().drop_vnode(id_); }
+void strong_store::clear() {
+  cold_.on_dropped();
+  batch().drop_vnode(id_);
+  batch().drop_vnode(storage::place_of_pages(id_));
+}
 
 void strong_store::save(const std::string& state) {
   protocol::vnode_record record;
@@ -78,7 +130,7 @@ void strong_store::drop() {
   protocol::vnode_record record;
   record.role = protocol::vnode_role::none;
   record.self = room_.self();
-  batch().drop_vnode(id_);
+  clear();
   batch().save_record(id_, protocol::encode(record));
 }
 

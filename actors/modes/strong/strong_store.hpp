@@ -2,6 +2,7 @@
 // that of an eventual vnode would be, with the reign of a primary in place of a replica id.
 #pragma once
 
+#include "actors/modes/strong/cold_reads.hpp"
 #include "actors/replica/partition_rules.hpp"
 #include "protocol/modes/strong/log_store.hpp"
 
@@ -9,11 +10,15 @@ namespace crema {
 
 class strong_store final : public protocol::strong::log_store {
 public:
-  strong_store(shard_room room, vnode_id id) : room_(room), id_(id), writer_(room.self()) {}
+  /// @param cold outlives the store.
+  strong_store(shard_room room, vnode_id id, cold_reads& cold)
+      : room_(room), cold_(cold), id_(id), writer_(room.self()) {}
 
   std::string read(const std::string& key) override;
   void scan(const std::string& after,
             const std::function<bool(std::string_view key, std::string_view object)>& visit) override;
+  void scan_pages(const std::string& after,
+                  const std::function<bool(std::string_view name, std::string_view object)>& visit) override;
   void scan_log(const std::vector<protocol::dot_range>& ranges,
                 const std::function<bool(protocol::strong::position at, std::string_view record)>& visit) override;
   snapshot take_snapshot() override;
@@ -28,6 +33,8 @@ public:
   void trust() override { writer_ = room_.self(); }
   /// Saved records keep the replica id from before a crash of the machine, so that the next start doubts the copy too.
   void keep_writer(replica_id before_crash) { writer_ = before_crash; }
+  /// Throws cold_reads::not_loaded if reading the record would wait for a slow disk.
+  void require_loaded(const std::string& name, bool is_page);
   /// The partition leaves this node.
   void drop();
   /// What could not be read looks like nothing. So nobody may be told anything more; the node stops at its next flush.
@@ -37,10 +44,12 @@ public:
   void on_written() { unwritten_ = false; }
 
 private:
+  storage::store::key_ref locate(std::string_view name) const;
   storage::write_batch& batch();
   void check(const storage::status& what);
 
   shard_room room_;
+  cold_reads& cold_;
   vnode_id id_;
   replica_id writer_;
   bool failed_ = false, unwritten_ = false;

@@ -79,8 +79,8 @@ log_copy::summary log_copy::sum_up(key_range& range, uint64_t keys_max, uint64_t
   summary sum;
   auto open = keys_max != UINT64_MAX;
   auto last = true;
-  store_.scan(range.after, [&](std::string_view key, std::string_view object) {
-    if (open ? sum.keys >= keys_max || sum.bytes >= bytes_max : !range.last && key > range.to) {
+  store_.scan_all(range.after, [&](std::string_view key, std::string_view object) {
+    if (open ? sum.keys >= keys_max || sum.bytes >= bytes_max : !range.last && name_precedes(range.to, key)) {
       last = false;
       return false;
     }
@@ -109,7 +109,7 @@ void log_copy::put(const key_state& x) {
 void log_copy::append(const log_entry& x) {
   for (const auto& state : x.states) {
     put(state);
-    if (state.object.empty())
+    if (state.object.empty() && !is_page_name(state.key))
       last_removal_ = x.at;
   }
   log(x.at, encode_record(x));

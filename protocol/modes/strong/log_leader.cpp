@@ -252,7 +252,7 @@ void log_leader::send_range(node_id to, follower& x, bool first, monotonic now, 
   range.after = range.to = x.filled_to;
   range.last = true;
   size_t bytes = 0;
-  store_.scan(x.filled_to, [&](std::string_view key, std::string_view object) {
+  store_.scan_all(x.filled_to, [&](std::string_view key, std::string_view object) {
     range.last = bytes <= limits_.page_bytes;
     if (!range.last)
       return false;

@@ -24,7 +24,7 @@
 
 namespace crema::protocol::strong {
 
-/// What a key holds: as stored, or nothing.
+/// The record of a key or page as it is stored, or nothing. Only a log_entry may have a patch in its place.
 struct key_state {
   std::string key;
   std::string object;

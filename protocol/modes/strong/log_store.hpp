@@ -3,6 +3,7 @@
 
 #include "protocol/data/dot_clock.hpp"
 #include "protocol/modes/strong/log_message.hpp"
+#include "protocol/modes/strong/records.hpp"
 
 #include <functional>
 #include <string>
@@ -16,19 +17,31 @@ class log_store {
 public:
   virtual ~log_store() = default;
 
-  /// What the key holds; empty: nothing. Like all reads it sees everything that was written before.
+  /// The record of a key or page; empty: nothing. Like all reads it sees everything that was written before.
   virtual std::string read(const std::string& key) = 0;
   /// Visits the keys after `after` in their order, until `visit` returns false.
   virtual void scan(const std::string& after,
                     const std::function<bool(std::string_view key, std::string_view object)>& visit) = 0;
+  /// The same for pages. @param after a page's name, or empty.
+  virtual void scan_pages(const std::string& after,
+                          const std::function<bool(std::string_view name, std::string_view object)>& visit) = 0;
+  /// The same for all records, in the order of name_precedes().
+  void scan_all(const std::string& after, const std::function<bool(std::string_view, std::string_view)>& visit) {
+    auto goes_on = true;
+    if (!is_page_name(after))
+      scan(after, [&](std::string_view key, std::string_view object) { return goes_on = visit(key, object); });
+    if (goes_on)
+      scan_pages(is_page_name(after) ? after : "", visit);
+  }
   /// Visits the entries of the log within `ranges` (`replica` is the reign), in order, until `visit` returns false.
   virtual void scan_log(const std::vector<dot_range>& ranges,
                         const std::function<bool(position at, std::string_view record)>& visit) = 0;
-  /// Visits the keys from `first` on, as they were when the function was made.
+  /// Visits the keys, or the pages if `first` names one, from `first` on, as they were when the function was made.
   using snapshot = std::function<void(const std::string& first,
                                       const std::function<bool(std::string_view key, std::string_view object)>& visit)>;
   virtual snapshot take_snapshot() = 0;
 
+  /// The object may be a patch of a page.
   virtual void put(const key_state& x) = 0;
   virtual void log(position at, const std::string& record) = 0;
   /// Removes the entries of one `reign` from `first` to `last`.
@@ -38,7 +51,7 @@ public:
   virtual void unbury(uint64_t due_ms, const std::string& key) = 0;
   /// Visits what was buried and is due, the earliest first.
   virtual void scan_due(uint64_t now_ms, const std::function<bool(uint64_t due_ms, const std::string& key)>& visit) = 0;
-  /// Removes all keys, and the log.
+  /// Removes all keys and pages, and the log.
   virtual void clear() = 0;
   /// Replaces what log_copy has to know at the next start.
   virtual void save(const std::string& state) = 0;

@@ -62,7 +62,10 @@ void partition::forget_clients() {
   early_.clear();
   writes_.clear();
   reads_.clear();
-  refusals_.clear();
+  at_once_.clear();
+  pages_.reset(roles_.reign);
+  waits_.reset(roles_.reign);
+  events_.clear();
   known_ = {};
   collected_.clear();
   missing_.clear();
@@ -90,30 +93,49 @@ position partition::next() const {
   return {roles_.reign, last.reign == roles_.reign ? last.index + 1 : 1};
 }
 
-bool partition::run(asker from, uint64_t client, uint64_t number, const request& x, wall_time wall, monotonic now) {
+bool partition::run(asker from, uint64_t client, uint64_t number, const request& x, wall_time wall, monotonic now,
+                    const read_hook& before_read) {
   if (!runs_at_once(now)) {
     if (early_.size() < early_max()) // Else they end at their deadlines.
       early_.push_back({from, client, number, x, now});
     return false;
   }
+  auto changed = run_request(from, client, number, x, now, wall, now, before_read);
+  run_released(wall, now);
+  return changed;
+}
+
+bool partition::run_request(asker from, uint64_t client, uint64_t number, const request& x, monotonic came,
+                            wall_time wall, monotonic now, const read_hook& before_read) {
   if (const auto* again = known_.find(client, number)) {
     writes_.push_back({again->at, {from, kept_reply(client, *again)}});
     return false;
   }
+  if (auto order = decode_wait_order(x))
+    return run_wait_order(*order, {from, client, number, x, came}, wall, now, before_read);
   outcome done;
-  auto answered = encode(execute(x, wall, done));
+  auto result = execute(x, wall, before_read, done);
+  return conclude(from, client, number, result, done, wall, now);
+}
+
+/// Queues the answer to a request that was executed. @returns whether the request has changed something.
+bool partition::conclude(asker from, uint64_t client, uint64_t number, const reply& result, outcome& done,
+                         wall_time wall, monotonic now) {
   if (!done.refusal.empty()) {
-    refusals_.push_back({from, std::move(done.refusal), true});
+    at_once_.push_back({from, std::move(done.refusal), true});
     return false;
   }
+  answer told{from, encode(result)};
   if (!done.changed) {
-    reads_.push_back({collected_.empty() ? copy_.last() : next(), {from, std::move(answered)}});
+    reads_.push_back({collected_position(), std::move(told)});
+    make_offers(nullptr, wall, now);
     return false;
   }
   ++tally_.changes;
-  replies_.push_back({client, number, answered});
+  replies_.push_back({client, number, told.reply});
   known_.add(replies_.back(), next(), now);
-  writes_.push_back({next(), {from, std::move(answered)}});
+  if (!make_offers(&told, wall, now))
+    writes_.push_back({next(), std::move(told)});
   return true;
 }
 
@@ -137,7 +159,7 @@ std::string partition::kept_reply(uint64_t client, const kept_replies::kept& x) 
 }
 
 void partition::run_early(wall_time wall, monotonic now) {
-  auto is_awaited = [now](const early& x) { return now < x.came + early_kept(); };
+  auto is_awaited = [now](const kept_request& x) { return now < x.came + early_kept(); };
   early_.erase(early_.begin(), std::find_if(early_.begin(), early_.end(), is_awaited));
   if (early_.empty() || !may_begin(now))
     return;
@@ -146,9 +168,9 @@ void partition::run_early(wall_time wall, monotonic now) {
 }
 
 bool partition::collect() {
-  if (collected_.empty())
+  if (collected_.empty() && !pages_.has_work())
     return false;
-  auto& entry = written_.emplace();
+  log_entry entry;
   entry.at = next();
   entry.states.reserve(collected_.size());
   while (!collected_.empty()) {
@@ -156,11 +178,16 @@ bool partition::collect() {
     const auto& x = change.mapped();
     key_state state{std::move(change.key()), {}};
     if (x.holds)
-      state.object = encode_lww({x.time, {entry.at.reign, entry.at.index}, x.holds->expires_at, false, x.holds->value});
+      state.object = encode_entry(*x.holds, x.time, {entry.at.reign, entry.at.index});
     entry.states.push_back(std::move(state));
   }
+  pages_.collect(entry);
+  tally_.leaks += pages_.take_leaks();
+  if (entry.states.empty())
+    return false;
   entry.replies = std::exchange(replies_, {});
   copy_.append(entry);
+  written_ = std::move(entry);
   wants_disk_ = true;
   return true;
 }
@@ -237,6 +264,8 @@ bool partition::reads_for(node_id from, const log_message& m) const {
 void partition::on_link(node_id node, bool linked, monotonic now) {
   if (leader_)
     leader_->on_link(node, linked, now);
+  if (!linked)
+    waits_.on_unlinked(node);
 }
 
 void partition::on_time(wall_time wall, monotonic now, const send_fn& send) {
@@ -281,14 +310,23 @@ std::vector<partition::answer> partition::take_answers(monotonic now) {
   if (auto why = lack_of_copies(); !why.empty())
     for (auto& x : result)
       x = {x.to, why, true};
-  std::move(refusals_.begin(), refusals_.end(), std::back_inserter(result));
-  refusals_.clear();
+  for (auto some : {std::exchange(at_once_, {}), waits_.take_answers()})
+    std::move(some.begin(), some.end(), std::back_inserter(result));
   auto may_read = (reads_.empty() && (early_.empty() || !serves())) || leader_->may_read(now);
   if (may_read)
     take(reads_);
   tally_.lease_waits += !may_read && !waits_for_lease_ ? 1 : 0;
   waits_for_lease_ = !may_read;
   return result;
+}
+
+std::vector<commands::key_event> partition::take_events() {
+  std::vector<commands::key_event> committed;
+  auto x = events_.begin();
+  for (; x != events_.end() && x->first <= leader_->committed(); ++x)
+    committed.push_back(std::move(x->second));
+  events_.erase(events_.begin(), x);
+  return committed;
 }
 
 /// For a primary that cannot lead: its copy is doubted, or it was named while it gave up its copy

@@ -10,8 +10,9 @@
 #include "protocol/modes/strong/kept_replies.hpp"
 #include "protocol/modes/strong/log_leader.hpp"
 #include "protocol/modes/strong/log_search.hpp"
-#include "protocol/modes/strong/request.hpp"
+#include "protocol/modes/strong/page_round.hpp"
 #include "protocol/modes/strong/snapshots.hpp"
+#include "protocol/modes/strong/wait_queues.hpp"
 #include "protocol/planted.hpp"
 
 #include <functional>
@@ -65,20 +66,17 @@ public:
   static constexpr tunable<size_t> early_max{10'000, 1, 4, limit_kind::overload};
   static constexpr tunable_time early_kept{std::chrono::seconds{5}, 500, 3000}; ///< Nobody waits for longer.
 
-  /// Whom the shell is to answer.
-  struct asker {
-    uint64_t source = 0, request = 0;
-    node_id node{}; ///< Of the coordinator.
-  };
-  struct answer {
-    asker to;
-    std::string reply;    ///< Encoded; of a refusal the reason, in words.
-    bool refused = false; ///< The request cannot be answered now, and may be sent again.
-  };
+  using asker = strong::asker;
+  using answer = strong::answer;
+  /// Called before a request reads a record from the store. It may throw, which ends the request as if it had not been
+  /// run. The name of a page is given without its prefix.
+  using read_hook = std::function<void(const std::string& name, bool is_page)>;
 
   struct tally {
-    uint64_t changes = 0;     ///< Requests that changed something.
-    uint64_t lease_waits = 0; ///< How often reads had to wait until all owners in sync were held by leases.
+    uint64_t changes = 0;           ///< Requests that changed something.
+    uint64_t lease_waits = 0;       ///< How often reads had to wait until all owners in sync were held by leases.
+    uint64_t leaks = 0;             ///< See page_round::take_leaks.
+    bool wants_collections = false; ///< A request waits until the cluster stores collections.
   };
 
   /// @param leases,store outlive it.
@@ -96,6 +94,8 @@ public:
   /// @param asked_for so long after it was first sent a request may still come: the patience of who asks, and the age
   /// of messages that are refused. Replies are kept for longer.
   void keep_replies(monotonic asked_for) { replies_kept_ = (asked_for + early_kept()) * 5 / 4; }
+  /// @param options outlive the partition, and may change at any time. Without them collections are enabled.
+  void set_options(const commands::keyspace_options& options) { options_ = &options; }
   /// @pre on_ring() has not been called yet.
   void set_limits(const log_limits& limits) { limits_ = limits; }
   /// The replica may have forgotten entries that it acknowledged (log_copy::doubted). @pre likewise.
@@ -109,7 +109,8 @@ public:
 
   /// @param client,number name the request, however often it is sent. @pre leads()
   /// @returns whether it has changed something now.
-  bool run(asker from, uint64_t client, uint64_t number, const request& x, wall_time wall, monotonic now);
+  bool run(asker from, uint64_t client, uint64_t number, const request& x, wall_time wall, monotonic now,
+           const read_hook& before_read = {});
   /// Would run() carry it out now? Else it keeps it for a while: a primary without its owners begins nothing, and
   /// nothing overtakes what is kept, such as an earlier copy of itself. @pre leads()
   bool runs_at_once(monotonic now) const { return early_.empty() && may_begin(now); }
@@ -118,9 +119,11 @@ public:
   std::optional<position> let_read(node_id node, monotonic now);
   /// The reply of such an owner, while it may read. @param committed as the primary said. @returns nothing: what it
   /// asks for may have changed since.
-  std::optional<reply> look(const request& x, position committed, wall_time wall) const;
+  std::optional<reply> look(const request& x, position committed, wall_time wall,
+                            const read_hook& before_read = {}) const;
   /// The reply of the primary, if it need not wait for a disk, a backup or a lease. @returns nothing: it is for run().
-  std::optional<reply> look_as_primary(const request& x, wall_time wall, monotonic now) const;
+  std::optional<reply> look_as_primary(const request& x, wall_time wall, monotonic now,
+                                       const read_hook& before_read = {}) const;
 
   bool has_early() const { return !early_.empty(); }
   /// Carries out what came before this node was ready to serve, if it is now; forgets what nobody waits for any more.
@@ -137,17 +140,27 @@ public:
   bool wants_disk() const { return wants_disk_; }
   bool syncs() const { return syncs_; }
   /// Does somebody wait for an answer?
-  bool owes_answers() const { return !writes_.empty() || !reads_.empty() || !early_.empty() || !refusals_.empty(); }
+  bool owes_answers() const {
+    return !writes_.empty() || !reads_.empty() || !early_.empty() || !at_once_.empty() || waits_.has_answers();
+  }
+  /// True while clients are blocked. Their desks are owed answers too, but nothing is to be done for them now.
+  bool has_waiters() const { return !waits_.empty(); }
   /// Is something to be written, or awaited?
-  bool is_busy() const { return owes_answers() || wants_disk_ || syncs_ || !collected_.empty(); }
+  bool is_busy() const {
+    return owes_answers() || wants_disk_ || syncs_ || !collected_.empty() || pages_.has_work() || !events_.empty();
+  }
   void on_message(node_id from, const log_message& m, monotonic now, const send_fn& send);
   /// Must what was collected be written before? Entries and what is said of them, which are most, need no look at it.
   bool reads_for(node_id from, const log_message& m) const;
   void on_link(node_id node, bool linked, monotonic now);
   void on_time(wall_time wall, monotonic now, const send_fn& send);
-  /// Keys that have expired are removed, by the primary everywhere.
+  /// Keys that have expired are removed, and garbage is freed, by the primary everywhere.
   void clean(wall_time wall);
+  /// Ends the polls and offers that are overdue. Like clean() it may change keys.
+  void serve_waiters(wall_time wall, monotonic now);
   std::vector<answer> take_answers(monotonic now);
+  /// The keyspace notifications of changes that have been committed, in the order of the log.
+  std::vector<commands::key_event> take_events();
   /// Since it was last asked.
   tally take_tally() { return std::exchange(tally_, {}); }
   // partition_checks.cpp: do the owners hold the same?
@@ -176,15 +189,11 @@ private:
     position at; // What has to be committed first.
     answer reply;
   };
-  struct early { // Came before this node was ready to serve.
-    asker from;
-    uint64_t client, number;
-    request what;
-    monotonic came;
-  };
-  struct outcome { // The result of execute(), beside the reply.
+  struct outcome {            // The result of execute(), beside the reply.
+    bool was_blocked = false; // Set by the caller: see keyspace.
     bool changed = false;
     std::string refusal; // If not empty, nothing was done.
+    std::optional<commands::blocked_on> blocked;
   };
   struct open_comparison {
     comparison found;
@@ -196,8 +205,26 @@ private:
 
   std::optional<entry> read(const std::string& key) override;
   std::optional<key_names> names(uint64_t now_ms) override;
-  std::optional<reply> read_at(const request& x, position committed, wall_time wall) const;
-  reply execute(const request& x, wall_time wall, outcome& done);
+  std::string read_page(const std::string& name) override;
+  std::string new_tree_id() override { return pages_.changes().new_tree_id(); }
+  bool may_have_pages(const std::string& key) override;
+  std::optional<entry> read_even_if_expired(const std::string& key);
+  commands::keyspace_options next_options() const;
+  std::optional<reply> read_at(const request& x, position committed, wall_time wall,
+                               const read_hook& before_read) const;
+  bool run_request(asker from, uint64_t client, uint64_t number, const request& x, monotonic came, wall_time wall,
+                   monotonic now, const read_hook& before_read);
+  bool conclude(asker from, uint64_t client, uint64_t number, const reply& result, outcome& done, wall_time wall,
+                monotonic now);
+  reply execute(const request& x, wall_time wall, const read_hook& before_read, outcome& done);
+  result<void> check_changes(const std::map<std::string, std::optional<entry>>& changes, outcome& done);
+  void remove_expired(const std::string& key);
+  bool run_wait_order(const wait_order& order, const kept_request& x, wall_time wall, monotonic now,
+                      const read_hook& before_read);
+  bool make_offers(answer* writer, wall_time wall, monotonic now);
+  void run_released(wall_time wall, monotonic now);
+  /// The entry that has to be committed before anything that is known now may be told.
+  position collected_position() const { return collected_.empty() ? copy_.last() : next(); }
   reply execute_commands(const request& x, keyspace& keys);
   bool has_expired(const std::string& key, expiry_ms at);
   /// Why no write may be acknowledged now; empty: it may.
@@ -207,7 +234,7 @@ private:
   std::string watch(const std::string& key, uint64_t now_ms);
   timestamp next_time(uint64_t now_ms) const;
   std::optional<std::string> page(const std::string& after, size_t count, uint64_t now_ms,
-                                  std::vector<std::string>& keys);
+                                  std::vector<std::string>& keys, std::string_view type = {});
   /// A bucket in one partition is listed and flushed at one moment, unless it is large.
   size_t keys_at_once() const { return has_ ? page_keys_max() : names_max; }
   reply run_page(const arguments& args, uint64_t now_ms);
@@ -243,9 +270,12 @@ private:
   std::optional<log_search> search_; // Instead of a leader, if the roles are unsure.
   script_fn scripts_;
   std::function<bool(const std::string&)> has_;
-  bool strayed_ = false;    // The request that is carried out has asked for a key of another partition.
-  wall_time wall_{0};       // The time of that request.
-  bool needs_time_ = false; // That request has met or set an expiry.
+  const commands::keyspace_options* options_ = nullptr;
+  mutable uint64_t seeds_ = 0; // Makes the random choices of each request differ.
+  read_hook before_read_;      // Of the request that is carried out.
+  bool strayed_ = false;       // The request that is carried out has asked for a key of another partition.
+  wall_time wall_{0};          // The time of that request.
+  bool needs_time_ = false;    // That request has met or set an expiry.
   bool wants_disk_ = false, syncs_ = false;
   // A backup's newest answer to its primary; it leaves when what it says is on disk.
   std::unique_ptr<std::pair<node_id, log_message>> owed_, owed_at_disk_;
@@ -261,13 +291,16 @@ private:
   timestamp time_ = 0;
   std::unordered_map<uint64_t, timestamp> missing_; // Versions of watched keys that do not exist, by their hashes.
   std::vector<waiting> writes_, reads_;
-  std::vector<answer> refusals_;
+  std::vector<answer> at_once_; // These wait for no commit.
   bool waits_for_lease_ = false;
   tally tally_;
-  std::vector<early> early_;
+  std::vector<kept_request> early_; // These came before this node was ready to serve.
   monotonic replies_kept_{std::chrono::seconds{20}};
   kept_replies known_;
   snapshots snapshots_;
+  page_round pages_{store_};
+  wait_queues waits_;
+  std::vector<std::pair<position, commands::key_event>> events_; // Each with the entry that has its change.
 };
 
 } // namespace crema::protocol::strong

@@ -23,20 +23,52 @@ bool partition::has_expired(const std::string& key, expiry_ms at) {
   if (!wall_.confirmed || !expired(at, wall_.ms))
     return false;
   if (!planted(bug::expiry_not_logged))
-    collected_[key] = {};
+    remove_expired(key);
   return true;
+}
+
+void partition::remove_expired(const std::string& key) {
+  if (auto old = pages_.may_have_pages(key) ? read_even_if_expired(key) : std::nullopt)
+    discard_pages(*old, pages_.changes());
+  collected_[key] = {};
+  waits_.on_changed(key);
+  if ((next_options().events & commands::event_class::expired) != 0)
+    events_.push_back({next(), {"expired", key}});
+}
+
+std::optional<entry> partition::read_even_if_expired(const std::string& key) {
+  if (auto found = collected_.find(key); found != collected_.end())
+    return found->second.holds;
+  auto object = store_.read(key);
+  auto x = decode_lww(object);
+  return x ? std::optional{entry_of(*x)} : std::nullopt;
+}
+
+/// A key is also read before it is overwritten if its expiry is to be announced.
+bool partition::may_have_pages(const std::string& key) {
+  return (next_options().events & commands::event_class::expired) != 0 || pages_.may_have_pages(key);
+}
+
+std::string partition::read_page(const std::string& name) {
+  if (before_read_ && !pages_.changes().has(name))
+    before_read_(name, true);
+  return pages_.changes().read_page(name);
+}
+
+commands::keyspace_options partition::next_options() const {
+  auto options = options_ != nullptr ? *options_ : commands::keyspace_options{commands::collection_support::enabled};
+  options.seed = (options.seed + ++seeds_) * 0xD1342543DE82EF95;
+  return options;
 }
 
 std::optional<entry> partition::read(const std::string& key) {
   strayed_ = strayed_ || (has_ && !has_(key));
-  if (auto found = collected_.find(key); found != collected_.end()) {
-    const auto& holds = found->second.holds;
-    return holds && !has_expired(key, holds->expires_at) ? holds : std::nullopt;
-  }
-  auto object = store_.read(key);
-  auto x = decode_lww(object);
-  return x && !has_expired(key, x->expires_at) ? std::optional{entry{std::string{x->value}, x->expires_at}}
-                                               : std::nullopt;
+  if (before_read_ && collected_.count(key) == 0)
+    before_read_(key, false);
+  auto x = read_even_if_expired(key);
+  if (x && has_expired(key, x->expires_at))
+    x.reset();
+  return x;
 }
 
 /// Empty: there is no such key.
@@ -76,6 +108,8 @@ reply partition::run_one(const arguments& args, keyspace& keys) {
     return reply::integer(static_cast<int64_t>(roles_.in_sync.size()));
   if (script_call_of(name))
     return scripts_ ? scripts_(args, keys) : reply::error("ERR the simulator cannot run scripts");
+  if (name == "kv.describe" && args.size() == 2)
+    return commands::describe_key(args[1], keys);
   if (name == "kv.stamp") // The version of all that this request changes.
     return reply::bulk(version_text(roles_.reign, next_time(keys.now_ms())));
   if (name != "kv.versions" && name != "kv.watch")
@@ -86,61 +120,84 @@ reply partition::run_one(const arguments& args, keyspace& keys) {
   return reply::array(std::move(versions));
 }
 
-/// After an error of the request as a whole, `keys` holds no changes.
 reply partition::execute_commands(const request& x, keyspace& keys) {
   for (const auto& [key, version] : x.watched)
     if (watch(key, keys.now_ms()) != version)
       return {};
-  auto give_up = [&keys](reply why) {
-    keys.take();
-    return why;
-  };
-  auto result = x.transaction ? reply::array({}) : reply{};
-  size_t bytes = 0;
+  commands::reply_items replies;
   for (const auto& args : x.commands) {
-    auto& one = x.transaction ? result.items.emplace_back() : result;
-    one = run_one(args, keys);
-    bytes += one.bytes();
-    if (bytes > exchange_bytes_max)
-      return give_up(commands::to_reply(commands::too_large_a_reply()));
+    replies.add(run_one(args, keys));
     if (keys.bytes() > changed_bytes_max())
-      return give_up(reply::error("TOOBIG a transaction that writes more than " + std::to_string(changed_bytes_max()) +
-                                  " bytes; nothing was changed"));
+      throw commands::request_aborted{"TOOBIG a transaction that writes more than " +
+                                      std::to_string(changed_bytes_max()) + " bytes; nothing was changed"};
   }
-  return result;
+  auto all = replies.take();
+  return x.transaction ? std::move(all) : all.items.empty() ? reply{} : std::move(all.items.back());
 }
 
-reply partition::execute(const request& x, wall_time wall, outcome& done) {
-  wall_ = wall;
-  strayed_ = needs_time_ = false; // A script that did not come to its end may have set them.
-  keyspace keys{*this, wall.ms};
-  auto result = execute_commands(x, keys);
-  auto changes = keys.take();
-  for (const auto& [key, holds] : changes) { // Nobody has looked at what a script writes.
+/// Fails with the reply if the changes are invalid, and sets `done.refusal` if they cannot be taken now. Nobody has
+/// checked what a script writes.
+result<void> partition::check_changes(const std::map<std::string, std::optional<entry>>& changes, outcome& done) {
+  auto has_heads = false;
+  for (const auto& [key, holds] : changes) {
     strayed_ = strayed_ || (has_ && !has_(key));
     needs_time_ = needs_time_ || (holds && holds->expires_at != 0);
+    has_heads = has_heads || (holds && holds->is_head());
     if (key.empty() || key.size() > key_bytes_max || (holds && holds->value.size() > value_bytes_max))
-      return reply::error("TOOBIG a script has written an empty key, or a key or value that is too long; nothing was "
-                          "changed");
+      return fail("TOOBIG a script has written an empty key, or a key or value that is too long; nothing was changed");
+    if (is_page_name(key))
+      return fail(
+          "ERR a key in a strong bucket must not begin with the bytes \\xff\\xfe\\xc0page\\xf5, which are reserved");
   }
   if (strayed_)
-    return reply::error("ERR Script attempted to access a non local key in a cluster node; nothing was changed");
-  if (needs_time_ && !wall.confirmed)
+    return fail("ERR Script attempted to access a non local key in a cluster node; nothing was changed");
+  if (needs_time_ && !wall_.confirmed) {
     done.refusal =
         "the request depends on an expiry, and the clocks of the members that are up disagree: set them (NTP)";
-  else if (!changes.empty())
+  } else if (has_heads && next_options().collections != commands::collection_support::enabled) {
+    done.refusal = "the first collection needs a majority of the members, and every member must have been seen with "
+                   "this release: start the members that are down, or remove them";
+    tally_.wants_collections = true;
+  } else if (!changes.empty()) {
     done.refusal = lack_of_copies();
+  }
+  return {};
+}
+
+reply partition::execute(const request& x, wall_time wall, const read_hook& before_read, outcome& done) {
+  wall_ = wall;
+  strayed_ = needs_time_ = false; // A script that did not come to its end may have set them.
+  keyspace keys{*this, wall.ms, next_options()};
+  keys.was_blocked = done.was_blocked;
+  reply result;
+  before_read_ = before_read;
+  try {
+    result = execute_commands(x, keys);
+  } catch (commands::request_aborted& aborted) {
+    return reply::error(std::move(aborted.error));
+  }
+  auto changes = keys.take();
+  if (auto valid = check_changes(changes, done); !valid)
+    return reply::error(std::move(valid.error().text));
   if (!done.refusal.empty())
     return {};
   done.changed = !changes.empty();
+  done.blocked = std::move(keys.blocked);
   time_ = next_time(wall.ms);
+  pages_.changes().absorb(keys.pages());
+  for (auto& event : keys.take_events())
+    events_.emplace_back(next(), std::move(event));
   while (!changes.empty()) {
     auto change = changes.extract(changes.begin());
-    if (auto& holds = change.mapped(); holds && expired(holds->expires_at, wall.ms))
+    auto& holds = change.mapped();
+    if (holds && expired(holds->expires_at, wall.ms))
       holds.reset();
+    if (holds && holds->is_head() && commands::collection_head::may_have_pages(holds->value))
+      pages_.note_pages_of(change.key());
     if (!missing_.empty())
       missing_.erase(hash_of_key(change.key()));
-    collected_.insert_or_assign(std::move(change.key()), collected{std::move(change.mapped()), time_});
+    waits_.on_changed(change.key());
+    collected_.insert_or_assign(std::move(change.key()), collected{std::move(holds), time_});
   }
   return result;
 }

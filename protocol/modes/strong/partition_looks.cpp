@@ -11,10 +11,13 @@ namespace {
 /// Keys as they were after the last committed entry, as long as nobody asks for one that has changed since.
 class committed_keys final : public stored_keys {
 public:
-  committed_keys(log_store& store, position committed, position last_removal, wall_time wall)
-      : store_(store), committed_(committed), last_removal_(last_removal), wall_(wall) {}
+  committed_keys(log_store& store, position committed, position last_removal, wall_time wall,
+                 const partition::read_hook& before_read)
+      : store_(store), before_read_(before_read), committed_(committed), last_removal_(last_removal), wall_(wall) {}
 
   std::optional<entry> read(const std::string& key) override {
+    if (before_read_)
+      before_read_(key, false);
     auto object = store_.read(key);
     auto x = decode_lww(object);
     if (!x) {
@@ -22,7 +25,19 @@ public:
       return std::nullopt;
     }
     sure_ = sure_ && position{x->id.replica, x->id.counter} <= committed_ && !is_near(x->expires_at);
-    return entry{std::string{x->value}, x->expires_at};
+    return entry_of(*x);
+  }
+
+  /// A log entry may be written between two reads, so a page can be newer than its head, or gone.
+  std::string read_page(const std::string& name) override {
+    if (before_read_)
+      before_read_(name, true);
+    auto record = store_.read(full_page_name(name));
+    auto page = decode_page(record);
+    if (!page || !sure() || committed_ < position{page->stamp.replica, page->stamp.counter})
+      throw commands::request_aborted{};
+    record.erase(0, record.size() - page->body.size());
+    return record;
   }
   bool sure() const { return sure_ || planted(bug::looks_ahead); }
 
@@ -31,6 +46,7 @@ private:
   bool is_near(expiry_ms x) const { return x != 0 && (!wall_.confirmed || x < wall_.ms + partition::clocks_apart_ms); }
 
   log_store& store_;
+  const partition::read_hook& before_read_;
   position committed_, last_removal_;
   wall_time wall_;
   bool sure_ = true;
@@ -42,31 +58,35 @@ std::optional<position> partition::let_read(node_id node, monotonic now) {
   return leader_ && leader_->let_read(node, now) ? std::optional{leader_->committed()} : std::nullopt;
 }
 
-std::optional<reply> partition::look(const request& x, position committed, wall_time wall) const {
+std::optional<reply> partition::look(const request& x, position committed, wall_time wall,
+                                     const read_hook& before_read) const {
   if (leader_ || !copy_.whole() || !copy_.runs().contains(committed) || !only_looks(x))
     return std::nullopt;
-  return read_at(x, committed, wall);
+  return read_at(x, committed, wall, before_read);
 }
 
-std::optional<reply> partition::look_as_primary(const request& x, wall_time wall, monotonic now) const {
+std::optional<reply> partition::look_as_primary(const request& x, wall_time wall, monotonic now,
+                                                const read_hook& before_read) const {
   if (!leader_ || !only_looks(x) || !may_begin(now))
     return std::nullopt;
-  return read_at(x, leader_->committed(), wall);
+  return read_at(x, leader_->committed(), wall, before_read);
 }
 
-std::optional<reply> partition::read_at(const request& x, position committed, wall_time wall) const {
-  committed_keys stored{store_, committed, copy_.last_removal(), wall};
-  keyspace keys{stored, wall.ms};
-  std::vector<reply> replies;
-  size_t bytes = 0;
-  for (const auto& args : x.commands) {
-    bytes += replies.emplace_back(commands::run(args, keys)).bytes();
-    if (bytes > exchange_bytes_max)
-      return std::nullopt;
-  }
-  if (!stored.sure() || replies.empty())
+std::optional<reply> partition::read_at(const request& x, position committed, wall_time wall,
+                                        const read_hook& before_read) const {
+  committed_keys stored{store_, committed, copy_.last_removal(), wall, before_read};
+  keyspace keys{stored, wall.ms, next_options()};
+  commands::reply_items replies;
+  try {
+    for (const auto& args : x.commands)
+      replies.add(commands::run(args, keys));
+  } catch (const commands::request_aborted&) {
     return std::nullopt;
-  return x.transaction ? reply::array(std::move(replies)) : std::move(replies.front());
+  }
+  if (!stored.sure() || replies.size() == 0)
+    return std::nullopt;
+  auto all = replies.take();
+  return std::move(x.transaction ? all : all.items.front());
 }
 
 } // namespace crema::protocol::strong

@@ -8,8 +8,9 @@
 namespace crema::protocol::strong {
 
 /// Live keys after `after`, in their order, at most `count`. @returns where it ended; nothing: at the end.
+/// @param type if not empty, keys of other types are left out.
 std::optional<std::string> partition::page(const std::string& after, size_t count, uint64_t now_ms,
-                                           std::vector<std::string>& keys) {
+                                           std::vector<std::string>& keys, std::string_view type) {
   std::optional<std::string> ended;
   constexpr size_t scanned_max = size_t{128} << 20;
   size_t seen = 0, bytes = 0, scanned = 0;
@@ -20,6 +21,7 @@ std::optional<std::string> partition::page(const std::string& after, size_t coun
     auto long_ago = wall_.confirmed && at != 0 && at + clocks_apart_ms < now_ms;
     return !(long_ago && collected_.size() >= names_max) && !has_expired(key, at);
   };
+  auto is_wanted = [type](commands::value_type x) { return type.empty() || type == type_name(x); };
   auto bytes_max = count > page_keys_max() ? name_bytes_max : page_bytes_max();
   store_.scan(after, [&](std::string_view key, std::string_view object) {
     more = seen++ == count || bytes > bytes_max || scanned > scanned_max;
@@ -29,14 +31,14 @@ std::optional<std::string> partition::page(const std::string& after, size_t coun
     scanned += object.size();
     ended = key;
     auto x = decode_lww(object);
-    if (x && collected_.count(*ended) == 0 && is_live(*ended, x->expires_at))
+    if (x && collected_.count(*ended) == 0 && is_live(*ended, x->expires_at) && is_wanted(type_of(*x)))
       keys.emplace_back(key);
     return true;
   });
   if (!more)
     ended.reset();
   for (auto x = collected_.upper_bound(after); x != collected_.end() && (!ended || x->first <= *ended); ++x)
-    if (x->second.holds && is_live(x->first, x->second.holds->expires_at))
+    if (x->second.holds && is_live(x->first, x->second.holds->expires_at) && is_wanted(x->second.holds->type))
       keys.push_back(x->first);
   std::sort(keys.begin(), keys.end());
   return ended;
@@ -60,6 +62,8 @@ std::optional<key_names> partition::names(uint64_t now_ms) {
 
 void partition::clean(wall_time wall) {
   auto now_ms = wall.ms;
+  if (leader_ && serves())
+    pages_.on_tick();
   if (!wall.confirmed || now_ms < copy_.next_due_ms())
     return;
   std::vector<std::pair<uint64_t, std::string>> due;
@@ -79,7 +83,7 @@ void partition::clean(wall_time wall) {
     if (!x || x->expires_at != due_ms) {
       store_.unbury(due_ms, key);
     } else if (leader_ && serves() && collected_.count(key) == 0) {
-      collected_[key] = {std::nullopt, ++time_};
+      remove_expired(key);
       waits = true;
     } else {
       waits = true;
@@ -88,13 +92,13 @@ void partition::clean(wall_time wall) {
   copy_.set_next_due(waits ? std::min(next, now_ms + clean_again_ms()) : next);
 }
 
-/// kv.page AFTER [all | COUNT] -> [where it ended or nil, key ...]
+/// kv.page AFTER [all | COUNT [TYPE]] -> [where it ended or nil, key ...]
 reply partition::run_page(const arguments& args, uint64_t now_ms) {
   std::vector<std::string> keys;
   auto count = args.size() > 2 && args[2] == "all" ? keys_at_once() : page_keys_max();
   if (auto wanted = args.size() > 2 ? to_integer(args[2]) : std::nullopt; wanted > 0)
     count = std::min(count, static_cast<size_t>(*wanted));
-  auto ended = page(args.at(1), count, now_ms, keys);
+  auto ended = page(args.at(1), count, now_ms, keys, args.size() > 3 ? std::string_view{args[3]} : "");
   std::vector<reply> items{ended ? reply::bulk(*ended) : reply{}};
   for (auto& key : keys)
     items.push_back(reply::bulk(std::move(key)));
@@ -106,7 +110,7 @@ reply partition::run_clear(keyspace& keys) {
   std::vector<std::string> all;
   auto ended = page({}, keys_at_once(), keys.now_ms(), all);
   for (const auto& key : all)
-    keys.erase(key);
+    keys.change(key, std::nullopt);
   return reply::integer(ended ? 1 : 0);
 }
 

@@ -15,47 +15,55 @@ namespace {
 
 constexpr int nested_max = reply::nested_max + 2; // In a transaction, and beside what was published.
 
+bool has_number(reply::kind x) { return x == reply::kind::integer || x == reply::kind::boolean; }
+bool has_text(reply::kind x) { return x != reply::kind::nil && x != reply::kind::nil_array; }
+
 void write(byte_writer& out, const reply& x) {
   out.u8(static_cast<uint8_t>(x.what));
-  if (x.what == reply::kind::integer) {
+  if (has_number(x.what)) {
     out.varint((static_cast<uint64_t>(x.number) << 1) ^ static_cast<uint64_t>(x.number >> 63));
-  } else if (x.has_items()) {
+  } else if (reply::has_items(x.what)) {
     out.varint(x.items.size());
     for (const auto& item : x.items)
       write(out, item);
-  } else if (x.what != reply::kind::nil) {
+  } else if (has_text(x.what)) {
     out.bytes(x.text);
   }
 }
 
 reply read(byte_reader& in, int depth) {
-  reply x;
-  auto what = in.u8();
-  if (what > static_cast<uint8_t>(reply::kind::published) || depth > nested_max)
-    in.fail();
-  if (!in.ok())
-    return {};
-  x.what = static_cast<reply::kind>(what);
-  if (x.what == reply::kind::integer) {
-    auto number = in.varint();
-    x.number = static_cast<int64_t>(number >> 1 ^ (~(number & 1) + 1));
-  } else if (x.has_items()) {
-    auto count = in.varint();
-    for (uint64_t i = 0; i < count && in.ok(); ++i)
-      x.items.push_back(read(in, depth + 1));
-    if ((x.what == reply::kind::map && count % 2 != 0) || (x.what == reply::kind::published && count % 2 == 0))
-      in.fail();
-  } else if (x.what != reply::kind::nil) {
-    x.text = in.bytes();
-  }
+  auto head = read_reply_head(in, depth);
+  reply x{head.what, head.number, std::string{head.text}, {}};
+  for (uint64_t i = 0; i < head.items && in.ok(); ++i)
+    x.items.push_back(read(in, depth + 1));
   return x;
 }
 
 } // namespace
 
+reply_head read_reply_head(byte_reader& in, int depth) {
+  auto what = in.u8();
+  if (what > static_cast<uint8_t>(reply::kind::boolean) || depth > nested_max)
+    in.fail();
+  if (!in.ok())
+    return {};
+  reply_head x{static_cast<reply::kind>(what)};
+  if (has_number(x.what)) {
+    auto number = in.varint();
+    x.number = static_cast<int64_t>(number >> 1 ^ (~(number & 1) + 1));
+  } else if (reply::has_items(x.what)) {
+    x.items = in.varint();
+    if (x.items % 2 != 0 ? reply::has_pairs(x.what) : x.what == reply::kind::published)
+      in.fail();
+  } else if (has_text(x.what)) {
+    x.text = in.bytes();
+  }
+  return x;
+}
+
 bool only_looks(const request& x) {
   return x.watched.empty() && std::all_of(x.commands.begin(), x.commands.end(), [](const auto& args) {
-           const auto* command = args.empty() ? nullptr : commands::data_commands().find(args.front());
+           const auto* command = args.empty() ? nullptr : commands::data_commands().find_for(args);
            return command != nullptr && allows_follower_read(*command);
          });
 }

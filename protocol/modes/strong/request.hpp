@@ -2,6 +2,7 @@
 // script are one request each, and happen as a whole.
 #pragma once
 
+#include "base/bytes.hpp"
 #include "commands/script_call.hpp"
 #include "commands/table.hpp"
 
@@ -46,5 +47,15 @@ std::optional<request> decode_request(std::string_view bytes);
 bool may_take_long(std::string_view request, const std::function<bool(std::string_view script)>& is_slow);
 std::string encode(const reply& x);
 std::optional<reply> decode_reply(std::string_view bytes);
+
+/// An encoded reply without its items, which follow it.
+struct reply_head {
+  reply::kind what = reply::kind::nil;
+  int64_t number = 0;
+  std::string_view text{};
+  uint64_t items = 0;
+};
+/// Fails `in` if the reply is malformed. @param depth the number of replies that this one is an item of.
+reply_head read_reply_head(byte_reader& in, int depth);
 
 } // namespace crema::protocol::strong

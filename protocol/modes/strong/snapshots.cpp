@@ -1,12 +1,58 @@
 #include "protocol/modes/strong/snapshots.hpp"
 
 #include "base/whole_number.hpp"
+#include "commands/collections/paged_string.hpp"
+#include "commands/export.hpp"
 #include "commands/table.hpp"
 #include "protocol/data/object.hpp"
 
 #include <algorithm>
 
 namespace crema::protocol::strong {
+
+namespace {
+
+class snapshot_keys final : public stored_keys {
+public:
+  explicit snapshot_keys(const log_store::snapshot& scan) : scan_(scan) {}
+
+  std::optional<entry> read(const std::string& key) override {
+    auto object = record_of(key);
+    auto x = decode_lww(object);
+    return x ? std::optional{entry_of(*x)} : std::nullopt;
+  }
+
+  std::string read_page(const std::string& name) override {
+    auto record = record_of(full_page_name(name));
+    auto page = decode_page(record);
+    if (!page)
+      commands::abort_as_damaged();
+    return std::string{page->body};
+  }
+
+private:
+  std::string record_of(const std::string& name) const {
+    std::string record;
+    scan_(name, [&](std::string_view first, std::string_view object) {
+      record = first == name ? object : "";
+      return false;
+    });
+    return record;
+  }
+
+  const log_store::snapshot& scan_;
+};
+
+reply values_in(const log_store::snapshot& scan, const lww_view& x) {
+  if (type_of(x) != commands::value_type::string)
+    return reply::status(std::string{type_name(type_of(x))});
+  auto found = entry_of(x);
+  snapshot_keys stored{scan};
+  keyspace keys{stored, 0};
+  return reply::array_of(reply::bulk(found.paged ? read_string(keys, &found, 0, SIZE_MAX) : std::move(found.value)));
+}
+
+} // namespace
 
 std::string version_text(uint64_t reign, timestamp time) { return std::to_string(reign) + "-" + std::to_string(time); }
 
@@ -28,6 +74,8 @@ reply snapshots::run(const arguments& args, log_store& store, uint64_t reign, ui
   x->idle_since.reset();
   if (auto count = args.size() == 5 && iequals(args[1], "list") ? to_integer(args[4]) : std::nullopt; count > 0)
     return list(*x, args[3], static_cast<size_t>(std::min<int64_t>(*count, 1000)));
+  if (auto cursor = args.size() == 5 && iequals(args[1], "export") ? to_integer(args[4]) : std::nullopt; cursor >= 0)
+    return export_key(*x, args[3], static_cast<uint64_t>(*cursor));
   return iequals(args[1], "read") ? read(*x, args) : commands::to_reply(commands::syntax_error());
 }
 
@@ -66,8 +114,7 @@ reply snapshots::read(const held& x, const arguments& args) {
         return false;
       bytes += all.items
                    .emplace_back(reply::array(
-                       {reply::bulk(version_text(found->id.replica, found->time)),
-                        reply::array({reply::bulk(std::string{found->value})}),
+                       {reply::bulk(version_text(found->id.replica, found->time)), values_in(x.scan, *found),
                         reply::array(
                             {reply::integer(found->expires_at == 0 ? -1 : static_cast<int64_t>(found->expires_at))})}))
                    .bytes();
@@ -79,6 +126,15 @@ reply snapshots::read(const held& x, const arguments& args) {
     }
   }
   return all;
+}
+
+reply snapshots::export_key(const held& x, const std::string& key, uint64_t cursor) {
+  snapshot_keys stored{x.scan};
+  keyspace keys{stored, x.taken_ms};
+  const auto* found = keys.find(key);
+  if (found == nullptr || found->type == commands::value_type::string)
+    return reply::error("ERR the snapshot has no collection with this key");
+  return export_collection(keys, key, cursor);
 }
 
 void snapshots::on_time(std::chrono::nanoseconds now) {

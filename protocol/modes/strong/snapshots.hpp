@@ -25,7 +25,9 @@ public:
   /// @param args kv.snapshot, then
   ///   open                -> id
   ///   list ID AFTER COUNT -> [where it ended or nil, [key ...], [version ...]]
-  ///   read ID KEY ...     -> [[version, [value], [expiry]] or nil ...], for as many of the keys as fit into a reply
+  ///   read ID KEY ...     -> [[version, [value], [expiry]] or nil ...], for as many of the keys as fit into a reply.
+  ///                          A collection has its type in place of [value].
+  ///   export ID KEY CURSOR -> a part of a collection (commands/export.hpp)
   ///   close ID
   /// @param now_ms keys that have expired by then are left out of a new snapshot; 0: none are.
   reply run(const arguments& args, log_store& store, uint64_t reign, uint64_t now_ms);
@@ -43,6 +45,7 @@ private:
 
   static reply list(const held& x, const std::string& after, size_t count);
   static reply read(const held& x, const arguments& args);
+  static reply export_key(const held& x, const std::string& key, uint64_t cursor);
 
   std::vector<held> open_; ///< Oldest first.
   uint64_t opened_ = 0;

@@ -19,8 +19,15 @@ public:
     return found != now_.keys.end() ? found->second : "";
   }
   void scan(const std::string& after, const std::function<bool(std::string_view, std::string_view)>& visit) override {
-    for (auto x = now_.keys.upper_bound(after); x != now_.keys.end() && visit(x->first, x->second); ++x)
-      ;
+    for (auto x = now_.keys.upper_bound(after); x != now_.keys.end(); ++x)
+      if (!is_page_name(x->first) && !visit(x->first, x->second))
+        return;
+  }
+  void scan_pages(const std::string& after,
+                  const std::function<bool(std::string_view, std::string_view)>& visit) override {
+    for (auto x = now_.keys.upper_bound(after); x != now_.keys.end(); ++x)
+      if (is_page_name(x->first) && !visit(x->first, x->second))
+        return;
   }
   void scan_log(const std::vector<dot_range>& ranges,
                 const std::function<bool(position, std::string_view)>& visit) override {
@@ -39,7 +46,7 @@ public:
     if (x.object.empty())
       now_.keys.erase(x.key);
     else
-      now_.keys[x.key] = x.object;
+      now_.keys[x.key] = is_patch(x.object) ? join_page(read(x.key), x.object).value() : x.object;
   }
   void log(position at, const std::string& record) override { now_.log[at] = record; }
   void remove_log(uint64_t reign, uint64_t first, uint64_t last) override {

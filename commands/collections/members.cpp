@@ -1,0 +1,126 @@
+#include "commands/collections/members.hpp"
+
+#include "base/glob.hpp"
+
+#include <xxhash.h>
+
+#include <unordered_map>
+
+namespace crema::commands {
+
+namespace {
+
+constexpr size_t scanned_bytes_max = size_t{1} << 20;
+
+std::string hash_prefix(uint64_t hash) {
+  return {static_cast<char>(hash >> 24), static_cast<char>(hash >> 16), static_cast<char>(hash >> 8),
+          static_cast<char>(hash)};
+}
+
+uint64_t hash_in(std::string_view key) {
+  protocol::byte_reader in{key};
+  uint64_t high = in.be16();
+  return high << 16 | in.be16();
+}
+
+void visit_random(collection& from, int64_t count, const tree::visitor& f) {
+  auto size = from.size();
+  if (size == 0)
+    return;
+  if (count >= 0 && static_cast<uint64_t>(count) >= size)
+    return from.elements().visit_all(f);
+  auto wanted = static_cast<uint64_t>(std::abs(count));
+  reply_items::check_count(wanted);
+  std::unordered_map<uint64_t, uint64_t> moved; // A Fisher-Yates shuffle of the ranks, of which only changes are kept.
+  auto rank_at = [&moved](uint64_t i) { return moved.try_emplace(i, i).first->second; };
+  for (uint64_t i = 0; i < wanted; ++i) {
+    auto place = count < 0 ? from.keys().random_below(size) : i + from.keys().random_below(size - i);
+    auto rank = count < 0 ? place : rank_at(place);
+    if (count > 0)
+      moved[place] = rank_at(i);
+    from.elements().visit(rank, rank + 1, f);
+  }
+}
+
+} // namespace
+
+std::string member_key(std::string_view member) {
+  return hash_prefix(XXH3_64bits(member.data(), member.size()) >> 32).append(member);
+}
+
+result<member_page> scan_members(const arguments& args, keyspace& keys, value_type type) {
+  CREMA_TRY(auto cursor, parse_cursor(args[2]));
+  CREMA_TRY(auto all, collection::open(keys, args[1], type));
+  member_page page;
+  if (!all.exists())
+    return page;
+  std::optional<std::string_view> pattern;
+  int64_t wanted = 10;
+  for (argument_reader in{args, 3}; in.more();) {
+    if (in.take_with_value("match")) {
+      pattern = in.next();
+    } else if (in.take_with_value("count")) {
+      CREMA_TRY(wanted, parse_integer(in.next()));
+    } else {
+      return syntax_error();
+    }
+    if (wanted < 1)
+      return syntax_error();
+  }
+  if (cursor > UINT32_MAX)
+    return page;
+  if (cursor == 0 && all.size() <= ordered_size_max)
+    wanted = ordered_size_max;
+  uint64_t last_hash = 0;
+  size_t bytes = 0;
+  all.elements().visit(all.elements().rank_of(hash_prefix(cursor)), all.size(), [&](auto key, auto value) {
+    auto hash = hash_in(key);
+    if ((wanted <= 0 || bytes > scanned_bytes_max) && hash != last_hash) { // Members with one hash stay together.
+      page.cursor = hash;
+      return false;
+    }
+    last_hash = hash;
+    --wanted;
+    bytes += key.size() + value.size();
+    if (!pattern || protocol::glob_matches(*pattern, member_of(key), false))
+      page.items.push_back({std::string{member_of(key)}, std::string{value}});
+    return true;
+  });
+  page.is_everything = cursor == 0 && page.cursor == 0;
+  return page;
+}
+
+reply scan_reply(uint64_t cursor, reply_items items) {
+  return reply::array_of(reply::bulk(std::to_string(cursor)), items.take());
+}
+
+result<random_options> parse_random_options(const arguments& args, std::string_view option) {
+  random_options options;
+  options.has_count = args.size() > 2;
+  if (!options.has_count)
+    return options;
+  CREMA_TRY(options.count, parse_in_range(args[2], -INT64_MAX, INT64_MAX));
+  options.with_values = args.size() == 4 && iequals(args[3], option);
+  if (args.size() > 3 && !options.with_values)
+    return syntax_error();
+  if (options.with_values && std::abs(options.count) > INT64_MAX / 2)
+    return fail("ERR value is out of range");
+  return options;
+}
+
+reply random_members(collection& from, const random_options& options,
+                     const std::function<reply(std::string_view stored)>& to_value) {
+  reply_items items;
+  visit_random(from, options.count, [&](std::string_view key, std::string_view stored) {
+    items.add(member_of(key));
+    if (options.with_values)
+      items.add(to_value(stored));
+    return true;
+  });
+  auto all = items.take(options.with_values ? reply::kind::pairs : reply::kind::array);
+  if (options.has_count)
+    return all;
+  return all.items.empty() ? reply{} : std::move(all.items.front());
+}
+
+} // namespace crema::commands

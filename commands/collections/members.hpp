@@ -1,0 +1,44 @@
+// What hashes, sets and sorted sets share. Their first tree is keyed by a 32-bit hash of the member, followed by the
+// member. The hash is the cursor of HSCAN, SSCAN and ZSCAN, so a cursor stays valid on every node and after a failover.
+#pragma once
+
+#include "commands/arguments.hpp"
+#include "commands/collections/collection.hpp"
+#include "commands/reply.hpp"
+
+namespace crema::commands {
+
+std::string member_key(std::string_view member);
+inline std::string_view member_of(std::string_view key) { return key.substr(sizeof(uint32_t)); }
+
+/// A member and what the tree holds for it.
+struct member_item {
+  std::string member, value;
+};
+
+/// Redis keeps collections up to this size in an order on which applications rely, and scans them in one step.
+constexpr uint64_t ordered_size_max = 512;
+
+struct member_page {
+  uint64_t cursor = 0;
+  std::vector<member_item> items;
+  bool is_everything = false; ///< The page covers the whole collection.
+};
+
+/// Runs the arguments KEY CURSOR [MATCH pattern] [COUNT n].
+result<member_page> scan_members(const arguments& args, keyspace& keys, value_type type);
+reply scan_reply(uint64_t cursor, reply_items items);
+
+/// The count and the option of HRANDFIELD, SRANDMEMBER and ZRANDMEMBER.
+struct random_options {
+  int64_t count = 1; ///< Negative: members may repeat.
+  bool with_values = false;
+  bool has_count = false; ///< Otherwise the reply is one member and not an array.
+};
+/// @param option the name of the option that asks for values.
+result<random_options> parse_random_options(const arguments& args, std::string_view option);
+/// Chooses members uniformly. @param to_value converts a value of the tree, if the options ask for values.
+reply random_members(collection& from, const random_options& options,
+                     const std::function<reply(std::string_view stored)>& to_value);
+
+} // namespace crema::commands

@@ -1,0 +1,75 @@
+// The pages of large collections. Like keys, they are changed in an overlay that is applied as a whole or not at all.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <vector>
+
+namespace crema::commands {
+
+/// Thrown from within a command. The whole request then changes nothing, and `error` is its reply.
+struct request_aborted {
+  std::string error;
+};
+[[noreturn]] void abort_as_damaged();
+
+/// The most that one request may write, or hold in memory while it combines collections.
+constexpr size_t request_bytes_max = size_t{128} << 20;
+/// Aborts the request if `bytes` exceeds request_bytes_max.
+void check_request_bytes(size_t bytes);
+
+class page_source {
+public:
+  virtual ~page_source() = default;
+  /// Aborts the request if the page is missing.
+  virtual std::string read_page(const std::string& name);
+  /// Returns an id that no tree of the partition has ever had.
+  virtual std::string new_tree_id();
+};
+
+std::string page_name(const std::string& tree_id, uint64_t number);
+
+struct page_change {
+  enum class kind : uint8_t { created, changed, erased };
+  kind what = kind::changed;
+  std::string bytes{};
+};
+
+/// An inner node whose children are no longer part of any collection. Their pages have yet to be freed.
+struct garbage {
+  std::string tree_id;
+  uint8_t height = 1;
+  std::string node;
+};
+
+class page_overlay final : public page_source {
+public:
+  /// @param is_bounded the overlay belongs to a request, which is aborted if it grows beyond request_bytes_max.
+  explicit page_overlay(page_source& below, bool is_bounded = true) : below_(below), is_bounded_(is_bounded) {}
+
+  std::string read_page(const std::string& name) override;
+  std::string new_tree_id() override { return below_.new_tree_id(); }
+
+  void change(std::string name, page_change x);
+  void discard(garbage x) { garbage_.push_back(std::move(x)); }
+  /// Moves the changes and the garbage of an overlay that lies on top of this one.
+  void absorb(page_overlay& upper);
+
+  bool has(const std::string& name) const { return changes_.count(name) > 0; }
+  bool empty() const { return changes_.empty() && garbage_.empty(); }
+  size_t bytes() const { return bytes_; }
+  size_t created() const { return created_; }
+  /// A page that was created and erased again is not among the changes.
+  std::map<std::string, page_change> take_changes();
+  std::vector<garbage> take_garbage();
+
+private:
+  page_source& below_;
+  bool is_bounded_;
+  std::map<std::string, page_change> changes_;
+  std::vector<garbage> garbage_;
+  size_t bytes_ = 0, created_ = 0;
+};
+
+} // namespace crema::commands

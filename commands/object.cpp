@@ -1,0 +1,88 @@
+// OBJECT, and the description of a key for MEMORY USAGE and HTTP.
+#include "commands/collections/members.hpp"
+#include "commands/collections/paged_string.hpp"
+#include "commands/numbers.hpp"
+#include "commands/table.hpp"
+
+namespace crema::commands {
+
+namespace {
+
+/// The encoding that Redis 7.0 would choose for such a value. It says nothing of how crema stores it.
+std::string_view encoding_of(keyspace& keys, const std::string& key, const entry& x) {
+  if (x.type == value_type::string)
+    return string_size(&x) > 44 ? "raw" : to_integer(read_string(keys, &x, 0, SIZE_MAX)) ? "int" : "embstr";
+  if (x.type == value_type::list || x.type == value_type::stream)
+    return x.type == value_type::list ? "quicklist" : "stream";
+  collection members{keys, key, x};
+  auto is_set = x.type == value_type::set, is_zset = x.type == value_type::zset;
+  auto is_compact = members.size() <= (is_zset ? 128 : ordered_size_max);
+  members.elements().visit(0, is_compact ? members.size() : 0, [&](std::string_view stored, std::string_view value) {
+    auto member = member_of(stored);
+    return is_compact = is_set ? to_integer(member).has_value() : member.size() <= 64 && value.size() <= 65;
+  });
+  if (is_compact)
+    return is_set ? "intset" : "listpack";
+  return is_zset ? "skiplist" : "hashtable";
+}
+
+result<reply> object_encoding(const arguments& args, keyspace& keys) {
+  const auto* found = keys.find(args[2]);
+  return found != nullptr ? reply::bulk(std::string{encoding_of(keys, args[2], *found)}) : reply{};
+}
+
+template <int Number>
+result<reply> object_constant(const arguments& args, keyspace& keys) {
+  return keys.find(args[2]) != nullptr ? reply::integer(Number) : reply{};
+}
+
+result<reply> object_freq(const arguments& args, keyspace& keys) {
+  if (keys.find(args[2]) == nullptr)
+    return reply{};
+  return fail("ERR An LFU maxmemory policy is not selected, access frequency not tracked.");
+}
+
+/// Extrapolates from the first elements.
+uint64_t estimated_bytes(const tree& elements) {
+  constexpr uint64_t samples = 128;
+  uint64_t bytes = 0, seen = 0;
+  elements.visit(0, samples, [&](std::string_view key, std::string_view value) {
+    bytes += key.size() + value.size() + 2;
+    ++seen;
+    return bytes < uint64_t{1} << 20;
+  });
+  return seen == elements.size() ? bytes : bytes / std::max<uint64_t>(seen, 1) * elements.size();
+}
+
+} // namespace
+
+reply describe_key(const std::string& key, keyspace& keys) {
+  const auto* found = keys.find(key);
+  if (found == nullptr)
+    return {};
+  auto type = reply::bulk(std::string{type_name(found->type)});
+  if (found->type == value_type::string)
+    return reply::array_of(type, reply::count(string_size(found)), reply::count(string_size(found)));
+  collection x{keys, key, *found};
+  return reply::array_of(type, reply::count(x.size()),
+                         reply::count(estimated_bytes(x.elements()) + estimated_bytes(x.index())));
+}
+
+void add_object_commands(data_table& table) {
+  using namespace row_terms;
+  // clang-format off
+  table.add("generic", "keyspace", needs_upgrade, {
+    {"object", -2, container, {}, refuse_subcommand, "2.2.3", "Inspect a key"},
+    {"object|encoding", 3, readonly, key(2, read_only), object_encoding, "2.2.3",
+     "Get the encoding that Redis would use for the value", tip::varies},
+    {"object|freq", 3, readonly, key(2, read_only), object_freq, "4.0.0", "Always fails: accesses are not counted",
+     tip::varies},
+    {"object|help", 2, any_time, {}, list_subcommands, "6.2.0", "List the subcommands"},
+    {"object|idletime", 3, readonly, key(2, read_only), object_constant<0>, "2.2.3",
+     "Always 0: accesses are not recorded", tip::varies},
+    {"object|refcount", 3, readonly, key(2, read_only), object_constant<1>, "2.2.3", "Always 1", tip::varies},
+  });
+  // clang-format on
+}
+
+} // namespace crema::commands

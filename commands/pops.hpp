@@ -1,0 +1,40 @@
+// What the commands that pop from lists and sorted sets share, blocking or not.
+#pragma once
+
+#include "commands/arguments.hpp"
+#include "commands/collections/collection.hpp"
+#include "commands/reply.hpp"
+
+namespace crema::commands {
+
+/// These two return milliseconds; 0 means no timeout.
+result<uint64_t> parse_timeout_seconds(std::string_view text, uint64_t now_ms);
+result<uint64_t> parse_timeout_ms(std::string_view text, uint64_t now_ms);
+
+/// The keys that a command tries in their order.
+struct pop_sources {
+  value_type type;
+  arguments::const_iterator first, end;
+  std::optional<uint64_t> timeout_ms{}; ///< Nothing: the command does not block.
+
+  /// Opens the first key that exists. If there is none, a blocking command is reported as blocked. A client that is
+  /// already waiting ignores a key of another type.
+  result<std::optional<collection>> open(keyspace& keys) const;
+};
+
+/// The arguments of BLPOP, BRPOP, BZPOPMIN and BZPOPMAX: key ... timeout.
+result<pop_sources> parse_blocking_pop(const arguments& args, value_type type, uint64_t now_ms);
+
+/// The arguments of LMPOP, ZMPOP, BLMPOP and BZMPOP: [timeout] numkeys key ... side [COUNT n].
+struct multi_pop {
+  pop_sources sources;
+  bool from_back = false;
+  uint64_t count = 1;
+};
+result<multi_pop> parse_multi_pop(const arguments& args, value_type type, bool blocks, uint64_t now_ms);
+
+/// The command that returns what a blocking command has popped for a client that has left meanwhile. It is empty if
+/// nothing was popped, or if the element is still stored, as after BLMOVE and XREADGROUP.
+arguments put_back_command(const arguments& popped_by, const reply& popped);
+
+} // namespace crema::commands

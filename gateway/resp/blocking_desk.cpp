@@ -1,0 +1,85 @@
+#include "gateway/resp/blocking_desk.hpp"
+
+#include "gateway/resp/client_socket.hpp"
+#include "gateway/resp/worker.hpp"
+
+#include <random>
+
+namespace crema::gateway::resp {
+
+namespace {
+
+uint64_t random_desk_id() {
+  std::random_device device;
+  return uint64_t{device()} << 32 | device();
+}
+
+} // namespace
+
+blocking_desk::blocking_desk(worker& home)
+    : home_(home), clients_(random_desk_id(), *this), timer_(home.clock(), home.loop()) {}
+
+std::chrono::nanoseconds blocking_desk::now() const { return std::chrono::microseconds{home_.env().steady_us()}; }
+
+void blocking_desk::run(client_socket& socket, uint64_t id, blocking_request request) {
+  by_id_[id] = &socket;
+  ids_[&socket] = id;
+  clients_.run(id, request.where, std::move(request.command), now());
+}
+
+void blocking_desk::unblock(client_socket& socket, const commands::reply& last) {
+  if (auto found = ids_.find(&socket); found != ids_.end())
+    clients_.unblock(found->second, last);
+}
+
+void blocking_desk::on_reply(client_reply&& reply) {
+  auto request = static_cast<uint32_t>(reply.id >> 32);
+  if (reply.status != errc::ok)
+    clients_.on_reply(request, fail(reply.status, std::move(reply.error)), now());
+  else
+    clients_.on_reply(request, reply.values.empty() ? "" : std::move(reply.values.front().value), now());
+  set_timer();
+}
+
+void blocking_desk::set_timer() {
+  auto due = clients_.next_due();
+  if (!due || (timer_due_ && *timer_due_ <= *due))
+    return;
+  timer_due_ = due;
+  timer_.start(std::chrono::ceil<std::chrono::milliseconds>(*due - now()), [this] {
+    timer_due_.reset();
+    clients_.on_time(now());
+    set_timer();
+  });
+}
+
+void blocking_desk::send(uint32_t request, vnode_id to, std::string encoded, bool is_poll) {
+  client_request x;
+  x.id = uint64_t{request} << 32 | own_slot;
+  x.what = client_request::kind::run;
+  x.bucket = to.bucket;
+  x.partition = to.partition;
+  x.key = "-";
+  x.value = std::move(encoded);
+  x.is_poll = is_poll;
+  home_.send(std::move(x));
+}
+
+bool blocking_desk::has_left(uint64_t client) { return by_id_.at(client)->has_hung_up(); }
+
+void blocking_desk::blocked(uint64_t client) { by_id_.at(client)->on_blocked(); }
+
+void blocking_desk::end(uint64_t client, result<commands::reply> outcome) {
+  ids_.erase(by_id_.extract(client).mapped());
+  client_reply reply;
+  reply.id = client;
+  if (outcome) {
+    reply.values.push_back({protocol::strong::encode(*outcome)});
+  } else {
+    reply.status = outcome.error().why;
+    reply.error = std::move(outcome.error().text);
+  }
+  home_.deliver(std::move(reply));
+}
+
+} // namespace crema::gateway::resp

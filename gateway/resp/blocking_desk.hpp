@@ -1,0 +1,47 @@
+// Connects the blocked clients of one gateway thread (protocol/modes/strong/blocked_clients.hpp) to its connections,
+// its timer and its requests.
+#pragma once
+
+#include "gateway/connection/request_port.hpp"
+#include "gateway/resp/timer.hpp"
+#include "protocol/modes/strong/blocked_clients.hpp"
+
+#include <unordered_map>
+
+namespace crema::gateway::resp {
+
+class client_socket;
+class worker;
+
+class blocking_desk final : protocol::strong::blocked_clients::outbox {
+public:
+  /// The low half of the ids of the desk's own requests. No request of a connection has it.
+  static constexpr uint32_t own_slot = UINT32_MAX - 1;
+
+  explicit blocking_desk(worker& home);
+
+  /// @param id of the reply that ends the command.
+  void run(client_socket& socket, uint64_t id, blocking_request request);
+  /// Ends the wait of a connection with this reply. Does nothing if it has no blocking command.
+  void unblock(client_socket& socket, const commands::reply& last);
+  void on_reply(client_reply&& reply);
+  size_t size() const { return by_id_.size(); }
+  void stop() { timer_.cancel(); }
+
+private:
+  void send(uint32_t request, vnode_id to, std::string encoded, bool is_poll) override;
+  bool has_left(uint64_t client) override;
+  void blocked(uint64_t client) override;
+  void end(uint64_t client, result<commands::reply> outcome) override;
+  std::chrono::nanoseconds now() const;
+  void set_timer();
+
+  worker& home_;
+  protocol::strong::blocked_clients clients_;
+  std::unordered_map<uint64_t, client_socket*> by_id_;
+  std::unordered_map<client_socket*, uint64_t> ids_;
+  timer timer_;
+  std::optional<std::chrono::nanoseconds> timer_due_;
+};
+
+} // namespace crema::gateway::resp

@@ -1,0 +1,187 @@
+#include "protocol/modes/strong/blocked_clients.hpp"
+
+#include "commands/pops.hpp"
+#include "protocol/planted.hpp"
+
+namespace crema::protocol::strong {
+
+namespace {
+
+using wait_kind = wait_order::kind;
+
+result<reply> decoded(const result<std::string>& encoded) {
+  CREMA_CHECK(encoded.map([](const auto& /*bytes*/) {}));
+  if (auto x = decode_reply(*encoded))
+    return std::move(*x);
+  return fail(errc::storage_failure, "the primary's reply cannot be decoded: see its log");
+}
+
+/// A partition without a primary, or a busy node, is worth waiting for. A bucket that was dropped is not.
+bool may_pass(const failure& x) { return x.why == errc::no_quorum || x.why == errc::timeout || x.why == errc::busy; }
+
+bool has_done_nothing(const failure& x) {
+  return x.why == errc::busy || (x.why == errc::no_quorum && x.text.find("outcome unknown") == std::string::npos);
+}
+
+} // namespace
+
+void blocked_clients::run(uint64_t client, vnode_id where, arguments command, monotonic now) {
+  clients_.emplace(client, blocked_client{where, std::move(command), now});
+  auto& x = clients_.at(client);
+  x.attempting = true;
+  send({wait_kind::attempt, {x.order, id_, client}}, where, x.command);
+}
+
+void blocked_clients::send(const wait_order& order, vnode_id where, const arguments& command) {
+  if (order.what != wait_kind::cancel) // A lost cancellation is repeated when the client gets an offer.
+    requests_[next_request_] = {order.what, where, order.ticket.client};
+  out_.send(next_request_++, where, encode_wait_order(order, command), order.what == wait_kind::poll);
+}
+
+void blocked_clients::attempt(uint64_t client) {
+  auto& x = clients_.at(client);
+  x.offered = x.attempting;
+  if (x.attempting)
+    return;
+  if (out_.has_left(client))
+    return end(client, reply::nil_array(), true);
+  x.attempting = true;
+  send({wait_kind::attempt, {x.order, id_, client}}, x.where, x.command);
+}
+
+void blocked_clients::end(uint64_t client, result<reply> outcome, bool is_registered) {
+  auto x = std::move(clients_.extract(client).mapped());
+  if (x.deadline)
+    deadlines_.erase({*x.deadline, client});
+  if (auto found = lines_.find(x.where); found != lines_.end())
+    found->second.clients.erase(client);
+  if (is_registered)
+    send({wait_kind::cancel, {0, id_, client}}, x.where);
+  out_.end(client, std::move(outcome));
+}
+
+void blocked_clients::unblock(uint64_t client, reply last) {
+  auto found = clients_.find(client);
+  if (found == clients_.end())
+    return;
+  if (found->second.attempting && !planted(bug::timeout_ignores_claim))
+    found->second.last = std::move(last);
+  else
+    end(client, std::move(last), true);
+}
+
+void blocked_clients::on_reply(uint32_t request, const result<std::string>& encoded, monotonic now) {
+  auto found = requests_.extract(request);
+  if (!found)
+    return;
+  if (const auto& x = found.mapped(); x.what == wait_kind::poll)
+    on_poll(x.where, decoded(encoded), now);
+  else if (clients_.count(x.client) > 0)
+    on_attempt(x.client, decoded(encoded), now);
+}
+
+void blocked_clients::on_attempt(uint64_t client, result<reply> told, monotonic now) {
+  auto& x = clients_.at(client);
+  x.attempting = false;
+  auto has_blocked = x.order != wait_ticket::newcomer;
+  if (!told && has_blocked && has_done_nothing(told.error())) {
+    x.generation.clear(); // It tries again after the next poll that succeeds.
+    lines_.at(x.where).generation.clear();
+    return x.last ? end(client, *x.last, true) : void();
+  }
+  if (!told || told->what != reply::kind::array)
+    return end(client, std::move(told), has_blocked);
+  if (auto registration = wait_registration::from_reply(*told))
+    return on_registered(client, std::move(*registration), now);
+  auto served = told->items.empty() ? reply{} : std::move(told->items.front());
+  if (auto back = commands::put_back_command(x.command, served); !back.empty() && out_.has_left(client)) {
+    out_.send(next_request_++, x.where, encode(request{{std::move(back)}, false, {}}), false);
+    served = reply::nil_array();
+  }
+  end(client, std::move(served), false);
+}
+
+void blocked_clients::on_registered(uint64_t client, wait_registration told, monotonic now) {
+  constexpr uint64_t endless_ms = uint64_t{1} << 42; // More than a century, and far from overflowing a deadline.
+  auto& x = clients_.at(client);
+  if (x.last)
+    return end(client, *x.last, true);
+  auto where = x.where;
+  if (std::exchange(x.order, told.order) == wait_ticket::newcomer) {
+    if (told.timeout_ms > 0 && told.timeout_ms < endless_ms)
+      deadlines_.emplace(x.deadline.emplace(x.began + std::chrono::milliseconds{told.timeout_ms}), client);
+    lines_[where].clients.insert(client);
+    out_.blocked(client);
+  }
+  x.command = std::move(told.command);
+  x.generation = told.generation;
+  if (x.offered)
+    attempt(client);
+  adopt(where, told.generation);
+  poll(where);
+  on_time(now);
+}
+
+/// Clients that are registered in another generation have been forgotten by the primary.
+void blocked_clients::adopt(vnode_id where, const std::string& generation) {
+  auto& own = lines_.at(where);
+  if (std::exchange(own.generation, generation) == generation || planted(bug::waiters_forgotten))
+    return;
+  std::map<uint64_t, uint64_t> by_order;
+  for (auto client : own.clients)
+    if (const auto& x = clients_.at(client); x.generation != generation)
+      by_order.emplace(x.order, client);
+  for (auto [order, client] : by_order)
+    attempt(client);
+}
+
+void blocked_clients::poll(vnode_id where) {
+  auto& own = lines_.at(where);
+  if (own.polls)
+    return;
+  own.polls = !own.clients.empty();
+  if (own.polls)
+    send({wait_kind::poll, {0, id_, 0}, own.generation}, where);
+  else
+    lines_.erase(where);
+}
+
+void blocked_clients::on_poll(vnode_id where, const result<reply>& told, monotonic now) {
+  auto& own = lines_.at(where);
+  if (!told && may_pass(told.error())) {
+    retries_.emplace(now + poll_again, where);
+    return;
+  }
+  if (!told || told->items.empty()) {
+    for (auto client : std::set<uint64_t>{own.clients})
+      if (!clients_.at(client).attempting)
+        end(client, told, false);
+  } else {
+    adopt(where, told->items.front().text);
+    for (auto x = told->items.begin() + 1; x != told->items.end(); ++x)
+      if (auto client = static_cast<uint64_t>(x->number); clients_.count(client) > 0)
+        attempt(client);
+      else
+        send({wait_kind::cancel, {0, id_, client}}, where);
+  }
+  own.polls = false;
+  poll(where);
+}
+
+void blocked_clients::on_time(monotonic now) {
+  while (!deadlines_.empty() && deadlines_.begin()->first <= now)
+    unblock(deadlines_.extract(deadlines_.begin()).value().second, reply::nil_array());
+  while (!retries_.empty() && retries_.begin()->first <= now) {
+    auto where = retries_.extract(retries_.begin()).mapped();
+    lines_.at(where).polls = false;
+    poll(where);
+  }
+}
+
+std::optional<blocked_clients::monotonic> blocked_clients::next_due() const {
+  auto due = std::min(deadlines_.empty() ? monotonic::max() : deadlines_.begin()->first,
+                      retries_.empty() ? monotonic::max() : retries_.begin()->first);
+  return due != monotonic::max() ? std::optional{due} : std::nullopt;
+}
+
+} // namespace crema::protocol::strong

@@ -1,0 +1,98 @@
+// A desk: the clients of one gateway thread that run blocking commands. It owns their timeouts, and keeps one long poll
+// open at each primary on which any of them waits (wait_orders.hpp), so idle clients cause no work of their own.
+//
+//               found nothing                offered, or registered at another primary
+//   attempting ──────────────▶ waiting ──────────────────────────────────────────────▶ attempting
+//       │ served                  │ timed out, unblocked or gone
+//       ▼                         ▼
+//     ended                     ended
+//
+// Invariants:
+//   * A client never ends with a timeout while one of its attempts is open, because that attempt may have popped.
+//   * No attempt is begun for a client that has left. What an open attempt pops for such a client is pushed back.
+#pragma once
+
+#include "base/tunable.hpp"
+#include "protocol/modes/strong/wait_orders.hpp"
+
+#include <chrono>
+#include <map>
+#include <set>
+
+namespace crema::protocol::strong {
+
+class blocked_clients {
+public:
+  using monotonic = std::chrono::nanoseconds;
+
+  /// None of these may call the desk.
+  class outbox {
+  public:
+    virtual ~outbox() = default;
+    /// Sends a request to the partition's primary. @param is_poll the primary may hold it for seconds.
+    virtual void send(uint32_t request, vnode_id to, std::string encoded, bool is_poll) = 0;
+    virtual bool has_left(uint64_t client) = 0;
+    /// The client's first attempt has found nothing.
+    virtual void blocked(uint64_t client) = 0;
+    /// Called once for each client. A failure is that of a request.
+    virtual void end(uint64_t client, result<reply> outcome) = 0;
+  };
+
+  /// @param id differs from that of every other desk, past or present. `out` outlives the desk.
+  blocked_clients(uint64_t id, outbox& out) : id_(id), out_(out) {}
+
+  /// @param client a number that no other client of this desk has had.
+  void run(uint64_t client, vnode_id where, arguments command, monotonic now);
+  /// Ends the client's wait with this reply, unless an open attempt serves it. Does nothing for an unknown client.
+  void unblock(uint64_t client, reply last);
+  /// @param encoded the primary's reply.
+  void on_reply(uint32_t request, const result<std::string>& encoded, monotonic now);
+  void on_time(monotonic now);
+  /// When on_time() has something to do.
+  std::optional<monotonic> next_due() const;
+  size_t size() const { return clients_.size(); }
+
+private:
+  static constexpr std::chrono::milliseconds poll_again{100};
+  struct blocked_client {
+    vnode_id where;
+    arguments command;
+    monotonic began;
+    std::optional<monotonic> deadline{};
+    uint64_t order = wait_ticket::newcomer;
+    std::string generation{}; // In which it is registered.
+    bool attempting = false;
+    bool offered = false;        // While it was attempting.
+    std::optional<reply> last{}; // It ends with this reply if the open attempt finds nothing.
+  };
+  struct line { // The clients that have blocked on one partition.
+    std::set<uint64_t> clients;
+    std::string generation;
+    bool polls = false; // A poll is open, or due in retries_.
+  };
+  struct open_request {
+    wait_order::kind what;
+    vnode_id where;
+    uint64_t client;
+  };
+
+  void send(const wait_order& order, vnode_id where, const arguments& command = {});
+  void attempt(uint64_t client);
+  void end(uint64_t client, result<reply> outcome, bool is_registered);
+  void on_attempt(uint64_t client, result<reply> told, monotonic now);
+  void on_registered(uint64_t client, wait_registration told, monotonic now);
+  void on_poll(vnode_id where, const result<reply>& told, monotonic now);
+  void adopt(vnode_id where, const std::string& generation);
+  void poll(vnode_id where);
+
+  uint64_t id_;
+  outbox& out_;
+  std::map<uint64_t, blocked_client> clients_;
+  std::map<vnode_id, line> lines_;
+  std::map<uint32_t, open_request> requests_;
+  std::set<std::pair<monotonic, uint64_t>> deadlines_;
+  std::multimap<monotonic, vnode_id> retries_; // Of polls that have failed.
+  uint32_t next_request_ = 0;
+};
+
+} // namespace crema::protocol::strong

@@ -1,0 +1,175 @@
+#include "protocol/modes/strong/page_round.hpp"
+
+#include "protocol/planted.hpp"
+
+#include <xxhash.h>
+
+namespace crema::protocol::strong {
+
+using commands::garbage;
+using page_kind = commands::page_change::kind;
+
+namespace {
+
+constexpr size_t filter_bytes = 2048;
+
+size_t filter_bit_of(const std::string& key) { return XXH3_64bits(key.data(), key.size()) % (filter_bytes * 8); }
+
+} // namespace
+
+std::string encode_garbage(const garbage& x) {
+  std::string bytes;
+  byte_writer out{bytes};
+  out.bytes(x.tree_id);
+  out.u8(x.height);
+  out.raw(x.node);
+  return bytes;
+}
+
+garbage decode_garbage(std::string_view bytes) {
+  byte_reader in{bytes};
+  return {std::string{in.bytes()}, in.u8(), std::string{in.rest()}};
+}
+
+void page_round::reset(uint64_t reign) {
+  changes_.take_changes();
+  changes_.take_garbage();
+  reign_ = reign;
+  filter_.reset();
+  has_list_ = true;
+  sweeps_ = false;
+}
+
+std::string page_round::read_page(const std::string& name) {
+  auto record = store_.read(full_page_name(name));
+  auto page = decode_page(record);
+  if (!page)
+    commands::abort_as_damaged();
+  record.erase(0, record.size() - page->body.size());
+  return record;
+}
+
+/// A node that restarts gets a new term before it serves, so the counter need not be stored.
+std::string page_round::new_tree_id() {
+  std::string id;
+  byte_writer out{id};
+  out.varint(reign_);
+  out.varint(++trees_);
+  return id;
+}
+
+/// Empty if no key has ever had pages. A damaged filter has every bit set.
+std::string& page_round::filter() {
+  if (!filter_) {
+    auto record = store_.read(full_page_name(page_filter_name));
+    auto page = decode_page(record);
+    auto is_whole = page && page->body.size() == filter_bytes;
+    filter_ = is_whole ? std::string{page->body} : std::string(record.empty() ? 0 : filter_bytes, '\xff');
+  }
+  return *filter_;
+}
+
+bool page_round::may_have_pages(const std::string& key) {
+  if (filter().empty() || planted(bug::overwrite_leaks_pages))
+    return false;
+  auto bit = filter_bit_of(key);
+  return (static_cast<uint8_t>(filter()[bit / 8]) >> bit % 8 & 1) != 0;
+}
+
+void page_round::note_pages_of(const std::string& key) {
+  if (may_have_pages(key))
+    return;
+  auto bit = filter_bit_of(key);
+  auto& bits = filter();
+  bits.resize(filter_bytes);
+  bits[bit / 8] = static_cast<char>(static_cast<uint8_t>(bits[bit / 8]) | 1U << bit % 8);
+  changes_.change(page_filter_name, {page_kind::changed, bits});
+}
+
+void page_round::collect(log_entry& entry) {
+  if (!has_work())
+    return;
+  free_garbage();
+  for (auto& [name, change] : changes_.take_changes()) {
+    key_state state{full_page_name(name), {}};
+    auto stored = change.what == page_kind::changed ? store_.read(state.key) : "";
+    auto base = decode_page(stored);
+    if (base && base->body == change.bytes)
+      continue;
+    if (change.what != page_kind::erased)
+      state.object = page_record(base, {entry.at.reign, entry.at.index}, change.bytes);
+    entry.states.push_back(std::move(state));
+  }
+}
+
+/// A round frees twice as many pages as it creates, if there is garbage, so that writers cannot outrun the sweep.
+void page_round::free_garbage() {
+  auto earned = 2 * changes_.created() + (std::exchange(sweeps_, false) ? freed_per_tick() : 0);
+  auto pending = changes_.take_garbage();
+  auto budget = earned + (pending.empty() ? 0 : freed_at_once());
+  while (budget > 0 && !pending.empty()) {
+    auto x = std::move(pending.back());
+    pending.pop_back();
+    budget -= std::min(budget, free_children(x, pending));
+  }
+  if (pending.empty() && (earned == 0 || !has_list_))
+    return;
+  try {
+    sweep(std::move(pending), budget);
+  } catch (const commands::request_aborted&) { // The list itself is damaged, so a new one is begun.
+    ++leaks_;
+    changes_.take_garbage();
+    changes_.change(garbage_list_name, {page_kind::erased});
+  }
+}
+
+/// Erases the children of a node. @param more gets those that have children themselves. @returns the work done.
+size_t page_round::free_children(const garbage& x, std::vector<garbage>& more) {
+  constexpr size_t work_of_read = 8;
+  size_t work = 1;
+  try {
+    for (const auto& link : commands::cells_of(x.node)) {
+      auto name = commands::page_name(x.tree_id, link.child().page);
+      if (x.height > 1)
+        more.push_back({x.tree_id, static_cast<uint8_t>(x.height - 1), changes_.read_page(name)});
+      changes_.change(std::move(name), {page_kind::erased});
+      work += x.height > 1 ? work_of_read : 1;
+    }
+  } catch (const commands::request_aborted&) {
+    ++leaks_;
+  }
+  return work;
+}
+
+/// Frees the newest garbage of the list within the budget, and adds what is left of `pending` to the list.
+void page_round::sweep(std::vector<garbage> pending, size_t budget) {
+  auto was_stored = !store_.read(full_page_name(garbage_list_name)).empty();
+  auto head =
+      was_stored ? commands::collection_head::decode(read_page(garbage_list_name)) : commands::collection_head{};
+  if (!head)
+    commands::abort_as_damaged();
+  commands::tree list{changes_, head->numbers, head->roots[0]};
+  while (budget > 0 && (!pending.empty() || list.size() > 0)) {
+    if (pending.empty()) {
+      auto last = decode_garbage(list.at(list.size() - 1).second);
+      list.erase_range(list.size() - 1, list.size());
+      pending.push_back(std::move(last));
+      for (auto own = changes_.take_garbage(); !own.empty();) { // The list's own pages are freed at once.
+        auto x = std::move(own.back());
+        own.pop_back();
+        free_children(x, own);
+      }
+    }
+    auto x = std::move(pending.back());
+    pending.pop_back();
+    budget -= std::min(budget, free_children(x, pending));
+  }
+  for (const auto& x : pending)
+    list.insert_at(list.size(), encode_garbage(x));
+  has_list_ = list.size() > 0;
+  if (has_list_ || was_stored)
+    changes_.change(garbage_list_name,
+                    {has_list_ ? page_kind::changed : page_kind::erased, has_list_ ? head->encode() : ""});
+}
+
+} // namespace crema::protocol::strong

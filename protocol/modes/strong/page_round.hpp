@@ -1,0 +1,62 @@
+// The pages that a primary has changed since its last log entry, and the freeing of pages that no key needs any more.
+//
+// Invariants:
+//   * A head and its pages change in one log entry.
+//   * Each page is reachable from exactly one head, or from the garbage list. Tree ids are never reused.
+//   * Only the log deletes pages, so replicas at one log position hold the same bytes.
+//
+// Two records of the partition are stored like pages. The garbage list is a list of subtrees that wait to be freed. The
+// filter has a bit for each key that has ever had pages, so that SET need not read most keys before it overwrites them.
+#pragma once
+
+#include "base/tunable.hpp"
+#include "commands/collections/head.hpp"
+#include "protocol/modes/strong/log_store.hpp"
+
+namespace crema::protocol::strong {
+
+/// The names of those two records, without the prefix of pages.
+constexpr const char *garbage_list_name = "garbage", *page_filter_name = "filter";
+std::string encode_garbage(const commands::garbage& x);
+commands::garbage decode_garbage(std::string_view bytes);
+
+class page_round final : commands::page_source {
+public:
+  /// Pages that are freed in every round that makes garbage, and in addition at every tick.
+  static constexpr tunable<size_t> freed_at_once{256, 1, 3}, freed_per_tick{2000, 1, 20};
+
+  explicit page_round(log_store& store) : store_(store) {}
+
+  /// Drops all changes. @param reign of the primary that makes the next ones.
+  void reset(uint64_t reign);
+  /// The stored pages under the changes of this round.
+  commands::page_overlay& changes() { return changes_; }
+  bool may_have_pages(const std::string& key);
+  /// The key's new head may have pages.
+  void note_pages_of(const std::string& key);
+
+  /// Lets the next collect() work on the garbage list.
+  void on_tick() { sweeps_ = has_list_; }
+  bool has_work() const { return sweeps_ || !changes_.empty(); }
+  /// Adds the records of all changed pages to the entry.
+  void collect(log_entry& entry);
+  /// The number of times that garbage could not be freed because a page was damaged.
+  uint64_t take_leaks() { return std::exchange(leaks_, 0); }
+
+private:
+  std::string read_page(const std::string& name) override;
+  std::string new_tree_id() override;
+  std::string& filter();
+  void free_garbage();
+  size_t free_children(const commands::garbage& x, std::vector<commands::garbage>& more);
+  void sweep(std::vector<commands::garbage> pending, size_t budget);
+
+  log_store& store_;
+  commands::page_overlay changes_{*this, false};
+  uint64_t reign_ = 0, trees_ = 0, leaks_ = 0;
+  std::optional<std::string> filter_; // Read when it is first needed.
+  bool has_list_ = true;              // False if the garbage list is known to be empty.
+  bool sweeps_ = false;
+};
+
+} // namespace crema::protocol::strong

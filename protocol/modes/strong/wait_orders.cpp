@@ -1,0 +1,46 @@
+#include "protocol/modes/strong/wait_orders.hpp"
+
+namespace crema::protocol::strong {
+
+using order_kind = wait_order::kind;
+
+std::string encode_wait_order(const wait_order& x, const arguments& command) {
+  auto desk = std::to_string(x.ticket.desk), client = std::to_string(x.ticket.client);
+  if (x.what != order_kind::attempt)
+    return x.what == order_kind::poll ? encode_command({"kv.await", desk, x.generation})
+                                      : encode_command({"kv.unblock", desk, client});
+  return encode(request{{{"kv.block", desk, client, std::to_string(x.ticket.order)}, command}, false, {}});
+}
+
+std::optional<wait_order> decode_wait_order(const request& x) {
+  if (x.transaction || x.commands.empty() || x.commands[0].size() < 3 || x.commands[0][0].rfind("kv.", 0) != 0)
+    return std::nullopt;
+  const auto& args = x.commands[0];
+  auto number = [&args](size_t i) { return commands::parse_cursor(args[i]).value_or(0); };
+  if (args[0] == "kv.block" && args.size() == 4 && x.commands.size() == 2)
+    return wait_order{order_kind::attempt, {number(3), number(1), number(2)}};
+  if (args[0] == "kv.await")
+    return wait_order{order_kind::poll, {0, number(1), 0}, args[2]};
+  if (args[0] == "kv.unblock")
+    return wait_order{order_kind::cancel, {0, number(1), number(2)}};
+  return std::nullopt;
+}
+
+reply wait_registration::to_reply() const {
+  auto words = reply::array({});
+  for (const auto& word : command)
+    words.items.push_back(reply::bulk(word));
+  return reply::array_of(reply::count(order), reply::count(timeout_ms), reply::bulk(generation), std::move(words));
+}
+
+std::optional<wait_registration> wait_registration::from_reply(const reply& x) {
+  if (x.items.size() != 4 || x.items[3].items.empty())
+    return std::nullopt;
+  wait_registration found{
+      static_cast<uint64_t>(x.items[0].number), static_cast<uint64_t>(x.items[1].number), x.items[2].text, {}};
+  for (const auto& word : x.items[3].items)
+    found.command.push_back(word.text);
+  return found;
+}
+
+} // namespace crema::protocol::strong

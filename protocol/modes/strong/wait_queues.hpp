@@ -1,0 +1,112 @@
+// The clients that are blocked on the keys of one partition, as its primary knows them. The queues live in memory only:
+// after a failover the desks register their clients again, with their old tickets.
+//
+// The primary never pops for a client. When a key changes, it tries the waiting commands on a scratch keyspace, oldest
+// first, and sends an offer to each client that would be served. The client's desk then runs the command again.
+//
+// Invariants:
+//   * Nothing here changes a key, so losing any of it can delay a client but never lose an element.
+//   * While a key has open offers, no younger client's attempt on that key runs, and no further offers are made for it.
+#pragma once
+
+#include "base/tunable.hpp"
+#include "protocol/modes/strong/asked.hpp"
+#include "protocol/modes/strong/wait_orders.hpp"
+
+#include <deque>
+#include <map>
+#include <set>
+
+namespace crema::protocol::strong {
+
+class wait_queues {
+public:
+  using monotonic = std::chrono::nanoseconds;
+  /// A poll is answered after this time at the latest, well before its coordinator gives up.
+  static constexpr tunable_time poll_held{std::chrono::seconds{3}, 100, 1000};
+  /// A desk that leaves an offer open for this long is passed over until it polls again.
+  static constexpr tunable_time offer_open_max{std::chrono::milliseconds{500}, 5, 200};
+  static constexpr tunable_time reply_held_max{std::chrono::milliseconds{50}, 1, 20};
+  /// The clients of a desk that has not been heard for this long are forgotten.
+  static constexpr tunable_time desk_kept{std::chrono::seconds{15}, 1200, 3000};
+
+  /// Forgets everything. @param reign of the primary that makes the next tickets.
+  void reset(uint64_t reign);
+  bool empty() const { return desks_.empty() && holds_.empty() && answers_.empty() && parked_.empty(); }
+
+  /// Keeps an attempt while older clients have open offers for its keys. take_released() returns it later.
+  /// @returns false if it may run now. Either way an earlier copy of the attempt is dropped.
+  bool park(const wait_ticket& ticket, const kept_request& attempt);
+  std::optional<kept_request> take_released();
+  /// An attempt has found nothing. The client keeps its place, or gets one.
+  wait_registration enter(wait_ticket ticket, const arguments& command, commands::blocked_on wait, node_id node,
+                          monotonic now);
+  /// The client was served, or waits no longer.
+  void leave(const wait_ticket& ticket);
+  void poll(const wait_order& order, asker from, monotonic now);
+
+  void on_changed(const std::string& key) {
+    if (!queues_.empty() && queues_.count(key) > 0)
+      changed_.insert(key);
+  }
+  /// Makes the offers that changes allow. @param writer if not null, the answer to the request that has made the
+  /// changes. It is held until the offers are claimed, so that the writer's next command sees what it would in Redis.
+  /// @returns whether that answer is held.
+  bool make_offers(const std::function<keyspace()>& scratch, answer* writer, monotonic now);
+  void on_unlinked(node_id node);
+  void on_time(monotonic now);
+
+  /// The answers to polls, which wait for no commit.
+  std::vector<answer> take_answers() { return std::exchange(answers_, {}); }
+  bool has_answers() const { return !answers_.empty(); }
+  /// The answers of writers that are held no longer.
+  std::vector<answer> take_writers(monotonic now);
+
+private:
+  using client_id = std::pair<uint64_t, uint64_t>; // The desk, and its number for the client.
+  struct waiter {
+    arguments command;
+    commands::blocked_on wait;
+    std::optional<monotonic> offered{};
+    std::vector<client_id> behind{}; // Their parked attempts wait for this offer.
+  };
+  struct key_queue {
+    std::set<wait_ticket> waiting, offered;
+    size_t ending_on_removal = 0;
+  };
+  struct desk {
+    std::string generation; // Changes when the primary forgets the desk's clients.
+    node_id node{};
+    monotonic heard{};
+    std::optional<asker> poll{};
+    bool silent = false;
+    std::vector<uint64_t> wakes{};
+    std::map<uint64_t, uint64_t> orders{}; // By client.
+  };
+  struct held_reply {
+    answer reply;
+    std::set<wait_ticket> open;
+    monotonic until;
+    bool inherits = false; // One of its offers was just claimed. It also waits for the offers which that claim causes.
+  };
+
+  desk& desk_of(uint64_t id, node_id node, monotonic now);
+  void answer_poll(desk& x);
+  void silence(uint64_t id, desk& x);
+  void close_offer(const wait_ticket& ticket, waiter& x);
+  std::vector<wait_ticket> servable(const std::string& key, const key_queue& queue, keyspace& scratch);
+
+  uint64_t reign_ = 0, counter_ = 0;
+  std::map<uint64_t, desk> desks_;
+  std::map<wait_ticket, waiter> waiters_;
+  std::map<std::string, key_queue> queues_;
+  std::set<std::string> changed_; // Keys with waiters that have to be looked at.
+  std::set<std::string> claimed_; // The keys of the offers that were closed since the last make_offers().
+  std::deque<std::pair<monotonic, wait_ticket>> offers_; // In the order in which they were made; some are closed.
+  std::map<client_id, kept_request> parked_;
+  std::deque<client_id> released_;
+  std::vector<held_reply> holds_;
+  std::vector<answer> answers_;
+};
+
+} // namespace crema::protocol::strong

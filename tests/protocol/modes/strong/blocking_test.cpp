@@ -1,0 +1,242 @@
+// Desks of blocked clients against one primary.
+#include "protocol/modes/strong/blocked_clients.hpp"
+#include "tests/protocol/modes/strong/lone_primary.hpp"
+
+#include <gtest/gtest.h>
+
+#include <deque>
+
+namespace crema::protocol::strong::blocking_test {
+namespace {
+
+using namespace std::chrono_literals;
+
+std::string text_of(const reply& x) {
+  auto text = x.what == reply::kind::nil_array ? "nil" : x.text;
+  for (const auto& item : x.items)
+    text += (text.empty() ? "" : " ") + text_of(item);
+  return text;
+}
+
+struct test_desk final : blocked_clients::outbox {
+  explicit test_desk(uint64_t id) : clients(id, *this) {}
+  void send(uint32_t number, vnode_id /*to*/, std::string encoded, bool /*is_poll*/) override {
+    unsent.emplace_back(number, decode_request(encoded).value());
+    ++sent;
+  }
+  bool has_left(uint64_t client) override { return left.count(client) > 0; }
+  void blocked(uint64_t /*client*/) override {}
+  void end(uint64_t client, result<reply> outcome) override {
+    EXPECT_TRUE(ended.emplace(client, outcome ? text_of(*outcome) : outcome.error().text).second);
+  }
+
+  blocked_clients clients;
+  std::deque<std::pair<uint32_t, request>> unsent;
+  std::set<uint64_t> left;
+  std::map<uint64_t, std::string> ended;
+  bool is_cut_off = false; // Its requests do not arrive.
+  size_t sent = 0;
+};
+
+class BlockedClients : public testing::Test, protected lone_primary {
+protected:
+  struct open_request {
+    test_desk* from;
+    uint32_t number;
+    request what;
+  };
+
+  void pass(const std::vector<answer>& answers) {
+    for (const auto& told : answers)
+      if (auto found = open.extract(told.to.request))
+        found.mapped().from->clients.on_reply(found.mapped().number, told.reply, now);
+      else
+        ++writers_answered;
+  }
+
+  /// The second desk's requests arrive first.
+  void settle() {
+    for (auto busy = true; busy;) {
+      for (auto* desk : {&b, &a})
+        for (; !desk->is_cut_off && !desk->unsent.empty(); desk->unsent.pop_front())
+          open.emplace(send(desk->unsent.front().second),
+                       open_request{desk, desk->unsent.front().first, desk->unsent.front().second});
+      auto answers = commit();
+      busy = !answers.empty();
+      pass(answers);
+    }
+  }
+
+  void block(test_desk& desk, uint64_t client, arguments command) {
+    desk.clients.run(client, {}, std::move(command), now);
+    settle();
+  }
+
+  void write(const arguments& command) {
+    send({{command}, false, {}});
+    settle();
+  }
+
+  void wait(std::chrono::milliseconds time) {
+    for (auto end = now + time; now < end;) {
+      now += 100ms;
+      a.clients.on_time(now);
+      b.clients.on_time(now);
+      pass(tick());
+      settle();
+    }
+  }
+
+  /// As coordinators do, the open requests are sent to the next primary.
+  void fail_over() {
+    lead();
+    for (auto& [id, x] : std::exchange(open, {}))
+      x.from->unsent.emplace_back(x.number, x.what);
+    settle();
+  }
+
+  test_desk a{1}, b{2};
+  std::map<uint64_t, open_request> open;
+  size_t writers_answered = 0;
+};
+
+using ends = std::map<uint64_t, std::string>;
+
+TEST_F(BlockedClients, AreServedInTheirOrderAcrossDesksAndFailovers) {
+  block(a, 1, {"blpop", "q", "0"});
+  block(b, 2, {"blpop", "other", "q", "0"});
+  block(a, 3, {"blpop", "q", "0"});
+  block(b, 4, {"blpop", "q", "0"});
+  fail_over();
+  write({"rpush", "q", "x", "y", "z"});
+  EXPECT_EQ(a.ended, (ends{{1, "q x"}, {3, "q z"}}));
+  EXPECT_EQ(b.ended, (ends{{2, "q y"}}));
+}
+
+TEST_F(BlockedClients, HoldTheWritersReplyUntilTheirChainHasEnded) {
+  block(a, 1, {"blmove", "first", "second", "left", "left", "0"});
+  block(b, 2, {"blmove", "second", "third", "left", "left", "0"});
+  b.is_cut_off = true;
+  write({"rpush", "first", "x"});
+  EXPECT_EQ(writers_answered, 0U);
+  b.is_cut_off = false;
+  settle();
+  EXPECT_EQ(writers_answered, 1U);
+  EXPECT_EQ(b.ended, (ends{{2, "x"}}));
+}
+
+TEST_F(BlockedClients, OfASilentDeskArePassedOverAndKeepTheirPlace) {
+  block(a, 1, {"blpop", "q", "0"});
+  block(a, 2, {"blpop", "q", "0"});
+  block(b, 3, {"blpop", "q", "0"});
+  block(b, 4, {"blpop", "q", "0"});
+  a.is_cut_off = true;
+  write({"rpush", "q", "x"});
+  wait(1s);
+  EXPECT_EQ(writers_answered, 1U);
+  EXPECT_EQ(b.ended, (ends{{3, "q x"}}));
+  a.is_cut_off = false;
+  wait(100ms);
+  write({"rpush", "q", "y"});
+  EXPECT_EQ(a.ended, (ends{{1, "q y"}}));
+}
+
+TEST_F(BlockedClients, ThatHaveLeftTakeNoElement) {
+  block(a, 1, {"blpop", "q", "0"});
+  block(a, 2, {"blmpop", "0", "1", "q", "right", "count", "2"});
+  a.left.insert(1);
+  write({"rpush", "other", "x"});
+  a.is_cut_off = true;
+  write({"rpush", "q", "x"});
+  a.is_cut_off = false;
+  settle();
+  EXPECT_EQ(a.ended, (ends{{1, "nil"}, {2, "q x"}})) << "the offer passes to the next client";
+
+  const std::vector<std::pair<arguments, arguments>> pops{
+      {{"brpop", "l", "0"}, {"rpush", "l", "x", "y", "z"}},
+      {{"blmpop", "0", "1", "l", "left", "count", "2"}, {"rpush", "l", "x", "y", "z"}},
+      {{"bzpopmin", "l", "0"}, {"zadd", "l", "0.1", "x", "2", "y", "3", "z"}},
+      {{"bzmpop", "0", "1", "l", "max", "count", "2"}, {"zadd", "l", "1", "x", "2", "y", "3", "z"}}};
+  uint64_t client = 10;
+  for (const auto& [pop, push] : pops) {
+    block(b, ++client, pop);
+    b.is_cut_off = true;
+    write(push);
+    b.left.insert(client); // Its attempt is on the way.
+    b.is_cut_off = false;
+    settle();
+    EXPECT_EQ(text_of(run({"sort", "l", "by", "nosort"})), "x y z") << pop[0];
+    run({"del", "l"});
+  }
+}
+
+TEST_F(BlockedClients, TimeOutOnlyWhileNoAttemptIsOpen) {
+  block(a, 1, {"blpop", "q", "0.3"});
+  block(b, 2, {"blpop", "none", "0.3"});
+  a.is_cut_off = true;
+  write({"rpush", "q", "x"});
+  wait(200ms);
+  EXPECT_EQ(b.ended, ends{});
+  wait(200ms);
+  EXPECT_EQ(b.ended, (ends{{2, "nil"}}));
+  a.is_cut_off = false;
+  settle();
+  EXPECT_EQ(a.ended, (ends{{1, "q x"}}));
+}
+
+TEST_F(BlockedClients, CauseNoRequestsOfTheirOwnWhileTheyWait) {
+  for (uint64_t client = 1; client <= 1000; ++client)
+    block(a, client, {"blpop", "q" + std::to_string(client % 10), "0"});
+  auto before = a.sent;
+  wait(60s);
+  EXPECT_LE(a.sent - before, 20U);
+  write({"rpush", "q1", "x"});
+  EXPECT_EQ(a.ended, (ends{{1, "q1 x"}}));
+}
+
+TEST_F(BlockedClients, OfStreamsResolveTheirIdOnceAndShareAGroup) {
+  run({"xadd", "s", "1-1", "f", "old"});
+  run({"xgroup", "create", "s", "g", "$"});
+  block(a, 1, {"xread", "block", "0", "streams", "s", "$"});
+  block(a, 2, {"xreadgroup", "group", "g", "first", "block", "0", "streams", "s", ">"});
+  block(b, 3, {"xreadgroup", "group", "g", "second", "block", "0", "streams", "s", ">"});
+  lead();
+  run({"xadd", "s", "2-1", "f", "new"}); // The new primary does not know of them yet.
+  fail_over();
+  EXPECT_EQ(a.ended.at(1), "s 2-1 f new");
+  EXPECT_EQ(a.ended.size() + b.ended.size(), 2U);
+  write({"del", "s"});
+  EXPECT_EQ(a.ended.at(2), "UNBLOCKED the stream key no longer exists");
+}
+
+TEST_F(BlockedClients, IgnoreAKeyThatGetsAnotherType) {
+  block(a, 1, {"blpop", "q", "0"});
+  write({"set", "q", "text"});
+  fail_over();
+  write({"del", "q"});
+  write({"rpush", "q", "x"});
+  EXPECT_EQ(a.ended, (ends{{1, "q x"}}));
+}
+
+TEST_F(BlockedClients, SurviveAnOutageUnlessAnAttemptMayHavePopped) {
+  block(a, 1, {"blpop", "q", "0"});
+  auto fail_all = [this](const char* why) {
+    for (auto& [number, what] : std::exchange(a.unsent, {}))
+      a.clients.on_reply(number, fail(errc::no_quorum, why), now);
+  };
+  a.is_cut_off = true;
+  write({"rpush", "q", "x"});
+  fail_all("nothing was done");
+  EXPECT_EQ(a.ended, ends{});
+  a.is_cut_off = false;
+  wait(200ms);
+  EXPECT_EQ(a.ended, (ends{{1, "q x"}}));
+  block(a, 2, {"blpop", "q", "0"});
+  a.is_cut_off = true;
+  write({"rpush", "q", "y"});
+  fail_all("outcome unknown");
+  EXPECT_EQ(a.ended.at(2), "outcome unknown");
+}
+
+} // namespace
+} // namespace crema::protocol::strong::blocking_test

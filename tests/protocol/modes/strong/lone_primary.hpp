@@ -1,0 +1,74 @@
+// A partition with one replica, which commits each request before the next one comes.
+#pragma once
+
+#include "protocol/modes/strong/page_audit.hpp"
+#include "protocol/modes/strong/partition.hpp"
+#include "tests/protocol/modes/strong/memory_log_store.hpp"
+
+namespace crema::protocol::strong {
+
+class lone_primary {
+public:
+  lone_primary() { lead(); }
+
+  /// Begins a new term, as after a failover.
+  void lead() {
+    ++reign_;
+    x.on_ring({{reign_, reign_, self, {self}}, {self}, {self}, self}, now);
+    commit();
+  }
+
+  /// Runs the request without committing it. @returns its number.
+  uint64_t send(const request& what) {
+    x.run({0, ++number_}, 1, number_, what, now_ms, now);
+    return number_;
+  }
+
+  std::vector<answer> commit() {
+    x.collect();
+    x.on_written(now, {});
+    x.on_sync();
+    x.on_disk(now, {});
+    return x.take_answers(now);
+  }
+
+  reply run(const request& what) {
+    send(what);
+    return decode_reply(commit().at(0).reply).value();
+  }
+  reply run(const arguments& command) { return run(request{{command}, false, {}}); }
+  reply run(std::initializer_list<std::string> command) { return run(arguments{command}); }
+
+  std::vector<answer> tick() {
+    x.clean(now_ms);
+    x.serve_waiters(now_ms, now);
+    x.on_time(now_ms, now, {});
+    return commit();
+  }
+
+  page_audit audit() const { return audit_pages(store.keys()); }
+
+  static constexpr node_id self{0};
+  std::chrono::nanoseconds now{std::chrono::seconds{1}};
+  uint64_t now_ms = 1'000'000;
+  memory_log_store store;
+  node_leases leases{self, lease_times{}, 1, now};
+  partition x{self, leases, store, {}, true, {}};
+
+private:
+  uint64_t reign_ = 0, number_ = 0;
+};
+
+/// Draws the limits of trees small while it exists.
+class small_limits {
+public:
+  explicit small_limits(uint64_t seed) {
+    for (simulated_limits.seed = seed * 1000 + 1; commands::tree::page_bytes_max() > 200;)
+      ++simulated_limits.seed;
+  }
+  small_limits(const small_limits&) = delete;
+  small_limits& operator=(const small_limits&) = delete;
+  ~small_limits() { simulated_limits = {}; }
+};
+
+} // namespace crema::protocol::strong
