@@ -42,8 +42,11 @@ void open_script_libraries(lua_State* lua) {
   lua_pushvalue(lua, LUA_GLOBALSINDEX);
   add_lua_library(lua);
   add_json_library(lua);
+  add_msgpack_library(lua);
+  add_struct_library(lua);
   add_redis_library(lua);
-  for (const auto* name : {"bit", "cjson", "coroutine", "math", "os", "redis", "string", "table"}) {
+  for (const auto* name :
+       {"bit", "cjson", "cmsgpack", "coroutine", "math", "os", "redis", "string", "struct", "table"}) {
     lua_getfield(lua, -1, name);
     protect_table(lua);
     lua_setfield(lua, -2, name);
@@ -86,6 +89,17 @@ void set_script_global(lua_State* lua, const char* name) {
   lua_insert(lua, -2);
   lua_setfield(lua, -2, name);
   lua_pop(lua, 1);
+}
+
+std::string_view checked_text(lua_State* lua, int index) {
+  size_t size = 0;
+  const auto* text = luaL_checklstring(lua, index, &size);
+  return {text, size};
+}
+
+void check_time(lua_State* lua) {
+  if (auto& script = script_watch::of(lua); !script.has_time())
+    script.raise(lua);
 }
 
 void guard_functions(lua_State* lua, std::initializer_list<const char*> names, lua_CFunction guard) {

@@ -1,4 +1,4 @@
-// What scripts find: the libraries of Lua that are safe, cjson, bit, and `redis`.
+// What scripts find: the libraries of Lua that are safe, cjson, cmsgpack, struct, bit, and `redis`.
 #pragma once
 
 #include <lua5.1/lua.hpp>
@@ -23,7 +23,14 @@ int load_source(lua_State* lua, std::string_view source, const char* name);
 // The parts of open_script_libraries(). Each adds to the table of globals on top.
 void add_lua_library(lua_State* lua);
 void add_json_library(lua_State* lua);
+void add_msgpack_library(lua_State* lua);
+void add_struct_library(lua_State* lua);
 void add_redis_library(lua_State* lua);
+
+/// As luaL_checklstring.
+std::string_view checked_text(lua_State* lua, int index);
+/// Ends the script if its time is up. For C functions, which count no instructions.
+void check_time(lua_State* lua);
 
 /// Puts a guard before functions of the table on top. It runs in their place, so that errors name the same line, and
 /// goes on with guarded().

@@ -18,17 +18,6 @@ namespace crema {
 
 namespace {
 
-std::string_view checked_text(lua_State* lua, int index) {
-  size_t size = 0;
-  const auto* text = luaL_checklstring(lua, index, &size);
-  return {text, size};
-}
-
-void check_time(lua_State* lua) {
-  if (auto& script = script_context::of(lua); !script.has_time())
-    script.raise(lua);
-}
-
 int script_pairs(lua_State* lua) {
   luaL_checktype(lua, 1, LUA_TTABLE);
   lua_pushvalue(lua, lua_upvalueindex(1)); // next
