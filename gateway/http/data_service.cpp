@@ -5,7 +5,7 @@
 #include "gateway/acl/rights.hpp"
 #include "gateway/dispatch/errors.hpp"
 #include "gateway/http/body_text.hpp"
-#include "gateway/http/login.hpp"
+#include "gateway/http/collection_page.hpp"
 #include "gateway/http/routes.hpp"
 
 #include <fmt/format.h>
@@ -135,12 +135,15 @@ bool data_service::read_parameters(const exchange_ptr& to, const protocol::bucke
     std::optional<problem> wrong;
     if (puts && (name == "ttl" || name == "ttl_ms"))
       wrong = read_ttl(name, value, what.ttl_ms);
+    else if (reads && !quorums && (name == "cursor" || name == "limit"))
+      wrong = name == "cursor" ? read_cursor(value, what.page) : read_limit(value, what.page);
     else if (quorums && level != nullptr)
       wrong = read_level(name, value, bucket, *level);
     else
       wrong = make_problem("bad_parameter", fmt::format("unknown parameter '{}' (allowed: {}{}{})", name.substr(0, 64),
                                                         puts      ? "ttl, ttl_ms"
                                                         : quorums ? ""
+                                                        : reads   ? "cursor, limit"
                                                                   : "none",
                                                         puts && quorums ? ", " : "",
                                                         !quorums ? ""
@@ -154,50 +157,72 @@ bool data_service::read_parameters(const exchange_ptr& to, const protocol::bucke
   return true;
 }
 
-void data_service::one_key(const exchange_ptr& to, const acl::user& who) {
+/// An operation on one key, from its first request to the response.
+struct data_service::single : std::enable_shared_from_this<single> {
+  data_service& service;
+  exchange_ptr to;
+  protocol::bucket bucket;
+  acl::user_ptr who;
+  std::shared_ptr<told_session> session;
+  key_operation what;
+  uint64_t began_us;
+
+  single(data_service& s, exchange_ptr x, protocol::bucket b, acl::user_ptr by, std::shared_ptr<told_session> seen,
+         key_operation operation)
+      : service(s), to(std::move(x)), bucket(std::move(b)), who(std::move(by)), session(std::move(seen)),
+        what(std::move(operation)), began_us(s.env_.steady_us()) {}
+
+  void ask(client_request request) {
+    request.explain_after_us = service.env_.slow.explain_after_us();
+    resp::route_of(bucket).add_session(request, session->seen, service.env_, {1, 0}, true);
+    service.node_.submit({std::move(request)},
+                         [self = shared_from_this()](size_t, client_reply&& reply) { self->take(std::move(reply)); });
+  }
+
+  void take(client_reply&& reply) {
+    service.keep_trace(bucket, who->name, what, std::exchange(began_us, service.env_.steady_us()), reply);
+    session->seen.take({1, 0}, reply);
+    auto step = next_step(*who, bucket, service.env_.opts().partitions, what, std::move(reply));
+    if (auto* request = std::get_if<client_request>(&step))
+      return ask(std::move(*request));
+    auto r = service.to_response(to->asked(), std::get<key_result>(std::move(step)));
+    service.tell_session(r, *session, bucket);
+    to->answer(std::move(r));
+  }
+};
+
+void data_service::one_key(const exchange_ptr& to, const acl::user_ptr& who) {
   const auto* bucket = bucket_of(to);
   if (bucket == nullptr)
     return;
   const auto& asked = to->asked();
-  auto what = std::make_shared<key_operation>();
-  what->what = asked.method() == beast_http::verb::put       ? kind::put
-               : asked.method() == beast_http::verb::delete_ ? kind::remove
-                                                             : kind::get;
-  what->key = key_in(to->where());
-  if (auto wrong = may_use(who, *bucket, what->what, what->key))
+  key_operation what;
+  what.what = asked.method() == beast_http::verb::put       ? kind::put
+              : asked.method() == beast_http::verb::delete_ ? kind::remove
+                                                            : kind::get;
+  what.key = key_in(to->where());
+  if (auto wrong = may_begin(*who, *bucket, what))
     return to->answer(refuse(asked, *wrong));
-  if (!read_parameters(to, *bucket, *what))
+  if (!read_parameters(to, *bucket, what))
     return;
   auto if_match = if_match_of(asked);
   auto if_none_match = header(asked, field::if_none_match);
-  what->if_absent = if_none_match == "*" && what->what == kind::put;
-  if (!if_match || (what->what != kind::get && !if_none_match.empty() && !what->if_absent))
+  what.if_absent = if_none_match == "*" && what.what == kind::put;
+  if (!if_match || (what.what != kind::get && !if_none_match.empty() && !what.if_absent))
     return to->answer(
         refuse(asked, make_problem("bad_parameter", "a condition that is not known (allowed: If-Match "
                                                     "with one strong ETag or *, If-None-Match: * with PUT)")));
-  what->if_match = what->what == kind::get ? "" : std::move(*if_match);
-  if (what->what == kind::put)
-    what->value = asked.body();
+  what.if_match = what.what == kind::get ? "" : std::move(*if_match);
+  if (what.what == kind::put)
+    what.value = asked.body();
   auto session = session_of(asked);
   if (auto* wrong = std::get_if<problem>(&session))
     return to->answer(refuse(asked, *wrong));
-  auto partitions = env_.opts().partitions;
-  auto request = request_for(*bucket, partitions, *what);
+  auto request = request_for(*bucket, env_.opts().partitions, what);
   if (auto* wrong = std::get_if<problem>(&request))
     return to->answer(refuse(asked, *wrong));
-  auto seen = std::get<std::shared_ptr<told_session>>(session);
-  auto& first = std::get<client_request>(request);
-  first.explain_after_us = env_.slow.explain_after_us();
-  resp::route_of(*bucket).add_session(first, seen->seen, env_, {1, 0}, true);
-  auto then = [this, to, what, seen, bucket, partitions, user = who.name,
-               began_us = env_.steady_us()](size_t, client_reply&& reply) {
-    keep_trace(*bucket, user, *what, began_us, reply);
-    seen->seen.take({1, 0}, reply);
-    auto result = to_response(to->asked(), result_of(*bucket, partitions, *what, std::move(reply)));
-    tell_session(result, *seen, *bucket);
-    to->answer(std::move(result));
-  };
-  node_.submit({std::move(first)}, std::move(then));
+  std::make_shared<single>(*this, to, *bucket, who, std::get<std::shared_ptr<told_session>>(session), std::move(what))
+      ->ask(std::get<client_request>(std::move(request)));
 }
 
 void data_service::keep_trace(const protocol::bucket& bucket, const std::string& user, const key_operation& what,
@@ -266,8 +291,9 @@ response data_service::to_response(const request& asked, key_result&& result) co
   auto known = reads ? entity_tag(header(asked, field::if_none_match)) : std::nullopt;
   auto fresh = known && !known->empty() && (*known == "*" || same_value(*known, result.etag));
   auto expires_at = result.values.size() == 1 ? result.values.front().expires_at : 0;
-  auto r = !reads  ? make_response(asked, status::no_content, "", "")
-           : fresh ? make_response(asked, status::not_modified, "", "")
+  auto r = !reads        ? make_response(asked, status::no_content, "", "")
+           : fresh       ? make_response(asked, status::not_modified, "", "")
+           : result.page ? make_response(asked, status::ok, "application/json", exact_json_text(*result.page) + "\n")
            : result.values.size() == 1
                ? make_response(asked, status::ok, "application/octet-stream", std::move(result.values.front().value))
                : siblings(asked, result.values);

@@ -22,7 +22,7 @@ public:
   /// GET /buckets
   void tell_buckets(const exchange_ptr& to, const acl::user& who) const;
   /// GET, PUT, DELETE /buckets/{bucket}/keys/{key}
-  void one_key(const exchange_ptr& to, const acl::user& who);
+  void one_key(const exchange_ptr& to, const acl::user_ptr& who);
   /// POST /buckets/{bucket}/keys
   void many_keys(const exchange_ptr& to, const acl::user_ptr& who);
   /// GET /buckets/{bucket}/keys
@@ -47,6 +47,7 @@ private:
   void keep_trace(const protocol::bucket& bucket, const std::string& user, const key_operation& what, uint64_t began_us,
                   const client_reply& reply) const;
 
+  struct single;
   struct many; // many_keys.cpp
   struct listing;
 

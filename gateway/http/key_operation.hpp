@@ -5,15 +5,30 @@
 #include "gateway/dispatch/route.hpp"
 #include "gateway/http/problem.hpp"
 
+#include <nlohmann/json.hpp>
+
 #include <optional>
 #include <variant>
 
 namespace crema::gateway::http {
 
-using resp::key_operation;
+/// The page that a read returns if the key holds a collection, and how far that read has come (collection_page.hpp).
+struct page_query {
+  std::string cursor; ///< Empty: the first page.
+  uint64_t limit = 100;
+  std::string type; ///< Empty until the first reply shows a collection.
+  unsigned type_changes = 0;
+};
+
+struct key_operation : resp::key_operation {
+  page_query page;
+};
 
 struct key_result : resp::key_result {
   std::optional<problem> failed;
+  /// Set for a collection, whose one value is empty and carries the expiry.
+  std::optional<nlohmann::ordered_json> page = std::nullopt;
+  size_t page_bytes = 0;
 };
 
 /// What the backend is to be asked, or why not.

@@ -2,6 +2,7 @@
 // with the cursor to go on from.
 #include "config/json_text.hpp"
 #include "gateway/http/body_text.hpp"
+#include "gateway/http/collection_page.hpp"
 #include "gateway/http/data_service.hpp"
 #include "gateway/http/login.hpp"
 
@@ -118,6 +119,10 @@ void data_service::list_keys(const exchange_ptr& to, const acl::user& who) {
   for (const auto& [name, value] : to->where().parameters) {
     if (name == "match")
       walk.pattern = value;
+    else if (name == "type" && !is_type_name(value))
+      return wrong("type=" + value.substr(0, 64) + " (allowed: string, hash, list, set, zset, stream)");
+    else if (name == "type")
+      walk.type = value;
     else if (name == "group" && !env_.view().check_group(value).empty())
       return wrong("group=" + value.substr(0, 64) + ": " + env_.view().check_group(value));
     else if (name == "group")
@@ -131,7 +136,8 @@ void data_service::list_keys(const exchange_ptr& to, const acl::user& who) {
     else if (name == "cursor" && !(read_number(value, cursor) && resp::go_on_at(walk, *bucket, env_.cursors, cursor)))
       return wrong("the cursor is none that a listing of this bucket has told");
     else if (name != "limit" && name != "cursor")
-      return wrong("unknown parameter '" + name.substr(0, 64) + "' (allowed: match, limit, cursor, group, reachable)");
+      return wrong("unknown parameter '" + name.substr(0, 64) +
+                   "' (allowed: match, type, limit, cursor, group, reachable)");
   }
   auto session = session_of(asked);
   if (auto* x = std::get_if<problem>(&session))

@@ -110,4 +110,9 @@ std::optional<problem> may_use(const acl::user& who, const protocol::bucket& buc
   return std::nullopt;
 }
 
+std::optional<problem> may_run(const acl::user& who, const protocol::bucket& bucket,
+                               const std::vector<std::string>& command) {
+  return refuse_to(who, command.front().c_str(), {command.begin(), command.end()}, bucket.name);
+}
+
 } // namespace crema::gateway::http

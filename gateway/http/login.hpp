@@ -14,6 +14,7 @@
 #include <string>
 #include <string_view>
 #include <variant>
+#include <vector>
 
 namespace crema::gateway::http {
 
@@ -39,5 +40,8 @@ std::optional<problem> may_see(const acl::user& who, page what);
 /// ... do this with a key. @param operation nothing: a listing.
 std::optional<problem> may_use(const acl::user& who, const protocol::bucket& bucket,
                                std::optional<key_operation::kind> operation, std::string_view key);
+/// @returns why `who` may not run this Redis command.
+std::optional<problem> may_run(const acl::user& who, const protocol::bucket& bucket,
+                               const std::vector<std::string>& command);
 
 } // namespace crema::gateway::http

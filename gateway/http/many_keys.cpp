@@ -2,8 +2,8 @@
 #include "config/json_size.hpp"
 #include "config/json_text.hpp"
 #include "gateway/http/body_text.hpp"
+#include "gateway/http/collection_page.hpp"
 #include "gateway/http/data_service.hpp"
-#include "gateway/http/login.hpp"
 
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
@@ -49,15 +49,22 @@ key_operation parse_operation(const json& x) {
   result.key = std::move(*key);
   result.value = std::move(value).value_or("");
   for (const auto& [name, field] : x.items()) {
+    std::optional<problem> wrong;
     if (name == "ttl_ms" && result.what == kind::put && field.is_number_unsigned() && field > 0)
       result.ttl_ms = field;
     else if (name == "if_match" && result.what != kind::get && field.is_string() &&
              !field.get_ref<const std::string&>().empty())
       result.if_match = field;
+    else if (name == "cursor" && result.what == kind::get && field.is_string())
+      wrong = read_cursor(field.get_ref<const std::string&>(), result.page);
+    else if (name == "limit" && result.what == kind::get && field.is_number_unsigned())
+      wrong = read_limit(std::to_string(field.get<uint64_t>()), result.page);
     else if (name != "op" && name != "key" && name != "key_base64" &&
              (result.what != kind::put || (name != "value" && name != "value_base64")))
       throw malformed{"has a field '" + name.substr(0, 64) +
-                      "' (allowed: op, key, value; ttl_ms and if_match where they mean something)"};
+                      "' (allowed: op, key, value; ttl_ms, if_match, cursor and limit where they mean something)"};
+    if (wrong)
+      throw malformed{"has " + wrong->message};
   }
   return result;
 }
@@ -117,7 +124,7 @@ struct data_service::many : std::enable_shared_from_this<many> {
     std::vector<client_request> requests;
     std::vector<size_t> places;
     while (next < operations.size() && requests.size() < at_once_max) {
-      if (auto wrong = may_use(*who, bucket, operations[next].what, operations[next].key)) {
+      if (auto wrong = may_begin(*who, bucket, operations[next])) {
         fail(next++, *wrong);
         continue;
       }
@@ -164,15 +171,23 @@ struct data_service::many : std::enable_shared_from_this<many> {
     }
     --waiting;
     if (!outdated)
-      service.keep_trace(bucket, who->name, operations[place], began_us, reply);
-    if (!outdated)
-      note(place, result_of(bucket, service.env_.opts().partitions, operations[place], std::move(reply)));
+      advance(place, std::move(reply));
     if (waiting == 0 && session->seen.has_reads())
       compare();
     if (waiting > 0)
       return;
     session->seen.given_before(round + 1);
     go_on();
+  }
+
+  void advance(size_t place, client_reply&& reply) {
+    service.keep_trace(bucket, who->name, operations[place], began_us, reply);
+    auto step = next_step(*who, bucket, service.env_.opts().partitions, operations[place], std::move(reply));
+    auto* request = std::get_if<client_request>(&step);
+    if (request == nullptr)
+      return note(place, std::get<key_result>(std::move(step)));
+    prepare(*request, place);
+    ask({std::move(*request)}, {place});
   }
 
   /// The reads of one round must fit together.
@@ -198,7 +213,7 @@ struct data_service::many : std::enable_shared_from_this<many> {
   }
 
   void note(size_t place, key_result&& x) {
-    bytes -= std::exchange(sizes[place], 0);
+    bytes -= std::exchange(sizes[place], x.page_bytes);
     for (const auto& v : x.values)
       sizes[place] += v.value.size();
     bytes += sizes[place];
@@ -208,7 +223,9 @@ struct data_service::many : std::enable_shared_from_this<many> {
       return fail(place, make_problem("too_big", fmt::format("the values have more than {} MiB together: ask for fewer",
                                                              values_bytes_max >> 20)));
     ordered_json row{{"status", x.values.empty() ? 204 : x.values.size() == 1 ? 200 : 300}};
-    if (x.values.size() == 1)
+    if (x.page)
+      row.update(*x.page);
+    else if (x.values.size() == 1)
       put_bytes(row, "value", x.values.front().value);
     for (size_t i = 0; x.values.size() > 1 && i < x.values.size(); ++i)
       put_bytes(row["siblings"].emplace_back(), "value", x.values[i].value);

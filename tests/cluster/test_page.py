@@ -60,6 +60,32 @@ class Page(ClusterCase):
         n1.start()
         page.wait_text("#verdict", "Some data cannot be used")
 
+    def test_shows_collections_in_pages(self):
+        n1 = self.cluster(1, buckets=[{"name": "app", "db": 0, "mode": "strong", "n": 1}])["n1"]
+        wait_until(lambda: n1.ask("HSET", "hash", VALUE, b"\x00\xff") in (0, 1), 20 * SLOWNESS, "the bucket takes collections")
+        n1.ask("RPUSH", "list", *[f"job {number}" for number in range(150)])
+        n1.ask("ZADD", "zset", "-inf", "lowest")
+        n1.ask("XADD", "stream", "7-1", "long", "x" * 5000)
+        page = self.open(n1)
+        page.wait_text("#bucket", "app")
+        page.run("key.value = 'list'; form.requestSubmit()")
+        page.wait_text("#found", "list · 150 elements · does not expire · 1 to 100 are shown")
+        page.run("key.value = 'not submitted'; document.getElementById('next-page').click()")
+        page.wait_text("#found", "101 to 150 are shown")
+        self.assertIn("job 149", page.text("#elements"))
+        self.assertTrue(page.run("return document.getElementById('next-page').hidden"))
+        page.run("key.value = 'hash'; form.requestSubmit()")
+        page.wait_text("#found", VALUE)
+        self.assertIn("00 ff", page.text("#elements"))
+        self.assertEqual(page.run("return document.querySelectorAll('#found img').length"), 0)
+        page.run("key.value = 'zset'; form.requestSubmit()")
+        page.wait_text("#found", "-inf")
+        page.run("key.value = 'stream'; form.requestSubmit()")
+        page.wait_text("#found", "x … (5 kB)")
+        page.show_as(375, dark=False)
+        self.assertEqual(page.run("return document.documentElement.scrollWidth"), 375, "nothing sticks out")
+        self.assertEqual(page.console(), [])
+
     def test_shows_how_far_a_change_is(self):
         cluster = self.cluster()
         n1 = cluster["n1"]
