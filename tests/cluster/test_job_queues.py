@@ -1,0 +1,128 @@
+"""Job queues, unchanged, lose no job when the primary of their bucket is killed.
+
+Each program in applications/ defines the same job, which takes a number. Multiples of 7 are delayed, and multiples of 10 fail once and
+are retried. A job appends "failed N" or "finished N" to the file $JOB_LOG, so the record does not depend on crema. Run as a producer,
+a program adds one job for each line of its input. A missing package fails the test: `scripts/deps test` installs Debian's, and the
+tests install BullMQ from its lock file.
+"""
+
+import contextlib
+import os
+import pathlib
+import shutil
+import signal
+import subprocess
+import sys
+
+from harness import SLOWNESS, ClusterCase, child_setup, wait_until
+from test_applications import APPLICATIONS, NODE, PYTHON
+from test_sloppy import fields
+
+ROOT = pathlib.Path(__file__).parents[2]
+JOBS = range(1, 1001)
+
+
+def primary_of(cluster):
+    return cluster[fields(cluster["n1"].ask("KV.EXPLAIN", "GET", "x")[1])["primary"].decode()]
+
+
+def hold_primary(node):
+    """Sends requests through the primary's node. Otherwise the primary would move to the node that the jobs come through."""
+    with node.client() as client:
+        for _ in range(100):
+            client.call("GET", "x")
+
+
+class JobQueues(ClusterCase):
+    TIMEOUT = 180
+
+    def test_bullmq(self):
+        program = [NODE, APPLICATIONS / "bullmq_jobs.js"]
+        self.loses_no_job(program, [*program, "work"], NODE_PATH=str(self.bullmq_example() / "node_modules"))
+
+    def test_sidekiq(self):
+        program = APPLICATIONS / "sidekiq_jobs.rb"
+        self.loses_no_job(["ruby", program], ["sidekiq", "--require", program, "--concurrency", "8"])
+
+    def test_celery(self):
+        self.loses_no_job([PYTHON, APPLICATIONS / "celery_jobs.py"],
+                          [PYTHON, "-m", "celery", "--app", "celery_jobs", "worker", "--concurrency", "4"])
+
+    def test_rq(self):
+        self.loses_no_job([PYTHON, APPLICATIONS / "rq_jobs.py"],
+                          ["/usr/bin/rq", "worker", "--with-scheduler", "--worker-class", "rq.SimpleWorker"], processes=6)
+
+    def test_the_example_of_bullmq_runs_twice(self):
+        example = self.bullmq_example()
+        node = self.serving_cluster(db=2)["n1"]
+        for _ in range(2):
+            done = subprocess.run([NODE, "jobs.js", str(node.port)], cwd=example, capture_output=True, text=True, timeout=60 * SLOWNESS)
+            self.assertEqual((done.returncode, done.stdout), (0, "added 1000 jobs\ncompleted 1000, retried 100, failed 0\n"), done.stderr)
+
+    def bullmq_example(self):
+        """Copies the example and installs its locked packages. Only the first time needs the network."""
+        copy = shutil.copytree(ROOT / "examples/bullmq", self.directory() / "bullmq", ignore=shutil.ignore_patterns("node_modules"))
+        done = subprocess.run(["npm", "ci", "--prefer-offline", "--ignore-scripts", "--omit=optional", "--no-audit", "--no-fund",
+                               "--no-update-notifier"], cwd=copy, capture_output=True, text=True)
+        self.assertEqual(done.returncode, 0, done.stderr)
+        return copy
+
+    def serving_cluster(self, db):
+        cluster = self.cluster(buckets=[{"name": "shop", "db": db, "mode": "strong", "transactions": "bucket"}])
+        for node in cluster:
+            wait_until(lambda: node.ask("SADD", "probe", 1, db=db) in (0, 1), 20 * SLOWNESS, "the bucket takes collections")
+        return cluster
+
+    @contextlib.contextmanager
+    def running(self, command, environment):
+        """Kills the program and its children at the end, and prints the end of its output if the test fails."""
+        output = self.directory() / "output"
+        with open(output, "wb") as file:
+            process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=file, stderr=file, env=environment, cwd=output.parent,
+                                       bufsize=0, start_new_session=True, preexec_fn=child_setup())
+        try:
+            yield process
+        except Exception:
+            print(f"--- {command}, end of its output:\n{output.read_text(errors='replace')[-4000:]}", file=sys.stderr)
+            raise
+        finally:
+            with contextlib.suppress(ProcessLookupError):
+                os.killpg(process.pid, signal.SIGKILL)
+            process.stdin.close()
+            process.wait()
+
+    def loses_no_job(self, producer_command, worker_command, processes=1, **variables):
+        """All programs use a node that is not the primary. Some jobs are added only after the kill."""
+        cluster = self.serving_cluster(db=0)
+        primary = primary_of(cluster)
+        survivor = self.random.choice([node for node in cluster if node is not primary])
+        url = f"redis://127.0.0.1:{survivor.port}/0"
+        log = self.directory() / "jobs.log"
+        log.touch()
+        environment = {**os.environ, "REDIS_URL": url, "RQ_REDIS_URL": url, "JOB_LOG": str(log), "PYTHONPATH": str(APPLICATIONS),
+                       "PYTHONDONTWRITEBYTECODE": "1", **variables}
+
+        def logged(event):
+            return {int(line.split()[1]) for line in log.read_text().split("\n")[:-1] if line.startswith(event)}
+
+        def has_finished(count):
+            self.assertEqual([worker.poll() for worker in workers], [None] * processes, "a worker has exited")
+            self.assertIn(producer.poll(), (None, 0), "the producer has failed")
+            return len(logged("finished")) >= count
+
+        with contextlib.ExitStack() as stack:
+            workers = [stack.enter_context(self.running(worker_command, environment)) for _ in range(processes)]
+            producer = stack.enter_context(self.running(producer_command, environment))
+            producer.stdin.write("".join(f"{number}\n" for number in JOBS[:700]).encode())
+            wait_until(lambda: hold_primary(primary) or has_finished(250), 60 * SLOWNESS, "250 jobs have finished")
+            primary = primary_of(cluster)
+            self.assertIsNot(primary, survivor)
+            primary.kill()
+            producer.stdin.write("".join(f"{number}\n" for number in JOBS[700:]).encode())
+            producer.stdin.close()
+            try:
+                wait_until(lambda: has_finished(len(JOBS)), 90 * SLOWNESS, "all jobs have finished", every=0.1)
+            finally:
+                self.say(f"unfinished jobs: {sorted(set(JOBS) - logged('finished'))[:50]}")
+            self.assertEqual(producer.wait(30 * SLOWNESS), 0)
+            self.assertEqual(logged("failed"), set(JOBS[9::10]))
