@@ -1,6 +1,7 @@
 #include "commands/script_call.hpp"
 
 #include "base/text.hpp"
+#include "commands/table.hpp"
 
 #include <array>
 
@@ -35,6 +36,15 @@ std::optional<script_call> script_call_of(std::string_view name) {
         static_cast<script_call::reach>(i / 2), i % 2 == 1, {denied.begin(), denied.end()}, std::string{parts[2]}};
   }
   return std::nullopt;
+}
+
+result<size_t> script_key_count(std::string_view count, size_t arguments_count) {
+  CREMA_TRY(auto keys, parse_integer(count));
+  if (keys < 0)
+    return fail("ERR Number of keys can't be negative");
+  if (static_cast<uint64_t>(keys) > arguments_count - 3)
+    return fail("ERR Number of keys can't be greater than number of args");
+  return static_cast<size_t>(keys);
 }
 
 } // namespace crema::commands

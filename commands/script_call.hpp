@@ -1,6 +1,9 @@
 // The permissions of a script, on their way from the client's node to the primary.
 #pragma once
 
+#include "base/result.hpp"
+
+#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -25,5 +28,7 @@ struct script_call {
 std::string name_of(const script_call& x);
 /// Nothing: the command, in any case of letters, is no script.
 std::optional<script_call> script_call_of(std::string_view name);
+/// Checks the third argument of EVAL or FCALL. @param arguments_count includes the command's name, and is at least 3.
+result<size_t> script_key_count(std::string_view count, size_t arguments_count);
 
 } // namespace crema::commands

@@ -1,6 +1,8 @@
 // What the gateway needs to know, and where it listens.
 #pragma once
 
+#include "base/result.hpp"
+#include "commands/function_library.hpp"
 #include "config/cluster_config.hpp"
 #include "gateway/acl/user_table.hpp"
 #include "protocol/data/past.hpp"
@@ -121,6 +123,10 @@ struct options {
   std::function<bool()> has_older_members = [] { return false; };
   /// For SCRIPT LOAD: an error, or nothing. From any thread. Unset: all are taken.
   std::function<std::string(const std::string& script)> fault_of_script;
+  /// For FUNCTION LOAD: runs the code to learn its functions, which may take half a second. From any thread.
+  std::function<result<commands::function_library>(const std::string& code)> compile_library = [](const std::string&) {
+    return fail("ERR the simulator cannot run scripts");
+  };
   /// Forgets what all owners have, of what a session has seen. From any thread. Unset: it remembers everything.
   std::function<void(protocol::past&)> settle;
   std::function<protocol::restored_data()> restored; ///< When the data of the whole cluster was put back. Unset: never.

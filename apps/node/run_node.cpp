@@ -16,6 +16,7 @@
 #include "apps/node/scheduling.hpp"
 #include "apps/node/service_manager.hpp"
 #include "apps/node/start_checks.hpp"
+#include "commands/scripting/script_runner.hpp"
 #include "config/founding.hpp"
 #include "config/host_check.hpp"
 #include "config/share_of_cores.hpp"
@@ -325,6 +326,7 @@ int serve(const config::cluster_config& file, const config::cluster_config& conf
   gateway_options.count_keys = [&keys](bucket_keys_answer answer) { keys.ask(std::move(answer)); };
   gateway_options.origin = env->origin;
   gateway_options.fault_of_script = fault_of_script;
+  gateway_options.compile_library = compile_library;
   gateway_options.has_older_members = [env] {
     return env->collections->support == commands::collection_support::refused;
   };

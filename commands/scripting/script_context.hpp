@@ -36,6 +36,7 @@ struct script_context final : script_watch {
   commands::reply answer; ///< To the last command.
   std::exception_ptr failure;
   uint64_t random = 0; ///< State of math.random.
+  bool resp3 = false;  ///< Set by redis.setresp(3), for the rest of the script.
   bool worn = false;   ///< The script has changed what others would see: they get another interpreter.
 };
 

@@ -1,8 +1,10 @@
 #include "commands/scripting/script_interpreter.hpp"
 
 #include "commands/scripting/script_libraries.hpp"
+#include "commands/scripting/script_registration.hpp"
 #include "commands/scripting/script_values.hpp"
 
+#include <algorithm>
 #include <new>
 #include <utility>
 
@@ -14,8 +16,8 @@ using commands::reply;
 namespace {
 
 constexpr size_t compiled_max = 1000;
-constexpr size_t compiled_bytes_max = size_t{1} << 20;
-constexpr size_t idle_bytes_max = size_t{32} << 20; // What one script leaves behind is not kept for the next.
+constexpr size_t compiled_bytes_max = size_t{2} << 20; // Half of it for all libraries.
+constexpr size_t idle_bytes_max = size_t{32} << 20;    // What one script leaves behind is not kept for the next.
 
 /// Where an error was raised: in the function that did, or in its caller if it is not written in Lua.
 int describe_error(lua_State* lua) {
@@ -43,13 +45,12 @@ int describe_error(lua_State* lua) {
   return 1;
 }
 
-void set_list(lua_State* lua, const char* name, arguments::const_iterator begin, arguments::const_iterator end) {
+void push_list(lua_State* lua, arguments::const_iterator begin, arguments::const_iterator end) {
   lua_createtable(lua, static_cast<int>(end - begin), 0);
   for (auto x = begin; x != end; ++x) {
     lua_pushlstring(lua, x->data(), x->size());
     lua_rawseti(lua, -2, static_cast<int>(x - begin + 1));
   }
-  set_script_global(lua, name);
 }
 
 std::string text_of_field(lua_State* lua, const char* name) {
@@ -69,80 +70,131 @@ script_interpreter::script_interpreter(const script_limits& limits, const script
     throw std::bad_alloc{};
   lua_gc(lua_.get(), LUA_GCSETSTEPMUL, 0); // All garbage at once: large strings outgrow a collection in small steps.
   open_script_libraries(lua_.get());
+  lua_settop(lua_.get(), 0);
+  lua_pushcfunction(lua_.get(), describe_error); // It stays at index 1.
 }
 
-reply script_interpreter::run(const arguments& args, size_t begin, size_t keys_count, script_keys& keys,
-                              bool in_passing) {
+reply script_interpreter::run(const arguments& args, size_t begin, size_t keys_count, const std::string& function,
+                              script_keys& keys, bool in_passing) {
   auto* lua = lua_.get();
-  lua_settop(lua, 0);
-  lua_pushcfunction(lua, describe_error);
-  if (auto fault = fault_of(args[1], begin, in_passing); !fault.empty())
-    return reply::error(std::move(fault));
+  auto is_function = !function.empty();
+  auto pushed = is_function ? push_registered_functions(args[1], in_passing) : push_script(args[1], begin, in_passing);
+  if (!pushed)
+    return reply::error(std::move(pushed.error().text));
+  if (is_function && !select_function(lua, function))
+    return reply::error("ERR Function not found");
   auto first = args.begin() + 3;
   auto middle = first + static_cast<std::ptrdiff_t>(keys_count);
-  set_list(lua, "KEYS", first, middle);
-  set_list(lua, "ARGV", middle, args.end());
+  push_list(lua, first, middle);
+  push_list(lua, middle, args.end());
+  if (is_function) // It gets the lists as arguments, and must not see those of an earlier script.
+    lua_settop(lua, lua_gettop(lua) + 2);
+  set_script_global(lua, "ARGV");
+  set_script_global(lua, "KEYS");
   context_.keys = &keys;
   context_.random = seeds_() >> 16; // Of 48 bits.
-  context_.begin(lua, in_passing);
-  auto status = lua_pcall(lua, 0, 1, 1);
-  context_.end(lua);
-  if (context_.failure)
-    std::rethrow_exception(context_.failure);
-  if (!context_.stopped() && status != 0)
-    return error_of(args[1]);
+  context_.resp3 = false;
+  if (!call(is_function ? 2 : 0, in_passing) && !context_.stopped())
+    return error_of(is_function ? function : sha1_of(args[1]).data());
   if (!context_.stopped())
-    if (auto result = to_reply(lua, limits_.memory_bytes_max))
+    if (auto result = to_reply(lua, limits_.memory_bytes_max, context_.resp3))
       return std::move(*result);
   context_.stop(script_watch::cause::memory); // Unless there is another cause.
   return reply::error(context_.verdict());
 }
 
 std::string script_interpreter::fault_of(const std::string& script, size_t begin, bool in_passing) {
-  if (compile(script, begin, in_passing))
-    return {};
-  if (context_.stopped())
-    return context_.verdict();
-  return in_one_line(std::string{"ERR Error compiling script (new function): "} + lua_tostring(lua_.get(), -1));
+  auto pushed = push_script(script, begin, in_passing);
+  return pushed ? "" : pushed.error().text;
+}
+
+result<std::vector<commands::library_function>> script_interpreter::functions_of(const std::string& code) {
+  CREMA_CHECK(push_registered_functions(code, false));
+  return registered_functions(lua_.get());
 }
 
 bool script_interpreter::worn() const {
   return context_.worn || context_.stopped() || context_.heap_bytes() > idle_bytes_max ||
-         compiled_.size() > compiled_max || compiled_bytes_ > compiled_bytes_max;
+         scripts_.size() + libraries_.size() > compiled_max || compiled_bytes_ > compiled_bytes_max;
 }
 
-bool script_interpreter::compile(const std::string& script, size_t begin, bool in_passing) {
+result<void> script_interpreter::push_script(const std::string& script, size_t begin, bool in_passing) {
+  if (push_known(scripts_, script))
+    return {};
+  CREMA_CHECK(compile(std::string_view{script}.substr(begin), "@user_script",
+                      "ERR Error compiling script (new function): ", in_passing));
+  remember(scripts_, script);
+  return {};
+}
+
+result<void> script_interpreter::push_registered_functions(const std::string& code, bool in_passing) {
   auto* lua = lua_.get();
-  auto known = compiled_.find(script);
-  if (known != compiled_.end()) {
-    lua_rawgeti(lua, LUA_REGISTRYINDEX, known->second);
-    return true;
-  }
-  lua_pushliteral(lua, "@user_script"); // On the stack, as the compiler does not keep it.
+  if (push_known(libraries_, code))
+    return {};
+  CREMA_CHECK(compile(std::string_view{code}.substr(std::min(code.find('\n'), code.size())), "@user_function",
+                      "ERR Error compiling function: ", in_passing));
+  begin_registration(lua);
+  auto has_run = call(0, in_passing);
+  end_registration(lua);
+  if (context_.stopped())
+    return fail(context_.verdict());
+  if (!has_run)
+    return fail(in_one_line("ERR Error registering functions: " +
+                            (lua_istable(lua, -1) ? text_of_field(lua, "err") : "ERR unknown error")));
+  lua_pop(lua, 1);
+  remember(libraries_, code);
+  return {};
+}
+
+bool script_interpreter::push_known(const references& known, const std::string& text) {
+  auto* lua = lua_.get();
+  lua_settop(lua, 1);
+  auto found = known.find(text);
+  if (found != known.end())
+    lua_rawgeti(lua, LUA_REGISTRYINDEX, found->second);
+  return found != known.end();
+}
+
+void script_interpreter::remember(references& known, const std::string& text) {
+  lua_pushvalue(lua_.get(), -1);
+  known.emplace(text, luaL_ref(lua_.get(), LUA_REGISTRYINDEX));
+  compiled_bytes_ += text.size();
+}
+
+result<void> script_interpreter::compile(std::string_view source, const char* name, const char* error_prefix,
+                                         bool in_passing) {
+  auto* lua = lua_.get();
+  lua_pushstring(lua, name); // On the stack, as the compiler does not keep it.
   context_.begin(lua, in_passing);
-  auto status = load_source(lua, std::string_view{script}.substr(begin), lua_tostring(lua, -1));
+  auto status = load_source(lua, source, lua_tostring(lua, -1));
   context_.end(lua);
   lua_remove(lua, -2);
-  if (status != 0)
-    return false;
-  lua_pushvalue(lua, -1);
-  compiled_.emplace(script, luaL_ref(lua, LUA_REGISTRYINDEX));
-  compiled_bytes_ += script.size();
-  return true;
+  if (status == 0)
+    return {};
+  return fail(context_.stopped() ? context_.verdict() : in_one_line(std::string{error_prefix} + lua_tostring(lua, -1)));
 }
 
-reply script_interpreter::error_of(const std::string& script) {
+bool script_interpreter::call(int arguments_count, bool in_passing) {
   auto* lua = lua_.get();
-  std::string sha = sha1_of(script).data();
+  context_.begin(lua, in_passing);
+  auto status = lua_pcall(lua, arguments_count, 1, 1);
+  context_.end(lua);
+  if (context_.failure)
+    std::rethrow_exception(context_.failure);
+  return status == 0;
+}
+
+reply script_interpreter::error_of(const std::string& name) {
+  auto* lua = lua_.get();
   if (!lua_istable(lua, -1)) {
     const auto* text = lua_tostring(lua, -1);
-    return reply::error("ERR Error running script " + sha + ", " + (text != nullptr ? text : "execution failure"));
+    return reply::error("ERR Error running script " + name + ", " + (text != nullptr ? text : "execution failure"));
   }
   auto error = text_of_field(lua, "err");
   auto where = text_of_field(lua, "where");
   if (error.empty())
     error = "ERR unknown error";
-  return reply::error(in_one_line(where.empty() ? error : error + " script: " + sha + ", on " + where + "."));
+  return reply::error(in_one_line(where.empty() ? error : error + " script: " + name + ", on " + where + "."));
 }
 
 } // namespace crema

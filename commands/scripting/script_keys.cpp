@@ -37,26 +37,40 @@ reply script_keys::run(const arguments& args) {
     return wrong_arity_in_script();
   if (command->has(commands::flag::noscript))
     return reply::error("ERR This Redis command is not allowed from script");
-  if (std::find(denied_.begin(), denied_.end(), command->name) != denied_.end())
-    return reply::error("NOPERM this user has no permissions to run the '" + std::string{command->name} + "' command");
-  if (command->run.as_listing != nullptr) {
-    all_wanted_ = true;
-    if (all_refused_)
-      return reply::error("NOPERM a script may call '" + std::string{command->name} +
-                          "' only if its user may list and flush all keys");
-  }
+  if (auto permitted = check_permission(*command, args); !permitted)
+    return reply::error(std::move(permitted.error().text));
   auto writes = command->has(commands::flag::write);
-  auto strays = allowed_ && command->has(commands::flag::reads_by_pattern) &&
-                commands::sorts_by_pattern({args.begin(), args.end()});
-  command->for_each_key(args, [&](size_t i, unsigned /*use*/) { strays = strays || !is_allowed(args[i]); });
-  if (strays)
-    return reply::error(std::string{denied});
   if (writes && read_only_)
     return refuse_to_write();
   auto answer = commands::run(*command, args, changes_);
   if (writes && answer.what != reply::kind::error)
     command->for_each_key(args, [&](size_t i, unsigned /*use*/) { measure(args[i], changes_.find(args[i])); });
   return answer;
+}
+
+result<void> script_keys::check_permission(const commands::data_command& command, const arguments& args) {
+  if (std::find(denied_.begin(), denied_.end(), command.name) != denied_.end())
+    return fail("NOPERM this user has no permissions to run the '" + std::string{command.name} + "' command");
+  if (command.run.as_listing != nullptr) {
+    all_wanted_ = true;
+    if (all_refused_)
+      return fail("NOPERM a script may call '" + std::string{command.name} +
+                  "' only if its user may list and flush all keys");
+  }
+  auto strays = allowed_ && command.has(commands::flag::reads_by_pattern) &&
+                commands::sorts_by_pattern({args.begin(), args.end()});
+  command.for_each_key(args, [&](size_t i, unsigned /*use*/) { strays = strays || !is_allowed(args[i]); });
+  if (strays)
+    return fail(std::string{denied});
+  return {};
+}
+
+std::optional<bool> script_keys::permits(const arguments& args) {
+  if (const auto* command = commands::data_commands().find_for(args))
+    return command->accepts(args.size()) && check_permission(*command, args);
+  if (iequals(args.front(), "publish")) // The client's node checks the channel later.
+    return true;
+  return is_client_command_ && is_client_command_(args.front()) ? std::optional{false} : std::nullopt;
 }
 
 reply script_keys::run_without_keys(const arguments& args) {

@@ -29,6 +29,8 @@ public:
 
   /// What redis.call does. Errors are worded as Redis does for scripts.
   commands::reply run(const commands::arguments& args);
+  /// Do the user's permissions let redis.call run the command? Nothing: there is no such command.
+  std::optional<bool> permits(const commands::arguments& args);
   /// Hands over what was changed. @returns the script's result, with what it has published.
   commands::reply keep(commands::reply result);
   /// Memory for the keys that were read or changed.
@@ -40,6 +42,7 @@ private:
   std::string read_page(const std::string& name) override { return all_.pages().read_page(name); }
   std::string new_tree_id() override { return all_.pages().new_tree_id(); }
   bool may_have_pages(const std::string& key) override { return all_.may_have_pages(key); }
+  result<void> check_permission(const commands::data_command& command, const commands::arguments& args);
   commands::reply run_without_keys(const commands::arguments& args);
   commands::reply publish(const commands::arguments& args);
   bool is_allowed(const std::string& key) const { return !allowed_ || allowed_->count(key) > 0; }

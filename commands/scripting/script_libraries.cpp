@@ -53,14 +53,16 @@ void open_script_libraries(lua_State* lua) {
   }
   protect_strings(lua);
 
-  lua_createtable(lua, 0, 1);
-  lua_pushcfunction(lua, refuse_unknown_global);
-  lua_setfield(lua, -2, "__index");
-  lua_setmetatable(lua, -2);
+  refuse_unknown_fields(lua);
   lua_pushvalue(lua, -1);
   lua_setfield(lua, LUA_REGISTRYINDEX, registered_globals);
   protect_table(lua);
   lua_replace(lua, LUA_GLOBALSINDEX);
+  lua_getmetatable(lua, LUA_GLOBALSINDEX); // As in Redis, getmetatable(_G) is a read-only table.
+  lua_newtable(lua);
+  protect_table(lua);
+  lua_setfield(lua, -2, "__metatable");
+  lua_pop(lua, 1);
   lua_pushvalue(lua, LUA_GLOBALSINDEX);
   set_script_global(lua, "_G");
 }
@@ -126,6 +128,13 @@ void protect_table(lua_State* lua) {
   lua_setfield(lua, -2, "__metatable");
   lua_setmetatable(lua, -2);
   lua_replace(lua, -2);
+}
+
+void refuse_unknown_fields(lua_State* lua) {
+  lua_createtable(lua, 0, 1);
+  lua_pushcfunction(lua, refuse_unknown_global);
+  lua_setfield(lua, -2, "__index");
+  lua_setmetatable(lua, -2);
 }
 
 int guard_change(lua_State* lua) {

@@ -39,6 +39,8 @@ int guarded(lua_State* lua);
 
 /// Replaces the table on top by an empty one, which shows what is in the table and cannot be changed.
 void protect_table(lua_State* lua);
+/// Makes reading a missing field of the table on top an error.
+void refuse_unknown_fields(lua_State* lua);
 /// For functions that change a table without asking its metatable.
 int guard_change(lua_State* lua);
 /// For functions that read a table without asking its metatable.

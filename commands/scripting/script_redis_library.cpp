@@ -33,20 +33,31 @@ const char* fault_in_arguments(lua_State* lua) {
   return nullptr;
 }
 
-/// Leaves the reply on top. @returns whether it is an error.
-bool run_command(lua_State* lua) {
-  if (const auto* fault = fault_in_arguments(lua)) {
-    push_script_error(lua, fault);
-    return true;
-  }
+/// Stops the script if a copy of its arguments would be too large. Lua holds a string once, however often it is passed.
+void check_arguments_size(lua_State* lua) {
   auto& script = script_context::of(lua);
-  size_t bytes = 0; // Lua holds a string once, however often it is passed.
+  size_t bytes = 0;
   for (int i = 1; i <= lua_gettop(lua); ++i)
     bytes += lua_type(lua, i) == LUA_TSTRING ? lua_objlen(lua, i) : 0;
   if (bytes > script.memory_bytes_max()) {
     script.stop(script_watch::cause::memory);
     script.raise(lua);
   }
+}
+
+int raise_script_error(lua_State* lua, const char* text) {
+  push_script_error(lua, text);
+  return lua_error(lua);
+}
+
+/// Leaves the reply on top. @returns whether it is an error.
+bool run_command(lua_State* lua) {
+  if (const auto* fault = fault_in_arguments(lua)) {
+    push_script_error(lua, fault);
+    return true;
+  }
+  check_arguments_size(lua);
+  auto& script = script_context::of(lua);
   script.attempt([&] {
     script.answer = script.keys->run(take_arguments(lua));
     script.hold(script.keys->bytes());
@@ -54,7 +65,7 @@ bool run_command(lua_State* lua) {
   if (!script.has_room(0) || !script.has_time())
     script.raise(lua);
   lua_settop(lua, 0);
-  push_reply(lua, script.answer);
+  push_reply(lua, script.answer, script.resp3);
   return script.answer.what == commands::reply::kind::error;
 }
 
@@ -87,10 +98,8 @@ int redis_status_reply(lua_State* lua) {
 }
 
 int redis_sha1hex(lua_State* lua) {
-  if (lua_gettop(lua) != 1) {
-    push_script_error(lua, "ERR wrong number of arguments");
-    return lua_error(lua);
-  }
+  if (lua_gettop(lua) != 1)
+    return raise_script_error(lua, "ERR wrong number of arguments");
   size_t size = 0;
   const auto* text = lua_tolstring(lua, 1, &size);
   lua_pushstring(lua, sha1_of({text, size}).data());
@@ -104,10 +113,8 @@ int redis_log(lua_State* lua) {
                       : lua_isnumber(lua, 1) == 0    ? "ERR First argument must be a number (log level)."
                       : !(level >= 0 && level < 4.0) ? "ERR Invalid debug level."
                                                      : nullptr;
-  if (fault != nullptr) {
-    push_script_error(lua, fault);
-    return lua_error(lua);
-  }
+  if (fault != nullptr)
+    return raise_script_error(lua, fault);
   luaL_Buffer line;
   luaL_buffinit(lua, &line);
   for (int i = 2; i <= count; ++i)
@@ -136,10 +143,27 @@ int redis_replicate_commands(lua_State* lua) {
 int redis_set_repl(lua_State* /*lua*/) { return 0; }
 
 int redis_setresp(lua_State* lua) {
-  if (lua_gettop(lua) == 1 && lua_tonumber(lua, 1) == 2)
-    return 0;
-  push_script_error(lua, "ERR RESP version must be 2: scripts cannot receive RESP3 replies");
-  return lua_error(lua);
+  if (lua_gettop(lua) != 1)
+    return raise_script_error(lua, "ERR redis.setresp() requires one argument.");
+  auto version = lua_tonumber(lua, 1);
+  if (!(version >= 2 && version < 4))
+    return raise_script_error(lua, "ERR RESP version must be 2 or 3.");
+  script_context::of(lua).resp3 = version >= 3;
+  return 0;
+}
+
+int redis_acl_check_cmd(lua_State* lua) {
+  if (const auto* fault = fault_in_arguments(lua))
+    return raise_script_error(lua, fault);
+  check_arguments_size(lua);
+  auto& script = script_context::of(lua);
+  std::optional<bool> permitted;
+  script.attempt([&] { permitted = script.keys->permits(take_arguments(lua)); });
+  check_time(lua);
+  if (!permitted)
+    return raise_script_error(lua, "ERR Invalid command passed to redis.acl_check_cmd()");
+  lua_pushboolean(lua, *permitted ? 1 : 0);
+  return 1;
 }
 
 } // namespace
@@ -154,6 +178,7 @@ void add_redis_library(lua_State* lua) {
                                     {"replicate_commands", redis_replicate_commands},
                                     {"set_repl", redis_set_repl},
                                     {"setresp", redis_setresp},
+                                    {"acl_check_cmd", redis_acl_check_cmd},
                                     {nullptr, nullptr}};
   lua_newtable(lua);
   luaL_register(lua, nullptr, functions);

@@ -38,14 +38,10 @@ reply script_runner::run(const arguments& args, commands::keyspace& keys, bool i
   if (args.size() < 3)
     return reply::error("ERR wrong number of arguments for '" + std::string{read_only ? "eval_ro" : "eval"} +
                         "' command");
-  auto keys_count = commands::parse_integer(args[2]);
+  auto keys_count = commands::script_key_count(args[2], args.size());
   if (!keys_count)
     return reply::error(keys_count.error().text);
-  if (*keys_count > static_cast<int64_t>(args.size() - 3))
-    return reply::error("ERR Number of keys can't be greater than number of args");
-  if (*keys_count < 0)
-    return reply::error("ERR Number of keys can't be negative");
-  auto header = read_script_header(args[1]);
+  auto header = function.empty() ? read_script_header(args[1]) : script_header{};
   if (!header.fault.empty())
     return reply::error(header.fault);
   if (read_only && header.size > 0 && header.writes)
@@ -60,7 +56,7 @@ reply script_runner::run(const arguments& args, commands::keyspace& keys, bool i
     seen.refuse_all_keys();
   if (reach == script_call::reach::declared)
     seen.allow_only({args.begin() + 3, args.begin() + 3 + static_cast<std::ptrdiff_t>(*keys_count)});
-  auto result = interpreter->run(args, header.size, static_cast<size_t>(*keys_count), seen, in_passing);
+  auto result = interpreter->run(args, header.size, *keys_count, function, seen, in_passing);
   if (in_passing && (interpreter->why_stopped() == script_watch::cause::instructions || seen.wanted_all_keys())) {
     if (slow_.size() >= slow_max)
       slow_.clear();
@@ -86,6 +82,20 @@ std::string fault_in_lua(const std::string& script) {
   script_interpreter compiler{limits, nobody};
   auto fault = compiler.fault_of(script, header.size, false);
   return compiler.why_stopped() == script_watch::cause::time ? "" : fault; // EVAL has more time to find out.
+}
+
+result<commands::function_library> compile_library(const std::string& code) {
+  if (code.size() > commands::function_library::bytes_max)
+    return fail(commands::function_library::too_large);
+  CREMA_TRY(auto name, read_library_name(code));
+  script_limits limits;
+  limits.time_max = std::chrono::milliseconds{500};
+  script_log nobody;
+  script_interpreter loader{limits, nobody};
+  auto functions = loader.functions_of(code);
+  if (loader.why_stopped() == script_watch::cause::time)
+    return fail("ERR Error registering functions: ERR FUNCTION LOAD timeout");
+  return functions.map([&](auto& all) { return commands::function_library{name, code, std::move(all)}; });
 }
 
 } // namespace crema

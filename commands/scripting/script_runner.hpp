@@ -1,6 +1,7 @@
-// Lua 5.1 scripts as Redis runs them (EVAL).
+// Lua 5.1 scripts as Redis runs them (EVAL and FCALL).
 #pragma once
 
+#include "commands/function_library.hpp"
 #include "commands/scripting/script_settings.hpp"
 #include "commands/table.hpp"
 
@@ -47,5 +48,7 @@ private:
 
 /// Why EVAL would not even begin it; empty: it would. Thread-safe.
 std::string fault_in_lua(const std::string& script);
+/// What FUNCTION LOAD makes of the code, which it runs for at most half a second. Thread-safe.
+result<commands::function_library> compile_library(const std::string& code);
 
 } // namespace crema

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <cstdlib>
 #include <cstring>
 #include <utility>
 
@@ -14,10 +15,55 @@ using commands::reply;
 
 namespace {
 
-void push_field(lua_State* lua, const char* name, const std::string& text) {
+void push_text(lua_State* lua, std::string_view text) { lua_pushlstring(lua, text.data(), text.size()); }
+
+/// Replaces the value on top by {name = value}.
+void wrap_in_field(lua_State* lua, const char* name) {
   lua_createtable(lua, 0, 1);
-  lua_pushlstring(lua, text.data(), text.size());
+  lua_insert(lua, -2);
   lua_setfield(lua, -2, name);
+}
+
+void push_field(lua_State* lua, const char* name, std::string_view text) {
+  push_text(lua, text);
+  wrap_in_field(lua, name);
+}
+
+void push_items(lua_State* lua, const reply* first, size_t count, bool resp3) {
+  lua_createtable(lua, static_cast<int>(count), 0);
+  for (size_t i = 0; i < count; ++i) {
+    push_reply(lua, first[i], resp3);
+    lua_rawseti(lua, -2, static_cast<int>(i + 1));
+  }
+}
+
+void push_pairs(lua_State* lua, const std::vector<reply>& items, bool resp3) {
+  lua_createtable(lua, static_cast<int>(items.size() / 2), 0);
+  for (size_t i = 0; i < items.size() / 2; ++i) {
+    push_items(lua, &items[2 * i], 2, resp3);
+    lua_rawseti(lua, -2, static_cast<int>(i + 1));
+  }
+}
+
+/// {map = {key = value}} or {set = {member = true}}
+void push_members(lua_State* lua, const std::vector<reply>& items, bool is_map) {
+  lua_newtable(lua);
+  for (size_t i = 0; i < items.size(); ++i) {
+    push_reply(lua, items[i], true);
+    is_map ? push_reply(lua, items[++i], true) : lua_pushboolean(lua, 1);
+    lua_rawset(lua, -3);
+  }
+  wrap_in_field(lua, is_map ? "map" : "set");
+}
+
+void push_verbatim(lua_State* lua, std::string_view text, bool resp3) {
+  push_text(lua, text.substr(std::min<size_t>(4, text.size())));
+  if (!resp3)
+    return;
+  wrap_in_field(lua, "string");
+  push_text(lua, text.substr(0, 3));
+  lua_setfield(lua, -2, "format");
+  wrap_in_field(lua, "verbatim_string");
 }
 
 int64_t to_whole(lua_Number x) {
@@ -27,7 +73,7 @@ int64_t to_whole(lua_Number x) {
 
 class reply_reader {
 public:
-  reply_reader(lua_State* lua, size_t bytes_max) : lua_(lua), bytes_left_(bytes_max) {}
+  reply_reader(lua_State* lua, size_t bytes_max, bool resp3) : lua_(lua), bytes_left_(bytes_max), resp3_(resp3) {}
   bool full() const { return full_; }
 
   /// Of the value on top, which it removes.
@@ -46,6 +92,8 @@ private:
     case LUA_TNUMBER:
       return reply::integer(to_whole(lua_tonumber(lua_, -1)));
     case LUA_TBOOLEAN:
+      if (resp3_)
+        return {reply::kind::boolean, lua_toboolean(lua_, -1), {}, {}};
       return lua_toboolean(lua_, -1) != 0 ? reply::integer(1) : reply{};
     case LUA_TTABLE:
       return read_table(depth);
@@ -146,44 +194,53 @@ private:
 
   lua_State* lua_;
   size_t bytes_left_;
+  bool resp3_;
   bool full_ = false;
 };
 
 } // namespace
 
-void push_reply(lua_State* lua, const reply& x) {
+void push_reply(lua_State* lua, const reply& x, bool resp3) {
   luaL_checkstack(lua, 4, "a reply is nested too deeply");
   switch (x.what) {
   case reply::kind::nil:
   case reply::kind::nil_array:
-    return lua_pushboolean(lua, 0);
+    return resp3 ? lua_pushnil(lua) : lua_pushboolean(lua, 0);
   case reply::kind::status:
     return push_field(lua, "ok", x.text);
   case reply::kind::error:
     return push_field(lua, "err", x.text);
   case reply::kind::integer:
     return lua_pushnumber(lua, static_cast<lua_Number>(x.number));
+  case reply::kind::boolean:
+    return resp3 ? lua_pushboolean(lua, x.number != 0 ? 1 : 0) : lua_pushinteger(lua, x.number);
   case reply::kind::bulk:
+    return push_text(lua, x.text);
   case reply::kind::real:
-    return lua_pushlstring(lua, x.text.data(), x.text.size());
+    if (!resp3)
+      return push_text(lua, x.text);
+    lua_pushnumber(lua, std::strtod(x.text.c_str(), nullptr));
+    return wrap_in_field(lua, "double");
+  case reply::kind::big_number:
+    return resp3 ? push_field(lua, "big_number", x.text) : push_text(lua, x.text);
+  case reply::kind::verbatim:
+    return push_verbatim(lua, x.text, resp3);
   case reply::kind::entries:
-    lua_createtable(lua, static_cast<int>(x.items.size() / 2), 0);
-    for (size_t i = 0; i < x.items.size(); i += 2) {
-      lua_createtable(lua, 2, 0);
-      for (size_t part = 0; part < 2; ++part) {
-        push_reply(lua, x.items[i + part]);
-        lua_rawseti(lua, -2, static_cast<int>(part + 1));
-      }
-      lua_rawseti(lua, -2, static_cast<int>(i / 2 + 1));
-    }
-    return;
-  default: // A list: no command answers with the types that only scripts make.
-    lua_createtable(lua, static_cast<int>(x.items.size()), 0);
-    for (size_t i = 0; i < x.items.size(); ++i) {
-      push_reply(lua, x.items[i]);
-      lua_rawseti(lua, -2, static_cast<int>(i + 1));
-    }
+    return resp3 ? push_members(lua, x.items, true) : push_pairs(lua, x.items, false);
+  case reply::kind::pairs:
+    if (resp3)
+      return push_pairs(lua, x.items, true);
+    break;
+  case reply::kind::map:
+  case reply::kind::set:
+    if (resp3)
+      return push_members(lua, x.items, x.what == reply::kind::map);
+    break;
+  case reply::kind::array:
+  case reply::kind::published:
+    break;
   }
+  push_items(lua, x.items.data(), x.items.size(), resp3);
 }
 
 void push_script_error(lua_State* lua, const char* text) {
@@ -192,8 +249,8 @@ void push_script_error(lua_State* lua, const char* text) {
   lua_setfield(lua, -2, "err");
 }
 
-std::optional<reply> to_reply(lua_State* lua, size_t bytes_max) {
-  reply_reader reader{lua, bytes_max};
+std::optional<reply> to_reply(lua_State* lua, size_t bytes_max, bool resp3) {
+  reply_reader reader{lua, bytes_max, resp3};
   auto result = reader.take(0);
   return reader.full() ? std::nullopt : std::optional{std::move(result)};
 }

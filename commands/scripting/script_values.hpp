@@ -14,13 +14,13 @@
 namespace crema {
 
 /// Raises an error if there is no memory.
-void push_reply(lua_State* lua, const commands::reply& x);
+void push_reply(lua_State* lua, const commands::reply& x, bool resp3);
 /// {err = text}; a text of one word gets the code ERR. Raises an error if there is no memory.
 void push_script_error(lua_State* lua, const char* text);
 
 /// What the value on top of the stack means to a client. Raises no error while nothing is limited.
 /// @returns nothing if it takes more than `bytes_max`.
-std::optional<commands::reply> to_reply(lua_State* lua, size_t bytes_max);
+std::optional<commands::reply> to_reply(lua_State* lua, size_t bytes_max, bool resp3);
 
 /// For the line of an error: without ends of lines.
 std::string in_one_line(std::string text);

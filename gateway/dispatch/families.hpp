@@ -12,6 +12,7 @@ void add_cluster_commands(command_table& table);
 void add_command_commands(command_table& table);
 void add_config_commands(command_table& table);
 void add_connection_commands(command_table& table);
+void add_function_commands(command_table& table);
 void add_info_commands(command_table& table);
 void add_kv_commands(command_table& table);
 void add_latency_commands(command_table& table);

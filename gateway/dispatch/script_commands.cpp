@@ -1,5 +1,6 @@
-// EVAL and SCRIPT. The primary runs the script (commands/scripting).
+// EVAL, FCALL and SCRIPT. The primary runs the script (commands/scripting).
 #include "gateway/acl/rights.hpp"
+#include "gateway/context/function_store.hpp"
 #include "gateway/dispatch/primary_route.hpp"
 #include "gateway/dispatch/requester.hpp"
 #include "gateway/dispatch/transactions.hpp"
@@ -67,22 +68,19 @@ result<void> run_script(call& c) {
   return unknown_subcommand(c);
 }
 
-result<void> check_key_count(const argument_views& args) {
-  CREMA_TRY(auto count, parse_integer(args[2]));
-  if (count < 0)
-    return fail("ERR Number of keys can't be negative");
-  if (static_cast<uint64_t>(count) > args.size() - 3)
-    return fail("ERR Number of keys can't be greater than number of args");
-  return {};
+/// After MULTI the error becomes a part of the reply to EXEC.
+result<void> refuse_script(call& c, std::string error) {
+  return c.client.multi.open ? queue_locally(c, std::move(error)) : fail(std::move(error));
 }
 
-/// @param script null if it is not in the cache.
-result<void> send_script(call& c, const std::string_view* script) {
-  auto checked = check_key_count(c.args);
-  if (checked && script == nullptr)
-    checked = fail("NOSCRIPT No matching script. Please use EVAL.");
-  if (!checked) // After MULTI the error becomes a part of the reply to EXEC.
-    return c.client.multi.open ? queue_locally(c, std::move(checked.error().text)) : checked;
+/// @param script null if it is not in the cache. @param function set if the script is a library.
+result<void> send_script(call& c, const std::string_view* script, const callable_function& function = {}) {
+  if (auto count = commands::script_key_count(c.args[2], c.args.size()); !count)
+    return refuse_script(c, std::move(count.error().text));
+  if (script == nullptr)
+    return refuse_script(c, "NOSCRIPT No matching script. Please use EVAL.");
+  if (c.spec.has(flag::readonly) && !function.name.empty() && function.writes)
+    return refuse_script(c, "ERR Can not execute a script with write flag using *_ro command.");
   using reach = commands::script_call::reach;
   const auto& user = c.client.user();
   auto keys = user->may_do_everything()         ? reach::all
@@ -90,7 +88,7 @@ result<void> send_script(call& c, const std::string_view* script) {
               : acl::may_go_through_keys(*user) ? reach::all
                                                 : reach::named;
   auto args = c.args;
-  commands::script_call rights{keys, c.spec.has(flag::readonly)};
+  commands::script_call rights{keys, c.spec.has(flag::readonly) || !function.writes, {}, std::string{function.name}};
   if (!user->may_do_everything() && !c.env.opts().has_older_members()) // Until then the primary refuses these commands.
     rights.denied = acl::denied_to_scripts(*user);
   auto name = commands::name_of(rights);
@@ -114,20 +112,33 @@ result<void> run_evalsha(call& c) {
   return send_script(c, cached ? &script : nullptr);
 }
 
+result<void> run_fcall(call& c) {
+  auto function = find_function(*c.env.view().settings, c.args[1]);
+  if (!function)
+    return refuse_script(c, "ERR Function not found");
+  if (!parse_integer(c.args[2]))
+    return refuse_script(c, "ERR Bad number of keys provided");
+  return send_script(c, &function->code, *function);
+}
+
 } // namespace
 
 void add_script_commands(command_table& table) {
   using namespace commands::row_terms;
+  constexpr auto script =
+      noscript | stale | skip_monitor | no_mandatory_keys | strong_only | queues_itself | runs_script;
   // clang-format off
   table.add("scripting", "scripting", {
-    {"eval", -3, noscript | stale | skip_monitor | no_mandatory_keys | strong_only | queues_itself | runs_script,
-     counted_keys(2, modify), run_eval, "2.6.0", "Run a Lua script: script numkeys key ... arg ..."},
-    {"eval_ro", -3,
-     readonly | noscript | stale | skip_monitor | no_mandatory_keys | strong_only | queues_itself | runs_script, counted_keys(2, read_value), run_eval, "7.0.0", "Run a script that only reads"},
-    {"evalsha", -3, noscript | stale | skip_monitor | no_mandatory_keys | strong_only | queues_itself | runs_script,
-     counted_keys(2, modify), run_evalsha, "2.6.0", "Run a cached script by its SHA-1"},
-    {"evalsha_ro", -3,
-     readonly | noscript | stale | skip_monitor | no_mandatory_keys | strong_only | queues_itself | runs_script, counted_keys(2, read_value), run_evalsha, "7.0.0", "Run a cached script that only reads"},
+    {"eval", -3, script, counted_keys(2, modify), run_eval, "2.6.0",
+     "Run a Lua script: script numkeys key ... arg ..."},
+    {"eval_ro", -3, readonly | script, counted_keys(2, read_value), run_eval, "7.0.0", "Run a script that only reads"},
+    {"evalsha", -3, script, counted_keys(2, modify), run_evalsha, "2.6.0", "Run a cached script by its SHA-1"},
+    {"evalsha_ro", -3, readonly | script, counted_keys(2, read_value), run_evalsha, "7.0.0",
+     "Run a cached script that only reads"},
+    {"fcall", -3, script, counted_keys(2, modify), run_fcall, "7.0.0",
+     "Call a function of a library: name numkeys key ... arg ..."},
+    {"fcall_ro", -3, readonly | script, counted_keys(2, read_value), run_fcall, "7.0.0",
+     "Call a function that has the flag no-writes"},
   });
   table.add("scripting", "", {
     {"script", -2, strong_only | queues_itself | at_exec, {}, run_script, "2.6.0",

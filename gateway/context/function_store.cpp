@@ -1,0 +1,88 @@
+#include "gateway/context/function_store.hpp"
+
+#include "base/bytes.hpp"
+#include "base/text.hpp"
+#include "protocol/ring/ring.hpp"
+
+namespace crema::gateway::resp {
+
+namespace {
+
+using commands::function_library;
+using commands::library_function;
+
+std::string library_setting(std::string_view name) { return protocol::setting::library_prefix + std::string{name}; }
+std::string function_setting(std::string_view name) { return "function/" + to_lower(name); }
+
+std::string encode_library(const function_library& library) {
+  std::string encoded;
+  protocol::byte_writer out{encoded};
+  out.varint(library.functions.size());
+  for (const auto& x : library.functions) {
+    out.bytes(x.name);
+    out.varint(x.flags);
+    out.u8(x.description ? 1 : 0);
+    out.bytes(x.description.value_or(""));
+  }
+  out.bytes(library.code);
+  return encoded;
+}
+
+/// Calls `visit(name, flags, description)` for each function, and copies nothing. @returns the code.
+template <class Visit>
+std::string_view read_library(std::string_view encoded, Visit visit) {
+  protocol::byte_reader in{encoded};
+  for (auto count = in.varint(); count > 0 && in.ok(); --count) {
+    auto name = in.bytes();
+    auto flags = in.varint();
+    auto is_described = in.u8() != 0;
+    auto description = in.bytes();
+    visit(name, flags, is_described ? std::optional{description} : std::nullopt);
+  }
+  return in.bytes();
+}
+
+} // namespace
+
+std::optional<callable_function> find_function(const ring_settings& settings, std::string_view name) {
+  auto owner = settings.find(function_setting(name));
+  auto library = owner != settings.end() ? settings.find(library_setting(owner->second)) : owner;
+  if (library == settings.end())
+    return std::nullopt;
+  callable_function found;
+  found.code = read_library(library->second, [&, wanted = to_lower(name)](auto own_name, auto flags, auto) {
+    if (iequals(own_name, wanted))
+      found = {own_name, {}, library_function{{}, {}, flags}.writes()};
+  });
+  return found.name.empty() ? std::nullopt : std::optional{found};
+}
+
+std::vector<function_library> stored_libraries(const ring_settings& settings) {
+  std::vector<function_library> all;
+  auto prefix = library_setting("");
+  for (auto x = settings.lower_bound(prefix); x != settings.end() && x->first.rfind(prefix, 0) == 0; ++x) {
+    auto& library = all.emplace_back();
+    library.name = x->first.substr(prefix.size());
+    library.code = read_library(x->second, [&](auto name, auto flags, auto description) {
+      library.functions.push_back({std::string{name}, std::optional<std::string>{description}, flags});
+    });
+  }
+  return all;
+}
+
+result<void> add_library(ring_settings& settings, const function_library& library) {
+  for (const auto& x : library.functions)
+    if (!settings.emplace(function_setting(x.name), library.name).second)
+      return fail("ERR Function " + x.name + " already exists");
+  settings[library_setting(library.name)] = encode_library(library);
+  return {};
+}
+
+bool remove_library(ring_settings& settings, const std::string& name) {
+  auto library = settings.extract(library_setting(name));
+  if (library)
+    read_library(library.mapped(), [&](auto function, auto, auto) { settings.erase(function_setting(function)); });
+  return !library.empty();
+}
+
+} // namespace crema::gateway::resp

@@ -1,0 +1,238 @@
+// FUNCTION. The libraries belong to the whole cluster (context/function_store.hpp). FCALL is in script_commands.cpp.
+#include "base/glob.hpp"
+#include "gateway/context/function_store.hpp"
+#include "gateway/dispatch/function_dump.hpp"
+#include "gateway/dispatch/requester.hpp"
+
+namespace crema::gateway::resp {
+
+namespace {
+
+using commands::function_library;
+using library_compiler = decltype(options::compile_library);
+
+/// One command that changes libraries.
+struct library_edit {
+  /// Runs on another thread, because compiling is slow. @returns the text to reply with; empty: OK.
+  std::function<result<std::string>(ring_settings&, const library_compiler&)> apply;
+  std::string answer{};
+  int retries_left = 100;
+};
+
+std::vector<protocol::user_change> changed_settings(const ring_settings& before, const ring_settings& after) {
+  std::vector<protocol::user_change> changes;
+  for (const auto& [name, text] : before)
+    if (auto now = after.find(name); now == after.end() || now->second != text)
+      changes.push_back({name, text, now == after.end() ? "" : now->second, true});
+  for (const auto& [name, text] : after)
+    if (before.count(name) == 0)
+      changes.push_back({name, {}, text, true});
+  return changes;
+}
+
+user_update update_for(const environment& env, const std::shared_ptr<library_edit>& edit) {
+  return {[edit, before = env.view().settings, compile = env.opts().compile_library]() -> users_wanted {
+    auto after = *before;
+    auto answer = edit->apply(after, compile);
+    if (!answer) // The reply gets its code again.
+      return {{}, answer.error().text.substr(answer.error().text.find(' ') + 1)};
+    edit->answer = std::move(*answer);
+    return {changed_settings(*before, after), {}};
+  }};
+}
+
+/// Applications load their libraries when they start, often at several nodes at once. So an edit that the ring refuses
+/// as outdated is repeated with newer settings after a delay.
+void edit_libraries(call& c, decltype(library_edit::apply) apply) {
+  constexpr uint32_t update_part = 0, delay_part = 1;
+  auto edit = std::make_shared<library_edit>(library_edit{std::move(apply)});
+  c.requests.ask(c, update_for(c.env, edit), [edit](completion& done) {
+    auto failed = done.reply.status != errc::ok;
+    auto is_outdated = failed && done.reply.error.find("changed by somebody else") != std::string::npos;
+    if (is_outdated && edit->retries_left-- > 0) {
+      done.requests.send({done.sequence, delay_part}, delay_request{});
+      return false;
+    }
+    if (!failed && done.part == delay_part) {
+      done.requests.send({done.sequence, update_part}, update_for(done.client.env, edit));
+      return false;
+    }
+    failed ? done.write_failure() : edit->answer.empty() ? done.out.ok() : done.out.bulk(edit->answer);
+    return true;
+  });
+}
+
+void remove_all_libraries(ring_settings& settings) {
+  for (const auto& x : stored_libraries(settings))
+    remove_library(settings, x.name);
+}
+
+unexpected too_many_arguments(const call& c) {
+  return fail("ERR unknown subcommand or wrong number of arguments for '" + std::string{c.args[1]} +
+              "'. Try FUNCTION HELP.");
+}
+
+result<void> function_load(call& c) {
+  for (size_t i = 2; i + 1 < c.args.size(); ++i)
+    if (!iequals(c.args[i], "replace"))
+      return fail("ERR Unknown option given: " + std::string{c.args[i].substr(0, 128)});
+  auto replaces = c.args.size() > 3;
+  if (replaces)
+    for (const auto& x : stored_libraries(*c.env.view().settings))
+      if (x.code == c.args.back()) {
+        c.reply.bulk(x.name);
+        return {};
+      }
+  edit_libraries(
+      c, [replaces, code = std::string{c.args.back()}](auto& settings, const auto& compile) -> result<std::string> {
+        CREMA_TRY(auto library, compile(code));
+        if (remove_library(settings, library.name) && !replaces)
+          return fail("ERR Library '" + library.name + "' already exists");
+        CREMA_CHECK(add_library(settings, library));
+        return library.name;
+      });
+  return {};
+}
+
+void function_delete(call& c) {
+  edit_libraries(c, [name = std::string{c.args[2]}](auto& settings, const auto&) -> result<std::string> {
+    if (!remove_library(settings, name))
+      return fail("ERR Library not found");
+    return "";
+  });
+}
+
+result<void> function_flush(call& c) {
+  if (c.args.size() > 3)
+    return too_many_arguments(c);
+  if (c.args.size() == 3 && !iequals(c.args[2], "sync") && !iequals(c.args[2], "async"))
+    return fail("ERR FUNCTION FLUSH only supports SYNC|ASYNC option");
+  edit_libraries(c, [](auto& settings, const auto&) {
+    remove_all_libraries(settings);
+    return "";
+  });
+  return {};
+}
+
+result<void> function_restore(call& c) {
+  if (c.args.size() > 4)
+    return too_many_arguments(c);
+  auto policy = c.args.size() == 4 ? to_lower(c.args[3]) : "append";
+  if (policy != "append" && policy != "replace" && policy != "flush")
+    return fail("ERR Wrong restore policy given, value should be either FLUSH, APPEND or REPLACE.");
+  CREMA_TRY(auto codes, read_library_dump(c.args[2]));
+  edit_libraries(c, [policy, codes = std::move(codes)](auto& settings, const auto& compile) -> result<std::string> {
+    if (policy == "flush")
+      remove_all_libraries(settings);
+    std::map<std::string, function_library> restored;
+    for (const auto& code : codes) { // All old libraries go first: a function may have moved from one to another.
+      CREMA_TRY(auto library, compile(code));
+      auto name = library.name;
+      if ((remove_library(settings, name) && policy != "replace") || !restored.emplace(name, std::move(library)).second)
+        return fail("ERR Library " + name + " already exists");
+    }
+    for (const auto& [name, library] : restored)
+      CREMA_CHECK(add_library(settings, library));
+    return "";
+  });
+  return {};
+}
+
+void function_dump(call& c) { c.reply.bulk(dump_libraries(stored_libraries(*c.env.view().settings))); }
+
+void write_function(writer& out, const commands::library_function& x) {
+  out.map(3);
+  out.bulk("name");
+  out.bulk(x.name);
+  out.bulk("description");
+  x.description ? out.bulk(*x.description) : out.null();
+  out.bulk("flags");
+  std::vector<std::string_view> flags;
+  for (size_t i = 0; i < commands::script_flags.size(); ++i)
+    if ((x.flags >> i & 1) != 0)
+      flags.push_back(commands::script_flags[i]);
+  out.set(flags.size());
+  for (auto word : flags)
+    out.simple(word);
+}
+
+void write_library(writer& out, const function_library& x, bool with_code) {
+  out.map(with_code ? 4 : 3);
+  for (auto word : std::initializer_list<std::string_view>{"library_name", x.name, "engine", "LUA", "functions"})
+    out.bulk(word);
+  out.array(x.functions.size());
+  for (const auto& function : x.functions)
+    write_function(out, function);
+  if (with_code) {
+    out.bulk("library_code");
+    out.bulk(x.code);
+  }
+}
+
+result<void> function_list(call& c) {
+  auto with_code = false;
+  std::optional<std::string_view> pattern;
+  for (size_t i = 2; i < c.args.size(); ++i)
+    if (!with_code && iequals(c.args[i], "withcode"))
+      with_code = true;
+    else if (pattern || !iequals(c.args[i], "libraryname"))
+      return fail("ERR Unknown argument " + std::string{c.args[i].substr(0, 128)});
+    else if (++i == c.args.size())
+      return fail("ERR library name argument was not given");
+    else
+      pattern = c.args[i];
+  auto all = stored_libraries(*c.env.view().settings);
+  auto is_left_out = [&](const auto& x) { return pattern && !protocol::glob_matches(*pattern, x.name); };
+  all.erase(std::remove_if(all.begin(), all.end(), is_left_out), all.end());
+  c.reply.array(all.size());
+  for (const auto& x : all)
+    write_library(c.reply, x, with_code);
+  return {};
+}
+
+/// Functions run at their primaries, so none is ever reported as running here.
+void function_stats(call& c) {
+  using commands::reply;
+  auto all = stored_libraries(*c.env.view().settings);
+  size_t functions = 0;
+  for (const auto& x : all)
+    functions += x.functions.size();
+  commands::reply_items counts, engines, stats;
+  counts.add("libraries_count", reply::count(all.size()));
+  counts.add("functions_count", reply::count(functions));
+  engines.add("LUA", counts.take(reply::kind::map));
+  stats.add("running_script", reply{});
+  stats.add("engines", engines.take(reply::kind::map));
+  write_reply(c.reply, stats.take(reply::kind::map));
+}
+
+void function_kill(call& c) { c.reply.error("NOTBUSY No scripts in execution right now."); }
+
+} // namespace
+
+void add_function_commands(command_table& table) {
+  using namespace commands::row_terms;
+  // clang-format off
+  table.add("scripting", "", {
+    {"function", -2, container, {}, {}, "7.0.0", "Manage the cluster's libraries of Lua functions"},
+  });
+  table.add("scripting", "scripting", {
+    {"function|delete", 3, write | noscript | barrier, {}, function_delete, "7.0.0", "Delete a library: name"},
+    {"function|dump", 2, noscript | at_exec, {}, function_dump, "7.0.0", "Get all libraries as a payload for RESTORE"},
+    {"function|flush", -2, write | noscript | barrier, {}, function_flush, "7.0.0", "Delete all libraries"},
+    {"function|help", 2, any_time | at_exec, {}, run_help, "7.0.0", "List the subcommands"},
+    {"function|kill", 2, noscript | allow_busy | at_exec, {}, function_kill, "7.0.0",
+     "Always fails: a function is stopped at its time limit"},
+    {"function|list", -2, noscript | at_exec, {}, function_list, "7.0.0",
+     "List libraries and their functions: [LIBRARYNAME pattern] [WITHCODE]"},
+    {"function|load", -3, write | denyoom | noscript | barrier, {}, function_load, "7.0.0",
+     "Add a library: [REPLACE] code"},
+    {"function|restore", -3, write | denyoom | noscript | barrier, {}, function_restore, "7.0.0",
+     "Add the libraries of a dump: payload [APPEND | REPLACE | FLUSH]"},
+    {"function|stats", 2, noscript | allow_busy | at_exec, {}, function_stats, "7.0.0",
+     "Count libraries and functions"},
+  });
+  // clang-format on
+}
+
+} // namespace crema::gateway::resp
