@@ -207,6 +207,81 @@ TEST_F(ScriptRunner, AnswersAsRedisDoes) {
     }
 }
 
+/// Each is a list of Lua values. Texts are compared byte by byte.
+const auto binary_values = parts_of(R"lua(
+m.pack() | m.pack(nil, true, false, type) | m.pack(0, 127, 128, 255, 256, 65535, 65536, 2^32 - 1, 2^32, 2^53, 2^63) |
+m.pack(-1, -32, -33, -128, -129, -32768, -32769, -2^31, -2^31 - 1, -2^63) | m.pack(0.5, 0.1, 1e300, 1/0, -1/0) |
+m.pack('', ('x'):rep(31), ('x'):rep(32), ('x'):rep(256), ('x'):rep(65536)) | m.pack({}, {{}}, {[2] = 1}, {[0.5] = 1}) |
+m.pack({a = {1, 2}}, {('x'):rep(16):byte(1, -1)}) | m.pack((function() local t = {} t[1] = t return t end)()) |
+m.unpack(m.pack(1, -1, -200, 70000, -2^40, 2^40, 0.5, 0.1, 'a', ('b'):rep(300), nil, true, false)) | m.unpack('') |
+cjson.encode(m.unpack(m.pack({a = {1, {b = false}}}))) | m.unpack('\207' .. ('\255'):rep(8)) | m.unpack('\193') |
+m.unpack('\196\1x') | m.unpack('\219\255\255\255\255x') | m.unpack('\221\255\255\255\255\1') | m.unpack('\205\1') |
+m.unpack('\222\0\1\1') | m.unpack('\129\192\1') | m.unpack(('\1'):rep(9000)) | m.unpack({}) | m.unpack_one('\1\2\3') |
+m.unpack_one('\1\2\3', 2) | m.unpack_one('\1', 1) | m.unpack_one('\1', 2) | m.unpack_one('\1', -1) |
+m.unpack_limit('\1\2\3', 2) | m.unpack_limit('\1\2\3', 0) | m.unpack_limit('\1\2\3', 0, 1) | m.unpack_limit('\1', -1) |
+
+s.pack('bBhHlLTiI', -1, 255, -2, 65535, -3, 2^63, 5, -6, 7) | s.pack('>i3<i3 i16>I16', -2, -2, -2, 258) |
+s.pack('>fd<fd', 0.1, 0.1, -2, 1/0) | s.pack('c3c0sxc', 'abcd', 'ef', 'gh', 'ij') | s.pack('!4bibd!bd', 1, 2, 3, 4, 5, 6) |
+s.pack('') | s.pack('c3', 'a') | s.pack('i') | s.pack('ii', 1) | s.pack('z') | s.pack('!3') | s.pack('i33', 1) |
+s.pack('c99999999999') | s.unpack('>hHi3', '\255\254\255\254\255\255\253') | s.unpack('<fd', s.pack('<fd', 0.5, 0.1)) |
+s.unpack('Bc0s', '\2abcd\0') | s.unpack('bc0', '\255a') | s.unpack('Bc0', '\9a') | s.unpack('c0', 'a', 1) |
+s.unpack('s', 'a') | s.unpack('b', 'ab', 2) | s.unpack('b', 'ab', 3) | s.unpack('b', 'ab', 0) | s.unpack('b', 'ab', -1) |
+s.unpack('!4bxi', 'abcdefgh') | s.unpack('!4bi', 'ab') | s.unpack('L', ('\255'):rep(8)) | s.unpack('', 'a', 5) |
+s.size('!8bdc5h') | s.size('s') | s.size('c0') | s.size('>i2 x'))lua");
+
+TEST_F(ScriptRunner, PacksAndUnpacksAsRedisDoes) {
+  commands::redis_process redis;
+  for (const auto& value : redis.connected() ? binary_values : std::vector<std::string>{}) {
+    auto script = "local m, s = cmsgpack, struct local function texts(...) local t = {...} "
+                  "for i = 1, select('#', ...) do t[i] = tostring(t[i]) end return t end return texts(" +
+                  value + ")";
+    EXPECT_EQ(eval(script), redis.ask({"eval", script, "0"})) << value;
+  }
+}
+
+TEST_F(ScriptRunner, RefusesMessagePackThatIsNestedTooDeeply) {
+  EXPECT_EQ(eval(R"(return #cmsgpack.unpack(('\145'):rep(1000) .. '\1'))"), reply::integer(1));
+  EXPECT_EQ(eval(R"(return select(2, pcall(cmsgpack.unpack, ('\145'):rep(1000000))))"),
+            reply::bulk("Input is nested too deeply."));
+}
+
+TEST_F(ScriptRunner, ConvertsRepliesToResp3UntilTheScriptEnds) {
+  EXPECT_EQ(eval("redis.setresp(3) return false"), (reply{reply::kind::boolean, 0, {}, {}}));
+  EXPECT_EQ(eval("return false"), reply{});
+  EXPECT_EQ(eval("redis.setresp(3) return type(redis.call('get', 'missing'))"), reply::bulk("nil"));
+  EXPECT_EQ(eval("redis.setresp(4)").text.rfind("ERR RESP version must be 2 or 3.", 0), 0U);
+}
+
+TEST_F(ScriptRunner, TellsAScriptWhatItsUserMayRun) {
+  keyspace changes{store, now_ms};
+  auto permits = [&](const std::string& command) {
+    auto name = name_of(commands::script_call{commands::script_call::reach::declared, false, {"hset"}});
+    return runner->run({name, "return redis.acl_check_cmd(" + command + ")", "1", "mine"}, changes);
+  };
+  EXPECT_EQ(permits("'set', 'mine', 1"), reply::integer(1));
+  for (const auto* command : {"'set', 'other', 1", "'hset', 'mine', 1, 2", "'keys', '*'", "'get'"})
+    EXPECT_EQ(permits(command), reply{}) << command;
+  EXPECT_EQ(permits("'no.such'").what, reply::kind::error);
+}
+
+TEST_F(ScriptRunner, CallsAFunctionWithoutTheArgumentsOfAnEarlierScript) {
+  std::string code = "#!lua name=x\nredis.register_function('Both', function(keys, args) return {keys, args} end)\n"
+                     "redis.register_function('peek', function() return ARGV end)";
+  EXPECT_EQ(run({"eval  both", code, "1", "k", "a"}),
+            reply::array_of(reply::array_of(reply::bulk("k")), reply::array_of(reply::bulk("a"))));
+  run({"eval", "return 1", "0", "secret"});
+  EXPECT_NE(run({"eval  peek", code, "0"}).text.find("nonexistent global variable 'ARGV'"), std::string::npos);
+  EXPECT_EQ(run({"eval  other", code, "0"}), reply::error("ERR Function not found"));
+}
+
+TEST(CompileLibrary, RefusesDescriptionsThatTheRingCannotHold) {
+  auto library = compile_library("#!lua name=x\nlocal text = ('x'):rep(100000) for i = 1, 1000 do "
+                                 "redis.register_function{function_name = i, callback = function() end, "
+                                 "description = text} end");
+  ASSERT_FALSE(library);
+  EXPECT_EQ(library.error().text, commands::function_library::too_large);
+}
+
 TEST_F(ScriptRunner, NamesAnUnknownCommand) {
   EXPECT_EQ(eval("return redis.pcall('no.such')"),
             reply::error("ERR Unknown Redis command called from script: 'no.such'"));
@@ -218,7 +293,7 @@ TEST_F(ScriptRunner, RefusesTheCommandsThatWriteToScriptsThatOnlyRead) {
     return;
   auto refused = reply::error("ERR Write commands are not allowed from read-only scripts.");
   for (const auto& name : redis.ask({"command", "list"}).items)
-    if (commands::data_commands().find(name.text) != nullptr) {
+    if (commands::data_commands().find(name.text) != nullptr && name.text != "pfcount") { // Redis' stores its count.
       auto arity = redis.ask({"command", "info", name.text}).items[0].items[1].number;
       arguments args{"eval_ro", "return redis.pcall(unpack(ARGV))", "0", name.text};
       args.resize(static_cast<size_t>(3 + std::abs(arity)), "1");
@@ -369,6 +444,18 @@ TEST_F(ScriptLimits, HoldInsideLibraryFunctions) {
   for (int i = 0; i < 1'500'000; ++i)
     slow_to_compile += i % 30'000 == 0 ? " local x = a" : " and a";
   EXPECT_NE(eval(slow_to_compile).text.find("ran for more than 100 ms"), std::string::npos);
+}
+
+TEST_F(ScriptLimits, HoldWhilePackingAndUnpacking) {
+  limits.memory_bytes_max = 1'000'000;
+  const std::string cycles = "for i = 1, 9 do t[i] = t end cmsgpack.pack(t)";
+  expect_stopped({"local t = {} " + cycles, R"(cmsgpack.unpack('\221\0\9\0\0' .. ('\144'):rep(1e5)))",
+                  "local s = ('x'):rep(1e5) struct.pack(('s'):rep(10), s, s, s, s, s, s, s, s, s, s)"},
+                 "used more than 1000000 bytes of memory");
+  limits.memory_bytes_max = size_t{128} << 20;
+  limits.time_max = std::chrono::milliseconds{100};
+  expect_stopped({"local t = {} for i = 1, 1e5 do t[-i] = 1 end for i = 1, 1e5 do t[-i] = nil end " + cycles},
+                 "ran for more than 100 ms");
 }
 
 TEST_F(ScriptRunner, WritesEightDigitsForTheSmallestCountHoweverItIsGiven) {
