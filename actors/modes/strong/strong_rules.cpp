@@ -303,10 +303,13 @@ void strong_rules::carry_out(partition::asker from, uint64_t client, uint64_t nu
                              const read_hook& before_read) {
   running_request running{x.id.bucket, what};
   wake(x); // Even a request that is given up may have removed an expired key.
-  if (x.partition->run(from, client, number, what, wall_time_of(room_.env()), now, before_read))
+  auto changed = x.partition->run(from, client, number, what, wall_time_of(room_.env()), now, before_read);
+  if (changed)
     pace_.on_write();
   ++ran_;
-  origins_[x.id.bucket].count(from.node, now);
+  // Idle blocked clients must not attract the primary. They poll for ever, and each move makes them register again.
+  if (changed || !protocol::strong::decode_wait_order(what))
+    origins_[x.id.bucket].count(from.node, now);
   wake(x);
 }
 
