@@ -260,6 +260,8 @@ bool world::impl::adopt(size_t n, storage::store& store) {
   return error.empty();
 }
 
+uint64_t world::life(size_t node) const { return impl_->nodes[node].life; }
+
 void world::impl::die(size_t n) {
   auto& x = nodes[n];
   if (!x.running)

@@ -103,6 +103,28 @@ config::cluster_config cluster_of(const run_options& o) {
   return cluster;
 }
 
+world::options world_options(const run_options& o) {
+  world::options w;
+  if (o.seed % 4 >= 2)
+    w.pages = {800, 400, 300}; // Else all that is lacking fits into one.
+  if (o.seed % 8 >= 4)
+    w.trims = {4, 2};                                 // Else only the log of a vnode that rests.
+  if (random_stream dice{~o.seed}; !dice.one_in(4)) { // Else no log of a primary is ever trimmed.
+    w.logs.entries_max = dice.between(1, 40);
+    w.logs.trim_entries_min = dice.between(1, 8);
+    w.logs.catch_up_bytes_max = dice.between(0, 20'000);
+    w.logs.page_bytes = dice.between(1, 2000);
+    w.logs.page_bytes_max = w.logs.page_bytes * dice.between(1, 8);
+    w.logs.catch_up_silence_max = std::chrono::seconds{dice.between(0, 10)};
+  }
+  w.seed = o.seed;
+  w.cluster = cluster_of(o);
+  w.spares = has_topology(o) ? 2 : 0;
+  w.mixed_versions = mixes_versions(o);
+  w.trace_file = o.trace_file;
+  return w;
+}
+
 std::vector<std::string> bucket_names() {
   std::vector<std::string> names;
   for (const auto& b : default_buckets(5))

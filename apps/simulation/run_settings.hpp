@@ -10,5 +10,6 @@ namespace crema::simulation {
 /// asked for by name, all nodes speak the newest version.
 bool mixes_versions(const run_options& options);
 config::cluster_config cluster_of(const run_options& options);
+world::options world_options(const run_options& options);
 
 } // namespace crema::simulation

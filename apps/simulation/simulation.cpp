@@ -2,6 +2,7 @@
 
 #include "apps/simulation/calm.hpp"
 #include "apps/simulation/checkers.hpp"
+#include "apps/simulation/collection_load.hpp"
 #include "apps/simulation/damage.hpp"
 #include "apps/simulation/faults.hpp"
 #include "apps/simulation/listings.hpp"
@@ -33,6 +34,7 @@ constexpr seconds answer_time{10};   ///< In which every request under way has i
 constexpr seconds converge_time{10}; ///< In which owners become identical, once nothing disturbs them.
 constexpr seconds clean_time{10};    ///< In which what is of no more use then goes: logs, remains of deletes.
 constexpr seconds change_time{120};  ///< In which changes of the members end that were begun before.
+constexpr seconds rest_time{900};    ///< In which a cluster without faults stops making epochs.
 
 /// One run, from the first start of a node to the verdict.
 class simulated_run {
@@ -45,7 +47,8 @@ public:
         strong_clients_(world_, faults_.log(), seeds_.split(), std::max<size_t>(o.clients / 2, 1)),
         listings_(world_, seeds_.split()), locks_(world_, seeds_.split(),
                                                   {[this] { return times_.look(faults_.log()), times_.is_excused(); },
-                                                   [this] { faults_.found_expired(); }}) {}
+                                                   [this] { faults_.found_expired(); }}),
+        collections_(world_, seeds_.split(), o.clients) {}
 
   void run() {
     // A few quiet moments in between: what goes wrong early is found early, and with its time.
@@ -58,6 +61,7 @@ public:
     strong_clients_.start();
     listings_.start();
     locks_.start();
+    collections_.start(options_.duration);
     watch_logs();
     faults_.start();
     protocol::simulated_limits.overload = options_.seed % 5 == 0;
@@ -76,12 +80,15 @@ public:
     strong_clients_.stop();
     listings_.stop();
     locks_.stop();
+    collections_.stop();
     scrubbing_ = false;
     faults_.end_all();
     protocol::simulated_limits.overload = false; // From here on, requests have to succeed.
     if (!changes_end() || !times_become_right() || !partitions_recover() || !undisturbed(converge_time))
       return;
     if (until_times_have_passed() == sim_time{} && !converged())
+      return;
+    if (!collections_.serve_blocked())
       return;
     clients_.write_once_more("s"); // Although some nodes may have seen times that are far ahead.
     if (!advance(answer_time) || !advance(until_times_have_passed()) || !undisturbed(converge_time) || !converged() ||
@@ -96,9 +103,12 @@ public:
     listings_.list_everything(members());
     clients_.use_dropped();
     strong_clients_.use_everything(members());
+    collections_.read_everything(members());
     ask_every_primary(world_, members().front());
     if (!advance(answer_time) ||
         !check([this](const evidence& e, const model& m, findings& out) { verdict(e, m, out); }))
+      return;
+    if (!collections_.pages_settle())
       return;
     repair_damage();
     if (world_.violations().empty() && has_topology(options_) && options_.seed % 5 == 3 && members().size() >= 3)
@@ -126,27 +136,6 @@ private:
     if (!has_topology(o))
       kinds.erase(fault_kind::topology);
     return kinds;
-  }
-  static world::options world_options(const run_options& o) {
-    world::options w;
-    if (o.seed % 4 >= 2)
-      w.pages = {800, 400, 300}; // Else all that is lacking fits into one.
-    if (o.seed % 8 >= 4)
-      w.trims = {4, 2};                                 // Else only the log of a vnode that rests.
-    if (random_stream dice{~o.seed}; !dice.one_in(4)) { // Else no log of a primary is ever trimmed.
-      w.logs.entries_max = dice.between(1, 40);
-      w.logs.trim_entries_min = dice.between(1, 8);
-      w.logs.catch_up_bytes_max = dice.between(0, 20'000);
-      w.logs.page_bytes = dice.between(1, 2000);
-      w.logs.page_bytes_max = w.logs.page_bytes * dice.between(1, 8);
-      w.logs.catch_up_silence_max = seconds{dice.between(0, 10)};
-    }
-    w.seed = o.seed;
-    w.cluster = cluster_of(o);
-    w.spares = has_topology(o) ? 2 : 0;
-    w.mixed_versions = mixes_versions(o);
-    w.trace_file = o.trace_file;
-    return w;
   }
 
   bool advance(sim_time by) { return world_.run_until(world_.now() + by); }
@@ -203,7 +192,10 @@ private:
     // One that stops late may be back before anybody has looked.
     auto learned = [this] { return world_.closed().size() + world_.newest_ring().epoch + world_.starts_and_deaths(); };
     calm how{world_.now(), learned()};
+    auto until = world_.now() + rest_time;
     while (!how.lasts(that_long, world_.now())) {
+      if (world_.now() > until)
+        world_.report({"the cluster comes to rest", "epochs or restarts go on without a fault", world_.now()});
       if (!advance(milliseconds{500}))
         return false;
       bool all_run = true;
@@ -503,6 +495,7 @@ private:
     clocks(e, out);
     check_one_order(
         strong_clients_.steps(), [this](size_t n) { return world_.cluster().nodes[n].name; }, out);
+    collections_.check(faults_.log(), out);
   }
 
   /// Of which no member knows.
@@ -534,6 +527,7 @@ private:
   strong_clients strong_clients_;
   listings listings_;
   lock_clients locks_;
+  collection_load collections_;
   time_watch times_{world_};
   bool scrubbing_ = false;
 };

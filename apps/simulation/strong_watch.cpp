@@ -1,5 +1,6 @@
 #include "apps/simulation/strong_watch.hpp"
 
+#include "apps/simulation/stored_pages.hpp"
 #include "apps/simulation/stored_vnodes.hpp"
 #include "protocol/modes/strong/request.hpp"
 #include "protocol/topology/topology_roles.hpp"
@@ -88,7 +89,7 @@ void check_copies(world& w, const fault_log& faults, bucket_id bucket, const std
     auto has_crashed = std::any_of(faults.losses.begin(), faults.losses.end(), [&](const auto& x) {
       return x.node == n && x.at + std::chrono::seconds{30} > w.now();
     });
-    auto stored = w.store(n)->get(vnode, key).object.value_or("");
+    auto stored = stored_string(*w.store(n), vnode, key);
     copies += has_crashed || stored.find(element + ",") != std::string::npos ? 1 : 0;
   }
   if (copies < wanted)

@@ -86,6 +86,8 @@ public:
   size_t nodes() const; ///< Spares included.
   /// How often nodes have started or died so far.
   uint64_t starts_and_deaths() const;
+  /// Changes whenever the node's process starts or dies.
+  uint64_t life(size_t node) const;
   /// The newest version of messages that the node speaks.
   uint16_t message_version(size_t node) const;
   bool mixes_versions() const;

@@ -1,0 +1,84 @@
+// Producers and blocked consumers of queues in strong buckets. They come in bursts, so that pushes, timeouts and
+// clients that hang up meet within milliseconds. Each group of queues has these keys:
+//
+//   a, b    lists for BLPOP, BRPOP and BLMOVE
+//   m       a list for BLMOVE only, so no fault excuses a loss
+//   moved   the destination of BLMOVE
+//   s       a stream for XREADGROUP, whose entries are never acknowledged and so stay pending
+#pragma once
+
+#include "apps/simulation/faults.hpp"
+#include "apps/simulation/queue_ledger.hpp"
+#include "apps/simulation/simulated_desk.hpp"
+
+#include <list>
+
+namespace crema::simulation {
+
+class queue_clients final : simulated_desk::observer {
+public:
+  /// @param pause_max the longest time between two bursts.
+  queue_clients(world& w, random_stream random, sim_time pause_max);
+  void start();
+  /// Consumers without a timeout stay blocked.
+  void stop() { stopped_ = true; }
+  /// Checks, once the faults have healed, that no consumer is blocked beside an element: first as the queues are, and
+  /// then after a push for each consumer. Runs the simulation, and ends all consumers. @returns false on a violation.
+  bool serve_blocked();
+  /// Reads what is left in all queues. These reads must succeed.
+  void read_everything(const std::vector<size_t>& nodes);
+  void check(const fault_log& faults, std::vector<violation>& out) const;
+
+private:
+  struct group {
+    bucket_id bucket = 0;
+    std::string tag;
+    queue_ledger ledger{};
+  };
+  struct consumer {
+    group* queues = nullptr;
+    std::vector<std::string> keys;
+    commands::arguments command;
+    std::chrono::milliseconds timeout{};
+    size_t node = 0;
+    simulated_desk* desk = nullptr;
+    sim_time began{};
+    bool left = false;
+
+    bool pops() const { return command.front() == "BLPOP" || command.front() == "BRPOP"; }
+  };
+
+  group& group_of(bucket_id bucket, const std::string& name);
+  void burst();
+  void push(group& g, const std::string& key, uint64_t count, size_t node);
+  void consume(group& g, char queue);
+  /// @returns the number of the client, or 0 if the node does not run.
+  uint64_t block(consumer x, size_t node);
+  uint64_t block_for_ever(group& g, size_t node);
+  void keep_one_blocked(group& g, uint64_t client);
+  void leave(uint64_t client, bool is_noticed);
+  /// The consumers that are connected to a member.
+  std::map<uint64_t, consumer> still_blocked();
+  bool nobody_waits_needlessly();
+  std::string describe_consumer(uint64_t client, const consumer& x) const;
+  bool advance(sim_time by) { return w_.run_until(w_.now() + by); }
+
+  bool has_left(uint64_t client) override { return consumers_.count(client) == 0 || consumers_.at(client).left; }
+  void attempted(uint64_t client, const commands::reply* told) override;
+  void puts_back(const commands::arguments& command, bool is_done) override;
+  void ended(uint64_t client, const result<commands::reply>& outcome) override;
+
+  world& w_;
+  random_stream random_;
+  sim_time pause_max_;
+  std::vector<bucket_id> buckets_;
+  std::map<std::string, group> groups_; // By their tags.
+  std::list<simulated_desk> desks_;
+  std::map<size_t, simulated_desk*> desk_of_node_;
+  std::map<uint64_t, consumer> consumers_; // Including those that have ended.
+  std::set<uint64_t> blocked_;
+  uint64_t elements_ = 0;
+  bool stopped_ = false;
+};
+
+} // namespace crema::simulation
