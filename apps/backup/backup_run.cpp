@@ -1,5 +1,6 @@
 #include "apps/backup/backup_run.hpp"
 
+#include "apps/backup/cluster_settings.hpp"
 #include "apps/ctl/ctl_client.hpp"
 #include "apps/ctl/status_table.hpp"
 #include "config/current_file.hpp"
@@ -33,6 +34,7 @@ int backup_run::run() {
     if (!save_bucket(i))
       return stop();
   save_users();
+  save_settings();
   point_.complete = true;
   if (!save_point())
     return stop();
@@ -136,6 +138,7 @@ bool backup_run::try_bucket(size_t number, bool by_snapshots, bucket_saver::setb
   auto end_part = [&] {
     auto good = out.finish();
     bucket.parts = out.parts();
+    bucket.has_collections = out.has_collections();
     return good && save_point();
   };
   bucket_saver saver{nodes_, known, out, order, failures_, [&](uint64_t looked_at) {
@@ -185,6 +188,13 @@ void backup_run::save_users() {
   if (!point_.users_missing.empty()) {
     progress_->clear();
     std::cerr << "users and their rights are not in this backup: " << harmless(point_.users_missing) << "\n";
+  }
+}
+
+void backup_run::save_settings() {
+  for (const auto& note : save_cluster_settings(nodes_, point_)) {
+    progress_->clear();
+    std::cerr << harmless(note) << "\n";
   }
 }
 

@@ -38,6 +38,7 @@ private:
   /// Keeps nothing of a try that has met a setback, since a later one reads the bucket as of another moment.
   bool try_bucket(size_t number, bool by_snapshots, bucket_saver::setback& setback);
   void save_users();
+  void save_settings();
   bool save_point();
   int stop();
 

@@ -95,7 +95,7 @@ bool bucket_saver::save_partition(uint32_t partition) {
         x.changed = version++->text != x.before;
         ++keys_;
       }
-    if (!read_from_snapshot({"KV.SNAPSHOT", number, "READ", opened->text}) || !after_page_(parts[1].elements.size()))
+    if (!read_from_snapshot({number, opened->text}) || !after_page_(parts[1].elements.size()))
       return fail(out_.error());
     if (!nodes_.pace(parts[1].elements.size()))
       return lost_nodes();
@@ -104,7 +104,8 @@ bool bucket_saver::save_partition(uint32_t partition) {
   return ask_snapshot({"KV.SNAPSHOT", number, "CLOSE", opened->text}).has_value();
 }
 
-bool bucket_saver::read_from_snapshot(const std::vector<std::string>& command) {
+bool bucket_saver::read_from_snapshot(const open_snapshot& from) {
+  const command_words command{"KV.SNAPSHOT", from.partition, "READ", from.id};
   std::vector<looked_at*> changed;
   for (auto& x : page_)
     if (x.changed)
@@ -118,10 +119,34 @@ bool bucket_saver::read_from_snapshot(const std::vector<std::string>& command) {
     if (values->elements.empty() || values->elements.size() > words.size() - command.size())
       return fail("the reply to KV.SNAPSHOT cannot be read");
     for (auto& value : values->elements)
-      write_reply(**next++, value);
+      if (auto& x = **next++; !collection_export::applies_to(value))
+        write_reply(x, value);
+      else if (!save_collection(from, x, value))
+        return false;
   }
   write_gone(page_.size());
   return goes_on();
+}
+
+bool bucket_saver::save_collection(const open_snapshot& from, const looked_at& x, const resp_reply& read) {
+  write_gone(static_cast<size_t>(&x - page_.data()));
+  collection_export parts{nodes_, from, x.key, read};
+  for (auto more = true; more;) {
+    auto part = parts.next();
+    if (!part) {
+      if (has_snapshot_ended(part.error()))
+        setback_ = setback::snapshot_ended;
+      if (has_snapshot_ended(part.error()) || is_cluster_lost(part.error()))
+        return fail(part.error().text);
+      could_not_read(x, part.error().text);
+      return true;
+    }
+    more = !part->last;
+    if (!out_.write({x.key, read.elements[0].text, {}, std::move(*part)}) || (more && !after_page_(0)))
+      return fail(out_.error());
+  }
+  ++changed_;
+  return true;
 }
 
 bool bucket_saver::save_key_by_key() {
@@ -211,6 +236,8 @@ void bucket_saver::write_reply(looked_at& x, resp_reply& told) {
     x.listed = x.before.empty();
     return;
   }
+  if (told.is_error() && told.text.rfind("WRONGTYPE", 0) == 0)
+    return could_not_read(x, "a collection can only be saved with KV.SNAPSHOT");
   if (told.is_error())
     return could_not_read(x, without_code(told.text));
   auto now = saved_key_of(x.key, told);

@@ -4,6 +4,7 @@
 
 #include "apps/backup/merged_keys.hpp"
 #include "apps/backup/part_writer.hpp"
+#include "apps/dump/collection_export.hpp"
 #include "apps/dump/failures.hpp"
 #include "apps/dump/pipeline.hpp"
 
@@ -46,7 +47,8 @@ private:
   bool lost_nodes();
   bool save_key_by_key();
   bool save_partition(uint32_t partition);
-  bool read_from_snapshot(const std::vector<std::string>& command);
+  bool read_from_snapshot(const open_snapshot& from);
+  bool save_collection(const open_snapshot& from, const looked_at& x, const resp_reply& read);
   std::optional<resp_reply> ask_snapshot(const std::vector<std::string>& words);
   bool compare(const std::vector<resp_reply>& listed);
   bool ask_versions();

@@ -85,9 +85,9 @@ std::optional<saved_key> merged_keys::next() {
   while (!heap_.empty() && error_.empty()) {
     auto first = take_first();
     auto found = std::exchange(sources_[first].head, {});
-    advance(first);
     while (!heap_.empty() && sources_[heap_.front()].head.key == found.key)
       advance(take_first());
+    advance(first); // Only now, because its next line may be another part of the same key.
     if (error_.empty() && !found.gone())
       return found;
   }

@@ -30,7 +30,8 @@ public:
   /// @param chain may be empty.
   merged_keys(const std::string& directory, const bucket_chain& chain, bool with_values, const key_order& order);
 
-  /// Without those that are gone. @returns nothing at the end, or if reading failed: then error() says why.
+  /// Without those that are gone, and a collection part by part. @returns nothing at the end, or if reading failed:
+  /// then error() says why.
   std::optional<saved_key> next();
   const std::string& error() const { return error_; }
 

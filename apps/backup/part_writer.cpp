@@ -1,5 +1,7 @@
 #include "apps/backup/part_writer.hpp"
 
+#include <utility>
+
 namespace crema::cli {
 
 namespace {
@@ -24,16 +26,25 @@ bool part_writer::write(const saved_key& x) {
     if (!open_->keys.create(directory_, name + ".keys.zst") || !open_->values.create(directory_, name + ".values.zst"))
       return fail(*open_);
   }
-  auto good = open_->values.write(to_line(x)) && open_->keys.write(to_line({x.key, x.version, {}}));
+  auto good = (!x.begins_key() || list_unfinished_key()) && open_->values.write(to_line(x)) &&
+              (!x.ends_key() || open_->keys.write(to_line({x.key, x.version, {}})));
+  unfinished_key_ = x.ends_key() ? "" : x.key;
+  has_collections_ = has_collections_ || x.part;
   return good || fail(*open_);
 }
 
-bool part_writer::is_long() const { return open_ && open_->facts().bytes() >= part_bytes; }
+/// Lists a collection that was cut off under a version that no key has. The next backup then saves it again, or
+/// records that it is gone.
+bool part_writer::list_unfinished_key() {
+  return unfinished_key_.empty() || open_->keys.write(to_line({std::exchange(unfinished_key_, {}), "unfinished", {}}));
+}
+
+bool part_writer::is_long() const { return open_ && unfinished_key_.empty() && open_->facts().bytes() >= part_bytes; }
 
 bool part_writer::finish() {
   if (!open_)
     return error_.empty();
-  if (!open_->values.finish() || !open_->keys.finish())
+  if (!list_unfinished_key() || !open_->values.finish() || !open_->keys.finish())
     return fail(*open_);
   parts_.push_back(open_->facts());
   open_.reset();

@@ -18,12 +18,13 @@ public:
 
   /// In the order of keys. @returns false, and error() says why; so do the others.
   bool write(const saved_key& x);
-  /// Is the part long enough to end?
+  /// Is the part long enough to end? It does not end within a collection.
   bool is_long() const;
   /// Ends the part, if there is one.
   bool finish();
 
   const std::vector<saved_part>& parts() const { return parts_; }
+  bool has_collections() const { return has_collections_; }
   /// Of all parts.
   uint64_t bytes() const;
   const std::string& error() const { return error_; }
@@ -35,10 +36,13 @@ private:
     saved_part facts() const { return {keys.facts(), values.facts()}; }
   };
   bool fail(const open_part& x);
+  bool list_unfinished_key();
 
   std::string directory_, name_, error_;
   std::unique_ptr<open_part> open_;
   std::vector<saved_part> parts_;
+  std::string unfinished_key_; ///< The collection whose last line is still to come; empty: none.
+  bool has_collections_ = false;
 };
 
 } // namespace crema::cli

@@ -2,6 +2,7 @@
 
 #include "config/json_text.hpp"
 #include "config/loose_json.hpp"
+#include "gateway/http/body_text.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -17,6 +18,11 @@ using config::text_in;
 using nlohmann::json;
 
 constexpr uint64_t format_of_backups = 1;
+
+/// A bucket with collections lists a part with this file name, which does not exist. Releases without collections then
+/// refuse to restore the bucket, and say that this "is missing". A new format number would not stop them: they pass
+/// over such a backup, and restore an older one.
+constexpr const char* collections_marker = "support for collections in this release";
 
 json json_of(const file_facts& x) { return {{"name", x.name}, {"bytes", x.bytes}, {"sha256", x.sha256}}; }
 
@@ -37,7 +43,10 @@ saved_bucket bucket_in(const json& tree) {
   x.keys = number_in(tree, "keys");
   x.missing = number_in(tree, "missing");
   for (const auto& part : list_in(tree, "parts"))
-    x.parts.push_back({file_in(part, "keys"), file_in(part, "values")});
+    if (file_in(part, "keys").name == collections_marker)
+      x.has_collections = true;
+    else
+      x.parts.push_back({file_in(part, "keys"), file_in(part, "values")});
   return x;
 }
 
@@ -75,6 +84,8 @@ std::string to_text(const backup_point& x) {
   auto buckets = json::array();
   for (const auto& b : x.buckets) {
     auto parts = json::array();
+    if (auto marker = json_of({collections_marker, 0, ""}); b.has_collections)
+      parts.push_back({{"keys", marker}, {"values", marker}});
     for (const auto& part : b.parts)
       parts.push_back({{"keys", json_of(part.keys)}, {"values", json_of(part.values)}});
     buckets.push_back({{"settings", b.settings},
@@ -94,6 +105,13 @@ std::string to_text(const backup_point& x) {
             {"buckets", buckets},
             {"users", x.users},
             {"users_missing", x.users_missing}};
+  for (const auto& code : x.libraries) {
+    nlohmann::ordered_json library;
+    gateway::http::put_bytes(library, "code", code);
+    tree["libraries"].push_back({{library.begin().key(), library.front().get<std::string>()}});
+  }
+  if (!x.keyspace_events.empty())
+    tree["keyspace_events"] = x.keyspace_events;
   tree["sha256"] = sha256_of(exact_json_text(tree));
   return exact_json_text(tree, 2) + "\n";
 }
@@ -116,6 +134,9 @@ std::optional<backup_point> point_in(std::string_view text) {
   x.complete = flag_in(tree, "complete");
   x.users = config::texts_in(tree, "users");
   x.users_missing = text_in(tree, "users_missing");
+  for (const auto& library : list_in(tree, "libraries"))
+    x.libraries.push_back(gateway::http::get_bytes(library, "code").value_or(""));
+  x.keyspace_events = text_in(tree, "keyspace_events");
   for (const auto& b : list_in(tree, "buckets"))
     x.buckets.push_back(bucket_in(b));
   return x;

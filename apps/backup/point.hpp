@@ -27,6 +27,7 @@ struct saved_bucket {
   uint64_t keys = 0;    ///< That there were.
   uint64_t missing = 0; ///< So many of them could not be read: they are as the backup before has them, or not there.
   std::vector<saved_part> parts;
+  bool has_collections = false; ///< In its own parts.
 
   std::string name() const;
   /// What a bucket is for all its life: "eventual, siblings", "strong, transactions: slot".
@@ -40,8 +41,10 @@ struct backup_point {
   uint64_t begun_ms = 0, ended_ms = 0; ///< Since 1970.
   bool complete = false;               ///< Else it was interrupted, and only helps the next one.
   std::vector<saved_bucket> buckets;
-  std::vector<std::string> users; ///< As ACL LIST tells them.
-  std::string users_missing;      ///< Why they are not there.
+  std::vector<std::string> users;     ///< As ACL LIST tells them.
+  std::string users_missing;          ///< Why they are not there.
+  std::vector<std::string> libraries; ///< The source code of each function library.
+  std::string keyspace_events;        ///< The setting notify-keyspace-events.
 
   const saved_bucket* find_bucket(const std::string& name) const;
   uint64_t keys() const;

@@ -24,7 +24,7 @@ void add_restore_command(CLI::App& app, action& chosen) {
   auto* command =
       app.add_subcommand("restore", "Write a backup into a cluster, which may have another number of nodes");
   command->add_option("DIRECTORY", options->directory, "Where crema backup has saved it")->required();
-  add_transfer_options(*command, *options, "Only this bucket (default: all, and users)");
+  add_transfer_options(*command, *options, "Only this bucket (default: all, with users and function libraries)");
   command
       ->add_option("--at", options->at,
                    "The number of the backup, as crema backup --list shows it (default: the newest)")

@@ -1,8 +1,10 @@
 #include "apps/backup/restore_run.hpp"
 
+#include "apps/backup/cluster_settings.hpp"
 #include "apps/backup/damage_check.hpp"
 #include "apps/backup/merged_keys.hpp"
 #include "apps/backup/users.hpp"
+#include "apps/ctl/status_table.hpp"
 #include "apps/ctl/topology_command.hpp"
 #include "apps/dump/interrupt.hpp"
 #include "config/json_reader.hpp"
@@ -46,10 +48,11 @@ int restore_run::run() {
     if (!write_bucket(step))
       return stop();
   progress_->end("restored", keys_, bytes_);
+  expired_ += collections_.expired();
   if (expired_ > 0 && !o_.quiet)
     std::cerr << fmt::format("{} keys have expired since the backup, and were left out\n", expired_);
   if (o_.bucket.empty())
-    write_users();
+    write_settings_and_users();
   return failures_.tell();
 }
 
@@ -158,43 +161,62 @@ bool restore_run::write_bucket(const restore_step& step) {
     why_ = nodes_.why();
     return false;
   }
+  auto served = true;
   while (auto x = saved.next()) {
-    if (++read_ <= o_.skip)
+    read_ += x->begins_key() ? 1 : 0;
+    if (read_ <= o_.skip)
       continue;
     progress_->resume_at(o_.skip);
-    auto now = ms_since_1970();
-    auto is_over = [now](const saved_value& v) { return v.expires_at > 0 && v.expires_at <= now; };
-    x->values.erase(std::remove_if(x->values.begin(), x->values.end(), is_over), x->values.end());
-    if (x->values.empty()) {
-      ++expired_;
-      continue;
-    }
-    for (const auto& value : x->values)
-      bytes_ += x->key.size() + value.value.size();
-    auto key = x->key;
-    auto answered = [this, key, &step, number = read_](const std::vector<resp_reply>& replies) {
-      done_ = number;
-      for (const auto& reply : replies)
-        if (reply.is_error())
-          return failures_.add(
-              fmt::format("key {} of {}: {}", config::quoted(key), step.into, without_code(reply.text)));
-      ++keys_;
-    };
-    if (!nodes_.send({commands_for(std::move(*x)), answered}) || interrupted())
+    served = x->part ? write_part(step, std::move(*x)) : write_values(step, std::move(*x));
+    if (!served || interrupted())
       break;
     progress_->show(keys_, bytes_, read_);
   }
   why_ = saved.error();
-  if (!nodes_.finish() && why_.empty())
+  served = served && (interrupted() ? collections_.discard() : collections_.break_off()) && nodes_.finish();
+  if (!served && why_.empty())
     why_ = nodes_.why();
   if (interrupted())
     why_ = "interrupted";
-  return why_.empty();
+  return served && why_.empty();
 }
 
-void restore_run::write_users() {
-  auto notes = restore_users(nodes_, *point_, failures_);
-  for (const auto& note : notes)
+bool restore_run::write_values(const restore_step& step, saved_key&& x) {
+  auto now = ms_since_1970();
+  auto is_over = [now](const saved_value& v) { return v.expires_at > 0 && v.expires_at <= now; };
+  x.values.erase(std::remove_if(x.values.begin(), x.values.end(), is_over), x.values.end());
+  if (x.values.empty()) {
+    ++expired_;
+    return true;
+  }
+  for (const auto& value : x.values)
+    bytes_ += x.key.size() + value.value.size();
+  auto answered = [this, key = x.key, &step, number = read_](const std::vector<resp_reply>& replies) {
+    done_ = number;
+    for (const auto& reply : replies)
+      if (reply.is_error())
+        return failures_.add(fmt::format("key {} of {}: {}", config::quoted(key), step.into, without_code(reply.text)));
+    ++keys_;
+  };
+  return collections_.break_off() && nodes_.send({commands_for(std::move(x)), answered});
+}
+
+bool restore_run::write_part(const restore_step& step, saved_key&& x) {
+  bytes_ += x.part->bytes();
+  auto report = [this, key = x.key, &step, number = read_](const result<void>& outcome) {
+    if (!outcome)
+      return failures_.add(fmt::format("key {} of {}: {}", config::quoted(key), step.into, outcome.error().text));
+    done_ = number;
+    ++keys_;
+  };
+  return collections_.write(step.into, x.key, std::move(*x.part), report);
+}
+
+/// Users come last, because a restored password may end this client's access.
+void restore_run::write_settings_and_users() {
+  for (const auto& note : restore_cluster_settings(nodes_, *point_, o_.overwrite, failures_))
+    std::cerr << harmless(note) << "\n";
+  for (const auto& note : restore_users(nodes_, *point_, failures_))
     std::cerr << note << "\n";
 }
 

@@ -4,6 +4,7 @@
 #include "apps/backup/archive.hpp"
 #include "apps/backup/restore_plan.hpp"
 #include "apps/backup/saved_key.hpp"
+#include "apps/dump/collection_writer.hpp"
 #include "apps/dump/failures.hpp"
 #include "apps/dump/options.hpp"
 #include "apps/dump/pipeline.hpp"
@@ -40,12 +41,16 @@ private:
   void tell_plan() const;
   bool create_buckets();
   bool write_bucket(const restore_step& step);
-  void write_users();
+  /// @returns false if the pipeline has given up; so does write_part().
+  bool write_values(const restore_step& step, saved_key&& x);
+  bool write_part(const restore_step& step, saved_key&& x);
+  void write_settings_and_users();
   int stop();
 
   const restore_options& o_;
   archive& archive_;
   pipeline nodes_;
+  collection_writer collections_{nodes_};
   const backup_point* point_ = nullptr;
   restore_plan plan_;
   std::unique_ptr<progress> progress_;

@@ -33,7 +33,9 @@ std::string to_line(const saved_key& x) {
     line["gone"] = true;
   else
     line["version"] = x.version;
-  if (x.values.size() == 1)
+  if (x.part)
+    put_part(line, *x.part);
+  else if (x.values.size() == 1)
     put_saved(line, x.values.front());
   else
     for (const auto& value : x.values)
@@ -42,7 +44,8 @@ std::string to_line(const saved_key& x) {
 }
 
 std::optional<saved_key> saved_key_in(std::string_view line) {
-  constexpr size_t depth_max = 8, values_max = 1'000'000;
+  // One stream entry can have a million words, and a word in base64 is two JSON values.
+  constexpr size_t depth_max = 8, values_max = 3'000'000;
   if (!json_fits(line, depth_max, values_max))
     return std::nullopt;
   auto tree = parse_json(line);
@@ -51,6 +54,12 @@ std::optional<saved_key> saved_key_in(std::string_view line) {
     return std::nullopt;
   saved_key x{std::move(*key), config::text_in(tree, "version"), {}};
   auto whole = x.gone() == tree.contains("gone");
+  if (tree.contains("commands")) {
+    auto part = part_in(tree);
+    if (!part)
+      return std::nullopt;
+    x.part = std::move(*part);
+  }
   if (auto siblings = tree.find("siblings"); siblings != tree.end())
     for (const auto& each : *siblings)
       whole = get_saved(each, x.values) && whole;

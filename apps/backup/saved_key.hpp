@@ -3,7 +3,12 @@
 //   {"key": "a", "version": "5f1c", "value": "milk", "expires_at": 1797829200000}
 //   {"key_base64": "/w==", "version": "07aa", "siblings": [{"value": "tea"}, {"value": "milk"}]}
 //   {"key": "b", "gone": true}
+//   {"key": "c", "version": "3-17", "type": "set", "commands": [["sadd", "milk", "tea"]]}
+//
+// A large collection has one line for each of its parts (apps/dump/collection_part.hpp).
 #pragma once
+
+#include "apps/dump/collection_part.hpp"
 
 #include <cstdint>
 #include <optional>
@@ -20,10 +25,13 @@ struct saved_value {
 
 struct saved_key {
   std::string key;
-  std::string version;             ///< As KV.VERSION tells it. Empty: the key is gone.
-  std::vector<saved_value> values; ///< Newest first; none in a list of keys.
+  std::string version;                   ///< As KV.VERSION tells it. Empty: the key is gone.
+  std::vector<saved_value> values;       ///< Newest first; none in a list of keys.
+  std::optional<collection_part> part{}; ///< In place of values.
 
   bool gone() const { return version.empty(); }
+  bool begins_key() const { return !part || part->number == 1; }
+  bool ends_key() const { return !part || part->last; }
 };
 
 std::string to_line(const saved_key& x);

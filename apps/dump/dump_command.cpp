@@ -1,5 +1,7 @@
 // crema dump: all keys of one bucket or of all, page by page as SCAN returns them.
 #include "apps/commands.hpp"
+#include "apps/dump/collection_commands.hpp"
+#include "apps/dump/collection_dumper.hpp"
 #include "apps/dump/failures.hpp"
 #include "apps/dump/interrupt.hpp"
 #include "apps/dump/options.hpp"
@@ -145,40 +147,64 @@ private:
   }
 
   bool dump_keys(const std::vector<resp_reply>& keys) {
+    std::vector<std::string> collections;
     for (const auto& key : keys) {
       pipeline::request request;
       request.commands = {{"KV.VERSION", key.text, "VALUES"}};
-      request.answered = [this, &key](auto& replies) { write(key.text, replies); };
+      request.answered = [this, &key, &collections](std::vector<resp_reply>& replies) {
+        if (auto& told = replies.front(); told.is_error() && told.text.rfind("WRONGTYPE", 0) == 0)
+          collections.push_back(key.text);
+        else
+          write_values(key.text, told);
+      };
       if (!nodes_.send(std::move(request)) || !out_.error().empty() || interrupted())
         return false;
     }
-    return nodes_.finish() && out_.error().empty();
+    return nodes_.finish() && dump_collections(collections) && out_.error().empty();
   }
 
-  void write(const std::string& key, std::vector<resp_reply>& replies) {
-    for (const auto& reply : replies)
-      if (reply.is_error())
-        return failures_.add(
-            fmt::format("key {} of {}: {}", config::quoted(key), bucket_.name, without_code(reply.text)));
-    record x{bucket_.name, key, {}};
-    auto& told = replies.front().elements; // [version, [value ...], [expiry ...]]; nothing if the key has just gone.
-    if (told.empty())
+  bool dump_collections(const std::vector<std::string>& keys) {
+    collection_dumper dumper{nodes_, bucket_, [this](record&& x) { return write(std::move(x)); }};
+    for (const auto& key : keys) {
+      auto done = dumper.dump(key);
+      if (!out_.error().empty() || (!done && is_cluster_lost(done.error())))
+        return false;
+      if (!done)
+        note_failure(key, done.error().text);
+    }
+    auto closed = dumper.close();
+    return closed || !is_cluster_lost(closed.error());
+  }
+
+  void note_failure(const std::string& key, const std::string& why) {
+    failures_.add(fmt::format("key {} of {}: {}", config::quoted(key), bucket_.name, why));
+  }
+
+  void write_values(const std::string& key, resp_reply& told) {
+    if (told.is_error())
+      return note_failure(key, without_code(told.text));
+    if (told.elements.empty()) // The key has just gone.
       return;
-    if (told.size() != 3 || told[1].elements.empty() || told[1].elements.size() != told[2].elements.size())
-      return failures_.add("the reply to KV.VERSION cannot be read: the node is of another release");
-    for (size_t i = 0; i < told[1].elements.size(); ++i)
-      x.values.push_back({std::move(told[1].elements[i].text), 0,
-                          static_cast<uint64_t>(std::max<int64_t>(told[2].elements[i].integer, 0))});
+    if (auto values = values_in_reply(told))
+      write({bucket_.name, key, std::move(*values)}); // An error is seen by dump_keys().
+    else
+      failures_.add(values.error().text);
+  }
+
+  bool write(record&& x) {
+    keys_ += !x.part || (x.part->last && !x.part->cancelled) ? 1 : 0;
     std::string text;
     if (o_.format == "json")
       text = to_json(x);
+    else if (x.part)
+      append_part(text = begin_guard(), x.key, std::move(*x.part));
     else
       append_command(text = begin_guard(), set_command(x, x.values.front()));
-    out_.write(text); // An error is seen by dump_keys().
+    out_.write(text);
     if (guard_began_ && out_.bytes() - *guard_began_ > guarded_bytes_max)
       end_guard();
-    ++keys_;
     progress_->show(keys_, out_.bytes(), keys_);
+    return out_.error().empty();
   }
 
   /// See gateway/dispatch/dump_guard.hpp. @returns what has to come before the next key.
@@ -275,7 +301,7 @@ void add_dump_command(CLI::App& app, action& chosen) {
   command->add_flag("--reachable", options->reachable,
                     "Leave out the partitions that cannot be read now, and name them");
   command->add_option("--output", options->output, "The file to write (default: standard output)");
-  command->add_option("--format", options->format, "json, or resp: SET commands for redis-cli --pipe")
+  command->add_option("--format", options->format, "json, or resp: commands for redis-cli --pipe")
       ->capture_default_str()
       ->check(CLI::IsMember({"json", "resp"}));
   command->add_option("--cursor", options->cursor, "Where to go on, as a dump that ended early has said")

@@ -1,6 +1,7 @@
 // crema load: writes what `crema dump` has written, or SET commands, into the cluster.
 #include "apps/backup/point.hpp"
 #include "apps/commands.hpp"
+#include "apps/dump/collection_writer.hpp"
 #include "apps/dump/failures.hpp"
 #include "apps/dump/interrupt.hpp"
 #include "apps/dump/options.hpp"
@@ -46,15 +47,18 @@ std::vector<command_words> commands_for(const record& x, const bucket_facts& buc
 class load_run {
 public:
   load_run(const load_options& o, int fd)
-      : o_(o), nodes_(o.nodes, std::chrono::seconds{o.patience_s}, o.rate), reader_(fd, o.skip), done_(o.skip) {
+      : o_(o), nodes_(o.nodes, std::chrono::seconds{o.patience_s}, o.rate), fd_(fd), reader_(fd, o.skip),
+        done_(o.skip) {
     struct stat found {};
-    auto known = ::fstat(fd, &found) == 0 && S_ISREG(found.st_mode);
-    progress_ = std::make_unique<progress>(o.quiet, known ? static_cast<uint64_t>(found.st_size) : 0);
+    is_file_ = ::fstat(fd, &found) == 0 && S_ISREG(found.st_mode);
+    progress_ = std::make_unique<progress>(o.quiet, is_file_ ? static_cast<uint64_t>(found.st_size) : 0);
   }
 
   int run() {
     if (!nodes_.open())
       return failed(nodes_.why());
+    if (auto checked = check_buckets_of_collections(); !checked)
+      return failed(checked.error().text + "; nothing was loaded");
     while (auto entry = reader_.next()) {
       progress_->resume_at(o_.skip > 0 ? reader_.bytes_read() : 0);
       if (const auto* wrong = std::get_if<std::string>(&entry->what))
@@ -63,9 +67,10 @@ public:
         return stop();
       progress_->show(keys_, reader_.bytes_read(), reader_.bytes_read());
     }
-    if (!nodes_.finish() || interrupted() || !reader_.error().empty())
+    if (interrupted() || !reader_.error().empty() || !collections_.break_off() || !nodes_.finish())
       return stop();
     progress_->end("loaded", keys_, reader_.bytes_read());
+    expired_ += collections_.expired();
     if (expired_ > 0 && !o_.quiet)
       std::cerr << fmt::format("{} keys have expired since the dump, and were left out\n", expired_);
     return failures_.tell();
@@ -76,14 +81,59 @@ private:
     failures_.add(fmt::format("{} {}: {}", reader_.unit(), number, why));
   }
 
+  const std::string& bucket_name_of(const record& x) const {
+    return !o_.bucket.empty() ? o_.bucket : !x.bucket.empty() ? x.bucket : default_bucket_;
+  }
+
+  result<void> check_bucket_of(const record& x, const char* unit, uint64_t number) const {
+    const auto* bucket = nodes_.find_bucket(bucket_name_of(x));
+    if (!x.part || bucket == nullptr || bucket->strong)
+      return {};
+    return crema::fail(fmt::format("{} {}: key {} is a {}, which needs a strong bucket, and bucket {} is not strong "
+                                   "(allowed: --bucket with a strong one)",
+                                   unit, number, config::quoted(x.key), x.part->type, bucket->name));
+  }
+
+  /// Reads a file once in advance. A pipe cannot be read twice, so its collections are checked as they come.
+  result<void> check_buckets_of_collections() const {
+    const auto* chosen = nodes_.find_bucket(o_.bucket);
+    auto is_strong = [](const bucket_facts& b) { return b.strong; };
+    if (!is_file_ ||
+        (chosen != nullptr ? chosen->strong : std::all_of(nodes_.buckets().begin(), nodes_.buckets().end(), is_strong)))
+      return {};
+    auto start = ::lseek(fd_, 0, SEEK_CUR);
+    record_reader ahead{fd_, o_.skip};
+    ahead.skip_json_strings();
+    while (auto entry = ahead.next())
+      if (const auto* x = std::get_if<record>(&entry->what))
+        CREMA_CHECK(check_bucket_of(*x, ahead.unit(), entry->number));
+    if (::lseek(fd_, start, SEEK_SET) < 0)
+      return crema::fail("cannot read " + o_.file + ": " + std::strerror(errno));
+    return {};
+  }
+
+  bool load_part(uint64_t number, record& x, const bucket_facts& bucket) {
+    if (auto checked = check_bucket_of(x, reader_.unit(), number); !checked) {
+      refusal_ = checked.error().text;
+      return false;
+    }
+    auto report = [this, number, key = x.key](const result<void>& outcome) {
+      if (!outcome)
+        return fail(number, "key " + config::quoted(key) + " is not loaded: " + outcome.error().text);
+      done_ = number;
+      ++keys_;
+    };
+    return collections_.write(bucket.name, x.key, std::move(*x.part), report);
+  }
+
   bool load(uint64_t number, record& x) {
     auto is_over = [now = ms_since_1970()](const stored_value& v) { return v.expires_at > 0 && v.expires_at <= now; };
     x.values.erase(std::remove_if(x.values.begin(), x.values.end(), is_over), x.values.end());
-    if (x.values.empty()) {
+    if (x.values.empty() && !x.part) {
       ++expired_;
       return true;
     }
-    const auto& name = !o_.bucket.empty() ? o_.bucket : !x.bucket.empty() ? x.bucket : default_bucket_;
+    const auto& name = bucket_name_of(x);
     const auto* bucket = nodes_.find_bucket(name);
     if (bucket == nullptr) {
       refusal_ = fmt::format("{} {}: there is no bucket {} (there are: {}); 'crema ctl bucket create' makes one, and "
@@ -91,6 +141,8 @@ private:
                              reader_.unit(), number, config::quoted(name), nodes_.bucket_names());
       return false;
     }
+    if (x.part)
+      return load_part(number, x, *bucket);
     auto answered = [this, number](const std::vector<resp_reply>& replies) {
       done_ = number;
       for (const auto& reply : replies)
@@ -98,13 +150,15 @@ private:
           return fail(number, without_code(reply.text));
       ++keys_;
     };
-    return nodes_.select(bucket->name) && nodes_.send({commands_for(x, *bucket), answered});
+    return collections_.break_off() && nodes_.select(bucket->name) && nodes_.send({commands_for(x, *bucket), answered});
   }
 
   /// Says why, and how to go on.
   int stop() {
-    if (!refusal_.empty() || interrupted() || !reader_.error().empty())
+    if (!refusal_.empty() || interrupted() || !reader_.error().empty()) {
       nodes_.finish(); // What is under way counts.
+      collections_.discard();
+    }
     progress_->clear();
     failures_.tell();
     failed(!refusal_.empty()          ? refusal_
@@ -119,6 +173,9 @@ private:
   const std::string default_bucket_ = "0";
   const load_options& o_;
   pipeline nodes_;
+  collection_writer collections_{nodes_};
+  int fd_;
+  bool is_file_ = false;
   record_reader reader_;
   std::unique_ptr<progress> progress_;
   failures failures_;

@@ -63,7 +63,11 @@ bool pipeline::open() {
     why_ = search.why();
     return false;
   }
-  auto status = cli::ask(*node_, {"KV.STATUS"}, why_);
+  return learn_buckets();
+}
+
+bool pipeline::learn_buckets() {
+  auto status = node_ && finish() ? cli::ask(*node_, {"KV.STATUS"}, why_) : std::nullopt;
   if (!status)
     return false;
   learn(status->tree);
@@ -77,9 +81,12 @@ void pipeline::learn(const nlohmann::json& status) {
       if (std::find(nodes_.begin(), nodes_.end(), m.where) == nodes_.end())
         nodes_.push_back(m.where);
   }
+  partitions_ = static_cast<uint32_t>(number_in(status, "partitions"));
+  buckets_.clear();
   for (const auto& b : list_in(status, "buckets"))
     buckets_.push_back({text_in(b, "name"), number_in(b, "db"),
-                        text_in(b, "mode") == "eventual" && text_in(b, "conflict") == "siblings"});
+                        text_in(b, "mode") == "eventual" && text_in(b, "conflict") == "siblings",
+                        text_in(b, "mode") == "strong", text_in(b, "transactions") == "bucket"});
   std::sort(buckets_.begin(), buckets_.end(), [](const auto& a, const auto& b) { return a.db < b.db; });
 }
 
@@ -114,7 +121,7 @@ std::string pipeline::bucket_names() const {
 bool pipeline::select(const std::string& bucket) {
   if (bucket == bucket_)
     return true;
-  if (!finish())
+  if (!node_ || !finish())
     return false;
   bucket_ = bucket;
   auto reply = node_->call({"SELECT", bucket});
@@ -142,7 +149,7 @@ bool pipeline::pace(size_t keys) {
 }
 
 bool pipeline::send(request&& x) {
-  if (!pace(1))
+  if (!node_ || !pace(1))
     return false;
   if (waiting_.empty())
     last_success_ = clock::now(); // There was nothing to do until now.
@@ -163,11 +170,18 @@ bool pipeline::finish() {
 }
 
 std::optional<resp_reply> pipeline::ask(const std::vector<std::string>& words) {
-  std::optional<resp_reply> answer;
-  auto sent = finish() && send({{words}, [&](auto& replies) { answer = std::move(replies.front()); }});
+  auto replies = ask_all({words}, true);
+  return replies ? std::optional{std::move(replies->front())} : std::nullopt;
+}
+
+std::optional<std::vector<resp_reply>> pipeline::ask_all(std::vector<std::vector<std::string>> commands,
+                                                         bool repeatable) {
+  std::vector<resp_reply> answer;
+  auto sent = finish() && send({std::move(commands), [&](auto& replies) { answer = std::move(replies); }, repeatable});
   if (sent && finish())
     return answer;
   waiting_.clear(); // Nobody is there for the answer.
+  waiting_bytes_ = 0;
   return std::nullopt;
 }
 
@@ -202,9 +216,17 @@ bool pipeline::take_answer() {
   return true;
 }
 
+void pipeline::drop_unrepeatable() {
+  for (const auto& x : waiting_)
+    waiting_bytes_ -= x.repeatable ? 0 : size_of(x);
+  waiting_.erase(std::remove_if(waiting_.begin(), waiting_.end(), [](const auto& x) { return !x.repeatable; }),
+                 waiting_.end());
+}
+
 bool pipeline::try_again(const std::string& cause) {
   constexpr milliseconds pause_min{50}, pause_max{1000};
   why_ = without_code(cause);
+  drop_unrepeatable();
   while (!interrupted() && clock::now() - last_success_ < patience_) {
     std::this_thread::sleep_for(pause_);
     pause_ = std::clamp(pause_ * 2, pause_min, pause_max);

@@ -22,6 +22,8 @@ struct bucket_facts {
   std::string name;
   uint64_t db = 0;
   bool siblings = false; ///< Keeps concurrent values.
+  bool strong = false;
+  bool one_partition = false; ///< All keys of the bucket are in one partition.
 };
 
 class pipeline {
@@ -31,6 +33,8 @@ public:
     std::vector<std::vector<std::string>> commands;
     /// The replies to each. An error among them is one that trying again does not help.
     std::function<void(std::vector<resp_reply>& replies)> answered;
+    /// False: after a failure the request is not sent again, and `answered` is not called.
+    bool repeatable = true;
   };
 
   /// @param patience how long it goes on trying while nothing succeeds.
@@ -39,7 +43,11 @@ public:
 
   /// Finds a node that serves. @returns false if there is none: why(). So do the others.
   bool open();
+  /// Asks again which buckets there are.
+  bool learn_buckets();
   const std::vector<bucket_facts>& buckets() const { return buckets_; }
+  uint32_t partitions() const { return partitions_; }
+  std::chrono::milliseconds patience() const { return patience_; }
   /// By name or db; null if there is none.
   const bucket_facts* find_bucket(const std::string& name) const;
   /// "default, carts"
@@ -54,6 +62,8 @@ public:
   bool finish();
   /// One command, by itself.
   std::optional<resp_reply> ask(const std::vector<std::string>& words);
+  /// One request, by itself. @returns no replies if it is not repeatable and may or may not have run.
+  std::optional<std::vector<resp_reply>> ask_all(std::vector<std::vector<std::string>> commands, bool repeatable);
   /// Waits until so many more keys are within the rate. Each request counts as one by itself.
   bool pace(size_t keys);
   /// How many keys to ask for at once: what the rate allows in a second at most.
@@ -69,6 +79,7 @@ private:
   bool try_again(const std::string& cause);
   void send_to_node(const request& x);
   void learn(const nlohmann::json& status);
+  void drop_unrepeatable();
 
   std::vector<address> nodes_; ///< The one that is asked now is the last.
   bool by_default_;
@@ -79,6 +90,7 @@ private:
   std::chrono::milliseconds pause_{0};
   std::unique_ptr<resp_client> node_;
   std::vector<bucket_facts> buckets_;
+  uint32_t partitions_ = 0;
   std::string bucket_ = "0";
   std::deque<request> waiting_; ///< Sent, and not answered.
   size_t waiting_bytes_ = 0;

@@ -55,6 +55,12 @@ std::optional<record_reader::entry> record_reader::next() {
   if (!find_out_format())
     return std::nullopt;
   auto found = commands_ ? next_command() : next_line();
+  // The command that could not be read may have been a part of the open collection.
+  auto* wrong = found && found->number != last_of_collection_ ? std::get_if<std::string>(&found->what) : nullptr;
+  if (auto lost = !found || wrong != nullptr ? collection_.break_off() : std::nullopt; lost && found)
+    *wrong += "; " + *lost;
+  else if (lost)
+    found = entry{number_, "the file ends within a collection, so " + *lost};
   // What was cut off by an interruption or a bad disk is not the file's fault.
   return interrupted() || !error_.empty() ? std::nullopt : std::move(found);
 }
@@ -82,7 +88,8 @@ std::optional<record_reader::entry> record_reader::next_line() {
     ++number_;
     if (too_long)
       return entry{number_, "longer than " + std::to_string(json_line_bytes_max) + " bytes"};
-    if (number_ <= skip_ && line.substr(0, 1) == "{")
+    auto is_unwanted = number_ <= skip_ || (skips_json_strings_ && line.find("\"commands\"") == std::string_view::npos);
+    if (is_unwanted && line.substr(0, 1) == "{")
       continue;
     auto read = read_line(line);
     if (!read || number_ <= skip_)
@@ -114,14 +121,18 @@ record_reader::read_command(const std::vector<std::string_view>& words) {
     in_guard_ = words[0] != "EXEC";
     return std::nullopt;
   }
-  if (words.size() != 2 || !iequals(words[0], "select")) {
-    auto read = from_command(words);
-    if (auto* x = std::get_if<record>(&read))
-      x->bucket = bucket_;
-    return read;
+  if (words.size() == 2 && iequals(words[0], "select")) {
+    bucket_ = words[1];
+    return std::nullopt;
   }
-  bucket_ = words[1];
-  return std::nullopt;
+  if (collection_.accepts(bucket_, words)) {
+    last_of_collection_ = number_;
+    return collection_.take(bucket_, words);
+  }
+  auto read = from_command(words);
+  if (auto* x = std::get_if<record>(&read))
+    x->bucket = bucket_;
+  return read;
 }
 
 std::optional<record_reader::entry> record_reader::next_command() {

@@ -2,6 +2,7 @@
 // size of the file does not matter: of it no more than one record is kept.
 #pragma once
 
+#include "apps/dump/collection_commands.hpp"
 #include "apps/dump/record.hpp"
 #include "gateway/resp/parser.hpp"
 
@@ -25,6 +26,8 @@ public:
   };
   /// @returns nothing at the end, when interrupted, or if reading failed: then error() says why.
   std::optional<entry> next();
+  /// Makes next() pass over lines of JSON that hold no collection, without parsing them.
+  void skip_json_strings() { skips_json_strings_ = true; }
   const std::string& error() const { return error_; }
   /// "line" or "command": what numbers count.
   const char* unit() const { return commands_ ? "command" : "line"; }
@@ -50,6 +53,9 @@ private:
   gateway::resp::request_parser parser_;
   bool in_guard_ = false; ///< See gateway/dispatch/dump_guard.hpp.
   std::string bucket_;    ///< Of the last SELECT.
+  collection_commands collection_;
+  uint64_t last_of_collection_ = 0; ///< The number of the last command that `collection_` has taken.
+  bool skips_json_strings_ = false;
   std::string error_;
 };
 

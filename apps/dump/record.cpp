@@ -23,10 +23,12 @@ using nlohmann::ordered_json;
 constexpr const char* allowed_json =
     R"( (allowed: {"bucket": "B", "key": "K", "value": "V", "ttl_ms": 1000}, without bucket and ttl_ms if you like; )"
     R"("expires_at" in milliseconds since 1970; )"
-    R"("key_base64", "value_base64"; "siblings": [{"value": "V"}, ...] in place of a value))";
-constexpr const char* allowed_commands = " (allowed: SET key value [EX seconds | PX milliseconds | EXAT seconds | PXAT "
-                                         "milliseconds], SETEX, PSETEX, SELECT; "
-                                         R"(or lines of JSON: {"key": "K", "value": "V"}))";
+    R"("key_base64", "value_base64"; "siblings": [{"value": "V"}, ...] in place of a value; )"
+    R"(for a collection "type": "set", "commands": [["sadd", "M"]], and "part": 1, "more": true if it has parts))";
+constexpr const char* allowed_commands =
+    " (allowed: SET key value [EX seconds | PX milliseconds | EXAT seconds | PXAT "
+    "milliseconds], SETEX, PSETEX, SELECT; a collection between DEL and PERSIST or PEXPIREAT; "
+    R"(or lines of JSON: {"key": "K", "value": "V"}))";
 
 void put_value(ordered_json& object, const stored_value& x) {
   put_bytes(object, "value", x.value);
@@ -77,8 +79,11 @@ std::string get_siblings(const json& list, std::vector<stored_value>& values) {
 /// @returns what is wrong, or "".
 std::string read(const json& line, record& x) {
   auto siblings = line.find("siblings");
+  auto is_collection = line.contains("commands");
   auto wrong =
-      siblings == line.end()
+      is_collection ? unknown_field(line, {"bucket", "key", "key_base64", "type", "part", "more", "cancelled",
+                                           "expires_at", "commands"})
+      : siblings == line.end()
           ? unknown_field(line, {"bucket", "key", "key_base64", "value", "value_base64", "ttl_ms", "expires_at"})
           : unknown_field(line, {"bucket", "key", "key_base64", "siblings"});
   if (!wrong.empty())
@@ -92,6 +97,13 @@ std::string read(const json& line, record& x) {
   if (!key || key->empty())
     return "no key, two of them, or one that is not text or base64";
   x.key = std::move(*key);
+  if (is_collection) {
+    auto part = part_in(line);
+    if (!part)
+      return part.error().text;
+    x.part = std::move(*part);
+    return "";
+  }
   return siblings == line.end() ? get_value(line, x.values.emplace_back()) : get_siblings(*siblings, x.values);
 }
 
@@ -109,12 +121,25 @@ std::string syntax_error(const std::vector<config::problem>& problems) {
 
 } // namespace
 
+result<std::vector<stored_value>> values_in_reply(resp_reply& told) {
+  auto& fields = told.elements;
+  if (fields.size() != 3 || fields[1].elements.empty() || fields[1].elements.size() != fields[2].elements.size())
+    return fail("the reply to KV.VERSION cannot be read: the node is of another release");
+  std::vector<stored_value> values;
+  for (size_t i = 0; i < fields[1].elements.size(); ++i)
+    values.push_back({std::move(fields[1].elements[i].text), 0,
+                      static_cast<uint64_t>(std::max<int64_t>(fields[2].elements[i].integer, 0))});
+  return values;
+}
+
 std::string to_json(const record& x) {
   ordered_json line;
   if (!x.bucket.empty())
     line["bucket"] = x.bucket;
   put_bytes(line, "key", x.key);
-  if (x.values.size() == 1)
+  if (x.part)
+    put_part(line, *x.part);
+  else if (x.values.size() == 1)
     put_value(line, x.values.front());
   else
     for (const auto& value : x.values)

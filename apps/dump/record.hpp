@@ -2,11 +2,16 @@
 //
 //   {"bucket": "carts", "key": "a", "value": "milk", "expires_at": 1797829200000}
 //   {"bucket": "carts", "key_base64": "/w==", "siblings": [{"value": "milk"}, {"value_base64": "/g=="}]}
+//   {"bucket": "shop", "key": "b", "type": "set", "commands": [["sadd", "milk", "tea"]]}
 //
-// or as the commands of Redis that write it.
+// or as the commands of Redis that write it. A large collection takes several records (collection_part.hpp).
 #pragma once
 
+#include "apps/client/resp_client.hpp"
+#include "apps/dump/collection_part.hpp"
+
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <variant>
@@ -23,10 +28,12 @@ struct stored_value {
 struct record {
   std::string bucket; ///< Empty: not said.
   std::string key;
-  std::vector<stored_value> values; ///< Newest first; at least one.
+  std::vector<stored_value> values; ///< Newest first; at least one, unless the key holds a collection.
+  std::optional<collection_part> part{};
 };
 
-using command_words = std::vector<std::string>;
+/// Moves the values out of [version, [value ...], [expiry ...]], the reply to KV.VERSION VALUES.
+result<std::vector<stored_value>> values_in_reply(resp_reply& told);
 
 /// One line.
 std::string to_json(const record& x);

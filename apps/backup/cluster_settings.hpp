@@ -1,0 +1,21 @@
+// The settings that hold for a whole cluster, besides its users: function libraries and notify-keyspace-events.
+#pragma once
+
+#include "apps/backup/point.hpp"
+#include "apps/dump/failures.hpp"
+#include "apps/dump/pipeline.hpp"
+
+#include <string>
+#include <vector>
+
+namespace crema::cli {
+
+/// @returns a note for each setting that could not be read.
+std::vector<std::string> save_cluster_settings(pipeline& nodes, backup_point& point);
+
+/// Adds the settings that the cluster lacks. @param overwrite also replaces those that differ. @returns notes for the
+/// operator.
+std::vector<std::string> restore_cluster_settings(pipeline& nodes, const backup_point& point, bool overwrite,
+                                                  failures& failed_ones);
+
+} // namespace crema::cli

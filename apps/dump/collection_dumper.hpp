@@ -1,0 +1,35 @@
+// Reads the collections that `crema dump` meets. Each one comes from a snapshot, so all its parts are of one moment.
+#pragma once
+
+#include "apps/dump/collection_export.hpp"
+#include "apps/dump/record.hpp"
+
+#include <functional>
+#include <optional>
+#include <string>
+
+namespace crema::cli {
+
+class collection_dumper {
+public:
+  /// @param write takes each part, or the value of a key that has become a string. False: the dump has to stop.
+  collection_dumper(pipeline& nodes, bucket_facts bucket, std::function<bool(record&&)> write)
+      : nodes_(nodes), bucket_(std::move(bucket)), write_(std::move(write)) {}
+
+  /// Begins the key again if the primary changes. Fails like ask_for_snapshot().
+  result<void> dump(const std::string& key);
+  /// Closes the snapshot, which otherwise serves the next key of the same partition.
+  result<void> close();
+
+private:
+  result<void> try_key(const std::string& key);
+  result<void> open_for(const std::string& key);
+  result<void> write_parts(const std::string& key, collection_export parts);
+
+  pipeline& nodes_;
+  bucket_facts bucket_;
+  std::function<bool(record&&)> write_;
+  std::optional<open_snapshot> snapshot_;
+};
+
+} // namespace crema::cli

@@ -1,0 +1,56 @@
+#include "apps/dump/collection_export.hpp"
+
+#include "apps/dump/interrupt.hpp"
+
+#include <algorithm>
+
+namespace crema::cli {
+
+result<resp_reply> ask_for_snapshot(pipeline& nodes, const std::string& partition, const command_words& arguments) {
+  command_words words{"KV.SNAPSHOT", partition};
+  words.insert(words.end(), arguments.begin(), arguments.end());
+  auto told = interrupted() ? std::nullopt : nodes.ask(words);
+  if (!told)
+    return fail(errc::shutting_down, interrupted() ? "interrupted" : nodes.why());
+  if (told->is_error())
+    return fail(without_code(told->text));
+  return std::move(*told);
+}
+
+bool is_cluster_lost(const failure& x) { return x.why == errc::shutting_down; }
+
+bool has_snapshot_ended(const failure& x) { return x.text.rfind("NOSNAPSHOT", 0) == 0; }
+
+/// [version, type, [expiry]]
+bool collection_export::applies_to(const resp_reply& read) {
+  const auto& fields = read.elements;
+  return fields.size() == 3 && fields[1].what == resp_reply::kind::text && fields[2].elements.size() == 1;
+}
+
+collection_export::collection_export(pipeline& nodes, open_snapshot from, std::string key, const resp_reply& read)
+    : nodes_(nodes), from_(std::move(from)), key_(std::move(key)), type_(read.elements[1].text),
+      expires_at_(static_cast<uint64_t>(std::max<int64_t>(read.elements[2].elements[0].integer, 0))) {}
+
+result<collection_part> collection_export::next() {
+  constexpr const char* unreadable = "the reply to KV.SNAPSHOT cannot be read: the node is of another release";
+  CREMA_TRY(auto told, ask_for_snapshot(nodes_, from_.partition, {"EXPORT", from_.id, key_, std::to_string(cursor_)}));
+  if (told.elements.size() != 2 || told.elements[0].what != resp_reply::kind::integer)
+    return fail(unreadable);
+  cursor_ = told.elements[0].integer;
+  collection_part part{type_, parts_ + 1, cursor_ == 0, false, expires_at_};
+  for (auto& command : told.elements[1].elements) {
+    auto& words = part.commands.emplace_back();
+    for (auto& word : command.elements)
+      words.push_back(std::move(word.text));
+    if (type_built_by(words) != type_) // This program could not restore it.
+      return fail(unreadable);
+  }
+  ++parts_;
+  return part;
+}
+
+std::optional<collection_part> collection_export::cancellation() const {
+  return parts_ > 0 ? std::optional{collection_part{type_, parts_ + 1, true, true}} : std::nullopt;
+}
+
+} // namespace crema::cli

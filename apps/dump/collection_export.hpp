@@ -1,0 +1,43 @@
+// Reads a collection from a snapshot of its partition, one part at a time (protocol/modes/strong/snapshots.hpp).
+#pragma once
+
+#include "apps/dump/collection_part.hpp"
+#include "apps/dump/pipeline.hpp"
+
+#include <string>
+
+namespace crema::cli {
+
+struct open_snapshot {
+  std::string partition, id;
+};
+
+/// Sends KV.SNAPSHOT with these arguments. An error reply becomes a failure with the same text.
+result<resp_reply> ask_for_snapshot(pipeline& nodes, const std::string& partition, const command_words& arguments);
+/// True if ask_for_snapshot() has failed because no node answers, or because of an interrupt.
+bool is_cluster_lost(const failure& x);
+bool has_snapshot_ended(const failure& x);
+
+class collection_export {
+public:
+  /// True if this item of a reply to KV.SNAPSHOT READ describes a collection.
+  static bool applies_to(const resp_reply& read);
+
+  /// @pre applies_to(read)
+  collection_export(pipeline& nodes, open_snapshot from, std::string key, const resp_reply& read);
+
+  /// Fails like ask_for_snapshot(). @pre The part before was not the last one.
+  result<collection_part> next();
+  /// The part that withdraws those that next() has returned; nothing if there were none.
+  std::optional<collection_part> cancellation() const;
+
+private:
+  pipeline& nodes_;
+  open_snapshot from_;
+  std::string key_, type_;
+  uint64_t expires_at_;
+  uint64_t parts_ = 0;
+  int64_t cursor_ = 0;
+};
+
+} // namespace crema::cli

@@ -1,0 +1,117 @@
+#include "apps/dump/collection_writer.hpp"
+
+#include "apps/backup/point.hpp"
+#include "commands/table.hpp"
+
+namespace crema::cli {
+
+namespace {
+
+class scratch_keys final : public commands::stored_keys {
+public:
+  std::string new_tree_id() override { return std::to_string(++trees_); }
+
+private:
+  uint64_t trees_ = 0;
+};
+
+/// A transaction is not rolled back if one of its commands fails. Scores and stream ids can be invalid, so those
+/// commands are tried out in memory first.
+bool is_sure_to_succeed(const collection_part& part) {
+  if (part.type != "zset" && part.type != "stream")
+    return true;
+  const std::string key = "key";
+  scratch_keys stored;
+  commands::keyspace keys{stored, ms_since_1970(), {commands::collection_support::enabled}};
+  try {
+    for (const auto& command : part.commands)
+      if (commands::run(with_key(command, key), keys).what == commands::reply::kind::error)
+        return false;
+  } catch (const commands::request_aborted&) {
+    return false;
+  }
+  return keys.find(key) != nullptr;
+}
+
+} // namespace
+
+bool collection_writer::write(const std::string& bucket, const std::string& key, collection_part&& part,
+                              on_outcome report) {
+  auto continues = current_ && current_->bucket == bucket && current_->key == key && part.number > 1;
+  if (part.cancelled)
+    return continues ? discard() : break_off();
+  if (!continues) {
+    if (!break_off() || !nodes_.select(bucket))
+      return false;
+    current_.emplace(unfinished{bucket, key, part.type});
+  }
+  current_->report = std::move(report);
+  auto last = part.last;
+  return (current_->given_up || take(std::move(part))) && (!last || discard());
+}
+
+bool collection_writer::take(collection_part&& part) {
+  if (part.number != ++current_->parts || part.type != current_->type) {
+    current_->report(fail("part " + std::to_string(current_->parts) + " of the collection is missing"));
+    return give_up();
+  }
+  if (part.expires_at > 0 && part.expires_at <= ms_since_1970()) {
+    ++expired_;
+    return give_up();
+  }
+  return part.number == 1 && part.last && is_sure_to_succeed(part) ? send_whole(std::move(part))
+                                                                   : stage(std::move(part));
+}
+
+/// The transaction begins with DEL, so the pipeline may repeat it.
+bool collection_writer::send_whole(collection_part&& part) {
+  const auto& key = current_->key;
+  pipeline::request request;
+  request.commands = {command_words{"MULTI"}, command_words{"DEL", key}};
+  for (auto& command : part.commands)
+    request.commands.push_back(with_key(std::move(command), key));
+  if (part.expires_at > 0)
+    request.commands.push_back(expiry_command(key, part.expires_at));
+  request.commands.push_back({"EXEC"});
+  request.answered = [report = current_->report](const auto& replies) { report(check_transaction(replies)); };
+  return nodes_.send(std::move(request));
+}
+
+bool collection_writer::stage(collection_part&& part) {
+  auto& staged = current_->staged;
+  if (!staged)
+    staged.emplace(nodes_, current_->key);
+  auto outcome = staged->add(std::move(part.commands));
+  if (outcome && part.last)
+    outcome = staged->attach(part.expires_at);
+  if (staged->has_lost_cluster())
+    return false;
+  if (!outcome || part.last)
+    current_->report(outcome);
+  return outcome || give_up();
+}
+
+bool collection_writer::give_up() {
+  current_->given_up = true;
+  auto& staged = current_->staged;
+  if (!staged)
+    return true;
+  staged->clean_up();
+  auto goes_on = !staged->has_lost_cluster();
+  staged.reset();
+  return goes_on;
+}
+
+bool collection_writer::break_off() {
+  if (current_ && !current_->given_up)
+    current_->report(fail("the last part of the collection is missing"));
+  return discard();
+}
+
+bool collection_writer::discard() {
+  auto goes_on = !current_ || give_up();
+  current_.reset();
+  return goes_on;
+}
+
+} // namespace crema::cli

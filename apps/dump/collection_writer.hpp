@@ -1,0 +1,51 @@
+// Writes the collections of a backup or dump into the cluster. A key gets a collection as a whole or stays as it is: a
+// small one in one transaction, a large one by way of a temporary key (staged_collection.hpp).
+#pragma once
+
+#include "apps/dump/collection_part.hpp"
+#include "apps/dump/pipeline.hpp"
+#include "apps/dump/staged_collection.hpp"
+
+#include <functional>
+#include <optional>
+#include <string>
+
+namespace crema::cli {
+
+class collection_writer {
+public:
+  using on_outcome = std::function<void(const result<void>&)>;
+
+  explicit collection_writer(pipeline& nodes) : nodes_(nodes) {}
+
+  /// Selects the bucket and takes the next part. One `report` of each collection is called, possibly later, unless the
+  /// collection has expired or is cancelled. @returns false if the pipeline has given up; so does break_off().
+  bool write(const std::string& bucket, const std::string& key, collection_part&& part, on_outcome report);
+  /// Says that no further part follows. Reports a collection that lacks its last part as failed.
+  bool break_off();
+  /// As break_off(), without a report.
+  bool discard();
+
+  /// The number of collections that were left out because they had expired.
+  uint64_t expired() const { return expired_; }
+
+private:
+  struct unfinished {
+    std::string bucket, key, type;
+    uint64_t parts = 0;
+    on_outcome report{};
+    std::optional<staged_collection> staged{};
+    bool given_up = false; ///< The remaining parts are ignored.
+  };
+
+  bool take(collection_part&& part);
+  bool send_whole(collection_part&& part);
+  bool stage(collection_part&& part);
+  bool give_up();
+
+  pipeline& nodes_;
+  std::optional<unfinished> current_;
+  uint64_t expired_ = 0;
+};
+
+} // namespace crema::cli

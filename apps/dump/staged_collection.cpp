@@ -1,0 +1,115 @@
+#include "apps/dump/staged_collection.hpp"
+
+#include "apps/dump/interrupt.hpp"
+#include "protocol/ring/slot.hpp"
+
+#include <fmt/format.h>
+
+#include <random>
+#include <thread>
+#include <utility>
+
+namespace crema::cli {
+
+namespace {
+
+constexpr const char* staging_lifetime_ms = "3600000"; // Each step renews it.
+
+/// Not every key can be a hash tag, so the tag is the first number that has the same slot.
+std::string temporary_key_for(const std::string& key) {
+  static const auto tags = [] {
+    std::vector<uint32_t> by_slot(protocol::slot_count);
+    for (uint32_t number = 1, found = 0; found < protocol::slot_count; ++number)
+      if (auto& tag = by_slot[protocol::slot_of(std::to_string(number))]; tag == 0) {
+        tag = number;
+        ++found;
+      }
+    return by_slot;
+  }();
+  std::random_device random;
+  return fmt::format("crema:partial:{{{}}}:{:08x}{:08x}", tags[protocol::slot_of(key)], random(), random());
+}
+
+} // namespace
+
+result<void> check_transaction(const std::vector<resp_reply>& replies) {
+  for (const auto* list : {&replies, &replies.back().elements})
+    for (const auto& reply : *list)
+      if (reply.is_error())
+        return fail(without_code(reply.text));
+  return {};
+}
+
+staged_collection::staged_collection(pipeline& nodes, std::string key)
+    : nodes_(nodes), key_(std::move(key)), temporary_(temporary_key_for(key_)), counter_(temporary_ + ":step") {}
+
+result<void> staged_collection::add(std::vector<command_words> commands) {
+  for (auto& command : commands) {
+    auto words = with_key(std::move(command), temporary_);
+    auto weight = weight_of(words);
+    if (!gathered_.empty() && gathered_weight_ + weight > transaction_weight_max)
+      CREMA_CHECK(run_gathered());
+    gathered_weight_ += weight;
+    gathered_.push_back(std::move(words));
+  }
+  return {};
+}
+
+result<void> staged_collection::run_gathered() {
+  gathered_.push_back({"PEXPIRE", temporary_, staging_lifetime_ms});
+  gathered_weight_ = 0;
+  return run_step(std::exchange(gathered_, {}));
+}
+
+result<void> staged_collection::attach(uint64_t expires_at) {
+  CREMA_CHECK(run_gathered());
+  return run_step({{"RENAME", temporary_, key_}, expiry_command(key_, expires_at)});
+}
+
+void staged_collection::clean_up() {
+  if (!lost_cluster_)
+    lost_cluster_ = !exchange({{"UNWATCH"}, {"DEL", temporary_, counter_}}, true);
+}
+
+result<void> staged_collection::run_step(std::vector<command_words> commands) {
+  constexpr std::chrono::milliseconds pause{50};
+  commands.insert(commands.begin(), command_words{"MULTI"});
+  commands.push_back({"SET", counter_, std::to_string(++step_), "PX", staging_lifetime_ms});
+  commands.push_back({"EXEC"});
+  // The pipeline's own deadline does not end this loop if reads succeed and writes do not.
+  auto deadline = std::chrono::steady_clock::now() + nodes_.patience();
+  for (;; std::this_thread::sleep_for(pause)) {
+    CREMA_TRY(auto has_run, watch_step());
+    if (has_run)
+      return {};
+    CREMA_TRY(auto replies, exchange(commands, false));
+    if (!replies.empty() && replies.back().what != resp_reply::kind::nil)
+      return check_transaction(replies);
+    lost_cluster_ = interrupted() || std::chrono::steady_clock::now() > deadline;
+    if (lost_cluster_)
+      return fail(nodes_.why());
+  }
+}
+
+result<bool> staged_collection::watch_step() {
+  CREMA_TRY(auto replies,
+            exchange({{"UNWATCH"}, {"WATCH", counter_, temporary_}, {"GET", counter_}, {"EXISTS", temporary_}}, true));
+  CREMA_CHECK(check_transaction(replies));
+  const auto& counter = replies[2].text;
+  if (counter == std::to_string(step_))
+    return true;
+  if (step_ > 1 && (counter != std::to_string(step_ - 1) || replies[3].integer == 0))
+    return fail("the temporary key " + temporary_ + " has expired or was deleted");
+  return false;
+}
+
+/// @returns no replies if the commands are not repeatable and their outcome is unknown.
+result<std::vector<resp_reply>> staged_collection::exchange(std::vector<command_words> commands, bool repeatable) {
+  auto replies = nodes_.ask_all(std::move(commands), repeatable);
+  lost_cluster_ = !replies;
+  if (!replies)
+    return fail(nodes_.why());
+  return std::move(*replies);
+}
+
+} // namespace crema::cli
