@@ -49,11 +49,6 @@ std::string cluster_view::check_group(std::string_view name) const {
                      groups.empty() ? "none, the cluster has no groups" : fmt::format("{}", fmt::join(groups, ", ")));
 }
 
-std::string cluster_view::setting(const std::string& name) const {
-  auto found = settings->find(name);
-  return found != settings->end() ? found->second : "";
-}
-
 cluster_view view_of(const protocol::ring& ring) {
   cluster_view view;
   view.buckets = ring.buckets;

@@ -42,6 +42,8 @@ struct endpoint {
   uint16_t port = 0;
 };
 
+using shared_settings = std::shared_ptr<const std::map<std::string, std::string>>;
+
 /// What clients may know of the cluster; it changes while the node runs.
 struct cluster_view {
   struct node {
@@ -60,12 +62,9 @@ struct cluster_view {
   uint64_t epoch = 0;
   acl::stored_users stored;
   std::shared_ptr<const acl::user_table> users; ///< What `stored` means. The environment sets it.
-  /// protocol::ring::settings; never null. Views with equal settings share them.
-  std::shared_ptr<const std::map<std::string, std::string>> settings =
-      std::make_shared<std::map<std::string, std::string>>();
+  /// protocol::ring::settings. environment::set_view() takes them out.
+  shared_settings settings = std::make_shared<std::map<std::string, std::string>>();
 
-  /// Empty if it is not set.
-  std::string setting(const std::string& name) const;
   /// By name or, if it is a number, by db.
   const protocol::bucket* find_bucket(std::string_view name_or_db) const;
   const protocol::bucket* find_named(std::string_view name) const;

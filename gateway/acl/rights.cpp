@@ -31,8 +31,7 @@ const command* first_denied(const selector& x, const std::vector<const command*>
   return found == among.end() ? nullptr : *found;
 }
 
-/// The primary that runs a script does not know the user, and a released one cannot be told. So the rights to the
-/// commands of released versions are needed ahead.
+/// The first data command of released versions that the selector lacks. Their primaries cannot be told to refuse it.
 const command* denied_in_scripts(const selector& x) {
   static const auto needed = commands_that(
       [](const command& c) { return c.run.data != nullptr && c.takes_keys() && !c.has(flag::needs_upgrade); });
@@ -68,8 +67,6 @@ std::optional<std::string> denied_channel(const selector& x, const command& spec
 verdict judge(const selector& x, const command& spec, const arguments& args, std::string_view bucket) {
   if (!is_allowed(x, spec))
     return {denial::command, std::string{spec.name}};
-  if (const auto* lacked = spec.has(flag::runs_script) ? denied_in_scripts(x) : nullptr)
-    return {denial::script, std::string{lacked->name}};
   if (spec.is_about_data() && !fits_any(x.buckets, bucket))
     return {denial::bucket, std::string{bucket}};
   if (auto channel = denied_channel(x, spec, args))
@@ -128,6 +125,23 @@ std::vector<std::string> denied_to_scripts(const user& who) {
   return names;
 }
 
+std::vector<std::string> lacked_by_script(const user& who, const command& spec, const arguments& args,
+                                          std::string_view bucket) {
+  static const auto callable = commands_that([](const command& c) { return c.run.data != nullptr && c.takes_keys(); });
+  std::vector<std::string> names;
+  for (const auto& x : who.selectors) {
+    if (judge(x, spec, args, bucket).why != denial::none)
+      continue;
+    if (denied_in_scripts(x) == nullptr)
+      return {};
+    if (names.empty())
+      for (const auto* c : callable)
+        if (!is_allowed(x, *c))
+          names.emplace_back(c->name);
+  }
+  return names;
+}
+
 bool may_go_through_keys(const user& who) {
   static const auto needed =
       commands_that([](const command& c) { return c.run.data != nullptr && c.run.data->as_listing != nullptr; });
@@ -148,9 +162,6 @@ std::string in_words(const verdict& x) {
     return "OK";
   case denial::command:
     return "NOPERM this user has no permissions to run the '" + x.what + "' command";
-  case denial::script:
-    return "NOPERM this user has no permissions to run the '" + x.what +
-           "' command, which scripts could call; they need +@read +@write";
   case denial::bucket:
     return "NOPERM this user has no permissions to use the bucket '" + x.what + "'";
   case denial::key:

@@ -11,8 +11,8 @@
 
 namespace crema::gateway::acl {
 
-/// Why not, in the order in which it is looked at. `script`: it could call a command that is not allowed.
-enum class denial : uint8_t { none, command, script, bucket, key, channel };
+/// Why not, in the order in which it is looked at.
+enum class denial : uint8_t { none, command, bucket, key, channel };
 
 struct verdict {
   denial why = denial::none;
@@ -27,6 +27,10 @@ bool may_use_bucket(const user& who, std::string_view name);
 bool may_script_any_key(const user& who);
 /// The commands that the user's scripts must not call. The primary checks them call by call.
 std::vector<std::string> denied_to_scripts(const user& who);
+/// The commands that one run of a script must not call because the selector that admits it lacks them. Empty if an
+/// admitting selector has all commands of released versions, whose primaries refuse a script that comes with this list.
+std::vector<std::string> lacked_by_script(const user& who, const resp::command& spec,
+                                          const std::vector<std::string_view>& args, std::string_view bucket);
 /// May its scripts list and delete all keys?
 bool may_go_through_keys(const user& who);
 /// A user who may not use all keys sees only the traces of its own requests.

@@ -83,7 +83,7 @@ std::vector<parameter> parameters(environment& env) {
           {"proto-max-bulk-len", std::to_string(value_bytes_max)},
           {"cluster-enabled", "no"},
           {"io-threads", std::to_string(opts.threads)},
-          {protocol::setting::events, env.view().setting(protocol::setting::events)},
+          {protocol::setting::events, env.setting(protocol::setting::events)},
           {"lua-time-limit", "5000"},
           {"busy-reply-threshold", "5000"},
           {"latency-tracking", "yes"},
@@ -118,7 +118,7 @@ result<std::optional<protocol::user_change>> change_of_events(const call& c, std
   auto classes = commands::parse_event_classes(letters);
   if (!classes)
     return cannot_set(name, classes.error().text);
-  protocol::user_change change{name, c.env.view().setting(name), commands::event_letters(*classes), true};
+  protocol::user_change change{name, c.env.setting(name), commands::event_letters(*classes), true};
   if (change.before == change.after)
     return std::nullopt;
   if (c.in_exec)

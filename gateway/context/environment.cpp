@@ -32,10 +32,9 @@ void environment::set_view(cluster_view view) {
     std::lock_guard lock(mutex_);
     const auto* old = views_.empty() ? nullptr : views_.back().get();
     auto same_users = old != nullptr && old->stored == view.stored;
-    if (old != nullptr && *old->settings == *view.settings)
-      view.settings = old->settings;
-    if (!same_users || old->settings != view.settings || old->buckets != view.buckets || old->nodes != view.nodes ||
-        old->groups != view.groups || old->owners != view.owners) {
+    std::atomic_store(&settings_, std::exchange(view.settings, nullptr));
+    if (!same_users || old->buckets != view.buckets || old->nodes != view.nodes || old->groups != view.groups ||
+        old->owners != view.owners) {
       view.users =
           same_users ? old->users : std::make_shared<const acl::user_table>(view.stored, opts_.recovery_password);
       views_.push_back(std::make_unique<const cluster_view>(std::move(view)));
@@ -43,6 +42,12 @@ void environment::set_view(cluster_view view) {
     }
   }
   news->heard(epoch);
+}
+
+std::string environment::setting(const std::string& name) const {
+  auto all = settings();
+  auto found = all->find(name);
+  return found != all->end() ? found->second : "";
 }
 
 uint64_t environment::now_ms() const { return wall_clock_ms(opts_); }

@@ -39,6 +39,10 @@ public:
   const cluster_view& view() const { return *view_.load(std::memory_order_acquire); }
   /// Thread-safe.
   void set_view(cluster_view view);
+  /// The ring's settings. They can be large, so the views that are kept do not hold them.
+  shared_settings settings() const { return std::atomic_load(&settings_); }
+  /// Empty if it is not set.
+  std::string setting(const std::string& name) const;
   uint64_t now_ms() const;
   /// A clock that never goes back.
   uint64_t steady_us() const;
@@ -116,6 +120,7 @@ private:
   std::mutex mutex_;
   std::vector<std::unique_ptr<const cluster_view>> views_; ///< All there were: they are small, and change rarely.
   std::atomic<const cluster_view*> view_;
+  shared_settings settings_;
   std::vector<std::unique_ptr<statistics>> statistics_;
   statistics at_reset_; ///< What the sums were: counters themselves only grow, as Prometheus expects.
 };

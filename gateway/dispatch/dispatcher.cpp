@@ -183,7 +183,7 @@ result<void> dispatcher::check_permission(const call& c) {
   auto found = acl::judge(user, c.spec, c.args, client_.bucket().name);
   if (found.why == acl::denial::none)
     return {};
-  constexpr const char* reasons[] = {"", "command", "command", "bucket", "key", "channel"};
+  constexpr const char* reasons[] = {"", "command", "bucket", "key", "channel"};
   client_.note_denied(reasons[static_cast<size_t>(found.why)], found.what, user.name);
   return fail(acl::in_words(found));
 }

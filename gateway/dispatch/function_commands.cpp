@@ -31,7 +31,7 @@ std::vector<protocol::user_change> changed_settings(const ring_settings& before,
 }
 
 user_update update_for(const environment& env, const std::shared_ptr<library_edit>& edit) {
-  return {[edit, before = env.view().settings, compile = env.opts().compile_library]() -> users_wanted {
+  return {[edit, before = env.settings(), compile = env.opts().compile_library]() -> users_wanted {
     auto after = *before;
     auto answer = edit->apply(after, compile);
     if (!answer) // The reply gets its code again.
@@ -78,7 +78,7 @@ result<void> function_load(call& c) {
       return fail("ERR Unknown option given: " + std::string{c.args[i].substr(0, 128)});
   auto replaces = c.args.size() > 3;
   if (replaces)
-    for (const auto& x : stored_libraries(*c.env.view().settings))
+    for (const auto& x : stored_libraries(*c.env.settings()))
       if (x.code == c.args.back()) {
         c.reply.bulk(x.name);
         return {};
@@ -138,7 +138,7 @@ result<void> function_restore(call& c) {
   return {};
 }
 
-void function_dump(call& c) { c.reply.bulk(dump_libraries(stored_libraries(*c.env.view().settings))); }
+void function_dump(call& c) { c.reply.bulk(dump_libraries(stored_libraries(*c.env.settings()))); }
 
 void write_function(writer& out, const commands::library_function& x) {
   out.map(3);
@@ -181,7 +181,7 @@ result<void> function_list(call& c) {
       return fail("ERR library name argument was not given");
     else
       pattern = c.args[i];
-  auto all = stored_libraries(*c.env.view().settings);
+  auto all = stored_libraries(*c.env.settings());
   auto is_left_out = [&](const auto& x) { return pattern && !protocol::glob_matches(*pattern, x.name); };
   all.erase(std::remove_if(all.begin(), all.end(), is_left_out), all.end());
   c.reply.array(all.size());
@@ -193,7 +193,7 @@ result<void> function_list(call& c) {
 /// Functions run at their primaries, so none is ever reported as running here.
 void function_stats(call& c) {
   using commands::reply;
-  auto all = stored_libraries(*c.env.view().settings);
+  auto all = stored_libraries(*c.env.settings());
   size_t functions = 0;
   for (const auto& x : all)
     functions += x.functions.size();

@@ -91,6 +91,11 @@ result<void> send_script(call& c, const std::string_view* script, const callable
   commands::script_call rights{keys, c.spec.has(flag::readonly) || !function.writes, {}, std::string{function.name}};
   if (!user->may_do_everything() && !c.env.opts().has_older_members()) // Until then the primary refuses these commands.
     rights.denied = acl::denied_to_scripts(*user);
+  if (!user->may_do_everything())
+    if (auto lacked = acl::lacked_by_script(*user, c.spec, c.args, c.client.bucket().name); !lacked.empty()) {
+      rights.denied = std::move(lacked);
+      rights.keys = reach::declared;
+    }
   auto name = commands::name_of(rights);
   args[0] = name;
   args[1] = *script;
@@ -113,7 +118,8 @@ result<void> run_evalsha(call& c) {
 }
 
 result<void> run_fcall(call& c) {
-  auto function = find_function(*c.env.view().settings, c.args[1]);
+  auto settings = c.env.settings(); // The function points into them.
+  auto function = find_function(*settings, c.args[1]);
   if (!function)
     return refuse_script(c, "ERR Function not found");
   if (!parse_integer(c.args[2]))

@@ -87,8 +87,8 @@ class Users(ClusterCase):
         with n1.client() as client:
             self.assertEqual(client.pipeline([("AUTH", "app", "x"), ("SELECT", "orders"), ("EVAL", "return 1", 0)]), ["OK", "OK", 1])
             self.assertEqual(n1.ask("ACL", "SETUSER", "app", "-getdel"), "OK")
-            self.assert_error(client.call("EVAL", "return 1", 0), "NOPERM", "'getdel'")
-        self.assertIn(b"'getdel'", n1.ask("ACL", "DRYRUN", "app", "EVAL", "return 1", 0))
+            self.assert_error(client.call("EVAL", "return redis.call('getdel', KEYS[1])", 1, "app:1"), "NOPERM", "'getdel'")
+        self.assertEqual(n1.ask("ACL", "DRYRUN", "app", "EVAL", "return 1", 0), "OK")
 
     def test_rules_that_would_not_read_back_are_refused(self):
         n1 = self.cluster(1, buckets=BUCKETS)["n1"]

@@ -102,16 +102,12 @@ std::vector<std::string_view> fewest_arguments(const resp::command& x) {
   return args;
 }
 
-denial given_alone(const resp::command& x) {
-  return x.has(commands::flag::runs_script) ? denial::script : denial::none;
-}
-
 TEST(Rights, EachCommandCanBeGivenAndTaken) {
   for (const auto& x : resp::every_command()) {
     auto args = fewest_arguments(x);
     auto name = std::string{x.name};
     auto open = judge(make({"~*", "&*", "-@all"}), x, args, "default").why == denial::none; // AUTH and the like.
-    EXPECT_EQ(judge(make({"~*", "&*", "-@all", "+" + name}), x, args, "default").why, given_alone(x)) << name;
+    EXPECT_EQ(judge(make({"~*", "&*", "-@all", "+" + name}), x, args, "default").why, denial::none) << name;
     EXPECT_EQ(judge(make({"~*", "&*", "+@all", "-" + name}), x, args, "default").why,
               open ? denial::none : denial::command)
         << name;
@@ -129,10 +125,7 @@ TEST(Rights, EachCategoryCanBeGivenAndTaken) {
         continue;
       auto categories = x.categories();
       auto in_it = std::find(categories.begin(), categories.end(), category) != categories.end();
-      auto of_command = [&](const user& who) { // A script also needs rights of other categories.
-        auto why = judge(who, x, args, "default").why;
-        return why == denial::script ? denial::none : why;
-      };
+      auto of_command = [&](const user& who) { return judge(who, x, args, "default").why; };
       EXPECT_EQ(of_command(only), in_it ? denial::none : denial::command) << name << " " << x.name;
       EXPECT_EQ(of_command(others), in_it ? denial::command : denial::none) << name << " " << x.name;
     }
@@ -155,12 +148,12 @@ TEST(Rights, OfBuckets) {
   EXPECT_FALSE(may_use_bucket(who, "default"));
 }
 
-TEST(Rights, ForScriptsAreThoseForAllTheyCouldCall) {
+TEST(Rights, ForScriptsAreCheckedCallByCall) {
   std::vector<std::string_view> script{"eval", "return 1", "0"};
   EXPECT_EQ(verdict_on(make({"+@all", "-@dangerous", "-@admin", "~app:*"}), script), denial::none);
   EXPECT_EQ(verdict_on(make({"+@read", "+@write", "+eval", "~*"}), script), denial::none);
-  EXPECT_EQ(verdict_on(make({"+@all", "-set", "~*"}), script), denial::script);
-  EXPECT_EQ(verdict_on(make({"+@all", "-kv.cas", "~*"}), script), denial::script);
+  EXPECT_EQ(lacked_by_script(make({"+@all", "-set", "~*"}), *resp::find_command(script), script, "default"),
+            std::vector<std::string>{"set"});
   auto who = make({"+@all", "~app:*"});
   EXPECT_EQ(verdict_on(who, {"eval", "return 1", "1", "app:1", "x"}), denial::none);
   EXPECT_EQ(verdict_on(who, {"eval", "return 1", "2", "app:1", "x"}), denial::key);
