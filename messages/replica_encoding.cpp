@@ -8,7 +8,7 @@
 //             get, digest, outline  if the kind says so: bytes context | bytes past, since version 22
 //             apply  bytes delta | u64 replica id | varint counter | u64 time
 //             everywhere  bytes clocks, since version 15
-//             run    bytes request | u64 client | varint number, since version 15
+//             run    bytes request | u64 client | varint number, since version 15 | varint copy, since version 23
 //             look   bytes request | varint reign | varint index, since version 15
 //             pause  varint milliseconds, since version 17
 //   answer    kind | varint request, and then
@@ -69,6 +69,7 @@ constexpr uint8_t flags_of(replica_answer::kind what, uint16_t version) {
 
 constexpr uint16_t first_with_expiry = 14;
 constexpr uint16_t first_with_outline = 14;
+constexpr uint16_t first_with_copy_numbers = 23;
 
 constexpr size_t op_bytes_min = 5;
 constexpr size_t answer_bytes_min = 2;
@@ -109,6 +110,8 @@ void write(byte_writer& out, const replica_op& x, uint16_t version) {
     out.bytes(data);
     out.u64(dot_replica);
     out.varint(dot_counter);
+    if (version >= first_with_copy_numbers)
+      out.varint(time);
   } else if (what == kind::look) {
     out.bytes(data);
     out.varint(dot_replica);
@@ -219,6 +222,7 @@ bool read(byte_reader& in, replica_op& x, uint16_t version) {
     x.data = in.bytes();
     x.dot_replica = in.u64();
     x.dot_counter = in.varint();
+    x.time = version >= first_with_copy_numbers ? in.varint() : 0;
   } else if (x.what == kind::look) {
     x.data = in.bytes();
     x.dot_replica = in.varint();

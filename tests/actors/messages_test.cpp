@@ -136,6 +136,7 @@ TEST_F(Messages, OfStrongAndCausalBucketsTravelAsWell) {
   for (auto what : {replica_op::kind::run, replica_op::kind::look}) {
     op.what = what;
     op.data = "commands";
+    op.time = what == replica_op::kind::run ? 3 : 0;
     x.ops.push_back(op);
   }
   x.ops.emplace_back().what = replica_op::kind::pause;

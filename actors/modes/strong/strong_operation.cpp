@@ -59,6 +59,7 @@ void strong_operation::ask_primary() {
   op.data = request.value;
   op.dot_replica = client_;
   op.dot_counter = id;
+  op.time = asked_; // The number of this copy (protocol/modes/strong/resent_requests.hpp).
   unanswered_ = true;
   ask(0, std::move(op), asked_++ > 0);
 }

@@ -214,9 +214,12 @@ void strong_rules::expect(const replica_op& op) const {
 }
 
 void strong_rules::handle(size_t source, replica_op& op, held_vnode* /*at*/, const answer_fn& answer) {
+  auto now = room_.env().own_time();
+  if (op.what == replica_op::kind::run && !resent_.admit(op.dot_replica, op.dot_counter, op.time, now))
+    return room_.refuse(source, op, errc::late, "the request has been sent again", answer);
   if (!cold_.empty() && op.what == replica_op::kind::run)
     cold_.forget(op);
-  serve({source, std::move(op), room_.env().own_time()}, room_.hurried(), answer);
+  serve({source, std::move(op), now}, room_.hurried(), answer);
 }
 
 void strong_rules::serve(cold_reads::put_aside request, bool hurried, const answer_fn& answer) {
@@ -481,10 +484,11 @@ void strong_rules::on_link(node_id node, bool linked) {
 
 protocol::roles_by_vnode strong_rules::on_time(bool leaves) {
   protocol::roles_by_vnode wanted;
-  if (held_.empty())
-    return wanted;
   const auto& env = room_.env();
   auto now = env.own_time();
+  resent_.forget(now - primary_timeout(env.config) - late_after(env.config));
+  if (held_.empty())
+    return wanted;
   auto wall = wall_time_of(env);
   follow_settings();
   for (auto& [id, x] : held_) {

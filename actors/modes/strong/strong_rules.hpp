@@ -7,6 +7,7 @@
 #include "commands/scripting/script_runner.hpp"
 #include "protocol/modes/strong/partition.hpp"
 #include "protocol/modes/strong/request_origins.hpp"
+#include "protocol/modes/strong/resent_requests.hpp"
 #include "protocol/modes/strong/round_pace.hpp"
 
 #include <boost/unordered/unordered_flat_map.hpp>
@@ -91,6 +92,7 @@ private:
 
   shard_room room_;
   cold_reads cold_;
+  protocol::strong::resent_requests resent_;
   commands::keyspace_options options_; // Of all partitions.
   size_t with_waiters_ = 0;            // Partitions that have blocked clients.
   size_t pages_left_ = 0;              // For the request that others wait for.
