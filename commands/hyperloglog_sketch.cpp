@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cmath>
+#include <numeric>
 #include <utility>
 
 namespace crema::commands {
@@ -104,9 +105,12 @@ bool hyperloglog_sketch::add(std::string_view element) {
 int64_t hyperloglog_sketch::count() const {
   constexpr size_t rank_max = 64 - index_bits;
   constexpr double all = register_count, alpha = 0.721347520444481703680; // 1 / (2 ln 2)
+  std::array<std::array<uint16_t, 8>, 64> counters{}; // Eight per rank, so that equal registers do not wait for one.
+  for (size_t i = 0; i < register_count; ++i)
+    ++counters[registers_[i]][i % 8];
   std::array<double, 64> histogram{};
-  for (auto rank : registers_)
-    ++histogram[rank];
+  for (size_t rank = 0; rank < histogram.size(); ++rank)
+    histogram[rank] = std::accumulate(counters[rank].begin(), counters[rank].end(), 0);
   auto sum = all * tau((all - histogram[rank_max + 1]) / all);
   for (auto rank = rank_max; rank >= 1; --rank)
     sum = (sum + histogram[rank]) / 2;

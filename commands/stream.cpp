@@ -54,8 +54,8 @@ public:
     auto count = min_id_ ? x.elements().rank_of(min_id_->key()) : x.size() - kept;
     if (approximate_ && limit_ != 0)
       count = std::min(count, static_cast<uint64_t>(limit_.value_or(100 * block)));
-    if (approximate_ && count < x.size())
-      count -= count % block;
+    if (approximate_ && count < x.size()) // Blocks are counted from the first entry that was ever added.
+      count -= std::min(count, (static_cast<uint64_t>(x.entries_added) - x.size() + count) % block);
     x.elements().erase_range(0, count);
     return count;
   }

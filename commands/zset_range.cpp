@@ -52,14 +52,26 @@ struct zset_range {
       return ranks_between(min.index, max.index, zset.size());
     if (by == range_by::score)
       return {zset.count_below(min.score, min.mark == '('), zset.count_below(max.score, max.mark == '[')};
-    // As in Redis, a range of members is meaningful only if all scores are equal.
-    auto score = zset.members_in({0, 1}).front().score;
-    auto count_below = [&](const range_bound& x, bool or_equal) -> uint64_t {
-      if (x.mark == '-' || x.mark == '+')
-        return x.mark == '-' ? 0 : zset.size();
-      return zset.rank_of(score, std::string{x.member}.append(or_equal ? 1 : 0, '\0'));
-    };
-    return {count_below(min, min.mark == '('), count_below(max, max.mark == '[')};
+    return {members_below(zset, min, min.mark == '('), members_below(zset, max, max.mark == '[')};
+  }
+
+  /// As in Redis, the result is meaningful only if the order by score is also the order by member.
+  static uint64_t members_below(sorted_set& zset, const range_bound& bound, bool or_equal) {
+    if (bound.mark == '-' || bound.mark == '+')
+      return bound.mark == '-' ? 0 : zset.size();
+    auto limit = std::string{bound.member}.append(or_equal ? 1 : 0, '\0');
+    auto at = [&](uint64_t rank) { return zset.members_in({rank, rank + 1}).front(); };
+    if (auto score = at(0).score; score == at(zset.size() - 1).score)
+      return zset.rank_of(score, limit);
+    uint64_t low = 0, high = zset.size();
+    while (low < high) {
+      auto middle = low + (high - low) / 2;
+      if (at(middle).member < limit)
+        low = middle + 1;
+      else
+        high = middle;
+    }
+    return low;
   }
 };
 

@@ -1,6 +1,7 @@
 #include "storage/cached_store.hpp"
 
 #include "protocol/data/object.hpp"
+#include "protocol/data/page.hpp"
 
 #include <boost/unordered/unordered_flat_set.hpp>
 
@@ -19,7 +20,7 @@ public:
     if (entry == nullptr) {
       if (fresh_.count(hash) > 0)
         note(operand, false);
-      else if (counter_.add(hash, blind_max))
+      else if (!protocol::is_patch(operand) && counter_.add(hash, blind_max)) // A page bounds its patches itself.
         wanted_.push_back({vnode, std::string{key}});
       return inner->merge(vnode, key, operand);
     }

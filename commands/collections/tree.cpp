@@ -11,12 +11,21 @@ using page_kind = page_change::kind;
 /// The head is written whole with every change, so a root is smaller than a page.
 size_t root_bytes_max(int height) { return tree::page_bytes_max() / (height == 0 ? 2 : 6); }
 
+/// Most keys differ within their first bytes, where a call of memcmp would cost more than the comparison.
+inline int compare_keys(std::string_view a, std::string_view b) {
+  size_t at = 0;
+  for (auto end = std::min({a.size(), b.size(), size_t{8}}); at < end; ++at)
+    if (a[at] != b[at])
+      return static_cast<uint8_t>(a[at]) - static_cast<uint8_t>(b[at]);
+  return a.substr(at).compare(b.substr(at));
+}
+
 /// @param before if not null, it grows by the number of elements in the children before the one that is returned.
-cell child_for_key(std::string_view node, std::string_view key, uint64_t* before = nullptr) {
+[[gnu::flatten]] cell child_for_key(std::string_view node, std::string_view key, uint64_t* before = nullptr) {
   auto found = cell_at(node, 0);
   while (found.end < node.size()) {
     auto next = cell_at(node, found.end);
-    if (key < next.key)
+    if (compare_keys(key, next.key) < 0)
       break;
     if (before != nullptr)
       *before += found.child().count;
@@ -26,7 +35,7 @@ cell child_for_key(std::string_view node, std::string_view key, uint64_t* before
 }
 
 /// A rank behind the last element belongs to the last child. @param rank becomes the rank within the child.
-cell child_for_rank(std::string_view node, uint64_t& rank) {
+[[gnu::flatten]] cell child_for_rank(std::string_view node, uint64_t& rank) {
   for (auto x = cell_at(node, 0);; x = cell_at(node, x.end)) {
     auto count = x.child().count;
     if (rank < count || x.end == node.size())
@@ -69,12 +78,17 @@ void tree::descend(std::string_view key, bool counts, const Visit& at_leaf) cons
   at_leaf(node, before);
 }
 
-std::optional<std::string> tree::find(std::string_view key) const {
+[[gnu::flatten]] std::optional<std::string> tree::find(std::string_view key) const {
   std::optional<std::string> found;
   descend(key, false, [&](std::string_view leaf, uint64_t /*before*/) {
-    for (cell x; x.end < leaf.size() && !found;)
-      if (x = cell_at(leaf, x.end); x.key == key)
+    for (cell x; x.end < leaf.size();) {
+      x = cell_at(leaf, x.end);
+      auto order = compare_keys(x.key, key);
+      if (order == 0)
         found = x.value;
+      if (order >= 0)
+        return;
+    }
   });
   return found;
 }
@@ -84,7 +98,7 @@ uint64_t tree::rank_of(std::string_view key) const {
   descend(key, true, [&](std::string_view leaf, uint64_t before) {
     rank = before;
     for (cell x; x.end < leaf.size(); ++rank)
-      if (x = cell_at(leaf, x.end); x.key >= key)
+      if (x = cell_at(leaf, x.end); compare_keys(x.key, key) >= 0)
         return;
   });
   return rank;
@@ -172,12 +186,12 @@ bool tree::edit_node(std::string& node, int height, edit& x) {
   return edit_node(child, height - 1, x) && store_child(node, link, std::move(child), height - 1, x.growth, x.edge());
 }
 
-bool tree::edit_leaf(std::string& node, edit& x) {
+[[gnu::flatten]] bool tree::edit_leaf(std::string& node, edit& x) {
   auto begin = x.key ? 0 : offset_after(node, 0, x.rank);
   std::optional<cell> old;
   while (begin < node.size() && !x.inserts) {
     auto next = cell_at(node, begin);
-    auto order = x.key ? next.key.compare(*x.key) : 0;
+    auto order = x.key ? compare_keys(next.key, *x.key) : 0;
     if (order == 0)
       old = next;
     if (order >= 0)

@@ -31,6 +31,7 @@ storage::store::key_ref strong_store::locate(std::string_view name) const {
 std::string strong_store::read(const std::string& key) {
   auto [place, name] = locate(key);
   auto& objects = room_.objects();
+  reads_pages_ = reads_pages_ || place != id_;
   if (const auto* loaded = cold_.find(place, name); loaded != nullptr && loaded->what.ok() && !unwritten_) {
     auto record = loaded->object.value_or("");
     objects.admit(place, name, record);
@@ -83,18 +84,19 @@ strong_store::snapshot strong_store::take_snapshot() {
   };
 }
 
-/// A page that is written whole enters the cache, because its tree is likely to need it again soon.
+/// On a replica that reads pages, one that is written whole enters the cache, because its tree is likely to need it
+/// again soon. Other replicas store pages and patches without touching the cache.
 void strong_store::put(const protocol::strong::key_state& x) {
   auto [place, name] = locate(x.key);
   cold_.on_written(place, name);
   if (x.object.empty())
     batch().erase(place, name);
-  else if (place == id_)
-    batch().replace(place, name, x.object);
   else if (protocol::is_patch(x.object))
     batch().merge(place, name, x.object);
-  else
+  else if (place != id_ && reads_pages_)
     batch().merge_known(place, name, x.object, x.object);
+  else
+    batch().replace(place, name, x.object);
 }
 
 void strong_store::log(position at, const std::string& record) { batch().log(id_, {at.reign, at.index}, record); }

@@ -52,7 +52,7 @@ private:
   cold_reads& cold_;
   vnode_id id_;
   replica_id writer_;
-  bool failed_ = false, unwritten_ = false;
+  bool failed_ = false, unwritten_ = false, reads_pages_ = false;
 };
 
 } // namespace crema

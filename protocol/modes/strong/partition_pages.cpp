@@ -62,7 +62,9 @@ std::optional<key_names> partition::names(uint64_t now_ms) {
 
 void partition::clean(wall_time wall) {
   auto now_ms = wall.ms;
-  if (leader_ && serves())
+  if (leader_ && !serves())
+    return;
+  if (leader_)
     pages_.on_tick();
   if (!wall.confirmed || now_ms < copy_.next_due_ms())
     return;
@@ -82,7 +84,7 @@ void partition::clean(wall_time wall) {
     auto x = decode_lww(object);
     if (!x || x->expires_at != due_ms) {
       store_.unbury(due_ms, key);
-    } else if (leader_ && serves() && collected_.count(key) == 0) {
+    } else if (leader_ && collected_.count(key) == 0) {
       remove_expired(key);
       waits = true;
     } else {
