@@ -2,6 +2,7 @@
 // removed keys ("graves") its vnodes hold, and how many dots their clocks lack below some that they have.
 //
 //   count_remains DATABASE
+#include "storage/keys.hpp"
 #include "storage/rocksdb_store.hpp"
 
 #include <cstdlib>
@@ -23,6 +24,8 @@ std::string count(const storage::store& store, remains& found) {
   for (const auto& [place, clock] : clocks.clocks) {
     auto counting = [](size_t& into) { return [&into](auto&&...) { return ++into > 0; }; };
     auto what = store.scan(place, {}, counting(found.objects));
+    if (what.ok()) // The pages of collections count as objects.
+      what = store.scan(storage::place_of_pages(place), {}, counting(found.objects));
     if (what.ok())
       what = store.scan_log(place, clock.ranges(), counting(found.logged));
     if (what.ok())

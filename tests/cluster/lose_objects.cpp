@@ -3,6 +3,7 @@
 //
 //   lose_objects DATABASE BUCKET PARTITIONS EVERY      every EVERYth object of the bucket; prints how many
 //   lose_objects DATABASE BUCKET PARTITIONS EVERY NAME also sets the number that the node keeps under NAME to 0
+#include "storage/keys.hpp"
 #include "storage/rocksdb_store.hpp"
 
 #include <cstdlib>
@@ -28,7 +29,7 @@ int lose(const std::string& path, bucket_id bucket, uint32_t partitions, size_t 
   size_t seen = 0, lost = 0;
   for (uint32_t p = 0; p < partitions; ++p) {
     vnode_id id{bucket, static_cast<partition_id>(p)};
-    for (auto place : {id, other_place(id)}) {
+    for (auto place : {id, other_place(id), storage::place_of_pages(id)}) {
       auto scanned = store.scan(place, {}, [&](std::string_view key, std::string_view) {
         if (++seen % every == 0) {
           batch->erase(place, key);

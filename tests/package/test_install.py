@@ -35,7 +35,8 @@ class Install(unittest.TestCase):
 
     def test_files_are_where_debian_expects_them(self):
         examples = {f"usr/share/doc/crema/examples/{path.name}" for path in (ROOT / "config").glob("*.json")}
-        pages = [path for folder in ("docs", "examples") for path in (ROOT / folder).rglob("*") if path.is_file()]
+        pages = [path for folder in ("docs", "examples") for path in (ROOT / folder).rglob("*")
+                 if path.is_file() and "node_modules" not in path.parts]
         examples |= {f"usr/share/doc/crema/{path.relative_to(ROOT)}" for path in pages if path.name != "crema.1"}
         self.assertEqual({str(path.relative_to(self.root)) for path in self.root.rglob("*") if path.is_file()}, examples | {
             "usr/bin/crema",
