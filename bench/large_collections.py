@@ -8,9 +8,9 @@ import argparse
 import statistics
 import time
 
-import harness
+import harness  # type: ignore[import]
 import measure as shared
-import resp
+import resp  # type: ignore[import]
 
 BUCKET = {"name": "default", "mode": "strong", "n": 1, "transactions": "bucket", "durability": "interval"}
 SMALL, BATCH = 10, 10_000

@@ -166,7 +166,8 @@ result<reply> sort_key(const arguments& args, keyspace& keys) {
 } // namespace
 
 bool sorts_by_pattern(const argument_views& args) {
-  auto options = sort_options::parse({args, 2}).value_or(sort_options{});
+  const arguments words(args.begin(), args.end());
+  auto options = sort_options::parse({words, 2}).value_or(sort_options{});
   return (options.by && options.sorts()) || !options.gets.empty();
 }
 

@@ -77,7 +77,7 @@ reply deliver_again(stream& x, consumer_group& group, stream_id after, const xre
   std::vector<pending_entry> delivered;
   reply_items entries;
   if (auto first = after.next())
-    group.visit_pending(&options.consumer, *first, [&](pending_entry one) {
+    group.visit_pending(&options.consumer, *first, [&](const pending_entry& one) {
       auto found = x.find_entry(one.id);
       if (found)
         delivered.push_back({one.id, options.consumer, x.keys().now_ms(), one.deliveries + 1});

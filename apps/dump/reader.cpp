@@ -57,7 +57,7 @@ std::optional<record_reader::entry> record_reader::next() {
   auto found = commands_ ? next_command() : next_line();
   // The command that could not be read may have been a part of the open collection.
   auto* wrong = found && found->number != last_of_collection_ ? std::get_if<std::string>(&found->what) : nullptr;
-  if (auto lost = !found || wrong != nullptr ? collection_.break_off() : std::nullopt; lost && found)
+  if (auto lost = !found || wrong != nullptr ? collection_.break_off() : std::nullopt; lost && wrong != nullptr)
     *wrong += "; " + *lost;
   else if (lost)
     found = entry{number_, "the file ends within a collection, so " + *lost};

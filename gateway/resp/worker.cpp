@@ -175,7 +175,7 @@ void worker::ask(reply_address from, node_request request) {
   auto id = from.to != nullptr ? new_id(from) : uint64_t{no_slot};
   if (std::holds_alternative<delay_request>(request))
     return remind(id);
-  if (auto* blocking = std::get_if<blocking_request>(&request))
+  if (auto* blocking = std::get_if<blocking_request>(&request); blocking != nullptr && from.to != nullptr)
     return desk_.run(*static_cast<client_socket*>(from.to), id, std::move(*blocking));
   ask_node(env_, backend_, std::move(request), [sink = inbox_, id](client_reply reply) {
     reply.id = id;
