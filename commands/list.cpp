@@ -36,10 +36,6 @@ reply list_range(collection& list, rank_range range, bool backwards = false) {
   return items.take();
 }
 
-void push_element(collection& list, list_end side, std::string_view value) {
-  list.elements().insert_at(side == list_end::left ? 0 : list.size(), value);
-}
-
 /// @returns the elements in the order in which they were popped.
 reply pop_elements(collection& list, list_end side, uint64_t count) {
   count = std::min(count, list.size());
@@ -57,8 +53,10 @@ result<reply> list_push(const arguments& args, keyspace& keys) {
   CREMA_TRY(auto list, open_list(keys, args[1]));
   if (OnlyIfExists && !list.exists())
     return reply::integer(0);
-  for (size_t i = 2; i < args.size(); ++i)
-    push_element(list, Side, args[i]);
+  std::vector<std::string_view> values(args.begin() + 2, args.end());
+  if (Side == list_end::left)
+    std::reverse(values.begin(), values.end());
+  list.elements().insert_all_at(Side == list_end::left ? 0 : list.size(), values);
   list.save(push_event(Side));
   return reply::count(list.size());
 }
@@ -113,7 +111,7 @@ result<reply> move_element(const arguments& args, keyspace& keys, list_end from,
   CREMA_TRY(auto other, open_list(keys, args[2]));
   auto& destination = args[1] == args[2] ? *source : other;
   auto moved = std::move(pop_elements(*source, from, 1).items.front());
-  push_element(destination, to, moved.text);
+  destination.elements().insert_at(to == list_end::left ? 0 : destination.size(), moved.text);
   destination.save(push_event(to));
   source->save(pop_event(from));
   return moved;

@@ -71,8 +71,8 @@ reply describe_key(const std::string& key, keyspace& keys) {
 void add_object_commands(data_table& table) {
   using namespace row_terms;
   // clang-format off
+  table.add("generic", "", needs_upgrade, {{"object", -2, container, {}, refuse_subcommand, "2.2.3", "Inspect a key"}});
   table.add("generic", "keyspace", needs_upgrade, {
-    {"object", -2, container, {}, refuse_subcommand, "2.2.3", "Inspect a key"},
     {"object|encoding", 3, readonly, key(2, read_only), object_encoding, "2.2.3",
      "Get the encoding that Redis would use for the value", tip::varies},
     {"object|freq", 3, readonly, key(2, read_only), object_freq, "4.0.0", "Always fails: accesses are not counted",

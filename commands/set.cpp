@@ -145,7 +145,7 @@ result<std::vector<std::string>> combined_members(set_operation what, const argu
     return true;
   }));
   if (what == set_operation::union_of) {
-    std::sort(members.begin(), members.end());
+    sort_reporting(keys.pages(), members);
     members.erase(std::unique(members.begin(), members.end()), members.end());
   }
   return members;

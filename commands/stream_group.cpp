@@ -254,8 +254,10 @@ void add_stream_group_commands(data_table& table) {
     {"xgroup|destroy", 4, write, key(2, delete_from), xgroup_destroy, "5.0.0", "Delete a group"},
     {"xgroup|setid", -5, write, key(2, modify_blindly), xgroup_setid, "5.0.0", "Set the last delivered id of a group"},
   });
-  table.add("stream", "stream", {
+  table.add("stream", "", {
     {"xgroup", -2, container, {}, refuse_subcommand, "5.0.0", "Manage consumer groups"},
+  });
+  table.add("stream", "stream", {
     {"xgroup|help", 2, any_time, {}, list_subcommands, "5.0.0", "List the subcommands"},
   });
   // clang-format on

@@ -174,8 +174,10 @@ void add_stream_info_commands(data_table& table) {
     {"xpending", -3, readonly | reads_time, key(1, read_value), xpending, "5.0.0",
      "List the entries that a group has not acknowledged", tip::varies},
   });
-  table.add("stream", "stream", {
+  table.add("stream", "", {
     {"xinfo", -2, container, {}, refuse_subcommand, "5.0.0", "Inspect streams and consumer groups"},
+  });
+  table.add("stream", "stream", {
     {"xinfo|help", 2, any_time, {}, list_subcommands, "5.0.0", "List the subcommands"},
   });
   // clang-format on

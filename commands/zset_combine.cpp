@@ -55,7 +55,7 @@ public:
       return reply::integer(count_);
     if (output_ == zset_output::stored)
       return sorted_set::store(keys, args[1], std::move(result_), to_lower(args[0]));
-    std::sort(result_.begin(), result_.end());
+    sort_reporting(keys.pages(), result_);
     reply_items items;
     for (const auto& x : result_) {
       items.add(x.member);

@@ -32,6 +32,7 @@ std::string page_overlay::read_page(const std::string& name) {
     return below_.read_page(name);
   if (found->second.what == page_change::kind::erased)
     abort_as_damaged();
+  note_work();
   return found->second.bytes;
 }
 

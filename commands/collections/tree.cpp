@@ -52,11 +52,11 @@ size_t offset_after(std::string_view node, size_t offset, uint64_t cells) {
 
 } // namespace
 
-/// An insertion, replacement or removal of one element.
+/// An insertion, replacement or removal of one element, or an insertion of several at one rank.
 struct tree::edit {
   std::optional<std::string_view> key; ///< Nothing: the place is `rank`.
   uint64_t rank = 0;
-  bool inserts = false;               ///< The element at `rank` is kept.
+  std::string inserted{};             ///< The cells of `growth` new elements. The element at `rank` is kept.
   const updater* new_value = nullptr; ///< Null: the element is removed.
   std::optional<std::string> removed{};
   int64_t growth = 0;
@@ -140,7 +140,7 @@ std::pair<std::string, std::string> tree::at(uint64_t rank) const {
 }
 
 void tree::update(std::string_view key, const updater& f) {
-  edit x{key, 0, false, &f};
+  edit x{key, 0, {}, &f};
   apply(x);
 }
 
@@ -156,15 +156,22 @@ std::optional<std::string> tree::erase(std::string_view key) {
   return std::move(x.removed);
 }
 
-void tree::insert_at(uint64_t rank, std::string_view value) {
-  updater f = [value](auto /*old*/) { return std::string{value}; };
-  edit x{std::nullopt, rank, true, &f};
-  apply(x);
+/// Values go into a leaf many at a time, which is then split, so that each does not need a descent of its own.
+void tree::insert_all_at(uint64_t rank, const std::vector<std::string_view>& values) {
+  for (auto next = values.begin(); next != values.end();) {
+    edit x{std::nullopt, rank + static_cast<uint64_t>(next - values.begin())};
+    for (protocol::byte_writer out{x.inserted}; next != values.end() && x.inserted.size() < page_bytes_max() / 4;) {
+      out.bytes({});
+      out.bytes(*next++);
+      ++x.growth;
+    }
+    apply(x);
+  }
 }
 
 void tree::replace_at(uint64_t rank, std::string_view value) {
   updater f = [value](auto /*old*/) { return std::string{value}; };
-  edit x{std::nullopt, rank, false, &f};
+  edit x{std::nullopt, rank, {}, &f};
   apply(x);
 }
 
@@ -189,7 +196,7 @@ bool tree::edit_node(std::string& node, int height, edit& x) {
 [[gnu::flatten]] bool tree::edit_leaf(std::string& node, edit& x) {
   auto begin = x.key ? 0 : offset_after(node, 0, x.rank);
   std::optional<cell> old;
-  while (begin < node.size() && !x.inserts) {
+  while (begin < node.size() && x.inserted.empty()) {
     auto next = cell_at(node, begin);
     auto order = x.key ? compare_keys(next.key, *x.key) : 0;
     if (order == 0)
@@ -201,6 +208,10 @@ bool tree::edit_node(std::string& node, int height, edit& x) {
   auto end = old ? old->end : begin;
   x.leftmost = x.leftmost && begin == 0;
   x.rightmost = x.rightmost && end == node.size();
+  if (!x.inserted.empty()) {
+    node.insert(begin, x.inserted);
+    return true;
+  }
   auto old_value = old ? std::optional{old->value} : std::nullopt;
   auto value = x.new_value != nullptr ? (*x.new_value)(old_value) : std::nullopt;
   if (x.new_value != nullptr ? !value : !old)

@@ -53,8 +53,9 @@ public:
   /// @returns the value that the key had.
   std::optional<std::string> erase(std::string_view key);
 
-  /// These two are for trees without keys.
-  void insert_at(uint64_t rank, std::string_view value);
+  /// These three are for trees without keys.
+  void insert_at(uint64_t rank, std::string_view value) { insert_all_at(rank, {value}); }
+  void insert_all_at(uint64_t rank, const std::vector<std::string_view>& values);
   void replace_at(uint64_t rank, std::string_view value);
   /// Erases the ranks [first, end). Whole subtrees become garbage without being read. @pre end <= size()
   void erase_range(uint64_t first, uint64_t end);

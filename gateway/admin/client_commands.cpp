@@ -266,7 +266,7 @@ void add_client_commands(command_table& table) {
     {"client|trackinginfo", 2, noscript | any_time | at_exec | for_operators, {}, client_trackinginfo, "6.2.0",
      "Return that tracking is off"},
     {"client|unblock", -3, admin | noscript | any_time | at_exec | for_operators, {}, client_unblock, "5.0.0",
-     "End the blocking command of a client of this node [TIMEOUT|ERROR]"},
+     "End the blocking command of a client of this node: id [timeout|error]"},
     {"client|unpause", 2, admin | noscript | any_time | at_exec | for_operators, {}, client_unpause, "6.2.0",
      "Has no effect: clients are never paused"},
   });

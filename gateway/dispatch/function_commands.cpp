@@ -217,20 +217,23 @@ void add_function_commands(command_table& table) {
     {"function", -2, container, {}, {}, "7.0.0", "Manage the cluster's libraries of Lua functions"},
   });
   table.add("scripting", "scripting", {
-    {"function|delete", 3, write | noscript | barrier, {}, function_delete, "7.0.0", "Delete a library: name"},
+    {"function|delete", 3, write | noscript | barrier, {}, function_delete, "7.0.0", "Delete a library: name",
+     tip::on_all_shards},
     {"function|dump", 2, noscript | at_exec, {}, function_dump, "7.0.0", "Get all libraries as a payload for RESTORE"},
-    {"function|flush", -2, write | noscript | barrier, {}, function_flush, "7.0.0", "Delete all libraries"},
+    {"function|flush", -2, write | noscript | barrier, {}, function_flush, "7.0.0", "Delete all libraries",
+     tip::on_all_shards},
     {"function|help", 2, any_time | at_exec, {}, run_help, "7.0.0", "List the subcommands"},
     {"function|kill", 2, noscript | allow_busy | at_exec, {}, function_kill, "7.0.0",
-     "Always fails: a function is stopped at its time limit"},
+     "Always fails: a function is stopped at its time limit",
+     "request_policy:all_shards response_policy:one_succeeded"},
     {"function|list", -2, noscript | at_exec, {}, function_list, "7.0.0",
-     "List libraries and their functions: [LIBRARYNAME pattern] [WITHCODE]"},
+     "List libraries and their functions: [LIBRARYNAME pattern] [WITHCODE]", tip::any_order},
     {"function|load", -3, write | denyoom | noscript | barrier, {}, function_load, "7.0.0",
-     "Add a library: [REPLACE] code"},
+     "Add a library: [REPLACE] code", tip::on_all_shards},
     {"function|restore", -3, write | denyoom | noscript | barrier, {}, function_restore, "7.0.0",
-     "Add the libraries of a dump: payload [APPEND | REPLACE | FLUSH]"},
+     "Add the libraries of a dump: payload [APPEND | REPLACE | FLUSH]", tip::on_all_shards},
     {"function|stats", 2, noscript | allow_busy | at_exec, {}, function_stats, "7.0.0",
-     "Count libraries and functions"},
+     "Count libraries and functions", tip::report_by_shard},
   });
   // clang-format on
 }

@@ -5,6 +5,7 @@ tests/commands/collections_test.cpp compares the commands themselves with redis-
 
 import json
 import pathlib
+import select
 import shutil
 import subprocess
 import unittest
@@ -148,6 +149,20 @@ class Use(CollectionCase):
             self.assert_error(client.call("LPOP", "list", 70), "TOOBIG", "nothing was changed")
             self.assertEqual(client.call("LLEN", "list"), 70)
             self.assertEqual([x[0] for x in client.call("LPOP", "list", 10)], list(range(1, 11)))
+
+    def test_other_buckets_are_served_during_a_command_with_many_elements(self):
+        cluster = self.cluster(1, buckets=[{**STRONG, "n": 1}, {**STRONG, "name": "other", "db": 1, "n": 1}], storage={"shards": 1},
+                               timeouts={"write_ms": 30_000})
+        node = cluster["n1"]
+        answers(node, 1, "SADD", "first", "a")
+        with node.client(RECOVERS) as large, node.client(RECOVERS, 1) as other:
+            large.socket.sendall(resp.encode(("SADD", "set", *range(300_000))))
+            served_meanwhile = 0  # Only replies after the node has read the whole command count.
+            wait_until(lambda: node.status()["counters"]["in_flight"] > 0, RECOVERS, "the command has begun", every=0)
+            while not select.select([large.socket], [], [], 0)[0]:
+                served_meanwhile += other.call("GET", "k") is None
+            self.assertEqual(large.read_reply(), 300_000)
+        self.assertGreater(served_meanwhile, 20)
 
     def test_rights_cover_the_new_commands_and_the_keys_that_they_reach(self):
         node = self.app()["n1"]

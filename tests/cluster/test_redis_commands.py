@@ -70,8 +70,12 @@ class RedisCommands(ClusterCase):
             self.assertGreater(len(names), 100)
             ours, theirs = client.call("COMMAND", "INFO", *names), self.redis.call("COMMAND", "INFO", *names)
         compared = 0
+        other_key_specs = b"bitfield georadius georadiusbymember sinterstore sort sort_ro xread xreadgroup".split()  # See differences.md.
         for name, here, there in zip(names, ours, theirs):
             if there is not None:  # Younger than 7.0.
+                if name in other_key_specs:
+                    for described in (here, there):
+                        described[2], described[8] = [flag for flag in described[2] if flag != "movablekeys"], []
                 self.assertEqual(facts(here), facts(there), name)
                 compared += 1
         self.assertGreater(compared, len(names) - 5)

@@ -297,7 +297,8 @@ strong_rules::read_hook strong_rules::short_reads(held& x, bool may_wait) {
   return [this, &x](const std::string& name, bool is_page) {
     if (is_page && pages_left_-- == 0)
       throw script_runner::too_long{};
-    x.store.require_loaded(name, is_page);
+    if (!name.empty())
+      x.store.require_loaded(name, is_page);
   };
 }
 

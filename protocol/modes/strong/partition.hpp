@@ -69,7 +69,7 @@ public:
   using asker = strong::asker;
   using answer = strong::answer;
   /// Called before a request reads a record from the store. It may throw, which ends the request as if it had not been
-  /// run. The name of a page is given without its prefix.
+  /// run. The name of a page is given without its prefix. A page without a name stands for other work of that size.
   using read_hook = std::function<void(const std::string& name, bool is_page)>;
 
   struct tally {
@@ -206,6 +206,7 @@ private:
   std::optional<entry> read(const std::string& key) override;
   std::optional<key_names> names(uint64_t now_ms) override;
   std::string read_page(const std::string& name) override;
+  void note_work() override;
   std::string new_tree_id() override { return pages_.changes().new_tree_id(); }
   bool may_have_pages(const std::string& key) override;
   std::optional<entry> read_even_if_expired(const std::string& key);
@@ -272,6 +273,7 @@ private:
   std::function<bool(const std::string&)> has_;
   const commands::keyspace_options* options_ = nullptr;
   mutable uint64_t seeds_ = 0; // Makes the random choices of each request differ.
+  uint64_t work_ = 0;          // Calls of note_work().
   read_hook before_read_;      // Of the request that is carried out.
   bool strayed_ = false;       // The request that is carried out has asked for a key of another partition.
   wall_time wall_{0};          // The time of that request.
