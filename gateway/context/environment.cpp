@@ -32,7 +32,7 @@ void environment::set_view(cluster_view view) {
     std::lock_guard lock(mutex_);
     const auto* old = views_.empty() ? nullptr : views_.back().get();
     auto same_users = old != nullptr && old->stored == view.stored;
-    std::atomic_store(&settings_, std::exchange(view.settings, nullptr));
+    std::atomic_store(&settings_, std::exchange(view.settings, cluster_view{}.settings));
     if (!same_users || old->buckets != view.buckets || old->nodes != view.nodes || old->groups != view.groups ||
         old->owners != view.owners) {
       view.users =

@@ -49,7 +49,7 @@ TEST(ConfigCommands, SetTakesAllOrNothing) {
 TEST(ConfigCommands, WhatASettingIsAnywayItMayBeSetTo) {
   dialogue d;
   EXPECT_EQ(d.call({"CONFIG", "SET", "maxmemory-policy", "noeviction", "save", ""}), "+OK\r\n");
-  EXPECT_TRUE(contains(d.call({"CONFIG", "SET", "notify-keyspace-events", "Ex"}), "-ERR Unknown option"));
+  EXPECT_TRUE(contains(d.call({"CONFIG", "SET", "activedefrag", "yes"}), "-ERR Unknown option"));
   EXPECT_TRUE(contains(d.call({"CONFIG", "REWRITE"}), "-ERR CONFIG REWRITE is not available"));
 }
 

@@ -105,6 +105,7 @@ TEST(KvCommands, VersionInAStrongBucketIsThePrimarys) {
   auto answered = [&d](const std::vector<std::string>& words, std::vector<protocol::strong::reply> items) {
     d.send(words);
     EXPECT_EQ(d.port.open.at(0).request.what, kind::run);
+    items.push_back(protocol::strong::reply::error("ERR unknown command 'kv.describe'")); // As from an older primary.
     d.answer(0, value_reply(protocol::strong::encode(protocol::strong::reply::array(std::move(items)))));
     return d.heard();
   };

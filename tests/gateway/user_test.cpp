@@ -135,7 +135,10 @@ TEST(Rights, EachCategoryCanBeGivenAndTaken) {
 TEST(Rights, ForScriptsAreThoseOfOneSelector) {
   EXPECT_TRUE(may_script_any_key(make({"+@read", "+@write", "+eval", "~*"})));
   EXPECT_FALSE(may_script_any_key(make({"+get", "~*", "(+@all ~app:*)"})));
-  EXPECT_NE(verdict_on(make({"+eval", "~other", "(+@all ~app:*)"}), {"eval", "return 1", "1", "other"}), denial::none);
+  std::vector<std::string_view> script{"eval", "return 1", "1", "other"};
+  auto who = make({"+eval", "~other", "(+@all ~app:*)"});
+  auto lacked = lacked_by_script(who, *resp::find_command(script), script, "default");
+  EXPECT_EQ(std::count(lacked.begin(), lacked.end(), "get"), 1);
 }
 
 TEST(Rights, OfBuckets) {

@@ -149,6 +149,8 @@ TEST_F(LonePrimary, RemovesWhatHasExpiredThoughNobodyAsks) {
   x.on_disk(now, nobody);
   EXPECT_EQ(x.take_answers(now).size(), 1U);
   x.clean(1499);
+  EXPECT_FALSE(x.collect()) << "a new primary looks for garbage once, and finds none";
+  x.clean(1499);
   EXPECT_FALSE(x.is_busy());
   x.clean(1500);
   EXPECT_TRUE(x.is_busy()) << "it is to be written";
