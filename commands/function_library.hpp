@@ -11,7 +11,7 @@
 
 namespace crema::commands {
 
-/// What a script or a function may declare. Only the first has an effect. The order is stored in the ring.
+/// The flags of scripts and functions. Only "no-writes" has an effect. The ring stores flags by their position here.
 constexpr std::array<std::string_view, 5> script_flags{"no-writes", "allow-oom", "allow-stale", "no-cluster",
                                                        "allow-cross-slot-keys"};
 

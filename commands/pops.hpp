@@ -1,4 +1,4 @@
-// What the commands that pop from lists and sorted sets share, blocking or not.
+// Helpers for the blocking and non-blocking pop commands of lists and sorted sets.
 #pragma once
 
 #include "commands/arguments.hpp"

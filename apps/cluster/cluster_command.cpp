@@ -182,7 +182,7 @@ void add_cluster_commands(CLI::App& app, action& chosen) {
   auto* family = app.add_subcommand("cluster", "Run the nodes of a file on this machine, in the background");
   family->require_subcommand(1);
   family->footer("Example:\n  crema cluster up config/three-nodes.json");
-  enum class takes : uint8_t { file, optional_file, nodes }; // What the positional arguments are.
+  enum class takes : uint8_t { file, optional_file, nodes }; // The kind of positional arguments.
   auto add = [&](const char* name, const char* what, takes given, int (*run)(const cluster_options&)) {
     auto* command = family->add_subcommand(name, what);
     if (given == takes::nodes)

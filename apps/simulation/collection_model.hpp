@@ -1,4 +1,4 @@
-// What Redis answers to the commands that the collection clients send. The model uses standard containers and shares no
+// A reference model of Redis' replies to the simulated collection commands. It uses standard containers and shares no
 // code with `commands/`.
 #pragma once
 

@@ -1,4 +1,4 @@
-// What the key of a collection holds. The bytes are stored (docs/internals/formats.md):
+// The head record, which is stored under the key of a collection. Its format is persistent (docs/internals/formats.md):
 //
 //   head  bytes tree id | varint next page number | bytes meta | twice: u8 height | varint count | bytes root node
 //

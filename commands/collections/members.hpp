@@ -1,5 +1,5 @@
-// What hashes, sets and sorted sets share. Their first tree is keyed by a 32-bit hash of the member, followed by the
-// member. The hash is the cursor of HSCAN, SSCAN and ZSCAN, so a cursor stays valid on every node and after a failover.
+// The member tree of hashes, sets and sorted sets. Its key is a 32-bit hash of the member, followed by the member.
+// The hash is the cursor of HSCAN, SSCAN and ZSCAN, so a cursor stays valid on every node and after a failover.
 #pragma once
 
 #include "commands/arguments.hpp"

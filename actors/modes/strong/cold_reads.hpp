@@ -34,7 +34,7 @@ public:
   void note_read(duration took);
   bool is_disk_slow() const { return slow_credit_ > 0; }
 
-  /// What was loaded for a record; null if nothing was, or if the record has been written since.
+  /// The result of a background read of this record; null if there is none, or if the record was written since.
   const storage::store::read_result* find(vnode_id place, std::string_view name) const;
   void on_written(vnode_id place, std::string_view name);
   void on_dropped() { loads_.clear(); }

@@ -93,7 +93,7 @@ private:
   shard_room room_;
   cold_reads cold_;
   protocol::strong::resent_requests resent_;
-  commands::keyspace_options options_; // Of all partitions.
+  commands::keyspace_options options_; // Settings that all partitions of the shard share.
   size_t with_waiters_ = 0;            // Partitions that have blocked clients.
   size_t pages_left_ = 0;              // For the request that others wait for.
   std::map<vnode_id, std::unique_ptr<held>> held_;
