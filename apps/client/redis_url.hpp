@@ -1,0 +1,29 @@
+// redis://[[USER]:PASSWORD@]HOST[:PORT][/DB], and rediss:// for TLS, as redis-cli and client libraries take them.
+#pragma once
+
+#include "base/result.hpp"
+#include "config/address.hpp"
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace crema::cli {
+
+struct redis_url {
+  config::address where; ///< The port is 6379 unless the URL has one.
+  bool tls = false;
+  std::string user; ///< Empty: the default user.
+  std::optional<std::string> password;
+  std::optional<uint16_t> db;
+};
+
+/// True if the text has the form SCHEME://..., whatever the scheme.
+inline bool is_url(std::string_view text) { return text.find("://") != std::string_view::npos; }
+
+/// Decodes %XX in the user and the password. A single word before the '@' is the password, as for redis-cli.
+/// A failure never repeats the URL, which may hold a password.
+result<redis_url> parse_redis_url(std::string_view text);
+
+} // namespace crema::cli
