@@ -65,6 +65,7 @@ using replica_messages =
 using gossiper_messages =
     accepts<heartbeat, lease_note,   // From peers' gossipers.
             publication,             // Likewise; and from the node, to be told to all.
+            client_note,             // Likewise; and from the node or a peer, to be passed on.
             script_query,            // From the node. -> its callback
             script_note,             // From peers' gossipers. -> script_note
             relayed_batch, relayed_publication, // From peers whose link to a third node is broken; passed on.
@@ -118,7 +119,7 @@ using node_messages =
             sync_point_query, repair_query,          // To handoff.
             count_query,                             // To a coordinator.
             script_query,                            // To the gossiper.
-            publication,                             // Of a client; to the gossiper.
+            publication, client_note,                // From the gateway; to the gossiper.
             look_elsewhere, tick,
             stop_soon,                               // Drains the node whoever is left.
             stop_request>;                           // Stops all others in order, then quits.

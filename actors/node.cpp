@@ -238,8 +238,13 @@ caf::behavior node(node_self self, env_ptr env, node_options options) {
                                   self->state.ring_manager),
                               x);
       },
-      [self](const publication& x) {
-        self->send(self->state.gossiper, publication{x.version, self->state.env->self, x.channel, x.text});
+      [self](publication& x) {
+        x.from = self->state.env->self;
+        self->send(self->state.gossiper, std::move(x));
+      },
+      [self](client_note& x) {
+        x.from = self->state.env->self;
+        self->send(self->state.gossiper, std::move(x));
       },
       [self](const script_query& x) { self->send(self->state.gossiper, x); },
       [self](const count_query& x) { self->send(self->state.coordinators.front(), x); },

@@ -10,6 +10,7 @@
 #include "commands/keyspace.hpp"
 #include "config/cluster_config.hpp"
 #include "messages/client.hpp"
+#include "messages/client_exchange.hpp"
 #include "protocol/data/hybrid_clock.hpp"
 #include "protocol/link/failure_detector.hpp"
 #include "protocol/log_limits.hpp"
@@ -61,6 +62,13 @@ struct collection_gate {
   std::atomic<bool> wanted{false}; ///< A request waits to write the first collection.
 };
 
+/// Keys that have expired. Each is counted by one node: the primary or the first owner of its partition.
+struct expiry_counts {
+  std::atomic<uint64_t> own{0}, of_peers{0};
+};
+
+class sentinel_board;
+
 struct node_env {
   node_id self{};
   std::string name;
@@ -89,6 +97,8 @@ struct node_env {
   std::shared_ptr<lease_table> leases = std::make_shared<lease_table>();
   std::shared_ptr<settled_table> settled = std::make_shared<settled_table>();
   std::shared_ptr<collection_gate> collections = std::make_shared<collection_gate>();
+  std::shared_ptr<expiry_counts> expired = std::make_shared<expiry_counts>();
+  std::shared_ptr<sentinel_board> sentinel; ///< Null: the node has no Redis clients.
   /// sync_planner::founding(), from the moment it is known.
   std::shared_ptr<std::atomic<uint64_t>> founding = std::make_shared<std::atomic<uint64_t>>(0);
   /// How many links of single lanes stand (actors/link/fast_path/lane_link.cpp).
@@ -96,15 +106,17 @@ struct node_env {
   std::shared_ptr<node_clock> clock; ///< Null: the clocks of the members are not compared.
   std::shared_ptr<spdlog::logger> log;
   /// A client of another node has published something. May be empty.
-  std::function<void(const std::string& channel, const std::string& text)> published;
+  std::function<void(const std::string& channel, const std::string& text, bool sharded)> published;
+  /// Null until the gateway exists, which is before the first link. The gateway outlives the actors.
+  std::shared_ptr<std::atomic<client_exchange*>> gateway = std::make_shared<std::atomic<client_exchange*>>(nullptr);
   /// Sends a keyspace notification to the subscribers at all nodes. Thread-safe; may be empty.
   std::function<void(std::string channel, std::string text)> publish;
   /// The scripts that clients have loaded: all that this node knows, and one of another node (was it new?). May be
   /// empty.
   std::function<std::vector<script_news>()> loaded_scripts;
   std::function<bool(const script_news&)> learn_script;
-  /// True if the gateway has a command of this name. Thread-safe; may be empty.
-  std::function<bool(std::string_view name)> is_client_command;
+  /// A script_name_check: true if the gateway has a command of this name. Thread-safe; may be empty.
+  std::function<bool(std::string_view name, bool is_called)> is_client_command;
 
   const std::string& name_of(node_id id) const {
     if (id == self)

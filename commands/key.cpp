@@ -79,9 +79,11 @@ result<reply> copy_key(const arguments& args, keyspace& keys) {
   return reply::integer(1);
 }
 
-result<reply> ping(const arguments& args, keyspace& /*keys*/) {
+result<reply> ping(const arguments& args, keyspace& keys) {
   if (args.size() > 2)
     return wrong_arity(args[0]);
+  if (keys.options().for_subscriber)
+    return reply::array_of(reply::bulk("pong"), reply::bulk(args.size() > 1 ? args[1] : ""));
   return args.size() > 1 ? reply::bulk(args[1]) : reply::status("PONG");
 }
 

@@ -67,6 +67,8 @@ struct keyspace_options {
   unsigned events = 0; ///< The event classes to report.
   uint64_t seed = 0;
   bool in_script = false;
+  bool for_subscriber = false; ///< The client speaks RESP2 and has subscriptions, so it expects only messages.
+  bool for_tracker = false;    ///< The client tracks keys, so a script tells it if it has read none.
 };
 
 /// The report of a blocking command that has found nothing to return.

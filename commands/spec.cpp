@@ -19,9 +19,12 @@ std::vector<std::string_view> names_of_bits(uint64_t bits, std::initializer_list
 } // namespace
 
 std::vector<std::string_view> command_spec::flag_names() const {
-  return names_of_bits(flags, {"write", "readonly", "denyoom", "admin", "pubsub", "noscript", "blocking", "loading",
-                               "stale", "skip_monitor", "skip_slowlog", "fast", "no_auth", "no_mandatory_keys",
-                               "movablekeys", "allow_busy"});
+  auto names = names_of_bits(flags, {"write", "readonly", "denyoom", "admin", "pubsub", "noscript", "blocking",
+                                     "loading", "stale", "skip_monitor", "skip_slowlog", "fast", "no_auth",
+                                     "no_mandatory_keys", "movablekeys", "allow_busy"});
+  for (auto name : names_of_bits(flags / flag::no_async_loading, {"no_async_loading", "no_multi"}))
+    names.push_back(name);
+  return names;
 }
 
 bool command_spec::is_in(std::string_view acl_category) const {
@@ -34,8 +37,8 @@ bool command_spec::is_in(std::string_view acl_category) const {
                                                        {"slow", !has(flag::fast)},
                                                        {"dangerous", has(flag::admin | flag::dangerous)}};
   for (auto [implied_name, applies] : implied)
-    if (acl_category == implied_name)
-      return applies;
+    if (applies && acl_category == implied_name)
+      return true;
   auto own = split(category);
   return std::find(own.begin(), own.end(), acl_category) != own.end();
 }
@@ -62,7 +65,8 @@ unsigned actual_use(unsigned use, const std::vector<std::string_view>& args) {
 }
 
 std::vector<std::string_view> key_flag_names(unsigned use) {
-  return names_of_bits(use, {"RO", "RW", "OW", "RM", "access", "update", "insert", "delete", "variable_flags"});
+  return names_of_bits(use,
+                       {"RO", "RW", "OW", "RM", "access", "update", "insert", "delete", "variable_flags", "not_key"});
 }
 
 const std::vector<std::string_view>& all_categories() {

@@ -54,6 +54,7 @@ enum : uint64_t {
   /// Released versions lack the command. A strong bucket refuses it while one of them is a member.
   needs_upgrade = 1ULL << 26,
   on_collections = strong_only | needs_upgrade,
+  checks_absence = 1ULL << 27, ///< Stores a value after a look at whether its key exists. Quorums take two steps.
 
   // Order and transactions.
   barrier = 1ULL << 28,              ///< Waits for all earlier commands of the connection, and later ones wait for it.
@@ -81,6 +82,10 @@ enum : uint64_t {
   names_patterns = 1ULL << 51,   ///< All arguments are channel patterns.
   reads_any_key = 1ULL << 52,    ///< Returns values of keys that it does not name.
   reads_by_pattern = 1ULL << 53, ///< The options BY and GET read keys that it does not name.
+
+  // More of Redis' flags.
+  no_async_loading = 1ULL << 62,
+  no_multi = 1ULL << 63,
 };
 } // namespace flag
 
@@ -96,6 +101,7 @@ enum : uint16_t {
   inserts = 1 << 6,
   deletes = 1 << 7,
   variable = 1 << 8, ///< Without the option GET the key is only overwritten.
+  not_key = 1 << 9,  ///< A sharded channel, which cluster clients route like a key.
 
   read_value = read_only | accesses,
   modify = read_write | accesses | updates,
@@ -173,7 +179,7 @@ struct command_spec {
     return arity >= 0 ? count == arity : count >= -arity;
   }
   bool is_subcommand() const { return name.find('|') != std::string_view::npos; }
-  bool takes_keys() const { return keys.runs[0].first > 0; }
+  bool takes_keys() const { return keys.runs[0].first > 0 && keys.runs[0].use != key_use::not_key; }
   bool takes_one_key() const {
     return keys.end() == keys.begin() + 1 && keys.runs[0].last == 0 && !has(flag::movablekeys);
   }
@@ -192,6 +198,8 @@ struct command_spec {
   /// @pre accepts(args.size())
   template <class Arguments, class Visit>
   void for_each_key(const Arguments& args, Visit visit) const {
+    if (!takes_keys())
+      return;
     for (const auto& run : keys) {
       auto first = static_cast<size_t>(run.first);
       auto end = run.last < 0 ? args.size() - static_cast<size_t>(-1 - run.last)

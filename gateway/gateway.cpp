@@ -4,6 +4,7 @@
 #include "gateway/metrics.hpp"
 #include "gateway/protected_mode.hpp"
 #include "gateway/resp/server.hpp"
+#include "gateway/sentinel/events.hpp"
 
 #include <prometheus/registry.h>
 #include <prometheus/text_serializer.h>
@@ -55,6 +56,7 @@ struct gateway::implementation {
   resp::environment env;
   resp::server clients;
   http::server web;
+  resp::sentinel_events events{env};
 };
 
 gateway::gateway(options opts, client_backend& backend)
@@ -71,10 +73,16 @@ std::optional<std::string> gateway::start() {
     return "RESP: " + *failure;
   }
   warn_of_open_door(implementation_->env);
+  implementation_->env.opts().sentinel->watch([&own = *implementation_](const sentinel_state& state) {
+    own.events.on_change(state);
+    if (own.env.cut_off.exchange(state.sends_clients_away()) != state.sends_clients_away())
+      own.clients.drained();
+  });
   return {};
 }
 
 void gateway::stop() {
+  implementation_->env.opts().sentinel->watch(nullptr);
   implementation_->clients.stop();
   implementation_->env.passwords.stop(); // Its answers would find nobody.
   implementation_->web.stop();
@@ -82,17 +90,23 @@ void gateway::stop() {
 
 void gateway::set_view(cluster_view view) { implementation_->env.set_view(std::move(view)); }
 
-void gateway::published(const std::string& channel, const std::string& text) {
-  implementation_->env.tell_listeners(std::make_shared<const resp::published>(resp::published{channel, text}));
+void gateway::published(const std::string& channel, const std::string& text, bool sharded) {
+  implementation_->env.tell_listeners(std::make_shared<const resp::published>(resp::published{channel, text, sharded}));
 }
 
 void gateway::publish(std::string channel, std::string text) {
   published(channel, text);
-  implementation_->node.publish(std::move(channel), std::move(text));
+  implementation_->node.publish(std::move(channel), std::move(text), false);
 }
+
+client_exchange& gateway::exchange() { return implementation_->env.peers; }
 
 std::vector<script_news> gateway::loaded_scripts() const { return implementation_->env.scripts.all(); }
 bool gateway::learn_script(const script_news& news) { return implementation_->env.scripts.learn(news); }
+
+void gateway::note_refused_in_script(std::string_view command) {
+  implementation_->env.unsupported.note(command, "is not supported in scripts", "a script");
+}
 
 void gateway::ready() { implementation_->clients.ready(); }
 

@@ -67,6 +67,8 @@ std::vector<MetricFamily> collect_metrics(resp::environment& env) {
   };
   add("crema_clients_connected", "RESP connections", env.connected, MetricType::Gauge);
   add("crema_clients_blocked", "Clients that wait in a blocking command", env.blocked, MetricType::Gauge);
+  add("crema_clients_tracking", "Clients that get invalidations", env.tracking.clients, MetricType::Gauge);
+  add("crema_tracked_keys", "Keys that these clients may have cached", env.tracking.keys, MetricType::Gauge);
   add("crema_clients_max", "So many may connect", env.opts().max_clients, MetricType::Gauge);
   add("crema_clients_accepted_total", "RESP connections accepted so far", env.accepted);
   add("crema_clients_rejected_total", "RESP connections beyond max_clients", env.rejected);

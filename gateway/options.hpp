@@ -5,6 +5,7 @@
 #include "commands/function_library.hpp"
 #include "config/cluster_config.hpp"
 #include "gateway/acl/user_table.hpp"
+#include "messages/sentinel_board.hpp"
 #include "protocol/data/past.hpp"
 #include "protocol/ring/bucket_keys.hpp"
 #include "protocol/ring/ring.hpp"
@@ -49,8 +50,9 @@ struct cluster_view {
   struct node {
     std::string name, host;
     uint16_t resp_port = 0;
+    node_id id{};
     friend bool operator==(const node& a, const node& b) {
-      return a.name == b.name && a.host == b.host && a.resp_port == b.resp_port;
+      return a.name == b.name && a.host == b.host && a.resp_port == b.resp_port && a.id == b.id;
     }
   };
   std::vector<protocol::bucket> buckets; ///< Not empty. Connections start in the one with db 0, or the first.
@@ -87,6 +89,7 @@ struct options {
   std::string cluster;
   uint64_t origin = 0; ///< Tells clusters of one name apart (protocol::ring::origin).
   std::string node;    ///< This node's name.
+  node_id self{};
   std::string version;
   endpoint resp{"127.0.0.1", 0};
   endpoint http{"127.0.0.1", 0};
@@ -118,6 +121,11 @@ struct options {
   std::function<std::set<std::string>()> up;
   /// For INFO. Answers soon, from any thread. Unset: nothing is known.
   std::function<void(bucket_keys_answer)> count_keys;
+  /// For INFO: in the whole cluster. From any thread.
+  std::function<uint64_t()> expired_keys = [] { return uint64_t{0}; };
+  /// For SHUTDOWN: begins an orderly stop of the node. From any thread.
+  std::function<void()> shut_down = [] {};
+  std::shared_ptr<sentinel_board> sentinel = std::make_shared<sentinel_board>(node_id{});
   /// True while a member runs a release without collections. From any thread.
   std::function<bool()> has_older_members = [] { return false; };
   /// For SCRIPT LOAD: an error, or nothing. From any thread. Unset: all are taken.

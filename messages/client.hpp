@@ -211,7 +211,9 @@ public:
   /// Lists every key that is there all the time, and none that was deleted before.
   virtual void list_keys(key_query query, std::function<void(key_page)> answer) = 0;
   /// Tells all other nodes of a message, for their clients. Who is away misses it.
-  virtual void publish(std::string channel, std::string text) = 0;
+  virtual void publish(std::string channel, std::string text, bool sharded) = 0;
+  /// Sends a note to client_exchange::on_note() of another node. It may be lost.
+  virtual void send_note(node_id to, std::string note) = 0;
   /// `done` is called when all nodes that are linked know it, or after a second. The others learn it when they link.
   virtual void share_script(script_news news, std::function<void()> done) = 0;
 };

@@ -2,6 +2,8 @@
 #pragma once
 
 #include "messages/replica.hpp"
+#include "protocol/link/master_choice.hpp"
+#include "protocol/link/sentinel_usage.hpp"
 
 #include <caf/actor.hpp>
 
@@ -91,12 +93,13 @@ struct join_request {
 };
 struct join_answer {
   uint16_t version = message_version_newest;
-  std::string shape; ///< config::shape_of the cluster.
-  std::string ring;  ///< The encoded ring that names the node; empty: it is to wait.
+  std::string shape;    ///< config::shape_of the cluster.
+  std::string ring;     ///< The encoded ring that names the node; empty: it is to wait.
+  std::string member{}; ///< The name of the node that answers.
 
   template <class Inspector>
   friend typename Inspector::result_type inspect(Inspector& f, join_answer& x) {
-    return inspect_versioned(f, "crema::join_answer", x.version, x.shape, x.ring);
+    return inspect_versioned(f, "crema::join_answer", x.version, x.shape, x.ring, since(23, x.version, x.member));
   }
 };
 
@@ -151,10 +154,24 @@ struct publication {
   uint16_t version = message_version_newest;
   node_id from{};
   std::string channel, text;
+  bool sharded = false; ///< Since version 23. Such a message is not sent to older nodes.
 
   template <class Inspector>
   friend typename Inspector::result_type inspect(Inspector& f, publication& x) {
-    return inspect_versioned(f, "crema::publication", x.version, x.from, x.channel, x.text);
+    return inspect_versioned(f, "crema::publication", x.version, x.from, x.channel, x.text,
+                             since(first_with_client_notes, x.version, x.sharded));
+  }
+};
+
+/// Gateway -> gateway, through their gossipers and perhaps that of a relay. Since version 23.
+struct client_note {
+  uint16_t version = message_version_newest;
+  node_id from{}, to{};
+  std::string bytes; ///< protocol/clients/note_streams.hpp
+
+  template <class Inspector>
+  friend typename Inspector::result_type inspect(Inspector& f, client_note& x) {
+    return inspect_versioned(f, "crema::client_note", x.version, x.from, x.to, x.bytes);
   }
 };
 
@@ -200,13 +217,22 @@ struct heartbeat {
   int64_t heard = 0;
   uint64_t wall = 0, agreed = 0; ///< protocol::told_time.
   std::vector<node_id> reaches;  ///< The peers that the sender can relay requests to. Since version 22.
+  static constexpr uint16_t first_with_sentinel = 23; ///< The version of the following fields.
+  protocol::master_note master{};
+  protocol::sentinel_usage sentinel{};
+  uint64_t expired_keys = 0; ///< Counted by the sender since its start.
 
   template <class Inspector>
   friend typename Inspector::result_type inspect(Inspector& f, heartbeat& x) {
-    return inspect_versioned(f, "crema::heartbeat", x.version, x.from, x.epoch, x.epoch_taken, x.to_get, x.got,
-                             x.former, x.time, x.stored, x.disk_free, x.drained, since(13, x.version, x.release),
-                             since(14, x.version, x.heard), since(14, x.version, x.wall),
-                             since(14, x.version, x.agreed), since(first_with_relays, x.version, x.reaches));
+    return inspect_versioned(
+        f, "crema::heartbeat", x.version, x.from, x.epoch, x.epoch_taken, x.to_get, x.got, x.former, x.time, x.stored,
+        x.disk_free, x.drained, since(13, x.version, x.release), since(14, x.version, x.heard),
+        since(14, x.version, x.wall), since(14, x.version, x.agreed), since(first_with_relays, x.version, x.reaches),
+        since(first_with_sentinel, x.version, x.master.ticket), since(first_with_sentinel, x.version, x.master.lowest),
+        since(first_with_sentinel, x.version, x.master.floor), since(first_with_sentinel, x.version, x.sentinel.seen),
+        since(first_with_sentinel, x.version, x.sentinel.names),
+        since(first_with_sentinel, x.version, x.sentinel.replica_hosts),
+        since(first_with_sentinel, x.version, x.expired_keys));
   }
 };
 

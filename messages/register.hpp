@@ -58,7 +58,8 @@
   each(relayed_publication) \
   each(relayed_listing) \
   each(relayed_count) \
-  each(script_note)
+  each(script_note) \
+  each(client_note)
 // clang-format on
 
 #define CREMA_ADD(type) CAF_ADD_TYPE_ID(crema, (crema::type))

@@ -38,7 +38,7 @@ constexpr uint16_t first_with_min_in_sync = 21, first_without_log_gaps = 21;
 constexpr uint16_t first_with_excerpts = 22, first_with_whole_groups = 22, first_with_sync_times = 22,
                    first_with_relays = 22, first_with_shared_candidates = 22, first_with_shared_scripts = 22,
                    first_with_page_sizes = 22;
-constexpr uint16_t first_with_collections = 23;
+constexpr uint16_t first_with_collections = 23, first_with_client_notes = 23;
 
 struct spoken_versions {
   uint16_t oldest = message_version_oldest;

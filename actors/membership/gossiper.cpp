@@ -2,6 +2,7 @@
 #include "actors/membership/lease_keeper.hpp"
 #include "actors/membership/relay.hpp"
 #include "actors/membership/script_spread.hpp"
+#include "messages/sentinel_board.hpp"
 #include "protocol/link/failure_detector.hpp"
 
 namespace crema {
@@ -25,7 +26,8 @@ struct gossiper_state {
   std::vector<caf::actor> listeners;  // Of who is up.
   std::vector<caf::actor> time_users; // And of times.
   std::unique_ptr<protocol::failure_detector> detector;
-  std::map<node_id, peer> peers; // Linked ones.
+  std::map<node_id, peer> peers;            // Linked ones.
+  std::map<node_id, uint64_t> expired_keys; // As each peer told last, also over an earlier link.
   uint64_t epoch = 0;
   protocol::node_progress progress; // Of this node; so are these.
   protocol::node_usage usage;
@@ -61,6 +63,12 @@ void beat(gossiper_self self, const gossiper_state::peer& peer) {
   h.drained = st.drained;
   h.release = st.env->release;
   h.reaches = st.relays->reaches();
+  h.expired_keys = st.env->expired->own;
+  if (st.env->sentinel) {
+    auto known = st.env->sentinel->get();
+    h.master = known.choice.note();
+    h.sentinel = std::move(known.usage);
+  }
   if (peer.time_heard != 0)
     h.heard = peer.time_heard + h.time - peer.heard_at;
   if (st.env->clock) {
@@ -80,6 +88,8 @@ void publish(gossiper_self self, const std::vector<protocol::failure_detector::c
   auto& st = self->state;
   for (const auto& c : changes) {
     st.env->log->info("{} is {}: {}", st.env->name_of(c.node), c.up ? "up" : "down", c.why);
+    if (st.env->sentinel && !c.up)
+      st.env->sentinel->change([&c](sentinel_state& x) { x.choice.lose(c.node); });
     for (const auto& listener : st.listeners)
       self->send(listener, peer_liveness{c.node, c.up, c.why});
     st.relays->on_liveness(c.node, c.up);
@@ -154,6 +164,21 @@ void tell_progress(gossiper_self self, gossiper_state::peer& p, const heartbeat&
     self->send(listener, peer_epoch{h.from, h.epoch_taken});
 }
 
+void hear_sentinel(gossiper_self self, const heartbeat& h) {
+  auto hear = [&h](sentinel_state& x) {
+    x.choice.hear(h.from, h.master);
+    x.usage.learn(h.sentinel);
+    x.replica_hosts_of_peers[h.from] = h.sentinel.replica_hosts;
+  };
+  if (const auto& board = self->state.env->sentinel; board && board->change(hear))
+    beat_all(self); // Clients wait until the nodes agree.
+}
+
+void count_expired_keys(gossiper_state& st, const heartbeat& h) {
+  auto before = std::exchange(st.expired_keys[h.from], h.expired_keys);
+  st.env->expired->of_peers += h.expired_keys - (before <= h.expired_keys ? before : 0); // Less: it has restarted.
+}
+
 /// Not each time: it is rarely looked at, and to be a second out does not matter.
 void tell_time(gossiper_self self, node_id node, gossiper_state::peer& p, int64_t time) {
   if (time <= p.time_told || time - p.time_told < gossiper_state::time_told_every.count())
@@ -211,6 +236,8 @@ caf::behavior gossiper(gossiper_self self, const env_ptr& env, std::vector<caf::
         compare_clocks(self, from->second, h);
         tell_time(self, h.from, from->second, h.time);
         tell_progress(self, from->second, h);
+        hear_sentinel(self, h);
+        count_expired_keys(s, h);
         publish(self, s.detector->heard(h.from, now(self)));
         s.relays->on_heartbeat(h);
       },
@@ -220,10 +247,12 @@ caf::behavior gossiper(gossiper_self self, const env_ptr& env, std::vector<caf::
       },
       [self](const publication& x) {
         const auto& s = self->state;
-        if (x.from != s.env->self)
-          return s.env->published && s.env->speaks.include(x.version) ? s.env->published(x.channel, x.text) : void();
-        s.relays->publish(x);
+        if (x.from == s.env->self)
+          s.relays->publish(x);
+        else if (s.env->published && s.env->speaks.include(x.version))
+          s.env->published(x.channel, x.text, x.sharded);
       },
+      [self](client_note& x) { self->state.relays->pass_on(x); },
       [self](const script_query& x) { self->state.scripts->on_query(x); },
       [self](const script_note& x) { return self->state.scripts->on_note(x); },
       [self](relayed_batch& x) { self->state.relays->forward(x); },

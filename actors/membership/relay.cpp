@@ -14,7 +14,19 @@ relay::relay(caf::event_based_actor& self, env_ptr env, std::vector<caf::actor> 
 
 // -- Routes of this node ----------------------------------------------------------------------------------------------
 
+void relay::on_linked(const peer_linked& x) {
+  peers_[x.node] = {x.handles, x.version};
+  tell_gateway();
+}
+
+void relay::on_unlinked(node_id node) {
+  peers_.erase(node);
+  tell_gateway();
+}
+
 void relay::on_liveness(node_id node, bool up) {
+  if (auto found = peers_.find(node); found != peers_.end())
+    found->second.is_down = !up;
   routes_.on_liveness(node, up);
   update_routes();
 }
@@ -27,6 +39,8 @@ void relay::on_heartbeat(const heartbeat& h) {
 
 void relay::on_tick() {
   update_routes();
+  if (auto* gateway = env_->gateway->load())
+    gateway->on_tick();
   auto unanswerable = now() - primary_timeout(env_->config) - env_->config.read_timeout;
   while (!forwarded_.empty() && forwarded_.begin()->second.at < unanswerable)
     forwarded_.erase(forwarded_.begin());
@@ -39,6 +53,32 @@ void relay::update_routes() {
     for (const auto& listener : listeners_)
       self_.send(listener, peer_route{node, via, via ? peers_.at(*via).handles.gossiper : caf::actor{}});
   }
+  tell_gateway();
+}
+
+const relay::peer* relay::first_hop(node_id node) const {
+  auto route = routes_.routes().find(node);
+  auto found = peers_.find(route != routes_.routes().end() ? route->second : node);
+  return found != peers_.end() && !found->second.is_down ? &found->second : nullptr;
+}
+
+void relay::tell_gateway() {
+  auto* gateway = env_->gateway->load();
+  if (gateway == nullptr)
+    return;
+  std::map<node_id, bool> reachable;
+  auto add = [&](node_id node) {
+    if (const auto* hop = first_hop(node))
+      reachable[node] = hop->version >= first_with_client_notes;
+  };
+  for (const auto& [node, x] : peers_)
+    add(node);
+  for (const auto& [node, via] : routes_.routes())
+    add(node);
+  if (reachable != reachable_) {
+    reachable_ = std::move(reachable);
+    gateway->on_peers(reachable_);
+  }
 }
 
 std::vector<node_id> relay::reaches() const {
@@ -50,13 +90,27 @@ std::vector<node_id> relay::reaches() const {
 }
 
 void relay::publish(const publication& x) {
+  auto oldest = x.sharded ? first_with_client_notes : first_with_modes;
   for (const auto& [node, to] : peers_)
-    if (to.version >= first_with_modes && routes_.routes().count(node) == 0)
-      self_.send(to.handles.gossiper, publication{to.version, x.from, x.channel, x.text});
-  for (const auto& [node, via] : routes_.routes()) {
-    const auto& by = peers_.at(via);
-    self_.send(by.handles.gossiper, relayed_publication{by.version, node, {by.version, x.from, x.channel, x.text}});
-  }
+    if (to.version >= oldest && routes_.routes().count(node) == 0)
+      self_.send(to.handles.gossiper, publication{to.version, x.from, x.channel, x.text, x.sharded});
+  for (const auto& [node, via] : routes_.routes())
+    if (const auto& by = peers_.at(via); by.version >= oldest)
+      self_.send(by.handles.gossiper,
+                 relayed_publication{by.version, node, {by.version, x.from, x.channel, x.text, x.sharded}});
+}
+
+void relay::pass_on(client_note& x) {
+  auto* gateway = env_->gateway->load();
+  if (gateway == nullptr || !env_->speaks.include(x.version))
+    return;
+  if (x.to == env_->self)
+    return gateway->on_note(x.from, x.bytes);
+  const auto* hop = x.from == env_->self ? first_hop(x.to) : target(x.version, x.to);
+  if (hop == nullptr || hop->version < first_with_client_notes)
+    return; // The gateways notice the gap.
+  x.version = hop->version;
+  self_.send(hop->handles.gossiper, std::move(x));
 }
 
 // -- Messages of other nodes ------------------------------------------------------------------------------------------
@@ -106,7 +160,8 @@ void relay::send_back(answer_batch& x) {
 }
 
 void relay::forward(relayed_publication& x) {
-  if (const auto* to = target(x.version, x.to)) {
+  if (const auto* to = target(x.version, x.to);
+      to != nullptr && (!x.message.sharded || to->version >= first_with_client_notes)) {
     x.message.version = to->version;
     self_.send(to->handles.gossiper, std::move(x.message));
   }

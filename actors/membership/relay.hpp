@@ -19,8 +19,8 @@ public:
   /// @param listeners are sent a peer_route for each change.
   relay(caf::event_based_actor& self, env_ptr env, std::vector<caf::actor> listeners);
 
-  void on_linked(const peer_linked& x) { peers_[x.node] = {x.handles, x.version}; }
-  void on_unlinked(node_id node) { peers_.erase(node); }
+  void on_linked(const peer_linked& x);
+  void on_unlinked(node_id node);
   /// After the listeners have heard of it.
   void on_liveness(node_id node, bool up);
   void on_heartbeat(const heartbeat& h);
@@ -30,6 +30,8 @@ public:
 
   /// Sends the message of a client of this node to all peers, directly or by their routes.
   void publish(const publication& x);
+  /// Takes a note one step towards the gateway that it is for.
+  void pass_on(client_note& x);
 
   // The current message is from a peer that uses this node as its relay.
   void forward(relayed_batch& x);
@@ -43,7 +45,8 @@ private:
   struct peer {
     peer_handles handles;
     uint16_t version = 0;
-    int64_t time = 0; // Its newest heartbeat::time.
+    int64_t time = 0;     // Its newest heartbeat::time.
+    bool is_down = false; // Unlike a peer that has just linked, and has not been heard yet.
   };
   /// Coordinators number their requests independently, so operations get new numbers here.
   struct forwarded_batch {
@@ -55,6 +58,9 @@ private:
 
   protocol::monotonic now() const { return self_.clock().now().time_since_epoch(); }
   void update_routes();
+  /// The peer through which a message goes to `node`, which may be that node. Null: there is none.
+  const peer* first_hop(node_id node) const;
+  void tell_gateway();
   /// Null: there is no link to it, or the message is in an unknown version.
   const peer* target(uint16_t version, node_id to) const;
   template <class Reply, class Request>
@@ -67,6 +73,7 @@ private:
   std::map<node_id, peer> peers_;                 // Linked ones.
   std::map<uint64_t, forwarded_batch> forwarded_; // By the new number of the first operation.
   uint64_t next_request_ = 1;
+  std::map<node_id, bool> reachable_; // As the gateway was told.
 };
 
 } // namespace crema

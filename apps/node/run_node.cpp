@@ -13,8 +13,8 @@
 #include "apps/node/file_limit.hpp"
 #include "apps/node/join.hpp"
 #include "apps/node/logging.hpp"
+#include "apps/node/process.hpp"
 #include "apps/node/scheduling.hpp"
-#include "apps/node/service_manager.hpp"
 #include "apps/node/start_checks.hpp"
 #include "commands/scripting/script_runner.hpp"
 #include "config/founding.hpp"
@@ -23,7 +23,6 @@
 #include "config/share_of_memory.hpp"
 #include "gateway/dispatch/command_table.hpp"
 #include "gateway/gateway.hpp"
-#include "gateway/http/waiting_server.hpp"
 #include "storage/data_directory.hpp"
 #include "storage/identity_file.hpp"
 #include "storage/keyspace_counter.hpp"
@@ -33,13 +32,11 @@
 
 #include <algorithm>
 #include <atomic>
-#include <cerrno>
 #include <csignal>
 #include <cstdio>
 #include <filesystem>
 #include <future>
 #include <map>
-#include <mutex>
 #include <random>
 #include <thread>
 
@@ -50,31 +47,12 @@ namespace crema {
 namespace {
 
 constexpr int exit_ok = 0, exit_failure = 1, exit_configuration = 2;
-constexpr std::chrono::milliseconds stop_limit{4500}; // An orderly stop that takes longer has failed.
 
 int refuse(const config::cluster_config& config, const std::vector<config::problem>& problems) {
   for (const auto& p : problems)
     fmt::print(stderr, "{}\n", config::to_string(config.file, p));
   return exit_configuration;
 }
-
-/// Written by one thread, read by another.
-template <class T>
-class shared_value {
-public:
-  void set(T value) {
-    std::lock_guard lock{mutex_};
-    value_ = std::move(value);
-  }
-  T get() const {
-    std::lock_guard lock{mutex_};
-    return value_;
-  }
-
-private:
-  mutable std::mutex mutex_;
-  T value_;
-};
 
 class caf_config : public caf::actor_system_config {
 public:
@@ -84,35 +62,6 @@ public:
 uint64_t random_u64() {
   std::random_device random;
   return uint64_t{random()} << 32 | random();
-}
-
-/// All threads are started with these blocked; main takes them with sigwait.
-sigset_t block_signals() {
-  sigset_t signals;
-  sigemptyset(&signals);
-  sigaddset(&signals, SIGTERM);
-  sigaddset(&signals, SIGINT);
-  pthread_sigmask(SIG_BLOCK, &signals, nullptr);
-  std::signal(SIGPIPE, SIG_IGN);
-  return signals;
-}
-
-/// Ends the process if an orderly stop hangs, or at the second signal.
-void watch_stop(sigset_t signals, std::shared_ptr<spdlog::logger> log) {
-  std::thread([signals, log = std::move(log)] {
-    auto end = std::chrono::steady_clock::now() + stop_limit;
-    int got = -1;
-    do { // A process that is stopped and continued (also by a debugger or a leak checker) ends the wait early.
-      auto left = std::max<std::chrono::nanoseconds>(end - std::chrono::steady_clock::now(), {});
-      timespec limit{};
-      limit.tv_sec = left / std::chrono::seconds{1};
-      limit.tv_nsec = left % std::chrono::seconds{1} / std::chrono::nanoseconds{1};
-      got = sigtimedwait(&signals, nullptr, &limit);
-    } while (got < 0 && errno == EINTR);
-    log->critical("{}", got > 0 ? "second signal: exit at once" : "the orderly stop hangs: exit at once");
-    log->flush();
-    std::_Exit(exit_failure);
-  }).detach();
 }
 
 /// Before it stops: clients go to other nodes, and other nodes stop counting on this one; what is under way is
@@ -126,39 +75,11 @@ void leave_orderly(const caf::actor& root, gateway::gateway& clients, bool has_p
     std::this_thread::sleep_for(look_every);
 }
 
-/// What the process has before its data directory is open.
-struct process {
-  std::shared_ptr<spdlog::logger> log;
-  sigset_t signals;
-  std::shared_ptr<tls::credentials> own_tls;
-  std::shared_ptr<const config::peer_secret> secret;
-  std::string recovery_password;
-  std::shared_ptr<shared_value<std::string>> stuck = std::make_shared<shared_value<std::string>>();
-  service_manager manager{[stuck = stuck] { return stuck->get().empty(); }};
-
-  std::shared_ptr<tls::credentials> tls_for_clients() const {
-    return own_tls && own_tls->how().clients != tls::use::off ? own_tls : nullptr;
-  }
-
-  /// Runs a step that waits for the cluster, perhaps for days. Supervisors see a live process meanwhile.
-  template <class Step>
-  join_end wait_for_cluster(const config::node_config& me, Step step) const {
-    constexpr auto why = "waiting to become a member";
-    gateway::http::waiting_server probes{why, tls_for_clients(), log};
-    if (auto failure = probes.start(me.http_host, me.http_port)) {
-      log->critical("HTTP: {}", *failure);
-      return join_end::refused;
-    }
-    manager.ready(why);
-    return step();
-  }
-};
-
 /// Everything between an open store and its end. @returns the exit code.
 /// @param file the configuration as it was read; `config` is what the cluster began with.
 int serve(const config::cluster_config& file, const config::cluster_config& config, const config::node_config& me,
           const std::shared_ptr<storage::store>& store, storage::data_directory& directory, const process& self,
-          const join_client* joining, const std::optional<running_cluster>& running) {
+          join_client* joining, const std::optional<running_cluster>& running) {
   const auto& log = self.log;
   const auto& own_tls = self.own_tls;
   auto incarnation = random_u64();
@@ -177,7 +98,8 @@ int serve(const config::cluster_config& file, const config::cluster_config& conf
       log->critical("{}", failed);
       return exit_failure;
     }
-  auto ring = load_or_claim_ring(*store, config);
+  // Two clusters that one `crema serve` command line founds must not take each other's nodes for their own.
+  auto ring = load_or_claim_ring(*store, config, self.hooks != nullptr ? random_u64() : 0);
   if (!ring.ring) {
     log->critical("{}", ring.error);
     return ring.misconfigured ? exit_configuration : exit_failure;
@@ -195,8 +117,14 @@ int serve(const config::cluster_config& file, const config::cluster_config& conf
       log->error("{}", noted.error);
   };
   note_change(*ring.ring);
-  for (const auto& p : config::differences(file, me.name, *ring.ring))
-    log->warn("{}", config::to_string(file.file, p));
+  if (self.hooks == nullptr)
+    for (const auto& p : config::differences(file, me.name, *ring.ring))
+      log->warn("{}", config::to_string(file.file, p));
+  auto places = self.hooks != nullptr ? self.hooks->on_start(*ring.ring) : node_hooks::addresses{};
+  if (!places) {
+    log->critical("{}", places.error().text);
+    return exit_configuration;
+  }
   auto clocks = store->load_clocks();
   if (!clocks.what.ok()) {
     log->critical("{}", clocks.what.error);
@@ -215,7 +143,7 @@ int serve(const config::cluster_config& file, const config::cluster_config& conf
   env->clock = make_node_clock();
   env->wall_micros = [clock = env->clock] { return clock->now(); };
 
-  std::map<std::string, protocol::address> filed;
+  auto filed = std::move(*places);
   for (const auto& n : file.nodes)
     filed[n.name] = {n.host, n.peer_port, n.resp_port};
   if (auto failed = env->addresses->begin(*store, *ring.ring, env->self, filed[me.name], filed); !failed.empty()) {
@@ -251,14 +179,19 @@ int serve(const config::cluster_config& file, const config::cluster_config& conf
   options.removed = removed;
   auto serving = std::make_shared<std::promise<gateway::gateway*>>();
   auto clients_of_node = serving->get_future().share();
-  env->published = [clients_of_node](const std::string& channel, const std::string& text) {
-    clients_of_node.get()->published(channel, text);
+  env->published = [clients_of_node](const std::string& channel, const std::string& text, bool sharded) {
+    clients_of_node.get()->published(channel, text, sharded);
   };
   env->publish = [clients_of_node](std::string channel, std::string text) {
     clients_of_node.get()->publish(std::move(channel), std::move(text));
   };
   env->loaded_scripts = [clients_of_node] { return clients_of_node.get()->loaded_scripts(); };
-  env->is_client_command = [](std::string_view name) { return gateway::resp::find_command(name) != nullptr; };
+  env->is_client_command = [clients_of_node](std::string_view name, bool is_called) {
+    if (is_called)
+      clients_of_node.get()->note_refused_in_script(name);
+    return gateway::resp::find_command(name) != nullptr;
+  };
+  env->sentinel = std::make_shared<sentinel_board>(env->self);
   env->learn_script = [clients_of_node](const script_news& x) { return clients_of_node.get()->learn_script(x); };
   options.drained = [clients_of_node](std::optional<std::string> others) {
     clients_of_node.get()->drain(std::move(others));
@@ -292,11 +225,14 @@ int serve(const config::cluster_config& file, const config::cluster_config& conf
     clients_of_node.get()->ready();
   };
   auto followed = std::make_shared<std::promise<caf::actor>>();
-  options.ring_changed = [&links, note_change, root = followed->get_future().share(),
+  auto published = std::make_shared<shared_value<protocol::ring_ptr>>();
+  published->set(std::make_shared<const protocol::ring>(first_ring));
+  options.ring_changed = [&links, note_change, published, root = followed->get_future().share(),
                           clients_of_node](const protocol::ring_ptr& newest) {
     note_change(*newest);
     links.follow(root.get(), *newest);
     clients_of_node.get()->set_view(gateway::view_of(*newest));
+    published->set(newest);
   };
   auto root = spawn_node(system, env, std::move(options));
   followed->set_value(root);
@@ -324,7 +260,11 @@ int serve(const config::cluster_config& file, const config::cluster_config& conf
   certificate_watch certificates{own_tls, log};
   storage::keyspace_counter keys{store, config.partitions, [env] { return env->wall_ms(); }};
   gateway_options.count_keys = [&keys](bucket_keys_answer answer) { keys.ask(std::move(answer)); };
+  gateway_options.expired_keys = [env] { return env->expired->own + env->expired->of_peers; };
+  gateway_options.sentinel = env->sentinel;
+  gateway_options.shut_down = [] { ::kill(::getpid(), SIGTERM); };
   gateway_options.origin = env->origin;
+  gateway_options.self = env->self;
   gateway_options.fault_of_script = fault_of_script;
   gateway_options.compile_library = compile_library;
   gateway_options.has_older_members = [env] {
@@ -337,10 +277,11 @@ int serve(const config::cluster_config& file, const config::cluster_config& conf
   if (config.limits.gateway_threads == 0)
     gateway_options.loops = threads.for_clients();
   gateway::gateway clients{gateway_options, *backend};
+  *env->gateway = &clients.exchange();
   serving->set_value(&clients);
 
   auto code = exit_ok;
-  auto error = clients.start().value_or("");
+  auto error = self.hooks == nullptr ? clients.start().value_or("") : "";
   auto bound = me.listening();
   if (error.empty()) {
     links.follow(root, first_ring); // Before publish: a peer that says hello at once finds the dialers complete.
@@ -348,12 +289,26 @@ int serve(const config::cluster_config& file, const config::cluster_config& conf
     if (!error.empty())
       error = fmt::format("cannot listen for peers on {}:{}: {}", bound.host, bound.peer_port, error);
   }
-  if (error.empty()) {
+  constexpr std::chrono::milliseconds start_looks_every{20}, hooks_watch_every{250};
+  int signal = 0;
+  if (error.empty() && self.hooks != nullptr) {
+    signal = self.poll_until(start_looks_every, [&] { return self.hooks->prepare(*published->get(), *backend); });
+    error = signal == 0 ? clients.start().value_or("") : "";
+  }
+  if (error.empty() && self.hooks == nullptr) {
     log->info("node {} of cluster {}: clients on {}:{} (RESP) and {}:{} (HTTP), peers on {}:{}, data in {}", me.name,
               config.cluster, bound.host, bound.resp_port, me.http_host, me.http_port, bound.host, bound.peer_port,
               me.data_dir);
-    int signal = 0;
     sigwait(&self.signals, &signal);
+  }
+  if (error.empty() && signal == 0)
+    signal = self.poll_until(start_looks_every, [&] { return ready->load(); });
+  if (error.empty() && signal == 0)
+    signal = self.poll_until(hooks_watch_every, [&] {
+      self.hooks->watch(*published->get(), up->get());
+      return false;
+    });
+  if (error.empty()) {
     *stopping = true;
     log->info("{}: stopping", signal == SIGTERM ? "SIGTERM" : "SIGINT");
   } else {
@@ -363,7 +318,7 @@ int serve(const config::cluster_config& file, const config::cluster_config& conf
   self.manager.stopping();
   watch_stop(self.signals, log);
   if (code == exit_ok)
-    leave_orderly(root, clients, env->first_ring->members.size() > 1);
+    leave_orderly(root, clients, published->get()->members.size() > 1);
   clients.stop();
   {
     caf::scoped_actor waiting{system};
@@ -393,10 +348,12 @@ int run_node(const config::cluster_config& file, const std::string& node_name, c
   auto secret = config::peer_secret::open(config);
   if (!secret.problems.empty())
     return refuse(config, secret.problems);
-  const process self{log, signals, own_tls.made, secret.made, start.recovery_password};
+  const process self{log, signals, own_tls.made, secret.made, start.recovery_password, start.hooks};
+  if (start.hooks != nullptr)
+    start.hooks->use_log(log);
   std::optional<join_client> joining;
   if (start.join)
-    joining.emplace(config, *me, *start.join, log, signals);
+    joining.emplace(config, *me, *start.join, log, signals, start.hooks);
   auto shape = kept_shape(me->data_dir);
   if (!shape.error.empty())
     return refuse(config, check_start(config, node_name));
@@ -490,45 +447,6 @@ int run_node(const config::cluster_config& file, const std::string& node_name, c
     }
   }
   return code;
-}
-
-std::string detach_copy(const config::cluster_config& file, const std::string& node_name) {
-  auto config = file;
-  const auto& data_dir = config.find_node(node_name)->data_dir;
-  auto found = storage::read_identity(data_dir);
-  if (!found.record)
-    return found.what.ok() ? data_dir + ": there is no data of a node in it" : found.what.error;
-  auto old_cluster = found.record->who.cluster;
-  if (old_cluster == config.cluster)
-    return fmt::format("{}: is of a cluster \"{}\" already, and by that name nodes of the original would take it for "
-                       "their own: give the copy another name in {}",
-                       data_dir, old_cluster, config.file);
-  config.partitions = found.record->who.partitions;
-  take_recorded(config, data_dir);
-  auto identity = identity_of(config, node_name);
-  identity.cluster = old_cluster;
-  auto directory = storage::open_data_directory(data_dir, identity, storage::current_boot_id());
-  if (!directory.opened)
-    return directory.what.error;
-  auto store = storage::open_rocksdb(directory.opened->database_path(), {}, false);
-  if (!store.opened)
-    return store.what.error;
-  if (auto failed = make_own_cluster(*store.opened, config, old_cluster); !failed.empty())
-    return failed;
-  store.opened.reset();
-  auto shape = kept_shape(data_dir);
-  if (shape.error.empty() && shape.shape) { // It joined the original while that ran.
-    auto parsed = config::parse_shape(*shape.shape, data_dir + "/joined.json");
-    if (!parsed.config)
-      return config::to_string(data_dir + "/joined.json", parsed.problems.front());
-    parsed.config->cluster = config.cluster;
-    shape.error = keep_shape(data_dir, config::shape_of(*parsed.config));
-  }
-  return shape.error.empty() ? directory.opened->become(config.cluster).error : shape.error;
-}
-
-std::string set_aside(const config::cluster_config& config, const std::string& node_name) {
-  return storage::set_aside(config.find_node(node_name)->data_dir, identity_of(config, node_name)).error;
 }
 
 } // namespace crema

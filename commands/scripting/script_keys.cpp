@@ -20,14 +20,17 @@ commands::keyspace_options options_of_script(commands::keyspace& all) {
   return {all.options().collections, all.options().events, all.random_below(UINT64_MAX), true};
 }
 
+bool is_publish(const arguments& args) { return iequals(args.front(), "publish") || iequals(args.front(), "spublish"); }
+
 reply refuse_to_write() { return reply::error("ERR Write commands are not allowed from read-only scripts."); }
 reply wrong_arity_in_script() { return reply::error("ERR Wrong number of args calling Redis command from script"); }
 
 } // namespace
 
-script_keys::script_keys(commands::keyspace& all, bool read_only, const script_name_check& is_client_command)
+script_keys::script_keys(commands::keyspace& all, bool read_only, const script_name_check& is_client_command,
+                         const script_channels& channels)
     : all_(all), changes_(*this, all.now_ms(), options_of_script(all)), read_only_(read_only),
-      is_client_command_(is_client_command) {}
+      is_client_command_(is_client_command), channels_(channels) {}
 
 reply script_keys::run(const arguments& args) {
   const auto* command = commands::data_commands().find_for(args);
@@ -42,15 +45,28 @@ reply script_keys::run(const arguments& args) {
   auto writes = command->has(commands::flag::write);
   if (writes && read_only_)
     return refuse_to_write();
+  has_read_ = has_read_ || command->has(commands::flag::readonly);
   auto answer = commands::run(*command, args, changes_);
   if (writes && answer.what != reply::kind::error)
     command->for_each_key(args, [&](size_t i, unsigned /*use*/) { measure(args[i], changes_.find(args[i])); });
   return answer;
 }
 
+result<void> script_keys::check_not_denied(std::string_view command) const {
+  if (std::find(denied_.begin(), denied_.end(), command) != denied_.end())
+    return fail("NOPERM this user has no permissions to run the '" + std::string{command} + "' command");
+  return {};
+}
+
+/// During an upgrade the client's node does not say which commands the user lacks.
+result<void> script_keys::check_pubsub(const arguments& args) const {
+  if (all_.options().collections == commands::collection_support::refused)
+    return commands::unfinished_upgrade("pubsub");
+  return args.size() > 1 ? check_not_denied("pubsub|" + to_lower(args[1].substr(0, 16))) : result<void>{};
+}
+
 result<void> script_keys::check_permission(const commands::data_command& command, const arguments& args) {
-  if (std::find(denied_.begin(), denied_.end(), command.name) != denied_.end())
-    return fail("NOPERM this user has no permissions to run the '" + std::string{command.name} + "' command");
+  CREMA_CHECK(check_not_denied(command.name));
   if (command.run.as_listing != nullptr) {
     all_wanted_ = true;
     if (all_refused_)
@@ -68,30 +84,40 @@ result<void> script_keys::check_permission(const commands::data_command& command
 std::optional<bool> script_keys::permits(const arguments& args) {
   if (const auto* command = commands::data_commands().find_for(args))
     return command->accepts(args.size()) && check_permission(*command, args);
-  if (iequals(args.front(), "publish")) // The client's node checks the channel later.
+  if (is_publish(args)) // The client's node checks the channel later.
     return true;
-  return is_client_command_ && is_client_command_(args.front()) ? std::optional{false} : std::nullopt;
+  if (channels_ && iequals(args.front(), "pubsub"))
+    return check_pubsub(args).has_value();
+  return is_client_command_ && is_client_command_(args.front(), false) ? std::optional{false} : std::nullopt;
 }
 
 reply script_keys::run_without_keys(const arguments& args) {
-  if (iequals(args.front(), "publish"))
+  if (is_publish(args))
     return args.size() == 3 ? publish(args) : wrong_arity_in_script();
-  if (is_client_command_ && is_client_command_(args.front()))
+  if (channels_ && iequals(args.front(), "pubsub"))
+    return commands::to_reply(check_pubsub(args).map([&] { return channels_(args); }));
+  if (is_client_command_ && is_client_command_(args.front(), true))
     return reply::error("ERR This Redis command is not allowed from script");
   return reply::error("ERR Unknown Redis command called from script: '" + args.front().substr(0, 128) + "'");
 }
 
-/// Who listens is known at the client's node only, which sends the message when the script has happened.
+/// The client's node sends the message when the script has been committed. An older one knows no sharded channels.
 reply script_keys::publish(const arguments& args) {
   if (read_only_)
     return refuse_to_write();
-  for (const auto& text : {args[1], args[2]})
-    bytes_ += key_overhead_bytes + published_.emplace_back(reply::bulk(text)).text.size();
-  return reply::integer(0);
+  auto is_sharded = iequals(args.front(), "spublish");
+  if (is_sharded && all_.options().collections == commands::collection_support::refused)
+    return commands::to_reply(commands::unfinished_upgrade("spublish"));
+  published_.push_back(is_sharded ? reply::status(args[1]) : reply::bulk(args[1]));
+  published_.push_back(reply::bulk(args[2]));
+  bytes_ += 2 * key_overhead_bytes + args[1].size() + args[2].size();
+  return channels_ ? channels_(args) : reply::integer(0);
 }
 
 reply script_keys::keep(reply result) {
   all_.absorb(changes_);
+  if (all_.options().for_tracker && !has_read_)
+    published_.resize(published_.size() + 2);
   if (published_.empty())
     return result;
   published_.insert(published_.begin(), std::move(result));

@@ -16,8 +16,9 @@ namespace crema {
 
 class script_keys final : commands::stored_keys {
 public:
-  /// @param all, is_client_command outlive it.
-  script_keys(commands::keyspace& all, bool read_only, const script_name_check& is_client_command);
+  /// @param all, is_client_command, channels outlive it.
+  script_keys(commands::keyspace& all, bool read_only, const script_name_check& is_client_command,
+              const script_channels& channels);
 
   /// All other keys are refused.
   void allow_only(std::set<std::string> keys) { allowed_ = std::move(keys); }
@@ -46,6 +47,8 @@ private:
   result<void> check_permission(const commands::data_command& command, const commands::arguments& args);
   commands::reply run_without_keys(const commands::arguments& args);
   commands::reply publish(const commands::arguments& args);
+  result<void> check_pubsub(const commands::arguments& args) const;
+  result<void> check_not_denied(std::string_view command) const;
   bool is_allowed(const std::string& key) const { return !allowed_ || allowed_->count(key) > 0; }
   void measure(const std::string& key, const commands::entry* x);
 
@@ -53,7 +56,8 @@ private:
   commands::keyspace changes_;
   bool read_only_;
   const script_name_check& is_client_command_;
-  bool all_refused_ = false, all_wanted_ = false;
+  const script_channels& channels_;
+  bool all_refused_ = false, all_wanted_ = false, has_read_ = false;
   std::optional<std::set<std::string>> allowed_;
   std::vector<std::string> denied_;
   std::unordered_map<std::string, size_t> sizes_;

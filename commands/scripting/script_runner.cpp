@@ -50,7 +50,7 @@ reply script_runner::run(const arguments& args, commands::keyspace& keys, bool i
   auto interpreter = std::exchange(interpreter_, nullptr); // It does not come back after an exception.
   if (!interpreter)
     interpreter = std::make_unique<script_interpreter>(limits_, log_);
-  script_keys seen{keys, read_only || !header.writes, is_client_command_};
+  script_keys seen{keys, read_only || !header.writes, is_client_command_, channels_};
   seen.deny(std::move(denied));
   if (reach != script_call::reach::all || in_passing)
     seen.refuse_all_keys();

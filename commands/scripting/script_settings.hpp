@@ -1,6 +1,9 @@
 // What the owner of a script_runner can set.
 #pragma once
 
+#include "commands/arguments.hpp"
+#include "commands/reply.hpp"
+
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -23,6 +26,9 @@ struct script_limits {
 /// Gets what scripts say. @param level from 0, redis.LOG_DEBUG, to 3, redis.LOG_WARNING.
 using script_log = std::function<void(int level, const std::string& text)>;
 /// True for a command that clients can call and that scripts cannot.
-using script_name_check = std::function<bool(std::string_view name)>;
+/// @param is_called a script has called the command and is refused; false: it only asks for its rights.
+using script_name_check = std::function<bool(std::string_view name, bool is_called)>;
+/// Answers PUBSUB, and counts the receivers of PUBLISH and SPUBLISH.
+using script_channels = std::function<commands::reply(const commands::arguments& args)>;
 
 } // namespace crema

@@ -25,17 +25,20 @@ std::vector<const command*> commands_that(bool (*fit)(const command&)) {
   return result;
 }
 
-/// Null: all are allowed.
-const command* first_denied(const selector& x, const std::vector<const command*>& among) {
-  auto found = std::find_if(among.begin(), among.end(), [&x](const command* c) { return !is_allowed(x, *c); });
-  return found == among.end() ? nullptr : *found;
+bool allows_all(const selector& x, const std::vector<const command*>& wanted) {
+  return std::all_of(wanted.begin(), wanted.end(), [&x](const command* c) { return is_allowed(x, *c); });
 }
 
-/// The first data command of released versions that the selector lacks. Their primaries cannot be told to refuse it.
-const command* denied_in_scripts(const selector& x) {
+/// True if the selector has all data commands of released versions, whose primaries cannot be told to refuse one.
+bool has_released_commands(const selector& x) {
   static const auto needed = commands_that(
       [](const command& c) { return c.run.data != nullptr && c.takes_keys() && !c.has(flag::needs_upgrade); });
-  return first_denied(x, needed);
+  return allows_all(x, needed);
+}
+
+bool selects_allowed_db(const selector& x, const command& spec, const arguments& args) {
+  return spec.name == "select" && args.size() == 2 &&
+         std::any_of(x.dbs.begin(), x.dbs.end(), [&args](const auto& db) { return iequals(args[1], db); });
 }
 
 bool fits_any(const std::vector<std::string>& patterns, std::string_view text) {
@@ -65,7 +68,7 @@ std::optional<std::string> denied_channel(const selector& x, const command& spec
 }
 
 verdict judge(const selector& x, const command& spec, const arguments& args, std::string_view bucket) {
-  if (!is_allowed(x, spec))
+  if (!is_allowed(x, spec) && !selects_allowed_db(x, spec, args))
     return {denial::command, std::string{spec.name}};
   if (spec.is_about_data() && !fits_any(x.buckets, bucket))
     return {denial::bucket, std::string{bucket}};
@@ -103,51 +106,50 @@ verdict judge(const user& who, const command& spec, const arguments& args, std::
   return nearest;
 }
 
+bool may_read_key(const user& who, std::string_view bucket, std::string_view key) {
+  return who.may_do_everything() || std::any_of(who.selectors.begin(), who.selectors.end(), [&](const selector& x) {
+           return fits_any(x.buckets, bucket) && is_allowed(x, key, true, false);
+         });
+}
+
 bool may_use_bucket(const user& who, std::string_view name) {
   return std::any_of(who.selectors.begin(), who.selectors.end(),
                      [&](const selector& x) { return fits_any(x.buckets, name); });
 }
 
-bool may_script_any_key(const user& who) {
-  return std::any_of(who.selectors.begin(), who.selectors.end(), [](const selector& x) {
-    return x.has_all_keys() && x.has_all_buckets() && denied_in_scripts(x) == nullptr;
+commands::script_call rights_of_script(const user& who, const command& spec, const arguments& args,
+                                       std::string_view bucket, bool older_members) {
+  using reach = commands::script_call::reach;
+  static const auto callable = commands_that([](const command& c) {
+    return c.run.data != nullptr ? c.takes_keys() : c.has(flag::pubsub) && c.is_subcommand();
   });
-}
-
-std::vector<std::string> denied_to_scripts(const user& who) {
-  static const auto later =
-      commands_that([](const command& c) { return c.has(flag::needs_upgrade) && c.takes_keys(); });
-  std::vector<std::string> names;
-  for (const auto* c : later)
-    if (std::any_of(who.selectors.begin(), who.selectors.end(),
-                    [c](const selector& x) { return denied_in_scripts(x) == nullptr && !is_allowed(x, *c); }))
-      names.emplace_back(c->name);
-  return names;
-}
-
-std::vector<std::string> lacked_by_script(const user& who, const command& spec, const arguments& args,
-                                          std::string_view bucket) {
-  static const auto callable = commands_that([](const command& c) { return c.run.data != nullptr && c.takes_keys(); });
-  std::vector<std::string> names;
+  static const auto listings =
+      commands_that([](const command& c) { return c.run.data != nullptr && c.run.data->as_listing != nullptr; });
+  commands::script_call rights;
+  if (who.may_do_everything())
+    return rights;
+  std::vector<const selector*> limiting;
+  const selector* admitting = nullptr; // The first one.
+  auto admitted_fully = false, names_any_key = false, lists_keys = false;
   for (const auto& x : who.selectors) {
+    auto is_full = has_released_commands(x);
+    auto is_wide = x.has_all_keys() && x.has_all_buckets();
+    if (is_full && !older_members) // Released primaries refuse both a list of commands and the commands in it.
+      limiting.push_back(&x);
+    names_any_key = names_any_key || (is_wide && is_full);
+    lists_keys = lists_keys || (is_wide && allows_all(x, listings));
     if (judge(x, spec, args, bucket).why != denial::none)
       continue;
-    if (denied_in_scripts(x) == nullptr)
-      return {};
-    if (names.empty())
-      for (const auto* c : callable)
-        if (!is_allowed(x, *c))
-          names.emplace_back(c->name);
+    admitted_fully = admitted_fully || is_full;
+    admitting = admitting == nullptr ? &x : admitting;
   }
-  return names;
-}
-
-bool may_go_through_keys(const user& who) {
-  static const auto needed =
-      commands_that([](const command& c) { return c.run.data != nullptr && c.run.data->as_listing != nullptr; });
-  return std::any_of(who.selectors.begin(), who.selectors.end(), [](const selector& x) {
-    return x.has_all_keys() && x.has_all_buckets() && first_denied(x, needed) == nullptr;
-  });
+  if (!admitted_fully && admitting != nullptr)
+    limiting = {admitting};
+  rights.keys = !admitted_fully || !names_any_key ? reach::declared : lists_keys ? reach::all : reach::named;
+  for (const auto* c : callable)
+    if (std::any_of(limiting.begin(), limiting.end(), [c](const selector* x) { return !is_allowed(*x, *c); }))
+      rights.denied.emplace_back(c->name);
+  return rights;
 }
 
 bool may_see_trace(const user& who, std::string_view traced_user) {

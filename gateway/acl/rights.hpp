@@ -1,6 +1,7 @@
 // May somebody do this?
 #pragma once
 
+#include "commands/script_call.hpp"
 #include "gateway/acl/user.hpp"
 #include "gateway/dispatch/command_table.hpp"
 
@@ -23,16 +24,12 @@ struct verdict {
 verdict judge(const user& who, const resp::command& spec, const std::vector<std::string_view>& args,
               std::string_view bucket);
 bool may_use_bucket(const user& who, std::string_view name);
-/// May its scripts use keys that their arguments do not name? That is looked at where they run.
-bool may_script_any_key(const user& who);
-/// The commands that the user's scripts must not call. The primary checks them call by call.
-std::vector<std::string> denied_to_scripts(const user& who);
-/// The commands that one run of a script must not call because the selector that admits it lacks them. Empty if an
-/// admitting selector has all commands of released versions, whose primaries refuse a script that comes with this list.
-std::vector<std::string> lacked_by_script(const user& who, const resp::command& spec,
-                                          const std::vector<std::string_view>& args, std::string_view bucket);
-/// May its scripts list and delete all keys?
-bool may_go_through_keys(const user& who);
+bool may_read_key(const user& who, std::string_view bucket, std::string_view key);
+/// The keys that one run of a script may use, and the commands that it must not call. The primary checks them call by
+/// call. @pre judge() admits the script. @param older_members a primary may run a released version.
+commands::script_call rights_of_script(const user& who, const resp::command& spec,
+                                       const std::vector<std::string_view>& args, std::string_view bucket,
+                                       bool older_members);
 /// A user who may not use all keys sees only the traces of its own requests.
 bool may_see_trace(const user& who, std::string_view traced_user);
 

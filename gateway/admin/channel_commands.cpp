@@ -1,93 +1,80 @@
-// PUBLISH, SUBSCRIBE and their like: messages to whoever listens, at any node. Nobody keeps them.
-#include "gateway/dispatch/requester.hpp"
+// PUBLISH, SUBSCRIBE and their relatives. Messages go to the subscribers at all nodes, and are not stored. Every node
+// knows the subscriptions of the others, so counting them needs no request.
+#include "gateway/dispatch/peer_step.hpp"
 
 namespace crema::gateway::resp {
 
 namespace {
 
-/// Each channel has a reply of its own.
-void write_change(call& c, const std::string* name) {
-  c.reply.push(3);
-  c.reply.bulk(c.spec.name);
-  name != nullptr ? c.reply.bulk(*name) : c.reply.null();
-  c.reply.integer(static_cast<int64_t>(c.client.subscriptions()));
-}
-
-template <bool Patterns>
-void run_subscribe(call& c) {
-  for (auto argument = c.args.begin() + 1; argument != c.args.end(); ++argument) {
-    std::string name{*argument};
-    c.client.subscribe(name, Patterns, true);
-    write_change(c, &name);
-  }
-}
-
-template <bool Patterns>
-void run_unsubscribe(call& c) {
+/// Each name has a reply of its own. The replies leave when the other nodes know the change.
+template <subscription Kind, bool On>
+void change_subscriptions(call& c) {
   std::vector<std::string> names{c.args.begin() + 1, c.args.end()};
-  if (names.empty()) {
-    const auto& all = c.client.subscribed(Patterns);
-    names = {all.begin(), all.end()};
-    if (names.empty())
-      return write_change(c, nullptr);
-  }
+  if (names.empty())
+    names.assign(c.client.subscribed(Kind).begin(), c.client.subscribed(Kind).end());
+  std::string replies;
+  writer out{replies, c.reply.resp3()};
+  auto confirm = [&](const std::string* name) {
+    const auto& info = c.client.info;
+    out.push(3);
+    out.bulk(c.spec.name);
+    name != nullptr ? out.bulk(*name) : out.null();
+    out.integer(
+        static_cast<int64_t>(Kind == subscription::shard ? info.shard_channels : info.channels + info.patterns));
+  };
   for (const auto& name : names) {
-    c.client.subscribe(name, Patterns, false);
-    write_change(c, &name);
+    c.client.subscribe(Kind, name, On);
+    confirm(&name);
   }
+  if (names.empty())
+    confirm(nullptr);
+  c.pushes = true;
+  c.env.peers.share_subscribers();
+  ask_peers(c, {}, [replies = std::move(replies)](writer& to, const client_findings&) { to.raw(replies); });
 }
 
+template <bool Sharded>
 result<void> run_publish(call& c) {
   CREMA_CHECK(check_value(c.args[2]));
-  c.reply.integer(static_cast<int64_t>(c.env.channels.receivers(c.args[1])));
-  c.requests.port().send_to_channel(std::string{c.args[1]}, std::string{c.args[2]});
+  c.reply.integer(static_cast<int64_t>(c.env.channels.receivers(c.args[1], Sharded)));
+  c.requests.port().send_to_channel(std::string{c.args[1]}, std::string{c.args[2]}, Sharded);
   return {};
 }
 
-result<void> pubsub_channels(call& c) {
-  if (c.args.size() > 3)
-    return wrong_arity(c.spec.name);
-  auto names = c.env.channels.channels(c.args.size() == 3 ? c.args[2] : "*");
-  c.reply.array(names.size());
-  for (const auto& name : names)
-    c.reply.bulk(name);
-  return {};
-}
-
-void pubsub_numpat(call& c) { c.reply.integer(static_cast<int64_t>(c.env.channels.patterns())); }
-
-void pubsub_numsub(call& c) {
-  c.reply.array(2 * (c.args.size() - 2));
-  for (auto name = c.args.begin() + 2; name != c.args.end(); ++name) {
-    c.reply.bulk(*name);
-    c.reply.integer(static_cast<int64_t>(c.env.channels.subscribers(*name)));
-  }
-}
+void run_pubsub(call& c) { write_reply(c.reply, c.env.channels.describe(c.args)); }
 
 } // namespace
 
 void add_channel_commands(command_table& table) {
   using namespace commands::row_terms;
+  constexpr auto publishes = pubsub | any_time | fast | barrier | ends_work | first_is_channel | at_exec;
+  constexpr auto subscribes = pubsub | noscript | any_time | while_subscribed;
+  constexpr auto inspects = pubsub | any_time | at_exec | for_operators;
   // clang-format off
   table.add("pubsub", "", {
-    {"publish", 3, pubsub | any_time | fast | barrier | ends_work | first_is_channel | at_exec, {}, run_publish,
-     "2.0.0", "Send a message to the subscribers of a channel"},
-    {"subscribe", -2, pubsub | noscript | any_time | while_subscribed | names_channels, {}, run_subscribe<false>,
-     "2.0.0", "Subscribe to channels"},
-    {"psubscribe", -2, pubsub | noscript | any_time | while_subscribed | names_patterns, {}, run_subscribe<true>,
-     "2.0.0", "Subscribe to the channels that match patterns"},
-    {"unsubscribe", -1, pubsub | noscript | any_time | while_subscribed, {}, run_unsubscribe<false>, "2.0.0",
+    {"publish", 3, publishes, {}, run_publish<false>, "2.0.0", "Send a message to the subscribers of a channel"},
+    {"spublish", 3, publishes, key(1, not_key), run_publish<true>, "7.0.0",
+     "Send a message to the subscribers of a sharded channel"},
+    {"subscribe", -2, subscribes | names_channels, {}, change_subscriptions<subscription::channel, true>, "2.0.0",
+     "Subscribe to channels"},
+    {"psubscribe", -2, subscribes | names_patterns, {}, change_subscriptions<subscription::pattern, true>, "2.0.0",
+     "Subscribe to the channels that match patterns"},
+    {"ssubscribe", -2, subscribes | names_channels, keys_from(1, not_key),
+     change_subscriptions<subscription::shard, true>, "7.0.0", "Subscribe to sharded channels"},
+    {"unsubscribe", -1, subscribes, {}, change_subscriptions<subscription::channel, false>, "2.0.0",
      "Unsubscribe from channels"},
-    {"punsubscribe", -1, pubsub | noscript | any_time | while_subscribed, {}, run_unsubscribe<true>, "2.0.0",
+    {"punsubscribe", -1, subscribes, {}, change_subscriptions<subscription::pattern, false>, "2.0.0",
      "Unsubscribe from patterns"},
-    {"pubsub", -2, for_operators | container, {}, {}, "2.8.0", "Inspect the subscriptions on this node"},
-    {"pubsub|channels", -2, pubsub | any_time | at_exec | for_operators, {}, pubsub_channels, "2.8.0",
-     "List the channels that have subscribers [pattern]"},
+    {"sunsubscribe", -1, subscribes, keys_from(1, not_key), change_subscriptions<subscription::shard, false>, "7.0.0",
+     "Unsubscribe from sharded channels"},
+    {"pubsub", -2, for_operators | container, {}, {}, "2.8.0", "Inspect the subscriptions in the cluster"},
+    {"pubsub|channels", -2, inspects, {}, run_pubsub, "2.8.0", "List the channels that have subscribers [pattern]"},
     {"pubsub|help", 2, any_time | at_exec | for_operators, {}, run_help, "6.2.0", "List the subcommands"},
-    {"pubsub|numpat", 2, pubsub | any_time | at_exec | for_operators, {}, pubsub_numpat, "2.8.0",
-     "Count the subscribed patterns"},
-    {"pubsub|numsub", -2, pubsub | any_time | at_exec | for_operators, {}, pubsub_numsub, "2.8.0",
-     "Count the subscribers of channels"},
+    {"pubsub|numpat", 2, inspects, {}, run_pubsub, "2.8.0", "Count the subscribed patterns"},
+    {"pubsub|numsub", -2, inspects, {}, run_pubsub, "2.8.0", "Count the subscribers of channels"},
+    {"pubsub|shardchannels", -2, inspects, {}, run_pubsub, "7.0.0",
+     "List the sharded channels that have subscribers [pattern]"},
+    {"pubsub|shardnumsub", -2, inspects, {}, run_pubsub, "7.0.0", "Count the subscribers of sharded channels"},
   });
   // clang-format on
 }

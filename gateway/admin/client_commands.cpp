@@ -1,7 +1,7 @@
-// CLIENT: this connection, and the others of this node.
+// CLIENT: this connection, and the others at all nodes.
 #include "base/whole_number.hpp"
 #include "gateway/admin/shared.hpp"
-#include "gateway/dispatch/requester.hpp"
+#include "gateway/dispatch/peer_step.hpp"
 
 #include <algorithm>
 #include <optional>
@@ -11,57 +11,55 @@ namespace crema::gateway::resp {
 
 namespace {
 
-using client = client_list::client;
+using client_action = client_query::action;
 
 // Names are shown in CLIENT LIST, one client a line and one field a word.
 bool printable(std::string_view text) {
   return std::all_of(text.begin(), text.end(), [](char x) { return x > ' ' && x <= '~'; });
 }
 
-result<void> check_type(std::string_view type) {
-  constexpr std::string_view types[] = {"normal", "master", "replica", "slave", "pubsub"};
-  if (std::any_of(std::begin(types), std::end(types), [&](auto x) { return iequals(type, x); }))
-    return {};
-  return fail("ERR Unknown client type '" + std::string(type.substr(0, 128)) + "'");
+result<client_query::type> parse_client_type(std::string_view name) {
+  if (iequals(name, "normal"))
+    return client_query::type::normal;
+  if (iequals(name, "pubsub"))
+    return client_query::type::pubsub;
+  if (iequals(name, "master") || iequals(name, "replica") || iequals(name, "slave"))
+    return client_query::type::none;
+  return fail("ERR Unknown client type '" + std::string(name.substr(0, 128)) + "'");
 }
 
-/// Of CLIENT KILL.
-struct choice {
-  std::optional<uint64_t> id;
-  std::string_view address, local_address;
-  bool nobody = false; ///< A type of client that there is not.
-  bool skip_me = true;
+/// Cuts a text that is too long to be an address, so that it does not travel to all nodes.
+std::string as_address(std::string_view text) { return std::string{text.substr(0, 128)}; }
 
-  bool fits(const client_info& x, uint64_t me) const {
-    return !nobody && (!id || *id == x.id) && (address.empty() || address == x.address) &&
-           (local_address.empty() || local_address == x.local_address) && !(skip_me && x.id == me);
-  }
-};
-
-result<choice> parse_choice(const call& c) {
-  choice wanted;
+result<client_query> parse_kill_filters(const call& c) {
+  client_query wanted{client_action::kill};
+  wanted.spared = c.client.info.id;
   for (size_t i = 2; i < c.args.size(); i += 2) {
     if (i + 1 == c.args.size())
       return syntax_error();
     auto option = to_lower(c.args[i].substr(0, 16));
     auto value = c.args[i + 1];
+    auto number = protocol::to_integer(value).value_or(0);
     if (option == "id") {
-      auto id = protocol::to_integer(value);
-      if (!id || *id < 1)
+      if (number < 1)
         return fail("ERR client-id should be greater than 0");
-      wanted.id = static_cast<uint64_t>(*id);
+      wanted.ids = {static_cast<uint64_t>(number)};
+    } else if (option == "maxage") {
+      if (number < 1)
+        return fail("ERR maxage should be greater than 0");
+      wanted.age_min_ms = std::min<uint64_t>(static_cast<uint64_t>(number), UINT32_MAX) * 1000;
     } else if (option == "type") {
-      CREMA_CHECK(check_type(value));
-      wanted.nobody = wanted.nobody || !iequals(value, "normal");
+      CREMA_TRY(wanted.of_type, parse_client_type(value));
     } else if (option == "addr") {
-      wanted.address = value;
+      wanted.address = as_address(value);
     } else if (option == "laddr") {
-      wanted.local_address = value;
+      wanted.local_address = as_address(value);
     } else if (option == "user") {
-      if (value != "default")
+      if (c.client.view().users->find(value) == nullptr)
         return fail("ERR No such user '" + std::string(value.substr(0, 128)) + "'");
+      wanted.user = value;
     } else if (option == "skipme" && (iequals(value, "yes") || iequals(value, "no"))) {
-      wanted.skip_me = iequals(value, "yes");
+      wanted.spared = iequals(value, "yes") ? c.client.info.id : 0;
     } else {
       return syntax_error();
     }
@@ -69,46 +67,33 @@ result<choice> parse_choice(const call& c) {
   return wanted;
 }
 
-/// @returns how many.
-size_t close_those(call& c, const choice& wanted) {
-  auto me = c.client.info.id;
-  std::vector<uint64_t> ids;
-  for (const auto& x : c.env.clients.all())
-    if (wanted.fits(x.info, me))
-      ids.push_back(x.info.id);
-  auto count = ids.size();
-  if (auto own = std::find(ids.begin(), ids.end(), me); own != ids.end()) {
-    ids.erase(own);
-    c.client.closing = true;
-  }
-  c.env.clients.kill(ids);
-  if (!ids.empty())
-    c.env.close_clients(ids);
-  return count;
-}
-
 /// CLIENT LIST [TYPE type] [ID id ...].
-result<void> choose_clients(const call& c, std::vector<client>& all) {
-  if (c.args.size() == 2)
-    return {};
+result<client_query> parse_list_filters(const call& c) {
+  client_query wanted;
   if (c.args.size() == 4 && iequals(c.args[2], "type")) {
-    CREMA_CHECK(check_type(c.args[3]));
-    if (!iequals(c.args[3], "normal")) // There are no others.
-      all.clear();
-    return {};
+    CREMA_TRY(wanted.of_type, parse_client_type(c.args[3]));
+    return wanted;
   }
-  if (c.args.size() == 3 || !iequals(c.args[2], "id"))
+  if (c.args.size() > 2 && (c.args.size() == 3 || !iequals(c.args[2], "id")))
     return syntax_error();
-  std::vector<uint64_t> ids;
   for (size_t i = 3; i < c.args.size(); ++i) {
     auto id = protocol::to_integer(c.args[i]);
     if (!id)
       return fail("ERR Invalid client ID");
-    ids.push_back(static_cast<uint64_t>(*id));
+    wanted.ids.insert(static_cast<uint64_t>(*id));
   }
-  auto unwanted = [&](const auto& x) { return std::find(ids.begin(), ids.end(), x.info.id) == ids.end(); };
-  all.erase(std::remove_if(all.begin(), all.end(), unwanted), all.end());
-  return {};
+  return wanted;
+}
+
+/// Applies a query at all nodes, and calls `write` with the sum. Later commands wait for it.
+template <class Write>
+void query_clients(call& c, client_query query, Write write) {
+  auto own = run_query(c.env, query);
+  ask_peers(c, {std::move(query)}, [own = std::move(own), write](writer& out, const client_findings& others) {
+    write(out, client_findings{own.count + others.count, own.lines + others.lines});
+  });
+  if (c.asked)
+    c.requests.in_flight().raise_barrier();
 }
 
 /// Accepts ON or OFF for a setting that changes nothing here.
@@ -146,30 +131,29 @@ result<void> client_setinfo(call& c) {
 void client_describe(call& c) { c.reply.verbatim(client_line({c.client.info, c.client.activity()}, c.env)); }
 
 result<void> client_show(call& c) {
+  CREMA_TRY(auto wanted, parse_list_filters(c));
   c.client.show_activity();
-  auto all = c.env.clients.all();
-  CREMA_CHECK(choose_clients(c, all));
-  std::string lines;
-  for (const auto& x : all)
-    lines += client_line(x, c.env);
-  c.reply.verbatim(lines);
+  query_clients(c, std::move(wanted), [](writer& out, const client_findings& all) { out.verbatim(all.lines); });
   return {};
 }
 
 result<void> client_kill(call& c) {
-  choice wanted;
-  if (c.args.size() == 3) { // The old form.
-    wanted.address = c.args[2];
-    wanted.skip_me = false;
-    if (close_those(c, wanted) == 0)
-      return fail("ERR No such client");
-    {
-      c.reply.ok();
-      return {};
-    }
+  auto is_old_form = c.args.size() == 3;
+  client_query wanted{client_action::kill};
+  if (is_old_form) {
+    wanted.address = as_address(c.args[2]);
+  } else {
+    CREMA_TRY(wanted, parse_kill_filters(c));
   }
-  CREMA_TRY(wanted, parse_choice(c));
-  c.reply.integer(static_cast<int64_t>(close_those(c, wanted)));
+  auto ends_itself = wanted.selects(c.client.info, c.env.now_ms()); // It is closed after the reply.
+  c.client.closing = c.client.closing || ends_itself;
+  wanted.spared = c.client.info.id;
+  query_clients(c, std::move(wanted), [=](writer& out, const client_findings& others) {
+    auto count = others.count + (ends_itself ? 1 : 0);
+    if (!is_old_form)
+      return out.integer(static_cast<int64_t>(count));
+    count > 0 ? out.ok() : out.error("ERR No such client");
+  });
   return {};
 }
 
@@ -188,23 +172,6 @@ result<void> client_reply_mode(call& c) {
   return {};
 }
 
-void client_tracking(call& c) {
-  iequals(c.args[2], "off") ? c.reply.ok() : c.reply.error("ERR client tracking is not available");
-}
-
-void client_trackinginfo(call& c) {
-  c.reply.map(3);
-  c.reply.bulk("flags");
-  c.reply.set(1);
-  c.reply.bulk("off");
-  c.reply.bulk("redirect");
-  c.reply.integer(-1);
-  c.reply.bulk("prefixes");
-  c.reply.array(0);
-}
-
-void client_getredir(call& c) { c.reply.integer(-1); }
-
 result<void> client_unblock(call& c) {
   if (c.args.size() > 4)
     return syntax_error();
@@ -212,12 +179,9 @@ result<void> client_unblock(call& c) {
   if (c.args.size() == 4 && !with_error && !iequals(c.args[3], "timeout"))
     return fail("ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR");
   CREMA_TRY(auto id, parse_integer(c.args[2]));
-  auto is_blocked = c.env.clients.is_blocked(static_cast<uint64_t>(id));
-  if (is_blocked)
-    c.env.unblock_client(static_cast<uint64_t>(id),
-                         with_error ? commands::reply::error("UNBLOCKED client unblocked via CLIENT UNBLOCK")
-                                    : commands::reply::nil_array());
-  c.reply.integer(is_blocked ? 1 : 0);
+  query_clients(c,
+                {with_error ? client_action::unblock_with_error : client_action::unblock, {static_cast<uint64_t>(id)}},
+                [](writer& out, const client_findings& all) { out.integer(static_cast<int64_t>(all.count)); });
   return {};
 }
 
@@ -240,17 +204,15 @@ void add_client_commands(command_table& table) {
   table.add("connection", "connection", {
     {"client|getname", 2, noscript | any_time | at_exec | for_operators, {}, client_getname, "2.6.9",
      "Return the connection's name"},
-    {"client|getredir", 2, noscript | any_time | at_exec | for_operators, {}, client_getredir, "6.0.0",
-     "Return -1: there is no client tracking"},
     {"client|help", 2, any_time | at_exec | for_operators, {}, run_help, "5.0.0", "List the subcommands"},
     {"client|id", 2, noscript | any_time | at_exec | for_operators, {}, client_id, "5.0.0",
-     "Return the connection's ID"},
+     "Return the connection's ID, which is unique in the cluster"},
     {"client|info", 2, noscript | any_time | at_exec | for_operators, {}, client_describe, "6.2.0",
      "Describe this connection", tip::varies},
-    {"client|kill", -3, admin | noscript | any_time | for_operators, {}, client_kill, "2.4.0",
-     "Close connections: ip:port, or [ID id] [ADDR a] [LADDR a] [TYPE t] [USER u] [SKIPME yes|no]"},
+    {"client|kill", -3, admin | noscript | any_time | at_exec | for_operators, {}, client_kill, "2.4.0",
+     "Close connections at all nodes: ip:port, or [ID id] [ADDR a] [LADDR a] [TYPE t] [USER u] [MAXAGE s] [SKIPME no]"},
     {"client|list", -2, admin | noscript | any_time | at_exec | for_operators, {}, client_show, "2.4.0",
-     "List the clients of this node [TYPE type | ID id ...]", tip::varies},
+     "List the clients of all nodes [TYPE type | ID id ...]", tip::varies},
     {"client|no-evict", 3, admin | noscript | any_time | at_exec | for_operators, {}, take_switch, "7.0.0",
      "Has no effect: clients are never evicted"},
     {"client|no-touch", 3, noscript | any_time | at_exec | for_operators, {}, take_switch, "7.2.0",
@@ -261,12 +223,8 @@ void add_client_commands(command_table& table) {
      "Set the LIB-NAME or LIB-VER of the connection"},
     {"client|setname", 3, noscript | any_time | at_exec | for_operators, {}, client_setname, "2.6.9",
      "Name the connection"},
-    {"client|tracking", -3, noscript | any_time | at_exec | for_operators, {}, client_tracking, "6.0.0",
-     "Accept only OFF: there is no client tracking"},
-    {"client|trackinginfo", 2, noscript | any_time | at_exec | for_operators, {}, client_trackinginfo, "6.2.0",
-     "Return that tracking is off"},
     {"client|unblock", -3, admin | noscript | any_time | at_exec | for_operators, {}, client_unblock, "5.0.0",
-     "End the blocking command of a client of this node: id [timeout|error]"},
+     "End the blocking command of a client at any node: id [timeout|error]"},
     {"client|unpause", 2, admin | noscript | any_time | at_exec | for_operators, {}, client_unpause, "6.2.0",
      "Has no effect: clients are never paused"},
   });

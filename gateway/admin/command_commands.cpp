@@ -45,7 +45,7 @@ void write_keys(writer& out, const commands::key_spec& x) {
 
 /// The first key, the last key and the step, for clients that do not read key specifications.
 std::array<int, 3> legacy_key_range(const command& x) {
-  if (!x.takes_keys() || x.keys.begin()->is_movable())
+  if (x.keys.begin() == x.keys.end() || x.keys.begin()->is_movable())
     return {0, 0, 0};
   const auto& last = x.has(flag::movablekeys) ? *x.keys.begin() : *(x.keys.end() - 1);
   return {x.keys.begin()->first, last.last < 0 ? last.last : last.first + last.last, last.step};

@@ -52,6 +52,18 @@ parameter number(std::string name, std::atomic<Number>& place, int64_t smallest)
           }};
 }
 
+/// A setting of Redis' persistence. A request for less than the node does anyway is granted, and changes nothing.
+/// @param granted empty: any value.
+parameter persistence(std::string name, std::string value, std::vector<std::string_view> granted) {
+  auto set = [value, granted = std::move(granted)](std::string_view wanted) -> std::optional<std::string> {
+    auto is_wanted = [wanted](std::string_view x) { return iequals(wanted, x); };
+    if (granted.empty() || is_wanted(value) || std::any_of(granted.begin(), granted.end(), is_wanted))
+      return std::nullopt;
+    return "every write is saved to disk; `crema ctl bucket set NAME durability=fsync` syncs it before the reply";
+  };
+  return {std::move(name), std::move(value), std::move(set)};
+}
+
 constexpr const char* requirepass = "requirepass";
 
 /// Nobody knows it any more.
@@ -60,14 +72,18 @@ std::string password_shown(const environment& env) {
 }
 
 // In the words of Redis; what has no meaning here says what comes nearest.
-std::vector<parameter> parameters(environment& env) {
+std::vector<parameter> parameters(const call& c) {
+  auto& env = c.env;
   const auto& opts = env.opts();
   uint16_t last_db = 0;
   for (const auto& x : env.view().buckets)
     last_db = std::max(last_db, x.db);
-  return {{"save", ""},
-          {"appendonly", "no"},
-          {"appendfsync", "everysec"},
+  auto syncs_each_write = c.client.bucket().durability == durability::fsync;
+  return {persistence("save", "1 1", {}),
+          persistence("appendonly", "yes", {"no"}),
+          persistence("appendfsync", syncs_each_write ? "always" : "everysec", {"everysec", "no"}),
+          {"replica-read-only", "no"},
+          {"slave-read-only", "no"},
           {"maxmemory", "0"},
           {"maxmemory-policy", "noeviction"},
           {"maxclients", std::to_string(opts.max_clients)},
@@ -89,6 +105,7 @@ std::vector<parameter> parameters(environment& env) {
           {"latency-tracking", "yes"},
           {"latency-tracking-info-percentiles", "50 99 99.9"},
           number("latency-monitor-threshold", env.spikes.threshold_ms, 0),
+          number("tracking-table-max-keys", env.tracking.keys_max, 0),
           number("slowlog-log-slower-than", env.slow.slower_than_us, -1),
           number("slowlog-max-len", env.slow.entries_max, 0)};
 }
@@ -98,7 +115,7 @@ unexpected cannot_set(std::string_view name, const std::string& why) {
 }
 
 void config_get(call& c) {
-  auto all = parameters(c.env);
+  auto all = parameters(c);
   all.erase(std::remove_if(all.begin(), all.end(),
                            [&](const auto& x) {
                              return std::none_of(c.args.begin() + 2, c.args.end(),
@@ -137,7 +154,7 @@ result<void> config_set(call& c) {
     require_password(c, std::string{c.args[3]});
     return {};
   }
-  auto all = parameters(c.env);
+  auto all = parameters(c);
   std::set<std::string_view> given;
   std::vector<std::pair<const parameter*, std::string_view>> changes;
   std::optional<protocol::user_change> events;
@@ -148,9 +165,11 @@ result<void> config_set(call& c) {
     }
     auto found = std::find_if(all.begin(), all.end(), [&](const auto& x) { return iequals(c.args[i], x.name); });
     // To what it is anyway, anything may be set: frameworks do that.
-    if (found == all.end() || (!found->set && c.args[i + 1] != found->value))
-      return fail("ERR Unknown option or number of arguments for CONFIG SET - '" +
-                  std::string(c.args[i].substr(0, 128)) + "'");
+    if (found == all.end() || (!found->set && c.args[i + 1] != found->value)) {
+      auto name = std::string(c.args[i].substr(0, 128));
+      c.env.unsupported.note("config|set|" + name, c.client.info.address);
+      return fail("ERR Unknown option or number of arguments for CONFIG SET - '" + name + "'");
+    }
     if (!given.insert(found->name).second)
       return cannot_set(found->name, "duplicate parameter");
     if (found->set)

@@ -4,6 +4,7 @@
 #include "gateway/acl/rights.hpp"
 #include "gateway/admin/shared.hpp"
 #include "gateway/dispatch/requester.hpp"
+#include "gateway/dispatch/route.hpp"
 
 #include <algorithm>
 #include <optional>
@@ -131,6 +132,8 @@ result<void> run_select(call& c) {
     c.client.note_denied("bucket", bucket->name, c.client.user()->name);
     return fail(acl::in_words({acl::denial::bucket, bucket->name}));
   }
+  if (bucket != nullptr && c.client.tracking.on && !route_of(*bucket).is_atomic())
+    return fail("ERR CLIENT TRACKING needs a strong bucket, and this is none: send CLIENT TRACKING OFF first");
   if (bucket != nullptr) {
     c.client.select(*bucket, c.args[1] != bucket->name);
     c.reply.ok();
@@ -149,8 +152,8 @@ void add_connection_commands(command_table& table) {
   using namespace commands::row_terms;
   // clang-format off
   table.add("connection", "connection", {
-    {"auth", -2, noscript | any_time | fast | no_auth | allow_busy | has_secrets, {}, run_auth, "1.0.0",
-     "Log in: AUTH [user] password"},
+    {"auth", -2, noscript | any_time | fast | no_auth | allow_busy | has_secrets | served_when_drained, {}, run_auth,
+     "1.0.0", "Log in: AUTH [user] password"},
     {"hello", -1, noscript | any_time | fast | no_auth | allow_busy | has_secrets, {}, run_hello, "6.0.0",
      "Choose the protocol version"},
     {"quit", -1, noscript | any_time | fast | no_auth | allow_busy | controls_transaction | while_subscribed, {},

@@ -1,6 +1,7 @@
 // INFO, in the sections and fields of Redis 7.0 that have a meaning here.
 #include "gateway/admin/shared.hpp"
 #include "gateway/dispatch/requester.hpp"
+#include "gateway/sentinel/topology.hpp"
 
 #include <fmt/format.h>
 
@@ -27,6 +28,7 @@ public:
   }
   void field(std::string_view name, uint64_t value) { field(name, std::to_string(value)); }
   std::string text;
+  const client_info* reader = nullptr;
 };
 
 void info_server(environment& env, info_text& out) {
@@ -44,6 +46,7 @@ void info_server(environment& env, info_text& out) {
   out.field("arch_bits", 64);
   out.field("server_time_usec", env.now_ms() * 1000);
   out.field("process_id", static_cast<uint64_t>(getpid()));
+  out.field("run_id", id_of_node(opts.cluster, opts.node));
   out.field("tcp_port", opts.resp.port);
   out.field("uptime_in_seconds", uptime);
   out.field("uptime_in_days", uptime / 86400);
@@ -54,7 +57,7 @@ void info_clients(environment& env, info_text& out) {
   out.field("connected_clients", env.connected);
   out.field("maxclients", env.opts().max_clients);
   out.field("blocked_clients", env.blocked.load());
-  out.field("tracking_clients", 0);
+  out.field("tracking_clients", env.tracking.clients.load());
 }
 
 /// As Redis: 1.50M
@@ -67,7 +70,7 @@ std::string in_units(uint64_t bytes) {
   return unit == 0 ? fmt::format("{}B", bytes) : fmt::format("{:.2f}{}", x, units[unit]);
 }
 
-void info_memory(environment&, info_text& out) {
+void info_memory(environment& env, info_text& out) {
   out.section("Memory");
   auto field = [&out](const std::string& name, uint64_t bytes) {
     out.field(name, bytes);
@@ -79,15 +82,24 @@ void info_memory(environment&, info_text& out) {
   field("used_memory_peak", std::max(resident, resident_bytes_max()));
   field("total_system_memory",
         static_cast<uint64_t>(sysconf(_SC_PHYS_PAGES)) * static_cast<uint64_t>(sysconf(_SC_PAGESIZE)));
+  out.field("number_of_cached_scripts", env.scripts.size());
   field("maxmemory", 0);
   out.field("maxmemory_policy", "noeviction");
 }
 
+/// A node logs every write to disk, which is nearest to Redis' append-only file.
 void info_persistence(environment& env, info_text& out) {
   out.section("Persistence");
   out.field("loading", env.ready() ? 0 : 1);
-  out.field("aof_enabled", 0);
+  out.field("rdb_changes_since_last_save", 0);
   out.field("rdb_bgsave_in_progress", 0);
+  out.field("rdb_last_save_time", env.now_ms() / 1000);
+  out.field("rdb_last_bgsave_status", "ok");
+  out.field("aof_enabled", 1);
+  out.field("aof_rewrite_in_progress", 0);
+  out.field("aof_rewrite_scheduled", 0);
+  out.field("aof_last_bgrewrite_status", "ok");
+  out.field("aof_last_write_status", "ok"); // A node stops when it cannot write.
 }
 
 void info_stats(environment& env, info_text& out) {
@@ -101,19 +113,35 @@ void info_stats(environment& env, info_text& out) {
   out.field("instantaneous_input_kbps", kib(&statistics::bytes_in_pace));
   out.field("instantaneous_output_kbps", kib(&statistics::bytes_out_pace));
   out.field("rejected_connections", env.rejected);
+  uint64_t expired_before = env.expired_at_reset;
+  out.field("expired_keys", env.opts().expired_keys() - expired_before);
   out.field("evicted_keys", 0);
   out.field("keyspace_hits", env.recent(&statistics::found));
   out.field("keyspace_misses", env.recent(&statistics::missing));
-  out.field("pubsub_channels", env.channels.channels("*").size());
-  out.field("pubsub_patterns", env.channels.patterns());
+  out.field("pubsub_channels", env.channels.own_names(subscription::channel));
+  out.field("pubsub_patterns", env.channels.own_names(subscription::pattern));
+  out.field("pubsubshard_channels", env.channels.own_names(subscription::shard));
+  out.field("tracking_total_keys", env.tracking.keys.load());
+  out.field("tracking_total_items", env.tracking.items.load());
+  out.field("tracking_total_prefixes", env.tracking.prefixes.load());
   out.field("total_error_replies", env.recent(&statistics::errors));
   out.field("crema_key_requests", env.recent(&statistics::requests));
   out.field("crema_request_batches", env.recent(&statistics::batches));
 }
 
-void info_replication(environment&, info_text& out) {
+/// Every node takes writes, and some clients send none to a replica. So a node calls itself a replica only before a
+/// Sentinel client that has asked for replicas, and that may check what it has got.
+void info_replication(environment& env, info_text& out) {
   out.section("Replication");
-  out.field("role", "master"); // Every node answers for every key.
+  sentinel_topology all{env};
+  auto is_replica = all.master != nullptr && !all.is_master() && all.expects_replicas(*out.reader);
+  out.field("role", is_replica ? "slave" : "master");
+  if (is_replica) {
+    out.field("master_host", all.master->host);
+    out.field("master_port", all.master->resp_port);
+    out.field("master_link_status", "up");
+    out.field("slave_read_only", 0);
+  }
   out.field("connected_slaves", 0);
 }
 
@@ -192,7 +220,7 @@ const info_section info_sections[] = {
 };
 
 void run_info(call& c) {
-  info_text out;
+  info_text out{{}, &c.client.info};
   auto wanted = [&](std::string_view section, bool by_default = true) {
     return (c.args.size() == 1 && by_default) || std::any_of(c.args.begin() + 1, c.args.end(), [&](auto arg) {
              return iequals(arg, section) || iequals(arg, "all") || iequals(arg, "everything") ||

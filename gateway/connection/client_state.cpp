@@ -12,11 +12,12 @@ namespace crema::gateway::resp {
 
 namespace {
 
-/// As Redis: b if it is blocked, P if it listens to channels, x within MULTI, N if there is nothing to tell.
-std::string_view flags_of(const client_list::client& x) {
-  if (x.activity.blocked != 0)
-    return "b";
-  return x.info.channels + x.info.patterns > 0 ? "P" : x.activity.queued != client_activity::not_queuing ? "x" : "N";
+/// As in Redis: P for a subscriber, x within MULTI, b if it is blocked, N if there is nothing to tell.
+std::string flags_of(const client_list::client& x) {
+  auto flags = fmt::format("{}{}{}{}", x.info.is_subscriber() ? "P" : "",
+                           x.activity.queued != client_activity::not_queuing ? "x" : "",
+                           x.activity.blocked != 0 ? "b" : "", x.info.tracking_flags);
+  return flags.empty() ? "N" : flags;
 }
 
 } // namespace
@@ -42,6 +43,8 @@ result<void> client_state::follow_view() {
     bucket = by_db_ ? view_->find_db(bucket_->db) : view_->find_named(bucket_->name);
   if (bucket != nullptr)
     select(*bucket, by_db_);
+  if (tracking.on && !route_->is_atomic())
+    return fail("ERR CLIENT TRACKING needs a strong bucket, and the selected one was replaced by one of another mode");
   auto before = user_;
   auto now = before == nullptr ? view_->users->stranger() : view_->users->find(before->name);
   if (now == before)
@@ -91,7 +94,9 @@ bool client_state::may_keep_listening() const {
   auto may_all = [&may](std::string_view verb, const auto& names) {
     return std::all_of(names.begin(), names.end(), [&](const auto& name) { return may({verb, name}); });
   };
-  return (!monitors_ || may({"monitor"})) && may_all("subscribe", channels_) && may_all("psubscribe", patterns_);
+  return (!monitors_ || may({"monitor"})) && may_all("subscribe", subscribed_[subscription::channel]) &&
+         may_all("psubscribe", subscribed_[subscription::pattern]) &&
+         may_all("ssubscribe", subscribed_[subscription::shard]);
 }
 
 void client_state::monitor(bool on) {
@@ -101,22 +106,49 @@ void client_state::monitor(bool on) {
   port_.watch_commands(owner_, on);
 }
 
-void client_state::subscribe(const std::string& name, bool is_pattern, bool on) {
-  auto& known = is_pattern ? patterns_ : channels_;
+void client_state::subscribe(subscription kind, const std::string& name, bool on) {
+  auto& known = subscribed_[kind];
   if (on ? !known.insert(name).second : known.erase(name) == 0)
     return;
-  on ? env.channels.add(name, is_pattern) : env.channels.remove(name, is_pattern);
-  port_.listen(owner_, name, is_pattern, on);
-  info.channels = channels_.size();
-  info.patterns = patterns_.size();
+  port_.listen(owner_, kind, name, on);
+  env.peers.count_subscriber(kind, name, on);
+  info.channels = subscribed_[subscription::channel].size();
+  info.patterns = subscribed_[subscription::pattern].size();
+  info.shard_channels = subscribed_[subscription::shard].size();
+  publish();
+}
+
+void client_state::track(tracking_options wanted) {
+  auto was_on = std::exchange(tracking, std::move(wanted)).on;
+  if (!was_on && !tracking.on)
+    return;
+  port_.follow_tracking(owner_);
+  if (was_on != tracking.on)
+    env.peers.count_tracker(tracking.on);
+  publish_tracking();
+}
+
+void client_state::note_broken_redirect() {
+  tracking.redirect_is_broken = true;
+  publish_tracking();
+}
+
+void client_state::publish_tracking() {
+  info.tracking_flags = fmt::format("{}{}{}", tracking.on ? "t" : "", tracking.redirect_is_broken ? "R" : "",
+                                    tracking.broadcast ? "B" : "");
+  info.redirect = tracking.on ? static_cast<int64_t>(tracking.redirect) : -1;
   publish();
 }
 
 void client_state::stop_listening() {
   monitor(false);
-  for (auto is_pattern : {false, true})
-    for (const auto& name : std::set<std::string>(subscribed(is_pattern)))
-      subscribe(name, is_pattern, false);
+  track({});
+  if (subscriptions() == 0)
+    return;
+  for (auto kind : subscription_kinds)
+    for (const auto& name : std::set<std::string>(subscribed(kind)))
+      subscribe(kind, name, false);
+  env.peers.share_subscribers();
 }
 
 bool client_state::set_blocked(bool on) {
@@ -145,8 +177,7 @@ void client_state::show_activity(size_t waiting) {
   board_.show(activity());
 }
 
-/// The fields of Redis 7.0 in its order, and those of the library. What there is not here is 0: subscriptions, and
-/// buffers that a connection holds while it is idle.
+/// The fields of Redis 7.0 in its order, and those of the library. Buffers that crema does not have are shown as 0.
 std::string client_line(const client_list::client& x, const environment& env) {
   const auto& info = x.info;
   const auto& now = x.activity;
@@ -156,13 +187,13 @@ std::string client_line(const client_list::client& x, const environment& env) {
                           info.descriptor, info.name);
   line += fmt::format(" age={} idle={} flags={} db={}", since(info.connected_at_ms, env.now_ms(), 1000),
                       since(now.last_us, env.steady_us(), 1'000'000), flags_of(x), info.db);
-  line += fmt::format(" sub={} psub={} ssub=0 multi={} qbuf={} qbuf-free=0 argv-mem=0 multi-mem=0", info.channels,
-                      info.patterns, queued, now.input_bytes);
+  line += fmt::format(" sub={} psub={} ssub={} multi={} qbuf={} qbuf-free=0 argv-mem=0 multi-mem=0", info.channels,
+                      info.patterns, info.shard_channels, queued, now.input_bytes);
   line += fmt::format(" rbs={0} rbp={0} obl={1} oll=0 omem={2} tot-mem={3} events={4}", now.output_memory,
                       now.output_bytes, now.waiting_bytes, sizeof(client_state) + sizeof(pipeline) + now.memory(),
                       now.output_bytes > 0 ? "rw" : "r");
-  line += fmt::format(" cmd={} user={} redir=-1 resp={}", now.last != nullptr ? now.last->name : "NULL", info.user,
-                      info.resp3 ? 3 : 2);
+  line += fmt::format(" cmd={} user={} redir={} resp={}", now.last != nullptr ? now.last->name : "NULL", info.user,
+                      info.redirect, info.resp3 ? 3 : 2);
   return line + " lib-name=" + info.library + " lib-ver=" + info.library_version + "\n";
 }
 

@@ -27,8 +27,10 @@ public:
   statistics& stats;
   client_info info; ///< Call publish() after a change.
   transaction multi;
-  causal_session session; ///< Covers all causal buckets.
-  replica_wait replicas;  ///< Covers all strong buckets.
+  causal_session session;     ///< Covers all causal buckets.
+  replica_wait replicas;      ///< Covers all strong buckets.
+  tracking_options tracking;  ///< Only `caching` may be changed without track().
+  uint64_t tracked_reads = 0; ///< Counts the commands whose keys were noted.
   reply_mode replies = reply_mode::on;
   bool closing = false;       ///< The connection is closed when all replies are written.
   bool token_due = false;     ///< The client has brought a session and will ask for its token.
@@ -57,11 +59,14 @@ public:
   void note_denied(std::string reason, std::string object, std::string user);
 
   void monitor(bool on);
-  void subscribe(const std::string& name, bool is_pattern, bool on);
-  /// Ends MONITOR and all subscriptions.
+  /// Call peer_exchange::share_subscribers() afterwards.
+  void subscribe(subscription kind, const std::string& name, bool on);
+  void track(tracking_options wanted);
+  void note_broken_redirect();
+  /// Ends MONITOR, tracking and all subscriptions.
   void stop_listening();
-  const std::set<std::string>& subscribed(bool patterns) const { return patterns ? patterns_ : channels_; }
-  size_t subscriptions() const { return channels_.size() + patterns_.size(); }
+  const std::set<std::string>& subscribed(subscription kind) const { return subscribed_[kind]; }
+  size_t subscriptions() const { return info.channels + info.patterns + info.shard_channels; }
 
   /// Notes whether a blocking command waits for an element. @returns whether one did.
   bool set_blocked(bool on);
@@ -80,6 +85,7 @@ public:
 
 private:
   bool may_keep_listening() const;
+  void publish_tracking();
 
   request_port& port_;
   connection& owner_;
@@ -91,7 +97,7 @@ private:
   uint16_t timed_as_ = 0;
   acl::user_ptr user_;
   bool monitors_ = false, blocked_ = false;
-  std::set<std::string> channels_, patterns_;
+  by_subscription<std::set<std::string>> subscribed_;
   activity_board board_;
   const command* last_command_ = nullptr;
   uint64_t last_us_;

@@ -62,6 +62,21 @@ void connection::tell(const std::function<void(writer& out)>& write) {
   client_.closing = unsent().size() + pipeline_.waiting_bytes() > unasked_bytes_max;
 }
 
+void connection::tell_at_once(const std::function<void(writer& out)>& write) {
+  follow_view();
+  if (client_.closing)
+    return;
+  writer out(pipeline_.output(), client_.info.resp3);
+  write(out);
+  client_.closing = unsent().size() + pipeline_.waiting_bytes() > unasked_bytes_max;
+}
+
+bool connection::is_parked() {
+  const auto* spec = pipeline_.empty() ? nullptr : pipeline_.at(pipeline_.first()).spec;
+  return blocked() ||
+         (spec != nullptr && spec->has(flag::barrier) && !spec->takes_keys() && !spec->has(flag::ends_transaction));
+}
+
 void connection::abandon() {
   client_.stop_listening();
   client_.set_blocked(false);

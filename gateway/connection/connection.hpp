@@ -37,6 +37,10 @@ public:
   size_t output_memory() const { return pipeline_.output_memory(); }
   /// Writes a message that the client has not asked for, behind the replies that are in flight.
   void tell(const std::function<void(writer& out)>& write);
+  /// The same, in front of those replies.
+  void tell_at_once(const std::function<void(writer& out)>& write);
+  /// Adopts changed users and buckets, which may end the connection.
+  void follow_view();
   /// Sends an error and closes the connection after it.
   void break_off(std::string_view error) { dispatcher_.break_off(error); }
   /// The socket is gone, so replies are dropped from now on.
@@ -48,6 +52,11 @@ public:
 
   bool closing() const { return client_.closing; }
   bool nothing_in_flight() const { return pipeline_.empty(); }
+  /// The sequence number of the next command that will be in flight.
+  uint64_t next_sequence() const { return pipeline_.first() + pipeline_.size(); }
+  bool has_answered_before(uint64_t sequence) const { return pipeline_.first() >= sequence; }
+  /// True if the only command in flight may wait for long, and returns no value from before that: BLPOP or WAIT.
+  bool is_parked();
   bool idle() const { return nothing_in_flight() && unsent().empty(); }
   /// Requests that the node has not answered yet.
   size_t outstanding() const { return requests_.outstanding(); }
@@ -55,13 +64,13 @@ public:
   bool asked_by_operator() const { return dispatcher_.asked_by_operator(); }
 
   environment& env() const { return client_.env; }
+  client_state& client() { return client_; }
   const client_info& info() const { return client_.info; }
   void show_activity(size_t waiting) { client_.show_activity(waiting); }
   void log_in_by_certificate(std::string name);
 
 private:
   size_t run_commands(std::string_view input, size_t overdue);
-  void follow_view();
 
   request_parser parser_;
   pipeline pipeline_;

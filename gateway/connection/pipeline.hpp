@@ -62,6 +62,8 @@ public:
   void add_errors(std::string_view error, size_t times);
 
   // Output.
+  /// Text that is appended here leaves before the replies of all commands in flight.
+  std::string& output() { return out_; }
   std::string_view unsent() const { return std::string_view(out_).substr(sent_); }
   void sent(size_t size);
   size_t output_memory() const { return out_.capacity(); }

@@ -3,6 +3,7 @@
 
 #include "gateway/acl/user_table.hpp"
 #include "gateway/connection/pipeline.hpp"
+#include "gateway/peers/peer_exchange.hpp"
 #include "messages/client.hpp"
 
 #include <functional>
@@ -57,10 +58,11 @@ struct blocking_request {
   commands::arguments command;
 };
 
-/// A key_query is answered by reply_of() the page, and script_news when the other nodes know it.
-using node_request =
-    std::variant<status_request, sync_point_request, repair_order, topology_order, key_count_request, key_query,
-                 keyspace_request, password_check, user_update, script_news, delay_request, blocking_request>;
+/// A key_query is answered by reply_of() the page, script_news when the other nodes know it, and a peer_request with
+/// the count and the lines of its client_findings.
+using node_request = std::variant<status_request, sync_point_request, repair_order, topology_order, key_count_request,
+                                  key_query, keyspace_request, password_check, user_update, script_news, delay_request,
+                                  blocking_request, peer_request>;
 
 class request_port {
 public:
@@ -72,9 +74,13 @@ public:
   /// Starts or stops MONITOR.
   virtual void watch_commands(connection& /*who*/, bool /*on*/) {}
   /// Subscribes to a channel or pattern, or unsubscribes.
-  virtual void listen(connection& /*who*/, const std::string& /*name*/, bool /*is_pattern*/, bool /*on*/) {}
+  virtual void listen(connection& /*who*/, subscription /*kind*/, const std::string& /*name*/, bool /*on*/) {}
   /// Publishes to the subscribers at all nodes.
-  virtual void send_to_channel(std::string name, std::string text) = 0;
+  virtual void send_to_channel(std::string name, std::string text, bool sharded) = 0;
+  /// The tracking options of the connection have changed.
+  virtual void follow_tracking(connection& /*who*/) {}
+  /// Notes that a tracking client may have cached a key, or that it has not. @returns true if the key was added.
+  virtual bool track_key(uint64_t /*client*/, std::string_view /*key*/, bool /*on*/) { return false; }
   /// How many commands one connection may have in flight: the busier the thread, the fewer. Work that the node cannot
   /// start yet stays with its client, so that no deadline passes in a queue.
   virtual size_t window() const { return commands_in_flight_max; }

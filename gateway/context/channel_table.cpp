@@ -1,48 +1,94 @@
 #include "gateway/context/channel_table.hpp"
 
 #include "base/glob.hpp"
+#include "base/text.hpp"
+
+#include <utility>
 
 namespace crema::gateway::resp {
 
-void channel_table::add(const std::string& name, bool is_pattern) {
-  std::lock_guard lock{mutex_};
-  ++(is_pattern ? patterns_ : channels_)[name];
+void channel_table::set(counts& of_node, subscription kind, const std::string& name, size_t subscribers) {
+  auto before = std::exchange(of_node[kind][name], subscribers);
+  if (subscribers == 0)
+    of_node[kind].erase(name);
+  if ((total_[kind][name] += subscribers - before) == 0)
+    total_[kind].erase(name);
 }
 
-void channel_table::remove(const std::string& name, bool is_pattern) {
+size_t channel_table::count_own(subscription kind, const std::string& name, bool on) {
   std::lock_guard lock{mutex_};
-  auto& counted = is_pattern ? patterns_ : channels_;
-  if (auto found = counted.find(name); found != counted.end() && --found->second == 0)
-    counted.erase(found);
+  auto before = own_[kind][name];
+  auto now = on ? before + 1 : before - 1;
+  set(own_, kind, name, now);
+  return now;
 }
 
-size_t channel_table::receivers(std::string_view channel) const {
+void channel_table::set_at_peer(node_id peer, subscription kind, const std::string& name, size_t subscribers) {
   std::lock_guard lock{mutex_};
-  auto found = channels_.find(channel);
-  auto count = found == channels_.end() ? 0 : found->second;
-  for (const auto& [pattern, listeners] : patterns_)
+  set(at_peers_[peer], kind, name, subscribers);
+}
+
+void channel_table::forget(node_id peer) {
+  std::lock_guard lock{mutex_};
+  auto& known = at_peers_[peer];
+  for (auto kind : subscription_kinds)
+    while (!known[kind].empty())
+      set(known, kind, std::string{known[kind].begin()->first}, 0);
+  at_peers_.erase(peer);
+}
+
+channel_table::counts channel_table::own() const {
+  std::lock_guard lock{mutex_};
+  return own_;
+}
+
+size_t channel_table::own_names(subscription kind) const {
+  std::lock_guard lock{mutex_};
+  return own_[kind].size();
+}
+
+size_t channel_table::own_subscribers(std::string_view channel) const {
+  std::lock_guard lock{mutex_};
+  auto found = own_[subscription::channel].find(channel);
+  return found == own_[subscription::channel].end() ? 0 : found->second;
+}
+
+size_t channel_table::subscribers(subscription kind, std::string_view name) const {
+  auto found = total_[kind].find(name);
+  return found == total_[kind].end() ? 0 : found->second;
+}
+
+size_t channel_table::receivers(std::string_view channel, bool sharded) const {
+  std::lock_guard lock{mutex_};
+  if (sharded)
+    return subscribers(subscription::shard, channel);
+  auto count = subscribers(subscription::channel, channel);
+  for (const auto& [pattern, listeners] : total_[subscription::pattern])
     count += protocol::glob_matches(pattern, channel, false) ? listeners : 0;
   return count;
 }
 
-size_t channel_table::subscribers(std::string_view channel) const {
+commands::reply channel_table::describe(const commands::argument_views& args) const {
+  using commands::reply;
+  auto question = to_lower(args[1]);
+  auto kind = question.rfind("shard", 0) == 0 ? subscription::shard : subscription::channel;
   std::lock_guard lock{mutex_};
-  auto found = channels_.find(channel);
-  return found == channels_.end() ? 0 : found->second;
-}
-
-std::vector<std::string> channel_table::channels(std::string_view pattern) const {
-  std::lock_guard lock{mutex_};
-  std::vector<std::string> names;
-  for (const auto& [name, listeners] : channels_)
-    if (protocol::glob_matches(pattern, name, false))
-      names.push_back(name);
-  return names;
-}
-
-size_t channel_table::patterns() const {
-  std::lock_guard lock{mutex_};
-  return patterns_.size();
+  if (question == "numpat")
+    return reply::count(total_[subscription::pattern].size());
+  std::vector<reply> items;
+  if (question == "numsub" || question == "shardnumsub") {
+    for (auto name = args.begin() + 2; name != args.end(); ++name) {
+      items.push_back(reply::bulk(std::string{*name}));
+      items.push_back(reply::count(subscribers(kind, *name)));
+    }
+    return reply::array(std::move(items));
+  }
+  if (args.size() > 3)
+    return reply::error(commands::wrong_arity("pubsub|" + question).value().text);
+  for (const auto& [name, listeners] : total_[kind])
+    if (args.size() == 2 || protocol::glob_matches(args[2], name, false))
+      items.push_back(reply::bulk(name));
+  return reply::array(std::move(items));
 }
 
 } // namespace crema::gateway::resp

@@ -19,18 +19,17 @@ void client_list::kill(const std::vector<uint64_t>& ids) {
       found->second.board->killed = true;
 }
 
-bool client_list::is_blocked(uint64_t id) const {
+bool client_list::has(uint64_t id) const {
   std::lock_guard lock{mutex_};
   auto found = clients_.find(id);
-  return found != clients_.end() && found->second.board->seen().blocked != 0;
+  return found != clients_.end() && !found->second.board->killed;
 }
 
-std::vector<client_list::client> client_list::all() const {
+std::vector<client_list::client> client_list::all(const std::set<uint64_t>& ids) const {
   std::lock_guard lock(mutex_);
   std::vector<client> result;
-  result.reserve(clients_.size());
   for (const auto& [id, x] : clients_)
-    if (!x.board->killed)
+    if (!x.board->killed && (ids.empty() || ids.count(id) > 0))
       result.push_back({x.info, x.board->seen()});
   return result;
 }

@@ -1,4 +1,4 @@
-// Everybody who is connected, for CLIENT LIST and CLIENT KILL.
+// The clients of this node, for CLIENT LIST and CLIENT KILL.
 #pragma once
 
 #include "base/types.hpp"
@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <map>
 #include <mutex>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -66,8 +67,10 @@ struct client_info {
   std::string name;
   std::string library;
   std::string library_version;
-  size_t channels = 0, patterns = 0; ///< That it listens to.
-  std::string user;                  ///< Who has logged in; empty: nobody has.
+  size_t channels = 0, patterns = 0, shard_channels = 0; ///< Its subscriptions.
+  std::string tracking_flags;
+  int64_t redirect = -1; ///< As CLIENT GETREDIR tells it.
+  std::string user;      ///< Empty: nobody has logged in.
   bucket_id db = 0;
   bool resp3 = false;
   uint64_t connected_at_ms = 0;
@@ -75,6 +78,8 @@ struct client_info {
   std::string certificate;
   bool late = false;   ///< It came when the node was drained.
   bool beyond = false; ///< It came when there were max_clients, and has no place of a client.
+
+  bool is_subscriber() const { return channels + patterns + shard_channels > 0; }
 };
 
 /// Thread-safe; touched when clients come, go or change their name, not per command.
@@ -85,14 +90,16 @@ public:
     client_activity activity;
   };
 
+  void give_ids_after(uint64_t id) { next_id_ = id + 1; }
   uint64_t next_id() { return next_id_.fetch_add(1, std::memory_order_relaxed); }
   /// @param board valid until remove().
   void update(const client_info& info, activity_board& board);
   void remove(uint64_t id);
   /// From now on they begin no command and are not listed, although their threads close them only later.
   void kill(const std::vector<uint64_t>& ids);
-  std::vector<client> all() const;
-  bool is_blocked(uint64_t id) const;
+  /// @param ids if not empty, other clients are left out.
+  std::vector<client> all(const std::set<uint64_t>& ids = {}) const;
+  bool has(uint64_t id) const;
 
 private:
   struct entry {

@@ -19,8 +19,10 @@ uint64_t wall_clock_ms(const options& opts) {
 } // namespace
 
 environment::environment(options opts)
-    : started_ms(wall_clock_ms(opts)), opts_(std::move(opts)), at_reset_(every_command().size()) {
+    : unsupported(opts.log), started_ms(wall_clock_ms(opts)), opts_(std::move(opts)),
+      at_reset_(every_command().size()) {
   assert(!opts_.cluster_now.buckets.empty() && opts_.threads > 0);
+  clients.give_ids_after(to_index(opts_.self) * client_ids_per_node);
   set_view(opts_.cluster_now);
   for (uint32_t i = 0; i < opts_.threads; ++i)
     statistics_.push_back(std::make_unique<statistics>(every_command().size()));
@@ -31,6 +33,9 @@ void environment::set_view(cluster_view view) {
   {
     std::lock_guard lock(mutex_);
     const auto* old = views_.empty() ? nullptr : views_.back().get();
+    auto is_dropped = [&view](const protocol::bucket& x) { return view.find_bucket(x.id) == nullptr; };
+    if (old != nullptr && std::any_of(old->buckets.begin(), old->buckets.end(), is_dropped))
+      tell_trackers(std::make_shared<const tracking_news>(tracking_news{{protocol::key_change::of_everything()}}));
     auto same_users = old != nullptr && old->stored == view.stored;
     std::atomic_store(&settings_, std::exchange(view.settings, cluster_view{}.settings));
     if (!same_users || old->buckets != view.buckets || old->nodes != view.nodes || old->groups != view.groups ||

@@ -7,8 +7,10 @@
 #include "gateway/context/client_list.hpp"
 #include "gateway/context/key_scan.hpp"
 #include "gateway/context/script_cache.hpp"
+#include "gateway/context/unsupported_log.hpp"
 #include "gateway/context/view_news.hpp"
 #include "gateway/options.hpp"
+#include "gateway/peers/peer_exchange.hpp"
 #include "gateway/stats/request_traces.hpp"
 #include "gateway/stats/slow_log.hpp"
 #include "gateway/stats/statistics.hpp"
@@ -27,6 +29,7 @@ namespace crema::gateway::resp {
 /// A message of a channel.
 struct published {
   std::string channel, text;
+  bool sharded = false;
 };
 
 class environment {
@@ -59,6 +62,8 @@ public:
   /// While the node is drained, clients are to ask `others`, named in words; nothing: it is not drained.
   void drain(std::optional<std::string> others);
   bool drained() const { return drained_.load(std::memory_order_relaxed); }
+  /// True while connections are closed after their replies, so that their clients look for another node.
+  bool sends_clients_away() const { return drained() || cut_off.load(std::memory_order_relaxed); }
   /// What a client is told that wants something of it.
   std::string drained_text() const;
 
@@ -90,6 +95,7 @@ public:
   slow_log slow;
   request_traces traces;
   latency_spikes spikes;
+  unsupported_log unsupported;
   acl::denials denials;
   acl::password_desk passwords;
   /// Of set_view(). Who waits for it may outlive the environment.
@@ -103,6 +109,10 @@ public:
   /// Passes a message on to all connections that listen. Set before there are any.
   std::function<void(const std::shared_ptr<const published>&)> tell_listeners = [](const auto&) {};
   channel_table channels;
+  /// Passes changes and invalidations to all threads that serve clients. Set before there are any.
+  std::function<void(const std::shared_ptr<const tracking_news>&)> tell_trackers = [](const auto&) {};
+  tracking_totals tracking;
+  peer_exchange peers{*this};
   std::atomic<uint32_t> monitors{0};
   std::atomic<uint64_t> connected{0}, blocked{0};
   std::atomic<uint64_t> unfinished{0}; ///< Bytes of input that is no whole command yet, of all connections.
@@ -110,6 +120,8 @@ public:
   std::atomic<uint32_t> behind{0};     ///< Connections whose commands wait to be begun (backlog.hpp).
   std::atomic<uint64_t> accepted{0};
   std::atomic<uint64_t> rejected{0};
+  std::atomic<uint64_t> expired_at_reset{0}; ///< options::expired_keys() at the last CONFIG RESETSTAT.
+  std::atomic<bool> cut_off{false};          ///< sentinel_state::sends_clients_away().
   const uint64_t started_ms;
 
 private:

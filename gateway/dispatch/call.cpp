@@ -7,15 +7,13 @@ namespace crema::gateway::resp {
 
 namespace {
 
-/// Runs a data command that uses no key. A RESP2 subscriber gets the reply in the shape of a message.
+/// Runs a data command that uses no key.
 result<void> run_locally(call& c) {
   commands::stored_keys none;
-  commands::keyspace keys{none, c.env.now_ms()};
+  commands::keyspace_options options;
+  options.for_subscriber = c.client.subscriptions() > 0 && !c.reply.resp3();
+  commands::keyspace keys{none, c.env.now_ms(), options};
   CREMA_TRY(auto answer, (*c.spec.run.data)({c.args.begin(), c.args.end()}, keys));
-  if (c.client.subscriptions() > 0 && !c.reply.resp3()) {
-    auto payload = answer.what == commands::reply::kind::bulk ? std::move(answer) : commands::reply::bulk("");
-    answer = commands::reply::array({commands::reply::bulk("pong"), std::move(payload)});
-  }
   write_reply(c.reply, answer);
   return {};
 }

@@ -13,6 +13,7 @@ namespace crema::gateway::resp {
 using commands::parse_integer, commands::syntax_error, commands::wrong_arity;
 
 class requester;
+struct peer_step;
 
 /// One command that is being run. Its handler either writes to `reply` or starts one request through `requests`.
 struct call {
@@ -24,9 +25,11 @@ struct call {
   writer reply;
   std::string_view text{}; ///< The command as the client sent it.
   uint64_t began_us = 0;
-  bool explained = false; ///< The command is the argument of KV.EXPLAIN.
-  bool in_exec = false;   ///< The command runs as a part of EXEC, so it cannot start a request.
-  bool asked = false;     ///< A request was started, and its completion writes the reply.
+  bool explained = false;         ///< The command is the argument of KV.EXPLAIN.
+  bool in_exec = false;           ///< The command runs as a part of EXEC, so it cannot start a request.
+  bool asked = false;             ///< A request was started, and its completion writes the reply.
+  bool pushes = false;            ///< The reply is a message, which CLIENT REPLY does not suppress.
+  peer_step* postponed = nullptr; ///< With in_exec: where the command leaves a question to the other nodes.
 };
 
 /// A reply of the node to a pending command.

@@ -11,11 +11,12 @@ const command_table& all_rows() {
     command_table all;
     for (const auto& x : commands::data_commands().rows())
       all.add(x.group, x.category, {command{x, handler{&x.run}}});
-    for (auto add :
-         {add_acl_commands, add_channel_commands, add_client_commands, add_cluster_commands, add_command_commands,
-          add_config_commands, add_connection_commands, add_function_commands, add_info_commands, add_kv_commands,
-          add_latency_commands, add_memory_commands, add_monitor_commands, add_node_commands, add_script_commands,
-          add_trace_commands, add_transaction_commands, add_wait_commands})
+    for (auto add : {add_acl_commands,     add_channel_commands, add_client_commands,     add_cluster_commands,
+                     add_command_commands, add_config_commands,  add_connection_commands, add_function_commands,
+                     add_info_commands,    add_kv_commands,      add_latency_commands,    add_memory_commands,
+                     add_monitor_commands, add_node_commands,    add_script_commands,     add_sentinel_commands,
+                     add_server_commands,  add_trace_commands,   add_tracking_commands,   add_transaction_commands,
+                     add_wait_commands})
       add(all);
     all.seal();
     return all;

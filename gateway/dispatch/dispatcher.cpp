@@ -4,7 +4,9 @@
 #include "gateway/admin/monitor_commands.hpp"
 #include "gateway/dispatch/accounting.hpp"
 #include "gateway/dispatch/route.hpp"
+#include "gateway/dispatch/tracked_reads.hpp"
 #include "gateway/dispatch/transactions.hpp"
+#include "gateway/sentinel/events.hpp"
 
 #include <fmt/format.h>
 
@@ -138,6 +140,8 @@ void dispatcher::run(const argument_views& args, std::string_view text) {
     c.reply.error(admitted.error().text);
   else if (admitted)
     client_.multi.open && !spec.has(flag::controls_transaction) ? queue_for_exec(c) : execute(c);
+  if (client_.tracking.on)
+    track_command(c);
   if (c.asked)
     return;
   auto reply = std::string_view(buffer).substr(start);
@@ -146,7 +150,7 @@ void dispatcher::run(const argument_views& args, std::string_view text) {
     note_rejected(client_, &spec, admitted.has_value());
   count_answered(c, reply, is_timed ? env.steady_us() - c.began_us : 0,
                  admitted && (!failed || client_.via().serves(spec)));
-  if (client_.replies != reply_mode::on)
+  if (client_.replies != reply_mode::on && !c.pushes)
     buffer.resize(start);
   pipeline_.end_reply();
 }
@@ -159,13 +163,19 @@ result<void> dispatcher::admit(call& c) {
       return fail("EXECABORT Transaction discarded because of: wrong number of arguments for 'exec' command");
     return wrong_arity(spec.name);
   }
-  if (client_.user() == nullptr && !spec.has(flag::no_auth))
+  auto is_open = spec.has(flag::no_auth) || (client_.user() == nullptr && is_open_to_sentinel_clients(c));
+  if (client_.user() == nullptr && !is_open)
     return fail("NOAUTH Authentication required.");
-  if (is_served && !spec.has(flag::no_auth))
+  if (is_served && !is_open)
     CREMA_CHECK(check_permission(c));
   if (client_.subscriptions() > 0 && !client_.info.resp3 && !spec.has(flag::while_subscribed))
     return fail("ERR Can't execute '" + std::string(spec.name) +
                 "': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context");
+  if (!is_served)
+    client_.env.unsupported.note(spec.name, "is not supported in the mode of the selected bucket",
+                                 client_.info.address);
+  else if (spec.has(flag::container) && c.args.size() > 1) // A known subcommand has a row of its own.
+    client_.env.unsupported.note(fmt::format("{}|{}", spec.name, c.args[1].substr(0, 64)), client_.info.address);
   if (spec.has(flag::controls_transaction))
     return {};
   if (client_.multi.refused)
@@ -189,6 +199,7 @@ result<void> dispatcher::check_permission(const call& c) {
 }
 
 void dispatcher::run_unknown(const argument_views& args) {
+  client_.tracking.caching = false;
   auto& buffer = pipeline_.begin_reply();
   writer out(buffer);
   if (!answer_http(args, out)) {
@@ -197,6 +208,8 @@ void dispatcher::run_unknown(const argument_views& args) {
     auto limit = text.size() + shown_max;
     for (size_t i = 1; i < args.size() && text.size() < limit; ++i)
       text.append("'").append(args[i].substr(0, limit - text.size())).append("' ");
+    if (client_.user() != nullptr)
+      client_.env.unsupported.note(args[0], client_.info.address);
     note_rejected(client_, nullptr, false);
     count_error(client_.stats, {}, "-ERR");
     if (client_.replies == reply_mode::on)
@@ -224,6 +237,7 @@ bool dispatcher::answer_http(const argument_views& args, writer& out) {
 
 void dispatcher::write_errors(std::string_view error, size_t times) {
   client_.multi.failed = client_.multi.open;
+  client_.tracking.caching = false;
   client_.stats.errors.add(times);
   client_.stats.by_error.add(error, {}, times);
   pipeline_.add_errors(error, times);

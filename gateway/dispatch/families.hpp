@@ -20,7 +20,10 @@ void add_memory_commands(command_table& table);
 void add_monitor_commands(command_table& table);
 void add_node_commands(command_table& table);
 void add_script_commands(command_table& table);
+void add_sentinel_commands(command_table& table);
+void add_server_commands(command_table& table);
 void add_trace_commands(command_table& table);
+void add_tracking_commands(command_table& table);
 void add_transaction_commands(command_table& table);
 void add_wait_commands(command_table& table);
 

@@ -49,7 +49,7 @@ uint64_t requester::begin(call& c, completion_fn complete) {
   command.resp3 = client_.info.resp3;
   command.write = c.spec.may_write();
   command.explained = c.explained;
-  command.muted = client_.replies != reply_mode::on;
+  command.muted = client_.replies != reply_mode::on && !c.pushes;
   command.timed_as = client_.timed_as();
   return pipeline_.push(std::move(command), c.text);
 }
@@ -75,6 +75,8 @@ void requester::ask(call& c, client_request&& request, completion_fn complete) {
 
 void requester::send(place at, client_request&& request, bool alone) {
   request.explain_after_us = client_.env.slow.explain_after_us();
+  if (client_.tracking.on && request.what == client_request::kind::run && !client_.env.opts().has_older_members())
+    protocol::strong::add_tracking_client(request.value, client_.info.id);
   if (pipeline_.at(at.sequence).via->add_session(request, client_.session, client_.env, at, alone)) {
     client_.stats.session_requests.add(1);
     client_.stats.session_bytes.add(request.seen.past.size() + request.seen.of_key.size());

@@ -3,6 +3,7 @@
 #include "gateway/context/function_store.hpp"
 #include "gateway/dispatch/primary_route.hpp"
 #include "gateway/dispatch/requester.hpp"
+#include "gateway/dispatch/tracked_reads.hpp"
 #include "gateway/dispatch/transactions.hpp"
 
 #include <string>
@@ -21,8 +22,10 @@ void share_script(call& c, script_news news, Write write) {
 }
 
 result<void> load_script(call& c) {
-  if (c.args.size() != 3)
-    return wrong_arity("script|load");
+  if (c.client.multi.open) {
+    c.env.scripts.add(c.args[2]); // An EVALSHA may follow in the same transaction.
+    return queue_locally(c);
+  }
   const auto& check = c.env.opts().fault_of_script;
   if (auto fault = check ? check(std::string{c.args[2]}) : std::string{}; !fault.empty())
     return fail(std::move(fault));
@@ -34,13 +37,10 @@ result<void> load_script(call& c) {
   return {};
 }
 
-result<void> find_scripts(call& c) {
-  if (c.args.size() < 3)
-    return wrong_arity("script|exists");
+void find_scripts(call& c) {
   c.reply.array(c.args.size() - 2);
   for (size_t i = 2; i < c.args.size(); ++i)
     c.reply.integer(c.env.scripts.find(to_lower(c.args[i])) ? 1 : 0);
-  return {};
 }
 
 result<void> flush_scripts(call& c) {
@@ -50,23 +50,8 @@ result<void> flush_scripts(call& c) {
   return {};
 }
 
-result<void> run_script(call& c) {
-  auto loads = iequals(c.args[1], "load");
-  if (c.client.multi.open) {
-    if (loads && c.args.size() == 3) // An EVALSHA may follow in the same transaction.
-      c.env.scripts.add(c.args[2]);
-    return queue_locally(c);
-  }
-  if (loads)
-    return load_script(c);
-  if (iequals(c.args[1], "exists"))
-    return find_scripts(c);
-  if (iequals(c.args[1], "flush"))
-    return flush_scripts(c);
-  if (iequals(c.args[1], "kill")) // Scripts run at their primaries, which stop them.
-    return fail("NOTBUSY No scripts in execution right now.");
-  return unknown_subcommand(c);
-}
+/// Scripts run at their primaries, which stop them.
+result<void> kill_script(call& /*c*/) { return fail("NOTBUSY No scripts in execution right now."); }
 
 /// After MULTI the error becomes a part of the reply to EXEC.
 result<void> refuse_script(call& c, std::string error) {
@@ -81,26 +66,17 @@ result<void> send_script(call& c, const std::string_view* script, const callable
     return refuse_script(c, "NOSCRIPT No matching script. Please use EVAL.");
   if (c.spec.has(flag::readonly) && !function.name.empty() && function.writes)
     return refuse_script(c, "ERR Can not execute a script with write flag using *_ro command.");
-  using reach = commands::script_call::reach;
   const auto& user = c.client.user();
-  auto keys = user->may_do_everything()         ? reach::all
-              : !acl::may_script_any_key(*user) ? reach::declared
-              : acl::may_go_through_keys(*user) ? reach::all
-                                                : reach::named;
+  auto rights = acl::rights_of_script(*user, c.spec, c.args, c.client.bucket().name, c.env.opts().has_older_members());
+  rights.read_only = c.spec.has(flag::readonly) || !function.writes;
+  rights.function = function.name;
   auto args = c.args;
-  commands::script_call rights{keys, c.spec.has(flag::readonly) || !function.writes, {}, std::string{function.name}};
-  if (!user->may_do_everything() && !c.env.opts().has_older_members()) // Until then the primary refuses these commands.
-    rights.denied = acl::denied_to_scripts(*user);
-  if (!user->may_do_everything())
-    if (auto lacked = acl::lacked_by_script(*user, c.spec, c.args, c.client.bucket().name); !lacked.empty()) {
-      rights.denied = std::move(lacked);
-      rights.keys = reach::declared;
-    }
   auto name = commands::name_of(rights);
   args[0] = name;
   args[1] = *script;
-  return send_to_primary(c, args, on_success([user](completion& done) {
+  return send_to_primary(c, args, on_success([user, reads = track_script(c)](completion& done) {
                            auto answer = primary_reply(done.reply);
+                           end_script_reads(done, answer, reads);
                            publish_for_script(done, answer, *user);
                            write_reply(done.out, answer);
                          }));
@@ -146,9 +122,17 @@ void add_script_commands(command_table& table) {
     {"fcall_ro", -3, readonly | script, counted_keys(2, read_value), run_fcall, "7.0.0",
      "Call a function that has the flag no-writes"},
   });
-  table.add("scripting", "", {
-    {"script", -2, strong_only | queues_itself | at_exec, {}, run_script, "2.6.0",
-     "Manage the script cache: LOAD script | EXISTS sha ... | FLUSH | KILL"},
+  table.add("scripting", "", {{"script", -2, strong_only | container, {}, {}, "2.6.0", "Manage the script cache"}});
+  table.add("scripting", "scripting", strong_only | at_exec, {
+    {"script|exists", -3, noscript, {}, find_scripts, "2.6.0", "Check whether scripts are cached: sha [sha ...]",
+     "request_policy:all_shards response_policy:agg_logical_and"},
+    {"script|flush", -2, noscript, {}, flush_scripts, "2.6.0", "Empty the script cache, on all nodes",
+     tip::on_all_nodes},
+    {"script|help", 2, any_time, {}, run_help, "5.0.0", "List the subcommands"},
+    {"script|kill", 2, noscript | allow_busy, {}, kill_script, "2.6.0", "Always fails: a time limit stops long scripts",
+     "request_policy:all_shards response_policy:one_succeeded"},
+    {"script|load", 3, noscript | stale | queues_itself, {}, load_script, "2.6.0", "Cache a script, on all nodes",
+     tip::on_all_nodes},
   });
   // clang-format on
 }

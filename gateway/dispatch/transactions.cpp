@@ -2,9 +2,10 @@
 
 #include "gateway/dispatch/accounting.hpp"
 #include "gateway/dispatch/dump_guard.hpp"
+#include "gateway/dispatch/peer_step.hpp"
 #include "gateway/dispatch/primary_route.hpp"
-#include "gateway/dispatch/requester.hpp"
 #include "gateway/dispatch/route.hpp"
+#include "gateway/dispatch/tracked_reads.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -19,6 +20,8 @@ result<void> queue_command(call& c) {
   const auto* data = c.spec.run.data;
   if (c.spec.has(flag::at_exec))
     return queue_locally(c);
+  if (c.spec.has(flag::no_multi))
+    return fail("ERR Command not allowed inside a transaction");
   if (data == nullptr)
     return fail("ERR " + to_upper(c.spec.name) +
                 " cannot be a part of a transaction: send it before MULTI or after EXEC");
@@ -28,28 +31,88 @@ result<void> queue_command(call& c) {
   return c.client.via().run(c);
 }
 
-/// Writes the reply to EXEC, and runs the local commands in their places among those of the primary.
-void finish_transaction(client_state& client, requester& requests, writer& out, const local_commands& local,
-                        const std::vector<commands::reply>& of_primary) {
-  out.array(of_primary.size() + local.size());
-  size_t written = 0;
-  auto write_up_to = [&](size_t count) {
-    while (written < std::min(count, of_primary.size()))
-      write_reply(out, of_primary[written++]);
-  };
-  for (const auto& x : local) {
-    write_up_to(x.behind);
-    if (!x.error.empty()) {
-      out.error(x.error);
-      continue;
-    }
-    argument_views args{x.args.begin(), x.args.end()};
-    call c{client, requests, client.env, *find_command(args), args, out};
-    c.in_exec = true;
-    count_queued(client.stats, args.front());
-    execute(c);
+/// The reply to EXEC. The local commands run in their places among the replies of the primary. If one has to ask the
+/// other nodes, the rest waits for their answers.
+class exec_reply {
+public:
+  explicit exec_reply(local_commands local) : local_(std::move(local)) {}
+
+  /// These two return false if the reply waits for question(). Nothing is written to `out` then.
+  bool begin(client_state& client, requester& requests, writer& out, std::vector<commands::reply> of_primary) {
+    auto start = out.out().size();
+    of_primary_ = std::move(of_primary);
+    out.array(of_primary_.size() + local_.size());
+    return write_rest(client, requests, out, start);
   }
-  write_up_to(SIZE_MAX);
+  bool resume(completion& done) {
+    auto start = done.out.out().size();
+    done.out.raw(text_);
+    std::exchange(step_.reply, nullptr)(done.out, findings_in(done));
+    return write_rest(done.client, done.requests, done.out, start);
+  }
+  bool waits() const { return step_.reply != nullptr; }
+  const peer_request& question() const { return step_.request; }
+
+private:
+  bool write_rest(client_state& client, requester& requests, writer& out, size_t start) {
+    auto write_up_to = [&](size_t count) {
+      while (next_of_primary_ < std::min(count, of_primary_.size()))
+        write_reply(out, of_primary_[next_of_primary_++]);
+    };
+    while (next_local_ < local_.size()) {
+      const auto& x = local_[next_local_++];
+      write_up_to(x.behind);
+      if (!x.error.empty()) {
+        out.error(x.error);
+        continue;
+      }
+      argument_views args{x.args.begin(), x.args.end()};
+      call c{client, requests, client.env, *find_command(args), args, out};
+      c.in_exec = true;
+      c.postponed = &step_;
+      count_queued(client.stats, args.front());
+      execute(c);
+      if (waits()) {
+        text_ = out.out().substr(start);
+        out.out().resize(start);
+        return false;
+      }
+    }
+    write_up_to(SIZE_MAX);
+    return true;
+  }
+
+  local_commands local_;
+  std::vector<commands::reply> of_primary_;
+  size_t next_local_ = 0, next_of_primary_ = 0;
+  std::string text_; // The part before the command that waits.
+  peer_step step_;
+};
+
+/// @returns false if the reply is not complete yet.
+bool take_primary_reply(completion& done, exec_reply& reply, const acl::user& by) {
+  auto answer = primary_reply(done.reply);
+  if (done.reply.status != errc::ok) {
+    done.write_failure();
+  } else if (answer.what == commands::reply::kind::nil) { // A watched key has changed.
+    done.out.null_array();
+  } else if (answer.what != commands::reply::kind::array) {
+    write_reply(done.out, answer);
+  } else {
+    for (const auto& x : answer.items)
+      publish_for_script(done, x, by);
+    return reply.begin(done.client, done.requests, done.out, std::move(answer.items));
+  }
+  return true;
+}
+
+completion_fn complete_exec(exec_reply reply, acl::user_ptr by) {
+  return [reply = std::move(reply), by = std::move(by)](completion& done) mutable {
+    if (reply.waits() ? reply.resume(done) : take_primary_reply(done, reply, *by))
+      return true;
+    done.requests.send({done.sequence, 0}, reply.question());
+    return false;
+  };
 }
 
 result<void> run_multi(call& c) {
@@ -82,22 +145,19 @@ result<void> run_exec(call& c) {
     c.reply.null_array();
     return {};
   }
+  exec_reply reply{std::move(multi.own)};
   if (multi.commands.empty() && multi.watched.empty()) {
-    finish_transaction(c.client, c.requests, c.reply, multi.own, {});
+    if (!reply.begin(c.client, c.requests, c.reply, {})) {
+      auto question = reply.question();
+      c.requests.ask(c, std::move(question), complete_exec(std::move(reply), c.client.user()));
+    }
     return {};
   }
   for (const auto& args : multi.commands)
     count_queued(c.client.stats, args.front());
-  auto complete = [local = std::move(multi.own), user = c.client.user()](completion& done) {
-    auto answer = primary_reply(done.reply);
-    if (answer.what != commands::reply::kind::array) // Nil: a watched key has changed.
-      return answer.what == commands::reply::kind::nil ? done.out.null_array() : write_reply(done.out, answer);
-    for (const auto& x : answer.items)
-      publish_for_script(done, x, *user);
-    finish_transaction(done.client, done.requests, done.out, local, answer.items);
-  };
+  track_transaction(c, multi.commands);
   ask_primary(c, {std::move(multi.commands), true, std::move(multi.watched)}, multi.first_key,
-              on_success(std::move(complete)));
+              complete_exec(std::move(reply), c.client.user()));
   return {};
 }
 

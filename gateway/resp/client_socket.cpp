@@ -169,6 +169,7 @@ bool client_socket::read_once() {
     return false;
   }
   home_.stats().bytes_in.add(size);
+  home_.tracking().catch_up();
   take_in(std::string_view(buffer.data(), size));
   return size == buffer.size();
 }
@@ -246,6 +247,7 @@ bool client_socket::may_keep() const {
 
 void client_socket::pump() try {
   write();
+  home_.tracking().on_progress(*this);
   if (refusing_ && !awaited_.out) // Else the room would go to commands that have become overdue since the last look.
     measure_backlog();
   // What was too much to take in may not be any more, now that this is written.
@@ -270,7 +272,7 @@ void client_socket::pump() try {
 }
 
 void client_socket::write() {
-  auto last = env().drained() && !unsent().empty() && leaves_after_this();
+  auto last = env().sends_clients_away() && !unsent().empty() && leaves_after_this();
   if (last && tls_)
     keep_back(socket_, true);
   while (!closed_ && !unsent().empty()) {

@@ -2,6 +2,7 @@
 
 #include "config/json_text.hpp"
 #include "gateway/admin/shared.hpp"
+#include "protocol/topology/topology_growth.hpp"
 
 #include <nlohmann/json.hpp>
 
@@ -71,6 +72,14 @@ struct node_visitor {
     backend.share_script(std::move(x), [answer = answer] { answer({}); });
   }
 
+  void operator()(const peer_request& x) const {
+    env.peers.ask(x, [answer = answer](client_findings found) {
+      auto reply = reply_with_text(std::move(found.lines));
+      reply.count = found.count;
+      answer(std::move(reply));
+    });
+  }
+
   void operator()(key_count_request x) const {
     backend.count_keys(x.bucket, [answer = answer](std::optional<uint64_t> count, const std::string& why) {
       constexpr std::string_view code = "NOQUORUM ";
@@ -84,8 +93,11 @@ struct node_visitor {
   }
 
   void operator()(keyspace_request& x) const {
-    auto finish = [view = env.view(), tell = with_text(), info = std::move(x.info),
-                   partitions = env.opts().partitions](std::vector<bucket_keys> counted) {
+    auto finish = [view = env.view(), tell = with_text(), info = std::move(x.info), partitions = env.opts().partitions,
+                   is_served = !env.setting(protocol::setting::served).empty()](std::vector<bucket_keys> counted) {
+      if (is_served) // Redis lists only the dbs that have keys.
+        counted.erase(std::remove_if(counted.begin(), counted.end(), [](const auto& one) { return one.keys == 0; }),
+                      counted.end());
       for (auto& one : counted) // The estimates assume that every partition holds as much as those that were counted.
         if (const auto* bucket = view.find_bucket(one.bucket); bucket != nullptr && bucket->in_one_partition) {
           one.keys /= partitions;

@@ -37,6 +37,11 @@ server::server(environment& env, client_backend& backend) : env_(env) {
     for (auto& w : workers_)
       w->tell_listeners(x);
   };
+  env_.tell_trackers = [this](const std::shared_ptr<const tracking_news>& x) {
+    for (auto& w : workers_)
+      w->tracking().deliver(x);
+  };
+  env_.peers.send_note = [&backend](node_id to, std::string note) { backend.send_note(to, std::move(note)); };
   env_.tell_monitors = [this](const std::shared_ptr<const std::string>& line) {
     for (auto& w : workers_)
       w->tell_monitors(line);

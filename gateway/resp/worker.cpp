@@ -107,6 +107,7 @@ void worker::adopt(int socket, client_info info) {
   auto owned = std::make_unique<client_socket>(*this, std::move(info));
   auto& s = *owned;
   sessions_.emplace(&s, std::move(owned));
+  tracking_.add(s);
   if (beyond)
     seats_.take(s);
   s.start();
@@ -120,6 +121,7 @@ void worker::destroy(client_socket& s) { sessions_.erase(&s); }
 
 void worker::closed(client_socket& s) {
   seats_.leave(s);
+  tracking_.remove(s);
   if (!s.info().beyond)
     env_.connected.fetch_sub(1, std::memory_order_relaxed);
   if (--open_ == 0 && draining_)

@@ -8,6 +8,7 @@
 #include "gateway/connection/connection.hpp"
 #include "gateway/resp/blocking_desk.hpp"
 #include "gateway/resp/operator_seats.hpp"
+#include "gateway/resp/tracking_desk.hpp"
 #include "gateway/resp/window.hpp"
 
 #include <boost/asio/io_context.hpp>
@@ -85,6 +86,7 @@ public:
   void closed(client_socket& s);
   void on_arrived();
   blocking_desk& desk() { return desk_; }
+  tracking_desk& tracking() { return tracking_; }
   /// Adds a request that has its id to the next batch.
   void send(client_request&& request);
   /// Passes a reply to its connection in a later turn.
@@ -98,8 +100,12 @@ public:
   void submit(reply_address from, client_request&& request) override;
   void ask(reply_address from, node_request request) override;
   void watch_commands(connection& who, bool on) override;
-  void listen(connection& who, const std::string& name, bool is_pattern, bool on) override;
-  void send_to_channel(std::string channel, std::string text) override;
+  void listen(connection& who, subscription kind, const std::string& name, bool on) override;
+  void send_to_channel(std::string channel, std::string text, bool sharded) override;
+  void follow_tracking(connection& who) override;
+  bool track_key(uint64_t client, std::string_view key, bool on) override {
+    return tracking_.track_key(client, key, on);
+  }
   size_t window() const override { return window_of(in_flight_ - desk_.size(), refusing); }
 
   size_t refusing = 0; ///< Its sessions that are behind, and have refused commands lately.
@@ -143,6 +149,7 @@ private:
   operator_seats seats_{clock_, loop_, [this](client_socket& s) { send_away(s); }};
   std::shared_ptr<inbox> inbox_ = std::make_shared<inbox>(*this);
   blocking_desk desk_{*this};
+  tracking_desk tracking_{*this};
   bool draining_ = false;
   size_t open_ = 0; // Connections.
 
@@ -157,7 +164,7 @@ private:
   std::vector<client_socket*> monitors_;
   std::atomic<bool> has_monitors_{false};
   using listeners = std::map<std::string, std::vector<client_socket*>, std::less<>>;
-  listeners channels_, patterns_;
+  by_subscription<listeners> listeners_;
   std::atomic<bool> has_listeners_{false};
   std::vector<client_socket*> touched_; // By the replies being handled.
   std::array<char, 65536> read_buffer_;

@@ -1,4 +1,4 @@
-// Of a worker: messages of channels, to its connections that listen.
+// A worker passes the messages of channels to those of its connections that have subscribed.
 #include "base/glob.hpp"
 #include "gateway/resp/client_socket.hpp"
 #include "gateway/resp/worker.hpp"
@@ -8,8 +8,8 @@
 
 namespace crema::gateway::resp {
 
-void worker::listen(connection& who, const std::string& name, bool is_pattern, bool on) {
-  auto& all = is_pattern ? patterns_ : channels_;
+void worker::listen(connection& who, subscription kind, const std::string& name, bool on) {
+  auto& all = listeners_[kind];
   auto* s = static_cast<client_socket*>(&who);
   auto& listeners = all[name];
   if (on)
@@ -18,12 +18,12 @@ void worker::listen(connection& who, const std::string& name, bool is_pattern, b
     listeners.erase(std::find(listeners.begin(), listeners.end(), s));
   if (listeners.empty())
     all.erase(name);
-  has_listeners_ = !channels_.empty() || !patterns_.empty();
+  has_listeners_ = std::any_of(listeners_.all.begin(), listeners_.all.end(), [](const auto& x) { return !x.empty(); });
 }
 
-void worker::send_to_channel(std::string channel, std::string text) {
-  env_.tell_listeners(std::make_shared<const published>(published{channel, text}));
-  backend_.publish(std::move(channel), std::move(text));
+void worker::send_to_channel(std::string channel, std::string text, bool sharded) {
+  env_.tell_listeners(std::make_shared<const published>(published{channel, text, sharded}));
+  backend_.publish(std::move(channel), std::move(text), sharded);
 }
 
 void worker::tell_listeners(const std::shared_ptr<const published>& x) {
@@ -39,7 +39,7 @@ void worker::pass_on(const published& x) {
         continue;
       s->tell([&](writer& out) {
         out.push(pattern != nullptr ? 4 : 3);
-        out.bulk(pattern != nullptr ? "pmessage" : "message");
+        out.bulk(pattern != nullptr ? "pmessage" : x.sharded ? "smessage" : "message");
         if (pattern != nullptr)
           out.bulk(*pattern);
         out.bulk(x.channel);
@@ -48,10 +48,11 @@ void worker::pass_on(const published& x) {
       told.insert(s);
     }
   };
-  if (auto found = channels_.find(x.channel); found != channels_.end())
+  const auto& by_name = listeners_[x.sharded ? subscription::shard : subscription::channel];
+  if (auto found = by_name.find(x.channel); found != by_name.end())
     tell(found->second, nullptr);
-  for (const auto& [pattern, listeners] : patterns_)
-    if (protocol::glob_matches(pattern, x.channel, false))
+  for (const auto& [pattern, listeners] : listeners_[subscription::pattern])
+    if (!x.sharded && protocol::glob_matches(pattern, x.channel, false))
       tell(listeners, &pattern);
   for (auto* s : told) {
     s->closing() ? s->close() : s->pump(); // Who does not read is not waited for.

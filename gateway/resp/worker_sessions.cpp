@@ -9,7 +9,7 @@ namespace crema::gateway::resp {
 void worker::drained() {
   post([this] {
     idle_timer_.cancel();
-    if (env_.drained())
+    if (env_.sends_clients_away())
       send_idle_away();
   });
 }
@@ -65,6 +65,8 @@ void worker::tell_monitors(const std::shared_ptr<const std::string>& line) {
   });
 }
 
+void worker::follow_tracking(connection& who) { tracking_.follow_options(static_cast<client_socket&>(who)); }
+
 void worker::watch_commands(connection& who, bool on) {
   auto* s = static_cast<client_socket*>(&who);
   if (on)
@@ -78,7 +80,7 @@ void worker::watch_commands(connection& who, bool on) {
 void worker::send_idle_away() {
   constexpr std::chrono::seconds patience{1};
   idle_timer_.start(patience, [this] {
-    if (!env_.drained())
+    if (!env_.sends_clients_away())
       return;
     for_each_session([](client_socket& s) { s.leave_if_idle(); });
     send_idle_away();
@@ -104,6 +106,7 @@ void worker::end() {
   grace_timer_.cancel();
   reminder_timer_.cancel();
   desk_.stop();
+  tracking_.stop();
   end_.set_value(); // This object may go now.
 }
 

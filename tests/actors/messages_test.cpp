@@ -236,6 +236,7 @@ TEST_F(Messages, OfAVersionThatIsNotSpokenArriveWithItAndWithoutContent) {
   expect_only_the_version<join_request>(system_);
   expect_only_the_version<join_answer>(system_);
   expect_only_the_version<lane_note>(system_);
+  expect_only_the_version<client_note>(system_);
 }
 
 TEST_F(Messages, InAnOlderVersionHaveTheFieldsThatItHad) {
@@ -508,7 +509,8 @@ TEST_F(Messages, AgreementAndJoiningKeepEveryField) {
       std::make_tuple(message_version_newest, std::string{"c"}, std::string{"n"}, std::string{"h"}, 2, 3,
                       std::string{"z"}, 4U, std::string{"g"}, 5U));
   EXPECT_EQ(j.disk_free, 6U);
-  auto a = round_trip(system_, join_answer{message_version_newest, "shape", "ring"});
+  auto a = round_trip(system_, join_answer{message_version_newest, "shape", "ring", "n1"});
+  EXPECT_EQ(a.member, "n1");
   EXPECT_EQ(std::tie(a.version, a.shape, a.ring),
             std::make_tuple(message_version_newest, std::string{"shape"}, std::string{"ring"}));
 }

@@ -1,4 +1,4 @@
-"""A small RESP2 client: pipelines, deadlines, error replies as values.
+"""A small RESP client: pipelines, deadlines, error replies as values.
 
     with Client(6401) as client:
         client.call("SET", "k", b"v")                         # "OK"
@@ -17,6 +17,10 @@ class Error(str):
     @property
     def code(self):
         return self.split(" ", 1)[0]
+
+
+class Push(list):
+    """A message in RESP3 that is not a reply."""
 
 
 def encode(command):
@@ -85,7 +89,13 @@ class Client:
             return None if rest == b"-1" else self.read_bytes(int(rest))
         if kind == b"*":
             return None if rest == b"-1" else [self.read_reply() for _ in range(int(rest))]
-        raise ConnectionError(f"not a RESP2 reply: {line[:80]!r}")
+        if kind == b"_":
+            return None
+        if kind == b">":
+            return Push(self.read_reply() for _ in range(int(rest)))
+        if kind == b"%":
+            return {self.read_reply(): self.read_reply() for _ in range(int(rest))}
+        raise ConnectionError(f"not a known reply: {line[:80]!r}")
 
     def read_bytes(self, size):
         data = self.reader.read(size + 2)

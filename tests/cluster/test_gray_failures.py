@@ -44,6 +44,7 @@ class BrokenLink(ClusterCase):
                 wait_until(lambda client=client: client.call("DBSIZE") == len(keys), SETTLES, "all keys are counted")
         with far.client() as listener:
             listener.call("SUBSCRIBE", "news")
+            wait_until(lambda: near.ask("PUBSUB", "NUMSUB", "news") == [b"news", 1], SETTLES, "the subscriber is counted")
             for text in (b"one", b"two"):
                 near.ask("PUBLISH", "news", text)
                 self.assertEqual(listener.read_reply(), [b"message", b"news", text])

@@ -19,7 +19,10 @@ EVERYWHERE = [
     ("HELLO", "02"), ("HELLO", "x"), ("HELLO", "4"),
     *[("CLIENT", *words.split()) for words in (
         "", "ID x", "KILL 127.0.0.1:1", "KILL ID x", "KILL TYPE x", "KILL USER x", "KILL SKIPME x", "LIST TYPE x",
-        "LIST ID 0", "LIST ID 01", "TRACKINGINFO", "UNBLOCK 99999", "UNPAUSE", "NO-EVICT x", "GETREDIR")],
+        "LIST ID 0", "LIST ID 01", "TRACKINGINFO", "UNBLOCK 99999", "UNPAUSE", "NO-EVICT x", "GETREDIR", "CACHING yes", "CACHING",
+        "TRACKING x", "TRACKING ON x", "TRACKING ON PREFIX a", "TRACKING ON BCAST OPTIN", "TRACKING ON OPTIN OPTOUT",
+        "TRACKING ON REDIRECT x", "TRACKING ON REDIRECT 1 REDIRECT 2", "TRACKING OFF")],
+    ("PUBSUB", "SHARDNUMSUB", "a"), ("PUBSUB", "SHARDCHANNELS"), ("SPUBLISH", "a", "b"), ("COMMAND", "GETKEYS", "SPUBLISH", "a", "b"),
     *[("COMMAND", *words.split()) for words in (
         "COUNT x", "LIST FILTERBY x", "GETKEYS GET", "GETKEYS PING x", "GETKEYS NOPE x", "GETKEYS GET a b")],
     *[("COMMAND", "GETKEYSANDFLAGS", *words.split()) for words in (
@@ -66,11 +69,12 @@ class RedisCommands(ClusterCase):
             return [command[0], command[1], sorted(command[2]), *command[3:6], sorted(command[6]), command[7], keys]
 
         with self.node.client() as client:
-            names = [name for name in client.call("COMMAND", "LIST") if not name.startswith(b"kv.")]
+            names = [name for name in client.call("COMMAND", "LIST") if not name.startswith((b"kv.", b"sentinel"))]
             self.assertGreater(len(names), 100)
             ours, theirs = client.call("COMMAND", "INFO", *names), self.redis.call("COMMAND", "INFO", *names)
         compared = 0
-        other_key_specs = b"bitfield georadius georadiusbymember sinterstore sort sort_ro xread xreadgroup".split()  # See differences.md.
+        # See differences.md.
+        other_key_specs = b"bitfield georadius georadiusbymember migrate sinterstore sort sort_ro xread xreadgroup".split()
         for name, here, there in zip(names, ours, theirs):
             if there is not None:  # Younger than 7.0.
                 if name in other_key_specs:

@@ -97,7 +97,7 @@ class StrongTransactions(ClusterCase):
         with self.nodes["n1"].client() as listener:
             listener.call("PSUBSCRIBE", "*")
             script = "redis.call('publish', 'denied', 1) return redis.call('publish', 'allowed', 2)"
-            self.assertEqual(self.one.pipeline([("AUTH", "app", "secret"), ("EVAL", script, 1, "k"), ("RESET",)]), ["OK", 0, "RESET"])
+            self.assertEqual(self.one.pipeline([("AUTH", "app", "secret"), ("EVAL", script, 1, "k"), ("RESET",)]), ["OK", 1, "RESET"])
             self.assertEqual(listener.read_reply(), [b"pmessage", b"*", b"allowed", b"2"])
 
     def test_all_keys_are_seen_at_one_moment(self):

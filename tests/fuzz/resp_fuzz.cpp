@@ -42,7 +42,7 @@ public:
     if (from.to != nullptr)
       open_.push_back({from, std::move(reply)});
   }
-  void send_to_channel(std::string, std::string) override {}
+  void send_to_channel(std::string, std::string, bool) override {}
   /// Answers the newest request first. @returns false if there is none.
   bool answer() {
     if (open_.empty())

@@ -58,7 +58,7 @@ public:
     if (from.to != nullptr)
       questions.push_back({from.to, from.sequence, std::move(request)});
   }
-  void send_to_channel(std::string name, std::string text) override { messages.push_back(name + " " + text); }
+  void send_to_channel(std::string name, std::string text, bool) override { messages.push_back(name + " " + text); }
 
   size_t window() const override { return allowed; }
 

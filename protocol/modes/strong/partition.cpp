@@ -66,6 +66,8 @@ void partition::forget_clients() {
   pages_.reset(roles_.reign);
   waits_.reset(roles_.reign);
   events_.clear();
+  changes_.clear();
+  reported_ = copy_.last();
   known_ = {};
   collected_.clear();
   missing_.clear();

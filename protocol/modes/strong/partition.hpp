@@ -7,6 +7,7 @@
 #pragma once
 
 #include "base/tunable.hpp"
+#include "protocol/clients/key_change.hpp"
 #include "protocol/modes/strong/kept_replies.hpp"
 #include "protocol/modes/strong/log_leader.hpp"
 #include "protocol/modes/strong/log_search.hpp"
@@ -74,6 +75,7 @@ public:
 
   struct tally {
     uint64_t changes = 0;           ///< Requests that changed something.
+    uint64_t expired = 0;           ///< Keys that were removed because they had expired.
     uint64_t lease_waits = 0;       ///< How often reads had to wait until all owners in sync were held by leases.
     uint64_t leaks = 0;             ///< See page_round::take_leaks.
     bool wants_collections = false; ///< A request waits until the cluster stores collections.
@@ -147,7 +149,8 @@ public:
   bool has_waiters() const { return !waits_.empty(); }
   /// Is something to be written, or awaited?
   bool is_busy() const {
-    return owes_answers() || wants_disk_ || syncs_ || !collected_.empty() || pages_.has_work() || !events_.empty();
+    return owes_answers() || wants_disk_ || syncs_ || !collected_.empty() || pages_.has_work() || !events_.empty() ||
+           !changes_.empty();
   }
   void on_message(node_id from, const log_message& m, monotonic now, const send_fn& send);
   /// Must what was collected be written before? Entries and what is said of them, which are most, need no look at it.
@@ -161,6 +164,13 @@ public:
   std::vector<answer> take_answers(monotonic now);
   /// The keyspace notifications of changes that have been committed, in the order of the log.
   std::vector<commands::key_event> take_events();
+  // partition_changes.cpp: for clients that cache values.
+  /// Changed keys are collected only while `wanted` returns true.
+  void report_changes_if(std::function<bool()> wanted) { changes_wanted_ = std::move(wanted); }
+  /// The changes that have been committed since the last call.
+  std::vector<key_change> take_changes();
+  /// The keys that this primary has changed since the last commit that take_changes() has seen.
+  std::optional<key_change> unreported_change() const;
   /// Since it was last asked.
   tally take_tally() { return std::exchange(tally_, {}); }
   // partition_checks.cpp: do the owners hold the same?
@@ -220,6 +230,8 @@ private:
   reply execute(const request& x, wall_time wall, const read_hook& before_read, outcome& done);
   result<void> check_changes(const std::map<std::string, std::optional<entry>>& changes, outcome& done);
   void remove_expired(const std::string& key);
+  bool reports_changes();
+  void note_changes(const request& x, const std::map<std::string, std::optional<entry>>& changes);
   bool run_wait_order(const wait_order& order, const kept_request& x, wall_time wall, monotonic now,
                       const read_hook& before_read);
   bool make_offers(answer* writer, wall_time wall, monotonic now);
@@ -303,6 +315,10 @@ private:
   page_round pages_{store_};
   wait_queues waits_;
   std::vector<std::pair<position, commands::key_event>> events_; // Each with the entry that has its change.
+  std::vector<std::pair<position, key_change>> changes_;         // Likewise.
+  std::function<bool()> changes_wanted_;
+  bool reports_changes_ = false;
+  position reported_; // Changes up to here were committed at the last take_changes(), or are a former primary's.
 };
 
 } // namespace crema::protocol::strong

@@ -30,7 +30,11 @@ bool partition::has_expired(const std::string& key, expiry_ms at) {
 void partition::remove_expired(const std::string& key) {
   if (auto old = pages_.may_have_pages(key) ? read_even_if_expired(key) : std::nullopt)
     discard_pages(*old, pages_.changes());
-  collected_[key] = {};
+  if (reports_changes())
+    changes_.emplace_back(next(), key_change{0, 0, false, {key}});
+  auto [removed, is_new] = collected_.try_emplace(key);
+  tally_.expired += is_new || removed->second.holds ? 1 : 0; // A listing may meet the key again before it is written.
+  removed->second = {};
   waits_.on_changed(key);
   if ((next_options().events & commands::event_class::expired) != 0)
     events_.push_back({next(), {"expired", key}});
@@ -83,6 +87,8 @@ std::string partition::version_of(const std::string& key) {
     const auto& [holds, time] = found->second;
     return holds && !has_expired(key, holds->expires_at) ? version_text(roles_.reign, time) : "";
   }
+  if (before_read_)
+    before_read_(key, false);
   auto object = store_.read(key);
   auto x = decode_lww(object);
   return x && !has_expired(key, x->expires_at) ? version_text(x->id.replica, x->time) : "";
@@ -173,7 +179,9 @@ result<void> partition::check_changes(const std::map<std::string, std::optional<
 reply partition::execute(const request& x, wall_time wall, const read_hook& before_read, outcome& done) {
   wall_ = wall;
   strayed_ = needs_time_ = false; // A script that did not come to its end may have set them.
-  keyspace keys{*this, wall.ms, next_options()};
+  auto options = next_options();
+  options.for_tracker = x.tracking_client != 0;
+  keyspace keys{*this, wall.ms, options};
   keys.was_blocked = done.was_blocked;
   reply result;
   before_read_ = before_read;
@@ -190,6 +198,7 @@ reply partition::execute(const request& x, wall_time wall, const read_hook& befo
   done.changed = !changes.empty();
   done.blocked = std::move(keys.blocked);
   time_ = next_time(wall.ms);
+  note_changes(x, changes);
   pages_.changes().absorb(keys.pages());
   for (auto& event : keys.take_events())
     events_.emplace_back(next(), std::move(event));

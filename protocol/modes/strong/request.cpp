@@ -88,8 +88,12 @@ std::string encode(const request& x) {
     out.bytes(key);
     out.bytes(version);
   }
+  if (x.tracking_client != 0)
+    add_tracking_client(bytes, x.tracking_client);
   return bytes;
 }
+
+void add_tracking_client(std::string& request, uint64_t client) { byte_writer{request}.varint(client); }
 
 std::string encode_command(const std::vector<std::string_view>& args) {
   constexpr size_t length_bytes = 4;
@@ -140,6 +144,11 @@ std::optional<request> decode_request(std::string_view bytes) {
     auto& [key, version] = x.watched.emplace_back();
     key = in.bytes();
     version = in.bytes();
+  }
+  if (in.left() > 0) {
+    x.tracking_client = in.varint();
+    if (x.tracking_client == 0)
+      in.fail();
   }
   return in.finished() ? std::optional{std::move(x)} : std::nullopt;
 }

@@ -29,7 +29,8 @@ struct request {
   std::vector<arguments> commands;
   bool transaction = false; ///< The reply is the list of those to the commands; nil: a watched key has changed.
   std::vector<watched_key> watched;
-  bool together = false; ///< A transaction that no client has asked for: it is refused if it would take long.
+  bool together = false;        ///< A transaction that no client has asked for: it is refused if it would take long.
+  uint64_t tracking_client = 0; ///< The id of the client, if it tracks keys. Since message version 23.
 };
 
 /// May an owner carry it out that is not the primary (partition::look)?
@@ -40,6 +41,8 @@ std::string encode(const request& x);
 std::string encode_command(const std::vector<std::string_view>& args);
 /// The commands of these requests, `together`. @pre each is by encode_command().
 std::string encode_together(const std::vector<std::string_view>& requests);
+/// Sets request::tracking_client in an encoded request that has none.
+void add_tracking_client(std::string& request, uint64_t client);
 std::optional<request> decode_request(std::string_view bytes);
 
 /// Of an encoded request: are there commands about whole partitions or many large values in it, or scripts that are

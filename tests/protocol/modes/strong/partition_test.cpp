@@ -108,6 +108,43 @@ TEST_F(LonePrimary, ShowsAtOnceWhatIsCommittedAndNothingElse) {
   EXPECT_EQ(shown("brief", 60'000), "waits") << "it would be gone, and come back";
 }
 
+TEST_F(LonePrimary, ReportsCommittedChangesEvenIfNobodyWantedThemWhenTheyRan) {
+  lead();
+  auto wanted = false;
+  x.report_changes_if([&wanted] { return wanted; });
+  uint64_t number = 0;
+  auto run = [&](const arguments& command) {
+    ++number;
+    x.run({0, number}, 1, number, {{command}, false, {}}, 1000, now);
+  };
+  auto write = [&] {
+    x.collect();
+    x.on_written(now, {});
+    x.on_sync();
+  };
+  auto reported = [&] {
+    std::string keys;
+    for (const auto& change : x.take_changes())
+      for (const auto& key : change.keys)
+        keys += key;
+    return keys;
+  };
+  run({"SET", "old", "1"});
+  write();
+  x.on_disk(now, {});
+  EXPECT_EQ(reported(), "");
+  run({"SET", "a", "1"});
+  write();
+  run({"SET", "b", "1"});
+  wanted = true;
+  run({"MSET", "d", "1", "c", "1"});
+  EXPECT_EQ(reported(), "") << "nothing of it is committed";
+  write();
+  x.on_disk(now, {});
+  EXPECT_EQ(reported(), "abdc");
+  EXPECT_FALSE(x.unreported_change());
+}
+
 TEST_F(LonePrimary, GivesALargeReplyAgainFromItsLog) {
   lead();
   auto ask = [&](uint64_t number, const arguments& command) {

@@ -1,0 +1,41 @@
+// Hands the changed keys of a shard's primaries to the gateway, for clients that cache them. The answers of the same
+// flush wait until the nodes of those clients have the keys, so that a write is acknowledged after its invalidations.
+#pragma once
+
+#include "actors/modes/strong/held_partitions.hpp"
+
+#include <deque>
+
+namespace crema {
+
+class change_announcer {
+public:
+  explicit change_announcer(shard_room room) : room_(room) {}
+
+  bool is_wanted() const;
+  /// Call it before the partitions learn of a new ring. A primary that steps down cannot tell whether its last changes
+  /// will be committed. They are announced when no backup serves reads on its word any more.
+  void before_ring(const held_partitions& held);
+  /// Announces what has been committed, and sends the answers that have waited long enough.
+  void on_flush(const held_partitions& held, const answer_fn& send);
+  /// Sends an answer of this flush, now or later.
+  void answer(size_t source, replica_answer x, const answer_fn& send);
+
+  bool owes_answers() const { return !waiting_.empty(); }
+  /// Nothing wakes the shard when the other nodes confirm, so it looks again soon.
+  std::optional<protocol::monotonic> poll_due() const;
+
+private:
+  struct held_answer {
+    std::weak_ptr<void> announcement;
+    size_t source = 0;
+    replica_answer what;
+  };
+
+  shard_room room_;
+  std::weak_ptr<void> announcement_; // Of this flush.
+  std::deque<held_answer> waiting_;
+  std::deque<std::pair<protocol::monotonic, protocol::key_change>> in_doubt_; // With the time to announce them.
+};
+
+} // namespace crema

@@ -1,0 +1,289 @@
+#include "actors/modes/strong/request_scheduler.hpp"
+
+#include "actors/crash_report.hpp"
+#include "base/prefetch.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+namespace crema {
+
+using protocol::strong::partition;
+
+namespace {
+
+/// A read that would take long is left to the primary's ordinary path.
+template <class Read>
+std::optional<protocol::strong::reply> unless_long(const Read& read) {
+  try {
+    return read();
+  } catch (const script_runner::too_long&) {
+    return std::nullopt;
+  } catch (const strong_store::not_loaded&) {
+    return std::nullopt;
+  }
+}
+
+} // namespace
+
+replica_answer answer_of(protocol::strong::partition& primary, protocol::strong::partition::answer x,
+                         protocol::monotonic now) {
+  replica_answer a;
+  a.request = x.to.request;
+  a.data = std::move(x.reply);
+  if (x.refused) {
+    a.status = errc::late; // Coordinators of all releases ask again after this one, until their deadline.
+    return a;
+  }
+  a.what = replica_answer::kind::ran;
+  if (auto committed = primary.let_read(x.to.node, now)) {
+    a.time = protocol::strong::log_leader::reads_for.count();
+    a.dot_replica = committed->reign;
+    a.dot_counter = committed->index;
+  }
+  return a;
+}
+
+request_scheduler::request_scheduler(shard_room room, held_partitions& held) : room_(room), held_(held) {
+  scripts_.know_client_commands(room_.env().is_client_command);
+  scripts_.know_channels([this](const commands::arguments& args) {
+    const auto* gateway = room_.env().gateway->load();
+    return gateway != nullptr ? gateway->count_subscribers(args) : commands::reply::integer(0);
+  });
+  scripts_.on_log([this](int level, const std::string& text) {
+    constexpr int warning = 3; // redis.LOG_WARNING; the others are for who looks closely.
+    room_.env().log->log(level >= warning ? spdlog::level::warn : spdlog::level::debug, "a script says: {}",
+                         printable(text));
+  });
+}
+
+protocol::strong::reply request_scheduler::run_script(const protocol::strong::arguments& args,
+                                                      protocol::strong::keyspace& keys) {
+  if (inline_since_ && room_.env().own_time() > *inline_since_ + script_limits{}.in_passing_max)
+    throw script_runner::too_long{}; // Those before it, in the same request.
+  auto result = scripts_.run(args, keys, inline_since_.has_value());
+  if (sliced_thread::is_cancelled())
+    throw sliced_thread::cancelled{};
+  return result;
+}
+
+void request_scheduler::handle(size_t source, replica_op& op, const answer_fn& answer) {
+  auto now = room_.env().own_time();
+  if (op.what == replica_op::kind::run && !resent_.admit(op.dot_replica, op.dot_counter, op.time, now))
+    return room_.refuse(source, op, errc::late, "the request has been sent again", answer);
+  if (op.what == replica_op::kind::run)
+    forget_copies_of(op);
+  serve({{source, std::move(op), now}, 0, {}}, room_.hurried(), answer);
+}
+
+void request_scheduler::serve(pending request, bool hurried, const answer_fn& answer) {
+  auto source = request.source;
+  auto& op = request.op;
+  auto* found = held_.find(op.vnode());
+  if (op.what == replica_op::kind::look && found != nullptr)
+    return look(source, op, *found, answer);
+  if (found == nullptr || !found->partition->leads())
+    return room_.refuse(source, op, errc::not_owner,
+                        fmt::format("{} is not the primary of partition {}", room_.env().name, op.partition), answer);
+  protocol::prefetch_whole(*found->partition->leader());
+  if (op.what != replica_op::kind::run)
+    return room_.refuse(source, op, errc::unknown_version, "strong buckets know no such operation", answer);
+  auto what = protocol::strong::decode_request(op.data);
+  if (!what)
+    return room_.refuse(source, op, errc::unknown_version, "the commands do not decode", answer);
+  if (look_as_primary(source, op, *what, *found, answer))
+    return;
+  if (lines_.has(op.vnode()) || (!lines_.may_start() && !hurried && has_script(*what)))
+    return lines_.wait({source, std::move(op), request.came});
+  run(std::move(request), std::move(*what), *found, hurried, answer);
+}
+
+/// A request that takes long leaves the lane and then runs in slices.
+void request_scheduler::run(pending request, protocol::strong::request what, held_partition& x, bool hurried,
+                            const answer_fn& answer) {
+  auto now = room_.env().own_time();
+  auto source = request.source;
+  auto& op = request.op;
+  auto scripted = has_script(what);
+  // What is kept for later is carried out by a flush, where nothing may take long.
+  if (scripted && !x.partition->runs_at_once(now))
+    return room_.refuse(source, op, errc::late, "it does not reach all owners that are in sync", answer);
+  if ((!scripted || hurried || what.together) && run_inline(request, what, x))
+    return;
+  partition::asker from{source, op.request, op.from};
+  if (what.together) // One by one: each has a deadline and a moment of its own then.
+    return answer(source, answer_of(*x.partition, {from, protocol::strong::encode(protocol::strong::reply{})}, now));
+  if (hurried)
+    return room_.put_off(source, std::move(op));
+  if (!lines_.may_start())
+    return lines_.wait({source, std::move(op), request.came});
+  auto job = [this, from, client = op.dot_replica, number = op.dot_counter, what = std::move(what), &x, now] {
+    carry_out(from, client, number, what, x, now, [&x](const std::string& name, bool is_page) {
+      sliced_thread::pause_if_due(sliced_thread::clock::now());
+      if (sliced_thread::is_cancelled())
+        throw sliced_thread::cancelled{};
+      if (!name.empty() || !is_page)
+        x.store.on_next_read(strong_store::if_cold::pause);
+    });
+  };
+  lines_.start({source, std::move(op), now}, std::move(job));
+}
+
+bool request_scheduler::run_inline(pending& request, const protocol::strong::request& what, held_partition& x) {
+  constexpr unsigned loads_max = 12; // Each attempt starts from the beginning.
+  if (request.loads == loads_max)
+    return false;
+  const auto& op = request.op;
+  auto is_done = true;
+  inline_since_ = room_.env().own_time();
+  try {
+    carry_out({request.source, op.request, op.from}, op.dot_replica, op.dot_counter, what, x, *inline_since_,
+              short_reads(x));
+  } catch (const script_runner::too_long&) {
+    is_done = false;
+  } catch (const strong_store::not_loaded& record) {
+    ++request.loads;
+    request.loading = record.loading;
+    cold_.push_back(std::move(request));
+  }
+  inline_since_.reset();
+  return is_done;
+}
+
+request_scheduler::read_hook request_scheduler::short_reads(held_partition& x) {
+  constexpr size_t pages_max = 1000;
+  pages_left_ = pages_max;
+  return [this, &x](const std::string& name, bool is_page) {
+    if (is_page && pages_left_-- == 0)
+      throw script_runner::too_long{};
+    if (!name.empty() || !is_page)
+      x.store.on_next_read(strong_store::if_cold::give_up);
+  };
+}
+
+void request_scheduler::carry_out(partition::asker from, uint64_t client, uint64_t number,
+                                  const protocol::strong::request& what, held_partition& x, protocol::monotonic now,
+                                  const read_hook& before_read) {
+  running_request running{x.id.bucket, what};
+  held_.wake(x); // Even a request that is given up may have removed an expired key.
+  auto changed = x.partition->run(from, client, number, what, wall_time_of(room_.env()), now, before_read);
+  if (changed)
+    held_.pace.on_write();
+  ++ran_;
+  // Idle blocked clients must not attract the primary. They poll for ever, and each move makes them register again.
+  if (changed || !protocol::strong::decode_wait_order(what))
+    held_.origins[x.id.bucket].count(from.node, now);
+  held_.wake(x);
+}
+
+/// A request ends only in a slice in which it could also begin, so it is as if all of it happened then.
+void request_scheduler::go_on(const answer_fn& answer) {
+  auto now = room_.env().own_time();
+  run_loaded(now, answer);
+  if (lines_.empty())
+    return;
+  auto& x = *held_.all.at(lines_.next_turn());
+  if (lines_.is_paused(x.id))
+    return x.partition->runs_at_once(now) ? lines_.resume(x.id) : cancel(x.id);
+  while (room_.env().own_time() < now + sliced_thread::slice) {
+    auto next = lines_.take(x.id);
+    if (!next)
+      return;
+    if (now >= next->came + partition::early_kept()) { // Its reply might be forgotten before it is asked for.
+      cancelled_.push_back(std::move(*next));
+      continue;
+    }
+    auto what = protocol::strong::decode_request(next->op.data).value();
+    forget_copies_of(next->op);
+    run({std::move(*next), 0, {}}, std::move(what), x, false, answer);
+  }
+}
+
+void request_scheduler::run_loaded(protocol::monotonic now, const answer_fn& answer) {
+  auto waiting = std::find_if(cold_.begin(), cold_.end(), [](const pending& x) { return !x.is_loaded(); });
+  std::vector<pending> loaded{std::make_move_iterator(cold_.begin()), std::make_move_iterator(waiting)};
+  cold_.erase(cold_.begin(), waiting);
+  for (auto& x : loaded) {
+    if (now < x.came + partition::early_kept())
+      serve(std::move(x), false, answer);
+    else
+      room_.refuse(x.source, x.op, errc::late, "its disk is slow", answer);
+  }
+}
+
+/// Records are loaded in the order of the requests.
+bool request_scheduler::has_loaded() const { return !cold_.empty() && cold_.front().is_loaded(); }
+
+/// An earlier copy of a request must not run after a later one.
+void request_scheduler::forget_copies_of(const replica_op& op) {
+  auto is_copy = [&op](const pending& x) {
+    return x.op.dot_replica == op.dot_replica && x.op.dot_counter == op.dot_counter;
+  };
+  cold_.erase(std::remove_if(cold_.begin(), cold_.end(), is_copy), cold_.end());
+}
+
+std::optional<protocol::monotonic> request_scheduler::poll_due() const {
+  if (cold_.empty())
+    return std::nullopt;
+  return has_loaded() ? protocol::monotonic{} : room_.env().own_time() + std::chrono::microseconds{250};
+}
+
+void request_scheduler::on_time(protocol::monotonic now) {
+  const auto& config = room_.env().config;
+  resent_.forget(now - primary_timeout(config) - late_after(config));
+}
+
+void request_scheduler::refuse_cancelled(const answer_fn& answer) {
+  for (const auto& x : std::exchange(cancelled_, {}))
+    room_.refuse(x.source, x.op, errc::late, "it is busy with a slow script or command", answer);
+}
+
+void request_scheduler::cancel(vnode_id id) {
+  if (!lines_.has(id))
+    return;
+  for (auto& x : lines_.cancel(id))
+    cancelled_.push_back(std::move(x));
+}
+
+bool request_scheduler::answer_at_once(size_t source, const replica_op& op, const answer_fn& answer) {
+  auto* found = held_.find(op.vnode());
+  if (found == nullptr || op.what != replica_op::kind::run)
+    return false;
+  auto request = protocol::strong::decode_request(op.data);
+  return request && look_as_primary(source, op, *request, *found, answer);
+}
+
+bool request_scheduler::look_as_primary(size_t source, const replica_op& op, const protocol::strong::request& what,
+                                        held_partition& x, const answer_fn& answer) {
+  if (!only_looks(what)) // Writes are spared two looks at clocks.
+    return false;
+  auto now = room_.env().own_time();
+  auto reply =
+      unless_long([&] { return x.partition->look_as_primary(what, wall_time_of(room_.env()), now, short_reads(x)); });
+  if (!reply || x.store.has_failed())
+    return false;
+  ++ran_;
+  held_.origins[op.bucket].count(op.from, now);
+  answer(source, answer_of(*x.partition, {{source, op.request, op.from}, protocol::strong::encode(*reply)}, now));
+  return true;
+}
+
+void request_scheduler::look(size_t source, const replica_op& op, held_partition& x, const answer_fn& answer) {
+  auto request = protocol::strong::decode_request(op.data);
+  auto reply = unless_long([&] {
+    return request ? x.partition->look(*request, {op.dot_replica, op.dot_counter}, wall_time_of(room_.env()),
+                                       short_reads(x))
+                   : std::nullopt;
+  });
+  if (!reply || x.store.has_failed())
+    return room_.refuse(source, op, errc::behind, "only the primary can tell", answer);
+  ++looks_;
+  replica_answer a;
+  a.request = op.request;
+  a.what = replica_answer::kind::ran;
+  a.data = protocol::strong::encode(*reply);
+  answer(source, std::move(a));
+}
+
+} // namespace crema

@@ -1,0 +1,80 @@
+#include "gateway/peers/client_query.hpp"
+
+#include "gateway/connection/client_state.hpp"
+
+#include <algorithm>
+
+namespace crema::gateway::resp {
+
+bool client_query::concerns(node_id node) const {
+  return of_type != type::none &&
+         (ids.empty() || std::any_of(ids.begin(), ids.end(), [node](auto id) { return node_of_client(id) == node; }));
+}
+
+bool client_query::selects(const client_info& x, uint64_t now_ms) const {
+  auto fits = [](const std::optional<std::string>& wanted, const std::string& is) { return !wanted || *wanted == is; };
+  auto own_type = x.is_subscriber() ? type::pubsub : type::normal;
+  return x.id != spared && (ids.empty() || ids.count(x.id) > 0) && (of_type == type::any || of_type == own_type) &&
+         fits(address, x.address) && fits(local_address, x.local_address) && fits(user, x.user) &&
+         now_ms - std::min(now_ms, x.connected_at_ms) >= age_min_ms;
+}
+
+client_findings run_query(environment& env, const client_query& query) {
+  using action = client_query::action;
+  constexpr size_t line_bytes_max = size_t{32} << 20; // The lines of a node travel in one message.
+  auto unblocks = query.what == action::unblock || query.what == action::unblock_with_error;
+  auto now_ms = env.now_ms();
+  client_findings found;
+  std::vector<uint64_t> ids;
+  for (const auto& x : env.clients.all(query.ids)) {
+    if (!query.selects(x.info, now_ms) || (unblocks && x.activity.blocked == 0))
+      continue;
+    ids.push_back(x.info.id);
+    if (auto line = query.what == action::list ? client_line(x, env) : "";
+        found.lines.size() + line.size() <= line_bytes_max)
+      found.lines += line;
+  }
+  found.count = ids.size();
+  if (query.what == action::kill && !ids.empty()) {
+    env.clients.kill(ids);
+    env.close_clients(ids);
+  }
+  for (size_t i = 0; unblocks && i < ids.size(); ++i)
+    env.unblock_client(ids[i], query.what == action::unblock
+                                   ? commands::reply::nil_array()
+                                   : commands::reply::error("UNBLOCKED client unblocked via CLIENT UNBLOCK"));
+  return found;
+}
+
+void write_query(protocol::byte_writer& out, const client_query& x) {
+  out.u8(static_cast<uint8_t>(x.what));
+  out.u8(static_cast<uint8_t>(x.of_type));
+  out.varint(x.ids.size());
+  for (auto id : x.ids)
+    out.varint(id);
+  for (const auto* text : {&x.address, &x.local_address, &x.user}) {
+    out.u8(text->has_value() ? 1 : 0);
+    if (text->has_value())
+      out.bytes(**text);
+  }
+  out.varint(x.age_min_ms);
+  out.varint(x.spared);
+}
+
+client_query read_query(protocol::byte_reader& in) {
+  client_query x;
+  x.what = static_cast<client_query::action>(in.u8());
+  x.of_type = static_cast<client_query::type>(in.u8());
+  for (auto count = in.varint(); count > 0 && in.ok(); --count)
+    x.ids.insert(in.varint());
+  for (auto* text : {&x.address, &x.local_address, &x.user})
+    if (in.u8() != 0)
+      *text = in.bytes();
+  x.age_min_ms = in.varint();
+  x.spared = in.varint();
+  if (x.what > client_query::action::unblock_with_error || x.of_type > client_query::type::none)
+    in.fail();
+  return x;
+}
+
+} // namespace crema::gateway::resp

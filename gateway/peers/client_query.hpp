@@ -1,0 +1,48 @@
+// CLIENT LIST, KILL and UNBLOCK in the form in which each node applies them to its own clients.
+#pragma once
+
+#include "base/bytes.hpp"
+#include "base/types.hpp"
+
+#include <optional>
+#include <set>
+#include <string>
+
+namespace crema::gateway::resp {
+
+class environment;
+struct client_info;
+
+/// A client's id is its node's id times this, plus a counter. Ids are thus unique in the cluster, and stay below 2^53.
+constexpr uint64_t client_ids_per_node = 1'000'000'000'000;
+constexpr node_id node_of_client(uint64_t id) { return static_cast<node_id>(id / client_ids_per_node); }
+
+struct client_query {
+  // The numbers travel between nodes.
+  enum class action : uint8_t { list, count, kill, unblock, unblock_with_error };
+  enum class type : uint8_t { any, normal, pubsub, none };
+
+  action what = action::list;
+  std::set<uint64_t> ids{}; ///< Empty: any.
+  type of_type = type::any;
+  std::optional<std::string> address{}, local_address{}, user{};
+  uint64_t age_min_ms = 0;
+  uint64_t spared = 0; ///< The id of a client that is left out.
+
+  bool concerns(node_id node) const;
+  bool selects(const client_info& x, uint64_t now_ms) const;
+};
+
+struct client_findings {
+  uint64_t count = 0;
+  std::string lines; ///< For action::list.
+};
+
+/// Applies the query to the clients of this node. Thread-safe.
+client_findings run_query(environment& env, const client_query& query);
+
+void write_query(protocol::byte_writer& out, const client_query& x);
+/// Fails `in` if the query is malformed.
+client_query read_query(protocol::byte_reader& in);
+
+} // namespace crema::gateway::resp

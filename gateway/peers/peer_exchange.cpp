@@ -1,0 +1,207 @@
+#include "gateway/peers/peer_exchange.hpp"
+
+#include "gateway/context/environment.hpp"
+#include "gateway/dispatch/command_table.hpp"
+
+#include <spdlog/logger.h>
+
+#include <algorithm>
+#include <random>
+
+namespace crema::gateway::resp {
+
+namespace {
+
+constexpr size_t subscriber_note_bytes = size_t{1} << 20;  // More go into the next note.
+constexpr size_t change_note_bytes_max = size_t{16} << 20; // Beyond it, peers are told that everything has changed.
+
+uint64_t random_stream_seed() {
+  std::random_device device;
+  return uint64_t{device()} << 32 | device();
+}
+
+} // namespace
+
+peer_exchange::peer_exchange(environment& env) : env_(env), streams_(random_stream_seed(), *this) {}
+
+std::chrono::nanoseconds peer_exchange::now() const { return std::chrono::microseconds{env_.steady_us()}; }
+
+void peer_exchange::send_item(node_id to, const peer_item& x) {
+  std::string content;
+  append_item(content, x);
+  streams_.send(to, content);
+}
+
+// -- Subscribers ------------------------------------------------------------------------------------------------------
+
+void peer_exchange::count_subscriber(subscription kind, const std::string& name, bool on) {
+  std::lock_guard lock{mutex_};
+  append_item(unshared_, subscribers_item{kind, name, env_.channels.count_own(kind, name, on)});
+  if (unshared_.size() >= subscriber_note_bytes)
+    send_unshared();
+}
+
+void peer_exchange::share_subscribers() {
+  std::lock_guard lock{mutex_};
+  send_unshared();
+}
+
+void peer_exchange::send_unshared() {
+  if (auto content = std::exchange(unshared_, {}); !content.empty())
+    for (auto node : streams_.receivers())
+      streams_.send(node, content);
+}
+
+std::vector<std::string> peer_exchange::snapshot() {
+  std::vector<std::string> contents(1);
+  auto own = env_.channels.own();
+  for (auto kind : subscription_kinds)
+    for (const auto& [name, count] : own[kind])
+      append_item(contents.back().size() < subscriber_note_bytes ? contents.back() : contents.emplace_back(),
+                  subscribers_item{kind, name, count});
+  return contents;
+}
+
+void peer_exchange::forget(node_id from) { env_.channels.forget(from); }
+
+commands::reply peer_exchange::count_subscribers(const commands::arguments& command) const {
+  argument_views args{command.begin(), command.end()};
+  const auto& spec = *find_command(args);
+  if (spec.has(flag::first_is_channel))
+    return commands::reply::count(env_.channels.receivers(args[1], iequals(args[0], "spublish")));
+  if (!spec.has(flag::pubsub))
+    return commands::reply::error("ERR This Redis command is not allowed from script");
+  if (!spec.accepts(args.size()))
+    return commands::reply::error("ERR Wrong number of args calling Redis command from script");
+  return env_.channels.describe(args);
+}
+
+// -- Questions --------------------------------------------------------------------------------------------------------
+
+bool peer_exchange::has_peers_for(const peer_request& x) const {
+  std::lock_guard lock{mutex_};
+  auto nodes = streams_.receivers();
+  return std::any_of(nodes.begin(), nodes.end(), [&x](node_id node) { return !x.query || x.query->concerns(node); });
+}
+
+/// A peer sends its findings in the note that acknowledges the query, so they are here when the wait ends.
+void peer_exchange::ask(const peer_request& x, std::function<void(client_findings)> answer) {
+  std::lock_guard lock{mutex_};
+  send_unshared();
+  auto id = ++last_query_;
+  protocol::note_streams::ticket wait{&findings_[id], [this, id, answer = std::move(answer)](client_findings* found) {
+                                        answer(std::move(*found));
+                                        findings_.erase(id);
+                                      }};
+  for (auto node : streams_.receivers()) {
+    if (x.query && !x.query->concerns(node))
+      continue;
+    if (x.query)
+      send_item(node, query_item{id, *x.query});
+    streams_.await(node, wait, now());
+  }
+}
+
+// -- Client-side caching ----------------------------------------------------------------------------------------------
+
+void peer_exchange::count_tracker(bool on) {
+  std::lock_guard lock{mutex_};
+  streams_.set_tracking((on ? ++env_.tracking.clients : --env_.tracking.clients) > 0);
+  update_interest();
+}
+
+void peer_exchange::update_interest() { wants_changes_ = env_.tracking.clients > 0 || !streams_.trackers().empty(); }
+
+void peer_exchange::tell_threads(tracking_news news) const {
+  env_.tell_trackers(std::make_shared<const tracking_news>(std::move(news)));
+}
+
+std::weak_ptr<void> peer_exchange::announce(std::vector<protocol::key_change> changes) {
+  std::string content;
+  if (memory_of(changes) > change_note_bytes_max)
+    append_item(content, protocol::key_change::of_everything());
+  else
+    for (const auto& x : changes)
+      append_item(content, x);
+  tell_threads({std::move(changes)});
+  protocol::note_streams::ticket wait = std::make_shared<bool>();
+  std::lock_guard lock{mutex_};
+  for (auto node : streams_.trackers()) {
+    streams_.send(node, content);
+    streams_.await(node, wait, now());
+  }
+  return wait;
+}
+
+void peer_exchange::distrust(std::optional<node_id> lost) {
+  tell_threads({{protocol::key_change::of_everything()}, std::nullopt, lost});
+}
+
+bool peer_exchange::redirect(invalidation x) {
+  auto node = node_of_client(x.redirect);
+  if (protocol::memory_of(x.keys) > change_note_bytes_max)
+    x = {invalidation::kind::everything, x.tracker, x.redirect};
+  std::lock_guard lock{mutex_};
+  if (node != env_.opts().self && !streams_.is_covered(node))
+    return false;
+  deliver(std::move(x));
+  return true;
+}
+
+/// An invalidation for a client that has gone returns to the tracking client.
+void peer_exchange::deliver(invalidation x) {
+  if (node_of_client(x.recipient()) == env_.opts().self && !env_.clients.has(x.recipient()))
+    x = {invalidation::kind::redirect_broken, x.tracker, x.redirect};
+  if (auto node = node_of_client(x.recipient()); node != env_.opts().self)
+    send_item(node, std::move(x));
+  else
+    tell_threads({{}, std::move(x)});
+}
+
+// -- From the gossiper ------------------------------------------------------------------------------------------------
+
+void peer_exchange::on_peers(const std::map<node_id, bool>& reachable) {
+  std::lock_guard lock{mutex_};
+  streams_.on_peers(reachable, now());
+  update_interest();
+}
+
+void peer_exchange::on_note(node_id from, std::string_view note) {
+  std::lock_guard lock{mutex_};
+  streams_.on_note(from, note, now());
+  update_interest();
+}
+
+void peer_exchange::on_tick() {
+  std::lock_guard lock{mutex_};
+  streams_.on_tick(now());
+  update_interest();
+}
+
+void peer_exchange::apply(node_id from, std::string_view content) {
+  update_interest(); // Before the note is acknowledged.
+  auto items = read_items(content);
+  if (!items) {
+    env_.opts().log->error("from the gateway of member {}: {}", to_index(from), items.error().text);
+    return distrust(std::nullopt);
+  }
+  std::vector<protocol::key_change> changes;
+  for (auto& item : *items) {
+    if (auto* subscribers = std::get_if<subscribers_item>(&item)) {
+      env_.channels.set_at_peer(from, subscribers->kind, subscribers->name, subscribers->count);
+    } else if (auto* change = std::get_if<protocol::key_change>(&item)) {
+      changes.push_back(std::move(*change));
+    } else if (auto* redirected = std::get_if<invalidation>(&item)) {
+      deliver(std::move(*redirected));
+    } else if (auto* asked = std::get_if<query_item>(&item)) {
+      send_item(from, findings_item{asked->id, run_query(env_, asked->query)});
+    } else if (auto& told = std::get<findings_item>(item); findings_.count(told.id) > 0) {
+      findings_[told.id].count += told.found.count;
+      findings_[told.id].lines += told.found.lines;
+    }
+  }
+  if (!changes.empty())
+    tell_threads({std::move(changes)});
+}
+
+} // namespace crema::gateway::resp

@@ -1,0 +1,69 @@
+// Makes the gateways of a cluster act as one server: each tells the others its subscribers, answers their questions
+// about its clients, and passes on the keys that its primaries change (docs/internals/clients.md).
+#pragma once
+
+#include "gateway/peers/peer_items.hpp"
+#include "messages/client_exchange.hpp"
+#include "protocol/clients/note_streams.hpp"
+
+#include <atomic>
+#include <functional>
+#include <mutex>
+
+namespace crema::gateway::resp {
+
+/// Answered when the peers know all that this node has told them. Peers that are down or too slow are left out.
+struct peer_request {
+  std::optional<client_query> query{}; ///< The peers apply it to their clients.
+};
+
+/// Thread-safe.
+class peer_exchange final : public client_exchange, private protocol::note_streams::port {
+public:
+  explicit peer_exchange(environment& env);
+
+  /// Set before there are peers.
+  std::function<void(node_id to, std::string note)> send_note = [](node_id, const std::string&) {};
+
+  /// Peers learn of it with the next share_subscribers() or ask().
+  void count_subscriber(subscription kind, const std::string& name, bool on);
+  void share_subscribers();
+  void count_tracker(bool on);
+  /// False if the request would find no peer to wait for.
+  bool has_peers_for(const peer_request& x) const;
+  /// `answer` gets the sum of what the peers have found. It is called on any thread, and must not call this object.
+  void ask(const peer_request& x, std::function<void(client_findings)> answer);
+  /// Passes an invalidation to the client that it is redirected to. @returns false if its node may not get it.
+  bool redirect(invalidation x);
+
+  void on_peers(const std::map<node_id, bool>& reachable) override;
+  void on_note(node_id from, std::string_view note) override;
+  void on_tick() override;
+  bool wants_changes() const override { return wants_changes_; }
+  std::weak_ptr<void> announce(std::vector<protocol::key_change> changes) override;
+  commands::reply count_subscribers(const commands::arguments& command) const override;
+
+private:
+  void transmit(node_id to, std::string note) override { send_note(to, std::move(note)); }
+  std::vector<std::string> snapshot() override;
+  void apply(node_id from, std::string_view content) override;
+  void forget(node_id from) override;
+  void distrust(std::optional<node_id> lost) override;
+
+  void send_item(node_id to, const peer_item& x);
+  void send_unshared();
+  void deliver(invalidation x);
+  void tell_threads(tracking_news news) const;
+  void update_interest();
+  std::chrono::nanoseconds now() const;
+
+  environment& env_;
+  std::atomic<bool> wants_changes_{false};
+  mutable std::mutex mutex_;
+  std::string unshared_; // Items about subscribers.
+  uint64_t last_query_ = 0;
+  std::map<uint64_t, client_findings> findings_; // By open query. Destroyed after streams_, whose tickets use it.
+  protocol::note_streams streams_;
+};
+
+} // namespace crema::gateway::resp

@@ -1,0 +1,33 @@
+// The contents of the notes between gateways (protocol/clients/note_streams.hpp): a sequence of items, each with its
+// position in `peer_item` as the first byte.
+#pragma once
+
+#include "base/result.hpp"
+#include "gateway/context/channel_table.hpp"
+#include "gateway/context/tracking.hpp"
+#include "gateway/peers/client_query.hpp"
+
+#include <variant>
+
+namespace crema::gateway::resp {
+
+/// The number of subscribers at the sender.
+struct subscribers_item {
+  subscription kind = subscription::channel;
+  std::string name;
+  uint64_t count = 0;
+};
+struct query_item {
+  uint64_t id = 0;
+  client_query query;
+};
+struct findings_item {
+  uint64_t id = 0; ///< As in the query_item.
+  client_findings found;
+};
+using peer_item = std::variant<subscribers_item, protocol::key_change, invalidation, query_item, findings_item>;
+
+void append_item(std::string& content, const peer_item& x);
+result<std::vector<peer_item>> read_items(std::string_view content);
+
+} // namespace crema::gateway::resp

@@ -1,0 +1,37 @@
+// What the actors need from the gateway of their node, so that all gateways act as one server towards clients
+// (docs/internals/clients.md). Free of CAF, like client.hpp. All calls are thread-safe.
+#pragma once
+
+#include "commands/arguments.hpp"
+#include "commands/reply.hpp"
+#include "protocol/clients/key_change.hpp"
+
+#include <map>
+#include <memory>
+#include <string_view>
+#include <vector>
+
+namespace crema {
+
+class client_exchange {
+public:
+  // From the gossiper.
+  /// @param reachable the peers that are linked or have a relay, and whether they understand notes.
+  virtual void on_peers(const std::map<node_id, bool>& reachable) = 0;
+  /// The gateway of another node has called client_backend::send_note().
+  virtual void on_note(node_id from, std::string_view note) = 0;
+  virtual void on_tick() = 0;
+
+  // From the primaries of strong buckets.
+  /// True while a client of any node tracks keys.
+  virtual bool wants_changes() const = 0;
+  /// @returns a pointer that expires when the nodes of those clients have the changes, or are no longer waited for.
+  virtual std::weak_ptr<void> announce(std::vector<protocol::key_change> changes) = 0;
+  /// The reply to PUBSUB, PUBLISH or SPUBLISH in a script. Nothing is published.
+  virtual commands::reply count_subscribers(const commands::arguments& command) const = 0;
+
+protected:
+  ~client_exchange() = default;
+};
+
+} // namespace crema
