@@ -17,7 +17,9 @@ using protocol::vnode_state;
 
 result<fill_page> refill::make_fill_page(const fill_request& request, const answer_fn& answer) {
   auto id = request.vnode();
-  CREMA_TRY(auto* at, vnodes_.complete_owner(id));
+  CREMA_TRY(auto* at, vnodes_.find(id));
+  if (at->role != vnode_role::owner || !at->whole())
+    return fail(errc::incomplete, fmt::format("{} is being filled", env_->name));
   // A process that dies leaves what it has given parts of: to go on is right as long as the log tells what has changed.
   auto source = vnodes_.self() + at->remade;
   if (request.stage != fill_stage::begin && request.source != source)

@@ -19,7 +19,7 @@ bool sync_planner::plan_owner(own_vnode& v, sync_plan& out) {
     all_known = false;
     if (v.behind.count(node) == 0)
       out.catch_ups.push_back({v.note.id, node});
-    if (mirrored(node, v.note.id)->complete())
+    if (const auto* note = mirrored(node, v.note.id); note->complete() || (note->whole() && all_closed(v)))
       source = node;
   }
   auto first = out.catch_ups.begin() + static_cast<std::ptrdiff_t>(before);
@@ -37,6 +37,16 @@ bool sync_planner::plan_owner(own_vnode& v, sync_plan& out) {
   if (!needs_copy && has_met_enough(v, v.asked, others_needed(v.note.id)))
     out.openings.push_back({v.note.id, v.note.clock, ring_->since_of(v.note.id.partition)});
   return false;
+}
+
+/// True if every owner is in reach and none is complete. No complete source will come then, and a closed copy opens
+/// only when it has what each of the others has. So a closed copy serves as the source of a refill.
+bool sync_planner::all_closed(const own_vnode& v) const {
+  auto owners = owners_of(v.note.id);
+  return owns(self_, v.note.id) && std::all_of(owners.begin(), owners.end(), [&](node_id owner) {
+           const auto* note = owner == self_ ? &v.note : note_of_linked(owner, v.note.id);
+           return is_gone(owner) || (note != nullptr && note->role == vnode_role::owner && !note->complete());
+         });
 }
 
 /// How many owners a write needs: all, where there are fewer than W.
@@ -138,7 +148,7 @@ bool sync_planner::waits_for_resume(vnode_id vnode) const {
 }
 
 bool sync_planner::plan_incomplete(own_vnode& v, sync_plan& out) {
-  std::vector<node_id> sources, incomplete;
+  std::vector<node_id> sources, incomplete, copies;
   std::set<node_id> unsure;
   bool born = false; // With one that told so.
   for (auto owner : holders_of(v.note.id)) {
@@ -151,6 +161,8 @@ bool sync_planner::plan_incomplete(own_vnode& v, sync_plan& out) {
       continue; // It waits for owners.
     if (!note->complete())
       incomplete.push_back(owner);
+    if (note->state == vnode_state::catching_up)
+      copies.push_back(owner);
     if (note->state == vnode_state::unsure)
       unsure.insert(owner);
     born |= note->complete() && note->born_with_you;
@@ -171,6 +183,8 @@ bool sync_planner::plan_incomplete(own_vnode& v, sync_plan& out) {
     out.births.push_back({v.note.id});
     if (!v.born_with) // Else it is being born.
       v.born_with = std::move(unsure);
+  } else if (!copies.empty() && all_closed(v)) {
+    out.refills.push_back({v.note.id, copies[v.turn(copies.size())], false});
   }
   return false;
 }

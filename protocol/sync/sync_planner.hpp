@@ -336,6 +336,7 @@ private:
   std::optional<times> floor() const;
   // These return whether nothing is left to do until something changes.
   bool plan_owner(own_vnode& v, sync_plan& out);
+  bool all_closed(const own_vnode& v) const;
   bool waits_for_resume(vnode_id vnode) const;
   bool plan_incomplete(own_vnode& v, sync_plan& out);
   vnode_note note_for(node_id peer, const peer_state& p, const own_vnode& v) const;

@@ -358,6 +358,21 @@ TEST_F(SyncPlanner, TakesNoCopyForASourceBeforeItIsOpen) {
   EXPECT_EQ(planner.plan(now).catch_ups.size(), 1U);
 }
 
+TEST_F(SyncPlanner, RefillsFromAClosedCopyIfNoOwnerIsComplete) {
+  // The copies cannot open without the write that only this node has, and cannot learn it from an unsure vnode.
+  planner.set_own(owner(clock({{ra, 1, 1}}), vnode_state::unsure), {});
+  for (auto peer : {b, c})
+    planner.set_peer(peer, owner(clock({{rb, 1, 9}}), vnode_state::catching_up));
+  EXPECT_EQ(planner.plan(now).refills.size(), 1U);
+
+  planner.set_own(owner(clock({{ra, 1, 1}}), vnode_state::catching_up), {});
+  planner.found_behind(v, b);
+  planner.found_behind(v, c);
+  EXPECT_EQ(planner.plan(now).refills.size(), 1U) << "the copies have trimmed what this one lacks";
+  planner.unlinked(c);
+  EXPECT_TRUE(planner.plan(now).refills.empty()) << "the owner that is away may be complete";
+}
+
 TEST_F(SyncPlanner, FillsANewVnodeFromACompleteOwner) {
   planner.set_own(owner({}, vnode_state::unsure), {});
   planner.set_peer(b, owner({}, vnode_state::unsure));
