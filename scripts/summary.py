@@ -4,8 +4,11 @@ A test counts as skipped only if it said so itself (exit code 77, or GoogleTest'
 started counts as failed.
 """
 
+import re
 import sys
 import xml.etree.ElementTree as xml
+
+CAUSE = re.compile(r"^\s*File .*/test_|Error\b|Failure|failed at|error:|again:")
 
 
 def outcome(case):
@@ -36,6 +39,10 @@ def main(paths):
     names = {"passed": [], "failed": [], "skipped": []}
     for case in cases:
         names[outcome(case)].append((case.get("name"), reason(case)))
+    for case in cases:
+        if outcome(case) == "failed":  # A log that is cut short keeps its end, so the cause is repeated here.
+            errors = [line for line in (case.findtext("system-out") or "").splitlines() if CAUSE.search(line)]
+            print(f"{case.get('name')}:", *(line[:300] for line in errors[:12]), sep="\n  ")
     for name, why in names["skipped"]:
         print(f"skipped: {name} {why}")
     for name, _ in names["failed"]:
