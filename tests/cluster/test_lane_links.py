@@ -1,5 +1,6 @@
 """The connections that lanes have with the same lanes of other nodes (docs/internals/architecture.md)."""
 
+import itertools
 import json
 import random
 import re
@@ -49,10 +50,12 @@ class LaneLinks(TlsCase):
         old = {**DIRECT, "message_version": 19}
         cluster["n2"].file.write_text(json.dumps({**cluster.config, "storage": {"shards": 2}, "peers": old}))
         cluster["n2"].start()
-        self.assertEqual(cluster["n3"].terminate()[0], 0)
+        self.assertEqual(cluster["n3"].terminate(CHANGE)[0], 0)
         start_with(cluster["n3"], 4)
         cluster.wait_ready()
         wait_for_links(cluster, 4, 0, 4)
+        for db, key in itertools.product((0, 1), range(8)):  # Two nodes have restarted, so some partitions may still be failing over.
+            wait_until(lambda: cluster["n1"].ask("SET", key, "", db=db) == "OK", CHANGE, f"db {db} takes key {key}")
         self.write_and_read(cluster)
 
     def test_nodes_with_different_transports_work_together(self):
