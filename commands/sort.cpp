@@ -157,8 +157,10 @@ result<reply> sort_key(const arguments& args, keyspace& keys) {
   if (options.store_at == 0)
     return values.take();
   collection stored{keys, args[options.store_at], value_type::list};
-  for (const auto& x : values.take().items)
-    stored.elements().insert_at(stored.size(), x.text);
+  auto items = values.take().items;
+  std::vector<std::string_view> texts(items.size());
+  std::transform(items.begin(), items.end(), texts.begin(), [](const reply& x) { return std::string_view{x.text}; });
+  stored.elements().insert_all_at(0, texts);
   stored.save("sortstore");
   return reply::count(stored.size());
 }
