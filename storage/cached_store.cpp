@@ -233,29 +233,26 @@ void cached_store::read(const std::vector<store::key_ref>& keys, const visit_fn&
   }
 }
 
-store::read_result cached_store::get(vnode_id vnode, std::string_view key) {
+store::read_result cached_store::get(vnode_id vnode, std::string_view key) { return *find(vnode, key, true); }
+
+std::optional<store::read_result> cached_store::try_get(vnode_id vnode, std::string_view key) {
+  return find(vnode, key, false);
+}
+
+std::optional<store::read_result> cached_store::find(vnode_id vnode, std::string_view key, bool may_wait) {
   keys_.write(key_, vnode, key);
   if (const auto* entry = cache_.find(key_)) {
     ++hits_;
-    return {entry->object().empty() ? std::nullopt : std::optional<std::string>{entry->object()}, {}};
+    return store::read_result{entry->object().empty() ? std::nullopt : std::optional<std::string>{entry->object()}, {}};
   }
+  auto found = may_wait ? below_->get(vnode, key) : below_->try_get(vnode, key);
+  if (!found)
+    return found;
   ++misses_;
-  auto found = below_->get(vnode, key);
-  if (found.what.ok() && (!cache_.is_full() || ++passed_ % admitted_every == 0))
-    admit(vnode, key, found.object ? std::string_view{*found.object} : std::string_view{});
+  auto is_current = !writing_ && batch_->operations() == 0; // See read().
+  if (found->what.ok() && is_current && (!cache_.is_full() || ++passed_ % admitted_every == 0))
+    cache_.set(key_, found->object ? std::string_view{*found->object} : std::string_view{});
   return found;
-}
-
-bool cached_store::is_cached(vnode_id vnode, std::string_view key) {
-  keys_.write(key_, vnode, key);
-  return cache_.find(key_) != nullptr;
-}
-
-void cached_store::admit(vnode_id vnode, std::string_view key, std::string_view object) {
-  if (writing_ || batch_->operations() > 0) // See read().
-    return;
-  keys_.write(key_, vnode, key);
-  cache_.set(key_, object);
 }
 
 } // namespace crema::storage

@@ -51,9 +51,8 @@ public:
   void read(const std::vector<store::key_ref>& keys, const visit_fn& visit,
             const std::function<bool(size_t i)>& spares = {});
   store::read_result get(vnode_id vnode, std::string_view key);
-  bool is_cached(vnode_id vnode, std::string_view key);
-  /// Offers the cache an object that was read elsewhere. @pre The store still holds it.
-  void admit(vnode_id vnode, std::string_view key, std::string_view object);
+  /// Like get(), but returns nothing if the read would have to wait for the disk.
+  std::optional<store::read_result> try_get(vnode_id vnode, std::string_view key);
 
   uint64_t hits() const { return hits_; }
   uint64_t misses() const { return misses_; }
@@ -67,6 +66,8 @@ private:
   /// Of objects that are read while the cache is full. What is asked for often is soon among them, and what is asked
   /// for once seldom drives anything out.
   static constexpr uint64_t admitted_every = 7;
+
+  std::optional<store::read_result> find(vnode_id vnode, std::string_view key, bool may_wait);
 
   std::shared_ptr<store> below_;
   object_cache cache_;

@@ -6,6 +6,7 @@
 #include "storage/rocksdb_open.hpp"
 #include "storage/side_by_side.hpp"
 #include "storage/sync_thread.hpp"
+#include "storage/table_files.hpp"
 #include "storage/worker_thread.hpp"
 
 #include <rocksdb/perf_level.h>
@@ -83,20 +84,25 @@ public:
   uint64_t written() const override { return database_->db->GetLatestSequenceNumber(); }
   uint64_t synced() const override { return database_->synced.sequence(); }
 
-  read_result get(vnode_id vnode, std::string_view key) const override {
-    count_nothing();
-    std::string value;
-    auto s = database_->db->Get(reading_, family(cf_data), data_key(vnode, key), &value);
-    return to_result(s, vnode, std::move(value));
+  read_result get(vnode_id vnode, std::string_view key) const override { return *get_with(reading_, vnode, key); }
+
+  std::optional<read_result> try_get(vnode_id vnode, std::string_view key) const override {
+    return get_with(without_waiting(reading_), vnode, key);
   }
 
-  void get_later(vnode_id vnode, const std::string& key,
-                 const std::function<void(read_result, std::chrono::nanoseconds)>& done) override {
-    loader_.add([this, vnode, key, done] {
-      auto began = std::chrono::steady_clock::now();
-      auto found = get(vnode, key);
-      done(std::move(found), std::chrono::steady_clock::now() - began);
+  /// The blocks enter RocksDB's cache, because not every file system can read its own cache without waiting.
+  std::shared_future<void> preload(vnode_id vnode, const std::string& key, size_t count) override {
+    auto load = std::make_shared<std::packaged_task<void()>>([this, vnode, key, count]() mutable {
+      constexpr size_t bytes_max = size_t{4} << 20;
+      size_t bytes = 0;
+      get_with({}, vnode, key);
+      if (--count > 0)
+        scan_with({}, vnode, key,
+                  [&](auto, auto object) { return --count > 0 && (bytes += object.size()) < bytes_max; });
     });
+    std::shared_future<void> loaded = load->get_future();
+    loader_.add([load] { (*load)(); });
+    return loaded;
   }
 
   std::vector<read_result> get_many(const std::vector<key_ref>& keys) const override {
@@ -124,11 +130,12 @@ public:
 
   status scan(vnode_id vnode, std::string_view after,
               const std::function<bool(std::string_view, std::string_view)>& visit) const override {
-    auto begin = data_key(vnode, after);
-    if (!after.empty())
-      begin.push_back('\0'); // The smallest key above `after`.
-    return scan_range(cf_data, begin, prefix_end(vnode_prefix(vnode)), vnode,
-                      [&](auto key, auto object) { return visit(key.substr(vnode_prefix_bytes), object); });
+    return *scan_with(scanning(), vnode, after, visit);
+  }
+
+  std::optional<status> try_scan(vnode_id vnode, std::string_view after,
+                                 const std::function<bool(std::string_view, std::string_view)>& visit) const override {
+    return scan_with(without_waiting(scanning()), vnode, after, visit);
   }
 
   std::unique_ptr<snapshot> take_snapshot(vnode_id vnode) const override {
@@ -298,6 +305,23 @@ private:
     return {failure_};
   }
 
+  std::optional<read_result> get_with(const rocksdb::ReadOptions& how, vnode_id vnode, std::string_view key) const {
+    count_nothing();
+    std::string value;
+    auto s = database_->db->Get(how, family(cf_data), data_key(vnode, key), &value);
+    return would_wait(how, s) ? std::nullopt : std::optional{to_result(s, vnode, std::move(value))};
+  }
+
+  std::optional<status> scan_with(const rocksdb::ReadOptions& how, vnode_id vnode, std::string_view after,
+                                  const std::function<bool(std::string_view, std::string_view)>& visit) const {
+    auto begin = data_key(vnode, after);
+    if (!after.empty())
+      begin.push_back('\0'); // The smallest key above `after`.
+    auto s = walk(how, cf_data, begin, prefix_end(vnode_prefix(vnode)),
+                  [&](auto key, auto object) { return visit(key.substr(vnode_prefix_bytes), object); });
+    return would_wait(how, s) ? std::nullopt : std::optional{s.ok() ? status{} : cannot_read(vnode, s)};
+  }
+
   read_result to_result(const rocksdb::Status& s, vnode_id vnode, std::string value) const {
     if (s.ok())
       return {std::move(value), {}};
@@ -318,6 +342,13 @@ private:
                     vnode_id vnode, Visit visit, const rocksdb::Snapshot* as_of = nullptr) const {
     auto options = scanning();
     options.snapshot = as_of;
+    auto s = walk(options, which, begin, end, visit);
+    return s.ok() ? status{} : cannot_read(vnode, s);
+  }
+
+  template <class Visit>
+  rocksdb::Status walk(rocksdb::ReadOptions options, column_family which, const std::string& begin,
+                       const std::optional<std::string>& end, Visit visit) const {
     rocksdb::Slice bound;
     if (end) {
       bound = *end;
@@ -327,7 +358,7 @@ private:
     for (it->Seek(begin); it->Valid(); it->Next())
       if (!visit(it->key().ToStringView(), it->value().ToStringView()))
         break;
-    return it->status().ok() ? status{} : cannot_read(vnode, it->status());
+    return it->status();
   }
 
   status load_saved_clocks(std::map<vnode_id, protocol::dot_clock>& clocks) const {
@@ -403,7 +434,7 @@ private:
   reclaimer reclaimer_;             ///< It compacts the database.
   sync_thread background_;          ///< It syncs this.
   worker_thread syncer_;            ///< The same, for whoever waits for it.
-  worker_thread loader_;            ///< It reads for get_later().
+  worker_thread loader_;            ///< It reads for preload().
   worker_thread writer_;            ///< Last: it writes what had to wait.
 };
 

@@ -3,6 +3,7 @@
 #include "storage/keys.hpp"
 #include "storage/object_merge.hpp"
 #include "storage/run_memtable.hpp"
+#include "storage/table_files.hpp"
 
 #include <rocksdb/cache.h>
 #include <rocksdb/convenience.h>
@@ -54,6 +55,7 @@ rocksdb::ColumnFamilyOptions common(size_t memtable_bytes, const rocksdb::BlockB
 
 rocksdb::DBOptions database_options(const rocksdb_options& options) {
   rocksdb::DBOptions result;
+  result.env = table_file_environment();
   result.create_if_missing = false;
   result.paranoid_checks = true;
   result.recycle_log_file_num = 0;

@@ -21,6 +21,12 @@ struct copied_snapshot final : snapshot {
 
 } // namespace
 
+std::shared_future<void> store::preload(vnode_id /*vnode*/, const std::string& /*key*/, size_t /*count*/) {
+  std::promise<void> loaded;
+  loaded.set_value();
+  return loaded.get_future();
+}
+
 std::unique_ptr<snapshot> store::take_snapshot(vnode_id vnode) const {
   auto copy = std::make_unique<copied_snapshot>();
   copy->copied = scan(vnode, {}, [&copy](std::string_view key, std::string_view object) {

@@ -10,8 +10,8 @@
 #include "protocol/data/dot_clock.hpp"
 #include "protocol/data/vnode.hpp"
 
-#include <chrono>
 #include <functional>
+#include <future>
 #include <memory>
 #include <optional>
 #include <string>
@@ -104,11 +104,10 @@ public:
     status what;
   };
   virtual read_result get(vnode_id vnode, std::string_view key) const = 0;
-  /// Reads while the caller goes on. `done` is called from any thread, with the time that the read itself took.
-  virtual void get_later(vnode_id vnode, const std::string& key,
-                         const std::function<void(read_result, std::chrono::nanoseconds)>& done) {
-    done(get(vnode, key), {});
-  }
+  /// Like get(), but returns nothing if the object is not in memory and the read would have to wait for the disk.
+  virtual std::optional<read_result> try_get(vnode_id vnode, std::string_view key) const { return get(vnode, key); }
+  /// Brings `count` objects into memory, beginning at `key`, while the caller goes on. A later read reports any error.
+  virtual std::shared_future<void> preload(vnode_id vnode, const std::string& key, size_t count);
   struct key_ref {
     vnode_id vnode;
     std::string_view key;
@@ -120,6 +119,11 @@ public:
   /// `visit` returns false. A consistent snapshot for the time of the call.
   virtual status scan(vnode_id vnode, std::string_view after,
                       const std::function<bool(std::string_view key, std::string_view object)>& visit) const = 0;
+  /// Like scan(), but stops and returns nothing at the first object for which it would have to wait for the disk.
+  virtual std::optional<status> try_scan(vnode_id vnode, std::string_view after,
+                                         const std::function<bool(std::string_view, std::string_view)>& visit) const {
+    return scan(vnode, after, visit);
+  }
 
   /// By default a copy in memory.
   virtual std::unique_ptr<snapshot> take_snapshot(vnode_id vnode) const;

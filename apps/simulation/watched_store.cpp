@@ -112,6 +112,14 @@ public:
   status health() const override { return inner_->health(); }
   uint64_t synced() const override { return inner_->synced(); }
   read_result get(vnode_id vnode, std::string_view key) const override { return inner_->get(vnode, key); }
+  /// Some reads are cold, so that requests are given up and repeated. At most one is between two writes, because a
+  /// request that is given up many times would run in slices of real time.
+  std::optional<read_result> try_get(vnode_id vnode, std::string_view key) const override {
+    constexpr uint64_t cold_every = 8;
+    if (++reads_ % cold_every == 0 && std::exchange(cold_at_, written()) != written())
+      return std::nullopt;
+    return get(vnode, key);
+  }
   std::vector<read_result> get_many(const std::vector<key_ref>& keys) const override { return inner_->get_many(keys); }
   status scan(vnode_id vnode, std::string_view after,
               const std::function<bool(std::string_view, std::string_view)>& visit) const override {
@@ -142,6 +150,8 @@ private:
   std::shared_ptr<storage::store> inner_;
   replica_id self_;
   std::shared_ptr<store_watcher> watcher_;
+  mutable uint64_t reads_ = 0;
+  mutable uint64_t cold_at_ = 0; // The value of written() at the last cold read.
 };
 
 } // namespace

@@ -79,6 +79,18 @@ sliced_thread::clock::duration sliced_thread::pause_if_due(clock::time_point now
   return clock::now() - now;
 }
 
+/// Each slice waits for a millisecond, so that neither side spins.
+void sliced_thread::wait_for(const std::shared_future<void>& event) {
+  auto* self = this_sliced_thread;
+  while (self != nullptr && event.wait_for(std::chrono::milliseconds{1}) != std::future_status::ready) {
+    if (self->cancelled_)
+      throw cancelled{};
+    self->take_turns(false);
+  }
+  if (is_cancelled())
+    throw cancelled{};
+}
+
 bool sliced_thread::is_cancelled() { return this_sliced_thread != nullptr && this_sliced_thread->cancelled_; }
 
 } // namespace crema

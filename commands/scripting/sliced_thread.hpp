@@ -6,6 +6,7 @@
 #include <condition_variable>
 #include <exception>
 #include <functional>
+#include <future>
 #include <mutex>
 #include <thread>
 
@@ -32,6 +33,8 @@ public:
   // For jobs. On any other thread they do nothing.
   /// Waits for the next slice if this one is over. @returns how long it has waited.
   static clock::duration pause_if_due(clock::time_point now);
+  /// Hands the turn back to the owner until `event` has happened. Throws `cancelled` if the job is cancelled meanwhile.
+  static void wait_for(const std::shared_future<void>& event);
   static bool is_cancelled();
 
 private:

@@ -1,21 +1,24 @@
-/* Preloaded: while the file exists that SLOW_FILE names, pread() takes 10 ms more. While the file exists that HOLD_FILE
-   names, it waits, and the file that HELD_FILE names tells that it does. */
+/* Preloaded: the system's cache seems empty, so every read that must not wait fails. While the file exists that
+   HOLD_FILE names, pread() waits, and the file that HELD_FILE names tells that it does. */
 #define _GNU_SOURCE
+#include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
 #include <sys/syscall.h>
+#include <sys/uio.h>
 #include <unistd.h>
 
-ssize_t pread64(int descriptor, void* buffer, size_t size, off64_t offset) {
+ssize_t pread(int descriptor, void* buffer, size_t size, off_t offset) {
   while (access(getenv("HOLD_FILE"), F_OK) == 0) {
     close(open(getenv("HELD_FILE"), O_CREAT | O_WRONLY, 0600));
     usleep(1000);
   }
-  if (access(getenv("SLOW_FILE"), F_OK) == 0)
-    usleep(10 * 1000);
   return syscall(SYS_pread64, descriptor, buffer, size, offset);
 }
 
-ssize_t pread(int descriptor, void* buffer, size_t size, off_t offset) {
-  return pread64(descriptor, buffer, size, offset);
+ssize_t preadv2(int descriptor, const struct iovec* parts, int count, off_t offset, int flags) {
+  if ((flags & RWF_NOWAIT) == 0)
+    return preadv(descriptor, parts, count, offset);
+  errno = EAGAIN;
+  return -1;
 }

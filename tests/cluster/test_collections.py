@@ -203,23 +203,25 @@ class Use(CollectionCase):
         cluster = self.cluster(1, buckets=[{**STRONG, "n": 1}], storage={"shards": 1})
         node = cluster["n1"]
         answers(node, "OK", "SET", "k", "v")
+        values = [self.random.randbytes(1000) for _ in range(5000)]
         with node.client(RECOVERS) as client:
-            client.pipeline([("RPUSH", "list", self.random.randbytes(1000)) for _ in range(5000)])
+            client.pipeline([("RPUSH", "list", x) for x in values] + [("SET", f"text:{i}", values[i]) for i in range(100)])
         library = cluster.directory / "slow_read.so"
         subprocess.run(["cc", "-shared", "-fPIC", "-o", library, pathlib.Path(__file__).with_name("slow_read.c")], check=True)
-        slow, hold, held = (cluster.directory / name for name in ("slow", "hold", "held"))
+        hold, held = cluster.directory / "hold", cluster.directory / "held"
         node.terminate()
-        node.environment = {"LD_PRELOAD": str(library), "SLOW_FILE": str(slow), "HOLD_FILE": str(hold), "HELD_FILE": str(held)}
-        answers(node.start().wait_ready(), b"v", "GET", "k")
-        slow.touch()
-        self.assertEqual(len(node.ask("LINDEX", "list", 1000)), 1000)  # From now on the disk is known to be slow.
-        hold.touch()
-        with node.client(RECOVERS) as cold:
-            cold.socket.sendall(resp.encode(("LINDEX", "list", 3000)))
-            wait_until(held.exists, RECOVERS, "the read waits for the disk")
-            self.assertEqual(node.ask("GET", "k"), b"v")
-            hold.unlink()
-            self.assertEqual(len(cold.read_reply()), 1000)
+        node.environment = {"LD_PRELOAD": str(library), "HOLD_FILE": str(hold), "HELD_FILE": str(held)}
+        answers(node.start().wait_ready(), "OK", "SET", "k", "v")
+        for command, expected in ((("LINDEX", "list", 3000), values[3000]), (("KEYS", "text:7"), [b"text:7"])):
+            hold.touch()
+            with node.client(RECOVERS) as cold:
+                cold.socket.sendall(resp.encode(command))
+                wait_until(held.exists, RECOVERS, "the read waits for the disk")
+                self.assertEqual([node.ask("SET", "k", command[0]), node.ask("GET", "k")], ["OK", command[0].encode()])
+                hold.unlink()
+                self.assertEqual(cold.read_reply(), expected)
+            held.unlink()
+        answers(node, values[:1000], "LRANGE", "list", 0, 999)  # So many loads make it run in slices.
 
 
 class Upgrade(CollectionCase):

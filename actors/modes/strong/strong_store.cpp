@@ -1,5 +1,6 @@
 #include "actors/modes/strong/strong_store.hpp"
 
+#include "commands/scripting/sliced_thread.hpp"
 #include "protocol/data/vnode_record.hpp"
 #include "storage/cached_store.hpp"
 #include "storage/keys.hpp"
@@ -32,24 +33,19 @@ std::string strong_store::read(const std::string& key) {
   auto [place, name] = locate(key);
   auto& objects = room_.objects();
   reads_pages_ = reads_pages_ || place != id_;
-  if (const auto* loaded = cold_.find(place, name); loaded != nullptr && loaded->what.ok() && !unwritten_) {
-    auto record = loaded->object.value_or("");
-    objects.admit(place, name, record);
-    return record;
+  auto choice = std::exchange(next_read_, if_cold::wait);
+  auto found = choice == if_cold::wait ? objects.get(place, name) : objects.try_get(place, name);
+  if (!found) {
+    constexpr size_t pages_ahead = 64; // A long request is likely to need the next pages of its tree as well.
+    auto count = choice == if_cold::pause && place != id_ ? pages_ahead : 1;
+    auto loading = room_.store().preload(place, std::string{name}, count);
+    if (choice == if_cold::give_up)
+      throw not_loaded{std::move(loading)};
+    sliced_thread::wait_for(loading);
+    found = objects.get(place, name);
   }
-  auto misses = objects.misses();
-  auto began = room_.env().own_time();
-  auto found = objects.get(place, name);
-  if (objects.misses() != misses)
-    cold_.note_read(room_.env().own_time() - began);
-  check(found.what);
-  return std::move(found.object).value_or("");
-}
-
-void strong_store::require_loaded(const std::string& name, bool is_page) {
-  auto place = is_page ? storage::place_of_pages(id_) : id_;
-  if (cold_.is_disk_slow() && !room_.objects().is_cached(place, name) && cold_.find(place, name) == nullptr)
-    throw cold_reads::not_loaded{place, name};
+  check(found->what);
+  return std::move(found->object).value_or("");
 }
 
 void strong_store::scan_pages(const std::string& after,
@@ -61,7 +57,17 @@ void strong_store::scan_pages(const std::string& after,
 
 void strong_store::scan(const std::string& after,
                         const std::function<bool(std::string_view, std::string_view)>& visit) {
-  check(room_.store().scan(id_, after, visit));
+  constexpr size_t preloaded_keys = 1024; // More than one page of SCAN.
+  if (std::exchange(next_read_, if_cold::wait) != if_cold::give_up)
+    return check(room_.store().scan(id_, after, visit));
+  auto reached = after;
+  auto scanned = room_.store().try_scan(id_, after, [&](auto key, auto object) {
+    reached = key;
+    return visit(key, object);
+  });
+  if (!scanned)
+    throw not_loaded{room_.store().preload(id_, reached, preloaded_keys)};
+  check(*scanned);
 }
 
 void strong_store::scan_log(const std::vector<protocol::dot_range>& ranges,
@@ -88,7 +94,6 @@ strong_store::snapshot strong_store::take_snapshot() {
 /// again soon. Other replicas store pages and patches without touching the cache.
 void strong_store::put(const protocol::strong::key_state& x) {
   auto [place, name] = locate(x.key);
-  cold_.on_written(place, name);
   if (x.object.empty())
     batch().erase(place, name);
   else if (protocol::is_patch(x.object))
@@ -115,7 +120,6 @@ void strong_store::scan_due(uint64_t now_ms, const std::function<bool(uint64_t, 
 }
 
 void strong_store::clear() {
-  cold_.on_dropped();
   batch().drop_vnode(id_);
   batch().drop_vnode(storage::place_of_pages(id_));
 }

@@ -2,7 +2,6 @@
 // that of an eventual vnode would be, with the reign of a primary in place of a replica id.
 #pragma once
 
-#include "actors/modes/strong/cold_reads.hpp"
 #include "actors/replica/partition_rules.hpp"
 #include "protocol/modes/strong/log_store.hpp"
 
@@ -10,9 +9,17 @@ namespace crema {
 
 class strong_store final : public protocol::strong::log_store {
 public:
-  /// @param cold outlives the store.
-  strong_store(shard_room room, vnode_id id, cold_reads& cold)
-      : room_(room), cold_(cold), id_(id), writer_(room.self()) {}
+  /// The choices of a read whose record is not in memory. With the last two, a thread of the store loads the record.
+  enum class if_cold : uint8_t {
+    wait,    ///< Blocks the shard.
+    give_up, ///< Throws not_loaded.
+    pause,   ///< Ends the slices of the calling sliced_thread until the record is loaded. A scan waits instead.
+  };
+  struct not_loaded {
+    std::shared_future<void> loading;
+  };
+
+  strong_store(shard_room room, vnode_id id) : room_(room), id_(id), writer_(room.self()) {}
 
   std::string read(const std::string& key) override;
   void scan(const std::string& after,
@@ -33,8 +40,8 @@ public:
   void trust() override { writer_ = room_.self(); }
   /// Saved records keep the replica id from before a crash of the machine, so that the next start doubts the copy too.
   void keep_writer(replica_id before_crash) { writer_ = before_crash; }
-  /// Throws cold_reads::not_loaded if reading the record would wait for a slow disk.
-  void require_loaded(const std::string& name, bool is_page);
+  /// Applies to the next read() or scan() alone, because a request can be interrupted only at some of its reads.
+  void on_next_read(if_cold choice) { next_read_ = choice; }
   /// The partition leaves this node.
   void drop();
   /// What could not be read looks like nothing. So nobody may be told anything more; the node stops at its next flush.
@@ -49,9 +56,9 @@ private:
   void check(const storage::status& what);
 
   shard_room room_;
-  cold_reads& cold_;
   vnode_id id_;
   replica_id writer_;
+  if_cold next_read_ = if_cold::wait;
   bool failed_ = false, unwritten_ = false, reads_pages_ = false;
 };
 

@@ -23,6 +23,8 @@ std::optional<std::string> partition::page(const std::string& after, size_t coun
   };
   auto is_wanted = [type](commands::value_type x) { return type.empty() || type == type_name(x); };
   auto bytes_max = count > page_keys_max() ? name_bytes_max : page_bytes_max();
+  if (before_read_)
+    before_read_(after, false);
   store_.scan(after, [&](std::string_view key, std::string_view object) {
     more = seen++ == count || bytes > bytes_max || scanned > scanned_max;
     if (more)

@@ -1,0 +1,50 @@
+// The partitions of strong buckets that one shard holds, and which of them have work for its next flush.
+#pragma once
+
+#include "actors/modes/strong/strong_store.hpp"
+#include "protocol/modes/strong/partition.hpp"
+#include "protocol/modes/strong/request_origins.hpp"
+#include "protocol/modes/strong/round_pace.hpp"
+
+#include <boost/unordered/unordered_flat_map.hpp>
+
+#include <map>
+#include <memory>
+#include <vector>
+
+namespace crema {
+
+struct held_partition {
+  held_partition(shard_room room, vnode_id i) : id(i), store(room, i) {}
+  vnode_id id;
+  strong_store store;
+  std::optional<protocol::strong::partition> partition;
+  bool busy = false;        ///< It is in held_partitions::busy.
+  bool in_round = false;    ///< It has written in the last round.
+  bool has_waiters = false; ///< It is counted as a partition with blocked clients.
+  bool on_disk = false;     ///< Its record has been synced at least once.
+};
+
+struct held_partitions {
+  held_partition* find(vnode_id id) const {
+    auto found = by_id.find(id);
+    return found != by_id.end() ? found->second : nullptr;
+  }
+  void wake(held_partition& x) {
+    if (!std::exchange(x.busy, true))
+      busy.push_back(&x);
+  }
+
+  std::map<vnode_id, std::unique_ptr<held_partition>> all;
+  boost::unordered_flat_map<vnode_id, held_partition*, std::hash<vnode_id>> by_id; ///< A faster index of `all`.
+  std::vector<held_partition*> busy; ///< These have collected something, or await something.
+  std::map<bucket_id, protocol::strong::request_origins> origins;
+  protocol::strong::round_pace pace;
+};
+
+inline protocol::strong::wall_time wall_time_of(const node_env& env) {
+  auto confirmed = env.time_is_confirmed();
+  return {env.wall_ms(), confirmed};
+}
+
+} // namespace crema
