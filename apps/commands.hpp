@@ -32,6 +32,7 @@ inline int misused(const std::string& why) {
 /// What the chosen command does. Returns the exit code.
 using action = std::function<int()>;
 
+void add_serve_command(CLI::App& app, action& chosen);
 void add_node_command(CLI::App& app, action& chosen);
 void add_rebuild_command(CLI::App& app, action& chosen);
 void add_detach_command(CLI::App& app, action& chosen);
@@ -43,6 +44,7 @@ void add_backup_command(CLI::App& app, action& chosen);
 void add_restore_command(CLI::App& app, action& chosen);
 void add_dump_command(CLI::App& app, action& chosen);
 void add_load_command(CLI::App& app, action& chosen);
+void add_import_command(CLI::App& app, action& chosen);
 void add_kv_commands(CLI::App& app, action& chosen);
 void add_sim_command(CLI::App& app, action& chosen);
 void add_tls_commands(CLI::App& app, action& chosen);

@@ -34,6 +34,7 @@ int parse_and_run(int argc, char** argv) {
       "Exit codes: 0 done, 1 failed or key not found, 2 wrong usage or configuration.\n"
       "'crema COMMAND --help' describes a command.");
   action chosen;
+  add_serve_command(app, chosen);
   add_node_command(app, chosen);
   add_cluster_commands(app, chosen);
   add_config_commands(app, chosen);
@@ -43,6 +44,7 @@ int parse_and_run(int argc, char** argv) {
   add_kv_commands(app, chosen);
   add_dump_command(app, chosen);
   add_load_command(app, chosen);
+  add_import_command(app, chosen);
   add_backup_command(app, chosen);
   add_restore_command(app, chosen);
   add_tls_commands(app, chosen);

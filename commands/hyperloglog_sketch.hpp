@@ -23,6 +23,7 @@ public:
   int64_t count() const;
   /// Sparse if that is short and no merged sketch was dense. The cached count is marked as stale.
   std::string encode() const;
+  bool has_registers_of(const hyperloglog_sketch& other) const { return registers_ == other.registers_; }
 
 private:
   static constexpr size_t index_bits = 14, register_count = size_t{1} << index_bits;

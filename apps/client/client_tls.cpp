@@ -1,5 +1,6 @@
 #include "apps/client/client_tls.hpp"
 
+#include "apps/client/redis_url.hpp"
 #include "config/tls/credentials.hpp"
 
 #include <openssl/err.h>
@@ -13,7 +14,8 @@ namespace crema::cli {
 
 namespace {
 
-/// Empty authority: no TLS. Set while the command line is read, or at the beginning of a command.
+/// Empty authority: no TLS, or the system's authorities for a rediss:// URL.
+/// Set while the command line is read, or at the beginning of a command.
 tls::files& chosen() {
   static tls::files files;
   return files;
@@ -24,7 +26,9 @@ tls::context_ptr make_context(const tls::files& files, std::string& why) {
   ERR_clear_error();
   tls::context_ptr context{SSL_CTX_new(TLS_client_method())};
   auto* c = context.get();
-  if (c == nullptr || SSL_CTX_load_verify_file(c, files.authority.c_str()) != 1)
+  if (c == nullptr || (files.authority.empty() && SSL_CTX_set_default_verify_paths(c) != 1))
+    why = "cannot set up TLS: " + tls::last_error();
+  else if (!files.authority.empty() && SSL_CTX_load_verify_file(c, files.authority.c_str()) != 1)
     why = "--cacert " + files.authority + ": " + tls::last_error();
   else if (!files.certificate.empty() && SSL_CTX_use_certificate_chain_file(c, files.certificate.c_str()) != 1)
     why = "--cert " + files.certificate + ": " + tls::last_error();
@@ -68,13 +72,17 @@ void use_tls_of(const config::cluster_config& config) {
   }
 }
 
-bool uses_tls() { return !chosen().authority.empty(); }
+bool uses_tls() { return !chosen().authority.empty() || (url_of_cluster() && url_of_cluster()->tls); }
 
 tls::ssl_ptr connection_by_tls(const std::string& host, std::string& why) {
   static auto context = make_context(chosen(), why);
-  if (!context)
-    return nullptr;
-  tls::ssl_ptr ssl{SSL_new(context.get())};
+  return context ? connection_in(*context, host) : nullptr;
+}
+
+tls::context_ptr context_for_other(const tls::files& files, std::string& why) { return make_context(files, why); }
+
+tls::ssl_ptr connection_in(SSL_CTX& context, const std::string& host) {
+  tls::ssl_ptr ssl{SSL_new(&context)};
   if (X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(ssl.get()), host.c_str()) != 1) {
     SSL_set1_host(ssl.get(), host.c_str());
     SSL_set_tlsext_host_name(ssl.get(), host.c_str());

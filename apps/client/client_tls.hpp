@@ -3,6 +3,7 @@
 
 #include "config/cluster_config.hpp"
 #include "config/tls/certificate.hpp"
+#include "config/tls/credentials.hpp"
 
 #include <CLI/CLI.hpp>
 
@@ -20,5 +21,9 @@ bool uses_tls();
 /// @param host must be named in the certificate that is shown there.
 /// @returns null, and says why, if the files cannot be used.
 tls::ssl_ptr connection_by_tls(const std::string& host, std::string& why);
+
+/// The same for a server that is not a node, which has its own files. An empty authority stands for the system's.
+tls::context_ptr context_for_other(const tls::files& files, std::string& why);
+tls::ssl_ptr connection_in(SSL_CTX& context, const std::string& host);
 
 } // namespace crema::cli

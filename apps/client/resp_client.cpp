@@ -1,6 +1,7 @@
 #include "apps/client/resp_client.hpp"
 
 #include "apps/client/client_tls.hpp"
+#include "apps/client/redis_url.hpp"
 #include "base/whole_number.hpp"
 #include "config/resolve.hpp"
 
@@ -10,6 +11,7 @@
 #include <cerrno>
 #include <cstdlib>
 #include <cstring>
+#include <utility>
 
 #include <netdb.h>
 #include <netinet/in.h>
@@ -72,7 +74,13 @@ bool resp_client::wait_for(int fd, short events) {
   }
 }
 
-bool resp_client::connect(const address& where) {
+bool resp_client::connect(const address& where) { return dial(where) && (!uses_tls() || begin_tls()) && log_in(); }
+
+bool resp_client::connect_to_other(const address& where, SSL_CTX* context) {
+  return dial(where) && (context == nullptr || begin_tls(context));
+}
+
+bool resp_client::dial(const address& where) {
   deadline_ = clock::now() + timeout_;
   where_ = where;
   auto found = config::resolve(where.host, std::to_string(where.port), AI_NUMERICSERV, timeout_);
@@ -93,22 +101,28 @@ bool resp_client::connect(const address& where) {
       int on = 1;
       ::setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
       socket_ = std::move(attempt);
-      return (!uses_tls() || begin_tls()) && log_in();
+      return true;
     }
     failure = result;
   }
   return fail("cannot connect to " + to_string(where) + ": " + std::strerror(failure));
 }
 
-/// As the environment says, for there is nothing to be seen of that in a list of processes.
+/// Uses the login of the URL, or else that of the environment, which a list of processes does not show.
 bool resp_client::log_in() {
-  const auto* password = std::getenv("CREMA_PASSWORD");
-  if (password == nullptr || *password == '\0')
+  auto url = url_of_cluster().value_or(redis_url{});
+  auto or_variable = [](const std::string& given, const char* name) {
+    const auto* value = std::getenv(name);
+    return given.empty() && value != nullptr ? std::string{value} : given;
+  };
+  auto password = or_variable(url.password.value_or(""), "CREMA_PASSWORD");
+  if (password.empty() && url.user.empty())
     return true;
-  const auto* user = std::getenv("CREMA_USER");
-  auto reply = call({"AUTH", user != nullptr && *user != '\0' ? user : "default", password});
+  auto user = or_variable(url.user, "CREMA_USER");
+  auto reply = call({"AUTH", user.empty() ? "default" : user, password});
   if (reply && reply->is_error())
-    return fail(to_string(where_) + " does not take the password in CREMA_PASSWORD: " + without_code(reply->text));
+    return fail(to_string(where_) + " does not take the password in " +
+                (url.password == password ? "the URL: " : "CREMA_PASSWORD: ") + without_code(reply->text));
   return reply.has_value();
 }
 
@@ -116,9 +130,9 @@ bool resp_client::wait_for(tls::socket::state state) {
   return wait_for(socket_.get(), state == tls::socket::state::wants_write ? POLLOUT : POLLIN);
 }
 
-bool resp_client::begin_tls() {
+bool resp_client::begin_tls(SSL_CTX* of_other) {
   std::string why;
-  auto ssl = connection_by_tls(where_.host, why);
+  auto ssl = of_other != nullptr ? connection_in(*of_other, where_.host) : connection_by_tls(where_.host, why);
   if (!ssl)
     return fail(why);
   tls_ = std::make_unique<tls::socket>(std::move(ssl), socket_.get(), tls::socket::side::dialled);
@@ -128,8 +142,9 @@ bool resp_client::begin_tls() {
       return true;
     if (state == tls::socket::state::closed || state == tls::socket::state::failed)
       return fail("no TLS with " + to_string(where_) + ": " +
-                  (tls_->is_answered() ? tls_->error()
-                                       : "the handshake was refused: check tls.clients of the node, and --cert"));
+                  (tls_->is_answered() || of_other != nullptr
+                       ? tls_->error()
+                       : "the handshake was refused: check tls.clients of the node, and --cert"));
     if (!wait_for(state))
       return fail("no TLS with " + to_string(where_) + ": " + std::strerror(errno));
   }
@@ -167,7 +182,7 @@ ssize_t resp_client::receive(char* to, size_t max) {
   return -1;
 }
 
-bool resp_client::fill() {
+bool resp_client::fill(bool may_time_out) {
   // While there are replies to take, commands gather.
   if (!queued_.empty() && !send_queued())
     return false;
@@ -184,7 +199,10 @@ bool resp_client::fill() {
     }
     if (got == 0)
       return fail(to_string(where_) + " has closed the connection");
-    if (errno == EAGAIN ? !wait_for(socket_.get(), POLLIN) : errno != EINTR)
+    if (may_time_out && errno == EAGAIN) {
+      if (!wait_for(socket_.get(), POLLIN))
+        return true;
+    } else if (errno == EAGAIN ? !wait_for(socket_.get(), POLLIN) : errno != EINTR)
       return fail(errno == ETIMEDOUT
                       ? to_string(where_) + " has not answered within " + std::to_string(timeout_.count()) + " ms"
                       : "cannot receive from " + to_string(where_) + ": " +
@@ -289,6 +307,18 @@ bool resp_client::queue(const std::vector<std::string>& words) {
     return true;
   deadline_ = clock::now() + timeout_;
   return send_queued();
+}
+
+bool resp_client::flush() {
+  deadline_ = clock::now() + timeout_;
+  return socket_.valid() && send_queued();
+}
+
+std::optional<std::string_view> resp_client::receive_bytes(std::chrono::milliseconds wait) {
+  deadline_ = clock::now() + wait;
+  if (!socket_.valid() || (read_ == buffer_.size() && !fill(true)))
+    return std::nullopt;
+  return std::string_view{buffer_}.substr(std::exchange(read_, buffer_.size()));
 }
 
 std::optional<resp_reply> resp_client::receive() {

@@ -43,6 +43,8 @@ public:
 
   /// @returns false, and error() says why.
   bool connect(const address& where);
+  /// Connects to a server that is not a node, without the cluster's login and TLS. @param context null: no TLS.
+  bool connect_to_other(const address& where, SSL_CTX* context);
   /// Sends one command and waits for its reply; nothing if the connection failed: then it is of no more use.
   std::optional<resp_reply> call(const std::vector<std::string>& words);
   /// A command of a pipeline: it is sent when a reply is waited for, or when much has gathered. The caller bounds what
@@ -51,6 +53,11 @@ public:
   bool queue(const std::vector<std::string>& words);
   /// The reply to the first queued command that has none yet; nothing if the connection failed.
   std::optional<resp_reply> receive();
+  /// Sends the queued commands now. @returns false if the connection failed.
+  bool flush();
+  /// All received bytes that no reply has used, valid until the next call that receives. Empty if none arrive within
+  /// `wait`; nothing if the connection failed.
+  std::optional<std::string_view> receive_bytes(std::chrono::milliseconds wait);
   /// Names the node's address.
   const std::string& error() const { return error_; }
   const address& where() const { return where_; }
@@ -59,16 +66,18 @@ private:
   using clock = std::chrono::steady_clock;
 
   bool fail(std::string why);
+  bool dial(const address& where);
   bool log_in();
   bool not_a_node(const char* why);
   bool wait_for(int fd, short events);
   /// @returns false, with errno, if the time is over.
   bool wait_for(tls::socket::state state);
-  bool begin_tls();
+  bool begin_tls(SSL_CTX* of_other = nullptr);
   bool send_all(std::string_view bytes);
   bool send_queued();
   ssize_t receive(char* to, size_t max);
-  bool fill();
+  /// @param may_time_out silence until the deadline is no failure.
+  bool fill(bool may_time_out = false);
   bool read_line(std::string& line);
   bool read_bytes(size_t size, std::string& bytes);
   bool read_reply(resp_reply& reply, size_t depth);

@@ -23,4 +23,6 @@ void watch_for_interrupts() {
 
 bool interrupted() { return seen != 0; }
 
+void forget_interrupt() { seen = 0; }
+
 } // namespace crema::cli

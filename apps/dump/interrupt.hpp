@@ -6,5 +6,7 @@ namespace crema::cli {
 /// From now on; also makes a closed pipe an error of its writer instead of its end.
 void watch_for_interrupts();
 bool interrupted();
+/// Lets a command go on after it has noticed the interrupt.
+void forget_interrupt();
 
 } // namespace crema::cli

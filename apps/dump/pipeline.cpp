@@ -124,6 +124,7 @@ bool pipeline::select(const std::string& bucket) {
   if (!node_ || !finish())
     return false;
   bucket_ = bucket;
+  last_success_ = clock::now(); // There was nothing to do until now.
   auto reply = node_->call({"SELECT", bucket});
   if (!reply)
     return try_again(node_->error());

@@ -60,6 +60,8 @@ public:
   /// Waits while too many have no answer yet.
   bool send(request&& x);
   bool finish();
+  /// Lets the node begin with all requests before an answer is waited for. finish() notices a failure.
+  void flush() { node_->flush(); }
   /// One command, by itself.
   std::optional<resp_reply> ask(const std::vector<std::string>& words);
   /// One request, by itself. @returns no replies if it is not repeatable and may or may not have run.

@@ -1,0 +1,48 @@
+// Translates a command of Redis' log into what crema has to do. A log holds only commands that have succeeded, so
+// conditions that crema lacks can be dropped.
+#pragma once
+
+#include "apps/dump/collection_part.hpp"
+
+#include <functional>
+
+namespace crema::cli::importer {
+
+constexpr const char* script_cache_note = "the script cache is not imported; clients fill it again by themselves";
+
+struct log_effect {
+  enum class kind : uint8_t {
+    none,
+    ignored,  ///< The command is not about stored data. `note` tells the user so.
+    select,   ///< Selects `db`.
+    write,    ///< Runs `commands` in the selected db.
+    restore,  ///< `words`: the key and the payload. The key gets `expires_at`.
+    copy,     ///< `words`: a key of the selected db, and the key in `db` that it replaces.
+    move,     ///< The same, and the first key is deleted.
+    swap_dbs, ///< Swaps `db` and `other_db`.
+    flush_db,
+    flush_all,
+    load_functions,    ///< `words`: the code of each library.
+    replace_functions, ///< The same, and all other libraries are deleted.
+    delete_function,   ///< `words`: the name of the library.
+  };
+
+  kind what = kind::none;
+  std::vector<command_words> commands{};
+  command_words words{};
+  uint64_t db = 0, other_db = 0, expires_at = 0;
+  std::string note{};
+  /// The part of the command that crema cannot represent. The other fields then describe the rest of it.
+  std::string unsupported{};
+};
+
+struct expiry_translation {
+  uint64_t now_ms = 0;                        ///< Relative times count from here.
+  std::function<uint64_t(uint64_t)> stored{}; ///< Maps a time to the one that is stored (held_expiry.hpp).
+  bool keeps_order = true;                    ///< False if `stored` can reverse the order of two times.
+};
+
+/// @pre The command has a word.
+log_effect effect_of(command_words command, const expiry_translation& expiry);
+
+} // namespace crema::cli::importer

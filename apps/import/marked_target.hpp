@@ -1,0 +1,78 @@
+// The cluster that an import writes to. In a strong bucket with one partition, each transaction takes effect once:
+//
+//   WATCH marker, GET marker; if it still has the old value: MULTI, the writes, SET marker new, EXEC
+//
+// After an unknown outcome the marker says whether the transaction has run, and WATCH rejects a delayed copy of it.
+// Other buckets get only writes that may be repeated, and the marker follows when they are acknowledged.
+#pragma once
+
+#include "apps/dump/collection_writer.hpp"
+#include "apps/dump/options.hpp"
+#include "apps/import/key_parts.hpp"
+
+#include <map>
+
+namespace crema::cli::importer {
+
+inline bool has_transactions(const bucket_facts& bucket) { return bucket.strong && bucket.one_partition; }
+
+class marked_target {
+public:
+  explicit marked_target(const transfer_options& options) : options_(options) {}
+
+  /// Connects, and learns the buckets, the members to fail over to, and the cluster's time.
+  result<void> open();
+  const std::vector<bucket_facts>& buckets() const { return nodes_->buckets(); }
+  const bucket_facts* find_bucket(const std::string& name) const { return nodes_->find_bucket(name); }
+  const bucket_facts* bucket_with_db(uint64_t db) const;
+  uint64_t now_ms() const;
+
+  /// Sends the writes and the new marker without waiting. An empty marker is deleted. Call end() before anything else.
+  /// @pre read_marker() was called for the bucket.
+  result<void> begin(const bucket_facts& bucket, std::vector<command_words> commands, std::string marker);
+  /// Waits until the transaction has run, and repeats it if necessary. Fails with errc::too_big if it was too large to
+  /// run, and with errc::stale_epoch if somebody else has changed the marker.
+  /// @returns a description of each write that has failed.
+  result<std::vector<std::string>> end();
+  /// Writes a collection into a bucket without such transactions. The next end() reports a failure.
+  result<void> write_collection(const bucket_facts& bucket, key_part&& part);
+
+  /// @returns "" if there is none.
+  result<std::string> read_marker(const bucket_facts& bucket);
+  /// Runs commands that may be repeated. An error reply is a failure. @param bucket null: any.
+  result<std::vector<resp_reply>> ask(const bucket_facts* bucket, const std::vector<command_words>& commands);
+  /// Passes the keys of a bucket except the marker to `take`, a page at a time, until it returns false.
+  result<void> list_keys(const bucket_facts& bucket, const std::function<result<bool>(command_words& keys)>& take);
+  /// PEXPIRETIME for each key.
+  result<std::vector<resp_reply>> expiry_of(const bucket_facts& bucket, const command_words& keys);
+  /// The code of each function library by its name.
+  result<std::map<std::string, std::string>> libraries();
+  /// The connection, with this bucket selected.
+  result<pipeline*> nodes_in(const bucket_facts& bucket);
+  /// The failure of a call of that connection.
+  unexpected lost() const;
+
+private:
+  struct transaction {
+    const bucket_facts* bucket = nullptr;
+    std::vector<command_words> commands; ///< From MULTI to EXEC.
+    std::string marker;
+    std::vector<resp_reply> replies{}; ///< Empty: the outcome is unknown.
+    bool has_run = false;
+  };
+
+  result<void> attempt();
+  result<void> await_transaction();
+  result<void> write_one_by_one(const bucket_facts& bucket, std::vector<command_words> commands, command_words marking);
+  void note_failure(const command_words& command, const resp_reply& reply);
+
+  const transfer_options& options_;
+  std::optional<pipeline> nodes_;
+  std::optional<collection_writer> collections_;
+  int64_t clock_offset_ms_ = 0;
+  std::map<uint64_t, std::string> markers_; ///< By db.
+  std::optional<transaction> open_;
+  std::vector<std::string> failures_;
+};
+
+} // namespace crema::cli::importer

@@ -1,0 +1,21 @@
+// Finds the files that a path stands for, and reads them: an RDB, a log, or an RDB that a log follows.
+#pragma once
+
+#include "apps/import/byte_file.hpp"
+#include "apps/import/key_parts.hpp"
+
+namespace crema::cli::importer {
+
+/// One file, or those that the manifest of an append-only directory names, in order.
+result<std::vector<byte_file>> open_source_files(const std::string& path, const std::string& spool_dir);
+
+/// @param after_record gets the offset after each part and command, and ends the read if it fails.
+/// @returns the size of the file without a last command or transaction that is incomplete. The handler has seen the
+/// commands of such a transaction.
+result<uint64_t> read_source_file(const byte_file& file, source_handler& out,
+                                  const std::function<result<void>(uint64_t)>& after_record);
+
+/// A hash of the content, by which a later run recognizes the files.
+result<std::string> fingerprint_of(const std::vector<byte_file>& files);
+
+} // namespace crema::cli::importer

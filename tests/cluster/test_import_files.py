@@ -1,0 +1,144 @@
+"""`crema import` of the files that redis-server writes."""
+
+import time
+
+import resp
+from harness import wait_until
+from imports import LIBRARY, PATIENCE, ImportCase, Importer, Redis, content, every_type, strong
+
+
+def log_of(*commands):
+    return b"".join(map(resp.encode, commands))
+
+
+class FileCase(ImportCase):
+    def file(self, data):
+        path = self.directory() / "appendonly.aof"
+        path.write_bytes(data)
+        return path
+
+
+class RdbFiles(FileCase):
+    def test_every_type_arrives_and_verify_finds_each_kind_of_difference(self):
+        source, node = Redis(self), self.target()
+        source.run(every_type("", 300) + [("FUNCTION", "LOAD", LIBRARY % ("lib", "lib")), ("XDEL", "stream", "2-1"),
+                                           ("SET", "over", 1, "PX", 1)])
+        source.run(every_type("other "), db=1)
+        dump = source.save()
+        self.run_import(node, dump)
+        self.assert_same(source, node)
+        self.assertEqual(node.ask("FCALL", "lib_f", 0), 7)
+        self.assertIn("are the same", self.run_import(node, dump, "--verify"))
+        self.assertIn("are the same", self.run_import(node, source.url, "--verify"))
+
+        changes = {"text": ("SET", "text", "x"), "number": ("EXPIRE", "number", 1000), "empty": ("DEL", "empty"),
+                   "extra": ("SET", "extra", 1), "hll": ("PFADD", "hll", "c"), "large list": ("LSET", "large list", 299, "x"),
+                   "small set": ("SADD", "small set", "x"), "large hash": ("HSET", "large hash", "f5", "x"),
+                   "scores": ("ZADD", "scores", 0.2, "tenth"), "stream": ("XACK", "stream", "workers", "3-1"),
+                   "small hash": ("SET", "small hash", 1), "no entries": ("XGROUP", "DESTROY", "no entries", "g")}
+        for command in [*changes.values(), ("FUNCTION", "DELETE", "lib")]:
+            self.assertNotIsInstance(node.ask(*command), resp.Error)
+        for where in (dump, source.url):
+            output = self.run_import(node, where, "--verify", code=1)
+            for text in [f'db 0, key "{key}"' for key in changes] + ["function library lib", "13 differences"]:
+                self.assertIn(text, output)
+
+    def test_what_cannot_be_represented_is_reported_before_anything_is_written(self):
+        source = Redis(self)
+        node = self.cluster(1, partitions=8, buckets=[strong(0, transactions="slot"), {"name": "plain", "db": 1, "n": 1}])["n1"]
+        source.run(every_type("", 300) + [("SET", "", "no name"), ("SETRANGE", "huge", 16 << 20, "x")])
+        source.run([("SET", "text", "fits", "EX", 100000), ("RPUSH", "queue", 1)], db=1)
+        source.run([("SET", "lost", 1)], db=5)
+        dump = source.save()
+        output = self.run_import(node, dump, code=1)
+        for text in ('key "": an empty name', 'key "huge": a string of more than 16 MiB', 'list "queue"', "no bucket 5", "4 items"):
+            self.assertIn(text, output)
+        data = dump.read_bytes()
+        self.assertIn("nothing was written", self.run_import(node, self.file(data[:-1] + bytes([data[-1] ^ 1])), "--db", 0, code=1))
+        self.assertIn("need a strong bucket", self.run_import(node, self.file(log_of(("INCR", "n"))), code=1))
+        self.assertIn("need a strong bucket", self.run_import(node, source.url, code=1))
+        self.assertEqual(content(node, (0, 1)), {})
+
+        self.assertIn("left out because crema cannot take them: 4 items", self.run_import(node, dump, "--skip-unsupported"))
+        source.run([("DEL", "", "huge"), ("SELECT", 1), ("DEL", "queue")])
+        self.assert_same(source, node)
+
+    def test_a_target_with_keys_needs_a_decision(self):
+        source, node = Redis(self), self.target()
+        source.run([("RPUSH", "both", "new")], db=3)
+        dump = source.save()
+        node.ask("MSET", "both", "old", "own", "kept", db=1)
+        self.assertIn("is not empty", self.run_import(node, dump, "--db", "3:db1", code=1))
+        self.assertEqual(node.ask("GET", "both", db=1), b"old")
+        self.run_import(node, dump, "--db", "3:1", "--merge")
+        self.assertEqual(content(node, (0, 1)), {(1, b"both"): ([b"new"], -1), (1, b"own"): (b"kept", -1)})
+        self.run_import(node, dump, "--bucket", "db1", "--flush")
+        self.assertEqual(content(node, (0, 1)), {(1, b"both"): ([b"new"], -1)})
+
+
+class AppendOnlyFiles(FileCase):
+    def test_a_directory_with_each_kind_of_base(self):
+        node = self.target((0, 1, 2))
+        for preamble in ("yes", "no"):
+            source = Redis(self, "--appendonly", "yes", "--appendfsync", "always", "--aof-use-rdb-preamble", preamble,
+                           "--aof-timestamp-enabled", "yes")
+            source.run(every_type("base ", 20) + [("FUNCTION", "LOAD", LIBRARY % ("old", "old")), ("BGREWRITEAOF",)])
+            wait_until(lambda: source.info("aof_rewrite_in_progress") == "0", PATIENCE, "the rewrite ends")
+            source.run(every_type("log ") + [
+                ("MOVE", "base large zset", 1), ("COPY", "base packed", "copy", "DB", 1), ("SPOP", "base large set", 7),
+                ("RESTORE", "restored", 100000000, source.ask("DUMP", "base stream")), ("INCRBYFLOAT", "base number", 0.5),
+                ("EVAL", "redis.call('incr', 'n') redis.call('rename', 'n', 'm')", 0), ("SELECT", 2), ("SET", "flushed", 1), ("FLUSHDB",),
+                ("SET", "swapped", 1), ("SWAPDB", 0, 2), ("INCR", "m"), ("FUNCTION", "DELETE", "old"),
+                ("FUNCTION", "LOAD", LIBRARY % ("new", "new"))])
+            self.run_import(node, source.directory / "appendonlydir", "--flush")
+            self.assert_same(source, node, (0, 1, 2))
+            self.assertEqual([library[1] for library in node.ask("FUNCTION", "LIST")], [b"new"])
+
+    def test_expiry_follows_the_log_and_an_incomplete_tail_is_left_out(self):
+        node = self.target()
+        future = int(time.time() * 1000) + 10**8
+        log = log_of(("RPUSH", "extended", "a"), ("PEXPIREAT", "extended", 1000), ("RPUSH", "extended", "b"),
+                     ("PEXPIREAT", "extended", future), ("SET", "saved", "a", "PXAT", 1000), ("RENAME", "saved", "renamed"),
+                     ("PERSIST", "renamed"), ("SET", "over", 1, "PXAT", 1000), ("INCR", "over"))
+        wanted = {(0, b"extended"): ([b"a", b"b"], future), (0, b"renamed"): (b"a", -1)}
+        for tail in (log_of(("SET", "cut", "value"))[:-3], log_of(("MULTI",), ("SET", "open", 1), ("SWAPDB", 0, 1))):
+            self.assertIn(f"the last {len(tail)} bytes", self.run_import(node, self.file(log + tail), "--flush"))
+            self.assertEqual(content(node, (0, 1)), wanted)
+        for tail, text in ((b"garbage\r\n", f"offset {len(log)}"), (log_of(("JSON.SET", "k", "$", 1)), "a command that crema lacks"),
+                           (log_of(("HPEXPIREAT", "k", future, "FIELDS", 1, "f")), "expiry of hash fields"),
+                           (log_of(("EVAL", "return 1", 0)), "lua-replicate-commands")):
+            self.assertIn(text, self.run_import(node, self.file(log + tail), "--flush", code=1))
+        self.assertEqual(content(node, (0, 1)), wanted)
+
+    def test_commands_of_newer_and_older_servers_are_translated(self):
+        node = self.target()
+        self.run_import(node, self.file(log_of(
+            ("HSETEX", "hash", "KEEPTTL", "FIELDS", 2, "a", 1, "b", 2), ("HGETDEL", "hash", "FIELDS", 1, "a"),
+            ("MSETEX", 2, "one", 1, "two", 2, "NX", "PXAT", 10**13), ("SET", "one", "new", "IFEQ", 1), ("DELEX", "two", "IFEQ", 2),
+            ("XADD", "stream", "1-1", "a", 1), ("XADD", "stream", "2-1", "a", 1), ("XDELEX", "stream", "KEEPREF", "IDS", 1, "2-1"),
+            ("XADD", "stream", "KEEPREF", "MAXLEN", "=", 1, "LIMIT", 100, "3-1", "a", 1), ("SETEX", "old", 100000, "x"))))
+        self.assertGreater(node.ask("TTL", "old"), 90000)
+        self.assertEqual(node.ask("DEL", "old"), 1)
+        self.assertEqual(content(node), {(0, b"hash"): ({b"b": b"2"}, -1), (0, b"one"): (b"new", -1),
+                                         (0, b"stream"): (([[b"3-1", [b"a", b"1"]]], b"3-1", {}), -1)})
+
+    def test_an_interrupted_import_continues_and_applies_nothing_twice(self):
+        node = self.target()
+        count = 3000
+        log = self.file(log_of(*(command for n in range(count) for command in (("SELECT", n % 2), ("RPUSH", "list", n)))))
+        for end in (Importer.kill, lambda x: x.interrupt(1)):
+            before = node.ask("LLEN", "list")
+            importer = Importer(self, node, log, "--rate", 50)
+            wait_until(lambda: node.ask("LLEN", "list") > before, PATIENCE, "the import has begun")
+            end(importer)
+        self.assertIn("holds an unfinished import", self.run_import(node, self.file(log_of(("SET", "a", 1))), code=1))
+        self.assertIn("continuing", self.run_import(node, log))
+        self.assertEqual(content(node, (0, 1)), {(db, b"list"): ([b"%d" % n for n in range(db, count, 2)], -1) for db in (0, 1)})
+
+    def test_a_write_that_fails_stops_the_import(self):
+        node = self.target()
+        log = self.file(log_of(("SET", "text", "a"), ("INCR", "text"), ("SET", "later", 1, "PXAT", 10**13)))
+        for _ in range(2):
+            self.assertIn('"INCR text" has failed', self.run_import(node, log, code=1))
+        self.run_import(node, "--finish")
+        self.assertEqual(content(node), {(0, b"text"): (b"a", -1), (0, b"later"): (b"1", 10**13)})
