@@ -1,7 +1,9 @@
 #include "actors/node_state.hpp"
 #include "config/address.hpp"
 #include "config/json_text.hpp"
+#include "messages/sentinel_board.hpp"
 #include "protocol/link/reach.hpp"
+#include "protocol/topology/topology_roles.hpp"
 
 #include <nlohmann/json.hpp>
 
@@ -24,6 +26,31 @@ std::string others_that_serve(const node_state& st) {
   return others;
 }
 
+protocol::node_standing standing_of(const node_state& st) {
+  using protocol::node_standing;
+  const auto* me = st.ring->find(st.env->self);
+  if (st.drained || st.options.ready || me == nullptr || !me->votes())
+    return node_standing::absent;
+  std::set<node_id> up{st.env->self};
+  for (const auto& [node, peer] : st.peers)
+    if (peer.takes_requests())
+      up.insert(node);
+  if (protocol::cure_of_minority(*st.ring, [&up](node_id x) { return up.count(x) > 0; }).empty())
+    return node_standing::majority;
+  auto is_served = [&](const protocol::bucket& x) { return protocol::serves_bucket(*st.ring, x, up); };
+  const auto& buckets = st.ring->buckets;
+  return std::all_of(buckets.begin(), buckets.end(), is_served) ? node_standing::minority : node_standing::cut_off;
+}
+
+/// Decides whether Sentinel clients may be sent to this node.
+void tell_standing(node_self self) {
+  const auto& st = self->state;
+  if (!st.env->sentinel)
+    return;
+  if (st.env->sentinel->change([standing = standing_of(st)](sentinel_state& x) { x.choice.set_standing(standing); }))
+    self->send(st.gossiper, own_drain{st.drained}); // The gossiper then sends its heartbeats at once.
+}
+
 } // namespace
 
 /// Clients are told whom to ask instead.
@@ -37,6 +64,7 @@ void set_drained(node_self self, bool drained) {
   auto& st = self->state;
   if (std::exchange(st.drained, drained) != drained)
     st.env->log->info(drained ? "drained: clients are sent to others" : "takes requests of clients again");
+  tell_standing(self);
   self->send(st.gossiper, own_drain{drained});
   for (const auto& replica : st.replicas) // Others are to be primaries.
     self->send(replica, own_drain{drained});
@@ -89,6 +117,7 @@ void tell_reach(node_self self) {
     st.options.serves_nobody(why);
   if (std::exchange(st.up, names) != names && st.options.up)
     st.options.up(std::move(names));
+  tell_standing(self);
 }
 
 void on_drain(node_self self, const topology_query& query) {
@@ -114,8 +143,10 @@ void become_ready(node_self self, bool at_last) {
   auto serves = st.waited && st.incomplete && st.incomplete->beginning == 0; // With those that are there.
   if (!whole && !serves && !at_last)
     return;
-  if (auto ready = std::exchange(self->state.options.ready, nullptr))
+  if (auto ready = std::exchange(self->state.options.ready, nullptr)) {
+    tell_standing(self);
     ready();
+  }
 }
 
 } // namespace crema

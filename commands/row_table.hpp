@@ -54,7 +54,7 @@ public:
 
   /// @param name, subcommand in any case. @returns null if there is no such row.
   const row_type* find(std::string_view name, std::string_view subcommand = {}) const {
-    constexpr size_t name_bytes_max = 32;
+    constexpr size_t name_bytes_max = 40;
     if (name.size() + subcommand.size() >= name_bytes_max)
       return nullptr;
     char lower[name_bytes_max];

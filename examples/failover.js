@@ -1,17 +1,8 @@
-// node-redis: tries the nodes in turn. Each client reconnects by itself when its node is back.
-const {createClient} = require('redis');
+// ioredis: the nodes are its Sentinels.
+const Redis = require('ioredis');
 
-const nodes = [6401, 6402, 6403].map(port =>
-  createClient({url: `redis://127.0.0.1:${port}`, disableOfflineQueue: true}));
-nodes.forEach(node => node.on('error', () => {})); // Each command reports the error too.
-const connected = Promise.any(nodes.map(node => node.connect()));
+const sentinels = [6401, 6402, 6403].map(port => ({host: '127.0.0.1', port}));
+const client = new Redis({sentinels, name: 'mymaster', failoverDetector: true, sentinelCommandTimeout: 5000});
+client.on('error', () => {}); // A command that fails reports the error too.
 
-async function ask(command) {
-  await connected;
-  let why;
-  for (const node of nodes)
-    try { return await command(node); } catch (error) { why = error; }
-  throw why;
-}
-
-ask(node => node.set('greeting', 'hello'));
+client.set('greeting', 'hello');

@@ -1,6 +1,7 @@
 // CLUSTER: what clients that know Redis Cluster are told. Any node answers for any key, and nobody is ever sent
 // elsewhere (MOVED). So clients that add up DBSIZE or SCAN over all masters are right only if there is one master. That
 // is the default; "cluster_clients": "owners" sends them straight to an owner of each key instead.
+#include "gateway/admin/shared.hpp"
 #include "gateway/dispatch/listing.hpp"
 #include "gateway/dispatch/requester.hpp"
 #include "protocol/ring/slot.hpp"
@@ -15,13 +16,6 @@ namespace crema::gateway::resp {
 namespace {
 
 using protocol::slot_count;
-
-/// Of the form that Redis' ids have; the same at every node, and for as long as the node keeps its name.
-std::string id_of(const std::string& cluster, const std::string& node) {
-  auto name = cluster + "/" + node;
-  auto part = [&name](uint64_t seed) { return XXH3_64bits_withSeed(name.data(), name.size(), seed); };
-  return fmt::format("{:016x}{:016x}{:08x}", part(0), part(1), part(2) >> 32);
-}
 
 /// Consecutive slots that one node serves.
 struct slot_range {
@@ -90,7 +84,7 @@ void walk_slot(call& c, uint32_t slot, key_scan::kind what, size_t enough) {
 void write_shard_node(call& c, const cluster_view::node& node, bool is_master, bool is_up) {
   c.reply.map(7);
   for (const auto& [name, value] :
-       {std::pair<std::string_view, std::string>{"id", id_of(c.env.opts().cluster, node.name)},
+       {std::pair<std::string_view, std::string>{"id", id_of_node(c.env.opts().cluster, node.name)},
         {"ip", node.host},
         {"endpoint", node.host},
         {"role", is_master ? "master" : "replica"},
@@ -108,7 +102,7 @@ void run_cluster(call& c) { c.reply.error("ERR This instance has cluster support
 
 void cluster_keyslot(call& c) { c.reply.integer(protocol::slot_of(c.args[2])); }
 
-void cluster_myid(call& c) { c.reply.bulk(id_of(c.env.opts().cluster, c.env.opts().node)); }
+void cluster_myid(call& c) { c.reply.bulk(id_of_node(c.env.opts().cluster, c.env.opts().node)); }
 
 void cluster_slots(call& c) {
   const auto& env = c.env;
@@ -123,7 +117,7 @@ void cluster_slots(call& c) {
     c.reply.array(4);
     c.reply.bulk(node.host);
     c.reply.integer(node.resp_port);
-    c.reply.bulk(id_of(env.opts().cluster, node.name));
+    c.reply.bulk(id_of_node(env.opts().cluster, node.name));
     c.reply.array(0); // Other names of the host.
   };
   c.reply.array(all.ranges.size());
@@ -173,10 +167,10 @@ void cluster_nodes(call& c) {
   for (size_t i = 0; i < all.view.nodes.size(); ++i) {
     const auto& node = all.view.nodes[i];
     auto is_master = all.serves(i) || all.ranges.empty();
-    text += fmt::format("{} {}:{}@0 {}{}{} {} 0 0 0 {}", id_of(env.opts().cluster, node.name), node.host,
+    text += fmt::format("{} {}:{}@0 {}{}{} {} 0 0 0 {}", id_of_node(env.opts().cluster, node.name), node.host,
                         node.resp_port, node.name == env.opts().node ? "myself," : "", is_master ? "master" : "slave",
                         all.up[i] ? "" : ",fail",
-                        is_master ? "-" : id_of(env.opts().cluster, all.view.nodes[all.ranges.front().node].name),
+                        is_master ? "-" : id_of_node(env.opts().cluster, all.view.nodes[all.ranges.front().node].name),
                         all.up[i] ? "connected" : "disconnected");
     for (const auto& x : all.ranges)
       if (x.node == i)
@@ -215,6 +209,12 @@ result<void> cluster_getkeysinslot(call& c) {
 void run_readonly(call& c) { c.reply.ok(); }
 
 } // namespace
+
+std::string id_of_node(const std::string& cluster, const std::string& node) {
+  auto name = cluster + "/" + node;
+  auto part = [&name](uint64_t seed) { return XXH3_64bits_withSeed(name.data(), name.size(), seed); };
+  return fmt::format("{:016x}{:016x}{:08x}", part(0), part(1), part(2) >> 32);
+}
 
 void add_cluster_commands(command_table& table) {
   using namespace commands::row_terms;

@@ -13,6 +13,8 @@ namespace crema::gateway::resp {
 void require_password(call& c, std::string password);
 /// Fails if CLIENT LIST could not show the name.
 result<void> check_client_name(std::string_view name);
+/// An ID in Redis' form. It is the same at every node, for as long as the node keeps its name.
+std::string id_of_node(const std::string& cluster, const std::string& node);
 /// The resident memory of this process, now and at its peak.
 uint64_t resident_bytes();
 uint64_t resident_bytes_max();

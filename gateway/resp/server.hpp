@@ -25,7 +25,7 @@ public:
   /// Stops accepting, lets commands in flight finish (options::stop_grace), closes all connections. May be called
   /// twice.
   void stop();
-  /// environment::drained() has changed.
+  /// environment::sends_clients_away() has changed.
   void drained();
   /// environment::ready() has become true.
   void ready();

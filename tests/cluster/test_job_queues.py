@@ -33,12 +33,21 @@ def hold_primary(node):
             client.call("GET", "x")
 
 
+def bullmq_example(case):
+    """Copies the example and installs its locked packages. Only the first time needs the network."""
+    copy = shutil.copytree(ROOT / "examples/bullmq", case.directory() / "bullmq", ignore=shutil.ignore_patterns("node_modules"))
+    done = subprocess.run(["npm", "ci", "--prefer-offline", "--ignore-scripts", "--omit=optional", "--no-audit", "--no-fund",
+                           "--no-update-notifier"], cwd=copy, capture_output=True, text=True)
+    case.assertEqual(done.returncode, 0, done.stderr)
+    return copy
+
+
 class JobQueues(ClusterCase):
     TIMEOUT = 180
 
     def test_bullmq(self):
         program = [NODE, APPLICATIONS / "bullmq_jobs.js"]
-        self.loses_no_job(program, [*program, "work"], NODE_PATH=str(self.bullmq_example() / "node_modules"))
+        self.loses_no_job(program, [*program, "work"], NODE_PATH=str(bullmq_example(self) / "node_modules"))
 
     def test_sidekiq(self):
         program = APPLICATIONS / "sidekiq_jobs.rb"
@@ -53,19 +62,11 @@ class JobQueues(ClusterCase):
                           ["/usr/bin/rq", "worker", "--with-scheduler", "--worker-class", "rq.SimpleWorker"], processes=6)
 
     def test_the_example_of_bullmq_runs_twice(self):
-        example = self.bullmq_example()
+        example = bullmq_example(self)
         node = self.serving_cluster(db=2)["n1"]
         for _ in range(2):
             done = subprocess.run([NODE, "jobs.js", str(node.port)], cwd=example, capture_output=True, text=True, timeout=60 * SLOWNESS)
             self.assertEqual((done.returncode, done.stdout), (0, "added 1000 jobs\ncompleted 1000, retried 100, failed 0\n"), done.stderr)
-
-    def bullmq_example(self):
-        """Copies the example and installs its locked packages. Only the first time needs the network."""
-        copy = shutil.copytree(ROOT / "examples/bullmq", self.directory() / "bullmq", ignore=shutil.ignore_patterns("node_modules"))
-        done = subprocess.run(["npm", "ci", "--prefer-offline", "--ignore-scripts", "--omit=optional", "--no-audit", "--no-fund",
-                               "--no-update-notifier"], cwd=copy, capture_output=True, text=True)
-        self.assertEqual(done.returncode, 0, done.stderr)
-        return copy
 
     def serving_cluster(self, db):
         cluster = self.cluster(buckets=[{"name": "shop", "db": db, "mode": "strong", "transactions": "bucket"}])

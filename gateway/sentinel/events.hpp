@@ -1,0 +1,25 @@
+// The events that a node publishes as a Sentinel. They reach only its own subscribers, since every node sends them.
+#pragma once
+
+#include "gateway/dispatch/call.hpp"
+
+namespace crema::gateway::resp {
+
+class sentinel_events {
+public:
+  explicit sentinel_events(environment& env) : env_(env) {}
+
+  /// Publishes +sdown if the master has stopped serving, and +switch-master if there is another one.
+  void on_change(const sentinel_state& state);
+
+private:
+  environment& env_;
+  const cluster_view::node* master_ = nullptr; // The last one. Views live as long as the environment.
+  bool is_down_ = false;                       // +sdown was published for it.
+};
+
+/// True for the commands, other than SENTINEL, that libraries send to a Sentinel without a password: they name the
+/// client, or subscribe to Sentinel's events. None of them reaches data or the messages of applications.
+bool is_open_to_sentinel_clients(const call& c);
+
+} // namespace crema::gateway::resp

@@ -1,0 +1,47 @@
+#include "gateway/sentinel/topology.hpp"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+namespace crema::gateway::resp {
+
+sentinel_topology::sentinel_topology(const environment& env, sentinel_state known)
+    : state(std::move(known)), view(env.view()) {
+  for (const auto& node : view.nodes) {
+    if (node.id == state.choice.master())
+      master = &node;
+    if (node.name == env.opts().node)
+      self = &node;
+  }
+}
+
+std::vector<const cluster_view::node*> sentinel_topology::others(const cluster_view::node* but) const {
+  std::vector<const cluster_view::node*> found;
+  for (const auto& node : view.nodes)
+    if (&node != but)
+      found.push_back(&node);
+  return found;
+}
+
+bool sentinel_topology::expects_replicas(const client_info& client) const {
+  auto has_asked = [&client](const auto& hosts) { return protocol::sentinel_usage::has(hosts, host_of(client)); };
+  const auto& of_peers = state.replica_hosts_of_peers;
+  return has_asked(state.usage.replica_hosts) ||
+         std::any_of(of_peers.begin(), of_peers.end(), [&](const auto& x) { return has_asked(x.second); });
+}
+
+std::vector<std::string> known_master_names(const environment& env, const sentinel_state& state) {
+  std::set<std::string> names{state.usage.names.begin(), state.usage.names.end()};
+  auto settings = env.settings();
+  for (const auto& [setting, value] : *settings)
+    if (setting.rfind(monitored_prefix, 0) == 0)
+      names.insert(setting.substr(monitored_prefix.size()));
+  return {names.begin(), names.end()};
+}
+
+std::string_view host_of(const client_info& client) {
+  return std::string_view{client.address}.substr(0, client.address.rfind(':'));
+}
+
+} // namespace crema::gateway::resp
