@@ -101,6 +101,8 @@ size_t tombstone_gc::clean(held_vnode& at, timestamp horizon, const settlement& 
     if (what.settled)
       commit_.batch().unbury(id, g.due, g.key);
     cleaned_ += what.erase ? 1 : 0;
+    if (what.expired && vnodes_.ring().owners_of(vnode_at(id).partition, 1).front() == env_->self)
+      ++env_->expired->own;
     graves_closed_ += what.erase || (what.settled && what.replace) ? 1 : 0;
     (what.past_stays ? pasts : others) |= !what.settled;
   }

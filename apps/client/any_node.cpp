@@ -1,11 +1,42 @@
 #include "apps/client/any_node.hpp"
 
 #include "apps/client/client_tls.hpp"
+#include "apps/client/redis_url.hpp"
 #include "apps/cluster/cluster_command.hpp"
+#include "apps/serve/serve_network.hpp"
 
 #include <algorithm>
+#include <tuple>
 
 namespace crema::cli {
+
+namespace {
+
+result<void> read_url(std::string_view text, std::vector<address>& nodes) {
+  CREMA_TRY(auto url, parse_redis_url(text));
+  auto settings = [](const redis_url& x) { return std::tie(x.tls, x.user, x.password, x.db); };
+  if (url_of_cluster() && settings(*url_of_cluster()) != settings(url))
+    return fail("the URLs differ in more than their hosts and ports (allowed: nodes of one cluster, with one login)");
+  if (std::find(nodes.begin(), nodes.end(), url.where) == nodes.end())
+    nodes.push_back(url.where);
+  url_of_cluster() = std::move(url);
+  return {};
+}
+
+/// A password may contain commas, so in a list of URLs only the last comma before each "://" separates two of them.
+result<void> read_nodes(std::string_view text, std::vector<address>& nodes) {
+  while (is_url(text)) {
+    auto comma = text.substr(0, text.rfind("://")).rfind(',');
+    if (comma == std::string_view::npos)
+      return read_url(text, nodes);
+    CREMA_CHECK(read_nodes(text.substr(0, comma), nodes));
+    text.remove_prefix(text.find_first_not_of(' ', comma + 1));
+  }
+  auto why = config::read_addresses(std::string{text}, nodes);
+  return why.empty() ? result<void>{} : fail(why);
+}
+
+} // namespace
 
 void add_address_option(CLI::App& command, std::vector<address>& nodes, const std::string& name) {
   auto* option = command.add_option(
@@ -13,12 +44,12 @@ void add_address_option(CLI::App& command, std::vector<address>& nodes, const st
       [&nodes, name](const CLI::results_t& given) {
         nodes.clear();
         for (const auto& text : given)
-          if (auto why = config::read_addresses(text, nodes); !why.empty())
-            throw CLI::ValidationError(name, why);
+          if (auto read = read_nodes(text, nodes); !read)
+            throw CLI::ValidationError(name, read.error().text);
         return true;
       },
-      "Nodes to try in order, until one answers (default: " + to_string(address{}) +
-          ", then the others of the cluster that runs from ./" + cluster_options{}.dir + ")");
+      "Nodes to try in order until one answers, also as redis:// or rediss:// URLs (default: " + to_string(address{}) +
+          ", then a local `crema serve` and the cluster that runs from ./" + cluster_options{}.dir + ")");
   option->type_name("HOST:PORT[,...]")->type_size(1)->expected(1)->multi_option_policy(CLI::MultiOptionPolicy::TakeAll);
   add_tls_options(command);
 }
@@ -27,6 +58,9 @@ std::vector<address> nodes_to_ask(const std::vector<address>& given) {
   if (!given.empty())
     return given;
   std::vector<address> nodes{address{}};
+  for (auto& where : serving::nodes_served_here())
+    if (where.port != nodes.front().port)
+      nodes.push_back(std::move(where));
   const auto dir = cluster_options{}.dir;
   for (const auto& name : nodes_with_pid_file(dir)) {
     auto process = find_running(dir, name);

@@ -1,5 +1,6 @@
 // crema get, put, del
 #include "apps/client/any_node.hpp"
+#include "apps/client/redis_url.hpp"
 #include "apps/commands.hpp"
 #include "apps/ctl/ctl_client.hpp"
 #include "base/types.hpp"
@@ -21,7 +22,7 @@ namespace {
 struct kv_options {
   std::string key, value;
   std::vector<address> nodes; ///< --address; empty: nodes_to_ask().
-  std::string bucket = "0";
+  std::string bucket;
   std::string context, context_out;
   std::string quorum; ///< -r or -w.
   std::string owners; ///< --pr or --pw.
@@ -53,7 +54,7 @@ resp_reply as_with_context(const std::string& command, resp_reply plain) {
 /// Selects the bucket and sends the command, to one node after the other until it is carried out, or may have been.
 std::optional<resp_reply> ask(const kv_options& options, const std::vector<std::string>& words) {
   node_search search{options.nodes, std::chrono::milliseconds{options.timeout_ms}};
-  while (auto client = search.next({"SELECT", options.bucket})) {
+  while (auto client = search.next({"SELECT", options.bucket.empty() ? db_of_url_or("0") : options.bucket})) {
     auto reply = client->call(words);
     auto is_strong = reply && reply->is_error() && reply->text.find("is for eventual buckets") != std::string::npos;
     if (auto plain = is_strong ? plain_command(options, words) : std::nullopt)
@@ -152,7 +153,7 @@ std::string check_quorum(const std::string& text) {
 void add_common(CLI::App& command, kv_options& options) {
   command.add_option("KEY", options.key, "The key")->required();
   add_address_option(command, options.nodes);
-  command.add_option("--bucket", options.bucket, "Name or db of the bucket")->capture_default_str();
+  command.add_option("--bucket", options.bucket, "Name or db of the bucket (default: the db in the URL, or 0)");
   command.add_option("--timeout", options.timeout_ms, "Milliseconds to wait for an answer")
       ->capture_default_str()
       ->check(CLI::Range(1, 3600000));

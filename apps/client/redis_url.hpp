@@ -26,4 +26,16 @@ inline bool is_url(std::string_view text) { return text.find("://") != std::stri
 /// A failure never repeats the URL, which may hold a password.
 result<redis_url> parse_redis_url(std::string_view text);
 
+/// The URL that --address has named, if any. Its login and TLS apply to every node that this process connects to.
+inline std::optional<redis_url>& url_of_cluster() {
+  static std::optional<redis_url> url;
+  return url;
+}
+
+/// The db in that URL, for a command without --bucket.
+inline std::string db_of_url_or(const char* otherwise) {
+  const auto& url = url_of_cluster();
+  return url && url->db ? std::to_string(*url->db) : otherwise;
+}
+
 } // namespace crema::cli

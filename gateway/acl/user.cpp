@@ -1,6 +1,7 @@
 #include "gateway/acl/user.hpp"
 
 #include "gateway/acl/passwords.hpp"
+#include "gateway/acl/redis_names.hpp"
 #include "gateway/dispatch/command_table.hpp"
 
 #include <algorithm>
@@ -13,6 +14,11 @@ using resp::command;
 namespace {
 
 constexpr std::string_view bucket_word = "bucket:";
+constexpr std::string_view select_word = "select|";
+
+bool names_one_db(std::string_view name) {
+  return name.size() > select_word.size() && name.substr(0, select_word.size()) == select_word;
+}
 
 std::string after_star(const char* what, const char* flag, const char* cure) {
   return std::string("Adding a pattern after the * pattern (or the '") + flag +
@@ -40,11 +46,17 @@ std::optional<std::string> change_commands(selector& x, char sign, std::string_v
   const auto& categories = commands::all_categories();
   auto is_category =
       name.substr(0, 1) == "@" && std::find(categories.begin(), categories.end(), name.substr(1)) != categories.end();
-  if (meant.empty() && !is_category)
+  auto allows_db = sign == '+' && names_one_db(name);
+  // A rule about a command that crema lacks is kept, so that it holds when a later release has the command.
+  if (meant.empty() && !is_category && !allows_db && !is_name_in_redis(name))
     return "Unknown command or category name in ACL";
   x.commands.resize(resp::every_command().size());
   for (const auto* one : meant)
     x.commands[one->number] = sign == '+';
+  if (allows_db)
+    x.dbs.push_back(name.substr(select_word.size()));
+  else if (std::find(meant.begin(), meant.end(), resp::find_command("select")) != meant.end())
+    x.dbs.clear();
   if (name == "@all")
     x.rules.clear();
   x.rules.erase(std::remove_if(x.rules.begin(), x.rules.end(), [&](const auto& y) { return y.substr(1) == name; }),
@@ -111,10 +123,12 @@ std::optional<std::string> apply_to(selector& x, const std::string& word, bool& 
     x.keys.clear();
   } else if (iequals(word, "resetchannels")) {
     x.channels.clear();
-  } else if (iequals(word, "allbuckets")) {
+  } else if (iequals(word, "allbuckets") || iequals(word, "alldbs")) {
     x.buckets = {"*"};
-  } else if (iequals(word, "resetbuckets")) {
+  } else if (iequals(word, "resetbuckets") || iequals(word, "resetdbs")) {
     x.buckets.clear();
+  } else if (iequals(word.substr(0, 3), "db=")) { // Valkey's rule.
+    return "Rules name buckets, not their numbers: write bucket:NAME (`crema ctl bucket list` has the names)";
   } else {
     known = false;
   }
@@ -212,7 +226,7 @@ std::optional<std::string> change(user& who, const std::string& word) {
   } else if (iequals(word, "clearselectors")) {
     who.selectors.resize(1);
   } else if (iequals(word, "sanitize-payload") || iequals(word, "skip-sanitize-payload")) {
-    // About RESTORE, which there is not.
+    // RESTORE always checks its payload.
   } else if (!word.empty() && std::string_view("><#!").find(word.front()) != std::string_view::npos) {
     return change_passwords(who, word);
   } else if (!word.empty() && word.front() == '(') {
@@ -225,6 +239,17 @@ std::optional<std::string> change(user& who, const std::string& word) {
       return "Syntax error";
   }
   return std::nullopt;
+}
+
+bool is_unknown_to_released_versions(std::string_view word) {
+  auto parts = split(word); // A selector has several.
+  return std::any_of(parts.begin(), parts.end(), [](std::string_view part) {
+    auto sign = part.find_first_not_of('(');
+    if (sign == std::string_view::npos || (part[sign] != '+' && part[sign] != '-'))
+      return false;
+    auto name = to_lower(part.substr(sign + 1, part.find(')') - sign - 1));
+    return is_name_in_redis(name) || names_one_db(name);
+  });
 }
 
 std::variant<std::vector<std::string>, std::string> join_parentheses(const std::vector<std::string>& words) {

@@ -19,6 +19,7 @@ struct key_pattern {
 struct selector {
   std::vector<std::string> rules; ///< "+@all", "-get": one after the other, where nothing is allowed at first.
   std::vector<bool> commands;     ///< What follows from them, by command_spec::number.
+  std::vector<std::string> dbs;   ///< "+select|3": the arguments with which SELECT is allowed although it is denied.
   std::vector<key_pattern> keys;
   std::vector<std::string> channels; ///< Patterns, as all that follows.
   std::vector<std::string> buckets{"*"};
@@ -47,6 +48,8 @@ private:
 /// Carries out one word of ACL SETUSER, such as ">password" or "+get". Slow if it is about a password.
 /// @returns why it is refused.
 std::optional<std::string> change(user& who, const std::string& word);
+/// True for a rule that released versions cannot read. They would take all rights from its user.
+bool is_unknown_to_released_versions(std::string_view word);
 /// The words of ACL SETUSER; what stands in parentheses becomes one. @returns why not.
 std::variant<std::vector<std::string>, std::string> join_parentheses(const std::vector<std::string>& words);
 

@@ -31,6 +31,11 @@ public:
   /// @param name in lower case. @returns null if it is not known.
   std::shared_ptr<const std::string> find(const std::string& name);
 
+  size_t size() const {
+    std::lock_guard lock{mutex_};
+    return by_name_.size();
+  }
+
   /// Takes what another node tells. @returns whether it was new.
   bool learn(const script_news& news);
   /// For a node that may have missed anything.

@@ -257,6 +257,7 @@ cleanup vnode::clean(std::string_view stored, timestamp due, timestamp horizon, 
     if (result.settled || !gone || x->time > horizon || !clock_.contains(x->id))
       return result;
     result.erase = result.settled = true;
+    result.expired = !x->tombstone;
     return result;
   }
   auto x = decode_siblings(stored);
@@ -265,12 +266,14 @@ cleanup vnode::clean(std::string_view stored, timestamp due, timestamp horizon, 
   if (past_due <= settled)
     x->past.clear();
   result.past_stays = !x->past.empty() && due == past_due;
+  auto had_values = !x->siblings.empty();
   x->siblings.erase(
       std::remove_if(x->siblings.begin(), x->siblings.end(),
                      [&](const sibling& s) { return expired(s.expires_at, expired_ms) && clock_.contains(s.id); }),
       x->siblings.end());
   strip(*x, clock_);
   result.erase = x->empty();
+  result.expired = had_values && x->siblings.empty();
   // Not yet: a value that this grave is for, and an object without values that says of unknown dots that they were
   // replaced.
   result.settled = result.erase || (!x->siblings.empty() && (x->past.empty() || due != past_due) &&

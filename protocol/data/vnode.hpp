@@ -62,6 +62,7 @@ struct cleanup {
   std::optional<std::string> replace; ///< Else, if set: put this in its place.
   bool settled = false;               ///< The grave has served its purpose: unbury it.
   bool past_stays = false;            ///< Else, if set: only a past is left that is still of use.
+  bool expired = false;               ///< The last value of the key is removed because it has expired.
 };
 
 class vnode {

@@ -223,6 +223,9 @@ class Clients(TlsCase):
         for words, said in ((("put", "k", "v"), ""), (("get", "k"), "v"), (("ctl", "status"), "n1")):
             done = crema(*words, *trusting)
             self.assertEqual((done.returncode, said in done.stdout), (0, True), f"{words}: {done.stdout}{done.stderr}")
+        by_url = ("get", "k", "--address", f"rediss://{node.host}:{node.port}")
+        self.assertIn("no TLS", crema(*by_url).stderr, "the system does not trust the cluster's authority")
+        self.assertEqual(crema(*by_url, env={"SSL_CERT_FILE": cluster.tls / "ca.crt"}).stdout, "v\n")
 
     def test_a_new_certificate_is_shown_without_a_restart(self):
         cluster = self.prepared(1)

@@ -186,7 +186,7 @@ TEST_F(ScriptRunner, AnswersAsRedisDoes) {
   commands::redis_process redis;
   if (!redis.connected())
     return;
-  runner->know_client_commands([](std::string_view name) { return name == "exec"; });
+  runner->know_client_commands([](std::string_view name, bool) { return name == "exec"; });
   auto all = scripts;
   for (const auto& use : uses)
     for (const auto& value : values)

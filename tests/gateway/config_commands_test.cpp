@@ -9,12 +9,12 @@ bool contains(const std::string& text, const std::string& part) { return text.fi
 
 TEST(ConfigCommands, GetMatchesPatterns) {
   dialogue d;
-  EXPECT_EQ(d.call({"CONFIG", "GET", "save"}), "*2\r\n$4\r\nsave\r\n$0\r\n\r\n");
+  EXPECT_EQ(d.call({"CONFIG", "GET", "save"}), "*2\r\n$4\r\nsave\r\n$3\r\n1 1\r\n");
   EXPECT_EQ(d.call({"CONFIG", "GET", "append?nly", "SAVE"}),
-            "*4\r\n$4\r\nsave\r\n$0\r\n\r\n$10\r\nappendonly\r\n$2\r\nno\r\n");
+            "*4\r\n$4\r\nsave\r\n$3\r\n1 1\r\n$10\r\nappendonly\r\n$3\r\nyes\r\n");
   EXPECT_EQ(d.call({"CONFIG", "GET", "nothing"}), "*0\r\n");
   d.call({"HELLO", "3"});
-  EXPECT_EQ(d.call({"CONFIG", "GET", "appendonly"}), "%1\r\n$10\r\nappendonly\r\n$2\r\nno\r\n");
+  EXPECT_EQ(d.call({"CONFIG", "GET", "appendonly"}), "%1\r\n$10\r\nappendonly\r\n$3\r\nyes\r\n");
   EXPECT_EQ(d.call({"CONFIG", "GET"}), "-ERR wrong number of arguments for 'config|get' command\r\n");
 }
 
@@ -49,6 +49,9 @@ TEST(ConfigCommands, SetTakesAllOrNothing) {
 TEST(ConfigCommands, WhatASettingIsAnywayItMayBeSetTo) {
   dialogue d;
   EXPECT_EQ(d.call({"CONFIG", "SET", "maxmemory-policy", "noeviction", "save", ""}), "+OK\r\n");
+  EXPECT_EQ(d.call({"CONFIG", "SET", "appendonly", "no"}), "+OK\r\n");
+  EXPECT_TRUE(contains(d.call({"CONFIG", "GET", "appendonly"}), "yes"));
+  EXPECT_TRUE(contains(d.call({"CONFIG", "SET", "appendfsync", "always"}), "durability=fsync"));
   EXPECT_TRUE(contains(d.call({"CONFIG", "SET", "activedefrag", "yes"}), "-ERR Unknown option"));
   EXPECT_TRUE(contains(d.call({"CONFIG", "REWRITE"}), "-ERR CONFIG REWRITE is not available"));
 }

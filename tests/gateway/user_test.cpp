@@ -29,6 +29,41 @@ denial verdict_on(const user& who, const std::vector<std::string_view>& args, st
   return judge(who, *resp::find_command(args), args, bucket).why;
 }
 
+commands::script_call in_scripts(const user& who, const std::vector<std::string_view>& args = {"eval", "return 1", "0"},
+                                 bool older_members = false) {
+  return rights_of_script(who, *resp::find_command(args), args, "default", older_members);
+}
+
+bool may_script_any_key(const user& who) { return in_scripts(who).keys != commands::script_call::reach::declared; }
+
+TEST(User, KeepsRulesAboutWhatOnlyRedisHas) {
+  const std::string words = "on ~* &* +@all -debug -module|load -cluster|reset -json.set -@search +debug|object -host:";
+  EXPECT_EQ(to_words(from_words("a", words)), words);
+  for (const auto* mistake :
+       {"-debgu", "-module|laod", "-client|puase", "-@serach", "-jsno.set", "-json.", "-select|0"})
+    EXPECT_EQ(why_not({}, mistake), "Unknown command or category name in ACL") << mistake;
+  EXPECT_TRUE(is_unknown_to_released_versions("(~a -DEBUG)"));
+  EXPECT_FALSE(is_unknown_to_released_versions(">debug"));
+  EXPECT_FALSE(is_unknown_to_released_versions("-flushall"));
+}
+
+TEST(Rights, CanNameASubcommandOfScriptOrOneDb) {
+  auto who = make({"+@scripting", "-script|flush", "+select|3"});
+  EXPECT_EQ(verdict_on(who, {"script", "load", "return 1"}), denial::none);
+  EXPECT_EQ(verdict_on(who, {"script", "flush"}), denial::command);
+  EXPECT_EQ(verdict_on(who, {"select", "3"}), denial::none);
+  EXPECT_EQ(verdict_on(who, {"select", "4"}), denial::command);
+  EXPECT_EQ(verdict_on(make({"+select|3", "-@connection"}), {"select", "3"}), denial::command);
+}
+
+TEST(Rights, ForScriptsListLaterCommandsOnlyAfterTheUpgrade) {
+  auto who = make({"+@all", "-lpush", "~*"});
+  EXPECT_EQ(in_scripts(who).denied, std::vector<std::string>{"lpush"});
+  EXPECT_EQ(in_scripts(who).keys, commands::script_call::reach::all);
+  EXPECT_TRUE(in_scripts(who, {"eval", "return 1", "0"}, true).denied.empty());
+  EXPECT_EQ(in_scripts(make({"+@all", "-keys", "~*"})).keys, commands::script_call::reach::named);
+}
+
 TEST(User, IsWrittenAsItIsRead) {
   for (const std::string words : {"off resetchannels -@all", "on nopass ~* &* +@all",
                                   "on ~app:* %R~ro:* %W~wo:* resetchannels &news -@all +@read +set -@dangerous",
@@ -137,7 +172,7 @@ TEST(Rights, ForScriptsAreThoseOfOneSelector) {
   EXPECT_FALSE(may_script_any_key(make({"+get", "~*", "(+@all ~app:*)"})));
   std::vector<std::string_view> script{"eval", "return 1", "1", "other"};
   auto who = make({"+eval", "~other", "(+@all ~app:*)"});
-  auto lacked = lacked_by_script(who, *resp::find_command(script), script, "default");
+  auto lacked = in_scripts(who, script).denied;
   EXPECT_EQ(std::count(lacked.begin(), lacked.end(), "get"), 1);
 }
 
@@ -155,8 +190,7 @@ TEST(Rights, ForScriptsAreCheckedCallByCall) {
   std::vector<std::string_view> script{"eval", "return 1", "0"};
   EXPECT_EQ(verdict_on(make({"+@all", "-@dangerous", "-@admin", "~app:*"}), script), denial::none);
   EXPECT_EQ(verdict_on(make({"+@read", "+@write", "+eval", "~*"}), script), denial::none);
-  EXPECT_EQ(lacked_by_script(make({"+@all", "-set", "~*"}), *resp::find_command(script), script, "default"),
-            std::vector<std::string>{"set"});
+  EXPECT_EQ(in_scripts(make({"+@all", "-set", "~*"})).denied, std::vector<std::string>{"set"});
   auto who = make({"+@all", "~app:*"});
   EXPECT_EQ(verdict_on(who, {"eval", "return 1", "1", "app:1", "x"}), denial::none);
   EXPECT_EQ(verdict_on(who, {"eval", "return 1", "2", "app:1", "x"}), denial::key);
