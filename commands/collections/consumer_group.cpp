@@ -153,10 +153,14 @@ std::optional<uint64_t> consumer_group::last_seen(const std::string& consumer) c
 }
 
 void consumer_group::touch(const std::string& consumer) {
-  std::string stored;
-  protocol::byte_writer{stored}.varint(stream_->keys().now_ms());
-  if (stream_->index().put(prefix('c') + consumer, stored))
+  if (put_consumer({consumer, stream_->keys().now_ms()}))
     stream_->keys().notify(event_class::stream, "xgroup-createconsumer", stream_->key());
+}
+
+bool consumer_group::put_consumer(const stream_consumer& x) {
+  std::string stored;
+  protocol::byte_writer{stored}.varint(x.seen_ms);
+  return stream_->index().put(prefix('c') + x.name, stored);
 }
 
 void consumer_group::remove_consumer(const std::string& consumer) {

@@ -51,6 +51,8 @@ public:
   std::optional<uint64_t> last_seen(const std::string& consumer) const;
   /// Creates the consumer if it is new, and notes that it was seen now.
   void touch(const std::string& consumer);
+  /// As touch(), with a given time and without an event. @returns true if the consumer is new.
+  bool put_consumer(const stream_consumer& x);
   /// Also drops its pending entries.
   void remove_consumer(const std::string& consumer);
 

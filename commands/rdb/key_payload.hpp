@@ -1,0 +1,16 @@
+// Converts between a key of a keyspace and the payload of DUMP and RESTORE.
+#pragma once
+
+#include "commands/keyspace.hpp"
+
+namespace crema::commands::rdb {
+
+/// Aborts the request if the payload is too large for a reply. @pre The key exists.
+std::string payload_of(keyspace& keys, const std::string& key);
+
+/// Reads the whole payload and changes nothing. Fails with the error reply of RESTORE.
+result<void> check_payload(std::string_view payload, keyspace& keys);
+/// Replaces whatever the key holds. @pre check_payload() has accepted the payload.
+result<void> store_payload(std::string_view payload, keyspace& keys, const std::string& key, expiry_ms expires_at);
+
+} // namespace crema::commands::rdb
