@@ -7,7 +7,8 @@ uint64_t handler::implied_flags(const command_spec& spec) const {
     return flag::barrier | flag::may_be_slow;
   if (spec.has(flag::blocking))
     return flag::barrier;
-  auto suits_quorums = as_put != nullptr || spec.has(flag::puts_pairs | flag::removes | flag::expiry_only);
+  auto suits_quorums =
+      as_put != nullptr || spec.has(flag::puts_pairs | flag::removes | flag::expiry_only | flag::checks_absence);
   return spec.has(flag::write) && !suits_quorums ? uint64_t{flag::strong_only} : 0;
 }
 
@@ -26,11 +27,12 @@ const data_table& data_commands() {
   static const auto table = [] {
     data_table all;
     for (auto add :
-         {add_bitfield_commands, add_bitmap_commands,       add_expiry_commands,       add_geo_commands,
-          add_hash_commands,     add_hyperloglog_commands,  add_key_commands,          add_list_commands,
-          add_listing_commands,  add_object_commands,       add_set_commands,          add_sort_commands,
-          add_stream_commands,   add_stream_group_commands, add_stream_info_commands,  add_stream_read_commands,
-          add_string_commands,   add_zset_commands,         add_zset_combine_commands, add_zset_range_commands})
+         {add_bitfield_commands,    add_bitmap_commands,  add_dump_commands,         add_expiry_commands,
+          add_geo_commands,         add_hash_commands,    add_hyperloglog_commands,  add_key_commands,
+          add_list_commands,        add_listing_commands, add_object_commands,       add_set_commands,
+          add_sort_commands,        add_stream_commands,  add_stream_group_commands, add_stream_info_commands,
+          add_stream_read_commands, add_string_commands,  add_zset_commands,         add_zset_combine_commands,
+          add_zset_range_commands})
       add(all);
     all.seal();
     return all;

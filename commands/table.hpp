@@ -72,6 +72,7 @@ inline bool allows_follower_read(const command_spec& x) {
 // The families, one file each.
 void add_bitfield_commands(data_table& table);
 void add_bitmap_commands(data_table& table);
+void add_dump_commands(data_table& table);
 void add_expiry_commands(data_table& table);
 void add_geo_commands(data_table& table);
 void add_hash_commands(data_table& table);

@@ -95,6 +95,56 @@ result<void> update_expiry(call& c) {
   return {};
 }
 
+/// A key of which only the existence is known.
+struct looked_up_key final : commands::stored_keys {
+  bool exists = false;
+
+  std::optional<commands::entry> read(const std::string& /*key*/) override {
+    return exists ? std::optional{commands::entry{}} : std::nullopt;
+  }
+};
+
+/// Runs the command once a quorum has told whether the key exists, and sends its change. @returns true if it has none.
+bool write_after_lookup(completion& done, const commands::arguments& args, client_request request) {
+  looked_up_key stored;
+  stored.exists = !done.reply.values.empty();
+  commands::keyspace keys{stored, done.client.env.cluster_ms(), {commands::collection_support::refused}};
+  auto reply = commands::to_reply((*done.command.spec->run.data)(args, keys));
+  auto changes = keys.take();
+  if (changes.empty()) {
+    write_reply(done.out, reply);
+    return true;
+  }
+  if (auto& changed = changes.begin()->second) {
+    request.value = std::move(changed->value);
+    request.expires_at = changed->expires_at;
+  } else {
+    request.what = request_kind::remove;
+  }
+  done.requests.send({done.sequence, 1}, std::move(request), true);
+  return false;
+}
+
+/// The lookup and the write are two requests, so another client's write can come between them.
+result<void> put_after_lookup(call& c) {
+  CREMA_CHECK(check_key(c.args[1]));
+  auto lookup = quorum_request(request_kind::get, c.client.bucket(), c.args[1]);
+  lookup.sizes_only = true;
+  c.requests.ask(c, std::move(lookup),
+                 [args = commands::arguments(c.args.begin(), c.args.end()),
+                  put = quorum_request(request_kind::put, c.client.bucket(), c.args[1])](completion& done) {
+                   auto is_write = done.part == 1;
+                   if (done.reply.status != errc::ok)
+                     done.out.error(error_line(done.reply.status, done.reply.error, is_write));
+                   else if (is_write)
+                     done.out.ok();
+                   else
+                     return write_after_lookup(done, args, put);
+                   return true;
+                 });
+  return {};
+}
+
 std::string tag_of(const std::vector<client_value>& values) {
   uint64_t hash = 0;
   for (const auto& v : values)
@@ -135,6 +185,8 @@ public:
       return quorum_remove(c);
     if (c.spec.has(flag::expiry_only))
       return update_expiry(c);
+    if (c.spec.has(flag::checks_absence))
+      return put_after_lookup(c);
     if (c.args.size() % 2 == 0) // Only flag::puts_pairs is left.
       return wrong_arity(c.spec.name);
     return run_on_each_key(c, quorum_request(request_kind::put, c.client.bucket()));
