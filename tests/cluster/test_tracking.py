@@ -166,6 +166,17 @@ class Tracking(ClusterCase):
         one, other = [node for node in cluster if node is not primary]
         self.check_caches_under_load([self.cache(one), self.cache(other), self.cache(other, "BCAST")], one, primary.kill)
 
+    def test_no_cache_stays_stale_when_the_primary_hands_over(self):
+        cluster = self.cluster(3, buckets=[APP])
+        self.write(cluster["n1"], "SET", "k", 0)
+        primary = primary_of(cluster, cluster["n1"])
+        one, other = [node for node in cluster if node is not primary]
+
+        def hand_over():
+            self.assertEqual(primary.ctl("drain", primary.name).returncode, 0)
+            wait_until(lambda: primary_of(cluster, one) is not primary, SOON, "another node is the primary")
+        self.check_caches_under_load([self.cache(one), self.cache(other)], one, hand_over)
+
     def test_no_cache_stays_stale_when_links_break(self):
         network = Network(self, 3)
         cluster = self.cluster(network=network, buckets=[APP], partitions=8)
