@@ -1,9 +1,12 @@
 // crema load: writes what `crema dump` has written, or SET commands, into the cluster.
 #include "apps/backup/point.hpp"
+#include "apps/client/redis_url.hpp"
 #include "apps/commands.hpp"
 #include "apps/dump/collection_writer.hpp"
 #include "apps/dump/failures.hpp"
+#include "apps/dump/input_format.hpp"
 #include "apps/dump/interrupt.hpp"
+#include "apps/dump/load_input.hpp"
 #include "apps/dump/options.hpp"
 #include "apps/dump/pipeline.hpp"
 #include "apps/dump/progress.hpp"
@@ -17,8 +20,6 @@
 #include <cstring>
 #include <memory>
 
-#include <fcntl.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 namespace crema::cli {
@@ -46,19 +47,16 @@ std::vector<command_words> commands_for(const record& x, const bucket_facts& buc
 
 class load_run {
 public:
-  load_run(const load_options& o, int fd)
-      : o_(o), nodes_(o.nodes, std::chrono::seconds{o.patience_s}, o.rate), fd_(fd), reader_(fd, o.skip),
-        done_(o.skip) {
-    struct stat found {};
-    is_file_ = ::fstat(fd, &found) == 0 && S_ISREG(found.st_mode);
-    progress_ = std::make_unique<progress>(o.quiet, is_file_ ? static_cast<uint64_t>(found.st_size) : 0);
+  load_run(const load_options& o, const load_input& in)
+      : o_(o), nodes_(o.nodes, std::chrono::seconds{o.patience_s}, o.rate), in_(in),
+        reader_(in.fd(), o.skip, in.start()), progress_(std::make_unique<progress>(o.quiet, in.size())), done_(o.skip) {
   }
 
   int run() {
     if (!nodes_.open())
       return failed(nodes_.why());
-    if (auto checked = check_buckets_of_collections(); !checked)
-      return failed(checked.error().text + "; nothing was loaded");
+    if (auto checked = check_whole_file(); !checked)
+      return failed(checked.error().text);
     while (auto entry = reader_.next()) {
       progress_->resume_at(o_.skip > 0 ? reader_.bytes_read() : 0);
       if (const auto* wrong = std::get_if<std::string>(&entry->what))
@@ -94,21 +92,30 @@ private:
                                    unit, number, config::quoted(x.key), x.part->type, bucket->name));
   }
 
-  /// Reads a file once in advance. A pipe cannot be read twice, so its collections are checked as they come.
-  result<void> check_buckets_of_collections() const {
+  /// Reads a file once in advance. Commands depend on each other, so none of them is loaded if one cannot be. A pipe
+  /// cannot be read twice, so it is checked as it comes.
+  result<void> check_whole_file() const {
     const auto* chosen = nodes_.find_bucket(o_.bucket);
     auto is_strong = [](const bucket_facts& b) { return b.strong; };
-    if (!is_file_ ||
-        (chosen != nullptr ? chosen->strong : std::all_of(nodes_.buckets().begin(), nodes_.buckets().end(), is_strong)))
+    auto all_strong =
+        chosen != nullptr ? chosen->strong : std::all_of(nodes_.buckets().begin(), nodes_.buckets().end(), is_strong);
+    if (!in_.is_file() || (all_strong && in_.begins_with_json()))
       return {};
-    auto start = ::lseek(fd_, 0, SEEK_CUR);
-    record_reader ahead{fd_, o_.skip};
+    auto start = ::lseek(in_.fd(), 0, SEEK_CUR);
+    record_reader ahead{in_.fd(), o_.skip};
     ahead.skip_json_strings();
-    while (auto entry = ahead.next())
-      if (const auto* x = std::get_if<record>(&entry->what))
-        CREMA_CHECK(check_bucket_of(*x, ahead.unit(), entry->number));
-    if (::lseek(fd_, start, SEEK_SET) < 0)
-      return crema::fail("cannot read " + o_.file + ": " + std::strerror(errno));
+    while (auto entry = ahead.next()) {
+      const auto* x = std::get_if<record>(&entry->what);
+      if (auto checked = x != nullptr ? check_bucket_of(*x, ahead.unit(), entry->number) : result<void>{}; !checked)
+        return crema::fail(checked.error().text + "; nothing was loaded");
+      if (entry->is_other_command && !in_.begins_with_json())
+        return crema::fail(fmt::format("{} {}: {}\ncrema: {}", ahead.unit(), entry->number,
+                                       std::get<std::string>(entry->what),
+                                       describe_other_commands(o_.file, ahead.reads_resp())));
+    }
+    if (!ahead.error().empty() || ::lseek(in_.fd(), start, SEEK_SET) < 0)
+      return crema::fail("cannot read " + o_.file + ": " +
+                         (ahead.error().empty() ? std::strerror(errno) : ahead.error()));
     return {};
   }
 
@@ -129,10 +136,10 @@ private:
   bool load(uint64_t number, record& x) {
     auto is_over = [now = ms_since_1970()](const stored_value& v) { return v.expires_at > 0 && v.expires_at <= now; };
     x.values.erase(std::remove_if(x.values.begin(), x.values.end(), is_over), x.values.end());
-    if (x.values.empty() && !x.part) {
-      ++expired_;
+    auto has_expired = x.values.empty() && !x.part;
+    expired_ += has_expired ? 1 : 0;
+    if (has_expired && !reader_.was_command())
       return true;
-    }
     const auto& name = bucket_name_of(x);
     const auto* bucket = nodes_.find_bucket(name);
     if (bucket == nullptr) {
@@ -143,14 +150,16 @@ private:
     }
     if (x.part)
       return load_part(number, x, *bucket);
-    auto answered = [this, number](const std::vector<resp_reply>& replies) {
+    auto answered = [this, number, has_expired](const std::vector<resp_reply>& replies) {
       done_ = number;
       for (const auto& reply : replies)
         if (reply.is_error())
           return fail(number, without_code(reply.text));
-      ++keys_;
+      keys_ += has_expired ? 0 : 1;
     };
-    return collections_.break_off() && nodes_.select(bucket->name) && nodes_.send({commands_for(x, *bucket), answered});
+    // As in Redis, a SET whose expiry has passed still replaces the value of an earlier command.
+    auto commands = has_expired ? std::vector<command_words>{command_words{"DEL", x.key}} : commands_for(x, *bucket);
+    return collections_.break_off() && nodes_.select(bucket->name) && nodes_.send({std::move(commands), answered});
   }
 
   /// Says why, and how to go on.
@@ -170,12 +179,11 @@ private:
     return exit_failure;
   }
 
-  const std::string default_bucket_ = "0";
+  const std::string default_bucket_ = db_of_url_or("0");
   const load_options& o_;
   pipeline nodes_;
   collection_writer collections_{nodes_};
-  int fd_;
-  bool is_file_ = false;
+  const load_input& in_;
   record_reader reader_;
   std::unique_ptr<progress> progress_;
   failures failures_;
@@ -186,14 +194,10 @@ private:
 
 int load_file(const load_options& options) {
   watch_for_interrupts();
-  if (options.file == "-")
-    return load_run{options, STDIN_FILENO}.run();
-  auto fd = ::open(options.file.c_str(), O_RDONLY | O_CLOEXEC);
-  if (fd < 0)
-    return failed("cannot open " + options.file + ": " + std::strerror(errno));
-  auto code = load_run{options, fd}.run();
-  ::close(fd);
-  return code;
+  load_input in;
+  if (auto opened = in.open(options.file); !opened)
+    return failed(opened.error().text);
+  return load_run{options, in}.run();
 }
 
 } // namespace
@@ -207,7 +211,8 @@ void add_load_command(CLI::App& app, action& chosen) {
                        "Write all into this bucket (default: the one that each line names, or db 0)");
   command->add_option("--skip", options->skip,
                       "Leave out so many lines or commands, as a load that ended early has said");
-  command->footer("Examples:\n  crema load all.jsonl\n  zcat carts.jsonl.gz | crema load - --bucket carts");
+  command->footer("Examples:\n  crema load all.jsonl\n  zcat carts.jsonl.gz | crema load - --bucket carts\n"
+                  "RDB and append-only files of Redis are read by crema import.");
   command->callback([options, &chosen] { chosen = [options] { return load_file(*options); }; });
 }
 

@@ -1,8 +1,10 @@
 #include "apps/dump/reader.hpp"
 
+#include "apps/dump/input_format.hpp"
 #include "apps/dump/interrupt.hpp"
 #include "base/types.hpp"
 #include "commands/table.hpp"
+#include "gateway/dispatch/command_table.hpp"
 #include "gateway/dispatch/dump_guard.hpp"
 
 #include <cerrno>
@@ -60,7 +62,7 @@ std::optional<record_reader::entry> record_reader::next() {
   if (auto lost = !found || wrong != nullptr ? collection_.break_off() : std::nullopt; lost && wrong != nullptr)
     *wrong += "; " + *lost;
   else if (lost)
-    found = entry{number_, "the file ends within a collection, so " + *lost};
+    found = entry{number_, "the file ends within a collection, so " + *lost, true};
   // What was cut off by an interruption or a bad disk is not the file's fault.
   return interrupted() || !error_.empty() ? std::nullopt : std::move(found);
 }
@@ -96,12 +98,16 @@ std::optional<record_reader::entry> record_reader::next_line() {
       continue;
     if (auto* wrong = std::get_if<std::string>(&*read); wrong != nullptr && cut_off)
       *wrong = "the file ends within this line: " + *wrong;
-    return entry{number_, std::move(*read)};
+    auto is_other_command = was_command_ && std::holds_alternative<std::string>(*read);
+    return entry{number_, std::move(*read), is_other_command};
   }
 }
 
 /// @returns nothing if there is nothing to load in it.
 std::optional<std::variant<record, std::string>> record_reader::read_line(std::string_view line) {
+  was_command_ = false;
+  if (line.substr(0, byte_order_mark.size()) == byte_order_mark) // Files have been concatenated.
+    line.remove_prefix(byte_order_mark.size());
   auto begin = line.find_first_not_of(" \t\r");
   if (begin == std::string_view::npos)
     return std::nullopt;
@@ -111,6 +117,7 @@ std::optional<std::variant<record, std::string>> record_reader::read_line(std::s
   auto ended = std::string{line} + "\n";
   if (parser.next(ended).what != outcome::command)
     return from_json(line); // Which says what is allowed.
+  was_command_ = gateway::resp::find_command(parser.arguments().front()) != nullptr;
   return read_command(parser.arguments());
 }
 
@@ -155,8 +162,10 @@ std::optional<record_reader::entry> record_reader::next_command() {
                     : std::variant<record, std::string>{"a value of " + std::to_string(parser_.oversized_bytes()) +
                                                         " bytes (allowed: " + std::to_string(value_bytes_max) + ")"};
     at_ += parsed.consumed;
-    if (read && number_ > skip_)
-      return entry{number_, std::move(*read)};
+    if (read && number_ > skip_) {
+      auto is_other_command = parsed.what == outcome::command && std::holds_alternative<std::string>(*read);
+      return entry{number_, std::move(*read), is_other_command};
+    }
   }
   return std::nullopt;
 }

@@ -18,11 +18,15 @@ class record_reader {
 public:
   /// @param fd stays the caller's.
   /// @param skip so many lines or commands; but a SELECT among them counts for those that follow.
-  record_reader(int fd, uint64_t skip) : fd_(fd), skip_(skip) {}
+  /// @param start the bytes that have been read from `fd` already.
+  record_reader(int fd, uint64_t skip, std::string start = {})
+      : fd_(fd), skip_(skip), bytes_read_(start.size()), buffer_(std::move(start)) {}
 
   struct entry {
     uint64_t number = 0;                    ///< Of the line or command, from 1.
     std::variant<record, std::string> what; ///< Or why it cannot be loaded.
+    /// The input is intact here, and has a command with a meaning that is not loaded, such as INCR or a lone DEL.
+    bool is_other_command = false;
   };
   /// @returns nothing at the end, when interrupted, or if reading failed: then error() says why.
   std::optional<entry> next();
@@ -31,6 +35,9 @@ public:
   const std::string& error() const { return error_; }
   /// "line" or "command": what numbers count.
   const char* unit() const { return commands_ ? "command" : "line"; }
+  bool reads_resp() const { return commands_; }
+  /// False if the last entry was a line of JSON.
+  bool was_command() const { return commands_ || was_command_; }
   uint64_t bytes_read() const { return bytes_read_; }
 
 private:
@@ -56,6 +63,7 @@ private:
   collection_commands collection_;
   uint64_t last_of_collection_ = 0; ///< The number of the last command that `collection_` has taken.
   bool skips_json_strings_ = false;
+  bool was_command_ = false; ///< The last line was a command that crema knows.
   std::string error_;
 };
 
