@@ -17,21 +17,6 @@ result<resp_reply> ask_or_fail(pipeline& nodes, const std::vector<std::string>& 
   return std::move(*told);
 }
 
-/// The source code of each library.
-result<std::vector<std::string>> read_libraries(pipeline& nodes) {
-  std::vector<std::string> all;
-  auto told = ask_or_fail(nodes, {"FUNCTION", "LIST", "WITHCODE"});
-  if (!told && told.error().text.rfind("unknown ", 0) == 0) // The node is of a release without functions.
-    return all;
-  if (!told)
-    return unexpected{told.error()};
-  for (auto& library : told->elements)
-    for (size_t i = 0; i + 1 < library.elements.size(); i += 2)
-      if (library.elements[i].text == "library_code")
-        all.push_back(std::move(library.elements[i + 1].text));
-  return all;
-}
-
 result<std::string> read_events(pipeline& nodes) {
   CREMA_TRY(auto told, ask_or_fail(nodes, {"CONFIG", "GET", events_setting}));
   return told.elements.size() == 2 ? told.elements[1].text : "";
@@ -80,6 +65,20 @@ result<void> restore_events(pipeline& nodes, const backup_point& point, bool ove
 }
 
 } // namespace
+
+result<std::vector<std::string>> read_libraries(pipeline& nodes) {
+  std::vector<std::string> all;
+  auto told = ask_or_fail(nodes, {"FUNCTION", "LIST", "WITHCODE"});
+  if (!told && told.error().text.rfind("unknown ", 0) == 0) // The node is of a release without functions.
+    return all;
+  if (!told)
+    return unexpected{told.error()};
+  for (auto& library : told->elements)
+    for (size_t i = 0; i + 1 < library.elements.size(); i += 2)
+      if (library.elements[i].text == "library_code")
+        all.push_back(std::move(library.elements[i + 1].text));
+  return all;
+}
 
 std::vector<std::string> save_cluster_settings(pipeline& nodes, backup_point& point) {
   std::vector<std::string> notes;

@@ -4,11 +4,15 @@
 #include "apps/backup/point.hpp"
 #include "apps/dump/failures.hpp"
 #include "apps/dump/pipeline.hpp"
+#include "base/result.hpp"
 
 #include <string>
 #include <vector>
 
 namespace crema::cli {
+
+/// The source code of each function library.
+result<std::vector<std::string>> read_libraries(pipeline& nodes);
 
 /// @returns a note for each setting that could not be read.
 std::vector<std::string> save_cluster_settings(pipeline& nodes, backup_point& point);

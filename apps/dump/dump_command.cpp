@@ -1,4 +1,6 @@
 // crema dump: all keys of one bucket or of all, page by page as SCAN returns them.
+#include "apps/backup/cluster_settings.hpp"
+#include "apps/client/redis_url.hpp"
 #include "apps/commands.hpp"
 #include "apps/dump/collection_commands.hpp"
 #include "apps/dump/collection_dumper.hpp"
@@ -8,6 +10,7 @@
 #include "apps/dump/output.hpp"
 #include "apps/dump/pipeline.hpp"
 #include "apps/dump/progress.hpp"
+#include "apps/dump/rdb_output.hpp"
 #include "apps/dump/record.hpp"
 #include "base/counted_noun.hpp"
 #include "config/json_reader.hpp"
@@ -56,11 +59,17 @@ public:
       return failed(out_.error());
     auto on_terminal = o_.output.empty() && ::isatty(STDOUT_FILENO) != 0; // Keys and progress would mix there.
     progress_ = std::make_unique<progress>(o_.quiet || on_terminal, estimate());
+    if (o_.format == "rdb")
+      begin_rdb();
     auto whole = std::all_of(buckets_.begin(), buckets_.end(), [this](const auto& b) { return dump_bucket(b); });
+    if (whole && rdb_)
+      rdb_->finish();
     if (!whole || !out_.finish())
       return stop();
     progress_->end("dumped", keys_, out_.bytes());
     tell_left_out();
+    for (const auto& note : rdb_ ? rdb_->notes() : std::vector<std::string>{})
+      std::cerr << note << "\n";
     return failures_.tell();
   }
 
@@ -95,8 +104,17 @@ private:
     return nodes_.estimate_keys(buckets_);
   }
 
+  void begin_rdb() {
+    auto libraries = read_libraries(nodes_);
+    if (!libraries)
+      failures_.add("the file lacks the function libraries: " + libraries.error().text);
+    rdb_.emplace(out_, libraries.value_or(std::vector<std::string>{}));
+  }
+
   bool dump_bucket(const bucket_facts& bucket) {
     bucket_ = bucket;
+    if (rdb_)
+      rdb_->begin_bucket(bucket);
     if (!nodes_.select(bucket.name))
       return false;
     if (o_.format == "resp" && o_.bucket.empty() && bucket.db == 0) {
@@ -149,6 +167,8 @@ private:
   bool dump_keys(const std::vector<resp_reply>& keys) {
     std::vector<std::string> collections;
     for (const auto& key : keys) {
+      if (rdb_ && !rdb_->is_new(key.text, nodes_.partitions()))
+        continue;
       pipeline::request request;
       request.commands = {{"KV.VERSION", key.text, "VALUES"}};
       request.answered = [this, &key, &collections](std::vector<resp_reply>& replies) {
@@ -194,7 +214,9 @@ private:
   bool write(record&& x) {
     keys_ += !x.part || (x.part->last && !x.part->cancelled) ? 1 : 0;
     std::string text;
-    if (o_.format == "json")
+    if (rdb_)
+      rdb_->write(x);
+    else if (o_.format == "json")
       text = to_json(x);
     else if (x.part)
       append_part(text = begin_guard(), x.key, std::move(*x.part));
@@ -241,6 +263,8 @@ private:
            : !refusal_.empty()   ? refusal_
            : interrupted()       ? "interrupted"
                                  : nodes_.why());
+    if (rdb_)
+      return failed("the RDB is incomplete, and cannot be continued: run the dump again");
     auto command = "crema dump" + same_options(o_) + " --cursor " + shell_word(bucket_.name + ":" + cursor_);
     if (o_.match != "*")
       command += " --match " + shell_word(o_.match);
@@ -260,6 +284,7 @@ private:
   const dump_options& o_;
   pipeline nodes_;
   dump_output out_;
+  std::optional<rdb_output> rdb_;
   std::unique_ptr<progress> progress_;
   failures failures_;
   std::vector<bucket_facts> buckets_; ///< To be dumped.
@@ -274,6 +299,10 @@ private:
 
 int dump_keys_of(const dump_options& options) {
   std::error_code ignored;
+  if (options.format == "rdb" && (options.append || !options.cursor.empty()))
+    return failed("an RDB cannot be continued: leave out --append and --cursor"), exit_usage;
+  if (options.format == "rdb" && options.output.empty() && ::isatty(STDOUT_FILENO) != 0)
+    return failed("an RDB is binary: give --output FILE, or redirect the output"), exit_usage;
   if (options.append && options.output.empty())
     return failed("--append needs --output FILE"), exit_usage;
   if (!options.cursor.empty() && !options.append && !options.output.empty() &&
@@ -294,23 +323,31 @@ std::string check_cursor(const std::string& text) {
 
 void add_dump_command(CLI::App& app, action& chosen) {
   auto options = std::make_shared<dump_options>();
-  auto* command = app.add_subcommand("dump", "Write all keys with their values, as lines of JSON or commands of Redis");
-  add_transfer_options(*command, *options, "Name or db of the bucket (default: all buckets)");
+  auto* command =
+      app.add_subcommand("dump", "Write all keys with their values, as JSON lines, commands or an RDB file");
+  add_transfer_options(*command, *options, "Name or db of the bucket (default: the db in the URL, or all buckets)");
   command->add_option("--match", options->match, "Only keys that fit this pattern, as in SCAN")->capture_default_str();
   command->add_option("--group", options->group, "Only the partitions of this replica group");
   command->add_flag("--reachable", options->reachable,
                     "Leave out the partitions that cannot be read now, and name them");
   command->add_option("--output", options->output, "The file to write (default: standard output)");
-  command->add_option("--format", options->format, "json, or resp: commands for redis-cli --pipe")
+  command
+      ->add_option("--format", options->format,
+                   "json; resp: commands for redis-cli --pipe; rdb: a file that redis-server starts from")
       ->capture_default_str()
-      ->check(CLI::IsMember({"json", "resp"}));
+      ->check(CLI::IsMember({"json", "resp", "rdb"}));
   command->add_option("--cursor", options->cursor, "Where to go on, as a dump that ended early has said")
       ->check(check_cursor);
   command->add_flag("--append", options->append, "Add to the file instead of writing it anew");
   command->footer("Examples:\n  crema dump --output all.jsonl\n"
                   "  crema dump --bucket carts --match 'cart:*' | gzip > carts.jsonl.gz\n"
+                  "  crema dump --format rdb --output dump.rdb\n"
                   "  crema dump --bucket default --format resp | redis-cli -p 6379 --pipe");
-  command->callback([options, &chosen] { chosen = [options] { return dump_keys_of(*options); }; });
+  command->callback([options, &chosen] {
+    if (options->bucket.empty())
+      options->bucket = db_of_url_or("");
+    chosen = [options] { return dump_keys_of(*options); };
+  });
 }
 
 } // namespace crema::cli

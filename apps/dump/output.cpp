@@ -96,7 +96,7 @@ void dump_output::drop_page() {
 }
 
 bool dump_output::finish() {
-  if (!end_page() || (ours_ && regular_ && ::fsync(fd_) != 0))
+  if (!error_.empty() || !end_page() || (ours_ && regular_ && ::fsync(fd_) != 0))
     return error_.empty() ? fail("write to") : false;
   if (ours_) {
     ours_ = false;

@@ -24,6 +24,8 @@ public:
   bool end_page();
   /// Takes back what has come since the last page, if that is possible.
   void drop_page();
+  /// Makes all later writes fail for this reason.
+  void give_up(const std::string& why) { error_ = why; }
   /// On disk.
   bool finish();
 

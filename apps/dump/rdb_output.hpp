@@ -1,0 +1,52 @@
+// Writes the records of a dump as an RDB file. An RDB gives the size of a collection before its elements, and a dump
+// may cancel a collection, so each one waits until its last part: in memory, or in a temporary file if it is large.
+#pragma once
+
+#include "apps/dump/output.hpp"
+#include "apps/dump/pipeline.hpp"
+#include "apps/dump/record.hpp"
+#include "apps/dump/temporary_file.hpp"
+#include "commands/rdb/writer.hpp"
+
+#include <map>
+
+namespace crema::cli {
+
+/// Every failure is reported through dump_output::error().
+class rdb_output {
+public:
+  /// Writes the header and the source code of the function libraries.
+  rdb_output(dump_output& out, const std::vector<std::string>& libraries);
+
+  void begin_bucket(const bucket_facts& bucket);
+  /// Redis refuses a file that has a key twice. SCAN lists a partition in the order of its keys, and begins it again
+  /// after a change of nodes. @returns false for a key that it has listed before.
+  bool is_new(const std::string& key, uint32_t partitions);
+  void write(const record& x);
+  /// Without this, the file has no end, and Redis refuses it.
+  void finish();
+  /// The facts that the user must know before starting a server from the file.
+  std::vector<std::string> notes() const;
+
+private:
+  struct lost_siblings {
+    uint64_t keys = 0;
+    std::string first_key;
+  };
+
+  void emit(std::string_view bytes);
+  std::string key_record(commands::value_type type, const std::string& key, uint64_t expires_at);
+  result<void> write_part(const std::string& key, const collection_part& part);
+
+  dump_output& out_;
+  uint64_t checksum_ = 0;
+  bucket_facts bucket_;
+  std::optional<uint64_t> selected_db_;
+  std::map<uint32_t, std::string> last_keys_; // By partition.
+  std::optional<commands::rdb::collection_encoder> collection_;
+  temporary_file waiting_;                        // The beginning of the body of collection_.
+  std::map<std::string, lost_siblings> siblings_; // By bucket.
+  std::string unportable_key_;                    // The last stream that the newest servers cannot read.
+};
+
+} // namespace crema::cli
