@@ -120,6 +120,7 @@ void info_stats(environment& env, info_text& out) {
   out.field("keyspace_misses", env.recent(&statistics::missing));
   out.field("pubsub_channels", env.channels.own_names(subscription::channel));
   out.field("pubsub_patterns", env.channels.own_names(subscription::pattern));
+  out.field("migrate_cached_sockets", 0); // MIGRATE is refused.
   out.field("pubsubshard_channels", env.channels.own_names(subscription::shard));
   out.field("tracking_total_keys", env.tracking.keys.load());
   out.field("tracking_total_items", env.tracking.items.load());
