@@ -168,6 +168,8 @@ result<void> config_set(call& c) {
     if (found == all.end() || (!found->set && c.args[i + 1] != found->value)) {
       auto name = std::string(c.args[i].substr(0, 128));
       c.env.unsupported.note("config|set|" + name, c.client.info.address);
+      if (found != all.end())
+        return cannot_set(name, "it is '" + found->value + "' in crema, and CONFIG SET cannot change it");
       return fail("ERR Unknown option or number of arguments for CONFIG SET - '" + name + "'");
     }
     if (!given.insert(found->name).second)
