@@ -81,7 +81,9 @@ std::vector<std::string> warn_of_room(const topology_plan& plan, const std::map<
 
 change_progress progress_of(const ring& now, const topology_state& state, const std::map<node_id, node_usage>& usage) {
   change_progress all;
-  auto gained = bytes_gained(now, bytes_per_partition(now, usage));
+  std::map<node_id, uint64_t> gained;
+  if (now.joint()) // An idle node asks every second, and the estimate looks at every partition of every bucket.
+    gained = bytes_gained(now, bytes_per_partition(now, usage));
   for (const auto& m : now.members) {
     auto found = state.progress.find(m.id);
     all.bytes_to_get += gained[m.id];

@@ -50,11 +50,12 @@ std::string start_or_remove(const ring& now, const std::vector<std::string>& nam
 } // namespace
 
 std::vector<vnode_id> strong_vnodes(const ring& ring, const bucket& bucket) {
+  if (bucket.in_one_partition)
+    return {vnode_id{bucket.id, bucket.partition_of({}, ring.partitions())}};
   std::vector<vnode_id> all;
+  all.reserve(ring.partitions());
   for (uint32_t p = 0; p < ring.partitions(); ++p)
-    if (auto partition = static_cast<partition_id>(p);
-        !bucket.in_one_partition || partition == bucket.partition_of({}, ring.partitions()))
-      all.push_back({bucket.id, partition});
+    all.push_back({bucket.id, static_cast<partition_id>(p)});
   return all;
 }
 
