@@ -100,7 +100,8 @@ config::cluster_config with_nodes_of(config::cluster_config config, const protoc
 }
 
 /// Adds what a cluster in epoch 1 is told by, as of the first time that this was asked.
-ring_result with_origin(storage::store& store, const config::cluster_config& config, ring_result result) {
+ring_result with_origin(storage::store& store, const config::cluster_config& config, uint64_t new_origin,
+                        ring_result result) {
   auto stored = store.get_meta(origin_name);
   if (!stored.what.ok())
     return {nullptr, stored.what.error};
@@ -111,7 +112,7 @@ ring_result with_origin(storage::store& store, const config::cluster_config& con
       return result;
     return {nullptr, "the stored origin of the cluster does not decode"};
   }
-  result.origin = origin_of(with_nodes_of(config, *result.ring), *result.ring);
+  result.origin = new_origin != 0 ? new_origin : origin_of(with_nodes_of(config, *result.ring), *result.ring);
   auto written = save_meta(store, {{origin_name, encode_origin(result.origin)}});
   return written.ok() ? result : ring_result{nullptr, written.error};
 }
@@ -134,7 +135,7 @@ protocol::ring claim_ring(const config::cluster_config& config) {
   return ring;
 }
 
-ring_result load_or_claim_ring(storage::store& store, const config::cluster_config& config) {
+ring_result load_or_claim_ring(storage::store& store, const config::cluster_config& config, uint64_t new_origin) {
   auto agreed = load_ring_record(store);
   if (!agreed.error.empty())
     return {nullptr, agreed.error};
@@ -147,7 +148,7 @@ ring_result load_or_claim_ring(storage::store& store, const config::cluster_conf
     auto ring = std::make_shared<protocol::ring>(claim_ring(config));
     if (auto written = save_meta(store, {{"ring", protocol::encode_ring(*ring)}}); !written.ok())
       return {nullptr, written.error};
-    return with_origin(store, config, {ring, {}});
+    return with_origin(store, config, new_origin, {ring, {}});
   }
   auto ring = protocol::decode_ring(*stored.object);
   if (!ring)
@@ -171,7 +172,7 @@ ring_result load_or_claim_ring(storage::store& store, const config::cluster_conf
         m.resp_port = c.resp_port;
       }
   take_buckets(*ring, config);
-  return with_origin(store, config, {std::make_shared<protocol::ring>(std::move(*ring)), {}});
+  return with_origin(store, config, new_origin, {std::make_shared<protocol::ring>(std::move(*ring)), {}});
 }
 
 std::string adopt_ring(storage::store& store, const protocol::ring& ring) {

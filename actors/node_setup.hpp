@@ -23,7 +23,8 @@ struct ring_result {
   bool misconfigured = false; ///< The error is the configuration's, not the store's.
   uint64_t origin = 0;        ///< protocol::ring::origin, also in epoch 1. On disk: files change.
 };
-ring_result load_or_claim_ring(storage::store& store, const config::cluster_config& config);
+/// @param new_origin of a cluster that is founded now; 0: derived from `config`, so that all its founders agree.
+ring_result load_or_claim_ring(storage::store& store, const config::cluster_config& config, uint64_t new_origin = 0);
 
 /// Puts the ring that a new node was told of into its store: it begins with that.
 /// @returns an error, or nothing.

@@ -5,6 +5,7 @@
 #include "config/json_text.hpp"
 #include "protocol/partition_ranges.hpp"
 #include "protocol/topology/topology_copies.hpp"
+#include "protocol/topology/topology_growth.hpp"
 #include "protocol/topology/topology_roles.hpp"
 
 #include <nlohmann/json.hpp>
@@ -207,6 +208,8 @@ void on_status(node_self self, const status_query& query) {
     all->status["strong"] = std::move(strong);
   if (auto why = blocked_by_absence(st); !why.empty())
     all->status["blocked"] = std::move(why);
+  if (protocol::is_served(*st.ring))
+    all->status["safety"] = protocol::safety_of(*st.ring, who_takes_requests(st));
   all->answer = query.answer;
   auto children = st.coordinators;
   children.insert(children.end(), st.replicas.begin(), st.replicas.end());

@@ -1,5 +1,6 @@
 #include "config/host_check.hpp"
 
+#include "base/text.hpp"
 #include "config/address.hpp"
 #include "config/listen.hpp"
 #include "config/resolve.hpp"
@@ -55,8 +56,10 @@ std::vector<problem> check_ports(const node_config& configured, std::string path
   if (path.empty())
     path = "nodes[\"" + node.name + "\"]";
   std::vector<problem> problems;
-  if (check_port(node.host, node.peer_port, path + ".peer_port", problems)) // Else said once, and not waited for again.
-    check_port(node.host, node.resp_port, path + ".resp_port", problems);
+  const auto peer_path = path + ".peer_port", resp_path = path + ".resp_port";
+  for (auto each : crema::split(node.host)) // A host without an address is reported once, and not waited for again.
+    if (std::string host{each}; check_port(host, node.peer_port, peer_path, problems))
+      check_port(host, node.resp_port, resp_path, problems);
   check_port(node.http_host, node.http_port, path + ".http_port", problems);
   return problems;
 }

@@ -1,5 +1,6 @@
 #include "config/listen.hpp"
 
+#include "base/text.hpp"
 #include "config/resolve.hpp"
 
 #include <fmt/format.h>
@@ -50,6 +51,8 @@ bool is_loopback(const std::string& address) { return address == "::1" || addres
 } // namespace
 
 std::vector<std::string> listening_addresses(const std::string& host) {
+  if (auto several = crema::split(host); several.size() > 1)
+    return {several.begin(), several.end()};
   if (is_number(host))
     return {host};
   std::vector<std::string> result;
@@ -67,7 +70,7 @@ bool is_local_only(const std::string& host) {
 }
 
 std::string misleading_name(const std::string& host) {
-  if (host == "localhost" || is_number(host))
+  if (host == "localhost" || is_number(host) || crema::split(host).size() > 1)
     return {};
   auto addresses = listening_addresses(host);
   if (!std::all_of(addresses.begin(), addresses.end(), is_loopback))

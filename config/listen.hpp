@@ -14,6 +14,7 @@ int try_bind(const addrinfo& address);
 /// The addresses, as numbers, at which a server is to listen: a name has all that this machine can bind of those that
 /// it resolves to. "localhost" is 127.0.0.1 and ::1, whatever the hosts file says of it, since clients try either. What
 /// is a number already stays as it is; so does a name without such an address: to listen there fails, and says why.
+/// `host` can also be several numbers with spaces between them.
 std::vector<std::string> listening_addresses(const std::string& host);
 
 /// Whether a server with this host can be reached from this machine only.

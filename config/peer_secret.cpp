@@ -1,6 +1,9 @@
 #include "config/peer_secret.hpp"
 
+#include "base/text.hpp"
+
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <openssl/hmac.h>
 #include <openssl/rand.h>
 
@@ -8,6 +11,7 @@
 #include <cstring>
 #include <filesystem>
 #include <fstream>
+#include <sstream>
 #include <stdexcept>
 
 namespace crema::config {
@@ -24,17 +28,31 @@ peer_secret::opened peer_secret::open(const cluster_config& config) {
   std::ifstream in{path};
   if (!in)
     return refuse(std::string{"cannot be read: "} + std::strerror(errno));
+  std::ostringstream text;
+  text << in.rdbuf();
+  auto secrets = parse(text.str());
+  if (!secrets)
+    return refuse(secrets.error().text);
+  return {std::make_shared<const peer_secret>(std::move(*secrets), config.peers.secret_required), {}};
+}
+
+result<std::vector<std::string>> peer_secret::parse(std::string_view text) {
   std::vector<std::string> secrets;
-  for (std::string line; std::getline(in, line);) {
-    line.erase(line.find_last_not_of(" \t\r") + 1);
+  for (auto line : crema::split(text, '\n')) {
+    line = line.substr(0, line.find_last_not_of(" \t\r") + 1);
     if (line.size() >= bytes_min)
-      secrets.push_back(line);
+      secrets.emplace_back(line);
     else if (!line.empty())
-      return refuse(fmt::format("has a secret of fewer than {} characters", bytes_min));
+      return fail(fmt::format("has a secret of fewer than {} characters", bytes_min));
   }
   if (secrets.empty())
-    return refuse("holds no secret");
-  return {std::make_shared<const peer_secret>(std::move(secrets), config.peers.secret_required), {}};
+    return fail("holds no secret");
+  return secrets;
+}
+
+std::string peer_secret::generate() {
+  auto bytes = random_bytes(proof_bytes);
+  return fmt::format("{:02x}", fmt::join(std::vector<unsigned char>(bytes.begin(), bytes.end()), ""));
 }
 
 std::string peer_secret::proof(size_t which, std::string_view challenge) const {

@@ -1,6 +1,7 @@
 // The cluster secret: a file that all nodes share, by which they recognise each other on connections without TLS.
 #pragma once
 
+#include "base/result.hpp"
 #include "config/cluster_config.hpp"
 
 #include <memory>
@@ -21,6 +22,10 @@ public:
     std::vector<problem> problems;
   };
   static opened open(const cluster_config& config);
+  /// The secrets in the text of a file.
+  static result<std::vector<std::string>> parse(std::string_view text);
+  /// A new random secret.
+  static std::string generate();
 
   peer_secret(std::vector<std::string> secrets, bool required) : secrets_(std::move(secrets)), required_(required) {}
 

@@ -21,8 +21,8 @@ std::string refusal_of(const resp::environment& env, const tcp::socket& client) 
       "{} is in protected mode: as long as nobody needs a password, only clients on its own machine are "
       "let in. Set a password there, for all nodes: redis-cli -h {} -p {} CONFIG SET requirepass "
       "PASSWORD. Or, in a network where everybody may read and write everything, say \"protected_mode\": "
-      "false in the configuration",
-      env.opts().node, env.opts().resp.host, env.opts().resp.port);
+      "false in the configuration. The options of `crema serve` are --requirepass and --protected-mode no",
+      env.opts().node, here.to_string(), env.opts().resp.port);
 }
 
 void warn_of_open_door(const resp::environment& env) {

@@ -33,7 +33,7 @@ secret_exchange::state secret_exchange::receive(bool is_proof) {
   if (got < 0 && (errno == EAGAIN || errno == EINTR))
     return state::wants_read;
   if (got <= 0)
-    return fail(is_proof && by_ == side::dialled ? "it has another cluster secret"
+    return fail(is_proof && by_ == side::dialled ? another_secret
                                                  : "it closed the connection before it proved the cluster secret");
   partial_.append(bytes, static_cast<size_t>(got));
   if (partial_.compare(0, prefix.size(), prefix.substr(0, partial_.size())) != 0)
@@ -46,7 +46,7 @@ secret_exchange::state secret_exchange::receive(bool is_proof) {
   };
   while (is_proof && !is_right())
     if (by_ == side::dialled || ++which_ == secret_->count())
-      return fail("it has another cluster secret");
+      return fail(another_secret);
   transcript_ += std::exchange(partial_, {});
   return state::done;
 }

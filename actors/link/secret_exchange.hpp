@@ -17,6 +17,7 @@ class secret_exchange {
 public:
   /// Every message begins with this. Neither CAF nor TLS begins with its first byte.
   static constexpr std::string_view prefix = "SECRET1\n";
+  static constexpr const char* another_secret = "it has another cluster secret";
   enum class side : uint8_t { dialled, accepted };
   enum class state : uint8_t { done, wants_read, failed };
 

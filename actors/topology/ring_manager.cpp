@@ -170,8 +170,7 @@ void step_if_due(ring_manager_self self) {
     return st.step_seen.reset();
   if (!st.step_seen)
     st.step_seen = st.now();
-  constexpr std::chrono::seconds after_failure{1};
-  if (st.now() - *st.step_seen < turn(st) || (st.no_majority && st.now() < *st.no_majority + after_failure))
+  if (st.now() - *st.step_seen < turn(st) || st.found_no_majority_just_now())
     return;
   st.step_seen.reset();
   st.env->log->log(st.no_majority ? spdlog::level::debug : spdlog::level::info, "proposing epoch {}: {}",
@@ -255,6 +254,8 @@ caf::behavior ring_manager(ring_manager_self self, const ring_manager_options& o
           ask_for_ring(s);
         s.agreed->on_tick(s.now(), s);
         offer_collections(s);
+        settle(self);
+        admit_candidates(self); // First, so that nodes that join together are copied to together.
         settle(self);
         step_if_due(self);
         settle(self);

@@ -115,16 +115,19 @@ struct ring_manager_state : protocol::agreement_outbox {
   protocol::pending_plans plans;
   static constexpr std::chrono::minutes failure_counts{5};
   std::optional<monotonic_time> no_majority; // When an attempt at the next epoch last found none.
+  bool found_no_majority_just_now() const { return no_majority && now() < *no_majority + std::chrono::seconds{1}; }
   struct candidate {
     protocol::new_node node;
     uint64_t disk_free = 0;
     monotonic_time heard{};
     uint16_t version = 0;                             // Of the messages that it asks with.
     caf::typed_response_promise<join_answer> asked{}; // Answered as soon as it is a member, or else a little later.
+    bool admitted = false; // A ring has named it. If that change is cancelled, only a new request counts.
   };
   static constexpr std::chrono::seconds candidate_kept{30}; // It asks again and again while it waits.
   static constexpr std::chrono::seconds answer_held{1};     // Less than it waits for one.
   std::map<std::string, candidate> candidates;              // By name.
+  std::optional<monotonic_time> admission_seen;             // Since when one of them could be let in.
 };
 using ring_manager_self = caf::stateful_actor<ring_manager_state>*;
 
@@ -166,5 +169,7 @@ caf::result<join_answer> on_join(ring_manager_self self, const join_request& x);
 /// Answers those that wait to become members: whoever is one by now starts at once. To be called with each ring and
 /// each tick.
 void answer_candidates(ring_manager_state& st);
+/// Proposes to let a waiting node in, if the cluster does that by itself. Called at every tick.
+void admit_candidates(ring_manager_self self);
 
 } // namespace crema

@@ -4,7 +4,9 @@
 #include "actors/topology/ring_manager_state.hpp"
 #include "config/json_text.hpp"
 #include "protocol/topology/topology_copies.hpp"
+#include "protocol/topology/topology_draft.hpp"
 #include "protocol/topology/topology_force.hpp"
+#include "protocol/topology/topology_growth.hpp"
 
 #include <fmt/format.h>
 
@@ -280,24 +282,32 @@ caf::result<join_answer> on_join(ring_manager_self self, const join_request& x) 
   join_answer answer;
   answer.version = x.version;
   answer.shape = config::shape_of(st.env->config);
+  answer.member = st.env->name;
   const auto* member = ring.find(x.node);
   if (member == nullptr) {
     if (x.directory == 0)
       return answer;
+    protocol::new_node node{x.node, x.host, x.peer_port, x.resp_port, x.zone, x.weight, x.directory, x.group};
+    if (protocol::is_served(ring)) { // No operator will make a plan and read why it is refused.
+      auto drafted = protocol::draft_topology(ring, {protocol::join_node{node}});
+      if (const auto* no = std::get_if<protocol::refused>(&drafted))
+        return refuse(errc::not_owner, no->why);
+    }
     pass_on_join(self, x);
     auto fresh = st.candidates.count(x.node) == 0;
     auto& candidate = st.candidates[x.node];
-    candidate = {{x.node, x.host, x.peer_port, x.resp_port, x.zone, x.weight, x.directory, x.group},
-                 x.disk_free,
-                 st.now(),
-                 x.version};
+    candidate = {std::move(node), x.disk_free, st.now(), x.version};
     if (!fresh)
       return candidate.asked = self->make_response_promise<join_answer>();
-    st.env->log->info("{} at {}:{} waits to become a member: crema ctl plan join {}, then crema ctl commit", x.node,
-                      x.host, x.peer_port, x.node);
+    if (protocol::is_served(ring))
+      st.env->log->info("{} at {}:{} asks to join", x.node, x.host, x.peer_port);
+    else
+      st.env->log->info("{} at {}:{} waits to become a member: crema ctl plan join {}, then crema ctl commit", x.node,
+                        x.host, x.peer_port, x.node);
     return answer;
   }
-  if (member->host != x.host || member->peer_port != x.peer_port)
+  auto has_moved = x.directory != 0 && member->directory == x.directory; // It was stopped while it was let in.
+  if (!has_moved && (member->host != x.host || member->peer_port != x.peer_port))
     return refuse(errc::not_owner,
                   fmt::format("{} is the name of a member already, at {}:{}: give the new node another name, or let it "
                               "take that one's place: crema ctl plan replace {} NEW_NAME",
@@ -311,11 +321,13 @@ void answer_candidates(ring_manager_state& st) {
   for (auto& [name, c] : st.candidates) {
     const auto* member = st.ring().find(name);
     auto joined = member != nullptr && member->host == c.node.host && member->peer_port == c.node.peer_port;
+    c.admitted = c.admitted || member != nullptr;
     if (!c.asked.pending() || (!joined && st.now() - c.heard < ring_manager_state::answer_held))
       continue;
     join_answer answer;
     answer.version = c.version;
     answer.shape = config::shape_of(st.env->config);
+    answer.member = st.env->name;
     if (joined)
       answer.ring = protocol::encode_ring(st.ring());
     c.asked.deliver(std::move(answer));

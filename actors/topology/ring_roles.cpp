@@ -3,6 +3,7 @@
 
 #include "actors/topology/ring_manager.hpp"
 #include "protocol/topology/topology_epoch.hpp"
+#include "protocol/topology/topology_growth.hpp"
 #include "protocol/topology/topology_plan.hpp"
 #include "protocol/topology/topology_roles.hpp"
 
@@ -55,6 +56,8 @@ void propose_roles(ring_manager_self self) {
 }
 
 std::string describe_change(const protocol::ring& before, const protocol::ring& now) {
+  if (protocol::is_served(before) != protocol::is_served(now))
+    return "nodes that have the cluster secret can join from now on";
   if (before.users != now.users)
     return fmt::format("users or their rights have changed, there are {}", now.users.size());
   if (before.stores_collections() != now.stores_collections())

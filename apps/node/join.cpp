@@ -3,6 +3,7 @@
 #include "actors/errors.hpp"
 #include "actors/link/caf_links.hpp"
 #include "actors/node_setup.hpp"
+#include "apps/node/node_hooks.hpp"
 #include "protocol/ring/ring_encoding.hpp"
 #include "storage/files.hpp"
 
@@ -111,9 +112,37 @@ join_end wait_for_running_cluster(const config::cluster_config& config, const co
   }
 }
 
+bool join_client::find_member() {
+  if (hooks_ == nullptr || has_member_)
+    return true;
+  auto found = hooks_->find_member();
+  if (found)
+    member_ = std::move(*found);
+  else if (std::exchange(told_, found.error().text) != found.error().text)
+    log_->warn("cannot join yet: {}; trying again", told_);
+  return has_member_ = found.has_value();
+}
+
+/// @returns false if asking again is useless. A member that stops during the proof also seems to have another secret.
+bool join_client::note_silence(const std::string& why) {
+  constexpr size_t wrong_secrets_max = 3;
+  has_member_ = false;
+  wrong_secrets_ = hooks_ != nullptr && why == secret_exchange::another_secret ? wrong_secrets_ + 1 : 0;
+  if (wrong_secrets_ == wrong_secrets_max)
+    log_->critical("wrong cluster secret: the node at {} has another one. Pass the content of the file cluster-secret "
+                   "in that node's --dir as --secret",
+                   config::to_string(member_));
+  else if (wrong_secrets_ == 0 && std::exchange(told_, why) != why)
+    log_->warn("no answer from {}:{}: {}; trying again{}", member_.host, member_.port, why,
+               hooks_ != nullptr ? ". That is the peer port of a `crema serve` there: check that no firewall blocks "
+                                   "it. If that node has --peer-port, name that port in --join"
+                                 : "");
+  return wrong_secrets_ < wrong_secrets_max;
+}
+
 /// Until `done` with an answer, or refused, or told to stop.
 template <class Done>
-join_end join_client::ask(uint64_t directory, Done done) const {
+join_end join_client::ask(uint64_t directory, Done done) {
   constexpr timespec between{1, 0}, at_once{0, 0};
   constexpr std::chrono::milliseconds held_least{500};
   joining_config settings;
@@ -123,11 +152,15 @@ join_end join_client::ask(uint64_t directory, Done done) const {
   std::error_code error;
   auto space = std::filesystem::space(me_.data_dir, error); // It is there once it asks for more than the shape.
   request.disk_free = error ? 0 : space.available;
-  std::string told;
   for (;;) {
+    while (!find_member())
+      if (sigtimedwait(&signals_, nullptr, &between) > 0)
+        return join_end::stopped;
     auto asked = std::chrono::steady_clock::now();
     auto answer = ask_to_join(system, member_.host, member_.port, request, config_.peers.connect_timeout, own);
     if (answer) {
+      if (hooks_ != nullptr)
+        hooks_->on_answer(answer->member);
       if (done(*answer))
         return join_end::done;
     } else if (errc_of(answer.error()) == errc::unknown_version && request.version > message_version_oldest) {
@@ -136,8 +169,8 @@ join_end join_client::ask(uint64_t directory, Done done) const {
     } else if (errc_of(answer.error()) != errc::ok) {
       log_->critical("{}:{} refuses: {}", member_.host, member_.port, text_of(answer.error()));
       return join_end::refused;
-    } else if (auto why = text_of(answer.error()); std::exchange(told, why) != why) {
-      log_->warn("no answer from {}:{}: {}; trying again", member_.host, member_.port, why);
+    } else if (!note_silence(text_of(answer.error()))) {
+      return join_end::refused;
     }
     // A member that holds its answer back gives it as soon as there is something to say: it is asked again at once.
     auto held = answer && std::chrono::steady_clock::now() - asked >= held_least;
@@ -146,19 +179,23 @@ join_end join_client::ask(uint64_t directory, Done done) const {
   }
 }
 
-join_end join_client::fetch_shape(std::string& shape) const {
+join_end join_client::fetch_shape(std::string& shape) {
   return ask(0, [&shape](const join_answer& answer) {
     shape = answer.shape;
     return true;
   });
 }
 
-join_end join_client::become_member(storage::store& store, uint64_t directory) const {
+join_end join_client::become_member(storage::store& store, uint64_t directory) {
   auto waits = false;
   std::string error;
   auto end = ask(directory, [&](const join_answer& answer) {
     if (answer.ring.empty()) {
-      if (!std::exchange(waits, true))
+      if (std::exchange(waits, true))
+        return false;
+      if (hooks_ != nullptr)
+        log_->info("joining through {}. That needs a majority of the members", answer.member);
+      else
         log_->info("waiting to become a member of cluster {}. At {}: crema ctl plan join {}, then crema ctl commit",
                    config_.cluster, member_.host, me_.name);
       return false;

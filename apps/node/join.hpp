@@ -48,24 +48,31 @@ join_end wait_for_running_cluster(const config::cluster_config& config, const co
 class join_client {
 public:
   /// @param signals blocked; one of them ends the waiting.
+  /// @param hooks if not null, they find a member in place of `member`.
   join_client(const config::cluster_config& config, const config::node_config& me, peer_address member,
-              std::shared_ptr<spdlog::logger> log, const sigset_t& signals)
-      : config_(config), me_(me), member_(std::move(member)), log_(std::move(log)), signals_(signals) {}
+              std::shared_ptr<spdlog::logger> log, const sigset_t& signals, node_hooks* hooks = nullptr)
+      : config_(config), me_(me), member_(std::move(member)), log_(std::move(log)), signals_(signals), hooks_(hooks) {}
 
   /// Asks what the cluster is like until there is an answer.
-  join_end fetch_shape(std::string& shape) const;
+  join_end fetch_shape(std::string& shape);
   /// Asks to become a member until the node is one; its ring is in the store then.
-  join_end become_member(storage::store& store, uint64_t directory) const;
+  join_end become_member(storage::store& store, uint64_t directory);
 
 private:
   template <class Done>
-  join_end ask(uint64_t directory, Done done) const;
+  join_end ask(uint64_t directory, Done done);
+  bool find_member();
+  bool note_silence(const std::string& why);
 
   const config::cluster_config& config_;
   const config::node_config& me_;
   peer_address member_;
   std::shared_ptr<spdlog::logger> log_;
   const sigset_t& signals_;
+  node_hooks* hooks_;
+  bool has_member_ = false;  // The hooks have found `member_`, and it has not been silent since.
+  std::string told_;         // The last failure that was logged.
+  size_t wrong_secrets_ = 0; // Attempts in a row.
 };
 
 } // namespace crema

@@ -12,7 +12,6 @@
 #include "storage/files.hpp"
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include <filesystem>
 #include <fstream>
@@ -147,8 +146,7 @@ int write_secret(const std::string& file) {
     std::cout << file << " exists, and stays as it is\n";
     return exit_ok;
   }
-  auto bytes = config::random_bytes(config::peer_secret::proof_bytes);
-  auto line = fmt::format("{:02x}\n", fmt::join(std::vector<unsigned char>(bytes.begin(), bytes.end()), ""));
+  auto line = config::peer_secret::generate() + "\n";
   ::umask(S_IRWXG | S_IRWXO);
   if (auto written = storage::write_file_atomically(std::filesystem::absolute(file).string(), line); !written.ok())
     return failed(written.error);

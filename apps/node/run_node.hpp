@@ -1,5 +1,6 @@
 #pragma once
 
+#include "config/address.hpp"
 #include "config/cluster_config.hpp"
 
 #include <cstdint>
@@ -9,17 +10,17 @@
 
 namespace crema {
 
+class node_hooks;
+
 /// Where a member of a running cluster listens for peers.
-struct peer_address {
-  std::string host;
-  uint16_t port = 0;
-};
+using peer_address = config::address;
 
 struct start_options {
   /// The node becomes a member of the cluster of this one, unless it is already: partitions, buckets and timeouts are
   /// those of the cluster then, whatever the configuration says.
   std::optional<peer_address> join;
   std::string recovery_password; ///< Not empty: of a user with all rights, whom only this node knows.
+  node_hooks* hooks = nullptr;   ///< Set by `crema serve`. They find the member to join, so `join` only has to be set.
 };
 
 /// Makes the copied data of a node, which is stopped, that of the cluster that `config` names.

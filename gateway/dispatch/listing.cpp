@@ -1,7 +1,9 @@
 #include "gateway/dispatch/listing.hpp"
 
+#include "gateway/acl/rights.hpp"
 #include "gateway/dispatch/requester.hpp"
 #include "gateway/dispatch/route.hpp"
+#include "protocol/topology/topology_growth.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -66,6 +68,24 @@ result<void> apply_scan_options(const call& c, const commands::listing_options& 
   return {};
 }
 
+/// FLUSHALL in one of the 16 dbs of `crema serve` empties all of them. Elsewhere it empties only the selected bucket.
+result<std::vector<key_scan>> other_dbs_to_flush(call& c) {
+  auto is_db = [](const protocol::bucket& b) { return b.db < protocol::served_dbs && b.has_primaries(); };
+  std::vector<key_scan> scans;
+  if (c.spec.name != "flushall" || !is_db(c.client.bucket()) || c.env.setting(protocol::setting::served).empty())
+    return scans;
+  for (const auto& b : c.client.view().buckets) {
+    if (!is_db(b) || b.id == c.client.bucket().id)
+      continue;
+    if (auto verdict = acl::judge(*c.client.user(), c.spec, c.args, b.name); verdict.why != acl::denial::none) {
+      c.client.note_denied("bucket", b.name, c.client.user()->name);
+      return fail(acl::in_words(verdict));
+    }
+    scans.push_back(walk_of(b, c.env.opts().partitions, key_scan::kind::flush));
+  }
+  return scans;
+}
+
 } // namespace
 
 result<void> list_keys(call& c) {
@@ -87,18 +107,23 @@ result<void> list_keys(call& c) {
     if (scan.left > 1) // The scan starts at a random partition and wraps around.
       scan.next = static_cast<partition_id>((scan.random >> 32) % scan.partitions);
   }
-  run_scan(c, std::move(scan));
+  CREMA_TRY(auto further, other_dbs_to_flush(c));
+  run_scan(c, std::move(scan), std::move(further));
   return {};
 }
 
-void run_scan(call& c, key_scan scan) {
+void run_scan(call& c, key_scan scan, std::vector<key_scan> further) {
   auto state = std::make_shared<key_scan>(std::move(scan));
-  auto sequence = c.requests.begin(c, [state](completion& done) {
+  auto sequence = c.requests.begin(c, [state, further = std::move(further)](completion& done) mutable {
     if (done.reply.status != errc::ok) {
       done.write_failure();
       return true;
     }
     state->take(std::exchange(done.reply, {}));
+    if (state->done() && !further.empty()) {
+      *state = std::move(further.back());
+      further.pop_back();
+    }
     if (state->done())
       write_scan(done.out, *state, done.client.env.cursors);
     else

@@ -16,7 +16,7 @@ LOCKS = pathlib.Path(tempfile.gettempdir()) / "crema-test-ports"
 _held = []
 
 
-def _ephemeral_start():
+def ephemeral_start():
     try:
         return int(pathlib.Path("/proc/sys/net/ipv4/ip_local_port_range").read_text().split()[0])
     except OSError:
@@ -33,21 +33,25 @@ def is_free(port, host="127.0.0.1"):
     return True
 
 
-def free_ports(count):
+def reserve(port):
+    """True if the port is free, and now belongs to this process."""
     LOCKS.mkdir(exist_ok=True)
-    chosen = []
-    for port in random.sample(range(10000, max(_ephemeral_start(), 12000)), 1000):
-        lock = os.open(LOCKS / str(port), os.O_CREAT | os.O_RDWR | os.O_CLOEXEC, 0o666)
-        try:
-            fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
-        except OSError:
-            os.close(lock)
-            continue
+    lock = os.open(LOCKS / str(port), os.O_CREAT | os.O_RDWR | os.O_CLOEXEC, 0o666)
+    try:
+        fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
         if is_free(port):
             _held.append(lock)
-            chosen.append(port)
-            if len(chosen) == count:
-                return chosen
-        else:
-            os.close(lock)
+            return True
+    except OSError:
+        pass  # Another test has it.
+    os.close(lock)
+    return False
+
+
+def free_ports(count):
+    chosen = []
+    for port in filter(reserve, random.sample(range(10000, max(ephemeral_start(), 12000)), 1000)):
+        chosen.append(port)
+        if len(chosen) == count:
+            return chosen
     raise RuntimeError("no free ports")

@@ -16,6 +16,12 @@ TEST(Listen, AnAddressStaysAsItIs) {
   EXPECT_EQ(listening_addresses("192.0.2.1"), addresses_of_host{"192.0.2.1"}); // Of nobody (RFC 5737).
 }
 
+TEST(Listen, SeveralAddressesAreSeparatedBySpaces) {
+  EXPECT_EQ(listening_addresses("0.0.0.0 ::1"), (addresses_of_host{"0.0.0.0", "::1"}));
+  EXPECT_FALSE(is_local_only("0.0.0.0 ::1"));
+  EXPECT_TRUE(is_local_only("127.0.0.1 ::1"));
+}
+
 TEST(Listen, LocalhostIsEveryLoopbackAddressThatTheMachineHas) {
   auto ipv6 = resolve("::1", "0", AI_NUMERICHOST | AI_NUMERICSERV, {});
   ASSERT_EQ(ipv6.error, 0);

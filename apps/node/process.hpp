@@ -1,0 +1,71 @@
+// The parts of a node's process that exist before its data directory is open.
+#pragma once
+
+#include "apps/node/join.hpp"
+#include "apps/node/node_hooks.hpp"
+#include "apps/node/service_manager.hpp"
+#include "apps/node/stop_signals.hpp"
+#include "config/peer_secret.hpp"
+#include "config/tls/credentials.hpp"
+#include "gateway/http/waiting_server.hpp"
+
+#include <mutex>
+
+namespace crema {
+
+/// Written by one thread, read by another.
+template <class T>
+class shared_value {
+public:
+  void set(T value) {
+    std::lock_guard lock{mutex_};
+    value_ = std::move(value);
+  }
+  T get() const {
+    std::lock_guard lock{mutex_};
+    return value_;
+  }
+
+private:
+  mutable std::mutex mutex_;
+  T value_;
+};
+
+struct process {
+  std::shared_ptr<spdlog::logger> log;
+  sigset_t signals;
+  std::shared_ptr<tls::credentials> own_tls;
+  std::shared_ptr<const config::peer_secret> secret;
+  std::string recovery_password;
+  node_hooks* hooks; ///< May be null.
+  std::shared_ptr<shared_value<std::string>> stuck = std::make_shared<shared_value<std::string>>();
+  service_manager manager{[stuck = stuck] { return stuck->get().empty(); }};
+
+  std::shared_ptr<tls::credentials> tls_for_clients() const {
+    return own_tls && own_tls->how().clients != tls::use::off ? own_tls : nullptr;
+  }
+
+  /// Runs a step that waits for the cluster, perhaps for days. Supervisors see a live process meanwhile.
+  template <class Step>
+  join_end wait_for_cluster(const config::node_config& me, Step step) const {
+    constexpr auto why = "waiting to become a member";
+    gateway::http::waiting_server probes{why, tls_for_clients(), log};
+    if (auto failure = probes.start(me.http_host, me.http_port)) {
+      log->critical("HTTP: {}", *failure);
+      return join_end::refused;
+    }
+    manager.ready(why);
+    return step();
+  }
+
+  /// Calls `is_done` at this interval. @returns the signal that has come first, or 0.
+  template <class Condition>
+  int poll_until(std::chrono::milliseconds interval, Condition is_done) const {
+    while (!is_done())
+      if (auto signal = wait_for_signal(signals, interval); signal != 0)
+        return signal;
+    return 0;
+  }
+};
+
+} // namespace crema

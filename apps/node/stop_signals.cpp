@@ -1,0 +1,43 @@
+#include "apps/node/stop_signals.hpp"
+
+#include <algorithm>
+#include <cerrno>
+#include <cstdlib>
+#include <thread>
+
+namespace crema {
+
+sigset_t block_signals() {
+  sigset_t signals;
+  sigemptyset(&signals);
+  sigaddset(&signals, SIGTERM);
+  sigaddset(&signals, SIGINT);
+  pthread_sigmask(SIG_BLOCK, &signals, nullptr);
+  std::signal(SIGPIPE, SIG_IGN);
+  return signals;
+}
+
+int wait_for_signal(const sigset_t& signals, std::chrono::nanoseconds limit) {
+  auto end = std::chrono::steady_clock::now() + limit;
+  int got = -1;
+  do { // A process that is stopped and continued (also by a debugger or a leak checker) ends the wait early.
+    auto left = std::max<std::chrono::nanoseconds>(end - std::chrono::steady_clock::now(), {});
+    timespec rest{};
+    rest.tv_sec = left / std::chrono::seconds{1};
+    rest.tv_nsec = left % std::chrono::seconds{1} / std::chrono::nanoseconds{1};
+    got = sigtimedwait(&signals, nullptr, &rest);
+  } while (got < 0 && errno == EINTR);
+  return std::max(got, 0);
+}
+
+void watch_stop(sigset_t signals, std::shared_ptr<spdlog::logger> log) {
+  std::thread([signals, log = std::move(log)] {
+    constexpr std::chrono::milliseconds stop_limit{4500}; // An orderly stop that takes longer has failed.
+    auto got = wait_for_signal(signals, stop_limit);
+    log->critical("{}", got > 0 ? "second signal: exit at once" : "the orderly stop hangs: exit at once");
+    log->flush();
+    std::_Exit(EXIT_FAILURE);
+  }).detach();
+}
+
+} // namespace crema

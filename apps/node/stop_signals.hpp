@@ -1,0 +1,21 @@
+// SIGTERM and SIGINT: all threads block them, and the main thread waits for them.
+#pragma once
+
+#include <spdlog/logger.h>
+
+#include <chrono>
+#include <csignal>
+#include <memory>
+
+namespace crema {
+
+/// To be called before any thread is started. @returns the blocked signals.
+sigset_t block_signals();
+
+/// @returns the signal that has arrived, or 0 if none did in time.
+int wait_for_signal(const sigset_t& signals, std::chrono::nanoseconds limit);
+
+/// Ends the process if an orderly stop hangs, or at the second signal.
+void watch_stop(sigset_t signals, std::shared_ptr<spdlog::logger> log);
+
+} // namespace crema

@@ -1,0 +1,201 @@
+// crema serve --nodes: one `crema serve` process per node, in DIR/n1, DIR/n2 and so on. This process only watches them.
+#include "apps/commands.hpp"
+#include "apps/ctl/status_table.hpp"
+#include "apps/node/stop_signals.hpp"
+#include "apps/serve/serve_directory.hpp"
+#include "apps/serve/serve_network.hpp"
+#include "base/text.hpp"
+#include "storage/identity_file.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cstring>
+#include <filesystem>
+#include <fstream>
+
+#include <fcntl.h>
+#include <sys/prctl.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+namespace crema::cli::serving {
+
+namespace {
+
+struct child_node {
+  serve_options options;
+  pid_t pid = 0; ///< 0: the process is not running.
+  std::streamoff log_start = 0;
+
+  std::string log() const { return options.dir + ".log"; }
+  config::address local_address(uint16_t port) const {
+    return {is_any_address(options.bind.front()) ? "127.0.0.1" : options.bind.front(), port};
+  }
+
+  /// The command that starts the node again. The secret, the password and the members are in its directory by then.
+  std::vector<std::string> command() const {
+    std::vector<std::string> words{"crema", "serve",     "--port", std::to_string(options.port),
+                                   "--dir", options.dir, "--bind", joined(options.bind, ",")};
+    if (options.advertise)
+      words.insert(words.end(), {"--advertise", config::to_string(*options.advertise)});
+    if (options.http_bind != serve_options{}.http_bind)
+      words.insert(words.end(), {"--http-bind", options.http_bind});
+    if (options.protected_mode)
+      words.insert(words.end(), {"--protected-mode", *options.protected_mode ? "yes" : "no"});
+    if (!options.config_file.empty())
+      words.insert(words.end(), {"--config", options.config_file});
+    return words;
+  }
+};
+
+/// The first node that has data, or else n1, is the one that the others join.
+result<std::vector<child_node>> plan_children(const serve_options& options) {
+  std::vector<child_node> nodes;
+  for (uint16_t i = 0; i < options.nodes; ++i) {
+    auto& own = nodes.emplace_back(child_node{options}).options;
+    own.name = fmt::format("n{}", i + 1);
+    own.dir = (std::filesystem::path{options.dir} / own.name).string();
+    own.port = static_cast<uint16_t>(options.port + i);
+    if (own.advertise)
+      own.advertise->port = static_cast<uint16_t>(own.advertise->port + i);
+    CREMA_CHECK(check_own_ports(own));
+  }
+  auto has_data = [](const child_node& x) { return storage::read_identity(data_dir_in(x.options.dir)).record; };
+  auto found = std::find_if(nodes.begin(), nodes.end(), has_data);
+  const auto& first = found != nodes.end() ? *found : nodes.front();
+  for (auto& node : nodes)
+    if (&node != &first)
+      node.options.join = first.local_address(first.options.own_peer_port());
+  return nodes;
+}
+
+/// The child has a process group of its own, so Ctrl-C reaches it once, through this process. It stops if this one
+/// dies.
+result<void> start_child(child_node& node) {
+  auto words = node.command();
+  words.insert(words.end(), {"--name", node.options.name, "--local-nodes", std::to_string(node.options.nodes)});
+  if (node.options.join)
+    words.insert(words.end(), {"--join", config::to_string(*node.options.join)});
+  std::vector<char*> arguments(words.size() + 1, nullptr);
+  std::transform(words.begin(), words.end(), arguments.begin(), [](std::string& word) { return word.data(); });
+  storage::descriptor log{::open(node.log().c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0644)};
+  if (!log.valid())
+    return fail(storage::system_error(node.log(), "write").error);
+  node.log_start = ::lseek(log.get(), 0, SEEK_END);
+  std::error_code error;
+  auto program = std::filesystem::read_symlink("/proc/self/exe", error);
+  auto parent = ::getpid();
+  auto pid = ::fork();
+  if (pid < 0)
+    return fail(std::string{"cannot start a process: "} + std::strerror(errno));
+  if (pid == 0) {
+    if (::setpgid(0, 0) == 0 && ::prctl(PR_SET_PDEATHSIG, SIGTERM) == 0 && ::getppid() == parent &&
+        ::dup2(log.get(), STDOUT_FILENO) >= 0 && ::dup2(log.get(), STDERR_FILENO) >= 0) {
+      ::execv(program.c_str(), arguments.data());
+      ::execv("/proc/self/exe", arguments.data()); // The file was replaced or deleted.
+    }
+    ::_exit(exit_failure);
+  }
+  node.pid = pid;
+  return {};
+}
+
+/// @returns how the process has ended, or nothing if it still runs.
+std::optional<std::string> reap(child_node& node) {
+  int status = 0;
+  if (node.pid == 0 || ::waitpid(node.pid, &status, WNOHANG) != node.pid)
+    return std::nullopt;
+  return fmt::format("{} (pid {}) {} {}", node.options.name, std::exchange(node.pid, 0),
+                     WIFSIGNALED(status) ? "was killed by signal" : "has exited with code",
+                     WIFSIGNALED(status) ? WTERMSIG(status) : WEXITSTATUS(status));
+}
+
+/// @returns false if a signal has come first.
+result<bool> wait_until_serving(std::vector<child_node>& nodes, const sigset_t& signals) {
+  auto serves = [](const child_node& x) { return probe_port(x.local_address(x.options.port)) == port_kind::clients; };
+  while (!std::all_of(nodes.begin(), nodes.end(), serves)) {
+    if (wait_for_signal(signals, std::chrono::milliseconds{50}) != 0)
+      return false;
+    for (auto& node : nodes)
+      if (auto end = reap(node)) {
+        std::ifstream log{node.log()};
+        log.seekg(node.log_start);
+        return fail(*end + ". Its log says:\n" + std::string{std::istreambuf_iterator<char>{log}, {}});
+      }
+  }
+  return true;
+}
+
+void show_children(const std::vector<child_node>& nodes) {
+  std::vector<std::vector<std::string>> rows{{"node", "port", "pid", "log"}};
+  for (const auto& x : nodes)
+    rows.push_back({x.options.name, std::to_string(x.options.port), std::to_string(x.pid), x.log()});
+  std::cout << format_table(rows) << "\nReady to accept connections. ";
+  if (nodes.size() < 3)
+    std::cout << "Fewer than three nodes do not survive the loss of one.\n";
+  else
+    std::cout << fmt::format("The cluster survives the loss of any one node. Try it:\n  redis-cli -p {} INCR visits\n  "
+                             "kill -9 {}\n  redis-cli -p {} INCR visits\n",
+                             nodes[0].options.port, nodes[0].pid, nodes[1].options.port);
+  std::cout << "Ctrl-C stops all nodes.\n" << std::flush;
+}
+
+result<void> run_children(std::vector<child_node>& nodes, const sigset_t& signals) {
+  for (auto& node : nodes)
+    CREMA_CHECK(start_child(node));
+  CREMA_TRY(auto serving, wait_until_serving(nodes, signals));
+  if (!serving)
+    return {};
+  show_children(nodes);
+  while (wait_for_signal(signals, std::chrono::milliseconds{200}) == 0) {
+    for (auto& node : nodes)
+      if (auto end = reap(node))
+        std::cout << *end << ". To start it again: " << joined(node.command(), " ") << "\n" << std::flush;
+    if (std::all_of(nodes.begin(), nodes.end(), [](const child_node& x) { return x.pid == 0; }))
+      return fail("all nodes have ended");
+  }
+  return {};
+}
+
+void stop_children(std::vector<child_node>& nodes, const sigset_t& signals) {
+  constexpr std::chrono::seconds patience{10};
+  auto signal_all = [&nodes](int number) {
+    for (const auto& node : nodes)
+      if (node.pid != 0)
+        ::kill(node.pid, number);
+  };
+  signal_all(SIGTERM);
+  signal_all(SIGCONT); // A node may have been paused to try a failover.
+  auto end = std::chrono::steady_clock::now() + patience;
+  for (auto& node : nodes)
+    while (node.pid != 0 && !reap(node))
+      if (wait_for_signal(signals, std::chrono::milliseconds{20}) != 0 || std::chrono::steady_clock::now() > end)
+        signal_all(SIGKILL);
+}
+
+/// The secret and the password travel in the environment, where other users cannot read them.
+result<void> export_secrets(const serve_options& options, const serve_directory& directory) {
+  CREMA_TRY(auto secret, directory.keep_secret(options.secret));
+  if (::setenv("CREMA_SECRET", secret.c_str(), 1) != 0 || ::unsetenv("CREMA_SECRET_FILE") != 0 ||
+      ::setenv("CREMA_REQUIREPASS", options.password.c_str(), 1) != 0)
+    return fail(std::string{"cannot set the environment: "} + std::strerror(errno));
+  return {};
+}
+
+} // namespace
+
+int serve_local_cluster(const serve_options& options) {
+  auto signals = block_signals();
+  auto nodes = plan_children(options);
+  if (!nodes)
+    return misused(nodes.error().text);
+  auto directory = serve_directory::open(options.dir);
+  if (!directory)
+    return misused(directory.error().text);
+  auto ran = export_secrets(options, *directory).and_then([&] { return run_children(*nodes, signals); });
+  stop_children(*nodes, signals);
+  return ran ? exit_ok : failed(ran.error().text);
+}
+
+} // namespace crema::cli::serving

@@ -1,0 +1,193 @@
+// crema serve: its options, from the command line and from the environment.
+#include "apps/commands.hpp"
+#include "apps/serve/serve_network.hpp"
+#include "apps/serve/serve_options.hpp"
+#include "base/text.hpp"
+#include "base/whole_number.hpp"
+#include "config/json_reader.hpp"
+#include "config/peer_secret.hpp"
+#include "config/rules.hpp"
+#include "storage/files.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cstdlib>
+#include <map>
+#include <memory>
+
+namespace crema::cli::serving {
+
+namespace {
+
+constexpr uint16_t local_nodes_max = 16;
+
+/// The text of each option by its name, without the dashes. An empty text counts as not given.
+class given_options {
+public:
+  CLI::Option* add(CLI::App& command, const std::string& name, const std::string& description) {
+    return command.add_option("--" + name, texts_[name], description);
+  }
+
+  /// Fills in CREMA_HTTP_PORT for --http-port, and so on.
+  void read_environment() {
+    auto has_secret = has("secret") || has("secret-file");
+    for (auto& [name, text] : texts_) {
+      auto variable = "CREMA_" + to_upper(name);
+      std::replace(variable.begin(), variable.end(), '-', '_');
+      const char* value = std::getenv(variable.c_str());
+      auto is_overruled = !text.empty() || (has_secret && name.rfind("secret", 0) == 0);
+      // Kubernetes sets CREMA_PORT=tcp://... in every pod that sees a service named crema.
+      if (value == nullptr || is_overruled || name == "local-nodes" || std::string_view{value}.rfind("tcp://", 0) == 0)
+        continue;
+      text = value;
+      variables_[name] = variable;
+    }
+  }
+
+  bool has(const std::string& name) const { return !text(name).empty(); }
+  const std::string& text(const std::string& name) const { return texts_.at(name); }
+
+  unexpected wrong(const std::string& name, const std::string& why) const {
+    auto variable = variables_.find(name);
+    return fail((variable != variables_.end() ? variable->second : "--" + name) + ": " + why);
+  }
+
+  result<std::optional<uint16_t>> number(const std::string& name, uint16_t max) const {
+    auto value = protocol::parse_whole<uint16_t>(text(name));
+    if (has(name) && (!value || *value == 0 || *value > max))
+      return wrong(name, fmt::format("{} is not a number from 1 to {}", config::quoted(text(name)), max));
+    return value;
+  }
+
+  result<std::optional<config::address>> host_and_port(const std::string& name, uint16_t port_if_missing) const {
+    if (!has(name))
+      return std::nullopt;
+    config::address where;
+    if (auto why = config::read_address(text(name), where, port_if_missing); !why.empty())
+      return wrong(name, why);
+    if (is_any_address(where.host))
+      return wrong(name, where.host + " cannot be dialled (allowed: the name or address of one machine)");
+    return where;
+  }
+
+private:
+  std::map<std::string, std::string> texts_;
+  std::map<std::string, std::string> variables_; // The environment variable that an option has come from.
+};
+
+result<std::string> read_secret(const given_options& given) {
+  if (given.has("secret") && given.has("secret-file"))
+    return given.wrong("secret", "the secret is also given as a file (allowed: one of the two)");
+  if (!given.has("secret") && !given.has("secret-file"))
+    return "";
+  const auto* name = given.has("secret") ? "secret" : "secret-file";
+  auto text = given.text("secret");
+  if (given.has("secret-file")) {
+    auto file = storage::read_file(given.text(name));
+    if (!file.bytes)
+      return given.wrong(name, file.what.ok() ? given.text(name) + " does not exist" : file.what.error);
+    text = std::move(*file.bytes);
+  }
+  auto secrets = config::peer_secret::parse(text);
+  if (!secrets)
+    return given.wrong(name, secrets.error().text + "; `crema config secret FILE` writes a good one");
+  return joined(*secrets, "\n");
+}
+
+result<void> read_network(const given_options& given, serve_options& x) {
+  CREMA_TRY(auto port, given.number("port", UINT16_MAX));
+  x.port = port.value_or(default_port);
+  CREMA_TRY(x.peer_port, given.number("peer-port", UINT16_MAX));
+  CREMA_TRY(x.http_port, given.number("http-port", UINT16_MAX));
+  if (x.own_peer_port() == x.port || x.http_port == x.port || x.http_port == x.own_peer_port())
+    return fail("--port, --peer-port and --http-port need three different ports");
+  CREMA_TRY(x.advertise, given.host_and_port("advertise", x.port));
+  CREMA_TRY(x.join, given.host_and_port("join", default_port));
+  auto bind = addresses_to_bind(given.has("bind") ? given.text("bind") : x.nodes > 0 ? "localhost" : "");
+  if (!bind)
+    return given.wrong("bind", bind.error().text);
+  x.bind = std::move(*bind);
+  if (!given.has("bind") && x.advertise && x.advertise->host.find(':') != std::string::npos)
+    x.bind = {"::"};
+  if (given.has("http-bind"))
+    x.http_bind = given.text("http-bind");
+  if (auto why = config::check_host(x.http_bind); !why.empty())
+    return given.wrong("http-bind", config::quoted(x.http_bind) + " " + why);
+  return {};
+}
+
+result<serve_options> read_options(given_options given) {
+  given.read_environment();
+  serve_options x;
+  CREMA_TRY(auto nodes, given.number("nodes", local_nodes_max));
+  CREMA_TRY(auto local_nodes, given.number("local-nodes", local_nodes_max));
+  x.local_nodes = local_nodes.value_or(0);
+  x.nodes = local_nodes ? 0 : nodes.value_or(0);
+  for (const auto* name : {"join", "name", "peer-port", "http-port"})
+    if (x.nodes > 0 && given.has(name))
+      return given.wrong(name, "applies to a single node, so it cannot be combined with --nodes");
+  CREMA_CHECK(read_network(given, x));
+  if (std::max(x.port, x.advertise ? x.advertise->port : x.port) + x.nodes - 1 > UINT16_MAX)
+    return given.wrong("nodes", "the last node would need a port above 65535: choose a lower --port");
+  CREMA_TRY(x.secret, read_secret(given));
+  x.dir = given.has("dir") ? given.text("dir") : "crema-serve";
+  x.password = given.text("requirepass");
+  x.config_file = given.text("config");
+  x.name = given.text("name");
+  if (auto why = config::check_name(x.name); given.has("name") && !why.empty())
+    return given.wrong("name", fmt::format("{} {} (allowed: {})", config::quoted(x.name), why, config::name_allowed));
+  if (const auto& mode = given.text("protected-mode"); iequals(mode, "yes") || iequals(mode, "no"))
+    x.protected_mode = iequals(mode, "yes");
+  else if (!mode.empty())
+    return given.wrong("protected-mode", config::quoted(mode) + " is neither yes nor no");
+  return x;
+}
+
+int run_serve(const given_options& given) {
+  auto options = read_options(given);
+  if (!options)
+    return misused(options.error().text);
+  return options->nodes > 0 ? serve_local_cluster(*options) : serve_node(*options);
+}
+
+} // namespace
+
+} // namespace crema::cli::serving
+
+namespace crema::cli {
+
+void add_serve_command(CLI::App& app, action& chosen) {
+  auto given = std::make_shared<serving::given_options>();
+  auto* command = app.add_subcommand("serve", "Run a node with the dbs 0 to 15 like Redis, alone or in a cluster");
+  auto add = [&](const char* name, const char* type, const char* description) {
+    return given->add(*command, name, description)->type_name(type);
+  };
+  add("port", "PORT", "The port for Redis clients (default: 6379)");
+  add("bind", "ADDRESSES", "The addresses to listen on, separated by commas (default: all IPv4 addresses, and ::1)");
+  add("dir", "DIR", "The directory for the data and the cluster secret (default: ./crema-serve)");
+  add("requirepass", "PASSWORD", "The password for clients, on all nodes. Without one, only this machine is served");
+  add("advertise", "HOST",
+      "The HOST or HOST:PORT at which other nodes and clients reach this node (default: this machine's address)");
+  add("join", "HOST", "Join the cluster of the node at HOST or HOST:PORT. Keep the option for later starts");
+  add("secret", "SECRET",
+      "The cluster secret, of at least 16 characters (default: DIR/cluster-secret, which the first node creates)");
+  add("secret-file", "FILE", "Read the cluster secret from this file");
+  add("nodes", "COUNT", "Run a cluster of so many processes on this machine, on --port and the ports after it");
+  add("name", "NAME", "The name of this node, read at its first start (default: HOST-PORT as advertised)");
+  add("peer-port", "PORT", "The port for other nodes (default: --port plus 10111, so 16490)");
+  add("http-port", "PORT", "The port for HTTP (default: --port plus 2011, so 8390)");
+  add("http-bind", "ADDRESS", "The address on which HTTP listens (default: 127.0.0.1)");
+  add("protected-mode", "WORD", "With no, other machines are served without a password (default: yes)");
+  add("config", "FILE", "Further settings, such as tls and storage: a configuration file without nodes and buckets");
+  add("local-nodes", "COUNT", "Set by --nodes for the processes that it starts")->group("");
+  command->footer("Every option can also be set in the environment: CREMA_PORT, CREMA_SECRET_FILE and so on.\n"
+                  "Each db is a strong bucket. Copies rise to three as nodes join, and three nodes survive the loss of "
+                  "one.\nExamples:\n  crema serve\n"
+                  "  crema serve --requirepass PASSWORD --secret SECRET                    # on 10.0.0.1\n"
+                  "  crema serve --requirepass PASSWORD --secret SECRET --join 10.0.0.1    # on two more machines\n"
+                  "  crema serve --nodes 3");
+  command->callback([given, &chosen] { chosen = [given] { return serving::run_serve(*given); }; });
+}
+
+} // namespace crema::cli

@@ -1,0 +1,108 @@
+#include "apps/serve/serve_config.hpp"
+
+#include "apps/serve/serve_network.hpp"
+#include "base/text.hpp"
+#include "config/json_reader.hpp"
+#include "config/json_text.hpp"
+#include "config/listen.hpp"
+#include "config/loose_json.hpp"
+#include "config/share_of_cores.hpp"
+#include "config/share_of_memory.hpp"
+#include "protocol/topology/topology_growth.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <cstring>
+
+namespace crema::cli::serving {
+
+namespace {
+
+unexpected fail_with(const std::string& file, const std::vector<config::problem>& problems) {
+  return fail(joined(problems, "\n", [&file](const config::problem& p) { return config::to_string(file, p); }));
+}
+
+result<nlohmann::json> further_settings(const std::string& file) {
+  if (file.empty())
+    return nlohmann::json::object();
+  auto content = storage::read_file(file);
+  if (!content.bytes)
+    return fail("--config: " + (content.what.ok() ? file + " does not exist" : content.what.error));
+  std::vector<config::problem> problems;
+  auto tree = config::read_json_file(*content.bytes, problems);
+  if (!tree)
+    return fail_with(file, problems);
+  if (!tree->is_object())
+    return fail(file + " is not a JSON object. The settings of redis.conf do not apply to crema");
+  if (tree->contains("nodes") || tree->contains("buckets"))
+    return fail(file + " names nodes or buckets, which `crema serve` chooses itself. Remove them, or run `crema node "
+                       "--config` with this file");
+  if (config::field_in(*tree, "peers").contains("secret_file"))
+    return fail(file + ": peers.secret_file: pass this file as --secret-file instead");
+  return std::move(*tree);
+}
+
+/// No other node needs to know the HTTP port, so the default gives way to whatever is there.
+result<uint16_t> choose_http_port(const serve_options& options) {
+  constexpr uint16_t step = 97, tries = 20;
+  auto hosts = config::listening_addresses(options.http_bind);
+  auto port = options.http_port.value_or(http_port_for(options.port));
+  auto error_at = [&] { return port == options.own_peer_port() ? EADDRINUSE : bind_error(hosts, port); };
+  for (uint16_t i = 0; !options.http_port && i < tries && error_at() == EADDRINUSE; ++i)
+    port = port_beside(port, step);
+  if (auto error = error_at(); error != 0)
+    return fail(fmt::format("cannot listen for HTTP on {}: {}. Choose another --http-port or --http-bind",
+                            config::to_string({options.http_bind, port}), std::strerror(error)));
+  return port;
+}
+
+nlohmann::json dbs_of_redis() {
+  auto buckets = nlohmann::json::array();
+  for (uint16_t db = 0; db < protocol::served_dbs; ++db)
+    buckets.push_back(
+        {{"name", db == 0 ? "default" : fmt::format("db{}", db)}, {"mode", "strong"}, {"transactions", "bucket"}});
+  return buckets;
+}
+
+/// The nodes of --nodes divide the machine among them, as the nodes of one host in a file do.
+void share_machine(config::cluster_config& x, uint32_t nodes) {
+  const auto& host = x.nodes.front().host;
+  config::share_memory(x, host, config::usable_memory() / nodes);
+  config::share_cores(x, host, config::usable_cores() / nodes);
+}
+
+} // namespace
+
+result<config::cluster_config> serve_config(const serve_options& options, const serve_directory& directory,
+                                            const config::address& advertised) {
+  CREMA_TRY(auto tree, further_settings(options.config_file));
+  CREMA_TRY(auto http_port, choose_http_port(options));
+  tree.emplace("cluster", "crema-serve");
+  if (options.protected_mode || !tree.contains("protected_mode"))
+    tree["protected_mode"] = options.protected_mode.value_or(true);
+  tree["buckets"] = dbs_of_redis();
+  tree["nodes"] = nlohmann::json::array({{{"name", directory.record.name}, {"host", advertised.host}}});
+  if (auto& peers = tree["peers"]; peers.is_null() || peers.is_object())
+    peers["secret_file"] = directory.secret_file();
+  auto file = options.config_file.empty() ? "crema serve" : options.config_file;
+  auto parsed = config::parse_config(json_text(tree), file);
+  if (!parsed.config)
+    return fail_with(file, parsed.problems);
+
+  auto& node = parsed.config->nodes.front();
+  node.resp_port = advertised.port;
+  node.peer_port = options.peer_port.value_or(peer_port_for(advertised.port));
+  node.listen_host = joined(options.bind, " ");
+  node.listen_resp_port = options.port;
+  node.listen_peer_port = options.own_peer_port();
+  node.http_host = options.http_bind;
+  node.http_port = http_port;
+  node.data_dir = data_dir_in(directory.path());
+  if (options.local_nodes > 0)
+    share_machine(*parsed.config, options.local_nodes);
+  return std::move(*parsed.config);
+}
+
+} // namespace crema::cli::serving

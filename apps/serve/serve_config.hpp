@@ -1,0 +1,14 @@
+// The configuration that `crema serve` runs with in place of a file.
+#pragma once
+
+#include "apps/serve/serve_directory.hpp"
+#include "apps/serve/serve_options.hpp"
+#include "config/cluster_config.hpp"
+
+namespace crema::cli::serving {
+
+/// One node with the dbs 0 to 15, and the settings of --config. @param advertised its host and client port.
+result<config::cluster_config> serve_config(const serve_options& options, const serve_directory& directory,
+                                            const config::address& advertised);
+
+} // namespace crema::cli::serving

@@ -1,0 +1,120 @@
+#include "apps/serve/serve_directory.hpp"
+
+#include "base/text.hpp"
+#include "config/json_reader.hpp"
+#include "config/json_text.hpp"
+#include "config/loose_json.hpp"
+#include "config/peer_secret.hpp"
+#include "storage/identity_file.hpp"
+
+#include <filesystem>
+
+#include <fcntl.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+
+namespace crema::cli::serving {
+
+namespace {
+
+std::string encode_record(const serve_record& x) {
+  auto members = nlohmann::json::array();
+  for (const auto& where : x.members)
+    members.push_back(config::to_string(where));
+  nlohmann::json tree{{"name", x.name}, {"host", x.host}, {"joins", x.joins}, {"contact", x.contact}};
+  tree["members"] = std::move(members);
+  if (x.join)
+    tree["join"] = config::to_string(*x.join);
+  if (x.password)
+    tree["requirepass"] = *x.password;
+  return json_text(tree, 2) + "\n";
+}
+
+std::optional<serve_record> decode_record(const std::string& text) {
+  std::vector<config::problem> problems;
+  auto tree = config::read_json(text, problems);
+  if (!tree || !tree->is_object() || !config::field_in(*tree, "joins").is_boolean())
+    return std::nullopt;
+  serve_record x;
+  x.name = config::text_in(*tree, "name");
+  x.host = config::text_in(*tree, "host");
+  x.joins = config::field_in(*tree, "joins").get<bool>();
+  x.contact = config::text_in(*tree, "contact");
+  if (tree->contains("requirepass"))
+    x.password = config::text_in(*tree, "requirepass");
+  if (tree->contains("join") && !config::read_address(config::text_in(*tree, "join"), x.join.emplace()).empty())
+    return std::nullopt;
+  for (const auto& where : config::texts_in(*tree, "members"))
+    if (!config::read_addresses(where, x.members).empty())
+      return std::nullopt;
+  return x;
+}
+
+result<void> write_private_file(const std::string& file, const std::string& text) {
+  auto before = ::umask(S_IRWXG | S_IRWXO);
+  auto written = storage::write_file_atomically(file, text);
+  ::umask(before);
+  if (!written.ok())
+    return fail(written.error);
+  return {};
+}
+
+} // namespace
+
+std::string data_dir_in(const std::string& dir) { return dir + "/node"; }
+
+result<serve_directory> serve_directory::open(const std::string& path) {
+  serve_directory x;
+  std::error_code error;
+  std::filesystem::create_directories(path, error);
+  if (!error)
+    x.path_ = std::filesystem::canonical(path, error).string();
+  if (error)
+    return fail(path + ": cannot create the directory: " + error.message() + ". Choose another --dir");
+  if (std::filesystem::exists(storage::identity_path(x.path_), error))
+    return fail(path + " is the data directory of a node that `crema node` runs. Start it that way, or choose another "
+                       "--dir");
+  x.lock_ = storage::descriptor{::open(x.path_.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC)};
+  if (!x.lock_.valid() || ::flock(x.lock_.get(), LOCK_EX | LOCK_NB) != 0)
+    return fail(errno == EWOULDBLOCK ? path + " is used by another `crema serve`. Give each node its own --dir"
+                                     : storage::system_error(path, "lock").error);
+  auto file = storage::read_file(x.record_file());
+  if (!file.what.ok())
+    return fail(file.what.error);
+  auto record = file.bytes ? decode_record(*file.bytes) : serve_record{};
+  if (!record)
+    return fail(x.record_file() + " is damaged. Delete it, and start the node with --join unless it is the only one");
+  x.record = std::move(*record);
+  x.saved_ = file.bytes.value_or("");
+  return x;
+}
+
+result<std::string> serve_directory::kept_secret() const {
+  auto file = storage::read_file(secret_file());
+  if (!file.what.ok())
+    return fail(file.what.error);
+  if (!file.bytes)
+    return "";
+  auto secrets = config::peer_secret::parse(*file.bytes);
+  if (!secrets)
+    return fail(secret_file() + " " + secrets.error().text + ". Correct the file, or delete it and pass --secret");
+  return joined(*secrets, "\n");
+}
+
+result<std::string> serve_directory::keep_secret(const std::string& given) const {
+  CREMA_TRY(auto kept, kept_secret());
+  auto secret = !given.empty() ? given : !kept.empty() ? kept : config::peer_secret::generate();
+  if (secret != kept)
+    CREMA_CHECK(write_private_file(secret_file(), secret + "\n"));
+  return secret;
+}
+
+result<void> serve_directory::save() {
+  auto text = encode_record(record);
+  if (text != saved_)
+    CREMA_CHECK(write_private_file(record_file(), text));
+  saved_ = std::move(text);
+  return {};
+}
+
+} // namespace crema::cli::serving

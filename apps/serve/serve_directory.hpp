@@ -1,0 +1,55 @@
+// The directory of `crema serve`. It may hold other files too, such as the dump.rdb of Redis.
+//
+//   node/            the data directory of the node
+//   cluster-secret   readable only by its owner
+//   serve.json       what earlier starts have learned
+#pragma once
+
+#include "base/result.hpp"
+#include "config/address.hpp"
+#include "storage/files.hpp"
+
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace crema::cli::serving {
+
+/// The content of serve.json.
+struct serve_record {
+  std::string name;
+  std::string host;                     ///< The advertised host, if it was detected.
+  bool joins = false;                   ///< The node belongs to a cluster that exists, so it must never found one.
+  std::optional<config::address> join;  ///< The last --join.
+  std::string contact;                  ///< The name of the member that has answered there.
+  std::vector<config::address> members; ///< The peer addresses of the other members.
+  std::optional<std::string> password;  ///< A hash of the last --requirepass, or empty. Absent before the first start.
+};
+
+std::string data_dir_in(const std::string& dir);
+
+class serve_directory {
+public:
+  /// Creates the directory if needed, locks it, and reads the record.
+  static result<serve_directory> open(const std::string& path);
+
+  const std::string& path() const { return path_; }
+  std::string secret_file() const { return path_ + "/cluster-secret"; }
+  /// Empty if there is none yet.
+  result<std::string> kept_secret() const;
+  /// Stores `given`. If that is empty, the stored secret stays, or a new one is made. @returns the secret in use.
+  result<std::string> keep_secret(const std::string& given) const;
+  /// Makes `record` durable, if it has changed.
+  result<void> save();
+
+  serve_record record;
+
+private:
+  std::string record_file() const { return path_ + "/serve.json"; }
+
+  std::string path_; // Absolute.
+  storage::descriptor lock_;
+  std::string saved_;
+};
+
+} // namespace crema::cli::serving

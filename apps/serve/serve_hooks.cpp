@@ -1,0 +1,155 @@
+#include "apps/serve/serve_hooks.hpp"
+
+#include "apps/serve/serve_network.hpp"
+#include "base/text.hpp"
+#include "config/listen.hpp"
+#include "config/loose_json.hpp"
+#include "protocol/topology/topology_growth.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+namespace crema::cli::serving {
+
+serve_hooks::serve_hooks(const serve_options& options, const config::cluster_config& config, serve_directory& directory,
+                         bool is_new, std::vector<std::string> warnings)
+    : options_(options), config_(config), directory_(directory), is_new_(is_new), warnings_(std::move(warnings)),
+      password_(options.password, directory.record.password) {}
+
+void serve_hooks::use_log(std::shared_ptr<spdlog::logger> log) {
+  log_ = std::move(log);
+  for (const auto& warning : warnings_)
+    log_->warn("{}", warning);
+}
+
+result<config::address> serve_hooks::find_member() {
+  const auto& record = directory_.record;
+  if (options_.local_nodes > 0 && options_.join) // --nodes passes the peer address.
+    return *options_.join;
+  auto places = record.members;
+  if (record.join)
+    places.insert(places.begin(), *record.join);
+  std::vector<std::string> failures;
+  for (const auto& where : places) {
+    auto kind = probe_port(where);
+    if (kind)
+      return config::address{where.host, *kind == port_kind::clients ? peer_port_for(where.port) : where.port};
+    failures.push_back(kind.error().text);
+  }
+  return fail(failures.empty() ? "no member of the cluster is known: start this node with --join" : joined(failures));
+}
+
+void serve_hooks::on_answer(const std::string& member) {
+  if (directory_.record.contact.empty() && directory_.record.members.empty()) // Else another member may have answered.
+    directory_.record.contact = member;
+  save_record();
+}
+
+result<node_hooks::addresses> serve_hooks::on_start(const protocol::ring& ring) {
+  const auto& record = directory_.record;
+  if (options_.join && !record.joins && ring.members.size() == 1)
+    return fail(fmt::format("--join: {} holds a cluster of its own, and two clusters cannot be merged. To join, use an "
+                            "empty --dir. To keep this data, start without --join",
+                            options_.dir));
+  note_members(ring);
+  // A host name still leads to its member after all nodes have got new addresses, as containers do.
+  auto is_there = [&record](const protocol::member& m) {
+    return m.host == record.join->host && (m.resp_port == record.join->port || m.peer_port == record.join->port);
+  };
+  const auto* contact = ring.find(record.contact);
+  if (contact == nullptr || !record.join || std::any_of(ring.members.begin(), ring.members.end(), is_there))
+    return addresses{};
+  return addresses{{contact->name, {record.join->host, contact->peer_port, contact->resp_port}}};
+}
+
+bool serve_hooks::prepare(const protocol::ring& ring, client_backend& node) {
+  if (outcome_.valid()) {
+    if (outcome_.wait_for(std::chrono::seconds{0}) != std::future_status::ready)
+      return false;
+    auto told = nlohmann::json::parse(outcome_.get(), nullptr, false);
+    agreed_epoch_ = config::number_in(told, "epoch");
+    auto why = config::text_in(told, "error");
+    if (!why.empty() && std::exchange(refusal_, why) != why)
+      log_->warn("clients have to wait until the cluster has agreed on the options of this node: {}", why);
+  }
+  if (ring.epoch < agreed_epoch_)
+    return false;
+  if (prepared_epoch_ != ring.epoch) {
+    topology_order order;
+    order.what = topology_order::kind::users;
+    if (!directory_.record.joins && !protocol::is_served(ring))
+      order.users.push_back({protocol::setting::served, "", "on", true});
+    if (auto change = password_.change_for(ring))
+      order.users.push_back(std::move(*change));
+    if (!order.users.empty()) {
+      auto answer = std::make_shared<std::promise<std::string>>();
+      outcome_ = answer->get_future();
+      node.topology(std::move(order), [answer](std::string json) { answer->set_value(std::move(json)); });
+      return false;
+    }
+    prepared_epoch_ = ring.epoch;
+  }
+  // A local cluster is there to have a node killed, so it opens its ports only when it survives that.
+  if (is_new_ && options_.local_nodes > 0 && (ring.job || ring.members.size() < options_.local_nodes))
+    return false;
+  if (password_.differs_from(ring))
+    log_->warn("--requirepass is not the password of the cluster, which stays as it is. `crema ctl password` changes "
+               "it on all nodes");
+  directory_.record.password = password_.hash();
+  save_record();
+  return true;
+}
+
+void serve_hooks::watch(const protocol::ring& ring, const std::set<std::string>& up) {
+  if (!std::exchange(has_greeted_, true))
+    greet(ring);
+  note_members(ring);
+  auto safety = protocol::safety_of(ring, [&](node_id id) {
+    const auto* member = ring.find(id);
+    return member != nullptr && up.count(member->name) > 0;
+  });
+  constexpr std::chrono::seconds links_take{2}; // A link that is just being made is not reported as a failure.
+  auto now = std::chrono::steady_clock::now();
+  if (std::exchange(safety_seen_, safety) != safety)
+    safety_since_ = now;
+  auto is_certain = up.size() >= ring.members.size() || now - safety_since_ >= links_take;
+  if (is_certain && std::exchange(safety_told_, safety) != safety)
+    log_->info("{}", safety);
+}
+
+void serve_hooks::note_members(const protocol::ring& ring) {
+  std::vector<config::address> others;
+  for (const auto& m : ring.members)
+    if (m.name != me().name && !m.host.empty())
+      others.push_back({m.host, m.peer_port});
+  if (std::exchange(directory_.record.members, others) != others)
+    save_record();
+}
+
+void serve_hooks::save_record() {
+  if (auto saved = directory_.save(); !saved)
+    log_->error("{}", saved.error().text);
+}
+
+void serve_hooks::greet(const protocol::ring& ring) const {
+  auto advertised = config::to_string({me().host, me().resp_port});
+  log_->info("Ready to accept connections on port {}, advertised as {}. Other nodes use port {}, HTTP is on {}, and "
+             "the data is in {}",
+             options_.port, advertised, me().peer_port, config::to_string({me().http_host, me().http_port}),
+             directory_.path());
+  auto is_local = config::is_local_only(me().listen_host);
+  if (!is_local && !needs_password(ring))
+    log_->warn("{}", config_.protected_mode.value_or(false)
+                         ? "without a password, only clients on this machine are served. Start with --requirepass"
+                         : "there is no password and no protected mode, so anybody who reaches this port has all data");
+  if (ring.members.size() >= protocol::served_copies)
+    return;
+  if (config::is_local_only(me().host))
+    log_->info("other machines cannot join, because this node is at {}. Set --bind and --advertise", me().host);
+  auto port = options_.peer_port.value_or(me().resp_port);
+  log_->info("to add a node, run: crema serve --join {} --secret SECRET (the secret is in {})",
+             port == default_port ? me().host : config::to_string({me().host, port}), directory_.secret_file());
+}
+
+} // namespace crema::cli::serving

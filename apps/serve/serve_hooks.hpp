@@ -1,0 +1,51 @@
+// The part of `crema serve` that runs beside the node: it finds the cluster, applies the options that belong to the
+// whole cluster, and tells the user where things stand.
+#pragma once
+
+#include "apps/node/node_hooks.hpp"
+#include "apps/serve/serve_directory.hpp"
+#include "apps/serve/serve_options.hpp"
+#include "apps/serve/serve_password.hpp"
+#include "config/cluster_config.hpp"
+
+#include <future>
+
+namespace crema::cli::serving {
+
+class serve_hooks final : public node_hooks {
+public:
+  /// @param is_new the node has no data yet. @param warnings are logged as soon as there is a log.
+  serve_hooks(const serve_options& options, const config::cluster_config& config, serve_directory& directory,
+              bool is_new, std::vector<std::string> warnings);
+
+  void use_log(std::shared_ptr<spdlog::logger> log) override;
+  result<config::address> find_member() override;
+  void on_answer(const std::string& member) override;
+  result<addresses> on_start(const protocol::ring& ring) override;
+  bool prepare(const protocol::ring& ring, client_backend& node) override;
+  void watch(const protocol::ring& ring, const std::set<std::string>& up) override;
+
+private:
+  const config::node_config& me() const { return config_.nodes.front(); }
+  void note_members(const protocol::ring& ring);
+  void save_record();
+  void greet(const protocol::ring& ring) const;
+
+  const serve_options& options_;
+  const config::cluster_config& config_;
+  serve_directory& directory_;
+  const bool is_new_;
+  const std::vector<std::string> warnings_;
+  const password_option password_;
+  std::shared_ptr<spdlog::logger> log_;
+
+  std::future<std::string> outcome_; // The answer to the change that prepare() has asked for, as JSON.
+  std::string refusal_;              // The last reason why such a change was not made.
+  uint64_t agreed_epoch_ = 0;        // The ring that has that change.
+  uint64_t prepared_epoch_ = 0;      // A ring that needs no change.
+  bool has_greeted_ = false;
+  std::string safety_seen_, safety_told_;
+  std::chrono::steady_clock::time_point safety_since_;
+};
+
+} // namespace crema::cli::serving

@@ -1,0 +1,37 @@
+// The addresses of this machine, and what answers at an address.
+#pragma once
+
+#include "apps/serve/serve_options.hpp"
+#include "base/result.hpp"
+
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace crema::cli::serving {
+
+inline bool is_any_address(const std::string& host) { return host == "0.0.0.0" || host == "::"; }
+
+/// The numeric addresses that a --bind list means. As in Redis, "*" and "::*" mean all addresses, and an address after
+/// "-" is left out if this machine lacks it. An empty list means the default.
+result<std::vector<std::string>> addresses_to_bind(const std::string& list);
+
+/// @returns 0 if the port can be bound on all these addresses, or else an errno.
+int bind_error(const std::vector<std::string>& addresses, uint16_t port);
+/// Fails if the client port or the peer port cannot be bound, and names the option that changes it.
+result<void> check_own_ports(const serve_options& options);
+
+/// The host to advertise if none is given. @param before the result at the last start, which is kept while it is valid.
+std::string own_host(const serve_options& options, const std::string& before);
+
+enum class port_kind : uint8_t { clients, peers };
+/// Sends PING. A client port answers something, even without the password, and a peer port hangs up.
+result<port_kind> probe_port(const config::address& where);
+
+/// Listens on the peer port for as long as members take to dial again. @returns the address of a node that has dialled.
+std::optional<std::string> listen_for_members(const serve_options& options);
+
+/// The client addresses of the nodes that `crema serve` runs on this machine with the default or CREMA_PORT.
+std::vector<config::address> nodes_served_here();
+
+} // namespace crema::cli::serving

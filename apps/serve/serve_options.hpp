@@ -1,0 +1,46 @@
+// The options of `crema serve`, after they were checked.
+#pragma once
+
+#include "config/address.hpp"
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace crema::cli::serving {
+
+constexpr uint16_t default_port = 6379;
+
+/// The other ports of a node follow from its client port. The distances are not round, so that nodes on neighbouring or
+/// round ports miss each other, and also the ports of Redis Cluster (16379) and Sentinel (26379).
+constexpr uint16_t port_beside(uint16_t port, uint16_t distance) {
+  return static_cast<uint16_t>(port <= UINT16_MAX - distance ? port + distance : port - distance);
+}
+constexpr uint16_t peer_port_for(uint16_t port) { return port_beside(port, 10111); }
+constexpr uint16_t http_port_for(uint16_t port) { return port_beside(port, 2011); }
+
+struct serve_options {
+  uint16_t port = default_port;
+  std::optional<uint16_t> peer_port, http_port;
+  std::vector<std::string> bind; ///< Numeric addresses; at least one.
+  std::string http_bind = "127.0.0.1";
+  std::optional<config::address> advertise;
+  std::optional<config::address> join; ///< The client port or the peer port of a member.
+  std::string dir;
+  std::string password; ///< Empty: not given. The same holds for the next three.
+  std::string secret;   ///< As in a secret file: one per line.
+  std::string name;
+  std::string config_file;
+  std::optional<bool> protected_mode;
+  uint16_t nodes = 0;       ///< Not 0: run a cluster of so many processes.
+  uint16_t local_nodes = 0; ///< Not 0: this node is one of such a cluster.
+
+  uint16_t own_peer_port() const { return peer_port.value_or(peer_port_for(port)); }
+};
+
+/// Both run until SIGTERM or SIGINT. @returns the exit code.
+int serve_node(const serve_options& options);
+int serve_local_cluster(const serve_options& options);
+
+} // namespace crema::cli::serving

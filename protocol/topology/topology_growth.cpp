@@ -1,0 +1,89 @@
+#include "protocol/topology/topology_growth.hpp"
+
+#include "base/counted_noun.hpp"
+#include "base/text.hpp"
+#include "protocol/topology/topology_draft.hpp"
+#include "protocol/topology/topology_roles.hpp"
+
+#include <algorithm>
+
+namespace crema::protocol {
+
+namespace {
+
+template <class Condition>
+std::string members_that(const ring& now, Condition fits) {
+  std::vector<std::string> names;
+  for (const auto& m : now.members)
+    if (fits(m))
+      names.push_back(m.name);
+  return joined(names);
+}
+
+/// New members vote only when they have their data, and a majority knows that only when the change has settled.
+std::string safety_in_change(const ring& now, size_t voters, const std::function<bool(node_id)>& is_up) {
+  auto joining = members_that(now, [](const member& m) { return m.state == member_state::joining; });
+  auto text = joining.empty() ? "a change is under way (crema ctl jobs --watch)" : "copying the data to " + joining;
+  if (auto cure = cure_of_stalled_change(now, is_up); !cure.empty())
+    text += "; that waits for " + cure;
+  if (voters < served_copies)
+    text += "; the cluster does not yet survive the loss of a node";
+  return text;
+}
+
+std::string safety_of_three_or_more(const ring& now, const std::function<bool(node_id)>& is_up) {
+  std::set<node_id> lagging;
+  std::vector<std::string> fragile;
+  for (const auto& b : now.buckets) {
+    if ((b.has_primaries() ? b.min_in_sync_of(b.n) : std::max(b.r, b.w)) >= b.n)
+      fragile.push_back(b.name);
+    if (b.has_primaries())
+      for (const auto& [node, partitions] : condition_of(now, b, is_up).lagging)
+        lagging.insert(node);
+  }
+  if (auto down = members_that(now, [&](const member& m) { return !is_up(m.id); }); !down.empty())
+    return "cannot reach " + down + ", so the loss of another node may stop the cluster";
+  if (auto behind = members_that(now, [&](const member& m) { return lagging.count(m.id) > 0; }); !behind.empty())
+    return "waiting for " + behind + " to catch up; until then the loss of another node may stop the cluster";
+  if (!fragile.empty())
+    return "the loss of a node stops only the buckets that need all of their copies: " + joined(fragile);
+  return "the cluster survives the loss of any one node";
+}
+
+} // namespace
+
+or_refused<topology_plan> plan_admission(const ring& now, const new_node& node, const planning& given) {
+  auto staying = static_cast<uint32_t>(
+      std::count_if(now.members.begin(), now.members.end(), [](const member& m) { return m.stays(); }));
+  std::vector<topology_change> changes{join_node{node}};
+  for (const auto& b : now.buckets)
+    if (staying < served_copies && numbers_to_be(now, b).n == staying) {
+      set_bucket more{b.name, {}};
+      more.settings.n = staying + 1;
+      changes.emplace_back(std::move(more));
+    }
+  auto planned = plan_topology(now, changes, given);
+  if (auto* plan = std::get_if<topology_plan>(&planned); plan != nullptr && plan->after.job) {
+    auto& words = plan->after.job->changes; // One line per bucket would bury the name of the node in every log line.
+    words.resize(words.size() - (changes.size() - 1));
+  }
+  return planned;
+}
+
+std::string safety_of(const ring& now, const std::function<bool(node_id)>& is_up) {
+  auto voters = static_cast<size_t>(
+      std::count_if(now.members.begin(), now.members.end(), [](const member& m) { return m.votes(); }));
+  auto copies = std::min<size_t>(now.buckets.front().n, voters);
+  auto head = number(voters, "node") + ", " + std::to_string(copies) + (copies == 1 ? " copy: " : " copies: ");
+  if (auto cure = cure_of_minority(now, is_up); !cure.empty())
+    return head + "this node waits for " + cure;
+  if (now.job)
+    return head + safety_in_change(now, voters, is_up);
+  if (voters == 1)
+    return head + "the data survives a restart, but not the loss of this node";
+  if (voters == 2)
+    return head + "two nodes do not yet survive the loss of one, because the other has no majority. Add a third node";
+  return head + safety_of_three_or_more(now, is_up);
+}
+
+} // namespace crema::protocol

@@ -1,0 +1,29 @@
+// A cluster that `crema serve` has founded admits nodes without an operator (docs/internals/membership.md, "Growth").
+#pragma once
+
+#include "protocol/topology/topology_plan.hpp"
+
+#include <functional>
+#include <string>
+
+namespace crema::protocol {
+
+namespace setting {
+constexpr const char* served = "serve"; ///< Set by the founder before it serves clients, and never removed.
+} // namespace setting
+
+/// The dbs 0 to 15, which such a cluster begins with.
+constexpr uint16_t served_dbs = 16;
+/// Copies rise with the members until there are so many.
+constexpr uint32_t served_copies = 3;
+
+inline bool is_served(const ring& x) { return x.settings.count(setting::served) > 0; }
+
+/// The ordinary plan that lets `node` join, and gives it a copy of each bucket that has one on every member.
+/// Invariant: no member leaves, no bucket loses a copy, and none rises above served_copies.
+or_refused<topology_plan> plan_admission(const ring& now, const new_node& node, const planning& given);
+
+/// One sentence about the failures that the cluster survives now.
+std::string safety_of(const ring& now, const std::function<bool(node_id)>& is_up);
+
+} // namespace crema::protocol
