@@ -1,5 +1,6 @@
 # The Debian package in a container: it is built in the first stage, and only installed in the second one.
 #   docker build -t crema -f scripts/container/Dockerfile .
+#   docker run -p 6379:6379 -v crema:/var/lib/crema -e CREMA_REQUIREPASS=PASSWORD crema serve
 FROM debian:bookworm-slim AS build
 COPY . /crema
 RUN /crema/scripts/package
@@ -13,5 +14,8 @@ COPY scripts/container/three-nodes.json /etc/crema/three-nodes.json
 USER crema
 WORKDIR /var/lib/crema
 VOLUME /var/lib/crema
+# For `serve`: its directory, and its ports for clients and for other nodes.
+ENV CREMA_DIR=/var/lib/crema/serve
+EXPOSE 6379 16490
 ENTRYPOINT ["/usr/bin/crema"]
 CMD ["node", "--config", "/etc/crema/crema.json"]

@@ -41,6 +41,7 @@ class Install(unittest.TestCase):
         self.assertEqual({str(path.relative_to(self.root)) for path in self.root.rglob("*") if path.is_file()}, examples | {
             "usr/bin/crema",
             "usr/lib/systemd/system/crema.service",
+            "usr/lib/systemd/system/crema-serve.service",
             "usr/share/bash-completion/completions/crema",
             "usr/share/doc/crema/changelog.gz",
             "usr/share/doc/crema/copyright",
@@ -51,9 +52,11 @@ class Install(unittest.TestCase):
 
     def test_the_unit_starts_the_installed_binary(self):
         unit = (self.root / "usr/lib/systemd/system/crema.service").read_text()
-        self.assertIn("\nExecStart=/usr/bin/crema node --config /etc/crema/crema.json ", unit)
+        self.assertIn("=-/etc/default/crema\nExecStart=/usr/bin/crema node --config /etc/crema/crema.json $CREMA_OPTIONS\n", unit)
         self.assertIn("\nType=notify\n", unit)
         self.assertNotRegex(unit, "@[a-z]+@")
+        unit = (self.root / "usr/lib/systemd/system/crema-serve.service").read_text()
+        self.assertIn("=-/etc/default/crema-serve\nExecStart=/usr/bin/crema serve --dir /var/lib/crema/serve\n", unit)
 
     def test_the_packaged_configuration_is_accepted(self):
         said = output_of(self.binary, "config", "check", ROOT / "cmake/package/crema.json")

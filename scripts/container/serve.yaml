@@ -1,0 +1,34 @@
+# Three nodes with the dbs 0 to 15 of Redis, which this machine reaches at the ports 6379 to 6381:
+#   CREMA_REQUIREPASS=PASSWORD CREMA_SECRET=SECRET docker compose -f scripts/container/serve.yaml up --build
+name: crema-serve
+
+x-node: &node
+  image: crema
+  pull_policy: never
+  environment:
+    CREMA_REQUIREPASS: ${CREMA_REQUIREPASS:?the password for clients}
+    CREMA_SECRET: ${CREMA_SECRET:?the cluster secret, of at least 16 characters}
+
+services:
+  n1:
+    <<: *node
+    build:
+      context: ../..
+      dockerfile: scripts/container/Dockerfile
+    command: serve --advertise n1
+    ports: ["127.0.0.1:6379:6379"]
+    volumes: ["n1:/var/lib/crema"]
+  n2:
+    <<: *node
+    depends_on: [n1]
+    command: serve --advertise n2 --join n1
+    ports: ["127.0.0.1:6380:6379"]
+    volumes: ["n2:/var/lib/crema"]
+  n3:
+    <<: *node
+    depends_on: [n1]
+    command: serve --advertise n3 --join n1
+    ports: ["127.0.0.1:6381:6379"]
+    volumes: ["n3:/var/lib/crema"]
+
+volumes: {n1: {}, n2: {}, n3: {}}
