@@ -22,7 +22,7 @@ namespace crema {
 ///   21  rings with min_in_sync; a backup refuses a log with a gap
 ///   22  replica_op::past in reads; buckets with a copy on every node of a group; sync times in beacons; relayed
 ///   messages
-///   23  collections and their pages, blocking commands, and rings with settings
+///   23  collections and their pages, blocking commands, rings with settings, client notes, and the Sentinel master
 constexpr uint16_t message_version_oldest = 12;
 constexpr uint16_t message_version_newest = 23;
 /// A node that speaks an older one cannot be in a cluster with other than eventual buckets.
