@@ -249,14 +249,19 @@ result<void> batch_writer::save() {
 }
 
 result<void> batch_writer::wipe(const bucket_facts& bucket, const std::string& slots) {
+  return delete_keys(bucket,
+                     [named = slots_in(slots)](const std::string& key) { return named[protocol::slot_of(key)]; });
+}
+
+result<void> batch_writer::delete_keys(const bucket_facts& bucket,
+                                       const std::function<bool(const std::string&)>& is_chosen) {
   CREMA_CHECK(settle());
-  auto is_chosen = slots_in(slots);
   return target_.list_keys(bucket, [&](command_words& keys) -> result<bool> {
     std::vector<command_words> deletions;
     size_t bytes = 0;
     for (auto& key : keys) {
       bytes += key.size();
-      if (is_chosen[protocol::slot_of(key)])
+      if (is_chosen(key))
         deletions.push_back({"DEL", std::move(key)});
       if (bytes > transaction_weight_max || (&key == &keys.back() && !deletions.empty())) {
         CREMA_CHECK(rewrite(bucket, std::exchange(deletions, {})));

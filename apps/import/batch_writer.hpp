@@ -55,6 +55,7 @@ public:
   result<void> save();
   /// Deletes the keys in these slots (see stream_progress).
   result<void> wipe(const bucket_facts& bucket, const std::string& slots);
+  result<void> delete_keys(const bucket_facts& bucket, const std::function<bool(const std::string&)>& is_chosen);
   /// Reports a write that cannot be applied. Fails, and records that in the checkpoint, unless it may be left out.
   result<void> refuse(const std::string& what);
   /// Ends the import. @pre The checkpoint is finishing.

@@ -21,6 +21,16 @@ result<void> begin_anew(batch_writer& writer, bool has_remains) {
   return {};
 }
 
+/// An interrupted run may have left the temporary keys of staged_collection.hpp. With --merge they could belong to
+/// another program, and are left to expire.
+result<void> delete_staged_keys(batch_writer& writer) {
+  auto is_staged = [](const std::string& key) { return key.rfind("crema:partial:{", 0) == 0; };
+  for (const auto* bucket : writer.claimed())
+    if (bucket->strong && !has_transactions(*bucket) && !writer.options().merge)
+      CREMA_CHECK(writer.delete_keys(*bucket, is_staged));
+  return {};
+}
+
 result<void> replay_files(const std::vector<byte_file>& files, const survey& found, batch_writer& writer) {
   auto has_log = found.commands() > 0;
   held_expiry expiry{writer, has_log ? held_expiry::scope::all : held_expiry::scope::none};
@@ -78,8 +88,7 @@ result<void> import_files(const import_options& options, std::vector<byte_file>&
   if (is_resumed)
     remark(continues ? "continuing the unfinished import" : "the unfinished import begins again");
   CREMA_CHECK(found.prepare(writer, left_out, false));
-  if (!continues)
-    CREMA_CHECK(begin_anew(writer, is_resumed));
+  CREMA_CHECK(continues ? delete_staged_keys(writer) : begin_anew(writer, is_resumed));
   if (auto replayed = replay_files(files, found, writer); !replayed)
     return unfinished(replayed.error());
   report_left_out(left_out);

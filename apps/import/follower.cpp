@@ -39,7 +39,8 @@ void follower::begin_stream() {
   discarded_ = polled_offset_ = 0;
   is_polled_ = false;
   in_.emplace(seen_.stream);
-  player_.emplace(writer_, expiry_).select(writer_.state().streams[index_].selected_db);
+  player_.emplace(writer_, expiry_)
+      .begin_stream(writer_.state().streams[index_].selected_db, server_.is_before_redis_7());
   link_.acknowledge(generation_, applied_);
 }
 

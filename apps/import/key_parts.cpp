@@ -2,7 +2,6 @@
 
 #include "commands/numbers.hpp"
 #include "config/json_reader.hpp"
-#include "protocol/modes/strong/records.hpp"
 
 namespace crema::cli::importer {
 
@@ -174,10 +173,11 @@ struct payload_handler final : source_handler {
 } // namespace
 
 std::string flaw_of_key(const std::string& key) {
-  return key.empty()                                                ? "an empty name"
-         : key.size() > key_bytes_max                               ? "a name of more than 64 KiB"
-         : key == marker_key || protocol::strong::is_page_name(key) ? "a name that crema reserves"
-                                                                    : "";
+  constexpr std::string_view reserved_prefix = "\xff\xfe\xc0page\xf5"; // See docs/reference/differences.md.
+  return key.empty()                                               ? "an empty name"
+         : key.size() > key_bytes_max                              ? "a name of more than 64 KiB"
+         : key == marker_key || key.rfind(reserved_prefix, 0) == 0 ? "a name that crema reserves"
+                                                                   : "";
 }
 
 result<void> read_rdb(rdb::source& in, source_handler& out, const std::function<result<void>()>& after_part) {

@@ -152,7 +152,9 @@ private:
   /// Tells the user where the import stands. @returns true if it may be finished.
   result<bool> judge() {
     auto is_reachable = all([](const follower& x) { return x.is_reachable(); });
-    if (is_reachable || !all([](const follower& x) { return x.seen().generation > 0; }))
+    auto awaits_snapshot = all([](const follower& x) { return !x.seen().is_failing; }) &&
+                           !all([](const follower& x) { return x.seen().is_connected; });
+    if (is_reachable || awaits_snapshot)
       reachable_at_ = clock::now();
     auto has_caught_up = is_reachable && all([](const follower& x) { return x.applied() >= x.polled_offset(); });
     auto is_quiet = is_reachable && polled_at_ - written_at_ >= quiet_min;

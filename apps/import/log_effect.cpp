@@ -36,7 +36,7 @@ log_effect ignoring(const char* note) {
 /// Each function handles one family of commands. A failure means that the arguments are invalid.
 class translator {
 public:
-  translator(command_words& words, const expiry_translation& expiry) : words_(words), in_(words, 1), expiry_(expiry) {}
+  translator(command_words& words, const log_context& context) : words_(words), in_(words, 1), context_(context) {}
 
   result<log_effect> nothing() { return log_effect{}; }
   result<log_effect> flushdb() { return log_effect{effect_kind::flush_db}; }
@@ -149,7 +149,7 @@ public:
     CREMA_TRY(auto at, stored_time(words_[2], unit_of_command(), to_lower(words_[0].back()) != 't'));
     words_[0] = "PEXPIREAT";
     words_[2] = std::to_string(at);
-    if (!expiry_.keeps_order)
+    if (!context_.keeps_order)
       words_.resize(3);
     return writing(std::move(words_));
   }
@@ -188,6 +188,18 @@ public:
 
   result<log_effect> xdelex() {
     return has_option({"delref", "acked"}, "ids") ? lacking("an option that crema lacks") : on_listed("XDEL", "ids");
+  }
+
+  /// A log has "XCLAIM key group consumer 0 id TIME ms RETRYCOUNT n FORCE JUSTID [LASTID id]". Since Redis 7 this drops
+  /// a pending entry that is no longer in the stream, while older servers keep it.
+  result<log_effect> xclaim() {
+    const auto& w = words_;
+    if (!context_.is_before_redis_7 || w.size() < 12 || !iequals(w[6], "time") || !iequals(w[8], "retrycount"))
+      return writing(std::move(words_));
+    auto x = writing({"KV.XPENDING", w[1], w[2], w[3], w[5], w[7], w[9]});
+    if (w.size() == 14) // No entry has the id 0-0.
+      x.commands.push_back({"XCLAIM", w[1], w[2], w[3], "0", "0-0", w[12], w[13]});
+    return x;
   }
 
   /// A master turns "~" into the exact result, and leaves a LIMIT that must then be ignored.
@@ -241,9 +253,9 @@ private:
   result<uint64_t> stored_time(std::string_view number, int64_t unit_ms, bool is_relative) const {
     CREMA_TRY(auto at, commands::parse_integer(number));
     if (__builtin_mul_overflow(at, unit_ms, &at) ||
-        __builtin_add_overflow(at, static_cast<int64_t>(is_relative ? expiry_.now_ms : 0), &at))
+        __builtin_add_overflow(at, static_cast<int64_t>(is_relative ? context_.now_ms : 0), &at))
       return commands::invalid_expiry(words_[0]);
-    return expiry_.stored(static_cast<uint64_t>(std::max<int64_t>(at, 1)));
+    return context_.stored(static_cast<uint64_t>(std::max<int64_t>(at, 1)));
   }
 
   /// @returns 0 unless EX, PX, EXAT or PXAT comes next.
@@ -302,7 +314,7 @@ private:
 
   command_words& words_;
   argument_reader in_;
-  const expiry_translation& expiry_;
+  const log_context& context_;
 };
 
 using translation = result<log_effect> (translator::*)();
@@ -337,6 +349,7 @@ translation translation_for(const std::string& name) {
              {"hgetex", &t::hgetex},
              {"hsetex", &t::hsetex},
              {"xdelex", &t::xdelex},
+             {"xclaim", &t::xclaim},
              {"xadd xtrim", &t::xadd_or_xtrim}})
       for (auto one : split(names))
         all.emplace(one, function);
@@ -375,12 +388,12 @@ log_effect checked(log_effect x) {
 
 } // namespace
 
-log_effect effect_of(command_words command, const expiry_translation& expiry) {
+log_effect effect_of(command_words command, const log_context& context) {
   constexpr size_t shown_bytes_max = 100;
   auto name = to_lower(command[0]);
   auto first = command.size() > 1 ? command[1].substr(0, shown_bytes_max) : "";
   auto translate = translation_for(name);
-  auto translated = translate != nullptr ? (translator{command, expiry}.*translate)() : writing(std::move(command));
+  auto translated = translate != nullptr ? (translator{command, context}.*translate)() : writing(std::move(command));
   auto x = translated ? checked(std::move(*translated))
                       : lacking("arguments that crema does not accept (" + translated.error().text + ")");
   if (!x.unsupported.empty())

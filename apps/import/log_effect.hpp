@@ -36,13 +36,14 @@ struct log_effect {
   std::string unsupported{};
 };
 
-struct expiry_translation {
+struct log_context {
   uint64_t now_ms = 0;                        ///< Relative times count from here.
   std::function<uint64_t(uint64_t)> stored{}; ///< Maps a time to the one that is stored (held_expiry.hpp).
   bool keeps_order = true;                    ///< False if `stored` can reverse the order of two times.
+  bool is_before_redis_7 = false;
 };
 
 /// @pre The command has a word.
-log_effect effect_of(command_words command, const expiry_translation& expiry);
+log_effect effect_of(command_words command, const log_context& context);
 
 } // namespace crema::cli::importer

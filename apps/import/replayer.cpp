@@ -3,6 +3,7 @@
 #include "apps/import/barrier_writes.hpp"
 #include "apps/import/log_reader.hpp"
 #include "apps/import/survey.hpp"
+#include "base/whole_number.hpp"
 #include "config/json_reader.hpp"
 
 #include <fmt/format.h>
@@ -90,6 +91,11 @@ result<void> replayer::on_function(const std::string& code) {
   return change_functions({log_effect::kind::load_functions, {}, {code}});
 }
 
+void replayer::on_aux(std::string_view name, std::string_view value) {
+  if (name == "redis-ver")
+    is_before_redis_7_ = protocol::parse_whole<unsigned>(value.substr(0, value.find('.'))).value_or(7) < 7;
+}
+
 result<void> replayer::on_command(command_words&& command) {
   return apply(std::move(command), position_ + 1, writer_.target().now_ms());
 }
@@ -99,7 +105,8 @@ result<void> replayer::apply(command_words&& command, uint64_t offset, uint64_t 
   if (command.empty())
     return end_record();
   in_multi_ = is_in_multi_after(command, in_multi_);
-  auto x = effect_of(std::move(command), {received_ms, [this](uint64_t at) { return expiry_.stored(at); }, !is_live()});
+  auto x = effect_of(std::move(command),
+                     {received_ms, [this](uint64_t at) { return expiry_.stored(at); }, !is_live(), is_before_redis_7_});
   if (!x.unsupported.empty() && writer_.options().bucket_for(selected_)) {
     note_write();
     CREMA_CHECK(report(fmt::format("db {}, {}", selected_, x.unsupported)));

@@ -16,13 +16,17 @@ public:
   // Each record of a file is one position.
   result<void> on_part(key_part&& part) override;
   result<void> on_function(const std::string& code) override;
+  void on_aux(std::string_view name, std::string_view value) override;
   void on_log() override { selected_ = 0; }
   result<void> on_command(command_words&& command) override;
 
   /// A command of a replication stream. Fails with errc::behind if the source has to be copied again.
   /// @param offset the end of the command. @param received_ms relative times count from here.
   result<void> apply(command_words&& command, uint64_t offset, uint64_t received_ms);
-  void select(uint64_t db) { selected_ = db; }
+  void begin_stream(uint64_t selected_db, bool is_before_redis_7) {
+    selected_ = selected_db;
+    is_before_redis_7_ = is_before_redis_7;
+  }
   bool is_in_multi() const { return in_multi_; }
   /// Commits all that was applied, and waits for it.
   result<void> flush();
@@ -64,7 +68,7 @@ private:
   std::vector<deletion> deletions_; ///< The deletions of single keys since the last other write.
   uint64_t position_ = 0, selected_ = 0, last_write_ = 0;
   uint64_t keys_ = 0, expired_keys_ = 0, writes_ = 0;
-  bool in_multi_ = false;
+  bool in_multi_ = false, is_before_redis_7_ = false;
 };
 
 } // namespace crema::cli::importer

@@ -102,6 +102,7 @@ void replica_link::run() {
     {
       std::lock_guard lock{mutex_};
       status_.is_connected = is_streaming_ = false;
+      status_.is_failing = true;
       if (problem.why == errc::storage_failure || (problem.why == errc::removed && status_.generation == 0)) {
         status_.end = problem;
         return;
@@ -142,6 +143,9 @@ result<void> replica_link::begin_generation(socket_source& in, const std::string
   auto is_full = words[0] == "+FULLRESYNC" && words.size() == 3 && protocol::parse_whole<uint64_t>(words[2]);
   if (!is_full && (words[0] != "+CONTINUE" || next.replication_id.empty()))
     return refusal_of_source(answer.substr(1));
+  std::unique_lock lock{mutex_};
+  status_.is_failing = next.is_failing = false;
+  lock.unlock();
   if (words.size() > 1)
     next.replication_id = words[1];
   if (is_full) {
@@ -158,7 +162,7 @@ result<void> replica_link::begin_generation(socket_source& in, const std::string
     next.start = next.received;
     ++next.generation;
   }
-  std::lock_guard lock{mutex_};
+  lock.lock();
   if (is_new) {
     status_ = next;
     applied_ = 0;

@@ -23,6 +23,7 @@ public:
     uint64_t start = 0;
     uint64_t received = 0; ///< The end of the last complete command or transaction.
     bool is_connected = false;
+    bool is_failing = false; ///< The last attempt has failed, and the master has not accepted another one.
     /// The link has ended. errc::removed: the master does not allow replication.
     std::optional<failure> end;
   };

@@ -58,7 +58,7 @@ private:
     CREMA_TRY(auto dump, call({"FUNCTION", "DUMP"}, true));
     if (!dump.is_error() && dump.text.size() >= footer_bytes)
       out_.append(dump.text, 0, dump.text.size() - footer_bytes);
-    else if (has_absolute_expiry_) // Older servers have no functions.
+    else if (dump.text.rfind("ERR unknown", 0) != 0 || has_absolute_expiry_) // Older servers have no functions.
       remark("the source refuses FUNCTION DUMP, so its function libraries are not seen");
     return {};
   }

@@ -52,7 +52,7 @@ result<std::vector<byte_file>> open_manifest(const fs::path& manifest, const std
     const auto &name = fields["file"], &type = fields["type"];
     if (name.empty() || name.find('/') != std::string::npos || (type != "b" && type != "i" && type != "h") ||
         (type == "b" && std::exchange(has_base, true)))
-      return fail(manifest.string() + " has an invalid line: " + config::quoted(*line));
+      return fail(fmt::format("{} has an invalid line: {}", manifest.string(), config::quoted(*line)));
     if (type == "h")
       continue;
     CREMA_TRY(auto file, byte_file::open(manifest.parent_path() / name, spool_dir));

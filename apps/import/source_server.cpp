@@ -74,6 +74,7 @@ result<source_server> source_server::find(const redis_url& url, const tls::files
   if (info->text.rfind("DENIED", 0) == 0)
     return fail("the source refuses the connection: " + info->text);
   x.has_absolute_expiry_ = !probe->is_error() || probe->text.rfind("MOVED", 0) == 0;
+  x.is_before_redis_7_ = probe->text.rfind("ERR unknown", 0) == 0;
   auto mode = info_field(info->text, "redis_mode") + info_field(info->text, "server_mode");
   if (mode == "sentinel")
     return fail("the source is a Sentinel: name its master, which SENTINEL GET-MASTER-ADDR-BY-NAME returns");

@@ -31,7 +31,9 @@ public:
   const std::vector<master>& masters() const { return masters_; }
   /// The URL without the login.
   std::string name() const { return "redis://" + to_string(url_.where); }
-  /// Before Redis 7 a server tells and replicates expiry times relative to its clock, which makes them inexact.
+  /// Such a server tells and replicates expiry times relative to its clock, which makes them inexact.
+  bool is_before_redis_7() const { return is_before_redis_7_; }
+  /// True if PEXPIRETIME exists and is allowed.
   bool has_absolute_expiry() const { return has_absolute_expiry_; }
   uint64_t expiry_tolerance_ms() const { return has_absolute_expiry_ ? 0 : 5000; }
 
@@ -39,7 +41,7 @@ private:
   redis_url url_;
   std::shared_ptr<SSL_CTX> tls_;
   std::vector<master> masters_;
-  bool has_absolute_expiry_ = false;
+  bool is_before_redis_7_ = false, has_absolute_expiry_ = false;
 };
 
 /// The bytes that a server sends, for replies that are too large to hold in memory. Fails after a minute of silence.

@@ -46,7 +46,7 @@ result<survey> survey::of(std::vector<byte_file>& files, bool quiet) {
     x.stream_dbs_.push_back(0);
     auto complete = read_source_file(file, x, after_record);
     if (!complete)
-      return fail(file.name + ": " + complete.error().text + "; nothing was written");
+      return fail(fmt::format("{}: {}; nothing was written", file.name, complete.error().text));
     done += file.size;
     if (*complete == file.size)
       continue;
@@ -108,7 +108,7 @@ void survey::on_aux(std::string_view name, std::string_view value) {
 
 result<void> survey::on_command(command_words&& command) {
   using kind = log_effect::kind;
-  static const expiry_translation unchanged{0, [](uint64_t at) { return at; }};
+  static const log_context unchanged{0, [](uint64_t at) { return at; }};
   auto x = effect_of(std::move(command), unchanged);
   if (x.what == kind::restore) {
     auto read = read_restored(x.words[1], x.words[0], 0, [](key_part&& /*part*/) { return result<void>{}; });
@@ -150,7 +150,8 @@ result<void> survey::check_libraries(batch_writer& writer) const {
   CREMA_TRY(auto present, writer.target().libraries());
   for (const auto& [name, code] : libraries_)
     if (present.count(name) > 0 && present[name] != code && writer.state().libraries.count(name) == 0)
-      return fail("the cluster has another function library " + name + ": delete it, or replace it with --flush");
+      return fail(
+          fmt::format("the cluster has another function library {}: delete it, or replace it with --flush", name));
   return {};
 }
 

@@ -60,6 +60,7 @@ public:
       ++keys_;
     }
     expectation x{keys_, part.db, (*bucket)->db, part.key, part.content.expires_at, is_first, {}};
+    awaited_bytes_ += part.value.size() + part.content.bytes();
     pipeline::request request;
     request.commands.push_back({"PEXPIRETIME", part.key});
     x.probes = probes_.of(std::move(part));
@@ -67,7 +68,10 @@ public:
       request.commands.push_back(std::move(one.question));
     request.answered = [this, x = std::move(x)](const auto& replies) { judge(x, replies); };
     CREMA_TRY(nodes_, target_.nodes_in(**bucket));
-    if (!nodes_->send(std::move(request)))
+    // The pipeline bounds the size of the questions, but not that of the expected replies.
+    auto is_full = awaited_bytes_ > awaited_bytes_max;
+    awaited_bytes_ = is_full ? 0 : awaited_bytes_;
+    if (!nodes_->send(std::move(request)) || (is_full && !nodes_->finish()))
       return target_.lost();
     return {};
   }
@@ -103,6 +107,8 @@ public:
   uint64_t differences() const { return differences_.count(); }
 
 private:
+  static constexpr uint64_t awaited_bytes_max = uint64_t{4} << 20;
+
   struct expectation {
     uint64_t number, source_db, db;
     std::string key;
@@ -179,7 +185,7 @@ private:
   findings differences_;
   std::set<uint64_t> missing_dbs_;
   std::map<uint64_t, uint64_t> shared_keys_; ///< The number of keys that both sides have, by the db of the bucket.
-  uint64_t keys_ = 0, last_reported_ = 0;
+  uint64_t keys_ = 0, last_reported_ = 0, awaited_bytes_ = 0;
 };
 
 } // namespace

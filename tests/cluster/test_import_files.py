@@ -21,8 +21,8 @@ class FileCase(ImportCase):
 class RdbFiles(FileCase):
     def test_every_type_arrives_and_verify_finds_each_kind_of_difference(self):
         source, node = Redis(self), self.target()
-        source.run(every_type("", 300) + [("FUNCTION", "LOAD", LIBRARY % ("lib", "lib")), ("XDEL", "stream", "2-1"),
-                                           ("SET", "over", 1, "PX", 1)])
+        source.run(every_type("", 300) + [("FUNCTION", "LOAD", LIBRARY % ("lib", "lib")), ("XDEL", "stream", "2-1")])
+        source.run([("SET", "over", 1, "PX", 1)])
         source.run(every_type("other "), db=1)
         dump = source.save()
         self.run_import(node, dump)
@@ -126,7 +126,7 @@ class AppendOnlyFiles(FileCase):
         node = self.target()
         count = 3000
         log = self.file(log_of(*(command for n in range(count) for command in (("SELECT", n % 2), ("RPUSH", "list", n)))))
-        for end in (Importer.kill, lambda x: x.interrupt(1)):
+        for end in (lambda x: x.interrupt(1), Importer.kill):
             before = node.ask("LLEN", "list")
             importer = Importer(self, node, log, "--rate", 50)
             wait_until(lambda: node.ask("LLEN", "list") > before, PATIENCE, "the import has begun")
@@ -134,6 +134,12 @@ class AppendOnlyFiles(FileCase):
         self.assertIn("holds an unfinished import", self.run_import(node, self.file(log_of(("SET", "a", 1))), code=1))
         self.assertIn("continuing", self.run_import(node, log))
         self.assertEqual(content(node, (0, 1)), {(db, b"list"): ([b"%d" % n for n in range(db, count, 2)], -1) for db in (0, 1)})
+
+    def test_a_batch_whose_replies_are_too_large_is_split(self):
+        node = self.target()
+        rotations = [("RPOPLPUSH", "list", "list"), ("INCR", "count")] * 8
+        self.run_import(node, self.file(log_of(("RPUSH", "list", "x" * (8 << 20)), *rotations)))
+        self.assertEqual((node.ask("GET", "count"), node.ask("LLEN", "list"), node.ask("DBSIZE")), (b"8", 1, 2))
 
     def test_a_write_that_fails_stops_the_import(self):
         node = self.target()

@@ -86,16 +86,19 @@ class Replication(ImportCase):
         self.assertIn("continuing at", self.run_import(node, source.url, "--once"))
         self.assert_same(source, node)
 
-    def test_an_expiry_is_held_when_it_comes_near(self):
-        source, node = Redis(self), self.target()
-        importer = Importer(self, node, source.url, "--hold", 4).wait_for("in sync")
-        source.run([("SET", "kept", 1), ("SET", "soon", 1, "PX", 4500), ("WAIT", 1, 0)])
-        importer.wait_for("safe to switch")
-        # On a busy machine the sweep can be late. The source is then copied again, and the key is held as well.
-        wait_until(lambda: node.ask("PTTL", "soon") > 10**15 or "copied again" in importer.output() or not source.ask("EXISTS", "soon"),
-                   PATIENCE, "the expiry is held")
+    def test_an_expiry_is_held_when_it_comes_near_and_a_long_interruption_means_a_new_copy(self):
+        source, node = Redis(self, "--enable-debug-command", "yes"), self.target()
+        importer = Importer(self, node, source.url, "--hold", 2).wait_for("in sync")
+        source.run([("DEBUG", "SET-ACTIVE-EXPIRE", 0), ("SET", "soon", 1, "PX", 2500)])
+        wait_until(lambda: node.ask("PTTL", "soon") > 10**15, PATIENCE, "the expiry is held")
         wait_until(lambda: not source.ask("EXISTS", "soon"), PATIENCE, "the key expires")
-        wait_until(lambda: node.ask("KEYS", "[ks]*") == [b"kept"], PATIENCE, "the deletion arrives")
+        source.run([("SET", "saved", 1, "PX", 3000), ("SET", "done", 1)])
+        wait_until(lambda: node.ask("EXISTS", "done") and not node.ask("EXISTS", "soon"), PATIENCE, "the deletion and the new keys arrive")
+        importer.kill()
+        source.run([("PERSIST", "saved")])
+        wait_until(lambda: not 0 <= node.ask("PTTL", "saved") < 10**15, PATIENCE, "the key has expired in crema, unless it is held")
+        self.run_import(node, source.url, "--once")
+        self.assert_same(source, node)
 
 
 class OtherSources(ImportCase):
@@ -126,8 +129,8 @@ class OtherSources(ImportCase):
         source = Redis(self, "--tls-port", port, "--tls-cert-file", certificate, "--tls-key-file", key, "--tls-auth-clients", "no",
                        password="hunter2")
         source.run(every_type("", 20) + [("ACL", "SETUSER", "replica", "on", ">p@ss", "+psync", "+replconf", "+ping"),
-                                          ("ACL", "SETUSER", "reader", "on", ">secret", "~*", "+@all", "-psync", "-sync"),
-                                          ("FUNCTION", "LOAD", LIBRARY % ("lib", "lib")), ("SELECT", 1), ("SET", "other", 1)])
+                                         ("ACL", "SETUSER", "reader", "on", ">secret", "~*", "+@all", "-psync", "-sync"),
+                                         ("FUNCTION", "LOAD", LIBRARY % ("lib", "lib")), ("SELECT", 1), ("SET", "other", 1)])
         node = self.target()
         self.assertIn("needs a password", self.run_import(node, source.url, code=1))
         self.assertNotIn("guess", self.run_import(node, f"redis://:guess@127.0.0.1:{source.port}", code=1))
