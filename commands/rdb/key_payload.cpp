@@ -73,7 +73,7 @@ void encode_collection(collection from, collection_encoder& out) {
   });
 }
 
-const read_options payload_limits{request_bytes_max, std::nullopt, request_bytes_max};
+const read_options payload_limits{exchange_bytes_max, std::nullopt, request_bytes_max};
 
 /// Finds everything that would make payload_builder fail halfway.
 class payload_checker final : public visitor {
@@ -94,18 +94,18 @@ public:
   result<void> set_member(std::string_view member) override { return check(member); }
   result<void> zset_member(std::string_view member, double /*score*/) override { return check(member); }
   result<void> hash_field(std::string_view field, std::string_view value, uint64_t /*expires_at_ms*/) override {
-    CREMA_CHECK(check(field));
-    return check(value);
+    return check(field.size() > value.size() ? field : value);
   }
   result<void> stream_entry(stream_id /*id*/, const std::vector<std::string_view>& fields) override {
     size_t entry_bytes = 0;
+    std::string_view longest;
     for (auto word : fields) {
-      CREMA_CHECK(check(word));
       entry_bytes += word.size();
+      longest = word.size() > longest.size() ? word : longest;
     }
     if (entry_bytes > exchange_bytes_max) // No reply could hold the entry.
       return too_large(exchange_bytes_max);
-    return {};
+    return check(longest);
   }
   result<void> stream_group(std::string_view name, stream_id /*last_id*/, std::optional<int64_t> /*read*/) override {
     return check(name);
@@ -118,9 +118,14 @@ private:
                 " bytes");
   }
 
+  /// A payload of 1 MB can expand to 40 million elements, which would occupy the primary for minutes.
   result<void> check(std::string_view element) {
+    constexpr uint64_t elements_max = 4'000'000;
     if (++count_ % 16 == 0)
       keys_.pages().note_work();
+    if (count_ > elements_max)
+      return fail("TOOBIG the payload has more than " + std::to_string(elements_max) +
+                  " elements: copy the key with `crema import`, or with `crema dump` and `crema load`");
     if (element.size() > value_bytes_max)
       return too_large(value_bytes_max);
     return {};
@@ -174,7 +179,10 @@ public:
     return {};
   }
   result<void> zset_member(std::string_view member, double score) override {
-    scored_->put(member, scored_->score_of(member), score); // The reader misses duplicates in a very large set.
+    auto size = scored_->size();
+    scored_->put(member, std::nullopt, score);
+    if (scored_->size() == size) // The reader misses duplicates in a very large set.
+      throw request_aborted{"ERR Bad data format"};
     return {};
   }
   result<void> hash_field(std::string_view field, std::string_view value, uint64_t /*expires_at_ms*/) override {

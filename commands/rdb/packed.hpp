@@ -1,9 +1,9 @@
 // The compact containers in which Redis keeps small collections and the nodes of large ones. Each is one RDB string.
 //
 //   listpack  u32 bytes | u16 count | (encoding and data | the size of both, backwards)... | 0xFF
-//   ziplist   u32 bytes | u32 offset of the last entry | u16 count | (size of the previous | encoding and data)... |
-//   0xFF intset    u32 width | u32 count | numbers in ascending order zipmap    u8 pairs | (size | field | size | u8
-//   padding | value | padding)... | 0xFF
+//   ziplist   u32 bytes | u32 offset of the last entry | u16 count | (previous size | encoding and data)... | 0xFF
+//   intset    u32 width | u32 count | numbers in ascending order
+//   zipmap    u8 pairs | (size | field | size | u8 padding | value | padding)... | 0xFF
 #pragma once
 
 #include "base/bytes.hpp"

@@ -110,8 +110,9 @@ public:
   }
 
   result<void> run(call& c) const override {
-    for (auto argument : c.args)
-      CREMA_CHECK(check_value(argument));
+    if (c.spec.name != "restore") // Its payload holds many values, which the command checks.
+      for (auto argument : c.args)
+        CREMA_CHECK(check_value(argument));
     if (c.spec.has(flag::blocking) && !c.client.multi.open && !c.explained)
       return run_blocking(c);
     return send_to_primary(c, c.args, write_primary_reply());

@@ -1,5 +1,7 @@
 #include "gateway/resp/parser.hpp"
 
+#include "base/text.hpp"
+
 #include <algorithm>
 #include <cassert>
 #include <cctype>
@@ -212,7 +214,9 @@ bool request_parser::read_bulk(std::string_view in, result& r) {
       r = fail("command is larger than " + std::to_string(command_bytes_max) + " bytes");
       return false;
     }
-    if (bulk_size_ > bulk_bytes_kept_max) {
+    // The payload of RESTORE holds a whole collection, so only the limit of the command applies to it.
+    if (bulk_size_ > bulk_bytes_kept_max &&
+        !(ranges_.size() == 3 && iequals(in.substr(ranges_[0].offset, ranges_[0].size), "restore"))) {
       skipping_ = true;
       std::vector<range>().swap(ranges_);
     }
