@@ -97,7 +97,7 @@ private:
     return exit_ok;
   }
 
-  /// Of all keys that are to come; 0: not known.
+  /// The number of keys to dump, or 0 if it is not known.
   uint64_t estimate() {
     if (o_.quiet || o_.match != "*" || !o_.cursor.empty() || o_.is_limited())
       return 0;
@@ -253,7 +253,7 @@ private:
     return out_.write(text);
   }
 
-  /// Says why, and how to go on.
+  /// Prints why the dump has stopped, and the command that resumes it.
   int stop() {
     progress_->clear();
     out_.drop_page();

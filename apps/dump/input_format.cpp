@@ -17,7 +17,8 @@ using namespace std::string_view_literals;
 
 struct other_format {
   std::string_view name;
-  std::string_view command; ///< {} stands for the file.
+  std::string_view filter{};  ///< The command that converts the file {} for `crema load`; empty: use `crema import`.
+  bool is_compressed = false; ///< The content may also be one for `crema import`.
 };
 
 struct magic_number {
@@ -25,19 +26,19 @@ struct magic_number {
   other_format format;
 };
 
-constexpr other_format append_only_file{"an append-only file of Redis", "crema import {}"};
+constexpr other_format append_only_file{"an append-only file of Redis"};
 
 constexpr std::array magic_numbers{
-    magic_number{"\x1F\x8B", {"compressed with gzip", "zcat {} | crema load -"}},
-    magic_number{"\x28\xB5\x2F\xFD", {"compressed with zstd", "zstdcat {} | crema load -"}},
-    magic_number{"\xFD\x37zXZ", {"compressed with xz", "xzcat {} | crema load -"}},
-    magic_number{"BZh", {"compressed with bzip2", "bzcat {} | crema load -"}},
-    magic_number{"\x04\x22\x4D\x18", {"compressed with lz4", "lz4cat {} | crema load -"}},
-    magic_number{"PK\x03\x04", {"a zip archive or a spreadsheet", "unzip -p {} | crema load -"}},
-    magic_number{"\xFF\xFE\0\0"sv, {"text in UTF-32", "iconv -f UTF-32 -t UTF-8 {} | crema load -"}},
-    magic_number{"\0\0\xFE\xFF"sv, {"text in UTF-32", "iconv -f UTF-32 -t UTF-8 {} | crema load -"}},
-    magic_number{"\xFF\xFE", {"text in UTF-16", "iconv -f UTF-16 -t UTF-8 {} | crema load -"}},
-    magic_number{"\xFE\xFF", {"text in UTF-16", "iconv -f UTF-16 -t UTF-8 {} | crema load -"}},
+    magic_number{"\x1F\x8B", {"compressed with gzip", "zcat {}", true}},
+    magic_number{"\x28\xB5\x2F\xFD", {"compressed with zstd", "zstdcat {}", true}},
+    magic_number{"\xFD\x37zXZ", {"compressed with xz", "xzcat {}", true}},
+    magic_number{"BZh", {"compressed with bzip2", "bzcat {}", true}},
+    magic_number{"\x04\x22\x4D\x18", {"compressed with lz4", "lz4cat {}", true}},
+    magic_number{"PK\x03\x04", {"a zip archive or a spreadsheet", "unzip -p {}"}},
+    magic_number{"\xFF\xFE\0\0"sv, {"text in UTF-32", "iconv -f UTF-32 -t UTF-8 {}"}},
+    magic_number{"\0\0\xFE\xFF"sv, {"text in UTF-32", "iconv -f UTF-32 -t UTF-8 {}"}},
+    magic_number{"\xFF\xFE", {"text in UTF-16", "iconv -f UTF-16 -t UTF-8 {}"}},
+    magic_number{"\xFE\xFF", {"text in UTF-16", "iconv -f UTF-16 -t UTF-8 {}"}},
     magic_number{"#TS:", append_only_file},
 };
 
@@ -47,15 +48,14 @@ std::optional<other_format> binary_format(std::string_view start) {
     if (start.substr(0, x.bytes.size()) == x.bytes)
       return x.format;
   if (commands::rdb::has_file_header(start))
-    return other_format{"an RDB file of Redis or Valkey, or an append-only file that begins with one",
-                        "crema import {}"};
+    return other_format{"an RDB file of Redis or Valkey, or an append-only file that begins with one"};
   if (start.size() > tar_magic_offset && start.substr(tar_magic_offset, 5) == "ustar" &&
       start.substr(0, 101).find('\0') != std::string_view::npos && start.front() != '*')
-    return other_format{"a tar archive", "tar -xOf {} | crema load -"};
+    return other_format{"a tar archive", "tar -xOf {}"};
   if (start.size() >= 4 && start[0] != '\0' && start[1] == '\0' && start[3] == '\0')
-    return other_format{"text in UTF-16", "iconv -f UTF-16LE -t UTF-8 {} | crema load -"};
+    return other_format{"text in UTF-16", "iconv -f UTF-16LE -t UTF-8 {}"};
   if (start.size() >= 4 && start[0] == '\0' && start[1] != '\0' && start[2] == '\0')
-    return other_format{"text in UTF-16", "iconv -f UTF-16BE -t UTF-8 {} | crema load -"};
+    return other_format{"text in UTF-16", "iconv -f UTF-16BE -t UTF-8 {}"};
   return std::nullopt;
 }
 
@@ -92,10 +92,10 @@ std::optional<other_format> table_format(const std::vector<std::string_view>& li
   // Miller (the package "miller") converts a table whose first line names the columns.
   if (tabs >= std::max(commas, semicolons))
     return other_format{"a table like CSV, with tabs, whose columns must be named key and value",
-                        "mlr -S --itsv --ojsonl cat {} | crema load -"};
-  return other_format{"CSV, whose columns must be named key and value",
-                      semicolons >= commas ? "mlr -S --icsv --ifs ';' --ojsonl cat {} | crema load -"
-                                           : "mlr -S --icsv --ojsonl cat {} | crema load -"};
+                        "mlr -S --itsv --ojsonl cat {}"};
+  return other_format{"CSV, whose columns must be named key and value", semicolons >= commas
+                                                                            ? "mlr -S --icsv --ifs ';' --ojsonl cat {}"
+                                                                            : "mlr -S --icsv --ojsonl cat {}"};
 }
 
 std::optional<other_format> text_format(std::string_view start) {
@@ -104,43 +104,56 @@ std::optional<other_format> text_format(std::string_view start) {
     return std::nullopt;
   auto first = lines.front();
   if (first.front() == '[')
-    return other_format{"a JSON array, and not one JSON object per line", "jq -c '.[]' {} | crema load -"};
+    return other_format{"a JSON array, and not one JSON object per line", "jq -c '.[]' {}"};
   if (first == "{")
-    return other_format{"indented JSON, and not one JSON object per line", "jq -c . {} | crema load -"};
+    return other_format{"indented JSON, and not one JSON object per line", "jq -c . {}"};
   if (first.substr(0, 5) == "file " && first.find(" seq ") != std::string_view::npos)
-    return other_format{"the manifest of an append-only directory of Redis", "crema import \"$(dirname {})\""};
+    return other_format{"the manifest of an append-only directory of Redis"};
   if (lines.size() == 1 && first.find('\r') != std::string_view::npos && start.find('\n') == std::string_view::npos)
-    return other_format{"text whose lines end with CR alone", "tr '\\r' '\\n' < {} | crema load -"};
+    return other_format{"text whose lines end with CR alone", "tr '\\r' '\\n' < {}"};
   return table_format(lines);
 }
 
-std::string describe_format(const other_format& format, const std::string& file) {
-  auto is_piped = file == "-";
-  return fmt::format("{} is {}; nothing was loaded. Use: {}", is_piped ? "the input" : file, format.name,
-                     fmt::format(fmt::runtime(format.command), is_piped ? "FILE" : shell_word(file)));
+std::string refusal(const std::string& file, std::string_view format, std::string_view command) {
+  return fmt::format("{} is {}; nothing was loaded. Use: {}", file == "-" ? "the input" : file, format, command);
+}
+
+std::string file_word(const std::string& file) { return file == "-" ? "FILE" : shell_word(file); }
+
+std::string describe_format(const other_format& format, const load_arguments& given) {
+  if (format.filter.empty())
+    return refusal(given.file, format.name, "crema import " + shell_word(given.file) + given.options);
+  auto filter = fmt::format(fmt::runtime(format.filter), file_word(given.file));
+  auto text = refusal(given.file, format.name, filter + " | crema load -" + given.options);
+  if (format.is_compressed)
+    text +=
+        fmt::format("\nIf it holds an RDB or an append-only file, use: {} | crema import -{}", filter, given.options);
+  return text;
 }
 
 } // namespace
 
-std::optional<std::string> describe_other_format(std::string_view start, const std::string& file) {
+std::optional<std::string> describe_binary_format(std::string_view start, const load_arguments& given) {
   auto format = binary_format(start);
-  if (!format)
-    format = text_format(start);
-  return format ? std::optional{describe_format(*format, file)} : std::nullopt;
+  return format ? std::optional{describe_format(*format, given)} : std::nullopt;
 }
 
-std::string describe_directory(const std::string& path) {
-  return fmt::format(
-      "{} is a directory; nothing was loaded. Use 'crema import {}' for the append-only files of Redis, or "
-      "'crema restore {}' for a backup",
-      path, shell_word(path), shell_word(path));
+std::optional<std::string> describe_text_format(std::string_view start, const load_arguments& given) {
+  auto format = text_format(start);
+  return format ? std::optional{describe_format(*format, given)} : std::nullopt;
 }
 
-std::string describe_other_commands(const std::string& file, bool is_resp) {
-  if (!is_resp)
-    return describe_format({"a list of commands that crema load cannot run", "redis-cli -p PORT --pipe < {}"}, file);
-  return describe_format({"an append-only file (AOF) of Redis or another list of commands", append_only_file.command},
-                         file);
+std::string describe_directory(const load_arguments& given) {
+  return fmt::format("{0} is a directory; nothing was loaded. Use 'crema import {1}{2}' for the append-only files of "
+                     "Redis, or 'crema restore {1}{2}' for a backup",
+                     given.file, shell_word(given.file), given.options);
+}
+
+std::string describe_other_commands(const load_arguments& given, bool is_resp) {
+  if (is_resp)
+    return describe_format({"an append-only file (AOF) of Redis or another list of commands"}, given);
+  return refusal(given.file, "a list of commands that crema load cannot run",
+                 "redis-cli -p PORT --pipe < " + file_word(given.file));
 }
 
 } // namespace crema::cli

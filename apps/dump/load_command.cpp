@@ -29,6 +29,8 @@ namespace {
 struct load_options : transfer_options {
   std::string file;
   uint64_t skip = 0;
+
+  load_arguments arguments() const { return {file, same_options(*this)}; }
 };
 
 /// In a bucket with siblings the first command replaces what there is, and the others add to it, oldest first: so it
@@ -85,7 +87,11 @@ private:
 
   result<void> check_bucket_of(const record& x, const char* unit, uint64_t number) const {
     const auto* bucket = nodes_.find_bucket(bucket_name_of(x));
-    if (!x.part || bucket == nullptr || bucket->strong)
+    if (bucket == nullptr)
+      return crema::fail(fmt::format("{} {}: there is no bucket {} (there are: {}); 'crema ctl bucket create' makes "
+                                     "one, and --bucket names another",
+                                     unit, number, config::quoted(bucket_name_of(x)), nodes_.bucket_names()));
+    if (!x.part || bucket->strong)
       return {};
     return crema::fail(fmt::format("{} {}: key {} is a {}, which needs a strong bucket, and bucket {} is not strong "
                                    "(allowed: --bucket with a strong one)",
@@ -93,7 +99,7 @@ private:
   }
 
   /// Reads a file once in advance. Commands depend on each other, so none of them is loaded if one cannot be. A pipe
-  /// cannot be read twice, so it is checked as it comes.
+  /// of JSON cannot be read twice, so it is checked as it comes.
   result<void> check_whole_file() const {
     const auto* chosen = nodes_.find_bucket(o_.bucket);
     auto is_strong = [](const bucket_facts& b) { return b.strong; };
@@ -111,7 +117,7 @@ private:
       if (entry->is_other_command && !in_.begins_with_json())
         return crema::fail(fmt::format("{} {}: {}\ncrema: {}", ahead.unit(), entry->number,
                                        std::get<std::string>(entry->what),
-                                       describe_other_commands(o_.file, ahead.reads_resp())));
+                                       describe_other_commands(o_.arguments(), ahead.reads_resp())));
     }
     if (!ahead.error().empty() || ::lseek(in_.fd(), start, SEEK_SET) < 0)
       return crema::fail("cannot read " + o_.file + ": " +
@@ -120,10 +126,6 @@ private:
   }
 
   bool load_part(uint64_t number, record& x, const bucket_facts& bucket) {
-    if (auto checked = check_bucket_of(x, reader_.unit(), number); !checked) {
-      refusal_ = checked.error().text;
-      return false;
-    }
     auto report = [this, number, key = x.key](const result<void>& outcome) {
       if (!outcome)
         return fail(number, "key " + config::quoted(key) + " is not loaded: " + outcome.error().text);
@@ -140,14 +142,11 @@ private:
     expired_ += has_expired ? 1 : 0;
     if (has_expired && !reader_.was_command())
       return true;
-    const auto& name = bucket_name_of(x);
-    const auto* bucket = nodes_.find_bucket(name);
-    if (bucket == nullptr) {
-      refusal_ = fmt::format("{} {}: there is no bucket {} (there are: {}); 'crema ctl bucket create' makes one, and "
-                             "--bucket names another",
-                             reader_.unit(), number, config::quoted(name), nodes_.bucket_names());
+    if (auto checked = check_bucket_of(x, reader_.unit(), number); !checked) {
+      refusal_ = checked.error().text;
       return false;
     }
+    const auto* bucket = nodes_.find_bucket(bucket_name_of(x));
     if (x.part)
       return load_part(number, x, *bucket);
     auto answered = [this, number, has_expired](const std::vector<resp_reply>& replies) {
@@ -162,10 +161,10 @@ private:
     return collections_.break_off() && nodes_.select(bucket->name) && nodes_.send({std::move(commands), answered});
   }
 
-  /// Says why, and how to go on.
+  /// Prints why the load has stopped, and the command that resumes it.
   int stop() {
     if (!refusal_.empty() || interrupted() || !reader_.error().empty()) {
-      nodes_.finish(); // What is under way counts.
+      nodes_.finish(); // Requests in flight still count.
       collections_.discard();
     }
     progress_->clear();
@@ -195,7 +194,7 @@ private:
 int load_file(const load_options& options) {
   watch_for_interrupts();
   load_input in;
-  if (auto opened = in.open(options.file); !opened)
+  if (auto opened = in.open(options.arguments(), options.skip > 0); !opened)
     return failed(opened.error().text);
   return load_run{options, in}.run();
 }

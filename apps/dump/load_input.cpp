@@ -1,8 +1,6 @@
 #include "apps/dump/load_input.hpp"
 
-#include "apps/dump/input_format.hpp"
 #include "apps/dump/interrupt.hpp"
-#include "base/text.hpp"
 
 #include <algorithm>
 #include <cerrno>
@@ -17,17 +15,7 @@ namespace crema::cli {
 
 namespace {
 
-/// An append-only file begins with SELECT, or with MULTI or FUNCTION before it. The name is in the third line.
-bool may_be_append_only(std::string_view start) {
-  if (start.substr(0, 1) != "*")
-    return false;
-  for (int line = 0; line < 2; ++line)
-    start.remove_prefix(std::min(start.size(), start.find('\n') + 1));
-  auto name = start.substr(0, start.find('\r'));
-  return iequals(name, "select") || iequals(name, "multi") || iequals(name, "function");
-}
-
-/// A slow pipe must not hold up its first record, so one whole line of JSON, or the name of a command, is enough.
+/// A slow pipe must not hold up its first record, so one whole line of JSON is enough.
 bool is_enough_to_recognise(std::string_view start) {
   constexpr size_t bytes_max = 4096;
   auto lines = std::count(start.begin(), start.end(), '\n');
@@ -57,26 +45,28 @@ result<bool> load_input::read_more() {
   return got > 0;
 }
 
-result<void> load_input::open(const std::string& file) {
-  name_ = file;
+result<void> load_input::open(const load_arguments& given, bool skips_start) {
+  const auto& file = name_ = given.file;
   fd_ = file == "-" ? STDIN_FILENO : ::open(file.c_str(), O_RDONLY | O_CLOEXEC);
   struct stat found {};
   if (fd_ < 0 || ::fstat(fd_, &found) != 0)
     return fail("cannot open " + file + ": " + std::strerror(errno));
   if (S_ISDIR(found.st_mode))
-    return fail(describe_directory(file));
+    return fail(describe_directory(given));
   is_file_ = S_ISREG(found.st_mode);
   for (auto has_more = ::isatty(fd_) == 0; has_more && !is_enough_to_recognise(start_);) {
     CREMA_TRY(has_more, read_more());
   }
   if (start_.rfind(byte_order_mark, 0) == 0)
     start_.erase(0, byte_order_mark.size());
-  if (auto refusal = describe_other_format(start_, file))
+  if (auto refusal = describe_binary_format(start_, given))
+    return fail(*refusal);
+  if (auto refusal = skips_start ? std::nullopt : describe_text_format(start_, given))
     return fail(*refusal);
   auto first = start_.find_first_not_of(" \t\r\n");
   begins_with_json_ = first != std::string::npos && start_[first] == '{';
   if (!is_file_)
-    return may_be_append_only(start_) ? copy_pipe() : result<void>{};
+    return begins_with_json_ || start_.empty() ? result<void>{} : copy_pipe();
   size_ = static_cast<uint64_t>(found.st_size);
   if (::lseek(fd_, -static_cast<off_t>(std::exchange(start_, {}).size()), SEEK_CUR) < 0)
     return fail("cannot read " + file + ": " + std::strerror(errno));

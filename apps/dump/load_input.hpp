@@ -1,6 +1,7 @@
 // Opens the input of `crema load`, and refuses a format that it does not read.
 #pragma once
 
+#include "apps/dump/input_format.hpp"
 #include "apps/dump/temporary_file.hpp"
 
 #include <string>
@@ -14,9 +15,9 @@ public:
   load_input& operator=(const load_input&) = delete;
   ~load_input();
 
-  /// @param file "-" for standard input. A pipe that may carry an append-only file is first copied to a temporary file,
-  /// so that all its commands can be checked before one of them runs.
-  result<void> open(const std::string& file);
+  /// A pipe of commands is first copied to a temporary file, so that all of them can be checked before one runs.
+  /// @param skips_start the first lines are left out, so they say nothing about the format of a text.
+  result<void> open(const load_arguments& given, bool skips_start);
 
   int fd() const { return copy_.fd() >= 0 ? copy_.fd() : fd_; }
   /// True if fd() is a regular file, which can be read twice.

@@ -1,5 +1,7 @@
 #include "apps/dump/options.hpp"
 
+#include "apps/client/redis_url.hpp"
+
 namespace crema::cli {
 
 void add_transfer_options(CLI::App& command, transfer_options& options, const std::string& about_bucket) {
@@ -24,8 +26,12 @@ std::string same_options(const transfer_options& options) {
     words += " --bucket " + shell_word(options.bucket);
   if (options.rate > 0)
     words += " --rate " + std::to_string(options.rate);
+  // The db and TLS of a URL are kept. Its password is never printed.
+  const auto& url = url_of_cluster();
+  const auto* scheme = url && url->tls ? "rediss://" : url && url->db ? "redis://" : "";
+  auto db = url && url->db ? "/" + std::to_string(*url->db) : "";
   for (const auto& node : options.nodes)
-    words += (&node == &options.nodes.front() ? " --address " : ",") + to_string(node);
+    words.append(&node == &options.nodes.front() ? " --address " : ",").append(scheme).append(to_string(node) + db);
   return words;
 }
 

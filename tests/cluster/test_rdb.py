@@ -71,6 +71,18 @@ class DumpAndRestore(CollectionCase):
             script = "redis.call('restore', KEYS[2], 0, redis.call('dump', KEYS[1])) return redis.call('smembers', KEYS[2])"
             self.assertEqual(client.call("EVAL", script, 2, "s", "copy"), [b"a"])
 
+    def test_the_largest_string_is_restored_and_a_longer_one_refused(self):
+        node = self.cluster(1, buckets=[BUCKETS[0], {**APP, "db": 3}], timeouts={"read_ms": 60_000, "write_ms": 60_000})["n1"]
+        largest, (_, port) = b"x" * (16 << 20), self.redis_server()
+        with resp.Client(port, timeout=30 * SLOWNESS) as redis:
+            _, too_long = redis.pipeline([("SET", "k", largest + b"x"), ("DUMP", "k")])
+        for db in (0, 3):
+            with self.subTest(db=db), node.client(db=db, timeout=60 * SLOWNESS) as client:
+                self.assertEqual(client.call("SET", "k", largest), "OK")
+                self.assertEqual(client.call("RESTORE", "copy", 0, client.call("DUMP", "k")), "OK")
+                self.assertEqual(client.call("STRLEN", "copy"), len(largest))
+                self.assert_error(client.call("RESTORE", "long", 0, too_long), "TOOBIG", "16777216 bytes")
+
 
 class RdbFile(CollectionCase):
     def redis_from(self, file):
@@ -126,7 +138,8 @@ class Recognition(CollectionCase):
         directory, line = self.directory(), '{"key": "a", "value": "1"}\n'
         unused = f"127.0.0.1:{ports.free_ports(1)[0]}"  # The format is named before a node is needed.
         for content, name, command in (
-                (gzip.compress(line.encode()), "gzip", "zcat given"), (b"\x28\xb5\x2f\xfd\x00", "zstd", "zstdcat given"),
+                (gzip.compress(line.encode()), "gzip", "zcat given"), (gzip.compress(b"REDIS0012"), "RDB", "| crema import -"),
+                (b"\x28\xb5\x2f\xfd\x00", "zstd", "zstdcat given"),
                 (b"REDIS0012\xff", "RDB", "crema import given"), (b"VALKEY080\xff", "RDB", "crema import given"),
                 (b"file appendonly.aof.1.base.rdb seq 1 type b\n", "manifest", "crema import"),
                 (b"#TS:1\r\n", "append-only", "crema import"),
@@ -135,21 +148,22 @@ class Recognition(CollectionCase):
                 (b"key\tvalue\n", "tabs", "--itsv"), (b' [\n{"key": "a"}]', "JSON array", "jq -c '.[]' given"),
                 (b'{\n  "key": "a"\n}\n', "indented JSON", "jq -c . given")):
             (directory / "given").write_bytes(content)
-            done = subprocess.run([BINARY, "load", "given", "--address", unused], cwd=directory, capture_output=True, text=True,
-                                  check=False)
+            done = subprocess.run([BINARY, "load", "given", "--address", f"redis://:hidden@{unused}/2"], cwd=directory, capture_output=True,
+                                  text=True, check=False)
             self.assertEqual(done.returncode, 1)
             self.assertIn(name, done.stderr)
             self.assertIn(command, done.stderr)
+            self.assertIn(f" --address redis://{unused}/2", done.stderr)
 
     def test_commands_are_loaded_with_their_whole_meaning_or_not_at_all(self):
         cluster = self.strong_cluster(buckets=[APP])
         node, file = cluster["n1"], cluster.directory / "appendonly.aof"
         for last in (("DEL", "a"), ("PEXPIREAT", "a", 1), ("INCR", "a"), ("SET", "a", 2, "KEEPTTL"), ("HSET", "h", "f", "v")):
-            file.write_bytes(b"".join(map(resp.encode, [("SELECT", 0), ("SET", "a", 1), last])))
+            file.write_bytes(b"".join(map(resp.encode, [("SET", "a", 1), last])))
             for words, given in (((file,), None), (("-",), file.read_bytes())):
                 self.assertRegex(self.crema(cluster, "load", *words, given=given, code=1)[1], "append-only file.*Use: crema import")
-        file.write_bytes(b"SET a 1\nDEL a\n")
-        self.assertIn("--pipe", self.crema(cluster, "load", file, code=1)[1])
+        self.assertIn("--pipe", self.crema(cluster, "load", "-", given=b"SET a 1\nDEL a\n", code=1)[1])
+        self.assertIn('no bucket "9"', self.crema(cluster, "load", "-", given=b"SET a 1\nSELECT 9\nSET b 1\n", code=1)[1])
         self.assertIn("crema restore", self.crema(cluster, "load", cluster.directory, code=1)[1])
         self.assertEqual(node.ask("DBSIZE"), 0)
 
@@ -157,7 +171,8 @@ class Recognition(CollectionCase):
         self.crema(cluster, "load", "-", given=b"\xef\xbb\xbf" + b"".join(map(resp.encode, commands)))
         file.write_bytes(b'\xef\xbb\xbf{"key": "c", "value": "1"}\r\n\xef\xbb\xbfSET d 1\r\n')
         self.crema(cluster, "load", file)
-        self.assertEqual(sorted(node.ask("KEYS", "*")), [b"b", b"c", b"d"])
+        self.crema(cluster, "load", "-", "--skip", 1, given=b"[a title]\nSET e 1\n")
+        self.assertEqual(sorted(node.ask("KEYS", "*")), [b"b", b"c", b"d", b"e"])
 
 
 if __name__ == "__main__":
