@@ -46,6 +46,23 @@ client_findings run_query(environment& env, const client_query& query) {
   return found;
 }
 
+std::string encode_counts(const std::vector<bucket_keys>& counted) {
+  std::string text;
+  protocol::byte_writer out{text};
+  for (const auto& x : counted)
+    for (auto number : {uint64_t{x.bucket}, x.keys, x.expiring, x.ttl_ms_avg})
+      out.varint(number);
+  return text;
+}
+
+std::vector<bucket_keys> decode_counts(std::string_view text) {
+  std::vector<bucket_keys> counted;
+  for (protocol::byte_reader in{text}; in.ok() && in.left() > 0;)
+    if (bucket_keys x{static_cast<bucket_id>(in.varint()), in.varint(), in.varint(), in.varint()}; in.ok())
+      counted.push_back(x);
+  return counted;
+}
+
 void write_query(protocol::byte_writer& out, const client_query& x) {
   out.u8(static_cast<uint8_t>(x.what));
   out.u8(static_cast<uint8_t>(x.of_type));
@@ -72,7 +89,7 @@ client_query read_query(protocol::byte_reader& in) {
       *text = in.bytes();
   x.age_min_ms = in.varint();
   x.spared = in.varint();
-  if (x.what > client_query::action::unblock_with_error || x.of_type > client_query::type::none)
+  if (x.what > client_query::action::count_keys || x.of_type > client_query::type::none)
     in.fail();
   return x;
 }

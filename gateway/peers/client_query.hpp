@@ -1,8 +1,10 @@
-// CLIENT LIST, KILL and UNBLOCK in the form in which each node applies them to its own clients.
+// CLIENT LIST, KILL and UNBLOCK in the form in which each node applies them to its own clients. INFO uses the same
+// form to ask for the keys of buckets of which the node has no copy.
 #pragma once
 
 #include "base/bytes.hpp"
 #include "base/types.hpp"
+#include "protocol/ring/bucket_keys.hpp"
 
 #include <optional>
 #include <set>
@@ -19,7 +21,7 @@ constexpr node_id node_of_client(uint64_t id) { return static_cast<node_id>(id /
 
 struct client_query {
   // The numbers travel between nodes.
-  enum class action : uint8_t { list, count, kill, unblock, unblock_with_error };
+  enum class action : uint8_t { list, count, kill, unblock, unblock_with_error, count_keys };
   enum class type : uint8_t { any, normal, pubsub, none };
 
   action what = action::list;
@@ -35,11 +37,15 @@ struct client_query {
 
 struct client_findings {
   uint64_t count = 0;
-  std::string lines; ///< For action::list.
+  std::string lines; ///< For action::list, and encode_counts() for action::count_keys.
 };
 
 /// Applies the query to the clients of this node. Thread-safe.
 client_findings run_query(environment& env, const client_query& query);
+
+/// Several such texts can be joined and decoded as one.
+std::string encode_counts(const std::vector<bucket_keys>& counted);
+std::vector<bucket_keys> decode_counts(std::string_view text);
 
 void write_query(protocol::byte_writer& out, const client_query& x);
 /// Fails `in` if the query is malformed.

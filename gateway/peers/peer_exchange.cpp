@@ -22,7 +22,14 @@ uint64_t random_stream_seed() {
 
 } // namespace
 
-peer_exchange::peer_exchange(environment& env) : env_(env), streams_(random_stream_seed(), *this) {}
+peer_exchange::peer_exchange(environment& env) : env_(env), streams_(random_stream_seed(), *this) {
+  way_back_->exchange = this;
+}
+
+peer_exchange::~peer_exchange() {
+  std::lock_guard lock{way_back_->mutex};
+  way_back_->exchange = nullptr;
+}
 
 std::chrono::nanoseconds peer_exchange::now() const { return std::chrono::microseconds{env_.steady_us()}; }
 
@@ -62,7 +69,10 @@ std::vector<std::string> peer_exchange::snapshot() {
   return contents;
 }
 
-void peer_exchange::forget(node_id from) { env_.channels.forget(from); }
+void peer_exchange::forget(node_id from) {
+  env_.channels.forget(from);
+  counts_.erase(counts_.lower_bound({from, 0}), counts_.upper_bound({from, UINT64_MAX}));
+}
 
 commands::reply peer_exchange::count_subscribers(const commands::arguments& command) const {
   argument_views args{command.begin(), command.end()};
@@ -98,8 +108,25 @@ void peer_exchange::ask(const peer_request& x, std::function<void(client_finding
       continue;
     if (x.query)
       send_item(node, query_item{id, *x.query});
-    streams_.await(node, wait, now());
+    if (!x.query || x.query->what != client_query::action::count_keys)
+      streams_.await(node, wait, now());
+    else if (streams_.is_covered(node))
+      counts_[{node, id}] = {now() + protocol::note_streams::patience, wait};
   }
+}
+
+void peer_exchange::answer_query(node_id from, const query_item& x) {
+  if (x.query.what != client_query::action::count_keys)
+    return send_item(from, findings_item{x.id, run_query(env_, x.query)});
+  if (!env_.opts().count_keys)
+    return send_item(from, findings_item{x.id, {}});
+  env_.opts().count_keys([back = way_back_, from, id = x.id](const std::vector<bucket_keys>& counted) {
+    std::lock_guard alive{back->mutex};
+    if (auto* self = back->exchange) {
+      std::lock_guard lock{self->mutex_};
+      self->send_item(from, findings_item{id, {0, encode_counts(counted)}});
+    }
+  });
 }
 
 // -- Client-side caching ----------------------------------------------------------------------------------------------
@@ -175,6 +202,8 @@ void peer_exchange::on_note(node_id from, std::string_view note) {
 void peer_exchange::on_tick() {
   std::lock_guard lock{mutex_};
   streams_.on_tick(now());
+  for (auto x = counts_.begin(); x != counts_.end();)
+    x = now() >= x->second.until ? counts_.erase(x) : std::next(x);
   update_interest();
 }
 
@@ -194,10 +223,11 @@ void peer_exchange::apply(node_id from, std::string_view content) {
     } else if (auto* redirected = std::get_if<invalidation>(&item)) {
       deliver(std::move(*redirected));
     } else if (auto* asked = std::get_if<query_item>(&item)) {
-      send_item(from, findings_item{asked->id, run_query(env_, asked->query)});
+      answer_query(from, *asked);
     } else if (auto& told = std::get<findings_item>(item); findings_.count(told.id) > 0) {
       findings_[told.id].count += told.found.count;
       findings_[told.id].lines += told.found.lines;
+      counts_.erase({from, told.id});
     }
   }
   if (!changes.empty())

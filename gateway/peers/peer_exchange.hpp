@@ -21,6 +21,7 @@ struct peer_request {
 class peer_exchange final : public client_exchange, private protocol::note_streams::port {
 public:
   explicit peer_exchange(environment& env);
+  ~peer_exchange();
 
   /// Set before there are peers.
   std::function<void(node_id to, std::string note)> send_note = [](node_id, const std::string&) {};
@@ -44,6 +45,17 @@ public:
   commands::reply count_subscribers(const commands::arguments& command) const override;
 
 private:
+  /// Leads the thread that counts keys back to the exchange, which that thread can outlive.
+  struct way_back {
+    std::mutex mutex;
+    peer_exchange* exchange = nullptr;
+  };
+  /// Counting keys takes time, so its findings come after the acknowledgement of the query.
+  struct awaited_count {
+    std::chrono::nanoseconds until{};
+    protocol::note_streams::ticket held;
+  };
+
   void transmit(node_id to, std::string note) override { send_note(to, std::move(note)); }
   std::vector<std::string> snapshot() override;
   void apply(node_id from, std::string_view content) override;
@@ -52,6 +64,7 @@ private:
 
   void send_item(node_id to, const peer_item& x);
   void send_unshared();
+  void answer_query(node_id from, const query_item& x);
   void deliver(invalidation x);
   void tell_threads(tracking_news news) const;
   void update_interest();
@@ -62,7 +75,9 @@ private:
   mutable std::mutex mutex_;
   std::string unshared_; // Items about subscribers.
   uint64_t last_query_ = 0;
-  std::map<uint64_t, client_findings> findings_; // By open query. Destroyed after streams_, whose tickets use it.
+  std::map<uint64_t, client_findings> findings_; // By open query. Destroyed after the tickets, which use it.
+  std::map<std::pair<node_id, uint64_t>, awaited_count> counts_; // By peer and query.
+  std::shared_ptr<way_back> way_back_ = std::make_shared<way_back>();
   protocol::note_streams streams_;
 };
 

@@ -6,6 +6,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include <algorithm>
 #include <utility>
 
 namespace crema::gateway::resp {
@@ -37,6 +38,20 @@ client_reply topology_reply(std::string text) {
   if (tree.is_object() && tree["error"].is_string())
     return failed_reply(errc::bad_request, tree["error"].get<std::string>());
   return reply_with_text(std::move(text));
+}
+
+/// @param omits_empty as Redis does, which lists only the dbs that have keys.
+std::vector<bucket_keys> as_listed(std::vector<bucket_keys> counted, const cluster_view& view, uint32_t partitions,
+                                   bool omits_empty) {
+  if (omits_empty)
+    counted.erase(std::remove_if(counted.begin(), counted.end(), [](const auto& one) { return one.keys == 0; }),
+                  counted.end());
+  for (auto& one : counted) // The estimates assume that every partition holds as much as those that were counted.
+    if (const auto* bucket = view.find_bucket(one.bucket); bucket != nullptr && bucket->in_one_partition) {
+      one.keys /= partitions;
+      one.expiring /= partitions;
+    }
+  return counted;
 }
 
 struct node_visitor {
@@ -92,20 +107,24 @@ struct node_visitor {
     });
   }
 
+  /// A db of `crema serve` has three copies, so in a larger cluster other nodes count the dbs that this one lacks.
   void operator()(keyspace_request& x) const {
-    auto finish = [view = env.view(), tell = with_text(), info = std::move(x.info), partitions = env.opts().partitions,
-                   is_served = !env.setting(protocol::setting::served).empty()](std::vector<bucket_keys> counted) {
-      if (is_served) // Redis lists only the dbs that have keys.
-        counted.erase(std::remove_if(counted.begin(), counted.end(), [](const auto& one) { return one.keys == 0; }),
-                      counted.end());
-      for (auto& one : counted) // The estimates assume that every partition holds as much as those that were counted.
-        if (const auto* bucket = view.find_bucket(one.bucket); bucket != nullptr && bucket->in_one_partition) {
-          one.keys /= partitions;
-          one.expiring /= partitions;
-        }
-      tell(with_keyspace(info, view, counted));
+    auto is_served = !env.setting(protocol::setting::served).empty();
+    auto count = [count_own = env.opts().count_keys, view = std::make_shared<const cluster_view>(env.view()),
+                  tell = with_text(), info = std::move(x.info), partitions = env.opts().partitions,
+                  is_served](const client_findings& of_peers) {
+      auto finish = [=](std::vector<bucket_keys> counted) {
+        for (const auto& one : decode_counts(of_peers.lines))
+          if (std::none_of(counted.begin(), counted.end(), [&one](const auto& y) { return y.bucket == one.bucket; }))
+            counted.push_back(one);
+        tell(with_keyspace(info, *view, as_listed(std::move(counted), *view, partitions, is_served)));
+      };
+      count_own ? count_own(std::move(finish)) : finish({});
     };
-    env.opts().count_keys ? env.opts().count_keys(std::move(finish)) : finish({});
+    if (is_served && env.view().nodes.size() > protocol::served_copies)
+      env.peers.ask({client_query{client_query::action::count_keys}}, std::move(count));
+    else
+      count({});
   }
 
   void operator()(password_check& x) const {
