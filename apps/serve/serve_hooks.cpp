@@ -143,6 +143,9 @@ void serve_hooks::greet(const protocol::ring& ring) const {
     log_->warn("{}", config_.protected_mode.value_or(false)
                          ? "without a password, only clients on this machine are served. Start with --requirepass"
                          : "there is no password and no protected mode, so anybody who reaches this port has all data");
+  if (options_.password.empty() && needs_password(ring))
+    log_->info("clients need the password that is stored in the cluster, although this node has no --requirepass. "
+               "`crema ctl password` changes it");
   if (ring.members.size() >= protocol::served_copies)
     return;
   if (config::is_local_only(me().host))

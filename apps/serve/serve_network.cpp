@@ -182,6 +182,14 @@ std::string own_host(const serve_options& options, const std::string& before) {
   return routed.empty() || config::is_local_only(routed) ? host_of_interfaces() : routed;
 }
 
+bool resolves_to(const std::string& host, const std::string& numeric) {
+  auto found = look_up(host, 0);
+  for (const auto* a = found.list.get(); a != nullptr; a = a->ai_next)
+    if (numeric_host(a->ai_addr, a->ai_addrlen) == numeric)
+      return true;
+  return false;
+}
+
 result<port_kind> probe_port(const config::address& where) {
   constexpr std::string_view ping = "PING\r\n";
   auto found = look_up(where.host, where.port);

@@ -24,6 +24,9 @@ result<void> check_own_ports(const serve_options& options);
 /// The host to advertise if none is given. @param before the result at the last start, which is kept while it is valid.
 std::string own_host(const serve_options& options, const std::string& before);
 
+/// True if the numeric address is among those of the host.
+bool resolves_to(const std::string& host, const std::string& numeric);
+
 enum class port_kind : uint8_t { clients, peers };
 /// Sends PING. A client port answers something, even without the password, and a peer port hangs up.
 result<port_kind> probe_port(const config::address& where);

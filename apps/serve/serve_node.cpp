@@ -58,6 +58,16 @@ result<void> look_for_own_cluster(const serve_options& options, const config::ad
   return {};
 }
 
+/// A changed --join is taken as the new address of the member that has answered at the old one (serve_hooks::on_start),
+/// unless it is a name for a known member.
+void note_join(const config::address& join, serve_record& record) {
+  auto is_named = [&join](const config::address& member) { return resolves_to(join.host, member.host); };
+  if (record.join && record.join->host != join.host &&
+      std::any_of(record.members.begin(), record.members.end(), is_named))
+    record.contact.clear();
+  record.join = join;
+}
+
 /// Invariant: a node founds a cluster only if nothing says that it has belonged to one or has tried to join one.
 /// @param warnings gets what the user should know about the decision.
 result<void> settle_role(const serve_options& options, const config::address& advertised, bool is_new,
@@ -70,7 +80,7 @@ result<void> settle_role(const serve_options& options, const config::address& ad
   record.joins = record.joins || kept_shape(data_dir_in(directory.path())).shape.has_value() ||
                  (is_new && (options.join || !record.members.empty()));
   if (options.join && record.joins)
-    record.join = options.join;
+    note_join(*options.join, record);
   if (is_new && !record.joins && options.local_nodes == 0)
     CREMA_CHECK(look_for_own_cluster(options, advertised, has_secret, record));
   if (!has_secret && (record.joins || !record.members.empty()))
