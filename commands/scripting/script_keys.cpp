@@ -53,9 +53,11 @@ reply script_keys::run(const arguments& args) {
 }
 
 result<void> script_keys::check_not_denied(std::string_view command) const {
-  if (std::find(denied_.begin(), denied_.end(), command) != denied_.end())
-    return fail("NOPERM this user has no permissions to run the '" + std::string{command} + "' command");
-  return {};
+  if (std::find(denied_.begin(), denied_.end(), command) == denied_.end())
+    return {};
+  if (command == "flushall") // Only `crema serve` denies it by name. A user's rights arrive as refuse_all_keys().
+    return fail("ERR FLUSHALL cannot empty other dbs from a script: use FLUSHDB, or send FLUSHALL as a command");
+  return fail("NOPERM this user has no permissions to run the '" + std::string{command} + "' command");
 }
 
 /// During an upgrade the client's node does not say which commands the user lacks.

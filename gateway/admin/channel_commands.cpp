@@ -1,14 +1,27 @@
 // PUBLISH, SUBSCRIBE and their relatives. Messages go to the subscribers at all nodes, and are not stored. Every node
 // knows the subscriptions of the others, so counting them needs no request.
+#include "gateway/acl/rights.hpp"
 #include "gateway/dispatch/peer_step.hpp"
 
 namespace crema::gateway::resp {
 
 namespace {
 
+/// A subscription outlasts its command, so rights that were revoked since the command was queued count.
+result<void> check_queued_subscription(const call& c) {
+  if (c.client.user() == nullptr)
+    return fail("NOAUTH Authentication required.");
+  if (auto verdict = acl::judge(*c.client.user(), c.spec, c.args, c.client.bucket().name);
+      verdict.why != acl::denial::none)
+    return fail(acl::in_words(verdict));
+  return {};
+}
+
 /// Each name has a reply of its own. The replies leave when the other nodes know the change.
 template <subscription Kind, bool On>
-void change_subscriptions(call& c) {
+result<void> change_subscriptions(call& c) {
+  if (On && c.in_exec)
+    CREMA_CHECK(check_queued_subscription(c));
   std::vector<std::string> names{c.args.begin() + 1, c.args.end()};
   if (names.empty())
     names.assign(c.client.subscribed(Kind).begin(), c.client.subscribed(Kind).end());
@@ -31,6 +44,7 @@ void change_subscriptions(call& c) {
   c.pushes = true;
   c.env.peers.share_subscribers();
   ask_peers(c, {}, [replies = std::move(replies)](writer& to, const client_findings&) { to.raw(replies); });
+  return {};
 }
 
 template <bool Sharded>
@@ -48,7 +62,7 @@ void run_pubsub(call& c) { write_reply(c.reply, c.env.channels.describe(c.args))
 void add_channel_commands(command_table& table) {
   using namespace commands::row_terms;
   constexpr auto publishes = pubsub | any_time | fast | barrier | ends_work | first_is_channel | at_exec;
-  constexpr auto subscribes = pubsub | noscript | any_time | while_subscribed;
+  constexpr auto subscribes = pubsub | noscript | any_time | while_subscribed | at_exec;
   constexpr auto inspects = pubsub | any_time | at_exec | for_operators;
   // clang-format off
   table.add("pubsub", "", {

@@ -21,7 +21,7 @@ constexpr int64_t largest = std::numeric_limits<int64_t>::max();
 struct parameter {
   std::string name;
   std::string value;
-  /// @returns why not. Unset: it cannot be changed.
+  /// @returns the reason for a refusal. Unset if the setting cannot be changed.
   std::function<std::optional<std::string>(std::string_view)> set{};
 };
 
@@ -52,6 +52,20 @@ parameter number(std::string name, std::atomic<Number>& place, int64_t smallest)
           }};
 }
 
+/// Redis answers BUSY to other clients once a script has run for this long; 0 means never. A node stops a script at its
+/// time limit and never answers BUSY for it, so it keeps the promise of 0 and of every value from that limit on.
+parameter busy_threshold(std::string name, environment& env) {
+  auto x = number(std::move(name), env.busy_after_ms, 0);
+  x.set = [store = std::move(x.set)](std::string_view text) -> std::optional<std::string> {
+    constexpr int64_t limit = 2000; // script_limits::time_max, which this layer cannot include.
+    if (auto ms = protocol::to_integer(text).value_or(0); ms > 0 && ms < limit)
+      return "other clients wait for a script until it is stopped after " + std::to_string(limit) +
+             " ms, so the value cannot be lower";
+    return store(text);
+  };
+  return x;
+}
+
 /// A setting of Redis' persistence. A request for less than the node does anyway is granted, and changes nothing.
 /// @param granted empty: any value.
 parameter persistence(std::string name, std::string value, std::vector<std::string_view> granted) {
@@ -66,12 +80,12 @@ parameter persistence(std::string name, std::string value, std::vector<std::stri
 
 constexpr const char* requirepass = "requirepass";
 
-/// Nobody knows it any more.
+/// Only hashes of passwords are stored.
 std::string password_shown(const environment& env) {
   return env.view().users->find(acl::user_table::default_name)->passwords.empty() ? "" : "(hidden)";
 }
 
-// In the words of Redis; what has no meaning here says what comes nearest.
+// The names are those of Redis. A setting that has no meaning here has the nearest value.
 std::vector<parameter> parameters(const call& c) {
   auto& env = c.env;
   const auto& opts = env.opts();
@@ -100,8 +114,8 @@ std::vector<parameter> parameters(const call& c) {
           {"cluster-enabled", "no"},
           {"io-threads", std::to_string(opts.threads)},
           {protocol::setting::events, env.setting(protocol::setting::events)},
-          {"lua-time-limit", "5000"},
-          {"busy-reply-threshold", "5000"},
+          busy_threshold("lua-time-limit", env),
+          busy_threshold("busy-reply-threshold", env),
           {"latency-tracking", "yes"},
           {"latency-tracking-info-percentiles", "50 99 99.9"},
           number("latency-monitor-threshold", env.spikes.threshold_ms, 0),
@@ -164,7 +178,7 @@ result<void> config_set(call& c) {
       continue;
     }
     auto found = std::find_if(all.begin(), all.end(), [&](const auto& x) { return iequals(c.args[i], x.name); });
-    // To what it is anyway, anything may be set: frameworks do that.
+    // Any setting accepts its current value, because frameworks set such values at their start.
     if (found == all.end() || (!found->set && c.args[i + 1] != found->value)) {
       auto name = std::string(c.args[i].substr(0, 128));
       c.env.unsupported.note("config|set|" + name, c.client.info.address);

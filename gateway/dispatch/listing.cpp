@@ -1,6 +1,7 @@
 #include "gateway/dispatch/listing.hpp"
 
 #include "gateway/acl/rights.hpp"
+#include "gateway/dispatch/primary_route.hpp"
 #include "gateway/dispatch/requester.hpp"
 #include "gateway/dispatch/route.hpp"
 #include "protocol/topology/topology_growth.hpp"
@@ -68,16 +69,16 @@ result<void> apply_scan_options(const call& c, const commands::listing_options& 
   return {};
 }
 
-/// FLUSHALL in one of the 16 dbs of `crema serve` empties all of them. Elsewhere it empties only the selected bucket.
+bool is_db_of_redis(const protocol::bucket& b) { return b.db < protocol::served_dbs && b.has_primaries(); }
+
 result<std::vector<key_scan>> other_dbs_to_flush(call& c) {
-  auto is_db = [](const protocol::bucket& b) { return b.db < protocol::served_dbs && b.has_primaries(); };
+  const argument_views flushall{"flushall"};
   std::vector<key_scan> scans;
-  if (c.spec.name != "flushall" || !is_db(c.client.bucket()) || c.env.setting(protocol::setting::served).empty())
-    return scans;
   for (const auto& b : c.client.view().buckets) {
-    if (!is_db(b) || b.id == c.client.bucket().id)
+    if (!is_db_of_redis(b) || b.id == c.client.bucket().id)
       continue;
-    if (auto verdict = acl::judge(*c.client.user(), c.spec, c.args, b.name); verdict.why != acl::denial::none) {
+    if (auto verdict = acl::judge(*c.client.user(), *find_command(flushall), flushall, b.name);
+        verdict.why != acl::denial::none) {
       c.client.note_denied("bucket", b.name, c.client.user()->name);
       return fail(acl::in_words(verdict));
     }
@@ -86,7 +87,57 @@ result<std::vector<key_scan>> other_dbs_to_flush(call& c) {
   return scans;
 }
 
+/// Holds back the primary's reply to EXEC until the other dbs are empty. A failure becomes the reply to FLUSHALL.
+struct flush_after_exec {
+  std::vector<key_scan> scans;
+  size_t position; ///< The place of FLUSHALL among the replies.
+  completion_fn complete;
+  std::optional<commands::reply> held{};
+
+  bool operator()(completion& done) {
+    using kind = commands::reply::kind;
+    if (scans.empty())
+      return complete(done);
+    if (!held) {
+      held = primary_reply(done.reply);
+      if (done.reply.status != errc::ok || held->what != kind::array || position >= held->items.size() ||
+          held->items[position].what == kind::error) {
+        scans.clear();
+        return complete(done);
+      }
+    } else if (done.reply.status != errc::ok) {
+      held->items[position] = commands::reply::error(error_line(done.reply.status, done.reply.error, true));
+      scans.clear();
+    } else {
+      scans.back().take(std::exchange(done.reply, {}));
+      if (scans.back().done())
+        scans.pop_back();
+    }
+    if (!scans.empty()) {
+      ask_for_page(done.requests, done.client, done.sequence, scans.back());
+      return false;
+    }
+    done.reply = {};
+    done.reply.values.push_back({protocol::strong::encode(*held), 0, 0});
+    return complete(done);
+  }
+};
+
 } // namespace
+
+bool is_in_served_db(const call& c) {
+  return is_db_of_redis(c.client.bucket()) && !c.env.setting(protocol::setting::served).empty();
+}
+
+result<completion_fn> with_flushall(call& c, const std::vector<commands::arguments>& queued, completion_fn complete) {
+  auto found = std::find_if(queued.begin(), queued.end(), [](const auto& x) { return iequals(x.front(), "flushall"); });
+  if (found == queued.end() || !is_in_served_db(c))
+    return complete;
+  auto scans = other_dbs_to_flush(c);
+  if (!scans)
+    return fail("EXECABORT Transaction discarded because of: " + scans.error().text);
+  return flush_after_exec{std::move(*scans), static_cast<size_t>(found - queued.begin()), std::move(complete)};
+}
 
 result<void> list_keys(call& c) {
   CREMA_TRY(auto options, c.spec.run.data->as_listing({c.args, 1}));
@@ -107,7 +158,10 @@ result<void> list_keys(call& c) {
     if (scan.left > 1) // The scan starts at a random partition and wraps around.
       scan.next = static_cast<partition_id>((scan.random >> 32) % scan.partitions);
   }
-  CREMA_TRY(auto further, other_dbs_to_flush(c));
+  std::vector<key_scan> further;
+  if (c.spec.name == "flushall" && is_in_served_db(c)) {
+    CREMA_TRY(further, other_dbs_to_flush(c));
+  }
   run_scan(c, std::move(scan), std::move(further));
   return {};
 }

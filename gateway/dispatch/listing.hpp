@@ -10,4 +10,10 @@ result<void> list_keys(call& c);
 /// @param further scans of other buckets of the same mode, which run afterwards. Only the last scan writes a reply.
 void run_scan(call& c, key_scan scan, std::vector<key_scan> further = {});
 
+/// True if one of the 16 dbs of `crema serve` is selected. FLUSHALL then empties all of them, and otherwise one bucket.
+bool is_in_served_db(const call& c);
+/// The completion of EXEC for a transaction with these commands. After a committed FLUSHALL it empties the other dbs,
+/// and only then calls `complete`. Fails if the user may not empty them.
+result<completion_fn> with_flushall(call& c, const std::vector<commands::arguments>& queued, completion_fn complete);
+
 } // namespace crema::gateway::resp

@@ -1,6 +1,7 @@
 // EVAL, FCALL and SCRIPT. The primary runs the script (commands/scripting).
 #include "gateway/acl/rights.hpp"
 #include "gateway/context/function_store.hpp"
+#include "gateway/dispatch/listing.hpp"
 #include "gateway/dispatch/primary_route.hpp"
 #include "gateway/dispatch/requester.hpp"
 #include "gateway/dispatch/tracked_reads.hpp"
@@ -70,6 +71,8 @@ result<void> send_script(call& c, const std::string_view* script, const callable
   auto rights = acl::rights_of_script(*user, c.spec, c.args, c.client.bucket().name, c.env.opts().has_older_members());
   rights.read_only = c.spec.has(flag::readonly) || !function.writes;
   rights.function = function.name;
+  if (is_in_served_db(c) && !c.env.opts().has_older_members()) // A script reaches only the selected db.
+    rights.denied.emplace_back("flushall");
   auto args = c.args;
   auto name = commands::name_of(rights);
   args[0] = name;

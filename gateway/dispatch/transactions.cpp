@@ -2,6 +2,7 @@
 
 #include "gateway/dispatch/accounting.hpp"
 #include "gateway/dispatch/dump_guard.hpp"
+#include "gateway/dispatch/listing.hpp"
 #include "gateway/dispatch/peer_step.hpp"
 #include "gateway/dispatch/primary_route.hpp"
 #include "gateway/dispatch/route.hpp"
@@ -153,11 +154,11 @@ result<void> run_exec(call& c) {
     }
     return {};
   }
+  CREMA_TRY(auto complete, with_flushall(c, multi.commands, complete_exec(std::move(reply), c.client.user())));
   for (const auto& args : multi.commands)
     count_queued(c.client.stats, args.front());
   track_transaction(c, multi.commands);
-  ask_primary(c, {std::move(multi.commands), true, std::move(multi.watched)}, multi.first_key,
-              complete_exec(std::move(reply), c.client.user()));
+  ask_primary(c, {std::move(multi.commands), true, std::move(multi.watched)}, multi.first_key, std::move(complete));
   return {};
 }
 

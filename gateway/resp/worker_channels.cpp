@@ -55,7 +55,7 @@ void worker::pass_on(const published& x) {
     if (!x.sharded && protocol::glob_matches(pattern, x.channel, false))
       tell(listeners, &pattern);
   for (auto* s : told) {
-    s->closing() ? s->close() : s->pump(); // Who does not read is not waited for.
+    s->closing() ? s->close() : s->pump(); // A subscriber that does not read is not waited for.
     if (s->finished())
       destroy(*s);
   }

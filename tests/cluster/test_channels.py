@@ -52,6 +52,12 @@ class Channels(ClusterCase):
             self.assertEqual([sharded.read_reply() for _ in range(3)], [[b"smessage", b"c", text] for text in (b"1", b"2", b"3")])
             self.assertEqual(sharded.call("SUNSUBSCRIBE"), [b"sunsubscribe", b"c", 0])
 
+            self.assertEqual(sharded.pipeline([("MULTI",), ("INCR", "k"), ("SUBSCRIBE", "d"), ("EXEC",)])[-1], [2, [b"subscribe", b"d", 1]])
+            self.assertEqual([n2.ask("PUBLISH", "d", "x"), sharded.read_reply()], [2, [b"message", b"d", b"x"]])
+            self.assertEqual(client.pipeline([("MULTI",), ("SUBSCRIBE", "mine")]), ["OK", "QUEUED"])
+            self.assertEqual(n3.ask("ACL", "SETUSER", "app", "resetchannels"), "OK")
+            self.assert_error(client.call("EXEC")[0], "NOPERM")
+
     def test_clients_are_listed_unblocked_and_killed_from_any_node(self):
         n1, n2, n3 = self.cluster(3, buckets=APP, peers=PATIENT)
         n2.ask("ACL", "SETUSER", "app", "on", "nopass", "+@all")

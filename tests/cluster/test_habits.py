@@ -37,6 +37,9 @@ class Habits(ClusterCase):
         self.assertGreaterEqual(node.ask("LASTSAVE"), began)
         self.assertEqual(node.ask("CONFIG", "GET", "append*"), [b"appendonly", b"yes", b"appendfsync", b"always"])
         self.assertEqual(node.ask("CONFIG", "GET", "appendfsync", db=1)[1], b"everysec")
+        self.assertEqual([node.ask("CONFIG", "SET", "lua-time-limit", 60000), node.ask("CONFIG", "GET", "busy-reply-threshold")[1]],
+                         ["OK", b"60000"])
+        self.assert_error(node.ask("CONFIG", "SET", "busy-reply-threshold", 10), "ERR", "stopped after 2000 ms")
         with node.client() as client:
             for refused in (("MOVE", "k", 1), ("SHUTDOWN",)):
                 self.assert_error(client.pipeline([("MULTI",), ("DEL", "k"), refused, ("EXEC",)])[-1], "EXECABORT")
@@ -75,7 +78,7 @@ class Habits(ClusterCase):
             self.assert_error(client.call("SCRIPT", "FLUSH"), "NOPERM")
 
     def test_every_node_counts_each_expired_key_of_the_cluster_once(self):
-        cluster = self.cluster(buckets=BUCKETS)
+        cluster = self.cluster(buckets=BUCKETS, peers={"suspect_after_ms": 20_000})  # A failover could lose a count.
         node = cluster["n1"]
         for db in range(3):
             wait_until(lambda: node.ask("SET", "deleted", 1, "EX", 1000, db=db) == "OK", SOON, "the bucket serves")

@@ -90,7 +90,7 @@ class Sentinel(ClusterCase):
 
     def test_a_master_that_is_cut_off_sends_its_clients_away(self):
         network = Network(self, 3)
-        cluster = self.cluster(buckets=STRONG, network=network)
+        cluster = self.cluster(buckets=STRONG, network=network, peers=PATIENT)
         master = agreed_master(cluster)
         with master.client(timeout=SOON) as client:
             self.assertEqual(client.call("PING"), "PONG")

@@ -61,6 +61,10 @@ def answer_of(node, *command, db=None):
     return wait_until(replies, GROWS_WITHIN, f"{node.name} answers {command[0]}", every=0.1)[0]
 
 
+def keys_by_db(node):
+    return {int(db): int(keys) for db, keys in re.findall(r"^db(\d+):keys=(\d+),", node.ask("INFO", "keyspace").decode(), re.MULTILINE)}
+
+
 class Alone(ClusterCase):
     def test_sixteen_dbs_behave_as_in_redis_and_survive_a_kill(self):
         node = Served(self).add().start().wait_log("1 node, 1 copy: the data survives a restart, but not the loss of this node")
@@ -73,21 +77,28 @@ class Alone(ClusterCase):
         self.assertNotIn((node.dir / "cluster-secret").read_text().strip(), node.log_text())
         node.kill()
         node.start().wait_ready()
-
-        def listed():
-            return [int(db) for db in re.findall(r"^db(\d+):keys=[12],", node.ask("INFO", "keyspace").decode(), re.MULTILINE)]
         self.assertEqual([node.ask("GET", "n", db=7), node.ask("FLUSHDB", db=3), node.ask("DBSIZE", db=4)], [b"7", "OK", 2])
-        wait_until(lambda: listed() == [db for db in range(16) if db != 3], GROWS_WITHIN, "INFO lists the dbs that have keys")
+        wait_until(lambda: list(keys_by_db(node)) == [db for db in range(16) if db != 3], GROWS_WITHIN, "INFO lists the dbs that have keys")
 
         self.assertEqual(node.ctl("bucket", "create", "cache").returncode, 0)
         self.assertEqual([node.ask("SET", "k", "v", db=16), node.ask("FLUSHALL", db=16), node.ask("SET", "k", "v", db=16)], ["OK"] * 3)
         self.assertEqual(node.ask("ACL", "SETUSER", "app", "on", "nopass", "~*", "+@all", "bucket:default"), "OK")
         with node.client() as client:
             self.assert_error(client.pipeline([("AUTH", "app", "any"), ("FLUSHALL",)])[1], "NOPERM", "db1")
+            self.assert_error(client.pipeline([("MULTI",), ("FLUSHALL",), ("EXEC",)])[-1], "EXECABORT", "db1")
+        self.assert_error(node.ask("EVAL", "return redis.call('flushall')", 0), "ERR", "use FLUSHDB")
+        with node.client(db=4) as client:
+            client.call("WATCH", "n")
+            node.ask("INCR", "n", db=4)
+            self.assertIsNone(client.pipeline([("MULTI",), ("FLUSHALL",), ("EXEC",)])[-1])
         self.assertEqual(node.ask("DBSIZE"), 2)
         with node.client(db=5) as client:
             self.assertEqual(client.pipeline([("FLUSHALL",), ("SELECT", 0), ("SET", "after", 1)]), ["OK"] * 3)
         self.assertEqual([node.ask("DBSIZE", db=db) for db in range(17)], [1] + [0] * 15 + [1])
+        with node.client(db=5) as client:
+            replies = client.pipeline([("MULTI",), ("INCR", "gone"), ("PING",), ("FLUSHALL",), ("INCR", "kept"), ("EXEC",)])
+            self.assertEqual(replies[-1], [1, "PONG", "OK", 1])
+        self.assertEqual([db for db in range(17) if node.ask("DBSIZE", db=db) > 0], [5, 16])
         self.assertEqual(node.terminate()[0], 0)
 
     def test_the_password_holds_from_the_first_connection_and_follows_a_changed_option(self):
@@ -148,9 +159,11 @@ class Growing(ClusterCase):
         third.password = "pw"  # The cluster's password needs no option.
         third.start().wait_log(f"3 nodes, 3 copies: {SURVIVES}")
         nodes.wait_safe()
-        status = subprocess.run([BINARY, "ctl", "status"], capture_output=True, text=True, env={**os.environ, "CREMA_PASSWORD": "pw"},
-                                preexec_fn=child_setup(third.namespace), timeout=GROWS_WITHIN, check=False)
-        self.assertIn(SURVIVES, status.stdout, status.stderr)
+
+        def status_without_an_address():
+            return subprocess.run([BINARY, "ctl", "status"], capture_output=True, text=True, env={**os.environ, "CREMA_PASSWORD": "pw"},
+                                  preexec_fn=child_setup(third.namespace), timeout=GROWS_WITHIN, check=False).stdout
+        wait_until(lambda: SURVIVES in status_without_an_address(), GROWS_WITHIN, "ctl finds the node of its machine", every=0.2)
         first.kill()
         writer.stop()
         self.assertEqual(writer.missing_at(third), [])
@@ -177,6 +190,10 @@ class Growing(ClusterCase):
         nodes.wait_safe()
         writer.stop()
         self.assertEqual({bucket["n"] for bucket in json.loads(first.ctl("bucket", "list", "--json").stdout)}, {3})
+        for db in range(16):
+            answer_of(first, "SET", "in every db", 1, db=db)
+        sizes = {db: answer_of(first, "DBSIZE", db=db) for db in range(16)}
+        wait_until(lambda: all(keys_by_db(node) == sizes for node in nodes), GROWS_WITHIN, "INFO has the dbs of other nodes", every=0.2)
 
         for node in nodes:
             node.kill()
@@ -197,7 +214,7 @@ class Growing(ClusterCase):
         slowly = nodes.directory / "slowly.json"
         slowly.write_text('{"sync": {"mb_per_s_max": 1}}')
         first = nodes.add("--secret", SECRET, "--config", slowly).start().wait_ready()
-        values = {f"key{number}": self.random.randbytes(10_000) for number in range(200)}
+        values = {f"key{number}": self.random.randbytes(100_000) for number in range(120)}  # 12 s at that rate.
         self.assertEqual(first.ask("MSET", *(word for pair in values.items() for word in pair)), "OK")
         second = nodes.add("--secret", SECRET, "--config", slowly, "--join", first.address).start()
         first.wait_log("moving: join")
@@ -205,11 +222,16 @@ class Growing(ClusterCase):
         self.assertEqual(answer_of(first, "SET", "alone", 1), "OK", "a node that has not finished joining is not needed")
         second.start().wait_log("linked to").kill()
         first.kill()
-        second.options = second.options[4:]  # The directory has the secret.
+        first.options, second.options = first.options[4:], second.options[4:]  # The directories have the secret.
         second.start()
         first.start()
-        nodes.add("--secret", SECRET, "--join", first.address).start()
+        third = nodes.add("--secret", SECRET, "--join", first.address).start()
         nodes.wait_safe()
+        third.kill()
+        third.options[3] = f"localhost:{second.port}"  # A name for another member is not a new address of the first.
+        third.start()
+        nodes.wait_safe()
+        self.assertEqual([fields[3] for fields in third.ask("SENTINEL", "SENTINELS", "any")], [b"127.0.0.1"] * 2)
         first.kill()
         self.assertEqual(answer_of(second, "MGET", "alone", *values), [b"1", *values.values()])
 
