@@ -232,6 +232,9 @@ public:
       for (; is_kept && first < in_.position(); ++first)
         command.push_back(words_[first]);
     }
+    // Redis 5 rewrites a stream that never had an entry with this impossible id. Its next command is XSETID 0-0.
+    if (words_.size() == 7 && iequals(words_[2], "maxlen") && words_[3] == "0" && words_[4] == "0-0")
+      words_[4] = "0-1";
     return lacking(unsupported, with_rest(std::move(command)));
   }
 

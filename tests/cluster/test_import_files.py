@@ -116,7 +116,9 @@ class AppendOnlyFiles(FileCase):
             ("HSETEX", "hash", "KEEPTTL", "FIELDS", 2, "a", 1, "b", 2), ("HGETDEL", "hash", "FIELDS", 1, "a"),
             ("MSETEX", 2, "one", 1, "two", 2, "NX", "PXAT", 10**13), ("SET", "one", "new", "IFEQ", 1), ("DELEX", "two", "IFEQ", 2),
             ("XADD", "stream", "1-1", "a", 1), ("XADD", "stream", "2-1", "a", 1), ("XDELEX", "stream", "KEEPREF", "IDS", 1, "2-1"),
-            ("XADD", "stream", "KEEPREF", "MAXLEN", "=", 1, "LIMIT", 100, "3-1", "a", 1), ("SETEX", "old", 100000, "x"))))
+            ("XADD", "stream", "KEEPREF", "MAXLEN", "=", 1, "LIMIT", 100, "3-1", "a", 1), ("SETEX", "old", 100000, "x"),
+            ("XADD", "unused", "MAXLEN", 0, "0-0", "x", "y"), ("XSETID", "unused", "0-0"))))
+        self.assertEqual(node.ask("XADD", "unused", "0-1", "a", 1), b"0-1")
         self.assertGreater(node.ask("TTL", "old"), 90000)
         self.assertEqual(node.ask("DEL", "old"), 1)
         self.assertEqual(content(node), {(0, b"hash"): ({b"b": b"2"}, -1), (0, b"one"): (b"new", -1),
