@@ -44,7 +44,7 @@ result<void> replay_files(const std::vector<byte_file>& files, const survey& fou
     return interrupted() ? fail(errc::shutting_down, "interrupted") : result<void>{};
   };
   for (const auto& file : files) {
-    CREMA_CHECK(read_source_file(file, player, after_record));
+    CREMA_CHECK(read_source_file(file, player, after_record, writer.options().spool_dir));
     done += file.size;
   }
   CREMA_CHECK(finish_import(writer));

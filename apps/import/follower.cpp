@@ -20,10 +20,11 @@ result<void> follower::load(uint64_t selected_db) {
   replayer player{writer_, expiry_};
   const auto& file = *seen_.snapshot;
   progress shown{writer_.options().quiet, file.size};
-  CREMA_CHECK(read_source_file(file, player, [&](uint64_t offset) -> result<void> {
+  auto after_key = [&](uint64_t offset) -> result<void> {
     shown.show(player.keys(), offset, offset);
     return interrupted() ? fail(errc::shutting_down, "interrupted") : result<void>{};
-  }));
+  };
+  CREMA_CHECK(read_source_file(file, player, after_key, writer_.options().spool_dir));
   CREMA_CHECK(player.flush());
   writer_.stream() = {writer_.stream().slots, seen_.start, {}, selected_db, seen_.replication_id, true};
   writer_.use_stream(index_);

@@ -97,7 +97,8 @@ void add_source_options(CLI::App& command, import_options& o) {
   auto* key = command.add_option("--source-key", o.source_tls.key, "Private key of that certificate");
   certificate->needs(key);
   key->needs(certificate);
-  command.add_option("--spool-dir", o.spool_dir, "Where the source's snapshot and writes wait to be applied")
+  command
+      .add_option("--spool-dir", o.spool_dir, "Where keys are sorted, and where the source's snapshot and writes wait")
       ->envname("TMPDIR")
       ->capture_default_str();
   command.add_option("--hold", o.hold_s, "A live import postpones the expiry of keys that have fewer seconds left")

@@ -1,6 +1,7 @@
 #include "apps/import/source_files.hpp"
 
 #include "apps/import/findings.hpp"
+#include "apps/import/key_sorter.hpp"
 #include "apps/import/log_reader.hpp"
 #include "config/json_reader.hpp"
 
@@ -102,11 +103,13 @@ result<std::vector<byte_file>> open_source_files(const std::string& path, const 
 }
 
 result<uint64_t> read_source_file(const byte_file& file, source_handler& out,
-                                  const std::function<result<void>(uint64_t)>& after_record) {
+                                  const std::function<result<void>(uint64_t)>& after_record,
+                                  const std::optional<std::string>& sort_dir) {
   file_source in{file};
   CREMA_TRY(auto start, in.peek());
   if (commands::rdb::has_file_header(start)) {
-    CREMA_CHECK(read_rdb(in, out, [&] { return after_record(in.offset()); }));
+    CREMA_CHECK(sort_dir ? read_rdb_sorted(in, out, *sort_dir, after_record)
+                         : read_rdb(in, out, [&] { return after_record(in.offset()); }));
     CREMA_TRY(auto is_over, is_at_transfer_mark(in, file.size));
     if (is_over)
       return file.size;

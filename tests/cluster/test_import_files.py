@@ -43,6 +43,16 @@ class RdbFiles(FileCase):
             for text in [f'db 0, key "{key}"' for key in changes] + ["function library lib", "13 differences"]:
                 self.assertIn(text, output)
 
+    def test_keys_that_are_sorted_in_several_runs_all_arrive(self):
+        source, node = Redis(self), self.target()
+        fill = "for i = 1, 5000 do redis.call('SET', 'key' .. i, string.rep(string.format('%05d', i), 700)) end"
+        for db in (0, 1):  # 35 MB in all, where a run has 15 MiB.
+            source.run([("EVAL", fill, 0), *every_type("", 300)], db=db)
+        dump = source.save()
+        self.assertIn("--spool-dir", self.run_import(node, dump, "--spool-dir", dump, code=1))
+        self.assertIn("continuing", self.run_import(node, dump))
+        self.assert_same(source, node)
+
     def test_what_cannot_be_represented_is_reported_before_anything_is_written(self):
         source = Redis(self)
         node = self.cluster(1, partitions=8, buckets=[strong(0, transactions="slot"), {"name": "plain", "db": 1, "n": 1}])["n1"]
