@@ -13,7 +13,8 @@ Added = dict[str, Ranges]
 
 
 def git(*words: str) -> str:
-    return subprocess.run(["git", "-c", "core.quotePath=false", *words], cwd=ROOT, stdout=subprocess.PIPE, text=True, check=True).stdout
+    return subprocess.run(["git", "-c", "core.quotePath=false", *words], cwd=ROOT, stdout=subprocess.PIPE, text=True, check=True,
+                          errors="replace").stdout
 
 
 def in_history(commit: str) -> bool:
