@@ -260,10 +260,11 @@ result<void> batch_writer::delete_keys(const bucket_facts& bucket,
     std::vector<command_words> deletions;
     size_t bytes = 0;
     for (auto& key : keys) {
+      auto is_last = &key == &keys.back();
       bytes += key.size();
       if (is_chosen(key))
         deletions.push_back({"DEL", std::move(key)});
-      if (bytes > transaction_weight_max || (&key == &keys.back() && !deletions.empty())) {
+      if (bytes > transaction_weight_max || (is_last && !deletions.empty())) {
         CREMA_CHECK(rewrite(bucket, std::exchange(deletions, {})));
         bytes = 0;
       }
