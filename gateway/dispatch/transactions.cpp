@@ -9,6 +9,7 @@
 #include "gateway/dispatch/tracked_reads.hpp"
 
 #include <algorithm>
+#include <cassert>
 #include <utility>
 
 namespace crema::gateway::resp {
@@ -68,7 +69,9 @@ private:
         continue;
       }
       argument_views args{x.args.begin(), x.args.end()};
-      call c{client, requests, client.env, *find_command(args), args, out};
+      const auto* spec = find_command(args);
+      assert(spec != nullptr); // Only known commands are queued.
+      call c{client, requests, client.env, *spec, args, out};
       c.in_exec = true;
       c.postponed = &step_;
       count_queued(client.stats, args.front());

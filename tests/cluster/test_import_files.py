@@ -130,7 +130,7 @@ class AppendOnlyFiles(FileCase):
             ("XADD", "unused", "MAXLEN", 0, "0-0", "x", "y"), ("XSETID", "unused", "0-0"))))
         self.assertEqual(node.ask("XADD", "unused", "0-1", "a", 1), b"0-1")
         self.assertGreater(node.ask("TTL", "old"), 90000)
-        self.assertEqual(node.ask("DEL", "old"), 1)
+        self.assertEqual(node.ask("DEL", "old", "unused"), 2)
         self.assertEqual(content(node), {(0, b"hash"): ({b"b": b"2"}, -1), (0, b"one"): (b"new", -1),
                                          (0, b"stream"): (([[b"3-1", [b"a", b"1"]]], b"3-1", {}), -1)})
 

@@ -129,27 +129,28 @@ TEST(Rdb, ReadsBothFormsOfTheSizeAtALimitOfAListpack) {
 
 TEST(Rdb, RefusesInconsistentValues) {
   auto group = bytes_of("13") + stream_counters + bytes_of("01 #'g' 0200 02");
-  for (const auto& body : std::vector<std::string>{
-           bytes_of("00 #'a' 00"),
-           bytes_of("08 00"),
-           bytes_of("01 00"),
-           bytes_of("01 81 7fffffffffffffff #'a'"),
-           bytes_of("00 c3 02 80 01000000 00 'a'"),
-           bytes_of("00 c3 02 03 20 05"),
-           bytes_of("02 02 #'1' c0 01"),
-           bytes_of("04 02 #'f' #'v' #'f' #'w'"),
-           bytes_of("03 01 #'a' fd"),
-           bytes_of("05 01 #'a' 000000000000f87f"),
-           bytes_of("0b 0c 02000000 02000000 0500 0500"),
-           bytes_of("10") + listpack_of({"f"}),
-           bytes_of("11") + listpack_of({"a", "nan"}),
-           bytes_of("14") + listpack_of({}),
-           bytes_of("20 05 #'v'"),
-           bytes_of("13") + stream_node + bytes_of("03 0300 0100 0300 03 00"),
-           bytes_of("13") + stream_node + bytes_of("02 0100 0100 0000 03 00"),
-           group + bytes_of("01" + pending_1 + "00"),
-           group + bytes_of("01" + pending_1 + "01 #'c' 0800000000000000 01" + id_2),
-           group + bytes_of("02" + pending_1 + pending_1 + "01 #'c' 0800000000000000 02" + id_1 + id_1)})
+  const std::vector<std::string> bodies{
+      bytes_of("00 #'a' 00"),
+      bytes_of("08 00"),
+      bytes_of("01 00"),
+      bytes_of("01 81 7fffffffffffffff #'a'"),
+      bytes_of("00 c3 02 80 01000000 00 'a'"),
+      bytes_of("00 c3 02 03 20 05"),
+      bytes_of("02 02 #'1' c0 01"),
+      bytes_of("04 02 #'f' #'v' #'f' #'w'"),
+      bytes_of("03 01 #'a' fd"),
+      bytes_of("05 01 #'a' 000000000000f87f"),
+      bytes_of("0b 0c 02000000 02000000 0500 0500"),
+      bytes_of("10") + listpack_of({"f"}),
+      bytes_of("11") + listpack_of({"a", "nan"}),
+      bytes_of("14") + listpack_of({}),
+      bytes_of("20 05 #'v'"),
+      bytes_of("13") + stream_node + bytes_of("03 0300 0100 0300 03 00"),
+      bytes_of("13") + stream_node + bytes_of("02 0100 0100 0000 03 00"),
+      group + bytes_of("01" + pending_1 + "00"),
+      group + bytes_of("01" + pending_1 + "01 #'c' 0800000000000000 01" + id_2),
+      group + bytes_of("02" + pending_1 + pending_1 + "01 #'c' 0800000000000000 02" + id_1 + id_1)};
+  for (const auto& body : bodies)
     EXPECT_EQ(told_of_body(body), "ERR Bad data format") << testing::PrintToString(body);
   EXPECT_EQ(told_of_body(bytes_of("00 81 7fffffffffffffff")).substr(0, 6), "TOOBIG");
 }
