@@ -1,4 +1,5 @@
 #include "protocol/data/object.hpp"
+#include "protocol/data/page.hpp"
 #include "tests/protocol/generators.hpp"
 
 #include <gtest/gtest.h>
@@ -317,7 +318,7 @@ TEST(EncodingLaws, WhateverDecodesIsCanonical) {
     if (lww)
       RC_ASSERT(encode_lww(*lww) == bytes);
     RC_ASSERT(!(siblings && lww));
-    RC_ASSERT(join_encoded(bytes, "").has_value() == (siblings || lww || bytes.empty()));
+    RC_ASSERT(join_encoded(bytes, "").has_value() == (siblings || lww || is_page_record(bytes) || bytes.empty()));
   }));
 }
 

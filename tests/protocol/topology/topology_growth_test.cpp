@@ -26,11 +26,12 @@ ring founded() {
 
 ring admitted(const ring& now, uint32_t number) { return allowed(plan_admission(now, node_named(number), {})).after; }
 
-ring completed(ring joint) {
-  for (auto& [vnode, roles] : joint.roles) {
-    auto owners = owners_to_be(joint, vnode);
-    roles.in_sync = {owners.begin(), owners.end()};
-    roles.primary = owners.front();
+ring completed(const ring& before) {
+  auto joint = before;
+  for (const auto& [vnode, roles] : before.roles) {
+    auto owners = owners_to_be(before, vnode);
+    joint.roles[vnode].in_sync = {owners.begin(), owners.end()};
+    joint.roles[vnode].primary = owners.front();
   }
   return allowed(complete_change(joint));
 }
