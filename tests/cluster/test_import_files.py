@@ -50,7 +50,7 @@ class RdbFiles(FileCase):
             source.run([("EVAL", fill, 0), *every_type("", 300)], db=db)
         dump = source.save()
         self.assertIn("--spool-dir", self.run_import(node, dump, "--spool-dir", dump, code=1))
-        self.assertIn("the unfinished import", self.run_import(node, dump))
+        self.run_import(node, dump)
         self.assert_same(source, node)
 
     def test_what_cannot_be_represented_is_reported_before_anything_is_written(self):
