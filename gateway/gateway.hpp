@@ -42,7 +42,7 @@ public:
   /// A script has called a command that scripts cannot call here. Thread-safe.
   void note_refused_in_script(std::string_view command);
 
-  /// What this node's actors tell about peers and changed keys. It lives as long as the gateway.
+  /// The interface through which this node's actors report peers and changed keys. It lives as long as the gateway.
   client_exchange& exchange();
 
   /// The cluster has changed. Thread-safe.

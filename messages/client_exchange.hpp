@@ -1,4 +1,4 @@
-// What the actors need from the gateway of their node, so that all gateways act as one server towards clients
+// The interface between the actors and the gateway of a node, so that all gateways act as one server towards clients
 // (docs/internals/clients.md). Free of CAF, like client.hpp. All calls are thread-safe.
 #pragma once
 

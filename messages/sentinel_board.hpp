@@ -1,4 +1,4 @@
-// What a node knows as a Sentinel, shared by its actors and its gateway. Free of CAF.
+// The state of a node as a Sentinel, shared by its actors and its gateway. Free of CAF.
 #pragma once
 
 #include "protocol/link/master_choice.hpp"

@@ -306,7 +306,7 @@ caf::result<join_answer> on_join(ring_manager_self self, const join_request& x) 
                         x.host, x.peer_port, x.node);
     return answer;
   }
-  auto has_moved = x.directory != 0 && member->directory == x.directory; // It was stopped while it was let in.
+  auto has_moved = x.directory != 0 && member->directory == x.directory; // The node stopped during its join.
   if (!has_moved && (member->host != x.host || member->peer_port != x.peer_port))
     return refuse(errc::not_owner,
                   fmt::format("{} is the name of a member already, at {}:{}: give the new node another name, or let it "

@@ -18,7 +18,7 @@ using commands::stream_id, commands::value_type, commands::rdb::collection_encod
 result<void> encode_stream_command(const command_words& words, collection_encoder& out) {
   const auto& name = words[0];
   auto size = words.size();
-  if (name == "xadd" && words[1] == "maxlen") // It only creates an empty stream.
+  if (name == "xadd" && words[1] == "maxlen") // This form only creates an empty stream.
     return {};
   if (name == "xadd" && size >= 4 && size % 2 == 0) {
     CREMA_TRY(auto id, stream_id::parse(words[1]));

@@ -145,7 +145,7 @@ result<void> client_kill(call& c) {
   } else {
     CREMA_TRY(wanted, parse_kill_filters(c));
   }
-  auto ends_itself = wanted.selects(c.client.info, c.env.now_ms()); // It is closed after the reply.
+  auto ends_itself = wanted.selects(c.client.info, c.env.now_ms()); // The caller is closed after the reply.
   c.client.closing = c.client.closing || ends_itself;
   wanted.spared = c.client.info.id;
   query_clients(c, std::move(wanted), [=](writer& out, const client_findings& others) {

@@ -9,7 +9,7 @@ namespace crema::gateway::resp {
 
 namespace {
 
-constexpr size_t tracking_prefix_bytes_max = size_t{1} << 20; // Of one client, as protocol::memory_of counts them.
+constexpr size_t tracking_prefix_bytes_max = size_t{1} << 20; // Per client, as protocol::memory_of counts them.
 constexpr const char* no_redirect_target = "ERR The client ID you want redirect to does not exist";
 
 struct tracking_order {

@@ -11,7 +11,7 @@
 
 namespace crema::gateway::resp {
 
-/// What a client has chosen with CLIENT TRACKING and CLIENT CACHING.
+/// The options that a client has chosen with CLIENT TRACKING and CLIENT CACHING.
 struct tracking_options {
   bool on = false, broadcast = false, opt_in = false, opt_out = false, no_loop = false;
   bool caching = false;  ///< CLIENT CACHING has made an exception for the next command or transaction.
@@ -34,7 +34,7 @@ struct invalidation {
   uint64_t recipient() const { return redirect == 0 || what == kind::redirect_broken ? tracker : redirect; }
 };
 
-/// What the threads that serve clients are told.
+/// A notice for the threads that serve clients.
 struct tracking_news {
   std::vector<protocol::key_change> changes{};
   std::optional<invalidation> redirected{};

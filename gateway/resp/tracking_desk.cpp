@@ -11,8 +11,8 @@ namespace crema::gateway::resp {
 namespace {
 
 // Beyond these, the invalidation of everything takes the place of single keys.
-constexpr size_t unread_change_bytes_max = size_t{64} << 20;     // Of one thread.
-constexpr size_t held_invalidation_bytes_max = size_t{16} << 20; // Of one client.
+constexpr size_t unread_change_bytes_max = size_t{64} << 20;     // Per thread.
+constexpr size_t held_invalidation_bytes_max = size_t{16} << 20; // Per client.
 
 constexpr std::chrono::milliseconds tracking_tick{100};
 // A blocked client gets its invalidations after so many ticks. Until then its own command may be their cause.

@@ -1,4 +1,4 @@
-// What Sentinel clients have asked for. They ask one node and then use others, so the nodes tell each other.
+// The questions of Sentinel clients. They ask one node and then use others, so the nodes tell each other.
 #pragma once
 
 #include <algorithm>

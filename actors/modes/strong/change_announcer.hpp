@@ -33,7 +33,7 @@ private:
   };
 
   shard_room room_;
-  std::weak_ptr<void> announcement_; // Of this flush.
+  std::weak_ptr<void> announcement_; // The one of this flush.
   std::deque<held_answer> waiting_;
   std::deque<std::pair<protocol::monotonic, protocol::key_change>> in_doubt_; // With the time to announce them.
 };

@@ -106,7 +106,7 @@ void request_scheduler::run(pending request, protocol::strong::request what, hel
   auto source = request.source;
   auto& op = request.op;
   auto scripted = has_script(what);
-  // What is kept for later is carried out by a flush, where nothing may take long.
+  // A request that the partition keeps for later runs in a flush, where nothing may take long.
   if (scripted && !x.partition->runs_at_once(now))
     return room_.refuse(source, op, errc::late, "it does not reach all owners that are in sync", answer);
   if ((!scripted || hurried || what.together) && run_inline(request, what, x))
