@@ -26,12 +26,16 @@ caf::node_id fake_node_id(size_t node) {
   return caf::make_node_id(static_cast<uint32_t>(node + 1), host);
 }
 
-bool holds_puts(const caf::message& m) {
+/// No transport repeats a batch, and these operations rely on that. A second put would get a second dot. A run that has
+/// changed nothing keeps no reply, so its twin could take effect. Coordinators number the copies that they send again.
+bool must_arrive_once(const caf::message& m) {
   auto is_relayed = m.match_elements<relayed_batch>();
   if (!is_relayed && !m.match_elements<replica_batch>())
     return false;
   const auto& ops = is_relayed ? m.get_as<relayed_batch>(0).message.ops : m.get_as<replica_batch>(0).ops;
-  return std::any_of(ops.begin(), ops.end(), [](const auto& op) { return op.what == replica_op::kind::put; });
+  return std::any_of(ops.begin(), ops.end(), [](const auto& op) {
+    return op.what == replica_op::kind::put || op.what == replica_op::kind::run;
+  });
 }
 
 /// 0: the link of the node. Else that of a lane (actors/link/fast_path/lane_link.cpp); neighbouring actors are on
@@ -243,7 +247,7 @@ void network::route(size_t from, size_t to, uint64_t connection, const caf::stro
   m->stream = link(from, to).stream;
   if (random_.below(10000) < profile_.loss_per_10000 || (loses_words_[from] && random_.one_in(2)))
     return;
-  if (random_.below(10000) < profile_.duplicates_per_10000 && !holds_puts(m->content))
+  if (random_.below(10000) < profile_.duplicates_per_10000 && !must_arrive_once(m->content))
     send(from, to, m);
   send(from, to, std::move(m));
 }

@@ -48,7 +48,7 @@ struct network_profile {
   uint32_t slow_per_10000 = 20; ///< Messages that take up to `slow_delay_max`.
   std::chrono::milliseconds slow_delay_max{200};
   uint32_t loss_per_10000 = 0;       ///< Beyond what TCP does: single messages vanish.
-  uint32_t duplicates_per_10000 = 0; ///< Not of batches that hold puts: no transport repeats those.
+  uint32_t duplicates_per_10000 = 0; ///< Batches with puts or with strong requests are never duplicated.
   bool reorder = false;              ///< Beyond what TCP does.
 };
 
