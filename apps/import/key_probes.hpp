@@ -8,7 +8,7 @@ namespace crema::cli::importer {
 
 struct probe {
   command_words question;
-  const char* difference; ///< What it means if the reply does not match.
+  const char* difference; ///< The text that --verify prints if the reply does not match.
   std::function<bool(const resp_reply&)> matches;
 };
 
