@@ -1,5 +1,6 @@
 #include "storage/reclaimer.hpp"
 
+#include "storage/blob_files.hpp"
 #include "storage/keys.hpp"
 
 #include <algorithm>
@@ -41,21 +42,23 @@ bool has_shrunk(database& db, vnode_id vnode, uint64_t erased, const std::atomic
 }
 
 rocksdb::Status reclaim(database& db, const std::set<vnode_id>& vnodes, std::atomic<bool>& stop) {
+  if (vnodes.empty())
+    return {};
   uint64_t in_memory = 0; // As much is in the write-ahead log, until all column families are flushed.
   db.db->GetIntProperty(db.families[cf_data], rocksdb::DB::Properties::kCurSizeAllMemTables, &in_memory);
-  uint64_t in_files = 0;
+  auto in_files = blob_bytes(db); // RocksDB does not tell to which keys they belong.
   for (auto vnode : vnodes)
     in_files += file_bytes_in(db, cf_data, vnode_prefix(vnode), vnode_end(vnode));
-  if (!vnodes.empty() && in_memory + in_files >= worth_bytes)
+  if (in_memory + in_files >= worth_bytes)
     if (auto s = db.db->Flush({}, db.families); !s.ok())
       return s;
   for (auto which : {cf_data, cf_log}) {
-    uint64_t all = 0;
+    auto all = which == cf_data ? blob_bytes(db) : 0;
     std::vector<span> spans;
     for (auto vnode : vnodes) { // In the order of their keys.
       auto begin = vnode_prefix(vnode), end = vnode_end(vnode);
       auto bytes = file_bytes_in(db, which, begin, end);
-      if (bytes == 0)
+      if (bytes == 0 && all == 0) // The keys of a few large values are too small to be measured.
         continue;
       all += bytes;
       if (!spans.empty() && file_bytes_in(db, which, spans.back().second, begin) < near_bytes)
@@ -84,47 +87,60 @@ reclaimer::~reclaimer() {
     std::lock_guard<std::mutex> lock{mutex_};
     stopping_ = true;
   }
-  changed_.notify_one();
+  stopped_.notify_one();
   thread_.join();
 }
 
 void reclaimer::note(const std::vector<vnode_id>& dropped, const std::vector<vnode_id>& erased) {
   std::lock_guard<std::mutex> lock{mutex_};
   if (dropped_.empty() && erased_.empty())
-    changed_.notify_one();
+    first_ = std::chrono::steady_clock::now();
   dropped_.insert(dropped.begin(), dropped.end());
   for (auto vnode : erased)
     ++erased_[vnode];
   last_ = std::chrono::steady_clock::now();
 }
 
+/// An error of a compaction is not reported here. It shows at the next write, which fails as well.
 void reclaimer::run() {
   std::unique_lock<std::mutex> lock{mutex_};
-  for (;;) {
-    changed_.wait(lock, [this] { return stopping_ || !dropped_.empty() || !erased_.empty(); });
-    auto latest = std::chrono::steady_clock::now() + delay_max;
-    while (!stopping_ && std::chrono::steady_clock::now() < std::min(last_ + pause, latest))
-      changed_.wait_until(lock, std::min(last_ + pause, latest));
-    if (stopping_)
-      return;
-    auto vnodes = std::exchange(dropped_, {});
-    auto erased = std::exchange(erased_, {});
+  for (uint64_t blobs_before = 0; !stopped_.wait_for(lock, interval, [this] { return stopping_.load(); });) {
+    auto is_due = std::chrono::steady_clock::now() >= std::min(last_ + pause, first_ + delay_max);
+    auto dropped = is_due ? std::exchange(dropped_, {}) : decltype(dropped_){};
+    auto erased = is_due ? std::exchange(erased_, {}) : decltype(erased_){};
     lock.unlock();
-    for (auto [vnode, count] : erased) {
-      auto& x = history_[vnode];
-      x.count += count;
-      if (4 * x.count < 5 * x.looked_at)
-        continue;
-      x.looked_at = x.count;
-      if (has_shrunk(db_, vnode, x.count, stopping_))
-        vnodes.insert(vnode);
-    }
-    for (auto vnode : vnodes)
-      history_.erase(vnode);
-    // An error of a compaction shows at the next write, which fails as well.
-    static_cast<void>(reclaim(db_, vnodes, stopping_).ok());
+    static_cast<void>(reclaim(db_, with_shrunk(std::move(dropped), erased), stopping_).ok());
+    static_cast<void>(collect_blob_garbage(db_, blob_bytes(db_) <= blobs_before, stopping_).ok());
+    blobs_before = blob_bytes(db_);
     lock.lock();
   }
+}
+
+bool reclaimer::may_have_erased_blobs() const {
+  uint64_t keys = 0, table_bytes = 0;
+  for (const auto& [vnode, x] : history_) {
+    keys += x.count;
+    table_bytes += file_bytes_in(db_, cf_data, vnode_prefix(vnode), vnode_end(vnode));
+  }
+  return blob_bytes_of(db_, keys) >= std::max(worth_bytes, table_bytes);
+}
+
+std::set<vnode_id> reclaimer::with_shrunk(std::set<vnode_id> vnodes, const std::map<vnode_id, uint64_t>& erased) {
+  for (auto [vnode, count] : erased) {
+    auto& x = history_[vnode];
+    x.count += count;
+    if (4 * x.count < 5 * x.looked_at)
+      continue;
+    x.looked_at = x.count;
+    if (has_shrunk(db_, vnode, x.count, stopping_))
+      vnodes.insert(vnode);
+  }
+  if (!erased.empty() && may_have_erased_blobs())
+    for (const auto& x : history_)
+      vnodes.insert(x.first);
+  for (auto vnode : vnodes)
+    history_.erase(vnode);
+  return vnodes;
 }
 
 } // namespace crema::storage

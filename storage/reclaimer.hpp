@@ -28,9 +28,10 @@ bool has_shrunk(database& db, vnode_id vnode, uint64_t erased, const std::atomic
 rocksdb::Status reclaim(database& db, const std::set<vnode_id>& vnodes, std::atomic<bool>& stop);
 
 /// Does so in the background, when nothing was removed for a while: a flush or a change of the members removes much.
+/// The same thread collects the garbage in blob files.
 class reclaimer {
 public:
-  static constexpr std::chrono::seconds pause{10};
+  static constexpr std::chrono::seconds interval{3}, pause{9};
   static constexpr std::chrono::minutes delay_max{5}; ///< Where deletes never pause.
 
   explicit reclaimer(database& db) : db_(db), thread_([this] { run(); }) {}
@@ -49,14 +50,18 @@ private:
   };
 
   void run();
+  /// A few keys among many can hold most of the space. True if the erased ones could be worth a compaction.
+  bool may_have_erased_blobs() const;
+  /// Adds the vnodes that have lost enough keys.
+  std::set<vnode_id> with_shrunk(std::set<vnode_id> vnodes, const std::map<vnode_id, uint64_t>& erased);
 
   database& db_;
   std::map<vnode_id, erasures> history_; ///< Of the thread alone.
   std::mutex mutex_;
-  std::condition_variable changed_;
+  std::condition_variable stopped_;
   std::set<vnode_id> dropped_;
   std::map<vnode_id, uint64_t> erased_;
-  std::chrono::steady_clock::time_point last_;
+  std::chrono::steady_clock::time_point first_, last_; ///< Of the removals that wait.
   std::atomic<bool> stopping_{false};
   std::thread thread_; ///< Last: it uses all of the above.
 };

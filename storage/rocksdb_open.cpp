@@ -1,5 +1,6 @@
 #include "storage/rocksdb_open.hpp"
 
+#include "storage/blob_files.hpp"
 #include "storage/data_directory.hpp"
 #include "storage/database_format.hpp"
 #include "storage/keys.hpp"
@@ -146,7 +147,8 @@ status check_opened(database& opened, const synced_state& synced) {
     return explain(opened.path, s);
   if (format != format_version)
     return other_format(opened.path, format);
-  return {};
+  auto blobs = check_blob_files(opened);
+  return blobs.ok() ? status{} : damaged(opened.path, blobs.error);
 }
 
 } // namespace

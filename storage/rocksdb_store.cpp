@@ -84,10 +84,12 @@ public:
   uint64_t written() const override { return database_->db->GetLatestSequenceNumber(); }
   uint64_t synced() const override { return database_->synced.sequence(); }
 
-  read_result get(vnode_id vnode, std::string_view key) const override { return *get_with(reading_, vnode, key); }
+  read_result get(vnode_id vnode, std::string_view key) const override { return get_with(reading_, vnode, key); }
 
   std::optional<read_result> try_get(vnode_id vnode, std::string_view key) const override {
-    return get_with(without_waiting(reading_), vnode, key);
+    read_scope at_once{false};
+    auto found = get(vnode, key);
+    return at_once.gave_up() ? std::nullopt : std::optional{std::move(found)};
   }
 
   /// The blocks enter RocksDB's cache, because not every file system can read its own cache without waiting.
@@ -96,9 +98,9 @@ public:
       constexpr size_t bytes_max = size_t{4} << 20;
       size_t bytes = 0;
       get_with({}, vnode, key);
-      if (--count > 0)
-        scan_with({}, vnode, key,
-                  [&](auto, auto object) { return --count > 0 && (bytes += object.size()) < bytes_max; });
+      auto wants_more = [&](auto, auto object) { return --count > 0 && (bytes += object.size()) < bytes_max; };
+      if (--count > 0) // The read that follows reports any error.
+        static_cast<void>(scan_with({}, vnode, key, wants_more).ok());
     });
     std::shared_future<void> loaded = load->get_future();
     loader_.add([load] { (*load)(); });
@@ -130,12 +132,17 @@ public:
 
   status scan(vnode_id vnode, std::string_view after,
               const std::function<bool(std::string_view, std::string_view)>& visit) const override {
-    return *scan_with(scanning(), vnode, after, visit);
+    return scan_with(scanning(), vnode, after, visit);
   }
 
   std::optional<status> try_scan(vnode_id vnode, std::string_view after,
                                  const std::function<bool(std::string_view, std::string_view)>& visit) const override {
-    return scan_with(without_waiting(scanning()), vnode, after, visit);
+    read_scope at_once{false};
+    auto scanned = scan(vnode, after, [&visit](std::string_view key, std::string_view object) {
+      read_scope of_visitor{true};
+      return visit(key, object);
+    });
+    return at_once.gave_up() ? std::nullopt : std::optional{std::move(scanned)};
   }
 
   std::unique_ptr<snapshot> take_snapshot(vnode_id vnode) const override {
@@ -305,21 +312,21 @@ private:
     return {failure_};
   }
 
-  std::optional<read_result> get_with(const rocksdb::ReadOptions& how, vnode_id vnode, std::string_view key) const {
+  read_result get_with(const rocksdb::ReadOptions& how, vnode_id vnode, std::string_view key) const {
     count_nothing();
     std::string value;
     auto s = database_->db->Get(how, family(cf_data), data_key(vnode, key), &value);
-    return would_wait(how, s) ? std::nullopt : std::optional{to_result(s, vnode, std::move(value))};
+    return to_result(s, vnode, std::move(value));
   }
 
-  std::optional<status> scan_with(const rocksdb::ReadOptions& how, vnode_id vnode, std::string_view after,
-                                  const std::function<bool(std::string_view, std::string_view)>& visit) const {
+  status scan_with(const rocksdb::ReadOptions& how, vnode_id vnode, std::string_view after,
+                   const std::function<bool(std::string_view, std::string_view)>& visit) const {
     auto begin = data_key(vnode, after);
     if (!after.empty())
       begin.push_back('\0'); // The smallest key above `after`.
     auto s = walk(how, cf_data, begin, prefix_end(vnode_prefix(vnode)),
                   [&](auto key, auto object) { return visit(key.substr(vnode_prefix_bytes), object); });
-    return would_wait(how, s) ? std::nullopt : std::optional{s.ok() ? status{} : cannot_read(vnode, s)};
+    return s.ok() ? status{} : cannot_read(vnode, s);
   }
 
   read_result to_result(const rocksdb::Status& s, vnode_id vnode, std::string value) const {

@@ -17,6 +17,7 @@ namespace crema::storage {
 namespace {
 
 constexpr size_t small_memtable_bytes = 1 << 20;
+constexpr size_t blob_bytes_min = 4 << 10; // More than a page of a tree, which is patched and read in runs.
 constexpr size_t log_run_bytes = log_key_bytes - sizeof(uint64_t);
 
 rocksdb::CompressionType best_compression() {
@@ -97,9 +98,9 @@ std::vector<rocksdb::ColumnFamilyDescriptor> column_families(const rocksdb_optio
   // How many operands a read joins is bounded above the store (cached_store.hpp): max_successive_merges would search
   // the memtable at every write.
   data.max_successive_merges = 0;
-  // Most registers are put as values, at which a read stops; siblings are merge operands, for which it goes on through
-  // every file that has the key. So files are not left to pile up.
-  data.level0_file_num_compaction_trigger = 4;
+  // Files of small values are compacted by their size, after about five. Those of large values hold only a few keys,
+  // which are not worth rewriting the next level for. But a read of siblings visits every file that has the key.
+  data.level0_file_num_compaction_trigger = 12;
   // A bulk load makes some twenty files while one compaction runs. A node that is slowed down for that falls behind the
   // others, and its clients' writes time out.
   data.level0_slowdown_writes_trigger = 48;
@@ -108,17 +109,24 @@ std::vector<rocksdb::ColumnFamilyDescriptor> column_families(const rocksdb_optio
   data.memtable_factory = make_run_memtables(vnode_prefix_bytes);
   data.memtable_whole_key_filtering = true;
   data.memtable_prefix_bloom_size_ratio = 0.05;
+  // Compactions move only the keys of large values. blob_files.hpp frees the space of those that are replaced.
+  data.enable_blob_files = true;
+  data.min_blob_size = blob_bytes_min;
+  data.blob_compression_type = data.compression;
+  data.blob_cache = cache;
 
   // No filter: it is only read in ranges. Entries of one vnode and replica id come in order.
   auto log = common(options.memtable_bytes, plain);
   log.memtable_factory = make_run_memtables(log_run_bytes);
   auto small = common(small_memtable_bytes, plain);
+  auto graves = small; // Those of one vnode come nearly in order.
+  graves.memtable_factory = data.memtable_factory;
   std::vector<rocksdb::ColumnFamilyDescriptor> result(cf_count);
   result[cf_default] = {rocksdb::kDefaultColumnFamilyName, small};
   result[cf_data] = {"data", data};
   result[cf_log] = {"log", log};
   result[cf_meta] = {"meta", small};
-  result[cf_graves] = {"graves", small};
+  result[cf_graves] = {"graves", graves};
   return result;
 }
 

@@ -1,9 +1,12 @@
 #include "storage/table_files.hpp"
 
+#include "storage/files.hpp"
+
 #include <rocksdb/file_system.h>
 
 #include <cerrno>
 #include <system_error>
+#include <utility>
 
 #include <fcntl.h>
 #include <sys/uio.h>
@@ -15,6 +18,8 @@ namespace {
 
 using rocksdb::IOStatus;
 
+thread_local read_scope* innermost_scope = nullptr;
+
 /// RocksDB tells a missing file from other errors by the status.
 IOStatus file_error(const char* action, const std::string& path) {
   auto code = errno;
@@ -23,27 +28,31 @@ IOStatus file_error(const char* action, const std::string& path) {
   return code == ENOENT ? IOStatus::PathNotFound(where, why) : IOStatus::IOError(where, why);
 }
 
+} // namespace
+
+read_scope::read_scope(bool may_wait) : outer_(std::exchange(innermost_scope, this)), may_wait_(may_wait) {}
+read_scope::~read_scope() { innermost_scope = outer_; }
+
 class table_file final : public rocksdb::FSRandomAccessFile {
 public:
-  table_file(int descriptor, std::string path) : descriptor_(descriptor), path_(std::move(path)) {}
-  ~table_file() override { ::close(descriptor_); }
-  table_file(const table_file&) = delete;
-  table_file& operator=(const table_file&) = delete;
+  table_file(descriptor file, std::string path) : file_(std::move(file)), path_(std::move(path)) {}
 
-  IOStatus Read(uint64_t offset, size_t size, const rocksdb::IOOptions& options, rocksdb::Slice* result, char* buffer,
-                rocksdb::IODebugContext* /*debug*/) const override {
-    auto may_wait = options.timeout.count() == 0;
+  IOStatus Read(uint64_t offset, size_t size, const rocksdb::IOOptions& /*options*/, rocksdb::Slice* result,
+                char* buffer, rocksdb::IODebugContext* /*debug*/) const override {
+    auto may_wait = innermost_scope == nullptr || innermost_scope->may_wait_;
     size_t done = 0;
     *result = {buffer, 0};
     while (done < size) {
       iovec rest{buffer + done, size - done};
       auto at = static_cast<off_t>(offset + done);
-      auto got = may_wait ? ::pread(descriptor_, rest.iov_base, rest.iov_len, at)
-                          : ::preadv2(descriptor_, &rest, 1, at, RWF_NOWAIT);
+      auto got = may_wait ? ::pread(file_.get(), rest.iov_base, rest.iov_len, at)
+                          : ::preadv2(file_.get(), &rest, 1, at, RWF_NOWAIT);
+      if (got <= 0 && !may_wait) { // The read that may wait reports a real error, or the end of the file.
+        innermost_scope->gave_up_ = true;
+        return IOStatus::TimedOut();
+      }
       if (got > 0)
         done += static_cast<size_t>(got);
-      else if (!may_wait) // The read that may wait reports a real error, or the end of the file.
-        return IOStatus::TimedOut();
       else if (got == 0)
         break;
       else if (errno != EINTR)
@@ -55,18 +64,20 @@ public:
 
   IOStatus Prefetch(uint64_t offset, size_t size, const rocksdb::IOOptions& /*options*/,
                     rocksdb::IODebugContext* /*debug*/) override {
-    ::posix_fadvise(descriptor_, static_cast<off_t>(offset), static_cast<off_t>(size), POSIX_FADV_WILLNEED);
+    ::posix_fadvise(file_.get(), static_cast<off_t>(offset), static_cast<off_t>(size), POSIX_FADV_WILLNEED);
     return IOStatus::OK(); // Advice that is not taken costs only time.
   }
 
   void Hint(AccessPattern pattern) override {
-    ::posix_fadvise(descriptor_, 0, 0, pattern == kRandom ? POSIX_FADV_RANDOM : POSIX_FADV_NORMAL);
+    ::posix_fadvise(file_.get(), 0, 0, pattern == kRandom ? POSIX_FADV_RANDOM : POSIX_FADV_NORMAL);
   }
 
 private:
-  int descriptor_;
+  descriptor file_;
   std::string path_;
 };
+
+namespace {
 
 class table_file_system final : public rocksdb::FileSystemWrapper {
 public:
@@ -76,10 +87,10 @@ public:
   IOStatus NewRandomAccessFile(const std::string& path, const rocksdb::FileOptions& /*options*/,
                                std::unique_ptr<rocksdb::FSRandomAccessFile>* result,
                                rocksdb::IODebugContext* /*debug*/) override {
-    auto descriptor = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
-    if (descriptor < 0)
+    descriptor file{::open(path.c_str(), O_RDONLY | O_CLOEXEC)};
+    if (!file.valid())
       return file_error("cannot open", path);
-    *result = std::make_unique<table_file>(descriptor, path);
+    *result = std::make_unique<table_file>(std::move(file), path);
     return IOStatus::OK();
   }
 };

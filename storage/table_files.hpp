@@ -3,22 +3,28 @@
 #pragma once
 
 #include <rocksdb/env.h>
-#include <rocksdb/options.h>
 
 namespace crema::storage {
 
-/// The default environment, with files that honour without_waiting(). It lives as long as the process.
+/// The default environment, with files that honour a read_scope. It lives as long as the process.
 rocksdb::Env* table_file_environment();
 
-/// RocksDB passes `io_timeout` to each read of a file, where any value means that the read must not wait.
-inline rocksdb::ReadOptions without_waiting(rocksdb::ReadOptions options) {
-  options.io_timeout = std::chrono::microseconds{1};
-  return options;
-}
+/// Decides whether this thread's reads of table and blob files may wait for the disk. The innermost scope counts, and
+/// without one they may. RocksDB's own `io_timeout` would not do, because it does not reach blob files.
+class read_scope {
+public:
+  explicit read_scope(bool may_wait);
+  ~read_scope();
+  read_scope(const read_scope&) = delete;
+  read_scope& operator=(const read_scope&) = delete;
 
-/// True if a read with these options ended because it would have had to wait for the disk.
-inline bool would_wait(const rocksdb::ReadOptions& options, const rocksdb::Status& result) {
-  return options.io_timeout.count() > 0 && result.IsTimedOut();
-}
+  /// True if a read failed because it would have had to wait. RocksDB can report that as any error.
+  bool gave_up() const { return gave_up_; }
+
+private:
+  friend class table_file;
+  read_scope* outer_;
+  bool may_wait_, gave_up_ = false;
+};
 
 } // namespace crema::storage
