@@ -34,8 +34,7 @@ public:
       settle(compare);
   }
 
-  /// Makes sorted() hold all of them. Merges from the end, and moves what lies between two fresh entries in one go: a
-  /// few that come to many cost few comparisons.
+  /// Makes sorted() hold all of them. Merges from the end, and moves what lies between two fresh entries in one go.
   void settle(const key_comparator& compare) {
     if (fresh_.empty())
       return;
@@ -44,17 +43,11 @@ public:
       __builtin_prefetch(entry);
     if (!std::is_sorted(fresh_.begin(), fresh_.end(), less)) // Entries of a log are.
       std::sort(fresh_.begin(), fresh_.end(), less);
-    auto rest = static_cast<ptrdiff_t>(sorted_.size());
+    auto places = places_of_fresh(compare);
     sorted_.resize(sorted_.size() + fresh_.size());
-    auto begin = sorted_.begin();
-    auto end = sorted_.end();
-    for (auto entry = fresh_.rbegin(); entry != fresh_.rend(); ++entry) {
-      auto place = rest == 0 || less(begin[rest - 1], *entry) ? begin + rest
-                                                              : std::upper_bound(begin, begin + rest, *entry, less);
-      end = std::move_backward(place, begin + rest, end);
-      *--end = *entry;
-      rest = place - begin;
-    }
+    auto* all = sorted_.data();
+    for (auto i = fresh_.size(); i > 0; --i)
+      *(std::move_backward(all + places[i], all + places[i + 1], all + places[i + 1] + i) - 1) = fresh_[i - 1];
     entries{}.swap(fresh_);
     ++version_;
   }
@@ -65,8 +58,44 @@ public:
   uint64_t version() const { return version_; }
 
 private:
-  /// Whoever reads first sorts no more than these while writers wait: 2 ms.
+  /// Whoever reads first sorts no more than these while writers wait: 2 ms. A power of two.
   static constexpr size_t fresh_max = 2048;
+
+  /// The number of sorted entries below each fresh one, between a leading 0 and a trailing sorted_.size(). Entries that
+  /// are already placed bound the search for those between them. The searches advance side by side, because nearly
+  /// every comparison has to wait for memory.
+  std::vector<size_t> places_of_fresh(const key_comparator& compare) const {
+    constexpr size_t ahead = 8;
+    struct search {
+      size_t index, low, high;
+      size_t middle() const { return (low + high) / 2; }
+    };
+    std::vector<size_t> places(fresh_.size() + 2, sorted_.size());
+    places.front() = 0;
+    if (sorted_.empty() || compare(sorted_.back(), fresh_.front()) < 0)
+      return places;
+    std::vector<search> open;
+    for (auto stride = fresh_max; stride > 0; stride /= 2) {
+      for (auto i = stride; i <= fresh_.size(); i += 2 * stride)
+        open.push_back({i, places[i - stride], places[std::min(i + stride, fresh_.size() + 1)]});
+      while (!open.empty()) {
+        size_t kept = 0;
+        for (size_t i = 0; i < open.size(); ++i) {
+          __builtin_prefetch(
+              sorted_[std::min(open[std::min(i + ahead, open.size() - 1)].middle(), sorted_.size() - 1)]);
+          auto x = open[i];
+          if (x.low == x.high) {
+            places[x.index] = x.low;
+            continue;
+          }
+          auto is_below = compare(fresh_[x.index - 1], sorted_[x.middle()]) < 0;
+          open[kept++] = is_below ? search{x.index, x.low, x.middle()} : search{x.index, x.middle() + 1, x.high};
+        }
+        open.resize(kept);
+      }
+    }
+    return places;
+  }
 
   entries sorted_;
   entries fresh_;
