@@ -28,7 +28,8 @@ void spawn_children(node_self self) {
   auto memory = load_anti_entropy_memory(*o.store, *st.env->first_ring);
   auto directory =
       own_directory(*o.store, st.env->copy_id != 0 ? st.env->copy_id : st.env->incarnation, st.env->restored);
-  st.env->leases->begin(st.env->self, directory.id, st.env->first_ring->epoch, st.env->own_time(), o.shards);
+  st.env->leases->begin(st.env->self, directory.id, st.env->first_ring->epoch, st.env->own_time(), o.shards,
+                        protocol::strong::lease_times::for_failover(st.env->config.peers.failover));
   auto lane = [&o](size_t i) { return i < o.lanes.size() ? o.lanes[i] : nullptr; };
   for (size_t i = 0; i < o.shards; ++i)
     st.replicas.push_back(

@@ -5,7 +5,7 @@
 #include "commands/spec.hpp"
 
 #include <initializer_list>
-#include <unordered_map>
+#include <vector>
 
 namespace crema::commands {
 
@@ -43,9 +43,10 @@ public:
   /// Sorts the rows by name and indexes them. Nothing may be added afterwards.
   void seal() {
     std::sort(rows_.begin(), rows_.end(), [](const auto& a, const auto& b) { return a.name < b.name; });
+    by_name_.resize(slots);
     for (auto& x : rows_) {
-      x.number = by_name_.size();
-      by_name_.emplace(x.name, &x);
+      x.number = static_cast<size_t>(&x - rows_.data());
+      by_name_[slot_of(x.name)] = &x;
     }
   }
 
@@ -62,8 +63,7 @@ public:
     for (auto part : {name, std::string_view{"|", subcommand.empty() ? 0U : 1U}, subcommand})
       for (auto x : part)
         lower[size++] = to_lower(x);
-    auto found = by_name_.find({lower, size});
-    return found == by_name_.end() ? nullptr : found->second;
+    return by_name_[slot_of({lower, size})];
   }
 
   /// The subcommand that the arguments name, or else the command. @pre There is an argument.
@@ -77,8 +77,21 @@ public:
   }
 
 private:
+  static constexpr size_t slots = 4096; // Several times the number of rows.
+
+  /// The slot that has the name, or the free one where it belongs. A command is looked up several times on its way,
+  /// and std::unordered_map would take a twentieth of a pipelined GET.
+  size_t slot_of(std::string_view name) const {
+    size_t slot = 0;
+    for (auto x : name)
+      slot = (slot * 33 + static_cast<unsigned char>(x)) % slots;
+    while (by_name_[slot] != nullptr && by_name_[slot]->name != name)
+      slot = (slot + 1) % slots;
+    return slot;
+  }
+
   std::vector<row_type> rows_;
-  std::unordered_map<std::string_view, const row_type*> by_name_;
+  std::vector<const row_type*> by_name_;
 };
 
 } // namespace crema::commands

@@ -88,6 +88,7 @@ struct cluster_config {
   struct {
     std::chrono::milliseconds heartbeat{250};
     std::chrono::milliseconds suspect_after{2000}; ///< Silence after which a peer counts as down.
+    std::chrono::milliseconds failover{900};       ///< Silence after which a primary is replaced.
     std::chrono::milliseconds connect_timeout{1000};
     uint16_t message_version = message_version_newest; ///< The newest that is spoken.
     std::string secret_file;                           ///< Relative to the configuration file; empty: no secret.

@@ -70,12 +70,20 @@ struct client_request {
     std::string of_key;    ///< The key's excerpt of the past: an answer must not contradict it.
     std::string past;      ///< put, remove: goes with the write (protocol/data/past.hpp).
     uint32_t pause_ms = 0; ///< get: the key changes too fast to be read together with others. Its writes are to wait.
+    bool follows = false;  ///< put, remove: depends on the request before it, and takes its session from there.
   } seen;
+  /// put, remove: the writes to other keys that follow this one in its pipeline. Each gets a reply of its own.
+  std::vector<client_request> followers{};
 
   bool begins_with_read() const { return what == kind::get || what == kind::amend || read_first; }
   /// A write that reads first needs to know what is there, and not how it reads.
   bool reads_values() const { return (what == kind::get && !sizes_only) || what == kind::amend; }
 };
+
+/// @pre If the request follows another, that one was the last to be added.
+inline void add_to_batch(std::vector<client_request>& batch, client_request&& request) {
+  (request.seen.follows ? batch.back().followers : batch).push_back(std::move(request));
+}
 
 struct client_value {
   std::string value;

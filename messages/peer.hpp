@@ -140,12 +140,14 @@ struct lease_note {
   int64_t sent = 0; ///< By the clock of who sent the beacon, in nanoseconds.
   node_id against{};
   int64_t sync_recent = 0, sync_held = 0; ///< beacon: protocol::sync_times, in nanoseconds. Since version 22.
+  uint16_t lease_ms = 1200; ///< beacon: the length of the lease. Since version 24; always this value before.
 
   template <class Inspector>
   friend typename Inspector::result_type inspect(Inspector& f, lease_note& x) {
     return inspect_versioned(f, "crema::lease_note", x.version, x.from, x.epoch, x.what, x.sent, x.against,
                              since(first_with_sync_times, x.version, x.sync_recent),
-                             since(first_with_sync_times, x.version, x.sync_held));
+                             since(first_with_sync_times, x.version, x.sync_held),
+                             since(first_with_lease_lengths, x.version, x.lease_ms));
   }
 };
 

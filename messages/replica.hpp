@@ -66,6 +66,9 @@ struct replica_op {
   /// of the session's past, since version 22.
   std::string past;
   node_id from{}; ///< Of the batch that it came in.
+  /// put in a chain (actors/request/write_chain.hpp): its own name, and that of the put whose dot and past it depends
+  /// on. Refused as `behind` unless that was the replica's last put with a name. 0: none. Both stay within the node.
+  uint64_t link = 0, after = 0;
 
   vnode_id vnode() const { return {bucket, partition}; }
   bool gives() const { return what == kind::put || what == kind::amend; }

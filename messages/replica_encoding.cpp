@@ -80,7 +80,7 @@ constexpr size_t fixed_bytes = 64; // Of an operation or answer, at most, beside
 void write(byte_writer& out, const replica_op& x, uint16_t version) {
   using kind = replica_op::kind;
   const auto& [request, what, remove, has_context, any_time, fallback, by_clock, bucket, partition, key, data, context,
-               ttl_ms, dot_replica, dot_counter, time, expires_at, past, from] = x;
+               ttl_ms, dot_replica, dot_counter, time, expires_at, past, from, link, after] = x;
   const auto with_context = has_context && !planted(bug::context_not_sent);
   const auto with_clock = by_clock && version >= first_with_vouchers;
   auto flags = (remove ? flag_remove : 0) | (with_context ? flag_context : 0) | (fallback ? flag_fallback : 0) |

@@ -23,8 +23,9 @@ namespace crema {
 ///   22  replica_op::past in reads; buckets with a copy on every node of a group; sync times in beacons; relayed
 ///   messages
 ///   23  collections and their pages, blocking commands, rings with settings, client notes, and the Sentinel master
+///   24  lease_note::lease_ms
 constexpr uint16_t message_version_oldest = 12;
-constexpr uint16_t message_version_newest = 23;
+constexpr uint16_t message_version_newest = 24;
 /// A node that speaks an older one cannot be in a cluster with other than eventual buckets.
 constexpr uint16_t first_with_modes = 15;
 /// Who speaks an older one cannot read what EXPIRE writes in an eventual bucket.
@@ -39,6 +40,7 @@ constexpr uint16_t first_with_excerpts = 22, first_with_whole_groups = 22, first
                    first_with_relays = 22, first_with_shared_candidates = 22, first_with_shared_scripts = 22,
                    first_with_page_sizes = 22;
 constexpr uint16_t first_with_collections = 23, first_with_client_notes = 23;
+constexpr uint16_t first_with_lease_lengths = 24;
 
 struct spoken_versions {
   uint16_t oldest = message_version_oldest;

@@ -42,6 +42,11 @@ public:
       inner->merge(vnode, key, operand);
   }
   void merge_known(vnode_id vnode, std::string_view key, std::string_view operand, std::string_view object) override {
+    keep(vnode, key, object);
+    inner->merge_known(vnode, key, operand, object);
+  }
+  /// After the next effect the key holds `object`, which enters the cache.
+  void keep(vnode_id vnode, std::string_view key, std::string_view object) {
     keys_.write(key_, vnode, key);
     auto hash = object_cache::hash(key_);
     if (auto* entry = cache_.find(key_, hash))
@@ -49,7 +54,6 @@ public:
     else
       fresh_.insert(hash);
     note(object, true);
-    inner->merge_known(vnode, key, operand, object);
   }
   void log(vnode_id vnode, const dot& d, std::string_view key) override {
     logged.emplace_back(vnode, d);
@@ -161,6 +165,11 @@ cached_store::cached_store(std::shared_ptr<store> below, size_t bytes_max)
 cached_store::~cached_store() = default;
 
 write_batch& cached_store::batch() { return *batch_; }
+
+void cached_store::replace_and_keep(vnode_id vnode, std::string_view key, std::string_view object) {
+  batch_->keep(vnode, key, object);
+  batch_->inner->replace(vnode, key, object);
+}
 
 status cached_store::write() { return finish(below_->write(*batch_->inner)); }
 

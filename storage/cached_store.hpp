@@ -33,6 +33,8 @@ public:
 
   /// The one batch: collects effects. Reads see them after write().
   write_batch& batch();
+  /// Like batch().replace(), and the object enters the cache even if its key is not there yet.
+  void replace_and_keep(vnode_id vnode, std::string_view key, std::string_view object);
   /// Writes the batch and empties it. After an error the store stays failed.
   status write();
   /// The same if there is room (store::try_write); else nothing, and the batch is as it was.

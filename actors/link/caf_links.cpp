@@ -50,7 +50,8 @@ void configure_caf(caf::actor_system_config& cfg, config::transport transport) {
   cfg.load<caf::io::middleman, links_loop>();
   cfg.load<node_id_module>();
   cfg.set("scheduler.policy", caf::atom("sharing"));
-  cfg.set("scheduler.max-threads", std::max<size_t>(2, std::thread::hardware_concurrency()));
+  // The gossiper needs a thread for its leases even while all replicas and the ring manager wait for the disk.
+  cfg.set("scheduler.max-threads", size_t{2} + std::max(1U, std::thread::hardware_concurrency()));
   cfg.set("scheduler.max-throughput", size_t{100});
   cfg.set("middleman.heartbeat-interval", caf::timespan{std::chrono::milliseconds{500}});
   cfg.set("middleman.connection-timeout", caf::timespan{connection_timeout});

@@ -262,13 +262,14 @@ caf::behavior gossiper(gossiper_self self, const env_ptr& env, std::vector<caf::
       [self](relayed_count& x) { return self->state.relays->forward(x); },
       [self](primary_tick) {
         if (self->state.leases->on_time())
-          self->delayed_send(self, lease_keeper::interval, primary_tick{});
+          self->delayed_send(self, self->state.leases->interval(), primary_tick{});
       },
       [self](const peer_linked& x) {
         auto& s = self->state;
         auto& peer = s.peers[x.node] = {};
         peer.gossiper = x.handles.gossiper;
         peer.version = x.version;
+        s.leases->on_link(x.node, true);
         s.relays->on_linked(x);
         s.scripts->on_linked(x);
         on_peers_changed(self);
@@ -279,6 +280,7 @@ caf::behavior gossiper(gossiper_self self, const env_ptr& env, std::vector<caf::
         self->state.peers.erase(x.node);
         on_peers_changed(self);
         publish(self, self->state.detector->unlinked(x.node, x.why, now(self)));
+        self->state.leases->on_link(x.node, false);
         self->state.relays->on_unlinked(x.node);
         self->state.scripts->on_unlinked(x.node);
       },
@@ -287,7 +289,7 @@ caf::behavior gossiper(gossiper_self self, const env_ptr& env, std::vector<caf::
         s.ring_manager = caf::actor_cast<caf::actor>(self->current_sender());
         s.epoch = x.ring->epoch;
         if (s.leases->on_ring(x.ring))
-          self->delayed_send(self, lease_keeper::interval, primary_tick{});
+          self->delayed_send(self, s.leases->interval(), primary_tick{});
         set_members(self, *x.ring);
         beat_all(self); // Peers with an older epoch then request the new ring at once.
       },

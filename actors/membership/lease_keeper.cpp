@@ -33,7 +33,7 @@ void lease_keeper::on_note(const lease_note& note) {
   auto response = env_->leases->with([&](node_leases& x) {
     x.on_epoch(note.epoch);
     if (note.what == lease_note::kind::beacon)
-      return x.on_beacon(note.from, note.epoch, now);
+      return x.on_beacon(note.from, note.epoch, now, std::chrono::milliseconds{note.lease_ms});
     if (note.what == lease_note::kind::answer)
       x.on_answer(note.from, monotonic{note.sent}, now);
     else
@@ -47,6 +47,10 @@ void lease_keeper::on_note(const lease_note& note) {
   answer.epoch = ring_->epoch;
   answer.sent = note.sent;
   out_.send(note.from, answer);
+}
+
+void lease_keeper::on_link(node_id node, bool linked) {
+  env_->leases->with([=](node_leases& x) { x.on_link(node, linked); });
 }
 
 bool lease_keeper::on_time() {
@@ -68,7 +72,11 @@ bool lease_keeper::on_time() {
   std::vector<node_id> members;
   for (const auto& m : ring_->members)
     members.push_back(m.id);
+  auto taken = env_->leases->taken();
   auto [due, silent, epoch] = env_->leases->with([&](node_leases& x) {
+    x.on_tick(now);
+    if (taken < x.epoch())
+      x.on_adopting(now);
     for (auto node : members)
       if (listened_to_.insert(node).second)
         x.listen_to(node, now);
@@ -76,7 +84,8 @@ bool lease_keeper::on_time() {
   });
   lease_note note;
   if (due) {
-    note.epoch = env_->leases->taken();
+    note.epoch = taken;
+    note.lease_ms = static_cast<uint16_t>(env_->leases->lease().count());
     note.sent = now.count();
     note.sync_recent = disk.recent.count();
     note.sync_held = disk.held.count();
@@ -95,7 +104,7 @@ bool lease_keeper::on_time() {
 
 void lease_keeper::take_over(node_id silent, monotonic now) {
   auto agreed = env_->leases->with([=](const node_leases& x) { return x.agree_against(silent, now); });
-  auto roles = protocol::roles_without(*ring_, silent, agreed);
+  auto roles = agreed.empty() ? protocol::roles_by_vnode{} : protocol::roles_without(*ring_, silent, agreed);
   if (roles.empty()) {
     silent_.erase(silent);
     return;

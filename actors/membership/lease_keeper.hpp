@@ -17,7 +17,6 @@ namespace crema {
 class lease_keeper {
 public:
   using monotonic = protocol::strong::lease_view::monotonic;
-  static constexpr std::chrono::milliseconds interval{100};
   static constexpr std::chrono::milliseconds turn{300}; ///< Who would take over waits for those before it.
 
   struct port {
@@ -26,9 +25,12 @@ public:
   };
   lease_keeper(env_ptr env, port out) : env_(std::move(env)), out_(std::move(out)) {}
 
-  /// @returns whether on_time() is to be called from now on, every `interval`, until it returns false.
+  /// @returns whether on_time() is to be called from now on, every interval(), until it returns false.
   bool on_ring(protocol::ring_ptr ring);
   void on_note(const lease_note& note);
+  void on_link(node_id node, bool linked);
+  /// Half the time between two beacons.
+  std::chrono::microseconds interval() const { return std::chrono::microseconds{env_->leases->lease()} / 8; }
   bool on_time();
 
 private:

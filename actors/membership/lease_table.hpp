@@ -19,12 +19,13 @@ class lease_table final : public protocol::strong::lease_view {
 public:
   /// @param directory the id of this node's data directory.
   /// @param replicas how many there are, and have the ring of `epoch`.
-  void begin(node_id self, uint64_t directory, uint64_t epoch, monotonic now, size_t replicas) {
+  void begin(node_id self, uint64_t directory, uint64_t epoch, monotonic now, size_t replicas,
+             const protocol::strong::lease_times& times) {
     std::lock_guard lock{mutex_};
     taken_.assign(replicas, epoch);
     self_ = self;
     directory_ = directory;
-    leases_.emplace(self, protocol::strong::lease_times{}, epoch, now);
+    leases_.emplace(self, times, epoch, now);
   }
   /// Does the ring mean this node with the disk that it has? Else it holds nothing that the ring thinks it does.
   bool is_named(const protocol::ring& ring, node_id self) const {
@@ -46,6 +47,8 @@ public:
     return taken_.empty() ? 0 : *std::min_element(taken_.begin(), taken_.end());
   }
 
+  /// Needs no lock, because the length is set before any actor starts.
+  std::chrono::milliseconds lease() const override { return leases_ ? leases_->lease() : lease_view::lease(); }
   bool may_count_on(node_id node, monotonic now) const override {
     std::lock_guard lock{mutex_};
     return leases_ && leases_->may_count_on(node, now);
@@ -96,7 +99,7 @@ public:
   }
   bool disk_hangs(monotonic now) const {
     std::lock_guard lock{mutex_};
-    return !syncs_.empty() && now > *syncs_.begin() + protocol::strong::lease_times{}.sync_max;
+    return !syncs_.empty() && now > *syncs_.begin() + protocol::strong::lease_times::sync_max;
   }
 
   /// Calls `f` with the leases, which nobody else changes meanwhile. @pre begin()

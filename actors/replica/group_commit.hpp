@@ -34,8 +34,8 @@ inline result<void> to_result(const storage::status& x) {
 
 class group_commit {
 public:
-  /// A larger batch is written before the flush.
-  static constexpr protocol::tunable<size_t> batch_bytes_max{size_t{8} << 20, 100, 2000};
+  /// A larger batch is written before the flush, while its values are still in the processor's cache.
+  static constexpr protocol::tunable<size_t> batch_bytes_max{size_t{512} << 10, 100, 2000};
 
   /// @param collect lets the modes add to the batch before it is written. @param written tells them that it was.
   group_commit(std::shared_ptr<storage::store> store, size_t cache_bytes, std::function<void()> collect,

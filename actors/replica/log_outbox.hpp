@@ -4,40 +4,22 @@
 #include "protocol/modes/strong/log_message.hpp"
 
 #include <string>
-#include <string_view>
 #include <vector>
 
 namespace crema {
 
-class log_outbox {
-public:
-  void add(node_id to, vnode_id vnode, const protocol::strong::log_message& m) {
-    protocol::strong::append_message(bytes_, vnode, m);
-    said_.push_back({to, vnode.partition, bytes_.size()});
-  }
-  /// Calls `visit(node, partition, bytes)` for each message in its order, and forgets them.
-  template <class Visit>
-  void take(Visit visit) {
-    size_t begin = 0;
-    for (const auto& x : said_) {
-      visit(x.to, x.partition, std::string_view{bytes_}.substr(begin, x.end - begin));
-      begin = x.end;
-    }
-    said_.clear();
-    bytes_.clear();
-    if (bytes_.capacity() > bytes_kept)
-      bytes_.shrink_to_fit();
-  }
+/// Other messages belong to catch-ups and scrubs, in which a replica may have to read or write much at once.
+inline bool is_routine(const protocol::strong::log_message& m) {
+  using kind = protocol::strong::log_message::kind;
+  return m.what == kind::entries || m.what == kind::taken;
+}
 
-private:
-  static constexpr size_t bytes_kept = size_t{1} << 20;
-  struct said {
-    node_id to;
-    partition_id partition;
-    size_t end; // In bytes_.
-  };
-  std::string bytes_;
-  std::vector<said> said_;
+struct outgoing_log_message {
+  node_id to;
+  partition_id partition;
+  bool routine;
+  std::string batch; ///< Encoded as a batch of one, so that a large message need not be copied into another.
 };
+using log_outbox = std::vector<outgoing_log_message>;
 
 } // namespace crema

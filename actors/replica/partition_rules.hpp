@@ -116,6 +116,8 @@ public:
   virtual void expect(const replica_op& /*op*/) const {}
   /// Should others not wait for it?
   virtual bool may_take_long(const replica_op& /*op*/) const { return false; }
+  /// True if so much waits outside the batch that it is to be written now.
+  virtual bool is_full() const { return false; }
   /// The batch is in the store; the answers to its writes are sent next.
   virtual void on_written() = 0;
   virtual void count(std::map<std::string, uint64_t>& counters) const = 0;

@@ -112,6 +112,23 @@ void on_primary_tick(replica_self self) {
   });
 }
 
+void adopt_ring(replica_self self, const protocol::ring_ptr& ring, const caf::actor& ring_manager) {
+  auto& st = self->state;
+  if (ring->epoch < st.work->epoch()) // A newer ring has overtaken this one while the replica left its lane.
+    return;
+  st.ring_manager = ring_manager;
+  st.work->on_ring(ring, answers(self));
+  st.early_bytes = 0;
+  for (auto& early : std::exchange(st.early, {})) // Some may have to wait for the next one.
+    on_batch(self, early.from, early.batch);
+  for (auto& early : st.links.take_waiting())
+    on_log_batch(self, early);
+  if (st.work->has_primaries())
+    want_primary_tick(self);
+  want_flush(self);
+  self->send(st.ring_manager, ring_taken{ring->epoch});
+}
+
 caf::behavior replica(caf::stateful_actor<replica_state, loop_actor>* self, const env_ptr& env,
                       const replica_options& options) {
   auto& st = self->state;
@@ -252,20 +269,11 @@ caf::behavior replica(caf::stateful_actor<replica_state, loop_actor>* self, cons
       },
       [self](const own_drain& x) { self->state.leaves = x.drained; },
       [self](const ring_published& x) {
-        in_turn(self, [self, ring = x.ring, from = caf::actor_cast<caf::actor>(self->current_sender())] {
-          auto& s = self->state;
-          s.ring_manager = from;
-          s.work->on_ring(ring, answers(self));
-          s.early_bytes = 0;
-          for (auto& early : std::exchange(s.early, {})) // Some may have to wait for the next one.
-            on_batch(self, early.from, early.batch);
-          for (auto& early : s.links.take_waiting())
-            on_log_batch(self, early);
-          if (s.work->has_primaries())
-            want_primary_tick(self);
-          want_flush(self);
-          self->send(s.ring_manager, ring_taken{ring->epoch});
-        });
+        auto adopt = [self, ring = x.ring, from = caf::actor_cast<caf::actor>(self->current_sender())] {
+          adopt_ring(self, ring, from);
+        };
+        // With thousands of partitions this takes so long that the leases on the lane's connections would end.
+        do_elsewhere(self, [self, adopt] { in_turn(self, adopt); });
       },
       [self](stats_request) {
         auto counters = self->state.work->counters();

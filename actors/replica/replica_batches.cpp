@@ -146,15 +146,21 @@ void on_log_batch(replica_self self, log_batch& x) {
   auto messages = st.links.receive(x);
   if (!messages)
     return;
-  in_turn(self, [self, from = x.from, bytes = std::move(*messages)] {
+  auto handle = [self, from = x.from, bytes = std::move(*messages)] {
     protocol::byte_reader in{bytes};
     protocol::strong::log_message m;
-    for (auto count = in.varint(); count > 0 && read_message(in, m); --count)
+    for (auto count = in.varint(); count > 0 && read_message(in, m); --count) {
+      if (!is_routine(m))
+        self->state.away_until = self->clock().now() + replica_state::away_for;
       self->state.work->on_message(from, m, answers(self));
+    }
     if (!in.finished())
       self->state.env->log->error("{} sent a log message that does not decode", self->state.env->name_of(from));
     want_flush(self);
-  });
+  };
+  if (st.held_back.empty() && st.work->batch_has_room()) // The entries of all primaries share one write of the store.
+    return handle();
+  in_turn(self, std::move(handle));
 }
 
 } // namespace crema

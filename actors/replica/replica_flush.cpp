@@ -117,7 +117,7 @@ void do_flush(replica_self self) {
   auto began = self->clock().now();
   auto done = st.work->flush(answers(self));
   send_all(self);
-  st.links.send(*self, *st.env, st.work->epoch(), st.work->outgoing());
+  auto routine = st.links.send(*self, *st.env, st.work->epoch(), st.work->outgoing());
   if (done.ok() && st.work->needs_sync())
     st.work->begin_sync(told_by<store_has_synced>(self));
   if (!st.work->waiting() && !st.work->owes_answers()) // Else some are still to be answered.
@@ -132,7 +132,7 @@ void do_flush(replica_self self) {
   want_reminder(self);
   resume_paused(self);
   auto now = self->clock().now();
-  if (now >= began + st.flush_max)
+  if (now >= began + st.flush_max || !routine)
     st.away_until = now + st.away_for;
   self->stay_away(now < st.away_until || !st.background.empty() || !st.elsewhere.empty() || !st.held_back.empty());
 }

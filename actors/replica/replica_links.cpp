@@ -4,33 +4,47 @@
 
 namespace crema {
 
-void replica_links::send(loop_actor& self, const node_env& env, uint64_t epoch, log_outbox& messages) {
-  struct together {
-    uint64_t count = 0;
-    std::string bytes;
-  };
-  std::map<std::pair<node_id, size_t>, together> by_replica;
-  messages.take([&](node_id to, partition_id partition, std::string_view bytes) {
-    if (auto found = peers_.find(to); found != peers_.end() && found->second.version >= first_with_modes) {
-      auto& all = by_replica[{to, partition % found->second.replicas.size()}];
-      ++all.count;
-      all.bytes.append(bytes);
-    }
-  });
-  for (auto& [to, all] : by_replica) {
-    const auto& p = peers_.at(to.first);
+bool replica_links::send(loop_actor& self, const node_env& env, uint64_t epoch, log_outbox& messages) {
+  constexpr size_t alone_bytes = size_t{64} << 10, together_bytes = size_t{512} << 10;
+  auto send_bytes = [&](const peer& p, size_t shard, std::string bytes) {
     auto bytes_max = p.version >= first_with_pieces ? env.pages.piece_bytes : SIZE_MAX;
+    for (auto& piece : protocol::cut_into_pieces(std::move(bytes), bytes_max))
+      send_batch(self, p.replicas[shard], log_batch{p.version, epoch, env.self, std::move(piece)});
+  };
+  auto send_collected = [&](peer& p, size_t shard) {
+    auto all = std::exchange(p.collected[shard], {});
+    if (all.count == 0)
+      return;
     std::string count;
     protocol::byte_writer{count}.varint(all.count);
-    for (auto& piece : protocol::cut_into_pieces(count + std::move(all.bytes), bytes_max)) {
-      log_batch batch;
-      batch.version = p.version;
-      batch.epoch = epoch;
-      batch.from = env.self;
-      batch.messages = std::move(piece);
-      send_batch(self, p.replicas[to.second], std::move(batch));
+    send_bytes(p, shard, count + std::move(all.bytes));
+  };
+  if (messages.empty())
+    return true;
+  auto routine = true;
+  for (auto& x : messages) {
+    auto found = peers_.find(x.to);
+    if (found == peers_.end() || found->second.version < first_with_modes)
+      continue;
+    routine = routine && x.routine;
+    auto& p = found->second;
+    auto shard = x.partition % p.replicas.size();
+    auto& all = p.collected[shard];
+    if (x.batch.size() < alone_bytes) {
+      ++all.count;
+      all.bytes.append(std::string_view{x.batch}.substr(1));
+      if (all.bytes.size() >= together_bytes)
+        send_collected(p, shard);
+    } else {
+      send_collected(p, shard);
+      send_bytes(p, shard, std::move(x.batch));
     }
   }
+  messages.clear();
+  for (auto& [node, p] : peers_)
+    for (size_t shard = 0; shard < p.collected.size(); ++shard)
+      send_collected(p, shard);
+  return routine;
 }
 
 void replica_links::wait_for_ring(log_batch x) {

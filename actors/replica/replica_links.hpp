@@ -23,14 +23,17 @@ public:
   static constexpr protocol::tunable<size_t> waiting_bytes_max{size_t{64} << 20, 100, 2000,
                                                                protocol::limit_kind::overload};
 
-  void add(const peer_linked& x) { peers_[x.node] = {x.handles.replicas, x.version}; }
+  void add(const peer_linked& x) {
+    peers_[x.node] = {x.handles.replicas, x.version, std::vector<together>(x.handles.replicas.size())};
+  }
   void remove(node_id node) {
     peers_.erase(node);
     coming_.erase(node);
   }
 
-  /// In one message for each replica, or in pieces of it. What is for nodes that are not linked is lost.
-  void send(loop_actor& self, const node_env& env, uint64_t epoch, log_outbox& messages);
+  /// Joins small messages for one replica, and cuts large ones into pieces. Those for nodes without a link are lost.
+  /// @returns whether all that were sent are routine.
+  bool send(loop_actor& self, const node_env& env, uint64_t epoch, log_outbox& messages);
   /// @returns the messages, unless more of them is to come.
   std::optional<std::string> receive(log_batch& x) { return coming_[x.from].add(std::move(x.messages)); }
 
@@ -40,9 +43,14 @@ public:
   std::deque<log_batch> take_waiting() { return bytes_ = 0, std::exchange(waiting_, {}); }
 
 private:
+  struct together {
+    uint64_t count = 0;
+    std::string bytes;
+  };
   struct peer {
     std::vector<caf::actor> replicas; // By shard.
     uint16_t version = 0;
+    std::vector<together> collected; // By shard, during send().
   };
   std::map<node_id, peer> peers_;
   std::map<node_id, protocol::joined_pieces> coming_;

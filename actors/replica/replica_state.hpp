@@ -47,6 +47,7 @@ struct replica_state {
   bool cleaning = false;                        // There is more that may go by it.
   std::vector<std::function<void()>> elsewhere; ///< What must not be done on a lane.
   /// So long a flush may take there. If one takes longer the disk is slow, and the replica stays away for a while.
+  /// It also does so during a catch-up, because the leases of the node need the lane's connections.
   static constexpr std::chrono::milliseconds flush_max{20};
   static constexpr std::chrono::seconds away_for{1};
   time_point away_until{};

@@ -68,7 +68,7 @@ void shard::handle(size_t source, replica_op op, const answer_fn& answer) {
           source, op, {op.vnode(), vnodes_.ring().find_bucket(op.bucket)->conflict, vnodes_.self(), {}}, answer);
   }
   rules->handle(source, op, at, answer);
-  if (!waiting() && commit_.batch().bytes() > group_commit::batch_bytes_max())
+  if (!waiting() && (rules->is_full() || commit_.batch().bytes() > group_commit::batch_bytes_max()))
     if (auto written = commit_.write_or_wait(answer); !written.ok())
       commit_.fail(written.error);
 }

@@ -51,6 +51,8 @@ public:
   void wait_with(std::function<void(storage::status)> wake) { commit_.wait_with(std::move(wake)); }
   /// Does a batch wait? Until it has been written only reads may be handled, and flush() answers them.
   bool waiting() const { return commit_.waiting(); }
+  /// True if more may be collected without a write first.
+  bool batch_has_room() { return !waiting() && commit_.batch().bytes() <= group_commit::batch_bytes_max(); }
   /// Writes what is collected, so that what follows need not wait for the store. @returns false if a batch waits, now
   /// or since before.
   bool make_room(const answer_fn& answer) { return commit_.make_room(answer); }

@@ -36,7 +36,7 @@ void shard_room::put_off(size_t source, replica_op op) const { parts_.put_off.em
 bool shard_room::has_partition(partition_id partition) const { return parts_.vnodes.has_partition(partition); }
 storage::store& shard_room::store() const { return parts_.commit.store(); }
 void shard_room::send(node_id to, vnode_id vnode, const protocol::strong::log_message& m) const {
-  parts_.outgoing.add(to, vnode, m);
+  parts_.outgoing.push_back({to, vnode.partition, is_routine(m), protocol::strong::encode_as_batch(vnode, m)});
 }
 void shard_room::fail(const std::string& error) const { parts_.commit.fail(error); }
 

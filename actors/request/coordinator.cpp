@@ -108,6 +108,8 @@ struct coordinator_state : desk_port, listing_port {
       self->send(ring_manager, ring_wanted{});
   }
 
+  size_t replicas_here() const override { return peers[to_index(env->self)].replicas.size(); }
+
   const request_peers& nodes() const override { return desk->nodes(); }
   void look(node_id at, scrub_request what, told then) override {
     auto& p = peers[to_index(at)];

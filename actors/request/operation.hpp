@@ -5,6 +5,7 @@
 #include "actors/request/exchange_brief.hpp"
 #include "actors/request/exchange_log.hpp"
 #include "actors/request/request_peers.hpp"
+#include "actors/request/write_chain.hpp"
 #include "messages/client.hpp"
 #include "messages/local.hpp"
 #include "messages/replica.hpp"
@@ -32,6 +33,7 @@ public:
   virtual void repair(repair_wanted wanted) = 0;
   /// Somebody knows a newer ring than this node: requests wait for it.
   virtual void want_ring() = 0;
+  virtual size_t replicas_here() const { return 1; }
 };
 
 /// What the desk keeps of a request, whatever its mode.
@@ -42,10 +44,12 @@ struct ticket {
   const protocol::bucket* bucket = nullptr; ///< Of the newest ring.
   partition_id partition = 0;
   std::unique_ptr<exchange_log> log; ///< If the client wants to know.
+  chain_link link;
   protocol::monotonic began{};
   size_t weight = 0;     ///< What it counts for while it waits, and then while it runs.
   bool started = false;  ///< It has its turn.
   bool answered = false; ///< The client has its reply.
+  bool withdrawn = false; ///< Its request is back in the chain.
 };
 
 class operation;
@@ -58,6 +62,8 @@ struct operation_room {
   /// The one reply; the operation may go on, with what is to come after it.
   virtual void reply(operation& from, client_reply r) = 0;
   virtual void refuse(operation& from, errc why, std::string text) = 0;
+  /// Ends a rider that has written nothing, without a reply. Its chain starts the request again.
+  virtual void withdraw(operation& rider) = 0;
   /// The deadline of a write begins; until then that of a read counts, if the request reads first.
   virtual void begin_write(const operation& from) = 0;
   /// Has hedge() called when what was asked at `since` takes long: as soon as that is unusual, or later.

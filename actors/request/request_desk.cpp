@@ -96,8 +96,8 @@ void request_desk::lose(node_id node) {
   });
 }
 
-void request_desk::turn_away(const std::shared_ptr<reply_sink>& sink, const client_request& request, errc why,
-                             std::string text) {
+void request_desk::turn_away(const std::shared_ptr<reply_sink>& sink, const client_request& request,
+                             const chain_link& link, errc why, std::string text) {
   ++failures_;
   client_reply r;
   r.id = request.id;
@@ -106,6 +106,7 @@ void request_desk::turn_away(const std::shared_ptr<reply_sink>& sink, const clie
   const auto* bucket = peers.ring().find_bucket(request.bucket);
   if (bucket != nullptr && request.explain_after_us > 0 && explains_.take(why, {}, now))
     r.explained = explain_place(*bucket, request.key, partition_of(request, *bucket), mode_of(*bucket), true);
+  tell_chain(link, r);
   port.reply(sink, std::move(r));
 }
 
@@ -130,9 +131,52 @@ void request_desk::count(const client_request& request) {
 void request_desk::on_request(const std::shared_ptr<reply_sink>& sink, client_request request, monotonic at) {
   now = at;
   count(request);
+  if (request.followers.empty())
+    return admit(sink, std::move(request), {});
+  for (const auto& x : request.followers)
+    count(x);
+  chains_.push_back(std::make_shared<write_chain>(sink, std::move(request)));
+  start_chains();
+}
+
+void request_desk::start_chains() {
+  for (; !chains_.empty(); chains_.pop_front()) {
+    auto chain = chains_.front();
+    if (!chain->is_due())
+      continue;
+    auto replica_of_next = [&] {
+      const auto* next = chain->next();
+      return next != nullptr ? replica_that_suffices(*next, peers, env->self, port.replicas_here()) : std::nullopt;
+    };
+    auto replica = replica_of_next();
+    chain_link link{chain};
+    do {
+      link.index = chain->next_index();
+      link.after = std::exchange(link.name, replica ? new_moment() : 0);
+      admit(chain->sink(), chain->take_next(peers.ring().partitions(), link.after != 0), link);
+    } while (replica && chain->next_index() > link.index && replica_of_next() == replica);
+  }
+}
+
+void request_desk::tell_chain(const chain_link& link, const client_reply& r) {
+  if (link.chain == nullptr)
+    return;
+  link.chain->on_reply(r);
+  if (link.chain->is_due())
+    chains_.push_back(link.chain);
+}
+
+void request_desk::withdraw(operation& rider) {
+  leave(rider);
+  rider.withdrawn = true;
+  rider.link.chain->put_back(rider.link.index, std::move(rider.request));
+  chains_.push_back(rider.link.chain);
+}
+
+void request_desk::admit(const std::shared_ptr<reply_sink>& sink, client_request request, const chain_link& link) {
   const auto* bucket = peers.ring().find_bucket(request.bucket);
   if (bucket == nullptr) // It was dropped, or has only just been created.
-    return turn_away(sink, request, errc::not_owner, fmt::format("{} knows no such bucket", env->name));
+    return turn_away(sink, request, link, errc::not_owner, fmt::format("{} knows no such bucket", env->name));
   auto& mode = mode_of(*bucket);
   auto partition = partition_of(request, *bucket);
   if (request.what == client_request::kind::explain) {
@@ -142,13 +186,14 @@ void request_desk::on_request(const std::shared_ptr<reply_sink>& sink, client_re
     return port.reply(sink, std::move(r));
   }
   if (pending_.size() >= requests_max())
-    return turn_away(sink, request, errc::busy,
+    return turn_away(sink, request, link, errc::busy,
                      fmt::format("{} requests are in flight on {}", pending_.size(), env->name));
   ticket t;
   t.id = next_id_++;
   t.sink = sink;
   t.bucket = bucket;
   t.partition = partition;
+  t.link = link;
   t.began = now;
   t.weight = bytes_of(request);
   if (request.explain)
@@ -157,7 +202,7 @@ void request_desk::on_request(const std::shared_ptr<reply_sink>& sink, client_re
   auto x = mode.begin(std::move(t));
   auto wait = !waiting_.empty() || (active_bytes_ > 0 && active_bytes_ + weight_of(*x) > active_bytes_max());
   if (wait && waiting_bytes_ + x->weight > waiting_bytes_max())
-    return turn_away(sink, x->request, errc::busy,
+    return turn_away(sink, x->request, link, errc::busy,
                      fmt::format("requests of {} MiB wait for their turn on {}", waiting_bytes_ >> 20, env->name));
   if (x->has_primary())
     primary_deadlines_.push_back({now + primary_timeout(env->config), x->id});
@@ -194,6 +239,7 @@ void request_desk::start(operation& x) {
 }
 
 void request_desk::start_waiting() {
+  start_chains();
   while (!waiting_.empty()) {
     auto id = waiting_.front();
     auto found = pending_.find(id);
@@ -222,6 +268,7 @@ void request_desk::reply(operation& from, client_reply r) {
   leave(from);
   r.id = from.request.id;
   r.explained = explain(from, r.status);
+  tell_chain(from.link, r);
   port.reply(from.sink, std::move(r));
 }
 
@@ -359,7 +406,7 @@ void request_desk::pass_deadlines() {
 
 void request_desk::settle(uint64_t id) {
   auto found = pending_.find(id);
-  if (found == pending_.end() || !found->second->answered || !found->second->done())
+  if (found == pending_.end() || !found->second->answered || !(found->second->withdrawn || found->second->done()))
     return;
   found->second->settle_with_all();
   pending_.erase(found);

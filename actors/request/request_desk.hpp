@@ -60,7 +60,7 @@ public:
   void next_turn() { peers.next_turn(); }
   /// What clients have felt since the last call.
   foreground_load take_load() { return std::exchange(load_, {}); }
-  bool idle() const { return pending_.empty(); }
+  bool idle() const { return pending_.empty() && chains_.empty(); }
   /// When on_time() is to be called at the latest, beside every now and then.
   std::optional<protocol::monotonic> next_reminder();
   std::map<std::string, uint64_t> counters() const;
@@ -73,6 +73,7 @@ private:
 
   void reply(operation& from, client_reply r) override;
   void refuse(operation& from, errc why, std::string text) override;
+  void withdraw(operation& rider) override;
   void begin_write(const operation& from) override;
   void hedge_later(const operation& from, protocol::monotonic since, bool soon) override;
   void remind(const operation& from) override;
@@ -81,8 +82,13 @@ private:
   request_mode& mode_of(const protocol::bucket& bucket) { return *modes_[static_cast<size_t>(bucket.mode)]; }
   partition_id partition_of(const client_request& request, const protocol::bucket& bucket) const;
   void count(const client_request& request);
+  void admit(const std::shared_ptr<reply_sink>& sink, client_request request, const chain_link& link);
   /// To a request that was not let in.
-  void turn_away(const std::shared_ptr<reply_sink>& sink, const client_request& request, errc why, std::string text);
+  void turn_away(const std::shared_ptr<reply_sink>& sink, const client_request& request, const chain_link& link,
+                 errc why, std::string text);
+  /// Starts the next write of each chain that is due, and the riders behind it.
+  void start_chains();
+  void tell_chain(const chain_link& link, const client_reply& r);
   void start(operation& x);
   /// As many of those that wait as there is room for.
   void start_waiting();
@@ -106,6 +112,7 @@ private:
   boost::unordered_flat_map<uint64_t, std::unique_ptr<operation>> pending_;
   uint64_t next_id_ = 1;
   std::deque<uint64_t> waiting_;
+  std::deque<std::shared_ptr<write_chain>> chains_; // These may be due.
   size_t waiting_bytes_ = 0;
   size_t active_bytes_ = 0;
   /// What the next read of a bucket will return, by recent ones: at once as large as the largest, slowly smaller.

@@ -297,7 +297,10 @@ void check_replies(const evidence& e, findings& out) {
     auto allowed = op.is_read() ? e.cluster.read_timeout : e.cluster.write_timeout;
     if (!op.is_read() && op.request.begins_with_read())
       allowed += e.cluster.read_timeout;
-    auto took = op.completed - op.invoked - e.faults.paused(op.node, op.invoked, op.completed);
+    auto began = op.invoked; // A pipelined write of a session has its time after the writes before it.
+    for (const auto* x = &op; x->request.seen.follows; --x)
+      began = std::max(began, std::prev(x)->completed);
+    auto took = op.completed - began - e.faults.paused(op.node, began, op.completed);
     if (took > allowed + slack)
       out.push_back(
           {"replies in time",

@@ -61,7 +61,13 @@ private:
     const auto& op = e_.operations[i];
     if (!op.in_session)
       return;
-    const auto& known = at_begin_[i] = clients_.try_emplace(op.client, write_set{writes_}).first->second.seen;
+    auto& known = at_begin_[i] = clients_.try_emplace(op.client, write_set{writes_}).first->second.seen;
+    if (op.request.seen.follows) { // The operation before it is the previous write of its pipeline.
+      const auto& before = e_.operations[i - 1];
+      known = at_begin_[i - 1];
+      if (before.result == outcome::ok && key_of(before) != nullptr)
+        learn(*key_of(before), versions(*key_of(before), before, i - 1), known);
+    }
     const auto* k = key_of(op);
     auto own = becomes_.find(i);
     if (op.is_read() || k == nullptr || own == becomes_.end() || e_.bucket(k->bucket).conflict != conflict_rule::lww)

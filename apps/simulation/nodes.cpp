@@ -184,6 +184,8 @@ void world::impl::start(size_t n) {
   env->trims = opts.trims;
   env->logs = opts.logs;
   env->release = "simulated";
+  if (random_stream dice{~((opts.seed * 1000 + n) * 1000 + x.life)}; !dice.one_in(4)) // Each start has its own leases.
+    env->config.peers.failover = std::chrono::milliseconds{dice.between(600, 2600)};
   if (opts.mixed_versions) { // Dice of their own: all else goes on as it would.
     random_stream dice{(opts.seed * 1000 + n) * 1000 + x.life};
     env->speaks.newest = static_cast<uint16_t>(dice.between(env->speaks.oldest, message_version_newest));

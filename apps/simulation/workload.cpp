@@ -199,7 +199,7 @@ struct workload::impl {
 
   /// As the gateway does (causal_session.hpp). The connection may be a new one: then a token has brought the session.
   void take_session(client& c, client_request& r) const {
-    if (!in_session(r))
+    if (!in_session(r) || r.seen.follows)
       return;
     if (c.random.one_in(8)) {
       carry_session(c);
@@ -281,6 +281,8 @@ struct workload::impl {
     auto lww = b.conflict == conflict_rule::lww;
     if (c.random.one_in(12))
       return pipeline(c, {b.id, c.random.one_in(2) ? "hot" : name("r", c.random.below(8))});
+    if (b.has_sessions() && c.random.one_in(4))
+      return chain(c, b.id);
     auto dice = c.random.below(lww ? 6 : 9);
     switch (dice) {
     case 0:
@@ -476,6 +478,30 @@ struct workload::impl {
       together.push_back({writes ? put_request(c, where, siblings) : request(c, kind::get, where), done});
     }
     send_together(c, std::move(together));
+  }
+
+  /// Pipelined writes of a session, or reads of the same keys from the last to the first.
+  void chain(client& c, bucket_id bucket) {
+    constexpr uint64_t keys = 5;
+    if (c.random.one_in(2))
+      return read_backwards(c, bucket, keys);
+    auto left = std::make_shared<uint64_t>(keys);
+    std::vector<asking> together;
+    for (uint64_t i = 0; i < keys; ++i) {
+      auto r = put_request(c, {bucket, name("c", i)}, rule(bucket) == conflict_rule::siblings || c.random.one_in(10));
+      if (!c.random.one_in(8))
+        r.write = r.write_owners = {};
+      r.seen.follows = i > 0;
+      together.push_back({std::move(r), [this, &c, left](const client_reply*) { --*left == 0 ? loop(c) : void(); }});
+    }
+    send_together(c, std::move(together));
+  }
+
+  void read_backwards(client& c, bucket_id bucket, uint64_t keys) {
+    if (keys == 0 || stopped)
+      return loop(c);
+    send(c, request(c, kind::get, {bucket, name("c", keys - 1)}),
+         [this, &c, bucket, keys](const client_reply*) { read_backwards(c, bucket, keys - 1); });
   }
 
   /// Requests for one key, sent together: a coordinator gets them in one message, and deals with them in one batch.

@@ -216,7 +216,7 @@ bool world::submit_together(size_t node, std::vector<submission> requests) {
   for (auto& s : requests) {
     s.request.id = impl_->next_request++;
     impl_->requests[s.request.id] = {node, std::move(s.done), std::move(s.connection_lost)};
-    batch.requests.push_back(std::move(s.request));
+    add_to_batch(batch.requests, std::move(s.request));
   }
   caf::anon_send(all[impl_->random.below(all.size())], std::move(batch));
   return true;

@@ -23,6 +23,7 @@ size_t connection::consume(std::string_view input, size_t overdue) {
   follow_view();
   auto used = run_commands(input, overdue);
   dispatcher_.report_shed();
+  requests_.end_chain();
   requests_.send_lined_up();
   return used;
 }

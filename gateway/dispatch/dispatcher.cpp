@@ -85,9 +85,10 @@ bool dispatcher::must_wait(const command& spec, const argument_views& args) {
   auto order = via.order_of(spec, client_.multi.open, !explained_args_.empty());
   if (order == route::order::lined_up || (order == route::order::by_key && keys == 0))
     return false;
+  auto needs_all =
+      order == route::order::after_all || (order == route::order::chained && (keys != 1 || !requests_.may_chain()));
   // A command must not overtake those that are lined up for another bucket either.
-  if (order == route::order::after_all || args.size() > arguments_compared_max ||
-      (!client_.multi.open && !requests_.line().empty()))
+  if (needs_all || args.size() > arguments_compared_max || (!client_.multi.open && !requests_.line().empty()))
     return pipeline_.wait_for_all();
   auto waits = false;
   spec.for_each_key(args, [&](size_t i, unsigned) {

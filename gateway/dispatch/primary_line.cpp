@@ -1,7 +1,7 @@
 #include "gateway/dispatch/primary_line.hpp"
 
-#include "gateway/dispatch/primary_route.hpp"
 #include "gateway/dispatch/requester.hpp"
+#include "protocol/modes/strong/request.hpp"
 #include "protocol/ring/slot.hpp"
 
 #include <algorithm>
@@ -63,9 +63,9 @@ bool primary_line::take_batch_reply(uint64_t sequence, client_reply& reply, requ
   if (!found)
     return false;
   auto& all = found.mapped();
-  auto answers = primary_reply(reply);
-  if (reply.status == errc::ok &&
-      (answers.what != commands::reply::kind::array || answers.items.size() != all.size())) {
+  auto encoded = reply.values.empty() ? std::string{} : std::move(reply.values.front().value);
+  auto answers = protocol::strong::items_of_array(encoded);
+  if (reply.status == errc::ok && answers.size() != all.size()) {
     // The primary changed nothing, because of one command or of the size or duration of all. Each is sent alone now.
     for (auto& x : all) {
       x.alone = true;
@@ -74,12 +74,11 @@ bool primary_line::take_batch_reply(uint64_t sequence, client_reply& reply, requ
     waiting_.insert(waiting_.begin(), std::make_move_iterator(all.begin()), std::make_move_iterator(all.end()));
     return true;
   }
-  reply.values.clear();
   for (size_t i = 0; i < all.size(); ++i) {
-    auto own = reply;
+    reply.values.resize(reply.status == errc::ok ? 1 : 0);
     if (reply.status == errc::ok)
-      own.values.push_back({protocol::strong::encode(answers.items[i])});
-    requests.complete({all[i].sequence, 0}, own);
+      reply.values.front().value = answers[i];
+    requests.complete({all[i].sequence, 0}, reply);
   }
   return true;
 }

@@ -43,10 +43,11 @@ result<std::string_view> check_keys(const call& c, std::string_view first) {
 }
 
 /// For a later WAIT.
-void note_write(call& c, const client_request& request) {
+void note_write(call& c, std::string_view key, bool only_looks) {
+  if (!c.spec.may_write() || only_looks || c.spec.has(flag::watches))
+    return;
   auto partitions = c.env.opts().partitions;
-  if (c.spec.may_write() && !request.only_looks && !c.spec.has(flag::watches))
-    c.client.replicas.note_write({request.bucket, c.client.bucket().partition_of(request.key, partitions)}, partitions);
+  c.client.replicas.note_write({c.client.bucket().id, c.client.bucket().partition_of(key, partitions)}, partitions);
 }
 
 /// The time for which the client is blocked does not count as the command's.
@@ -205,20 +206,21 @@ result<void> send_to_primary(call& c, const argument_views& args, completion_fn 
   CREMA_CHECK(check_request_size(args));
   const auto& bucket = c.client.bucket();
   auto follower_read = c.spec.run.data != nullptr && commands::allows_follower_read(c.spec);
-  auto request = primary_request(bucket, key, protocol::strong::encode_command(args), follower_read);
-  note_write(c, request);
+  key = key.empty() ? any_key : key;
+  note_write(c, key, follower_read);
+  auto encoded = protocol::strong::encode_command(args);
   if (c.explained)
-    c.requests.ask(c, std::move(request), std::move(complete));
+    c.requests.ask(c, primary_request(bucket, key, std::move(encoded), follower_read), std::move(complete));
   else
-    c.requests.line().add({c.requests.begin_with_keys(c, std::move(complete)), bucket.id, std::move(request.key),
-                           std::move(request.value), follower_read, bucket.in_one_partition});
+    c.requests.line().add({c.requests.begin_with_keys(c, std::move(complete)), bucket.id, std::string{key},
+                           std::move(encoded), follower_read, bucket.in_one_partition});
   return {};
 }
 
 void ask_primary(call& c, const protocol::strong::request& what, std::string_view key, completion_fn complete) {
   auto request =
       primary_request(c.client.bucket(), key, protocol::strong::encode(what), protocol::strong::only_looks(what));
-  note_write(c, request);
+  note_write(c, request.key, request.only_looks);
   c.requests.ask(c, std::move(request), std::move(complete));
 }
 

@@ -235,7 +235,9 @@ public:
   bool has_sessions() const override { return true; }
 
   /// A write depends on all that the session has seen, and a read of several keys must not wait for another reply.
-  order order_of(const command& spec, bool /*in_multi*/, bool /*explained*/) const override {
+  order order_of(const command& spec, bool /*in_multi*/, bool explained) const override {
+    if (!explained && spec.run.data != nullptr && (spec.run.data->as_put != nullptr || spec.has(flag::removes)))
+      return order::chained;
     return spec.has(flag::write) || (spec.takes_keys() && !spec.takes_one_key()) ? order::after_all : order::by_key;
   }
 
@@ -243,6 +245,8 @@ public:
                    bool alone) const override {
     if (request.what == request_kind::explain)
       return false;
+    if (request.seen.follows)
+      return true;
     session.settle(env);
     session.prepare(request, at, env.opts().partitions, alone);
     return true;

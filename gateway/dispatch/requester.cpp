@@ -70,6 +70,9 @@ void requester::ask(call& c, client_request&& request, completion_fn complete) {
   auto sequence = begin_with_keys(c, std::move(complete));
   pipeline_.lock(pipeline_.at(sequence));
   request.explain = c.explained;
+  auto is_write = request.what == client_request::kind::put || request.what == client_request::kind::remove;
+  if (is_write && !c.explained && client_.via().has_sessions())
+    request.seen.follows = chained_++ > 0;
   send({sequence, 0}, std::move(request), pipeline_.size() == 1);
 }
 

@@ -28,6 +28,12 @@ public:
   void send_as_is(place at, client_request&& request);
   void send(place at, node_request request);
 
+  /// True if the commands in flight are a chain of causal writes that the next write can join. The coordinator then
+  /// keeps their order (actors/request/write_chain.hpp).
+  bool may_chain() const { return chained_ > 0 && chained_ < chain_max && chained_ == pipeline_.size(); }
+  /// A chain must reach its coordinator in one batch, so it ends with the input that has been read.
+  void end_chain() { chained_ = 0; }
+
   primary_line& line() { return line_; }
   void send_lined_up() { line_.send_ready(*this); }
   void on_reply(uint64_t sequence, uint32_t part, client_reply&& reply);
@@ -41,6 +47,8 @@ public:
   bool abandoned() const { return abandoned_; }
 
 private:
+  static constexpr size_t chain_max = 16; // Each value is stored with about 15 bytes per write before it.
+
   bool repeat_outdated_reads(place at, const client_reply& reply);
 
   connection& owner_;
@@ -48,7 +56,7 @@ private:
   pipeline& pipeline_;
   request_port& port_;
   primary_line line_;
-  size_t outstanding_ = 0;
+  size_t outstanding_ = 0, chained_ = 0;
   bool abandoned_ = false;
 };
 

@@ -58,6 +58,7 @@ public:
   enum class order : uint8_t {
     by_key,    ///< Earlier commands that conflict with it.
     after_all, ///< All earlier commands.
+    chained,   ///< All earlier commands, unless it writes one key and can join their chain (requester::may_chain).
     lined_up,  ///< Nothing, because the primary_line keeps the order.
   };
   virtual order order_of(const command& spec, bool in_multi, bool explained) const = 0;

@@ -155,7 +155,8 @@ void worker::deliver(client_reply reply) {
 void worker::send(client_request&& request) {
   if (outgoing_.empty())
     outgoing_.reserve(last_batch_);
-  outgoing_.push_back(std::move(request));
+  add_to_batch(outgoing_, std::move(request));
+  stats_.requests.add(1);
   if (flush_posted_)
     return;
   // Runs behind the sockets that are ready in this turn already: their commands join the batch.
@@ -166,7 +167,6 @@ void worker::send(client_request&& request) {
 void worker::flush() {
   flush_posted_ = false;
   last_batch_ = outgoing_.size();
-  stats_.requests.add(outgoing_.size());
   stats_.batches.add(1);
   std::vector<client_request> requests;
   requests.swap(outgoing_);

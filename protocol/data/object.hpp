@@ -103,6 +103,8 @@ std::string past_of(std::string_view object);
 /// A tombstone has neither value nor expiry; what `x` says of them is ignored.
 std::string encode_lww(const lww_view& x);
 std::optional<lww_view> decode_lww(std::string_view bytes);
+/// The same without checking the past, which takes most of the time. For bytes that are checked elsewhere.
+std::optional<lww_view> skim_lww(std::string_view bytes);
 std::string encode_siblings(const siblings_object& x);
 std::string encode_siblings(const siblings_view& x);
 std::optional<siblings_object> decode_siblings(std::string_view bytes);

@@ -107,7 +107,7 @@ bool take_past(lww_view& x) {
   auto high = in.be16(), low = in.be16();
   x.past = in.raw(uint64_t{high} << 16 | low);
   x.value = in.rest();
-  return in.ok() && is_past(x.past);
+  return in.ok() && !x.past.empty();
 }
 
 } // namespace
@@ -150,6 +150,11 @@ std::string encode_lww(const lww_view& x) {
 }
 
 std::optional<lww_view> decode_lww(std::string_view bytes) {
+  auto x = skim_lww(bytes);
+  return x && (x->past.empty() || is_past(x->past)) ? x : std::nullopt;
+}
+
+std::optional<lww_view> skim_lww(std::string_view bytes) {
   if (bytes.size() < lww_header_bytes)
     return std::nullopt;
   auto tag = static_cast<uint8_t>(bytes[0]);
@@ -210,7 +215,7 @@ std::string without_past(std::string_view object) {
 }
 
 std::string past_of(std::string_view object) {
-  if (auto x = decode_lww(object))
+  if (auto x = skim_lww(object))
     return std::string{x->past};
   auto x = view_siblings(object);
   return x ? std::move(x->past) : std::string{};

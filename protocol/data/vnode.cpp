@@ -27,7 +27,7 @@ std::optional<timestamp> due_of(const lww_view& x) {
 /// (0), as soon as the clock covers what it says was replaced.
 void bury_remains(vnode_id id, conflict_rule rule, std::string_view key, std::string_view object, vnode_sink& sink) {
   if (rule == conflict_rule::lww) {
-    auto x = decode_lww(object);
+    auto x = skim_lww(object);
     if (auto due = x ? due_of(*x) : std::nullopt)
       sink.bury(id, *due, key);
     if (x && !x->past.empty())

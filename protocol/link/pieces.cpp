@@ -4,6 +4,7 @@
 
 #include <xxhash.h>
 
+#include <algorithm>
 #include <utility>
 
 namespace crema::protocol {
@@ -37,6 +38,9 @@ std::optional<std::string> joined_pieces::add(std::string piece) {
   auto bytes = begun && offset > 0 ? std::move(begun.mapped()) : std::string{};
   if (!in.ok() || offset != bytes.size())
     return std::nullopt;
+  constexpr uint64_t reserved_max = uint64_t{64} << 20; // Only the sender vouches for the size.
+  if (offset == 0)
+    bytes.reserve(std::min(size, reserved_max));
   bytes.append(in.rest());
   if (bytes.size() >= size)
     return bytes;

@@ -310,6 +310,8 @@ class ClusterCase(unittest.TestCase):
                 print(f"--- {node.name} ({state}), end of its log:\n{node.log_tail()}", file=sys.stderr)
 
     def cluster(self, size=3, start=True, **options):
+        if "CREMA_OLD_BINARY" not in os.environ:  # Tests share their cores, so a node can stand still for longer than the default allows.
+            options["peers"] = {"failover_ms": 1700, **options.get("peers", {})}
         cluster = Cluster(size, **options)
         self.clusters.append(cluster)
         return cluster.start() if start else cluster

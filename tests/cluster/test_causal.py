@@ -131,6 +131,30 @@ class Causal(ClusterCase):
         self.say(f"{time.monotonic() - healed:.2f} s after the cut")
         wait_until(lambda: len(there.call("KV.SESSION", "TOKEN")) < 40, 20 * SLOWNESS, "nothing is left to remember")
 
+    def test_who_has_seen_a_pipelined_write_never_misses_the_ones_before(self):
+        network = Network(self, 3)
+        cluster = self.cluster(3, network=network, storage={"shards": 2}, buckets=[
+            {"name": rule, "db": db, "mode": "causal", "conflict": rule} for db, rule in enumerate(("lww", "siblings"))])
+        keys = [f"{{one lane}}{i}" for i in range(4)] + [f"any{i}" for i in range(4)]
+        network.cut(2)
+        cluster.wait_down("n3", 10 * SLOWNESS)
+        wait_until(lambda: not cluster["n3"].sees("n1", "up") and not cluster["n3"].sees("n2", "up"), 10 * SLOWNESS, "n3 is alone")
+        sessions = []
+        for db in (0, 1):
+            with cluster["n1"].client(db=db) as writer:
+                self.assertEqual(writer.pipeline([("SET", key, "new") for key in [*keys, "last"]]), ["OK"] * (len(keys) + 1))
+            with cluster["n2"].client(db=db) as reader:
+                wait_until(lambda: reader.call("GET", "last") == b"new", 10 * SLOWNESS, "n2 has the last write")
+                sessions.append(cluster["n3"].client(db=db))
+                self.assertEqual(carry(reader, sessions[-1]), "OK")
+            for reply in sessions[-1].pipeline([("GET", key) for key in keys]):
+                self.assert_error(reply, "CAUSALWAIT")
+        network.heal()
+        for there in sessions:
+            wait_until(lambda: there.call("MGET", *keys) == [b"new"] * len(keys), 20 * SLOWNESS, "n3 has all writes")
+            replies = there.pipeline([command for i in range(40) for command in (("SET", f"k{i % 7}", i), ("DEL", f"k{(i + 3) % 7}"))])
+            self.assertEqual(replies[1::2], [0] * 4 + [1] * 36)
+
     def test_what_is_gone_stays_gone_and_no_write_waits(self):
         network = Network(self, 3)
         cluster = self.cluster(3, network=network, buckets=[

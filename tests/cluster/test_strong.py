@@ -323,3 +323,18 @@ class LargeRing(ClusterCase):
                 self.assertEqual(reply, 200)
                 return True
             wait_until(counted, 30 * SLOWNESS, "all partitions count their keys")
+
+    def test_nodes_that_adopt_rings_slowly_do_not_depose_each_other(self):
+        buckets = [{"name": f"b{db}", "db": db, "mode": "strong", "durability": "interval"} for db in range(3)]
+        cluster = self.cluster(buckets=buckets, partitions=4096, peers={"failover_ms": 400})
+
+        def is_whole():
+            counters = [node.status()["counters"] for node in cluster]
+            return sum(x.get("strong_primaries", 0) for x in counters) == 3 * 4096 and not any(x["strong_owners_lagging"] for x in counters)
+        wait_until(is_whole, 60 * SLOWNESS, "all replicas are in sync", every=0.5)
+        cluster["n2"].kill()
+        wait_until(lambda: cluster["n1"].status()["counters"]["strong_partitions_taken_over"] > 0, 60 * SLOWNESS, "n1 has taken over")
+        cluster["n2"].start().wait_ready()
+        wait_until(is_whole, 60 * SLOWNESS, "all replicas are in sync again", every=0.5)
+        with cluster["n2"].client(30 * SLOWNESS) as client:
+            wait_until(lambda: set(client.pipeline([("SET", i, i) for i in range(200)])) == {"OK"}, 30 * SLOWNESS, "all partitions serve")

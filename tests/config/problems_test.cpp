@@ -212,6 +212,8 @@ TEST(ConfigProblems, NumbersHaveBounds) {
       {with("/peers/message_version", "11"), "peers.message_version", "11 is out of range"},
       {with("/peers/message_version", std::to_string(crema::message_version_newest + 1)), "peers.message_version",
        "is out of range"},
+      {with("/peers/failover_ms", "399"), "peers.failover_ms", "399 is out of range"},
+      {with("/peers/failover_ms", "4001"), "peers.failover_ms", "4001 is out of range"},
       {with("/peers/connect_timeout_ms", "600001"), "peers.connect_timeout_ms", "600001 is out of range"},
       {with("/peers/suspect_after_ms", "199"), "peers.suspect_after_ms", "199 is less than two heartbeats of 100 ms"},
       {with("/sync/interval_ms", "9"), "sync.interval_ms", "9 is out of range"},

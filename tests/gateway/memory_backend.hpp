@@ -108,8 +108,11 @@ private:
     held_requests_ = 0;
     for (auto& batch : batches) {
       std::vector<client_reply> replies;
-      for (auto& request : batch.requests)
+      for (auto& request : batch.requests) {
         replies.push_back(carry_out(request));
+        for (auto& follower : request.followers)
+          replies.push_back(carry_out(follower));
+      }
       lock.unlock(); // As a sink may ask for more at once.
       batch.sink->deliver(std::move(replies));
       lock.lock();

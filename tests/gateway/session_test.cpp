@@ -66,14 +66,35 @@ TEST_F(Sessions, TakeAlongWhatTheyHaveSeen) {
 TEST_F(Sessions, WriteAfterAllThatWasAskedBefore) {
   d.send({"GET", "a"});
   d.send({"SET", "b", "1"});
-  d.send({"SET", "c", "1"});
   ASSERT_EQ(d.port.open.size(), 1U);
   d.answer(0, reply("A", 5, past_with("a", 1)));
-  ASSERT_EQ(d.port.open.size(), 1U);
+  d.send({"SET", "c", "1"});
+  ASSERT_EQ(d.port.open.size(), 1U) << "c comes too late to join the chain of b";
   EXPECT_EQ(d.port.open.at(0).request.seen.past, past_with("a", 1));
   d.answer(0, reply("", 6, past_with("b", 2)));
   ASSERT_EQ(d.port.open.size(), 1U);
   EXPECT_NE(d.port.open.at(0).request.seen.past, past_with("a", 1)) << "who sees c is to see b";
+}
+
+TEST_F(Sessions, ChainTheWritesOfOnePipeline) {
+  auto follows = [this] {
+    std::string all;
+    for (const auto& x : d.port.open)
+      all += x.request.seen.follows ? "+" : "|";
+    while (!d.port.open.empty())
+      d.answer(0, reply("", 1));
+    return all;
+  };
+  EXPECT_EQ((d.send_bytes("SET a 1\r\nDEL b\r\nSETEX c 9 1\r\nGET d\r\n"), follows()), "|++|");
+  EXPECT_EQ((d.send_bytes("SET a 1\r\nSET b 1\r\nSET a 2\r\n"), follows()), "|+") << "the same key waits";
+  EXPECT_EQ((d.send_bytes("SET a 1\r\nGET b\r\nSET c 1\r\n"), follows()), "||") << "c depends on what is read";
+  EXPECT_EQ((d.send_bytes("SET a 1\r\nDEL b c\r\n"), follows()), "|");
+  std::string many;
+  for (int i = 0; i < 20; ++i)
+    many += encoded({"SET", std::to_string(i), "v"});
+  EXPECT_EQ((d.send_bytes(many), follows()), "|" + std::string(15, '+'));
+  d.heard();
+  EXPECT_TRUE(d.talk.idle());
 }
 
 TEST_F(Sessions, AskAgainForWhatAnEarlierAnswerShowsToBeOutdated) {

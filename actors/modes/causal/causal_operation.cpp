@@ -59,6 +59,8 @@ void causal_operation::start() {
 void causal_operation::prepare(replica_op& op) {
   if (op.what == replica_op::kind::put) {
     op.time = planted(bug::time_of_session_ignored) ? op.time : std::max(op.time, latest_);
+    op.link = std::exchange(link.name, 0); // Riders depend on the first attempt only.
+    op.after = link.after;
     op.past = planted(bug::past_not_stored) ? std::string{}
                                             : protocol::join_pasts(past_, protocol::join_pasts(read_, shown_.encode()));
   } else if (op.what != replica_op::kind::apply) {
@@ -181,6 +183,23 @@ void causal_operation::reply_unseen() {
 
 // -- Writing --------------------------------------------------------------------------------------------------------
 
+/// Only the replica behind which a rider was sent knows its dependencies.
+void causal_operation::send_put(node_id to, timestamp after, bool any_time) {
+  if (link.after != 0 && to != room_.env->self)
+    return room_.withdraw(*this);
+  eventual_operation::send_put(to, after, any_time);
+}
+
+void causal_operation::on_answer(node_id from, replica_answer answer) {
+  if (link.after != 0 && writing() && !answered) {
+    if (answer.what != replica_answer::kind::given)
+      return room_.withdraw(*this);
+    link.after = 0;
+    past_ = protocol::past_of(answer.data); // For a second round.
+  }
+  eventual_operation::on_answer(from, std::move(answer));
+}
+
 void causal_operation::on_write_answer(node_id from, replica_answer& answer) {
   eventual_operation::on_write_answer(from, answer);
   look_who_has_it();
@@ -205,7 +224,8 @@ void causal_operation::look_who_has_it() {
     room_.env->settled->note_everywhere(vnode(), given());
     room_.port.note_everywhere(vnode(), given());
   }
-  if (written_ && !others_may_answer())
+  auto holds_up_chain = link.chain != nullptr && link.chain->next() != nullptr;
+  if (written_ && (!others_may_answer() || holds_up_chain))
     finish_write();
 }
 

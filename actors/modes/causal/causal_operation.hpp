@@ -25,6 +25,7 @@ public:
                    causal_requests::session_counts& sessions);
 
   void start() override;
+  void on_answer(node_id from, replica_answer answer) override;
   void on_lost(node_id node) override;
   void on_ring() override;
   void on_reminder() override;
@@ -34,6 +35,7 @@ public:
 
 private:
   void prepare(replica_op& op) override;
+  void send_put(node_id to, timestamp after, bool any_time) override;
   void on_read_answer(node_id from, replica_answer& answer) override;
   void on_object(const std::string& object) override;
   void on_write_answer(node_id from, replica_answer& answer) override;

@@ -49,6 +49,7 @@ protected:
   virtual void on_read_answer(node_id from, replica_answer& answer);
   virtual void on_write_answer(node_id from, replica_answer& answer);
   void reply_failed(errc why, const protocol::shortfall& missing) override;
+  void send_put(node_id to, timestamp after, bool any_time) override;
   /// "n2 down, n3 silent"
   std::string missing_nodes(std::vector<node_id> nodes) const;
   void read_again();
@@ -93,7 +94,6 @@ private:
   protocol::write_set write_set_of(std::vector<node_id> nodes, uint32_t w) const;
   protocol::write_set other_holders();
   void write_again(bool any_time);
-  void send_put(node_id to, timestamp after, bool any_time) override;
   void send_delta(node_id to) override;
   void reply_written() override;
 

@@ -105,6 +105,10 @@ void eventual_rules::put(size_t source, replica_op& op, held_vnode& at, const an
   auto& clock = room_.clock();
   const auto& bucket = *room_.ring().find_bucket(op.bucket);
   auto siblings = bucket.conflict == conflict_rule::siblings;
+  if (op.after != 0 && op.after != last_link_)
+    return room_.refuse(source, op, errc::behind, "the write before it in the pipeline has no dot here", answer);
+  if (op.after != 0)
+    op.past = chain_.encode();
   auto wall = env.wall_micros();
   auto limit = env.time_limit();
   auto seconds_ahead = [wall](timestamp time) { return (to_micros(time) - wall) / 1'000'000; };
@@ -141,6 +145,12 @@ void eventual_rules::put(size_t source, replica_op& op, held_vnode& at, const an
                              siblings && op.has_context ? &context : nullptr, op.past, bucket.has_sessions(), place},
                             time, sink);
   ++given_;
+  if (op.link != 0) {
+    if (op.after == 0)
+      chain_ = protocol::past::decode(op.past).value_or(protocol::past{});
+    chain_.add(op.vnode(), op.key, given.id, time);
+    last_link_ = op.link;
+  }
   room_.note_dots(at, 1);
   replica_answer a;
   a.request = op.request;
@@ -169,7 +179,7 @@ void eventual_rules::apply(size_t source, replica_op& op, held_vnode& at, const 
                         answer);
   room_.reserve_time(clock.latest());
   auto lww = at.node.rule() == conflict_rule::lww;
-  auto written = lww ? protocol::decode_lww(op.data) : std::nullopt;
+  auto written = lww ? protocol::skim_lww(op.data) : std::nullopt; // The vnode checks the rest.
   if (lww && (!written || written->time != op.time))
     return room_.refuse(source, op, errc::storage_failure, "a delta with another time than its message", answer);
   // An amendment that loses is not to be written again: the value is another one.

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "actors/replica/partition_rules.hpp"
+#include "protocol/data/past.hpp"
 
 #include <optional>
 #include <string>
@@ -40,6 +41,8 @@ private:
 
   shard_room room_;
   std::vector<comparison> comparisons_;
+  uint64_t last_link_ = 0; // The last put of a chain that got a dot here,
+  protocol::past chain_;   // and what the put behind it depends on.
   uint64_t given_ = 0, applied_ = 0, kept_aside_ = 0, known_ = 0, compared_ = 0;
 };
 

@@ -2,6 +2,7 @@
 
 #include "actors/crash_report.hpp"
 #include "base/prefetch.hpp"
+#include "storage/cached_store.hpp"
 
 #include <fmt/format.h>
 
@@ -25,6 +26,18 @@ std::optional<protocol::strong::reply> unless_long(const Read& read) {
   }
 }
 
+/// Loads the cached values of a pipeline side by side. The first argument of nearly every command is its key.
+void prefetch_keys(storage::cached_store& objects, vnode_id vnode, const protocol::strong::request& what) {
+  if (!what.together)
+    return;
+  std::vector<storage::store::key_ref> keys;
+  keys.reserve(what.commands.size());
+  for (const auto& args : what.commands)
+    if (args.size() > 1)
+      keys.push_back({vnode, args[1]});
+  objects.prefetch(keys);
+}
+
 } // namespace
 
 replica_answer answer_of(protocol::strong::partition& primary, protocol::strong::partition::answer x,
@@ -38,7 +51,7 @@ replica_answer answer_of(protocol::strong::partition& primary, protocol::strong:
   }
   a.what = replica_answer::kind::ran;
   if (auto committed = primary.let_read(x.to.node, now)) {
-    a.time = protocol::strong::log_leader::reads_for.count();
+    a.time = primary.leader()->permit_time().count();
     a.dot_replica = committed->reign;
     a.dot_counter = committed->index;
   }
@@ -92,6 +105,7 @@ void request_scheduler::serve(pending request, bool hurried, const answer_fn& an
   auto what = protocol::strong::decode_request(op.data);
   if (!what)
     return room_.refuse(source, op, errc::unknown_version, "the commands do not decode", answer);
+  prefetch_keys(room_.objects(), op.vnode(), *what);
   if (look_as_primary(source, op, *what, *found, answer))
     return;
   if (lines_.has(op.vnode()) || (!lines_.may_start() && !hurried && has_script(*what)))

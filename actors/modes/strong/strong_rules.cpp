@@ -98,6 +98,7 @@ void strong_rules::on_ring() {
       // ever there.
       auto is_new = in_sync && ring.find(env.self)->named <= roles.reign;
       auto& x = found != held_.all.end() ? *found->second : add(id, {}, is_new, {});
+      x.store.set_primary(roles.primary == env.self);
       x.partition->on_ring({roles,
                             {owners.begin(), owners.end()},
                             std::move(holders),
@@ -113,6 +114,7 @@ void strong_rules::on_ring() {
       drop(found);
     }
   }
+  env.leases->with([&](protocol::strong::node_leases& x) { x.on_adopting(env.own_time()); });
 }
 
 void strong_rules::follow_settings() {
@@ -170,12 +172,15 @@ bool strong_rules::round_is_under_way() const {
 /// What comes while the other owners write is collected next, all together: the more there is to do, the less each
 /// request costs.
 void strong_rules::collect() {
-  if (held_.busy.empty() || round_is_under_way())
+  if (held_.busy.empty())
+    request_bytes_ = 0;
+  if (held_.busy.empty() || (!is_full() && round_is_under_way()))
     return;
   auto now = room_.env().own_time();
   held_.pace.on_ended(now);
-  if (now < held_.pace.waits_until().value_or(now))
+  if (!is_full() && now < held_.pace.waits_until().value_or(now))
     return;
+  request_bytes_ = 0;
   round_ = now;
   auto any = false;
   for (auto* x : held_.busy) {

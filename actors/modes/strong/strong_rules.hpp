@@ -12,8 +12,10 @@ public:
   explicit strong_rules(shard_room room);
 
   void handle(size_t source, replica_op& op, held_vnode* /*at*/, const answer_fn& answer) override {
+    request_bytes_ += op.data.size();
     requests_.handle(source, op, answer);
   }
+  bool is_full() const override { return request_bytes_ > round_bytes_max(); }
   bool reads_first(const replica_op&) const override { return false; } // What was collected is known.
   bool answer_at_once(size_t source, const replica_op& op, const answer_fn& answer) override {
     return requests_.answer_at_once(source, op, answer);
@@ -42,6 +44,8 @@ public:
 
 private:
   static constexpr std::chrono::milliseconds round_max{10}; // One that lasts longer is waited for no more.
+  /// A round of this size does not wait for the one before it. Its entry then needs no pieces on a link.
+  static constexpr protocol::tunable<size_t> round_bytes_max{size_t{512} << 10, 100, 2000};
   bool round_is_under_way() const;
   void follow_settings();
   void publish_events(held_partition& x);
@@ -53,6 +57,7 @@ private:
   shard_room room_;
   commands::keyspace_options options_; // Settings that all partitions of the shard share.
   size_t with_waiters_ = 0;            // Partitions that have blocked clients.
+  size_t request_bytes_ = 0;           // Since the last round.
   held_partitions held_;
   change_announcer announcer_{room_};
   protocol::strong::lease_view::monotonic round_{}; // When something was collected last.

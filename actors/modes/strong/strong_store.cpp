@@ -91,17 +91,19 @@ strong_store::snapshot strong_store::take_snapshot() {
 }
 
 /// On a replica that reads pages, one that is written whole enters the cache, because its tree is likely to need it
-/// again soon. Other replicas store pages and patches without touching the cache.
+/// again soon. So does a small value on the primary. Other records are stored without touching the cache.
 void strong_store::put(const protocol::strong::key_state& x) {
+  constexpr size_t cached_bytes_max = 4 << 10;
   auto [place, name] = locate(x.key);
+  auto& effects = batch();
   if (x.object.empty())
-    batch().erase(place, name);
+    effects.erase(place, name);
   else if (protocol::is_patch(x.object))
-    batch().merge(place, name, x.object);
-  else if (place != id_ && reads_pages_)
-    batch().merge_known(place, name, x.object, x.object);
+    effects.merge(place, name, x.object);
+  else if (place != id_ ? reads_pages_ : is_primary_ && x.object.size() <= cached_bytes_max)
+    room_.objects().replace_and_keep(place, name, x.object);
   else
-    batch().replace(place, name, x.object);
+    effects.replace(place, name, x.object);
 }
 
 void strong_store::log(position at, const std::string& record) { batch().log(id_, {at.reign, at.index}, record); }

@@ -42,6 +42,7 @@ public:
   void keep_writer(replica_id before_crash) { writer_ = before_crash; }
   /// Applies to the next read() or scan() alone, because a request can be interrupted only at some of its reads.
   void on_next_read(if_cold choice) { next_read_ = choice; }
+  void set_primary(bool is_primary) { is_primary_ = is_primary; }
   /// The partition leaves this node.
   void drop();
   /// What could not be read looks like nothing. So nobody may be told anything more; the node stops at its next flush.
@@ -59,7 +60,7 @@ private:
   vnode_id id_;
   replica_id writer_;
   if_cold next_read_ = if_cold::wait;
-  bool failed_ = false, unwritten_ = false, reads_pages_ = false;
+  bool failed_ = false, unwritten_ = false, reads_pages_ = false, is_primary_ = false;
 };
 
 } // namespace crema

@@ -3,6 +3,7 @@
 #include "protocol/planted.hpp"
 
 #include <algorithm>
+#include <utility>
 
 namespace crema::protocol::strong {
 
@@ -11,66 +12,90 @@ node_leases::node_leases(node_id self, const lease_times& times, uint64_t epoch,
 
 void node_leases::on_epoch(uint64_t epoch) { epoch_ = std::max(epoch_, epoch); }
 
+node_leases::peer& node_leases::of(node_id node) {
+  auto [found, is_new] = peers_.try_emplace(node);
+  if (is_new)
+    found->second.spoke = begun_;
+  return found->second;
+}
+
+void node_leases::on_tick(monotonic now) {
+  if (has_stood_still(now))
+    awake_since_ = now;
+  ticked_ = now;
+}
+
 bool node_leases::beacon_is_due(monotonic now) {
   if (now < next_beacon_)
     return false;
-  next_beacon_ = now + times_.beacon;
+  next_beacon_ = now + times_.beacon();
   return true;
 }
 
 void node_leases::on_answer(node_id from, monotonic sent, monotonic now) {
-  auto& until = of(from).held_until;
-  until = std::max(until.value_or(sent), (planted(bug::lease_from_answer) ? now : sent) + times_.lease);
+  auto& answered = of(from).answered;
+  answered = std::max(answered.value_or(sent), planted(bug::lease_from_answer) ? now : sent);
 }
 
 bool node_leases::may_count_on(node_id node, monotonic now) const {
   auto found = peers_.find(node);
-  return node == self_ || (found != peers_.end() && found->second.held_until && now < *found->second.held_until);
+  return node == self_ ||
+         (found != peers_.end() && found->second.answered && now < *found->second.answered + times_.lease);
 }
 
 bool node_leases::has_lapsed(node_id node, monotonic since, monotonic now) const {
-  auto found = peers_.find(node);
-  auto until = since + times_.lease;
-  if (found != peers_.end() && found->second.held_until)
-    until = std::max(until, *found->second.held_until);
-  return node != self_ && now > until + times_.beacon;
+  since = std::max(since, awake_since_);
+  if (auto found = peers_.find(node); found != peers_.end()) {
+    since = std::max(since, found->second.answered.value_or(since));
+    if (now <= found->second.spoke + times_.lapse()) // The peer is alive, so the fault may be this node's.
+      since = std::max(since, adopting_);
+  }
+  return node != self_ && now > since + times_.lapse() && !has_stood_still(now);
 }
 
-node_leases::response node_leases::on_beacon(node_id from, uint64_t epoch, monotonic now) {
-  if (epoch < epoch_ && !planted(bug::old_beacon_answered))
-    return response::newer_ring;
+node_leases::response node_leases::on_beacon(node_id from, uint64_t epoch, monotonic now,
+                                             std::chrono::milliseconds lease) {
   auto& x = of(from);
+  if (epoch < epoch_ && !planted(bug::old_beacon_answered)) {
+    if (std::exchange(x.old_epoch, epoch) != epoch)
+      x.old_since = now;
+    if (now < x.old_since + lease_times::adoption_max) // Deposing it would make another ring for it to adopt.
+      x.spoke = now;
+    return response::newer_ring;
+  }
   x.spoke = now;
   auto word = x.words.find(self_);
   if (word != x.words.end() && word->second.epoch == epoch_ && !planted(bug::word_broken))
     return response::silence;
-  x.heard = now;
-  x.known[epoch] = now;
-  while (now > x.known.begin()->second + times_.grace)
-    x.known.erase(x.known.begin());
+  x.granted[epoch] = std::max<monotonic>(x.granted[epoch], now + lease_times::by_any_clock(lease));
+  while (now > x.granted.begin()->second)
+    x.granted.erase(x.granted.begin());
   return response::answer;
 }
 
-bool node_leases::is_free_of(node_id node, uint64_t epoch, monotonic now) const {
-  auto found = peers_.find(node);
-  // What this process does not know of: it was begun since.
-  auto last = begun_;
-  if (found != peers_.end())
-    for (const auto& [known, at] : found->second.known)
+node_leases::monotonic node_leases::granted_until(node_id node, uint64_t epoch) const {
+  monotonic until = begun_ + lease_times::by_any_clock(lease_times::lease_max); // By the process before this one.
+  if (auto found = peers_.find(node); found != peers_.end())
+    for (const auto& [known, ends] : found->second.granted)
       if (known < epoch)
-        last = std::max(last, at);
-  return now > last + times_.grace || planted(bug::deposed_forgotten);
+        until = std::max(until, ends);
+  return until;
+}
+
+bool node_leases::is_free_of(node_id node, uint64_t epoch, monotonic now) const {
+  return now > granted_until(node, epoch) || planted(bug::deposed_forgotten);
 }
 
 std::vector<node_id> node_leases::give_words(const std::vector<node_id>& members, monotonic now) {
   std::vector<node_id> against;
-  auto patience = planted(bug::word_early) ? times_.lease / 2 : times_.grace;
   for (auto node : members) {
     if (node == self_)
       continue;
     auto& x = of(node);
-    if (now > std::max(x.heard, x.spoke) + patience) // Who speaks again is heard in the next epoch.
-      x.words[self_].epoch = epoch_;
+    auto patience = x.unlinked ? lease_times::by_any_clock(times_.lease) : times_.failover;
+    auto due = std::max<monotonic>(std::max(x.spoke, awake_since_) + patience, granted_until(node, UINT64_MAX));
+    if (now > (planted(bug::word_early) ? x.spoke + times_.lease / 2 : due))
+      x.words[self_].epoch = epoch_; // Who speaks again is heard in the next epoch.
     if (auto word = x.words.find(self_); word != x.words.end() && word->second.epoch == epoch_)
       against.push_back(node);
   }

@@ -3,15 +3,19 @@
 //
 // A node sends beacons. Each answer is a lease: the sender may count on that node for `lease` after it *sent* the
 // beacon. Only while all in-sync owners of a partition are held by a lease may its primary answer a read. A node that
-// has heard no beacon of another for `grace` may give its word against it. From then on it answers no beacon of that
-// node, until it knows a newer epoch. `grace` is longer than `lease`, by more than clocks drift: when the word is
-// given, the lease has ended. With the words of others an in-sync owner takes the place of a silent primary
-// (roles.hpp).
+// has heard no beacon of another for `failover` may give its word against it, and sooner if their connection has
+// closed. From then on it answers no beacon of that node, until it knows a newer epoch. With the words of others an
+// in-sync owner takes the place of a silent primary (roles.hpp).
+//
+// Invariant: a node gives its word against another, and is free of it, only after every lease that it may have granted
+// has ended by any clock. Each beacon states the length of its lease, so nodes can have different settings. No lease is
+// longer than `lease_max`, which a node assumes for older releases and for the time before its own start.
 #pragma once
 
 #include "base/types.hpp"
 #include "protocol/link/disk_pace.hpp"
 
+#include <algorithm>
 #include <chrono>
 #include <cstdint>
 #include <map>
@@ -21,10 +25,25 @@
 
 namespace crema::protocol::strong {
 
+/// The defaults are the times of the releases that have no setting for them.
 struct lease_times {
-  std::chrono::milliseconds lease{1200}, grace{1700}; ///< 1.4 times: clocks may run 15 % apart.
-  std::chrono::milliseconds beacon{300};
-  std::chrono::milliseconds sync_max{2000}; ///< A node whose disk takes longer falls silent: others go on without it.
+  using milliseconds = std::chrono::milliseconds;
+  static constexpr milliseconds lease_max{1200};
+  static constexpr milliseconds sync_max{2000};       ///< A node whose disk takes longer falls silent.
+  static constexpr milliseconds adoption_max{10'000}; ///< A node that takes longer to adopt a ring counts as silent.
+
+  static constexpr lease_times for_failover(milliseconds silence) {
+    return {std::min(silence / 2, lease_max), silence};
+  }
+  /// How long to wait until `time` has passed on every clock. Clocks may run 15 % fast or slow.
+  static constexpr milliseconds by_any_clock(milliseconds time) { return (time * 17 + milliseconds{11}) / 12; }
+
+  milliseconds lease = lease_max;
+  milliseconds failover = by_any_clock(lease_max); ///< The silence after which a connected primary is replaced.
+
+  constexpr milliseconds beacon() const { return lease / 4; }
+  /// The silence after which a backup is dropped. It is shorter, so that the two proposals do not compete for an epoch.
+  constexpr milliseconds lapse() const { return failover * 15 / 17; }
 };
 
 /// What the replicas of a node want to know of its leases. All times are of this node's own clock, which never goes
@@ -34,6 +53,8 @@ public:
   using monotonic = std::chrono::nanoseconds;
 
   virtual ~lease_view() = default;
+  /// The length of the leases that this node gets.
+  virtual std::chrono::milliseconds lease() const { return lease_times::lease_max; }
   virtual bool may_count_on(node_id node, monotonic now) const = 0;
   /// For so long that an owner is to be given up. @param since when this node began to wait for it.
   virtual bool has_lapsed(node_id node, monotonic since, monotonic now) const = 0;
@@ -52,6 +73,12 @@ public:
   /// The epoch that this node knows: words of older ones are void.
   void on_epoch(uint64_t epoch);
   uint64_t epoch() const { return epoch_; }
+  /// This node has gone by an older ring until now, so others had a reason to refuse its beacons.
+  void on_adopting(monotonic now) { adopting_ = now; }
+  /// Called several times per lease. After a gap this node has stood still, and the silence of others means nothing.
+  void on_tick(monotonic now);
+  void on_link(node_id node, bool linked) { of(node).unlinked = !linked; }
+  std::chrono::milliseconds lease() const override { return times_.lease; }
 
   // What this node may count on.
   /// Every `beacon` one is due, to all members; it says when it was sent, and the epoch.
@@ -67,8 +94,9 @@ public:
     silence,    ///< This node gave its word against the sender.
     newer_ring, ///< The sender does not know the newest epoch: it is told the ring instead.
   };
-  /// After on_epoch(), if the beacon told of a newer one.
-  response on_beacon(node_id from, uint64_t epoch, monotonic now);
+  /// After on_epoch(), if the beacon told of a newer one. @param lease that the sender takes the answer for.
+  response on_beacon(node_id from, uint64_t epoch, monotonic now,
+                     std::chrono::milliseconds lease = lease_times::lease_max);
   bool is_free_of(node_id node, uint64_t epoch, monotonic now) const override;
 
   // Words.
@@ -89,18 +117,25 @@ private:
     monotonic heard{};
   };
   struct peer {
-    std::optional<monotonic> held_until; // By a lease of this node's.
-    monotonic spoke;                     // When a beacon of it came last, of the newest epoch;
-    monotonic heard;                     // when one was answered last;
-    std::map<uint64_t, monotonic> known; // of each epoch that it knew then, as long as it counts.
-    std::map<node_id, word> words;       // Against it, by who gave it.
+    std::optional<monotonic> answered;     // When this node sent the last beacon that the peer has answered.
+    monotonic spoke{};                     // When its last beacon came that counts.
+    uint64_t old_epoch = 0;                // The last outdated epoch in its beacons,
+    monotonic old_since{};                 // and when the first beacon with it came.
+    bool unlinked = false;                 // The connection has closed.
+    std::map<uint64_t, monotonic> granted; // When its leases end, by the epoch that it knew.
+    std::map<node_id, word> words;         // Against it, by who gave it.
   };
-  peer& of(node_id node) { return peers_.try_emplace(node, peer{std::nullopt, begun_, begun_, {}, {}}).first->second; }
+  peer& of(node_id node);
+  /// When the leases end that the node was granted while it knew an epoch before `epoch`.
+  monotonic granted_until(node_id node, uint64_t epoch) const;
+  bool has_stood_still(monotonic now) const { return ticked_ && now > *ticked_ + times_.failover / 2; }
 
   node_id self_;
   lease_times times_;
   uint64_t epoch_;
   monotonic begun_, next_beacon_;
+  monotonic awake_since_ = begun_, adopting_ = begun_;
+  std::optional<monotonic> ticked_;
   std::map<node_id, peer> peers_;
 };
 

@@ -88,12 +88,13 @@ bool log_leader::may_read_until(monotonic then) const {
 }
 
 bool log_leader::let_read(node_id node, monotonic now) {
+  auto until = now + lease_times::by_any_clock(permit_time());
   auto x = followers_.find(node);
   if (x == followers_.end() || x->second.what != follower::stage::streaming || !ready() ||
-      roles_.in_sync.count(node) == 0 || owners_.count(node) == 0 || leases_.leaves(node) ||
-      !may_read_until(now + reads_at_most))
+      roles_.in_sync.count(node) == 0 || owners_.count(node) == 0 || leases_.leaves(node) || !may_read_until(until))
     return false;
-  reading_[node] = now + reads_at_most;
+  auto& known = reading_[node]; // An earlier primary may have given a longer permit.
+  known = std::max<monotonic>(known, until);
   return true;
 }
 
@@ -297,7 +298,8 @@ bool log_leader::needs_an_epoch(monotonic now) const {
     return true;
   // An owner that follows and answers no beacon has given its word against this node. Then it answers again.
   return begun_ && now > changed_ + forgiven_after() && std::any_of(owners_.begin(), owners_.end(), [&](node_id node) {
-           return roles_.in_sync.count(node) == 0 && has_all(node) && silent(node);
+           return roles_.in_sync.count(node) == 0 && has_all(node) && silent(node) &&
+                  leases_.has_lapsed(node, changed_, now);
          });
 }
 

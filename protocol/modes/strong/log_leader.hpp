@@ -36,9 +36,9 @@ public:
                                                2000}; ///< Calm for so long, an owner's word is void.
   static constexpr tunable_time balanced_after{std::chrono::seconds{10}, 1000,
                                                8000}; ///< Calm for so long, it goes to who should be the primary.
-  /// An in-sync owner that was let read does so for that long. Clocks may run 15 % apart, so the primary counts on
-  /// more.
-  static constexpr std::chrono::milliseconds reads_for{480}, reads_at_most{680};
+  /// The longest permit_time() of any primary, and that time by any clock.
+  static constexpr std::chrono::milliseconds reads_for = lease_times::lease_max * 2 / 5,
+                                             reads_at_most = lease_times::by_any_clock(reads_for);
 
   /// @param others_read until when others may read whom a primary on this node has let before.
   log_leader(node_id self, const lease_view& leases, log_copy& copy, log_store& store, monotonic now,
@@ -71,9 +71,11 @@ public:
   bool ready() const { return begun_ && !resigning_; }
   /// May what is committed be shown? Another primary may have been named, unless all owners in sync are held by leases.
   bool may_read(monotonic now) const;
-  /// May this owner read what is committed by itself from now on, for `reads_for`? Until then nothing is committed
+  /// May this owner read what is committed by itself from now on, for permit_time()? Until then nothing is committed
   /// without it, whatever the ring will say, and no other primary is named that would do so.
   bool let_read(node_id node, monotonic now);
+  /// Short enough to end within a lease that is about to be renewed.
+  std::chrono::milliseconds permit_time() const { return leases_.lease() * 2 / 5; }
 
   /// The roles that the ring is to be asked for. @param preferred who should be the primary when all is well.
   /// @param leaves this node is about to stop. @param keep see slow_owners.

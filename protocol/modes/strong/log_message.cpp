@@ -168,6 +168,25 @@ void append_message(std::string& bytes, vnode_id vnode, const log_message& m) {
   write(out, vnode, m);
 }
 
+std::string encode_as_batch(vnode_id vnode, const log_message& m) {
+  constexpr size_t usual_bytes = 48; // Of a message or a reply, and more than the lengths of a state.
+  auto size = usual_bytes;
+  auto count = [&size](const std::vector<key_state>& states) {
+    for (const auto& x : states)
+      size += usual_bytes + x.key.size() + x.object.size();
+  };
+  count(m.states);
+  for (const auto& x : m.entries) {
+    count(x.states);
+    size += usual_bytes * x.replies.size();
+  }
+  std::string bytes;
+  bytes.reserve(size); // Growing would copy large values again.
+  byte_writer{bytes}.varint(1);
+  append_message(bytes, vnode, m);
+  return bytes;
+}
+
 bool read_message(byte_reader& in, log_message& m) {
   read(in, m);
   return in.ok();

@@ -104,6 +104,8 @@ struct log_message {
 
 /// Adds the encoded message, as one about `vnode`.
 void append_message(std::string& bytes, vnode_id vnode, const log_message& m);
+/// The count 1 as one byte, and the message.
+std::string encode_as_batch(vnode_id vnode, const log_message& m);
 /// Reads the next one, and uses the memory of `m` again. @returns false if it is malformed.
 bool read_message(byte_reader& in, log_message& m);
 

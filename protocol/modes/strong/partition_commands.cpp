@@ -137,6 +137,7 @@ reply partition::execute_commands(const request& x, keyspace& keys) {
     if (watch(key, keys.now_ms()) != version)
       return {};
   commands::reply_items replies;
+  replies.reserve(x.commands.size());
   for (const auto& args : x.commands) {
     replies.add(run_one(args, keys));
     if (keys.bytes() > changed_bytes_max())

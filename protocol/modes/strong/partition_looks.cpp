@@ -78,6 +78,7 @@ std::optional<reply> partition::read_at(const request& x, position committed, wa
   keyspace keys{stored, wall.ms, next_options()};
   commands::reply_items replies;
   try {
+    replies.reserve(x.commands.size());
     for (const auto& args : x.commands)
       replies.add(commands::run(args, keys));
   } catch (const commands::request_aborted&) {

@@ -39,6 +39,11 @@ reply read(byte_reader& in, int depth) {
   return x;
 }
 
+void skip_reply(byte_reader& in, int depth) {
+  for (auto items = read_reply_head(in, depth).items; items > 0 && in.ok(); --items)
+    skip_reply(in, depth + 1);
+}
+
 } // namespace
 
 reply_head read_reply_head(byte_reader& in, int depth) {
@@ -113,7 +118,11 @@ std::string encode_command(const std::vector<std::string_view>& args) {
 }
 
 std::string encode_together(const std::vector<std::string_view>& requests) {
+  size_t size = 0;
+  for (auto x : requests)
+    size += x.size();
   std::string bytes;
+  bytes.reserve(size);
   byte_writer out{bytes};
   out.u8(2);
   out.varint(requests.size());
@@ -130,10 +139,11 @@ std::optional<request> decode_request(std::string_view bytes) {
   x.transaction = kind != 0;
   x.together = kind == 2;
   auto commands = in.varint();
+  x.commands.reserve(std::min<uint64_t>(commands, 256)); // The counts are not checked yet.
   for (uint64_t i = 0; i < commands && in.ok(); ++i) {
     auto& command = x.commands.emplace_back();
     auto size = in.varint();
-    command.reserve(std::min<uint64_t>(size, 16)); // The count is not checked yet.
+    command.reserve(std::min<uint64_t>(size, 16));
     for (uint64_t j = 0; j < size && in.ok(); ++j)
       command.emplace_back(in.bytes());
     if (command.empty())
@@ -177,6 +187,21 @@ std::string encode(const reply& x) {
   byte_writer out{bytes};
   write(out, x);
   return bytes;
+}
+
+std::vector<std::string_view> items_of_array(std::string_view bytes) {
+  byte_reader in{bytes};
+  auto head = read_reply_head(in, 0);
+  std::vector<std::string_view> items;
+  items.reserve(std::min<uint64_t>(head.items, in.left()));
+  while (items.size() < head.items && in.ok()) {
+    auto rest = bytes.substr(bytes.size() - in.left());
+    skip_reply(in, 1);
+    items.push_back(rest.substr(0, rest.size() - in.left()));
+  }
+  if (head.what != reply::kind::array || !in.finished())
+    items.clear();
+  return items;
 }
 
 std::optional<reply> decode_reply(std::string_view bytes) {

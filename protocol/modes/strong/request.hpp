@@ -50,6 +50,8 @@ std::optional<request> decode_request(std::string_view bytes);
 bool may_take_long(std::string_view request, const std::function<bool(std::string_view script)>& is_slow);
 std::string encode(const reply& x);
 std::optional<reply> decode_reply(std::string_view bytes);
+/// The encoded items of an encoded array. Empty if the bytes are anything else.
+std::vector<std::string_view> items_of_array(std::string_view bytes);
 
 /// An encoded reply without its items, which follow it.
 struct reply_head {

@@ -22,6 +22,7 @@ struct no_desk final : operation_room {
   using operation_room::operation_room;
   void reply(operation& /*from*/, client_reply /*r*/) override {}
   void refuse(operation& /*from*/, errc /*why*/, std::string /*text*/) override {}
+  void withdraw(operation&) override {}
   void begin_write(const operation& /*from*/) override {}
   void hedge_later(const operation& /*from*/, protocol::monotonic /*since*/, bool /*soon*/) override {}
   void remind(const operation& /*from*/) override {}

@@ -57,6 +57,27 @@ TEST_F(ShardSessions, AreRefusedWhatIsOlderThanTheyHaveSeen) {
   EXPECT_EQ(refused.status, errc::behind);
 }
 
+TEST_F(ShardSessions, GiveARiderTheDotsBeforeItOrRefuseIt) {
+  start(7);
+  work->be_born({here}, answer);
+  auto chained = [this](uint64_t link, uint64_t after) {
+    replica_op op;
+    op.what = replica_op::kind::put;
+    op.link = link;
+    op.after = after;
+    return ask(std::move(op));
+  };
+  auto depends_on = [](const replica_answer& x) {
+    return protocol::past::decode(protocol::past_of(x.data)).value_or(protocol::past{}).of_partition(here).size();
+  };
+  EXPECT_EQ(depends_on(chained(1, 0)), 0U);
+  EXPECT_EQ(depends_on(chained(2, 1)), 1U);
+  EXPECT_EQ(depends_on(chained(3, 2)), 2U);
+  EXPECT_EQ(chained(5, 4).status, errc::behind);
+  EXPECT_EQ(depends_on(chained(6, 0)), 0U) << "another chain";
+  EXPECT_EQ(chained(7, 3).status, errc::behind);
+}
+
 TEST_F(ShardSessions, AreShownNothingAfterAWriteHasFailed) {
   start(7);
   work->be_born({here}, answer);

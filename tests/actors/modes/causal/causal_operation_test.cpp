@@ -69,6 +69,24 @@ protected:
     a.data = protocol::encode_lww({90, {7, 1}, 0, false, "v"});
     answer(sent, a);
   }
+  /// Writes the keys "a", "b" and "c" as one pipeline.
+  void pipeline(protocol::quorum_level quorum = {}) {
+    std::vector<client_request> batch;
+    for (const auto* key : {"a", "b", "c"}) {
+      client_request r;
+      r.what = client_request::kind::put;
+      r.key = key;
+      r.partition = 0;
+      r.write = quorum;
+      r.seen.follows = !batch.empty();
+      add_to_batch(batch, std::move(r));
+    }
+    desk.on_request(nullptr, std::move(batch.front()), now);
+  }
+  bool depends_on_a(size_t sent) const {
+    auto past = protocol::past::decode(port.sent.at(sent).second.past);
+    return past && past->of_key(where, "a").contains({7, 1}) && port.sent.at(sent).second.time >= 90;
+  }
   void pass(milliseconds time) {
     now += time;
     desk.on_time(now);
@@ -94,6 +112,57 @@ TEST_F(CausalOperation, AsksTheNextOwnerAndHasTheOneThatLacksSomethingRepaired) 
   ASSERT_EQ(port.repairs.size(), 1U);
   EXPECT_EQ(port.repairs[0].stale, port.sent[0].first);
   EXPECT_EQ(port.repairs[0].source, port.sent[1].first);
+}
+
+TEST_F(CausalOperation, PipelinedWritesRideBehindEachOtherToTheReplicaOfThisNode) {
+  pipeline();
+  ASSERT_EQ(port.sent.size(), 3U);
+  EXPECT_EQ(port.sent[0].second.after, 0U);
+  for (size_t i : {1U, 2U}) {
+    EXPECT_EQ(port.sent[i].first, env->self);
+    EXPECT_NE(port.sent[i].second.after, 0U);
+    EXPECT_EQ(port.sent[i].second.after, port.sent[i - 1].second.link);
+  }
+  for (size_t i : {0U, 1U, 2U})
+    given(i);
+  for (size_t i = 3; i < 9; ++i)
+    written(i);
+  EXPECT_EQ(port.replies.size(), 3U);
+  EXPECT_TRUE(desk.idle());
+}
+
+TEST_F(CausalOperation, RefusedRidersStartAgainAfterTheWriteBeforeThem) {
+  pipeline();
+  replica_answer incomplete;
+  incomplete.status = errc::incomplete;
+  answer(0, incomplete);
+  behind(1);
+  behind(2);
+  ASSERT_EQ(port.sent.size(), 4U) << "only the first write goes to another owner";
+  EXPECT_EQ(port.sent[3].second.key, "a");
+  EXPECT_TRUE(port.replies.empty());
+  given(3);
+  ASSERT_EQ(port.sent.size(), 8U) << "two deltas, and the other writes";
+  EXPECT_EQ(port.sent[6].second.key, "b");
+  EXPECT_EQ(port.sent[6].second.after, 0U);
+  EXPECT_TRUE(depends_on_a(6));
+  EXPECT_EQ(port.sent[7].second.after, port.sent[6].second.link);
+}
+
+TEST_F(CausalOperation, APipelinedWriteWaitsForTheQuorumOfTheOneBeforeAndNoLonger) {
+  pipeline({protocol::quorum_level::kind::quorum, 0});
+  ASSERT_EQ(port.sent.size(), 1U);
+  given(0);
+  ASSERT_EQ(port.sent.size(), 3U);
+  written(1);
+  ASSERT_EQ(port.sent.size(), 4U);
+  EXPECT_EQ(port.sent[3].second.key, "b");
+  EXPECT_TRUE(depends_on_a(3));
+  for (int write = 0; write < 2; ++write)
+    pass(env->config.write_timeout);
+  EXPECT_EQ(port.replies.size(), 3U) << "each write has a deadline of its own";
+  EXPECT_EQ(port.sent.back().second.key, "c");
+  EXPECT_TRUE(desk.idle());
 }
 
 TEST_F(CausalOperation, ARemoveWaitsForNothingThatItsSessionHasSeen) {

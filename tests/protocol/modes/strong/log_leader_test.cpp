@@ -14,9 +14,9 @@ constexpr node_id a{0}, b{1}, c{2};
 
 struct chosen_leases final : lease_view {
   bool may_count_on(node_id node, monotonic) const override { return silent.count(node) == 0; }
-  bool has_lapsed(node_id, monotonic, monotonic) const override { return false; }
+  bool has_lapsed(node_id node, monotonic, monotonic) const override { return lapsed.count(node) > 0; }
   bool is_free_of(node_id, uint64_t, monotonic) const override { return true; }
-  std::set<node_id> silent;
+  std::set<node_id> silent, lapsed;
 };
 
 class StrongLeader : public testing::Test {
@@ -50,6 +50,8 @@ TEST_F(StrongLeader, AsksForAnEpochIfAnOwnerFollowsThatGaveItsWordAgainstIt) {
   x.look(seconds{0});
   place_others(seconds{0});
   leases.silent = {b};
+  EXPECT_FALSE(x.wish(a, false, seconds{4})) << "this node may have been slow to adopt the ring";
+  leases.lapsed = {b};
   EXPECT_FALSE(x.wish(a, false, seconds{1}));
   EXPECT_EQ(x.wish(a, false, seconds{4}), roles) << "in the next epoch its word is void";
   leases.silent.clear();

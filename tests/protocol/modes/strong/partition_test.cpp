@@ -195,5 +195,18 @@ TEST_F(LonePrimary, RemovesWhatHasExpiredThoughNobodyAsks) {
   EXPECT_EQ(store.read("k"), "");
 }
 
+TEST(StrongReplies, AreSplitIntoTheirEncodedItems) {
+  auto nested = reply::array({reply::integer(-7), reply::array({reply::bulk("x")})});
+  auto bytes = encode(reply::array({reply::ok(), nested, reply{}}));
+  auto items = items_of_array(bytes);
+  ASSERT_EQ(items.size(), 3U);
+  EXPECT_EQ(items[0], encode(reply::ok()));
+  EXPECT_EQ(items[1], encode(nested));
+  EXPECT_EQ(items[2], encode(reply{}));
+  for (size_t size = 0; size < bytes.size(); ++size)
+    EXPECT_TRUE(items_of_array(std::string_view{bytes}.substr(0, size)).empty()) << size;
+  EXPECT_TRUE(items_of_array(encode(reply::error("ERR no"))).empty());
+}
+
 } // namespace
 } // namespace crema::protocol::strong::partition_test

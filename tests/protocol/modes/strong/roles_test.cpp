@@ -1,4 +1,3 @@
-#include "protocol/modes/strong/leases.hpp"
 #include "protocol/modes/strong/roles.hpp"
 
 #include <gtest/gtest.h>
@@ -8,8 +7,6 @@
 
 namespace crema::protocol::strong::roles_test {
 namespace {
-
-using std::chrono::milliseconds;
 
 constexpr node_id a{0}, b{1}, c{2}, d{3};
 
@@ -49,62 +46,6 @@ TEST(StrongRoles, OnlyAnOwnerInSyncTakesOver) {
   ASSERT_TRUE(next);
   EXPECT_EQ(next->primary, c);
   EXPECT_EQ(next->in_sync, std::set<node_id>{c});
-}
-
-TEST(StrongLeases, CountFromWhenTheBeaconWasSent) {
-  node_leases x{a, {milliseconds{1000}, milliseconds{1400}, milliseconds{300}}, 1, milliseconds{0}};
-  EXPECT_TRUE(x.beacon_is_due(milliseconds{0}));
-  EXPECT_FALSE(x.beacon_is_due(milliseconds{299}));
-  EXPECT_FALSE(x.may_count_on(b, milliseconds{0}));
-  x.on_answer(b, milliseconds{0}, milliseconds{900});
-  EXPECT_TRUE(x.may_count_on(b, milliseconds{999}));
-  EXPECT_FALSE(x.may_count_on(b, milliseconds{1000}));
-  EXPECT_FALSE(x.has_lapsed(b, milliseconds{0}, milliseconds{1300}));
-  EXPECT_TRUE(x.has_lapsed(b, milliseconds{0}, milliseconds{1301}));
-  EXPECT_TRUE(x.may_count_on(a, milliseconds{5000})) << "a node can count on itself";
-}
-
-// Else a node that has lost its disk since becomes the primary (`crema sim --seed 44`).
-TEST(StrongLeases, AWordIsVoidWhenItIsNotRepeated) {
-  node_leases x{a, {milliseconds{1000}, milliseconds{1400}, milliseconds{300}}, 1, milliseconds{0}};
-  x.on_word(c, b, 1, milliseconds{100});
-  x.on_word(c, b, 1, milliseconds{200});
-  EXPECT_EQ(x.agree_against(b, milliseconds{1199}), std::set<node_id>{c});
-  EXPECT_TRUE(x.agree_against(b, milliseconds{1200}).empty());
-}
-
-TEST(StrongLeases, WhoGaveItsWordIsSilentUntilTheNextEpoch) {
-  node_leases x{a, {milliseconds{1000}, milliseconds{1400}, milliseconds{300}}, 1, milliseconds{0}};
-  using response = node_leases::response;
-  EXPECT_TRUE(x.give_words({a, b, c}, milliseconds{1400}).empty());
-  EXPECT_EQ(x.on_beacon(c, 1, milliseconds{1400}), response::answer);
-  EXPECT_EQ(x.give_words({a, b, c}, milliseconds{1401}), std::vector<node_id>{b});
-  EXPECT_EQ(x.on_beacon(b, 1, milliseconds{1402}), response::silence);
-  x.on_word(c, b, 1, milliseconds{1402});
-  EXPECT_EQ(x.agree_against(b, milliseconds{1403}), (std::set<node_id>{a, c}));
-  x.on_epoch(2);
-  EXPECT_TRUE(x.agree_against(b, milliseconds{1403}).empty());
-  EXPECT_EQ(x.on_beacon(b, 1, milliseconds{1403}), response::newer_ring);
-  EXPECT_EQ(x.on_beacon(b, 2, milliseconds{1404}), response::answer);
-}
-
-TEST(StrongLeases, WhoSpeaksAgainIsAnsweredInTheNextEpoch) {
-  node_leases x{a, {milliseconds{1000}, milliseconds{1400}, milliseconds{300}}, 1, milliseconds{0}};
-  EXPECT_EQ(x.give_words({a, b}, milliseconds{1401}), std::vector<node_id>{b});
-  EXPECT_EQ(x.on_beacon(b, 1, milliseconds{9000}), node_leases::response::silence);
-  x.on_epoch(2);
-  EXPECT_TRUE(x.give_words({a, b}, milliseconds{9100}).empty()) << "it has not been silent";
-  EXPECT_EQ(x.on_beacon(b, 2, milliseconds{9300}), node_leases::response::answer);
-}
-
-TEST(StrongLeases, EndForAPrimaryThatWasDeposed) {
-  node_leases x{a, {milliseconds{1000}, milliseconds{1400}, milliseconds{300}}, 1, milliseconds{0}};
-  EXPECT_FALSE(x.is_free_of(b, 2, milliseconds{1400})) << "before a restart it may have answered";
-  EXPECT_EQ(x.on_beacon(b, 1, milliseconds{1500}), node_leases::response::answer);
-  x.on_epoch(2);
-  EXPECT_EQ(x.on_beacon(b, 2, milliseconds{2800}), node_leases::response::answer);
-  EXPECT_FALSE(x.is_free_of(b, 2, milliseconds{2900}));
-  EXPECT_TRUE(x.is_free_of(b, 2, milliseconds{2901})) << "who knows the epoch knows that it is no primary";
 }
 
 } // namespace
