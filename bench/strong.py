@@ -154,10 +154,6 @@ def show(runs: dict[tuple[str, str], list[Row]]) -> None:
         print(line)
 
 
-def three_nodes() -> harness.Cluster:
-    return harness.Cluster(3, buckets=buckets(), partitions=256)
-
-
 def for_all_keys(cluster: harness.Cluster, options: argparse.Namespace, db: int, command: Callable[[int], tuple[object, ...]]) -> None:
     with resp.Client(next(iter(cluster)).port, timeout=60) as client:
         client.call("SELECT", db)

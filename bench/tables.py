@@ -6,7 +6,6 @@ from __future__ import annotations
 import argparse
 import contextlib
 import pathlib
-import shutil
 import socket
 import statistics
 import subprocess
@@ -162,8 +161,6 @@ def plot(steps_by_name: dict[str, list[Step]], file: pathlib.Path) -> None:
 
 
 def measure(options: argparse.Namespace) -> dict[str, list[Step]]:
-    if options.plot and not shutil.which("gnuplot"):
-        raise SystemExit("scripts/bench: --plot needs gnuplot (Debian: gnuplot-nox)")
     found: dict[str, list[Step]] = {}
     for step in steps(options):
         found.setdefault(step.of, []).append(step)
