@@ -34,6 +34,7 @@ public:
   const std::shared_ptr<reply_sink>& sink() const { return sink_; }
   /// The first write that has not started; null if there is none.
   const client_request* next() const { return next_ < writes_.size() ? &writes_[next_] : nullptr; }
+  size_t size() const { return writes_.size(); }
   size_t next_index() const { return next_; }
   bool is_due() const { return running_ == 0 && next() != nullptr; }
 

@@ -126,9 +126,11 @@ void causal_operation::write_unseen() {
   wanted_ = {};
 }
 
+/// A chain waits for the other owners as long as its writes would have one by one. Under load that keeps its dots out
+/// of the next chain's values.
 void causal_operation::on_reminder() {
   if (written_)
-    return finish_write();
+    return link.chain != nullptr && ++lingered_ < link.chain->size() ? room_.remind(*this) : finish_write();
   if (pause_ == 0)
     return; // It reads.
   if (--pause_ > 0)

@@ -68,6 +68,7 @@ private:
   uint32_t pause_ = 0; // So many reminders until the next one.
 
   std::optional<client_reply> written_; // Waits until others have it, too.
+  size_t lingered_ = 0;                 // For so many reminders.
   bool mentioned_ = false;              // That all have it.
 };
 

@@ -125,9 +125,13 @@ TEST_F(CausalOperation, PipelinedWritesRideBehindEachOtherToTheReplicaOfThisNode
   }
   for (size_t i : {0U, 1U, 2U})
     given(i);
+  for (int i = 0; i < 2; ++i)
+    pass(milliseconds{5});
+  EXPECT_TRUE(port.replies.empty()) << "the other owners have 5 ms for each write";
   for (size_t i = 3; i < 9; ++i)
     written(i);
-  EXPECT_EQ(port.replies.size(), 3U);
+  ASSERT_EQ(port.replies.size(), 3U);
+  EXPECT_EQ(port.replies[2].shown, "");
   EXPECT_TRUE(desk.idle());
 }
 
