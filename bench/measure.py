@@ -22,14 +22,14 @@ def cpu_seconds(pid):
 
 
 def wait_until_idle(pids, window=0.1):
-    """For `window` seconds they take less than a tenth of a core. After the last answer there are copies to make, and files to sort."""
+    """For `window` seconds each takes hardly more than when it is idle. After the last answer there are copies to make, and files to sort."""
     def used():
         return sum(cpu_seconds(pid) for pid in pids)
 
     def idle():
         before = used()
         time.sleep(window)
-        return used() - before < max(0.1 * window, 0.015)
+        return used() - before < max(0.06 * window * len(pids), 0.015)
     harness.wait_until(idle, 600, "all is done that the load has left")
 
 
