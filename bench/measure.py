@@ -22,7 +22,7 @@ def cpu_seconds(pid):
 
 
 def wait_until_idle(pids, window=0.1):
-    """For `window` seconds each takes hardly more than when it is idle. After the last answer there are copies to make, and files to sort."""
+    """For `window` seconds they take hardly more than when idle. After the last answer there are copies to make, and files to sort."""
     def used():
         return sum(cpu_seconds(pid) for pid in pids)
 
