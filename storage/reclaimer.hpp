@@ -61,7 +61,7 @@ private:
   std::condition_variable stopped_;
   std::set<vnode_id> dropped_;
   std::map<vnode_id, uint64_t> erased_;
-  std::chrono::steady_clock::time_point first_, last_; ///< Of the removals that wait.
+  std::chrono::steady_clock::time_point first_, last_; ///< When the first and last pending removals came.
   std::atomic<bool> stopping_{false};
   std::thread thread_; ///< Last: it uses all of the above.
 };

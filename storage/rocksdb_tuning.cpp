@@ -119,7 +119,7 @@ std::vector<rocksdb::ColumnFamilyDescriptor> column_families(const rocksdb_optio
   auto log = common(options.memtable_bytes, plain);
   log.memtable_factory = make_run_memtables(log_run_bytes);
   auto small = common(small_memtable_bytes, plain);
-  auto graves = small; // Those of one vnode come nearly in order.
+  auto graves = small; // The graves of one vnode are written nearly in key order, which suits runs.
   graves.memtable_factory = data.memtable_factory;
   std::vector<rocksdb::ColumnFamilyDescriptor> result(cf_count);
   result[cf_default] = {rocksdb::kDefaultColumnFamilyName, small};

@@ -58,7 +58,7 @@ public:
   uint64_t version() const { return version_; }
 
 private:
-  /// Whoever reads first sorts no more than these while writers wait: 2 ms. A power of two.
+  /// The most unsorted entries, which a reader sorts in 2 ms while writers wait. Must be a power of two.
   static constexpr size_t fresh_max = 2048;
 
   /// The number of sorted entries below each fresh one, between a leading 0 and a trailing sorted_.size(). Entries that

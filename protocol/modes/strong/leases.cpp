@@ -95,7 +95,7 @@ std::vector<node_id> node_leases::give_words(const std::vector<node_id>& members
     auto patience = x.unlinked ? lease_times::by_any_clock(times_.lease) : times_.failover;
     auto due = std::max<monotonic>(std::max(x.spoke, awake_since_) + patience, granted_until(node, UINT64_MAX));
     if (now > (planted(bug::word_early) ? x.spoke + times_.lease / 2 : due))
-      x.words[self_].epoch = epoch_; // Who speaks again is heard in the next epoch.
+      x.words[self_].epoch = epoch_; // The vote stands until the next epoch, even if the peer speaks again.
     if (auto word = x.words.find(self_); word != x.words.end() && word->second.epoch == epoch_)
       against.push_back(node);
   }

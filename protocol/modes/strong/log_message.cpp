@@ -169,7 +169,7 @@ void append_message(std::string& bytes, vnode_id vnode, const log_message& m) {
 }
 
 std::string encode_as_batch(vnode_id vnode, const log_message& m) {
-  constexpr size_t usual_bytes = 48; // Of a message or a reply, and more than the lengths of a state.
+  constexpr size_t usual_bytes = 48; // An estimate for a message header, a reply, or a state's two lengths.
   auto size = usual_bytes;
   auto count = [&size](const std::vector<key_state>& states) {
     for (const auto& x : states)
