@@ -1,6 +1,6 @@
 // One command over and over, through connections that are spread over several servers: what scripts/bench compares
 // systems with. Each connection sends when its last answers are there; or, with --rate, whenever it is time, and waits
-// for nothing. Prints one line of JSON.
+// for nothing. Prints one line of JSON, and the first error of each kind on standard error.
 #include <CLI/CLI.hpp>
 #include <nlohmann/json.hpp>
 
@@ -275,7 +275,11 @@ private:
   void count_error(std::string_view text) {
     auto code = text.substr(0, text.find(' '));
     auto found = errors_.find(code);
-    ++(found != errors_.end() ? found->second : errors_[std::string{code}]);
+    if (found == errors_.end()) {
+      std::cerr << text.substr(0, text.find('\r')) << '\n';
+      found = errors_.emplace(code, 0).first;
+    }
+    ++found->second;
   }
 
   /// What the connection got that was served least, beside the mean.

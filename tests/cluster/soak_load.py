@@ -4,6 +4,7 @@
 
 Three nodes get as many small, pipelined and large writes as they can take, which keeps RocksDB compacting. After a third of the time a
 fourth node joins. No node fails, so the exit code is 1 if a primary was taken over or a request failed. Needs bench/steady_load.
+With CREMA_KEEP=1 the logs and the data of the nodes are kept.
 """
 import argparse
 import collections
@@ -41,7 +42,10 @@ def soak(cluster, seconds):
             time.sleep(0.1)
             for options, (count, process) in running.items():
                 if process.poll() is not None:
-                    errors.update(json.loads(process.stdout.read())["errors"] if process.returncode == 0 else ["load failed"])
+                    failed = json.loads(process.stdout.read())["errors"] if process.returncode == 0 else {"load failed": 1}
+                    if failed:
+                        print(f"{time.strftime('%T')} {options}: {failed}", flush=True)
+                    errors.update(failed)
                     requests += count
                     running[options] = start_load(ports, options)
             if "n4" not in cluster.nodes and time.monotonic() > began + seconds / 3:
