@@ -1,12 +1,12 @@
 #include "apps/simulation/workload.hpp"
 
-#include "apps/simulation/needless_waits.hpp"
-#include "protocol/modes/causal/session.hpp"
+#include "apps/simulation/client_connection.hpp"
 #include "protocol/modes/strong/request.hpp"
 
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <deque>
 #include <map>
 #include <utility>
 
@@ -33,34 +33,22 @@ struct key_ref {
 
 struct workload::impl {
   struct client {
-    size_t index = 0;
-    random_stream random{0};
-    size_t node = 0;
+    client(world& w, history& h, size_t number, random_stream r, const options& opts)
+        : index(number), random(r), connection(w, h, number, random, opts.acknowledged) {}
+
+    size_t index;
+    random_stream random;
+    client_connection connection;
     uint64_t writes = 0;
     uint64_t burst_left = 0;
     std::map<key_ref, dot_clock> contexts; // The last one seen of a key; may be stale by the time it is used.
-    protocol::causal::session session;     // Moves with it.
-    uint64_t founding = 0;                 // Of its tokens.
-    uint64_t life = 0;                     // Grows with every connection: replies on old ones are of no interest.
   };
-  using next_fn = std::function<void(const client_reply*)>; // Null: no answer (lost, refused, or patience ended).
-  struct asking {
-    client_request request;
-    next_fn next;
-  };
-  struct waiting {
-    size_t operation;           // Its index.
-    std::shared_ptr<bool> open; // Does the client still wait?
-    next_fn answer;             // Only the first is passed on.
-  };
+  using next_fn = client_connection::next_fn;
+  using asking = client_connection::asking;
 
-  impl(world& world, history& history, random_stream r, options o)
-      : w(world), h(history), random(r), opts(std::move(o)), clients(opts.clients) {
-    for (size_t i = 0; i < clients.size(); ++i) {
-      clients[i].index = i;
-      clients[i].random = random.split();
-      clients[i].node = some_node(clients[i]);
-    }
+  impl(world& world, history& history, random_stream random, options o) : w(world), h(history), opts(std::move(o)) {
+    for (size_t i = 0; i < opts.clients; ++i)
+      clients.emplace_back(w, h, i, random.split(), opts);
   }
 
   // -- Requests ----------------------------------------------------------------------------------------------------
@@ -109,134 +97,7 @@ struct workload::impl {
   void send_together(client& c, std::vector<asking> together, bool must_succeed = false) {
     for (const auto& a : together)
       used.insert({a.request.bucket, a.request.key});
-    if (!w.running(c.node)) { // Refused: no operation took place.
-      c.node = some_node(c);
-      for (auto& a : together)
-        a.next(nullptr);
-      return;
-    }
-    auto node = c.node;
-    std::vector<waiting> all;
-    std::vector<world::submission> batch;
-    for (auto& a : together) {
-      if (!must_succeed) // What it has seen may be lost.
-        take_session(c, a.request);
-      all.push_back(invoke(c, a.request, std::move(a.next), must_succeed));
-      batch.push_back(submission_of(c, all.back(), std::move(a.request)));
-    }
-    if (!w.submit_together(node, std::move(batch))) {
-      for (const auto& x : all) {
-        h.lose(x.operation, w.now(), w.time_ms(node));
-        x.answer(nullptr);
-      }
-      return;
-    }
-    if (!must_succeed)
-      for (const auto& x : all)
-        lose_patience(c, x);
-  }
-
-  waiting invoke(client& c, const client_request& r, next_fn next, bool must_succeed) {
-    operation op;
-    op.client = c.index;
-    op.node = c.node;
-    op.request = r;
-    op.in_session = !must_succeed && in_session(r);
-    op.must_succeed = must_succeed;
-    op.invoked = w.now();
-    op.wall_invoked = w.time_ms(c.node);
-    auto open = std::make_shared<bool>(true);
-    return {h.invoke(std::move(op)), open, [open, next = std::move(next)](const client_reply* reply) {
-              if (std::exchange(*open, false))
-                next(reply);
-            }};
-  }
-
-  world::submission submission_of(client& c, const waiting& x, client_request r) {
-    auto node = c.node;
-    auto index = x.operation;
-    auto able = r.what == kind::get ? able_to_serve(w, vnode_of(r), r) : able_owners{};
-    return {std::move(r),
-            [this, index, node, &c, able, answer = x.answer](const client_reply& reply) {
-              check_refusal(w, able, h[index], reply);
-              h.complete(index, reply, w.now(), w.time_ms(node));
-              if (h[index].in_session)
-                for (const auto* past : {&reply.past, &reply.shown})
-                  c.session.take(reply.latest, *past);
-              note(index);
-              if (h[index].acknowledged() && opts.acknowledged)
-                opts.acknowledged(node);
-              answer(&reply);
-            },
-            [this, index, node, &c, life = c.life, answer = x.answer] {
-              h.lose(index, w.now(), w.time_ms(node));
-              note(index);
-              if (c.life == life)
-                move(c);
-              answer(nullptr);
-            }};
-  }
-
-  bool in_session(const client_request& r) const {
-    const auto* b = find_bucket(w.cluster(), r.bucket);
-    return b != nullptr && b->has_sessions();
-  }
-  vnode_id vnode_of(const client_request& r) const {
-    return {r.bucket, protocol::partition_of(r.key, w.cluster().partitions)};
-  }
-
-  /// By a token of the last node that could tell its cluster from others.
-  void carry_session(client& c) const {
-    std::string why;
-    auto here = w.founding(c.node);
-    auto token = c.session.token({"simulated", 0, c.founding});
-    if (auto resumed = protocol::causal::session::resume({"simulated", 0, here}, token, why))
-      c.session = std::move(*resumed);
-    else
-      w.report({"token refused", "a token of this cluster is said to be " + why, w.now()});
-    c.founding = here != 0 ? here : c.founding;
-  }
-
-  /// As the gateway does (causal_session.hpp). The connection may be a new one: then a token has brought the session.
-  void take_session(client& c, client_request& r) const {
-    if (!in_session(r) || r.seen.follows)
-      return;
-    if (c.random.one_in(8)) {
-      carry_session(c);
-      r.seen.pause_ms = r.what == kind::get ? 8 : 0; // As a part of an MGET whose keys keep changing.
-    }
-    auto& seen = c.session.seen();
-    w.settle(c.node, seen);
-    if (r.what != kind::get) {
-      r.seen.latest = c.session.latest();
-      r.seen.past = c.session.encoded_past();
-    }
-    r.seen.of_key = seen.excerpt(vnode_of(r), r.key).encode();
-  }
-
-  /// Longer than most requests take, and sometimes shorter.
-  void lose_patience(client& c, const waiting& x) {
-    auto patience = c.random.one_in(20) ? c.random.between(5, 500) : c.random.between(1500, 6000);
-    w.after(milliseconds{patience}, [this, x, &c, life = c.life] {
-      if (!*x.open)
-        return;
-      if (c.life == life)
-        move(c);
-      x.answer(nullptr);
-    });
-  }
-
-  void note(size_t index) { w.trace(describe(h[index], w.cluster())); }
-
-  void move(client& c) {
-    ++c.life;
-    c.node = some_node(c);
-  }
-
-  /// Clients know of new members soon, and of those that have gone as long as they run.
-  size_t some_node(client& c) const {
-    auto present = w.present_nodes();
-    return present[c.random.below(present.size())];
+    c.connection.send(std::move(together), must_succeed);
   }
 
   // -- What clients do ---------------------------------------------------------------------------------------------
@@ -256,7 +117,7 @@ struct workload::impl {
       if (stopped)
         return;
       if (c.random.one_in(30))
-        move(c);
+        c.connection.move();
       act(c);
     });
   }
@@ -338,7 +199,7 @@ struct workload::impl {
 
   /// PEXPIREAT, at a moment that no other asks for.
   void expire(client& c, const key_ref& where) {
-    auto moment = w.time_ms(c.node) + c.random.between(200, 60'000);
+    auto moment = w.time_ms(c.connection.node()) + c.random.between(200, 60'000);
     while (!moments.insert(moment).second)
       ++moment;
     auto r = request(c, kind::amend, where);
@@ -538,9 +399,8 @@ struct workload::impl {
 
   world& w;
   history& h;
-  random_stream random;
   options opts;
-  std::vector<client> clients;
+  std::deque<client> clients; // Callbacks refer to them, so they must not move.
   std::set<key_ref> used;
   std::set<uint64_t> moments; // At which clients had values expire.
   bool stopped = false;
@@ -567,7 +427,7 @@ void workload::read_everything() {
       r.bucket = where.bucket;
       r.key = where.key;
       r.read.level = level;
-      c.node = impl_->some_node(c);
+      c.connection.use(c.connection.some_node());
       impl_->send(
           c, std::move(r), [](const client_reply*) {}, true);
     }
@@ -587,7 +447,7 @@ void workload::write_through(const std::vector<size_t>& nodes, const std::string
       auto r = impl_->request(c, kind::put, {b.id, impl::name(prefix, node)});
       r.value = impl_->fresh_value(c);
       r.write = r.write_owners = {};
-      c.node = node;
+      c.connection.use(node);
       impl_->send(
           c, std::move(r), [](const client_reply*) {}, true);
     }
@@ -602,7 +462,7 @@ void workload::use_dropped() {
     for (size_t node = 0; node < impl_->w.nodes(); ++node) {
       if (!impl_->w.member(node))
         continue;
-      c.node = node;
+      c.connection.use(node);
       impl_->send(c, impl_->request(c, kind::get, {b.id, "hot"}), [](const client_reply*) {});
       impl_->send(c, impl_->put_request(c, {b.id, "hot"}, false), [](const client_reply*) {});
     }
