@@ -163,11 +163,6 @@ std::optional<log_record> decode_log_record(std::string_view bytes) {
   return in.finished() ? std::optional{std::move(x)} : std::nullopt;
 }
 
-void append_message(std::string& bytes, vnode_id vnode, const log_message& m) {
-  byte_writer out{bytes};
-  write(out, vnode, m);
-}
-
 std::string encode_as_batch(vnode_id vnode, const log_message& m) {
   constexpr size_t usual_bytes = 48; // An estimate for a message header, a reply, or a state's two lengths.
   auto size = usual_bytes;
@@ -182,8 +177,9 @@ std::string encode_as_batch(vnode_id vnode, const log_message& m) {
   }
   std::string bytes;
   bytes.reserve(size); // Growing would copy large values again.
-  byte_writer{bytes}.varint(1);
-  append_message(bytes, vnode, m);
+  byte_writer out{bytes};
+  out.varint(1);
+  write(out, vnode, m);
   return bytes;
 }
 

@@ -102,9 +102,7 @@ struct log_message {
   uint64_t digest = 0;
 };
 
-/// Adds the encoded message, as one about `vnode`.
-void append_message(std::string& bytes, vnode_id vnode, const log_message& m);
-/// The count 1 as one byte, and the message.
+/// The count 1 as one byte, and the message as one about `vnode`.
 std::string encode_as_batch(vnode_id vnode, const log_message& m);
 /// Reads the next one, and uses the memory of `m` again. @returns false if it is malformed.
 bool read_message(byte_reader& in, log_message& m);

@@ -134,9 +134,8 @@ private:
   }
   log_leader::send_fn sender(node& n, size_t p) {
     return [this, &n, p](node_id to, const log_message& m) {
-      std::string bytes;
-      append_message(bytes, {}, m);
-      if (byte_reader in{bytes}; !read_message(in, read_last_) || !in.finished())
+      auto bytes = encode_as_batch({}, m);
+      if (byte_reader in{std::string_view{bytes}.substr(1)}; !read_message(in, read_last_) || !in.finished())
         throw std::logic_error{"a message does not decode"};
       send(n, to, [this, p, from = n.id, m = read_last_, epoch = n.leases->epoch(), known = n.known](node& x) {
         adopt(x, epoch, known);
