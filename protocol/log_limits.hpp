@@ -17,6 +17,8 @@ struct log_limits {
   std::chrono::seconds catch_up_silence_max{60};
   /// The size of a message to an owner that is not in sync. Under heavy writes it grows, up to the second value.
   size_t page_bytes = size_t{128} << 10, page_bytes_max = size_t{32} << 20;
+  /// No further catch-up of an owner starts while more than this is on its way to it (catch_up_window.hpp).
+  size_t window_bytes = size_t{512} << 10;
 };
 
 } // namespace crema::protocol

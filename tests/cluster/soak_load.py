@@ -23,6 +23,7 @@ LOADS = ["--db 0 --connections 24 --keys 1000000", "--db 0 --connections 12 --ke
          "--db 1 --connections 12 --keys 2000000 --pipeline 16", "--db 2 --connections 12 --keys 2000000 --pipeline 16",
          "--db 0 --connections 3 --keys 2000 --value-bytes 102400"]
 REQUESTS = 20_000  # Of one run of a load. A tenth of that with large values, and ten times as many in pipelines.
+SLOW_MS = 1000  # A run with a slower request is reported.
 
 
 def start_load(ports, options):
@@ -42,10 +43,10 @@ def soak(cluster, seconds):
             time.sleep(0.1)
             for options, (count, process) in running.items():
                 if process.poll() is not None:
-                    failed = json.loads(process.stdout.read())["errors"] if process.returncode == 0 else {"load failed": 1}
-                    if failed:
-                        print(f"{time.strftime('%T')} {options}: {failed}", flush=True)
-                    errors.update(failed)
+                    run = json.loads(process.stdout.read()) if process.returncode == 0 else {"errors": {"load failed": 1}, "max_ms": 0}
+                    if run["errors"] or run["max_ms"] > SLOW_MS:
+                        print(f"{time.strftime('%T')} {options}: errors {run['errors']}, at most {run['max_ms']:.0f} ms", flush=True)
+                    errors.update(run["errors"])
                     requests += count
                     running[options] = start_load(ports, options)
             if "n4" not in cluster.nodes and time.monotonic() > began + seconds / 3:

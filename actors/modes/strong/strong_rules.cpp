@@ -38,7 +38,7 @@ held_partition& strong_rules::add(vnode_id id, std::string_view saved, bool has_
   x.partition->keep_replies(primary_timeout(config) + late_after(config));
   x.partition->set_options(options_);
   x.partition->report_changes_if([this] { return announcer_.is_wanted(); });
-  x.partition->set_limits(room_.env().logs);
+  x.partition->set_limits(room_.env().logs, catch_ups_);
   const auto& ring = room_.ring();
   std::function<bool(const std::string&)> has;
   if (!ring.find_bucket(id.bucket)->in_one_partition)

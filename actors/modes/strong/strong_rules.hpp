@@ -58,6 +58,7 @@ private:
   commands::keyspace_options options_; // Settings that all partitions of the shard share.
   size_t with_waiters_ = 0;            // Partitions that have blocked clients.
   size_t request_bytes_ = 0;           // Since the last round.
+  protocol::strong::catch_up_window catch_ups_;
   held_partitions held_;
   change_announcer announcer_{room_};
   protocol::strong::lease_view::monotonic round_{}; // When something was collected last.

@@ -9,6 +9,7 @@
 namespace crema::protocol::strong {
 
 using kind = log_message::kind;
+using source = catch_up_window::source;
 
 namespace {
 
@@ -32,9 +33,9 @@ size_t catch_up_bytes(const log_entry& x) {
 } // namespace
 
 log_leader::log_leader(node_id self, const lease_view& leases, log_copy& copy, log_store& store, monotonic now,
-                       monotonic others_read, const log_limits& limits)
-    : self_(self), leases_(leases), copy_(copy), store_(store), limits_(limits), began_(now), found_(copy.last()),
-      last_sent_(copy.last()), others_read_(others_read) {}
+                       monotonic others_read, const log_limits& limits, catch_up_window window)
+    : self_(self), leases_(leases), copy_(copy), store_(store), limits_(limits), window_(std::move(window)),
+      began_(now), found_(copy.last()), last_sent_(copy.last()), others_read_(others_read) {}
 
 void log_leader::on_ring(const partition_roles& roles, std::set<node_id> owners, monotonic now) {
   if (roles_.since != roles.since)
@@ -101,6 +102,8 @@ bool log_leader::let_read(node_id node, monotonic now) {
 void log_leader::lead(node_id to, follower& x, monotonic now, const send_fn& send) {
   x.what = follower::stage::unknown;
   x.follows = false;
+  x.place.reset();
+  x.page.reset();
   x.asked = now;
   x.round = std::max(x.round + 1, static_cast<uint64_t>(now.count())); // Another one than before a restart.
   log_message m;
@@ -113,11 +116,15 @@ void log_leader::lead(node_id to, follower& x, monotonic now, const send_fn& sen
 
 void log_leader::on_time(monotonic now, const send_fn& send) {
   for (auto& [node, x] : followers_) {
+    if (x.place) {
+      start_if_room(node, x, now, send);
+      continue;
+    }
     auto unknown = x.what == follower::stage::unknown;
-    auto patience = unknown ? monotonic{ask_again()} * (1 + x.unanswered) : monotonic{stuck_after()};
+    auto patience = std::max<monotonic>(ask_again() * (1 << x.unanswered), unknown ? monotonic{} : stuck_after());
     if (x.asked ? now < *x.asked + patience : !unknown)
       continue;
-    x.unanswered = unknown && x.asked ? std::min(x.unanswered + 1, unanswered_max) : 0;
+    x.unanswered = x.asked ? std::min(x.unanswered + 1, unanswered_max) : 0;
     lead(node, x, now, send);
   }
 }
@@ -128,6 +135,7 @@ void log_leader::on_link(node_id node, bool linked, monotonic now) {
     return;
   found->second.what = follower::stage::unknown;
   found->second.asked.reset();
+  found->second.place.reset();
   found->second.unlinked = linked ? std::nullopt : std::optional{now};
 }
 
@@ -156,11 +164,15 @@ void log_leader::on_message(node_id from, const log_message& m, monotonic now, c
   auto& x = found->second;
   if (m.what == kind::lost)
     return lead(from, x, now, send);
-  if (m.what == kind::place)
-    return x.what == follower::stage::unknown && m.round == x.round ? on_place(from, x, m, now, send) : void();
+  if (m.what == kind::place && x.what == follower::stage::unknown && m.round == x.round) {
+    x.place = std::make_unique<log_message>(m);
+    return start_if_room(from, x, now, send);
+  }
   if (m.what != kind::taken || m.round != x.round || !m.at || !copy_.runs().contains(*m.at))
     return;
   x.heard = now;
+  x.unanswered = 0;
+  x.page.reset();
   if (x.what == follower::stage::copying && x.asked) {
     x.has = *m.at;
     return send_page(from, x, {}, now, send);
@@ -172,8 +184,15 @@ void log_leader::on_message(node_id from, const log_message& m, monotonic now, c
   x.asked = x.has == copy_.last() ? std::nullopt : std::optional{now};
 }
 
-void log_leader::on_place(node_id from, follower& x, const log_message& m, monotonic now, const send_fn& send) {
+/// An owner that entries wait for needs no room. The log is kept for one that waits for room, as if it were heard.
+void log_leader::start_if_room(node_id to, follower& x, monotonic now, const send_fn& send) {
   x.heard = now;
+  auto from = x.place->at && !x.place->range ? source::log : source::full_copy;
+  if (x.counts || window_.bytes(to, from) <= limits_.window_bytes)
+    on_place(to, x, *std::exchange(x.place, nullptr), now, send);
+}
+
+void log_leader::on_place(node_id from, follower& x, const log_message& m, monotonic now, const send_fn& send) {
   if (!m.at || !copy_.runs().contains(*m.at)) {
     x.broken = roles_.in_sync.count(from) > 0; // It holds what may be the only copy: nothing here may replace it.
     if (x.broken) {
@@ -231,6 +250,7 @@ void log_leader::send_states(node_id to, follower& x, const std::vector<std::str
     return true;
   });
   x.what = upto == copy_.last() ? follower::stage::streaming : follower::stage::copying;
+  x.page = window_.take(to, source::log, bytes);
   x.asked = now;
   send(to, m);
 }
@@ -266,6 +286,7 @@ void log_leader::send_range(node_id to, follower& x, bool first, monotonic now, 
   x.filling = !range.last;
   x.written_bytes = 0;
   x.what = follower::stage::copying;
+  x.page = window_.take(to, source::full_copy, bytes);
   x.asked = now;
   send(to, m);
 }

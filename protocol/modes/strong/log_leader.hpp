@@ -8,6 +8,7 @@
 
 #include "base/tunable.hpp"
 #include "protocol/log_limits.hpp"
+#include "protocol/modes/strong/catch_up_window.hpp"
 #include "protocol/modes/strong/leases.hpp"
 #include "protocol/modes/strong/log_copy.hpp"
 #include "protocol/modes/strong/roles.hpp"
@@ -15,6 +16,7 @@
 #include <boost/container/flat_map.hpp>
 
 #include <functional>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
@@ -42,7 +44,7 @@ public:
 
   /// @param others_read until when others may read whom a primary on this node has let before.
   log_leader(node_id self, const lease_view& leases, log_copy& copy, log_store& store, monotonic now,
-             monotonic others_read = {}, const log_limits& limits = {});
+             monotonic others_read = {}, const log_limits& limits = {}, catch_up_window window = {});
 
   /// Of a newer ring. What was asked of the one before is settled by it.
   void on_ring(const partition_roles& roles, std::set<node_id> owners, monotonic now);
@@ -54,6 +56,7 @@ public:
   void on_message(node_id from, const log_message& m, monotonic now, const send_fn& send);
   /// A new link, or none any more: what was on its way is lost.
   void on_link(node_id node, bool linked, monotonic now);
+  /// May start a catch-up, which reads the store. All entries must have been written.
   void on_time(monotonic now, const send_fn& send);
   /// Which owners have been sent all that is written here; nothing: not even that is so.
   std::optional<std::set<node_id>> up_to_date() const;
@@ -84,7 +87,7 @@ public:
   position needed_after(monotonic now) const;
 
 private:
-  static constexpr int unanswered_max = 3;
+  static constexpr int unanswered_max = 4;
   struct follower {
     enum class stage : uint8_t { unknown, copying, streaming };
     stage what = stage::unknown;
@@ -95,13 +98,16 @@ private:
     std::optional<monotonic> heard;    // When it last told how far it is.
     size_t written_bytes = 0;          // By clients, since it was sent its last page.
     uint64_t round = 0;
-    int unanswered = 0;    // Each question makes the answer to the last one void: who is slow gets more time.
+    int unanswered = 0; // Each question makes the answer to the last one void, so each gets twice the time.
+    std::unique_ptr<log_message> place; // Its answer, which is kept until the window has room.
+    catch_up_window::claim page;        // The last one, until it is confirmed.
     std::string filled_to; // Of a whole copy.
     bool filling = false;
     bool broken = false;  // In sync by the ring, and not by its log.
     bool follows = false; // It has confirmed in this round that its log has no entry that this one lacks.
   };
   void lead(node_id to, follower& x, monotonic now, const send_fn& send);
+  void start_if_room(node_id to, follower& x, monotonic now, const send_fn& send);
   void on_place(node_id from, follower& x, const log_message& m, monotonic now, const send_fn& send);
   void send_page(node_id to, follower& x, const std::vector<std::string>& keys, monotonic now, const send_fn& send);
   void send_states(node_id to, follower& x, const std::vector<std::string>& keys, monotonic now, const send_fn& send);
@@ -119,6 +125,7 @@ private:
   log_copy& copy_;
   log_store& store_;
   log_limits limits_;
+  catch_up_window window_;
   monotonic began_;
   position found_; // The end of the log that it began with.
   partition_roles roles_;

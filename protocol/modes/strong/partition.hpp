@@ -99,7 +99,11 @@ public:
   /// @param options outlive the partition, and may change at any time. Without them collections are enabled.
   void set_options(const commands::keyspace_options& options) { options_ = &options; }
   /// @pre on_ring() has not been called yet.
-  void set_limits(const log_limits& limits) { limits_ = limits; }
+  /// @param window is shared by the partitions of a shard.
+  void set_limits(const log_limits& limits, catch_up_window window = {}) {
+    limits_ = limits;
+    window_ = std::move(window);
+  }
   /// The replica may have forgotten entries that it acknowledged (log_copy::doubted). @pre likewise.
   void doubt() { copy_.doubt(); }
 
@@ -270,6 +274,7 @@ private:
   log_store& store_;
   log_copy copy_;
   log_limits limits_;
+  catch_up_window window_;
   bool loaded_; // It was here before this process.
   std::optional<uint64_t> reign_of_start_;
   monotonic others_read_{}; // Whom the process before this one has let.

@@ -71,6 +71,72 @@ TEST_F(StrongCatchUp, TheLogIsNotKeptForAnOwnerThatHasFallenSilent) {
   EXPECT_LT((*this)[a].copy().entries(), 300U);
 }
 
+/// Two partitions of one shard, whose primary is a. Their window has room for one page, and pages to c are held back.
+class StrongCatchUpWindow : public testing::Test {
+protected:
+  static constexpr node_id a{0}, b{1}, c{2};
+
+  StrongCatchUpWindow() { limits.window_bytes = 0; }
+
+  /// c is absent while a key is written, and then returns.
+  void begin(three_replicas& x) {
+    x[a].set_limits(limits, window);
+    x.down = {c};
+    x.name(a, {a, b});
+    ASSERT_EQ(x.ask({"SET", "key", "value"}), "OK");
+    x.down.clear();
+    x.holds_back = [this](const three_replicas::message& m) {
+      auto is_page = m.to == c && m.what.what == kind::states;
+      pages += is_page ? 1 : 0;
+      return is_page;
+    };
+    x.pass(std::chrono::seconds{1});
+  }
+
+  log_limits limits;
+  catch_up_window window;
+  three_replicas first{{c}};
+  int pages = 0;
+};
+
+TEST_F(StrongCatchUpWindow, ACopyWaitsUntilAnotherHasEnded) {
+  three_replicas second{{c}};
+  begin(first);
+  begin(second);
+  second.pass(std::chrono::seconds{10});
+  EXPECT_EQ(pages, 1);
+  for (auto* x : {&first, &second}) {
+    x->pass(std::chrono::milliseconds{100});
+    x->release(); // The keys.
+    x->release(); // The log.
+    EXPECT_EQ(x->wanted_in_sync().count(c), 1U);
+    EXPECT_EQ(x->keys_of(c), x->keys_of(a));
+  }
+}
+
+TEST_F(StrongCatchUpWindow, ACatchUpFromTheLogDoesNotWaitForAFullCopy) {
+  three_replicas second;
+  begin(first);
+  begin(second);
+  EXPECT_EQ(pages, 2);
+}
+
+TEST_F(StrongCatchUpWindow, AnOwnerThatIsInSyncDoesNotWait) {
+  three_replicas behind, other;
+  begin(behind);
+  ASSERT_GT(window.bytes(c, catch_up_window::source::log), 0U);
+  other[a].set_limits(limits, window);
+  other.name(a, {a, b, c});
+  EXPECT_EQ(other.ask({"SET", "key", "value"}), "OK");
+}
+
+TEST_F(StrongCatchUpWindow, APrimaryThatIsReplacedGivesItsRoomBack) {
+  begin(first);
+  ASSERT_GT(window.bytes(c, catch_up_window::source::full_copy), 0U);
+  first.name(b, {a, b});
+  EXPECT_EQ(window.bytes(c, catch_up_window::source::full_copy), 0U);
+}
+
 /// Offers an empty backup these entries of a log that has three entries of reign 1 and two of reign 4.
 bool takes(const std::vector<position>& entries) {
   memory_log_store store;

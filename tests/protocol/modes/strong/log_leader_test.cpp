@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 
+#include <deque>
 #include <set>
 
 namespace crema::protocol::strong::log_leader_test {
@@ -56,6 +57,26 @@ TEST_F(StrongLeader, AsksForAnEpochIfAnOwnerFollowsThatGaveItsWordAgainstIt) {
   EXPECT_EQ(x.wish(a, false, seconds{4}), roles) << "in the next epoch its word is void";
   leases.silent.clear();
   EXPECT_EQ(x.wish(a, false, seconds{4})->in_sync, (std::set<node_id>{a, b}));
+}
+
+TEST_F(StrongLeader, BeginsAlthoughEachAnswerOfABackupTakesThreeSeconds) {
+  x.on_ring({1, 1, a, {a, b}}, {a, b}, seconds{0});
+  std::deque<std::pair<log_leader::monotonic, log_message>> answers;
+  log_leader::monotonic now{};
+  auto send = [&](node_id, const log_message& m) {
+    log_message answer;
+    answer.what = m.what == log_message::kind::lead ? log_message::kind::place : log_message::kind::taken;
+    answer.round = m.round;
+    answer.at = position{};
+    answers.emplace_back(now + seconds{3}, answer);
+  };
+  for (; now < seconds{30} && !x.ready(); now += std::chrono::milliseconds{100}) {
+    x.on_time(now, send);
+    for (; !answers.empty() && answers.front().first <= now; answers.pop_front())
+      x.on_message(b, answers.front().second, now, send);
+    x.look(now);
+  }
+  EXPECT_TRUE(x.ready());
 }
 
 TEST_F(StrongLeader, CommitsNothingWithoutAnOwnerThatMayStillRead) {

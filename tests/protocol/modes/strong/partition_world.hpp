@@ -33,6 +33,7 @@ public:
       limits_.trim_entries_min = 1 + random_() % 4;
       limits_.catch_up_bytes_max = random_() % 4000;
       limits_.page_bytes = random_() % 400;
+      limits_.window_bytes = limits_.page_bytes / 2;
     }
     for (uint32_t i = 0; i < nodes; ++i) {
       nodes_.push_back(std::make_unique<node>(node_id{i}, std::vector<double>{.9, 1, 1.1}[random_() % 3]));
@@ -152,11 +153,12 @@ private:
     n.replicas.clear();
     n.may_look.clear();
     n.leases = std::make_unique<node_leases>(n.id, lease_times{}, n.epoch, clock(n));
+    catch_up_window window;
     for (size_t p = 0; p < partitions; ++p) {
       n.replicas.push_back(
           std::make_unique<partition>(n.id, *n.leases, n.stores[p], n.stores[p].saved(), fresh, n.stores[p].logged()));
       n.replicas.back()->keep_replies(patience + late);
-      n.replicas.back()->set_limits(limits_);
+      n.replicas.back()->set_limits(limits_, window);
       take_roles(n, p);
     }
   }
