@@ -2,7 +2,7 @@
 //
 // Entries that clients wait for share a link and a mailbox with these pages. If all partitions sent a page at once,
 // each write would wait behind all of them. A catch-up therefore starts only while the window of its owner has room.
-// Full copies have their own window, so that a short catch-up from the log never waits for a long copy.
+// The key ranges of full copies have their own window, so that they do not delay a short catch-up from the log.
 #pragma once
 
 #include "base/types.hpp"
@@ -18,7 +18,7 @@ namespace crema::protocol::strong {
 class catch_up_window {
 public:
   enum class source : bool { log, full_copy };
-  /// The bytes count until this is destroyed.
+  /// The bytes of a page count until its claim is destroyed.
   using claim = std::shared_ptr<const void>;
 
   size_t bytes(node_id to, source from) const {
