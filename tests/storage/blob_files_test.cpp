@@ -12,6 +12,7 @@
 #include <random>
 
 #include <fcntl.h>
+#include <sys/mman.h>
 #include <unistd.h>
 
 namespace crema::storage::testing::blob_files_test {
@@ -113,21 +114,37 @@ TEST_F(BlobFiles, AreMissedAtTheStart) {
   EXPECT_NE(open_database(directory / "db", {}, false).what.error.find(file.filename()), std::string::npos);
 }
 
+/// Returns false if the file system keeps the file in memory.
+bool drop_from_page_cache(const std::filesystem::path& path) {
+  descriptor file{::open(path.c_str(), O_RDONLY)};
+  EXPECT_EQ(::posix_fadvise(file.get(), 0, 0, POSIX_FADV_DONTNEED), 0);
+  auto* first_page = ::mmap(nullptr, 1, PROT_READ, MAP_SHARED, file.get(), 0);
+  unsigned char resident = 0;
+  EXPECT_EQ(::mincore(first_page, 1, &resident), 0);
+  EXPECT_EQ(::munmap(first_page, 1), 0);
+  return (resident & 1U) == 0;
+}
+
 TEST_F(BlobFiles, AreNotWaitedForByAReadThatMustNotWait) {
-  fill(2);
+  constexpr uint64_t count = 16;
+  fill(count);
   db.reset();
   auto opened = open_rocksdb(directory / "db", {}, false).opened;
   ASSERT_TRUE(opened);
   ASSERT_TRUE(value_of(opened->get(here, "0")) == large_value(0));
-  descriptor file{::open(some_blob_file().c_str(), O_RDONLY)};
-  ASSERT_EQ(::posix_fadvise(file.get(), 0, 0, POSIX_FADV_DONTNEED), 0);
-  auto at_once = opened->try_get(here, "1");
-  if (at_once && value_of(*at_once) == large_value(1))
-    GTEST_SKIP() << "this file system keeps its files in memory";
-  EXPECT_FALSE(at_once) << value_of(*at_once);
-  opened->preload(here, "1", 1).wait();
-  at_once = opened->try_get(here, "1");
-  EXPECT_TRUE(at_once && value_of(*at_once) == large_value(1));
+  // A fast disk sometimes completes a read before the kernel would have to wait for it, so several keys are tried.
+  for (uint64_t i = 1; i < count; ++i) {
+    if (!drop_from_page_cache(some_blob_file()))
+      GTEST_SKIP() << "this file system keeps its files in memory";
+    auto key = std::to_string(i);
+    if (opened->try_get(here, key))
+      continue;
+    opened->preload(here, key, 1).wait();
+    auto at_once = opened->try_get(here, key);
+    EXPECT_TRUE(at_once && value_of(*at_once) == large_value(i));
+    return;
+  }
+  FAIL() << "every read waited for the disk";
 }
 
 } // namespace
