@@ -22,6 +22,14 @@ node_leases::peer& node_leases::of(node_id node) {
 void node_leases::on_tick(monotonic now) {
   if (has_stood_still(now))
     awake_since_ = now;
+  if (!ticked_ || adopting_ < *ticked_ || has_stood_still(now)) {
+    adoption_began_ = now;
+  } else if (now > adoption_began_ + times_.lease) {
+    patience_ = std::min<monotonic>(patience_ + (now - *ticked_) * patience_factor, lease_times::adoption_max);
+    patient_until_ = now + patience_kept;
+  }
+  if (now > patient_until_)
+    patience_ = {};
   ticked_ = now;
 }
 
@@ -49,6 +57,8 @@ bool node_leases::has_lapsed(node_id node, monotonic since, monotonic now) const
     since = std::max(since, found->second.answered.value_or(since));
     if (now <= found->second.spoke + times_.lapse()) // The peer is alive, so the fault may be this node's.
       since = std::max(since, adopting_);
+    if (!found->second.unlinked)
+      since += patience_;
   }
   return node != self_ && now > since + times_.lapse() && !has_stood_still(now);
 }
@@ -92,8 +102,8 @@ std::vector<node_id> node_leases::give_words(const std::vector<node_id>& members
     if (node == self_)
       continue;
     auto& x = of(node);
-    auto patience = x.unlinked ? lease_times::by_any_clock(times_.lease) : times_.failover;
-    auto due = std::max<monotonic>(std::max(x.spoke, awake_since_) + patience, granted_until(node, UINT64_MAX));
+    auto silence = x.unlinked ? monotonic{lease_times::by_any_clock(times_.lease)} : times_.failover + patience_;
+    auto due = std::max<monotonic>(std::max(x.spoke, awake_since_) + silence, granted_until(node, UINT64_MAX));
     if (now > (planted(bug::word_early) ? x.spoke + times_.lease / 2 : due))
       x.words[self_].epoch = epoch_; // The vote stands until the next epoch, even if the peer speaks again.
     if (auto word = x.words.find(self_); word != x.words.end() && word->second.epoch == epoch_)

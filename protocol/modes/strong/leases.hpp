@@ -130,11 +130,17 @@ private:
   monotonic granted_until(node_id node, uint64_t epoch) const;
   bool has_stood_still(monotonic now) const { return ticked_ && now > *ticked_ + times_.failover / 2; }
 
+  // A ring that this node adopts slowly also keeps its peers too busy to send beacons. Deposing them would make the
+  // next such ring, so the time that adoptions take beyond a lease adds to the silence that connected peers may keep.
+  static constexpr int patience_factor = 4;
+  static constexpr std::chrono::seconds patience_kept{30}; // After the last slow adoption.
+
   node_id self_;
   lease_times times_;
   uint64_t epoch_;
   monotonic begun_, next_beacon_;
-  monotonic awake_since_ = begun_, adopting_ = begun_;
+  monotonic awake_since_ = begun_, adopting_ = begun_, adoption_began_ = begun_;
+  monotonic patience_{}, patient_until_{};
   std::optional<monotonic> ticked_;
   std::map<node_id, peer> peers_;
 };

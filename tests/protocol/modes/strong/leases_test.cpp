@@ -121,6 +121,75 @@ TEST(StrongLeases, ANodeThatWasAdoptingARingDropsOnlySilentBackups) {
   EXPECT_TRUE(x.has_lapsed(b, 0ms, 5900ms)) << "it speaks, and has had time to answer";
 }
 
+/// A node with a lease of 450 ms that hears b and c at every tick, until they fall silent.
+struct adopting_node {
+  void run(std::chrono::milliseconds time, bool adopting) {
+    for (auto end = now + time; now < end;) {
+      leases.on_tick(now += 50ms);
+      if (adopting)
+        leases.on_adopting(now);
+      for (auto peer : {b, c}) {
+        leases.on_beacon(peer, 1, now, 450ms);
+        leases.on_answer(peer, now, now);
+      }
+    }
+  }
+  void adopt(std::chrono::milliseconds time) {
+    run(time, true);
+    run(2000ms, false);
+  }
+  /// Measured on a copy, so that the node can go on.
+  int64_t ms_until(bool (*happens)(node_leases&, std::chrono::milliseconds)) const {
+    auto copy = leases;
+    auto later = now;
+    do
+      copy.on_tick(later += 50ms);
+    while (!happens(copy, later) && later < now + 60s);
+    return (later - now).count();
+  }
+  int64_t ms_until_vote() const {
+    return ms_until([](auto& x, auto at) { return !x.give_words({b}, at).empty(); });
+  }
+  int64_t ms_until_drop() const {
+    return ms_until([](auto& x, auto at) { return x.has_lapsed(b, 0ms, at); });
+  }
+
+  node_leases leases{a, lease_times::for_failover(900ms), 1, 0ms};
+  std::chrono::milliseconds now{};
+};
+
+TEST(StrongLeases, EachSlowAdoptionGivesConnectedPeersMoreTime) {
+  adopting_node x;
+  x.adopt(450ms);
+  EXPECT_EQ(x.ms_until_vote(), 950);
+  EXPECT_EQ(x.ms_until_drop(), 800);
+  x.adopt(950ms);
+  EXPECT_EQ(x.ms_until_vote(), 2950);
+  EXPECT_EQ(x.ms_until_drop(), 2800);
+  x.adopt(950ms);
+  EXPECT_EQ(x.ms_until_vote(), 4950);
+  x.adopt(20s);
+  EXPECT_EQ(x.ms_until_vote(), 10'950);
+  x.run(30s, false);
+  EXPECT_EQ(x.ms_until_vote(), 950);
+}
+
+TEST(StrongLeases, ASlowAdoptionDoesNotDelayTheFailoverAfterAClosedConnection) {
+  adopting_node x;
+  x.adopt(5s);
+  x.leases.on_link(b, false);
+  EXPECT_EQ(x.ms_until_vote(), 650);
+  EXPECT_EQ(x.ms_until_drop(), 800);
+}
+
+TEST(StrongLeases, APauseOfTheProcessIsNoSlowAdoption) {
+  adopting_node x;
+  x.run(100ms, true);
+  x.now += 5s;
+  x.adopt(100ms);
+  EXPECT_EQ(x.ms_until_vote(), 950);
+}
+
 TEST(StrongLeases, ANodeThatHasStoodStillBlamesNobody) {
   node_leases x{a, lease_times::for_failover(900ms), 1, 0ms};
   x.on_tick(100ms);
