@@ -90,7 +90,7 @@ class Blocking(CollectionCase):
     def test_thousands_of_waiters_each_get_one_element(self):
         resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
         cluster = self.app()
-        nodes, count = list(cluster), 3000
+        nodes, count = list(cluster), int(3000 / SLOWNESS)  # All pops must end within the deadline of one request.
         clients = [self.enterContext(nodes[i % 3].client(RECOVERS)) for i in range(count)]
         waiting = select.poll()
         for client in clients:
