@@ -131,9 +131,9 @@ private:
   bool has_stood_still(monotonic now) const { return ticked_ && now > *ticked_ + times_.failover / 2; }
 
   // A ring that this node adopts slowly also keeps its peers too busy to send beacons. Deposing them would make the
-  // next such ring, so the time that adoptions take beyond a lease adds to the silence that connected peers may keep.
+  // next such ring, so the time that adoptions take beyond a lease extends the failover time for connected peers.
   static constexpr int patience_factor = 4;
-  static constexpr std::chrono::seconds patience_kept{30}; // After the last slow adoption.
+  static constexpr std::chrono::seconds patience_kept{30}; // The extra time ends this long after a slow adoption.
 
   node_id self_;
   lease_times times_;

@@ -101,7 +101,7 @@ private:
     int unanswered = 0; // Each question makes the answer to the last one void, so each gets twice the time.
     std::unique_ptr<log_message> place; // The owner's answer, which is kept until the window has room.
     catch_up_window::claim page;        // The last page's share of the window, until the owner confirms the page.
-    std::string filled_to;              // Of a whole copy.
+    std::string filled_to;              // The last key that a full copy has sent to this owner.
     bool filling = false;
     bool broken = false;  // In sync by the ring, and not by its log.
     bool follows = false; // It has confirmed in this round that its log has no entry that this one lacks.

@@ -138,7 +138,7 @@ struct adopting_node {
     run(time, true);
     run(2000ms, false);
   }
-  /// Measured on a copy, so that the node can go on.
+  /// The silence in ms until `happens` is true. It ticks a copy of the leases, so the node is unchanged.
   int64_t ms_until(bool (*happens)(node_leases&, std::chrono::milliseconds)) const {
     auto copy = leases;
     auto later = now;
