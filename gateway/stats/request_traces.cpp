@@ -3,6 +3,7 @@
 #include "base/text.hpp"
 
 #include <algorithm>
+#include <iterator>
 #include <set>
 #include <utility>
 
@@ -35,9 +36,13 @@ void request_traces::take(request_trace x, const std::function<void(request_trac
   std::lock_guard lock{mutex_};
   made->id = last_id_++;
   auto& traces = kinds_[std::string(kind_of(made->error))].traces;
+  if (traces.size() == kept_max) {
+    auto repeated = std::find_if(traces.rbegin(), traces.rend(), [&](const trace_ptr& old) {
+      return old->arguments == made->arguments && old->bucket == made->bucket;
+    });
+    traces.erase(std::prev(repeated != traces.rend() ? repeated.base() : traces.end()));
+  }
   traces.push_front(std::move(made));
-  if (traces.size() > kept_max)
-    traces.pop_back();
 }
 
 std::vector<request_traces::trace_ptr>

@@ -31,7 +31,8 @@ struct request_trace {
 class request_traces {
 public:
   using trace_ptr = std::shared_ptr<const request_trace>;
-  /// Of each kind, so that a flood of one leaves the others alone.
+  /// The limit for each kind, so that a flood of one kind leaves the others alone. At the limit, a new trace replaces
+  /// the oldest trace of the same request, or else the oldest of its kind.
   static constexpr size_t kept_max = 64;
   /// What is not explained is kept if nothing of its kind has come for so long: else it would wash away what is.
   static constexpr uint64_t unexplained_every_ms = 1000;

@@ -69,6 +69,18 @@ TEST(Trace, KeepsEachKindWhateverElseHappens) {
   EXPECT_EQ(d.call({"KV.TRACE", "LAST"}), "*0\r\n");
 }
 
+TEST(Trace, ARepeatedRequestDisplacesOnlyItsOwnTraces) {
+  dialogue d;
+  fail(d, {"GET", "greeting"}, errc::no_quorum, "needed 2");
+  for (size_t i = 0; i < 2 * request_traces::kept_max; ++i)
+    fail(d, {"GET", "flood"}, errc::no_quorum, "needed 2");
+  EXPECT_TRUE(contains(d.call({"KV.TRACE", "LAST", "1000"}), "GET greeting"));
+  fail(d, {"GET", "other"}, errc::no_quorum, "needed 2");
+  auto all = d.call({"KV.TRACE", "LAST", "1000"});
+  EXPECT_TRUE(contains(all, "GET other"));
+  EXPECT_FALSE(contains(all, "GET greeting")) << "a new request displaces the oldest trace";
+}
+
 TEST(Trace, KeepsWhatIsNotExplainedOnlyIfNothingElseIsThere) {
   dialogue d;
   fail(d, {"GET", "explained"}, errc::busy, "");
