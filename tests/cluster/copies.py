@@ -68,15 +68,28 @@ class Writes:
 
 def own_copies(node, db, keys):
     """key -> what this node itself holds, for the keys that it owns and answers for: dots, times and digest, as KV.EXPLAIN
-    tells of its answer to a read at R one (a node asks itself first), and the values."""
-    with node.client(timeout=60, db=db) as client:
-        replies = client.pipeline([("KV.EXPLAIN", "KV.GET", key, "R", "one") for key in keys])
-    copies = {}
-    for key, (reply, told) in zip(keys, replies):
-        for flat in told[told.index(b"exchanges") + 1]:
-            row = list(zip(flat[::2], flat[1::2]))
-            if {(b"node", node.name.encode()), (b"role", b"owner"), (b"answer", b"object")} <= set(row):
+    tells of its answer to a read at R one, and the values. A node asks its own replica first, unless that has been slow
+    lately, so keys that another owner answered are read again."""
+    copies, unanswered = {}, list(keys)
+
+    def own_row(told, table):
+        rows = [list(zip(flat[::2], flat[1::2])) for flat in told[told.index(table) + 1]]
+        return next((row for row in rows if {(b"node", node.name.encode()), (b"role", b"owner")} <= set(row)), [])
+
+    def all_are_answered():
+        with node.client(timeout=60, db=db) as client:
+            replies = dict(zip(unanswered, client.pipeline([("KV.EXPLAIN", "KV.GET", key, "R", "one") for key in unanswered])))
+        unanswered.clear()
+        for key, (reply, told) in replies.items():
+            row = own_row(told, b"exchanges")
+            answer = dict(row).get(b"answer", b"none yet")
+            if answer == b"object":
                 copies[key] = ([field for field in row if field[0] in (b"dot", b"time", b"holds", b"digest")], sorted(reply[1]))
+            elif answer in (b"none yet", b"digest") and (b"complete", b"as far as known") in own_row(told, b"nodes"):
+                unanswered.append(key)
+        return not unanswered
+
+    wait_until(all_are_answered, 6 * LEVEL, f"the replica of {node.name} answers for the keys that it owns")
     return copies
 
 
@@ -89,7 +102,7 @@ def differences(cluster, writes):
         for key in writes.keys:
             owners = {name: held[key] for name, held in copies.items() if key in held}
             if len(owners) != OWNERS or any(copy != next(iter(owners.values())) for copy in owners.values()):
-                found.append(f"db {db} {key}: {owners}")
+                found.append(f"db {db} {key}: " + ", ".join(f"{name} has {str(copy)[:200]}" for name, copy in owners.items()))
                 continue
             complaint = writes.complaint(db, key, next(iter(owners.values()))[1])
             if complaint:
