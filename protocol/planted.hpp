@@ -106,6 +106,8 @@ enum class bug : uint8_t {
   declined_offer_dropped,
   timeout_ignores_claim,
   waiters_forgotten,
+  chain_forgets,
+  rider_without_past,
   count,
 };
 
@@ -205,6 +207,8 @@ constexpr std::array<std::string_view, static_cast<size_t>(bug::count)> bug_name
     "declined-offer-dropped",
     "timeout-ignores-claim",
     "waiters-forgotten",
+    "chain-forgets",
+    "rider-without-past",
 };
 
 #ifdef CREMA_PLANTED_BUGS

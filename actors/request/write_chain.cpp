@@ -1,5 +1,6 @@
 #include "actors/request/write_chain.hpp"
 
+#include "protocol/planted.hpp"
 #include "protocol/ring/slot.hpp"
 
 #include <algorithm>
@@ -30,7 +31,8 @@ client_request write_chain::take_next(uint32_t partitions, bool as_rider) {
 void write_chain::on_reply(const client_reply& reply) {
   --running_;
   session_.take(reply.latest, reply.past);
-  session_.take(reply.latest, reply.shown);
+  if (!protocol::planted(protocol::bug::chain_forgets))
+    session_.take(reply.latest, reply.shown);
 }
 
 void write_chain::put_back(size_t index, client_request request) {

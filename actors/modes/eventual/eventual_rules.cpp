@@ -107,7 +107,7 @@ void eventual_rules::put(size_t source, replica_op& op, held_vnode& at, const an
   auto siblings = bucket.conflict == conflict_rule::siblings;
   if (op.after != 0 && op.after != last_link_)
     return room_.refuse(source, op, errc::behind, "the write before it in the pipeline has no dot here", answer);
-  if (op.after != 0)
+  if (op.after != 0 && !planted(bug::rider_without_past))
     op.past = chain_.encode();
   auto wall = env.wall_micros();
   auto limit = env.time_limit();
