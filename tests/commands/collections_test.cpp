@@ -224,6 +224,38 @@ TEST_F(Collection, WithADamagedPageFailsAndCanBeDeleted) {
   EXPECT_EQ(run({"del", "l"}), reply::integer(1));
 }
 
+TEST_F(Collection, FreesItsPagesAlthoughThePageFilterIsDamaged) {
+  using namespace protocol::strong;
+  fill("hset", "k", 3000);
+  store.put({full_page_name(page_filter_name), "damaged"});
+  lead();
+  run({"set", "k", "v"});
+  free_all_garbage();
+  EXPECT_EQ(audit().fault, "");
+  EXPECT_EQ(audit().live_pages, 0U);
+}
+
+TEST_F(Collection, ReportsADamagedGarbageListOnceAndBeginsANewOne) {
+  using namespace protocol::strong;
+  small_limits limits{1};
+  auto list = full_page_name(garbage_list_name);
+  fill("hset", "k", 20'000);
+  run({"del", "k"});
+  ASSERT_EQ(store.keys().count(list), 1U);
+  store.put({list, "damaged"});
+  tick();
+  tick();
+  EXPECT_EQ(x.take_tally().leaks, 1U);
+  EXPECT_EQ(audit().fault, "a page is leaked: no key and no garbage leads to it");
+
+  auto records = store.keys().size();
+  fill("hset", "k", 20'000);
+  run({"del", "k"});
+  for (int i = 0; i < 10'000 && store.keys().count(list) > 0; ++i)
+    tick();
+  EXPECT_EQ(store.keys().size(), records);
+}
+
 TEST_F(Collection, CannotBeForgedThroughAKey) {
   fill("rpush", "l", 3000);
   auto page = store.keys().rbegin()->first;
