@@ -328,14 +328,13 @@ class LargeRing(ClusterCase):
         buckets = [{"name": f"b{db}", "db": db, "mode": "strong", "durability": "interval"} for db in range(3)]
         cluster = self.cluster(buckets=buckets, partitions=4096, peers={"failover_ms": 400})
 
-        def total(counter, names=("n1", "n2", "n3")):
-            return sum(cluster[name].status()["counters"].get(counter, 0) for name in names)
-
         def is_whole():
-            return total("strong_primaries") == 3 * 4096 and total("strong_owners_lagging") == 0
+            counters = [node.status()["counters"] for node in cluster]
+            return sum(x.get("strong_primaries", 0) for x in counters) == 3 * 4096 and not any(x["strong_owners_lagging"] for x in counters)
         wait_until(is_whole, 60 * SLOWNESS, "all replicas are in sync", every=0.5)
         cluster["n2"].kill()
-        wait_until(lambda: total("strong_primaries", ("n1", "n3")) == 3 * 4096, 60 * SLOWNESS, "n1 and n3 lead all partitions", every=0.5)
+        wait_until(lambda: self.total([node.status()["counters"] for node in cluster.running()], "strong_primaries") == 3 * 4096,
+                   60 * SLOWNESS, "n1 and n3 lead all partitions", every=0.5)
         cluster["n2"].start().wait_ready()
         wait_until(is_whole, 60 * SLOWNESS, "all replicas are in sync again", every=0.5)
         with cluster["n2"].client(30 * SLOWNESS) as client:
