@@ -67,6 +67,9 @@ struct expiry_counts {
   std::atomic<uint64_t> own{0}, of_peers{0};
 };
 
+class awaited_replies;
+class condition_board;
+class disk_levels;
 class sentinel_board;
 
 struct node_env {
@@ -99,6 +102,9 @@ struct node_env {
   std::shared_ptr<collection_gate> collections = std::make_shared<collection_gate>();
   std::shared_ptr<expiry_counts> expired = std::make_shared<expiry_counts>();
   std::shared_ptr<sentinel_board> sentinel; ///< Null: the node has no Redis clients.
+  std::shared_ptr<awaited_replies> awaited;
+  std::shared_ptr<condition_board> condition;
+  std::shared_ptr<disk_levels> disks;
   /// sync_planner::founding(), from the moment it is known.
   std::shared_ptr<std::atomic<uint64_t>> founding = std::make_shared<std::atomic<uint64_t>>(0);
   /// How many links of single lanes stand (actors/link/fast_path/lane_link.cpp).

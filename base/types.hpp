@@ -85,6 +85,7 @@ enum class errc : uint8_t {
   removed,           ///< The sender was a member of the cluster, and is none any more.
   unseen,            ///< No owner in reach has all that the session has seen of the key.
   bad_request,       ///< The client's input is invalid. Never sent between nodes.
+  no_space,          ///< The disk has reached its reserve; nothing was written. Since message version 25.
 };
 
 /// A stable, lower-case name: "timeout", "no_quorum", ...

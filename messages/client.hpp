@@ -61,6 +61,8 @@ struct client_request {
   bool sizes_only = false; ///< get: the values themselves are not wanted.
   bool only_looks = false; ///< run: another owner than the primary may answer, if it can.
   bool is_poll = false;    ///< run: the primary may hold it for seconds, which says nothing of the load.
+  /// run: the request pops elements or pushes them back, so it does not end at its deadline while it may have run.
+  bool needs_outcome = false;
   bool explain = false;    ///< The reply is to say how the request went.
   /// The reply may say so too if the request fails or takes longer than this; 0: it need not.
   uint64_t explain_after_us = 0;

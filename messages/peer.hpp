@@ -223,6 +223,11 @@ struct heartbeat {
   protocol::master_note master{};
   protocol::sentinel_usage sentinel{};
   uint64_t expired_keys = 0; ///< Counted by the sender since its start.
+  std::string unfit;         ///< Why the sender cannot serve clients; empty if it can. Since version 25.
+  uint8_t disk_level = 0;    ///< protocol::disk_level. Since version 25.
+  /// protocol::strong::awaited_note. Since version 25.
+  uint64_t awaiting_client = 0, settled_below = 0;
+  bool awaits_replies = false;
 
   template <class Inspector>
   friend typename Inspector::result_type inspect(Inspector& f, heartbeat& x) {
@@ -234,7 +239,11 @@ struct heartbeat {
         since(first_with_sentinel, x.version, x.master.floor), since(first_with_sentinel, x.version, x.sentinel.seen),
         since(first_with_sentinel, x.version, x.sentinel.names),
         since(first_with_sentinel, x.version, x.sentinel.replica_hosts),
-        since(first_with_sentinel, x.version, x.expired_keys));
+        since(first_with_sentinel, x.version, x.expired_keys), since(first_with_conditions, x.version, x.unfit),
+        since(first_with_disk_levels, x.version, x.disk_level),
+        since(first_with_awaited_replies, x.version, x.awaiting_client),
+        since(first_with_awaited_replies, x.version, x.settled_below),
+        since(first_with_awaited_replies, x.version, x.awaits_replies));
   }
 };
 

@@ -69,6 +69,9 @@ struct replica_op {
   /// put in a chain (actors/request/write_chain.hpp): its own name, and that of the put whose dot and past it depends
   /// on. Refused as `behind` unless that was the replica's last put with a name. 0: none. Both stay within the node.
   uint64_t link = 0, after = 0;
+  /// run, if its reply is awaited (protocol/modes/strong/awaited_notes.hpp): the sender has the outcomes of its awaited
+  /// requests to this partition that have lower numbers. Since version 25.
+  uint64_t settled_below = 0;
 
   vnode_id vnode() const { return {bucket, partition}; }
   bool gives() const { return what == kind::put || what == kind::amend; }
@@ -104,6 +107,7 @@ struct replica_answer {
   /// object, outline, to a session: some owner may lack what was read. given, written: a session was told that since
   /// the last write, so the replica wants to hear soon what all owners have.
   bool fresh = false;
+  bool not_run = false; ///< refused: this copy of a `run` has had no effect, and will have none. Since version 25.
   std::string data; ///< given: the delta. object, outline: encoded, expanded, or empty. refused: the reason in words.
 };
 

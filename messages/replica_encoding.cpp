@@ -9,6 +9,7 @@
 //             apply  bytes delta | u64 replica id | varint counter | u64 time
 //             everywhere  bytes clocks, since version 15
 //             run    bytes request | u64 client | varint number, since version 15 | varint copy, since version 23
+//                    | varint settled below, since version 25
 //             look   bytes request | varint reign | varint index, since version 15
 //             pause  varint milliseconds, since version 17
 //   answer    kind | varint request, and then
@@ -44,6 +45,7 @@ constexpr uint8_t flag_fallback = 0x80; // every operation
 constexpr uint8_t flag_durable = 0x80;  // given
 constexpr uint8_t flag_fresh = 0x40;    // object, outline; given and written since version 19
 constexpr uint8_t flag_by_clock = 0x40; // get, digest, outline
+constexpr uint8_t flag_not_run = 0x10;  // refused, since version 25
 constexpr uint8_t flag_clock = 0x20;    // object, outline, digest
 
 constexpr bool reads(replica_op::kind what) {
@@ -60,10 +62,12 @@ constexpr uint8_t flags_of(replica_op::kind what) {
 constexpr uint8_t flags_of(replica_answer::kind what, uint16_t version) {
   using kind = replica_answer::kind;
   uint8_t of_writes = version >= first_with_fresh_writes ? flag_fresh : 0;
+  uint8_t of_refusals = version >= first_with_awaited_replies ? flag_not_run : 0;
   return what == kind::given                             ? flag_durable | of_writes
          : what == kind::written                         ? of_writes
          : what == kind::object || what == kind::outline ? flag_fresh | flag_clock
          : what == kind::digest                          ? flag_clock
+         : what == kind::refused                         ? of_refusals
                                                          : 0;
 }
 
@@ -80,7 +84,7 @@ constexpr size_t fixed_bytes = 64; // Of an operation or answer, at most, beside
 void write(byte_writer& out, const replica_op& x, uint16_t version) {
   using kind = replica_op::kind;
   const auto& [request, what, remove, has_context, any_time, fallback, by_clock, bucket, partition, key, data, context,
-               ttl_ms, dot_replica, dot_counter, time, expires_at, past, from, link, after] = x;
+               ttl_ms, dot_replica, dot_counter, time, expires_at, past, from, link, after, settled_below] = x;
   const auto with_context = has_context && !planted(bug::context_not_sent);
   const auto with_clock = by_clock && version >= first_with_vouchers;
   auto flags = (remove ? flag_remove : 0) | (with_context ? flag_context : 0) | (fallback ? flag_fallback : 0) |
@@ -112,6 +116,8 @@ void write(byte_writer& out, const replica_op& x, uint16_t version) {
     out.varint(dot_counter);
     if (version >= first_with_copy_numbers)
       out.varint(time);
+    if (version >= first_with_awaited_replies)
+      out.varint(settled_below);
   } else if (what == kind::look) {
     out.bytes(data);
     out.varint(dot_replica);
@@ -129,8 +135,9 @@ void write(byte_writer& out, const replica_op& x, uint16_t version) {
 
 void write(byte_writer& out, const replica_answer& x, uint16_t version) {
   using kind = replica_answer::kind;
-  const auto& [request, what, status, durable, dot_replica, dot_counter, time, digest, clock, fresh, data] = x;
-  auto flags = (durable ? flag_durable : 0) | (fresh ? flag_fresh : 0) | (clock != 0 ? flag_clock : 0);
+  const auto& [request, what, status, durable, dot_replica, dot_counter, time, digest, clock, fresh, not_run, data] = x;
+  auto flags = (durable ? flag_durable : 0) | (fresh ? flag_fresh : 0) | (clock != 0 ? flag_clock : 0) |
+               (not_run ? flag_not_run : 0);
   out.u8(static_cast<uint8_t>(static_cast<uint8_t>(what) | (flags & flags_of(what, version))));
   out.varint(request);
   switch (what) {
@@ -223,6 +230,7 @@ bool read(byte_reader& in, replica_op& x, uint16_t version) {
     x.dot_replica = in.u64();
     x.dot_counter = in.varint();
     x.time = version >= first_with_copy_numbers ? in.varint() : 0;
+    x.settled_below = version >= first_with_awaited_replies ? in.varint() : 0;
   } else if (x.what == kind::look) {
     x.data = in.bytes();
     x.dot_replica = in.varint();
@@ -250,6 +258,7 @@ bool read(byte_reader& in, replica_answer& x, uint16_t version) {
     return false;
   x.durable = (head & flag_durable) != 0;
   x.fresh = (head & flag_fresh) != 0;
+  x.not_run = (head & flag_not_run) != 0;
   x.request = in.varint();
   switch (x.what) {
   case kind::given:

@@ -108,6 +108,12 @@ enum class bug : uint8_t {
   waiters_forgotten,
   chain_forgets,
   rider_without_past,
+  stop_abandons_pops,
+  pop_given_up,
+  awaited_reply_forgotten,
+  put_back_given_up,
+  refusal_called_unknown,
+  reserve_ignored,
   count,
 };
 
@@ -209,6 +215,12 @@ constexpr std::array<std::string_view, static_cast<size_t>(bug::count)> bug_name
     "waiters-forgotten",
     "chain-forgets",
     "rider-without-past",
+    "stop-abandons-pops",
+    "pop-given-up",
+    "awaited-reply-forgotten",
+    "put-back-given-up",
+    "refusal-called-unknown",
+    "reserve-ignored",
 };
 
 #ifdef CREMA_PLANTED_BUGS

@@ -27,6 +27,8 @@ std::string error_line(errc status, std::string_view cause, bool write) {
     return cause.empty() ? "ERR invalid context" : text("ERR invalid context:", "");
   case errc::unseen:
     return text("CAUSALWAIT", in_words(errc::unseen));
+  case errc::no_space:
+    return text("OOM", in_words(errc::no_space));
   case errc::too_many_siblings:
   case errc::ok:
   case errc::storage_failure:
