@@ -1,3 +1,4 @@
+#include "actors/awaited_replies.hpp"
 #include "actors/node_state.hpp"
 #include "protocol/ring/ring_encoding.hpp"
 
@@ -30,6 +31,7 @@ void spawn_children(node_self self) {
       own_directory(*o.store, st.env->copy_id != 0 ? st.env->copy_id : st.env->incarnation, st.env->restored);
   st.env->leases->begin(st.env->self, directory.id, st.env->first_ring->epoch, st.env->own_time(), o.shards,
                         protocol::strong::lease_times::for_failover(st.env->config.peers.failover));
+  st.env->awaited->locked()->begin(st.env->self, st.env->incarnation);
   auto lane = [&o](size_t i) { return i < o.lanes.size() ? o.lanes[i] : nullptr; };
   for (size_t i = 0; i < o.shards; ++i)
     st.replicas.push_back(

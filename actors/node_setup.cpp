@@ -1,5 +1,6 @@
 #include "actors/node_setup.hpp"
 
+#include "actors/awaited_replies.hpp"
 #include "actors/interfaces.hpp"
 #include "base/bytes.hpp"
 #include "protocol/ring/claim_groups.hpp"
@@ -259,6 +260,7 @@ std::shared_ptr<node_env> make_env(config::cluster_config config, const std::str
     clock_gettime(CLOCK_BOOTTIME, &now);
     return std::chrono::nanoseconds{std::chrono::seconds{now.tv_sec}} + std::chrono::nanoseconds{now.tv_nsec};
   };
+  env->awaited = std::make_shared<awaited_replies>();
   env->first_ring = std::move(ring);
   return env;
 }

@@ -16,6 +16,17 @@ result<uint64_t> check_timeout(long double ms, uint64_t now_ms) {
   return static_cast<uint64_t>(ms);
 }
 
+/// The strings and scores of a reply, in their order.
+std::vector<std::string_view> texts_in(const reply& x) {
+  if (x.what == reply::kind::bulk || x.what == reply::kind::real)
+    return {x.text};
+  std::vector<std::string_view> texts;
+  for (const auto& item : x.items)
+    for (auto text : texts_in(item))
+      texts.push_back(text);
+  return texts;
+}
+
 } // namespace
 
 result<uint64_t> parse_timeout_seconds(std::string_view text, uint64_t now_ms) {
@@ -72,24 +83,32 @@ result<multi_pop> parse_multi_pop(const arguments& args, value_type type, bool b
 }
 
 arguments put_back_command(const arguments& popped_by, const reply& popped) {
-  const auto& items = popped.items;
-  if (popped.what != reply::kind::array || items.size() < 2)
+  auto name = to_lower(popped_by[0]);
+  auto texts = texts_in(popped);
+  auto is_multi_pop = name == "lmpop" || name == "blmpop";
+  auto names_key = is_multi_pop || name == "zmpop" || name[0] == 'b';
+  if (texts.size() < (names_key ? 2 : 1))
     return {};
-  const auto &key = items[0].text, name = to_lower(popped_by[0]);
-  if (name == "blpop" || name == "brpop")
-    return {name == "blpop" ? "lpush" : "rpush", key, items[1].text};
-  if (name == "bzpopmin" || name == "bzpopmax")
-    return {"zadd", key, "nx", items.back().text, items[1].text};
-  arguments back;
-  if (name == "bzmpop") {
-    back = {"zadd", key, "nx"};
-    for (const auto& pair : items[1].items)
-      back.insert(back.end(), {pair.items.back().text, pair.items.front().text});
-  } else if (auto pop = parse_multi_pop(popped_by, value_type::list, true, 0); name == "blmpop" && pop) {
-    back = {pop->from_back ? "rpush" : "lpush", key};
-    for (auto x = items[1].items.rbegin(); x != items[1].items.rend(); ++x)
-      back.push_back(x->text);
+  arguments back{"", std::string{names_key ? texts.front() : popped_by[1]}};
+  auto first = texts.begin() + (names_key ? 1 : 0);
+  if (name.find("zpop") != std::string::npos || name.find("zmpop") != std::string::npos) {
+    back[0] = "zadd";
+    back.emplace_back("nx");
+    for (auto member = first; texts.end() - member >= 2; member += 2)
+      back.insert(back.end(), {std::string{member[1]}, std::string{member[0]}});
+    return back;
   }
+  if (is_multi_pop) {
+    auto pop = parse_multi_pop(popped_by, value_type::list, name == "blmpop", 0);
+    back[0] = pop && pop->from_back ? "rpush" : "lpush";
+  } else if (name == "lpop" || name == "blpop" || name == "rpop" || name == "brpop") {
+    back[0] = name.find('l') != std::string::npos ? "lpush" : "rpush";
+  } else if (name == "spop") {
+    back[0] = "sadd";
+  } else {
+    return {};
+  }
+  back.insert(back.end(), texts.rbegin(), std::make_reverse_iterator(first));
   return back;
 }
 

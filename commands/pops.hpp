@@ -33,8 +33,8 @@ struct multi_pop {
 };
 result<multi_pop> parse_multi_pop(const arguments& args, value_type type, bool blocks, uint64_t now_ms);
 
-/// The command that returns what a blocking command has popped for a client that has left meanwhile. It is empty if
-/// nothing was popped, or if the element is still stored, as after BLMOVE and XREADGROUP.
+/// The command that returns the elements in a reply which its client has not received. It is empty if nothing was
+/// popped, or if the elements are still stored, as after LMOVE and XREADGROUP.
 arguments put_back_command(const arguments& popped_by, const reply& popped);
 
 } // namespace crema::commands

@@ -219,7 +219,7 @@ void add_set_commands(data_table& table) {
     {"smembers", 2, readonly, key(1, read_value), smembers, "1.0.0", "Get all members", tip::any_order},
     {"smismember", -3, readonly | fast, key(1, read_value), smismember, "6.2.0", "Check whether several members exist"},
     {"smove", 4, write | fast, key(1, take_from) + key(2, insert_into), smove, "1.0.0", "Move a member to another set"},
-    {"spop", -2, write | fast, key(1, take_from), spop, "1.0.0", "Pop random members", tip::varies},
+    {"spop", -2, write | pops | fast, key(1, take_from), spop, "1.0.0", "Pop random members", tip::varies},
     {"srandmember", -2, readonly, key(1, read_value), srandmember, "1.0.0", "Get random members", tip::varies},
     {"srem", -3, write | fast, key(1, delete_from), srem, "1.0.0", "Remove members"},
     {"sscan", -3, readonly, key(1, read_value), sscan, "2.8.0", "Iterate over the members", tip::varies},

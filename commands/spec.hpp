@@ -64,6 +64,8 @@ enum : uint64_t {
   at_exec = 1ULL << 32,       ///< After MULTI it is queued at the client's node, and runs there after the commit.
   queues_itself = 1ULL << 33, ///< After MULTI the handler runs, and queues the command.
   runs_script = 1ULL << 34,
+  /// Takes elements from a collection and returns them, so it waits for its outcome however long that takes.
+  pops = 1ULL << 37,
 
   // The connection.
   container = 1ULL << 38,           ///< The first argument names a subcommand with a row of its own: "client|list".

@@ -22,7 +22,8 @@ public:
   /// Opens both ports and starts the threads. @returns an error in words, and then nothing is left running.
   std::optional<std::string> start();
   /// Stops accepting, lets commands in flight finish (options::stop_grace at most), closes everything and ends the
-  /// threads. Blocks; the backend must still answer. May be called twice.
+  /// threads. Pops are waited for until their elements have been sent or pushed back. Blocks; the backend must still
+  /// answer. May be called twice.
   void stop();
   /// options::ready has become true: what clients have asked for so far is done now. Thread-safe.
   void ready();

@@ -9,12 +9,17 @@
 namespace crema::protocol {
 
 struct log_limits {
-  uint64_t entries_max = 100'000;  ///< Beyond this the log is not kept for an owner that is away.
-  uint64_t trim_entries_min = 256; ///< Fewer entries are not worth a trim.
-  /// A longer log is still kept for an owner that is catching up, until the log has this size or the owner has been
-  /// silent for this time. The owner then starts again with a full copy.
+  /// The log is kept for an owner that is away while it has at most this many entries, and is no larger than the
+  /// partition (copy_gauge.hpp).
+  uint64_t entries_max = 100'000;
+  /// Less is not worth a trim.
+  uint64_t trim_entries_min = 256, trim_bytes_min = uint64_t{256} << 10;
+  /// A longer log is still kept for an owner that is catching up, until the owner has been silent for this time. No log
+  /// is kept beyond this size. The owner then starts again with a full copy.
   uint64_t catch_up_bytes_max = uint64_t{1} << 30;
   std::chrono::seconds catch_up_silence_max{60};
+  /// The awaited replies of one partition that are written to the log again, because their nodes are away.
+  size_t renewed_bytes_max = size_t{64} << 20;
   /// The size of a message to an owner that is not in sync. Under heavy writes it grows, up to the second value.
   size_t page_bytes = size_t{128} << 10, page_bytes_max = size_t{32} << 20;
   /// No further catch-up of an owner starts while more than this is on its way to it (catch_up_window.hpp).

@@ -1,3 +1,4 @@
+#include "actors/awaited_replies.hpp"
 #include "actors/interfaces.hpp"
 #include "actors/membership/lease_keeper.hpp"
 #include "actors/membership/relay.hpp"
@@ -47,6 +48,13 @@ constexpr uint16_t any_time_since = 14; // Speakers of older versions refuse wri
 
 protocol::monotonic now(gossiper_self self) { return self->clock().now().time_since_epoch(); }
 
+void add_awaited(heartbeat& h, const node_env& env) {
+  auto awaited = env.awaited->locked();
+  h.awaiting_client = awaited->client();
+  h.settled_below = awaited->settled_below();
+  h.awaits_replies = awaited->is_busy(env.own_time());
+}
+
 void beat(gossiper_self self, const gossiper_state::peer& peer) {
   heartbeat h;
   h.version = peer.version;
@@ -64,6 +72,7 @@ void beat(gossiper_self self, const gossiper_state::peer& peer) {
   h.release = st.env->release;
   h.reaches = st.relays->reaches();
   h.expired_keys = st.env->expired->own;
+  add_awaited(h, *st.env);
   if (st.env->sentinel) {
     auto known = st.env->sentinel->get();
     h.master = known.choice.note();
@@ -90,6 +99,8 @@ void publish(gossiper_self self, const std::vector<protocol::failure_detector::c
     st.env->log->info("{} is {}: {}", st.env->name_of(c.node), c.up ? "up" : "down", c.why);
     if (st.env->sentinel && !c.up)
       st.env->sentinel->change([&c](sentinel_state& x) { x.choice.lose(c.node); });
+    if (!c.up)
+      st.env->awaited->locked()->lose(c.node);
     for (const auto& listener : st.listeners)
       self->send(listener, peer_liveness{c.node, c.up, c.why});
     st.relays->on_liveness(c.node, c.up);
@@ -238,6 +249,8 @@ caf::behavior gossiper(gossiper_self self, const env_ptr& env, std::vector<caf::
         tell_progress(self, from->second, h);
         hear_sentinel(self, h);
         count_expired_keys(s, h);
+        s.env->awaited->locked()->hear(h.from, {h.awaiting_client, h.settled_below, h.drained && h.awaits_replies},
+                                       s.env->own_time());
         publish(self, s.detector->heard(h.from, now(self)));
         s.relays->on_heartbeat(h);
       },

@@ -94,6 +94,7 @@ bool take(replica_self self, const caf::strong_actor_ptr& from, replica_batch& b
     replica_answer a;
     a.request = op.request;
     a.status = status;
+    a.not_run = op.what == replica_op::kind::run;
     a.data = fmt::format("{} refuses: {}", st.env->name, to_string(a.status));
     answers(self)(source, std::move(a));
     st.refused_late += status == errc::late ? 1 : 0;

@@ -46,6 +46,7 @@ void shard_room::refuse(size_t source, const replica_op& op, errc why, std::stri
   replica_answer a;
   a.request = op.request;
   a.status = why;
+  a.not_run = op.what == replica_op::kind::run;
   a.time = parts_.clock.latest() + 1;
   a.data = std::move(text);
   answer(source, std::move(a));

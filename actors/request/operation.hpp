@@ -101,7 +101,7 @@ public:
   /// An answer takes long. @param soon a little longer than usual; else so long that the node may be gone.
   virtual void hedge(bool /*soon*/) {}
   virtual void on_reminder() {}
-  /// It replies now, and is forgotten after that.
+  /// It replies now, and is forgotten after that. One that has a primary gets another deadline if it does not reply.
   virtual void on_deadline() = 0;
 
   /// It goes to the primary of its partition, and waits for the next one if need be.

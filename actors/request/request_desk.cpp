@@ -398,6 +398,10 @@ void request_desk::pass_deadlines() {
         x.on_deadline();
       else
         refuse(x, errc::busy, fmt::format("no turn on {} before the deadline; nothing was written", env->name));
+      if (x.has_primary() && !x.answered) {
+        primary_deadlines_.push_back({now + primary_timeout(env->config), id});
+        continue;
+      }
       x.settle_with_all();
       pending_.erase(id);
     }

@@ -4,6 +4,7 @@
 //
 // What nodes tell of their progress comes in through handoff (of this one) and gossiper (of peers); the member with the
 // lowest id that is up proposes the step that follows from it.
+#include "actors/awaited_replies.hpp"
 #include "actors/topology/ring_manager_state.hpp"
 
 #include "config/json_text.hpp"
@@ -226,6 +227,23 @@ void tell_former(ring_manager_self self, const ring_message& x) {
                                {agreement_message::kind::decided, st.agreed->number(), {}, st.agreed->value(), {}, 0}));
 }
 
+/// A member that leaves is removed when it has nothing left. The open pops of its clients count as something, because a
+/// node that has been removed cannot learn their outcomes.
+protocol::node_progress with_pops(ring_manager_self self, protocol::node_progress own) {
+  const auto& st = self->state;
+  const auto& ring = st.ring();
+  const auto* me = ring.find(st.env->self);
+  if (me == nullptr)
+    return own;
+  auto leaves = me->state == protocol::member_state::leaving && !ring.joint() && own.epoch == ring.epoch &&
+                own.former == 0 && !ring.roles.empty();
+  auto may_go = st.env->awaited->locked()->prepare_removal(leaves, st.env->own_time());
+  if (leaves)
+    self->send(st.root, stop_soon{});
+  own.former += leaves && !may_go ? 1 : 0;
+  return own;
+}
+
 caf::behavior ring_manager(ring_manager_self self, const ring_manager_options& options) {
   auto& st = self->state;
   st.self = self;
@@ -299,12 +317,12 @@ caf::behavior ring_manager(ring_manager_self self, const ring_manager_options& o
       },
       [self](const move_progress& x) {
         auto& s = self->state;
-        s.state.progress[s.env->self] = x.what;
+        auto own = s.state.progress[s.env->self] = with_pops(self, x.what);
         s.state.directories = x.directories;
         s.first_met = x.first_met;
         if (x.bound_by >= protocol::seals_needed(s.agreed->voters().size()))
           seal(s);
-        self->send(s.gossiper, own_progress{x.what});
+        self->send(s.gossiper, own_progress{own});
       },
       [self](const peer_progress& x) {
         auto& s = self->state;

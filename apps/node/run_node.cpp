@@ -1,6 +1,7 @@
 // Wires one node together and runs it until it is told to stop: checks, data directory, store, actors, links, gateway.
 #include "apps/node/run_node.hpp"
 
+#include "actors/awaited_replies.hpp"
 #include "actors/backend.hpp"
 #include "actors/crash_report.hpp"
 #include "actors/interfaces.hpp"
@@ -73,6 +74,13 @@ void leave_orderly(const caf::actor& root, gateway::gateway& clients, bool has_p
   auto passed = [&] { return std::chrono::steady_clock::now() - begun; };
   while ((clients.clients() > 0 && passed() < clients_leave) || (has_peers && passed() < requests_end))
     std::this_thread::sleep_for(look_every);
+}
+
+/// When several nodes stop at once, the pops of one may need the others for their commit.
+void wait_for_stopping_peers(const node_env& env) {
+  auto end = std::chrono::steady_clock::now() + std::chrono::seconds{30};
+  while (env.awaited->locked()->is_needed_by_peer() && std::chrono::steady_clock::now() < end)
+    std::this_thread::sleep_for(std::chrono::milliseconds{5});
 }
 
 /// Everything between an open store and its end. @returns the exit code.
@@ -316,10 +324,14 @@ int serve(const config::cluster_config& file, const config::cluster_config& conf
     code = exit_failure;
   }
   self.manager.stopping();
-  watch_stop(self.signals, log);
+  watch_stop(self.signals, log, [env] {
+    auto awaited = env->awaited->locked();
+    return awaited->is_busy(env->own_time()) || awaited->is_needed_by_peer();
+  });
   if (code == exit_ok)
     leave_orderly(root, clients, published->get()->members.size() > 1);
   clients.stop();
+  wait_for_stopping_peers(*env);
   {
     caf::scoped_actor waiting{system};
     waiting->send(root, stop_request{});

@@ -159,7 +159,7 @@ result<void> run_children(std::vector<child_node>& nodes, const sigset_t& signal
 }
 
 void stop_children(std::vector<child_node>& nodes, const sigset_t& signals) {
-  constexpr std::chrono::seconds patience{10};
+  constexpr std::chrono::seconds patience{70}; // A node ends itself earlier, also if it waits for pops.
   auto signal_all = [&nodes](int number) {
     for (const auto& node : nodes)
       if (node.pid != 0)

@@ -23,10 +23,8 @@ public:
     auto n = s_.any();
     if (s_.down() * 2 + 1 >= s_.w.nodes() && !random.one_in(4))
       return; // A minority is down already: rarely more.
-    if (random.one_in(6)) {
-      stops_ = random.one_in(2);
-      return stops_ ? void() : stop(n);
-    }
+    if (random.one_in(3))
+      return leave_orderly(n);
     if (n == s_.dead)
       return;
     auto crash = [this, n, machine = s_.machine_may_crash(n) && random.one_in(2)] {
@@ -59,17 +57,46 @@ public:
     });
   }
 
+  void end() override {
+    for (size_t n = 0; n < s_.w.nodes(); ++n)
+      s_.w.drain(n, false);
+  }
+
 private:
+  /// A stop or a drain: now, after an acknowledgement, or with a pop in flight.
+  void leave_orderly(size_t n) {
+    auto leave = [this, drains = s_.random.one_in(4)](size_t node) {
+      if (s_.over)
+        return;
+      if (!drains)
+        return stop(node);
+      s_.w.drain(node, true);
+      s_.after(milliseconds{s_.random.between(100, 20'000)}, [this, node] { s_.w.drain(node, false); });
+    };
+    auto dice = s_.random.below(4);
+    stops_ = dice == 0;
+    if (dice == 1)
+      leave(n);
+    else if (dice > 1)
+      s_.w.at_next_pop(leave);
+  }
+
   /// In good order; perhaps the machine is then switched off, with nothing to be lost.
   void stop(size_t n) {
     s_.w.stop(n);
-    s_.restart(n);
+    restart_after(n, s_.w.life(n));
     if (!s_.machine_may_crash(n) || s_.random.one_in(2))
       return;
-    s_.after(milliseconds{s_.random.between(1, 100)}, [this, n] {
+    s_.after(milliseconds{s_.random.between(1, 1100)}, [this, n] {
       if (!s_.over && s_.w.stopped_cleanly(n))
         s_.crash_machine(n);
     });
+  }
+
+  void restart_after(size_t n, uint64_t life) {
+    if (s_.w.life(n) != life || !s_.w.running(n))
+      return s_.restart(n);
+    s_.after(milliseconds{20}, [this, n, life] { restart_after(n, life); });
   }
 
   bool power_failures_;      // In this run.
@@ -82,6 +109,11 @@ public:
   using fault::fault;
 
   void strike() override {
+    if (s_.random.one_in(4)) // The reply to the pop may be lost, and is asked for again long after it was given.
+      return s_.w.at_next_pop([this](size_t n) {
+        if (!s_.over)
+          s_.pause(n, milliseconds{s_.random.between(5000, 35'000)});
+      });
     auto n = s_.any();
     auto longer = s_.random.one_in(3); // Than every timeout.
     s_.pause(n, milliseconds{longer ? s_.random.between(3000, 15'000) : s_.random.between(50, 3000)});

@@ -270,7 +270,7 @@ void world::impl::die(size_t n) {
     return;
   note(name(n) + " dies");
   x.running = false;
-  x.paused = x.stopping = false;
+  x.paused = x.stopping = x.drained = x.told_to_stop = false;
   ++x.life; // Nothing that its actors still do has an effect.
   net.node_died(n);
   auto dying = x.children.coordinators;
@@ -295,9 +295,47 @@ void world::impl::die(size_t n) {
 
 void world::impl::stop(size_t n) {
   auto& x = nodes[n];
-  if (!x.running || x.stopping)
+  if (!x.running || std::exchange(x.told_to_stop, true))
     return;
   note(name(n) + " is told to stop");
+  x.drained = true;
+  caf::anon_send(x.root, stop_soon{});
+  after(std::chrono::milliseconds{random.one_in(2) ? 0 : random.below(1000)},
+        [this, n, life = x.life, since = now()] { dismiss_clients(n, life, since); });
+}
+
+void world::impl::dismiss_clients(size_t n, uint64_t life, std::optional<sim_time> since) {
+  if (nodes[n].life != life || !nodes[n].drained)
+    return;
+  if (dismiss(n) && since)
+    return stop_actors(n);
+  if (since && now() > *since + std::chrono::minutes{1})
+    return die(n);
+  after(std::chrono::milliseconds{since ? 20 : 1000}, [this, n, life, since] { dismiss_clients(n, life, since); });
+}
+
+void world::drain(size_t node, bool drained) {
+  auto& x = impl_->nodes[node];
+  if (!x.running || x.told_to_stop || std::exchange(x.drained, drained) == drained)
+    return;
+  impl_->note(impl_->name(node) + (drained ? " is drained" : " is undrained"));
+  topology_order order;
+  order.what = drained ? topology_order::kind::drain : topology_order::kind::undrain;
+  caf::anon_send(x.root, topology_query{std::move(order), [](const std::string& /*json*/) {}});
+  impl_->dismiss_clients(node, x.life, std::nullopt);
+}
+
+bool world::sends_clients_away(size_t node) const { return impl_->nodes[node].drained; }
+void world::on_dismissal(std::function<bool(size_t)> dismiss) { impl_->dismiss = std::move(dismiss); }
+void world::at_next_pop(std::function<void(size_t)> what) { impl_->at_next_pop = std::move(what); }
+
+bool world::has_crashed(size_t node, uint64_t life) const {
+  const auto& x = impl_->nodes[node];
+  return x.life != life && x.lives_ended_cleanly.count(life) == 0;
+}
+
+void world::impl::stop_actors(size_t n) {
+  auto& x = nodes[n];
   x.stopping = true;
   x.root->attach_functor([this, n, life = x.life](const caf::error& why) {
     if (why == caf::exit_reason::user_shutdown)
@@ -306,6 +344,7 @@ void world::impl::stop(size_t n) {
           return;
         die(n);
         nodes[n].stopped_cleanly = true;
+        nodes[n].lives_ended_cleanly.insert(life);
         nodes[n].restored = false;
       });
   });

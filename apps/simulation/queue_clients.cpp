@@ -37,6 +37,7 @@ queue_clients::group& queue_clients::group_of(bucket_id bucket, const std::strin
 // -- While faults strike ----------------------------------------------------------------------------------------------
 
 void queue_clients::start() {
+  w_.on_dismissal([this](size_t node) { return dismiss(node); });
   for (auto bucket : buckets_)
     keep_one_blocked(group_of(bucket, "idle"), 0);
   burst();
@@ -51,7 +52,7 @@ void queue_clients::keep_one_blocked(group& g, uint64_t client) {
   w_.after(std::chrono::seconds{2}, [this, &g, client] { keep_one_blocked(g, client); });
 }
 
-/// New groups are begun every minute, so that a pop with an unknown outcome excuses no loss long after it.
+/// New groups are begun every minute, so that a pop at a crashed node excuses no loss long after it.
 void queue_clients::burst() {
   if (stopped_ || buckets_.empty())
     return;
@@ -80,8 +81,10 @@ void queue_clients::push(group& g, const std::string& key, uint64_t count, size_
                             : commands::arguments{"RPUSH", key, name});
   }
   run_transaction(w_, node, g.bucket, key, std::move(all), [this, &g, key, pushed](const auto& replies) {
-    for (const auto& name : pushed)
+    for (const auto& name : pushed) {
       g.ledger.elements[name].acknowledged = replies.has_value();
+      g.ledger.elements[name].refused = !replies && replies.error().text.find("nothing was done") != std::string::npos;
+    }
     w_.trace(fmt::format("a producer pushed {} to {}: {}", fmt::join(pushed, " "), key,
                          replies ? flat_text(replies->back()) : replies.error().text));
   });
@@ -97,6 +100,8 @@ void queue_clients::consume(group& g, char queue) {
     x.command.insert(x.command.end(), {"STREAMS", x.keys[0], ">"});
   } else if (queue == 'm' || random_.one_in(5)) {
     x.command = {"BLMOVE", x.keys[0], g.tag + "moved", "LEFT", "RIGHT", in_seconds};
+  } else if (random_.one_in(5)) {
+    x.command = {"LPOP", x.keys[0]};
   } else {
     if (random_.one_in(2))
       x.keys.insert(random_.one_in(2) ? x.keys.begin() : x.keys.end(), g.tag + (queue == 'a' ? 'b' : 'a'));
@@ -114,7 +119,7 @@ void queue_clients::consume(group& g, char queue) {
 }
 
 uint64_t queue_clients::block(consumer x, size_t node) {
-  if (!w_.running(node))
+  if (!w_.running(node) || w_.sends_clients_away(node))
     return 0;
   auto& desk = desk_of_node_[node];
   if (desk == nullptr || !desk->check_process())
@@ -126,7 +131,9 @@ uint64_t queue_clients::block(consumer x, size_t node) {
   auto bucket = x.queues->bucket;
   auto partition = find_bucket(w_.cluster(), bucket)->partition_of(x.keys[0], w_.cluster().partitions);
   blocked_.insert(client);
-  desk->run(client, {bucket, partition}, consumers_.emplace(client, std::move(x)).first->second.command);
+  const auto& added = consumers_.emplace(client, std::move(x)).first->second;
+  added.blocks() ? desk->run(client, {bucket, partition}, added.command)
+                 : desk->pop(client, {bucket, partition}, added.command);
   return client;
 }
 
@@ -144,29 +151,42 @@ void queue_clients::leave(uint64_t client, bool is_noticed) {
   w_.after(std::chrono::seconds{is_noticed ? 0 : 5}, [desk = x.desk, client] { desk->unblock(client); });
 }
 
+/// Like the gateway, it mostly lets an open attempt end first. Otherwise the connection is closed, as by CLIENT KILL.
+bool queue_clients::dismiss(size_t node) {
+  auto* desk = desk_of_node_[node];
+  if (desk == nullptr || !desk->check_process())
+    return true;
+  for (auto client : std::set<uint64_t>{blocked_})
+    if (const auto& x = consumers_.at(client); x.desk == desk && (desk->is_waiting(client) || random_.one_in(4)))
+      leave(client, true);
+  return desk->is_settled();
+}
+
 // -- What the desks report --------------------------------------------------------------------------------------------
 
 void queue_clients::attempted(uint64_t client, const commands::reply* told) {
   const auto& x = consumers_.at(client);
   auto& ledger = x.queues->ledger;
-  if (told != nullptr)
-    for (const auto& name : elements_in(*told))
-      ++ledger.elements[name].reached_desk;
-  else if (x.pops())
-    ledger.unknown_pops.emplace_back(x.keys.begin(), x.keys.end());
+  if (told == nullptr && x.pops())
+    ledger.crashed_pops.emplace_back(x.keys.begin(), x.keys.end());
+  for (const auto& name : told != nullptr ? elements_in(*told) : std::vector<std::string>{}) {
+    ++ledger.elements[name].reached_desk;
+    last_desk_[name] = x.desk;
+  }
 }
 
-void queue_clients::puts_back(const commands::arguments& command, bool is_done) {
+void queue_clients::has_put_back(const commands::arguments& command) {
   const auto& key = command.at(1);
-  auto& x = groups_.at(key.substr(0, key.size() - 1)).ledger.elements[command.back()];
-  ++(is_done ? x.put_back_done : x.put_back);
-  w_.trace(fmt::format("a desk {} {}", is_done ? "has put back" : "puts back", command.back()));
+  ++groups_.at(key.substr(0, key.size() - 1)).ledger.elements[command.back()].put_back;
+  w_.trace("a desk has put back " + command.back());
 }
 
 void queue_clients::ended(uint64_t client, const result<commands::reply>& outcome) {
   const auto& x = consumers_.at(client);
   blocked_.erase(client);
   w_.trace(describe_consumer(client, x) + " ends: " + (outcome ? flat_text(*outcome) : outcome.error().text));
+  if (!outcome && outcome.error().text.find("outcome unknown") != std::string::npos)
+    w_.report({"no element is lost", describe_consumer(client, x) + " is told: " + outcome.error().text, w_.now()});
   if (!outcome)
     return;
   for (const auto& name : elements_in(*outcome))
@@ -174,7 +194,8 @@ void queue_clients::ended(uint64_t client, const result<commands::reply>& outcom
       ++x.queues->ledger.elements[name].moved;
     else if (!x.left)
       ++x.queues->ledger.elements[name].popped;
-  if (!x.left && flat_text(*outcome) == "nil" && (x.timeout.count() == 0 || w_.now() < x.began + x.timeout))
+  if (!x.left && x.blocks() && flat_text(*outcome) == "nil" &&
+      (x.timeout.count() == 0 || w_.now() < x.began + x.timeout))
     w_.report({served_rule, describe_consumer(client, x) + " has timed out early", w_.now()});
 }
 
@@ -251,9 +272,13 @@ void queue_clients::read_everything(const std::vector<size_t>& nodes) {
 }
 
 void queue_clients::check(const fault_log& faults, std::vector<violation>& out) const {
-  for (const auto& [tag, g] : groups_)
+  for (const auto& [tag, g] : groups_) {
+    auto ledger = g.ledger;
+    for (auto& [name, x] : ledger.elements)
+      x.desk_crashed = last_desk_.count(name) > 0 && last_desk_.at(name)->has_crashed();
     if (!may_forget_from(w_, faults, g.bucket))
-      g.ledger.check(out);
+      ledger.check(out);
+  }
 }
 
 } // namespace crema::simulation

@@ -1,7 +1,7 @@
 // Producers and blocked consumers of queues in strong buckets. They come in bursts, so that pushes, timeouts and
 // clients that hang up meet within milliseconds. Each group of queues has these keys:
 //
-//   a, b    lists for BLPOP, BRPOP and BLMOVE
+//   a, b    lists for BLPOP, BRPOP, BLMOVE and LPOP
 //   m       a list for BLMOVE only, so no fault excuses a loss
 //   moved   the destination of BLMOVE
 //   s       a stream for XREADGROUP, whose entries are never acknowledged and so stay pending
@@ -45,7 +45,8 @@ private:
     sim_time began{};
     bool left = false;
 
-    bool pops() const { return command.front() == "BLPOP" || command.front() == "BRPOP"; }
+    bool pops() const { return command.front().find("POP") != std::string::npos; }
+    bool blocks() const { return command.front() != "LPOP"; }
   };
 
   group& group_of(bucket_id bucket, const std::string& name);
@@ -57,6 +58,7 @@ private:
   uint64_t block_for_ever(group& g, size_t node);
   void keep_one_blocked(group& g, uint64_t client);
   void leave(uint64_t client, bool is_noticed);
+  bool dismiss(size_t node);
   /// The consumers that are connected to a member.
   std::map<uint64_t, consumer> still_blocked();
   bool nobody_waits_needlessly();
@@ -65,7 +67,7 @@ private:
 
   bool has_left(uint64_t client) override { return consumers_.count(client) == 0 || consumers_.at(client).left; }
   void attempted(uint64_t client, const commands::reply* told) override;
-  void puts_back(const commands::arguments& command, bool is_done) override;
+  void has_put_back(const commands::arguments& command) override;
   void ended(uint64_t client, const result<commands::reply>& outcome) override;
 
   world& w_;
@@ -77,6 +79,7 @@ private:
   std::map<size_t, simulated_desk*> desk_of_node_;
   std::map<uint64_t, consumer> consumers_; // Including those that have ended.
   std::set<uint64_t> blocked_;
+  std::map<std::string, const simulated_desk*> last_desk_; // By element.
   uint64_t elements_ = 0;
   bool stopped_ = false;
 };

@@ -7,7 +7,7 @@ namespace crema::simulation {
 namespace {
 
 /// Removes the pop with the fewest keys among those that may have taken an element of this key.
-bool blame_unknown_pop(std::vector<std::set<std::string>>& pops, const std::string& key) {
+bool blame_crashed_pop(std::vector<std::set<std::string>>& pops, const std::string& key) {
   auto best = pops.end();
   for (auto x = pops.begin(); x != pops.end(); ++x)
     if (x->count(key) > 0 && (best == pops.end() || x->size() < best->size()))
@@ -21,7 +21,7 @@ bool blame_unknown_pop(std::vector<std::set<std::string>>& pops, const std::stri
 } // namespace
 
 void queue_ledger::check(std::vector<violation>& out) const {
-  auto excuses = unknown_pops;
+  auto excuses = crashed_pops;
   for (const auto& entry : elements) {
     const auto& x = entry.second;
     auto report = [&](const char* rule, const char* what) {
@@ -34,14 +34,16 @@ void queue_ledger::check(std::vector<violation>& out) const {
     auto places = x.popped + x.queued_at_end + std::max(x.moved, x.moved_at_end);
     if (x.key.empty())
       report("nothing invented", "was never pushed");
+    else if (x.refused && places + x.reached_desk > 0)
+      report("nothing invented", "was refused");
     else if (places > 1)
       report("no element is delivered twice", "has been duplicated");
-    else if (x.reached_desk > x.popped + x.moved + x.put_back)
-      report("no element is lost", "has reached a desk and no client");
     else if (x.moved > x.moved_at_end)
       report("no element is lost", "is not where it was moved to");
-    else if (places == 0 && (x.acknowledged || x.put_back > 0) && x.put_back == x.put_back_done &&
-             !blame_unknown_pop(excuses, x.key))
+    else if (places == 0 && x.reached_desk > x.put_back && !x.desk_crashed)
+      report("no element is lost", "has reached a desk and no client");
+    else if (places == 0 && x.reached_desk <= x.put_back && (x.acknowledged || x.put_back > 0) &&
+             !blame_crashed_pop(excuses, x.key))
       report("no element is lost", "is gone");
   }
 }

@@ -112,6 +112,7 @@ world::options world_options(const run_options& o) {
   if (random_stream dice{~o.seed}; !dice.one_in(4)) { // Else no log of a primary is ever trimmed.
     w.logs.entries_max = dice.between(1, 40);
     w.logs.trim_entries_min = dice.between(1, 8);
+    w.logs.trim_bytes_min = dice.between(1, 2000);
     w.logs.catch_up_bytes_max = dice.between(0, 20'000);
     w.logs.page_bytes = dice.between(1, 2000);
     w.logs.page_bytes_max = w.logs.page_bytes * dice.between(1, 8);

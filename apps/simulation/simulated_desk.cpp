@@ -1,6 +1,22 @@
 #include "apps/simulation/simulated_desk.hpp"
 
+#include "commands/pops.hpp"
+
 namespace crema::simulation {
+
+namespace {
+
+result<std::string> encoded_in(const client_reply& told) {
+  if (told.status != errc::ok)
+    return fail(told.status, told.error);
+  return told.values.empty() ? "" : told.values.front().value;
+}
+
+std::optional<commands::reply> reply_in(const client_reply& told) {
+  return protocol::strong::decode_reply(encoded_in(told).value_or(""));
+}
+
+} // namespace
 
 simulated_desk::simulated_desk(world& w, size_t node, uint64_t id, observer& out)
     : w_(w), node_(node), life_(w.life(node)), out_(out), desk_(id, *this) {}
@@ -13,8 +29,9 @@ bool simulated_desk::check_process() {
 
 void simulated_desk::close() {
   closed_ = true;
-  for (auto [request, client] : std::exchange(attempts_, {}))
-    out_.attempted(client, nullptr);
+  for (auto client : std::exchange(popping_, {}))
+    if (has_crashed())
+      out_.attempted(client, nullptr);
   for (auto client : std::exchange(clients_, {}))
     out_.ended(client, fail("the connection was lost"));
 }
@@ -29,41 +46,66 @@ void simulated_desk::unblock(uint64_t client) {
     desk_.unblock(client, commands::reply::nil_array());
 }
 
-void simulated_desk::send(uint32_t request, vnode_id to, std::string encoded, bool is_poll) {
-  auto what = protocol::strong::decode_request(encoded).value();
-  auto order = protocol::strong::decode_wait_order(what);
-  if (!order)
-    out_.puts_back(put_backs_[request] = what.commands.front(), false);
-  client_request r;
-  r.what = client_request::kind::run;
-  r.bucket = to.bucket;
-  r.partition = to.partition;
-  r.key = "-";
-  r.value = std::move(encoded);
-  r.is_poll = is_poll;
-  auto answered = [this, request](const client_reply& told) {
-    w_.after({}, [this, request, told] { on_reply(request, told); });
-  };
-  auto lost = [this] { w_.after({}, [this] { close(); }); };
-  if (!w_.submit(node_, std::move(r), answered, lost))
-    lost(); // A node that stops closes its connections.
-  else if (order && order->what == protocol::strong::wait_order::kind::attempt)
-    attempts_[request] = order->ticket.client;
+void simulated_desk::pop(uint64_t client, vnode_id where, commands::arguments command) {
+  clients_.insert(client);
+  popping_.insert(client);
+  ++plain_pops_;
+  auto encoded = protocol::strong::encode(protocol::strong::request{{command}, false, {}});
+  submit({where, std::move(encoded), false, true},
+         [this, client, where, command = std::move(command)](const auto& told) {
+           --plain_pops_;
+           auto popped = reply_in(told);
+           on_popped(client, popped ? &*popped : nullptr);
+           if (!popped)
+             return end(client, fail(told.status, told.error));
+           if (auto back = commands::put_back_command(command, *popped); !back.empty() && out_.has_left(client))
+             desk_.put_back(where, std::move(back), w_.now());
+           end(client, *popped);
+         });
 }
 
-void simulated_desk::on_reply(uint32_t request, const client_reply& told) {
-  if (!check_process())
-    return;
-  auto encoded = told.values.empty() ? "" : told.values.front().value;
-  auto decoded = told.status == errc::ok ? protocol::strong::decode_reply(encoded) : std::nullopt;
-  auto was_not_sent = told.status == errc::busy || told.error.find("nothing was done") != std::string::npos;
-  if (auto attempt = attempts_.extract(request); attempt && !was_not_sent)
-    out_.attempted(attempt.mapped(), decoded ? &*decoded : nullptr);
-  if (auto back = put_backs_.extract(request); back && decoded && decoded->what == commands::reply::kind::integer)
-    out_.puts_back(back.mapped(), true);
-  desk_.on_reply(request, told.status == errc::ok ? result<std::string>{encoded} : fail(told.status, told.error),
-                 w_.now());
-  set_timer();
+void simulated_desk::on_popped(uint64_t client, const commands::reply* told) {
+  popping_.erase(client);
+  if (told != nullptr)
+    out_.attempted(client, told);
+}
+
+void simulated_desk::send(uint32_t request, protocol::strong::blocked_clients::outgoing what) {
+  auto sent = protocol::strong::decode_request(what.encoded).value();
+  auto order = protocol::strong::decode_wait_order(sent);
+  auto client = order && order->what == protocol::strong::wait_order::kind::attempt ? order->ticket.client : 0;
+  if (client != 0)
+    popping_.insert(client);
+  submit(std::move(what), [this, request, client, sent = std::move(sent)](const client_reply& told) {
+    auto answer = reply_in(told);
+    if (client != 0)
+      on_popped(client, answer ? &*answer : nullptr);
+    for (size_t i = 1; is_put_back(sent) && answer && i < answer->items.size(); ++i)
+      out_.has_put_back(sent.commands.at(i));
+    desk_.on_reply(request, encoded_in(told), w_.now());
+  });
+}
+
+void simulated_desk::submit(protocol::strong::blocked_clients::outgoing what, const world::reply_fn& done) {
+  client_request r;
+  r.what = client_request::kind::run;
+  r.bucket = what.to.bucket;
+  r.partition = what.to.partition;
+  r.key = "-";
+  r.value = std::move(what.encoded);
+  r.is_poll = what.is_poll;
+  r.needs_outcome = what.needs_outcome;
+  auto answered = [this, done](const client_reply& told) {
+    w_.after({}, [this, done, told] {
+      if (!check_process())
+        return;
+      done(told);
+      set_timer();
+    });
+  };
+  auto gone = [this] { w_.after({}, [this] { close(); }); };
+  if (!w_.submit(node_, std::move(r), answered, gone))
+    gone(); // A node that stops closes its connections.
 }
 
 void simulated_desk::end(uint64_t client, result<commands::reply> outcome) {

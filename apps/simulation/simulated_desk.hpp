@@ -14,10 +14,9 @@ public:
   public:
     virtual ~observer() = default;
     virtual bool has_left(uint64_t client) = 0;
-    /// An attempt of the client has ended. @param told null: the attempt may have run, and its reply is lost.
+    /// A pop of the client has ended. @param told null: the pop may have run, and its reply is lost in a crash.
     virtual void attempted(uint64_t client, const commands::reply* told) = 0;
-    /// The desk pushes back what it has popped for a client that has left. Called again if that has succeeded.
-    virtual void puts_back(const commands::arguments& command, bool is_done) = 0;
+    virtual void has_put_back(const commands::arguments& command) = 0;
     /// Called once for each client, also if the process ends.
     virtual void ended(uint64_t client, const result<commands::reply>& outcome) = 0;
   };
@@ -28,14 +27,21 @@ public:
   /// Ends all clients if the process has ended. @returns false from then on.
   bool check_process();
   void run(uint64_t client, vnode_id where, commands::arguments command);
+  /// Runs a pop that does not block, and pushes back what it takes for a client that has left.
+  void pop(uint64_t client, vnode_id where, commands::arguments command);
   void unblock(uint64_t client);
+  bool is_waiting(uint64_t client) const { return desk_.is_waiting(client); }
+  bool is_settled() const { return desk_.is_settled() && plain_pops_ == 0; }
+  bool has_crashed() const { return w_.has_crashed(node_, life_); }
 
 private:
-  void send(uint32_t request, vnode_id to, std::string encoded, bool is_poll) override;
+  void send(uint32_t request, protocol::strong::blocked_clients::outgoing what) override;
+  void submit(protocol::strong::blocked_clients::outgoing what, const world::reply_fn& done);
   bool has_left(uint64_t client) override { return out_.has_left(client); }
   void blocked(uint64_t /*client*/) override {}
   void end(uint64_t client, result<commands::reply> outcome) override;
-  void on_reply(uint32_t request, const client_reply& told);
+  void lost(vnode_id /*where*/, const std::string& why) override { w_.trace("a push-back is given up: " + why); }
+  void on_popped(uint64_t client, const commands::reply* told);
   void set_timer();
   void close();
 
@@ -45,8 +51,8 @@ private:
   observer& out_;
   protocol::strong::blocked_clients desk_;
   std::set<uint64_t> clients_;
-  std::map<uint32_t, uint64_t> attempts_; // The clients of the open attempts, by request.
-  std::map<uint32_t, commands::arguments> put_backs_;
+  std::set<uint64_t> popping_; // The clients with a pop in flight.
+  size_t plain_pops_ = 0;
   std::set<sim_time> timers_;
   bool closed_ = false;
 };

@@ -1,5 +1,7 @@
 #include "apps/simulation/strong_calls.hpp"
 
+#include <algorithm>
+
 namespace crema::simulation {
 
 namespace {
@@ -11,6 +13,15 @@ result<std::vector<commands::reply>> replies_in(const client_reply& told) {
   if (!decoded || decoded->what != commands::reply::kind::array)
     return fail(decoded ? decoded->text : "the reply does not decode");
   return std::move(decoded->items);
+}
+
+/// True if every copy of the request was answered with a refusal before it ran.
+bool was_always_refused(const explanation& x) {
+  auto is_refusal = [](const explanation::fields& exchange) {
+    auto why = std::find_if(exchange.begin(), exchange.end(), [](const auto& field) { return field.first == "why"; });
+    return why != exchange.end() && why->second.find("has run") == std::string::npos;
+  };
+  return std::all_of(x.exchanges.begin(), x.exchanges.end(), is_refusal);
 }
 
 } // namespace
@@ -41,7 +52,13 @@ void run_transaction(world& w, size_t node, bucket_id bucket, const std::string&
   auto end = [&w, done](const result<std::vector<commands::reply>>& told) {
     w.after({}, [done, told] { done(told); });
   };
-  auto answered = [end](const client_reply& told) { end(replies_in(told)); };
+  r.explain = true;
+  auto answered = [&w, end, key](const client_reply& told) {
+    if (told.error.find("outcome unknown") != std::string::npos && told.explained &&
+        was_always_refused(*told.explained))
+      w.report({"refusals are certain", "a write of " + key + " never ran, and is told: " + told.error, w.now()});
+    end(replies_in(told));
+  };
   if (!w.submit(node, std::move(r), answered, [end] { end(fail("the connection was lost")); }))
     end(fail("the node does not run"));
 }

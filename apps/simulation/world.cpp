@@ -215,6 +215,9 @@ bool world::submit_together(size_t node, std::vector<submission> requests) {
   client_batch batch{impl_->make_sink(node), {}};
   for (auto& s : requests) {
     s.request.id = impl_->next_request++;
+    if (s.request.needs_outcome && impl_->at_next_pop)
+      after(std::chrono::microseconds{impl_->random.below(3000)},
+            [node, what = std::exchange(impl_->at_next_pop, nullptr)] { what(node); });
     impl_->requests[s.request.id] = {node, std::move(s.done), std::move(s.connection_lost)};
     add_to_batch(batch.requests, std::move(s.request));
   }

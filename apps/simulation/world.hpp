@@ -113,8 +113,18 @@ public:
   void crash_process(size_t node);
   /// Runs `crash` between two steps of the node's actors, when they have made `steps` more: anywhere in their work.
   void amid_work(size_t node, uint64_t steps, std::function<void()> crash);
-  /// An orderly stop: requests under way are answered first, clients are turned away meanwhile.
+  /// An orderly stop: the node is drained, and waits until its desk is settled. Then requests under way are answered,
+  /// and clients are turned away. As in production, it ends like a crash if the desk takes more than a minute.
   void stop(size_t node);
+  void drain(size_t node, bool drained);
+  /// True while the node is drained or stops.
+  bool sends_clients_away(size_t node) const;
+  /// `dismiss` sends the blocked clients of such a node away, and returns true once its desk is settled.
+  void on_dismissal(std::function<bool(size_t node)> dismiss);
+  /// Runs `what` just after the next pop has been handed to a node.
+  void at_next_pop(std::function<void(size_t node)> what);
+  /// True if that life of the node has ended, and not in an orderly stop.
+  bool has_crashed(size_t node, uint64_t life) const;
   /// The machine dies: of the batches that were not synced only the first `kept` survive, and an unclean start after a
   /// reboot takes a new replica id.
   void crash_machine(size_t node, size_t kept);

@@ -18,6 +18,8 @@ struct world::impl final : network_host {
     bool new_id_due = true;
     bool running = false, paused = false, stopping = false;
     bool stopped_cleanly = false;
+    bool drained = false, told_to_stop = false;
+    std::set<uint64_t> lives_ended_cleanly;
     bool restored = false; // Its disk was, from a backup, since it ran last.
     uint64_t copy_id = 0;  // The directory id after move_disk(); 0: the disk was never moved.
     bool clean_copy = false;
@@ -83,6 +85,9 @@ struct world::impl final : network_host {
   /// Takes the replies of this life of the node.
   std::shared_ptr<reply_sink> make_sink(size_t n);
   void stop(size_t n);
+  /// Repeats itself for as long as that life of the node is drained. @param since when the node was told to stop.
+  void dismiss_clients(size_t n, uint64_t life, std::optional<sim_time> since);
+  void stop_actors(size_t n);
   uint64_t wall_micros(size_t n) const;
   void set_drift(size_t n, int64_t ppm);
   int64_t own_rate(size_t n) const;
@@ -116,6 +121,8 @@ struct world::impl final : network_host {
   std::map<std::string, size_t> logged; // How often each line has been in that second.
   std::vector<violation> violations;
   std::function<void(size_t)> ring_written;
+  std::function<bool(size_t)> dismiss = [](size_t) { return true; };
+  std::function<void(size_t)> at_next_pop;
 };
 
 } // namespace crema::simulation

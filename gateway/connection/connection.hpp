@@ -34,6 +34,8 @@ public:
   std::string_view unsent() const { return pipeline_.unsent(); }
   /// The socket has taken `size` bytes of unsent().
   void sent(size_t size) { pipeline_.sent(size); }
+  void confirm_sent(size_t unreceived) { pipeline_.confirm_sent(unreceived); }
+  unsent_pops& pops() { return pipeline_.pops(); }
   size_t output_memory() const { return pipeline_.output_memory(); }
   /// Writes a message that the client has not asked for, behind the replies that are in flight.
   void tell(const std::function<void(writer& out)>& write);
@@ -43,7 +45,7 @@ public:
   void follow_view();
   /// Sends an error and closes the connection after it.
   void break_off(std::string_view error) { dispatcher_.break_off(error); }
-  /// The socket is gone, so replies are dropped from now on.
+  /// The socket is gone, so replies are dropped from now on. Those of pops are kept in pops().
   void abandon();
 
   /// Its blocking command has found nothing, and waits.

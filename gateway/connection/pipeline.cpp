@@ -89,11 +89,17 @@ void pipeline::finish(uint64_t sequence, size_t bytes) {
     bytes_ready_ += command.text.size();
     return;
   }
-  for (queue_.pop(); !empty() && queue_.front().done; queue_.pop()) {
+  for (pop_answered(); !empty() && queue_.front().done; pop_answered()) {
     bytes_ready_ -= queue_.front().text.size();
     out_ += queue_.front().text;
   }
   barrier_ = barrier_ && !empty();
+}
+
+void pipeline::pop_answered() {
+  if (!pops_.empty())
+    pops_.on_output(queue_.head(), sent_in_all_ + unsent().size());
+  queue_.pop();
 }
 
 void pipeline::reopen(uint64_t sequence) {
@@ -137,6 +143,7 @@ void pipeline::add_errors(std::string_view error, size_t times) {
 
 void pipeline::sent(size_t size) {
   sent_ += size;
+  sent_in_all_ += size;
   assert(sent_ <= out_.size());
   if (sent_ < out_.size()) {
     if (sent_ > output_bytes_kept && sent_ > out_.size() / 2) { // A slow reader must not make what it has read pile up.

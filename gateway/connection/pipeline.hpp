@@ -6,6 +6,7 @@
 
 #include "gateway/connection/key_locks.hpp"
 #include "gateway/connection/pending.hpp"
+#include "gateway/connection/unsent_pops.hpp"
 
 #include <string>
 #include <string_view>
@@ -54,6 +55,12 @@ public:
   /// Drops the reply of a finished read that still waits for its turn, because the read is repeated.
   void reopen(uint64_t sequence);
   void abandon() { queue_.clear(); }
+  /// The command that was pushed last pops. A client that has turned replies off discards its elements on purpose.
+  void expect_pop(unsent_pops::pop what) {
+    if (!queue_.back().muted)
+      pops_.expect(first() + size() - 1, std::move(what));
+  }
+  unsent_pops& pops() { return pops_; }
 
   // Replies that need no backend. One is appended to begin_reply(), and end_reply() puts it behind all earlier ones.
   std::string& begin_reply();
@@ -66,12 +73,16 @@ public:
   std::string& output() { return out_; }
   std::string_view unsent() const { return std::string_view(out_).substr(sent_); }
   void sent(size_t size);
+  /// The client is taken to have all that the socket has taken, except for the last `unreceived` bytes.
+  void confirm_sent(size_t unreceived) { pops_.on_sent(sent_in_all_ - std::min<uint64_t>(unreceived, sent_in_all_)); }
   size_t output_memory() const { return out_.capacity(); }
   /// Replies that wait for an earlier one.
   size_t waiting_bytes() const { return bytes_ready_; }
 
 private:
   void account(const pending_command& command);
+  /// The reply of the first command has been appended to the output.
+  void pop_answered();
 
   command_queue queue_;
   key_locks locks_;
@@ -86,6 +97,8 @@ private:
 
   std::string out_, scratch_;
   size_t sent_ = 0; // Bytes at the front of out_.
+  uint64_t sent_in_all_ = 0;
+  unsent_pops pops_;
 };
 
 } // namespace crema::gateway::resp

@@ -43,6 +43,7 @@ void primary_line::send(batch::iterator first, batch::iterator end, requester& r
   request.what = client_request::kind::run;
   request.bucket = first->bucket;
   request.only_looks = std::all_of(first, end, [](const batched_command& x) { return x.follower_read; });
+  request.needs_outcome = std::any_of(first, end, [](const batched_command& x) { return x.pops; });
   for (auto x = first; x != end; ++x)
     requests.in_flight().lock(requests.in_flight().at(x->sequence));
   if (end - first == 1) {
@@ -66,6 +67,8 @@ bool primary_line::take_batch_reply(uint64_t sequence, client_reply& reply, requ
   auto encoded = reply.values.empty() ? std::string{} : std::move(reply.values.front().value);
   auto answers = protocol::strong::items_of_array(encoded);
   if (reply.status == errc::ok && answers.size() != all.size()) {
+    if (requests.abandoned())
+      return true;
     // The primary changed nothing, because of one command or of the size or duration of all. Each is sent alone now.
     for (auto& x : all) {
       x.alone = true;

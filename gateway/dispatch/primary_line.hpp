@@ -22,6 +22,7 @@ struct batched_command {
   std::string request; ///< From strong::encode_command().
   bool follower_read = false;
   bool in_one_partition = false; ///< True if the bucket is.
+  bool pops = false;
   bool alone = false;            ///< A batch with this command was refused as a whole.
 };
 
@@ -29,6 +30,7 @@ class primary_line {
 public:
   bool empty() const { return waiting_.empty(); }
   void add(batched_command x) { waiting_.push_back(std::move(x)); }
+  void drop_waiting() { waiting_.clear(); }
   void send_ready(requester& requests);
   /// Splits the reply among the commands of a batch. @returns false if `sequence` is not the first of a batch.
   bool take_batch_reply(uint64_t sequence, client_reply& reply, requester& requests);

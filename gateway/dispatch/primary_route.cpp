@@ -50,20 +50,45 @@ void note_write(call& c, std::string_view key, bool only_looks) {
   c.client.replicas.note_write({c.client.bucket().id, c.client.bucket().partition_of(key, partitions)}, partitions);
 }
 
+vnode_id place_of(const call& c, std::string_view key) {
+  const auto& bucket = c.client.bucket();
+  return {bucket.id, bucket.partition_of(key.empty() ? any_key : key, c.env.opts().partitions)};
+}
+
+/// Call it after the command has begun.
+void expect_pop(call& c, std::string_view key) {
+  if (c.spec.has(flag::pops))
+    c.requests.in_flight().expect_pop({place_of(c, key), {commands::arguments(c.args.begin(), c.args.end())}});
+}
+
+/// Nothing if no command of the transaction pops.
+std::optional<unsent_pops::pop> pops_of(const protocol::strong::request& what, vnode_id where) {
+  std::optional<unsent_pops::pop> found;
+  for (size_t i = 0; i < what.commands.size(); ++i) {
+    const auto* command = commands::data_commands().find_for(what.commands[i]);
+    if (command == nullptr || !command->has(flag::pops))
+      continue;
+    if (!found)
+      found = {where, std::vector<commands::arguments>(what.commands.size()), what.transaction};
+    found->commands[i] = what.commands[i];
+  }
+  return found;
+}
+
 /// The time for which the client is blocked does not count as the command's.
 result<void> run_blocking(call& c) {
   CREMA_TRY(auto key, check_keys(c, {}));
   CREMA_CHECK(check_request_size(c.args));
-  auto partitions = c.env.opts().partitions;
-  vnode_id where{c.client.bucket().id, c.client.bucket().partition_of(key.empty() ? any_key : key, partitions)};
+  auto where = place_of(c, key);
   if (c.spec.may_write())
-    c.client.replicas.note_write(where, partitions);
+    c.client.replicas.note_write(where, c.env.opts().partitions);
   c.requests.ask(c, blocking_request{where, {c.args.begin(), c.args.end()}}, [](completion& done) {
     if (done.client.set_blocked(false))
       done.command.began_us = done.client.stats.now_us;
     done.reply.status == errc::ok ? write_encoded_reply(done.out, done.text()) : done.write_failure();
     return true;
   });
+  expect_pop(c, key);
   return {};
 }
 
@@ -209,11 +234,15 @@ result<void> send_to_primary(call& c, const argument_views& args, completion_fn 
   key = key.empty() ? any_key : key;
   note_write(c, key, follower_read);
   auto encoded = protocol::strong::encode_command(args);
-  if (c.explained)
-    c.requests.ask(c, primary_request(bucket, key, std::move(encoded), follower_read), std::move(complete));
-  else
+  if (c.explained) {
+    auto request = primary_request(bucket, key, std::move(encoded), follower_read);
+    request.needs_outcome = c.spec.has(flag::pops);
+    c.requests.ask(c, std::move(request), std::move(complete));
+  } else {
     c.requests.line().add({c.requests.begin_with_keys(c, std::move(complete)), bucket.id, std::string{key},
-                           std::move(encoded), follower_read, bucket.in_one_partition});
+                           std::move(encoded), follower_read, bucket.in_one_partition, c.spec.has(flag::pops)});
+  }
+  expect_pop(c, key);
   return {};
 }
 
@@ -221,7 +250,11 @@ void ask_primary(call& c, const protocol::strong::request& what, std::string_vie
   auto request =
       primary_request(c.client.bucket(), key, protocol::strong::encode(what), protocol::strong::only_looks(what));
   note_write(c, request.key, request.only_looks);
+  auto pops = pops_of(what, place_of(c, key));
+  request.needs_outcome = pops.has_value();
   c.requests.ask(c, std::move(request), std::move(complete));
+  if (pops)
+    c.requests.in_flight().expect_pop(std::move(*pops));
 }
 
 commands::reply primary_reply(const client_reply& reply) {

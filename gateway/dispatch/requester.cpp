@@ -99,8 +99,11 @@ void requester::send(place at, node_request request) {
 
 void requester::on_reply(uint64_t sequence, uint32_t part, client_reply&& reply) {
   --outstanding_;
-  if (abandoned_)
+  if (abandoned_) {
+    if (!line_.take_batch_reply(sequence, reply, *this))
+      complete({sequence, part}, reply);
     return;
+  }
   if (!line_.take_batch_reply(sequence, reply, *this) && !repeat_outdated_reads({sequence, part}, reply))
     complete({sequence, part}, reply);
   send_lined_up();
@@ -120,6 +123,9 @@ bool requester::repeat_outdated_reads(place at, const client_reply& reply) {
 }
 
 void requester::complete(place at, client_reply& reply) {
+  pipeline_.pops().on_reply(at.sequence, reply);
+  if (abandoned_)
+    return;
   auto& command = pipeline_.at(at.sequence);
   auto& buffer = pipeline_.buffer_of(at.sequence);
   auto start = buffer.size();
@@ -142,7 +148,7 @@ void requester::complete(place at, client_reply& reply) {
 void requester::abandon() {
   abandoned_ = true;
   pipeline_.abandon();
-  line_ = {};
+  line_.drop_waiting();
 }
 
 } // namespace crema::gateway::resp

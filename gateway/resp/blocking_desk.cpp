@@ -3,6 +3,8 @@
 #include "gateway/resp/client_socket.hpp"
 #include "gateway/resp/worker.hpp"
 
+#include <spdlog/logger.h>
+
 #include <random>
 
 namespace crema::gateway::resp {
@@ -32,6 +34,11 @@ void blocking_desk::unblock(client_socket& socket, const commands::reply& last) 
     clients_.unblock(found->second, last);
 }
 
+void blocking_desk::put_back(client_socket& socket) {
+  for (auto& [where, command] : socket.pops().take_put_backs())
+    clients_.put_back(where, std::move(command), now());
+}
+
 void blocking_desk::on_reply(client_reply&& reply) {
   auto request = static_cast<uint32_t>(reply.id >> 32);
   if (reply.status != errc::ok)
@@ -53,19 +60,25 @@ void blocking_desk::set_timer() {
   });
 }
 
-void blocking_desk::send(uint32_t request, vnode_id to, std::string encoded, bool is_poll) {
+void blocking_desk::send(uint32_t request, protocol::strong::blocked_clients::outgoing what) {
   client_request x;
   x.id = uint64_t{request} << 32 | own_slot;
   x.what = client_request::kind::run;
-  x.bucket = to.bucket;
-  x.partition = to.partition;
+  x.bucket = what.to.bucket;
+  x.partition = what.to.partition;
   x.key = "-";
-  x.value = std::move(encoded);
-  x.is_poll = is_poll;
+  x.value = std::move(what.encoded);
+  x.is_poll = what.is_poll;
+  x.needs_outcome = what.needs_outcome;
   home_.send(std::move(x));
 }
 
-bool blocking_desk::has_left(uint64_t client) { return by_id_.at(client)->has_hung_up(); }
+bool blocking_desk::has_left(uint64_t client) { return by_id_.at(client)->is_gone(); }
+
+void blocking_desk::lost(vnode_id where, const std::string& why) {
+  home_.env().opts().log->error(
+      "elements of bucket {} that a closed connection had popped could not be pushed back: {}", where.bucket, why);
+}
 
 void blocking_desk::blocked(uint64_t client) { by_id_.at(client)->on_blocked(); }
 

@@ -25,14 +25,21 @@ public:
   /// Ends the wait of a connection with this reply. Does nothing if it has no blocking command.
   void unblock(client_socket& socket, const commands::reply& last);
   void on_reply(client_reply&& reply);
+  /// True if the connection has a blocking command, and no attempt of it is open.
+  bool is_waiting(client_socket& socket) const { return has(socket) && clients_.is_waiting(ids_.at(&socket)); }
+  bool has(client_socket& socket) const { return ids_.count(&socket) > 0; }
+  /// Pushes back what a closed connection has popped and has not been sent.
+  void put_back(client_socket& socket);
+  bool is_settled() const { return clients_.is_settled(); }
   size_t size() const { return by_id_.size(); }
   void stop() { timer_.cancel(); }
 
 private:
-  void send(uint32_t request, vnode_id to, std::string encoded, bool is_poll) override;
+  void send(uint32_t request, protocol::strong::blocked_clients::outgoing what) override;
   bool has_left(uint64_t client) override;
   void blocked(uint64_t client) override;
   void end(uint64_t client, result<commands::reply> outcome) override;
+  void lost(vnode_id where, const std::string& why) override;
   std::chrono::nanoseconds now() const;
   void set_timer();
 

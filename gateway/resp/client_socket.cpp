@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 #include <spdlog/logger.h>
 
+#include <linux/sockios.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <poll.h>
@@ -53,6 +54,12 @@ void keep_back(int socket, bool on) {
 size_t unread_bytes(int socket) {
   int size = 0;
   return ::ioctl(socket, FIONREAD, &size) == 0 ? static_cast<size_t>(size) : 0;
+}
+
+/// The bytes that were written and that the client's host has not acknowledged.
+size_t unreceived_bytes(int socket) {
+  int size = 0;
+  return ::ioctl(socket, SIOCOUTQ, &size) == 0 ? static_cast<size_t>(size) : 0;
 }
 
 } // namespace
@@ -132,15 +139,15 @@ bool client_socket::shake_hands() {
   if (state != tls::socket::state::done)
     return false;
   begun_ = true;
-  handshake_limit_.reset();
+  timer_.reset();
   if (const auto* certificate = tls_->shown())
     log_in_by_certificate(tls::holder_of(certificate));
   return true;
 }
 
 void client_socket::limit_handshake() {
-  handshake_limit_ = std::make_unique<timer>(home_.clock(), home_.loop());
-  handshake_limit_->start(handshake_max, [this] {
+  timer_ = std::make_unique<timer>(home_.clock(), home_.loop());
+  timer_->start(handshake_max, [this] {
     close();
     if (finished())
       home_.destroy(*this);
@@ -275,6 +282,8 @@ void client_socket::write() {
   auto last = env().sends_clients_away() && !unsent().empty() && leaves_after_this();
   if (last && tls_)
     keep_back(socket_, true);
+  if (!receipt_looks_ && !pops().empty() && !unsent().empty() && is_gone())
+    receipt_looks_ = 0;
   while (!closed_ && !unsent().empty()) {
     error e;
     auto rest = unsent();
@@ -289,6 +298,8 @@ void client_socket::write() {
       return close();
     home_.stats().bytes_out.add(size);
     sent(size);
+    if (!receipt_looks_)
+      confirm_sent(0);
   }
   await({awaited_.in, false});
   if (last && leaves_after_this())
@@ -310,23 +321,65 @@ void client_socket::on_blocked() {
 
 void client_socket::leave_if_idle() {
   if (blocked()) // It reconnects elsewhere.
-    return close();
+    return close_blocked();
   if (closed_ || !idle() || !input_.empty() || unread_bytes(socket_) > 0 || asked_by_operator())
     return;
   eof_ = true;
   check_end();
 }
 
-bool client_socket::has_hung_up() const {
+bool client_socket::has_hung_up() const { return eof_ || is_gone(); }
+
+bool client_socket::is_gone() const {
   pollfd socket{socket_, POLLRDHUP, 0};
-  return closed_ || eof_ || ::poll(&socket, 1, 0) > 0;
+  return closed_ || ::poll(&socket, 1, 0) > 0;
+}
+
+bool client_socket::awaits_outcome() { return pops().awaits_reply() || home_.desk().has(*this); }
+
+void client_socket::close_blocked() {
+  if (is_gone() || home_.desk().is_waiting(*this))
+    close();
+  else if (eof_ || closing())
+    check_end_soon();
+}
+
+/// A client that has closed its side may still read, or may have left. Its host answers a reply with an acknowledgement
+/// in the first case, and with a reset in the second.
+bool client_socket::awaits_receipt() {
+  constexpr int looks_max = 200;
+  pollfd reset{socket_, 0, 0};
+  if (!receipt_looks_ || pops().empty() || ::poll(&reset, 1, 0) > 0 || unreceived_bytes(socket_) == 0)
+    return false;
+  if (++*receipt_looks_ < looks_max)
+    return true;
+  confirm_sent(0); // It reads slowly, and gets the rest after the socket is closed.
+  return false;
+}
+
+void client_socket::confirm_receipt() {
+  if (std::exchange(receipt_looks_, std::nullopt))
+    confirm_sent(unreceived_bytes(socket_));
+}
+
+void client_socket::check_end_soon() {
+  if (!timer_)
+    timer_ = std::make_unique<timer>(home_.clock(), home_.loop());
+  timer_->start(std::chrono::milliseconds{10}, [this] {
+    check_end();
+    if (finished())
+      home_.destroy(*this);
+  });
 }
 
 void client_socket::check_end() {
   if (blocked() && (eof_ || closing()))
-    return close();
+    return close_blocked();
   if (closed_ || !idle() || !(eof_ || closing()))
     return;
+  if (awaits_receipt())
+    return check_end_soon();
+  confirm_receipt();
   if (tls_)
     tls_->say_end();
   auto& rest = home_.read_buffer();
@@ -366,9 +419,10 @@ void client_socket::close() {
   input_.clear();
   count_input();
   look_at_backlog();
+  confirm_receipt();
   abandon();
   home_.desk().unblock(*this, {});
-  handshake_limit_.reset();
+  timer_.reset();
   home_.loop().close(socket_);
   home_.closed(*this);
 }

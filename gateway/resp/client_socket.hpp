@@ -36,6 +36,10 @@ public:
   void on_blocked();
   /// The client will send nothing more, even if some of its commands have not been read yet.
   bool has_hung_up() const;
+  /// The client has closed its side, or the connection is closed.
+  bool is_gone() const;
+  /// True while a request is in flight that may have taken an element for this client.
+  bool awaits_outcome();
   /// Closed, and nothing refers to it any more.
   bool finished() const { return closed_ && turns_ == 0 && outstanding() == 0; }
 
@@ -67,11 +71,19 @@ private:
   void later(bool& waiting, void (client_socket::*go_on)());
   void await(client_loop::directions wanted);
   void check_end();
+  void check_end_soon();
+  /// Closes a blocked connection, unless an open attempt may still serve it.
+  void close_blocked();
+  bool awaits_receipt();
+  /// Call it before the end of the connection is written, which would count as an unreceived byte.
+  void confirm_receipt();
 
   worker& home_;
   const int socket_;
   std::unique_ptr<tls::socket> tls_; // Null: the connection is not encrypted.
-  std::unique_ptr<timer> handshake_limit_;
+  std::unique_ptr<timer> timer_;     // Limits the handshake, and later repeats check_end().
+  /// Set if replies to pops were written after the client had closed its side: the looks for their receipt so far.
+  std::optional<int> receipt_looks_;
   bool begun_;         // It is known whether it is.
   std::string input_;  // Bytes read, but not consumed yet.
   size_t used_ = 0;    // ... of which these, at the front, are consumed.

@@ -117,7 +117,10 @@ void worker::adopt(int socket, client_info info) {
     destroy(s);
 }
 
-void worker::destroy(client_socket& s) { sessions_.erase(&s); }
+void worker::destroy(client_socket& s) {
+  desk_.put_back(s);
+  sessions_.erase(&s);
+}
 
 void worker::closed(client_socket& s) {
   seats_.leave(s);
@@ -125,7 +128,7 @@ void worker::closed(client_socket& s) {
   if (!s.info().beyond)
     env_.connected.fetch_sub(1, std::memory_order_relaxed);
   if (--open_ == 0 && draining_)
-    post([this] { end(); });
+    post([this] { end_if_settled(); });
 }
 
 uint64_t worker::new_id(reply_address from) {
@@ -216,6 +219,7 @@ void worker::on_arrived() {
       destroy(*s);
   }
   touched_.clear();
+  end_if_settled();
 }
 
 void worker::pass_reply(client_reply&& reply) {

@@ -54,7 +54,8 @@ public:
   worker& operator=(const worker&) = delete;
 
   void start();
-  /// Lets commands in flight finish, for `grace` at most, then closes all connections.
+  /// Lets commands in flight finish, for `grace` at most, then closes all connections. Pops are waited for until
+  /// their elements have been sent or pushed back.
   void stop(std::chrono::milliseconds grace);
   /// Waits until that is done.
   void join();
@@ -131,6 +132,8 @@ private:
   void for_each_session(F what);
   void send_away(client_socket& s);
   void pass_on(const published& x);
+  void close_after(std::chrono::milliseconds grace);
+  void end_if_settled();
   void end();
 
   environment& env_;

@@ -91,9 +91,24 @@ void worker::begin_drain(std::chrono::milliseconds grace) {
   draining_ = true;
   idle_timer_.cancel();
   seats_.stop();
-  grace_timer_.start(grace, [this] { end(); });
+  close_after(grace);
   for_each_session([](client_socket& s) { s.drain(); });
-  if (open_ == 0)
+  end_if_settled();
+}
+
+void worker::close_after(std::chrono::milliseconds grace) {
+  grace_timer_.start(grace, [this, grace] {
+    close_after(grace);
+    for_each_session([](client_socket& s) {
+      if (!s.awaits_outcome())
+        s.close();
+    });
+  });
+}
+
+void worker::end_if_settled() {
+  auto has_pops = [](const auto& session) { return !session.first->pops().empty(); };
+  if (draining_ && open_ == 0 && desk_.is_settled() && std::none_of(sessions_.begin(), sessions_.end(), has_pops))
     end();
 }
 
@@ -101,8 +116,6 @@ void worker::end() {
   if (std::exchange(*stopped_, true))
     return;
   inbox_->detach();
-  for (const auto& [s, owned] : sessions_)
-    s->close();
   grace_timer_.cancel();
   reminder_timer_.cancel();
   desk_.stop();

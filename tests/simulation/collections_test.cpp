@@ -82,21 +82,38 @@ protected:
   queue_ledger::element& job = ledger.elements["job-1"] = {"a", {}, true};
 };
 
-TEST_F(QueueLedger, ExcusesOneLossForEachUnknownPopOfThatKey) {
-  ledger.unknown_pops = {{"b"}};
+TEST_F(QueueLedger, ExcusesOneLossForEachPopOfThatKeyAtANodeThatCrashed) {
+  ledger.crashed_pops = {{"b"}};
   EXPECT_EQ(broken_rule(), "no element is lost");
-  ledger.unknown_pops = {{"a", "b"}};
+  ledger.crashed_pops = {{"a", "b"}};
   EXPECT_EQ(broken_rule(), "");
   ledger.elements["job-2"] = job;
   EXPECT_EQ(broken_rule(), "no element is lost");
 }
 
 TEST_F(QueueLedger, NeverExcusesAnElementThatADeskHasDropped) {
-  ledger.unknown_pops = {{"a"}};
+  ledger.crashed_pops = {{"a"}};
   job.reached_desk = 1;
   EXPECT_EQ(broken_rule(), "no element is lost");
   job.popped = 1;
   EXPECT_EQ(broken_rule(), "");
+}
+
+TEST_F(QueueLedger, ExcusesAMissingPushBackOnlyByACrash) {
+  job.reached_desk = 1;
+  EXPECT_EQ(broken_rule(), "no element is lost");
+  job.desk_crashed = true;
+  EXPECT_EQ(broken_rule(), "");
+  job.put_back = 1;
+  EXPECT_EQ(broken_rule(), "no element is lost");
+}
+
+TEST_F(QueueLedger, RejectsAnElementWhosePushWasSaidToHaveDoneNothing) {
+  job.acknowledged = false;
+  job.refused = true;
+  EXPECT_EQ(broken_rule(), "");
+  job.queued_at_end = 1;
+  EXPECT_EQ(broken_rule(), "nothing invented");
 }
 
 TEST_F(QueueLedger, RejectsAnElementInTwoPlaces) {

@@ -14,6 +14,8 @@ using protocol::strong::partition;
 
 namespace {
 
+constexpr const char* busy_with_slow = "it is busy with a slow script or command";
+
 /// A read that would take long is left to the primary's ordinary path.
 template <class Read>
 std::optional<protocol::strong::reply> unless_long(const Read& read) {
@@ -47,6 +49,7 @@ replica_answer answer_of(protocol::strong::partition& primary, protocol::strong:
   a.data = std::move(x.reply);
   if (x.refused) {
     a.status = errc::late; // Coordinators of all releases ask again after this one, until their deadline.
+    a.not_run = !x.has_run && !protocol::planted(protocol::bug::refusal_called_unknown);
     return a;
   }
   a.what = replica_answer::kind::ran;
@@ -102,6 +105,8 @@ void request_scheduler::serve(pending request, bool hurried, const answer_fn& an
   protocol::prefetch_whole(*found->partition->leader());
   if (op.what != replica_op::kind::run)
     return room_.refuse(source, op, errc::unknown_version, "strong buckets know no such operation", answer);
+  if (op.settled_below != 0)
+    found->partition->settle(op.dot_replica, op.settled_below);
   auto what = protocol::strong::decode_request(op.data);
   if (!what)
     return room_.refuse(source, op, errc::unknown_version, "the commands do not decode", answer);
@@ -122,7 +127,7 @@ void request_scheduler::run(pending request, protocol::strong::request what, hel
   auto scripted = has_script(what);
   // A request that the partition keeps for later runs in a flush, where nothing may take long.
   if (scripted && !x.partition->runs_at_once(now))
-    return room_.refuse(source, op, errc::late, "it does not reach all owners that are in sync", answer);
+    return room_.refuse(source, op, errc::late, x.partition->why_requests_wait(), answer);
   if ((!scripted || hurried || what.together) && run_inline(request, what, x))
     return;
   partition::asker from{source, op.request, op.from};
@@ -199,13 +204,13 @@ void request_scheduler::go_on(const answer_fn& answer) {
     return;
   auto& x = *held_.all.at(lines_.next_turn());
   if (lines_.is_paused(x.id))
-    return x.partition->runs_at_once(now) ? lines_.resume(x.id) : cancel(x.id);
+    return x.partition->runs_at_once(now) ? lines_.resume(x.id) : cancel(x.id, x.partition->why_requests_wait());
   while (room_.env().own_time() < now + sliced_thread::slice) {
     auto next = lines_.take(x.id);
     if (!next)
       return;
     if (now >= next->came + partition::early_kept()) { // Its reply might be forgotten before it is asked for.
-      cancelled_.push_back(std::move(*next));
+      cancelled_.emplace_back(std::move(*next), busy_with_slow);
       continue;
     }
     auto what = protocol::strong::decode_request(next->op.data).value();
@@ -246,18 +251,25 @@ std::optional<protocol::monotonic> request_scheduler::poll_due() const {
 void request_scheduler::on_time(protocol::monotonic now) {
   const auto& config = room_.env().config;
   resent_.forget(now - primary_timeout(config) - late_after(config));
+  for (auto& x : lines_.take_older(now - partition::early_kept()))
+    cancelled_.emplace_back(std::move(x), busy_with_slow);
+  auto is_overdue = [now](const pending& x) { return now >= x.came + partition::early_kept(); };
+  auto overdue = std::stable_partition(cold_.begin(), cold_.end(), std::not_fn(is_overdue));
+  for (auto x = overdue; x != cold_.end(); ++x)
+    cancelled_.emplace_back(std::move(*x), "its disk is slow");
+  cold_.erase(overdue, cold_.end());
 }
 
 void request_scheduler::refuse_cancelled(const answer_fn& answer) {
-  for (const auto& x : std::exchange(cancelled_, {}))
-    room_.refuse(x.source, x.op, errc::late, "it is busy with a slow script or command", answer);
+  for (const auto& [x, why] : std::exchange(cancelled_, {}))
+    room_.refuse(x.source, x.op, errc::late, why, answer);
 }
 
-void request_scheduler::cancel(vnode_id id) {
+void request_scheduler::cancel(vnode_id id, const char* why) {
   if (!lines_.has(id))
     return;
   for (auto& x : lines_.cancel(id))
-    cancelled_.push_back(std::move(x));
+    cancelled_.emplace_back(std::move(x), why);
 }
 
 bool request_scheduler::answer_at_once(size_t source, const replica_op& op, const answer_fn& answer) {

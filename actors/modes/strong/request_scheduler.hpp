@@ -38,7 +38,7 @@ public:
   /// True while a request of the partition is between two slices. Nothing else may change its keys then.
   bool is_paused(vnode_id id) const { return lines_.is_paused(id); }
   /// Gives up the sliced request of a partition and the requests behind it. Their coordinators send them again.
-  void cancel(vnode_id id);
+  void cancel(vnode_id id, const char* why);
   void refuse_cancelled(const answer_fn& answer);
   bool owes_answers() const { return !cold_.empty() || !lines_.empty() || !cancelled_.empty(); }
   void on_time(protocol::monotonic now);
@@ -82,7 +82,7 @@ private:
   size_t pages_left_ = 0;                           // The pages that this request may still read.
   uint64_t ran_ = 0, looks_ = 0;
   std::vector<pending> cold_;                    // These wait for a record.
-  std::vector<script_lines::waiting> cancelled_; // These are refused with the next answers.
+  std::vector<std::pair<script_lines::waiting, const char*>> cancelled_; // Refused with the next answers, and why.
   script_lines lines_;                           // Last, because paused requests refer to all the rest.
 };
 

@@ -40,6 +40,17 @@ std::optional<script_lines::waiting> script_lines::take(vnode_id id) {
   return first;
 }
 
+std::vector<script_lines::waiting> script_lines::take_older(std::chrono::nanoseconds upto) {
+  std::vector<waiting> older;
+  for (auto own = lines_.begin(); own != lines_.end();) {
+    auto& behind = own->second.behind;
+    for (; !behind.empty() && behind.front().came <= upto; behind.pop_front())
+      older.push_back(std::move(behind.front()));
+    own = behind.empty() && !own->second.thread ? lines_.erase(own) : std::next(own);
+  }
+  return older;
+}
+
 std::vector<script_lines::waiting> script_lines::cancel(vnode_id id) {
   auto own = std::move(lines_.extract(id).mapped());
   if (own.thread) {

@@ -42,6 +42,8 @@ public:
   void resume(vnode_id id);
   /// The first request of the line, if it may start now.
   std::optional<waiting> take(vnode_id id);
+  /// Removes the requests that have waited since this time.
+  std::vector<waiting> take_older(std::chrono::nanoseconds upto);
   /// Ends the paused request, of which nothing is done then. @returns it and all behind it.
   std::vector<waiting> cancel(vnode_id id);
 

@@ -1,8 +1,29 @@
 #include "actors/modes/strong/strong_operation.hpp"
 
+#include "actors/awaited_replies.hpp"
+#include "protocol/modes/strong/put_backs.hpp"
+#include "protocol/planted.hpp"
+
 #include <fmt/format.h>
 
 namespace crema {
+
+namespace {
+
+/// A request that has certainly not run is not sent again shortly before its deadline, so that its client can be told.
+constexpr std::chrono::milliseconds last_answer_time{500};
+
+bool pushes_back(const client_request& x) {
+  auto decoded = protocol::strong::decode_request(x.value);
+  return decoded && is_put_back(*decoded);
+}
+
+} // namespace
+
+strong_operation::~strong_operation() {
+  if (protocol::strong::is_awaited(number_))
+    room_.env->awaited->locked()->close({request.bucket, partition}, number_, room_.env->own_time());
+}
 
 const protocol::strong::partition_roles* strong_operation::roles() const {
   const auto& all = room_.peers.ring().roles;
@@ -16,6 +37,14 @@ bool strong_operation::is_outdated(const protocol::ring& ring) const {
 }
 
 void strong_operation::start() {
+  if (request.needs_outcome) {
+    auto awaited = room_.env->awaited->locked();
+    if (!awaited->takes_pops() && !pushes_back(request))
+      return room_.refuse(*this, errc::shutting_down,
+                          "this node leaves the cluster: ask another one; nothing was done");
+    client_ = awaited->client();
+    number_ = awaited->open({request.bucket, partition});
+  }
   if (!request.only_looks || !look_here())
     ask_primary();
 }
@@ -45,20 +74,25 @@ bool strong_operation::look_here() {
 void strong_operation::ask_primary() {
   settle_with_all();
   looking_ = false;
-  ++round_;
+  may_have_run_ = may_have_run();
+  unanswered_ = false;
+  round_ += inquires_ ? 0 : 1; // The answer to any inquiry counts, also if it takes longer than the next deadline.
   epoch_ = room_.peers.ring().epoch;
   const auto* known = roles();
   set_nodes(known != nullptr ? std::vector<node_id>{known->primary} : std::vector<node_id>{});
   if (known == nullptr || !room_.peers.reachable(known->primary))
     return try_again_later();
   waits_ = false;
-  asked_at_ = room_.env->own_time();
+  if (!inquires_) // A permit counts from the earliest question that the answer may belong to.
+    asked_at_ = room_.env->own_time();
   replica_op op;
   op.what = replica_op::kind::run;
   op.key = request.key;
-  op.data = request.value;
+  op.data = inquires_ ? protocol::strong::inquiry() : request.value;
   op.dot_replica = client_;
-  op.dot_counter = id;
+  op.dot_counter = number_;
+  if (request.needs_outcome)
+    op.settled_below = room_.env->awaited->locked()->lowest_open({request.bucket, partition});
   op.time = asked_; // The number of this copy (protocol/modes/strong/resent_requests.hpp).
   unanswered_ = true;
   ask(0, std::move(op), asked_++ > 0);
@@ -68,12 +102,15 @@ void strong_operation::ask_primary() {
 /// crashed.
 void strong_operation::on_lost(node_id node) {
   auto may_have_crashed = room_.peers[node].why == "connection lost";
-  if (std::exchange(unanswered_, false) && may_have_crashed && ++lost_primaries_ == 2)
-    return room_.refuse(*this, errc::no_quorum,
-                        fmt::format("partition {} has lost its primary twice during this request, which is not sent "
-                                    "again; outcome unknown",
-                                    partition));
-  try_again_later();
+  may_have_run_ = may_have_run();
+  if (!std::exchange(unanswered_, false) || !may_have_crashed || inquires_ || ++lost_primaries_ < 2)
+    return try_again_later();
+  request.needs_outcome ? inquire() : give_up(cause_of_delay());
+}
+
+void strong_operation::inquire() {
+  round_ += std::exchange(inquires_, true) ? 0 : 1;
+  ask_primary();
 }
 
 void strong_operation::try_again_later() {
@@ -82,7 +119,8 @@ void strong_operation::try_again_later() {
 }
 
 void strong_operation::hedge(bool /*soon*/) {
-  if (std::exchange(waits_, false))
+  auto is_last_moment = asked_ > 0 && !may_have_run() && room_.now + last_answer_time >= deadline_;
+  if (std::exchange(waits_, false) && !is_last_moment)
     ask_primary();
 }
 
@@ -92,12 +130,11 @@ void strong_operation::on_answer(node_id /*from*/, replica_answer answer) {
     if (answer.time != 0)
       permits_[{bucket->id, partition}] = {asked_at_ + std::chrono::milliseconds{answer.time},
                                            {answer.dot_replica, answer.dot_counter}};
-    client_reply r;
-    r.values.push_back({std::move(answer.data)});
-    return room_.reply(*this, std::move(r));
+    return inquires_ ? on_inquiry_answer(std::move(answer.data)) : finish(std::move(answer.data));
   }
   if (looking_)
     return ask_primary();
+  may_have_run_ = may_have_run_ || !answer.not_run;
   refusal_ = std::move(answer.data);
   if (answer.status == errc::not_owner || answer.status == errc::stale_epoch) // Another one is by now.
     room_.port.want_ring();
@@ -106,19 +143,48 @@ void strong_operation::on_answer(node_id /*from*/, replica_answer answer) {
   try_again_later();
 }
 
+void strong_operation::finish(std::string encoded) {
+  client_reply r;
+  r.values.push_back({std::move(encoded)});
+  room_.reply(*this, std::move(r));
+}
+
+void strong_operation::on_inquiry_answer(std::string encoded) {
+  auto has_not_run = encoded == protocol::strong::encode(protocol::strong::not_run_reply());
+  auto is_error = !encoded.empty() && encoded.front() == static_cast<char>(commands::reply::kind::error);
+  if (is_error || (has_not_run && room_.env->awaited->locked()->has_older_peer()))
+    return give_up(fmt::format("the primary of partition {} has not kept the reply", partition));
+  if (!has_not_run)
+    return finish(std::move(encoded));
+  inquires_ = may_have_run_ = false;
+  lost_primaries_ < 2 ? ask_primary() : give_up(cause_of_delay());
+}
+
+void strong_operation::give_up(const std::string& why) {
+  room_.refuse(*this, errc::no_quorum, why + (may_have_run() ? "; outcome unknown" : "; nothing was done"));
+}
+
 void strong_operation::on_deadline() {
+  deadline_ = room_.now + primary_timeout(room_.env->config);
+  if (request.needs_outcome && may_have_run() && !protocol::planted(protocol::bug::pop_given_up))
+    return inquire();
+  give_up(cause_of_delay());
+}
+
+std::string strong_operation::cause_of_delay() const {
   const auto* known = roles();
-  std::string why;
+  if (lost_primaries_ >= 2)
+    return fmt::format("partition {} has lost its primary twice during this request, which is not sent again",
+                       partition);
   if (known == nullptr)
-    why = fmt::format("partition {} has no primary yet", partition);
-  else if (const auto& x = room_.peers[known->primary]; !room_.peers.reachable(known->primary))
-    why = fmt::format("the primary of partition {}, {}, cannot be reached: {}", partition,
-                      room_.env->name_of(known->primary), x.why);
-  else
-    why = fmt::format("the primary of partition {}, {}, {}", partition, room_.env->name_of(known->primary),
-                      refusal_.empty() ? "is busy, as with slow scripts, or does not reach all owners that are in sync"
-                                       : "refuses: " + refusal_);
-  room_.refuse(*this, errc::no_quorum, why + (asked_ > 0 ? "; outcome unknown" : "; nothing was done"));
+    return fmt::format("partition {} has no primary yet", partition);
+  auto primary = fmt::format("the primary of partition {}, {}, ", partition, room_.env->name_of(known->primary));
+  if (const auto& x = room_.peers[known->primary]; !room_.peers.reachable(known->primary))
+    return primary + (x.usable ? "has too many requests in flight" : "cannot be reached: " + x.why);
+  if (!refusal_.empty())
+    return primary + "refuses: " + refusal_;
+  return primary + "has not answered in time: it is busy, as with slow scripts, or waits for its disk" +
+         (known->in_sync.size() > 1 ? " or for another owner that is in sync" : "");
 }
 
 void strong_operation::explain(explanation::fields& summary) const {

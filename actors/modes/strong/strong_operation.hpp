@@ -1,6 +1,9 @@
 // A request for a strong bucket: the primary of its partition carries it out. If that one is lost, or another one is
 // named, the next is asked. The request has a name, so it happens once.
 //
+// A request that needs its outcome does not end at its deadline if it may have run. It sends inquiries until a primary
+// can tell (protocol/modes/strong/awaited_notes.hpp), and is sent again if it has not run.
+//
 // The primary may let this node look at the partition by itself for a while
 // (protocol/modes/strong/partition_looks.cpp).
 #pragma once
@@ -15,7 +18,9 @@ class strong_operation final : public operation {
 public:
   /// @param client names this coordinator, of this process.
   strong_operation(operation_room& room, ticket t, uint64_t client, strong_requests::permits& permits)
-      : operation(room, std::move(t)), client_(client), permits_(permits) {}
+      : operation(room, std::move(t)), client_(client), permits_(permits), number_(id),
+        deadline_(began + primary_timeout(room.env->config)) {}
+  ~strong_operation() override;
 
   void start() override;
   void on_answer(node_id from, replica_answer answer) override;
@@ -35,17 +40,27 @@ public:
 private:
   bool look_here();
   void ask_primary();
+  bool may_have_run() const { return may_have_run_ || unanswered_; }
+  void inquire();
+  void on_inquiry_answer(std::string encoded);
+  void finish(std::string encoded);
+  void give_up(const std::string& why);
+  std::string cause_of_delay() const;
   void try_again_later();
   const protocol::strong::partition_roles* roles() const;
 
   uint64_t client_;
   strong_requests::permits& permits_;
+  uint64_t number_;
+  protocol::monotonic deadline_;
   protocol::monotonic asked_at_{}; // The last time.
   uint8_t round_ = 0;
   uint64_t asked_ = 0;         // So often.
   bool waits_ = false;         // For a primary that can be asked.
   bool looking_ = false;       // Here: the primary is asked next, if this owner cannot tell.
   bool unanswered_ = false;    // A primary has the request.
+  bool may_have_run_ = false;  // An earlier copy was not refused as not run.
+  bool inquires_ = false;
   uint8_t lost_primaries_ = 0; // Primaries that were lost while the request was in flight.
   std::string refusal_;
 };

@@ -1,5 +1,6 @@
 #include "actors/modes/strong/strong_rules.hpp"
 
+#include "actors/awaited_replies.hpp"
 #include "base/prefetch.hpp"
 
 #include <algorithm>
@@ -36,6 +37,10 @@ held_partition& strong_rules::add(vnode_id id, std::string_view saved, bool has_
   x.partition.emplace(room_.env().self, *room_.env().leases, x.store, saved, has_all, logged.ranges());
   const auto& config = room_.env().config;
   x.partition->keep_replies(primary_timeout(config) + late_after(config));
+  x.partition->ask_who_awaits([this](uint64_t client, uint64_t number, protocol::monotonic known_since) {
+    return room_.ring().find(protocol::strong::awaiting_node(client)) == nullptr ||
+           room_.env().awaited->locked()->is_settled(client, number, known_since);
+  });
   x.partition->set_options(options_);
   x.partition->report_changes_if([this] { return announcer_.is_wanted(); });
   x.partition->set_limits(room_.env().logs, catch_ups_);
@@ -71,7 +76,7 @@ void strong_rules::on_ring() {
   for (const auto& [id, x] : held_.all)
     if (auto roles = ring.roles.find(id);
         !named_ || roles == ring.roles.end() || !(roles->second == x->partition->roles()))
-      requests_.cancel(id);
+      requests_.cancel(id, "the roles of the partition have just changed");
   auto drop = [this](auto x) {
     held_.busy.erase(std::remove(held_.busy.begin(), held_.busy.end(), x->second.get()), held_.busy.end());
     with_waiters_ -= x->second->has_waiters ? 1 : 0;

@@ -17,6 +17,7 @@ struct answer {
   asker to;
   std::string reply;    ///< Encoded; of a refusal the reason, in words.
   bool refused = false; ///< The request cannot be answered now, and may be sent again.
+  bool has_run = false; ///< The request is refused although it has taken effect.
 };
 
 /// A request that is kept to be run later.

@@ -19,10 +19,6 @@ result<reply> decoded(const result<std::string>& encoded) {
 /// A partition without a primary, or a busy node, is worth waiting for. A bucket that was dropped is not.
 bool may_pass(const failure& x) { return x.why == errc::no_quorum || x.why == errc::timeout || x.why == errc::busy; }
 
-bool has_done_nothing(const failure& x) {
-  return x.why == errc::busy || (x.why == errc::no_quorum && x.text.find("outcome unknown") == std::string::npos);
-}
-
 } // namespace
 
 void blocked_clients::run(uint64_t client, vnode_id where, arguments command, monotonic now) {
@@ -35,7 +31,20 @@ void blocked_clients::run(uint64_t client, vnode_id where, arguments command, mo
 void blocked_clients::send(const wait_order& order, vnode_id where, const arguments& command) {
   if (order.what != wait_kind::cancel) // A lost cancellation is repeated when the client gets an offer.
     requests_[next_request_] = {order.what, where, order.ticket.client};
-  out_.send(next_request_++, where, encode_wait_order(order, command), order.what == wait_kind::poll);
+  out_.send(next_request_++, {where, encode_wait_order(order, command), order.what == wait_kind::poll,
+                              order.what == wait_kind::attempt});
+}
+
+void blocked_clients::put_back(vnode_id where, arguments command, monotonic now) {
+  put_backs_.add(where, std::move(command));
+  send_put_backs(now);
+}
+
+void blocked_clients::send_put_backs(monotonic now) {
+  for (auto& [where, encoded] : put_backs_.take_due(now)) {
+    requests_[next_request_] = {std::nullopt, where, 0};
+    out_.send(next_request_++, {where, std::move(encoded), false, true});
+  }
 }
 
 void blocked_clients::attempt(uint64_t client) {
@@ -74,10 +83,15 @@ void blocked_clients::on_reply(uint32_t request, const result<std::string>& enco
   auto found = requests_.extract(request);
   if (!found)
     return;
-  if (const auto& x = found.mapped(); x.what == wait_kind::poll)
+  if (const auto& x = found.mapped(); !x.what) {
+    if (auto why = put_backs_.on_reply(x.where, decoded(encoded), now))
+      out_.lost(x.where, *why);
+    send_put_backs(now);
+  } else if (x.what == wait_kind::poll) {
     on_poll(x.where, decoded(encoded), now);
-  else if (clients_.count(x.client) > 0)
+  } else if (clients_.count(x.client) > 0) {
     on_attempt(x.client, decoded(encoded), now);
+  }
 }
 
 void blocked_clients::on_attempt(uint64_t client, result<reply> told, monotonic now) {
@@ -95,7 +109,7 @@ void blocked_clients::on_attempt(uint64_t client, result<reply> told, monotonic 
     return on_registered(client, std::move(*registration), now);
   auto served = told->items.empty() ? reply{} : std::move(told->items.front());
   if (auto back = commands::put_back_command(x.command, served); !back.empty() && out_.has_left(client)) {
-    out_.send(next_request_++, x.where, encode(request{{std::move(back)}, false, {}}), false);
+    put_back(x.where, std::move(back), now);
     served = reply::nil_array();
   }
   end(client, std::move(served), false);
@@ -169,6 +183,7 @@ void blocked_clients::on_poll(vnode_id where, const result<reply>& told, monoton
 }
 
 void blocked_clients::on_time(monotonic now) {
+  send_put_backs(now);
   while (!deadlines_.empty() && deadlines_.begin()->first <= now)
     unblock(deadlines_.extract(deadlines_.begin()).value().second, reply::nil_array());
   while (!retries_.empty() && retries_.begin()->first <= now) {
@@ -179,8 +194,9 @@ void blocked_clients::on_time(monotonic now) {
 }
 
 std::optional<blocked_clients::monotonic> blocked_clients::next_due() const {
-  auto due = std::min(deadlines_.empty() ? monotonic::max() : deadlines_.begin()->first,
-                      retries_.empty() ? monotonic::max() : retries_.begin()->first);
+  auto due = std::min({deadlines_.empty() ? monotonic::max() : deadlines_.begin()->first,
+                       retries_.empty() ? monotonic::max() : retries_.begin()->first,
+                       put_backs_.next_due().value_or(monotonic::max())});
   return due != monotonic::max() ? std::optional{due} : std::nullopt;
 }
 

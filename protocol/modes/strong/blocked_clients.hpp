@@ -10,10 +10,13 @@
 // Invariants:
 //   * A client never ends with a timeout while one of its attempts is open, because that attempt may have popped.
 //   * No attempt is begun for a client that has left. What an open attempt pops for such a client is pushed back.
+//   * A node stops only when its desks are settled.
 #pragma once
 
 #include "base/tunable.hpp"
+#include "protocol/modes/strong/put_backs.hpp"
 #include "protocol/modes/strong/wait_orders.hpp"
+#include "protocol/planted.hpp"
 
 #include <chrono>
 #include <map>
@@ -25,17 +28,26 @@ class blocked_clients {
 public:
   using monotonic = std::chrono::nanoseconds;
 
+  /// A request to the primary of a partition.
+  struct outgoing {
+    vnode_id to;
+    std::string encoded;
+    bool is_poll = false;       ///< The primary may hold it for seconds.
+    bool needs_outcome = false; ///< It pops or pushes back (awaited_notes.hpp).
+  };
+
   /// None of these may call the desk.
   class outbox {
   public:
     virtual ~outbox() = default;
-    /// Sends a request to the partition's primary. @param is_poll the primary may hold it for seconds.
-    virtual void send(uint32_t request, vnode_id to, std::string encoded, bool is_poll) = 0;
+    virtual void send(uint32_t request, outgoing what) = 0;
     virtual bool has_left(uint64_t client) = 0;
     /// The client's first attempt has found nothing.
     virtual void blocked(uint64_t client) = 0;
     /// Called once for each client. A failure is that of a request.
     virtual void end(uint64_t client, result<reply> outcome) = 0;
+    /// Popped elements could not be pushed back, for example because their bucket was dropped.
+    virtual void lost(vnode_id where, const std::string& why) = 0;
   };
 
   /// @param id differs from that of every other desk, past or present. `out` outlives the desk.
@@ -45,6 +57,12 @@ public:
   void run(uint64_t client, vnode_id where, arguments command, monotonic now);
   /// Ends the client's wait with this reply, unless an open attempt serves it. Does nothing for an unknown client.
   void unblock(uint64_t client, reply last);
+  /// True if the client is blocked, and has no attempt open that may serve it.
+  bool is_waiting(uint64_t client) const { return clients_.count(client) > 0 && !clients_.at(client).attempting; }
+  /// Returns elements that a client has not received. @param command from commands::put_back_command().
+  void put_back(vnode_id where, arguments command, monotonic now);
+  /// True if no client is blocked, and everything has been pushed back.
+  bool is_settled() const { return (clients_.empty() && put_backs_.empty()) || planted(bug::stop_abandons_pops); }
   /// @param encoded the primary's reply.
   void on_reply(uint32_t request, const result<std::string>& encoded, monotonic now);
   void on_time(monotonic now);
@@ -71,12 +89,13 @@ private:
     bool polls = false; // A poll is open, or due in retries_.
   };
   struct open_request {
-    wait_order::kind what;
+    std::optional<wait_order::kind> what; // Nothing: a push-back.
     vnode_id where;
     uint64_t client;
   };
 
   void send(const wait_order& order, vnode_id where, const arguments& command = {});
+  void send_put_backs(monotonic now);
   void attempt(uint64_t client);
   void end(uint64_t client, result<reply> outcome, bool is_registered);
   void on_attempt(uint64_t client, result<reply> told, monotonic now);
@@ -92,6 +111,7 @@ private:
   std::map<uint32_t, open_request> requests_;
   std::set<std::pair<monotonic, uint64_t>> deadlines_;
   std::multimap<monotonic, vnode_id> retries_; // Of polls that have failed.
+  put_backs put_backs_;
   uint32_t next_request_ = 0;
 };
 

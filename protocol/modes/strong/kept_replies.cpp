@@ -1,5 +1,7 @@
 #include "protocol/modes/strong/kept_replies.hpp"
 
+#include "protocol/modes/strong/awaited_notes.hpp"
+
 #include <algorithm>
 #include <utility>
 
@@ -15,6 +17,10 @@ auto first_from(Replies& all, uint64_t number) {
 } // namespace
 
 const kept_replies::kept* kept_replies::find(uint64_t client, uint64_t number) const {
+  if (is_awaited(number)) {
+    auto found = awaited_.find({client, number});
+    return found != awaited_.end() ? &found->second : nullptr;
+  }
   auto of = clients_.find(client);
   if (of == clients_.end() || number > of->second.highest)
     return nullptr;
@@ -23,33 +29,64 @@ const kept_replies::kept* kept_replies::find(uint64_t client, uint64_t number) c
 }
 
 void kept_replies::add(given_reply x, position at, std::chrono::nanoseconds now) {
-  auto& [highest, replies] = clients_[x.client];
   if (x.reply.size() > small_bytes_max())
     large_.push_back({x.client, x.number, at});
+  if (is_awaited(x.number)) {
+    arrivals_.push_back({{x.client, x.number}, at, now});
+    awaited_[arrivals_.back().id] = {x.number, at, now, std::move(x.reply)};
+    return;
+  }
+  auto& [highest, replies] = clients_[x.client];
   replies.insert(x.number > highest ? replies.end() : first_from(replies, x.number),
                  kept{x.number, at, now, std::move(x.reply)});
   highest = std::max(highest, x.number);
 }
 
+void kept_replies::renew(given_reply& x, position at, std::chrono::nanoseconds now, size_t bytes_max) {
+  if (renewed_bytes_ + x.reply.size() > bytes_max)
+    x.reply = encode(reply::error("ERR the reply was too large to be kept"));
+  add(x, at, now);
+  renewed_bytes_ += arrivals_.back().renewed_bytes = x.reply.size();
+}
+
+bool kept_replies::is_settled(uint64_t client, uint64_t number) const {
+  auto found = settled_.find(client);
+  return found != settled_.end() && number < found->second;
+}
+
 void kept_replies::leave_to_log(position written) {
   auto x = large_.begin();
   for (; x != large_.end() && x->at <= written; ++x)
-    if (find(x->client, x->number) != nullptr)
-      std::string{}.swap(first_from(clients_[x->client].replies, x->number)->reply);
+    if (const auto* found = find(x->client, x->number); found != nullptr && found->at == x->at)
+      std::string{}.swap(is_awaited(x->number) ? awaited_[{x->client, x->number}].reply
+                                               : first_from(clients_[x->client].replies, x->number)->reply);
   large_.erase(large_.begin(), x);
 }
 
-void kept_replies::forget(std::chrono::nanoseconds upto) {
+std::vector<std::pair<uint64_t, kept_replies::kept>> kept_replies::forget(std::chrono::nanoseconds upto) {
   for (auto of = clients_.begin(); of != clients_.end();) {
     auto& replies = of->second.replies;
     for (; !replies.empty() && replies.front().since <= upto; replies.pop_front())
       forgotten_ = std::max(forgotten_, replies.front().at);
     of = replies.empty() ? clients_.erase(of) : std::next(of);
   }
+  std::vector<std::pair<uint64_t, kept>> due;
+  // An entry is trimmed as a whole, so a younger reply is due with the oldest one of its entry.
+  while (!arrivals_.empty() && (arrivals_.front().since <= upto || arrivals_.front().at <= forgotten_)) {
+    const auto& x = arrivals_.front();
+    forgotten_ = std::max(forgotten_, x.at);
+    renewed_bytes_ -= x.renewed_bytes;
+    if (auto found = awaited_.find(x.id); found != awaited_.end() && found->second.at == x.at)
+      due.emplace_back(x.id.first, std::move(awaited_.extract(found).mapped()));
+    arrivals_.pop_front();
+  }
+  if (due.empty() && awaited_.empty())
+    settled_.clear();
+  return due;
 }
 
 std::optional<position> kept_replies::needed_after() const {
-  return clients_.begin() != clients_.end() ? std::optional{forgotten_} : std::nullopt;
+  return !clients_.empty() || !awaited_.empty() ? std::optional{forgotten_} : std::nullopt;
 }
 
 } // namespace crema::protocol::strong

@@ -1,5 +1,8 @@
 // The replies of a primary to requests that changed something, for whoever asks again. A client counts its requests,
 // so nearly each one that comes is known to be new by its number alone.
+//
+// Replies are kept for a fixed time. After that, one that is still awaited (awaited_notes.hpp) is written to the log
+// again.
 #pragma once
 
 #include "base/tunable.hpp"
@@ -9,6 +12,7 @@
 
 #include <chrono>
 #include <deque>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -23,13 +27,20 @@ public:
     std::chrono::nanoseconds since{};
     std::string reply; ///< Empty: only that entry has it.
   };
+  using request_id = std::pair<uint64_t, uint64_t>; ///< The client and its number.
 
   /// Null: the request is a new one. Valid until the next change.
   const kept* find(uint64_t client, uint64_t number) const;
   /// @pre neither `at` nor `now` is before that of an earlier call.
   void add(given_reply x, position at, std::chrono::nanoseconds now);
   /// Forgets replies that were added up to then; one that was overtaken goes with those before it.
-  void forget(std::chrono::nanoseconds upto);
+  /// @returns the awaited ones among them.
+  std::vector<std::pair<uint64_t, kept>> forget(std::chrono::nanoseconds upto);
+  /// Adds an awaited reply again. If all such replies together would exceed `bytes_max`, `x` becomes an error reply.
+  void renew(given_reply& x, position at, std::chrono::nanoseconds now, size_t bytes_max);
+  /// The client has the outcomes of its awaited requests with lower numbers.
+  void settle(uint64_t client, uint64_t below) { settled_[client] = std::max(settled_[client], below); }
+  bool is_settled(uint64_t client, uint64_t number) const;
   /// The log has the entries up to this one: their large replies take no memory from now on.
   void leave_to_log(position written);
   /// Entries after this one have replies that may be asked for again; nothing: none has.
@@ -45,6 +56,16 @@ private:
     uint64_t client, number;
     position at;
   };
+  struct arrival {
+    request_id id;
+    position at;
+    std::chrono::nanoseconds since;
+    size_t renewed_bytes = 0;
+  };
+  std::map<request_id, kept> awaited_;
+  std::deque<arrival> arrivals_; // Of `awaited_`, in the order of the log. A reply that was renewed has two.
+  size_t renewed_bytes_ = 0;
+  boost::container::flat_map<uint64_t, uint64_t> settled_;
   std::vector<large> large_; // In the order of the log.
   boost::container::flat_map<uint64_t, of_client> clients_;
   position forgotten_;

@@ -6,6 +6,7 @@
 #include <xxhash.h>
 
 #include <algorithm>
+#include <numeric>
 #include <set>
 #include <utility>
 
@@ -28,11 +29,10 @@ log_copy::log_copy(log_store& store, std::string_view saved, bool has_all, const
     save();
     return;
   }
-  for (const auto& x : logged) {
+  for (const auto& x : logged)
     if (position at{x.replica, x.last}; last() < at) // Since it was saved.
       runs_.extend(at);
-    entries_ += x.last + 1 - x.first;
-  }
+  sizes_.resize(entries_upto(last()));
   last_removal_ = last();
 }
 
@@ -118,8 +118,48 @@ void log_copy::append(const log_entry& x) {
 void log_copy::log(position at, const std::string& record) {
   store_.log(at, record);
   runs_.extend(at);
-  ++entries_;
-  bytes_ += record.size();
+  sizes_.resize(entries_upto(at));
+  set_size(at, record.size());
+}
+
+void log_copy::set_size(position at, uint64_t size) {
+  auto& known = sizes_.at(entries_upto(at) - 1);
+  bytes_ += size - known;
+  bare_bytes_ += at <= bare_ ? size - known : 0;
+  known = static_cast<uint32_t>(size);
+}
+
+uint64_t log_copy::bytes_between(position after, position upto) const {
+  auto index_of = [this](position at) { return sizes_.begin() + static_cast<ptrdiff_t>(entries_upto(at)); };
+  return after < upto ? std::accumulate(index_of(after), index_of(upto), uint64_t{0}) : 0;
+}
+
+void log_copy::load_log(const std::function<void(position, std::string_view)>& visit) {
+  scan_log(trimmed_, [&](position at, std::string_view record) {
+    set_size(at, record.size());
+    visit(at, record);
+    return true;
+  });
+}
+
+void log_copy::drop_replies(position upto, size_t bytes_max) {
+  if (upto <= bare() || !runs_.contains(upto))
+    return;
+  std::vector<log_message::logged> changed;
+  auto reached = upto;
+  size_t bytes = 0;
+  scan_log(bare(), [&](position at, std::string_view record) {
+    auto x = decode_log_record(record);
+    if (x && !x->replies.empty())
+      changed.push_back({at, encode_record(log_record{std::move(x->keys), {}})});
+    set_size(at, x && !x->replies.empty() ? changed.back().record.size() : record.size());
+    reached = at;
+    return at < upto && (bytes += record.size()) <= bytes_max;
+  });
+  for (const auto& x : changed)
+    store_.log(x.at, x.record);
+  bare_bytes_ += bytes_between(bare(), reached);
+  bare_ = reached;
 }
 
 void log_copy::trim(position upto) {
@@ -160,12 +200,12 @@ log_message log_copy::place_in(const log_message& lead) {
 }
 
 void log_copy::remove_log(position after, position upto) {
-  runs_.visit(after, upto, [this](uint64_t reign, uint64_t first, uint64_t last) {
-    store_.remove_log(reign, first, last);
-    auto left = entries_ - std::min(entries_, last + 1 - first);
-    bytes_ = left == 0 ? 0 : bytes_ - bytes_ / entries_ * (entries_ - left);
-    entries_ = left;
-  });
+  runs_.visit(after, upto,
+              [this](uint64_t reign, uint64_t first, uint64_t last) { store_.remove_log(reign, first, last); });
+  bytes_ -= bytes_between(after, upto);
+  bare_bytes_ -= bytes_between(after, std::min(upto, bare_));
+  sizes_.erase(sizes_.begin() + static_cast<ptrdiff_t>(entries_upto(after)),
+               sizes_.begin() + static_cast<ptrdiff_t>(entries_upto(upto)));
 }
 
 void log_copy::scan_log(position after, const std::function<bool(position, std::string_view)>& visit) const {
@@ -215,7 +255,9 @@ bool log_copy::take_states(const log_message& m) {
     store_.clear();
     runs_ = m.runs;
     trimmed_ = last();
-    entries_ = bytes_ = 0;
+    sizes_.clear();
+    bare_ = {};
+    bytes_ = bare_bytes_ = 0;
     stage_ = stage::filling;
     filled_to_.clear();
   } else if (m.range ? stage_ != stage::filling || m.range->after != filled_to_
@@ -233,6 +275,7 @@ bool log_copy::take_states(const log_message& m) {
   } else {
     remove_log(m.after, last());
     runs_.cut(m.after);
+    bare_ = std::min(bare_, m.after);
     for (const auto& x : m.records)
       log(x.at, x.record);
     stage_ = last() == until_ ? stage::whole : stage::behind;

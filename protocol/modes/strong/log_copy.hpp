@@ -9,6 +9,7 @@
 
 #include "protocol/modes/strong/log_store.hpp"
 
+#include <deque>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -37,10 +38,16 @@ public:
   position trimmed() const { return trimmed_; }
   /// No later entry has removed a key.
   position last_removal() const { return last_removal_; }
-  uint64_t entries() const { return entries_; } ///< In the log.
+  uint64_t entries() const { return sizes_.size(); } ///< In the log.
   uint64_t entries_upto(position at) const;     ///< Of them.
-  /// An estimate of the size of the log. Entries that were there at the start of the process are not counted.
+  /// The size of the log. Entries that were there at the start of the process count once load_log() has read them.
   uint64_t bytes() const { return bytes_; }
+  /// Entries up to this one have no replies any more, and their size is bare_bytes().
+  position bare() const { return std::max(bare_, trimmed_); }
+  uint64_t bare_bytes() const { return bare_bytes_; }
+  uint64_t bytes_between(position after, position upto) const;
+  /// Visits the whole log.
+  void load_log(const std::function<void(position at, std::string_view record)>& visit);
   /// Visits the log after `after`, until `visit` returns false. @pre it is not trimmed there.
   void scan_log(position after, const std::function<bool(position at, std::string_view record)>& visit) const;
 
@@ -65,6 +72,8 @@ public:
 
   void append(const log_entry& x);
   void trim(position upto);
+  /// Rewrites the entries up to this one without their replies. One call reads about `bytes_max`.
+  void drop_replies(position upto, size_t bytes_max);
 
   // Of a backup.
   /// How this log differs from that of a primary. @returns the answer, without its address.
@@ -84,12 +93,14 @@ private:
   void log(position at, const std::string& record);
   bool has_gap(const log_message& states) const;
   void remove_log(position after, position upto);
+  void set_size(position at, uint64_t size);
   void save();
 
   log_store& store_;
   log_runs runs_;
-  position trimmed_, last_removal_;
-  uint64_t entries_ = 0, bytes_ = 0;
+  position trimmed_, last_removal_, bare_;
+  std::deque<uint32_t> sizes_; // Of the entries after `trimmed_`.
+  uint64_t bytes_ = 0, bare_bytes_ = 0;
   uint64_t next_due_ms_ = 0;
   stage stage_ = stage::empty;
   bool doubted_ = false;

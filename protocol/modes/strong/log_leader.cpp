@@ -139,11 +139,27 @@ void log_leader::on_link(node_id node, bool linked, monotonic now) {
   found->second.unlinked = linked ? std::nullopt : std::optional{now};
 }
 
-void log_leader::send_entry(log_entry x, monotonic now, const send_fn& send) {
+log_message log_leader::entries_message() const {
   log_message m;
   m.what = kind::entries;
   m.after = last_sent_;
   m.until = copy_.trimmed();
+  if (m.until < copy_.bare())
+    m.at = copy_.bare();
+  return m;
+}
+
+void log_leader::send_trim(const send_fn& send) const {
+  auto m = entries_message();
+  for (const auto& [node, x] : followers_)
+    if (x.what == follower::stage::streaming && x.follows) {
+      m.round = x.round;
+      send(node, m);
+    }
+}
+
+void log_leader::send_entry(log_entry x, monotonic now, const send_fn& send) {
+  auto m = entries_message();
   last_sent_ = x.at;
   m.entries.push_back(std::move(x));
   for (auto& [node, f] : followers_)
@@ -187,6 +203,7 @@ void log_leader::on_message(node_id from, const log_message& m, monotonic now, c
 /// An owner that entries wait for needs no room. The log is kept for one that waits for room, as if it were heard.
 void log_leader::start_if_room(node_id to, follower& x, monotonic now, const send_fn& send) {
   x.heard = now;
+  x.left_behind = false;
   auto from = x.place->at && !x.place->range ? source::log : source::full_copy;
   if (x.counts || window_.bytes(to, from) <= limits_.window_bytes)
     on_place(to, x, *std::exchange(x.place, nullptr), now, send);
@@ -226,7 +243,7 @@ void log_leader::send_states(node_id to, follower& x, const std::vector<std::str
   m.after = x.has;
   m.until = copy_.last();
   std::set<std::string> known;
-  size_t bytes = 0;
+  size_t bytes = 0, read_bytes = 0;
   auto add = [&](const std::string& key) {
     if (!known.insert(key).second)
       return;
@@ -239,13 +256,15 @@ void log_leader::send_states(node_id to, follower& x, const std::vector<std::str
   // A page carries more than was written since the last one, so that the owner gains on the writers.
   auto bytes_max = std::min(limits_.page_bytes + 2 * std::exchange(x.written_bytes, 0), limits_.page_bytes_max);
   copy_.scan_log(x.has, [&](position at, std::string_view record) {
-    if (bytes > bytes_max && !x.counts)
+    if ((bytes > bytes_max || read_bytes > limits_.page_bytes_max) && !x.counts)
       return false;
-    if (auto decoded = decode_log_record(record))
+    auto decoded = decode_log_record(record);
+    if (decoded)
       for (const auto& key : decoded->keys)
         add(key);
-    m.records.push_back({at, std::string{record}});
-    bytes += record.size();
+    m.records.push_back({at, record_to_send(record, std::move(decoded))});
+    bytes += m.records.back().record.size();
+    read_bytes += record.size();
     upto = at;
     return true;
   });
@@ -253,6 +272,16 @@ void log_leader::send_states(node_id to, follower& x, const std::vector<std::str
   x.page = window_.take(to, source::log, bytes);
   x.asked = now;
   send(to, m);
+}
+
+/// The ids of the requests stay, so that a late copy of one does not run again.
+std::string log_leader::record_to_send(std::string_view record, std::optional<log_record> decoded) const {
+  if (!decoded || !is_settled_)
+    return std::string{record};
+  for (auto& x : decoded->replies)
+    if (is_settled_(x.client, x.number))
+      x.reply.clear();
+  return encode_record(*decoded);
 }
 
 /// A part of a whole copy.
@@ -369,14 +398,18 @@ std::optional<partition_roles> log_leader::wish(node_id preferred, bool leaves, 
   return next;
 }
 
-position log_leader::needed_after(monotonic now) const {
-  auto catches_up = [&](const follower& x) {
-    return x.heard && now < *x.heard + limits_.catch_up_silence_max && copy_.bytes() <= limits_.catch_up_bytes_max;
-  };
+position log_leader::needed_after(monotonic now) {
+  auto fits = copy_.bytes() <= limits_.catch_up_bytes_max;
+  auto is_worth_keeping = fits && copy_.entries() <= limits_.entries_max &&
+                          !gauge_.is_outgrown_by(copy_.bare_bytes(), store_, limits_.page_bytes);
   auto result = committed_;
-  for (const auto& [node, x] : followers_)
-    if (x.counts || copy_.entries() <= limits_.entries_max || catches_up(x))
+  for (auto& [node, x] : followers_) {
+    auto catches_up = x.heard && now < *x.heard + limits_.catch_up_silence_max && fits;
+    if (x.counts || catches_up || (is_worth_keeping && !x.left_behind))
       result = std::min(result, x.has);
+    else
+      x.left_behind = x.what != follower::stage::streaming;
+  }
   return result;
 }
 

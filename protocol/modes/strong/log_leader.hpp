@@ -9,6 +9,7 @@
 #include "base/tunable.hpp"
 #include "protocol/log_limits.hpp"
 #include "protocol/modes/strong/catch_up_window.hpp"
+#include "protocol/modes/strong/copy_gauge.hpp"
 #include "protocol/modes/strong/leases.hpp"
 #include "protocol/modes/strong/log_copy.hpp"
 #include "protocol/modes/strong/roles.hpp"
@@ -84,7 +85,13 @@ public:
   /// @param leaves this node is about to stop. @param keep see slow_owners.
   std::optional<partition_roles> wish(node_id preferred, bool leaves, monotonic now, size_t keep = SIZE_MAX);
   /// The last entry that no owner needs from the log, as far as log_limits allows the log to be kept for it.
-  position needed_after(monotonic now) const;
+  /// May read the store.
+  position needed_after(monotonic now);
+  /// Tells the backups how much of the log and of its replies is not needed. Otherwise they learn it with the next
+  /// entry.
+  void send_trim(const send_fn& send) const;
+  /// A catch-up omits the text of each reply for which `is_settled(client, number)` is true.
+  void omit_replies_if(std::function<bool(uint64_t, uint64_t)> is_settled) { is_settled_ = std::move(is_settled); }
 
 private:
   static constexpr int unanswered_max = 4;
@@ -103,6 +110,7 @@ private:
     catch_up_window::claim page;        // The last page's share of the window, until the owner confirms the page.
     std::string filled_to;              // The last key that a full copy has sent to this owner.
     bool filling = false;
+    bool left_behind = false; // The log is not kept for it, until it says where it is.
     bool broken = false;  // In sync by the ring, and not by its log.
     bool follows = false; // It has confirmed in this round that its log has no entry that this one lacks.
   };
@@ -112,6 +120,8 @@ private:
   void send_page(node_id to, follower& x, const std::vector<std::string>& keys, monotonic now, const send_fn& send);
   void send_states(node_id to, follower& x, const std::vector<std::string>& keys, monotonic now, const send_fn& send);
   void send_range(node_id to, follower& x, bool first, monotonic now, const send_fn& send);
+  log_message entries_message() const;
+  std::string record_to_send(std::string_view record, std::optional<log_record> decoded) const;
   bool has_all(node_id node) const;
   bool may_read_until(monotonic then) const;
   bool needs_an_epoch(monotonic now) const;
@@ -126,6 +136,8 @@ private:
   log_store& store_;
   log_limits limits_;
   catch_up_window window_;
+  copy_gauge gauge_;
+  std::function<bool(uint64_t, uint64_t)> is_settled_;
   monotonic began_;
   position found_; // The end of the log that it began with.
   partition_roles roles_;

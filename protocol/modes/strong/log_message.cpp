@@ -155,6 +155,14 @@ std::string encode_record(const log_entry& x) {
   return bytes;
 }
 
+std::string encode_record(const log_record& x) {
+  std::string bytes;
+  byte_writer out{bytes};
+  write(out, x.keys);
+  write(out, x.replies);
+  return bytes;
+}
+
 std::optional<log_record> decode_log_record(std::string_view bytes) {
   byte_reader in{bytes};
   log_record x;

@@ -45,6 +45,7 @@ struct log_record {
   std::vector<std::string> keys;
   std::vector<given_reply> replies;
 };
+std::string encode_record(const log_record& x);
 std::optional<log_record> decode_log_record(std::string_view bytes);
 
 /// Changes that take effect together.
@@ -70,7 +71,7 @@ struct log_message {
   enum class kind : uint8_t {
     lead = 0,    ///< I am the primary, and this is my log: `runs`, from `at` on.
     place = 1,   ///< We agree up to `at`, and these `keys` have changed here since. Without `at`: I need a whole copy.
-    entries = 2, ///< To follow `after`.
+    entries = 2, ///< To follow `after`. The log is not needed up to `until`, nor its replies up to `at`.
     states = 3,  ///< What keys hold, as of `until`.
     taken = 4,   ///< On disk up to `at`.
     lost = 5,    ///< What came does not follow on what is here.

@@ -1,6 +1,7 @@
 #include "protocol/modes/strong/partition.hpp"
 
 #include "protocol/data/object.hpp"
+#include "protocol/modes/strong/awaited_notes.hpp"
 #include "protocol/planted.hpp"
 
 #include <algorithm>
@@ -69,6 +70,7 @@ void partition::forget_clients() {
   changes_.clear();
   reported_ = copy_.last();
   known_ = {};
+  renewed_ = {};
   collected_.clear();
   missing_.clear();
   replies_.clear();
@@ -81,14 +83,7 @@ void partition::begin_to_lead(monotonic now) {
   leader_ = std::make_unique<log_leader>(self_, leases_, copy_, store_, now, others_read_, limits_, window_);
   forget_clients();
   wants_disk_ = true; // To know that all of it is.
-  if (!planted(bug::replies_forgotten))
-    copy_.scan_log(copy_.trimmed(), [&](position at, std::string_view record) {
-      if (auto x = decode_log_record(record))
-        for (auto& r : x->replies)
-          known_.add(std::move(r), at, now);
-      known_.leave_to_log(at);
-      return true;
-    });
+  load_replies(now);
 }
 
 position partition::next() const {
@@ -99,8 +94,10 @@ position partition::next() const {
 bool partition::run(asker from, uint64_t client, uint64_t number, const request& x, wall_time wall, monotonic now,
                     const read_hook& before_read) {
   if (!runs_at_once(now)) {
-    if (early_.size() < early_max()) // Else they end at their deadlines.
+    if (early_.size() < early_max())
       early_.push_back({from, client, number, x, now});
+    else
+      at_once_.push_back({from, why_requests_wait(), true});
     return false;
   }
   auto changed = run_request(from, client, number, x, now, wall, now, before_read);
@@ -117,6 +114,10 @@ bool partition::run_request(asker from, uint64_t client, uint64_t number, const 
   if (auto order = decode_wait_order(x))
     return run_wait_order(*order, {from, client, number, x, came}, wall, now, before_read);
   outcome done;
+  if (is_awaited(number) && is_inquiry(x)) {
+    waits_.drop_parked(client, number);
+    return conclude(from, client, number, not_run_reply(), done, wall, now);
+  }
   auto result = execute(x, wall, before_read, done);
   return conclude(from, client, number, result, done, wall, now);
 }
@@ -149,21 +150,11 @@ std::string partition::lack_of_copies() const {
          std::to_string(min_in_sync_);
 }
 
-std::string partition::kept_reply(uint64_t client, const kept_replies::kept& x) {
-  auto result = x.reply;
-  if (result.empty())
-    store_.scan_log({{x.at.reign, x.at.index, x.at.index}}, [&](position, std::string_view record) {
-      for (auto& r : decode_log_record(record).value_or(log_record{}).replies)
-        if (r.client == client && r.number == x.number)
-          result = std::move(r.reply);
-      return false;
-    });
-  return result;
-}
-
 void partition::run_early(wall_time wall, monotonic now) {
-  auto is_awaited = [now](const kept_request& x) { return now < x.came + early_kept(); };
-  early_.erase(early_.begin(), std::find_if(early_.begin(), early_.end(), is_awaited));
+  auto overdue = early_.begin();
+  for (; overdue != early_.end() && now >= overdue->came + early_kept(); ++overdue)
+    at_once_.push_back({overdue->from, why_requests_wait(), true});
+  early_.erase(early_.begin(), overdue);
   if (early_.empty() || !may_begin(now))
     return;
   for (auto& x : std::exchange(early_, {}))
@@ -171,7 +162,7 @@ void partition::run_early(wall_time wall, monotonic now) {
 }
 
 bool partition::collect() {
-  if (collected_.empty() && !pages_.has_work())
+  if (collected_.empty() && !pages_.has_work() && replies_.empty())
     return false;
   log_entry entry;
   entry.at = next();
@@ -186,7 +177,7 @@ bool partition::collect() {
   }
   pages_.collect(entry);
   tally_.leaks += pages_.take_leaks();
-  if (entry.states.empty())
+  if (entry.states.empty() && replies_.empty())
     return false;
   entry.replies = std::exchange(replies_, {});
   copy_.append(entry);
@@ -253,8 +244,10 @@ void partition::on_message(node_id from, const log_message& m, monotonic now, co
     answer.what = kind::lost;
   }
   answer.round = m.round;
-  if (answer.what == kind::taken && m.what == kind::entries && copy_.trimmed() < m.until)
+  if (answer.what == kind::taken && m.what == kind::entries) {
     copy_.trim(m.until);
+    drops_replies_upto_ = m.at.value_or(position{});
+  }
   owed_ = std::make_unique<std::pair<node_id, log_message>>(from, std::move(answer));
   wants_disk_ = true;
 }
@@ -275,24 +268,14 @@ void partition::on_time(wall_time wall, monotonic now, const send_fn& send) {
   if (search_)
     search_->on_time(now, send);
   if (!leader_)
-    return;
+    return drop_replies();
   leader_->on_time(now, send);
   if (comparison_ && now >= comparison_->until)
     end_comparison(send);
   leader_->look(now);
   run_early(wall, now);
-  trim(now);
+  trim(now, send);
   snapshots_.on_time(now);
-}
-
-/// What every owner has, and nobody may ask for again.
-void partition::trim(monotonic now) {
-  known_.forget(now - replies_kept_);
-  known_.leave_to_log(leader_->committed());
-  auto upto = leader_->needed_after(now);
-  upto = std::min(upto, known_.needed_after().value_or(upto));
-  if (copy_.entries_upto(upto) >= limits_.trim_entries_min)
-    copy_.trim(upto);
 }
 
 std::vector<partition::answer> partition::take_answers(monotonic now) {
@@ -312,7 +295,7 @@ std::vector<partition::answer> partition::take_answers(monotonic now) {
   // kept, and given to a repetition of the request once enough owners have the entry.
   if (auto why = lack_of_copies(); !why.empty())
     for (auto& x : result)
-      x = {x.to, why, true};
+      x = {x.to, "the write has run, but " + why, true, true};
   for (auto some : {std::exchange(at_once_, {}), waits_.take_answers()})
     std::move(some.begin(), some.end(), std::back_inserter(result));
   auto may_read = (reads_.empty() && (early_.empty() || !serves())) || leader_->may_read(now);

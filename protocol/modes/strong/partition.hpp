@@ -65,7 +65,8 @@ public:
                                                      limit_kind::overload}; ///< By one request.
   static constexpr uint64_t clocks_apart_ms = 5000; ///< More than the confirmed times of two nodes differ.
   static constexpr tunable<size_t> early_max{10'000, 1, 4, limit_kind::overload};
-  static constexpr tunable_time early_kept{std::chrono::seconds{5}, 500, 3000}; ///< Nobody waits for longer.
+  /// A request that has waited for so long is refused, in time for its client to learn that nothing was done.
+  static constexpr tunable_time early_kept{std::chrono::milliseconds{4500}, 500, 3000};
 
   using asker = strong::asker;
   using answer = strong::answer;
@@ -96,6 +97,13 @@ public:
   /// @param asked_for so long after it was first sent a request may still come: the patience of who asks, and the age
   /// of messages that are refused. Replies are kept for longer.
   void keep_replies(monotonic asked_for) { replies_kept_ = (asked_for + early_kept()) * 5 / 4; }
+  /// @param is_settled as awaited_notes::is_settled. Without it, awaited replies are kept until their clients settle
+  /// them.
+  void ask_who_awaits(std::function<bool(uint64_t client, uint64_t number, monotonic known_since)> is_settled) {
+    is_settled_ = std::move(is_settled);
+  }
+  /// See kept_replies::settle.
+  void settle(uint64_t client, uint64_t below) { known_.settle(client, below); }
   /// @param options outlive the partition, and may change at any time. Without them collections are enabled.
   void set_options(const commands::keyspace_options& options) { options_ = &options; }
   /// @pre on_ring() has not been called yet.
@@ -120,6 +128,11 @@ public:
   /// Would run() carry it out now? Else it keeps it for a while: a primary without its owners begins nothing, and
   /// nothing overtakes what is kept, such as an earlier copy of itself. @pre leads()
   bool runs_at_once(monotonic now) const { return early_.empty() && may_begin(now); }
+  /// The reason why runs_at_once() is false, for the client. @pre leads()
+  const char* why_requests_wait() const {
+    return serves() ? "it does not reach all owners that are in sync"
+                    : "its role has just changed, and it waits for its disk or for the other owners";
+  }
   /// Reads of an owner that is in sync, without asking the primary.
   /// @returns what is committed, if this owner may do so from now on (log_leader::let_read).
   std::optional<position> let_read(node_id node, monotonic now);
@@ -154,7 +167,7 @@ public:
   /// Is something to be written, or awaited?
   bool is_busy() const {
     return owes_answers() || wants_disk_ || syncs_ || !collected_.empty() || pages_.has_work() || !events_.empty() ||
-           !changes_.empty();
+           !changes_.empty() || !replies_.empty();
   }
   void on_message(node_id from, const log_message& m, monotonic now, const send_fn& send);
   /// Must what was collected be written before? Entries and what is said of them, which are most, need no look at it.
@@ -261,11 +274,16 @@ private:
   /// What it wrote before a restart may be on the disks of others only, under positions that it would use again.
   bool serves() const { return leader_->ready() && (roles_.reign != reign_of_start_ || planted(bug::reign_kept)); }
   bool may_begin(monotonic now) const { return serves() && leader_->may_read(now); }
-  std::string kept_reply(uint64_t client, const kept_replies::kept& x);
   void on_compared(node_id from, const log_message& m, const send_fn& send);
   void end_comparison(const send_fn& send);
   log_message answer_comparison(const log_message& m) const;
-  void trim(monotonic now);
+  // partition_log.cpp: how long entries and replies are kept.
+  void load_replies(monotonic now);
+  std::string kept_reply(uint64_t client, const kept_replies::kept& x);
+  bool is_settled(uint64_t client, uint64_t number, monotonic known_since) const;
+  void renew_replies(monotonic now);
+  void trim(monotonic now, const send_fn& send);
+  void drop_replies();
   std::optional<partition_roles> pass_on(monotonic now) const;
   position next() const;
 
@@ -299,6 +317,7 @@ private:
   // A backup's newest answer to its primary; it leaves when what it says is on disk.
   std::unique_ptr<std::pair<node_id, log_message>> owed_, owed_at_disk_;
 
+  position drops_replies_upto_; // Nobody asks for the replies of these entries.
   bool damaged_ = false; // Most others hold something else: it takes a copy from the next primary.
 
   // Of a primary.
@@ -316,6 +335,8 @@ private:
   std::vector<kept_request> early_; // These came before this node was ready to serve.
   monotonic replies_kept_{std::chrono::seconds{20}};
   kept_replies known_;
+  std::function<bool(uint64_t, uint64_t, monotonic)> is_settled_;
+  position renewed_; // The entry with the last replies that were written again.
   snapshots snapshots_;
   page_round pages_{store_};
   wait_queues waits_;

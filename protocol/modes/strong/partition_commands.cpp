@@ -2,6 +2,7 @@
 #include "commands/table.hpp"
 #include "protocol/data/object.hpp"
 #include "protocol/modes/strong/partition.hpp"
+#include "protocol/modes/strong/put_backs.hpp"
 
 #include <xxhash.h>
 
@@ -112,6 +113,8 @@ reply partition::run_one(const arguments& args, keyspace& keys) {
   std::string_view name = args.front();
   if (name == "kv.page" && args.size() >= 2)
     return run_page(args, keys.now_ms());
+  if (name == put_back_marker)
+    return reply::ok();
   if (name == "kv.clear")
     return run_clear(keys);
   if (name == "kv.snapshot")

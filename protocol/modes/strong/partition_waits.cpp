@@ -40,6 +40,8 @@ void partition::run_released(wall_time wall, monotonic now) {
   while (auto x = waits_.take_released())
     if (now < x->came + early_kept())
       run_request(x->from, x->client, x->number, x->what, x->came, wall, now, {});
+    else
+      at_once_.push_back({x->from, "older blocked clients are still being served", true});
   for (auto& x : waits_.take_writers(now))
     writes_.push_back({collected_position(), std::move(x)});
 }

@@ -20,23 +20,30 @@ public:
   bool admit(uint64_t client, uint64_t number, uint64_t copy, std::chrono::nanoseconds now) {
     if (copy == 0)
       return latest_.count({client, number}) == 0;
-    auto [found, is_new] = latest_.try_emplace({client, number}, copy);
-    if (is_new)
-      arrivals_.emplace_back(now, found->first);
-    found->second = std::max(found->second, copy);
-    return copy == found->second;
+    auto& latest = latest_[{client, number}];
+    if (copy > latest) {
+      latest = copy;
+      arrivals_.push_back({now, {client, number}, copy});
+    }
+    return copy == latest;
   }
 
-  /// Forgets the requests that were first resent up to this time.
+  /// Forgets the requests whose latest copy arrived up to this time.
   void forget(std::chrono::nanoseconds upto) {
-    for (; !arrivals_.empty() && arrivals_.front().first <= upto; arrivals_.pop_front())
-      latest_.erase(arrivals_.front().second);
+    for (; !arrivals_.empty() && arrivals_.front().at <= upto; arrivals_.pop_front())
+      if (latest_.at(arrivals_.front().id) == arrivals_.front().copy)
+        latest_.erase(arrivals_.front().id);
   }
 
 private:
   using request_id = std::pair<uint64_t, uint64_t>;
+  struct arrival {
+    std::chrono::nanoseconds at;
+    request_id id;
+    uint64_t copy;
+  };
   std::map<request_id, uint64_t> latest_;
-  std::deque<std::pair<std::chrono::nanoseconds, request_id>> arrivals_;
+  std::deque<arrival> arrivals_;
 };
 
 } // namespace crema::protocol::strong

@@ -56,6 +56,12 @@ std::optional<kept_request> wait_queues::take_released() {
   return std::nullopt;
 }
 
+void wait_queues::drop_parked(uint64_t client, uint64_t number) {
+  auto is_it = [=](const auto& x) { return x.second.client == client && x.second.number == number; };
+  if (auto found = std::find_if(parked_.begin(), parked_.end(), is_it); found != parked_.end())
+    parked_.erase(found);
+}
+
 wait_registration wait_queues::enter(wait_ticket ticket, const arguments& command, commands::blocked_on wait,
                                      node_id node, monotonic now) {
   constexpr unsigned counter_bits = 36; // Terms grow, so tickets keep their order across a failover.

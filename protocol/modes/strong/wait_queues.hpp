@@ -38,6 +38,8 @@ public:
   /// @returns false if it may run now. Either way an earlier copy of the attempt is dropped.
   bool park(const wait_ticket& ticket, const kept_request& attempt);
   std::optional<kept_request> take_released();
+  /// The request with this id does not run, if it is parked.
+  void drop_parked(uint64_t client, uint64_t number);
   /// An attempt has found nothing. The client keeps its place, or gets one.
   wait_registration enter(wait_ticket ticket, const arguments& command, commands::blocked_on wait, node_id node,
                           monotonic now);

@@ -1,4 +1,5 @@
 // Whom a request for a strong bucket asks, without actors. n1, this node, and n2 own everything; n2 is the primary.
+#include "actors/awaited_replies.hpp"
 #include "actors/request/request_desk.hpp"
 #include "tests/actors/recording_port.hpp"
 
@@ -29,6 +30,7 @@ protected:
     ring->owners.assign(8, {self, primary});
     ring->roles[{0, 0}] = {1, 1, primary, {self, primary}};
     x->first_ring = ring;
+    x->awaited = awaited;
     desk = std::make_unique<request_desk>(x, port);
     desk->on_node(self, true, "heard");
     desk->on_node(primary, true, "heard");
@@ -41,6 +43,32 @@ protected:
     r.value = "commands";
     r.only_looks = only_looks;
     desk->on_request(nullptr, std::move(r), now);
+  }
+  void pop() {
+    client_request r;
+    r.what = client_request::kind::run;
+    r.partition = 0;
+    r.value = lpop;
+    r.needs_outcome = true;
+    desk->on_request(nullptr, std::move(r), now);
+  }
+  void answer_with(const commands::reply& x) {
+    replica_answer a;
+    a.what = replica_answer::kind::ran;
+    a.data = protocol::strong::encode(x);
+    answer(a);
+  }
+  /// Refuses every copy of the request until the client has its reply. @returns the error.
+  std::string refuse_all(bool is_first_not_run) {
+    for (size_t refused = 0; port.replies.empty(); desk->on_time(now += milliseconds{10}))
+      if (refused < port.sent.size()) {
+        replica_answer a;
+        a.status = errc::late;
+        a.not_run = refused++ > 0 || is_first_not_run;
+        a.data = "too few owners";
+        answer(a);
+      }
+    return port.replies.front().error;
   }
   void answer(replica_answer a) {
     a.request = port.sent.back().second.request;
@@ -57,6 +85,8 @@ protected:
     answer(a);
   }
 
+  const std::string lpop = protocol::strong::encode_command({"lpop", "jobs"});
+  std::shared_ptr<awaited_replies> awaited = std::make_shared<awaited_replies>();
   recording_port port;
   protocol::monotonic now{std::chrono::seconds{1}};
   std::unique_ptr<request_desk> desk;
@@ -82,6 +112,61 @@ TEST_F(StrongOperation, IsNotSentAgainAfterTwoPrimariesWereLostWithIt) {
   EXPECT_EQ(port.sent.size(), 3U);
   ASSERT_EQ(port.replies.size(), 1U);
   EXPECT_NE(port.replies.front().error.find("twice"), std::string::npos);
+}
+
+TEST_F(StrongOperation, ThatWasAlwaysRefusedHasDoneNothing) {
+  ask(false);
+  EXPECT_EQ(refuse_all(true), "the primary of partition 0, n2, refuses: too few owners; nothing was done");
+}
+
+TEST_F(StrongOperation, ThatMayHaveRunOnceHasAnUnknownOutcome) {
+  ask(false);
+  EXPECT_EQ(refuse_all(false), "the primary of partition 0, n2, refuses: too few owners; outcome unknown");
+}
+
+TEST_F(StrongOperation, APopThatWasAlwaysRefusedEndsAtItsDeadline) {
+  pop();
+  EXPECT_NE(refuse_all(true).find("nothing was done"), std::string::npos);
+}
+
+TEST_F(StrongOperation, APopAsksUnderOneIdUntilItKnowsItsOutcome) {
+  pop();
+  for (int i = 0; i < 100; ++i)
+    desk->on_time(now += std::chrono::seconds{1});
+  ASSERT_EQ(port.replies.size(), 0U);
+  const auto &first = port.sent.front().second, &last = port.sent.back().second;
+  EXPECT_EQ(last.data, protocol::strong::inquiry());
+  EXPECT_EQ(std::tie(last.dot_replica, last.dot_counter), std::tie(first.dot_replica, first.dot_counter));
+  EXPECT_EQ(awaited->locked()->settled_below(), first.dot_counter);
+  auto number = first.dot_counter;
+  answer_with(protocol::strong::not_run_reply());
+  EXPECT_EQ(port.sent.back().second.data, lpop);
+  answer_with(commands::reply::bulk("job"));
+  ASSERT_EQ(port.replies.size(), 1U);
+  EXPECT_EQ(port.replies[0].values.at(0).value, protocol::strong::encode(commands::reply::bulk("job")));
+  EXPECT_GT(awaited->locked()->settled_below(), number);
+}
+
+TEST_F(StrongOperation, APopThatHasLostTwoPrimariesIsOnlyAskedAbout) {
+  pop();
+  for (int i = 0; i < 3; ++i) {
+    desk->on_node(primary, false, "connection lost");
+    desk->on_node(primary, true, "heard");
+    desk->on_time(now += std::chrono::seconds{1});
+  }
+  EXPECT_EQ(std::count_if(port.sent.begin(), port.sent.end(), [this](auto& x) { return x.second.data == lpop; }), 2);
+  answer_with(protocol::strong::not_run_reply());
+  ASSERT_EQ(port.replies.size(), 1U);
+  EXPECT_NE(port.replies[0].error.find("not sent again; nothing was done"), std::string::npos);
+}
+
+TEST_F(StrongOperation, APopDoesNotRunAgainIfAnOlderPrimaryMayHaveForgottenIt) {
+  awaited->locked()->hear(primary, {}, now);
+  pop();
+  desk->on_time(now += std::chrono::seconds{5});
+  answer_with(protocol::strong::not_run_reply());
+  ASSERT_EQ(port.replies.size(), 1U);
+  EXPECT_NE(port.replies[0].error.find("outcome unknown"), std::string::npos);
 }
 
 TEST_F(StrongOperation, LooksAtHomeAsLongAsThePrimaryHasSaid) {

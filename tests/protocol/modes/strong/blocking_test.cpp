@@ -1,4 +1,6 @@
 // Desks of blocked clients against one primary.
+#include "base/text.hpp"
+#include "commands/pops.hpp"
 #include "protocol/modes/strong/blocked_clients.hpp"
 #include "tests/protocol/modes/strong/lone_primary.hpp"
 
@@ -20,8 +22,8 @@ std::string text_of(const reply& x) {
 
 struct test_desk final : blocked_clients::outbox {
   explicit test_desk(uint64_t id) : clients(id, *this) {}
-  void send(uint32_t number, vnode_id /*to*/, std::string encoded, bool /*is_poll*/) override {
-    unsent.emplace_back(number, decode_request(encoded).value());
+  void send(uint32_t number, blocked_clients::outgoing what) override {
+    unsent.emplace_back(number, decode_request(what.encoded).value());
     ++sent;
   }
   bool has_left(uint64_t client) override { return left.count(client) > 0; }
@@ -29,8 +31,10 @@ struct test_desk final : blocked_clients::outbox {
   void end(uint64_t client, result<reply> outcome) override {
     EXPECT_TRUE(ended.emplace(client, outcome ? text_of(*outcome) : outcome.error().text).second);
   }
+  void lost(vnode_id /*where*/, const std::string& why) override { losses.push_back(why); }
 
   blocked_clients clients;
+  std::vector<std::string> losses;
   std::deque<std::pair<uint32_t, request>> unsent;
   std::set<uint64_t> left;
   std::map<uint64_t, std::string> ended;
@@ -236,6 +240,65 @@ TEST_F(BlockedClients, SurviveAnOutageUnlessAnAttemptMayHavePopped) {
   write({"rpush", "q", "y"});
   fail_all("outcome unknown");
   EXPECT_EQ(a.ended.at(2), "outcome unknown");
+}
+
+TEST_F(BlockedClients, RepeatAPushBackUntilItHasBeenDone) {
+  a.is_cut_off = true;
+  a.clients.put_back({}, {"lpush", "q", "second"}, now);
+  a.clients.put_back({}, {"lpush", "q", "first"}, now);
+  for (int i = 0; i < 3; ++i) {
+    ASSERT_EQ(a.unsent.size(), 1U);
+    a.clients.on_reply(std::exchange(a.unsent, {}).front().first, fail(errc::no_quorum, "nothing was done"), now);
+    EXPECT_FALSE(a.clients.is_settled());
+    wait(100ms);
+  }
+  a.is_cut_off = false;
+  settle();
+  EXPECT_TRUE(a.clients.is_settled());
+  EXPECT_EQ(text_of(run({"lrange", "q", "0", "-1"})), "first second");
+  EXPECT_EQ(a.losses, std::vector<std::string>{});
+}
+
+TEST_F(BlockedClients, ReportAPushBackThatCannotBeDone) {
+  write({"set", "q", "string"});
+  a.clients.put_back({}, {"lpush", "q", "x"}, now);
+  settle();
+  EXPECT_TRUE(a.clients.is_settled());
+  ASSERT_EQ(a.losses.size(), 1U);
+  EXPECT_EQ(a.losses[0].substr(0, 9), "WRONGTYPE");
+}
+
+TEST_F(BlockedClients, EveryPopCanBeUndone) {
+  run({"rpush", "l", "a", "b", "c"});
+  run({"sadd", "s", "a", "b", "c"});
+  run({"zadd", "z", "-inf", "a", "0.1", "b", "3", "c"});
+  auto content = [this] {
+    return run(request{
+        {{"lrange", "l", "0", "-1"}, {"sort", "s", "alpha"}, {"zrange", "z", "0", "-1", "withscores"}}, true, {}});
+  };
+  auto before = content();
+  for (const auto* words :
+       {"LPOP l", "lpop l 2", "rpop l", "rpop l 9", "blpop no l 0", "brpop l 0", "lmpop 2 no l left count 2",
+        "lmpop 1 l right count 2", "blmpop 0 1 l left", "blmpop 0 1 l right count 3", "spop s", "spop s 2", "zpopmin z",
+        "zpopmax z 2", "bzpopmin z 0", "bzpopmax no z 0", "zmpop 1 z min count 2", "bzmpop 0 1 z max"}) {
+    SCOPED_TRACE(words);
+    arguments pop;
+    for (auto word : split(words))
+      pop.emplace_back(word);
+    EXPECT_TRUE(commands::data_commands().find_for(pop)->has(commands::flag::pops));
+    auto popped = run(pop);
+    ASSERT_FALSE(content() == before);
+    run(commands::put_back_command(pop, popped));
+    EXPECT_TRUE(content() == before);
+  }
+  for (const arguments& pop : {arguments{"lpop", "no"},
+                               {"lpop", "l", "0"},
+                               {"lpop", "s"},
+                               {"zpopmin", "no"},
+                               {"blpop", "no", "1"},
+                               {"rpoplpush", "l", "m"},
+                               {"blmove", "l", "m", "left", "left", "0"}})
+    EXPECT_EQ(commands::put_back_command(pop, run(pop)), arguments{}) << pop[0];
 }
 
 } // namespace

@@ -7,6 +7,8 @@ namespace crema::protocol::strong::min_in_sync_test {
 namespace {
 
 constexpr const char* refusal = "refused: too few owners are in sync for a write: 1, and min_in_sync is 2";
+constexpr const char* has_run =
+    "refused: the write has run, but too few owners are in sync for a write: 1, and min_in_sync is 2";
 
 class StrongMinInSync : public testing::Test, protected three_replicas {
 protected:
@@ -40,8 +42,8 @@ TEST_F(StrongMinInSync, AWriteUnderWayIsAcknowledgedOnlyWhenEnoughOwnersHaveIt) 
   ASSERT_EQ(ask({"INCR", "n"}), "no answer");
   auto write = last_request;
   drop_backups();
-  EXPECT_EQ(answer_to(write), refusal);
-  EXPECT_EQ(ask({"INCR", "n"}, write), refusal);
+  EXPECT_EQ(answer_to(write), has_run);
+  EXPECT_EQ(ask({"INCR", "n"}, write), has_run);
   EXPECT_EQ(ask({"GET", "n"}), "2") << "reads go on";
   bring_back_one();
   EXPECT_EQ(ask({"INCR", "n"}, write), "2") << "it happens once";

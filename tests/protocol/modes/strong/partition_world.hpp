@@ -193,7 +193,8 @@ private:
   }
   void answer(node& n, size_t p) {
     for (auto& x : n.replicas[p]->take_answers(clock(n)))
-      answer(n, p, x.to, *decode_reply(x.reply));
+      if (!x.refused) // Its client asks again.
+        answer(n, p, x.to, *decode_reply(x.reply));
   }
   void answer(node& n, size_t p, partition::asker to, const reply& x) {
     on_answer(p, to.request, x);

@@ -19,5 +19,16 @@ TEST(ResentRequests, ACopyThatWasOvertakenIsRefused) {
   EXPECT_FALSE(all.admit(7, 2, 0, seconds{4}));
 }
 
+TEST(ResentRequests, ARequestIsRememberedFromItsLatestCopyOn) {
+  using std::chrono::seconds;
+  resent_requests all;
+  all.admit(7, 1, 1, seconds{1});
+  all.admit(7, 1, 3, seconds{9});
+  all.forget(seconds{8});
+  EXPECT_FALSE(all.admit(7, 1, 2, seconds{10}));
+  all.forget(seconds{9});
+  EXPECT_TRUE(all.admit(7, 1, 2, seconds{10}));
+}
+
 } // namespace
 } // namespace crema::protocol::strong::resent_requests_test

@@ -1,0 +1,46 @@
+#include "gateway/connection/unsent_pops.hpp"
+
+#include "commands/pops.hpp"
+#include "protocol/modes/strong/request.hpp"
+
+#include <algorithm>
+
+namespace crema::gateway::resp {
+
+void unsent_pops::on_reply(uint64_t sequence, const client_reply& reply) {
+  auto found = all_.find(sequence);
+  if (found != all_.end() && !found->second.reply)
+    found->second.reply = reply.status == errc::ok && !reply.values.empty() ? reply.values.front().value : "";
+}
+
+void unsent_pops::on_output(uint64_t sequence, uint64_t end) {
+  if (auto found = all_.find(sequence); found != all_.end())
+    found->second.end = end;
+}
+
+void unsent_pops::on_sent(uint64_t offset) {
+  while (!all_.empty() && all_.begin()->second.end <= offset)
+    all_.erase(all_.begin());
+}
+
+bool unsent_pops::awaits_reply() const {
+  return std::any_of(all_.begin(), all_.end(), [](const auto& x) { return !x.second.reply; });
+}
+
+std::vector<std::pair<vnode_id, commands::arguments>> unsent_pops::take_put_backs() {
+  std::vector<std::pair<vnode_id, commands::arguments>> put_backs;
+  for (const auto& [sequence, x] : std::exchange(all_, {})) {
+    auto told = protocol::strong::decode_reply(x.reply.value_or("")).value_or(commands::reply{});
+    auto replies = x.what.is_transaction ? std::move(told) : commands::reply::array_of(std::move(told));
+    for (size_t i = 0; i < std::min(replies.items.size(), x.what.commands.size()); ++i) {
+      const auto& command = x.what.commands[i];
+      auto back = command.empty() ? commands::arguments{} : commands::put_back_command(command, replies.items[i]);
+      if (!back.empty())
+        put_backs.emplace_back(x.what.where, std::move(back));
+    }
+  }
+  std::reverse(put_backs.begin(), put_backs.end());
+  return put_backs;
+}
+
+} // namespace crema::gateway::resp

@@ -1,0 +1,45 @@
+// The pops of one connection whose replies have not reached its socket yet. If the connection ends, their elements are
+// pushed back.
+#pragma once
+
+#include "commands/arguments.hpp"
+#include "messages/client.hpp"
+
+#include <map>
+#include <vector>
+
+namespace crema::gateway::resp {
+
+class unsent_pops {
+public:
+  struct pop {
+    vnode_id where;
+    /// A transaction has one for each of its commands, which is empty unless the command pops.
+    std::vector<commands::arguments> commands;
+    bool is_transaction = false;
+  };
+
+  /// Commands are named by their sequence numbers.
+  void expect(uint64_t sequence, pop what) { all_[sequence].what = std::move(what); }
+  /// Only the first reply of a command counts. Does nothing for a command that is not expected.
+  void on_reply(uint64_t sequence, const client_reply& reply);
+  /// The reply is in the output of the connection, and ends at this offset of it.
+  void on_output(uint64_t sequence, uint64_t end);
+  /// The client has been sent the output up to this offset.
+  void on_sent(uint64_t offset);
+
+  bool empty() const { return all_.empty(); }
+  bool awaits_reply() const;
+  /// The commands that undo all pops, the last pop first.
+  std::vector<std::pair<vnode_id, commands::arguments>> take_put_backs();
+
+private:
+  struct unsent {
+    pop what;
+    std::optional<std::string> reply; // Encoded; empty after a failure.
+    uint64_t end = UINT64_MAX;
+  };
+  std::map<uint64_t, unsent> all_;
+};
+
+} // namespace crema::gateway::resp

@@ -1,0 +1,90 @@
+// Which replies the nodes still wait for. A pop is an *awaited* request: its coordinator asks for the outcome until it
+// knows it, and the primary keeps the reply for as long (docs/internals/collections.md, "Pops").
+//
+// A process numbers its awaited requests, and tells its peers with each heartbeat below which number all are settled.
+// The id of a request shows that it is awaited, and by which node, so a primary that finds it in the log knows both.
+#pragma once
+
+#include "base/types.hpp"
+#include "protocol/modes/strong/request.hpp"
+
+#include <chrono>
+#include <map>
+#include <optional>
+#include <set>
+
+namespace crema::protocol::strong {
+
+/// In the log and on the wire. Other requests never reach this number.
+constexpr uint64_t first_awaited_number = uint64_t{1} << 48;
+constexpr bool is_awaited(uint64_t number) { return number >= first_awaited_number; }
+/// The low bits of the client id of an awaited request are its node, and the others name the process.
+constexpr uint64_t awaiting_node_mask = (uint64_t{1} << 20) - 1;
+constexpr node_id awaiting_node(uint64_t client) { return node_id{static_cast<uint32_t>(client & awaiting_node_mask)}; }
+
+/// An inquiry is sent under the id of an awaited request, in place of its commands. The answer is the reply that the
+/// request got, or not_run_reply(). After that answer no earlier copy of the request runs. An error reply means that
+/// the primary cannot tell.
+inline std::string inquiry() { return encode_command({"kv.outcome"}); }
+inline bool is_inquiry(const request& x) { return x.commands.size() == 1 && x.commands[0][0] == "kv.outcome"; }
+inline reply not_run_reply() { return reply::status("NOTRUN"); }
+
+struct awaited_note {
+  uint64_t client = 0; ///< 0: the sender runs an older release.
+  uint64_t settled_below = 0;
+  bool stops_with_open = false; ///< The sender is drained or stops, and still awaits a reply.
+};
+
+class awaited_notes {
+public:
+  using monotonic = std::chrono::nanoseconds;
+  /// A drained node has closed its connections after the first time. A push-back follows its pop within the second.
+  static constexpr std::chrono::seconds clients_gone_after{2}, quiet_after{1};
+
+  /// @param incarnation is random for each process.
+  void begin(node_id self, uint64_t incarnation) {
+    client_ = uint64_t{1} << 63 | (incarnation & ~awaiting_node_mask) | to_index(self);
+  }
+
+  // The requests of this process.
+  uint64_t client() const { return client_; }
+  /// @returns the number of the new request.
+  uint64_t open(vnode_id where);
+  void close(vnode_id where, uint64_t number, monotonic now);
+  /// @pre a request to this partition is open.
+  uint64_t lowest_open(vnode_id where) const { return *by_partition_.at(where).begin(); }
+  uint64_t settled_below() const { return open_.empty() ? next_ : *open_.begin(); }
+  /// True while a request is open, or a push-back may follow the last one.
+  bool is_busy(monotonic now) const { return !open_.empty() || (last_closed_ && now < *last_closed_ + quiet_after); }
+
+  /// A node that has been removed cannot ask for outcomes, so a member that leaves first stops taking pops.
+  /// @param leaves the member has handed over its data. @returns true if it may be removed now.
+  bool prepare_removal(bool leaves, monotonic now);
+  bool takes_pops() const { return takes_pops_; }
+
+  // The requests of all nodes.
+  void hear(node_id peer, const awaited_note& note, monotonic now) { peers_[peer] = {note, now}; }
+  void lose(node_id peer);
+  /// True if nobody will ask for this reply again. @param known_since another process of the same node counts as the
+  /// successor of the one that asked only if it was heard after this time.
+  bool is_settled(uint64_t client, uint64_t number, monotonic known_since) const;
+  /// An older release forgets replies after a fixed time, so its successor cannot tell that a request has not run.
+  bool has_older_peer() const;
+  /// True while a peer that stops may need this node to learn an outcome.
+  bool is_needed_by_peer() const;
+
+private:
+  struct heard_note {
+    awaited_note note;
+    monotonic at;
+  };
+
+  uint64_t client_ = 0, next_ = first_awaited_number;
+  std::set<uint64_t> open_;
+  std::map<vnode_id, std::set<uint64_t>> by_partition_;
+  std::optional<monotonic> last_closed_, leaves_since_;
+  bool takes_pops_ = true;
+  std::map<node_id, heard_note> peers_;
+};
+
+} // namespace crema::protocol::strong
