@@ -34,9 +34,13 @@ void change_announcer::on_flush(const held_partitions& held, const answer_fn& se
   std::vector<protocol::key_change> changes;
   for (; !in_doubt_.empty() && in_doubt_.front().first <= room_.env().own_time(); in_doubt_.pop_front())
     changes.push_back(std::move(in_doubt_.front().second));
-  for (auto* x : held.busy)
+  for (auto* x : held.busy) {
+    look_at(*x);
     for (auto& change : x->partition->take_changes())
       changes.emplace_back(std::move(change)).bucket = x->id.bucket;
+  }
+  if (std::exchange(has_taken_over_, false))
+    changes.push_back(protocol::key_change::of_everything());
   announcement_.reset();
   if (!changes.empty() && is_wanted())
     announcement_ = room_.env().gateway->load()->announce(std::move(changes));

@@ -16,6 +16,8 @@ public:
   /// Call it before the partitions learn of a new ring. A primary that steps down cannot tell whether its last changes
   /// will be committed. They are announced when no backup serves reads on its word any more.
   void before_ring(const held_partitions& held);
+  /// Notices that a partition serves again after a takeover. The next flush then invalidates everything.
+  void look_at(held_partition& x) { has_taken_over_ = x.partition->take_unknown_changes() || has_taken_over_; }
   /// Announces what has been committed, and sends the answers that have waited long enough.
   void on_flush(const held_partitions& held, const answer_fn& send);
   /// Sends an answer of this flush, now or later.
@@ -33,6 +35,7 @@ private:
   };
 
   shard_room room_;
+  bool has_taken_over_ = false;
   std::weak_ptr<void> announcement_; // The one of this flush.
   std::deque<held_answer> waiting_;
   std::deque<std::pair<protocol::monotonic, protocol::key_change>> in_doubt_; // With the time to announce them.

@@ -270,6 +270,7 @@ protocol::roles_by_vnode strong_rules::on_time(bool leaves) {
       x->partition->serve_waiters(wall, now);
     }
     x->partition->on_time(wall, now, sender(*x));
+    announcer_.look_at(*x);
     if (auto roles = x->partition->wish(leaves, held_.origins[id.bucket].most_by(now), now))
       wanted.emplace(id, std::move(*roles));
     if (x->partition->is_busy() || x->has_waiters != x->partition->has_waiters())

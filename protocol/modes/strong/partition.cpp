@@ -82,6 +82,7 @@ void partition::begin_to_lead(monotonic now) {
   copy_.set_next_due(0); // A new primary removes at once what the last one left to expire.
   leader_ = std::make_unique<log_leader>(self_, leases_, copy_, store_, now, others_read_, limits_, window_);
   forget_clients();
+  has_unknown_changes_ = !roles_.deposed.empty();
   wants_disk_ = true; // To know that all of it is.
   load_replies(now);
 }

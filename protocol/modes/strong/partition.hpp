@@ -188,6 +188,8 @@ public:
   std::vector<key_change> take_changes();
   /// The keys that this primary has changed since the last commit that take_changes() has seen.
   std::optional<key_change> unreported_change() const;
+  /// True once, when the successor of a deposed primary has begun to serve. Any key may then have changed unreported.
+  bool take_unknown_changes();
   /// Since it was last asked.
   tally take_tally() { return std::exchange(tally_, {}); }
   // partition_checks.cpp: do the owners hold the same?
@@ -343,7 +345,7 @@ private:
   std::vector<std::pair<position, commands::key_event>> events_; // Each with the entry that has its change.
   std::vector<std::pair<position, key_change>> changes_;         // Likewise.
   std::function<bool()> changes_wanted_;
-  bool reports_changes_ = false;
+  bool reports_changes_ = false, has_unknown_changes_ = false;
   position reported_; // Changes up to here were committed at the last take_changes(), or are a former primary's.
 };
 

@@ -74,6 +74,10 @@ std::optional<key_change> partition::unreported_change() const {
   return open.keys.empty() ? std::nullopt : std::optional{std::move(open)};
 }
 
+bool partition::take_unknown_changes() {
+  return has_unknown_changes_ && leader_ && leader_->ready() && std::exchange(has_unknown_changes_, false);
+}
+
 std::vector<key_change> partition::take_changes() {
   std::vector<key_change> committed;
   if (!leader_)

@@ -145,6 +145,20 @@ TEST_F(LonePrimary, ReportsCommittedChangesEvenIfNobodyWantedThemWhenTheyRan) {
   EXPECT_FALSE(x.unreported_change());
 }
 
+TEST_F(LonePrimary, ReportsUnknownChangesOnceItServesInPlaceOfADeposedOne) {
+  auto unknown_at = [&](std::chrono::seconds time) {
+    x.on_sync();
+    x.on_disk(time, {});
+    return x.take_unknown_changes();
+  };
+  x.on_ring({{2, 2, self, {self}, {node_id{1}}}, {self}, {self}, self}, now);
+  EXPECT_FALSE(unknown_at(now)) << "the deposed one may still read";
+  EXPECT_TRUE(unknown_at(10 * now));
+  EXPECT_FALSE(unknown_at(11 * now));
+  x.on_ring({{3, 3, self, {self}}, {self}, {self}, self}, 12 * now);
+  EXPECT_FALSE(unknown_at(20 * now)) << "nobody was deposed";
+}
+
 TEST_F(LonePrimary, GivesALargeReplyAgainFromItsLog) {
   lead();
   auto ask = [&](uint64_t number, const arguments& command) {
