@@ -17,6 +17,10 @@
 
 namespace crema {
 
+namespace protocol {
+struct node_condition;
+}
+
 // clang-format off
 
 /// Client requests, from their turn to their reply (request_desk). One or a few per node; each request lives in one.
@@ -118,6 +122,7 @@ using node_messages =
             join_request,                            // To the ring manager.
             sync_point_query, repair_query,          // To handoff.
             count_query,                             // To a coordinator.
+            reminder,                                // From itself: the vital signs are due.
             script_query,                            // To the gossiper.
             publication, client_note,                // From the gateway; to the gossiper.
             look_elsewhere, tick,
@@ -204,10 +209,10 @@ struct node_options {
   std::function<void(protocol::ring_ptr)> ring_changed;
   /// A peer is to be dialled there from now on. May be empty.
   std::function<void(node_id, const protocol::address&)> dial;
-  /// Why the node can serve no client, in words; empty: it can. Told when that changes. May be empty.
-  std::function<void(const std::string& why)> serves_nobody;
-  /// The buckets of which protocol::serves_bucket() holds. Told whenever that may have changed. May be empty.
-  std::function<void(std::set<bucket_id>)> served_buckets;
+  /// Told whenever the condition may have changed. May be empty.
+  std::function<void(const protocol::node_condition&)> condition;
+  /// Starts a write and a sync. `done` gets the error or an empty text, on any thread. May be empty.
+  std::function<void(std::function<void(std::string error)> done)> probe_disk;
   /// Which members are up, this node among them. Told when that changes. May be empty.
   std::function<void(std::set<std::string> names)> up;
   std::shared_ptr<storage::store> store;
@@ -223,8 +228,6 @@ struct node_options {
   std::function<void(node_id)> peer_said_hello;
   /// Receives the handles of the children once they are spawned: the backend's way in.
   std::function<void(const node_children& children)> spawned;
-  /// The node takes no requests of clients any more: `others` do ("n1 at 10.0.0.1:6401, ..."). Nothing: it does.
-  std::function<void(std::optional<std::string> others)> drained;
   /// The node is no member, and had no vote when it was one: it has nothing left to do.
   std::function<void(const std::string& why)> removed;
   /// Called once: every peer is up, or the node has waited for them long enough (ready_wait) and serves with those it

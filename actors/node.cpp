@@ -32,6 +32,8 @@ void spawn_children(node_self self) {
   st.env->leases->begin(st.env->self, directory.id, st.env->first_ring->epoch, st.env->own_time(), o.shards,
                         protocol::strong::lease_times::for_failover(st.env->config.peers.failover));
   st.env->awaited->locked()->begin(st.env->self, st.env->incarnation);
+  // Until the lease keeper runs, the node counts as standing still, so its primaries blame no backup for the silence.
+  st.env->leases->with([now = st.env->own_time()](protocol::strong::node_leases& x) { x.on_tick(now); });
   auto lane = [&o](size_t i) { return i < o.lanes.size() ? o.lanes[i] : nullptr; };
   for (size_t i = 0; i < o.shards; ++i)
     st.replicas.push_back(
@@ -137,7 +139,7 @@ void on_ring(node_self self, protocol::ring_ptr ring) {
     no_member_any_more(self);
   else if (std::exchange(st.left, false)) // By force, on the word of an operator who did not know.
     set_drained(self, false);
-  tell_reach(self);
+  update_condition(self);
 }
 
 template <class Message>
@@ -165,7 +167,8 @@ caf::behavior node(node_self self, env_ptr env, node_options options) {
   self->delayed_send(self, st.options.ready_wait, tick{});
   if (st.options.dial)
     self->delayed_send(self, st.look_next, look_elsewhere{});
-  tell_reach(self);
+  update_condition(self);
+  check_vitals(self);
   return behavior_of<node_messages>(
       [self](const hello& x) { return on_hello(self, x); },
       [self](const peer_linked& x) {
@@ -187,31 +190,26 @@ caf::behavior node(node_self self, env_ptr env, node_options options) {
         p = {false, false, x.why, p.epoch, false, p.release, 0, p.down_since, p.via};
         tell(self, self->state.link_listeners(), x);
         self->state.links.erase(x.node);
-        tell_reach(self);
-        if (self->state.drained)
-          tell_drained(self);
+        update_condition(self);
       },
       [self](const ring_published& x) { on_ring(self, x.ring); },
       [self](const peer_route& x) {
         if (auto found = self->state.peers.find(x.node); found != self->state.peers.end())
           found->second.via = x.via;
-        tell_reach(self);
+        update_condition(self);
       },
       [self](const peer_epoch& x) { peer_of(self, x.node).epoch = x.epoch; },
       [self](const peer_notice& x) {
         peer_of(self, x.node).release = x.release;
         peer_of(self, x.node).drained = x.drained;
-        if (self->state.drained)
-          tell_drained(self);
+        update_condition(self);
       },
       [self](const peer_liveness& x) {
         auto& p = peer_of(self, x.node);
         set_up(self, p, x.up && p.linked);
         p.why = x.why;
         self->send(self->state.handoff, x);
-        if (self->state.drained)
-          tell_drained(self);
-        tell_reach(self);
+        update_condition(self);
         become_ready(self, false);
       },
       [self](const address_notes& x) { on_addresses(self, x); }, [self](look_elsewhere) { on_look_elsewhere(self); },
@@ -225,7 +223,7 @@ caf::behavior node(node_self self, env_ptr env, node_options options) {
         if (self->state.options.ready)
           self->delayed_send(self, self->state.options.begin_wait, tick{});
       },
-      [self](const status_query& x) { on_status(self, x); },
+      [self](reminder) { check_vitals(self); }, [self](const status_query& x) { on_status(self, x); },
       [self](const sync_point_query& x) { self->send(self->state.handoff, x); },
       [self](const repair_query& x) { self->send(self->state.handoff, x); },
       [self](const topology_query& x) {

@@ -1,9 +1,7 @@
+#include "actors/condition_board.hpp"
 #include "actors/node_state.hpp"
-#include "config/address.hpp"
 #include "config/json_text.hpp"
 #include "messages/sentinel_board.hpp"
-#include "protocol/link/reach.hpp"
-#include "protocol/topology/topology_roles.hpp"
 
 #include <nlohmann/json.hpp>
 
@@ -13,62 +11,60 @@ namespace crema {
 
 namespace {
 
-/// Members that take requests.
-std::string others_that_serve(const node_state& st) {
-  std::string others;
-  for (const auto& m : st.ring->members) {
-    auto peer = st.peers.find(m.id);
-    if (peer == st.peers.end() || !peer->second.up || peer->second.drained ||
-        m.state == protocol::member_state::joining || m.state == protocol::member_state::gone)
-      continue;
-    others += fmt::format("{}{} at {}", others.empty() ? "" : ", ", m.name, config::to_string({m.host, m.resp_port}));
-  }
-  return others;
-}
-
-protocol::node_standing standing_of(const node_state& st) {
-  using protocol::node_standing;
-  const auto* me = st.ring->find(st.env->self);
-  if (st.drained || st.options.ready || me == nullptr || !me->votes())
-    return node_standing::absent;
-  std::set<node_id> up{st.env->self};
-  for (const auto& [node, peer] : st.peers)
+protocol::node_facts facts_of(const node_state& st) {
+  auto board = st.env->condition->get();
+  protocol::node_facts facts;
+  facts.self = st.env->self;
+  facts.starting = st.options.ready != nullptr;
+  facts.founding = st.begins;
+  facts.fault = std::move(board.fault);
+  facts.unfit_peers = std::move(board.unfit_peers);
+  facts.directories = std::move(board.directories);
+  facts.up = {facts.self};
+  if (st.drained)
+    facts.drained = {facts.self};
+  for (const auto& [node, peer] : st.peers) {
     if (peer.takes_requests())
-      up.insert(node);
-  if (protocol::cure_of_minority(*st.ring, [&up](node_id x) { return up.count(x) > 0; }).empty())
-    return node_standing::majority;
-  auto is_served = [&](const protocol::bucket& x) { return protocol::serves_bucket(*st.ring, x, up); };
-  const auto& buckets = st.ring->buckets;
-  return std::all_of(buckets.begin(), buckets.end(), is_served) ? node_standing::minority : node_standing::cut_off;
+      facts.up.insert(node);
+    else
+      facts.down[node] = peer.why;
+    if (peer.drained)
+      facts.drained.insert(node);
+  }
+  return facts;
 }
 
-/// Decides whether Sentinel clients may be sent to this node.
-void tell_standing(node_self self) {
-  const auto& st = self->state;
-  if (!st.env->sentinel)
-    return;
-  if (st.env->sentinel->change([standing = standing_of(st)](sentinel_state& x) { x.choice.set_standing(standing); }))
-    self->send(st.gossiper, own_drain{st.drained}); // The gossiper then sends its heartbeats at once.
+void tell_who_is_up(node_state& st) {
+  std::set<std::string> names{st.env->name};
+  for (const auto& [node, peer] : st.peers)
+    if (peer.up)
+      names.insert(st.env->name_of(node));
+  if (std::exchange(st.up, names) != names && st.options.up)
+    st.options.up(std::move(names));
 }
 
 } // namespace
 
-/// Clients are told whom to ask instead.
-void tell_drained(node_self self) {
+void update_condition(node_self self) {
   auto& st = self->state;
-  if (st.options.drained)
-    st.options.drained(st.drained ? std::optional{others_that_serve(st)} : std::nullopt);
+  st.facts = facts_of(st);
+  auto before = std::exchange(st.condition, protocol::assess(*st.ring, st.facts));
+  auto set_standing = [&st](sentinel_state& x) { x.choice.set_standing(st.condition.standing); };
+  auto has_new_ticket = st.env->sentinel && st.env->sentinel->change(set_standing);
+  if (has_new_ticket || before.drained != st.drained || before.fault.why != st.condition.fault.why)
+    self->send(st.gossiper, own_drain{st.drained}); // The gossiper then sends its heartbeats at once.
+  if (st.options.condition)
+    st.options.condition(st.condition);
+  tell_who_is_up(st);
 }
 
 void set_drained(node_self self, bool drained) {
   auto& st = self->state;
   if (std::exchange(st.drained, drained) != drained)
     st.env->log->info(drained ? "drained: clients are sent to others" : "takes requests of clients again");
-  tell_standing(self);
-  self->send(st.gossiper, own_drain{drained});
   for (const auto& replica : st.replicas) // Others are to be primaries.
     self->send(replica, own_drain{drained});
-  tell_drained(self);
+  update_condition(self);
 }
 
 /// It stops when others say that enough of them know it (on_hello): until then it may have to tell them. Who was
@@ -88,42 +84,10 @@ void no_member_any_more(node_self self) {
   set_drained(self, true);
 }
 
-/// Whoever reaches no quorum answers clients with nothing but errors. But the first node of a new cluster is well: the
-/// next one may be started only when it is.
-void tell_reach(node_self self) {
-  auto& st = self->state;
-  std::set<node_id> up{st.env->self};
-  std::set<std::string> names{st.env->name};
-  std::string missing;
-  for (const auto& [node, peer] : st.peers) {
-    if (peer.up)
-      names.insert(st.env->name_of(node));
-    if (peer.takes_requests())
-      up.insert(node);
-    else
-      missing += fmt::format("{}{} ({})", missing.empty() ? "" : ", ", st.env->name_of(node), peer.why);
-  }
-  auto why = st.begins || protocol::reaches_a_quorum(*st.ring, up) ? ""
-             : missing.empty()                                     ? "no partition has a primary"
-                                                                   : "no quorum: cannot reach " + missing;
-  if (st.options.served_buckets) {
-    std::set<bucket_id> served;
-    for (const auto& b : st.ring->buckets)
-      if (protocol::serves_bucket(*st.ring, b, up))
-        served.insert(b.id);
-    st.options.served_buckets(std::move(served));
-  }
-  if (std::exchange(st.serves_nobody, why) != why && st.options.serves_nobody)
-    st.options.serves_nobody(why);
-  if (std::exchange(st.up, names) != names && st.options.up)
-    st.options.up(std::move(names));
-  tell_standing(self);
-}
-
 void on_drain(node_self self, const topology_query& query) {
   auto& st = self->state;
   auto drain = query.order.what == topology_order::kind::drain;
-  auto others = others_that_serve(st);
+  auto others = st.condition.others;
   nlohmann::json told{{"node", st.env->name}, {"drained", drain}, {"others", others}};
   if (st.left)
     told = {{"error", st.env->name + " is no member of the cluster any more (allowed: drain and undrain members)"}};
@@ -144,7 +108,7 @@ void become_ready(node_self self, bool at_last) {
   if (!whole && !serves && !at_last)
     return;
   if (auto ready = std::exchange(self->state.options.ready, nullptr)) {
-    tell_standing(self);
+    update_condition(self);
     ready();
   }
 }

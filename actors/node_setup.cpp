@@ -1,6 +1,7 @@
 #include "actors/node_setup.hpp"
 
 #include "actors/awaited_replies.hpp"
+#include "actors/condition_board.hpp"
 #include "actors/interfaces.hpp"
 #include "base/bytes.hpp"
 #include "protocol/ring/claim_groups.hpp"
@@ -261,6 +262,7 @@ std::shared_ptr<node_env> make_env(config::cluster_config config, const std::str
     return std::chrono::nanoseconds{std::chrono::seconds{now.tv_sec}} + std::chrono::nanoseconds{now.tv_nsec};
   };
   env->awaited = std::make_shared<awaited_replies>();
+  env->condition = std::make_shared<condition_board>();
   env->first_ring = std::move(ring);
   return env;
 }

@@ -3,6 +3,7 @@
 
 #include "actors/errors.hpp"
 #include "actors/interfaces.hpp"
+#include "protocol/health/node_condition.hpp"
 
 #include <fmt/format.h>
 
@@ -49,12 +50,17 @@ struct node_state {
   protocol::monotonic started{};
   std::optional<vnodes_incomplete> incomplete; ///< Vnodes that do not serve yet; nothing: not known yet.
   bool waited = false;                         ///< Long enough for peers that are not there.
-  std::string serves_nobody;                   // Why; empty: it serves.
   std::set<std::string> up;                    // Names of members, as last told.
   bool begins = false;                         // It holds nothing yet, and has met nobody, nor was refused.
   static constexpr std::chrono::seconds look_first{3}, look_max{30};
   std::chrono::seconds look_next = look_first;
   std::map<node_id, size_t> places_tried;
+
+  protocol::fault_watch watch;
+  protocol::monotonic next_probe{}, lanes_asked{};
+  std::set<std::string> unanswered; // Names of coordinators and replicas that have not answered since then.
+  protocol::node_facts facts;
+  protocol::node_condition condition; // Follows from the facts.
 
   protocol::ring_ptr agreed; // As the ring manager has it.
   protocol::ring_ptr ring;   // With the addresses of today.
@@ -79,15 +85,18 @@ using node_self = caf::stateful_actor<node_state>*;
 caf::result<welcome> on_hello(node_self self, const hello& x);
 
 // node_service.cpp: does it serve clients, and whom are they sent to if not?
-void tell_drained(node_self self);
+/// Assesses the node anew, and tells the gateway, the Sentinel board and the peers.
+void update_condition(node_self self);
 void set_drained(node_self self, bool drained);
 void on_drain(node_self self, const topology_query& query);
 /// This node is no member of the newest ring.
 void no_member_any_more(node_self self);
-void tell_reach(node_self self);
 /// Commands of clients wait until it is: they would be refused while nobody serves their keys yet.
 /// @param at_last whatever is missing.
 void become_ready(node_self self, bool at_last);
+
+// node_vitals.cpp
+void check_vitals(node_self self);
 
 // node_addresses.cpp: where members are reached now.
 void tell_addresses(node_self self, const peer_linked& x, std::vector<address_note> notes);

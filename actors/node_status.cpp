@@ -54,19 +54,18 @@ nlohmann::json strong_json(const node_state& st, std::map<std::string, uint64_t>
   counters["time_unconfirmed"] = st.env->time_is_confirmed() ? 0 : 1;
   counters["disk_sync_ms"] = static_cast<uint64_t>(in_ms(st.env->leases->sync_times_of(st.env->self).recent));
   auto is_up = who_takes_requests(st);
-  auto minority = protocol::cure_of_minority(*st.ring, is_up);
+  auto able = st.facts.able(*st.ring);
   auto list = nlohmann::json::array();
   for (const auto& b : st.ring->buckets) {
     if (!b.has_primaries())
       continue;
-    auto found = protocol::condition_of(*st.ring, b, is_up);
+    auto found = protocol::condition_of(*st.ring, b, [&able](node_id x) { return able.count(x) > 0; });
     without_quorum += found.without_quorum.size();
     read_only += found.read_only.size();
     std::string lagging;
     for (const auto& [node, count] : found.lagging)
       lagging += fmt::format("{}{}: {}", lagging.empty() ? "" : ", ", st.env->name_of(node), count);
-    auto is_stuck = !found.without_quorum.empty() || !found.read_only.empty();
-    auto cure = is_stuck && !minority.empty() ? minority : protocol::cure_of(*st.ring, b, found);
+    auto cure = protocol::cure_of_bucket(*st.ring, b, st.facts);
     for (const auto& [node, count] : found.lagging)
       if (auto obstacle = obstacle_of(st, node);
           is_up(node) && !obstacle.empty() && cure.find(obstacle) == std::string::npos)
@@ -115,6 +114,8 @@ nlohmann::json status_json(node_self self) {
                        {"weight", m.weight},
                        {"partitions", owned[m.id]},
                        {"primaries", first[m.id]}});
+    if (auto fault = st.facts.fault_of(m.id); !fault.empty())
+      members.back()["unfit"] = std::move(fault);
     if (!p.up)
       members.back()["down_ms"] = in_ms(now - p.down_since);
   }
@@ -204,6 +205,9 @@ void on_status(node_self self, const status_query& query) {
   auto& st = self->state;
   auto all = std::make_shared<gathering>();
   all->status = status_json(self);
+  all->sums["unfit"] = st.condition.fault.why.empty() ? 0 : 1;
+  if (!st.condition.fault.why.empty())
+    all->status["unfit"] = st.condition.fault.why;
   if (auto strong = strong_json(st, all->sums); !strong.empty())
     all->status["strong"] = std::move(strong);
   if (auto why = blocked_by_absence(st); !why.empty())

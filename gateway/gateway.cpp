@@ -5,6 +5,7 @@
 #include "gateway/protected_mode.hpp"
 #include "gateway/resp/server.hpp"
 #include "gateway/sentinel/events.hpp"
+#include "protocol/health/node_condition.hpp"
 
 #include <prometheus/registry.h>
 #include <prometheus/text_serializer.h>
@@ -34,23 +35,12 @@ std::string metrics_page(resp::environment& env, const std::string& status_json)
   return prometheus::TextSerializer().Serialize(all);
 }
 
-/// Why GET /health is not ok; empty: it is.
-std::string not_serving(const resp::environment& env) {
-  if (env.drained())
-    return "drained";
-  if (!env.ready())
-    return "starting";
-  return env.opts().serves_nobody ? env.opts().serves_nobody() : "";
-}
-
 } // namespace
 
 struct gateway::implementation {
   implementation(options opts, client_backend& backend)
       : node(backend), env(with_defaults(std::move(opts))), clients(env, backend),
-        web(env, backend,
-            {[this] { return not_serving(env); },
-             [this](const std::string& json) { return metrics_page(env, json); }}) {}
+        web(env, backend, {[this](const std::string& json) { return metrics_page(env, json); }}) {}
 
   client_backend& node;
   resp::environment env;
@@ -108,11 +98,18 @@ void gateway::note_refused_in_script(std::string_view command) {
   implementation_->env.unsupported.note(command, "is not supported in scripts", "a script");
 }
 
-void gateway::ready() { implementation_->clients.ready(); }
-
-void gateway::drain(std::optional<std::string> others) {
-  implementation_->env.drain(std::move(others));
-  implementation_->clients.drained();
+void gateway::set_condition(const protocol::node_condition& condition) {
+  auto& own = *implementation_;
+  auto before = own.env.condition();
+  own.env.set_condition(condition);
+  if (before->starting && !condition.starting)
+    own.clients.ready();
+  auto steps_aside = condition.fault.steps_aside && !before->fault.steps_aside;
+  if (steps_aside || before->refuses_clients() != condition.refuses_clients())
+    own.clients.drained();
+  // A primary that has handed over may be unable to announce its last changes (change_announcer::before_ring).
+  if (steps_aside || (before->fault.why.empty() && !condition.fault.why.empty()))
+    own.env.peers.announce({protocol::key_change::of_everything()});
 }
 
 uint16_t gateway::resp_port() const { return implementation_->clients.port(); }

@@ -9,6 +9,10 @@
 #include <optional>
 #include <string>
 
+namespace crema::protocol {
+struct node_condition;
+}
+
 namespace crema::gateway {
 
 class gateway {
@@ -25,11 +29,10 @@ public:
   /// threads. Pops are waited for until their elements have been sent or pushed back. Blocks; the backend must still
   /// answer. May be called twice.
   void stop();
-  /// options::ready has become true: what clients have asked for so far is done now. Thread-safe.
-  void ready();
-  /// While `others` are named, which take requests: connections are closed behind the reply to a command, or, idle, a
-  /// second later; on new ones, only what operators ask is answered. Nothing: as before. Thread-safe.
-  void drain(std::optional<std::string> others);
+  /// Commands wait while the node starts. A drained node closes connections after their next reply, or idle ones a
+  /// second later. A node that steps aside closes them at once. Both answer only operators on new connections. Call it
+  /// from one thread at a time.
+  void set_condition(const protocol::node_condition& condition);
 
   /// A client of another node has published something. Thread-safe.
   void published(const std::string& channel, const std::string& text, bool sharded = false);

@@ -31,6 +31,7 @@ bool is_gauge(std::string_view name) {
                                          "sync_bytes_per_s_max",
                                          "syncs_running",
                                          "time_unconfirmed",
+                                         "unfit",
                                          "vnodes",
                                          "vnodes_incomplete",
                                          "waiting"};

@@ -103,18 +103,12 @@ struct options {
   bool slots_by_owner = false;        ///< As in the configuration.
   uint32_t partitions = 256;          ///< Contexts are bound to a partition.
   cluster_view cluster_now;           ///< At the start.
+  bool starting = false;              ///< The condition until the first gateway::set_condition().
   /// How long stop() lets commands in flight finish.
   std::chrono::milliseconds stop_grace{2000};
 
   std::function<bool(const std::string& level)> set_log_level; ///< false: no such level.
   std::function<std::string()> get_log_level;
-  std::function<bool()> ready; ///< Commands wait until then (gateway::ready()). Unset: at once.
-  /// Why no request can be served now although the node runs, for GET /health; empty: they can. From any thread.
-  std::function<std::string()> serves_nobody;
-  /// Whether the node reaches enough members for this bucket. From any thread. Unset: it does.
-  std::function<bool(bucket_id)> serves_bucket;
-  /// Which part of the node does not answer, for GET /live; empty: none. From any thread.
-  std::function<std::string()> stuck;
   /// As tls::credentials::ends_at(). From any thread. Unset: the node has no certificate.
   std::function<int64_t()> certificate_ends;
   /// The members that are up, this node among them. From any thread. Unset: all.

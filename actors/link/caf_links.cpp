@@ -44,14 +44,15 @@ struct node_id_module final : caf::actor_system::module {
 
 } // namespace
 
-void configure_caf(caf::actor_system_config& cfg, config::transport transport) {
+void configure_caf(caf::actor_system_config& cfg, config::transport transport, unsigned replicas) {
   caf::put(cfg.content, direct_transport_key, transport == config::transport::direct);
   register_messages(cfg);
   cfg.load<caf::io::middleman, links_loop>();
   cfg.load<node_id_module>();
   cfg.set("scheduler.policy", caf::atom("sharing"));
-  // The gossiper needs a thread for its leases even while all replicas and the ring manager wait for the disk.
-  cfg.set("scheduler.max-threads", size_t{2} + std::max(1U, std::thread::hardware_concurrency()));
+  // The gossiper and the node actor need a thread while all replicas, the ring manager and anti-entropy wait for the
+  // disk.
+  cfg.set("scheduler.max-threads", size_t{3} + std::max(replicas, std::thread::hardware_concurrency()));
   cfg.set("scheduler.max-throughput", size_t{100});
   cfg.set("middleman.heartbeat-interval", caf::timespan{std::chrono::milliseconds{500}});
   cfg.set("middleman.connection-timeout", caf::timespan{connection_timeout});

@@ -23,7 +23,8 @@
 namespace crema {
 
 /// Sets what a node needs of CAF: I/O module, node id per incarnation, heartbeats, timeouts, scheduler.
-void configure_caf(caf::actor_system_config& cfg, config::transport transport = config::transport::caf);
+void configure_caf(caf::actor_system_config& cfg, config::transport transport = config::transport::caf,
+                   unsigned replicas = 1);
 
 class caf_links {
 public:

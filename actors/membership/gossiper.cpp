@@ -1,4 +1,5 @@
 #include "actors/awaited_replies.hpp"
+#include "actors/condition_board.hpp"
 #include "actors/interfaces.hpp"
 #include "actors/membership/lease_keeper.hpp"
 #include "actors/membership/relay.hpp"
@@ -23,6 +24,7 @@ struct gossiper_state {
     uint64_t epoch_told = 0; // To coordinators.
     bool drained = false;    // As told to listeners; the next one as well.
     std::string release;
+    std::string unfit; // As on the condition board.
   };
   std::vector<caf::actor> listeners;  // Of who is up.
   std::vector<caf::actor> time_users; // And of times.
@@ -69,6 +71,7 @@ void beat(gossiper_self self, const gossiper_state::peer& peer) {
   h.stored = st.usage.stored;
   h.disk_free = st.usage.disk_free;
   h.drained = st.drained;
+  h.unfit = st.env->condition->fault().why;
   h.release = st.env->release;
   h.reaches = st.relays->reaches();
   h.expired_keys = st.env->expired->own;
@@ -162,8 +165,10 @@ void tell_progress(gossiper_self self, gossiper_state::peer& p, const heartbeat&
   if (st.ring_manager)
     self->send(st.ring_manager,
                peer_progress{h.from, h.epoch, {h.epoch_taken, h.to_get, h.got, h.former}, {h.stored, h.disk_free}});
-  if (std::tie(p.drained, p.release) != std::tie(h.drained, h.release)) {
-    st.env->leases->set_leaving(h.from, h.drained);
+  if (std::tie(p.drained, p.release, p.unfit) != std::tie(h.drained, h.release, h.unfit)) {
+    st.env->leases->set_leaving(h.from, h.drained || !h.unfit.empty());
+    st.env->condition->change([&h](auto& x) { x.unfit_peers[h.from] = h.unfit; });
+    p.unfit = h.unfit;
     p.drained = h.drained;
     p.release = h.release;
     for (const auto& listener : st.listeners)
@@ -291,6 +296,7 @@ caf::behavior gossiper(gossiper_self self, const env_ptr& env, std::vector<caf::
       },
       [self](const peer_unlinked& x) {
         self->state.peers.erase(x.node);
+        self->state.env->condition->change([&x](auto& board) { board.unfit_peers.erase(x.node); });
         on_peers_changed(self);
         publish(self, self->state.detector->unlinked(x.node, x.why, now(self)));
         self->state.leases->on_link(x.node, false);

@@ -1,5 +1,7 @@
 #include "actors/membership/lease_keeper.hpp"
 
+#include "actors/condition_board.hpp"
+
 #include <algorithm>
 #include <iterator>
 #include <tuple>
@@ -56,7 +58,8 @@ void lease_keeper::on_link(node_id node, bool linked) {
 bool lease_keeper::on_time() {
   runs_ = !ring_->roles.empty();
   auto now = env_->own_time();
-  auto hangs = env_->leases->disk_hangs(now);
+  steps_aside_ = env_->condition->fault().steps_aside;
+  auto hangs = now > env_->leases->oldest_sync().value_or(now) + protocol::strong::lease_times::sync_max;
   if (!std::exchange(disk_hangs_, hangs) && hangs)
     env_->log->warn("the disk does not finish a sync: strong buckets go on without this node until it has");
   auto disk = env_->leases->sync_times_of(env_->self);

@@ -34,14 +34,16 @@ public:
   bool on_time();
 
 private:
-  bool takes_part() const { return runs_ && !disk_hangs_ && env_->leases->is_named(*ring_, env_->self); }
+  bool takes_part() const {
+    return runs_ && !disk_hangs_ && !steps_aside_ && env_->leases->is_named(*ring_, env_->self);
+  }
   void tell_all(const lease_note& note);
   void take_over(node_id silent, monotonic now);
 
   env_ptr env_;
   port out_;
   protocol::ring_ptr ring_;
-  bool runs_ = false, disk_hangs_ = false, disk_is_slow_ = false;
+  bool runs_ = false, disk_hangs_ = false, disk_is_slow_ = false, steps_aside_ = false;
   std::set<node_id> listened_to_;
   std::map<node_id, monotonic> silent_; // Since when it could be taken over from.
   std::map<node_id, uint64_t> told_in_; // The epoch in which the log said so last: a minority proposes for ever.

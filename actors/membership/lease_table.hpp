@@ -97,9 +97,10 @@ public:
     std::lock_guard lock{mutex_};
     sync_times_[peer] = times;
   }
-  bool disk_hangs(monotonic now) const {
+  /// When the oldest sync began that a replica still waits for.
+  std::optional<monotonic> oldest_sync() const {
     std::lock_guard lock{mutex_};
-    return !syncs_.empty() && now > *syncs_.begin() + protocol::strong::lease_times::sync_max;
+    return syncs_.empty() ? std::nullopt : std::optional{*syncs_.begin()};
   }
 
   /// Calls `f` with the leases, which nobody else changes meanwhile. @pre begin()

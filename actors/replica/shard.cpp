@@ -116,8 +116,6 @@ void shard::begin_sync(const std::function<void(storage::status)>& done) {
   commit_.begin_sync();
   probes_disk_ = false;
   tell_partitions([](own_partitions& x) { x.on_sync(); });
-  if (vnodes_.ring().roles.empty())
-    return commit_.store().sync_later(done);
   auto since = env_->own_time();
   env_->leases->begin_sync(since);
   commit_.store().sync_later([env = env_, since, done](storage::status synced) {

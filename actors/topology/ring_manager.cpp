@@ -7,6 +7,7 @@
 #include "actors/awaited_replies.hpp"
 #include "actors/topology/ring_manager_state.hpp"
 
+#include "actors/condition_board.hpp"
 #include "config/json_text.hpp"
 #include "protocol/planted.hpp"
 
@@ -319,6 +320,7 @@ caf::behavior ring_manager(ring_manager_self self, const ring_manager_options& o
         auto& s = self->state;
         auto own = s.state.progress[s.env->self] = with_pops(self, x.what);
         s.state.directories = x.directories;
+        s.env->condition->change([&x](auto& board) { board.directories = x.directories; });
         s.first_met = x.first_met;
         if (x.bound_by >= protocol::seals_needed(s.agreed->voters().size()))
           seal(s);

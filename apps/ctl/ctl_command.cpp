@@ -30,7 +30,9 @@ int status(const ctl_options& options) {
   auto found = status_of(options.where, why);
   if (!found)
     return failed(why);
-  auto topology = ask_at({found->from}, {"KV.TOPOLOGY", "SHOW"}, no_topology);
+  auto topology = found->tree.contains("unfit") // Its ring manager may be waiting for the disk.
+                      ? std::nullopt
+                      : ask_at({found->from}, {"KV.TOPOLOGY", "SHOW"}, no_topology);
   if (options.json) {
     if (topology)
       found->tree["waiting"] = list_in(topology->tree, "waiting");

@@ -9,6 +9,7 @@
 #include "config/tls/credentials.hpp"
 #include "gateway/http/waiting_server.hpp"
 
+#include <atomic>
 #include <mutex>
 
 namespace crema {
@@ -38,8 +39,8 @@ struct process {
   std::shared_ptr<const config::peer_secret> secret;
   std::string recovery_password;
   node_hooks* hooks; ///< May be null.
-  std::shared_ptr<shared_value<std::string>> stuck = std::make_shared<shared_value<std::string>>();
-  service_manager manager{[stuck = stuck] { return stuck->get().empty(); }};
+  std::shared_ptr<std::atomic<bool>> is_live = std::make_shared<std::atomic<bool>>(true);
+  service_manager manager{[is_live = is_live] { return is_live->load(); }};
 
   std::shared_ptr<tls::credentials> tls_for_clients() const {
     return own_tls && own_tls->how().clients != tls::use::off ? own_tls : nullptr;

@@ -5,12 +5,12 @@
 #include "actors/backend.hpp"
 #include "actors/crash_report.hpp"
 #include "actors/interfaces.hpp"
-#include "actors/lane_watch.hpp"
 #include "actors/link/caf_links.hpp"
 #include "actors/loop/lanes.hpp"
 #include "actors/modes/factory.hpp"
 #include "actors/node_setup.hpp"
 #include "apps/node/certificate_watch.hpp"
+#include "apps/node/disk_probe.hpp"
 #include "apps/node/file_limit.hpp"
 #include "apps/node/join.hpp"
 #include "apps/node/logging.hpp"
@@ -24,6 +24,7 @@
 #include "config/share_of_memory.hpp"
 #include "gateway/dispatch/command_table.hpp"
 #include "gateway/gateway.hpp"
+#include "protocol/health/node_condition.hpp"
 #include "storage/data_directory.hpp"
 #include "storage/identity_file.hpp"
 #include "storage/keyspace_counter.hpp"
@@ -57,7 +58,7 @@ int refuse(const config::cluster_config& config, const std::vector<config::probl
 
 class caf_config : public caf::actor_system_config {
 public:
-  explicit caf_config(config::transport transport) { configure_caf(*this, transport); }
+  explicit caf_config(const config::cluster_config& x) { configure_caf(*this, x.peers.transport, x.storage.shards); }
 };
 
 uint64_t random_u64() {
@@ -160,7 +161,8 @@ int serve(const config::cluster_config& file, const config::cluster_config& conf
   }
   auto first_ring = env->addresses->in(*ring.ring);
 
-  caf_config caf_settings{config.peers.transport};
+  disk_probe probe{me.data_dir};
+  caf_config caf_settings{config};
   caf::actor_system system{caf_settings};
   lanes threads{system, config::lanes_of(config)};
   auto ready = std::make_shared<std::atomic<bool>>(false);
@@ -201,9 +203,11 @@ int serve(const config::cluster_config& file, const config::cluster_config& conf
   };
   env->sentinel = std::make_shared<sentinel_board>(env->self);
   env->learn_script = [clients_of_node](const script_news& x) { return clients_of_node.get()->learn_script(x); };
-  options.drained = [clients_of_node](std::optional<std::string> others) {
-    clients_of_node.get()->drain(std::move(others));
+  options.condition = [clients_of_node, &self](const protocol::node_condition& x) {
+    *self.is_live = !x.fault.needs_restart;
+    clients_of_node.get()->set_condition(x);
   };
+  options.probe_disk = [&probe](std::function<void(std::string)> done) { probe.start(std::move(done)); };
   auto may_stop = [log, store, stopping, removed](const std::string& why) {
     if (*stopping)
       return;
@@ -214,23 +218,14 @@ int serve(const config::cluster_config& file, const config::cluster_config& conf
   caf_links links{system, env, options.fatal, may_stop, {own_tls, self.secret}, threads.for_actors()};
   options.peer_said_hello = [&links](node_id peer) { links.nudge(peer); };
   options.dial = [&links](node_id peer, const protocol::address& at) { links.move(peer, at.host, at.peer_port); };
-  auto unwell = std::make_shared<shared_value<std::string>>();
-  options.serves_nobody = [unwell](const std::string& why) { unwell->set(why); };
-  auto served = std::make_shared<shared_value<std::set<bucket_id>>>();
-  options.served_buckets = [served](std::set<bucket_id> ids) { served->set(std::move(ids)); };
   auto up = std::make_shared<shared_value<std::set<std::string>>>();
   options.up = [up](std::set<std::string> names) { up->set(std::move(names)); };
   auto coordinators = std::make_shared<std::promise<std::vector<caf::actor>>>();
-  auto stuck = self.stuck;
-  options.spawned = [coordinators, stuck, &system](const node_children& all) {
-    coordinators->set_value(all.coordinators);
-    watch_lanes(system, all, [stuck](std::string what) { stuck->set(std::move(what)); });
-  };
-  options.ready = [ready, log, clients_of_node, &self] {
+  options.spawned = [coordinators](const node_children& all) { coordinators->set_value(all.coordinators); };
+  options.ready = [ready, log, &self] {
     *ready = true;
     self.manager.ready("serving");
     log->info("ready");
-    clients_of_node.get()->ready();
   };
   auto followed = std::make_shared<std::promise<caf::actor>>();
   auto published = std::make_shared<shared_value<protocol::ring_ptr>>();
@@ -248,14 +243,11 @@ int serve(const config::cluster_config& file, const config::cluster_config& conf
 
   auto gateway_options = gateway::make_options(config, me);
   gateway_options.cluster_now = gateway::view_of(first_ring);
-  gateway_options.serves_nobody = [unwell] { return unwell->get(); };
-  gateway_options.serves_bucket = [served](bucket_id id) { return served->get().count(id) > 0; };
-  gateway_options.stuck = [stuck] { return stuck->get(); };
+  gateway_options.starting = true;
   gateway_options.up = [up] { return up->get(); };
   gateway_options.version = CREMA_VERSION;
   gateway_options.set_log_level = [log](const std::string& level) { return set_log_level(*log, level); };
   gateway_options.get_log_level = [log] { return log_level(*log); };
-  gateway_options.ready = [ready] { return ready->load(); };
   gateway_options.log = log;
   gateway_options.tls = self.tls_for_clients();
   if (!self.recovery_password.empty()) {

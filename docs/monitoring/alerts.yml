@@ -27,8 +27,8 @@ groups:
         labels: {severity: page}
         annotations:
           summary: >-
-            {{ $value }} strong partitions have no quorum, so that requests for their keys fail: start the members that
-            `crema ctl status` shows as down.
+            {{ $value }} strong partitions have no quorum, so that requests for their keys fail: `crema ctl status` shows
+            what they wait for.
           docs: docs/guide/troubleshooting.md#is-the-cluster-healthy
 
       - alert: CremaStrongPartitionsReadOnly
@@ -40,6 +40,16 @@ groups:
             {{ $value }} strong partitions have fewer owners in sync than min_in_sync, so that writes to their keys fail:
             `crema ctl status` shows what they wait for.
           docs: docs/guide/consistency.md#strong-buckets
+
+      - alert: CremaNodeUnfit
+        expr: crema_node_unfit > 0
+        for: 2m
+        labels: {severity: page}
+        annotations:
+          summary: >-
+            {{ $labels.instance }} cannot serve because of its disk, its ring or a stuck thread: `crema ctl status` shows the
+            cause under unfit. Repair the disk, or restart or replace the node.
+          docs: docs/guide/troubleshooting.md#is-the-cluster-healthy
 
       - alert: CremaAgreementBlocked
         expr: max without (instance) (crema_node_agreement_blocked) > 0

@@ -15,10 +15,7 @@ void ask_for_json(call& c, node_request request) {
 result<void> run_kv_ready(call& c) {
   if (c.args.size() > 2)
     return wrong_arity(c.spec.name);
-  if (auto why = c.args.size() == 2 ? c.env.not_ready_for(c.args[1])
-                 : c.env.ready()    ? ""
-                                    : "ERR starting";
-      !why.empty())
+  if (auto why = c.args.size() == 2 ? c.env.not_ready_for(c.args[1]) : c.env.not_ready(); !why.empty())
     return fail(std::move(why));
   c.reply.ok();
   return {};
@@ -128,7 +125,7 @@ void add_node_commands(command_table& table) {
   // clang-format off
   table.add("kv", "connection", {
     {"kv.ready", -1, fast | no_auth, {}, run_kv_ready, "0.1.0",
-     "Reply OK if the node has started, or if it can serve [bucket] now"},
+     "Reply OK if the node has started and is fit, or if it can serve [bucket] now"},
   });
   table.add("kv", "", {
     {"kv.repair", -2, admin | for_operators, {}, run_kv_repair, "0.1.0",

@@ -1,6 +1,7 @@
 #include "gateway/context/environment.hpp"
 
 #include "gateway/dispatch/command_table.hpp"
+#include "protocol/health/node_condition.hpp"
 
 #include <algorithm>
 #include <cassert>
@@ -24,6 +25,9 @@ environment::environment(options opts)
   assert(!opts_.cluster_now.buckets.empty() && opts_.threads > 0);
   clients.give_ids_after(to_index(opts_.self) * client_ids_per_node);
   set_view(opts_.cluster_now);
+  protocol::node_condition first;
+  first.starting = opts_.starting;
+  set_condition(first);
   for (uint32_t i = 0; i < opts_.threads; ++i)
     statistics_.push_back(std::make_unique<statistics>(every_command().size()));
 }
@@ -79,29 +83,40 @@ uint64_t environment::total(counter statistics::*field) const {
   return sum;
 }
 
+void environment::set_condition(const protocol::node_condition& condition) {
+  std::atomic_store(&condition_, std::make_shared<const protocol::node_condition>(condition));
+  ready_ = !condition.starting;
+  drained_ = condition.refuses_clients();
+}
+
+std::string environment::not_ready() const {
+  auto now = condition();
+  if (!now->fault.why.empty())
+    return "ERR unfit: " + now->fault.why;
+  return now->starting ? "ERR starting" : "";
+}
+
 std::string environment::not_ready_for(std::string_view name_or_db) const {
   const auto* bucket = view().find_bucket(name_or_db);
   if (bucket == nullptr)
     return "ERR no such bucket '" + std::string(name_or_db.substr(0, 128)) + "'";
   if (drained())
     return drained_text();
-  if (!ready())
-    return "ERR starting";
-  if (opts_.serves_bucket && !opts_.serves_bucket(bucket->id))
-    return "NOQUORUM this node reaches too few members to serve the bucket";
-  return {};
-}
-
-void environment::drain(std::optional<std::string> others) {
-  std::lock_guard lock(others_mutex_);
-  others_ = others.value_or("");
-  drained_ = others.has_value();
+  if (auto why = not_ready(); !why.empty())
+    return why;
+  auto now = condition();
+  auto cure = now->unserved.find(bucket->id);
+  if (cure == now->unserved.end())
+    return {};
+  return "NOQUORUM this node reaches too few members to serve the bucket" +
+         (cure->second.empty() ? "" : ", which waits for " + cure->second);
 }
 
 std::string environment::drained_text() const {
-  std::lock_guard lock(others_mutex_);
-  return "DRAINED " + opts_.node +
-         " takes no requests now: " + (others_.empty() ? "and no other node is known that does" : "ask " + others_);
+  auto now = condition();
+  return "DRAINED " + opts_.node + " takes no requests now" +
+         (now->fault.why.empty() ? ": " : ", because " + now->fault.why + ": ") +
+         (now->others.empty() ? "and no other node is known that does" : "ask " + now->others);
 }
 
 } // namespace crema::gateway::resp

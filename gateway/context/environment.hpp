@@ -24,6 +24,10 @@
 #include <string_view>
 #include <vector>
 
+namespace crema::protocol {
+struct node_condition;
+}
+
 namespace crema::gateway::resp {
 
 /// A message of a channel.
@@ -55,13 +59,17 @@ public:
     if (opts_.settle && !seen.empty())
       opts_.settle(seen);
   }
-  bool ready() const { return !opts_.ready || opts_.ready(); }
-  /// Why clients of this bucket should use another node, as an error reply; empty: this one serves them.
-  std::string not_ready_for(std::string_view name_or_db) const;
 
-  /// While the node is drained, clients are to ask `others`, named in words; nothing: it is not drained.
-  void drain(std::optional<std::string> others);
+  /// Thread-safe.
+  std::shared_ptr<const protocol::node_condition> condition() const { return std::atomic_load(&condition_); }
+  void set_condition(const protocol::node_condition& condition);
+  /// The parts of the condition that every command looks at. A node that steps aside counts as drained.
+  bool ready() const { return ready_.load(); }
   bool drained() const { return drained_.load(std::memory_order_relaxed); }
+  /// Why clients should use another node, as an error reply; empty: this one has started and is fit.
+  std::string not_ready() const;
+  /// Likewise for the clients of one bucket, which also need its quorum.
+  std::string not_ready_for(std::string_view name_or_db) const;
   /// True while connections are closed after their replies, so that their clients look for another node.
   bool sends_clients_away() const { return drained() || cut_off.load(std::memory_order_relaxed); }
   /// What a client is told that wants something of it.
@@ -126,9 +134,8 @@ public:
   const uint64_t started_ms;
 
 private:
-  std::atomic<bool> drained_{false};
-  mutable std::mutex others_mutex_;
-  std::string others_;
+  std::shared_ptr<const protocol::node_condition> condition_;
+  std::atomic<bool> ready_{false}, drained_{false};
   options opts_;
   std::mutex mutex_;
   std::vector<std::unique_ptr<const cluster_view>> views_; ///< All there were: they are small, and change rarely.

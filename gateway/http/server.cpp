@@ -9,6 +9,7 @@
 #include "gateway/http/slow_requests.hpp"
 #include "gateway/http/web_page.hpp"
 #include "gateway/protected_mode.hpp"
+#include "protocol/health/node_condition.hpp"
 
 #include <boost/asio/steady_timer.hpp>
 #include <fmt/format.h>
@@ -85,10 +86,11 @@ struct server::implementation {
     case page::home:
       return to->answer(web_page_for(asked));
     case page::health:
+      return tell_ok_unless(to, not_ready(to->where(), env.condition()->why_not_healthy()));
     case page::ready:
-      return tell_ok_unless(to, [this, &to] { return not_ready(to->where()); });
+      return tell_ok_unless(to, not_ready(to->where(), env.condition()->why_not_ready()));
     case page::live:
-      return tell_ok_unless(to, env.opts().stuck);
+      return tell_ok_unless(to, env.condition()->why_not_live());
     case page::status:
       return tell_status(to);
     case page::metrics:
@@ -108,7 +110,8 @@ struct server::implementation {
     }
   }
 
-  std::string not_ready(const target& where) const {
+  /// @param of_node the answer if no bucket is named.
+  std::string not_ready(const target& where, const std::string& of_node) const {
     auto named = false;
     for (const auto& [name, value] : where.parameters)
       if (name == "bucket") {
@@ -116,11 +119,10 @@ struct server::implementation {
         if (auto why = env.not_ready_for(value); !why.empty())
           return why.substr(why.find(' ') + 1);
       }
-    return named ? "" : shown.not_ready();
+    return named ? "" : of_node;
   }
 
-  static void tell_ok_unless(const exchange_ptr& to, const std::function<std::string()>& find_fault) {
-    auto fault = find_fault ? find_fault() : "";
+  static void tell_ok_unless(const exchange_ptr& to, const std::string& fault) {
     to->answer(make_response(to->asked(), fault.empty() ? status::ok : status::service_unavailable, "text/plain",
                              fault.empty() ? "ok" : fault));
   }

@@ -14,8 +14,6 @@ namespace crema::gateway::http {
 
 /// What the pages for operators show. Called on the server's thread.
 struct pages {
-  /// /health and /ready: empty: 200 "ok", else 503 and this.
-  std::function<std::string()> not_ready;
   /// /metrics, as Prometheus text, from the status (empty, if it did not come in time).
   std::function<std::string(const std::string& json)> metrics;
 };

@@ -1,18 +1,11 @@
 // What a gateway thread does with all its connections.
 #include "gateway/resp/client_socket.hpp"
 #include "gateway/resp/worker.hpp"
+#include "protocol/health/node_condition.hpp"
 
 #include <algorithm>
 
 namespace crema::gateway::resp {
-
-void worker::drained() {
-  post([this] {
-    idle_timer_.cancel();
-    if (env_.sends_clients_away())
-      send_idle_away();
-  });
-}
 
 template <class F>
 void worker::for_each_session(F what) {
@@ -24,6 +17,19 @@ void worker::for_each_session(F what) {
     if (s->finished())
       destroy(*s);
   }
+}
+
+void worker::drained() {
+  post([this] {
+    idle_timer_.cancel();
+    if (env_.sends_clients_away())
+      send_idle_away();
+    if (env_.condition()->fault.steps_aside) // Commands in flight would only wait for their deadlines.
+      for_each_session([](client_socket& s) {
+        if (!s.asked_by_operator())
+          s.close();
+      });
+  });
 }
 
 void worker::ready() {

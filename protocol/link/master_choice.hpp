@@ -30,7 +30,7 @@ struct master_note {
 };
 
 enum class node_standing : uint8_t {
-  absent,   ///< Starting, joining, drained or removed.
+  absent,   ///< Starting, joining, drained, removed, or has stepped aside.
   cut_off,  ///< Reaches no majority, and cannot serve some bucket.
   minority, ///< Reaches no majority, but serves every bucket. It does not raise the floor.
   majority,

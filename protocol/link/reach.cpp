@@ -33,20 +33,15 @@ size_t count_served(const ring& ring, const std::vector<vnode_id>& vnodes, const
 
 } // namespace
 
-bool reaches_a_quorum(const ring& ring, const std::set<node_id>& up) {
-  for (const auto& b : ring.buckets) {
-    if (b.has_primaries()) {
-      if (count_served(ring, strong_vnodes(ring, b), up) > 0)
-        return true;
-      continue;
-    }
-    auto enough = std::min(b.r, b.w);
-    if (b.sloppy && up.size() >= enough) // Others stand in for owners.
+bool reaches_a_quorum(const ring& ring, const bucket& bucket, const std::set<node_id>& up) {
+  if (bucket.has_primaries())
+    return count_served(ring, strong_vnodes(ring, bucket), up) > 0;
+  auto enough = std::min(bucket.r, bucket.w);
+  if (bucket.sloppy && up.size() >= enough) // Others stand in for owners.
+    return true;
+  for (uint32_t p = 0; p < ring.partitions(); ++p)
+    if (count_up(ring.owners_of(static_cast<partition_id>(p), bucket.n), up) >= enough)
       return true;
-    for (uint32_t p = 0; p < ring.partitions(); ++p)
-      if (count_up(ring.owners_of(static_cast<partition_id>(p), b.n), up) >= enough)
-        return true;
-  }
   return false;
 }
 

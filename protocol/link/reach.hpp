@@ -8,8 +8,8 @@
 namespace crema::protocol {
 
 /// @param up members that can be asked, the node itself among them.
-/// @returns whether some key of some bucket can be read or written.
-bool reaches_a_quorum(const ring& ring, const std::set<node_id>& up);
+/// @returns whether some key of the bucket can be read or written.
+bool reaches_a_quorum(const ring& ring, const bucket& bucket, const std::set<node_id>& up);
 
 /// Whether more than half of the bucket's partitions can be read and written, at the latest after a failover. Some lost
 /// partitions do not count, because a load balancer would then take every node out of service.

@@ -58,6 +58,19 @@ tests:
         eval_time: 9m
         exp_samples: [{labels: '{alertname="CremaStrongPartitionsDown"}', value: 1}]
 
+  - name: One disk hangs for a minute, and later for good.
+    interval: 1m
+    input_series:
+      - {series: 'up{job="crema", instance="a"}', values: 1x20}
+      - {series: 'crema_node_unfit{job="crema", instance="a"}', values: 0 0 1 0 0 0 1x14}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing", severity="page"})
+        eval_time: 6m
+        exp_samples: []
+      - expr: count by (alertname) (ALERTS{alertstate="firing", severity="page"})
+        eval_time: 9m
+        exp_samples: [{labels: '{alertname="CremaNodeUnfit"}', value: 1}]
+
   - name: Both backups of some strong partitions are gone.
     interval: 1m
     input_series:

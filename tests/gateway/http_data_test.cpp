@@ -6,6 +6,7 @@
 #include "gateway/http/openapi.hpp"
 #include "gateway/http/problem.hpp"
 #include "gateway/http/routes.hpp"
+#include "tests/gateway/conditions.hpp"
 
 #include "dialogue.hpp"
 #include "memory_backend.hpp"
@@ -303,7 +304,7 @@ TEST(HttpGuard, KnowsTheNamesOfTheNode) {
 }
 
 TEST_F(HttpData, ADrainedNodeNamesTheOthers) {
-  gateway_->drain("n2 at h2:6401");
+  gateway_->set_condition(drained_for("n2 at h2:6401"));
   auto refused = ask("GET", "/buckets/default/keys/a");
   EXPECT_EQ(refused.status, 503);
   EXPECT_EQ(refused.parsed()["code"], "drained");

@@ -1,4 +1,5 @@
 #include "gateway/gateway.hpp"
+#include "tests/gateway/conditions.hpp"
 
 #include "dialogue.hpp"
 #include "memory_backend.hpp"
@@ -34,36 +35,39 @@ protected:
 };
 
 TEST_F(Http, HealthTellsWhetherTheNodeIsReady) {
-  std::atomic<bool> ready{false};
   auto opts = resp::test_options();
-  opts.ready = [&] { return ready.load(); };
+  opts.starting = true;
   start(opts);
   auto answer = get("/health");
   EXPECT_EQ(first_line(answer), "HTTP/1.0 503 Service Unavailable");
   EXPECT_EQ(body(answer), "starting");
-  ready = true;
+  gateway_->set_condition({});
   answer = get("/health");
   EXPECT_EQ(first_line(answer), "HTTP/1.0 200 OK");
   EXPECT_EQ(body(answer), "ok");
-  gateway_->drain("n2 at h:1");
+  gateway_->set_condition(drained_for("n2 at h:1"));
   answer = get("/health");
   EXPECT_EQ(first_line(answer), "HTTP/1.0 503 Service Unavailable");
   EXPECT_EQ(body(answer), "drained");
 }
 
 TEST_F(Http, HealthTellsWhyANodeThatRunsServesNobody) {
-  auto opts = resp::test_options();
-  opts.serves_nobody = [] { return "n2 refuses it: another cluster"; };
-  start(opts);
+  start();
+  protocol::node_condition condition;
+  condition.no_quorum = "n2 refuses it: another cluster";
+  gateway_->set_condition(condition);
   auto answer = get("/health");
   EXPECT_EQ(first_line(answer), "HTTP/1.0 503 Service Unavailable");
   EXPECT_EQ(body(answer), "n2 refuses it: another cluster");
 }
 
 TEST_F(Http, LiveNamesWhatIsStuck) {
-  auto opts = resp::test_options();
-  opts.stuck = [] { return "a lane"; };
-  start(opts);
+  start();
+  auto condition = unfit("a lane");
+  gateway_->set_condition(condition);
+  EXPECT_EQ(body(get("/live")), "ok");
+  condition.fault.needs_restart = true;
+  gateway_->set_condition(condition);
   auto answer = get("/live");
   EXPECT_EQ(first_line(answer), "HTTP/1.0 503 Service Unavailable");
   EXPECT_EQ(body(answer), "a lane");
@@ -79,10 +83,10 @@ TEST_F(Http, RefusesAVeryLongHeaderField) {
 
 TEST_F(Http, AnExceptionClosesOnlyItsConnection) {
   auto opts = resp::test_options();
-  opts.serves_nobody = []() -> std::string { throw std::runtime_error{"planted"}; };
+  opts.certificate_ends = []() -> int64_t { throw std::runtime_error{"planted"}; };
   opts.set_log_level = [](const std::string&) -> bool { throw std::runtime_error{"planted"}; };
   start(opts);
-  EXPECT_EQ(get("/health"), "");
+  EXPECT_EQ(get("/metrics"), "");
   EXPECT_EQ(body(get("/live")), "ok");
   test_client failing(gateway_->resp_port()), other(gateway_->resp_port());
   failing.send(resp::encoded({"CONFIG", "SET", "loglevel", "debug"}));

@@ -2,6 +2,7 @@
 #include "protocol/data/context.hpp"
 #include "protocol/modes/strong/request.hpp"
 #include "protocol/ring/slot.hpp"
+#include "tests/gateway/conditions.hpp"
 
 #include <gtest/gtest.h>
 
@@ -305,13 +306,15 @@ TEST(KvCommands, OptionsThatDoNotBelongAreSyntaxErrors) {
 }
 
 TEST(KvCommands, ReadyTellsWhetherTheNodeServes) {
-  bool ready = false;
   auto opts = test_options();
-  opts.ready = [&] { return ready; };
+  opts.starting = true;
   dialogue d(opts);
   EXPECT_EQ(d.call({"KV.READY"}), "-ERR starting\r\n");
-  ready = true;
+  d.env.set_condition({});
   EXPECT_EQ(d.call({"KV.READY"}), "+OK\r\n");
+  d.env.set_condition(unfit("the disk hangs"));
+  EXPECT_EQ(d.call({"KV.READY"}), "-ERR unfit: the disk hangs\r\n");
+  EXPECT_EQ(d.call({"KV.READY", "0"}), "-ERR unfit: the disk hangs\r\n");
 }
 
 TEST(KvCommands, SyncpointBeginsOneOrAsksAboutOne) {

@@ -1,5 +1,6 @@
 // The gateway on real loopback sockets, in front of a backend in memory.
 #include "gateway/gateway.hpp"
+#include "tests/gateway/conditions.hpp"
 
 #include "dialogue.hpp"
 #include "memory_backend.hpp"
@@ -94,9 +95,8 @@ TEST_F(Server, ServesAThousandConnectionsAtOnce) {
 }
 
 TEST_F(Server, OfANodeThatIsNotReadyKeepsCommandsUntilItIs) {
-  std::atomic<bool> ready{false};
   auto opts = test_options();
-  opts.ready = [&] { return ready.load(); };
+  opts.starting = true;
   start(opts);
   test_client client(port());
   expect_alive(client);
@@ -104,8 +104,7 @@ TEST_F(Server, OfANodeThatIsNotReadyKeepsCommandsUntilItIs) {
   EXPECT_EQ(client.receive(15), "-ERR starting\r\n");
   backend.hold();
   expect_alive(*std::make_unique<test_client>(port()));
-  ready = true;
-  gateway_->ready();
+  gateway_->set_condition({});
   EXPECT_TRUE(backend.wait_held(1)) << "not before";
   backend.release();
   EXPECT_EQ(client.receive(12), "+OK\r\n+PONG\r\n");
@@ -116,7 +115,7 @@ TEST_F(Server, OfADrainedNodeClosesConnectionsBehindTheirNextReply) {
   test_client before(port()), idle(port());
   expect_alive(before);
   expect_alive(idle);
-  gateway_->drain("n2 at h2:6401");
+  gateway_->set_condition(drained_for("n2 at h2:6401"));
   before.send(encoded({"SET", "k", "v"}) + encoded({"GET", "k"}));
   EXPECT_EQ(before.receive_all(), "+OK\r\n$1\r\nv\r\n");
   EXPECT_EQ(idle.receive_all(), "") << "a while later";
@@ -125,7 +124,7 @@ TEST_F(Server, OfADrainedNodeClosesConnectionsBehindTheirNextReply) {
 
 TEST_F(Server, OfADrainedNodeAnswersOnlyOperatorsOnNewConnections) {
   start();
-  gateway_->drain("n2 at h2:6401");
+  gateway_->set_condition(drained_for("n2 at h2:6401"));
   test_client late(port()), of_operator(port());
   late.send(encoded({"PING"}) + encoded({"SET", "k", "v"}));
   EXPECT_EQ(late.receive_all(), "-DRAINED n1 takes no requests now: ask n2 at h2:6401\r\n");
@@ -134,7 +133,7 @@ TEST_F(Server, OfADrainedNodeAnswersOnlyOperatorsOnNewConnections) {
     of_operator.send(encoded({"KV.TOPOLOGY", "show"}));
     EXPECT_EQ(of_operator.receive(expected.size()), expected);
   }
-  gateway_->drain(std::nullopt);
+  gateway_->set_condition({});
   expect_alive(of_operator);
   test_client after(port());
   expect_alive(after);
@@ -146,10 +145,32 @@ TEST_F(Server, OfADrainedNodeFinishesWhatIsInFlight) {
   test_client client(port());
   client.send(encoded({"SET", "k", "v"}) + encoded({"SET", "l", "w"}));
   EXPECT_TRUE(backend.wait_held(2));
-  gateway_->drain("");
+  gateway_->set_condition(drained_for(""));
   std::this_thread::sleep_for(std::chrono::milliseconds(1200)); // Longer than an idle one is left.
   backend.release();
   EXPECT_EQ(client.receive_all(), "+OK\r\n+OK\r\n");
+}
+
+TEST_F(Server, OfAnUnfitNodeKeepsItsClientsUntilItStepsAside) {
+  start();
+  test_client waiting(port()), of_operator(port());
+  std::string topology = "$11\r\n{\"epoch\":1}\r\n";
+  EXPECT_EQ(of_operator.call(encoded({"KV.TOPOLOGY", "show"}), topology.size()), topology);
+  auto condition = unfit("the disk hangs");
+  gateway_->set_condition(condition);
+  expect_alive(waiting);
+  backend.hold();
+  waiting.send(encoded({"SET", "k", "v"}));
+  EXPECT_TRUE(backend.wait_held(1));
+  condition.fault.steps_aside = true;
+  condition.others = "n2 at h2:6401";
+  gateway_->set_condition(condition);
+  EXPECT_EQ(waiting.receive_all(), "");
+  backend.release();
+  EXPECT_EQ(of_operator.call(encoded({"KV.TOPOLOGY", "show"}), topology.size()), topology);
+  test_client late(port());
+  late.send(encoded({"PING"}));
+  EXPECT_EQ(late.receive_all(), "-DRAINED n1 takes no requests now, because the disk hangs: ask n2 at h2:6401\r\n");
 }
 
 TEST_F(Server, SendsManyConnectionsRequestsAsOneBatch) {

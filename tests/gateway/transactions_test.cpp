@@ -41,7 +41,7 @@ TEST(Transactions, ExecAndDiscardNeedAMulti) {
 
 TEST(Transactions, ARefusedOneWaitsForNothing) {
   auto opts = test_options();
-  opts.ready = [] { return false; };
+  opts.starting = true;
   dialogue d(opts);
   EXPECT_EQ(d.call({"MULTI"}), refused_multi);
   EXPECT_TRUE(begins(d.call({"SET", "a", "1"}), "-ERR 'set' was not carried out")) << "else it would wait for the node";

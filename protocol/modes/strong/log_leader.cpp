@@ -347,8 +347,9 @@ bool log_leader::needs_an_epoch(monotonic now) const {
   if (resigning_ || std::any_of(asked_for_.begin(), asked_for_.end(), silent))
     return true;
   // An owner that follows and answers no beacon has given its word against this node. Then it answers again.
+  // An unfit one, which counts as leaving, stays silent in every epoch.
   return begun_ && now > changed_ + forgiven_after() && std::any_of(owners_.begin(), owners_.end(), [&](node_id node) {
-           return roles_.in_sync.count(node) == 0 && has_all(node) && silent(node) &&
+           return roles_.in_sync.count(node) == 0 && has_all(node) && silent(node) && !leases_.leaves(node) &&
                   leases_.has_lapsed(node, changed_, now);
          });
 }

@@ -18,22 +18,24 @@ ring four_nodes(bool sloppy) {
   return x;
 }
 
+bool serves_a_key(const ring& x, const std::set<node_id>& up) { return reaches_a_quorum(x, x.buckets.front(), up); }
+
 } // namespace
 
 TEST(Reach, ANodeAloneServesNobody) {
-  EXPECT_FALSE(reaches_a_quorum(four_nodes(false), {node_id{0}}));
-  EXPECT_FALSE(reaches_a_quorum(four_nodes(true), {node_id{0}}));
+  EXPECT_FALSE(serves_a_key(four_nodes(false), {node_id{0}}));
+  EXPECT_FALSE(serves_a_key(four_nodes(true), {node_id{0}}));
 }
 
 TEST(Reach, OnePartitionThatIsServedIsEnough) {
-  EXPECT_TRUE(reaches_a_quorum(four_nodes(false), {node_id{0}, node_id{1}}));
+  EXPECT_TRUE(serves_a_key(four_nodes(false), {node_id{0}, node_id{1}}));
 }
 
 TEST(Reach, ABucketThatReadsOneCopyIsServedByEachOwner) {
   auto ring = four_nodes(false);
   ring.buckets.front().r = 1;
   ring.buckets.front().w = 3;
-  EXPECT_TRUE(reaches_a_quorum(ring, {node_id{0}}));
+  EXPECT_TRUE(serves_a_key(ring, {node_id{0}}));
 }
 
 } // namespace crema::protocol::reach_test

@@ -1,0 +1,45 @@
+// What the other threads of a node contribute to its condition, and what they need to know of it. The node actor
+// decides (node_service.cpp). Nothing here waits for the disk or for a lane.
+#pragma once
+
+#include "base/types.hpp"
+#include "protocol/health/fault_watch.hpp"
+
+#include <map>
+#include <mutex>
+#include <string>
+
+namespace crema {
+
+/// Thread-safe.
+class condition_board {
+public:
+  struct entries {
+    protocol::own_fault fault;                                   ///< From the node actor.
+    std::map<node_id, std::string> unfit_peers;                  ///< From the gossiper.
+    std::map<node_id, uint64_t> directories;                     ///< From the ring manager.
+    std::optional<protocol::vital_signs::monotonic> probe_began; ///< While a probe of the disk is under way.
+    std::string probe_error;                                     ///< The result of the last probe.
+  };
+
+  entries get() const {
+    std::lock_guard lock{mutex_};
+    return entries_;
+  }
+  protocol::own_fault fault() const {
+    std::lock_guard lock{mutex_};
+    return entries_.fault;
+  }
+  /// Calls `edit(entries&)`.
+  template <class Edit>
+  void change(Edit edit) {
+    std::lock_guard lock{mutex_};
+    edit(entries_);
+  }
+
+private:
+  mutable std::mutex mutex_;
+  entries entries_;
+};
+
+} // namespace crema

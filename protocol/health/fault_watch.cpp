@@ -1,0 +1,47 @@
+#include "protocol/health/fault_watch.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace crema::protocol {
+
+fault_watch::monotonic fault_watch::waited(std::optional<monotonic> since, monotonic now) const {
+  return since ? now - std::max(*since, awake_since_) : monotonic{};
+}
+
+/// The disk comes first, because it also holds up lanes and rings.
+std::string fault_watch::cause_of(const vital_signs& signs, monotonic now) const {
+  if (!signs.disk_error.empty())
+    return "the disk fails: " + signs.disk_error;
+  if (waited(signs.sync_began, now) >= sync_max)
+    return "the disk does not complete a sync";
+  if (waited(signs.lane_asked, now) >= lane_max)
+    return signs.lane + " has not answered for " + std::to_string(lane_max.count()) + " s";
+  if (waited(behind_since_, now) >= adoption_max)
+    return "the node cannot adopt the ring that follows epoch " + std::to_string(epoch_);
+  return {};
+}
+
+const own_fault& fault_watch::on_tick(const vital_signs& signs, monotonic now) {
+  if (auto before = std::exchange(ticked_, now); !before || now > *before + gap_max)
+    awake_since_ = now;
+  if (std::exchange(epoch_, signs.epoch) != signs.epoch || signs.newest_epoch <= signs.epoch)
+    behind_since_ = now;
+  if (fault_.why.empty())
+    unfit_since_ = now;
+  if (fault_.why.empty() || !signs.others_serve)
+    replaceable_since_ = now;
+
+  auto cause = cause_of(signs, now);
+  auto persists = !cause.empty();
+  if (persists || waited(signs.sync_began, now) >= sync_slow)
+    calm_since_ = now;
+  if (persists || waited(calm_since_, now) >= recovery)
+    fault_.why = std::move(cause);
+  fault_.steps_aside = !fault_.why.empty() && signs.others_serve &&
+                       (fault_.steps_aside || (persists && now >= replaceable_since_ + aside_after));
+  fault_.needs_restart = persists && (waited(signs.lane_asked, now) >= lane_max || now >= unfit_since_ + restart_after);
+  return fault_;
+}
+
+} // namespace crema::protocol

@@ -1,0 +1,64 @@
+// Decides whether a node has a fault of its own, from how long its disk, its lanes and its ring keep it waiting.
+//
+//            a wait is too long            others could serve for 2 s
+//   fit ──────────────────────────▶ unfit ────────────────────────────▶ steps aside
+//    ▲                               │  ▲──────── they cannot ─────────────│
+//    └───────────────────────────────┴──────── 3 s without a long wait ────┘
+//
+// The two seconds let peers report a fault that has struck them too, so that no client is sent away in vain.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <tuple>
+
+namespace crema::protocol {
+
+struct own_fault {
+  std::string why;            ///< Empty: the node is fit.
+  bool steps_aside = false;   ///< The node leaves its clients and its roles to the others.
+  bool needs_restart = false; ///< The fault is unlikely to end by itself.
+
+  friend bool operator==(const own_fault& a, const own_fault& b) {
+    return std::tie(a.why, a.steps_aside, a.needs_restart) == std::tie(b.why, b.steps_aside, b.needs_restart);
+  }
+};
+
+struct vital_signs {
+  using monotonic = std::chrono::nanoseconds;
+  std::optional<monotonic> sync_began; ///< The oldest sync that has not returned.
+  std::string disk_error;              ///< The result of the last probe.
+  std::optional<monotonic> lane_asked; ///< The oldest question that a coordinator or replica has not answered,
+  std::string lane;                    ///< and that actor's name.
+  uint64_t epoch = 0;                  ///< The epoch that this node has adopted,
+  uint64_t newest_epoch = 0;           ///< and the newest one of its peers.
+  bool others_serve = false;           ///< node_condition::others_serve.
+};
+
+class fault_watch {
+public:
+  using monotonic = vital_signs::monotonic;
+  static constexpr std::chrono::milliseconds interval{250};
+  static constexpr std::chrono::seconds probe_interval{1}, sync_max{4}, lane_max{10}, adoption_max{20};
+  static constexpr std::chrono::seconds aside_after{2}, restart_after{30};
+  /// A fault ends after `recovery` in which no sync has taken `sync_slow`.
+  static constexpr std::chrono::seconds recovery{3}, sync_slow{2};
+  /// After a longer gap between two ticks the whole process has stood still, and all waits count from zero.
+  static constexpr std::chrono::seconds gap_max{2};
+
+  /// Called every `interval`.
+  const own_fault& on_tick(const vital_signs& signs, monotonic now);
+
+private:
+  monotonic waited(std::optional<monotonic> since, monotonic now) const;
+  std::string cause_of(const vital_signs& signs, monotonic now) const;
+
+  own_fault fault_;
+  uint64_t epoch_ = 0;
+  std::optional<monotonic> ticked_;
+  monotonic awake_since_{}, behind_since_{}, unfit_since_{}, calm_since_{}, replaceable_since_{};
+};
+
+} // namespace crema::protocol

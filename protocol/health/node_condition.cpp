@@ -1,0 +1,146 @@
+#include "protocol/health/node_condition.hpp"
+
+#include "base/text.hpp"
+#include "protocol/link/reach.hpp"
+#include "protocol/topology/topology_force.hpp"
+#include "protocol/topology/topology_roles.hpp"
+
+#include <algorithm>
+
+namespace crema::protocol {
+
+namespace {
+
+std::function<bool(node_id)> is_one_of(const std::set<node_id>& nodes) {
+  return [&nodes](node_id x) { return nodes.count(x) > 0; };
+}
+
+void append_part(std::string& text, const char* separator, const std::string& part) {
+  if (!part.empty())
+    text += (text.empty() ? "" : separator) + part;
+}
+
+std::set<node_id> fit_members(const node_facts& facts) {
+  std::set<node_id> fit;
+  for (auto node : facts.up)
+    if (facts.fault_of(node).empty())
+      fit.insert(node);
+  return fit;
+}
+
+node_standing standing_among(const ring& ring, const std::set<node_id>& up) {
+  if (cure_of_minority(ring, is_one_of(up)).empty())
+    return node_standing::majority;
+  auto is_served = [&](const bucket& x) { return serves_bucket(ring, x, up); };
+  return std::all_of(ring.buckets.begin(), ring.buckets.end(), is_served) ? node_standing::minority
+                                                                          : node_standing::cut_off;
+}
+
+std::string addresses_for_clients(const ring& ring, const node_facts& facts, const std::set<node_id>& peers) {
+  std::string text;
+  for (const auto& m : ring.members) {
+    if (peers.count(m.id) == 0 || facts.drained.count(m.id) > 0 || m.state == member_state::joining ||
+        m.state == member_state::gone)
+      continue;
+    auto host = m.host.find(':') == std::string::npos ? m.host : "[" + m.host + "]";
+    append_part(text, ", ", m.name + " at " + host + ":" + std::to_string(m.resp_port));
+  }
+  return text;
+}
+
+std::string cure_of_faults(const ring& ring, const node_facts& facts) {
+  std::string text;
+  for (const auto& m : ring.members)
+    if (auto why = facts.fault_of(m.id); !why.empty())
+      append_part(text, "; ", m.name + " to recover or to be replaced (" + why + ")");
+  return text;
+}
+
+std::string why_no_quorum(const ring& ring, const node_facts& facts, const std::string& strong_outage) {
+  std::string missing;
+  for (const auto& m : ring.members)
+    if (auto down = facts.down.find(m.id); down != facts.down.end())
+      append_part(missing, ", ", m.name + " (" + down->second + ")");
+  if (!missing.empty())
+    return "no quorum: cannot reach " + missing;
+  if (!strong_outage.empty())
+    return strong_outage;
+  auto faults = cure_of_faults(ring, facts);
+  return faults.empty() ? "no partition has a primary" : "no quorum: requests wait for " + faults;
+}
+
+} // namespace
+
+std::string node_facts::fault_of(node_id node) const {
+  if (node == self)
+    return fault.why;
+  auto found = unfit_peers.find(node);
+  return found != unfit_peers.end() && up.count(node) > 0 ? found->second : "";
+}
+
+std::set<node_id> node_facts::able(const ring& ring) const {
+  auto nodes = fit_members(*this);
+  for (const auto& m : ring.members)
+    if (auto known = directories.find(m.id);
+        m.directory != 0 && known != directories.end() && known->second != m.directory)
+      nodes.erase(m.id);
+  return nodes;
+}
+
+std::string node_condition::why_not_ready() const {
+  return drained ? "drained" : !fault.why.empty() ? fault.why : starting ? "starting" : no_quorum;
+}
+
+std::string node_condition::why_not_healthy() const {
+  auto why = why_not_ready();
+  return why.empty() ? strong_outage : why;
+}
+
+std::string cure_of_bucket(const ring& ring, const bucket& bucket, const node_facts& facts) {
+  auto cure = cure_of(ring, bucket, condition_of(ring, bucket, is_one_of(facts.up)));
+  auto able = facts.able(ring);
+  if (auto found = condition_of(ring, bucket, is_one_of(able)); found.without_quorum.empty() && found.read_only.empty())
+    return cure;
+  if (auto minority = cure_of_minority(ring, is_one_of(facts.up)); !minority.empty())
+    return minority;
+  if (lacks_named_majority(ring, facts.directories))
+    return "the members with new or copied data directories to be admitted. The others are no majority, so run `crema "
+           "ctl force-epoch new-disks`, which says what is lost";
+  append_part(cure, "; ", cure_of_faults(ring, facts));
+  return cure;
+}
+
+node_condition assess(const ring& ring, const node_facts& facts) {
+  node_condition x;
+  x.starting = facts.starting;
+  x.drained = facts.drained.count(facts.self) > 0;
+  x.fault = facts.fault;
+
+  // Unfit peers do not lower the standing: clients of a cluster whose disks all hang have nowhere better to go.
+  const auto* me = ring.find(facts.self);
+  auto is_absent = x.starting || x.refuses_clients() || me == nullptr || !me->votes();
+  x.standing = is_absent ? node_standing::absent : standing_among(ring, facts.up);
+
+  auto fit = fit_members(facts);
+  auto able = facts.able(ring);
+  auto serves_a_key = facts.founding; // The next node of a new cluster may be started only when the first is ready.
+  for (const auto& b : ring.buckets) {
+    const auto& counted = b.has_primaries() ? able : b.durability == durability::fsync ? fit : facts.up;
+    serves_a_key = serves_a_key || reaches_a_quorum(ring, b, counted);
+    if (serves_bucket(ring, b, counted))
+      continue;
+    const auto& cure = x.unserved[b.id] =
+        b.has_primaries() ? cure_of_bucket(ring, b, facts) : cure_of_faults(ring, facts);
+    if (b.has_primaries() && x.strong_outage.empty() && ring.roles.count(strong_vnodes(ring, b).front()) > 0)
+      x.strong_outage = "bucket " + b.name + " has no quorum" + (cure.empty() ? "" : ", and waits for " + cure);
+  }
+  if (!serves_a_key)
+    x.no_quorum = why_no_quorum(ring, facts, x.strong_outage);
+
+  fit.erase(facts.self);
+  x.others = addresses_for_clients(ring, facts, fit);
+  x.others_serve = !x.others.empty() && standing_among(ring, fit) != node_standing::cut_off;
+  return x;
+}
+
+} // namespace crema::protocol

@@ -1,0 +1,57 @@
+// The one answer to "can this node serve?". Readiness, the Sentinel role, client connections and the status all follow
+// from it (docs/internals/clients.md, "A node's condition").
+#pragma once
+
+#include "protocol/health/fault_watch.hpp"
+#include "protocol/link/master_choice.hpp"
+#include "protocol/ring/ring.hpp"
+
+#include <map>
+#include <set>
+#include <string>
+
+namespace crema::protocol {
+
+/// What a node knows of itself and of the other members.
+struct node_facts {
+  node_id self{};
+  bool starting = false;
+  bool founding = false;                      ///< The node holds nothing yet and has met no peer.
+  std::set<node_id> up;                       ///< Members that requests reach, this node among them.
+  std::map<node_id, std::string> down;        ///< The other members, with the reason.
+  std::set<node_id> drained;                  ///< This node too, if it is.
+  own_fault fault;                            ///< This node's.
+  std::map<node_id, std::string> unfit_peers; ///< Their own_fault::why.
+  std::map<node_id, uint64_t> directories;    ///< The data directories that members run with, as far as known.
+
+  /// Empty if the member is fit or down.
+  std::string fault_of(node_id node) const;
+  /// The members that count for strong buckets: they are up and fit, and have the disk that the ring names.
+  std::set<node_id> able(const ring& ring) const;
+};
+
+/// The defaults describe a node that serves everything.
+struct node_condition {
+  bool starting = false;
+  bool drained = false;
+  own_fault fault;
+  node_standing standing = node_standing::majority;
+  std::string no_quorum;                     ///< Why the node can serve no key at all; empty: it can.
+  std::map<bucket_id, std::string> unserved; ///< Buckets for which serves_bucket() fails, with the cure if known.
+  std::string strong_outage;                 ///< Describes a strong bucket among them that has served before.
+  std::string others;                        ///< Where clients can go instead: "n2 at 10.0.0.2:6401, ...".
+  bool others_serve = false;                 ///< The fit peers could do without this node.
+
+  bool refuses_clients() const { return drained || fault.steps_aside; }
+  /// The texts of /ready, /health and /live; empty: ok.
+  std::string why_not_ready() const;
+  std::string why_not_healthy() const;
+  std::string why_not_live() const { return fault.needs_restart ? fault.why : ""; }
+};
+
+node_condition assess(const ring& ring, const node_facts& facts);
+
+/// What a strong bucket waits for in order to serve all requests again, and what an operator can do. Empty: nothing.
+std::string cure_of_bucket(const ring& ring, const bucket& bucket, const node_facts& facts);
+
+} // namespace crema::protocol

@@ -1,0 +1,103 @@
+#include "protocol/health/node_condition.hpp"
+#include "protocol/topology/topology_roles.hpp"
+
+#include <gtest/gtest.h>
+
+namespace crema::protocol::node_condition_test {
+namespace {
+
+constexpr node_id a{0}, b{1}, c{2};
+
+/// Node a of three, which own all partitions of an eventual bucket and a strong one.
+class NodeCondition : public testing::Test {
+protected:
+  NodeCondition() {
+    cluster.epoch = 2;
+    for (uint32_t i = 0; i < 3; ++i)
+      cluster.members.push_back({node_id{i}, std::string(1, static_cast<char>('a' + i)), "h", "", 1, 0, 0, 100 + i});
+    cluster.next_id = 3;
+    cluster.owners.assign(8, {a, b, c});
+    cluster.since.assign(8, 2);
+    cluster.buckets.resize(2);
+    cluster.buckets[0].durability = durability::interval;
+    cluster.buckets[1].name = "app";
+    cluster.buckets[1].id = 1;
+    cluster.buckets[1].mode = bucket_mode::strong;
+    cluster = deal_roles(cluster).value();
+    facts.self = a;
+    facts.up = {a, b, c};
+  }
+  node_condition now() const { return assess(cluster, facts); }
+  bool cure_mentions(const char* words) const { return now().unserved.at(1).find(words) != std::string::npos; }
+
+  ring cluster;
+  node_facts facts;
+};
+
+} // namespace
+
+TEST_F(NodeCondition, OneUnfitPeerIsLeftOutAndChangesNothingElse) {
+  facts.unfit_peers = {{b, "the disk hangs"}, {c, ""}};
+  EXPECT_EQ(now().why_not_healthy(), "");
+  EXPECT_TRUE(now().unserved.empty());
+  EXPECT_EQ(now().others, "c at h:0");
+  EXPECT_FALSE(now().others_serve);
+}
+
+TEST_F(NodeCondition, AnUnfitNodeKeepsItsRoleUntilItStepsAside) {
+  facts.fault.why = "the disk hangs";
+  EXPECT_EQ(now().why_not_ready(), "the disk hangs");
+  EXPECT_EQ(now().why_not_live(), "");
+  EXPECT_TRUE(now().others_serve && !now().refuses_clients());
+  EXPECT_EQ(now().standing, node_standing::majority);
+  facts.fault.steps_aside = true;
+  EXPECT_TRUE(now().refuses_clients());
+  EXPECT_EQ(now().standing, node_standing::absent);
+}
+
+TEST_F(NodeCondition, DrainedPeersCannotTakeClients) {
+  facts.drained = {b, c};
+  EXPECT_FALSE(now().others_serve);
+}
+
+TEST_F(NodeCondition, TwoUnfitPeersStopTheStrongBucketAndSendNoClientAway) {
+  facts.unfit_peers = {{b, "the disk hangs"}, {c, "a lane is stuck"}};
+  EXPECT_EQ(now().why_not_ready(), "") << "the eventual bucket is served";
+  EXPECT_EQ(now().why_not_healthy(), "bucket app has no quorum, and waits for b to recover or to be replaced (the disk "
+                                     "hangs); c to recover or to be replaced (a lane is stuck)");
+  EXPECT_EQ(now().standing, node_standing::majority);
+}
+
+TEST_F(NodeCondition, AnUnfitPrimaryWithoutASuccessorStopsItsBucket) {
+  for (auto& [vnode, roles] : cluster.roles)
+    roles.in_sync = {roles.primary = b};
+  EXPECT_TRUE(now().unserved.empty());
+  facts.unfit_peers = {{b, "the disk hangs"}};
+  EXPECT_TRUE(cure_mentions("b to recover"));
+}
+
+TEST_F(NodeCondition, TwoNewDisksStopTheStrongBucket) {
+  facts.directories = {{a, 100}, {b, 7}, {c, 102}};
+  EXPECT_EQ(now().why_not_healthy(), "");
+  facts.directories[c] = 8;
+  EXPECT_NE(now().why_not_healthy(), "");
+  EXPECT_TRUE(cure_mentions("force-epoch new-disks"));
+}
+
+TEST_F(NodeCondition, ALostMajorityIsNoReasonForARestart) {
+  facts.up = {a};
+  facts.down = {{b, "refused"}, {c, "silent"}};
+  EXPECT_EQ(now().why_not_ready(), "no quorum: cannot reach b (refused), c (silent)");
+  EXPECT_EQ(now().why_not_live(), "");
+  EXPECT_EQ(now().standing, node_standing::cut_off);
+  EXPECT_TRUE(cure_mentions("force-epoch remove b c"));
+}
+
+TEST_F(NodeCondition, TheFirstNodeOfANewClusterIsHealthy) {
+  cluster.roles.clear();
+  facts.up = {a};
+  facts.founding = true;
+  EXPECT_EQ(now().why_not_healthy(), "");
+}
+
+} // namespace crema::protocol::node_condition_test
