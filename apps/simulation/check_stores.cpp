@@ -349,6 +349,8 @@ void check_settled(const evidence& e, size_t node, const std::map<std::string, u
   };
   if (counters.count("in_flight") == 0 || count("status_unanswered") > 0)
     out.push_back({"bounded memory", fmt::format("{} does not tell its counters: an actor is stuck", name), {}});
+  if (count("unfit") > 0)
+    out.push_back({"serves again after faults", name + " still calls itself unfit", {}});
   for (const auto* counter :
        {"in_flight", "waiting", "repairs_waiting", "syncs_running", "vnodes_incomplete", "hint_vnodes", "dots_behind"})
     if (count(counter) > 0)

@@ -89,13 +89,17 @@ void fault_planner::strike_later(fault& f, sim_time end, uint64_t often) {
   });
 }
 
-void fault_planner::end_all() {
+sim_time fault_planner::end_all() {
   scene_->over = true;
   w_.trace("faults end");
   for (auto& f : faults_)
     f->end();
   scene_->set_clocks_right();
-  bring_back(80);
+  sim_time hangs{};
+  for (const auto& slow : scene_->log.slow_disks)
+    hangs = std::max(hangs, slow.to - w_.now());
+  bring_back(80 + static_cast<uint64_t>(hangs / milliseconds{500}));
+  return hangs;
 }
 
 /// A node may still be about to die, or to stop, when the faults end.

@@ -59,8 +59,8 @@ public:
   void found_expired();
   /// The node is dead for good, with its disk. settle() removes it.
   void destroy(size_t node);
-  /// Ends every fault and starts every node.
-  void end_all();
+  /// Ends every fault and starts every node. @returns for how long a disk still hangs, which nothing can cut short.
+  sim_time end_all();
   /// After that, each second. @returns what changes of the members still wait for, in words.
   std::string settle();
   const fault_log& log() const;

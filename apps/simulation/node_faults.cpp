@@ -212,7 +212,7 @@ public:
     case 4:
       return fill(n);
     case 6:
-      return s_.w.stall_writes(n, milliseconds{random.between(10, 3000)});
+      return random.one_in(2) ? hang(n) : s_.w.stall_writes(n, milliseconds{random.between(10, 3000)});
     case 5:
       if (s_.disks_left > 0) {
         switch (random.below(3)) {
@@ -286,6 +286,14 @@ private:
       return;
     s_.w.fill_disk(n);
     s_.after(milliseconds{s_.random.between(100, 40'000)}, [this, n] { s_.w.free_disk(n); });
+  }
+  /// For longer than any deadline. Syncs hang, and sometimes writes do too.
+  void hang(size_t n) {
+    milliseconds duration{s_.random.between(30'000, 70'000)};
+    s_.log.slow_disks.push_back({n, s_.w.now(), s_.w.now() + duration});
+    s_.w.hang_disk(n, duration);
+    if (s_.random.one_in(3))
+      s_.w.stall_writes(n, duration);
   }
   void set_speed(size_t n, milliseconds per_sync) {
     if (slow_since_[n] >= sim_time{})

@@ -86,14 +86,14 @@ public:
   void agreed(const std::string& record) override { world_.on_record(node_, record); }
   void synced() override { world_.on_sync(node_); }
   void block_in_sync() override {
-    if (world_.nodes[node_].sync_time.count() > 0)
-      world_.loop.block(world_.nodes[node_].sync_time);
+    if (auto time = sync_time(); time.count() > 0)
+      world_.loop.block(time);
   }
   bool has_room() const override { return world_.now() >= world_.nodes[node_].room_at; }
   void block_for_room() override { world_.loop.block(world_.nodes[node_].room_at - world_.now()); }
   void write_later(std::function<void()> write) override { world_.write_later(node_, life_, std::move(write)); }
   void sync_later(std::function<void()> sync) override {
-    auto time = world_.nodes[node_].sync_time;
+    auto time = sync_time();
     if (time.count() == 0)
       return sync();
     world_.after(time, [this_world = &world_, node = node_, life = life_, sync = std::move(sync)] {
@@ -103,6 +103,11 @@ public:
   }
 
 private:
+  sim_time sync_time() const {
+    const auto& x = world_.nodes[node_];
+    return std::max<sim_time>(x.sync_time, x.disk_hangs_until - world_.now());
+  }
+
   impl& world_;
   size_t node_;
   uint64_t life_;
@@ -157,7 +162,8 @@ void world::impl::start(size_t n) {
   if (x.new_id_due)
     x.id = random.next() | 1;
   x.new_id_due = false;
-  auto store = watch_store(std::move(opened), x.id, std::make_shared<watcher>(*this, n));
+  auto disk = std::make_shared<watcher>(*this, n);
+  auto store = watch_store(std::move(opened), x.id, disk);
   x.running = true; // From here on the store serves.
   auto loaded = load_or_claim_ring(*store, opts.cluster);
   auto clocks = store->load_clocks();
@@ -210,6 +216,7 @@ void world::impl::start(size_t n) {
   o.shards = opts.shards;
   o.coordinators = opts.coordinators;
   o.clocks = std::make_shared<const std::vector<std::pair<vnode_id, protocol::dot_clock>>>(std::move(clocks.clocks));
+  o.probe_disk = [disk](const std::function<void(std::string)>& done) { disk->sync_later([done] { done({}); }); };
   o.spawned = [&x](const node_children& children) { x.children = children; };
   o.fatal = [this, n, life = x.life](const std::string& why) {
     note(name(n) + " fails: " + why);

@@ -82,7 +82,8 @@ public:
     locks_.stop();
     collections_.stop();
     scrubbing_ = false;
-    faults_.end_all();
+    if (!advance(faults_.end_all()))
+      return;
     protocol::simulated_limits.overload = false; // From here on, requests have to succeed.
     if (!changes_end() || !times_become_right() || !partitions_recover() || !undisturbed(converge_time))
       return;

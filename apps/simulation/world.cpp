@@ -372,6 +372,12 @@ void world::slow_disk(size_t node, std::chrono::milliseconds per_sync) {
   impl_->nodes[node].sync_time = per_sync;
 }
 
+void world::hang_disk(size_t node, std::chrono::milliseconds duration) {
+  impl_->note(fmt::format("the disk of {} hangs for {} ms", impl_->name(node), duration.count()));
+  auto& until = impl_->nodes[node].disk_hangs_until;
+  until = std::max<sim_time>(until, now() + duration);
+}
+
 void world::stall_writes(size_t node, std::chrono::milliseconds duration) {
   impl_->note(fmt::format("{} has no room for writes for {} ms", impl_->name(node), duration.count()));
   impl_->nodes[node].room_at = now() + duration;

@@ -178,6 +178,8 @@ public:
   void damage(size_t node, vnode_id place, const std::string& key, const std::string& object);
   /// Every sync of the node takes this long from now on.
   void slow_disk(size_t node, std::chrono::milliseconds per_sync);
+  /// No sync of the node returns before this time has passed, even if the node restarts.
+  void hang_disk(size_t node, std::chrono::milliseconds duration);
   /// The node's store makes writes wait for so long.
   void stall_writes(size_t node, std::chrono::milliseconds duration);
 

@@ -43,6 +43,7 @@ struct world::impl final : network_host {
     int64_t drift_ppm = 0;
     sim_time drift_since{};
     std::chrono::milliseconds sync_time{0};
+    sim_time disk_hangs_until{};
     sim_time room_at{}; // Writes wait until then.
   };
   struct request {

@@ -1,0 +1,43 @@
+// A disk that hangs for longer than any deadline, and then recovers.
+#include "tests/simulation/small_worlds.hpp"
+
+#include <gtest/gtest.h>
+
+namespace crema::simulation::hung_disk_test {
+
+using std::chrono::seconds;
+
+TEST(HungDisk, OnlyItsNodeIsUnfitAndOnlyWhileItHangs) {
+  for (size_t hung = 0; hung < 3; ++hung) {
+    SCOPED_TRACE(hung);
+    strong_world w;
+    w.hang_disk(hung, seconds{40});
+    w.run(seconds{7});
+    for (size_t n = 0; n < 3; ++n)
+      EXPECT_EQ(w.counters(n)["unfit"], n == hung ? 1U : 0U) << n;
+    auto elsewhere = w.ask((hung + 1) % 3, {"SET", "k", "v"});
+    w.run(seconds{3});
+    EXPECT_EQ(*elsewhere, "OK");
+    w.run(seconds{40});
+    EXPECT_EQ(w.counters(hung)["unfit"], 0U);
+    auto here = w.ask(hung, {"GET", "k"});
+    w.run(seconds{1});
+    EXPECT_EQ(*here, "v");
+  }
+}
+
+TEST(HungDisk, AnIdleClusterGoesOnWithoutTheNodeAndComesToRest) {
+  for (size_t hung = 0; hung < 3; ++hung) {
+    SCOPED_TRACE(hung);
+    strong_world w;
+    w.run(seconds{30});
+    w.hang_disk(hung, seconds{90});
+    w.run(seconds{30});
+    EXPECT_EQ(w.newest_ring().roles.begin()->second.in_sync.size(), 2U);
+    auto epoch = w.newest_ring().epoch;
+    w.run(seconds{30});
+    EXPECT_EQ(w.newest_ring().epoch, epoch);
+  }
+}
+
+} // namespace crema::simulation::hung_disk_test
