@@ -3,6 +3,7 @@
 #pragma once
 
 #include "actors/membership/addresses.hpp"
+#include "actors/membership/disk_levels.hpp"
 #include "actors/membership/lease_table.hpp"
 #include "actors/node_clock.hpp"
 #include "actors/settled_table.hpp"
@@ -69,7 +70,6 @@ struct expiry_counts {
 
 class awaited_replies;
 class condition_board;
-class disk_levels;
 class sentinel_board;
 
 struct node_env {
@@ -104,7 +104,7 @@ struct node_env {
   std::shared_ptr<sentinel_board> sentinel; ///< Null: the node has no Redis clients.
   std::shared_ptr<awaited_replies> awaited;
   std::shared_ptr<condition_board> condition;
-  std::shared_ptr<disk_levels> disks;
+  std::shared_ptr<disk_levels> disks = std::make_shared<disk_levels>();
   /// sync_planner::founding(), from the moment it is known.
   std::shared_ptr<std::atomic<uint64_t>> founding = std::make_shared<std::atomic<uint64_t>>(0);
   /// How many links of single lanes stand (actors/link/fast_path/lane_link.cpp).

@@ -255,6 +255,7 @@ std::shared_ptr<node_env> make_env(config::cluster_config config, const std::str
     env->self = removed->id;
   env->origin = ring->origin != 0 ? ring->origin : origin != 0 ? origin : origin_of(env->config, *ring);
   env->fingerprint = fingerprint_with(*env, env->config.buckets);
+  env->disks->set_self(env->self);
   env->speaks.newest = env->config.peers.message_version;
   env->own_time = [] {
     timespec now{};

@@ -73,6 +73,7 @@ struct cluster_config {
     std::optional<uint32_t> cache_mb;        ///< RocksDB block cache; absent: its part of the above.
     std::optional<uint32_t> object_cache_mb; ///< Objects read or written lately, ready to be returned; likewise.
     uint32_t memtable_mb = 16;               ///< Per column family.
+    uint32_t reserve_mb = 0;                 ///< Disk space that writes leave free; 0: protocol::default_reserve.
     uint32_t background_threads = 2;
     uint32_t shards = 0; ///< Replica actors per node; 0: see share_of_cores.hpp.
   } storage;

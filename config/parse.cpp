@@ -107,6 +107,7 @@ void parse_storage(object_reader& reader, cluster_config& config) {
   reader.integer("cache_mb", config.storage.cache_mb, 1, 1048576, "megabytes");
   reader.integer("object_cache_mb", config.storage.object_cache_mb, 0, 1048576, "megabytes");
   reader.integer("memtable_mb", config.storage.memtable_mb, 1, 4096, "megabytes");
+  reader.integer("reserve_mb", config.storage.reserve_mb, 0, 16777216, "megabytes (0: a share of the disk)");
   reader.integer("background_threads", config.storage.background_threads, 1, 64, "a number");
   reader.integer("shards", config.storage.shards, 0, 64, "a number (0: one per two cores)");
 }

@@ -64,14 +64,29 @@ size_t blob_files_to_empty(const std::vector<blob_usage>& files, uint64_t table_
   return count;
 }
 
-rocksdb::Status collect_blob_garbage(database& db, bool quiet, std::atomic<bool>& stop) {
-  for (uint64_t oldest = 0; !stop && blob_bytes(db) >= blob_garbage_min;) {
+size_t blob_files_to_empty(const std::vector<blob_usage>& files, const protocol::disk_state& disk) {
+  uint64_t garbage = 0;
+  for (const auto& x : files)
+    garbage += x.garbage;
+  size_t count = 0;
+  for (uint64_t live = 0; garbage > disk.reserve / 16; garbage -= files[count++].garbage)
+    if ((live += files[count].live) > disk.room / 2 && count > 0)
+      break;
+  return count;
+}
+
+namespace {
+
+/// @param choose as blob_files_to_empty().
+template <class Choose>
+rocksdb::Status empty_blob_files(database& db, std::atomic<bool>& stop, Choose choose) {
+  for (uint64_t oldest = 0; !stop;) {
     auto files = data_files_of(db);
     std::vector<blob_usage> usage;
     usage.reserve(files.blob_files.size());
     for (const auto& x : files.blob_files)
       usage.push_back({x.total_blob_bytes - x.garbage_blob_bytes, x.garbage_blob_bytes});
-    auto count = blob_files_to_empty(usage, files.size, quiet);
+    auto count = choose(usage, files.size);
     if (count == 0 || files.blob_files.front().blob_file_number == oldest) // The last step has freed nothing.
       break;
     oldest = files.blob_files.front().blob_file_number;
@@ -87,6 +102,20 @@ rocksdb::Status collect_blob_garbage(database& db, bool quiet, std::atomic<bool>
       return s;
   }
   return {};
+}
+
+} // namespace
+
+rocksdb::Status collect_blob_garbage(database& db, bool quiet, std::atomic<bool>& stop) {
+  if (blob_bytes(db) < blob_garbage_min)
+    return {};
+  return empty_blob_files(db, stop, [quiet](const auto& files, uint64_t table_bytes) {
+    return blob_files_to_empty(files, table_bytes, quiet);
+  });
+}
+
+rocksdb::Status collect_blob_garbage(database& db, const protocol::disk_state& disk, std::atomic<bool>& stop) {
+  return empty_blob_files(db, stop, [&disk](const auto& files, uint64_t) { return blob_files_to_empty(files, disk); });
 }
 
 } // namespace crema::storage

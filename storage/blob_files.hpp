@@ -33,4 +33,9 @@ size_t blob_files_to_empty(const std::vector<blob_usage>& files, uint64_t table_
 /// Moves values until blob_files_to_empty() is satisfied, or `stop` becomes true.
 rocksdb::Status collect_blob_garbage(database& db, bool quiet, std::atomic<bool>& stop);
 
+/// As blob_files_to_empty(), for a disk that is short of space. A sixteenth of the reserve is worth any cost, and one
+/// step moves no more than half of the room, or one file.
+size_t blob_files_to_empty(const std::vector<blob_usage>& files, const protocol::disk_state& disk);
+rocksdb::Status collect_blob_garbage(database& db, const protocol::disk_state& disk, std::atomic<bool>& stop);
+
 } // namespace crema::storage

@@ -1,5 +1,6 @@
 #include "storage/data_directory.hpp"
 
+#include "storage/ballast.hpp"
 #include "storage/files.hpp"
 #include "storage/identity_file.hpp"
 #include "storage/rocksdb_store.hpp"
@@ -177,6 +178,7 @@ status lock_directory(const std::string& path, descriptor& file) {
   auto locked = take_lock(path, file, LOCK_EX);
   if (!locked.ok())
     return locked;
+  release_ballast(db_path(path)); // Another program may have filled the disk. The open store allocates a new one.
   auto pid = std::to_string(::getpid()) + "\n";
   if (::ftruncate(file.get(), 0) != 0 || ::pwrite(file.get(), pid.data(), pid.size(), 0) < 0)
     return system_error(lock_path(path), "write");
@@ -199,7 +201,7 @@ public:
     if (record_.members_agreed)
       return {};
     record_.members_agreed = true;
-    return write_identity(path_, record_);
+    return save();
   }
   status become(const std::string& cluster) override {
     std::lock_guard lock{mutex_};
@@ -207,16 +209,21 @@ public:
     record_.replica = random_replica_id(); // Copies of other nodes may know later writes under the old one.
     record_.copied = false;                // There is nobody who knows more.
     record_.clean = true;
-    return write_identity(path_, record_);
+    return save();
   }
   status mark_clean() override {
     std::lock_guard lock{mutex_};
     record_.clean = true;
     record_.copied = false;
-    return write_identity(path_, record_);
+    return save();
   }
 
 private:
+  status save() {
+    auto written = write_identity(path_, record_);
+    return !written.ok() && release_ballast(db_path(path_)) ? write_identity(path_, record_) : written;
+  }
+
   std::string path_;
   descriptor lock_;  ///< Closing it gives the lock back.
   std::mutex mutex_; // For the record.

@@ -82,6 +82,27 @@ rocksdb::Status reclaim(database& db, const std::set<vnode_id>& vnodes, std::ato
   return {};
 }
 
+rocksdb::Status reclaim_all(database& db, const protocol::disk_state& disk, std::atomic<bool>& stop) {
+  auto has_unflushed = [&db](column_family which) {
+    uint64_t entries = 0;
+    return db.db->GetIntProperty(db.families[which], rocksdb::DB::Properties::kNumEntriesActiveMemTable, &entries) &&
+           entries > 0;
+  };
+  if (has_unflushed(cf_data) || has_unflushed(cf_log))
+    if (auto s = db.db->Flush({}, db.families); !s.ok())
+      return s;
+  rocksdb::CompactRangeOptions options;
+  options.exclusive_manual_compaction = false;
+  options.max_subcompactions = 1;
+  options.canceled = &stop;
+  rocksdb::Status result; // If one step lacks room, the next may still free some.
+  for (auto which : {cf_log, cf_graves, cf_data})
+    if (auto s = db.db->CompactRange(options, db.families[which], nullptr, nullptr); !s.ok())
+      result = s;
+  auto collected = collect_blob_garbage(db, disk, stop);
+  return result.ok() ? collected : result;
+}
+
 reclaimer::~reclaimer() {
   {
     std::lock_guard<std::mutex> lock{mutex_};
@@ -104,7 +125,14 @@ void reclaimer::note(const std::vector<vnode_id>& dropped, const std::vector<vno
 /// An error of a compaction is not reported here. It shows at the next write, which fails as well.
 void reclaimer::run() {
   std::unique_lock<std::mutex> lock{mutex_};
-  for (uint64_t blobs_before = 0; !stopped_.wait_for(lock, interval, [this] { return stopping_.load(); });) {
+  auto is_low = false;
+  auto stops = [this] { return stopping_.load(); };
+  for (uint64_t blobs_before = 0; !stopped_.wait_for(lock, is_low ? interval_if_low : interval, stops);) {
+    lock.unlock();
+    is_low = relieve_disk();
+    lock.lock();
+    if (is_low) // The usual steps could need more room than there is.
+      continue;
     auto is_due = std::chrono::steady_clock::now() >= std::min(last_ + pause, first_ + delay_max);
     auto dropped = is_due ? std::exchange(dropped_, {}) : decltype(dropped_){};
     auto erased = is_due ? std::exchange(erased_, {}) : decltype(erased_){};
@@ -114,6 +142,22 @@ void reclaimer::run() {
     blobs_before = blob_bytes(db_);
     lock.lock();
   }
+}
+
+/// It works for a twentieth of the time on a low disk, and for half of the time on a full one.
+bool reclaimer::relieve_disk() {
+  using protocol::disk_level;
+  constexpr std::chrono::seconds failure_cost{5}; // Each attempt that fails for lack of room leaves a file in level 0.
+  auto disk = space_ != nullptr ? space_->measure() : protocol::disk_state{};
+  if (disk.level == disk_level::ample)
+    return false;
+  auto began = std::chrono::steady_clock::now();
+  if (began < relieved_ + relief_took_ * (disk.level == disk_level::low ? 19 : 1))
+    return true;
+  auto done = reclaim_all(db_, disk, stopping_);
+  relieved_ = std::chrono::steady_clock::now();
+  relief_took_ = relieved_ - began + (done.ok() ? std::chrono::seconds{} : failure_cost);
+  return true;
 }
 
 bool reclaimer::may_have_erased_blobs() const {

@@ -2,7 +2,7 @@
 // these are compacted, which RocksDB may not do for weeks where little is written.
 #pragma once
 
-#include "storage/rocksdb_open.hpp"
+#include "storage/space_watch.hpp"
 
 #include <atomic>
 #include <chrono>
@@ -27,14 +27,19 @@ bool has_shrunk(database& db, vnode_id vnode, uint64_t erased, const std::atomic
 /// nothing if it is not worth it. @param stop ends it early if it becomes true.
 rocksdb::Status reclaim(database& db, const std::set<vnode_id>& vnodes, std::atomic<bool>& stop);
 
-/// Does so in the background, when nothing was removed for a while: a flush or a change of the members removes much.
-/// The same thread collects the garbage in blob files.
+/// Frees all space that can be freed, for a disk that is short of it: write-ahead logs, hidden keys and blob garbage.
+/// A second call costs little unless something was written in between.
+rocksdb::Status reclaim_all(database& db, const protocol::disk_state& disk, std::atomic<bool>& stop);
+
+/// Calls reclaim() in the background, when nothing was removed for a while: a flush or a change of the members removes
+/// much. The same thread collects the garbage in blob files, and calls reclaim_all() while the disk is low or full.
 class reclaimer {
 public:
-  static constexpr std::chrono::seconds interval{3}, pause{9};
+  static constexpr std::chrono::seconds interval{3}, interval_if_low{1}, pause{9};
   static constexpr std::chrono::minutes delay_max{5}; ///< Where deletes never pause.
 
-  explicit reclaimer(database& db) : db_(db), thread_([this] { run(); }) {}
+  /// @param space null: the disk is not watched.
+  explicit reclaimer(database& db, space_watch* space = nullptr) : db_(db), space_(space), thread_([this] { run(); }) {}
   /// What was not done yet is forgotten; the next compaction does it.
   ~reclaimer();
   reclaimer(const reclaimer&) = delete;
@@ -50,13 +55,18 @@ private:
   };
 
   void run();
+  /// @returns whether the disk is short of space.
+  bool relieve_disk();
   /// A few keys among many can hold most of the space. True if the erased ones could be worth a compaction.
   bool may_have_erased_blobs() const;
   /// Adds the vnodes that have lost enough keys.
   std::set<vnode_id> with_shrunk(std::set<vnode_id> vnodes, const std::map<vnode_id, uint64_t>& erased);
 
   database& db_;
-  std::map<vnode_id, erasures> history_; ///< Of the thread alone.
+  space_watch* space_;
+  std::map<vnode_id, erasures> history_; ///< Of the thread alone, like the next two.
+  std::chrono::steady_clock::time_point relieved_;
+  std::chrono::steady_clock::duration relief_took_{};
   std::mutex mutex_;
   std::condition_variable stopped_;
   std::set<vnode_id> dropped_;

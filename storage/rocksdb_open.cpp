@@ -63,6 +63,9 @@ status explain(const std::string& path, const rocksdb::Status& s) {
 rocksdb::Status open_with(database& target, rocksdb::DBOptions options, const rocksdb_options& sizes) {
   target.check = std::make_unique<wal_check>();
   options.wal_filter = target.check.get();
+  target.guard = std::make_shared<write_guard>(target.path);
+  options.env = target.guard->environment();
+  options.listeners.push_back(target.guard);
   rocksdb::DB* db = nullptr;
   auto s = rocksdb::DB::Open(options, target.path, column_families(sizes), &target.families, &db);
   target.db.reset(db);

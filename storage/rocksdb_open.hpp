@@ -5,6 +5,7 @@
 #include "storage/rocksdb_tuning.hpp"
 #include "storage/synced_mark.hpp"
 #include "storage/wal_check.hpp"
+#include "storage/write_guard.hpp"
 
 #include <rocksdb/db.h>
 
@@ -20,6 +21,7 @@ struct database {
 
   std::string path;
   std::unique_ptr<wal_check> check; ///< RocksDB keeps a pointer to it.
+  std::shared_ptr<write_guard> guard; ///< Likewise.
   std::unique_ptr<rocksdb::DB> db;
   std::vector<rocksdb::ColumnFamilyHandle*> families;
   synced_mark synced;

@@ -5,6 +5,7 @@
 #include "storage/rocksdb_batch.hpp"
 #include "storage/rocksdb_open.hpp"
 #include "storage/side_by_side.hpp"
+#include "storage/space_watch.hpp"
 #include "storage/sync_thread.hpp"
 #include "storage/table_files.hpp"
 #include "storage/worker_thread.hpp"
@@ -39,9 +40,15 @@ std::string to_string(vnode_id vnode) {
 
 class rocksdb_store final : public store {
 public:
-  explicit rocksdb_store(std::unique_ptr<database> opened)
-      : database_(std::move(opened)), reclaimer_(*database_), background_([this] { sync().ok(); }) {
+  rocksdb_store(std::unique_ptr<database> opened, const rocksdb_options& options)
+      : database_(std::move(opened)),
+        space_(options.tell_space ? std::make_unique<space_watch>(*database_, options) : nullptr),
+        reclaimer_(*database_, space_.get()), background_([this] { sync().ok(); }) {
     reading_.fill_cache = false; // The object is kept above the store; nobody asks for its neighbours in the block.
+  }
+  ~rocksdb_store() override {
+    if (space_)
+      space_->stop(); // The threads that are joined next may be waiting for space.
   }
 
   std::unique_ptr<write_batch> make_batch() const override { return std::make_unique<rocksdb_batch>(*database_); }
@@ -50,7 +57,7 @@ public:
 
   std::optional<status> try_write(write_batch& batch) override {
     // Each write that is refused counts against the next ones while RocksDB slows writers down: so it is asked first.
-    if (halted_.load(std::memory_order_relaxed) && is_halted())
+    if ((halted_.load(std::memory_order_relaxed) && is_halted()) || (space_ && space_->is_empty()))
       return std::nullopt;
     rocksdb::WriteOptions at_once;
     at_once.no_slowdown = true;
@@ -60,7 +67,11 @@ public:
   }
 
   void write_later(std::shared_ptr<write_batch> batch, std::function<void(status)> done) override {
-    writer_.add([this, batch = std::move(batch), done = std::move(done)] { done(*write_with({}, *batch)); });
+    writer_.add([this, batch = std::move(batch), done = std::move(done)] {
+      if (space_)
+        space_->wait_for_space();
+      done(*write_with({}, *batch));
+    });
   }
 
   status sync() override {
@@ -289,6 +300,8 @@ private:
       return fail("write", explain(s));
     if (!mine.dropped().empty() || !mine.erased().empty())
       reclaimer_.note(mine.dropped(), mine.erased());
+    if (space_)
+      space_->note_written(mine.bytes());
     return status{};
   }
 
@@ -430,6 +443,7 @@ private:
   }
 
   std::unique_ptr<database> database_;
+  std::unique_ptr<space_watch> space_; ///< May be null.
   rocksdb::ReadOptions reading_; ///< Checksums are verified by default.
   mutable side_by_side readers_;
   /// The first error of a write or sync. After it nothing is written any more: a failed sync may have dropped what the
@@ -448,10 +462,10 @@ private:
 } // namespace
 
 open_result open_rocksdb(const std::string& path, const rocksdb_options& options, bool create) {
-  auto result = open_database(path, options, create);
+  auto result = open_database(path, options.tell_space ? fitted_to_disk(options, path) : options, create);
   if (!result.opened)
     return {nullptr, result.what};
-  return {std::make_unique<rocksdb_store>(std::move(result.opened)), {}};
+  return {std::make_unique<rocksdb_store>(std::move(result.opened), options), {}};
 }
 
 } // namespace crema::storage

@@ -41,10 +41,14 @@ rocksdb::BlockBasedTableOptions table_options(const std::shared_ptr<rocksdb::Cac
   return result;
 }
 
-rocksdb::ColumnFamilyOptions common(size_t memtable_bytes, const rocksdb::BlockBasedTableOptions& table) {
+rocksdb::ColumnFamilyOptions common(size_t memtable_bytes, uint64_t file_bytes,
+                                    const rocksdb::BlockBasedTableOptions& table) {
   rocksdb::ColumnFamilyOptions result;
   result.write_buffer_size = memtable_bytes;
   result.max_write_buffer_number = 2;
+  result.target_file_size_base = file_bytes;
+  result.blob_file_size = 4 * file_bytes;
+  result.max_bytes_for_level_base = 4 * file_bytes;
   result.arena_block_size = std::min<size_t>(memtable_bytes / 8, 256 << 10);
   result.force_consistency_checks = true;
   result.compression = best_compression();
@@ -62,10 +66,11 @@ rocksdb::DBOptions database_options(const rocksdb_options& options) {
   result.recycle_log_file_num = 0;
   // Bounds the replay at start: without it the small column families, which rarely fill a memtable, would keep old
   // write-ahead logs alive.
-  result.max_total_wal_size = std::max<size_t>(4 * options.memtable_bytes, 8 << 20);
+  result.max_total_wal_size = std::max(4 * options.memtable_bytes, options.table_file_bytes / 8);
   result.max_open_files = options.table_files_max;
   result.max_background_jobs = std::max(2, options.background_threads);
-  result.max_manifest_file_size = 16 << 20;
+  result.max_manifest_file_size = options.table_file_bytes / 4;
+  result.manifest_preallocation_size = options.table_file_bytes / 16;
   result.bytes_per_sync = 1 << 20;
   // One writer thread per shard: what concurrent memtable writes cost would buy nothing.
   result.allow_concurrent_memtable_write = false;
@@ -93,7 +98,7 @@ std::vector<rocksdb::ColumnFamilyDescriptor> column_families(const rocksdb_optio
   filtered.metadata_cache_options.unpartitioned_pinning = rocksdb::PinningTier::kAll;
   filtered.metadata_cache_options.partition_pinning = rocksdb::PinningTier::kAll; // Files of older releases.
 
-  auto data = common(options.memtable_bytes, filtered);
+  auto data = common(options.memtable_bytes, options.table_file_bytes, filtered);
   data.merge_operator = make_object_merge();
   // How many operands a read joins is bounded above the store (cached_store.hpp): max_successive_merges would search
   // the memtable at every write.
@@ -116,9 +121,9 @@ std::vector<rocksdb::ColumnFamilyDescriptor> column_families(const rocksdb_optio
   data.blob_cache = cache;
 
   // No filter: it is only read in ranges. Entries of one vnode and replica id come in order.
-  auto log = common(options.memtable_bytes, plain);
+  auto log = common(options.memtable_bytes, options.table_file_bytes, plain);
   log.memtable_factory = make_run_memtables(log_run_bytes);
-  auto small = common(small_memtable_bytes, plain);
+  auto small = common(std::min(small_memtable_bytes, options.memtable_bytes), options.table_file_bytes, plain);
   auto graves = small; // The graves of one vnode are written nearly in key order, which suits runs.
   graves.memtable_factory = data.memtable_factory;
   std::vector<rocksdb::ColumnFamilyDescriptor> result(cf_count);
@@ -127,6 +132,8 @@ std::vector<rocksdb::ColumnFamilyDescriptor> column_families(const rocksdb_optio
   result[cf_log] = {"log", log};
   result[cf_meta] = {"meta", small};
   result[cf_graves] = {"graves", graves};
+  for (auto& family : result)
+    family.options.max_compaction_bytes = options.compaction_bytes;
   return result;
 }
 

@@ -88,7 +88,7 @@ void wait_for_stopping_peers(const node_env& env) {
 /// @param file the configuration as it was read; `config` is what the cluster began with.
 int serve(const config::cluster_config& file, const config::cluster_config& config, const config::node_config& me,
           const std::shared_ptr<storage::store>& store, storage::data_directory& directory, const process& self,
-          join_client* joining, const std::optional<running_cluster>& running) {
+          join_client* joining, const std::optional<running_cluster>& running, std::shared_ptr<disk_levels> disks) {
   const auto& log = self.log;
   const auto& own_tls = self.own_tls;
   auto incarnation = random_u64();
@@ -143,6 +143,8 @@ int serve(const config::cluster_config& file, const config::cluster_config& conf
   if (ring.ring->epoch > 1) // Before that, who has other buckets might lose what is written to them.
     for (const auto& buckets : config::buckets_once_filed(file.buckets, config.buckets, *ring.ring))
       env->known_as.insert(fingerprint_with(*env, buckets));
+  env->disks = std::move(disks);
+  env->disks->set_self(env->self);
   env->incarnation = incarnation;
   env->release = CREMA_VERSION;
   env->restored = directory.copied();
@@ -419,6 +421,9 @@ int run_node(const config::cluster_config& file, const std::string& node_name, c
   if (rlimit files{}; ::getrlimit(RLIMIT_NOFILE, &files) == 0)
     options.table_files_max = storage::table_files_for(files.rlim_cur);
   options.warn = [&log](const std::string& what) { log->warn("{}", what); };
+  auto disks = std::make_shared<disk_levels>();
+  options.reserve_bytes = uint64_t{config.storage.reserve_mb} << 20;
+  options.tell_space = [disks](const protocol::disk_state& state) { disks->set_own(state); };
   auto store = storage::open_rocksdb(directory.opened->database_path(), options, directory.opened->created());
   if (!store.opened) {
     log->critical("{}", store.what.error);
@@ -442,7 +447,7 @@ int run_node(const config::cluster_config& file, const std::string& node_name, c
       return exit_failure;
     }
   auto code = serve(file, config, *me, std::move(store.opened), *directory.opened, self, joining ? &*joining : nullptr,
-                    running);
+                    running, disks);
   if (code == exit_ok) {
     auto marked = directory.opened->mark_clean();
     if (!marked.ok()) {

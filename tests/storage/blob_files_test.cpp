@@ -74,6 +74,13 @@ TEST(BlobGarbage, IsCollectedOnlyIfThatIsWorthItsCost) {
   EXPECT_EQ(blob_files_to_empty({dead, live, live, live}, 0, true), 1U);
   EXPECT_EQ(blob_files_to_empty({dead, live, live, live}, 100 * megabyte, true), 0U) << "the keys cost more";
   EXPECT_EQ(blob_files_to_empty(std::vector<blob_usage>(1000, half), 0, false), 32U) << "in steps";
+
+  protocol::disk_state disk{protocol::disk_level::full, 5 * live.live, 16 * megabyte};
+  EXPECT_EQ(blob_files_to_empty({live, live}, disk), 0U);
+  EXPECT_EQ(blob_files_to_empty({live, dead, live}, disk), 2U) << "a full disk is worth any cost";
+  EXPECT_EQ(blob_files_to_empty({live, live, live, dead}, disk), 2U) << "half of the room in one step";
+  disk.room = 0;
+  EXPECT_EQ(blob_files_to_empty({live, dead}, disk), 1U);
 }
 
 TEST_F(BlobFiles, GiveBackTheSpaceOfScatteredDeletes) {

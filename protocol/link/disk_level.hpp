@@ -1,0 +1,50 @@
+// How full a node's disk is. The *room* of a disk is its free space once the memtables are flushed and running
+// compactions have ended. The *reserve* is the room that is kept for compactions and a restart.
+//
+//   room   0 ─── exhausted ─── reserve / 2 ─── full ─── reserve ─── low ─── 2 × reserve ─── ample ───▶
+#pragma once
+
+#include "base/types.hpp"
+
+#include <cstdint>
+#include <string_view>
+
+namespace crema::protocol {
+
+/// The numbers are on the wire.
+enum class disk_level : uint8_t {
+  ample = 0,
+  low = 1,       ///< Operators are warned, and garbage is collected sooner.
+  full = 2,      ///< Commands that add data are refused.
+  exhausted = 3, ///< The node takes no data from other replicas either.
+};
+std::string_view to_string(disk_level level);
+/// What follows "the disk" in a message to operators.
+std::string_view in_words(disk_level level);
+
+struct disk_state {
+  disk_level level = disk_level::ample;
+  uint64_t room = 0, reserve = 0; ///< Bytes.
+};
+
+/// A twentieth of the disk, up to 2 GiB. It holds at least 16 memtables, unless that is more than a quarter of the
+/// disk.
+uint64_t default_reserve(uint64_t capacity, uint64_t memtable_bytes);
+
+/// A disk leaves a level only with an eighth of the reserve to spare, so that it does not alternate between two.
+/// @param stored the size of the database. A disk is also low with less room than a tenth of it.
+disk_level next_level(disk_level before, uint64_t room, uint64_t reserve, uint64_t stored);
+
+/// The levels of all nodes, as far as one node knows them. By itself it knows of no full disk.
+class disk_view {
+public:
+  virtual ~disk_view() = default;
+  virtual disk_level level_of(node_id /*node*/) const { return disk_level::ample; }
+  /// Cheap enough for every request.
+  virtual bool any_is_full() const { return false; }
+  /// False if a single write of this size would leave this node's disk without space, whatever its level.
+  virtual bool fits(uint64_t /*bytes*/) const { return true; }
+  bool is_full(node_id node) const { return any_is_full() && level_of(node) >= disk_level::full; }
+};
+
+} // namespace crema::protocol
