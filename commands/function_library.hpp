@@ -11,9 +11,11 @@
 
 namespace crema::commands {
 
-/// The flags of scripts and functions. Only "no-writes" has an effect. The ring stores flags by their position here.
+/// The flags of scripts and functions. Only the first two have an effect. The ring stores flags by their position here.
 constexpr std::array<std::string_view, 5> script_flags{"no-writes", "allow-oom", "allow-stale", "no-cluster",
                                                        "allow-cross-slot-keys"};
+
+constexpr uint64_t allow_oom_bit = 2;
 
 struct library_function {
   std::string name;

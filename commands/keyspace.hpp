@@ -62,6 +62,15 @@ enum class collection_support : uint8_t {
   enabled,
 };
 
+/// The disk space that commands may use.
+enum class free_space : uint8_t {
+  enough,
+  reserve, ///< Commands that add data are refused, unless keyspace::may_use_reserve is set.
+  none,    ///< They are all refused.
+};
+/// Thrown in place of running such a command.
+struct out_of_space : request_aborted {};
+
 struct keyspace_options {
   collection_support collections = collection_support::on_request;
   unsigned events = 0; ///< The event classes to report.
@@ -69,6 +78,7 @@ struct keyspace_options {
   bool in_script = false;
   bool for_subscriber = false; ///< The client speaks RESP2 and has subscriptions, so it expects only messages.
   bool for_tracker = false;    ///< The client tracks keys, so a script tells it if it has read none.
+  free_space space = free_space::enough;
 };
 
 /// The report of a blocking command that has found nothing to return.
@@ -126,6 +136,7 @@ public:
 
   std::optional<blocked_on> blocked; ///< A blocking command sets it, and returns the reply for "nothing".
   bool was_blocked = false;          ///< The command runs again for a client that is waiting.
+  bool may_use_reserve = false;      ///< The script has begun to write, or has the flag allow-oom.
 
 private:
   static constexpr protocol::tunable<size_t> read_bytes_max{size_t{32} << 20, 1,

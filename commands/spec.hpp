@@ -186,6 +186,8 @@ struct command_spec {
     return keys.end() == keys.begin() + 1 && keys.runs[0].last == 0 && !has(flag::movablekeys);
   }
   bool is_about_data() const { return has(flag::write | flag::readonly | flag::strong_only | flag::uses_bucket); }
+  /// Refused on a full disk. Unlike in Redis, moves between lists are not, so that workers can drain a queue.
+  bool adds_data() const { return has(flag::denyoom) && !has(flag::pops); }
   /// Includes scripts and transactions, which Redis does not flag as writes.
   bool may_write() const { return has(flag::write) || (has(flag::strong_only) && !has(flag::readonly)); }
 

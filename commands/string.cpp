@@ -353,7 +353,7 @@ void add_string_commands(data_table& table) {
     {"substr", 4, readonly, key(1, read_value), getrange, "1.0.0", "Get a part of a value"},
   });
   table.add("kv", "keyspace", {
-    {"kv.cas", 4, write, key(1, modify), kv_cas, "0.2.0", "Set a value if it is as expected: key expected new"},
+    {"kv.cas", 4, write | denyoom, key(1, modify), kv_cas, "0.2.0", "Set a value if it is as expected: key expected new"},
   });
   // clang-format on
 }

@@ -1,5 +1,7 @@
 #include "commands/table.hpp"
 
+#include "base/error_words.hpp"
+
 namespace crema::commands {
 
 uint64_t handler::implied_flags(const command_spec& spec) const {
@@ -56,6 +58,9 @@ reply run(const arguments& args, keyspace& keys) {
 reply run(const data_command& command, const arguments& args, keyspace& keys) {
   if (command.has(flag::needs_upgrade) && keys.options().collections == collection_support::refused)
     return to_reply(unfinished_upgrade(command.name));
+  auto usable = keys.may_use_reserve ? free_space::reserve : free_space::enough;
+  if (keys.options().space > usable && command.adds_data())
+    throw out_of_space{{"OOM " + std::string{in_words(errc::no_space)}}};
   return to_reply(command.run(args, keys));
 }
 

@@ -160,7 +160,9 @@ void write(byte_writer& out, const replica_answer& x, uint16_t version) {
       out.bytes(data);
     break;
   case kind::refused:
-    out.u8(static_cast<uint8_t>(status));
+    // Older coordinators pass over an incomplete owner, as newer ones do over a full one.
+    out.u8(
+        static_cast<uint8_t>(status == errc::no_space && version < first_with_disk_levels ? errc::incomplete : status));
     out.u64(time);
     out.bytes(data);
     break;

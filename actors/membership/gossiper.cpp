@@ -35,6 +35,7 @@ struct gossiper_state {
   protocol::node_progress progress; // Of this node; so are these.
   protocol::node_usage usage;
   bool drained = false;
+  protocol::disk_level disk = protocol::disk_level::ample; // As the log says.
   bool clock_is_wrong = false; // Of this host, as the log says.
   caf::actor ring_manager;     // Who has told a ring; null until then.
   std::unique_ptr<lease_keeper> leases;
@@ -70,6 +71,7 @@ void beat(gossiper_self self, const gossiper_state::peer& peer) {
   h.time = now(self).count();
   h.stored = st.usage.stored;
   h.disk_free = st.usage.disk_free;
+  h.disk_level = static_cast<uint8_t>(st.env->disks->own());
   h.drained = st.drained;
   h.unfit = st.env->condition->fault().why;
   h.release = st.env->release;
@@ -139,6 +141,17 @@ void warn_of_wrong_clock(gossiper_self self) {
       "the clock of this host is {} s {} that of the other members, which this node goes by: set it (NTP)",
       std::chrono::duration_cast<std::chrono::seconds>(std::chrono::abs(ahead)).count(),
       ahead.count() > 0 ? "ahead of" : "behind");
+}
+
+/// Logs a new level of this node's disk. @returns whether there is one.
+bool note_disk_level(gossiper_state& st) {
+  auto disk = st.env->disks->own_state();
+  auto before = std::exchange(st.disk, disk.level);
+  if (before != disk.level)
+    st.env->log->log(disk.level > before ? spdlog::level::warn : spdlog::level::info,
+                     "the disk {} ({} MiB of room, and a reserve of {} MiB)", in_words(disk.level), disk.room >> 20,
+                     disk.reserve >> 20);
+  return before != disk.level;
 }
 
 void set_members(gossiper_self self, const protocol::ring& ring) {
@@ -240,6 +253,7 @@ caf::behavior gossiper(gossiper_self self, const env_ptr& env, std::vector<caf::
         auto& s = self->state;
         publish(self, s.detector->tick(now(self)));
         s.relays->on_tick();
+        note_disk_level(s);
         beat_all(self);
         warn_of_wrong_clock(self);
         self->delayed_send(self, s.env->config.peers.heartbeat, tick{});
@@ -256,6 +270,7 @@ caf::behavior gossiper(gossiper_self self, const env_ptr& env, std::vector<caf::
         count_expired_keys(s, h);
         s.env->awaited->locked()->hear(h.from, {h.awaiting_client, h.settled_below, h.drained && h.awaits_replies},
                                        s.env->own_time());
+        s.env->disks->set_peer(h.from, std::min(protocol::disk_level{h.disk_level}, protocol::disk_level::exhausted));
         publish(self, s.detector->heard(h.from, now(self)));
         s.relays->on_heartbeat(h);
       },
@@ -279,6 +294,8 @@ caf::behavior gossiper(gossiper_self self, const env_ptr& env, std::vector<caf::
       [self](relayed_listing& x) { return self->state.relays->forward(x); },
       [self](relayed_count& x) { return self->state.relays->forward(x); },
       [self](primary_tick) {
+        if (note_disk_level(self->state))
+          beat_all(self); // Primaries send their entries until they know.
         if (self->state.leases->on_time())
           self->delayed_send(self, self->state.leases->interval(), primary_tick{});
       },
@@ -297,6 +314,7 @@ caf::behavior gossiper(gossiper_self self, const env_ptr& env, std::vector<caf::
       [self](const peer_unlinked& x) {
         self->state.peers.erase(x.node);
         self->state.env->condition->change([&x](auto& board) { board.unfit_peers.erase(x.node); });
+        self->state.env->disks->set_peer(x.node, protocol::disk_level::ample);
         on_peers_changed(self);
         publish(self, self->state.detector->unlinked(x.node, x.why, now(self)));
         self->state.leases->on_link(x.node, false);

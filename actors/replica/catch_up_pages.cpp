@@ -1,5 +1,6 @@
 #include "actors/replica/catch_up_pages.hpp"
 
+#include "protocol/data/adds_value.hpp"
 #include "protocol/planted.hpp"
 
 #include <algorithm>
@@ -100,10 +101,14 @@ result<page_message> catch_up_pages::make_page(const page_request& request, cons
 result<page_applied> catch_up_pages::apply_page(const page_message& page, const answer_fn& answer) {
   CREMA_TRY(auto* at, vnodes_.find_whole(page.vnode()));
   page_applied applied;
-  bool skewed = false;
+  bool skewed = false, lacks_room = false;
   for (const auto& k : page.keys) {
     if (k.key.size() > key_bytes_max || (k.key.empty() && !k.object.empty()) || k.dots.size() % 2 != 0)
       return fail(errc::too_big, "a malformed page");
+    if (env_->disks->own() == protocol::disk_level::exhausted && protocol::adds_value(k.object)) {
+      lacks_room = true;
+      continue;
+    }
     auto newest = protocol::newest_time(k.object);
     if (!clock_.observe(newest)) {
       skewed = true; // It has to wait until the clocks are right again; the others need not.
@@ -123,6 +128,8 @@ result<page_applied> catch_up_pages::apply_page(const page_message& page, const 
   CREMA_CHECK(commit_.write_through(*vnodes_.ring().find_bucket(page.bucket), answer));
   if (skewed && applied.dots_new == 0)
     return fail(errc::clock_skew, "the page holds a time too far in the future");
+  if (lacks_room && applied.dots_new == 0)
+    return fail(errc::busy, "the disk is full"); // Older nodes, which repair reads too, do not know errc::no_space.
   applied.clock = at->node.clock().encode();
   dots_caught_up_ += applied.dots_new;
   return applied;

@@ -95,6 +95,7 @@ void tell_births(anti_entropy_self self, const std::vector<protocol::birth_task>
 
 void act(anti_entropy_self self) {
   auto& st = self->state;
+  st.planner->set_exhausted(st.env->disks->exhausted_peers());
   auto plan = st.planner->plan(self->clock().now().time_since_epoch());
   auto of_all = st.planner->settled();
   st.env->settled->take({of_all.until, note_all_restored(self, of_all.restored)});

@@ -25,6 +25,7 @@ std::string read_flags(const std::string& list, script_header& header) {
     if (std::find(flags.begin(), flags.end(), flag) == flags.end())
       return "ERR Unexpected flag in script shebang: " + flag;
     header.writes = header.writes && flag != flags.front();
+    header.allows_oom = header.allows_oom || flag == flags[1];
   }
   return {};
 }

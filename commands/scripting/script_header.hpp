@@ -14,6 +14,7 @@ namespace crema {
 struct script_header {
   size_t size = 0; ///< The line without its end; 0: there is none.
   bool writes = true;
+  bool allows_oom = false;
   std::string fault; ///< As Redis words it; empty: there is none.
 };
 

@@ -81,8 +81,11 @@ reply script_interpreter::run(const arguments& args, size_t begin, size_t keys_c
   auto pushed = is_function ? push_registered_functions(args[1], in_passing) : push_script(args[1], begin, in_passing);
   if (!pushed)
     return reply::error(std::move(pushed.error().text));
-  if (is_function && !select_function(lua, function))
+  auto flags = is_function ? select_function(lua, function) : 0;
+  if (!flags)
     return reply::error("ERR Function not found");
+  if ((*flags & commands::allow_oom_bit) != 0)
+    keys.allow_oom();
   auto first = args.begin() + 3;
   auto middle = first + static_cast<std::ptrdiff_t>(keys_count);
   push_list(lua, first, middle);

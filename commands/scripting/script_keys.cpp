@@ -17,7 +17,10 @@ constexpr std::string_view denied =
     "NOPERM No permissions to access a key: this user may not use all keys, so the script must declare it in KEYS";
 
 commands::keyspace_options options_of_script(commands::keyspace& all) {
-  return {all.options().collections, all.options().events, all.random_below(UINT64_MAX), true};
+  commands::keyspace_options options{all.options().collections, all.options().events, all.random_below(UINT64_MAX),
+                                     true};
+  options.space = all.options().space;
+  return options;
 }
 
 bool is_publish(const arguments& args) { return iequals(args.front(), "publish") || iequals(args.front(), "spublish"); }
@@ -47,6 +50,8 @@ reply script_keys::run(const arguments& args) {
     return refuse_to_write();
   has_read_ = has_read_ || command->has(commands::flag::readonly);
   auto answer = commands::run(*command, args, changes_);
+  if (writes) // As in Redis. So a worker's script can take a job and record that it has.
+    allow_oom();
   if (writes && answer.what != reply::kind::error)
     command->for_each_key(args, [&](size_t i, unsigned /*use*/) { measure(args[i], changes_.find(args[i])); });
   return answer;

@@ -26,6 +26,8 @@ public:
   void deny(std::vector<std::string> commands) { denied_ = std::move(commands); }
   /// KEYS, FLUSHDB and their like are refused.
   void refuse_all_keys() { all_refused_ = true; }
+  /// The script may add data on a disk that is at its reserve.
+  void allow_oom() { changes_.may_use_reserve = true; }
   bool wanted_all_keys() const { return all_wanted_; }
 
   /// What redis.call does. Errors are worded as Redis does for scripts.

@@ -157,14 +157,16 @@ void end_registration(lua_State* lua) {
   }
 }
 
-bool select_function(lua_State* lua, const std::string& name) {
+std::optional<uint64_t> select_function(lua_State* lua, const std::string& name) {
   lua_getfield(lua, -1, to_lower(name).c_str());
   if (lua_isnil(lua, -1))
-    return false;
+    return std::nullopt;
   lua_rawgeti(lua, -1, callback_part);
   lua_replace(lua, -3);
-  lua_pop(lua, 1);
-  return true;
+  lua_rawgeti(lua, -1, flags_part);
+  auto flags = static_cast<uint64_t>(lua_tointeger(lua, -1));
+  lua_pop(lua, 2);
+  return flags;
 }
 
 result<std::vector<commands::library_function>> registered_functions(lua_State* lua) {

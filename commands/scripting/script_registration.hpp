@@ -15,8 +15,8 @@ void begin_registration(lua_State* lua);
 void end_registration(lua_State* lua);
 
 // These two read the filled table, which is on top. They raise no error while nothing is limited.
-/// Replaces the table by the function of this name, in any case of letters. @returns false if there is none.
-bool select_function(lua_State* lua, const std::string& name);
+/// Replaces the table by the function of this name, in any case of letters. @returns its flags; nothing: there is none.
+std::optional<uint64_t> select_function(lua_State* lua, const std::string& name);
 /// Sorted by name.
 result<std::vector<commands::library_function>> registered_functions(lua_State* lua);
 

@@ -52,6 +52,8 @@ reply script_runner::run(const arguments& args, commands::keyspace& keys, bool i
     interpreter = std::make_unique<script_interpreter>(limits_, log_);
   script_keys seen{keys, read_only || !header.writes, is_client_command_, channels_};
   seen.deny(std::move(denied));
+  if (header.allows_oom)
+    seen.allow_oom();
   if (reach != script_call::reach::all || in_passing)
     seen.refuse_all_keys();
   if (reach == script_call::reach::declared)

@@ -157,6 +157,8 @@ public:
     if (found.condition_failed)
       return found;
     auto& items = answer.items;
+    if (constexpr std::string_view oom = "OOM "; answer.what == answer_kind::error && answer.text.rfind(oom, 0) == 0)
+      return fail(errc::no_space, answer.text.substr(oom.size()));
     if (answer.what == answer_kind::error)
       return fail(errc::storage_failure, std::move(answer.text));
     if (items.size() != (what.what == operation_kind::get   ? 4U

@@ -44,6 +44,7 @@ const std::vector<problem_kind>& all_problems() {
       {"busy", status::service_unavailable, "ask again later, with fewer requests at a time"},
       {"starting", status::service_unavailable, "ask again in a moment, or another node"},
       {"drained", status::service_unavailable, "ask the nodes that the message names"},
+      {"no_space", status::insufficient_storage, "delete keys, or add disk space ('crema ctl status' names the nodes)"},
       {"timeout", status::gateway_timeout, "retry; a write may have happened, so read the key first"},
       {"failed", status::internal_server_error, "see the node's log"},
   };
@@ -78,6 +79,8 @@ problem problem_of(errc why, std::string_view cause, bool write) {
     return make_problem("too_many_siblings", std::move(message));
   case errc::unseen:
     return make_problem("unseen", std::move(message));
+  case errc::no_space:
+    return make_problem("no_space", std::move(message));
   default:
     return make_problem("failed", std::move(message));
   }

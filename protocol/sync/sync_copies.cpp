@@ -58,7 +58,7 @@ bool sync_planner::enough_in_reach(vnode_id vnode, bool majority) const {
   const auto& bucket = *ring_->find_bucket(vnode.bucket);
   auto enough = [&](const std::vector<node_id>& nodes, size_t w) {
     auto needed = std::max(std::min(w, nodes.size()), majority ? nodes.size() / 2 + 1 : 0);
-    auto reached = std::count_if(nodes.begin(), nodes.end(), [this](auto n) { return n == self_ || is_linked(n); });
+    auto reached = std::count_if(nodes.begin(), nodes.end(), [this](auto n) { return n == self_ || takes_data(n); });
     return static_cast<size_t>(reached) >= needed;
   };
   auto to_be = ring_->joint() ? ring_->also_written(vnode.partition, bucket) : std::vector<node_id>{};

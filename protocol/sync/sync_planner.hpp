@@ -171,6 +171,8 @@ public:
   /// The next news for `peer` are all there is.
   void tell_all(node_id peer) { peers_[peer].tell_all = true; }
   void unlinked(node_id peer);
+  /// These peers take no data, because their disks are exhausted. Logs and hints wait for them as for absent ones.
+  void set_exhausted(std::set<node_id> peers) { exhausted_ = std::move(peers); }
   /// All that `peer` told before is void; what it has follows.
   /// @param incarnation of its process.
   void begin_mirror(node_id peer, uint64_t incarnation);
@@ -358,6 +360,7 @@ private:
   /// Are W of the owners in reach (with this node, if it is one), or a majority if that is more; and as many of those
   /// that are to be? These alone do not count: a change that is cancelled takes them, and what they have.
   bool enough_in_reach(vnode_id vnode, bool majority) const;
+  bool takes_data(node_id peer) const { return is_linked(peer) && exhausted_.count(peer) == 0; }
   bool is_gone(node_id node) const;
   size_t most_acknowledged(vnode_id vnode) const;
   uint32_t others_needed(vnode_id vnode) const;
@@ -388,6 +391,7 @@ private:
   std::set<vnode_id> dirty_; // Something changed, or a task is not done.
   std::set<vnode_id> with_graves_;
   std::set<vnode_id> with_gaps_;
+  std::set<node_id> exhausted_;
 };
 
 } // namespace crema::protocol

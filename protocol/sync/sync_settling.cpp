@@ -15,7 +15,7 @@ bool sync_planner::plan_temporary(const own_vnode& v, sync_plan& out) const {
   for (auto owner : owners) {
     auto has = has_all(owner, v);
     have += has ? 1 : 0;
-    up_without += is_linked(owner) && !has ? 1 : 0;
+    up_without += takes_data(owner) && !has ? 1 : 0;
   }
   if (have == owners.size() || planted(bug::hint_dropped))
     out.drops.push_back({v.note.id, v.note.clock, false});
@@ -42,7 +42,7 @@ std::optional<dot_clock> sync_planner::stable(const own_vnode& v) const {
 std::optional<dot_clock> sync_planner::known_to_all_that_are_up(const own_vnode& v) const {
   auto result = v.note.clock;
   for (auto owner : holders_of(v.note.id)) {
-    if (!is_linked(owner))
+    if (!takes_data(owner))
       continue;
     const auto* note = mirrored(owner, v.note.id);
     if (note == nullptr || !note->whole())

@@ -177,6 +177,15 @@ TEST_F(Messages, TellOfFreshReadsOnlyThoseWhoKnowOfThem) {
   }
 }
 
+TEST_F(Messages, CallAFullOwnerIncompleteForOlderNodes) {
+  answer_batch x;
+  x.answers.emplace_back().what = replica_answer::kind::refused;
+  x.answers[0].status = errc::no_space;
+  EXPECT_EQ(round_trip(system_, x).answers.at(0).status, errc::no_space);
+  x.version = first_with_disk_levels - 1;
+  EXPECT_EQ(round_trip(system_, x).answers.at(0).status, errc::incomplete);
+}
+
 TEST_F(Messages, AskForClocksOnlyThoseWhoKnowOfThem) {
   replica_batch x;
   x.ops.emplace_back().by_clock = true;

@@ -48,6 +48,20 @@ protected:
     return result;
   }
   reply eval(const std::string& script) { return run({"eval", script, "0"}); }
+  /// @returns whether the command is refused for lack of space.
+  bool is_refused(commands::free_space space, const arguments& args) {
+    commands::keyspace_options options{commands::collection_support::enabled};
+    options.space = space;
+    keyspace changes{store, now_ms, options};
+    try {
+      auto result = commands::script_call_of(args.front()) ? runner->run(args, changes) : commands::run(args, changes);
+      EXPECT_NE(result.what, reply::kind::error) << result.text;
+      return false;
+    } catch (const commands::out_of_space& refused) {
+      EXPECT_EQ(refused.error.substr(0, 4), "OOM ");
+      return true;
+    }
+  }
   reply eval_in_passing(const std::string& script) {
     keyspace changes{store, now_ms};
     return runner->run({"eval", script, "0"}, changes, true);
@@ -59,6 +73,19 @@ protected:
                        std::chrono::hours{1}}; // Slow machines take their time.
   std::unique_ptr<script_runner> runner = std::make_unique<script_runner>(limits);
 };
+
+TEST_F(ScriptRunner, AddsDataAtTheReserveOnlyAfterAnotherWriteOrWithAllowOom) {
+  using commands::free_space;
+  std::string set = "redis.call('SET', 'k', 'v')";
+  EXPECT_FALSE(is_refused(free_space::enough, {"eval", set, "0"}));
+  EXPECT_TRUE(is_refused(free_space::reserve, {"eval", "redis.call('GET', 'k') " + set, "0"}));
+  for (std::string first :
+       {"#!lua flags=allow-oom\n", "redis.call('DEL', 'k') ", "redis.call('RPOPLPUSH', 'a', 'b') "}) {
+    EXPECT_FALSE(is_refused(free_space::reserve, {"eval", first + set, "0"})) << first;
+    EXPECT_TRUE(is_refused(free_space::none, {"eval", first + set, "0"})) << first;
+  }
+  EXPECT_FALSE(is_refused(free_space::none, {"eval", "redis.call('DEL', 'k')", "0"}));
+}
 
 /// Between two parts: |
 std::vector<std::string> parts_of(const std::string& text) {

@@ -12,10 +12,10 @@ import sys
 
 PLACES = ["commands", "gateway", "protocol/modes/strong", "actors/modes", "actors/request", "actors/replica/shard.cpp"]
 CODES = ("BUSY|CAUSALLOST|CAUSALWAIT|CROSSSLOT|DENIED|DRAINED|ERR|EXECABORT|NOAUTH|NOPERM|NOPROTO|NOQUORUM|NOSCRIPT|NOSNAPSHOT"
-         "|TIMEOUT|TOOBIG|UNKILLABLE|WRONGPASS|WRONGTYPE")
+         "|OOM|TIMEOUT|TOOBIG|UNKILLABLE|WRONGPASS|WRONGTYPE")
 # As gateway/dispatch/errors.cpp says it; all others are ERR.
 CODE_OF = {"timeout": "TIMEOUT", "unknown_outcome": "TIMEOUT", "no_quorum": "NOQUORUM", "incomplete": "NOQUORUM", "busy": "BUSY",
-           "too_big": "TOOBIG", "unseen": "CAUSALWAIT"}
+           "too_big": "TOOBIG", "unseen": "CAUSALWAIT", "no_space": "OOM"}
 AMONG_NODES = {"behind", "late", "stale_epoch"}  # The coordinator asks another node then.
 LITERAL = re.compile(r'"((?:[^"\\]|\\.)*)"')
 FIRST = re.compile(rf"-?(?:{CODES}) ")

@@ -34,6 +34,7 @@ std::string eventual_operation::missing_nodes(std::vector<node_id> nodes) const 
     auto at = index_of(node);
     const auto* why = room_.peers.awaited().include(node) ? "not linked yet"
                       : !x.usable                         ? "down"
+                      : lacks_room(node)                  ? "full"
                       : x.overloaded()                    ? "overloaded"
                       : asked && said_incomplete(at)      ? "incomplete"
                       : asked && owes(at)                 ? "silent"
@@ -53,7 +54,13 @@ void eventual_operation::reply_failed(errc why, const protocol::shortfall& missi
   const auto& config = room_.env->config;
   std::string text;
   switch (why) {
+  case errc::no_space:
   case errc::no_quorum: {
+    if (met_full_disk_ || std::any_of(nodes.begin(), nodes.end(), [this](node_id node) { return lacks_room(node); })) {
+      why = errc::no_space;
+      text = fmt::format("{} ({}{})", in_words(why), needed, detail);
+      break;
+    }
     auto able = std::count_if(nodes.begin(), nodes.end(), [&](node_id node) {
       return room_.peers.reachable(node) && !(may_ask(node) && said_incomplete(index_of(node)));
     });

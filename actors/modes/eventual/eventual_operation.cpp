@@ -67,6 +67,7 @@ void eventual_operation::on_answer(node_id from, replica_answer answer) {
   auto incomplete = refused && answer.status == errc::incomplete;
   if (incomplete || (!refused && answer.what != kind::written)) // Who is incomplete keeps writes aside, and says so.
     room_.peers.set_incomplete(vnode, from, incomplete);
+  met_full_disk_ = met_full_disk_ || (refused && answer.status == errc::no_space);
   if (incomplete && may_ask(from))
     incomplete_ |= 1U << index_of(from);
   else if (refused)
@@ -149,6 +150,8 @@ std::optional<node_id> eventual_operation::next_fallback() {
   const auto& list = room_.peers.preference_list(partition, *bucket);
   for (auto i = std::max(fallbacks_seen_, owners_); i < list.size(); ++i) {
     if (!room_.peers.reachable(list[i]) || may_ask(list[i]))
+      continue;
+    if (adds_data() && room_.env->disks->level_of(list[i]) >= protocol::disk_level::low) // Hints never fill a disk.
       continue;
     fallbacks_seen_ = i + 1;
     add_node(list[i]);

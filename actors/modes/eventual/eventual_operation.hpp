@@ -91,6 +91,9 @@ private:
 
   // eventual_write.cpp
   void start_write();
+  bool adds_data() const { return writing() && request.what == client_request::kind::put; }
+  /// A write passes over such a node as if it were down.
+  bool lacks_room(node_id node) const;
   protocol::write_set write_set_of(std::vector<node_id> nodes, uint32_t w) const;
   protocol::write_set other_holders();
   void write_again(bool any_time);
@@ -119,6 +122,7 @@ private:
   size_t fallbacks_seen_ = 0;               // How far next_fallback() is in the preference list.
   bool used_fallbacks_ = false;
   uint32_t incomplete_ = 0; // Bit i: nodes_[i] said that it is.
+  bool met_full_disk_ = false; // A node has refused the write for lack of space.
   std::string refusal_;     // What a node said when it refused.
 
   protocol::monotonic asked_at_{}; // When the read began.

@@ -1,5 +1,6 @@
 #include "actors/modes/eventual/eventual_rules.hpp"
 
+#include "protocol/data/adds_value.hpp"
 #include "protocol/planted.hpp"
 
 #include <fmt/format.h>
@@ -21,6 +22,8 @@ void eventual_rules::handle(size_t source, replica_op& op, held_vnode* vnode, co
   // Until it is open it takes deltas, but cannot tell what is newest.
   if (at.state != protocol::vnode_state::complete && op.what != replica_op::kind::apply)
     return room_.refuse(source, op, errc::incomplete, fmt::format("{} is being filled", name), answer);
+  if (lacks_room_for(op, at))
+    return room_.refuse(source, op, errc::no_space, fmt::format("the disk of {} is full", name), answer);
   switch (op.what) {
   case replica_op::kind::put:
     return put(source, op, at, answer);
@@ -39,6 +42,19 @@ void eventual_rules::handle(size_t source, replica_op& op, held_vnode* vnode, co
     break;
   }
   room_.refuse(source, op, errc::unknown_version, "unknown operation", answer);
+}
+
+/// A full node starts no write, but takes those that another owner has made until it is exhausted.
+bool eventual_rules::lacks_room_for(const replica_op& op, const held_vnode& at) const {
+  if (!room_.env().disks->fits(op.data.size()))
+    return true;
+  auto level = room_.env().disks->own();
+  if (level < protocol::disk_level::full || planted(bug::reserve_ignored))
+    return false;
+  if (op.what == replica_op::kind::put)
+    return !op.remove;
+  return op.what == replica_op::kind::apply && level == protocol::disk_level::exhausted &&
+         !at.node.clock().contains({op.dot_replica, op.dot_counter}) && protocol::adds_value(op.data);
 }
 
 bool eventual_rules::reads_first(const replica_op& op) const {

@@ -23,6 +23,10 @@ void eventual_operation::start_write() {
   get_.reset();
   at_ = stage::writing;
   auto owners = write_set_of(nodes_, bucket->w);
+  // Fallbacks would keep the write for owners that cannot take it.
+  auto with_room = std::count_if(nodes_.begin(), nodes_.end(), [this](node_id node) { return !lacks_room(node); });
+  if (with_room < owners.required)
+    return reply_failed(errc::no_space, {owners.required, 0, true, false});
   put_.emplace(owners, other_holders());
   if (room_.env->any_time_is_taken())
     put_->go_beyond_any_time();
@@ -31,6 +35,10 @@ void eventual_operation::start_write() {
   if (first && !looks_for_giver_)
     room_.begin_write(*this);
   put_->start(*this);
+}
+
+bool eventual_operation::lacks_room(node_id node) const {
+  return adds_data() && room_.env->disks->is_full(node) && !planted(bug::reserve_ignored);
 }
 
 /// Of whom a write needs a quorum beside that of the owners; they become nodes of the request.
@@ -53,6 +61,9 @@ protocol::write_set eventual_operation::write_set_of(std::vector<node_id> nodes,
   auto n = static_cast<uint32_t>(nodes.size());
   protocol::write_set result;
   result.reachable = room_.peers.reachable(nodes);
+  for (size_t i = 0; i < nodes.size(); ++i)
+    if (lacks_room(nodes[i]))
+      result.reachable[i] = false;
   result.awaited = room_.peers.awaited().among(nodes);
   result.nodes = std::move(nodes);
   result.required_owners = request.write_owners.resolve(n, 0).value_or(n);

@@ -44,6 +44,7 @@ held_partition& strong_rules::add(vnode_id id, std::string_view saved, bool has_
   x.partition->set_options(options_);
   x.partition->report_changes_if([this] { return announcer_.is_wanted(); });
   x.partition->set_limits(room_.env().logs, catch_ups_);
+  x.partition->set_disks(*room_.env().disks);
   const auto& ring = room_.ring();
   std::function<bool(const std::string&)> has;
   if (!ring.find_bucket(id.bucket)->in_one_partition)
@@ -110,7 +111,8 @@ void strong_rules::on_ring() {
                             owners.front(),
                             is_new && roles.in_sync.size() == 1,
                             protocol::min_in_sync(ring, id),
-                            drops_slow_disks(ring, id)},
+                            drops_slow_disks(ring, id),
+                            ring.joint()},
                            now);
       x.partition->on_time(wall_time_of(env), now, sender(x)); // A new primary asks the others where they are.
       taken_over_ += roles.primary == env.self && roles.reign == ring.epoch && !roles.deposed.empty() ? 1 : 0;

@@ -165,7 +165,8 @@ void put_quorum::refused(node_id from, errc why, put_outbox& out) {
   auto* x = find(from);
   if (x == nullptr || x->what != state::waiting)
     return;
-  auto passes_on = why == errc::incomplete || why == errc::stale_epoch || (!x->owner && why == errc::not_owner);
+  auto passes_on = why == errc::incomplete || why == errc::stale_epoch || why == errc::no_space ||
+                   (!x->owner && why == errc::not_owner);
   if (has_dot_) {
     x->what = state::failed;
     if (passes_on)

@@ -267,7 +267,7 @@ bool log_copy::take_states(const log_message& m) {
   }
   for (const auto& x : m.states)
     put(x);
-  until_ = m.until;
+  until_ = first ? m.until : std::max(until_, m.until); // A page of removals can arrive again after a later one.
   if (m.range) {
     filled_to_ = m.range->to;
     if (m.range->last)

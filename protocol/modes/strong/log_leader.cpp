@@ -104,6 +104,8 @@ void log_leader::lead(node_id to, follower& x, monotonic now, const send_fn& sen
   x.follows = false;
   x.place.reset();
   x.page.reset();
+  x.sifted = {};
+  x.withheld_bytes = 0;
   x.asked = now;
   x.round = std::max(x.round + 1, static_cast<uint64_t>(now.count())); // Another one than before a restart.
   log_message m;
@@ -118,6 +120,14 @@ void log_leader::on_time(monotonic now, const send_fn& send) {
   for (auto& [node, x] : followers_) {
     if (x.place) {
       start_if_room(node, x, now, send);
+      continue;
+    }
+    if (x.what == follower::stage::copying && !x.asked) { // Its disk was full.
+      send_page(node, x, {}, now, send);
+      continue;
+    }
+    if (x.what == follower::stage::streaming && !x.counts && full_disks(now).is_left_out(node)) {
+      lead(node, x, now, send); // It gets no more entries.
       continue;
     }
     auto unknown = x.what == follower::stage::unknown;
@@ -230,7 +240,14 @@ void log_leader::send_page(node_id to, follower& x, const std::vector<std::strin
                            const send_fn& send) {
   if (x.has < copy_.trimmed() && !planted(bug::log_gap_accepted))
     return lead(to, x, now, send);
+  if (lacks_room(to, x, now))
+    return send_removals(to, x, keys, now, send);
   x.filling ? send_range(to, x, false, now, send) : send_states(to, x, keys, now, send);
+}
+
+/// A page covers more than was written since the last one, so that the owner gains on the writers.
+size_t log_leader::next_page_bytes(follower& x) const {
+  return std::min(limits_.page_bytes + 2 * std::exchange(x.written_bytes, 0), limits_.page_bytes_max);
 }
 
 /// The rest of the log, or a part of it. An owner that is in sync gets all at once: it may be the next primary, and
@@ -253,8 +270,7 @@ void log_leader::send_states(node_id to, follower& x, const std::vector<std::str
   for (const auto& key : keys)
     add(key);
   auto upto = x.has;
-  // A page carries more than was written since the last one, so that the owner gains on the writers.
-  auto bytes_max = std::min(limits_.page_bytes + 2 * std::exchange(x.written_bytes, 0), limits_.page_bytes_max);
+  auto bytes_max = next_page_bytes(x);
   copy_.scan_log(x.has, [&](position at, std::string_view record) {
     if ((bytes > bytes_max || read_bytes > limits_.page_bytes_max) && !x.counts)
       return false;
@@ -302,8 +318,9 @@ void log_leader::send_range(node_id to, follower& x, bool first, monotonic now, 
   range.after = range.to = x.filled_to;
   range.last = true;
   size_t bytes = 0;
+  auto has_room = !lacks_room(to, x, now); // If not, the first page only makes it drop its stale copy.
   store_.scan_all(x.filled_to, [&](std::string_view key, std::string_view object) {
-    range.last = bytes <= limits_.page_bytes;
+    range.last = has_room && bytes <= limits_.page_bytes;
     if (!range.last)
       return false;
     m.states.push_back({std::string{key}, std::string{object}});
@@ -355,16 +372,18 @@ bool log_leader::needs_an_epoch(monotonic now) const {
 }
 
 std::optional<partition_roles> log_leader::wish(node_id preferred, bool leaves, monotonic now, size_t keep) {
-  slow_owners slow{leases_, roles_.in_sync, keep, now};
+  auto full = full_disks(now);
+  slow_owners slow{leases_, full.with_room(), keep, now};
+  auto is_to_be_dropped = [&](node_id node) { return slow.is_to_be_dropped(node) || full.is_left_out(node); };
   auto up_to_date = [&](node_id node) {
-    return has_all(node) && leases_.may_count_on(node, now) && !slow.stays_out(node);
+    return has_all(node) && leases_.may_count_on(node, now) && !slow.stays_out(node) && !full.is_left_out(node);
   };
   owner_facts facts;
   facts.ready = begun_;
   facts.lapsed = [&](node_id node) {
     const auto& x = followers_[node];
     return x.broken || (x.unlinked && now > *x.unlinked + unlinked_max()) || leases_.has_lapsed(node, began_, now) ||
-           slow.is_to_be_dropped(node);
+           is_to_be_dropped(node);
   };
   facts.whole = up_to_date;
   auto next = next_roles(roles_, self_, owners_, facts);
@@ -372,7 +391,7 @@ std::optional<partition_roles> log_leader::wish(node_id preferred, bool leaves, 
     next = roles_;
     next->primary = to;
   };
-  if (leaves || (!next && slow.is_to_be_dropped(self_))) {
+  if (leaves || (!next && is_to_be_dropped(self_))) {
     auto other = std::find_if(roles_.in_sync.begin(), roles_.in_sync.end(),
                               [&](node_id node) { return up_to_date(node) && !leases_.leaves(node); });
     if (other != roles_.in_sync.end()) {

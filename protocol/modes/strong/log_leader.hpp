@@ -10,6 +10,7 @@
 #include "protocol/log_limits.hpp"
 #include "protocol/modes/strong/catch_up_window.hpp"
 #include "protocol/modes/strong/copy_gauge.hpp"
+#include "protocol/modes/strong/full_owners.hpp"
 #include "protocol/modes/strong/leases.hpp"
 #include "protocol/modes/strong/log_copy.hpp"
 #include "protocol/modes/strong/roles.hpp"
@@ -49,6 +50,8 @@ public:
 
   /// Of a newer ring. What was asked of the one before is settled by it.
   void on_ring(const partition_roles& roles, std::set<node_id> owners, monotonic now);
+  void set_disk_rule(const disk_rule& rule) { disk_rule_ = rule; }
+  full_owners full_disks(monotonic now) const { return {disk_rule_, leases_, roles_.in_sync, now}; }
   /// The primary's own entry has been written: the others get it.
   void send_entry(log_entry x, monotonic now, const send_fn& send);
   /// All that is written now is on this node's disk at the next on_disk().
@@ -109,6 +112,8 @@ private:
     std::unique_ptr<log_message> place; // The owner's answer, which is kept until the window has room.
     catch_up_window::claim page;        // The last page's share of the window, until the owner confirms the page.
     std::string filled_to;              // The last key that a full copy has sent to this owner.
+    position sifted;                    // It has been sent the removals up to here while its disk was full,
+    size_t withheld_bytes = 0;          // and lacks this much other data.
     bool filling = false;
     bool left_behind = false; // The log is not kept for it, until it says where it is.
     bool broken = false;  // In sync by the ring, and not by its log.
@@ -122,6 +127,9 @@ private:
   void send_range(node_id to, follower& x, bool first, monotonic now, const send_fn& send);
   log_message entries_message() const;
   std::string record_to_send(std::string_view record, std::optional<log_record> decoded) const;
+  size_t next_page_bytes(follower& x) const;
+  bool lacks_room(node_id node, const follower& x, monotonic now) const;
+  void send_removals(node_id to, follower& x, const std::vector<std::string>& keys, monotonic now, const send_fn& send);
   bool has_all(node_id node) const;
   bool may_read_until(monotonic then) const;
   bool needs_an_epoch(monotonic now) const;
@@ -138,6 +146,7 @@ private:
   catch_up_window window_;
   copy_gauge gauge_;
   std::function<bool(uint64_t, uint64_t)> is_settled_;
+  disk_rule disk_rule_;
   monotonic began_;
   position found_; // The end of the log that it began with.
   partition_roles roles_;

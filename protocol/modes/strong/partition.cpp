@@ -29,6 +29,8 @@ void partition::on_ring(const partition_place& place, monotonic now) {
   preferred_ = place.preferred;
   min_in_sync_ = place.min_in_sync;
   drops_slow_disks_ = place.drops_slow_disks;
+  disk_rule_.keep = place.min_in_sync;
+  disk_rule_.members_change = place.members_change;
   auto leads = roles_.primary == self_ && roles_.in_sync.count(self_) > 0;
   auto searches = leads && roles_.unsure() && (place.alone || copy_.whole());
   told_extent_ = told_extent_ || searches;
@@ -55,6 +57,7 @@ void partition::on_ring(const partition_place& place, monotonic now) {
   if (!leader_ || leader_->reign() != roles_.reign) // Another one was the primary meanwhile.
     begin_to_lead(now);
   leader_->on_ring(roles_, place.owners, now);
+  leader_->set_disk_rule(disk_rule_);
   leader_->look(now);
 }
 
@@ -119,7 +122,7 @@ bool partition::run_request(asker from, uint64_t client, uint64_t number, const 
     waits_.drop_parked(client, number);
     return conclude(from, client, number, not_run_reply(), done, wall, now);
   }
-  auto result = execute(x, wall, before_read, done);
+  auto result = execute(x, wall, now, before_read, done);
   return conclude(from, client, number, result, done, wall, now);
 }
 

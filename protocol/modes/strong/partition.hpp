@@ -38,6 +38,7 @@ struct partition_place {
   bool alone = false;
   size_t min_in_sync = 1;        ///< With fewer owners in sync no write is run or acknowledged.
   bool drops_slow_disks = false; ///< See slow_owners.hpp.
+  bool members_change = false;   ///< See full_owners.hpp.
 };
 
 /// The time that expiries are measured by.
@@ -112,6 +113,8 @@ public:
     limits_ = limits;
     window_ = std::move(window);
   }
+  /// @param disks outlives the partition. @pre likewise.
+  void set_disks(const disk_view& disks) { disk_rule_.disks = &disks; }
   /// The replica may have forgotten entries that it acknowledged (log_copy::doubted). @pre likewise.
   void doubt() { copy_.doubt(); }
 
@@ -246,7 +249,7 @@ private:
                    monotonic now, const read_hook& before_read);
   bool conclude(asker from, uint64_t client, uint64_t number, const reply& result, outcome& done, wall_time wall,
                 monotonic now);
-  reply execute(const request& x, wall_time wall, const read_hook& before_read, outcome& done);
+  reply execute(const request& x, wall_time wall, monotonic now, const read_hook& before_read, outcome& done);
   result<void> check_changes(const std::map<std::string, std::optional<entry>>& changes, outcome& done);
   void remove_expired(const std::string& key);
   bool reports_changes();
@@ -302,6 +305,7 @@ private:
   node_id preferred_{};
   size_t min_in_sync_ = 1;
   bool drops_slow_disks_ = false;
+  disk_rule disk_rule_;
   std::set<node_id> holders_;
   bool told_extent_ = false; // This process has taken part in the search for the longest log under `roles_`.
   std::unique_ptr<log_leader> leader_;

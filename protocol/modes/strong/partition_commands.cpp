@@ -180,17 +180,27 @@ result<void> partition::check_changes(const std::map<std::string, std::optional<
   return {};
 }
 
-reply partition::execute(const request& x, wall_time wall, const read_hook& before_read, outcome& done) {
+reply partition::execute(const request& x, wall_time wall, monotonic now, const read_hook& before_read, outcome& done) {
   wall_ = wall;
   strayed_ = needs_time_ = false; // A script that did not come to its end may have set them.
   auto options = next_options();
   options.for_tracker = x.tracking_client != 0;
+  auto full = leader_->full_disks(now);
+  if (!is_put_back(x) && !planted(bug::reserve_ignored)) // Even a full disk takes back what no client has received.
+    options.space = full.space();
+  auto room_is_coming = full.has_room_without_them();
   keyspace keys{*this, wall.ms, options};
   keys.was_blocked = done.was_blocked;
   reply result;
   before_read_ = before_read;
   try {
     result = execute_commands(x, keys);
+    if (disk_rule_.disks != nullptr && !disk_rule_.disks->fits(keys.bytes()) && !is_put_back(x))
+      return reply::error("OOM the disk is full: it has no room for a write of this size");
+  } catch (commands::out_of_space& refused) {
+    if (room_is_coming)
+      done.refusal = "an owner whose disk is full is still in sync";
+    return reply::error(std::move(refused.error));
   } catch (commands::request_aborted& aborted) {
     return reply::error(std::move(aborted.error));
   }

@@ -14,7 +14,7 @@ bool partition::run_wait_order(const wait_order& order, const kept_request& x, w
     const auto& command = x.what.commands.back();
     outcome done;
     done.was_blocked = order.ticket.order != wait_ticket::newcomer;
-    auto result = reply::array_of(execute({{command}, false, {}}, wall, before_read, done));
+    auto result = reply::array_of(execute({{command}, false, {}}, wall, now, before_read, done));
     if (done.blocked && done.refusal.empty())
       result = waits_.enter(order.ticket, command, std::move(*done.blocked), x.from.node, now).to_reply();
     else if (done.refusal.empty())

@@ -633,6 +633,16 @@ TEST_F(SyncPlanner, GivesUpOnAnAbsentOwnerWhenTheLogIsFull) {
   EXPECT_TRUE(planner.plan(now).settles.empty());
 }
 
+TEST_F(SyncPlanner, GivesUpOnAnOwnerWithAnExhaustedDiskWhenTheLogIsFull) {
+  planner.set_peer(b, owner(clock({{ra, 1, 8}})));
+  planner.set_peer(c, owner(clock({{ra, 1, 2}})));
+  for (const auto& [exhausted, trimmed] : {std::pair{std::set<node_id>{}, 2U}, {{c}, 8U}}) {
+    planner.set_exhausted(exhausted);
+    planner.set_own(owner(clock({{ra, 1, 9}})), {false, false, true});
+    EXPECT_EQ(planner.plan(now).settles.at(0).stable, clock({{ra, 1, trimmed}}));
+  }
+}
+
 TEST_F(SyncPlanner, RaisesTheHorizonOnceAllThatWasKnownThenIsStable) {
   auto all = clock({{ra, 1, 2}});
   planner.set_own(owner(all), {true, false, false});

@@ -374,6 +374,14 @@ TEST(PutQuorum, SaysNoQuorumWhenNoOwnerIsCompleteAndTheBucketIsStrict) {
   EXPECT_TRUE(put.done());
 }
 
+TEST(PutQuorum, AsksTheNextOwnerForTheDotWhenADiskIsFull) {
+  recorder out;
+  put_quorum put({a, b, c}, {true, true, true}, 2);
+  put.start(out);
+  put.refused(a, errc::no_space, out);
+  EXPECT_EQ(out.take(), (words{"put 1", "put 2"}));
+}
+
 TEST(PutQuorum, LetsAFallbackGiveTheDotWhenNoOwnerIsComplete) {
   recorder out;
   out.fallbacks = {f, g};

@@ -1,0 +1,16 @@
+// Tells the deltas and objects that need disk space from those that a node with an exhausted disk still takes.
+#pragma once
+
+#include "protocol/data/object.hpp"
+
+namespace crema::protocol {
+
+/// False for a delete, for a new expiry of a value, and for bytes that do not decode.
+inline bool adds_value(std::string_view object) {
+  if (auto x = skim_lww(object))
+    return !x->tombstone && x->amends.time == 0;
+  auto x = view_siblings(object);
+  return x && !x->siblings.empty();
+}
+
+} // namespace crema::protocol

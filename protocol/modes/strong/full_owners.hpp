@@ -1,0 +1,68 @@
+// Which owners of a partition a primary leaves out because their disks are full, and whether it may add data.
+//
+// The tolerated level is that of the fullest of the `keep` emptiest owners in sync, so those are never left out. When
+// all disks are full, all owners therefore stay in sync and commit the deletes.
+#pragma once
+
+#include "commands/keyspace.hpp"
+#include "protocol/link/disk_level.hpp"
+#include "protocol/modes/strong/leases.hpp"
+
+#include <algorithm>
+#include <set>
+#include <vector>
+
+namespace crema::protocol::strong {
+
+struct disk_rule {
+  const disk_view* disks = nullptr; ///< Null: no disk is full.
+  size_t keep = 1;                  ///< The number of owners that must stay in sync.
+  /// Such a change ends only when all owners are in sync, and may be what gives them room. So it tolerates `full`.
+  bool members_change = false;
+};
+
+class full_owners {
+public:
+  /// @param in_sync outlives this.
+  full_owners(const disk_rule& rule, const lease_view& leases, const std::set<node_id>& in_sync,
+              lease_view::monotonic now)
+      : disks_(rule.disks != nullptr && rule.disks->any_is_full() ? rule.disks : nullptr), in_sync_(in_sync) {
+    if (disks_ == nullptr)
+      return;
+    std::vector<disk_level> reachable;
+    for (auto node : in_sync) {
+      auto level = level_of(node);
+      worst_ = std::max(worst_, level);
+      if (level < disk_level::full)
+        with_room_.insert(node);
+      if (leases.may_count_on(node, now))
+        reachable.push_back(level);
+    }
+    std::sort(reachable.begin(), reachable.end());
+    if (rule.keep > 0 && rule.keep <= reachable.size())
+      tolerated_ = std::max(reachable[rule.keep - 1], rule.members_change ? disk_level::full : disk_level::low);
+  }
+
+  disk_level level_of(node_id node) const { return disks_ != nullptr ? disks_->level_of(node) : disk_level::ample; }
+  bool is_left_out(node_id node) const { return level_of(node) > tolerated_; }
+  /// The owners in sync whose disks are not full.
+  const std::set<node_id>& with_room() const { return disks_ != nullptr ? with_room_ : in_sync_; }
+  /// True if the partition takes data again as soon as the full owners have been left out.
+  bool has_room_without_them() const { return tolerated_ < disk_level::full; }
+
+  /// The space that commands may use now. The reserve of a full owner absorbs the writes until it is left out.
+  commands::free_space space() const {
+    using commands::free_space;
+    if (worst_ == disk_level::exhausted)
+      return free_space::none;
+    return worst_ == disk_level::full && !has_room_without_them() ? free_space::reserve : free_space::enough;
+  }
+
+private:
+  const disk_view* disks_; // Null: no disk is full.
+  const std::set<node_id>& in_sync_;
+  std::set<node_id> with_room_;
+  disk_level worst_ = disk_level::ample, tolerated_ = disk_level::exhausted;
+};
+
+} // namespace crema::protocol::strong
