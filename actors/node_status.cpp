@@ -138,6 +138,24 @@ nlohmann::json status_json(node_self self) {
           {"buckets", std::move(buckets)}};
 }
 
+/// Adds the level of each member's disk, a warning that names those which are short of space, and this node's numbers.
+void add_disks(const node_state& st, nlohmann::json& status, std::map<std::string, uint64_t>& counters) {
+  std::vector<std::string> warnings;
+  auto entry = status["members"].begin();
+  for (const auto& m : st.ring->members) {
+    auto level = st.env->disks->level_of(m.id);
+    (*entry++)["disk"] = to_string(level);
+    if (level != protocol::disk_level::ample)
+      warnings.push_back(fmt::format("the disk of {} {}", m.name, in_words(level)));
+  }
+  if (!warnings.empty())
+    status["disks"] = fmt::format("{}: delete keys, or add disk space", fmt::join(warnings, "; "));
+  auto own = st.env->disks->own_state();
+  counters["disk_level"] = static_cast<uint64_t>(own.level);
+  counters["disk_room_bytes"] = own.room;
+  counters["disk_reserve_bytes"] = own.reserve;
+}
+
 std::string names_of(const node_env& env, const std::vector<node_id>& nodes) {
   return joined(nodes, ", ", [&](node_id id) { return env.name_of(id); });
 }
@@ -214,6 +232,7 @@ void on_status(node_self self, const status_query& query) {
     all->status["blocked"] = std::move(why);
   if (protocol::is_served(*st.ring))
     all->status["safety"] = protocol::safety_of(*st.ring, who_takes_requests(st));
+  add_disks(st, all->status, all->sums);
   all->answer = query.answer;
   auto children = st.coordinators;
   children.insert(children.end(), st.replicas.begin(), st.replicas.end());

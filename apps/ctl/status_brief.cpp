@@ -42,7 +42,8 @@ void shorten_status(json& status) {
   if (auto members = status.find("members"); members != status.end() && members->is_array() && !members->empty()) {
     for (auto& m : *members)
       if (m.is_object()) // What a node tells may be anything.
-        m.erase("peer_port");
+        for (const char* name : {"peer_port", "disk"})
+          m.erase(name);
     leave_out_equal_columns(*members);
   }
   auto behind = json::array();

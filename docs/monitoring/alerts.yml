@@ -71,14 +71,23 @@ groups:
           docs: docs/guide/deploy.md#clocks
 
       - alert: CremaDiskAlmostFull
-        expr: crema_node_disk_free_bytes < 2e9
+        expr: crema_node_disk_level == 1
         for: 2m
         labels: {severity: page}
         annotations:
           summary: >-
-            {{ $labels.instance }} has {{ $value | humanize1024 }}B left on the disk of its data, and stops when that is full: make
-            room there, and then add a node with `crema ctl plan join`.
-          docs: docs/guide/deploy.md#sizing
+            The disk of {{ $labels.instance }} is close to its reserve, at which the node refuses new data: delete keys, add disk space,
+            or add a node with `crema ctl plan join`.
+          docs: docs/guide/troubleshooting.md#a-full-disk
+
+      - alert: CremaDiskFull
+        expr: max_over_time(crema_node_disk_level[5m]) >= 2
+        labels: {severity: page}
+        annotations:
+          summary: >-
+            The disk of {{ $labels.instance }} has reached its reserve, and the node takes no new data: delete keys, or add disk space.
+            `crema ctl status` shows which other nodes are short of space.
+          docs: docs/guide/troubleshooting.md#a-full-disk
 
       - alert: CremaNodesDown
         # Two or more, or all that there are, or the job has no targets.

@@ -89,13 +89,17 @@ tests:
     input_series:
       - {series: 'up{job="crema", instance="a"}', values: 1x100}
       - {series: 'crema_node_disk_free_bytes{job="crema", instance="a"}', values: 60000000000-833333333x71}
+      - {series: 'crema_node_disk_level{job="crema", instance="a"}', values: 0x67 1 1 2 2}
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 3h
         exp_samples: [{labels: '{alertname="CremaDiskFillsUp"}', value: 1}]
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
-        eval_time: 355m
+        eval_time: 345m
         exp_samples: [{labels: '{alertname="CremaDiskAlmostFull"}', value: 1}, {labels: '{alertname="CremaDiskFillsUp"}', value: 1}]
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 355m
+        exp_samples: [{labels: '{alertname="CremaDiskFull"}', value: 1}, {labels: '{alertname="CremaDiskFillsUp"}', value: 1}]
 
   - name: A node has few places left and a wrong clock, a change is paused, and one member is no target.
     interval: 1m
