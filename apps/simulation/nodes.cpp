@@ -203,6 +203,8 @@ void world::impl::start(size_t n) {
   x.clock = env->clock = std::make_shared<node_clock>([this, n] { return wall_micros(n); }, steady);
   x.settled = env->settled;
   x.founding = env->founding;
+  env->disks->set_own(x.disks->own_state());
+  x.disks = env->disks;
   env->wall_micros = [clock = env->clock] { return clock->now(); };
   env->own_time = [this, rate = own_rate(n)] { return sim_time{now().count() / 1000 * rate}; };
   auto log = [this, n, life = x.life](const std::string& text, bool shown) {

@@ -25,6 +25,7 @@ enum class fault_kind : uint8_t {
   disk,       ///< Failing writes and syncs, full disks, slow syncs, lost disks.
   topology,   ///< Members come and go; whoever is to have that agreed on dies.
   outage,     ///< All nodes stop, and come back on copied disks or with wrong clocks; a failover goes wrong.
+  space,      ///< Disks reach their reserve or use it up, and are freed again.
 };
 
 struct run_options {

@@ -1,3 +1,4 @@
+#include "apps/simulation/full_disks.hpp"
 #include "apps/simulation/world_impl.hpp"
 
 #include "actors/node_setup.hpp"
@@ -218,6 +219,7 @@ bool world::submit_together(size_t node, std::vector<submission> requests) {
     if (s.request.needs_outcome && impl_->at_next_pop)
       after(std::chrono::microseconds{impl_->random.below(3000)},
             [node, what = std::exchange(impl_->at_next_pop, nullptr)] { what(node); });
+    s.done = with_reserve_check(*this, s.request, std::move(s.done));
     impl_->requests[s.request.id] = {node, std::move(s.done), std::move(s.connection_lost)};
     add_to_batch(batch.requests, std::move(s.request));
   }
@@ -351,6 +353,16 @@ void world::free_disk(size_t node) {
   impl_->note("the disk of " + impl_->name(node) + " has space again");
   storage::set_full(*impl_->nodes[node].disk, false);
 }
+void world::set_disk_level(size_t node, protocol::disk_level level) {
+  auto& all = impl_->nodes;
+  if (all[node].disks->own() == level)
+    return;
+  impl_->note(fmt::format("the disk of {} is {}", impl_->name(node), to_string(level)));
+  all[node].disks->set_own({level});
+  auto is_exhausted = [](const auto& x) { return x.disks->own() == protocol::disk_level::exhausted; };
+  impl_->all_exhausted_since = std::all_of(all.begin(), all.end(), is_exhausted) ? std::optional{now()} : std::nullopt;
+}
+std::optional<sim_time> world::all_exhausted_since() const { return impl_->all_exhausted_since; }
 void world::mend_disk(size_t node) {
   impl_->note("the disk of " + impl_->name(node) + " is mended");
   storage::forget_faults(*impl_->nodes[node].disk);

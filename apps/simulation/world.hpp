@@ -172,6 +172,10 @@ public:
   /// Every write fails, and the node cannot start, until there is space again.
   void fill_disk(size_t node);
   void free_disk(size_t node);
+  /// The node finds its disk at this level from now on, also after a restart.
+  void set_disk_level(size_t node, protocol::disk_level level);
+  /// Nothing: the disk of some node is not exhausted.
+  std::optional<sim_time> all_exhausted_since() const;
   /// Ends all that is wrong with the node's disk, also what has not struck yet.
   void mend_disk(size_t node);
   /// The disk holds something else of a key from now on, behind the back of the node. Empty: nothing.

@@ -39,6 +39,7 @@ struct world::impl final : network_host {
     std::shared_ptr<node_clock> clock; // Since its last start.
     std::shared_ptr<settled_table> settled;
     std::shared_ptr<const std::atomic<uint64_t>> founding;
+    std::shared_ptr<disk_levels> disks = std::make_shared<disk_levels>();
     int64_t wall_offset_micros = 0;
     int64_t drift_ppm = 0;
     sim_time drift_since{};
@@ -118,6 +119,7 @@ struct world::impl final : network_host {
   uint64_t next_request = 1;
   std::map<std::pair<vnode_id, dot>, named_write> writes;
   std::set<std::pair<vnode_id, dot>> closed;
+  std::optional<sim_time> all_exhausted_since;
   int64_t log_second = 0;
   std::map<std::string, size_t> logged; // How often each line has been in that second.
   std::vector<violation> violations;
