@@ -117,6 +117,8 @@ struct options {
   std::function<void(bucket_keys_answer)> count_keys;
   /// For INFO: in the whole cluster. From any thread.
   std::function<uint64_t()> expired_keys = [] { return uint64_t{0}; };
+  /// While the result is held, the node is not removed, and peers that stop with it stay. From any thread.
+  std::function<std::shared_ptr<void>()> hold_for_pops = [] { return nullptr; };
   /// For SHUTDOWN: begins an orderly stop of the node. From any thread.
   std::function<void()> shut_down = [] {};
   std::shared_ptr<sentinel_board> sentinel = std::make_shared<sentinel_board>(node_id{});

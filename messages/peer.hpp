@@ -227,7 +227,7 @@ struct heartbeat {
   uint8_t disk_level = 0;    ///< protocol::disk_level. Since version 25.
   /// protocol::strong::awaited_note. Since version 25.
   uint64_t awaiting_client = 0, settled_below = 0;
-  bool awaits_replies = false;
+  bool stops = false, needs_peers = false;
 
   template <class Inspector>
   friend typename Inspector::result_type inspect(Inspector& f, heartbeat& x) {
@@ -243,7 +243,8 @@ struct heartbeat {
         since(first_with_disk_levels, x.version, x.disk_level),
         since(first_with_awaited_replies, x.version, x.awaiting_client),
         since(first_with_awaited_replies, x.version, x.settled_below),
-        since(first_with_awaited_replies, x.version, x.awaits_replies));
+        since(first_with_awaited_replies, x.version, x.stops),
+        since(first_with_awaited_replies, x.version, x.needs_peers));
   }
 };
 

@@ -51,13 +51,6 @@ constexpr uint16_t any_time_since = 14; // Speakers of older versions refuse wri
 
 protocol::monotonic now(gossiper_self self) { return self->clock().now().time_since_epoch(); }
 
-void add_awaited(heartbeat& h, const node_env& env) {
-  auto awaited = env.awaited->locked();
-  h.awaiting_client = awaited->client();
-  h.settled_below = awaited->settled_below();
-  h.awaits_replies = awaited->is_busy(env.own_time());
-}
-
 void beat(gossiper_self self, const gossiper_state::peer& peer) {
   heartbeat h;
   h.version = peer.version;
@@ -77,7 +70,9 @@ void beat(gossiper_self self, const gossiper_state::peer& peer) {
   h.release = st.env->release;
   h.reaches = st.relays->reaches();
   h.expired_keys = st.env->expired->own;
-  add_awaited(h, *st.env);
+  auto awaited = st.env->awaited->locked()->note(st.drained, st.env->own_time());
+  std::tie(h.awaiting_client, h.settled_below, h.stops, h.needs_peers) =
+      std::tie(awaited.client, awaited.settled_below, awaited.stops, awaited.needs_peers);
   if (st.env->sentinel) {
     auto known = st.env->sentinel->get();
     h.master = known.choice.note();
@@ -268,8 +263,9 @@ caf::behavior gossiper(gossiper_self self, const env_ptr& env, std::vector<caf::
         tell_progress(self, from->second, h);
         hear_sentinel(self, h);
         count_expired_keys(s, h);
-        s.env->awaited->locked()->hear(h.from, {h.awaiting_client, h.settled_below, h.drained && h.awaits_replies},
-                                       s.env->own_time());
+        protocol::strong::awaited_note awaited{h.awaiting_client, h.settled_below, h.stops, h.needs_peers};
+        if (s.env->awaited->locked()->hear(h.from, awaited, s.env->own_time()))
+          beat(self, from->second);
         s.env->disks->set_peer(h.from, std::min(protocol::disk_level{h.disk_level}, protocol::disk_level::exhausted));
         publish(self, s.detector->heard(h.from, now(self)));
         s.relays->on_heartbeat(h);

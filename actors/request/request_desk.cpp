@@ -217,8 +217,11 @@ void request_desk::admit(const std::shared_ptr<reply_sink>& sink, client_request
   waiting_.push_back(started.id);
 }
 
-/// Only a read of values returns much.
+/// Only a read of values returns much. A pop or push-back can outlast an outage, and must not keep others waiting for
+/// it.
 size_t request_desk::weight_of(const operation& x) const {
+  if (x.request.needs_outcome)
+    return request_overhead;
   if (!x.request.reads_values())
     return bytes_of(x.request);
   auto expected = read_bytes_expected_.find(x.bucket->id);

@@ -77,7 +77,7 @@ void leave_orderly(const caf::actor& root, gateway::gateway& clients, bool has_p
     std::this_thread::sleep_for(look_every);
 }
 
-/// When several nodes stop at once, the pops of one may need the others for their commit.
+/// The pops that other nodes have in flight may need this one for their commit.
 void wait_for_stopping_peers(const node_env& env) {
   auto end = std::chrono::steady_clock::now() + std::chrono::seconds{30};
   while (env.awaited->locked()->is_needed_by_peer() && std::chrono::steady_clock::now() < end)
@@ -265,6 +265,7 @@ int serve(const config::cluster_config& file, const config::cluster_config& conf
   gateway_options.expired_keys = [env] { return env->expired->own + env->expired->of_peers; };
   gateway_options.sentinel = env->sentinel;
   gateway_options.shut_down = [] { ::kill(::getpid(), SIGTERM); };
+  gateway_options.hold_for_pops = [env] { return env->awaited->locked()->hold(); };
   gateway_options.origin = env->origin;
   gateway_options.self = env->self;
   gateway_options.fault_of_script = fault_of_script;
@@ -322,6 +323,7 @@ int serve(const config::cluster_config& file, const config::cluster_config& conf
     auto awaited = env->awaited->locked();
     return awaited->is_busy(env->own_time()) || awaited->is_needed_by_peer();
   });
+  env->awaited->locked()->begin_stop();
   if (code == exit_ok)
     leave_orderly(root, clients, published->get()->members.size() > 1);
   clients.stop();

@@ -1,5 +1,6 @@
 #include "apps/simulation/world_impl.hpp"
 
+#include "actors/awaited_replies.hpp"
 #include "actors/node_setup.hpp"
 #include "apps/simulation/watched_store.hpp"
 #include "base/bytes.hpp"
@@ -202,6 +203,7 @@ void world::impl::start(size_t n) {
   };
   x.clock = env->clock = std::make_shared<node_clock>([this, n] { return wall_micros(n); }, steady);
   x.settled = env->settled;
+  x.awaited = env->awaited;
   x.founding = env->founding;
   env->disks->set_own(x.disks->own_state());
   x.disks = env->disks;
@@ -308,6 +310,7 @@ void world::impl::stop(size_t n) {
     return;
   note(name(n) + " is told to stop");
   x.drained = true;
+  x.awaited->locked()->begin_stop();
   caf::anon_send(x.root, stop_soon{});
   after(std::chrono::milliseconds{random.one_in(2) ? 0 : random.below(1000)},
         [this, n, life = x.life, since = now()] { dismiss_clients(n, life, since); });
@@ -316,7 +319,9 @@ void world::impl::stop(size_t n) {
 void world::impl::dismiss_clients(size_t n, uint64_t life, std::optional<sim_time> since) {
   if (nodes[n].life != life || !nodes[n].drained)
     return;
-  if (dismiss(n) && since)
+  auto is_needed =
+      since && now() < *since + std::chrono::seconds{30} && nodes[n].awaited->locked()->is_needed_by_peer();
+  if (dismiss(n) && since && !is_needed)
     return stop_actors(n);
   if (since && now() > *since + std::chrono::minutes{1})
     return die(n);

@@ -38,6 +38,7 @@ struct world::impl final : network_host {
     std::map<size_t, node_id> linked;  // Under which id peers were told to it.
     std::shared_ptr<node_clock> clock; // Since its last start.
     std::shared_ptr<settled_table> settled;
+    std::shared_ptr<awaited_replies> awaited;
     std::shared_ptr<const std::atomic<uint64_t>> founding;
     std::shared_ptr<disk_levels> disks = std::make_shared<disk_levels>();
     int64_t wall_offset_micros = 0;

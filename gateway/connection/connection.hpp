@@ -35,6 +35,7 @@ public:
   /// The socket has taken `size` bytes of unsent().
   void sent(size_t size) { pipeline_.sent(size); }
   void confirm_sent(size_t unreceived) { pipeline_.confirm_sent(unreceived); }
+  bool has_written_pop() const { return pipeline_.has_written_pop(); }
   unsent_pops& pops() { return pipeline_.pops(); }
   size_t output_memory() const { return pipeline_.output_memory(); }
   /// Writes a message that the client has not asked for, behind the replies that are in flight.

@@ -75,6 +75,8 @@ public:
   void sent(size_t size);
   /// The client is taken to have all that the socket has taken, except for the last `unreceived` bytes.
   void confirm_sent(size_t unreceived) { pops_.on_sent(sent_in_all_ - std::min<uint64_t>(unreceived, sent_in_all_)); }
+  /// True if the socket has taken the whole reply to a pop, and that reply is not confirmed yet.
+  bool has_written_pop() const { return pops_.has_reply_before(sent_in_all_); }
   size_t output_memory() const { return out_.capacity(); }
   /// Replies that wait for an earlier one.
   size_t waiting_bytes() const { return bytes_ready_; }

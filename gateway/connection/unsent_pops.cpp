@@ -19,7 +19,7 @@ void unsent_pops::on_output(uint64_t sequence, uint64_t end) {
 }
 
 void unsent_pops::on_sent(uint64_t offset) {
-  while (!all_.empty() && all_.begin()->second.end <= offset)
+  while (has_reply_before(offset))
     all_.erase(all_.begin());
 }
 

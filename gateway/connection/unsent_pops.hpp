@@ -1,4 +1,4 @@
-// The pops of one connection whose replies have not reached its socket yet. If the connection ends, their elements are
+// The pops of one connection whose replies have not reached its client yet. If the connection ends, their elements are
 // pushed back.
 #pragma once
 
@@ -17,6 +17,7 @@ public:
     /// A transaction has one for each of its commands, which is empty unless the command pops.
     std::vector<commands::arguments> commands;
     bool is_transaction = false;
+    std::shared_ptr<void> hold; ///< From options::hold_for_pops.
   };
 
   /// Commands are named by their sequence numbers.
@@ -25,10 +26,11 @@ public:
   void on_reply(uint64_t sequence, const client_reply& reply);
   /// The reply is in the output of the connection, and ends at this offset of it.
   void on_output(uint64_t sequence, uint64_t end);
-  /// The client has been sent the output up to this offset.
+  /// The client has received the output up to this offset.
   void on_sent(uint64_t offset);
 
   bool empty() const { return all_.empty(); }
+  bool has_reply_before(uint64_t offset) const { return !empty() && all_.begin()->second.end <= offset; }
   bool awaits_reply() const;
   /// The commands that undo all pops, the last pop first.
   std::vector<std::pair<vnode_id, commands::arguments>> take_put_backs();

@@ -58,18 +58,20 @@ vnode_id place_of(const call& c, std::string_view key) {
 /// Call it after the command has begun.
 void expect_pop(call& c, std::string_view key) {
   if (c.spec.has(flag::pops))
-    c.requests.in_flight().expect_pop({place_of(c, key), {commands::arguments(c.args.begin(), c.args.end())}});
+    c.requests.in_flight().expect_pop(
+        {place_of(c, key), {commands::arguments(c.args.begin(), c.args.end())}, false, c.env.opts().hold_for_pops()});
 }
 
 /// Nothing if no command of the transaction pops.
-std::optional<unsent_pops::pop> pops_of(const protocol::strong::request& what, vnode_id where) {
+std::optional<unsent_pops::pop> pops_of(const call& c, const protocol::strong::request& what, std::string_view key) {
   std::optional<unsent_pops::pop> found;
   for (size_t i = 0; i < what.commands.size(); ++i) {
     const auto* command = commands::data_commands().find_for(what.commands[i]);
     if (command == nullptr || !command->has(flag::pops))
       continue;
     if (!found)
-      found = {where, std::vector<commands::arguments>(what.commands.size()), what.transaction};
+      found = {place_of(c, key), std::vector<commands::arguments>(what.commands.size()), what.transaction,
+               c.env.opts().hold_for_pops()};
     found->commands[i] = what.commands[i];
   }
   return found;
@@ -252,7 +254,7 @@ void ask_primary(call& c, const protocol::strong::request& what, std::string_vie
   auto request =
       primary_request(c.client.bucket(), key, protocol::strong::encode(what), protocol::strong::only_looks(what));
   note_write(c, request.key, request.only_looks);
-  auto pops = pops_of(what, place_of(c, key));
+  auto pops = pops_of(c, what, key);
   request.needs_outcome = pops.has_value();
   c.requests.ask(c, std::move(request), std::move(complete));
   if (pops)

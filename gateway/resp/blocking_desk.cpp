@@ -35,8 +35,13 @@ void blocking_desk::unblock(client_socket& socket, const commands::reply& last) 
 }
 
 void blocking_desk::put_back(client_socket& socket) {
+  if (socket.pops().empty())
+    return;
+  auto hold = home_.env().opts().hold_for_pops();
   for (auto& [where, command] : socket.pops().take_put_backs())
     clients_.put_back(where, std::move(command), now());
+  if (clients_.has_put_backs())
+    hold_ = std::move(hold);
 }
 
 void blocking_desk::on_reply(client_reply&& reply) {
@@ -45,6 +50,7 @@ void blocking_desk::on_reply(client_reply&& reply) {
     clients_.on_reply(request, fail(reply.status, std::move(reply.error)), now());
   else
     clients_.on_reply(request, reply.values.empty() ? "" : std::move(reply.values.front().value), now());
+  hold_ = clients_.has_put_backs() ? home_.env().opts().hold_for_pops() : nullptr;
   set_timer();
 }
 

@@ -47,6 +47,7 @@ private:
   protocol::strong::blocked_clients clients_;
   std::unordered_map<uint64_t, client_socket*> by_id_;
   std::unordered_map<client_socket*, uint64_t> ids_;
+  std::shared_ptr<void> hold_; // While there are push-backs.
   timer timer_;
   std::optional<std::chrono::nanoseconds> timer_due_;
 };

@@ -7,10 +7,8 @@
 #include <fmt/format.h>
 #include <spdlog/logger.h>
 
-#include <linux/sockios.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
-#include <poll.h>
 #include <sys/ioctl.h>
 #include <sys/socket.h>
 
@@ -54,12 +52,6 @@ void keep_back(int socket, bool on) {
 size_t unread_bytes(int socket) {
   int size = 0;
   return ::ioctl(socket, FIONREAD, &size) == 0 ? static_cast<size_t>(size) : 0;
-}
-
-/// The bytes that were written and that the client's host has not acknowledged.
-size_t unreceived_bytes(int socket) {
-  int size = 0;
-  return ::ioctl(socket, SIOCOUTQ, &size) == 0 ? static_cast<size_t>(size) : 0;
 }
 
 } // namespace
@@ -282,13 +274,16 @@ void client_socket::write() {
   auto last = env().sends_clients_away() && !unsent().empty() && leaves_after_this();
   if (last && tls_)
     keep_back(socket_, true);
-  if (!receipt_looks_ && !pops().empty() && !unsent().empty() && is_gone())
-    receipt_looks_ = 0;
+  auto has_pops = !closed_ && !pops().empty() && !unsent().empty();
+  if (has_pops && !receipts_)
+    receipts_ = std::make_unique<receipt_watch>(home_, *this, socket_);
+  // A host acknowledges the end of a connection at once, and with it the reply that travels in the same segment.
+  auto ends_next = has_pops && receipts_->before_write() && nothing_in_flight();
   while (!closed_ && !unsent().empty()) {
     error e;
     auto rest = unsent();
     // The end of the connection travels with the reply: a client that looks before it asks again sends nothing in vain.
-    auto size = write_some(socket_, tls_.get(), rest, e, last);
+    auto size = write_some(socket_, tls_.get(), rest, e, last || ends_next);
     if (would_block(e)) {
       if (last && tls_)
         keep_back(socket_, false);
@@ -298,8 +293,8 @@ void client_socket::write() {
       return close();
     home_.stats().bytes_out.add(size);
     sent(size);
-    if (!receipt_looks_)
-      confirm_sent(0);
+    if (receipts_)
+      receipts_->on_written(size);
   }
   await({awaited_.in, false});
   if (last && leaves_after_this())
@@ -322,6 +317,9 @@ void client_socket::on_blocked() {
 void client_socket::leave_if_idle() {
   if (blocked()) // It reconnects elsewhere.
     return close_blocked();
+  constexpr int seconds_max = 10; // A client that does not take its elements must not keep a member from leaving.
+  if (!pops().empty() && ++seconds_sent_away_ >= seconds_max && !awaits_outcome())
+    return close();
   if (closed_ || !idle() || !input_.empty() || unread_bytes(socket_) > 0 || asked_by_operator())
     return;
   eof_ = true;
@@ -330,39 +328,15 @@ void client_socket::leave_if_idle() {
 
 bool client_socket::has_hung_up() const { return eof_ || is_gone(); }
 
-bool client_socket::is_gone() const {
-  pollfd socket{socket_, POLLRDHUP, 0};
-  return closed_ || ::poll(&socket, 1, 0) > 0;
-}
+bool client_socket::is_gone() const { return closed_ || has_closed_its_side(socket_); }
 
 bool client_socket::awaits_outcome() { return pops().awaits_reply() || home_.desk().has(*this); }
 
 void client_socket::close_blocked() {
   if (is_gone() || home_.desk().is_waiting(*this))
-    close();
-  else if (eof_ || closing())
-    check_end_soon();
-}
-
-/// A client that has closed its side may still read, or may have left. Its host answers a reply with an acknowledgement
-/// in the first case, and with a reset in the second.
-bool client_socket::awaits_receipt() {
-  constexpr int looks_max = 200;
-  pollfd reset{socket_, 0, 0};
-  if (!receipt_looks_ || pops().empty() || ::poll(&reset, 1, 0) > 0 || unreceived_bytes(socket_) == 0)
-    return false;
-  if (++*receipt_looks_ < looks_max)
-    return true;
-  confirm_sent(0); // It reads slowly, and gets the rest after the socket is closed.
-  return false;
-}
-
-void client_socket::confirm_receipt() {
-  if (std::exchange(receipt_looks_, std::nullopt))
-    confirm_sent(unreceived_bytes(socket_));
-}
-
-void client_socket::check_end_soon() {
+    return close();
+  if (!eof_ && !closing())
+    return;
   if (!timer_)
     timer_ = std::make_unique<timer>(home_.clock(), home_.loop());
   timer_->start(std::chrono::milliseconds{10}, [this] {
@@ -377,16 +351,13 @@ void client_socket::check_end() {
     return close_blocked();
   if (closed_ || !idle() || !(eof_ || closing()))
     return;
-  if (awaits_receipt())
-    return check_end_soon();
-  confirm_receipt();
   if (tls_)
     tls_->say_end();
   auto& rest = home_.read_buffer();
   auto read_more = [&] { return ::recv(socket_, rest.data(), rest.size(), MSG_DONTWAIT) > 0; };
   for (int i = 0; i < last_reads && read_more(); ++i) {
   }
-  ::shutdown(socket_, SHUT_RDWR);
+  ::shutdown(socket_, SHUT_WR);
   close();
 }
 
@@ -415,15 +386,22 @@ void client_socket::fail(const std::exception& e) {
 void client_socket::close() {
   if (closed_)
     return;
+  if (receipts_)
+    await({false, false});
   closed_ = true;
   input_.clear();
   count_input();
   look_at_backlog();
-  confirm_receipt();
   abandon();
   home_.desk().unblock(*this, {});
   timer_.reset();
-  home_.loop().close(socket_);
+  auto close_later = [this] {
+    home_.loop().close(socket_);
+    if (finished())
+      home_.destroy(*this);
+  };
+  if (!receipts_ || !receipts_->linger(close_later))
+    home_.loop().close(socket_);
   home_.closed(*this);
 }
 

@@ -5,6 +5,7 @@
 #include "config/tls/socket.hpp"
 #include "gateway/connection/connection.hpp"
 #include "gateway/resp/backlog.hpp"
+#include "gateway/resp/receipt_watch.hpp"
 #include "gateway/resp/timer.hpp"
 
 #include <memory>
@@ -24,7 +25,7 @@ public:
   void pump();
   /// Takes in no more; closes when all that is in flight is answered and written.
   void drain();
-  /// The node is drained: closes, unless something is on its way.
+  /// The node is drained: closes, unless something is on its way. Called once a second.
   void leave_if_idle();
   /// Closes at once; the client learns why if it can be told without waiting.
   void send_away(std::string_view error);
@@ -40,8 +41,10 @@ public:
   bool is_gone() const;
   /// True while a request is in flight that may have taken an element for this client.
   bool awaits_outcome();
+  /// True if elements may have to be pushed back for this client, or its socket still delivers some.
+  bool holds_pops() { return !pops().empty() || lingers(); }
   /// Closed, and nothing refers to it any more.
-  bool finished() const { return closed_ && turns_ == 0 && outstanding() == 0; }
+  bool finished() const { return closed_ && turns_ == 0 && outstanding() == 0 && !lingers(); }
 
   bool touched = false; ///< Is in the worker's list of sessions to pump.
 
@@ -71,19 +74,16 @@ private:
   void later(bool& waiting, void (client_socket::*go_on)());
   void await(client_loop::directions wanted);
   void check_end();
-  void check_end_soon();
   /// Closes a blocked connection, unless an open attempt may still serve it.
   void close_blocked();
-  bool awaits_receipt();
-  /// Call it before the end of the connection is written, which would count as an unreceived byte.
-  void confirm_receipt();
+  bool lingers() const { return receipts_ && receipts_->lingers(); }
 
   worker& home_;
   const int socket_;
   std::unique_ptr<tls::socket> tls_; // Null: the connection is not encrypted.
   std::unique_ptr<timer> timer_;     // Limits the handshake, and later repeats check_end().
-  /// Set if replies to pops were written after the client had closed its side: the looks for their receipt so far.
-  std::optional<int> receipt_looks_;
+  std::unique_ptr<receipt_watch> receipts_; // From the first pop on.
+  int seconds_sent_away_ = 0;
   bool begun_;         // It is known whether it is.
   std::string input_;  // Bytes read, but not consumed yet.
   size_t used_ = 0;    // ... of which these, at the front, are consumed.

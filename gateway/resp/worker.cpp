@@ -120,6 +120,8 @@ void worker::adopt(int socket, client_info info) {
 void worker::destroy(client_socket& s) {
   desk_.put_back(s);
   sessions_.erase(&s);
+  if (draining_ && open_ == 0)
+    post([this] { end_if_settled(); });
 }
 
 void worker::closed(client_socket& s) {

@@ -113,7 +113,7 @@ void worker::close_after(std::chrono::milliseconds grace) {
 }
 
 void worker::end_if_settled() {
-  auto has_pops = [](const auto& session) { return !session.first->pops().empty(); };
+  auto has_pops = [](const auto& session) { return session.first->holds_pops(); };
   if (draining_ && open_ == 0 && desk_.is_settled() && std::none_of(sessions_.begin(), sessions_.end(), has_pops))
     end();
 }

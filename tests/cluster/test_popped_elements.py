@@ -1,6 +1,7 @@
 """An element leaves a collection only for a client that is then sent it, whatever ends the connection or delays the pop."""
 
 import collections
+import contextlib
 import pathlib
 import socket
 import subprocess
@@ -89,6 +90,13 @@ class PopCase(ClusterCase):
         finally:
             self.assertEqual(sorted(self.stored + received), sorted(jobs))
 
+    def stop_all(self, cluster):
+        for node in cluster:
+            node.process.terminate()
+        for node in cluster:
+            self.assertEqual(node.process.wait(RECOVERS), 0)
+            node.process = None
+
     def wait_for_push_backs(self, node):
         wait_until(lambda: counter(node, "in_flight") == 0, RECOVERS, "no request is in flight")
 
@@ -136,14 +144,9 @@ class PoppedElements(PopCase):
         jobs = self.fill(primary)
         self.hold.touch()
         clients = self.pop_in_every_way(node)
-        for each in cluster:
-            each.process.terminate()
-        time.sleep(1.5)
-        self.hold.unlink()
+        threading.Timer(1.5, self.hold.unlink).start()
+        self.stop_all(cluster)
         received = self.received_by(clients)
-        for each in cluster:
-            self.assertEqual(each.process.wait(RECOVERS), 0)
-            each.process = None
         cluster.start()
         self.assert_accounted_for(primary, jobs, received)
 
@@ -186,6 +189,31 @@ class PoppedElements(PopCase):
         wait_until(lambda: node.ask("LLEN", "list") == 0, RECOVERS, "the job is popped")
         self.assertEqual(node.ask("CLIENT", "KILL", "ID", client.id), 1)
         wait_until(lambda: node.ask("LINDEX", "list", 0) == job, RECOVERS, "the job is back")
+
+    def test_a_worker_that_sends_a_pop_for_each_reply_loses_none_when_the_node_closes(self):
+        node = self.start(1)["n1"]
+        jobs, received = [b"job-%d-" % i + bytes(50_000) for i in range(150)], []
+        self.assertEqual(node.ask("RPUSH", "list", *jobs), len(jobs))
+        worker = self.send(node, *[("LPOP", "list")] * 100)
+        with contextlib.suppress(ConnectionError):
+            while True:
+                received.append(worker.read_reply())
+                if len(received) == 10:
+                    self.assertEqual(node.ask("CLIENT", "KILL", "ID", worker.id), 1)
+                time.sleep(0.01)
+                worker.socket.sendall(resp.encode(("LPOP", "list")))
+        self.assert_accounted_for(node, jobs, received)
+
+    def test_peers_that_stop_too_stay_for_the_push_back_of_an_unread_reply(self):
+        cluster = self.start()
+        primary, node, _ = wait_in_sync(cluster)
+        job = b"job-" + bytes(15 << 20)
+        self.assertEqual(primary.ask("RPUSH", "list", job), 1)
+        self.send(node, ("LPOP", "list"))
+        wait_until(lambda: primary.ask("LLEN", "list") == 0, RECOVERS, "the job is popped")
+        self.stop_all(cluster)
+        cluster.start()
+        wait_until(lambda: primary.ask("LINDEX", "list", 0) == job, RECOVERS, "the job is back")
 
     def test_a_slow_disk_of_a_single_node_delays_pops_and_unblock_takes_nothing_away(self):
         node = self.start(1)["n1"]
@@ -308,6 +336,15 @@ class JobsUnderMaintenance(PopCase):
                 cluster.wait_ready(60 * SLOWNESS)
                 wait_in_sync(cluster)
         self.run_traffic(cluster, restart_all)
+
+    def test_all_nodes_are_stopped_one_after_the_other(self):
+        cluster = self.start()
+
+        def stop_and_start(traffic):
+            traffic.wait_for_jobs()
+            self.assertEqual([node.terminate(RECOVERS)[0] for node in cluster], [0] * 3)
+            cluster.start()
+        self.run_traffic(cluster, stop_and_start)
 
     def test_a_node_is_drained_and_another_one_leaves(self):
         cluster = self.start(4)

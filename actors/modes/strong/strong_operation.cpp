@@ -3,6 +3,7 @@
 #include "actors/awaited_replies.hpp"
 #include "protocol/modes/strong/put_backs.hpp"
 #include "protocol/planted.hpp"
+#include "protocol/topology/topology_roles.hpp"
 
 #include <fmt/format.h>
 
@@ -71,6 +72,21 @@ bool strong_operation::look_here() {
   return true;
 }
 
+/// A pop is not sent if the partition cannot go on without an owner that stops. Its outcome might stay unknown until
+/// that owner returns.
+bool strong_operation::would_be_left_open(const protocol::strong::partition_roles& known) const {
+  if (!request.needs_outcome || may_have_run())
+    return false;
+  auto stays = [this](node_id node) { return !room_.env->awaited->locked()->stops(node); };
+  auto staying = static_cast<size_t>(std::count_if(known.in_sync.begin(), known.in_sync.end(), stays));
+  if (staying == known.in_sync.size() || pushes_back(request))
+    return false;
+  const auto& ring = room_.peers.ring();
+  auto is_up = [&](node_id node) { return room_.peers[node].usable && stays(node); };
+  return staying < protocol::min_in_sync(ring, {request.bucket, partition}) ||
+         !protocol::cure_of_minority(ring, is_up).empty();
+}
+
 void strong_operation::ask_primary() {
   settle_with_all();
   looking_ = false;
@@ -80,7 +96,7 @@ void strong_operation::ask_primary() {
   epoch_ = room_.peers.ring().epoch;
   const auto* known = roles();
   set_nodes(known != nullptr ? std::vector<node_id>{known->primary} : std::vector<node_id>{});
-  if (known == nullptr || !room_.peers.reachable(known->primary))
+  if (known == nullptr || !room_.peers.reachable(known->primary) || would_be_left_open(*known))
     return try_again_later();
   waits_ = false;
   if (!inquires_) // A permit counts from the earliest question that the answer may belong to.
@@ -161,7 +177,10 @@ void strong_operation::on_inquiry_answer(std::string encoded) {
 }
 
 void strong_operation::give_up(const std::string& why) {
-  room_.refuse(*this, errc::no_quorum, why + (may_have_run() ? "; outcome unknown" : "; nothing was done"));
+  if (request.needs_outcome && may_have_run())
+    room_.env->log->error("a pop ends with an unknown outcome, so its elements may be lost: {}", why);
+  room_.refuse(*this, errc::no_quorum,
+               why + (may_have_run() && !request.only_looks ? "; outcome unknown" : "; nothing was done"));
 }
 
 void strong_operation::on_deadline() {
@@ -181,6 +200,8 @@ std::string strong_operation::cause_of_delay() const {
   auto primary = fmt::format("the primary of partition {}, {}, ", partition, room_.env->name_of(known->primary));
   if (const auto& x = room_.peers[known->primary]; !room_.peers.reachable(known->primary))
     return primary + (x.usable ? "has too many requests in flight" : "cannot be reached: " + x.why);
+  if (would_be_left_open(*known))
+    return primary + "cannot go on without an owner that stops";
   if (!refusal_.empty())
     return primary + "refuses: " + refusal_;
   return primary + "has not answered in time: it is busy, as with slow scripts, or waits for its disk" +

@@ -41,6 +41,7 @@ private:
   bool look_here();
   void ask_primary();
   bool may_have_run() const { return may_have_run_ || unanswered_; }
+  bool would_be_left_open(const protocol::strong::partition_roles& known) const;
   void inquire();
   void on_inquiry_answer(std::string encoded);
   void finish(std::string encoded);

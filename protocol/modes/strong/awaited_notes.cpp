@@ -19,6 +19,14 @@ void awaited_notes::close(vnode_id where, uint64_t number, monotonic now) {
   last_closed_ = now;
 }
 
+bool awaited_notes::is_busy(monotonic now) const {
+  return !open_.empty() || hold_.use_count() > 1 || (last_closed_ && now < *last_closed_ + quiet_after);
+}
+
+awaited_note awaited_notes::note(bool is_drained, monotonic now) const {
+  return {client_, settled_below(), stops_, (is_drained && is_busy(now)) || settled_below() < opened_before_stop_};
+}
+
 bool awaited_notes::prepare_removal(bool leaves, monotonic now) {
   leaves_since_ = leaves ? std::optional{leaves_since_.value_or(now)} : std::nullopt;
   auto has_popped = next_ != first_awaited_number;
@@ -26,9 +34,17 @@ bool awaited_notes::prepare_removal(bool leaves, monotonic now) {
   return !takes_pops_ && !is_busy(now);
 }
 
+bool awaited_notes::hear(node_id peer, const awaited_note& note, monotonic now) {
+  auto begins_to_stop = note.stops && !stops(peer);
+  if (begins_to_stop)
+    opened_before_stop_ = next_;
+  peers_[peer] = {note, now};
+  return begins_to_stop;
+}
+
 void awaited_notes::lose(node_id peer) {
   if (auto found = peers_.find(peer); found != peers_.end())
-    found->second.note.stops_with_open = false;
+    found->second.note.needs_peers = false;
 }
 
 bool awaited_notes::is_settled(uint64_t client, uint64_t number, monotonic known_since) const {
@@ -46,7 +62,7 @@ bool awaited_notes::has_older_peer() const {
 }
 
 bool awaited_notes::is_needed_by_peer() const {
-  return std::any_of(peers_.begin(), peers_.end(), [](const auto& x) { return x.second.note.stops_with_open; });
+  return std::any_of(peers_.begin(), peers_.end(), [](const auto& x) { return x.second.note.needs_peers; });
 }
 
 } // namespace crema::protocol::strong

@@ -10,6 +10,7 @@
 
 #include <chrono>
 #include <map>
+#include <memory>
 #include <optional>
 #include <set>
 
@@ -32,7 +33,10 @@ inline reply not_run_reply() { return reply::status("NOTRUN"); }
 struct awaited_note {
   uint64_t client = 0; ///< 0: the sender runs an older release.
   uint64_t settled_below = 0;
-  bool stops_with_open = false; ///< The sender is drained or stops, and still awaits a reply.
+  bool stops = false; ///< The sender is stopping. This stays true until its next process is heard.
+  /// The sender awaits a reply for which it may need a node that stops: it is drained or stops itself, or it had sent
+  /// the request before it heard of that stop.
+  bool needs_peers = false;
 };
 
 class awaited_notes {
@@ -54,8 +58,12 @@ public:
   /// @pre a request to this partition is open.
   uint64_t lowest_open(vnode_id where) const { return *by_partition_.at(where).begin(); }
   uint64_t settled_below() const { return open_.empty() ? next_ : *open_.begin(); }
-  /// True while a request is open, or a push-back may follow the last one.
-  bool is_busy(monotonic now) const { return !open_.empty() || (last_closed_ && now < *last_closed_ + quiet_after); }
+  awaited_note note(bool is_drained, monotonic now) const;
+  /// The gateway holds a copy of it while it may have to push an element back.
+  std::shared_ptr<void> hold() const { return hold_; }
+  /// True while a request is open, or a push-back may follow.
+  bool is_busy(monotonic now) const;
+  void begin_stop() { stops_ = true; }
 
   /// A node that has been removed cannot ask for outcomes, so a member that leaves first stops taking pops.
   /// @param leaves the member has handed over its data. @returns true if it may be removed now.
@@ -63,14 +71,16 @@ public:
   bool takes_pops() const { return takes_pops_; }
 
   // The requests of all nodes.
-  void hear(node_id peer, const awaited_note& note, monotonic now) { peers_[peer] = {note, now}; }
+  /// @returns true if the peer has just begun to stop, and should get this node's note at once.
+  bool hear(node_id peer, const awaited_note& note, monotonic now);
+  bool stops(node_id peer) const { return peers_.count(peer) > 0 && peers_.at(peer).note.stops; }
   void lose(node_id peer);
   /// True if nobody will ask for this reply again. @param known_since another process of the same node counts as the
   /// successor of the one that asked only if it was heard after this time.
   bool is_settled(uint64_t client, uint64_t number, monotonic known_since) const;
   /// An older release forgets replies after a fixed time, so its successor cannot tell that a request has not run.
   bool has_older_peer() const;
-  /// True while a peer that stops may need this node to learn an outcome.
+  /// True while a peer may need this node to learn an outcome.
   bool is_needed_by_peer() const;
 
 private:
@@ -83,7 +93,9 @@ private:
   std::set<uint64_t> open_;
   std::map<vnode_id, std::set<uint64_t>> by_partition_;
   std::optional<monotonic> last_closed_, leaves_since_;
-  bool takes_pops_ = true;
+  std::shared_ptr<void> hold_ = std::make_shared<char>();
+  uint64_t opened_before_stop_ = 0; // `next_` when a peer was last heard to begin its stop.
+  bool takes_pops_ = true, stops_ = false;
   std::map<node_id, heard_note> peers_;
 };
 

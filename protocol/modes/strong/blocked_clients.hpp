@@ -61,6 +61,7 @@ public:
   bool is_waiting(uint64_t client) const { return clients_.count(client) > 0 && !clients_.at(client).attempting; }
   /// Returns elements that a client has not received. @param command from commands::put_back_command().
   void put_back(vnode_id where, arguments command, monotonic now);
+  bool has_put_backs() const { return !put_backs_.empty(); }
   /// True if no client is blocked, and everything has been pushed back.
   bool is_settled() const { return (clients_.empty() && put_backs_.empty()) || planted(bug::stop_abandons_pops); }
   /// @param encoded the primary's reply.

@@ -44,7 +44,7 @@ void kept_replies::add(given_reply x, position at, std::chrono::nanoseconds now)
 
 void kept_replies::renew(given_reply& x, position at, std::chrono::nanoseconds now, size_t bytes_max) {
   if (renewed_bytes_ + x.reply.size() > bytes_max)
-    x.reply = encode(reply::error("ERR the reply was too large to be kept"));
+    x.reply = encode(reply::error("the reply was too large to be kept"));
   add(x, at, now);
   renewed_bytes_ += arrivals_.back().renewed_bytes = x.reply.size();
 }

@@ -38,6 +38,7 @@ public:
   std::vector<std::pair<uint64_t, kept>> forget(std::chrono::nanoseconds upto);
   /// Adds an awaited reply again. If all such replies together would exceed `bytes_max`, `x` becomes an error reply.
   void renew(given_reply& x, position at, std::chrono::nanoseconds now, size_t bytes_max);
+  size_t renewed_bytes() const { return renewed_bytes_; }
   /// The client has the outcomes of its awaited requests with lower numbers.
   void settle(uint64_t client, uint64_t below) { settled_[client] = std::max(settled_[client], below); }
   bool is_settled(uint64_t client, uint64_t number) const;

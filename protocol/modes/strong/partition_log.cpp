@@ -37,7 +37,12 @@ bool partition::is_settled(uint64_t client, uint64_t number, monotonic known_sin
   return known_.is_settled(client, number) || (is_settled_ && is_settled_(client, number, known_since));
 }
 
+/// Replies that were written again stay where they are until a trim would free more than it costs to write them once
+/// more.
 void partition::renew_replies(monotonic now) {
+  auto renewed = known_.renewed_bytes();
+  if (renewed > 0 && copy_.bytes() - copy_.bare_bytes() < 2 * renewed + limits_.trim_bytes_min)
+    return;
   for (const auto& [client, x] : known_.forget(now - replies_kept_)) {
     if (is_settled(client, x.number, x.since + replies_kept_ / 2) || planted(bug::awaited_reply_forgotten))
       continue;

@@ -44,6 +44,20 @@ TEST_F(AwaitedNotes, ALaterProcessOfTheNodeSettlesAllRepliesOfEarlierOnes) {
   EXPECT_TRUE(peer.has_older_peer());
 }
 
+TEST_F(AwaitedNotes, ANodeThatStopsIsNeededForThePopsThatWereOpenThen) {
+  auto before = own.open({});
+  peer.begin_stop();
+  EXPECT_TRUE(own.hear(node_id{4}, peer.note(true, 1s), 1s));
+  EXPECT_FALSE(own.hear(node_id{4}, peer.note(true, 1s), 1s));
+  own.open({});
+  peer.hear(node_id{3}, own.note(false, 1s), 1s);
+  EXPECT_TRUE(peer.is_needed_by_peer());
+  own.close({}, before, 2s);
+  EXPECT_FALSE(own.note(false, 2s).needs_peers);
+  peer.lose(node_id{3});
+  EXPECT_FALSE(peer.is_needed_by_peer());
+}
+
 TEST_F(AwaitedNotes, AMemberIsRemovedOnlyAfterItsLastPop) {
   EXPECT_TRUE(peer.prepare_removal(true, 10s)) << "a node without pops need not wait";
   auto number = own.open({});
@@ -53,6 +67,9 @@ TEST_F(AwaitedNotes, AMemberIsRemovedOnlyAfterItsLastPop) {
   EXPECT_FALSE(own.takes_pops());
   own.close({}, number, 21s);
   EXPECT_FALSE(own.prepare_removal(true, 21s)) << "a push-back may follow";
+  auto hold = own.hold();
+  EXPECT_FALSE(own.prepare_removal(true, 22s)) << "a reply has not reached its client";
+  hold.reset();
   EXPECT_TRUE(own.prepare_removal(true, 22s));
   EXPECT_FALSE(own.prepare_removal(false, 23s));
   EXPECT_TRUE(own.takes_pops());

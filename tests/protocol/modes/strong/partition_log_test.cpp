@@ -64,6 +64,13 @@ TEST_F(StrongLog, AnAwaitedReplyOutlastsTrimsAndFailovers) {
   auto first_entry = (*this)[a].copy().last();
   wait(100s);
   EXPECT_TRUE(first_entry <= (*this)[b].copy().trimmed());
+  auto renewal = (*this)[a].copy().last();
+  wait(100s);
+  EXPECT_EQ((*this)[a].copy().last(), renewal) << "an idle partition does not write it again";
+  for (int i = 0; i < 5; ++i)
+    ask({"GETSET", "other", job});
+  wait(100s);
+  EXPECT_TRUE(renewal <= (*this)[b].copy().trimmed());
   down = {a};
   name(b, {b, c});
   wait(100s);
@@ -87,7 +94,7 @@ TEST_F(StrongLog, AwaitedRepliesAreBoundedInBytes) {
   settled_below = 0;
   wait(100s);
   EXPECT_EQ(ask({"kv.outcome"}, pop + 1), job);
-  EXPECT_EQ(ask({"kv.outcome"}, pop + 2), "ERR the reply was too large to be kept");
+  EXPECT_EQ(ask({"kv.outcome"}, pop + 2), "the reply was too large to be kept");
   EXPECT_LT(log_bytes(b), 2 * limits.renewed_bytes_max);
 }
 
