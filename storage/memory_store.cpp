@@ -174,13 +174,13 @@ public:
     return {};
   }
 
-  status scan_graves(vnode_id vnode, timestamp until,
-                     const std::function<bool(timestamp, std::string_view)>& visit) const override {
+  status scan_graves_from(vnode_id vnode, const grave& first, timestamp until,
+                          const std::function<bool(timestamp, std::string_view)>& visit) const override {
     std::vector<std::pair<timestamp, std::string>> found;
     {
       std::lock_guard<std::mutex> lock{disk_->mutex};
       const auto& graves = disk_->now.graves;
-      for (auto it = graves.lower_bound({vnode, 0, {}});
+      for (auto it = graves.lower_bound({vnode, first.due, first.key});
            it != graves.end() && std::get<0>(*it) == vnode && std::get<1>(*it) <= until; ++it)
         found.emplace_back(std::get<1>(*it), std::get<2>(*it));
     }

@@ -200,14 +200,14 @@ public:
     return it->status().ok() ? status{} : cannot_read(vnode, it->status());
   }
 
-  status scan_graves(vnode_id vnode, timestamp until,
-                     const std::function<bool(timestamp, std::string_view)>& visit) const override {
+  status scan_graves_from(vnode_id vnode, const grave& first, timestamp until,
+                          const std::function<bool(timestamp, std::string_view)>& visit) const override {
     bool malformed = false;
     auto end = until == std::numeric_limits<timestamp>::max() ? vnode_end(vnode) : grave_key(vnode, until + 1, {});
-    auto what = scan_range(cf_graves, vnode_prefix(vnode), end, vnode, [&](auto bytes, auto) {
-      auto grave = parse_grave_key(bytes);
-      malformed = !grave;
-      return grave && visit(grave->due, grave->key);
+    auto what = scan_range(cf_graves, grave_key(vnode, first.due, first.key), end, vnode, [&](auto bytes, auto) {
+      auto found = parse_grave_key(bytes);
+      malformed = !found;
+      return found && visit(found->due, found->key);
     });
     return malformed ? damaged_entry("grave", vnode) : what;
   }

@@ -135,9 +135,18 @@ public:
   virtual status scan_log(vnode_id vnode, const std::vector<protocol::dot_range>& ranges,
                           const std::function<bool(const dot& d, std::string_view key)>& visit) const = 0;
 
-  /// Visits what was buried in one vnode and is due at `until` or before, earliest first, until `visit` returns false.
-  virtual status scan_graves(vnode_id vnode, timestamp until,
-                             const std::function<bool(timestamp due, std::string_view key)>& visit) const = 0;
+  struct grave {
+    timestamp due = 0;
+    std::string key;
+  };
+  /// Visits what was buried in one vnode from `first` on and is due at `until` or before, earliest first, until `visit`
+  /// returns false.
+  virtual status scan_graves_from(vnode_id vnode, const grave& first, timestamp until,
+                                  const std::function<bool(timestamp due, std::string_view key)>& visit) const = 0;
+  status scan_graves(vnode_id vnode, timestamp until,
+                     const std::function<bool(timestamp, std::string_view)>& visit) const {
+    return scan_graves_from(vnode, {}, until, visit);
+  }
 
   /// What each vnode with any data knows: its saved clock joined with the dots of its log. For start-up.
   struct clocks_result {

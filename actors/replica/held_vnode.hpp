@@ -31,6 +31,8 @@ struct held_vnode {
   bool has_graves = false;
   uint32_t pasts_due = 0;                           // Values have pasts: looked at in so many settlements; 0: none has.
   timestamp next_grave = 0;                         // The first that was not due when last looked at; 0: none.
+  storage::store::grave emptied_until;              // The next grave that tombstone_gc::empty_expired() looks at.
+  uint64_t log_bytes = 0;                           // About what has been logged since the start, and not trimmed.
   uint64_t epoch = 0;                               // Of the record.
   bool former = false;                              // Of the record.
   uint64_t since_ms = 0;                            // Temporary: when it came to be, as far as this process knows.
@@ -69,7 +71,10 @@ public:
   void replace(vnode_id vnode, std::string_view key, std::string_view object) override {
     batch_.replace(vnode, key, object);
   }
-  void log(vnode_id vnode, const dot& d, std::string_view key) override { batch_.log(vnode, d, key); }
+  void log(vnode_id vnode, const dot& d, std::string_view key) override {
+    at_.log_bytes += sizeof(dot) + key.size();
+    batch_.log(vnode, d, key);
+  }
   void bury(vnode_id vnode, timestamp due, std::string_view key) override {
     at_.has_graves = true;
     batch_.bury(vnode, due, key);

@@ -47,6 +47,18 @@ void clean_up(replica_self self) {
   });
 }
 
+void empty_expired(replica_self self) {
+  auto& st = self->state;
+  if (st.empties || !st.work->tombstones().empty_expired(answers(self)))
+    return;
+  st.empties = true;
+  put_off(self, [self] {
+    self->state.empties = false;
+    if (!self->state.stops)
+      empty_expired(self);
+  });
+}
+
 template <class Reply, class Request, class Work>
 result<Reply> checked(replica_self self, const Request& request, const Work& work) {
   CREMA_CHECK(check(self, request));
@@ -237,6 +249,7 @@ caf::behavior replica(caf::stateful_actor<replica_state, loop_actor>* self, cons
         in_turn(self, [self, x, from = self->current_sender()] {
           self->state.report_to = from;
           self->state.work->begin_report(x, answers(self));
+          empty_expired(self);
           want_flush(self);
         });
       },

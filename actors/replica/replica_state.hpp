@@ -45,6 +45,7 @@ struct replica_state {
   bool resumes = false;                         // A turn of the shard's paused work is among them.
   settlement settled;                           // The newest.
   bool cleaning = false;                        // There is more that may go by it.
+  bool empties = false;                         // A turn of tombstone_gc::empty_expired() is among them.
   std::vector<std::function<void()>> elsewhere; ///< What must not be done on a lane.
   /// So long a flush may take there. If one takes longer the disk is slow, and the replica stays away for a while.
   /// It also does so during a catch-up, because the leases of the node need the lane's connections.

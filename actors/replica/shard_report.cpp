@@ -41,7 +41,9 @@ void shard::begin_report(const report_request& request, const answer_fn& answer)
   };
   // The log is longer than an absent owner is waited for.
   auto log_is_full = [this](const held_vnode& at) {
-    return at.node.clock().size() > at.trimmed.size() + env_->config.sync.log_entries_max;
+    constexpr uint64_t usual_entry_bytes = 128;
+    auto entries_max = env_->config.sync.log_entries_max;
+    return at.node.clock().size() > at.trimmed.size() + entries_max || at.log_bytes > entries_max * usual_entry_bytes;
   };
   std::vector<held_vnode*> changed;
   for (auto& [id, at] : vnodes_.all())

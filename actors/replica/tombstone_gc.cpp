@@ -1,5 +1,6 @@
 #include "actors/replica/tombstone_gc.hpp"
 
+#include "actors/membership/disk_levels.hpp"
 #include "protocol/sync/log_trim.hpp"
 
 #include <algorithm>
@@ -35,6 +36,43 @@ bool tombstone_gc::settle(const settlement& what, const answer_fn& answer) {
   return left == 0 && 2 * (graves_closed_ - closed_before) >= clean_at_once();
 }
 
+bool tombstone_gc::empty_expired(const answer_fn& answer) {
+  constexpr uint64_t clocks_apart_ms = 5000;
+  constexpr size_t bytes_max = size_t{16} << 20;
+  if (env_->disks->own() < protocol::disk_level::low || !env_->time_is_confirmed())
+    return false;
+  commit_.write_now(answer); // What is read below must be all there is.
+  auto now_ms = env_->wall_ms() - clocks_apart_ms;
+  std::set<std::pair<vnode_id, std::string>> touched;
+  size_t looked = 0, bytes = 0;
+  auto has_time = [&] { return looked < clean_at_once() && bytes < bytes_max; };
+  for (auto& entry : vnodes_.all()) {
+    auto& at = entry.second;
+    if (!at.has_graves || at.copying || !at.whole() || !has_time())
+      continue;
+    noting_sink sink{commit_.batch(), at};
+    auto look_at = [&](timestamp due, std::string_view key) {
+      ++looked;
+      at.emptied_until = {due, std::string{key} + '\0'};
+      if (!touched.emplace(at.id, key).second)
+        return has_time();
+      auto stored = commit_.store().get(at.node.id(), key);
+      if (!stored.what.ok())
+        commit_.fail(stored.what.error);
+      if (stored.object && at.node.empty_expired(key, *stored.object, now_ms, sink))
+        ++emptied_;
+      bytes += stored.object ? stored.object->size() : 0;
+      return has_time();
+    };
+    auto first = at.emptied_until;
+    if (auto scanned = commit_.store().scan_graves_from(at.node.id(), first, from_micros(now_ms * 1000), look_at);
+        !scanned.ok())
+      commit_.fail(scanned.error);
+  }
+  commit_.write_now(answer);
+  return !has_time();
+}
+
 void tombstone_gc::trim(held_vnode& at, const dot_clock& stable) {
   if (vnodes_.reports() < at.copied_until) { // The copy would have to begin anew, under load again and again.
     at.trim_later = stable;
@@ -52,6 +90,8 @@ void tombstone_gc::trim(held_vnode& at, const dot_clock& stable) {
     commit_.batch().trim_log(id, r);
     trimmed.add(r);
   }
+  auto logged = std::max(at.node.clock().size(), at.trimmed.size() + 1) - at.trimmed.size();
+  at.log_bytes = at.log_bytes / logged * (logged - std::min<uint64_t>(logged, protocol::count(ranges)));
   at.trimmed.join(trimmed);
   vnodes_.save_record(at);
   trimmed_ += protocol::count(ranges);
@@ -62,11 +102,7 @@ size_t tombstone_gc::clean(held_vnode& at, timestamp horizon, const settlement& 
   commit_.write_now(answer); // What is read below must be all there is.
   auto id = at.node.id();
   auto expired = std::min(all.expired_ms, to_micros(UINT64_MAX) / 1000) * 1000;
-  struct grave {
-    timestamp due;
-    std::string key;
-  };
-  std::vector<grave> graves;
+  std::vector<storage::store::grave> graves;
   auto only_pasts = !at.has_graves; // They stay until they are settled, whatever time it is.
   auto until = only_pasts ? all.settled : std::max({horizon, from_micros(expired), all.settled});
   at.next_grave = 0;

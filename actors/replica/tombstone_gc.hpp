@@ -18,11 +18,17 @@ public:
 
   /// @returns true if much more can be removed, in which case it is to be called again.
   bool settle(const settlement& what, const answer_fn& answer);
+  /// Expired values are removed only when all members agree. On a disk that is low, their bytes go before that.
+  /// @returns true if there are more, in which case it is to be called again.
+  bool empty_expired(const answer_fn& answer);
   void trim(held_vnode& at, const protocol::dot_clock& stable);
   /// Stops waiting for writes that were lost with the only disks that had them.
   void close_gaps(const protocol::closing_task& task, const answer_fn& answer);
   void count(std::map<std::string, uint64_t>& counters) const {
-    counters.insert({{"log_entries_trimmed", trimmed_}, {"keys_cleaned", cleaned_}, {"dots_closed", closed_}});
+    counters.insert({{"log_entries_trimmed", trimmed_},
+                     {"keys_cleaned", cleaned_},
+                     {"dots_closed", closed_},
+                     {"keys_emptied", emptied_}});
   }
 
 private:
@@ -33,7 +39,7 @@ private:
   group_commit& commit_;
   vnode_table& vnodes_;
   size_t settlements_ = 0;
-  uint64_t trimmed_ = 0, cleaned_ = 0, graves_closed_ = 0, closed_ = 0;
+  uint64_t trimmed_ = 0, cleaned_ = 0, emptied_ = 0, graves_closed_ = 0, closed_ = 0;
 };
 
 } // namespace crema

@@ -47,8 +47,7 @@ public:
     if (x->id != newest->id)
       return report(
           fmt::format("dot {}, though the newest that its clock knows is {}", show(x->id), name_of(*newest, e_)));
-    if (x->time != newest->time || x->value != newest->value || x->expires_at != newest->expires_at ||
-        x->tombstone != newest->remove)
+    if (x->time != newest->time || !has_value_of(*x, *newest) || x->tombstone != newest->remove)
       report(fmt::format("{} with another content than its giver wrote", name_of(*newest, e_)));
   }
 
@@ -89,10 +88,15 @@ public:
   }
 
 private:
+  /// A value that expires may have been emptied (protocol::vnode::empty_expired).
+  template <class Stored>
+  static bool has_value_of(const Stored& x, const write_record& w) {
+    return (x.value == w.value && x.expires_at == w.expires_at) ||
+           (w.expires_at != 0 && x.value.empty() && x.expires_at == 1);
+  }
   static bool same_content(const protocol::siblings_object& x, const write_record& w) {
-    return std::any_of(x.siblings.begin(), x.siblings.end(), [&](const auto& s) {
-      return s.id == w.id && s.time == w.time && s.expires_at == w.expires_at && s.value == w.value;
-    });
+    return std::any_of(x.siblings.begin(), x.siblings.end(),
+                       [&](const auto& s) { return s.id == w.id && s.time == w.time && has_value_of(s, w); });
   }
   /// Nothing may be left of it: it is a tombstone, or it expires (the wall clocks may differ, so no matter when).
   static bool may_be_cleaned(const write_record& w) { return w.remove || w.expires_at != 0; }

@@ -288,6 +288,30 @@ cleanup vnode::clean(std::string_view stored, timestamp due, timestamp horizon, 
   return result;
 }
 
+bool vnode::empty_expired(std::string_view key, std::string_view stored, uint64_t now_ms, vnode_sink& sink) const {
+  auto has_changed = false;
+  auto empty = [&](auto& x) {
+    if (x.value.empty() || !expired(x.expires_at, now_ms))
+      return;
+    x.value = {};
+    x.expires_at = 1;
+    has_changed = true;
+  };
+  std::string object;
+  if (auto x = rule_ == conflict_rule::lww ? decode_lww(stored) : std::nullopt) {
+    empty(*x);
+    object = has_changed ? encode_lww(*x) : "";
+  } else if (auto all = view_siblings(stored)) {
+    std::for_each(all->siblings.begin(), all->siblings.end(), empty);
+    object = has_changed ? encode_siblings(*all) : "";
+  }
+  if (has_changed) {
+    sink.replace(id_, key, object);
+    bury_remains(id_, rule_, key, object, sink);
+  }
+  return has_changed;
+}
+
 std::optional<std::string> vnode::expanded(std::string_view stored, const dot_clock* unwritten) const {
   if (rule_ == conflict_rule::lww) {
     if (!stored.empty() && !decode_lww(stored))

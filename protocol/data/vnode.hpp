@@ -125,6 +125,10 @@ public:
   cleanup clean(std::string_view stored, timestamp due, timestamp horizon, uint64_t expired_ms,
                 timestamp settled = 0) const;
 
+  /// Drops the bytes of values that have expired by `now_ms`, while their place among the writes of the key has to stay
+  /// for an absent member. They count as expired by every clock from then on. @returns false if there were none.
+  bool empty_expired(std::string_view key, std::string_view stored, uint64_t now_ms, vnode_sink& sink) const;
+
   /// What a read of stored bytes returns to a coordinator: lww as stored; siblings stripped and expanded by the clock.
   /// Empty bytes mean no object. @returns nothing if the bytes are malformed.
   /// @param unwritten dots that the clock knows, and whose effects are not in the store yet: who reads has not seen

@@ -84,6 +84,18 @@ class FullDisk(ClusterCase):
             self.wait_for_write(n3, db)
             self.wait_in_sync(cluster)
 
+    def test_expired_values_give_their_room_back_while_a_member_is_absent(self):
+        n1, n2, n3 = self.cluster_on(60, 60, 60)
+        n3.kill()
+        for db in (EVENTUAL, SIBLINGS):
+            with n1.client(SOON, db) as client:
+                for i in range(240):  # Together they are as large as the disk.
+                    command = ("SET", f"page:{i}", os.urandom(250_000), "PX", 500)
+                    wait_until(lambda: client.call(*command) == "OK", SOON, "expired values make room", 0.2)
+        self.assertGreater(n2.status()["counters"]["keys_emptied"], 0)
+        n3.start().wait_ready()
+        self.assertEqual([n3.ask("GET", "page:0", db=db, timeout=SOON) for db in (EVENTUAL, SIBLINGS)], [None, None])
+
     def test_what_a_node_at_its_reserve_refuses_and_what_it_says(self):
         cluster = self.cluster_on(200)
         node = cluster["n1"]

@@ -673,6 +673,22 @@ TEST_F(Refill, TrimsShortPiecesWhenManyDotsAreInThem) {
   EXPECT_EQ(a_.work->counters().at("log_entries_trimmed"), stable.size());
 }
 
+TEST_F(Refill, GivesUpOnAnAbsentOwnerWhenFewEntriesHaveLongKeys) {
+  auto is_log_full = [this](uint64_t first, uint64_t last) {
+    for (auto i = first; i <= last; ++i)
+      a_.apply({8, i}, at(i), std::string(key_bytes_max, 'k'));
+    a_.work->begin_report({}, a_.answer);
+    EXPECT_TRUE(a_.work->flush(a_.answer).ok());
+    sync_now(*a_.work, a_.answer);
+    auto changed = a_.work->take_report().value().changed;
+    return std::any_of(changed.begin(), changed.end(), [](const auto& x) { return x.second.log_full; });
+  };
+  EXPECT_FALSE(is_log_full(1, 300));
+  EXPECT_TRUE(is_log_full(301, 400));
+  a_.settle();
+  EXPECT_FALSE(is_log_full(401, 410));
+}
+
 // spec.py, purge_beside_copy.
 TEST_F(Refill, RemovesNoTombstoneBesideACopy) {
   a_.apply({9, 1}, at(1), "k", true);
