@@ -164,6 +164,12 @@ bool queue_clients::dismiss(size_t node) {
 
 // -- What the desks report --------------------------------------------------------------------------------------------
 
+/// Some clients hang up at the worst moment.
+void queue_clients::begins_pop(uint64_t client) {
+  if (!stopped_ && random_.one_in(6))
+    w_.after({}, [this, client] { leave(client, random_.one_in(2)); });
+}
+
 void queue_clients::attempted(uint64_t client, const commands::reply* told) {
   const auto& x = consumers_.at(client);
   auto& ledger = x.queues->ledger;

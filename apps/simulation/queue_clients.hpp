@@ -66,6 +66,7 @@ private:
   bool advance(sim_time by) { return w_.run_until(w_.now() + by); }
 
   bool has_left(uint64_t client) override { return consumers_.count(client) == 0 || consumers_.at(client).left; }
+  void begins_pop(uint64_t client) override;
   void attempted(uint64_t client, const commands::reply* told) override;
   void has_put_back(const commands::arguments& command) override;
   void ended(uint64_t client, const result<commands::reply>& outcome) override;

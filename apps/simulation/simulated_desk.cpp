@@ -48,7 +48,7 @@ void simulated_desk::unblock(uint64_t client) {
 
 void simulated_desk::pop(uint64_t client, vnode_id where, commands::arguments command) {
   clients_.insert(client);
-  popping_.insert(client);
+  begin_pop(client);
   ++plain_pops_;
   auto encoded = protocol::strong::encode(protocol::strong::request{{command}, false, {}});
   submit({where, std::move(encoded), false, true},
@@ -64,6 +64,11 @@ void simulated_desk::pop(uint64_t client, vnode_id where, commands::arguments co
          });
 }
 
+void simulated_desk::begin_pop(uint64_t client) {
+  popping_.insert(client);
+  out_.begins_pop(client);
+}
+
 void simulated_desk::on_popped(uint64_t client, const commands::reply* told) {
   popping_.erase(client);
   if (told != nullptr)
@@ -75,7 +80,7 @@ void simulated_desk::send(uint32_t request, protocol::strong::blocked_clients::o
   auto order = protocol::strong::decode_wait_order(sent);
   auto client = order && order->what == protocol::strong::wait_order::kind::attempt ? order->ticket.client : 0;
   if (client != 0)
-    popping_.insert(client);
+    begin_pop(client);
   submit(std::move(what), [this, request, client, sent = std::move(sent)](const client_reply& told) {
     auto answer = reply_in(told);
     if (client != 0)

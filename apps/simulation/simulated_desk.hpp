@@ -14,6 +14,7 @@ public:
   public:
     virtual ~observer() = default;
     virtual bool has_left(uint64_t client) = 0;
+    virtual void begins_pop(uint64_t client) = 0;
     /// A pop of the client has ended. @param told null: the pop may have run, and its reply is lost in a crash.
     virtual void attempted(uint64_t client, const commands::reply* told) = 0;
     virtual void has_put_back(const commands::arguments& command) = 0;
@@ -41,6 +42,7 @@ private:
   void blocked(uint64_t /*client*/) override {}
   void end(uint64_t client, result<commands::reply> outcome) override;
   void lost(vnode_id /*where*/, const std::string& why) override { w_.trace("a push-back is given up: " + why); }
+  void begin_pop(uint64_t client);
   void on_popped(uint64_t client, const commands::reply* told);
   void set_timer();
   void close();
