@@ -494,8 +494,10 @@ TEST_F(Messages, AddressesKeepEveryField) {
 TEST_F(Messages, HeartbeatsKeepEveryField) {
   auto b = round_trip(
       system_,
-      heartbeat{
-          message_version_newest, node_id{4}, 5, 6, 7, 8, 9, 10, 11, 12, true, "1.2.3", 13, 14, 15, {node_id{2}}});
+      heartbeat{message_version_newest, node_id{4}, 5,  6,  7,      8, 9,  10, 11,   12,  true, "1.2.3", 13, 14, 15,
+                {node_id{2}},           {},         {}, 16, "hung", 2, 17, 18, true, true});
+  EXPECT_EQ(std::tie(b.unfit, b.disk_level, b.awaiting_client, b.settled_below, b.stops, b.needs_peers),
+            std::make_tuple(std::string{"hung"}, 2, 17U, 18U, true, true));
   EXPECT_EQ(b.reaches, std::vector{node_id{2}});
   EXPECT_EQ(std::tie(b.version, b.epoch, b.epoch_taken, b.to_get, b.got, b.former, b.time),
             std::make_tuple(message_version_newest, 5U, 6U, 7U, 8U, 9U, 10));
