@@ -105,6 +105,20 @@ status create_database(const std::string& path, const rocksdb_options& sizes, co
   return sync_directory(parent_of(path));
 }
 
+/// The last write that an open in this mode would find, or 0 if it would fail. It changes nothing on disk.
+uint64_t last_write_found(const std::string& path, const rocksdb_options& sizes, WALRecoveryMode mode) {
+  auto options = database_options(sizes);
+  options.wal_recovery_mode = mode;
+  std::vector<rocksdb::ColumnFamilyHandle*> families;
+  rocksdb::DB* opened = nullptr;
+  if (!rocksdb::DB::OpenForReadOnly(options, path, column_families(sizes), &families, &opened).ok())
+    return 0;
+  std::unique_ptr<rocksdb::DB> db{opened};
+  for (auto* family : families)
+    db->DestroyColumnFamilyHandle(family).PermitUncheckedError();
+  return db->GetLatestSequenceNumber();
+}
+
 /// Replays the write-ahead log. What counts as damage depends on what can have happened since the last sync:
 ///  - Nothing but an orderly stop: every file must be whole (kAbsoluteConsistency). Tried first, it changes nothing on
 ///    disk when it fails, and tells how far the log is good.
@@ -121,9 +135,11 @@ status replay(database& target, const rocksdb_options& sizes, const synced_state
     auto first = s;
     auto last = target.check->last();
     auto file = target.check->file();
-    if (last >= synced.sequence || (last == 0 && synced.log_is_unsynced())) {
-      options.wal_recovery_mode =
-          rebooted ? WALRecoveryMode::kPointInTimeRecovery : WALRecoveryMode::kTolerateCorruptedTailRecords;
+    auto mode = rebooted ? WALRecoveryMode::kPointInTimeRecovery : WALRecoveryMode::kTolerateCorruptedTailRecords;
+    // A flaw in the first record follows a flush, which may have put all that was synced into table files.
+    if (last >= synced.sequence ||
+        (last == 0 && (synced.log_is_unsynced() || last_write_found(target.path, sizes, mode) >= synced.sequence))) {
+      options.wal_recovery_mode = mode;
       s = open_with(target, options, sizes);
     }
     if (s.IsCorruption())

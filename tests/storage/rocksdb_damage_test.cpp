@@ -404,6 +404,18 @@ TEST_F(RocksdbDamage, TheFirstWriteAfterAStartMayBeTorn) {
   }
 }
 
+TEST_F(RocksdbDamage, TheFirstWriteAfterAFlushMayBeTorn) {
+  for (const auto* boot : {"boot 1", "boot 2"}) {
+    auto path = crashed(10, 10);
+    change(path,
+           [](rocksdb::DB& db, const auto&) { return db.Put({}, "key", std::string(100, 'v')); }); // Flushes first.
+    fs::resize_file(newest(path, ".log"), 20);
+    auto again = open(path, false, boot);
+    ASSERT_EQ(again.what.error, "") << boot;
+    EXPECT_EQ(prefix(*again.opened), 10U) << boot;
+  }
+}
+
 TEST_F(RocksdbDamage, AWriteAheadLogCutBeforeTheLastSyncIsRefusedForGood) {
   crashed(20, 20);
   for (uintmax_t lost : {1, 100, 500}) {
