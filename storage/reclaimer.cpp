@@ -155,6 +155,7 @@ bool reclaimer::relieve_disk() {
   if (began < relieved_ + relief_took_ * (disk.level == disk_level::low ? 19 : 1))
     return true;
   auto done = reclaim_all(db_, disk, stopping_);
+  space_->note_reclaimed();
   relieved_ = std::chrono::steady_clock::now();
   relief_took_ = relieved_ - began + (done.ok() ? std::chrono::seconds{} : failure_cost);
   return true;

@@ -57,7 +57,7 @@ public:
 
   std::optional<status> try_write(write_batch& batch) override {
     // Each write that is refused counts against the next ones while RocksDB slows writers down: so it is asked first.
-    if ((halted_.load(std::memory_order_relaxed) && is_halted()) || (space_ && space_->is_empty()))
+    if ((halted_.load(std::memory_order_relaxed) && is_halted()) || (space_ && space_->holds_writes()))
       return std::nullopt;
     rocksdb::WriteOptions at_once;
     at_once.no_slowdown = true;

@@ -65,8 +65,17 @@ void space_watch::stop() {
 
 void space_watch::wait_for_space() {
   std::unique_lock lock{mutex_};
-  while (is_empty_ && !stopping_)
+  ++waiting_;
+  while (holds_writes_ && !stopping_)
     stopped_.wait_for(lock, interval);
+  --waiting_;
+}
+
+void space_watch::note_reclaimed() {
+  std::lock_guard lock{mutex_};
+  floor_ = 0;
+  measure_locked();
+  stopped_.notify_all();
 }
 
 void space_watch::note_written(uint64_t bytes) {
@@ -91,6 +100,7 @@ void space_watch::run() {
 
 void space_watch::measure_locked() {
   constexpr uint64_t write_bytes = 64 << 10;
+  constexpr std::chrono::seconds pause_max{3};
   unmeasured_ = 0;
   auto unflushed = property_of_all(db_, rocksdb::DB::Properties::kCurSizeAllMemTables);
   auto next_compaction = std::max(top_level_bytes(db_, cf_data), top_level_bytes(db_, cf_log));
@@ -105,7 +115,7 @@ void space_watch::measure_locked() {
     return;
   }
   available_ = disk.available;
-  is_empty_ = available_ + ballast_ < write_bytes;
+  auto is_empty = available_ + ballast_ < write_bytes;
   auto reserve = options_.reserve_bytes != 0 ? options_.reserve_bytes
                                              : protocol::default_reserve(disk.capacity, options_.memtable_bytes);
   auto free = available_ + ballast_ + compacting;
@@ -113,7 +123,15 @@ void space_watch::measure_locked() {
   auto room = free - std::min(free, owed);
   auto level_with = [&](uint64_t more) { return protocol::next_level(state_.level, room + more, reserve, stored_); };
   // Files that may or may not have been deleted yet change no level.
-  state_ = {std::clamp(state_.level, level_with(db_.guard->just_compacted_bytes()), level_with(0)), room, reserve};
+  state_ = {std::clamp(state_.level, level_with(db_.guard->just_compacted_bytes()), level_with(0)), room, reserve,
+            (is_empty && waiting_ > 0) || db_.guard->has_waiting_writes()};
+  auto now = std::chrono::steady_clock::now();
+  if (now > above_floor_at_ + pause_max) // A large database takes long to compact.
+    floor_ = 0;
+  floor_ = std::max(floor_, protocol::room_floor(room, reserve));
+  if (room >= floor_)
+    above_floor_at_ = now;
+  holds_writes_ = is_empty || room < floor_;
   unmeasured_max_ = state_.reserve / 64;
   options_.tell_space(state_);
 }

@@ -29,8 +29,11 @@ public:
   // All of these are thread-safe.
   void note_written(uint64_t bytes);
   protocol::disk_state measure();
-  /// True if a write would have to wait, because the disk has no space and the ballast is used up.
-  bool is_empty() const { return is_empty_; }
+  /// True if a write has to wait: the room is below its floor (protocol::room_floor), or the disk has no space and the
+  /// ballast is used up.
+  bool holds_writes() const { return holds_writes_; }
+  /// All space that could be freed has been, so the floor follows the room.
+  void note_reclaimed();
   /// Returns when that has ended, or after stop().
   void wait_for_space();
   /// Writes that wait for space fail from now on.
@@ -44,11 +47,13 @@ private:
   database& db_;
   rocksdb_options options_;
   std::atomic<uint64_t> unmeasured_{0}, unmeasured_max_{0};
-  std::atomic<bool> is_empty_{false};
+  std::atomic<bool> holds_writes_{false};
   std::mutex mutex_;
   std::condition_variable stopped_;
   protocol::disk_state state_;
-  uint64_t stored_ = 0, available_ = 0, ballast_ = 0;
+  uint64_t stored_ = 0, available_ = 0, ballast_ = 0, floor_ = 0;
+  std::chrono::steady_clock::time_point above_floor_at_;
+  size_t waiting_ = 0;
   bool stopping_ = false, has_ballast_ = true, is_measurable_ = true;
   std::thread thread_;
 };

@@ -1,14 +1,20 @@
 #include "storage/write_guard.hpp"
 
 #include "storage/ballast.hpp"
+#include "storage/files.hpp"
 #include "storage/table_files.hpp"
 
 #include <rocksdb/file_system.h>
 
+#include <array>
 #include <chrono>
+#include <cstdio>
+#include <ctime>
 #include <filesystem>
 #include <thread>
 #include <utility>
+
+#include <fcntl.h>
 
 namespace crema::storage {
 
@@ -24,6 +30,31 @@ struct compaction_of_thread {
   uint64_t bytes = 0;
 };
 thread_local compaction_of_thread compaction;
+
+/// RocksDB's own logger fails an assertion at the line after one that found no space. This one loses such lines.
+class lossy_logger final : public rocksdb::Logger {
+public:
+  explicit lossy_logger(const std::string& path)
+      : file_(::open(path.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_APPEND | O_CLOEXEC, 0644)) {}
+
+  using Logger::Logv;
+  void Logv(const char* format, va_list arguments) override {
+    std::array<char, 4096> text{};
+    std::array<char, 32> date{};
+    std::tm parts{};
+    auto now = std::time(nullptr);
+    if (std::vsnprintf(text.data(), text.size(), format, arguments) >= 0 &&
+        std::strftime(date.data(), date.size(), "%F %T", ::localtime_r(&now, &parts)) > 0)
+      bytes_ += static_cast<size_t>(std::max(::dprintf(file_.get(), "%s %s\n", date.data(), text.data()), 0));
+  }
+  size_t GetLogFileSize() const override { return bytes_; }
+
+private:
+  rocksdb::Status CloseImpl() override { return {}; }
+
+  descriptor file_;
+  std::atomic<size_t> bytes_{0};
+};
 
 } // namespace
 
@@ -95,6 +126,12 @@ public:
     return made;
   }
 
+  IOStatus NewLogger(const std::string& path, const IOOptions& /*options*/, std::shared_ptr<rocksdb::Logger>* result,
+                     IODebugContext* /*debug*/) override {
+    *result = std::make_shared<lossy_logger>(path);
+    return {};
+  }
+
 private:
   write_guard& guard_;
 };
@@ -110,7 +147,9 @@ IOStatus write_guard::repeat_for_space(bool of_compaction, const std::function<I
       compaction.found_no_space = compaction.found_no_space || of_compaction;
       if (of_compaction || !writes_wait_)
         break;
+      ++waiting_;
       std::this_thread::sleep_for(pause);
+      --waiting_;
     }
     written = write();
   }

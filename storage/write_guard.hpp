@@ -21,6 +21,7 @@ public:
   rocksdb::Env* environment() const { return environment_.get(); }
   /// At first no write waits, because a start must fail rather than hang.
   void let_writes_wait(bool wait) { writes_wait_ = wait; }
+  bool has_waiting_writes() const { return waiting_ > 0; }
   /// The output of running compactions. Their input is deleted when they end.
   uint64_t compacting_bytes() const { return compacting_bytes_; }
   /// The output of a compaction that has ended so recently that its input may still be on the disk.
@@ -38,6 +39,7 @@ private:
   std::string database_;
   std::unique_ptr<rocksdb::Env> environment_;
   std::atomic<bool> writes_wait_{false};
+  std::atomic<size_t> waiting_{0};
   std::atomic<uint64_t> compacting_bytes_{0}, compacted_bytes_{0};
   std::atomic<std::chrono::steady_clock::time_point> compacted_at_{};
 };

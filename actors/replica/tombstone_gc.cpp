@@ -130,6 +130,9 @@ size_t tombstone_gc::clean(held_vnode& at, timestamp horizon, const settlement& 
     what.settled = !stored.object;
     if (stored.object)
       what = at.node.clean(*stored.object, g.due, horizon, all.expired_ms, all.settled);
+    constexpr size_t large_bytes = 4 << 10;
+    if (what.replace && what.replace->size() >= large_bytes && env_->disks->own() >= protocol::disk_level::full)
+      what = {}; // Writing the value again would take more room than it frees.
     if (what.erase)
       commit_.batch().erase(id, g.key);
     else if (what.replace)

@@ -21,6 +21,11 @@ uint64_t default_reserve(uint64_t capacity, uint64_t memtable_bytes) {
   return std::min(capacity / 4, std::max(16 * memtable_bytes, std::min(capacity / 20, share_max)));
 }
 
+uint64_t room_floor(uint64_t room, uint64_t reserve) {
+  room = std::min(room, reserve);
+  return room - (room - std::min(room, reserve / 2)) / 2 - room / 16;
+}
+
 disk_level next_level(disk_level before, uint64_t room, uint64_t reserve, uint64_t stored) {
   const std::pair<disk_level, uint64_t> limits[] = {{disk_level::exhausted, reserve / 2},
                                                     {disk_level::full, reserve},

@@ -25,6 +25,7 @@ std::string_view in_words(disk_level level);
 struct disk_state {
   disk_level level = disk_level::ample;
   uint64_t room = 0, reserve = 0; ///< Bytes.
+  bool blocks_writes = false;     ///< A write waits, because the disk has no free byte.
 };
 
 /// A twentieth of the disk, up to 2 GiB. It holds at least 16 memtables, unless that is more than a quarter of the
@@ -34,6 +35,11 @@ uint64_t default_reserve(uint64_t capacity, uint64_t memtable_bytes);
 /// A disk leaves a level only with an eighth of the reserve to spare, so that it does not alternate between two.
 /// @param stored the size of the database. A disk is also low with less room than a tenth of it.
 disk_level next_level(disk_level before, uint64_t room, uint64_t reserve, uint64_t stored);
+
+/// Deletes need space before they free any. So writes wait for the next compaction when the room falls below this
+/// floor: half the way down to half of the reserve, which that compaction needs, and a further sixteenth of the room.
+/// @param room as it was after the last compaction.
+uint64_t room_floor(uint64_t room, uint64_t reserve);
 
 /// The levels of all nodes, as far as one node knows them. By itself it knows of no full disk.
 class disk_view {

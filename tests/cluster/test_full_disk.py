@@ -54,6 +54,7 @@ class FullDisk(ClusterCase):
 
     def fill(self, node, db, value_bytes=250_000, writers=4):
         """Writes until every writer is refused. -> the keys that were acknowledged"""
+        self.tokens = {}  # By key. A causal read sees a write for certain only in the session of its writer.
         numbers = itertools.count(self.random.randrange(1 << 40))
 
         def write(_):
@@ -64,6 +65,8 @@ class FullDisk(ClusterCase):
                 self.assert_error(reply, "OOM", "disk is full")
                 self.assertNotIn("unknown", reply)
                 self.assertEqual(client.call("EXISTS", key), 0)
+                if db == CAUSAL:
+                    self.tokens.update(dict.fromkeys(keys, client.call("KV.SESSION", "TOKEN")))
             return keys
         with concurrent.futures.ThreadPoolExecutor(writers) as pool:
             return list(itertools.chain(*pool.map(write, range(writers))))
@@ -79,10 +82,22 @@ class FullDisk(ClusterCase):
             with n1.client(SOON, db) as client:
                 if db in (STRONG, EVENTUAL):
                     self.assertEqual(client.call("EXPIRE", keys[0], 1000), 1)
-                self.assertEqual(client.pipeline([("DEL", key) for key in keys]), [1] * len(keys), "no acknowledged write is lost")
+                for key in keys:
+                    if db == CAUSAL:
+                        self.assertEqual(client.call("KV.SESSION", "RESUME", self.tokens[key]), "OK")
+                    self.assertEqual(client.call("DEL", key), 1, "no acknowledged write is lost")
             wait_until(lambda: self.levels(n2) == ["ample"] * 3, SOON, "the space comes back", 0.1)
             self.wait_for_write(n3, db)
             self.wait_in_sync(cluster)
+
+    def test_flushdb_of_small_keys_does_not_use_up_the_reserve(self):
+        node = self.cluster_on(24)["n1"]
+        for db in (STRONG, EVENTUAL):
+            with node.client(4 * SOON, db) as client:
+                while set(client.pipeline([("SET", os.urandom(40).hex(), "1") for _ in range(500)])) == {"OK"}:
+                    pass
+                self.assertEqual([client.call("FLUSHDB"), client.call("DBSIZE")], ["OK", 0])
+            wait_until(lambda: self.levels(node) == ["ample"], 2 * SOON, "the space comes back", 0.1)
 
     def test_expired_values_give_their_room_back_while_a_member_is_absent(self):
         n1, n2, n3 = self.cluster_on(60, 60, 60)

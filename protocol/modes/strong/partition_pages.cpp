@@ -112,10 +112,19 @@ reply partition::run_page(const arguments& args, uint64_t now_ms) {
 /// Removes as many keys. @returns whether there are more.
 reply partition::run_clear(keyspace& keys) {
   std::vector<std::string> all;
-  auto ended = page({}, keys_at_once(), keys.now_ms(), all);
+  auto more = page({}, keys_at_once(), keys.now_ms(), all).has_value();
+  constexpr uint64_t overhead = 64, copies = 3; // A removal is written to the log, to the data and to a compaction.
+  uint64_t bytes = 0;
+  for (const auto& key : all)
+    bytes += copies * (key.size() + overhead);
+  if (const auto* disks = disk_rule_.disks;
+      disks != nullptr && all.size() > page_keys_max() && (disks->any_is_full() || !disks->fits(bytes))) {
+    all.resize(page_keys_max());
+    more = true;
+  }
   for (const auto& key : all)
     keys.change(key, std::nullopt);
-  return reply::integer(ended ? 1 : 0);
+  return reply::integer(more ? 1 : 0);
 }
 
 } // namespace crema::protocol::strong

@@ -26,6 +26,13 @@ TEST(DiskLevel, RisesAtEachLimit) {
   EXPECT_EQ(level(9000, 100'000), disk_level::low) << "a large database is warned of earlier";
 }
 
+TEST(DiskLevel, WritesBetweenTwoCompactionsUseOnlyAPartOfTheReserve) {
+  EXPECT_EQ(room_floor(9000, 800), 550U);
+  EXPECT_EQ(room_floor(800, 800), 550U);
+  EXPECT_EQ(room_floor(480, 800), 410U);
+  EXPECT_EQ(room_floor(160, 800), 150U) << "deletes go on in small steps";
+}
+
 TEST(DiskLevel, FallsOnlyWithRoomToSpare) {
   EXPECT_EQ(next_level(disk_level::exhausted, 499, 800, 0), disk_level::exhausted);
   EXPECT_EQ(next_level(disk_level::exhausted, 500, 800, 0), disk_level::full);
