@@ -105,6 +105,8 @@ void strong_rules::on_ring() {
       auto is_new = in_sync && ring.find(env.self)->named <= roles.reign;
       auto& x = found != held_.all.end() ? *found->second : add(id, {}, is_new, {});
       x.store.set_primary(roles.primary == env.self);
+      if (x.partition->leads() && roles.primary != env.self) // Else it would hand over again whenever the role returns.
+        held_.origins.erase(id.bucket);
       x.partition->on_ring({roles,
                             {owners.begin(), owners.end()},
                             std::move(holders),
