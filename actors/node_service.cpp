@@ -1,4 +1,5 @@
 #include "actors/condition_board.hpp"
+#include "actors/membership/disk_levels.hpp"
 #include "actors/node_state.hpp"
 #include "config/json_text.hpp"
 #include "messages/sentinel_board.hpp"
@@ -20,6 +21,7 @@ protocol::node_facts facts_of(const node_state& st) {
   facts.fault = std::move(board.fault);
   facts.unfit_peers = std::move(board.unfit_peers);
   facts.directories = std::move(board.directories);
+  facts.exhausted = st.env->disks->exhausted_members(facts.self);
   facts.up = {facts.self};
   if (st.drained)
     facts.drained = {facts.self};

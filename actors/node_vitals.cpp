@@ -1,5 +1,6 @@
 // The node actor takes the vital signs of the disk, the lanes and the ring. It waits for none of them.
 #include "actors/condition_board.hpp"
+#include "actors/membership/disk_levels.hpp"
 #include "actors/node_state.hpp"
 
 #include <algorithm>
@@ -46,6 +47,7 @@ protocol::vital_signs signs_of(const node_state& st, const condition_board::entr
   signs.sync_began = st.env->leases->oldest_sync();
   if (board.probe_began && (!signs.sync_began || board.probe_began < signs.sync_began))
     signs.sync_began = board.probe_began;
+  signs.waits_for_space = st.env->disks->own_state().blocks_writes;
   signs.disk_error = board.probe_error;
   if (!st.unanswered.empty()) {
     signs.lane_asked = st.lanes_asked;
@@ -55,6 +57,7 @@ protocol::vital_signs signs_of(const node_state& st, const condition_board::entr
   for (const auto& [node, peer] : st.peers)
     if (peer.up)
       signs.newest_epoch = std::max(signs.newest_epoch, peer.epoch);
+  signs.hears_peers = st.facts.up.size() > 1;
   signs.others_serve = st.condition.others_serve;
   return signs;
 }
@@ -79,7 +82,8 @@ void check_vitals(node_self self) {
   if (!board.probe_began)
     probe_disk(st, now);
   ask_lanes(self, now);
-  if (fault == board.fault && board.unfit_peers == st.facts.unfit_peers && board.directories == st.facts.directories)
+  if (fault == board.fault && board.unfit_peers == st.facts.unfit_peers && board.directories == st.facts.directories &&
+      st.env->disks->exhausted_members(st.env->self) == st.facts.exhausted)
     return;
   st.env->condition->change([&fault](auto& x) { x.fault = fault; });
   update_condition(self);

@@ -45,6 +45,12 @@ public:
         found.insert(peer);
     return found;
   }
+  std::set<node_id> exhausted_members(node_id self) const {
+    auto found = exhausted_peers();
+    if (own() == disk_level::exhausted)
+      found.insert(self);
+    return found;
+  }
 
   disk_level level_of(node_id node) const override {
     if (node == self_)

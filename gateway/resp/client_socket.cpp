@@ -389,6 +389,7 @@ void client_socket::close() {
   if (receipts_)
     await({false, false});
   closed_ = true;
+  home_.sockets().remove(socket_);
   input_.clear();
   count_input();
   look_at_backlog();

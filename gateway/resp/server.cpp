@@ -4,6 +4,7 @@
 #include "config/start_thread.hpp"
 #include "gateway/protected_mode.hpp"
 #include "gateway/sockets.hpp"
+#include "protocol/health/node_condition.hpp"
 
 #include <boost/asio/post.hpp>
 #include <spdlog/spdlog.h>
@@ -59,6 +60,7 @@ std::optional<std::string> server::start() {
     port_ = opened.acceptor.local_endpoint().port();
   }
   running_ = true;
+  watch_workers();
   for (auto& opened : doors_)
     accept(*opened);
   for (auto& w : workers_)
@@ -78,6 +80,7 @@ void server::stop() {
       opened->acceptor.close(ignored);
       opened->retry.cancel();
     }
+    watch_timer_.cancel();
     closed.set_value();
   });
   closed.get_future().wait();
@@ -97,6 +100,24 @@ void server::drained() {
 void server::ready() {
   for (auto& w : workers_)
     w->ready();
+}
+
+/// A disk that blocks writes blocks the workers too. While the node steps aside, their connections are ended from here.
+void server::watch_workers() {
+  constexpr std::chrono::seconds patience{1};
+  auto steps_aside = env_.condition()->fault.steps_aside;
+  responsive_.clear();
+  for (auto& w : workers_) {
+    if (!steps_aside || w->probe())
+      responsive_.push_back(w.get());
+    else
+      w->sockets().end_output();
+  }
+  watch_timer_.expires_after(patience);
+  watch_timer_.async_wait([this](const error& e) {
+    if (!e && doors_.front()->acceptor.is_open())
+      watch_workers();
+  });
 }
 
 void server::accept(door& at) {
@@ -120,10 +141,13 @@ void server::accepted(door& at, const error& e, tcp::socket socket) {
   if (auto why = refusal_of(env_, socket); !why.empty()) {
     env_.rejected.fetch_add(1, std::memory_order_relaxed);
     send_away(socket, "-DENIED " + why + "\r\n");
+  } else if (responsive_.empty()) {
+    env_.rejected.fetch_add(1, std::memory_order_relaxed);
+    send_away(socket, "-DRAINED " + env_.opts().node + " takes no requests now, because its disk does not respond\r\n");
   } else if (env_.take_place()) {
-    workers_[next_++ % workers_.size()]->adopt_later(std::move(socket), at.peer, false);
+    responsive_[next_++ % responsive_.size()]->adopt_later(std::move(socket), at.peer, false);
   } else {
-    workers_.front()->adopt_later(std::move(socket), at.peer, true);
+    responsive_.front()->adopt_later(std::move(socket), at.peer, true);
   }
   accept(at);
 }

@@ -43,6 +43,7 @@ private:
   void accept(door& at);
   void accepted(door& at, const boost::system::error_code& e, boost::asio::ip::tcp::socket socket);
   void accept_later(door& at);
+  void watch_workers();
 
   environment& env_;
   boost::asio::io_context doors_loop_{1}; // Also the clock of the workers.
@@ -50,6 +51,8 @@ private:
   std::thread thread_; // Runs it.
   std::vector<std::unique_ptr<worker>> workers_;
   std::vector<std::unique_ptr<door>> doors_;
+  std::vector<worker*> responsive_; // The workers that get new connections.
+  boost::asio::steady_timer watch_timer_{doors_loop_};
   size_t next_ = 0; // Worker to get the next connection.
   bool out_of_descriptors_ = false;
   bool running_ = false;

@@ -72,6 +72,13 @@ void worker::post(std::function<void()> what) {
   });
 }
 
+bool worker::probe() {
+  if (is_probed_.exchange(true))
+    return false;
+  post([this] { is_probed_ = false; });
+  return true;
+}
+
 void worker::adopt_later(tcp::socket socket, const tcp::endpoint& peer, bool beyond) {
   client_info info;
   info.address = text_of(peer);
@@ -80,9 +87,11 @@ void worker::adopt_later(tcp::socket socket, const tcp::endpoint& peer, bool bey
   info.local_address = e ? std::string() : text_of(local);
   info.beyond = beyond;
   socket.non_blocking(true, e); // For TLS, which is not told with each call. Fails if the client has left.
+  sockets_.add(socket.native_handle());
   post([this, owned = std::make_shared<tcp::socket>(std::move(socket)), info = std::move(info)]() mutable {
     if (info.beyond && (draining_ || !seats_.make_room())) {
       env_.rejected.fetch_add(1, std::memory_order_relaxed);
+      sockets_.remove(owned->native_handle());
       return gateway::send_away(*owned, "-" + std::string(environment::full_text) + "\r\n");
     }
     adopt(owned->release(), std::move(info));

@@ -7,6 +7,7 @@
 #include "gateway/client_thread.hpp"
 #include "gateway/connection/connection.hpp"
 #include "gateway/resp/blocking_desk.hpp"
+#include "gateway/resp/open_sockets.hpp"
 #include "gateway/resp/operator_seats.hpp"
 #include "gateway/resp/tracking_desk.hpp"
 #include "gateway/resp/window.hpp"
@@ -68,6 +69,9 @@ public:
   void drained();
   /// environment::ready() has become true. Thread-safe.
   void ready();
+  /// Posts a probe to the thread. @returns false if the thread has not run the previous one yet. Thread-safe.
+  bool probe();
+  open_sockets& sockets() { return sockets_; }
 
   /// Ends those of these connections that are its own. Thread-safe.
   void close_clients(const std::vector<uint64_t>& ids);
@@ -155,6 +159,8 @@ private:
   tracking_desk tracking_{*this};
   bool draining_ = false;
   size_t open_ = 0; // Connections.
+  open_sockets sockets_;
+  std::atomic<bool> is_probed_{false};
 
   std::unordered_map<client_socket*, std::unique_ptr<client_socket>> sessions_;
   std::vector<slot> slots_;

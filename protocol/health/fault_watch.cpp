@@ -13,6 +13,8 @@ fault_watch::monotonic fault_watch::waited(std::optional<monotonic> since, monot
 std::string fault_watch::cause_of(const vital_signs& signs, monotonic now) const {
   if (!signs.disk_error.empty())
     return "the disk fails: " + signs.disk_error;
+  if (waited(had_space_at_, now) >= sync_max)
+    return "the disk has no space left even for deletes";
   if (waited(signs.sync_began, now) >= sync_max)
     return "the disk does not complete a sync";
   if (waited(signs.lane_asked, now) >= lane_max)
@@ -22,14 +24,26 @@ std::string fault_watch::cause_of(const vital_signs& signs, monotonic now) const
   return {};
 }
 
+/// A blocked lane can cut the node off from its peers. What it knew of them before the lane stopped then still counts.
+bool fault_watch::is_replaceable(const vital_signs& signs, monotonic now) const {
+  constexpr std::chrono::seconds blocked{1}, shortly_before{3};
+  return signs.others_serve || (!signs.hears_peers && waited(signs.lane_asked, now) >= blocked && others_served_at_ &&
+                                *others_served_at_ + shortly_before >= signs.lane_asked);
+}
+
 const own_fault& fault_watch::on_tick(const vital_signs& signs, monotonic now) {
   if (auto before = std::exchange(ticked_, now); !before || now > *before + gap_max)
     awake_since_ = now;
   if (std::exchange(epoch_, signs.epoch) != signs.epoch || signs.newest_epoch <= signs.epoch)
     behind_since_ = now;
+  if (!signs.waits_for_space)
+    had_space_at_ = now;
   if (fault_.why.empty())
     unfit_since_ = now;
-  if (fault_.why.empty() || !signs.others_serve)
+  if (signs.others_serve)
+    others_served_at_ = now;
+  auto replaceable = is_replaceable(signs, now);
+  if (fault_.why.empty() || !replaceable)
     replaceable_since_ = now;
 
   auto cause = cause_of(signs, now);
@@ -38,7 +52,7 @@ const own_fault& fault_watch::on_tick(const vital_signs& signs, monotonic now) {
     calm_since_ = now;
   if (persists || waited(calm_since_, now) >= recovery)
     fault_.why = std::move(cause);
-  fault_.steps_aside = !fault_.why.empty() && signs.others_serve &&
+  fault_.steps_aside = !fault_.why.empty() && replaceable &&
                        (fault_.steps_aside || (persists && now >= replaceable_since_ + aside_after));
   fault_.needs_restart = persists && (waited(signs.lane_asked, now) >= lane_max || now >= unfit_since_ + restart_after);
   return fault_;

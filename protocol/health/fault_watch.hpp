@@ -34,6 +34,8 @@ struct vital_signs {
   std::string lane;                    ///< and that actor's name.
   uint64_t epoch = 0;                  ///< The epoch that this node has adopted,
   uint64_t newest_epoch = 0;           ///< and the newest one of its peers.
+  bool waits_for_space = false;        ///< disk_state::blocks_writes.
+  bool hears_peers = false;            ///< At least one peer is up.
   bool others_serve = false;           ///< node_condition::others_serve.
 };
 
@@ -55,10 +57,12 @@ private:
   monotonic waited(std::optional<monotonic> since, monotonic now) const;
   std::string cause_of(const vital_signs& signs, monotonic now) const;
 
+  bool is_replaceable(const vital_signs& signs, monotonic now) const;
+
   own_fault fault_;
   uint64_t epoch_ = 0;
-  std::optional<monotonic> ticked_;
-  monotonic awake_since_{}, behind_since_{}, unfit_since_{}, calm_since_{}, replaceable_since_{};
+  std::optional<monotonic> ticked_, others_served_at_;
+  monotonic awake_since_{}, had_space_at_{}, behind_since_{}, unfit_since_{}, calm_since_{}, replaceable_since_{};
 };
 
 } // namespace crema::protocol

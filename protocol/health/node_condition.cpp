@@ -28,6 +28,19 @@ std::set<node_id> fit_members(const node_facts& facts) {
   return fit;
 }
 
+/// An exhausted owner has no room to catch up, so it counts for a strong bucket only if it is in sync already.
+std::set<node_id> able_in(const ring& ring, const bucket& bucket, const node_facts& facts, std::set<node_id> able) {
+  for (auto node : facts.exhausted) {
+    auto is_in_sync = [&](const auto& x) {
+      const auto& in_sync = x.second.in_sync;
+      return x.first.bucket == bucket.id && std::count(in_sync.begin(), in_sync.end(), node) > 0;
+    };
+    if (std::none_of(ring.roles.begin(), ring.roles.end(), is_in_sync))
+      able.erase(node);
+  }
+  return able;
+}
+
 node_standing standing_among(const ring& ring, const std::set<node_id>& up) {
   if (cure_of_minority(ring, is_one_of(up)).empty())
     return node_standing::majority;
@@ -125,7 +138,9 @@ node_condition assess(const ring& ring, const node_facts& facts) {
   auto able = facts.able(ring);
   auto serves_a_key = facts.founding; // The next node of a new cluster may be started only when the first is ready.
   for (const auto& b : ring.buckets) {
-    const auto& counted = b.has_primaries() ? able : b.durability == durability::fsync ? fit : facts.up;
+    auto counted = b.has_primaries()                   ? able_in(ring, b, facts, able)
+                   : b.durability == durability::fsync ? fit
+                                                       : facts.up;
     serves_a_key = serves_a_key || reaches_a_quorum(ring, b, counted);
     if (serves_bucket(ring, b, counted))
       continue;

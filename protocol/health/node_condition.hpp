@@ -23,6 +23,7 @@ struct node_facts {
   own_fault fault;                            ///< This node's.
   std::map<node_id, std::string> unfit_peers; ///< Their own_fault::why.
   std::map<node_id, uint64_t> directories;    ///< The data directories that members run with, as far as known.
+  std::set<node_id> exhausted;                ///< Members at disk_level::exhausted.
 
   /// Empty if the member is fit or down.
   std::string fault_of(node_id node) const;

@@ -37,13 +37,13 @@ def write(node, *command):
 class HungDisk(ClusterCase):
     TIMEOUT = 180
 
-    def start(self, size=3, buckets=None):
-        cluster = self.cluster(size, start=False, buckets=buckets or [{**APP, "n": size}], peers=PATIENT)
+    def start(self, size=3, buckets=None, peers=PATIENT, **environment):
+        cluster = self.cluster(size, start=False, buckets=buckets or [{**APP, "n": size}], peers=peers)
         library = cluster.directory / "hold_sync.so"
         subprocess.run(["cc", "-shared", "-fPIC", "-o", library, pathlib.Path(__file__).with_name("hold_sync.c")], check=True)
         for node in cluster:
             node.hold = cluster.directory / f"hold-{node.name}"
-            node.environment = {"LD_PRELOAD": str(library), "HOLD_FILE": str(node.hold)}
+            node.environment = {"LD_PRELOAD": str(library), "HOLD_FILE": str(node.hold), **environment}
         write(cluster.start()["n1"], "SET", "k", "old")
         return cluster
 
@@ -79,6 +79,23 @@ class HungDisk(ClusterCase):
         self.assertIs(agreed_master(cluster), master)
         wait_until(lambda: sick.ask("GET", "k") == b"new" and not lagging(master), SOON, "the node serves again")
         self.assertNotIn(HANGS, master.ctl("status").stdout)
+
+    def test_clients_are_sent_away_although_writes_block_the_lanes(self):
+        cluster = self.start(peers={}, HOLD_WRITES="1")
+        sick = agreed_master(cluster)
+        clients = [self.blocked_worker(sick), *(self.enterContext(sick.client(SOON)) for _ in range(4))]
+        sick.hold.touch()
+        for number, client in enumerate(clients[1:]):
+            client.socket.sendall(resp.encode(("SET", number, 1)))
+        for client in clients:
+            with self.assertRaises(ConnectionError):
+                while True:
+                    self.assertIsInstance(client.read_reply(), resp.Error)
+        master = agreed_master(without(cluster, sick))
+        write(master, "LPUSH", "jobs", "job")
+        sick.hold.unlink()
+        wait_until(lambda: probes(sick, "/ready") == [200], SOON, "the node serves again")
+        self.assertEqual(master.ask("LRANGE", "jobs", 0, -1), [b"job"])
 
     def test_clients_of_healthy_nodes_miss_nothing_when_the_primary_hangs(self):
         cluster = self.start()

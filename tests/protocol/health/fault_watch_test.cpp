@@ -56,6 +56,29 @@ TEST_F(FaultWatch, AHungDiskMakesTheNodeStepAsideUntilItAnswers) {
   EXPECT_EQ(fault, own_fault{});
 }
 
+TEST_F(FaultWatch, WritesThatWaitForSpaceForFourSecondsAreAFault) {
+  signs.waits_for_space = true;
+  run(seconds{3});
+  EXPECT_FALSE(was_unfit);
+  run(seconds{1});
+  EXPECT_EQ(fault.why, "the disk has no space left even for deletes");
+  signs.waits_for_space = false;
+  run(seconds{4});
+  EXPECT_EQ(fault, own_fault{});
+}
+
+TEST_F(FaultWatch, ANodeThatABlockedLaneCutsOffFromItsPeersStepsAside) {
+  signs.sync_began = now;
+  signs.others_serve = false;
+  run(seconds{2});
+  signs.lane_asked = now;
+  run(seconds{5});
+  EXPECT_TRUE(fault.steps_aside);
+  signs.hears_peers = true;
+  run(seconds{1});
+  EXPECT_FALSE(fault.steps_aside) << "peers that are heard and cannot serve are no replacement";
+}
+
 TEST_F(FaultWatch, OneSyncOfFiveSecondsSendsNoClientAway) {
   sync_takes(seconds{5});
   run(seconds{10});

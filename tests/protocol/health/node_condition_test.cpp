@@ -76,6 +76,19 @@ TEST_F(NodeCondition, AnUnfitPrimaryWithoutASuccessorStopsItsBucket) {
   EXPECT_TRUE(cure_mentions("b to recover"));
 }
 
+TEST_F(NodeCondition, AnExhaustedOwnerThatIsOutOfSyncCannotReplaceAnother) {
+  for (auto& [vnode, roles] : cluster.roles)
+    roles.in_sync = {roles.primary = a, c};
+  facts.up = {a, c};
+  facts.exhausted = {c};
+  EXPECT_EQ(now().why_not_healthy(), "");
+  for (auto& [vnode, roles] : cluster.roles)
+    roles.in_sync = {a};
+  EXPECT_NE(now().why_not_healthy(), "");
+  facts.exhausted.clear();
+  EXPECT_EQ(now().why_not_healthy(), "");
+}
+
 TEST_F(NodeCondition, TwoNewDisksStopTheStrongBucket) {
   facts.directories = {{a, 100}, {b, 7}, {c, 102}};
   EXPECT_EQ(now().why_not_healthy(), "");
