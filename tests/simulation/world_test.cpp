@@ -82,9 +82,9 @@ TEST_F(World, AnOrderlyStopAnswersWhatIsUnderWayAndTurnsNewClientsAway) {
   auto under_way = std::make_shared<std::optional<errc>>();
   ASSERT_TRUE(submit(0, "k", under_way));
   w.stop(0);
-  auto late = std::make_shared<std::optional<errc>>();
-  EXPECT_FALSE(submit(0, "k", late));
-  run(seconds{3});
+  EXPECT_TRUE(w.sends_clients_away(0));
+  run(seconds{4});
+  EXPECT_FALSE(submit(0, "k", std::make_shared<std::optional<errc>>()));
   EXPECT_EQ(*under_way, errc::ok);
   EXPECT_FALSE(w.running(0));
   EXPECT_EQ(w.unsynced_batches(0), 0U);

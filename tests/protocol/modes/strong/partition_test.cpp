@@ -181,7 +181,9 @@ TEST_F(LonePrimary, KeepsOnlySoManyRequestsWhileItCannotServe) {
   x.on_ring({{1, 1, self, {self, node_id{1}}}, {self, node_id{1}}, {self, node_id{1}}, self}, now);
   for (uint64_t number = 1; number <= 2 * partition::early_max(); ++number)
     x.run({0, number}, 1, number, {{{"GET", "k"}}, false, {}}, 1000, now);
-  EXPECT_TRUE(x.take_answers(now).empty());
+  auto surplus = x.take_answers(now);
+  EXPECT_EQ(surplus.size(), partition::early_max());
+  EXPECT_TRUE(std::all_of(surplus.begin(), surplus.end(), [](const auto& a) { return a.refused && !a.has_run; }));
   auto later = now + std::chrono::seconds{2}; // The other owner may not read any more.
   x.on_ring({{2, 1, self, {self}}, {self}, {self}, self}, later);
   x.on_sync();
