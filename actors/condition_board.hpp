@@ -1,5 +1,5 @@
-// What the other threads of a node contribute to its condition, and what they need to know of it. The node actor
-// decides (node_service.cpp). Nothing here waits for the disk or for a lane.
+// The inputs and the result of a node's health check, shared between its threads. The node actor computes the
+// condition (node_service.cpp). Nothing here waits for the disk or for a lane.
 #pragma once
 
 #include "base/types.hpp"

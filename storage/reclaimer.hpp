@@ -64,7 +64,7 @@ private:
 
   database& db_;
   space_watch* space_;
-  std::map<vnode_id, erasures> history_; ///< Of the thread alone, like the next two.
+  std::map<vnode_id, erasures> history_; ///< Only the background thread uses this and the next two members.
   std::chrono::steady_clock::time_point relieved_;
   std::chrono::steady_clock::duration relief_took_{};
   std::mutex mutex_;

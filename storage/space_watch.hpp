@@ -34,7 +34,7 @@ public:
   bool holds_writes() const { return holds_writes_; }
   /// All space that could be freed has been, so the floor follows the room.
   void note_reclaimed();
-  /// Returns when that has ended, or after stop().
+  /// Returns when holds_writes() is false, or after stop().
   void wait_for_space();
   /// Writes that wait for space fail from now on.
   void stop();

@@ -41,7 +41,7 @@ bool tombstone_gc::empty_expired(const answer_fn& answer) {
   constexpr size_t bytes_max = size_t{16} << 20;
   if (env_->disks->own() < protocol::disk_level::low || !env_->time_is_confirmed())
     return false;
-  commit_.write_now(answer); // What is read below must be all there is.
+  commit_.write_now(answer); // The reads below must see every pending write.
   auto now_ms = env_->wall_ms() - clocks_apart_ms;
   std::set<std::pair<vnode_id, std::string>> touched;
   size_t looked = 0, bytes = 0;
@@ -99,7 +99,7 @@ void tombstone_gc::trim(held_vnode& at, const dot_clock& stable) {
 
 size_t tombstone_gc::clean(held_vnode& at, timestamp horizon, const settlement& all, size_t graves_max,
                            const answer_fn& answer) {
-  commit_.write_now(answer); // What is read below must be all there is.
+  commit_.write_now(answer); // The reads below must see every pending write.
   auto id = at.node.id();
   auto expired = std::min(all.expired_ms, to_micros(UINT64_MAX) / 1000) * 1000;
   std::vector<storage::store::grave> graves;

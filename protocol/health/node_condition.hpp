@@ -12,7 +12,7 @@
 
 namespace crema::protocol {
 
-/// What a node knows of itself and of the other members.
+/// The inputs of assess(): the state of this node, and its view of the other members.
 struct node_facts {
   node_id self{};
   bool starting = false;
@@ -52,7 +52,7 @@ struct node_condition {
 
 node_condition assess(const ring& ring, const node_facts& facts);
 
-/// What a strong bucket waits for in order to serve all requests again, and what an operator can do. Empty: nothing.
+/// Returns the remedy for a degraded strong bucket, worded to follow "waits for". Empty: the bucket needs none.
 std::string cure_of_bucket(const ring& ring, const bucket& bucket, const node_facts& facts);
 
 } // namespace crema::protocol

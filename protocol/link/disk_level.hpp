@@ -19,7 +19,7 @@ enum class disk_level : uint8_t {
   exhausted = 3, ///< The node takes no data from other replicas either.
 };
 std::string_view to_string(disk_level level);
-/// What follows "the disk" in a message to operators.
+/// Describes the level for operators, worded to follow "the disk": "is nearly full".
 std::string_view in_words(disk_level level);
 
 struct disk_state {

@@ -64,7 +64,7 @@ private:
     size_t renewed_bytes = 0;
   };
   std::map<request_id, kept> awaited_;
-  std::deque<arrival> arrivals_; // Of `awaited_`, in the order of the log. A reply that was renewed has two.
+  std::deque<arrival> arrivals_; // The expiry queue of `awaited_`, in log order. A renewed reply appears twice.
   size_t renewed_bytes_ = 0;
   boost::container::flat_map<uint64_t, uint64_t> settled_;
   std::vector<large> large_; // In the order of the log.

@@ -99,7 +99,7 @@ private:
   log_store& store_;
   log_runs runs_;
   position trimmed_, last_removal_, bare_;
-  std::deque<uint32_t> sizes_; // Of the entries after `trimmed_`.
+  std::deque<uint32_t> sizes_; // The size in bytes of each log entry after `trimmed_`.
   uint64_t bytes_ = 0, bare_bytes_ = 0;
   uint64_t next_due_ms_ = 0;
   stage stage_ = stage::empty;
