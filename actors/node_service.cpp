@@ -21,7 +21,7 @@ protocol::node_facts facts_of(const node_state& st) {
   facts.fault = std::move(board.fault);
   facts.unfit_peers = std::move(board.unfit_peers);
   facts.directories = std::move(board.directories);
-  facts.exhausted = st.env->disks->exhausted_members(facts.self);
+  facts.exhausted = st.env->disks->exhausted_members();
   facts.up = {facts.self};
   if (st.drained)
     facts.drained = {facts.self};

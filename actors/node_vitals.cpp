@@ -83,7 +83,7 @@ void check_vitals(node_self self) {
     probe_disk(st, now);
   ask_lanes(self, now);
   if (fault == board.fault && board.unfit_peers == st.facts.unfit_peers && board.directories == st.facts.directories &&
-      st.env->disks->exhausted_members(st.env->self) == st.facts.exhausted)
+      st.env->disks->exhausted_members() == st.facts.exhausted)
     return;
   st.env->condition->change([&fault](auto& x) { x.fault = fault; });
   update_condition(self);

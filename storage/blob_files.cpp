@@ -90,10 +90,7 @@ rocksdb::Status empty_blob_files(database& db, std::atomic<bool>& stop, Choose c
     if (count == 0 || files.blob_files.front().blob_file_number == oldest) // The last step has freed nothing.
       break;
     oldest = files.blob_files.front().blob_file_number;
-    rocksdb::CompactRangeOptions options;
-    options.exclusive_manual_compaction = false;
-    options.max_subcompactions = 1;
-    options.canceled = &stop;
+    auto options = manual_compaction(stop);
     options.bottommost_level_compaction = rocksdb::BottommostLevelCompaction::kForceOptimized;
     options.blob_garbage_collection_policy = rocksdb::BlobGarbageCollectionPolicy::kForce;
     options.blob_garbage_collection_age_cutoff =

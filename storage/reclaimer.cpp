@@ -68,10 +68,7 @@ rocksdb::Status reclaim(database& db, const std::set<vnode_id>& vnodes, std::ato
     }
     if (all < worth_bytes)
       continue;
-    rocksdb::CompactRangeOptions options;
-    options.exclusive_manual_compaction = false;
-    options.max_subcompactions = 1;
-    options.canceled = &stop;
+    auto options = manual_compaction(stop);
     for (const auto& [first, last] : spans) {
       rocksdb::Slice begin{first}, end{last};
       auto s = db.db->CompactRange(options, db.families[which], &begin, &end);
@@ -91,10 +88,7 @@ rocksdb::Status reclaim_all(database& db, const protocol::disk_state& disk, std:
   if (has_unflushed(cf_data) || has_unflushed(cf_log))
     if (auto s = db.db->Flush({}, db.families); !s.ok())
       return s;
-  rocksdb::CompactRangeOptions options;
-  options.exclusive_manual_compaction = false;
-  options.max_subcompactions = 1;
-  options.canceled = &stop;
+  auto options = manual_compaction(stop);
   rocksdb::Status result; // If one step lacks room, the next may still free some.
   for (auto which : {cf_log, cf_graves, cf_data})
     if (auto s = db.db->CompactRange(options, db.families[which], nullptr, nullptr); !s.ok())

@@ -137,4 +137,12 @@ std::vector<rocksdb::ColumnFamilyDescriptor> column_families(const rocksdb_optio
   return result;
 }
 
+rocksdb::CompactRangeOptions manual_compaction(std::atomic<bool>& stop) {
+  rocksdb::CompactRangeOptions options;
+  options.exclusive_manual_compaction = false;
+  options.max_subcompactions = 1;
+  options.canceled = &stop;
+  return options;
+}
+
 } // namespace crema::storage

@@ -5,6 +5,7 @@
 
 #include <rocksdb/db.h>
 
+#include <atomic>
 #include <string>
 #include <vector>
 
@@ -16,5 +17,8 @@ enum column_family : size_t { cf_default, cf_data, cf_log, cf_meta, cf_graves, c
 rocksdb::DBOptions database_options(const rocksdb_options& options);
 /// All of them, in the order of `column_family`. RocksDB insists on one named "default"; it stays empty.
 std::vector<rocksdb::ColumnFamilyDescriptor> column_families(const rocksdb_options& options);
+
+/// The options of a manual compaction that runs beside the automatic ones, and is cancelled when `stop` becomes true.
+rocksdb::CompactRangeOptions manual_compaction(std::atomic<bool>& stop);
 
 } // namespace crema::storage

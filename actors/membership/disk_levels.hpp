@@ -45,10 +45,10 @@ public:
         found.insert(peer);
     return found;
   }
-  std::set<node_id> exhausted_members(node_id self) const {
+  std::set<node_id> exhausted_members() const {
     auto found = exhausted_peers();
     if (own() == disk_level::exhausted)
-      found.insert(self);
+      found.insert(self_);
     return found;
   }
 

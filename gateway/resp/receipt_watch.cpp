@@ -90,7 +90,7 @@ bool receipt_watch::is_over() {
   constexpr int reads_max = 16;
   auto& buffer = home_.read_buffer();
   auto reads = 0;
-  while (reads<reads_max&& ::recv(socket_, buffer.data(), buffer.size(), MSG_DONTWAIT)> 0)
+  while (reads != reads_max && ::recv(socket_, buffer.data(), buffer.size(), MSG_DONTWAIT) > 0)
     ++reads;
   auto unreceived = std::max<size_t>(unacknowledged_bytes(socket_), 1) - 1; // The end of the output counts as a byte.
   client_.confirm_sent(unreceived);
