@@ -23,7 +23,7 @@ struct node_condition;
 
 // clang-format off
 
-/// Client requests, from their turn to their reply (request_desk). One or a few per node; each request lives in one.
+/// Client requests, from their turn to their reply (request_table). One or a few per node; each request lives in one.
 using coordinator_messages =
     accepts<client_batch,  // From the gateway. Replies go through its sink, replica_batch to replicas here and there.
             answer_batch,  // From replicas.
@@ -48,7 +48,7 @@ using replica_messages =
             fill_abandon,
             fill_request,   // -> fill_page
             fill_page,      // -> page_applied
-            births, openings, settlement, closing, drop_temporary, // From handoff, after a plan.
+            bootstraps, openings, settlement, closing, drop_temporary, // From handoff, after a plan.
             scrub_request,  // -> scrub_found                               (and listings, from coordinators)
             scrub_read,     // -> scrub_states
             key_repairs,    // -> keys_repaired
@@ -97,7 +97,7 @@ using ring_manager_messages =
             tick, stop_request>;
 
 /// Sync: what this node's vnodes and those of its peers have, and who has to catch up, be refilled or may forget.
-using anti_entropy_messages =
+using handoff_messages =
     accepts<sync_state, sync_resend, sync_hurry, // From peers' handoffs.
             shard_report,                        // From this node's replicas.
             foreground_load, // From coordinators: what clients feel; the background gives way.
@@ -174,7 +174,7 @@ ring_record_result load_ring_record(const storage::store& store);
 storage::status save_ring_record(storage::store& store, const std::string& record);
 
 /// The persistent state of the anti-entropy actor, loaded when the node starts.
-struct anti_entropy_memory {
+struct handoff_memory {
   std::optional<uint64_t> scrubbed_ms; ///< When the last scrub was finished; nothing: not known.
   bool gaps_scrubbed = false;          ///< protocol::upgrade_scrub is not due.
   protocol::known_directories directories;
@@ -184,7 +184,7 @@ struct anti_entropy_memory {
   timestamp newest = 0;                 ///< No write that is here is later.
   std::string error;                    ///< Not empty: something cannot be read.
 };
-anti_entropy_memory load_anti_entropy_memory(const storage::store& store, const protocol::ring& ring);
+handoff_memory load_handoff_memory(const storage::store& store, const protocol::ring& ring);
 
 /// The id of this data directory: of the store's first start, and a new one when a backup was put in its place. On
 /// disk.
@@ -196,8 +196,8 @@ struct directory_id {
 /// @param restored it is an older copy of the directory that was used last.
 directory_id own_directory(storage::store& store, uint64_t fresh, bool restored);
 
-caf::actor spawn_anti_entropy(caf::actor_system& system, env_ptr env, std::vector<caf::actor> local_replicas,
-                              caf::actor root, anti_entropy_memory memory);
+caf::actor spawn_handoff(caf::actor_system& system, env_ptr env, std::vector<caf::actor> local_replicas,
+                         caf::actor root, handoff_memory memory);
 
 /// The actors of one node, once they are spawned.
 struct node_children {

@@ -26,7 +26,7 @@ void spawn_children(node_self self) {
     self->monitor(child);
     return child;
   };
-  auto memory = load_anti_entropy_memory(*o.store, *st.env->first_ring);
+  auto memory = load_handoff_memory(*o.store, *st.env->first_ring);
   auto directory =
       own_directory(*o.store, st.env->copy_id != 0 ? st.env->copy_id : st.env->incarnation, st.env->restored);
   st.env->leases->begin(st.env->self, directory.id, st.env->first_ring->epoch, st.env->own_time(), o.shards,
@@ -46,7 +46,7 @@ void spawn_children(node_self self) {
     }
   memory.directories.own = directory.id;
   st.handoff =
-      watched(spawn_anti_entropy(system, st.env, st.replicas, caf::actor_cast<caf::actor>(self), std::move(memory)));
+      watched(spawn_handoff(system, st.env, st.replicas, caf::actor_cast<caf::actor>(self), std::move(memory)));
   for (size_t i = 0; i < o.coordinators; ++i)
     st.coordinators.push_back(watched(spawn_coordinator(system, st.env, st.replicas, st.handoff, lane(i))));
   auto hear_liveness = st.coordinators;

@@ -22,7 +22,7 @@ struct drawn_limits {
 inline drawn_limits simulated_limits;
 
 enum class limit_kind : uint8_t {
-  harmless, ///< Beyond it, work is split up, repeated or put off.
+  harmless, ///< Beyond it, work is split up, repeated or deferred.
   overload, ///< Beyond it, requests fail.
 };
 

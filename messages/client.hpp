@@ -59,7 +59,7 @@ struct client_request {
   /// every bucket the reply then says whether a value `existed`.
   bool read_first = false;
   bool sizes_only = false; ///< get: the values themselves are not wanted.
-  bool only_looks = false; ///< run: another owner than the primary may answer, if it can.
+  bool read_only = false;  ///< run: another owner than the primary may answer, if it can.
   bool is_poll = false;    ///< run: the primary may hold it for seconds, which says nothing of the load.
   /// run: the request pops elements or pushes them back, so it does not end at its deadline while it may have run.
   bool needs_outcome = false;

@@ -130,7 +130,7 @@ struct primary_tick {};
   each(repair_done) \
   each(report_request) \
   each(shard_report) \
-  each(births) \
+  each(bootstraps) \
   each(openings) \
   each(settlement) \
   each(closing) \

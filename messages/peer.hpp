@@ -129,18 +129,18 @@ struct ring_message {
 /// Gossiper -> gossiper, in clusters with strong buckets (protocol/modes/strong/leases.hpp). Since version 15.
 struct lease_note {
   enum class kind : uint8_t {
-    beacon = 0, ///< Who answers it is counted on for a while after `sent`.
-    answer = 1, ///< To the beacon that was sent then.
-    word = 2,   ///< The sender answers `against` no more, until a newer epoch.
+    lease_request = 0, ///< Who answers it is counted on for a while after `sent`.
+    answer = 1,        ///< To the lease request that was sent then.
+    fencing_vote = 2,  ///< The sender answers `against` no more, until a newer epoch.
   };
   uint16_t version = message_version_newest;
   node_id from{};
   uint64_t epoch = 0;
-  kind what = kind::beacon;
-  int64_t sent = 0; ///< By the clock of who sent the beacon, in nanoseconds.
+  kind what = kind::lease_request;
+  int64_t sent = 0; ///< By the clock of who sent the lease request, in nanoseconds.
   node_id against{};
-  int64_t sync_recent = 0, sync_held = 0; ///< beacon: protocol::sync_times, in nanoseconds. Since version 22.
-  uint16_t lease_ms = 1200; ///< beacon: the length of the lease. Since version 24; always this value before.
+  int64_t sync_recent = 0, sync_held = 0; ///< lease request: protocol::sync_times, in nanoseconds. Since version 22.
+  uint16_t lease_ms = 1200; ///< lease request: the length of the lease. Since version 24; always this value before.
 
   template <class Inspector>
   friend typename Inspector::result_type inspect(Inspector& f, lease_note& x) {

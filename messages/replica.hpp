@@ -32,7 +32,7 @@ struct replica_op {
     everywhere = 6,
     /// To an owner in sync that may read for now: as `run`, but for commands that only look (protocol/modes/strong).
     /// All up to the entry that the dot names is committed. Refused as `behind`, if it cannot tell. Since version 15.
-    look = 7,
+    follower_read = 7,
     /// As `put`, but `data` is the register that was read, whose value is to have another expiry. Answered with what
     /// the key holds by now, if that value has been replaced. Since version 16.
     amend = 8,
@@ -45,11 +45,11 @@ struct replica_op {
   /// get, digest, outline: of a session, in a bucket that has them. A replica that lacks a write in the context
   /// refuses as `behind`, unless `past` shows that its own version has replaced that write.
   bool has_context = false;
-  /// put: give even if the clock is ahead. apply: its giver did (protocol/modes/eventual/put_quorum.hpp).
+  /// put: give even if the clock is ahead. apply: its dot source did (protocol/modes/eventual/put_quorum.hpp).
   bool any_time = false;
   bool fallback = false; ///< The receiver is no owner and stands in for one: in a temporary vnode.
   /// get, outline: tell the clock as well. digest: tell it instead, if the object is not in memory
-  /// (protocol/modes/eventual/vouchers.hpp). Since version 18; older receivers do not hear of it.
+  /// (protocol/modes/eventual/clock_witnesses.hpp). Since version 18; older receivers do not hear of it.
   bool by_clock = false;
   bucket_id bucket = 0;
   partition_id partition = 0;

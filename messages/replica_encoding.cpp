@@ -10,7 +10,7 @@
 //             everywhere  bytes clocks, since version 15
 //             run    bytes request | u64 client | varint number, since version 15 | varint copy, since version 23
 //                    | varint settled below, since version 25
-//             look   bytes request | varint reign | varint index, since version 15
+//             look   bytes request | varint term | varint index, since version 15
 //             pause  varint milliseconds, since version 17
 //   answer    kind | varint request, and then
 //             given   u64 replica id | varint counter | u64 time | bytes delta
@@ -18,7 +18,7 @@
 //             object, outline  u64 digest | u64 clock, if the kind says so | bytes object
 //             digest  u64 digest | u64 clock, if the kind says so
 //             refused status | u64 time | bytes reason
-//             ran     varint time | unless it is 0, varint reign and varint index | bytes reply
+//             ran     varint time | unless it is 0, varint term and varint index | bytes reply
 //
 // The kind's byte holds the flags as well. bytes: varint size, then so many.
 #include "messages/replica.hpp"
@@ -86,7 +86,7 @@ void write(byte_writer& out, const replica_op& x, uint16_t version) {
   const auto& [request, what, remove, has_context, any_time, fallback, by_clock, bucket, partition, key, data, context,
                ttl_ms, dot_replica, dot_counter, time, expires_at, past, from, link, after, settled_below] = x;
   const auto with_context = has_context && !planted(bug::context_not_sent);
-  const auto with_clock = by_clock && version >= first_with_vouchers;
+  const auto with_clock = by_clock && version >= first_with_witnesses;
   auto flags = (remove ? flag_remove : 0) | (with_context ? flag_context : 0) | (fallback ? flag_fallback : 0) |
                (reads(what) ? (with_clock ? flag_by_clock : 0) : (any_time ? flag_any_time : 0));
   const auto sent_as = what == kind::outline && version < first_with_outline ? kind::get : what;
@@ -118,7 +118,7 @@ void write(byte_writer& out, const replica_op& x, uint16_t version) {
       out.varint(time);
     if (version >= first_with_awaited_replies)
       out.varint(settled_below);
-  } else if (what == kind::look) {
+  } else if (what == kind::follower_read) {
     out.bytes(data);
     out.varint(dot_replica);
     out.varint(dot_counter);
@@ -198,7 +198,8 @@ bool read(byte_reader& in, replica_op& x, uint16_t version) {
   using kind = replica_op::kind;
   auto head = in.u8();
   auto what = head & kind_mask;
-  if (what > newest_of(version, kind::digest, kind::look, version < first_with_pauses ? kind::amend : kind::pause))
+  if (what >
+      newest_of(version, kind::digest, kind::follower_read, version < first_with_pauses ? kind::amend : kind::pause))
     return false;
   x.what = static_cast<kind>(what);
   if ((head & ~kind_mask & ~flags_of(x.what)) != 0)
@@ -233,7 +234,7 @@ bool read(byte_reader& in, replica_op& x, uint16_t version) {
     x.dot_counter = in.varint();
     x.time = version >= first_with_copy_numbers ? in.varint() : 0;
     x.settled_below = version >= first_with_awaited_replies ? in.varint() : 0;
-  } else if (x.what == kind::look) {
+  } else if (x.what == kind::follower_read) {
     x.data = in.bytes();
     x.dot_replica = in.varint();
     x.dot_counter = in.varint();

@@ -176,13 +176,13 @@ struct vnode_state_note {
   uint8_t role = 0;  ///< protocol::vnode_role; none: it is gone.
   uint8_t state = 0; ///< protocol::vnode_state.
   std::string clock;
-  bool born_with_you = false; ///< protocol::vnode_note; the next one as well.
+  bool bootstrapped_with_you = false; ///< protocol::vnode_note; the next one as well.
   bool copying = false;
 
   template <class Inspector>
   friend typename Inspector::result_type inspect(Inspector& f, vnode_state_note& x) {
     return f(caf::meta::type_name("crema::vnode_state_note"), x.bucket, x.partition, x.role, x.state, x.clock,
-             x.born_with_you, x.copying);
+             x.bootstrapped_with_you, x.copying);
   }
 };
 struct sync_state {
@@ -249,7 +249,7 @@ struct scrub_request : vnode_request<scrub_request> {
   bool list = false; ///< Name the keys, not only their hash.
   uint32_t keys_max = 0;
   uint32_t bytes_max = 0;
-  uint64_t expires_ms = 0; ///< Values that expire at or before this count as remains.
+  uint64_t expires_ms = 0; ///< Values that expire at or before this count as deleted.
 
   template <class Inspector>
   friend typename Inspector::result_type inspect(Inspector& f, scrub_request& x) {

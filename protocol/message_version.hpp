@@ -20,7 +20,7 @@ namespace crema {
 ///   19  replica_answer::fresh in answers to writes
 ///   20  lane_note
 ///   21  rings with min_in_sync; a backup refuses a log with a gap
-///   22  replica_op::past in reads; buckets with a copy on every node of a group; sync times in beacons; relayed
+///   22  replica_op::past in reads; buckets with a copy on every node of a group; sync times in lease requests; relayed
 ///   messages
 ///   23  collections and their pages, blocking commands, rings with settings, client notes, and the Sentinel master
 ///   24  lease_note::lease_ms
@@ -32,7 +32,7 @@ constexpr uint16_t first_with_modes = 15;
 /// Who speaks an older one cannot read what EXPIRE writes in an eventual bucket.
 constexpr uint16_t first_with_amendments = 16;
 constexpr uint16_t first_with_pauses = 17, first_with_pieces = 17;
-constexpr uint16_t first_with_vouchers = 18;
+constexpr uint16_t first_with_witnesses = 18;
 constexpr uint16_t first_with_fresh_writes = 19;
 constexpr uint16_t first_with_lane_links = 20;
 constexpr uint16_t first_with_transports = 22;

@@ -59,7 +59,7 @@ public:
     logged.emplace_back(vnode, d);
     inner->log(vnode, d, key);
   }
-  void bury(vnode_id vnode, timestamp due, std::string_view key) override { inner->bury(vnode, due, key); }
+  void add_due(vnode_id vnode, timestamp due, std::string_view key) override { inner->add_due(vnode, due, key); }
   void trim_log(vnode_id vnode, const protocol::dot_range& dots) override { inner->trim_log(vnode, dots); }
   void replace(vnode_id vnode, std::string_view key, std::string_view object) override {
     know(vnode, key, object);
@@ -69,7 +69,7 @@ public:
     know(vnode, key, {});
     inner->erase(vnode, key);
   }
-  void unbury(vnode_id vnode, timestamp due, std::string_view key) override { inner->unbury(vnode, due, key); }
+  void remove_due(vnode_id vnode, timestamp due, std::string_view key) override { inner->remove_due(vnode, due, key); }
   void drop_vnode(vnode_id vnode) override {
     keys_.drop(vnode);
     inner->drop_vnode(vnode);

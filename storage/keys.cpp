@@ -38,7 +38,7 @@ void write_log_key(std::string& out, vnode_id vnode, const dot& d) {
   writer.be64(d.counter);
 }
 
-void write_grave_key(std::string& out, vnode_id vnode, timestamp due, std::string_view key) {
+void write_due_entry_key(std::string& out, vnode_id vnode, timestamp due, std::string_view key) {
   out.clear();
   byte_writer writer{out};
   write_vnode(writer, vnode);
@@ -61,9 +61,9 @@ std::string log_key(vnode_id vnode, const dot& d) {
   return result;
 }
 
-std::string grave_key(vnode_id vnode, timestamp due, std::string_view key) {
+std::string due_entry_key(vnode_id vnode, timestamp due, std::string_view key) {
   std::string result;
-  write_grave_key(result, vnode, due, key);
+  write_due_entry_key(result, vnode, due, key);
   return result;
 }
 
@@ -98,9 +98,9 @@ std::optional<log_entry_id> parse_log_key(std::string_view bytes) {
   return result;
 }
 
-std::optional<grave_id> parse_grave_key(std::string_view bytes) {
+std::optional<due_entry_id> parse_due_entry_key(std::string_view bytes) {
   byte_reader in{bytes};
-  grave_id result;
+  due_entry_id result;
   result.vnode = read_vnode(in);
   result.due = in.be64();
   result.key = in.rest();

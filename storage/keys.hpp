@@ -3,7 +3,7 @@
 //
 //   data   be16 bucket, be16 partition, key                          -> object
 //   log    be16 bucket, be16 partition, be64 replica id, be64 counter -> key
-//   graves be16 bucket, be16 partition, be64 due, key               -> nothing
+//   due entries be16 bucket, be16 partition, be64 due, key               -> nothing
 //   meta   "clock/", be16 bucket, be16 partition                     -> clock
 //          "vnode/", be16 bucket, be16 partition                     -> record of the vnode
 //          "name/", name                                             -> administrative value
@@ -38,12 +38,12 @@ constexpr vnode_id place_of_pages(vnode_id vnode) {
 void write_data_key(std::string& out, vnode_id vnode, std::string_view key);
 void write_log_key(std::string& out, vnode_id vnode, const dot& d);
 
-void write_grave_key(std::string& out, vnode_id vnode, timestamp due, std::string_view key);
+void write_due_entry_key(std::string& out, vnode_id vnode, timestamp due, std::string_view key);
 
 std::string vnode_prefix(vnode_id vnode);
 std::string data_key(vnode_id vnode, std::string_view key);
 std::string log_key(vnode_id vnode, const dot& d);
-std::string grave_key(vnode_id vnode, timestamp due, std::string_view key);
+std::string due_entry_key(vnode_id vnode, timestamp due, std::string_view key);
 std::string clock_key(vnode_id vnode);
 std::string record_key(vnode_id vnode);
 std::string name_key(std::string_view name);
@@ -54,12 +54,12 @@ struct log_entry_id {
 };
 /// @returns nothing unless these are the bytes of a log key.
 std::optional<log_entry_id> parse_log_key(std::string_view bytes);
-struct grave_id {
+struct due_entry_id {
   vnode_id vnode;
   timestamp due = 0;
   std::string_view key; ///< Points into the bytes.
 };
-std::optional<grave_id> parse_grave_key(std::string_view bytes);
+std::optional<due_entry_id> parse_due_entry_key(std::string_view bytes);
 /// Of "clock/..." or "vnode/..." keys.
 std::optional<vnode_id> parse_vnode_key(std::string_view prefix, std::string_view bytes);
 

@@ -28,7 +28,7 @@ void apply_to(memory_image& image, const merge_known_effect& x) {
   object.damaged |= object.bytes != x.object;
 }
 void apply_to(memory_image& image, const log_effect& x) { image.log[{x.vnode, x.id}] = x.key; }
-void apply_to(memory_image& image, const bury_effect& x) { image.graves.emplace(x.vnode, x.due, x.key); }
+void apply_to(memory_image& image, const add_due_effect& x) { image.due_entries.emplace(x.vnode, x.due, x.key); }
 void apply_to(memory_image& image, const trim_log_effect& x) {
   image.log.erase(image.log.lower_bound({x.vnode, {x.dots.replica, x.dots.first}}),
                   image.log.upper_bound({x.vnode, {x.dots.replica, x.dots.last}}));
@@ -39,7 +39,7 @@ void apply_to(memory_image& image, const replace_effect& x) {
   else
     image.data.erase({x.vnode, x.key});
 }
-void apply_to(memory_image& image, const unbury_effect& x) { image.graves.erase({x.vnode, x.due, x.key}); }
+void apply_to(memory_image& image, const remove_due_effect& x) { image.due_entries.erase({x.vnode, x.due, x.key}); }
 /// `first`: of the vnode, in a map or set that is sorted by vnode; `vnode_of` an entry.
 template <class Sorted, class VnodeOf>
 void erase_vnode(Sorted& entries, typename Sorted::iterator first, vnode_id vnode, VnodeOf vnode_of) {
@@ -50,8 +50,8 @@ void apply_to(memory_image& image, const drop_vnode_effect& x) {
   auto of_entry = [](const auto& entry) { return entry.first.first; };
   erase_vnode(image.data, image.data.lower_bound({x.vnode, {}}), x.vnode, of_entry);
   erase_vnode(image.log, image.log.lower_bound({x.vnode, {}}), x.vnode, of_entry);
-  erase_vnode(image.graves, image.graves.lower_bound({x.vnode, 0, {}}), x.vnode,
-              [](const auto& grave) { return std::get<0>(grave); });
+  erase_vnode(image.due_entries, image.due_entries.lower_bound({x.vnode, 0, {}}), x.vnode,
+              [](const auto& due_entry) { return std::get<0>(due_entry); });
   image.clocks.erase(x.vnode);
 }
 void apply_to(memory_image& image, const save_record_effect& x) { image.records[x.vnode] = x.record; }

@@ -28,7 +28,7 @@ struct log_effect {
   dot id;
   std::string key;
 };
-struct bury_effect {
+struct add_due_effect {
   vnode_id vnode;
   timestamp due;
   std::string key;
@@ -42,7 +42,7 @@ struct replace_effect {
   std::string key;
   std::optional<std::string> object; ///< Nothing: the key goes.
 };
-struct unbury_effect {
+struct remove_due_effect {
   vnode_id vnode;
   timestamp due;
   std::string key;
@@ -62,8 +62,8 @@ struct put_meta_effect {
   std::string name, value;
 };
 using store_effect =
-    std::variant<merge_effect, merge_known_effect, log_effect, bury_effect, trim_log_effect, replace_effect,
-                 unbury_effect, drop_vnode_effect, save_record_effect, save_clock_effect, put_meta_effect>;
+    std::variant<merge_effect, merge_known_effect, log_effect, add_due_effect, trim_log_effect, replace_effect,
+                 remove_due_effect, drop_vnode_effect, save_record_effect, save_clock_effect, put_meta_effect>;
 
 /// One image of everything in a store.
 struct memory_image {
@@ -73,7 +73,7 @@ struct memory_image {
   };
   std::map<std::pair<vnode_id, std::string>, object, std::less<>> data;
   std::map<std::pair<vnode_id, dot>, std::string> log;
-  std::set<std::tuple<vnode_id, timestamp, std::string>> graves;
+  std::set<std::tuple<vnode_id, timestamp, std::string>> due_entries;
   std::map<vnode_id, std::string> records;
   std::map<vnode_id, protocol::dot_clock> clocks;
   std::map<std::string, std::string, std::less<>> meta;

@@ -21,8 +21,8 @@ public:
   void log(vnode_id vnode, const dot& d, std::string_view key) override {
     add(log_effect{vnode, d, std::string{key}}, key.size());
   }
-  void bury(vnode_id vnode, timestamp due, std::string_view key) override {
-    add(bury_effect{vnode, due, std::string{key}}, key.size());
+  void add_due(vnode_id vnode, timestamp due, std::string_view key) override {
+    add(add_due_effect{vnode, due, std::string{key}}, key.size());
   }
   void trim_log(vnode_id vnode, const protocol::dot_range& dots) override {
     if (dots.first <= dots.last)
@@ -34,8 +34,8 @@ public:
   void erase(vnode_id vnode, std::string_view key) override {
     add(replace_effect{vnode, std::string{key}, std::nullopt}, key.size());
   }
-  void unbury(vnode_id vnode, timestamp due, std::string_view key) override {
-    add(unbury_effect{vnode, due, std::string{key}}, key.size());
+  void remove_due(vnode_id vnode, timestamp due, std::string_view key) override {
+    add(remove_due_effect{vnode, due, std::string{key}}, key.size());
   }
   void drop_vnode(vnode_id vnode) override { add(drop_vnode_effect{vnode}, 0); }
   void save_record(vnode_id vnode, std::string_view record) override {
@@ -174,14 +174,14 @@ public:
     return {};
   }
 
-  status scan_graves_from(vnode_id vnode, const grave& first, timestamp until,
-                          const std::function<bool(timestamp, std::string_view)>& visit) const override {
+  status scan_due_entries_from(vnode_id vnode, const due_entry& first, timestamp until,
+                               const std::function<bool(timestamp, std::string_view)>& visit) const override {
     std::vector<std::pair<timestamp, std::string>> found;
     {
       std::lock_guard<std::mutex> lock{disk_->mutex};
-      const auto& graves = disk_->now.graves;
-      for (auto it = graves.lower_bound({vnode, first.due, first.key});
-           it != graves.end() && std::get<0>(*it) == vnode && std::get<1>(*it) <= until; ++it)
+      const auto& due_entries = disk_->now.due_entries;
+      for (auto it = due_entries.lower_bound({vnode, first.due, first.key});
+           it != due_entries.end() && std::get<0>(*it) == vnode && std::get<1>(*it) <= until; ++it)
         found.emplace_back(std::get<1>(*it), std::get<2>(*it));
     }
     for (const auto& [due, key] : found)

@@ -90,7 +90,7 @@ rocksdb::Status reclaim_all(database& db, const protocol::disk_state& disk, std:
       return s;
   auto options = manual_compaction(stop);
   rocksdb::Status result; // If one step lacks room, the next may still free some.
-  for (auto which : {cf_log, cf_graves, cf_data})
+  for (auto which : {cf_log, cf_due, cf_data})
     if (auto s = db.db->CompactRange(options, db.families[which], nullptr, nullptr); !s.ok())
       result = s;
   auto collected = collect_blob_garbage(db, disk, stop);

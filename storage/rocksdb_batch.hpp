@@ -29,9 +29,9 @@ public:
     write_log_key(key_, vnode, d);
     check(batch_.Put(family(cf_log), key_, slice(key)));
   }
-  void bury(vnode_id vnode, timestamp due, std::string_view key) override {
-    write_grave_key(key_, vnode, due, key);
-    check(batch_.Put(family(cf_graves), key_, {}));
+  void add_due(vnode_id vnode, timestamp due, std::string_view key) override {
+    write_due_entry_key(key_, vnode, due, key);
+    check(batch_.Put(family(cf_due), key_, {}));
   }
   void trim_log(vnode_id vnode, const protocol::dot_range& dots) override {
     if (dots.last < dots.first)
@@ -49,14 +49,14 @@ public:
     check(batch_.Delete(family(cf_data), key_));
     erased_.push_back(vnode);
   }
-  void unbury(vnode_id vnode, timestamp due, std::string_view key) override {
-    write_grave_key(key_, vnode, due, key);
-    check(batch_.Delete(family(cf_graves), key_));
+  void remove_due(vnode_id vnode, timestamp due, std::string_view key) override {
+    write_due_entry_key(key_, vnode, due, key);
+    check(batch_.Delete(family(cf_due), key_));
   }
   void drop_vnode(vnode_id vnode) override {
     auto begin = vnode_prefix(vnode);
     auto end = vnode_end(vnode);
-    for (auto which : {cf_data, cf_log, cf_graves})
+    for (auto which : {cf_data, cf_log, cf_due})
       check(batch_.DeleteRange(family(which), begin, end));
     check(batch_.Delete(family(cf_meta), clock_key(vnode)));
     dropped_.push_back(vnode);

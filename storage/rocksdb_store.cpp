@@ -200,12 +200,12 @@ public:
     return it->status().ok() ? status{} : cannot_read(vnode, it->status());
   }
 
-  status scan_graves_from(vnode_id vnode, const grave& first, timestamp until,
-                          const std::function<bool(timestamp, std::string_view)>& visit) const override {
+  status scan_due_entries_from(vnode_id vnode, const due_entry& first, timestamp until,
+                               const std::function<bool(timestamp, std::string_view)>& visit) const override {
     bool malformed = false;
-    auto end = until == std::numeric_limits<timestamp>::max() ? vnode_end(vnode) : grave_key(vnode, until + 1, {});
-    auto what = scan_range(cf_graves, grave_key(vnode, first.due, first.key), end, vnode, [&](auto bytes, auto) {
-      auto found = parse_grave_key(bytes);
+    auto end = until == std::numeric_limits<timestamp>::max() ? vnode_end(vnode) : due_entry_key(vnode, until + 1, {});
+    auto what = scan_range(cf_due, due_entry_key(vnode, first.due, first.key), end, vnode, [&](auto bytes, auto) {
+      auto found = parse_due_entry_key(bytes);
       malformed = !found;
       return found && visit(found->due, found->key);
     });

@@ -124,14 +124,14 @@ std::vector<rocksdb::ColumnFamilyDescriptor> column_families(const rocksdb_optio
   auto log = common(options.memtable_bytes, options.table_file_bytes, plain);
   log.memtable_factory = make_run_memtables(log_run_bytes);
   auto small = common(std::min(small_memtable_bytes, options.memtable_bytes), options.table_file_bytes, plain);
-  auto graves = small; // The graves of one vnode are written nearly in key order, which suits runs.
-  graves.memtable_factory = data.memtable_factory;
+  auto due_entries = small; // The due entries of one vnode are written nearly in key order, which suits runs.
+  due_entries.memtable_factory = data.memtable_factory;
   std::vector<rocksdb::ColumnFamilyDescriptor> result(cf_count);
   result[cf_default] = {rocksdb::kDefaultColumnFamilyName, small};
   result[cf_data] = {"data", data};
   result[cf_log] = {"log", log};
   result[cf_meta] = {"meta", small};
-  result[cf_graves] = {"graves", graves};
+  result[cf_due] = {"graves", due_entries};
   for (auto& family : result)
     family.options.max_compaction_bytes = options.compaction_bytes;
   return result;

@@ -12,7 +12,7 @@
 namespace crema::storage {
 
 /// The order in which the column families are listed, and so of their handles.
-enum column_family : size_t { cf_default, cf_data, cf_log, cf_meta, cf_graves, cf_count };
+enum column_family : size_t { cf_default, cf_data, cf_log, cf_meta, cf_due, cf_count };
 
 rocksdb::DBOptions database_options(const rocksdb_options& options);
 /// All of them, in the order of `column_family`. RocksDB insists on one named "default"; it stays empty.

@@ -37,10 +37,10 @@ public:
   virtual void trim_log(vnode_id vnode, const protocol::dot_range& dots) = 0;
   /// Removes the key. Like replace no join: only for who knows that nothing was written since it was looked at.
   virtual void erase(vnode_id vnode, std::string_view key) = 0;
-  /// Removes what bury() noted.
-  virtual void unbury(vnode_id vnode, timestamp due, std::string_view key) = 0;
-  /// Removes the vnode's objects, log, graves and saved clock: nothing survives it but the record. What the batch adds
-  /// after this stays.
+  /// Removes what add_due() noted.
+  virtual void remove_due(vnode_id vnode, timestamp due, std::string_view key) = 0;
+  /// Removes the vnode's objects, log, due entries and saved clock: nothing survives it but the record. What the batch
+  /// adds after this stays.
   virtual void drop_vnode(vnode_id vnode) = 0;
   /// What must be known of the vnode at start (protocol::vnode_record), under the vnode's own name also while its data
   /// is in its second place; not touched by drop_vnode.
@@ -135,17 +135,17 @@ public:
   virtual status scan_log(vnode_id vnode, const std::vector<protocol::dot_range>& ranges,
                           const std::function<bool(const dot& d, std::string_view key)>& visit) const = 0;
 
-  struct grave {
+  struct due_entry {
     timestamp due = 0;
     std::string key;
   };
-  /// Visits what was buried in one vnode from `first` on and is due at `until` or before, earliest first, until `visit`
-  /// returns false.
-  virtual status scan_graves_from(vnode_id vnode, const grave& first, timestamp until,
-                                  const std::function<bool(timestamp due, std::string_view key)>& visit) const = 0;
-  status scan_graves(vnode_id vnode, timestamp until,
-                     const std::function<bool(timestamp, std::string_view)>& visit) const {
-    return scan_graves_from(vnode, {}, until, visit);
+  /// Visits the due entries of one vnode from `first` on that are due at `until` or before, earliest first, until
+  /// `visit` returns false.
+  virtual status scan_due_entries_from(vnode_id vnode, const due_entry& first, timestamp until,
+                                       const std::function<bool(timestamp due, std::string_view key)>& visit) const = 0;
+  status scan_due_entries(vnode_id vnode, timestamp until,
+                          const std::function<bool(timestamp, std::string_view)>& visit) const {
+    return scan_due_entries_from(vnode, {}, until, visit);
   }
 
   /// What each vnode with any data knows: its saved clock joined with the dots of its log. For start-up.

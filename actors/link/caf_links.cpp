@@ -2,7 +2,7 @@
 
 #include "actors/errors.hpp"
 #include "actors/link/connector.hpp"
-#include "actors/link/porter.hpp"
+#include "actors/link/peer_admission.hpp"
 #include "actors/loop/links_loop.hpp"
 #include "config/listen.hpp"
 #include "messages/local.hpp"
@@ -64,9 +64,9 @@ void configure_caf(caf::actor_system_config& cfg, config::transport transport, u
 caf_links::caf_links(caf::actor_system& system, env_ptr env, std::function<void(const std::string&)> fatal,
                      std::function<void(const std::string&)> removed, peer_credentials own, lane_loops lanes)
     : system_(system), env_(std::move(env)), fatal_(std::move(fatal)), removed_(std::move(removed)),
-      lobby_(std::make_shared<lobby>(env_->log)), own_(std::move(own)), lanes_(std::move(lanes)) {
+      pending_peers_(std::make_shared<pending_peers>(env_->log)), own_(std::move(own)), lanes_(std::move(lanes)) {
   if (own_.tls || own_.secret)
-    reception_ = std::make_shared<reception>(own_, lobby_, env_->config.peers.connect_timeout);
+    acceptor_ = std::make_shared<peer_acceptor>(own_, pending_peers_, env_->config.peers.connect_timeout);
   // It reads from all sockets and writes to them: without it this node reaches nobody, and never will again.
   watched(system_.middleman().named_broker<caf::io::basp_broker>(caf::atom("BASP")), "broker of all links", stopping_);
 }
@@ -82,14 +82,15 @@ caf::actor caf_links::watched(caf::actor a, const char* what, const flag& over) 
 }
 
 caf::actor caf_links::connector(const flag& over, const std::string& peer) {
-  return watched(spawn_connector(system_, env_->config.peers.connect_timeout, over, lobby_, {own_, reception_, peer}),
-                 "connector", over);
+  return watched(
+      spawn_connector(system_, env_->config.peers.connect_timeout, over, pending_peers_, {own_, acceptor_, peer}),
+      "connector", over);
 }
 
 lanes_to_link caf_links::lanes_for(const flag& over, const std::string& peer) const {
   auto limit = env_->config.peers.connect_timeout;
   link_trust trust{own_, nullptr, peer};
-  return {lanes_, [limit, over, told = lobby_, trust](const std::string& host, uint16_t port) {
+  return {lanes_, [limit, over, told = pending_peers_, trust](const std::string& host, uint16_t port) {
             return connect_to_peer(host, port, limit, *over, *told, trust);
           }};
 }
@@ -102,7 +103,7 @@ std::string caf_links::publish(const caf::actor& root) {
     env_->log->warn("whoever reaches {}:{} is trusted as a node: set peers.secret_file, or tls.peers to \"require\"",
                     me.host, me.peer_port);
   auto door = caf::actor_cast<caf::strong_actor_ptr>(
-      watched(spawn_porter(system_, root, lobby_, env_, lanes_), "porter", stopping_));
+      watched(spawn_peer_admission(system_, root, pending_peers_, env_, lanes_), "peer_admission", stopping_));
   publisher_ = connector(stopping_, "");
   caf::scoped_actor self{system_};
   std::string error;
@@ -172,15 +173,15 @@ void caf_links::stop() {
   if (publisher_)
     caf::anon_send_exit(publisher_, caf::exit_reason::kill);
   publisher_ = nullptr;
-  if (reception_)
-    reception_->stop();
+  if (acceptor_)
+    acceptor_->stop();
 }
 
 caf::expected<join_answer> ask_to_join(caf::actor_system& system, const std::string& host, uint16_t port,
                                        const join_request& request, std::chrono::milliseconds connect_timeout,
                                        peer_credentials own) {
   auto stopping = std::make_shared<std::atomic<bool>>(false);
-  auto connector = spawn_connector(system, connect_timeout, stopping, std::make_shared<lobby>(nullptr),
+  auto connector = spawn_connector(system, connect_timeout, stopping, std::make_shared<pending_peers>(nullptr),
                                    {std::move(own), nullptr, ""});
   caf::scoped_actor self{system};
   caf::expected<join_answer> result{caf::sec::cannot_connect_to_node};

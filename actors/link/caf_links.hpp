@@ -1,12 +1,12 @@
 // The production transport: CAF's network-transparent messaging, with what it does not give by itself
 // (docs/internals/architecture.md): a random node id per process, bounded connects, TCP_USER_TIMEOUT, a gate that
-// strangers do not pass, a handshake, and reconnects with capped backoff. Tells the root actor of peers by peer_linked
-// and peer_unlinked; a simulation sends these two by itself instead.
+// unauthenticated peers do not pass, a handshake, and reconnects with capped backoff. Tells the root actor of peers by
+// peer_linked and peer_unlinked; a simulation sends these two by itself instead.
 #pragma once
 
 #include "actors/link/dialer.hpp"
-#include "actors/link/lobby.hpp"
-#include "actors/link/reception.hpp"
+#include "actors/link/peer_acceptor.hpp"
+#include "actors/link/pending_peers.hpp"
 #include "actors/node_env.hpp"
 #include "messages/peer.hpp"
 
@@ -64,9 +64,9 @@ private:
     caf::actor dialer;
     flag over = std::make_shared<std::atomic<bool>>(false); // Its actors may end.
   };
-  std::shared_ptr<lobby> lobby_;
+  std::shared_ptr<pending_peers> pending_peers_;
   const peer_credentials own_;
-  std::shared_ptr<reception> reception_; // Null without TLS and secret.
+  std::shared_ptr<peer_acceptor> acceptor_; // Null without TLS and secret.
   const lane_loops lanes_;
   caf::actor publisher_;
   std::shared_ptr<std::atomic<uint64_t>> epoch_ = std::make_shared<std::atomic<uint64_t>>(0); // Of the newest ring.

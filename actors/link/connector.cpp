@@ -39,7 +39,8 @@ int wait_for(short what, int fd, std::chrono::milliseconds limit, const std::ato
 
 class dialling {
 public:
-  dialling(std::chrono::milliseconds limit, const std::atomic<bool>& stopping, const link_trust& trust, lobby& told)
+  dialling(std::chrono::milliseconds limit, const std::atomic<bool>& stopping, const link_trust& trust,
+           pending_peers& told)
       : limit_(limit), stopping_(stopping), trust_(trust), told_(told) {}
 
   /// A non-blocking connect with a deadline, to the first address where somebody speaks. CAF's broker gets the socket
@@ -143,7 +144,7 @@ private:
   const std::chrono::milliseconds limit_;
   const std::atomic<bool>& stopping_;
   const link_trust& trust_;
-  lobby& told_;
+  pending_peers& told_;
   bool answered_ = false; ///< Somebody listens at the last address.
   caf::error why_;
 };
@@ -160,18 +161,18 @@ void limit_unsent(int fd) {
 class bounded_connector final : public caf::io::middleman_actor_impl {
 public:
   bounded_connector(caf::actor_config& cfg, caf::actor basp, std::chrono::milliseconds limit,
-                    std::shared_ptr<const std::atomic<bool>> stopping, std::shared_ptr<lobby> strangers,
+                    std::shared_ptr<const std::atomic<bool>> stopping, std::shared_ptr<pending_peers> pending,
                     link_trust trust)
       : caf::io::middleman_actor_impl(cfg, std::move(basp)), limit_(limit), stopping_(std::move(stopping)),
-        lobby_(std::move(strangers)), trust_(std::move(trust)) {}
+        pending_peers_(std::move(pending)), trust_(std::move(trust)) {}
   const char* name() const override { return "connector"; }
 
 protected:
   caf::expected<caf::io::scribe_ptr> connect(const std::string& host, uint16_t port) override {
-    auto made = connect_to_peer(host, port, limit_, *stopping_, *lobby_, trust_);
+    auto made = connect_to_peer(host, port, limit_, *stopping_, *pending_peers_, trust_);
     if (!made)
       return std::move(made.error());
-    return make_peer_socket(system(), std::exchange(made->fd, -1), protocol::basp_gate::side::dialled, lobby_,
+    return make_peer_socket(system(), std::exchange(made->fd, -1), protocol::basp_gate::side::dialled, pending_peers_,
                             std::move(made->tls));
   }
   caf::expected<caf::io::doorman_ptr> open(uint16_t port, const char* address, bool reuse) override {
@@ -179,20 +180,20 @@ protected:
     if (!fd)
       return std::move(fd.error());
     limit_unsent(*fd); // Accepted connections inherit it.
-    return make_peer_acceptor(system(), *fd, lobby_, trust_.door);
+    return make_peer_doorman(system(), *fd, pending_peers_, trust_.door);
   }
 
 private:
   std::chrono::milliseconds limit_;
   std::shared_ptr<const std::atomic<bool>> stopping_;
-  std::shared_ptr<lobby> lobby_;
+  std::shared_ptr<pending_peers> pending_peers_;
   const link_trust trust_;
 };
 
 } // namespace
 
 caf::expected<open_connection> connect_to_peer(const std::string& host, uint16_t port, std::chrono::milliseconds limit,
-                                               const std::atomic<bool>& stopping, lobby& told,
+                                               const std::atomic<bool>& stopping, pending_peers& told,
                                                const link_trust& trust) {
   auto made = dialling{limit, stopping, trust, told}.connect(host, port);
   if (made)
@@ -201,11 +202,11 @@ caf::expected<open_connection> connect_to_peer(const std::string& host, uint16_t
 }
 
 caf::actor spawn_connector(caf::actor_system& system, std::chrono::milliseconds limit,
-                           std::shared_ptr<const std::atomic<bool>> stopping, std::shared_ptr<lobby> strangers,
+                           std::shared_ptr<const std::atomic<bool>> stopping, std::shared_ptr<pending_peers> pending,
                            link_trust trust) {
   auto basp = system.middleman().named_broker<caf::io::basp_broker>(caf::atom("BASP"));
   return caf::actor_cast<caf::actor>(system.spawn<bounded_connector, caf::detached + caf::hidden>(
-      basp, limit, std::move(stopping), std::move(strangers), std::move(trust)));
+      basp, limit, std::move(stopping), std::move(pending), std::move(trust)));
 }
 
 } // namespace crema

@@ -66,7 +66,7 @@ std::string words_for(const caf::error& e) {
 }
 
 /// Lanes that both nodes have, if there are several. One connection serves both directions, so only one node dials.
-void link_lanes(dialer_self self, const caf::actor& porter, size_t lanes_there, uint16_t version) {
+void link_lanes(dialer_self self, const caf::actor& peer_admission, size_t lanes_there, uint16_t version) {
   const auto& st = self->state;
   auto count = std::min(st.lanes.loops.size(), lanes_there);
   if (count < 2 || version < first_with_lane_links || st.env->self > st.peer)
@@ -74,7 +74,7 @@ void link_lanes(dialer_self self, const caf::actor& porter, size_t lanes_there, 
   for (uint32_t lane = 0; lane < count; ++lane)
     if (auto* fast = fast_path_of(st.lanes.loops[lane]))
       fast->dial_lane_link(
-          {st.env, lane, st.lanes.loops[lane], version, self->address()}, st.peer, porter,
+          {st.env, lane, st.lanes.loops[lane], version, self->address()}, st.peer, peer_admission,
           [connect = st.lanes.connect, host = st.host, port = st.port] { return connect(host, port); });
 }
 

@@ -3,8 +3,8 @@
 // path, and every message between nodes is an ordinary remote actor message.
 #pragma once
 
-#include "actors/link/lobby.hpp"
 #include "actors/link/open_connection.hpp"
+#include "actors/link/pending_peers.hpp"
 #include "actors/loop/links_loop.hpp"
 #include "actors/loop/loop_actor.hpp"
 #include "actors/node_env.hpp"
@@ -51,13 +51,13 @@ public:
   virtual void flush() = 0;
 
   // Called from any thread.
-  /// Connects this lane to the same lane of a peer, and reconnects for as long as `porter` is reachable.
+  /// Connects this lane to the same lane of a peer, and reconnects for as long as `peer_admission` is reachable.
   /// @param connect opens a connection to the peer's port. It may block, because it gets a thread of its own.
-  virtual void dial_lane_link(const lane_link_end& here, node_id peer, const caf::actor& porter,
+  virtual void dial_lane_link(const lane_link_end& here, node_id peer, const caf::actor& peer_admission,
                               std::function<caf::expected<open_connection>()> connect) = 0;
   /// @param there the end that asked for the link.
   virtual void grant_lane_link(const lane_link_end& here, const caf::actor& there,
-                               std::shared_ptr<lobby> strangers) = 0;
+                               std::shared_ptr<pending_peers> pending) = 0;
 };
 
 /// Defined in fast_path/.

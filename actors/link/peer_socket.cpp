@@ -19,26 +19,26 @@ namespace {
 
 using protocol::basp_gate;
 
-/// What a stranger does not fetch of the answers to what it says.
+/// What an unauthenticated peer does not fetch of the answers to what it says.
 constexpr size_t unread_max = size_t{1} << 20;
 /// The broker gets a frame after so many bytes: else it would take a slow link, full of batches, for a silent one.
 constexpr size_t unseen_max = size_t{256} << 10;
 
-/// The broker asks for a header, then for as many bytes as it says, and so on. A stranger's frame is held back until it
-/// is whole and has been looked at, and so is one that may take the fast path.
+/// The broker asks for a header, then for as many bytes as it says, and so on. An unauthenticated peer's frame is held
+/// back until it is whole and has been looked at, and so is one that may take the fast path.
 class peer_socket final : public wide_scribe {
 public:
-  peer_socket(links_loop& loop, int fd, basp_gate::side by, std::shared_ptr<lobby> strangers,
+  peer_socket(links_loop& loop, int fd, basp_gate::side by, std::shared_ptr<pending_peers> pending,
               std::unique_ptr<tls::socket> tls, std::vector<std::string> certified)
-      : wide_scribe(loop, fd, std::move(tls)), gate_(by, bytes_of(loop.system().node())), lobby_(std::move(strangers)),
-        certified_(std::move(certified)) {
+      : wide_scribe(loop, fd, std::move(tls)), gate_(by, bytes_of(loop.system().node())),
+        pending_peers_(std::move(pending)), certified_(std::move(certified)) {
     if (by == basp_gate::side::accepted)
-      lobby_->heard(fd, now());
+      pending_peers_->heard(fd, now());
   }
   peer_socket(const peer_socket&) = delete;
   peer_socket& operator=(const peer_socket&) = delete;
   ~peer_socket() override {
-    lobby_->leave(stream_.fd());
+    pending_peers_->leave(stream_.fd());
     if (lane_end_)
       caf::anon_send(lane_end_, lane_connected{std::make_shared<open_connection>(release())});
   }
@@ -53,12 +53,12 @@ public:
   }
 
 private:
-  static lobby::time_point now() { return std::chrono::steady_clock::now(); }
+  static pending_peers::time_point now() { return std::chrono::steady_clock::now(); }
 
   bool begin(caf::execution_unit* loop, std::string_view header) {
-    if (!gate_.known() && lobby_->knows(gate_.peer())) {
+    if (!gate_.known() && pending_peers_->knows(gate_.peer())) {
       gate_.recognise();
-      lobby_->leave(stream_.fd());
+      pending_peers_->leave(stream_.fd());
     }
     if (gate_.peer().empty() && header.front() == tls::first_byte)
       return leave(loop); // A node that tries TLS first, and goes on without it next.
@@ -94,11 +94,11 @@ private:
     if (verdict == basp_gate::verdict::close)
       return refuse(loop, "not what a node begins with");
     if (!certified_.empty() && !gate_.peer().empty())
-      lobby_->vouch(gate_.peer(), std::exchange(certified_, {}));
+      pending_peers_->vouch(gate_.peer(), std::exchange(certified_, {}));
     if (gate_.words() != said)
-      lobby_->heard(stream_.fd(), now());
+      pending_peers_->heard(stream_.fd(), now());
     if (gate_.known()) // By what it has just said.
-      lobby_->recognise(gate_.peer());
+      pending_peers_->recognise(gate_.peer());
     return verdict == basp_gate::verdict::skip ? skip() : pass(loop, payload);
   }
 
@@ -120,7 +120,7 @@ private:
   }
 
   bool refuse(caf::execution_unit* loop, const char* why) {
-    lobby_->refused(addr(), why, now());
+    pending_peers_->refused(addr(), why, now());
     return leave(loop);
   }
 
@@ -132,7 +132,7 @@ private:
 
   /// The broker takes the connection for closed. The lane gets it when nothing here refers to it any more.
   bool leave_for_lane(caf::execution_unit* loop, uint64_t ticket) {
-    lane_end_ = lobby_->take_ticket(ticket);
+    lane_end_ = pending_peers_->take_ticket(ticket);
     if (!lane_end_)
       return refuse(loop, "a ticket that no lane has given");
     io_failure(loop, caf::io::network::operation::read);
@@ -141,26 +141,26 @@ private:
 
   basp_gate gate_;
   caf::actor lane_end_;
-  std::shared_ptr<lobby> lobby_;
+  std::shared_ptr<pending_peers> pending_peers_;
   std::vector<std::string> certified_; // The names in the peer's certificate, until its id is known.
   bool begun_ = false;                 // The header has come, and more will.
   std::vector<char> held_back_;        // The header, until the frame has been looked at.
   size_t unseen_ = 0;                  // Bytes that the broker may not have heard of.
 };
 
-class peer_acceptor final : public caf::io::network::doorman_impl {
+class peer_doorman final : public caf::io::network::doorman_impl {
 public:
-  peer_acceptor(links_loop& loop, int fd, std::shared_ptr<lobby> strangers, std::shared_ptr<reception> first)
-      : doorman_impl(loop, fd), lobby_(std::move(strangers)), reception_(std::move(first)) {}
+  peer_doorman(links_loop& loop, int fd, std::shared_ptr<pending_peers> pending, std::shared_ptr<peer_acceptor> first)
+      : doorman_impl(loop, fd), pending_peers_(std::move(pending)), first_(std::move(first)) {}
 
   bool new_connection() override {
     if (detached())
       return false;
     auto fd = acceptor_.accepted_socket();
-    if (!reception_)
+    if (!first_)
       return let_in(fd, nullptr);
     caf::io::network::nonblocking(fd, true);
-    reception_->receive(fd, [self = caf::intrusive_ptr<peer_acceptor>(this)](int x, std::unique_ptr<tls::socket> tls) {
+    first_->receive(fd, [self = caf::intrusive_ptr<peer_doorman>(this)](int x, std::unique_ptr<tls::socket> tls) {
       self->acceptor_.backend().post([self, x, tls = std::move(tls)]() mutable {
         if (self->detached())
           ::close(x);
@@ -174,28 +174,28 @@ public:
 private:
   bool let_in(int fd, std::unique_ptr<tls::socket> tls) {
     auto& loop = acceptor_.backend();
-    auto socket = make_peer_socket(loop.system(), fd, basp_gate::side::accepted, lobby_, std::move(tls));
+    auto socket = make_peer_socket(loop.system(), fd, basp_gate::side::accepted, pending_peers_, std::move(tls));
     auto handle = socket->hdl();
     parent()->add_scribe(std::move(socket));
     return doorman::new_connection(&loop, handle);
   }
 
-  std::shared_ptr<lobby> lobby_;
-  std::shared_ptr<reception> reception_;
+  std::shared_ptr<pending_peers> pending_peers_;
+  std::shared_ptr<peer_acceptor> first_;
 };
 
 } // namespace
 
 caf::io::scribe_ptr make_peer_socket(caf::actor_system& system, int fd, basp_gate::side by,
-                                     std::shared_ptr<lobby> strangers, std::unique_ptr<tls::socket> tls) {
+                                     std::shared_ptr<pending_peers> pending, std::unique_ptr<tls::socket> tls) {
   auto certified = tls ? tls::names_in(tls->shown()) : std::vector<std::string>{};
-  return caf::make_counted<peer_socket>(loop_of(system), fd, by, std::move(strangers), std::move(tls),
+  return caf::make_counted<peer_socket>(loop_of(system), fd, by, std::move(pending), std::move(tls),
                                         std::move(certified));
 }
 
-caf::io::doorman_ptr make_peer_acceptor(caf::actor_system& system, int fd, std::shared_ptr<lobby> strangers,
-                                        std::shared_ptr<reception> first) {
-  return caf::make_counted<peer_acceptor>(loop_of(system), fd, std::move(strangers), std::move(first));
+caf::io::doorman_ptr make_peer_doorman(caf::actor_system& system, int fd, std::shared_ptr<pending_peers> pending,
+                                       std::shared_ptr<peer_acceptor> first) {
+  return caf::make_counted<peer_doorman>(loop_of(system), fd, std::move(pending), std::move(first));
 }
 
 } // namespace crema

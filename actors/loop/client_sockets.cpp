@@ -61,7 +61,7 @@ void client_sockets::close(int socket) {
   if (found == guests_.end())
     return;
   found->second->leave();
-  loop_.bury(std::move(found->second));
+  loop_.add_due(std::move(found->second));
   guests_.erase(found);
 }
 

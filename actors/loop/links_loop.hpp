@@ -36,7 +36,7 @@ public:
   /// On its thread: x->send() is called before the loop looks for news.
   void send_later(wide_scribe& x);
   /// On its thread: destroys it when the kernel tells of its socket no more, which it is to have been asked.
-  void bury(std::unique_ptr<caf::io::network::event_handler> x) { dead_.push_back(std::move(x)); }
+  void add_due(std::unique_ptr<caf::io::network::event_handler> x) { dead_.push_back(std::move(x)); }
   /// On its thread.
   loop_timers& timers() { return timers_; }
   /// Null unless the transport is "direct".

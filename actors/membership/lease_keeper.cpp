@@ -30,16 +30,16 @@ void lease_keeper::on_note(const lease_note& note) {
   if (!takes_part())
     return;
   auto now = env_->own_time();
-  if (note.what == lease_note::kind::beacon)
+  if (note.what == lease_note::kind::lease_request)
     env_->leases->set_sync_times(note.from, {monotonic{note.sync_recent}, monotonic{note.sync_held}});
   auto response = env_->leases->with([&](node_leases& x) {
     x.on_epoch(note.epoch);
-    if (note.what == lease_note::kind::beacon)
-      return x.on_beacon(note.from, note.epoch, now, std::chrono::milliseconds{note.lease_ms});
+    if (note.what == lease_note::kind::lease_request)
+      return x.on_lease_request(note.from, note.epoch, now, std::chrono::milliseconds{note.lease_ms});
     if (note.what == lease_note::kind::answer)
       x.on_answer(note.from, monotonic{note.sent}, now);
     else
-      x.on_word(note.from, note.against, note.epoch, now);
+      x.on_fencing_vote(note.from, note.against, note.epoch, now);
     return node_leases::response::silence;
   });
   if (response != node_leases::response::answer)
@@ -83,7 +83,7 @@ bool lease_keeper::on_time() {
     for (auto node : members)
       if (listened_to_.insert(node).second)
         x.listen_to(node, now);
-    return std::tuple{x.beacon_is_due(now), x.give_words(members, now), x.epoch()};
+    return std::tuple{x.lease_request_is_due(now), x.cast_fencing_votes(members, now), x.epoch()};
   });
   lease_note note;
   if (due) {
@@ -94,7 +94,7 @@ bool lease_keeper::on_time() {
     note.sync_held = disk.held.count();
     tell_all(note);
   }
-  note.what = lease_note::kind::word;
+  note.what = lease_note::kind::fencing_vote;
   note.epoch = epoch;
   for (auto node : silent) {
     note.against = node;

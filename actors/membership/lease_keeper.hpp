@@ -29,7 +29,7 @@ public:
   bool on_ring(protocol::ring_ptr ring);
   void on_note(const lease_note& note);
   void on_link(node_id node, bool linked);
-  /// Half the time between two beacons.
+  /// Half the time between two lease requests.
   std::chrono::microseconds interval() const { return std::chrono::microseconds{env_->leases->lease()} / 8; }
   bool on_time();
 

@@ -8,25 +8,25 @@
 
 namespace crema {
 
-std::unique_ptr<request_mode> make_request_mode(protocol::bucket_mode mode, operation_room& room) {
+std::unique_ptr<request_mode> make_request_mode(protocol::bucket_mode mode, operation_context& context) {
   switch (mode) {
   case protocol::bucket_mode::eventual:
-    return std::make_unique<eventual_requests>(room);
+    return std::make_unique<eventual_requests>(context);
   case protocol::bucket_mode::strong:
-    return std::make_unique<strong_requests>(room);
+    return std::make_unique<strong_requests>(context);
   case protocol::bucket_mode::causal:
-    return std::make_unique<causal_requests>(room);
+    return std::make_unique<causal_requests>(context);
   }
   return nullptr;
 }
 
-std::unique_ptr<partition_rules> make_partition_rules(protocol::bucket_mode mode, shard_room room) {
+std::unique_ptr<partition_rules> make_partition_rules(protocol::bucket_mode mode, shard_context context) {
   switch (mode) {
   case protocol::bucket_mode::eventual:
   case protocol::bucket_mode::causal: // Its replicas do the same, with what sessions need in the data.
-    return std::make_unique<eventual_rules>(room);
+    return std::make_unique<eventual_rules>(context);
   case protocol::bucket_mode::strong:
-    return std::make_unique<strong_rules>(room);
+    return std::make_unique<strong_rules>(context);
   }
   return nullptr;
 }

@@ -8,8 +8,8 @@
 
 namespace crema {
 
-std::unique_ptr<request_mode> make_request_mode(protocol::bucket_mode mode, operation_room& room);
-std::unique_ptr<partition_rules> make_partition_rules(protocol::bucket_mode mode, shard_room room);
+std::unique_ptr<request_mode> make_request_mode(protocol::bucket_mode mode, operation_context& context);
+std::unique_ptr<partition_rules> make_partition_rules(protocol::bucket_mode mode, shard_context context);
 
 /// Why a bucket with scripts would not even begin this one; empty: it would. Thread-safe.
 std::string fault_of_script(const std::string& script);

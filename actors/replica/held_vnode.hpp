@@ -27,11 +27,11 @@ struct held_vnode {
   protocol::dot_clock everywhere;
   bool after_crash = false;                 // Catching up, with all that was on disk.
   bool changed = true;                      // Since the last report.
-  static constexpr uint32_t pasts_rest = 8; // A look at graves sorts what has just been written.
-  bool has_graves = false;
+  static constexpr uint32_t pasts_rest = 8; // A look at due entries sorts what has just been written.
+  bool has_due_entries = false;
   uint32_t pasts_due = 0;                           // Values have pasts: looked at in so many settlements; 0: none has.
-  timestamp next_grave = 0;                         // The first that was not due when last looked at; 0: none.
-  storage::store::grave emptied_until;              // The next grave that tombstone_gc::empty_expired() looks at.
+  timestamp next_due = 0;                           // The first that was not due when last looked at; 0: none.
+  storage::store::due_entry emptied_until;          // The next due entry that tombstone_gc::empty_expired() looks at.
   uint64_t log_bytes = 0;                           // About what has been logged since the start, and not trimmed.
   uint64_t epoch = 0;                               // Of the record.
   bool former = false;                              // Of the record.
@@ -75,14 +75,14 @@ public:
     at_.log_bytes += sizeof(dot) + key.size();
     batch_.log(vnode, d, key);
   }
-  void bury(vnode_id vnode, timestamp due, std::string_view key) override {
-    at_.has_graves = true;
-    batch_.bury(vnode, due, key);
+  void add_due(vnode_id vnode, timestamp due, std::string_view key) override {
+    at_.has_due_entries = true;
+    batch_.add_due(vnode, due, key);
   }
-  void bury_past(vnode_id vnode, timestamp due, std::string_view key) override {
+  void add_due_past(vnode_id vnode, timestamp due, std::string_view key) override {
     at_.changed = at_.changed || at_.pasts_due == 0;
     at_.pasts_due = at_.pasts_due != 0 ? at_.pasts_due : held_vnode::pasts_rest;
-    batch_.bury(vnode, due, key);
+    batch_.add_due(vnode, due, key);
   }
 
 private:

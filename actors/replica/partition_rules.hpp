@@ -26,9 +26,9 @@ namespace crema {
 struct shard_parts;
 
 /// The shard as its rules see it.
-class shard_room {
+class shard_context {
 public:
-  explicit shard_room(shard_parts& parts) : parts_(parts) {}
+  explicit shard_context(shard_parts& parts) : parts_(parts) {}
 
   const node_env& env() const;
   const protocol::ring& ring() const;
@@ -56,9 +56,9 @@ public:
   bool take_fresh_read() const;
 
   /// Do clients and other nodes wait for what is done now?
-  bool hurried() const;
+  bool on_lane() const;
   /// Has the operation handled again when nobody does.
-  void put_off(size_t source, replica_op op) const;
+  void defer(size_t source, replica_op op) const;
 
   // For modes that keep their partitions themselves.
   bool has_partition(partition_id partition) const; ///< This shard, of those of the node.

@@ -207,7 +207,7 @@ result<void> refill::take_place(held_vnode& at, held_vnode copy, const answer_fn
   pages_.forget_ahead(at.id);
   copy.state = at.state == vnode_state::complete ? vnode_state::complete : vnode_state::catching_up;
   copy.epoch = at.epoch;
-  copy.has_graves = true; // Until looked for.
+  copy.has_due_entries = true; // Until looked for.
   copy.remade = at.remade + 1;
   at = std::move(copy);
   vnodes_.save_record(at);

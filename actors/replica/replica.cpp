@@ -41,7 +41,7 @@ void clean_up(replica_self self) {
   auto& st = self->state;
   if (!st.work->tombstones().settle(st.settled, answers(self)) || std::exchange(st.cleaning, true))
     return;
-  put_off(self, [self] {
+  defer(self, [self] {
     self->state.cleaning = false;
     clean_up(self);
   });
@@ -52,7 +52,7 @@ void empty_expired(replica_self self) {
   if (st.empties || !st.work->tombstones().empty_expired(answers(self)))
     return;
   st.empties = true;
-  put_off(self, [self] {
+  defer(self, [self] {
     self->state.empties = false;
     if (!self->state.stops)
       empty_expired(self);
@@ -101,7 +101,7 @@ caf::result<Reply> reply_to(replica_self self, Request& x, Work work, bool at_on
       });
     });
   } else {
-    put_off(self, std::move(job));
+    defer(self, std::move(job));
   }
   return promise;
 }
@@ -187,13 +187,13 @@ caf::behavior replica(caf::stateful_actor<replica_state, loop_actor>* self, cons
       },
       [self](const fill_begin& x) -> caf::result<fill_begun> {
         auto promise = self->make_response_promise<fill_begun>();
-        put_off(self, [self, promise, x]() mutable {
+        defer(self, [self, promise, x]() mutable {
           promise.deliver(fill_begun{self->state.work->refills().begin_fill(x.task, answers(self))});
         });
         return promise;
       },
       [self](const fill_abandon& x) {
-        put_off(self, [self, x] { self->state.work->refills().abandon_fill(x.vnode, answers(self)); });
+        defer(self, [self, x] { self->state.work->refills().abandon_fill(x.vnode, answers(self)); });
       },
       [self](fill_request& x) {
         return reply_to<fill_page>(self, x, [self](shard& work, const fill_request& request) {
@@ -223,8 +223,8 @@ caf::behavior replica(caf::stateful_actor<replica_state, loop_actor>* self, cons
       [self](kept_number& x) {
         write_in_turn(self, x, [](shard& work, const kept_number& y) { work.put_number(y.name, y.number); });
       },
-      [self](births& x) {
-        write_in_turn(self, x, [self](shard& work, const births& y) { work.be_born(y.vnodes, answers(self)); });
+      [self](bootstraps& x) {
+        write_in_turn(self, x, [self](shard& work, const bootstraps& y) { work.bootstrap(y.vnodes, answers(self)); });
       },
       [self](openings& x) {
         write_in_turn(self, x, [self](shard& work, const openings& y) { work.open(y.tasks, answers(self)); });
@@ -265,7 +265,7 @@ caf::behavior replica(caf::stateful_actor<replica_state, loop_actor>* self, cons
       },
       [self](const partition_check& x) -> caf::result<partition_compared> {
         auto promise = self->make_response_promise<partition_compared>();
-        put_off(self, [self, x, promise] {
+        defer(self, [self, x, promise] {
           auto done = [promise](partition_compared told) mutable { promise.deliver(std::move(told)); };
           self->state.work->compare(x, done, answers(self));
         });

@@ -64,7 +64,7 @@ bool take(replica_self self, const caf::strong_actor_ptr& from, replica_batch& b
   st.senders[source].version = batch.version;
   st.senders[source].expected += batch.ops.size();
   auto late = is_late(self, batch.heard);
-  st.work->hurry(self->on_loop());
+  st.work->set_on_lane(self->on_loop());
   st.work->prefetch(batch.ops);
   for (auto& op : batch.ops) {
     if (take_note(st, batch.epoch, op))
@@ -100,7 +100,7 @@ bool take(replica_self self, const caf::strong_actor_ptr& from, replica_batch& b
     st.refused_late += status == errc::late ? 1 : 0;
   }
   batch.ops.clear();
-  for (auto& [from_here, op] : st.work->take_put_off())
+  for (auto& [from_here, op] : st.work->take_deferred())
     slow.push_back(std::move(op));
   if (!slow.empty())
     do_elsewhere(self, taking_again(self, from, batch, std::move(slow)));

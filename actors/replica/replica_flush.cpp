@@ -80,7 +80,7 @@ void want_reminder(replica_self self) {
 void resume_paused(replica_self self) {
   if (self->state.stops || !self->state.work->has_paused() || std::exchange(self->state.resumes, true))
     return;
-  put_off(self, [self] {
+  defer(self, [self] {
     self->state.resumes = false;
     if (!self->state.stops)
       self->state.work->go_on(answers(self));

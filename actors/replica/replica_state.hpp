@@ -92,7 +92,7 @@ void stop(replica_self self);
 // replica_turns.cpp: work that requests must not wait for.
 void do_elsewhere(replica_self self, std::function<void()> job);
 void on_elsewhere_turn(replica_self self);
-void put_off(replica_self self, std::function<void()> job);
+void defer(replica_self self, std::function<void()> job);
 void on_background_turn(replica_self self);
 
 /// What a thread of the store calls when it has done something for this replica.

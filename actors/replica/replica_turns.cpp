@@ -32,8 +32,8 @@ void on_elsewhere_turn(replica_self self) {
   want_flush(self);
 }
 
-/// Behind what is in the mailbox now, and behind all that was put off before.
-void put_off(replica_self self, std::function<void()> job) {
+/// Behind what is in the mailbox now, and behind all that was deferred before.
+void defer(replica_self self, std::function<void()> job) {
   self->state.background.push_back(std::move(job));
   want_background(self);
 }

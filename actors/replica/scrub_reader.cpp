@@ -120,7 +120,7 @@ result<bool> scrub_reader::repair_key(held_vnode& at, const key_repair& x) {
     commit_.batch().erase(at.node.id(), x.key);
   else
     at.node.adopt(x.key, *right, sink);
-  at.changed = at.changed || at.has_graves;
+  at.changed = at.changed || at.has_due_entries;
   ++keys_restored_;
   env_->log->debug("bucket {} partition {}: a scrub repaired {}", at.id.bucket, at.id.partition, x.key);
   return true;

@@ -25,7 +25,7 @@ shard::shard(env_ptr env, std::shared_ptr<storage::store> store, replica_id self
           }),
       clock_(env_, commit_, index), vnodes_(env_, commit_, self, index, count, directory) {
   for (auto mode : protocol::bucket_modes)
-    rules_[static_cast<size_t>(mode)] = make_partition_rules(mode, shard_room{parts_});
+    rules_[static_cast<size_t>(mode)] = make_partition_rules(mode, shard_context{parts_});
   vnodes_.load(clocks, [this](const protocol::bucket& bucket) { return partitions_of(bucket); });
   adopt_ring(env_->first_ring);
   commit_.write_now({});
@@ -61,7 +61,7 @@ void shard::handle(size_t source, replica_op op, const answer_fn& answer) {
   if (rules == nullptr || rules->partitions() == nullptr) {
     auto found = vnodes_.find(op);
     if (!found)
-      return shard_room{parts_}.refuse(source, op, found.error().why, std::move(found.error().text), answer);
+      return shard_context{parts_}.refuse(source, op, found.error().why, std::move(found.error().text), answer);
     at = *found;
     if (at == nullptr)
       return reads_.answer_nothing(
@@ -151,7 +151,7 @@ void shard::open(const std::vector<protocol::opening_task>& tasks, const answer_
   commit_.write_now(answer);
 }
 
-void shard::be_born(const std::vector<vnode_id>& vnodes, const answer_fn& answer) {
+void shard::bootstrap(const std::vector<vnode_id>& vnodes, const answer_fn& answer) {
   for (auto id : vnodes) {
     auto* at = vnodes_.get(id);
     if (at == nullptr || at->role != vnode_role::owner)

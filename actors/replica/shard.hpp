@@ -64,9 +64,9 @@ public:
   void prefetch(const std::vector<replica_op>& ops);
   bool may_take_long(const replica_op& op) const;
   /// While others wait for what handle() does, it puts off what takes long.
-  void hurry(bool on) { parts_.hurried = on; }
+  void set_on_lane(bool on) { parts_.on_lane = on; }
   /// With their sources.
-  std::vector<std::pair<size_t, replica_op>> take_put_off() { return std::exchange(parts_.put_off, {}); }
+  std::vector<std::pair<size_t, replica_op>> take_deferred() { return std::exchange(parts_.deferred, {}); }
   [[nodiscard]] storage::status on_room(storage::status written, const answer_fn& answer) {
     return commit_.on_room(std::move(written), answer);
   }
@@ -101,9 +101,9 @@ public:
   result<std::string> clock_of(vnode_id id);
   /// Owner vnodes that begin empty.
   void open(const std::vector<protocol::opening_task>& tasks, const answer_fn& answer);
-  void be_born(const std::vector<vnode_id>& vnodes, const answer_fn& answer);
+  void bootstrap(const std::vector<vnode_id>& vnodes, const answer_fn& answer);
   void drop(const protocol::drop_task& task, const answer_fn& answer);
-  /// Keeps a number for load_anti_entropy_memory().
+  /// Keeps a number for load_handoff_memory().
   void put_number(std::string_view name, uint64_t number) { commit_.put_number(name, number); }
 
   /// Notes what has changed since the last report; take_report() returns it once it is on disk. One at a time.

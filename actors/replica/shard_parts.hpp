@@ -1,4 +1,4 @@
-// The state that a shard shares with the rules of the modes, which reach it through shard_room.
+// The state that a shard shares with the rules of the modes, which reach it through shard_context.
 #pragma once
 
 #include "actors/replica/log_outbox.hpp"
@@ -15,8 +15,8 @@ struct shard_parts {
   vnode_table& vnodes;
   read_queue& reads;
   log_outbox outgoing{};
-  bool hurried = false;                                 ///< Clients or peers wait for what the shard does now.
-  std::vector<std::pair<size_t, replica_op>> put_off{}; ///< Slow operations and their sources.
+  bool on_lane = false;                                  ///< Clients or peers wait for what the shard does now.
+  std::vector<std::pair<size_t, replica_op>> deferred{}; ///< Slow operations and their sources.
   uint64_t refused = 0;
 };
 

@@ -18,9 +18,9 @@ void shard::begin_report(const report_request& request, const answer_fn& answer)
   auto wall = env_->wall_micros();
   for (auto time : {request.newest_at_peers, request.newest_here, clock_.stored_time()})
     clock_.observe(time);
-  // Time passes also when nobody writes, if a grave waits for it.
+  // Time passes also when nobody writes, if a due entry waits for it.
   for (auto& [id, at] : vnodes_.all()) {
-    if (at.next_grave > clock_.latest() && to_micros(at.next_grave) <= wall)
+    if (at.next_due > clock_.latest() && to_micros(at.next_due) <= wall)
       clock_.hybrid().now(wall);
     if (!at.trim_later.empty() && vnodes_.reports() >= at.copied_until)
       tombstones_.trim(at, std::exchange(at.trim_later, {}));
@@ -52,9 +52,10 @@ void shard::begin_report(const report_request& request, const answer_fn& answer)
   std::sort(changed.begin(), changed.end(), [](const held_vnode* a, const held_vnode* b) { return a->id < b->id; });
   for (auto* at : changed) {
     at->changed = false;
-    r.what.changed.push_back({{at->id, at->role, at->state, at->node.clock(), false, at->copying},
-                              {at->has_graves || at->pasts_due != 0, overdue(*at), log_is_full(*at), at->after_crash,
-                               at->bytes, at->keys != nullptr ? at->keys->count() : 0, at->since_ms, at->epoch}});
+    r.what.changed.push_back(
+        {{at->id, at->role, at->state, at->node.clock(), false, at->copying},
+         {at->has_due_entries || at->pasts_due != 0, overdue(*at), log_is_full(*at), at->after_crash, at->bytes,
+          at->keys != nullptr ? at->keys->count() : 0, at->since_ms, at->epoch}});
   }
   r.written = commit_.store().written();
   report_ = std::move(r);

@@ -15,7 +15,7 @@ using protocol::vnode_state;
 
 bool tombstone_gc::settle(const settlement& what, const answer_fn& answer) {
   auto left = clean_at_once(); // Requests wait meanwhile.
-  auto closed_before = graves_closed_;
+  auto closed_before = due_entries_removed_;
   for (size_t i = 0; i < what.tasks.size(); ++i) {
     const auto& task = what.tasks[(i + settlements_) % what.tasks.size()]; // Each comes first once.
     auto* found = vnodes_.get(task.vnode);
@@ -27,13 +27,13 @@ bool tombstone_gc::settle(const settlement& what, const answer_fn& answer) {
     // Not beside a copy: it may hold what lost to a tombstone that would go here.
     auto& pasts_due = found->pasts_due;
     pasts_due -= pasts_due > 1 ? 1 : 0;
-    if ((found->has_graves || pasts_due == 1) && left > 0 && !found->copying)
+    if ((found->has_due_entries || pasts_due == 1) && left > 0 && !found->copying)
       left -= clean(*found, task.horizon, what, left, answer);
   }
   ++settlements_;
   commit_.write_now(answer);
-  // Some graves have to stay, and would be met again.
-  return left == 0 && 2 * (graves_closed_ - closed_before) >= clean_at_once();
+  // Some due entries have to stay, and would be met again.
+  return left == 0 && 2 * (due_entries_removed_ - closed_before) >= clean_at_once();
 }
 
 bool tombstone_gc::empty_expired(const answer_fn& answer) {
@@ -48,7 +48,7 @@ bool tombstone_gc::empty_expired(const answer_fn& answer) {
   auto has_time = [&] { return looked < clean_at_once() && bytes < bytes_max; };
   for (auto& entry : vnodes_.all()) {
     auto& at = entry.second;
-    if (!at.has_graves || at.copying || !at.whole() || !has_time())
+    if (!at.has_due_entries || at.copying || !at.whole() || !has_time())
       continue;
     noting_sink sink{commit_.batch(), at};
     auto look_at = [&](timestamp due, std::string_view key) {
@@ -65,7 +65,7 @@ bool tombstone_gc::empty_expired(const answer_fn& answer) {
       return has_time();
     };
     auto first = at.emptied_until;
-    if (auto scanned = commit_.store().scan_graves_from(at.node.id(), first, from_micros(now_ms * 1000), look_at);
+    if (auto scanned = commit_.store().scan_due_entries_from(at.node.id(), first, from_micros(now_ms * 1000), look_at);
         !scanned.ok())
       commit_.fail(scanned.error);
   }
@@ -97,26 +97,26 @@ void tombstone_gc::trim(held_vnode& at, const dot_clock& stable) {
   trimmed_ += protocol::count(ranges);
 }
 
-size_t tombstone_gc::clean(held_vnode& at, timestamp horizon, const settlement& all, size_t graves_max,
+size_t tombstone_gc::clean(held_vnode& at, timestamp horizon, const settlement& all, size_t due_entries_max,
                            const answer_fn& answer) {
   commit_.write_now(answer); // The reads below must see every pending write.
   auto id = at.node.id();
   auto expired = std::min(all.expired_ms, to_micros(UINT64_MAX) / 1000) * 1000;
-  std::vector<storage::store::grave> graves;
-  auto only_pasts = !at.has_graves; // They stay until they are settled, whatever time it is.
+  std::vector<storage::store::due_entry> due_entries;
+  auto only_pasts = !at.has_due_entries; // They stay until they are settled, whatever time it is.
   auto until = only_pasts ? all.settled : std::max({horizon, from_micros(expired), all.settled});
-  at.next_grave = 0;
-  auto scanned = commit_.store().scan_graves(id, UINT64_MAX, [&](timestamp due, std::string_view key) {
+  at.next_due = 0;
+  auto scanned = commit_.store().scan_due_entries(id, UINT64_MAX, [&](timestamp due, std::string_view key) {
     if (due > until)
-      at.next_grave = due;
+      at.next_due = due;
     else
-      graves.push_back({due, std::string{key}});
-    return due <= until && graves.size() < graves_max;
+      due_entries.push_back({due, std::string{key}});
+    return due <= until && due_entries.size() < due_entries_max;
   });
-  auto pasts = only_pasts && std::exchange(at.next_grave, 0) != 0;
-  auto others = graves.size() == graves_max || at.next_grave != 0; // Than those of pasts.
+  auto pasts = only_pasts && std::exchange(at.next_due, 0) != 0;
+  auto others = due_entries.size() == due_entries_max || at.next_due != 0; // Than those of pasts.
   std::set<std::string_view> touched;                              // By what is not written yet.
-  for (const auto& g : graves) {
+  for (const auto& g : due_entries) {
     if (!touched.insert(g.key).second) {
       commit_.write_now(answer);
       touched = {g.key};
@@ -124,7 +124,7 @@ size_t tombstone_gc::clean(held_vnode& at, timestamp horizon, const settlement& 
     auto stored = commit_.store().get(id, g.key);
     if (!scanned.ok() || !stored.what.ok()) {
       commit_.fail(scanned.ok() ? stored.what.error : scanned.error);
-      return graves.size();
+      return due_entries.size();
     }
     protocol::cleanup what;
     what.settled = !stored.object;
@@ -138,18 +138,18 @@ size_t tombstone_gc::clean(held_vnode& at, timestamp horizon, const settlement& 
     else if (what.replace)
       commit_.batch().replace(id, g.key, *what.replace);
     if (what.settled)
-      commit_.batch().unbury(id, g.due, g.key);
+      commit_.batch().remove_due(id, g.due, g.key);
     cleaned_ += what.erase ? 1 : 0;
     if (what.expired && vnodes_.ring().owners_of(vnode_at(id).partition, 1).front() == env_->self)
       ++env_->expired->own;
-    graves_closed_ += what.erase || (what.settled && what.replace) ? 1 : 0;
+    due_entries_removed_ += what.erase || (what.settled && what.replace) ? 1 : 0;
     (what.past_stays ? pasts : others) |= !what.settled;
   }
   commit_.write_now(answer);
-  at.has_graves = others;
+  at.has_due_entries = others;
   at.pasts_due = pasts ? held_vnode::pasts_rest : 0;
   at.changed = at.changed || !(others || pasts);
-  return graves.size();
+  return due_entries.size();
 }
 
 void tombstone_gc::close_gaps(const protocol::closing_task& task, const answer_fn& answer) {

@@ -33,13 +33,14 @@ public:
 
 private:
   /// @returns how many entries of the queue it looked at.
-  size_t clean(held_vnode& at, timestamp horizon, const settlement& all, size_t graves_max, const answer_fn& answer);
+  size_t clean(held_vnode& at, timestamp horizon, const settlement& all, size_t due_entries_max,
+               const answer_fn& answer);
 
   env_ptr env_;
   group_commit& commit_;
   vnode_table& vnodes_;
   size_t settlements_ = 0;
-  uint64_t trimmed_ = 0, cleaned_ = 0, emptied_ = 0, graves_closed_ = 0, closed_ = 0;
+  uint64_t trimmed_ = 0, cleaned_ = 0, emptied_ = 0, due_entries_removed_ = 0, closed_ = 0;
 };
 
 } // namespace crema

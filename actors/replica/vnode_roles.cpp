@@ -210,7 +210,7 @@ held_vnode& vnode_table::hold(vnode_id id, const protocol::vnode_record& record,
   at.since_ms = record.since_ms != 0 ? std::min(record.since_ms, now_ms) : now_ms;
   if (at.role == vnode_role::temporary)
     at.keys = std::make_unique<protocol::distinct_counter>();
-  at.has_graves = true; // Until looked for.
+  at.has_due_entries = true; // Until looked for.
   return vnodes_.insert_or_assign(id, std::move(at)).first->second;
 }
 

@@ -4,7 +4,7 @@
 #include "actors/loop/loop_actor.hpp"
 #include "actors/request/everywhere_notes.hpp"
 #include "actors/request/key_listing.hpp"
-#include "actors/request/request_desk.hpp"
+#include "actors/request/request_table.hpp"
 #include "base/tunable.hpp"
 #include "protocol/planted.hpp"
 
@@ -13,8 +13,8 @@
 
 namespace crema {
 
-// A thin shell around request_desk: batches of client requests in; per flush one message per destination out.
-struct coordinator_state : desk_port, listing_port {
+// A thin shell around request_table: batches of client requests in; per flush one message per destination out.
+struct coordinator_state : request_port, listing_port {
   static inline constexpr const char* name = "coordinator";
   static constexpr protocol::tunable<size_t> ops_per_message_max{1024, 1, 5};
   static constexpr protocol::tunable<size_t> bytes_per_message_max{
@@ -51,7 +51,7 @@ struct coordinator_state : desk_port, listing_port {
   void send(node_id to, replica_op op) override {
     auto& p = peers[to_index(to)];
     if (p.replicas.empty() && !p.route.via)
-      return; // Lost between two events; the desk hears of it next.
+      return; // Lost between two events; the request table hears of it next.
     auto shard = p.route.via ? 0 : op.partition % p.replicas.size();
     auto& out = p.route.via ? p.relayed : p.out[shard];
     out.bytes += op.key.size() + op.data.size() + op.context.size() + op.past.size() + 64;
@@ -110,7 +110,7 @@ struct coordinator_state : desk_port, listing_port {
 
   size_t replicas_here() const override { return peers[to_index(env->self)].replicas.size(); }
 
-  const request_peers& nodes() const override { return desk->nodes(); }
+  const request_peers& nodes() const override { return table->nodes(); }
   void look(node_id at, scrub_request what, told then) override {
     auto& p = peers[to_index(at)];
     if (p.replicas.empty() && !p.route.via)
@@ -135,7 +135,7 @@ struct coordinator_state : desk_port, listing_port {
   }
   void submit(std::shared_ptr<reply_sink> sink, std::vector<client_request> requests) override {
     for (auto& request : requests)
-      desk->on_request(sink, std::move(request), now());
+      table->on_request(sink, std::move(request), now());
     want_flush();
   }
   std::string name_of(node_id node) const override { return env->name_of(node); }
@@ -178,7 +178,7 @@ struct coordinator_state : desk_port, listing_port {
   }
   void flush_all() {
     flush_pending = false;
-    desk->next_turn();
+    table->next_turn();
     auto at = now();
     everywhere.tell(
         *ring, at, [this](node_id node) { return peers[to_index(node)].replicas.size(); },
@@ -189,19 +189,19 @@ struct coordinator_state : desk_port, listing_port {
     replies.clear();
     if (at >= load_due) {
       load_due = at + load_interval;
-      if (auto load = desk->take_load(); load.took.count() > 0)
+      if (auto load = table->take_load(); load.took.count() > 0)
         self->send(handoff, load);
     }
-    if (!tick_pending && !(desk->idle() && everywhere.empty())) {
+    if (!tick_pending && !(table->idle() && everywhere.empty())) {
       tick_pending = true;
       self->remind(tick_interval, caf::make_message(tick{}));
     }
-    if (auto due = reminder_pending ? std::nullopt : desk->next_reminder()) {
+    if (auto due = reminder_pending ? std::nullopt : table->next_reminder()) {
       reminder_pending = true;
       self->remind(std::max<protocol::monotonic>(*due - now(), std::chrono::milliseconds{1}),
                    caf::make_message(reminder{}));
     }
-    if (stopping && desk->idle())
+    if (stopping && table->idle())
       self->quit(caf::exit_reason::user_shutdown);
   }
   void use(protocol::ring_ptr newer) {
@@ -227,7 +227,7 @@ struct coordinator_state : desk_port, listing_port {
   caf::stateful_actor<coordinator_state, loop_actor>* self = nullptr;
   env_ptr env;
   protocol::ring_ptr ring;
-  std::unique_ptr<request_desk> desk;
+  std::unique_ptr<request_table> table;
   caf::actor handoff;
   caf::actor ring_manager; // Who has told a ring; null until then.
   std::vector<peer> peers; // By node index.
@@ -249,14 +249,14 @@ void set_link(coordinator_state& st, node_id node, bool linked, std::vector<caf:
   p.linked = linked;
   p.version = version;
   p.replicas = std::move(replicas);
-  p.out.clear(); // What waits for dead handles is lost; the desk is told.
+  p.out.clear(); // What waits for dead handles is lost; the request table is told.
   p.out.resize(p.replicas.size());
   p.why = std::move(why);
   if (linked)
-    st.desk->on_version(node, version);
+    st.table->on_version(node, version);
   else
     p.up = false;
-  st.desk->on_node(node, p.usable(), p.why_not_direct(*st.env));
+  st.table->on_node(node, p.usable(), p.why_not_direct(*st.env));
 }
 
 void set_route(coordinator_state& st, const peer_route& route) {
@@ -264,11 +264,11 @@ void set_route(coordinator_state& st, const peer_route& route) {
   st.send_relayed(p);
   auto had_one = std::exchange(p.route, route).via.has_value();
   if (had_one && !p.up) // The former relay may have lost what it was sent.
-    st.desk->on_node(route.node, false, p.why);
+    st.table->on_node(route.node, false, p.why);
   if (route.via && !p.linked)
-    st.desk->on_version(route.node, first_with_relays);
-  st.desk->on_route(route.node, route.via.has_value());
-  st.desk->on_node(route.node, p.usable(), p.why_not_direct(*st.env));
+    st.table->on_version(route.node, first_with_relays);
+  st.table->on_route(route.node, route.via.has_value());
+  st.table->on_node(route.node, p.usable(), p.why_not_direct(*st.env));
 }
 
 /// One counting of keys over all nodes: for each partition the first owner that is up is asked. Not for
@@ -322,7 +322,7 @@ caf::behavior coordinator(coordinator_self self, const env_ptr& env, std::vector
   drop_unexpected(self, env);
   self->flush_by([self] { self->state.flush_all(); });
   st.handoff = std::move(handoff);
-  st.desk = std::make_unique<request_desk>(env, st, st.now());
+  st.table = std::make_unique<request_table>(env, st, st.now());
   st.use(env->first_ring);
   st.peer_of(env->self).up = true;
   set_link(st, env->self, true, std::move(local_replicas), env->speaks.newest, {});
@@ -331,7 +331,7 @@ caf::behavior coordinator(coordinator_self self, const env_ptr& env, std::vector
         auto& s = self->state;
         auto now = s.now();
         for (auto& request : batch.requests)
-          s.desk->on_request(batch.sink, std::move(request), now);
+          s.table->on_request(batch.sink, std::move(request), now);
         s.want_flush();
       },
       [self](answer_batch& batch) {
@@ -339,31 +339,31 @@ caf::behavior coordinator(coordinator_self self, const env_ptr& env, std::vector
         if (!s.env->speaks.include(batch.version) || to_index(batch.from) >= s.peers.size())
           return;
         auto now = s.now();
-        s.desk->on_time(now); // After a standstill: what is over does not go on.
-        s.desk->begin_answers();
+        s.table->on_time(now); // After a standstill: what is over does not go on.
+        s.table->begin_answers();
         for (auto& a : batch.answers) {
           if (a.fresh)
-            s.everywhere.hurry();
-          s.desk->on_answer(batch.from, std::move(a), now);
+            s.everywhere.set_on_lane();
+          s.table->on_answer(batch.from, std::move(a), now);
         }
         s.want_flush();
       },
       [self](const repair_done& x) {
-        self->state.desk->on_time(self->state.now());
-        self->state.desk->on_repaired(x, self->state.now());
+        self->state.table->on_time(self->state.now());
+        self->state.table->on_repaired(x, self->state.now());
         self->state.want_flush();
       },
       [self](flush) { self->state.flush_all(); },
       [self](tick) {
         auto& s = self->state;
         s.tick_pending = false;
-        s.desk->on_time(s.now());
+        s.table->on_time(s.now());
         s.want_flush();
       },
       [self](reminder) {
         auto& s = self->state;
         s.reminder_pending = false;
-        s.desk->on_time(s.now());
+        s.table->on_time(s.now());
         s.want_flush();
       },
       [self](const peer_linked& x) {
@@ -378,29 +378,29 @@ caf::behavior coordinator(coordinator_self self, const env_ptr& env, std::vector
         auto& p = self->state.peer_of(x.node);
         p.up = x.up && p.linked;
         p.why = x.why;
-        self->state.desk->on_node(x.node, p.usable(), x.why);
+        self->state.table->on_node(x.node, p.usable(), x.why);
         self->state.want_flush();
       },
       [self](const peer_route& x) {
         set_route(self->state, x);
         self->state.want_flush();
       },
-      [self](const peer_epoch& x) { self->state.desk->on_epoch(x.node, x.epoch); },
-      [self](const peer_notice& x) { self->state.desk->on_drain(x.node, x.drained); },
+      [self](const peer_epoch& x) { self->state.table->on_epoch(x.node, x.epoch); },
+      [self](const peer_notice& x) { self->state.table->on_drain(x.node, x.drained); },
       [self](const peer_time& x) { self->state.peer_of(x.node).time = x.time; },
       [self](const ring_published& x) {
         auto& s = self->state;
         s.ring_manager = caf::actor_cast<caf::actor>(self->current_sender());
-        s.desk->on_time(s.now());
+        s.table->on_time(s.now());
         s.send_all(); // What goes by the ring so far.
         s.use(x.ring);
-        s.desk->on_ring(x.ring);
+        s.table->on_ring(x.ring);
         s.want_flush();
       },
       [self](const count_query& x) { count_keys(self, x); },
       [self](list_query& x) { list_keys(self->state, std::move(x)); },
       [self](stats_request) {
-        return stats{self->state.desk->counters(), {}, {}};
+        return stats{self->state.table->counters(), {}, {}};
       },
       [self](stop_request) {
         self->state.stopping = true;

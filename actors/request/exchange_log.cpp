@@ -26,7 +26,7 @@ const char* name_of(replica_op::kind what) {
   case replica_op::kind::everywhere:
   case replica_op::kind::pause:
     return "everywhere";
-  case replica_op::kind::look:
+  case replica_op::kind::follower_read:
     return "look";
   case replica_op::kind::amend:
     return "amend";

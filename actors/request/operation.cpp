@@ -12,7 +12,7 @@ size_t cost_of(const replica_op& op) { return request_overhead + op.key.size() +
 
 } // namespace
 
-uint64_t operation_room::new_moment() {
+uint64_t operation_context::new_moment() {
   static std::atomic<uint64_t> last{0};
   return ++last;
 }
@@ -43,13 +43,13 @@ void operation::ask(size_t at, replica_op op, bool again) {
   op.partition = partition;
   auto to = nodes_[at];
   auto cost = cost_of(op);
-  room_.peers.charge(to, cost, owes(at) ? 0 : 1);
+  context_.peers.charge(to, cost, owes(at) ? 0 : 1);
   outstanding_ |= 1U << at;
   costs_[at] += cost;
   if (log)
-    log->asked(room_.env->name_of(to), op, again, room_.now);
-  exchanges_.asked(to, op, room_.now - began);
-  room_.port.send(to, std::move(op));
+    log->asked(context_.env->name_of(to), op, again, context_.now);
+  exchanges_.asked(to, op, context_.now - began);
+  context_.port.send(to, std::move(op));
 }
 
 void operation::settle_with(node_id node) {
@@ -65,7 +65,7 @@ void operation::settle_with_all() {
 void operation::settle(size_t at) {
   if (!owes(at))
     return;
-  room_.peers.discharge(nodes_[at], std::exchange(costs_[at], 0));
+  context_.peers.discharge(nodes_[at], std::exchange(costs_[at], 0));
   outstanding_ &= ~(1U << at);
 }
 

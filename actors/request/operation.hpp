@@ -1,5 +1,5 @@
-// One client request from its turn to its reply, by the rules of its bucket's mode (actors/modes). The desk tells it
-// what happens; it asks nodes, and replies once.
+// One client request from its turn to its reply, by the rules of its bucket's mode (actors/modes). The request table
+// tells it what happens; it asks nodes, and replies once.
 #pragma once
 
 #include "actors/request/exchange_brief.hpp"
@@ -21,10 +21,10 @@ namespace crema {
 /// Bytes that a request, or an operation of it, costs beside its key and value, roughly.
 constexpr size_t request_overhead = 64;
 
-/// What leaves the desk; the coordinator makes batches of it.
-class desk_port {
+/// What leaves the request table; the coordinator makes batches of it.
+class request_port {
 public:
-  virtual ~desk_port() = default;
+  virtual ~request_port() = default;
   /// Puts `op` into the next batch for the replica of its partition on `to`.
   virtual void send(node_id to, replica_op op) = 0;
   /// All owners have the write. All members are told soon, of many at once.
@@ -36,8 +36,8 @@ public:
   virtual size_t replicas_here() const { return 1; }
 };
 
-/// What the desk keeps of a request, whatever its mode.
-struct ticket {
+/// What the request table keeps of a request, whatever its mode.
+struct request_state {
   uint64_t id = 0;
   std::shared_ptr<reply_sink> sink;
   client_request request;
@@ -54,16 +54,17 @@ struct ticket {
 
 class operation;
 
-/// What operations use of their desk.
-struct operation_room {
-  operation_room(env_ptr e, desk_port& p, protocol::monotonic t) : env(e), port(p), peers(std::move(e), t), now(t) {}
-  virtual ~operation_room() = default;
+/// What operations use of their request table.
+struct operation_context {
+  operation_context(env_ptr e, request_port& p, protocol::monotonic t)
+      : env(e), port(p), peers(std::move(e), t), now(t) {}
+  virtual ~operation_context() = default;
 
   /// The one reply; the operation may go on, with what is to come after it.
   virtual void reply(operation& from, client_reply r) = 0;
   virtual void refuse(operation& from, errc why, std::string text) = 0;
-  /// Ends a rider that has written nothing, without a reply. Its chain starts the request again.
-  virtual void withdraw(operation& rider) = 0;
+  /// Ends a pipelined write that has written nothing, without a reply. Its chain starts the request again.
+  virtual void withdraw(operation& pipelined_write) = 0;
   /// The deadline of a write begins; until then that of a read counts, if the request reads first.
   virtual void begin_write(const operation& from) = 0;
   /// Has hedge() called when what was asked at `since` takes long: as soon as that is unusual, or later.
@@ -77,16 +78,16 @@ struct operation_room {
   static uint64_t new_moment();
 
   env_ptr env;
-  desk_port& port;
+  request_port& port;
   request_peers peers;
   protocol::monotonic now; ///< Of the event that is being handled.
   uint64_t moment = 0;     ///< Of the answers that are being handled (protocol::read_mark).
   uint64_t gets = 0;       ///< Reads that clients have asked for.
 };
 
-class operation : public ticket {
+class operation : public request_state {
 public:
-  operation(operation_room& room, ticket t) : ticket(std::move(t)), room_(room) {}
+  operation(operation_context& context, request_state t) : request_state(std::move(t)), context_(context) {}
   virtual ~operation() = default;
 
   virtual void start() = 0;
@@ -141,7 +142,7 @@ protected:
   void add_node(node_id node);
   size_t index_of(node_id node) const; ///< The number of nodes, if it is none of them.
 
-  operation_room& room_;
+  operation_context& context_;
   uint64_t epoch_ = 0;         // Of the ring that it goes by.
   std::vector<node_id> nodes_; // That it may ask.
 
@@ -153,11 +154,11 @@ private:
   std::vector<size_t> costs_; // to so many bytes.
 };
 
-/// How requests of one mode are served at one desk.
+/// How requests of one mode are served at one request table.
 class request_mode {
 public:
   virtual ~request_mode() = default;
-  virtual std::unique_ptr<operation> begin(ticket t) = 0;
+  virtual std::unique_ptr<operation> begin(request_state t) = 0;
   /// The nodes of a partition and what each is for it, for EXPLAIN.
   virtual std::vector<explanation::fields> explain_nodes(const protocol::bucket& bucket, partition_id partition) = 0;
   virtual void count(std::map<std::string, uint64_t>& counters) const = 0;

@@ -58,8 +58,8 @@ public:
 
   const protocol::ring& ring() const { return *ring_; }
   const peer& operator[](node_id node) const {
-    static const peer stranger; // Somebody who had left before this process began.
-    return to_index(node) < peers_.size() ? peers_[to_index(node)] : stranger;
+    static const peer unknown; // Somebody who had left before this process began.
+    return to_index(node) < peers_.size() ? peers_[to_index(node)] : unknown;
   }
   bool reachable(node_id node) const;
   std::vector<bool> reachable(const std::vector<node_id>& nodes) const;

@@ -14,14 +14,14 @@ write_chain::write_chain(std::shared_ptr<reply_sink> sink, client_request first)
   writes_.insert(writes_.begin(), std::move(first));
 }
 
-client_request write_chain::take_next(uint32_t partitions, bool as_rider) {
+client_request write_chain::take_next(uint32_t partitions, bool as_pipelined_write) {
   auto write = std::move(writes_[next_]);
   waits_[next_] = false;
   while (next_ < waits_.size() && !waits_[next_])
     ++next_;
   ++running_;
   write.seen.latest = session_.latest();
-  write.seen.past = as_rider ? std::string{} : session_.encoded_past();
+  write.seen.past = as_pipelined_write ? std::string{} : session_.encoded_past();
   if (write.read_first)
     write.seen.of_key =
         session_.seen().excerpt({write.bucket, protocol::partition_of(write.key, partitions)}, write.key).encode();

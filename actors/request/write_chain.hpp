@@ -2,8 +2,8 @@
 //
 // Invariant: a write gets its dot only after all earlier writes of the chain have one or have failed, and it stores
 // those dots as dependencies. A write therefore starts when all earlier ones have their replies. The exception is a
-// *rider*, which is sent right behind its predecessor to the same replica of this node. That replica adds the
-// dependencies itself, or refuses the rider, which then returns to the chain.
+// *pipelined write*, which is sent right behind its predecessor to the same replica of this node. That replica adds the
+// dependencies itself, or refuses the pipelined write, which then returns to the chain.
 #pragma once
 
 #include "actors/request/request_peers.hpp"
@@ -39,9 +39,10 @@ public:
   bool is_due() const { return running_ == 0 && next() != nullptr; }
 
   /// Starts next() with all that the session has seen so far. @param partitions of the ring.
-  client_request take_next(uint32_t partitions, bool as_rider);
+  client_request take_next(uint32_t partitions, bool as_pipelined_write);
   void on_reply(const client_reply& reply);
-  /// A rider has written nothing. The riders behind it come back too, because the replica refuses them.
+  /// A pipelined write has written nothing. The pipelined writes behind it come back too, because the replica refuses
+  /// them.
   void put_back(size_t index, client_request request);
 
 private:

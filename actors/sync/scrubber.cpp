@@ -139,7 +139,7 @@ void scrubber::answer_repair(const repair_query& query) {
   query.answer(json_text(answer));
 }
 
-void scrubber::start(const anti_entropy_memory& memory) {
+void scrubber::start(const handoff_memory& memory) {
   scrubbed_ms_ = memory.scrubbed_ms;
   gap_scrub_ = protocol::upgrade_scrub{!memory.gaps_scrubbed && !ctx_.ring->roles.empty()};
   if (!memory.gaps_scrubbed && !gap_scrub_.due())

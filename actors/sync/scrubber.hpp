@@ -24,7 +24,7 @@ public:
   static constexpr std::chrono::hours scrub_postponed{24}; ///< The longest wait for members that are down.
 
   explicit scrubber(sync_context& context) : ctx_(context) {}
-  void start(const anti_entropy_memory& memory);
+  void start(const handoff_memory& memory);
 
   /// Starts, pauses, resumes or cancels a scrub, and tells its progress.
   void answer_repair(const repair_query& query);

@@ -28,8 +28,8 @@ directory_id own_directory(storage::store& store, uint64_t fresh, bool restored)
   return {fresh, written.error};
 }
 
-anti_entropy_memory load_anti_entropy_memory(const storage::store& store, const protocol::ring& ring) {
-  anti_entropy_memory memory;
+handoff_memory load_handoff_memory(const storage::store& store, const protocol::ring& ring) {
+  handoff_memory memory;
   auto load = [&](const std::string& name) -> std::optional<uint64_t> {
     auto stored = store.get_meta(name);
     if (!stored.what.ok())

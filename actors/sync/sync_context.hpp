@@ -61,7 +61,7 @@ struct sync_context {
   const caf::actor* replica_of(node_id node, partition_id partition) const;
   /// The version of messages to a linked node, or to this one.
   uint16_t spoken_with(node_id node) const;
-  /// Persists a number, which load_anti_entropy_memory() finds after the next start.
+  /// Persists a number, which load_handoff_memory() finds after the next start.
   void keep(std::string name, uint64_t number) const {
     self->send(own_replicas().front(), kept_number{std::move(name), number});
   }

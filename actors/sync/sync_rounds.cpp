@@ -14,7 +14,7 @@ vnode_state_note to_wire(const protocol::vnode_note& note) {
           static_cast<uint8_t>(note.role),
           static_cast<uint8_t>(note.state),
           note.clock.encode(),
-          note.born_with_you,
+          note.bootstrapped_with_you,
           note.copying};
 }
 
@@ -141,7 +141,7 @@ void sync_rounds::note_directory(node_id node, uint64_t directory) {
   if (!directories_.first.emplace(node, directory).second)
     return;
   ctx_.keep(stored_number::first_directory_of(node), directory);
-  ask_for_reports(); // Births wait until it is known to be met.
+  ask_for_reports(); // Bootstraps wait until it is known to be met.
 }
 
 } // namespace crema

@@ -92,7 +92,7 @@ std::vector<std::string> status_row(const cluster_options& options, const std::s
 }
 
 /// Nodes that are not ready, and need not be: the cluster goes on without them. @returns how many.
-size_t mark_strangers(const std::string& file, std::vector<std::vector<std::string>>& rows) {
+size_t mark_non_members(const std::string& file, std::vector<std::vector<std::string>>& rows) {
   auto loaded = config::load_config(file);
   auto members = loaded.config ? membership_now(*loaded.config) : std::nullopt;
   size_t count = 0;
@@ -170,11 +170,11 @@ int cluster_status(const cluster_options& options) {
     rows.push_back(status_row(options, running_file, name, ready));
     ready_nodes += ready ? 1 : 0;
   }
-  auto strangers = ready_nodes > 0 && ready_nodes < names->size()
-                       ? mark_strangers(options.file.empty() ? running_file : options.file, rows)
-                       : 0;
+  auto foreign = ready_nodes > 0 && ready_nodes < names->size()
+                     ? mark_non_members(options.file.empty() ? running_file : options.file, rows)
+                     : 0;
   std::cout << format_table(rows);
-  return ready_nodes > 0 && ready_nodes + strangers == names->size() ? exit_ok : exit_failure;
+  return ready_nodes > 0 && ready_nodes + foreign == names->size() ? exit_ok : exit_failure;
 }
 
 void add_cluster_commands(CLI::App& app, action& chosen) {

@@ -22,7 +22,7 @@ namespace crema::cli {
 namespace {
 
 /// What is wrong with this machine is no obstacle if it is that of a node whose place another one has taken.
-std::optional<std::string> explain_stranger(const config::cluster_config& config, const config::node_config& node) {
+std::optional<std::string> explain_non_member(const config::cluster_config& config, const config::node_config& node) {
   auto members = membership_now(config);
   return members && !members->has(node.name) ? std::optional{members->explain(node.name)} : std::nullopt;
 }
@@ -49,8 +49,8 @@ int plan(const cluster_options& options, const config::cluster_config& config, s
       starting.process = *running;
     } else {
       auto found = check_start(config, node.name);
-      if (auto stranger = found.empty() ? std::nullopt : explain_stranger(config, node)) {
-        left_out.push_back(std::move(*stranger));
+      if (auto foreign = found.empty() ? std::nullopt : explain_non_member(config, node)) {
+        left_out.push_back(std::move(*foreign));
         continue;
       }
       problems.insert(problems.end(), found.begin(), found.end());

@@ -86,14 +86,14 @@ public:
       auto failure = std::find_if(ended_.begin(), ended_.end(), [](const auto& e) { return !e.by_itself; });
       if (failure != ended_.end())
         return report(*failure);
-      if (waiting_.empty() || steady_clock::now() >= deadline || only_strangers_wait())
+      if (waiting_.empty() || steady_clock::now() >= deadline || only_non_members_wait())
         break;
       std::this_thread::sleep_for(pause);
     }
     for (const auto& node : nodes_) // The first may have ended while the last were waited for.
       if (auto end = has_ended(node) ? std::nullopt : find_end(options_.dir, node))
         ended_.push_back(std::move(*end));
-    leave_out_strangers();
+    leave_out_non_members();
     if (!ended_.empty())
       return report(ended_.front());
     for (const auto& node : waiting_) {
@@ -126,7 +126,7 @@ private:
   }
 
   /// They may wait for long: until somebody lets them in. Looked at now and then.
-  bool only_strangers_wait() {
+  bool only_non_members_wait() {
     constexpr std::chrono::seconds every{2}; // Long enough for a removed node to be told so, and to end.
     if (steady_clock::now() < last_look_ + every)
       return false;
@@ -137,19 +137,19 @@ private:
   }
 
   /// Asked when all others are up: before, none may know the newest epoch.
-  void leave_out_strangers() {
+  void leave_out_non_members() {
     auto members = membership_now(config_);
     if (!members)
       return;
-    auto is_stranger = [&](const starting_node& node) { return !members->has(node.config->name); };
+    auto is_non_member = [&](const starting_node& node) { return !members->has(node.config->name); };
     for (const auto& node : nodes_)
-      if (is_stranger(node))
+      if (is_non_member(node))
         std::cout << members->explain(node.config->name, !has_ended(node)) << "\n";
     ended_.erase(
-        std::remove_if(ended_.begin(), ended_.end(), [&](const ended_node& end) { return is_stranger(end.node); }),
+        std::remove_if(ended_.begin(), ended_.end(), [&](const ended_node& end) { return is_non_member(end.node); }),
         ended_.end());
     for (auto* list : {&waiting_, &nodes_})
-      list->erase(std::remove_if(list->begin(), list->end(), is_stranger), list->end());
+      list->erase(std::remove_if(list->begin(), list->end(), is_non_member), list->end());
   }
 
   bool has_ended(const starting_node& node) const {

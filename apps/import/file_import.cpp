@@ -11,9 +11,9 @@ namespace crema::cli::importer {
 
 namespace {
 
-result<void> begin_anew(batch_writer& writer, bool has_remains) {
+result<void> begin_anew(batch_writer& writer, bool has_tombstone) {
   writer.state().streams.clear();
-  if (has_remains && !writer.options().merge)
+  if (has_tombstone && !writer.options().merge)
     for (const auto* bucket : writer.claimed())
       CREMA_CHECK(writer.wipe(*bucket, {}));
   writer.state().earliest_expiry = 0;

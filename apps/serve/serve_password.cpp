@@ -17,7 +17,7 @@ acl::user default_user_of(const protocol::ring& ring) {
 
 } // namespace
 
-bool needs_password(const protocol::ring& ring) { return acl::user_table{ring.users}.stranger() == nullptr; }
+bool needs_password(const protocol::ring& ring) { return acl::user_table{ring.users}.anonymous_user() == nullptr; }
 
 password_option::password_option(std::string given, const std::optional<std::string>& before)
     : given_(std::move(given)), hash_(before.value_or("")) {

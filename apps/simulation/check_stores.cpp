@@ -149,7 +149,7 @@ std::map<vnode_id, stored_vnode> by_id(std::vector<stored_vnode> vnodes) {
   return result;
 }
 
-/// The values that a read sees at `now_ms`; remains are nothing.
+/// The values that a read sees at `now_ms`; tombstones do not count.
 std::string state_of(const storage::store& store, vnode_id vnode, const key_model& k, uint64_t now_ms) {
   auto stored = protocol::without_past(store.get(vnode, k.key).object.value_or(""));
   if (auto x = protocol::decode_lww(stored))
@@ -251,7 +251,7 @@ void check_convergence(const evidence& e, const model& m, const std::vector<std:
 namespace {
 
 /// A past, a tombstone, an expired value, alone or beside others, or the context of a removed key.
-bool has_remains(std::string_view object, const protocol::dot_clock& known, uint64_t now_ms) {
+bool has_tombstone(std::string_view object, const protocol::dot_clock& known, uint64_t now_ms) {
   if (!protocol::past_of(object).empty())
     return true;
   if (auto x = protocol::decode_lww(object))
@@ -285,20 +285,20 @@ void check_remains(const evidence& e, size_t node, const storage::store& store, 
     store
         .scan(place, {},
               [&, id = vnode, &known = clock](std::string_view key, std::string_view object) {
-                if (has_remains(object, known, now_ms))
+                if (has_tombstone(object, known, now_ms))
                   left(id, fmt::format("the remains of key {}: {}", key, shown(std::string{object})));
                 return true;
               })
         .ok();
     auto due = from_micros(now_ms * 1000);
     store
-        .scan_graves(place, due,
-                     [&, id = vnode, &known = clock, at = place](timestamp, std::string_view key) {
-                       auto object = store.get(at, key).object;
-                       if (!object || has_remains(*object, known, now_ms))
-                         left(id, fmt::format("a note that key {} is to be removed", key));
-                       return true;
-                     })
+        .scan_due_entries(place, due,
+                          [&, id = vnode, &known = clock, at = place](timestamp, std::string_view key) {
+                            auto object = store.get(at, key).object;
+                            if (!object || has_tombstone(*object, known, now_ms))
+                              left(id, fmt::format("a note that key {} is to be removed", key));
+                            return true;
+                          })
         .ok();
   }
 }
@@ -330,8 +330,8 @@ void check_dropped(const evidence& e, size_t node, const storage::store& store,
         };
         store.scan(place, {}, [&](std::string_view key, std::string_view) { return found("an object", key); }).ok();
         store
-            .scan_graves(place, std::numeric_limits<timestamp>::max(),
-                         [&](timestamp, std::string_view key) { return found("a note", key); })
+            .scan_due_entries(place, std::numeric_limits<timestamp>::max(),
+                              [&](timestamp, std::string_view key) { return found("a note", key); })
             .ok();
       }
     }

@@ -74,7 +74,7 @@ private:
   std::optional<protocol::topology_change> random_numbers(size_t members);
   protocol::bucket_settings random_settings(size_t members, bool few);
   void end_pause(size_t n);
-  std::optional<protocol::topology_change> bury(const std::vector<size_t>& vacant);
+  std::optional<protocol::topology_change> add_due(const std::vector<size_t>& vacant);
   uint32_t owners_max() const;
   uint32_t staying_without_dead() const;
   bool too_few_without_dead() const;

@@ -88,7 +88,7 @@ void lock_clients::send(client& c, strong::arguments command, reply_fn then) {
   r.bucket = c.bucket;
   r.key = key;
   r.value = strong::encode(what);
-  r.only_looks = strong::only_looks(what);
+  r.read_only = strong::read_only(what);
   auto answered = [this, &c, then = std::move(then)](const client_reply& reply) {
     auto said = reply.values.empty() ? std::nullopt : strong::decode_reply(reply.values.front().value);
     w_.after({}, [this, &c, then, said] { // Not from within an actor: faults may strike.

@@ -26,7 +26,7 @@ std::string name_of(const key_model& k, const evidence& e) {
 std::string name_of(const write_record& w, const evidence& e) {
   return fmt::format("{} (dot {}, named by {} at {})",
                      w.remove ? std::string{"a remove"} : std::string{write_name(w.value)}, show(w.id),
-                     e.cluster.nodes[w.giver].name, show(w.at));
+                     e.cluster.nodes[w.dot_source].name, show(w.at));
 }
 
 model::model(const evidence& e, findings& out) {
@@ -67,7 +67,7 @@ void model::decode(const evidence& e, findings& out) {
     write_record w;
     w.id = id;
     w.vnode = vnode;
-    w.giver = named.giver;
+    w.dot_source = named.dot_source;
     w.at = named.at;
     w.closed = e.closed.count(dotted) > 0;
     auto lww = e.bucket(vnode.bucket).conflict == conflict_rule::lww;
@@ -117,7 +117,7 @@ bool has_context_of(const operation& op, const write_record& w) {
     asked = op.context;
     asked.remove(w.id);
   }
-  // A client cannot have seen later writes of the giver than this one (protocol/data/vnode.cpp).
+  // A client cannot have seen later writes of the dot source than this one (protocol/data/vnode.cpp).
   if (asked.highest(w.id.replica) >= w.id.counter) {
     protocol::dot_clock later;
     later.add(protocol::dot_range{w.id.replica, w.id.counter, protocol::counter_max});

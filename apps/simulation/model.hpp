@@ -32,7 +32,7 @@ struct evidence {
 struct write_record {
   dot id;
   vnode_id vnode;
-  size_t giver = 0;
+  size_t dot_source = 0;
   sim_time at{};
   bool remove = false;
   timestamp time = 0;

@@ -235,7 +235,7 @@ void world::impl::start(size_t n) {
   net.node_started(n);
 }
 
-/// Are all that its configuration file names strangers by now? Then a node with an empty disk is started as one that
+/// Are all that its configuration file names no members by now? Then a node with an empty disk is started as one that
 /// joins, although it is a member already.
 bool world::impl::knows_nobody(size_t n) const {
   if (rings.empty() || rings.back().ring->epoch == 1)

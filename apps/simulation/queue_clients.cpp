@@ -121,19 +121,19 @@ void queue_clients::consume(group& g, char queue) {
 uint64_t queue_clients::block(consumer x, size_t node) {
   if (!w_.running(node) || w_.sends_clients_away(node))
     return 0;
-  auto& desk = desk_of_node_[node];
-  if (desk == nullptr || !desk->check_process())
-    desk = &desks_.emplace_back(w_, node, random_.next(), static_cast<simulated_desk::observer&>(*this));
+  auto& poller = poller_of_node_[node];
+  if (poller == nullptr || !poller->check_process())
+    poller = &pollers_.emplace_back(w_, node, random_.next(), static_cast<simulated_poller::observer&>(*this));
   x.node = node;
-  x.desk = desk;
+  x.poller = poller;
   x.began = w_.now();
   auto client = consumers_.size() + 1;
   auto bucket = x.queues->bucket;
   auto partition = find_bucket(w_.cluster(), bucket)->partition_of(x.keys[0], w_.cluster().partitions);
   blocked_.insert(client);
   const auto& added = consumers_.emplace(client, std::move(x)).first->second;
-  added.blocks() ? desk->run(client, {bucket, partition}, added.command)
-                 : desk->pop(client, {bucket, partition}, added.command);
+  added.blocks() ? poller->run(client, {bucket, partition}, added.command)
+                 : poller->pop(client, {bucket, partition}, added.command);
   return client;
 }
 
@@ -141,28 +141,29 @@ uint64_t queue_clients::block_for_ever(group& g, size_t node) {
   return block({&g, {g.tag + "a"}, {"BLPOP", g.tag + "a", "0"}}, node);
 }
 
-/// @param is_noticed false: for a while the desk finds out only if it asks, as it does before it claims an offer.
+/// @param is_noticed false: for a while the poller finds out only if it asks, as it does before it claims an offer.
 void queue_clients::leave(uint64_t client, bool is_noticed) {
   if (blocked_.count(client) == 0)
     return;
   auto& x = consumers_.at(client);
   x.left = true;
   w_.trace(describe_consumer(client, x) + " hangs up");
-  w_.after(std::chrono::seconds{is_noticed ? 0 : 5}, [desk = x.desk, client] { desk->unblock(client); });
+  w_.after(std::chrono::seconds{is_noticed ? 0 : 5}, [poller = x.poller, client] { poller->unblock(client); });
 }
 
 /// Like the gateway, it mostly lets an open attempt end first. Otherwise the connection is closed, as by CLIENT KILL.
 bool queue_clients::dismiss(size_t node) {
-  auto* desk = desk_of_node_[node];
-  if (desk == nullptr || !desk->check_process())
+  auto* poller = poller_of_node_[node];
+  if (poller == nullptr || !poller->check_process())
     return true;
   for (auto client : std::set<uint64_t>{blocked_})
-    if (const auto& x = consumers_.at(client); x.desk == desk && (desk->is_waiting(client) || random_.one_in(4)))
+    if (const auto& x = consumers_.at(client); x.poller == poller && (poller->is_waiting(client) || random_.one_in(4)))
       leave(client, true);
-  return desk->is_settled();
+  return poller->is_settled();
 }
 
-// -- What the desks report --------------------------------------------------------------------------------------------
+// -- What the pollers report
+// --------------------------------------------------------------------------------------------
 
 /// Some clients hang up at the worst moment.
 void queue_clients::begins_pop(uint64_t client) {
@@ -176,8 +177,8 @@ void queue_clients::attempted(uint64_t client, const commands::reply* told) {
   if (told == nullptr && x.pops())
     ledger.crashed_pops.emplace_back(x.keys.begin(), x.keys.end());
   for (const auto& name : told != nullptr ? elements_in(*told) : std::vector<std::string>{}) {
-    ++ledger.elements[name].reached_desk;
-    last_desk_[name] = x.desk;
+    ++ledger.elements[name].reached_poller;
+    last_poller_[name] = x.poller;
   }
 }
 
@@ -213,8 +214,8 @@ std::string queue_clients::describe_consumer(uint64_t client, const consumer& x)
 // -- After the faults -------------------------------------------------------------------------------------------------
 
 std::map<uint64_t, queue_clients::consumer> queue_clients::still_blocked() {
-  for (auto& desk : desks_)
-    desk.check_process();
+  for (auto& poller : pollers_)
+    poller.check_process();
   std::map<uint64_t, consumer> found;
   for (auto client : blocked_)
     if (const auto& x = consumers_.at(client); !x.left && w_.member(x.node))
@@ -281,7 +282,7 @@ void queue_clients::check(const fault_log& faults, std::vector<violation>& out) 
   for (const auto& [tag, g] : groups_) {
     auto ledger = g.ledger;
     for (auto& [name, x] : ledger.elements)
-      x.desk_crashed = last_desk_.count(name) > 0 && last_desk_.at(name)->has_crashed();
+      x.poller_crashed = last_poller_.count(name) > 0 && last_poller_.at(name)->has_crashed();
     if (!may_forget_from(w_, faults, g.bucket))
       ledger.check(out);
   }

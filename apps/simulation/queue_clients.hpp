@@ -9,13 +9,13 @@
 
 #include "apps/simulation/faults.hpp"
 #include "apps/simulation/queue_ledger.hpp"
-#include "apps/simulation/simulated_desk.hpp"
+#include "apps/simulation/simulated_poller.hpp"
 
 #include <list>
 
 namespace crema::simulation {
 
-class queue_clients final : simulated_desk::observer {
+class queue_clients final : simulated_poller::observer {
 public:
   /// @param pause_max the longest time between two bursts.
   queue_clients(world& w, random_stream random, sim_time pause_max);
@@ -41,7 +41,7 @@ private:
     commands::arguments command;
     std::chrono::milliseconds timeout{};
     size_t node = 0;
-    simulated_desk* desk = nullptr;
+    simulated_poller* poller = nullptr;
     sim_time began{};
     bool left = false;
 
@@ -76,11 +76,11 @@ private:
   sim_time pause_max_;
   std::vector<bucket_id> buckets_;
   std::map<std::string, group> groups_; // By their tags.
-  std::list<simulated_desk> desks_;
-  std::map<size_t, simulated_desk*> desk_of_node_;
+  std::list<simulated_poller> pollers_;
+  std::map<size_t, simulated_poller*> poller_of_node_;
   std::map<uint64_t, consumer> consumers_; // Including those that have ended.
   std::set<uint64_t> blocked_;
-  std::map<std::string, const simulated_desk*> last_desk_; // By element.
+  std::map<std::string, const simulated_poller*> last_poller_; // By element.
   uint64_t elements_ = 0;
   bool stopped_ = false;
 };

@@ -34,15 +34,15 @@ void queue_ledger::check(std::vector<violation>& out) const {
     auto places = x.popped + x.queued_at_end + std::max(x.moved, x.moved_at_end);
     if (x.key.empty())
       report("nothing invented", "was never pushed");
-    else if (x.refused && places + x.reached_desk > 0)
+    else if (x.refused && places + x.reached_poller > 0)
       report("nothing invented", "was refused");
     else if (places > 1)
       report("no element is delivered twice", "has been duplicated");
     else if (x.moved > x.moved_at_end)
       report("no element is lost", "is not where it was moved to");
-    else if (places == 0 && x.reached_desk > x.put_back && !x.desk_crashed)
+    else if (places == 0 && x.reached_poller > x.put_back && !x.poller_crashed)
       report("no element is lost", "has reached a desk and no client");
-    else if (places == 0 && x.reached_desk <= x.put_back && (x.acknowledged || x.put_back > 0) &&
+    else if (places == 0 && x.reached_poller <= x.put_back && (x.acknowledged || x.put_back > 0) &&
              !blame_crashed_pop(excuses, x.key))
       report("no element is lost", "is gone");
   }

@@ -32,7 +32,7 @@ using std::chrono::seconds;
 
 constexpr seconds answer_time{10};   ///< In which every request under way has its answer.
 constexpr seconds converge_time{10}; ///< In which owners become identical, once nothing disturbs them.
-constexpr seconds clean_time{10};    ///< In which what is of no more use then goes: logs, remains of deletes.
+constexpr seconds clean_time{10};    ///< In which what is of no more use then goes: logs and tombstones.
 constexpr seconds change_time{120};  ///< In which changes of the members end that were begun before.
 constexpr seconds rest_time{900};    ///< In which a cluster without faults stops making epochs.
 

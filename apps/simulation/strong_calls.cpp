@@ -48,7 +48,7 @@ void run_transaction(world& w, size_t node, bucket_id bucket, const std::string&
   r.bucket = bucket;
   r.key = key;
   r.value = protocol::strong::encode(what);
-  r.only_looks = protocol::strong::only_looks(what);
+  r.read_only = protocol::strong::read_only(what);
   auto end = [&w, done](const result<std::vector<commands::reply>>& told) {
     w.after({}, [done, told] { done(told); });
   };

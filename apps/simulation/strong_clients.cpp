@@ -108,7 +108,7 @@ struct strong_clients::impl {
     what.transaction = x.all.size() > 1 || !x.watched.empty();
     what.watched = x.watched;
     r.value = strong::encode(what);
-    r.only_looks = strong::only_looks(what);
+    r.read_only = strong::read_only(what);
     for (auto& k : x.step.keys) {
       used.insert({x.at.bucket, k.key});
       k.key = fmt::format("{}/{}", x.at.bucket, k.key); // Two buckets have keys of one name.

@@ -41,11 +41,11 @@ private:
   std::map<size_t, std::map<vnode_id, protocol::dot_clock>> by_node_;
 };
 
-/// The entries of one reign have consecutive numbers.
+/// The entries of one term have consecutive numbers.
 bool has_gap(const protocol::dot_clock& log) {
   auto runs = log.ranges();
-  auto same_reign = [](const auto& a, const auto& b) { return a.replica == b.replica; };
-  return std::adjacent_find(runs.begin(), runs.end(), same_reign) != runs.end();
+  auto same_term = [](const auto& a, const auto& b) { return a.replica == b.replica; };
+  return std::adjacent_find(runs.begin(), runs.end(), same_term) != runs.end();
 }
 
 } // namespace
@@ -65,12 +65,12 @@ void check_logs(world& w, const fault_log& faults) {
     if (roles.deposed.empty() || ring.find_bucket(vnode.bucket)->durability != durability::fsync)
       continue;
     const auto& primary = logs.of(w.index_of(roles.primary), vnode);
-    if (primary.highest(roles.reign) == 0)
+    if (primary.highest(roles.term) == 0)
       continue;
     for (auto id : roles.in_sync)
       for (const auto& x : logs.of(w.index_of(id), vnode).ranges())
         if (auto last = primary.highest(x.replica);
-            x.replica < roles.reign && last > 0 && last < x.last && !has_lost_disk(faults, w.index_of(id)))
+            x.replica < roles.term && last > 0 && last < x.last && !has_lost_disk(faults, w.index_of(id)))
           w.report({"old tails are dropped first",
                     fmt::format("{}: the primary writes, and {} still has entry {} of reign {}", name_of(w, vnode),
                                 ring.find(id)->name, x.last, x.replica),

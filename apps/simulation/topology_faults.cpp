@@ -211,7 +211,7 @@ std::optional<protocol::topology_change> fault_scene::random_change() {
     return node;
   };
   if (dead)
-    return bury(vacant);
+    return add_due(vacant);
   if (members.empty())
     return std::nullopt;
   if (random.one_in(6))
@@ -242,7 +242,7 @@ std::optional<protocol::topology_change> fault_scene::random_change() {
       w.trace("it is dead for good");
       lose_disk(fragile);
       dead = fragile;
-      return bury(vacant);
+      return add_due(vacant);
     }
     [[fallthrough]];
   default:
@@ -313,7 +313,7 @@ std::optional<protocol::topology_change> fault_scene::random_numbers(size_t memb
 }
 
 /// @pre there is a dead one.
-std::optional<protocol::topology_change> fault_scene::bury(const std::vector<size_t>& vacant) {
+std::optional<protocol::topology_change> fault_scene::add_due(const std::vector<size_t>& vacant) {
   const auto* m = w.newest_ring().find(w.cluster().nodes[*dead].name);
   if (m == nullptr || m->state == protocol::member_state::gone)
     return std::nullopt;
@@ -422,13 +422,13 @@ std::string fault_scene::settle() {
     return "no member runs";
   auto order = [this, n = *at](topology_order::kind what) { w.order(n, {what, {}, {}}, [](const std::string&) {}); };
   auto vacant = w.nodes_where([this](size_t n) -> bool { return vacant_[n]; });
-  auto burial = dead ? bury(vacant) : std::nullopt;
+  auto due_entry = dead ? add_due(vacant) : std::nullopt;
   if (ring.joint() && ring.job && ring.job->paused) {
     order(topology_order::kind::resume);
-  } else if (burial && ring.joint() && vacant.empty() && too_few_without_dead()) {
+  } else if (due_entry && ring.joint() && vacant.empty() && too_few_without_dead()) {
     order(topology_order::kind::cancel); // Who leaves has to stay.
-  } else if (burial) {
-    std::vector<protocol::topology_change> changes{*burial};
+  } else if (due_entry) {
+    std::vector<protocol::topology_change> changes{*due_entry};
     if (vacant.empty() && too_few_without_dead())
       keep_fewer_copies(changes);
     plan(*at, std::move(changes), [order] { order(topology_order::kind::commit); });

@@ -32,13 +32,13 @@ public:
     merged_ = {};
     inner->log(vnode, d, key);
   }
-  void bury(vnode_id vnode, timestamp due, std::string_view key) override { inner->bury(vnode, due, key); }
+  void add_due(vnode_id vnode, timestamp due, std::string_view key) override { inner->add_due(vnode, due, key); }
   void trim_log(vnode_id vnode, const protocol::dot_range& dots) override { inner->trim_log(vnode, dots); }
   void replace(vnode_id vnode, std::string_view key, std::string_view object) override {
     inner->replace(vnode, key, object);
   }
   void erase(vnode_id vnode, std::string_view key) override { inner->erase(vnode, key); }
-  void unbury(vnode_id vnode, timestamp due, std::string_view key) override { inner->unbury(vnode, due, key); }
+  void remove_due(vnode_id vnode, timestamp due, std::string_view key) override { inner->remove_due(vnode, due, key); }
   void drop_vnode(vnode_id vnode) override { inner->drop_vnode(vnode); }
   void save_record(vnode_id vnode, std::string_view record) override { inner->save_record(vnode, record); }
   void save_clock(vnode_id vnode, const protocol::dot_clock& clock) override { inner->save_clock(vnode, clock); }
@@ -129,9 +129,9 @@ public:
                   const std::function<bool(const dot&, std::string_view)>& visit) const override {
     return inner_->scan_log(vnode, ranges, visit);
   }
-  status scan_graves_from(vnode_id vnode, const grave& first, timestamp until,
-                          const std::function<bool(timestamp, std::string_view)>& visit) const override {
-    return inner_->scan_graves_from(vnode, first, until, visit);
+  status scan_due_entries_from(vnode_id vnode, const due_entry& first, timestamp until,
+                               const std::function<bool(timestamp, std::string_view)>& visit) const override {
+    return inner_->scan_due_entries_from(vnode, first, until, visit);
   }
   clocks_result load_clocks() const override { return inner_->load_clocks(); }
   records_result load_records() const override { return inner_->load_records(); }

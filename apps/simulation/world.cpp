@@ -123,7 +123,7 @@ void world::impl::note_roles(const protocol::ring& ring) {
     if (roles.since != ring.epoch || !traced.to_file())
       continue;
     auto text = fmt::format("epoch {}: {}/{}: {} is the primary since {}, in sync are", ring.epoch,
-                            bucket_name(vnode.bucket), vnode.partition, name(indexes.at(roles.primary)), roles.reign);
+                            bucket_name(vnode.bucket), vnode.partition, name(indexes.at(roles.primary)), roles.term);
     for (auto id : roles.in_sync)
       text += " " + name(indexes.at(id));
     note(text);
@@ -537,7 +537,7 @@ size_t world::met_by(size_t node) const {
   const auto* self = newest_ring().find(impl_->name(node));
   for (size_t n = 0; n < nodes() && self != nullptr; ++n)
     if (n != node)
-      count += load_anti_entropy_memory(*store(n), newest_ring()).directories.first.count(self->id);
+      count += load_handoff_memory(*store(n), newest_ring()).directories.first.count(self->id);
   return count;
 }
 uint64_t world::wall_ms(size_t node) const { return impl_->wall_micros(node) / 1000; }

@@ -27,11 +27,11 @@ namespace crema::simulation {
 /// Virtual time since the start of the run.
 using sim_time = std::chrono::nanoseconds;
 
-/// Every write that any vnode ever named, as its giver stored it. What the checkers compare stores with.
+/// Every write that any vnode ever named, as its dot source stored it. What the checkers compare stores with.
 struct named_write {
   std::string key;
   std::string delta;
-  size_t giver = 0; ///< Node index.
+  size_t dot_source = 0; ///< Node index.
   sim_time at{};
 };
 
@@ -113,13 +113,13 @@ public:
   void crash_process(size_t node);
   /// Runs `crash` between two steps of the node's actors, when they have made `steps` more: anywhere in their work.
   void amid_work(size_t node, uint64_t steps, std::function<void()> crash);
-  /// An orderly stop: the node is drained, and waits until its desk is settled. Then requests under way are answered,
-  /// and clients are turned away. As in production, it ends like a crash if the desk takes more than a minute.
+  /// An orderly stop: the node is drained, and waits until its poller is settled. Then requests under way are answered,
+  /// and clients are turned away. As in production, it ends like a crash if the poller takes more than a minute.
   void stop(size_t node);
   void drain(size_t node, bool drained);
   /// True while the node is drained or stops.
   bool sends_clients_away(size_t node) const;
-  /// `dismiss` sends the blocked clients of such a node away, and returns true once its desk is settled.
+  /// `dismiss` sends the blocked clients of such a node away, and returns true once its poller is settled.
   void on_dismissal(std::function<bool(size_t node)> dismiss);
   /// Runs `what` just after the next pop has been handed to a node.
   void at_next_pop(std::function<void(size_t node)> what);
@@ -261,7 +261,7 @@ public:
   uint64_t founding(size_t node) const;
   /// It has compared its clock with those of others.
   bool time_is_agreed(size_t node) const;
-  /// Counters of a node's actors (request_desk, shard, handoff), summed by name. Runs the simulation a little.
+  /// Counters of a node's actors (request_table, shard, handoff), summed by name. Runs the simulation a little.
   std::map<std::string, uint64_t> counters(size_t node);
   void begin_scrub(size_t node);
   /// Gives the node an order for its scrub. @returns what it says (docs/reference/kv-commands.md, KV.REPAIR); empty:

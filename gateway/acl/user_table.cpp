@@ -21,7 +21,7 @@ user_ptr user_table::find(std::string_view name) const {
   return found == by_name_.end() ? nullptr : found->second;
 }
 
-user_ptr user_table::stranger() const {
+user_ptr user_table::anonymous_user() const {
   auto first = find(default_name);
   return first->enabled && first->needs_no_password ? first : nullptr;
 }

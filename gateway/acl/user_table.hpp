@@ -24,7 +24,7 @@ public:
   user_ptr find(std::string_view name) const;
   const std::map<std::string, user_ptr, std::less<>>& all() const { return by_name_; }
   /// Who has not logged in; null: that is not allowed.
-  user_ptr stranger() const;
+  user_ptr anonymous_user() const;
 
   static constexpr std::string_view default_name = "default";
   static constexpr std::string_view recovery_name = "crema-recovery";

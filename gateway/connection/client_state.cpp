@@ -46,7 +46,7 @@ result<void> client_state::follow_view() {
   if (tracking.on && !route_->is_atomic())
     return fail("ERR CLIENT TRACKING needs a strong bucket, and the selected one was replaced by one of another mode");
   auto before = user_;
-  auto now = before == nullptr ? view_->users->stranger() : view_->users->find(before->name);
+  auto now = before == nullptr ? view_->users->anonymous_user() : view_->users->find(before->name);
   if (now == before)
     return {};
   log_in(std::move(now));

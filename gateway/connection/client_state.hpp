@@ -52,7 +52,7 @@ public:
   /// Null until the client has logged in, unless it need not.
   const acl::user_ptr& user() const { return user_; }
   void log_in(acl::user_ptr who);
-  void log_out() { log_in(view_->users->stranger()); }
+  void log_out() { log_in(view_->users->anonymous_user()); }
   /// A user with the name in the client's certificate needs no password.
   void log_in_by_certificate(std::string name);
   /// Adds an entry to ACL LOG.

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "gateway/acl/denials.hpp"
-#include "gateway/acl/password_desk.hpp"
+#include "gateway/acl/password_checker.hpp"
 #include "gateway/context/channel_table.hpp"
 #include "gateway/context/client_list.hpp"
 #include "gateway/context/key_scan.hpp"
@@ -105,7 +105,7 @@ public:
   latency_spikes spikes;
   unsupported_log unsupported;
   acl::denials denials;
-  acl::password_desk passwords;
+  acl::password_checker passwords;
   /// Of set_view(). Who waits for it may outlive the environment.
   const std::shared_ptr<view_news> news = std::make_shared<view_news>();
   /// Ends these connections, soon. Set before there are any.

@@ -42,7 +42,7 @@ void primary_line::send(batch::iterator first, batch::iterator end, requester& r
   client_request request;
   request.what = client_request::kind::run;
   request.bucket = first->bucket;
-  request.only_looks = std::all_of(first, end, [](const batched_command& x) { return x.follower_read; });
+  request.read_only = std::all_of(first, end, [](const batched_command& x) { return x.follower_read; });
   request.needs_outcome = std::any_of(first, end, [](const batched_command& x) { return x.pops; });
   for (auto x = first; x != end; ++x)
     requests.in_flight().lock(requests.in_flight().at(x->sequence));

@@ -43,8 +43,8 @@ result<std::string_view> check_keys(const call& c, std::string_view first) {
 }
 
 /// For a later WAIT.
-void note_write(call& c, std::string_view key, bool only_looks) {
-  if (!c.spec.may_write() || only_looks || c.spec.has(flag::watches))
+void note_write(call& c, std::string_view key, bool read_only) {
+  if (!c.spec.may_write() || read_only || c.spec.has(flag::watches))
     return;
   auto partitions = c.env.opts().partitions;
   c.client.replicas.note_write({c.client.bucket().id, c.client.bucket().partition_of(key, partitions)}, partitions);
@@ -198,7 +198,7 @@ client_request primary_request(const protocol::bucket& bucket, std::string_view 
   request.bucket = bucket.id;
   request.key = key.empty() ? any_key : key;
   request.value = std::move(encoded);
-  request.only_looks = follower_read;
+  request.read_only = follower_read;
   return request;
 }
 
@@ -252,8 +252,8 @@ result<void> send_to_primary(call& c, const argument_views& args, completion_fn 
 
 void ask_primary(call& c, const protocol::strong::request& what, std::string_view key, completion_fn complete) {
   auto request =
-      primary_request(c.client.bucket(), key, protocol::strong::encode(what), protocol::strong::only_looks(what));
-  note_write(c, request.key, request.only_looks);
+      primary_request(c.client.bucket(), key, protocol::strong::encode(what), protocol::strong::read_only(what));
+  note_write(c, request.key, request.read_only);
   auto pops = pops_of(c, what, key);
   request.needs_outcome = pops.has_value();
   c.requests.ask(c, std::move(request), std::move(complete));

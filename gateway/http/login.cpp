@@ -52,8 +52,8 @@ std::optional<client> login::known(const exchange& of) const {
   if (text.empty()) {
     if (auto certified = users.find(of.certificate()); certified != nullptr && certified->enabled)
       return certified;
-    if (auto stranger = users.stranger())
-      return stranger;
+    if (auto anonymous = users.anonymous_user())
+      return anonymous;
     return make_problem("needs_login", "this node asks for a user and a password");
   }
   auto given = credentials_in(text);

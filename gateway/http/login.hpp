@@ -32,7 +32,7 @@ public:
 
 private:
   resp::environment& env_;
-  node_calls& node_; // Brings what the desk for passwords says back to the server's loop.
+  node_calls& node_; // Brings what the poller for passwords says back to the server's loop.
 };
 
 /// @returns why `who` may not see this page.

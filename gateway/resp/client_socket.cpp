@@ -330,10 +330,10 @@ bool client_socket::has_hung_up() const { return eof_ || is_gone(); }
 
 bool client_socket::is_gone() const { return closed_ || has_closed_its_side(socket_); }
 
-bool client_socket::awaits_outcome() { return pops().awaits_reply() || home_.desk().has(*this); }
+bool client_socket::awaits_outcome() { return pops().awaits_reply() || home_.poller().has(*this); }
 
 void client_socket::close_blocked() {
-  if (is_gone() || home_.desk().is_waiting(*this))
+  if (is_gone() || home_.poller().is_waiting(*this))
     return close();
   if (!eof_ && !closing())
     return;
@@ -394,7 +394,7 @@ void client_socket::close() {
   count_input();
   look_at_backlog();
   abandon();
-  home_.desk().unblock(*this, {});
+  home_.poller().unblock(*this, {});
   timer_.reset();
   auto close_later = [this] {
     home_.loop().close(socket_);

@@ -33,7 +33,7 @@ public:
   void close();
   /// Logs an exception that handling this connection has thrown, and closes it.
   void fail(const std::exception& e);
-  /// Its blocking command has begun to wait. It must not be closed from here, because the desk is calling.
+  /// Its blocking command has begun to wait. It must not be closed from here, because the poller is calling.
   void on_blocked();
   /// The client will send nothing more, even if some of its commands have not been read yet.
   bool has_hung_up() const;

@@ -127,7 +127,7 @@ void worker::adopt(int socket, client_info info) {
 }
 
 void worker::destroy(client_socket& s) {
-  desk_.put_back(s);
+  poller_.put_back(s);
   sessions_.erase(&s);
   if (draining_ && open_ == 0)
     post([this] { end_if_settled(); });
@@ -192,7 +192,7 @@ void worker::ask(reply_address from, node_request request) {
   if (std::holds_alternative<delay_request>(request))
     return remind(id);
   if (auto* blocking = std::get_if<blocking_request>(&request); blocking != nullptr && from.to != nullptr)
-    return desk_.run(*static_cast<client_socket*>(from.to), id, std::move(*blocking));
+    return poller_.run(*static_cast<client_socket*>(from.to), id, std::move(*blocking));
   ask_node(env_, backend_, std::move(request), [sink = inbox_, id](client_reply reply) {
     reply.id = id;
     sink->deliver({std::move(reply)});
@@ -235,8 +235,8 @@ void worker::on_arrived() {
 
 void worker::pass_reply(client_reply&& reply) {
   auto index = static_cast<uint32_t>(reply.id);
-  if (index == blocking_desk::own_slot)
-    return desk_.on_reply(std::move(reply));
+  if (index == blocking_adapter::own_slot)
+    return poller_.on_reply(std::move(reply));
   auto generation = static_cast<uint32_t>(reply.id >> 32);
   if (index >= slots_.size() || slots_[index].from.to == nullptr || slots_[index].generation != generation)
     return;

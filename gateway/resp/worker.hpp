@@ -6,10 +6,10 @@
 
 #include "gateway/client_thread.hpp"
 #include "gateway/connection/connection.hpp"
-#include "gateway/resp/blocking_desk.hpp"
+#include "gateway/resp/blocking_adapter.hpp"
+#include "gateway/resp/key_tracker.hpp"
 #include "gateway/resp/open_sockets.hpp"
 #include "gateway/resp/operator_seats.hpp"
-#include "gateway/resp/tracking_desk.hpp"
 #include "gateway/resp/window.hpp"
 
 #include <boost/asio/io_context.hpp>
@@ -90,8 +90,8 @@ public:
   /// A connection has been closed; its session may live on until its requests are answered.
   void closed(client_socket& s);
   void on_arrived();
-  blocking_desk& desk() { return desk_; }
-  tracking_desk& tracking() { return tracking_; }
+  blocking_adapter& poller() { return poller_; }
+  key_tracker& tracking() { return tracking_; }
   /// Adds a request that has its id to the next batch.
   void send(client_request&& request);
   /// Passes a reply to its connection in a later turn.
@@ -111,7 +111,7 @@ public:
   bool track_key(uint64_t client, std::string_view key, bool on) override {
     return tracking_.track_key(client, key, on);
   }
-  size_t window() const override { return window_of(in_flight_ - desk_.size(), refusing); }
+  size_t window() const override { return window_of(in_flight_ - poller_.size(), refusing); }
 
   size_t refusing = 0; ///< Its sessions that are behind, and have refused commands lately.
 
@@ -155,8 +155,8 @@ private:
   std::vector<uint64_t> reminders_; // The ids of the replies that are due then.
   operator_seats seats_{clock_, loop_, [this](client_socket& s) { send_away(s); }};
   std::shared_ptr<inbox> inbox_ = std::make_shared<inbox>(*this);
-  blocking_desk desk_{*this};
-  tracking_desk tracking_{*this};
+  blocking_adapter poller_{*this};
+  key_tracker tracking_{*this};
   bool draining_ = false;
   size_t open_ = 0; // Connections.
   open_sockets sockets_;

@@ -52,7 +52,7 @@ void worker::unblock_client(uint64_t id, const commands::reply& last) {
   post([this, id, last] {
     for (const auto& [s, owned] : sessions_)
       if (s->info().id == id && s->blocked())
-        desk_.unblock(*s, last);
+        poller_.unblock(*s, last);
   });
 }
 
@@ -114,7 +114,7 @@ void worker::close_after(std::chrono::milliseconds grace) {
 
 void worker::end_if_settled() {
   auto has_pops = [](const auto& session) { return session.first->holds_pops(); };
-  if (draining_ && open_ == 0 && desk_.is_settled() && std::none_of(sessions_.begin(), sessions_.end(), has_pops))
+  if (draining_ && open_ == 0 && poller_.is_settled() && std::none_of(sessions_.begin(), sessions_.end(), has_pops))
     end();
 }
 
@@ -124,7 +124,7 @@ void worker::end() {
   inbox_->detach();
   grace_timer_.cancel();
   reminder_timer_.cancel();
-  desk_.stop();
+  poller_.stop();
   tracking_.stop();
   end_.set_value(); // This object may go now.
 }

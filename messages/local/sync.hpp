@@ -50,7 +50,7 @@ struct shard_report {
 };
 
 /// Handoff -> replica, after a plan.
-struct births {
+struct bootstraps {
   std::vector<vnode_id> vnodes;
 };
 struct settlement {

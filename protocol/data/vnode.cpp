@@ -10,8 +10,8 @@ namespace crema::protocol {
 
 namespace {
 
-/// When the remains of an object may be removed at the earliest; nothing: it leaves none. A value that expires later
-/// than timestamps reach stays.
+/// When the tombstones or expired values of an object may be removed at the earliest; nothing: it leaves none. A value
+/// that expires later than timestamps reach stays.
 std::optional<timestamp> due_at(timestamp written, expiry_ms expires_at) {
   constexpr auto last_ms = to_micros(UINT64_MAX) / 1000;
   if (expires_at == 0 || expires_at > last_ms)
@@ -23,27 +23,28 @@ std::optional<timestamp> due_of(const lww_view& x) {
   return x.tombstone ? std::optional{x.time} : due_at(x.time, x.expires_at);
 }
 
-/// Notes when the remains of an object may be looked at. Each sibling expires for itself. Without siblings: at any time
-/// (0), as soon as the clock covers what it says was replaced.
-void bury_remains(vnode_id id, conflict_rule rule, std::string_view key, std::string_view object, vnode_sink& sink) {
+/// Notes when the tombstones or expired values of an object may be looked at. Each sibling expires for itself. Without
+/// siblings: at any time (0), as soon as the clock covers what it says was replaced.
+void add_tombstone_due(vnode_id id, conflict_rule rule, std::string_view key, std::string_view object,
+                       vnode_sink& sink) {
   if (rule == conflict_rule::lww) {
     auto x = skim_lww(object);
     if (auto due = x ? due_of(*x) : std::nullopt)
-      sink.bury(id, *due, key);
+      sink.add_due(id, *due, key);
     if (x && !x->past.empty())
-      sink.bury_past(id, newest_of_past(x->past), key);
+      sink.add_due_past(id, newest_of_past(x->past), key);
     return;
   }
   auto x = view_siblings(object);
   if (!x)
     return;
   if (!x->past.empty())
-    sink.bury_past(id, newest_of_past(x->past), key);
+    sink.add_due_past(id, newest_of_past(x->past), key);
   if (x->siblings.empty())
-    sink.bury(id, 0, key);
+    sink.add_due(id, 0, key);
   for (const auto& s : x->siblings)
     if (auto due = due_at(s.time, s.expires_at))
-      sink.bury(id, *due, key);
+      sink.add_due(id, *due, key);
 }
 
 /// What a write in a siblings bucket says it replaces. A client may hand in any context: of our own writes it can have
@@ -144,7 +145,7 @@ bool vnode::apply(const dot& id, std::string_view key, std::string_view delta, v
 void vnode::enter(const dot& id, std::string_view key, std::string_view delta, vnode_sink& sink) {
   sink.merge(id_, key, delta);
   sink.log(id_, id, key);
-  bury_remains(id_, rule_, key, delta, sink);
+  add_tombstone_due(id_, rule_, key, delta, sink);
   clock_.add(id);
 }
 
@@ -193,7 +194,7 @@ size_t vnode::apply_page(const key_page& page, vnode_sink& sink) {
     }
   if (!operand->empty() && !planted(bug::clock_ahead)) {
     sink.merge(id_, page.key, *operand);
-    bury_remains(id_, rule_, page.key, *operand, sink);
+    add_tombstone_due(id_, rule_, page.key, *operand, sink);
   }
   return planted(bug::clock_skipped) ? page.dots.size() : added;
 }
@@ -215,7 +216,7 @@ bool vnode::adopt(std::string_view key, std::string_view object, vnode_sink& sin
   if (!digest(object) || object.empty())
     return false;
   sink.replace(id_, key, object);
-  bury_remains(id_, rule_, key, object, sink);
+  add_tombstone_due(id_, rule_, key, object, sink);
   return true;
 }
 
@@ -251,7 +252,7 @@ cleanup vnode::clean(std::string_view stored, timestamp due, timestamp horizon, 
       result.replace = without_past(stored);
       x = decode_lww(*result.replace);
     }
-    // Another write has won meanwhile; if it leaves remains, it has a grave of its own.
+    // Another write has won meanwhile; if it leaves a tombstone, it has a due entry of its own.
     result.settled = !x || due_of(*x) != due;
     auto gone = x && (x->tombstone || expired(x->expires_at, expired_ms));
     if (result.settled || !gone || x->time > horizon || !clock_.contains(x->id))
@@ -274,7 +275,7 @@ cleanup vnode::clean(std::string_view stored, timestamp due, timestamp horizon, 
   strip(*x, clock_);
   result.erase = x->empty();
   result.expired = had_values && x->siblings.empty();
-  // Not yet: a value that this grave is for, and an object without values that says of unknown dots that they were
+  // Not yet: a value that this due entry is for, and an object without values that says of unknown dots that they were
   // replaced.
   result.settled = result.erase || (!x->siblings.empty() && (x->past.empty() || due != past_due) &&
                                     std::none_of(x->siblings.begin(), x->siblings.end(), [due](const sibling& s) {
@@ -307,7 +308,7 @@ bool vnode::empty_expired(std::string_view key, std::string_view stored, uint64_
   }
   if (has_changed) {
     sink.replace(id_, key, object);
-    bury_remains(id_, rule_, key, object, sink);
+    add_tombstone_due(id_, rule_, key, object, sink);
   }
   return has_changed;
 }

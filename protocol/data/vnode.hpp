@@ -28,11 +28,11 @@ public:
   virtual void replace(vnode_id vnode, std::string_view key, std::string_view object) = 0;
   /// Remembers which key `d` wrote, until the dot is stable. On restart the clock is read back from here.
   virtual void log(vnode_id vnode, const dot& d, std::string_view key) = 0;
-  /// Remembers that `key` may hold nothing but remains from `due` on: a tombstone, an expired value, the context of a
+  /// Remembers that `key` may hold nothing live from `due` on: a tombstone, an expired value, the context of a
   /// removed key.
-  virtual void bury(vnode_id vnode, timestamp due, std::string_view key) = 0;
+  virtual void add_due(vnode_id vnode, timestamp due, std::string_view key) = 0;
   /// The same of a value with a past. There is no hurry: it costs some bytes until then.
-  virtual void bury_past(vnode_id vnode, timestamp due, std::string_view key) { bury(vnode, due, key); }
+  virtual void add_due_past(vnode_id vnode, timestamp due, std::string_view key) { add_due(vnode, due, key); }
 };
 
 /// One new write, before it has a dot.
@@ -56,11 +56,11 @@ struct key_page {
   std::vector<dot> dots;
 };
 
-/// What a look at a key whose remains were buried came to.
+/// The result of examining a key whose due entry has come up.
 struct cleanup {
   bool erase = false;                 ///< The key holds nothing that any read or late write needs: remove it.
   std::optional<std::string> replace; ///< Else, if set: put this in its place.
-  bool settled = false;               ///< The grave has served its purpose: unbury it.
+  bool settled = false;               ///< The due entry has served its purpose: remove it.
   bool past_stays = false;            ///< Else, if set: only a past is left that is still of use.
   bool expired = false;               ///< The last value of the key is removed because it has expired.
 };
@@ -117,7 +117,7 @@ public:
   std::optional<std::string> joined(std::string_view mine, std::string_view theirs, const dot_clock& their_clock) const;
   void take_clock(const dot_clock& their_clock) { clock_.join(their_clock); }
 
-  /// What may go of the stored bytes of a key for which bury() was called with `due` (docs/internals/eventual.md,
+  /// What may go of the stored bytes of a key for which add_due() was called with `due` (docs/internals/eventual.md,
   /// "Deletes").
   /// @param horizon every dot with a time up to this one is known to all owners, and none such can still turn up.
   /// @param expired_ms values that expire at or before this are expired for every node.

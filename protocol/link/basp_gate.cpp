@@ -66,7 +66,7 @@ std::optional<uint32_t> basp_gate::begin(std::string_view header) {
   auto high = in.be16();
   auto size = uint32_t{high} << 16 | in.be16();
   auto data = in.be64(), source = in.be64(), target = in.be64();
-  if (!in.finished() || size > (known_ ? peer_bytes_max : stranger_bytes_max))
+  if (!in.finished() || size > (known_ ? peer_bytes_max : unauthenticated_bytes_max))
     return std::nullopt;
   auto is_plain = operation_ == direct_message && flags_ == 0 && data == plain_message_id;
   plain_message_ = is_plain ? std::optional{actors{source, target}} : std::nullopt;
@@ -74,9 +74,9 @@ std::optional<uint32_t> basp_gate::begin(std::string_view header) {
   auto valid = [&] {
     switch (operation_) {
     case server_handshake:
-      return data != 0 && size >= handshake_bytes_min && size <= stranger_bytes_max;
+      return data != 0 && size >= handshake_bytes_min && size <= unauthenticated_bytes_max;
     case client_handshake:
-      return source == 0 && target == 0 && size >= handshake_bytes_min && size <= stranger_bytes_max;
+      return source == 0 && target == 0 && size >= handshake_bytes_min && size <= unauthenticated_bytes_max;
     case direct_message:
     case routed_message:
       return target != 0 && size > 0;
@@ -134,7 +134,7 @@ basp_gate::verdict basp_gate::judge_greeting(std::string_view payload) {
   return verdict::pass;
 }
 
-/// Of those two that are meant for strangers all fields are numbers and strings, whose lengths CAF checks.
+/// Of those two that are meant for unauthenticated peers all fields are numbers and strings, whose lengths CAF checks.
 basp_gate::verdict basp_gate::judge_message(std::string_view payload) {
   byte_reader in{payload};
   auto direct = flags_ == 0 && in.varint() == 0; // To an actor by its number, and through no others.

@@ -1,6 +1,6 @@
 // What may reach CAF of a connection between nodes. CAF decodes whatever it is sent: it allocates what a length says,
-// and follows nested values until the stack ends. So a stranger gets nothing to CAF but the few frames that make a
-// link, and these are looked at byte by byte. Once the peer is known, headers are checked and nothing else.
+// and follows nested values until the stack ends. So an unauthenticated peer gets nothing to CAF but the few frames
+// that make a link, and these are looked at byte by byte. Once the peer is known, headers are checked and nothing else.
 //
 // A frame of BASP, the protocol of CAF 0.17: a header of 32 bytes, then as many bytes as it says.
 #pragma once
@@ -18,12 +18,13 @@ public:
   enum class side : uint8_t { dialled, accepted };
   enum class verdict : uint8_t {
     pass,
-    skip,  ///< Well-formed, but no business of a stranger's. Also what CAF itself says when it meets a node.
+    skip,  ///< Well-formed, but no business of an unauthenticated peer's. Also what CAF itself says when it meets a
+           ///< node.
     close, ///< The connection.
   };
   static constexpr size_t header_bytes = 32;
   static constexpr size_t id_bytes = 32; ///< Of a node id as CAF sends it.
-  static constexpr uint32_t stranger_bytes_max = 64 * 1024;
+  static constexpr uint32_t unauthenticated_bytes_max = 64 * 1024;
   /// A node that is refused says hello again and again, but not for ever on one connection: CAF remembers who did.
   static constexpr size_t words_max = 1000;
 

@@ -104,7 +104,7 @@ void write_roles(byte_writer& out, const std::map<vnode_id, strong::partition_ro
     out.be16(vnode.bucket);
     out.be16(vnode.partition);
     out.varint(x.since);
-    out.varint(x.reign);
+    out.varint(x.term);
     out.varint(to_index(x.primary));
     write_nodes(out, x.in_sync);
     write_nodes(out, x.deposed);
@@ -141,7 +141,7 @@ void read_roles(byte_reader& in, ring& ring) {
     vnode.partition = in.be16();
     auto& x = ring.roles[vnode];
     x.since = in.varint();
-    x.reign = in.varint();
+    x.term = in.varint();
     x.primary = static_cast<node_id>(in.varint());
     read_nodes(in, x.in_sync);
     read_nodes(in, x.deposed);

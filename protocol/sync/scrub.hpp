@@ -16,12 +16,12 @@ namespace crema::protocol {
 
 /// Hashes of what a key holds, values included; 0: nothing.
 struct content_hashes {
-  uint64_t visible = 0; ///< Without remains: in health the same on all owners that know the same writes.
+  uint64_t visible = 0; ///< Without tombstones: in health the same on all owners that know the same writes.
   uint64_t held = 0;    ///< With them, but without what is only told to be replaced (`seen`), which clocks strip.
 };
 
 /// @param stored as in the store; bytes that do not decode are content as well, which nobody else has.
-/// @param expires_ms values that expire at or before this count as remains.
+/// @param expires_ms values that expire at or before this count as deleted.
 content_hashes hash_content(conflict_rule rule, std::string_view stored, uint64_t expires_ms);
 
 /// Of the visible content of many keys, added in key order.

@@ -150,7 +150,7 @@ bool sync_planner::waits_for_resume(vnode_id vnode) const {
 bool sync_planner::plan_incomplete(own_vnode& v, sync_plan& out) {
   std::vector<node_id> sources, incomplete, copies;
   std::set<node_id> unsure;
-  bool born = false; // With one that told so.
+  bool bootstrapped = false; // With one that told so.
   for (auto owner : holders_of(v.note.id)) {
     const auto* note = owner == self_ ? &v.note : note_of_linked(owner, v.note.id);
     if (note == nullptr || note->role != vnode_role::owner)
@@ -165,24 +165,24 @@ bool sync_planner::plan_incomplete(own_vnode& v, sync_plan& out) {
       copies.push_back(owner);
     if (note->state == vnode_state::unsure)
       unsure.insert(owner);
-    born |= note->complete() && note->born_with_you;
+    bootstrapped |= note->complete() && note->bootstrapped_with_you;
   }
   auto owners = owners_of(v.note.id);
   auto left = static_cast<size_t>(std::count_if(owners.begin(), owners.end(), [&](auto o) { return !is_gone(o); }));
   auto away = left - std::min(left, incomplete.size());
-  if ((born && v.note.state == vnode_state::unsure && owns(self_, v.note.id)) ||
+  if ((bootstrapped && v.note.state == vnode_state::unsure && owns(self_, v.note.id)) ||
       (sources.empty() && is_orphaned(*ring_, v.note.id)))
-    out.births.push_back({v.note.id});
+    out.bootstraps.push_back({v.note.id});
   else if (!sources.empty() && waits_for_resume(v.note.id))
     return false;
   else if (!sources.empty())
     out.refills.push_back({v.note.id, sources[v.turn(sources.size())], false});
   else if (v.note.state == vnode_state::unsure && unsure.count(self_) > 0 &&
-           unsure.size() >= needed_for_birth(v.note.id) &&
+           unsure.size() >= needed_for_bootstrap(v.note.id) &&
            !may_be_missed(incomplete, away, most_acknowledged(v.note.id))) {
-    out.births.push_back({v.note.id});
-    if (!v.born_with) // Else it is being born.
-      v.born_with = std::move(unsure);
+    out.bootstraps.push_back({v.note.id});
+    if (!v.bootstrapped_with) // Else it is being bootstrapped.
+      v.bootstrapped_with = std::move(unsure);
   } else if (!copies.empty() && all_closed(v)) {
     out.refills.push_back({v.note.id, copies[v.turn(copies.size())], false});
   }
@@ -196,7 +196,7 @@ size_t sync_planner::most_acknowledged(vnode_id vnode) const {
 
 /// How many owners must be unsure before the vnode may begin with what they have. Never below a majority, and never
 /// below W: whoever lost fewer disks than that has lost nothing that was acknowledged, and must find it again.
-uint32_t sync_planner::needed_for_birth(vnode_id vnode) const {
+uint32_t sync_planner::needed_for_bootstrap(vnode_id vnode) const {
   return std::max(static_cast<uint32_t>(owners_of(vnode).size() / 2 + 1), w_of(vnode));
 }
 

@@ -14,9 +14,9 @@ void sync_planner::on_ring(ring_ptr ring) {
   auto before = std::exchange(ring_, std::move(ring));
   for (auto& [id, v] : own_) {
     dirty_.insert(id);
-    if (v.born_with)
-      for (auto b = v.born_with->begin(); b != v.born_with->end();)
-        b = owns(*b, id) ? std::next(b) : v.born_with->erase(b);
+    if (v.bootstrapped_with)
+      for (auto b = v.bootstrapped_with->begin(); b != v.bootstrapped_with->end();)
+        b = owns(*b, id) ? std::next(b) : v.bootstrapped_with->erase(b);
     // What others had before they knew of this may not be all that a quorum of the owners acknowledged.
     if (v.asked && ring_->since_of(id.partition) > before->since_of(id.partition))
       v.asked = asked_;
@@ -109,10 +109,10 @@ void sync_planner::set_own(vnode_note note, vnode_facts facts) {
   auto& v = own_[id];
   v.note = std::move(note);
   v.facts = facts;
-  if (facts.has_graves)
-    with_graves_.insert(id);
+  if (facts.has_due_entries)
+    with_due_entries_.insert(id);
   else
-    with_graves_.erase(id);
+    with_due_entries_.erase(id);
   if (v.note.role == vnode_role::owner && v.note.clock.has_gaps())
     with_gaps_.insert(id);
   else
@@ -128,7 +128,7 @@ void sync_planner::set_own(vnode_note note, vnode_facts facts) {
 
 void sync_planner::remove_own(vnode_id vnode) {
   own_.erase(vnode);
-  with_graves_.erase(vnode);
+  with_due_entries_.erase(vnode);
   with_gaps_.erase(vnode);
   changed(vnode);
 }
@@ -161,11 +161,11 @@ void sync_planner::begin_mirror(node_id peer, uint64_t incarnation) {
   for (auto& [id, v] : own_) {
     v.waiting.reset();
     v.missing.reset();
-    if (!v.born_with)
+    if (!v.bootstrapped_with)
       continue;
     if (restarted)
-      v.born_with->erase(peer);
-    else if (v.born_with->count(peer) > 0)
+      v.bootstrapped_with->erase(peer);
+    else if (v.bootstrapped_with->count(peer) > 0)
       p.news.insert(id);
   }
 }
@@ -178,8 +178,9 @@ void sync_planner::set_peer(node_id peer, vnode_note note) {
     p.news.insert(id); // It has to learn what we have before it can drop its own.
   if (auto own = own_.find(id); own != own_.end()) {
     dirty_.insert(id);
-    if (own->second.born_with && note.complete())
-      own->second.born_with->erase(peer); // It has begun as well. If it is new once more, it lacks what came since.
+    if (own->second.bootstrapped_with && note.complete())
+      own->second.bootstrapped_with->erase(
+          peer); // It has begun as well. If it is new once more, it lacks what came since.
   }
   p.mirror[id] = std::move(note);
 }
@@ -303,7 +304,7 @@ sync_plan sync_planner::plan(std::chrono::nanoseconds now) {
   auto all = floor();
   out.expired_ms = all ? all->wall_ms : 0;
   auto look_at = dirty_;
-  look_at.insert(with_graves_.begin(), with_graves_.end());
+  look_at.insert(with_due_entries_.begin(), with_due_entries_.end());
   look_at.insert(with_gaps_.begin(), with_gaps_.end());
   for (auto id : look_at) {
     auto found = own_.find(id);
@@ -338,7 +339,8 @@ sync_plan sync_planner::plan(std::chrono::nanoseconds now) {
 /// Only who has spoken over this link is known to be the process that it was.
 vnode_note sync_planner::note_for(node_id peer, const peer_state& p, const own_vnode& v) const {
   auto note = v.note;
-  note.born_with_you = p.heard && note.complete() && v.born_with && v.born_with->count(peer) > 0;
+  note.bootstrapped_with_you =
+      p.heard && note.complete() && v.bootstrapped_with && v.bootstrapped_with->count(peer) > 0;
   return note;
 }
 

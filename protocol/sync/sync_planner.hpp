@@ -26,7 +26,7 @@ struct vnode_note {
   vnode_state state = vnode_state::unsure;
   dot_clock clock;
   /// Of a complete owner, told to one peer: it began when both of them were unsure, and the peer has been up since.
-  bool born_with_you = false;
+  bool bootstrapped_with_you = false;
   /// An owner that makes a copy of another beside it, which may have what no clock tells.
   bool copying = false;
 
@@ -39,7 +39,7 @@ struct vnode_note {
 
 /// What only its own node knows of a vnode.
 struct vnode_facts {
-  bool has_graves = false;
+  bool has_due_entries = false;
   /// Temporary: too old or too large to wait for owners that are away.
   bool overdue = false;
   /// The log is as long as it may be for owners that are away: they will be refilled.
@@ -95,7 +95,7 @@ struct opening_task {
   uint64_t epoch = 0; ///< And ring::since of its partition.
 };
 /// No owner in reach is complete, and none that might know more has to be waited for: begin with what there is.
-struct birth_task {
+struct bootstrap_task {
   vnode_id vnode;
 };
 /// Every owner has `covered` on disk (`early`: every owner that is up): drop the temporary vnode if it holds no more.
@@ -122,7 +122,7 @@ struct closing_task {
 struct sync_plan {
   std::vector<catch_up_task> catch_ups;
   std::vector<refill_task> refills;
-  std::vector<birth_task> births;
+  std::vector<bootstrap_task> bootstraps;
   std::vector<opening_task> openings;
   std::vector<drop_task> drops;
   std::vector<settle_task> settles;
@@ -231,7 +231,7 @@ public:
   uint64_t only_on_fallbacks() const;
   /// Own vnodes that are not complete.
   size_t incomplete() const;
-  /// Those of them that no owner serves yet, although enough owners are linked for their birth: soon one will.
+  /// Those of them that no owner serves yet, although enough owners are linked for their bootstrap: soon one will.
   size_t beginning() const;
   /// What this node has on disk.
   using clocks = std::map<vnode_id, dot_clock>;
@@ -289,7 +289,7 @@ private:
     /// Whose turn it is of so many. The load is spread, and not by the remainder that shards go by; who failed is not
     /// next.
     size_t turn(size_t of) const { return ((note.id.partition * 0x9E3779B1U >> 16) + failures) % of; }
-    std::optional<std::set<node_id>> born_with; // Who was unsure then, and has been up since.
+    std::optional<std::set<node_id>> bootstrapped_with; // Who was unsure then, and has been up since.
     std::set<node_id> behind;                   // Found to lack what these have trimmed.
     std::optional<uint64_t> asked;              // When the copy was whole.
     /// Of an owner that has to meet the others although it is complete (docs/internals/membership.md, rule R3).
@@ -352,7 +352,7 @@ private:
   std::optional<dot_clock> known_to_all_that_are_up(const own_vnode& v) const;
   dot_clock known_anywhere(const own_vnode& v) const;
   void note_difference(own_vnode& v, std::chrono::nanoseconds now) const;
-  uint32_t needed_for_birth(vnode_id vnode) const;
+  uint32_t needed_for_bootstrap(vnode_id vnode) const;
   bool may_be_missed(const std::vector<node_id>& here, size_t away, size_t w) const;
   bool is_new_member(node_id node) const;
   const known_directories& known_by(node_id node) const;
@@ -389,7 +389,7 @@ private:
   uint64_t latest_ms_ = 0;
   uint64_t asked_ = 0;
   std::set<vnode_id> dirty_; // Something changed, or a task is not done.
-  std::set<vnode_id> with_graves_;
+  std::set<vnode_id> with_due_entries_;
   std::set<vnode_id> with_gaps_;
   std::set<node_id> exhausted_;
 };

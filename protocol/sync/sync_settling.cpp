@@ -1,4 +1,4 @@
-// What all owners have: logs and remains that may go, and temporary vnodes that have served their purpose.
+// What all owners have: logs and tombstones that may go, and temporary vnodes that have served their purpose.
 #include "protocol/sync/sync_planner.hpp"
 
 #include "protocol/planted.hpp"
@@ -79,7 +79,7 @@ void sync_planner::plan_settling(own_vnode& v, const std::optional<times>& all, 
     return;
   auto told = v.horizon;
   // Whoever asks a temporary vnode must not be shown what owners have removed for good.
-  if (v.facts.has_graves && !temporary_somewhere(v.note.id)) {
+  if (v.facts.has_due_entries && !temporary_somewhere(v.note.id)) {
     // Two rounds, so that what was known when the times were read is stable by now. And two of these: an owner that had
     // not heard of a tombstone may have amended what it replaces. Nobody does when all have it, so that the next
     // round has the last of these amendments, and none comes back when the tombstone is gone.
@@ -91,7 +91,7 @@ void sync_planner::plan_settling(own_vnode& v, const std::optional<times>& all, 
     if (!v.waiting && all && all->latest > v.horizon) // Also if no time has passed since the first round.
       v.waiting = own_vnode::checkpoint{known_anywhere(v), all->latest};
   }
-  auto expired_ms = v.facts.has_graves && all ? all->wall_ms : v.expired_told;
+  auto expired_ms = v.facts.has_due_entries && all ? all->wall_ms : v.expired_told;
   if (*now_stable == v.stable && v.horizon == told && expired_ms == v.expired_told)
     return;
   v.stable = std::move(*now_stable);

@@ -213,7 +213,7 @@ size_t sync_planner::beginning() const {
         return false;
       here += is_linked(owner) ? 1 : 0;
     }
-    return here >= needed_for_birth(id);
+    return here >= needed_for_bootstrap(id);
   }));
 }
 

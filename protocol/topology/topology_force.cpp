@@ -245,7 +245,7 @@ private:
     x.epoch = epoch;
     x.since.assign(x.owners.size(), epoch); // Who knows what was decided elsewhere meanwhile?
     for (auto& [vnode, roles] : x.roles) {
-      roles.since = roles.reign = epoch;
+      roles.since = roles.term = epoch;
       for (const auto& m : now_.members)
         roles.deposed.insert(m.id);
     }

@@ -27,7 +27,7 @@ bool is_gone(const ring& x, node_id node) {
 strong::partition_roles first_roles(const ring& now, vnode_id vnode) {
   auto owners = now.owners_of(vnode.partition, now.find_bucket(vnode.bucket)->n);
   strong::partition_roles roles;
-  roles.since = roles.reign = now.epoch + 1;
+  roles.since = roles.term = now.epoch + 1;
   roles.primary = owners.front();
   roles.in_sync = {owners.begin(), owners.end()};
   return roles;
@@ -243,7 +243,7 @@ std::string cure_of_stalled_change(const ring& now, const std::function<bool(nod
 std::optional<node_id> lost_last_copy(const ring& now, bucket_id bucket) {
   for (const auto& [vnode, x] : now.roles) {
     const auto* m = now.find(x.primary);
-    if (vnode.bucket == bucket && x.unsure() && x.in_sync.size() == 1 && m != nullptr && m->named > x.reign)
+    if (vnode.bucket == bucket && x.unsure() && x.in_sync.size() == 1 && m != nullptr && m->named > x.term)
       return x.primary;
   }
   return std::nullopt;

@@ -60,7 +60,7 @@ std::optional<node_id> lost_last_copy(const ring& now, bucket_id bucket);
 /// What that operator may do. @param name of the node.
 std::string cure_of_lost_copy(const ring& now, const std::string& name);
 
-/// Who takes the place of a silent primary, wherever it is one. @param agreed the nodes that gave their word against
+/// Who takes the place of a silent primary, wherever it is one. @param agreed the nodes that voted against
 /// it.
 roles_by_vnode roles_without(const ring& now, node_id silent, const std::set<node_id>& agreed);
 

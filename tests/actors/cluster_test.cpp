@@ -267,7 +267,7 @@ TEST(Cluster, ALaterWriteWinsThroughANodeWhoseClockIsBehind) {
   }
 }
 
-TEST(Cluster, ALaterWriteWinsOverOneThatItsOwnGiverHasNotSeen) {
+TEST(Cluster, ALaterWriteWinsOverOneThatItsOwnDotSourceHasNotSeen) {
   test_cluster c{3, buckets()};
   c.nodes[0].ahead = std::chrono::seconds{30};
   c.unlink(0, 2);
@@ -392,9 +392,9 @@ TEST(Cluster, WritesThatHaveBeenOnTheirWayForLongAreRefused) {
 
 TEST(Cluster, APeerOfAnotherClusterIsRefusedWithTheReason) {
   test_cluster c{3, buckets()};
-  auto stranger = c.nodes[1].handles.self;
-  stranger.cluster = "other";
-  auto answer = c.say_hello(0, stranger);
+  auto foreign = c.nodes[1].handles.self;
+  foreign.cluster = "other";
+  auto answer = c.say_hello(0, foreign);
   ASSERT_FALSE(answer);
   EXPECT_NE(c.log.str().find("n2 belongs to cluster \"other\""), std::string::npos);
 }

@@ -6,7 +6,7 @@ namespace crema::lease_table_test {
 namespace {
 
 // A primary that did not know yet that another one had been named read under a lease (`crema sim --seed 7157`): its
-// node had heard of the newer epoch, and said so in its beacons.
+// node had heard of the newer epoch, and said so in its lease requests.
 TEST(LeaseTable, SaysThatItKnowsWhatAllReplicasGoBy) {
   lease_table table;
   table.begin(node_id{0}, 1, 5, std::chrono::seconds{1}, 2, {});

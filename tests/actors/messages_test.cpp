@@ -133,7 +133,7 @@ TEST_F(Messages, OfStrongAndCausalBucketsTravelAsWell) {
   op.dot_replica = 300;
   op.dot_counter = 400;
   replica_batch x;
-  for (auto what : {replica_op::kind::run, replica_op::kind::look}) {
+  for (auto what : {replica_op::kind::run, replica_op::kind::follower_read}) {
     op.what = what;
     op.data = "commands";
     op.time = what == replica_op::kind::run ? 3 : 0;
@@ -190,7 +190,7 @@ TEST_F(Messages, AskForClocksOnlyThoseWhoKnowOfThem) {
   replica_batch x;
   x.ops.emplace_back().by_clock = true;
   EXPECT_EQ(fields(round_trip(system_, x).ops.at(0)), fields(x.ops[0]));
-  x.version = first_with_vouchers - 1;
+  x.version = first_with_witnesses - 1;
   EXPECT_FALSE(round_trip(system_, x).ops.at(0).by_clock);
   for (auto what : {replica_answer::kind::object, replica_answer::kind::outline, replica_answer::kind::digest}) {
     answer_batch y;

@@ -1,4 +1,4 @@
-// Remembers what leaves a request desk.
+// Remembers what leaves a request request table.
 #pragma once
 
 #include "actors/request/operation.hpp"
@@ -9,7 +9,7 @@
 
 namespace crema {
 
-struct recording_port final : desk_port {
+struct recording_port final : request_port {
   void send(node_id to, replica_op op) override { sent.emplace_back(to, std::move(op)); }
   void note_everywhere(vnode_id /*vnode*/, const dot& write) override { everywhere.push_back(write); }
   void reply(const std::shared_ptr<reply_sink>& /*sink*/, client_reply r) override { replies.push_back(std::move(r)); }

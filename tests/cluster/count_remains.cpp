@@ -1,5 +1,5 @@
 // What is left in the database of a node that does not run: prints, as JSON, how many objects, log entries and notes of
-// removed keys ("graves") its vnodes hold, and how many dots their clocks lack below some that they have.
+// removed keys ("due entries") its vnodes hold, and how many dots their clocks lack below some that they have.
 //
 //   count_remains DATABASE
 #include "storage/keys.hpp"
@@ -14,7 +14,7 @@ namespace {
 using namespace crema;
 
 struct remains {
-  size_t objects = 0, logged = 0, graves = 0, gaps = 0;
+  size_t objects = 0, logged = 0, due_entries = 0, gaps = 0;
 };
 
 std::string count(const storage::store& store, remains& found) {
@@ -29,7 +29,7 @@ std::string count(const storage::store& store, remains& found) {
     if (what.ok())
       what = store.scan_log(place, clock.ranges(), counting(found.logged));
     if (what.ok())
-      what = store.scan_graves(place, UINT64_MAX, counting(found.graves));
+      what = store.scan_due_entries(place, UINT64_MAX, counting(found.due_entries));
     if (!what.ok())
       return what.error;
     found.gaps += clock.gaps().size();
@@ -47,7 +47,7 @@ int main(int argc, char** argv) {
     std::cerr << "count_remains: " << error << "\n";
     return EXIT_FAILURE;
   }
-  std::cout << "{\"objects\": " << found.objects << ", \"logged\": " << found.logged << ", \"graves\": " << found.graves
-            << ", \"gaps\": " << found.gaps << "}\n";
+  std::cout << "{\"objects\": " << found.objects << ", \"logged\": " << found.logged
+            << ", \"graves\": " << found.due_entries << ", \"gaps\": " << found.gaps << "}\n";
   return EXIT_SUCCESS;
 }

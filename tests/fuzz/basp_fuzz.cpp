@@ -1,4 +1,4 @@
-// libFuzzer: whatever a stranger sends to the peer port, nothing of it reaches CAF but what makes a link.
+// libFuzzer: whatever an unauthenticated peer sends to the peer port, nothing of it reaches CAF but what makes a link.
 #include "protocol/link/basp_gate.hpp"
 
 #include <cstdint>

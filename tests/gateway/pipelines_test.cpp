@@ -40,7 +40,7 @@ TEST(StrongPipelines, CommandsOfOneSlotLeaveTogetherAndOthersBesideThem) {
   EXPECT_EQ(d.heard(), "");
   d.answer(0, said(numbers(1, 2)));
   EXPECT_EQ(under_way(d), "STRLEN a, STRLEN {a}x");
-  EXPECT_TRUE(d.port.open.at(0).request.only_looks);
+  EXPECT_TRUE(d.port.open.at(0).request.read_only);
   d.answer(0, said(numbers(4, 5)));
   EXPECT_EQ(d.heard(), ":1\r\n:2\r\n:3\r\n:4\r\n:5\r\n");
 }

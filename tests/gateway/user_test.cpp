@@ -198,10 +198,10 @@ TEST(Rights, ForScriptsAreCheckedCallByCall) {
 
 TEST(UserTable, HasAlwaysADefaultUser) {
   user_table fresh{{}};
-  ASSERT_TRUE(fresh.stranger());
-  EXPECT_TRUE(fresh.stranger()->may_do_everything());
+  ASSERT_TRUE(fresh.anonymous_user());
+  EXPECT_TRUE(fresh.anonymous_user()->may_do_everything());
   user_table locked{{{"default", "on #$y$x ~* &* +@all"}, {"app", "on nopass ~app:* +get"}}};
-  EXPECT_FALSE(locked.stranger()) << "somebody has broken its password, and nobody may be let in for that";
+  EXPECT_FALSE(locked.anonymous_user()) << "somebody has broken its password, and nobody may be let in for that";
   EXPECT_FALSE(locked.find("nobody"));
   EXPECT_FALSE(locked.find("app")->may_do_everything());
 }

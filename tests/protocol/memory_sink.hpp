@@ -12,7 +12,7 @@ namespace crema::protocol {
 struct memory_sink : vnode_sink {
   std::map<std::string, std::string, std::less<>> objects;
   std::map<dot, std::string> logged;
-  std::set<std::pair<timestamp, std::string>> buried;
+  std::set<std::pair<timestamp, std::string>> due_entries;
   size_t merges = 0;
   size_t malformed = 0; ///< Merges that a store could not have made.
 
@@ -27,7 +27,7 @@ struct memory_sink : vnode_sink {
   void replace(vnode_id, std::string_view key, std::string_view object) override { objects[std::string{key}] = object; }
   void log(vnode_id, const dot& d, std::string_view key) override { logged[d] = key; }
 
-  void bury(vnode_id, timestamp due, std::string_view key) override { buried.emplace(due, key); }
+  void add_due(vnode_id, timestamp due, std::string_view key) override { due_entries.emplace(due, key); }
 
   std::string_view stored(std::string_view key) const {
     auto at = objects.find(key);

@@ -667,12 +667,12 @@ TEST_F(SettledStores, AreFoundWithANoteOfAKeyThatIsGone) {
   put(0, 1, "c0-1");
   settled(0, {1}, clock({1}));
   auto batch = store->make_batch();
-  batch->bury(vnode(0), 0, "k"); // It may expire, or be removed, later.
-  batch->bury(vnode(0), from_micros(9'000'000), "gone");
+  batch->add_due(vnode(0), 0, "k"); // It may expire, or be removed, later.
+  batch->add_due(vnode(0), from_micros(9'000'000), "gone");
   ASSERT_TRUE(store->write(*batch).ok());
   EXPECT_EQ(leftovers(), 0U);
   batch->clear();
-  batch->bury(vnode(0), 0, "gone");
+  batch->add_due(vnode(0), 0, "gone");
   ASSERT_TRUE(store->write(*batch).ok());
   EXPECT_EQ(leftovers(), 1U);
 }
@@ -962,7 +962,7 @@ TEST_F(DroppedBuckets, AreFoundWithAnObjectOrANoteThatNoClockKnows) {
   EXPECT_EQ(left_over(), "n1 holds an object of key k of registers partition 0");
   auto batch = store->make_batch();
   batch->drop_vnode(vnode(0));
-  batch->bury(other_place(vnode(0)), from_micros(1), "k");
+  batch->add_due(other_place(vnode(0)), from_micros(1), "k");
   ASSERT_TRUE(store->write(*batch).ok());
   EXPECT_EQ(left_over(), "n1 holds a note of key k of registers partition 0");
 }

@@ -91,18 +91,18 @@ TEST_F(QueueLedger, ExcusesOneLossForEachPopOfThatKeyAtANodeThatCrashed) {
   EXPECT_EQ(broken_rule(), "no element is lost");
 }
 
-TEST_F(QueueLedger, NeverExcusesAnElementThatADeskHasDropped) {
+TEST_F(QueueLedger, NeverExcusesAnElementThatAPollerHasDropped) {
   ledger.crashed_pops = {{"a"}};
-  job.reached_desk = 1;
+  job.reached_poller = 1;
   EXPECT_EQ(broken_rule(), "no element is lost");
   job.popped = 1;
   EXPECT_EQ(broken_rule(), "");
 }
 
 TEST_F(QueueLedger, ExcusesAMissingPushBackOnlyByACrash) {
-  job.reached_desk = 1;
+  job.reached_poller = 1;
   EXPECT_EQ(broken_rule(), "no element is lost");
-  job.desk_crashed = true;
+  job.poller_crashed = true;
   EXPECT_EQ(broken_rule(), "");
   job.put_back = 1;
   EXPECT_EQ(broken_rule(), "no element is lost");

@@ -37,7 +37,7 @@ protected:
   }
   static vnode_id vnode(bucket_id bucket) { return {bucket, 0}; }
 
-  /// What the giver stored for counter `n` of replica 7.
+  /// What the dot source stored for counter `n` of replica 7.
   void named(bucket_id bucket, uint64_t n, const std::string& value, const protocol::dot_clock& replaces = {},
              protocol::expiry_ms expires_at = 0) {
     auto time = from_micros(1'000'000 + n);

@@ -95,7 +95,7 @@ struct strong_world : small_world {
   std::shared_ptr<std::string> ask(size_t node, const std::vector<std::string_view>& args) {
     client_request r;
     r.what = client_request::kind::run;
-    r.only_looks = commands::allows_follower_read(*commands::data_commands().find(args[0]));
+    r.read_only = commands::allows_follower_read(*commands::data_commands().find(args[0]));
     r.key = args[1];
     r.value = protocol::strong::encode_command(args);
     auto got = std::make_shared<std::string>();

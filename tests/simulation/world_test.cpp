@@ -70,7 +70,7 @@ protected:
   size_t ids_of(size_t node) const {
     std::set<replica_id> ids;
     for (const auto& [where, write] : w.writes())
-      if (write.giver == node)
+      if (write.dot_source == node)
         ids.insert(where.second.replica);
     return ids.size();
   }

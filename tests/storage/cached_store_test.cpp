@@ -37,9 +37,9 @@ public:
                   const std::function<bool(const dot&, std::string_view)>& visit) const override {
     return below_->scan_log(vnode, ranges, visit);
   }
-  status scan_graves_from(vnode_id vnode, const grave& first, timestamp until,
-                          const std::function<bool(timestamp, std::string_view)>& visit) const override {
-    return below_->scan_graves_from(vnode, first, until, visit);
+  status scan_due_entries_from(vnode_id vnode, const due_entry& first, timestamp until,
+                               const std::function<bool(timestamp, std::string_view)>& visit) const override {
+    return below_->scan_due_entries_from(vnode, first, until, visit);
   }
   clocks_result load_clocks() const override { return below_->load_clocks(); }
   records_result load_records() const override { return below_->load_records(); }

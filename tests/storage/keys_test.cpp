@@ -55,7 +55,7 @@ TEST(Keys, OfAVnodeLieBelowItsEndAndThoseOfTheNextOneDoNot) {
     auto end = vnode_end(sorted[i]);
     EXPECT_LT(data_key(sorted[i], longest), end);
     EXPECT_LT(log_key(sorted[i], {~0ULL, ~0ULL}), end);
-    EXPECT_LT(grave_key(sorted[i], ~timestamp{0}, longest), end);
+    EXPECT_LT(due_entry_key(sorted[i], ~timestamp{0}, longest), end);
     if (i + 1 < sorted.size()) {
       EXPECT_LE(end, vnode_prefix(sorted[i + 1]));
     }

@@ -252,7 +252,7 @@ TEST_F(RocksdbDamage, ADatabaseOfANewerFormatIsRefused) {
 
 TEST_F(RocksdbDamage, AMissingColumnFamilyIsRefusedAndNotMadeAnew) {
   auto path = flushed(10);
-  change(path, [](rocksdb::DB& db, const auto& families) { return db.DropColumnFamily(families[cf_graves]); });
+  change(path, [](rocksdb::DB& db, const auto& families) { return db.DropColumnFamily(families[cf_due]); });
   auto before = snapshot(path);
   expect_refused(path, "damaged");
   EXPECT_TRUE(snapshot(path) == before);

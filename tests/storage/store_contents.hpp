@@ -70,9 +70,9 @@ inline std::vector<std::pair<dot, std::string>> log_of(const store& s, vnode_id 
 }
 
 inline std::vector<std::pair<timestamp, std::string>>
-graves_of(const store& s, vnode_id vnode, timestamp until = std::numeric_limits<timestamp>::max()) {
+due_entries_of(const store& s, vnode_id vnode, timestamp until = std::numeric_limits<timestamp>::max()) {
   std::vector<std::pair<timestamp, std::string>> result;
-  auto what = s.scan_graves(vnode, until, [&](timestamp due, std::string_view key) {
+  auto what = s.scan_due_entries(vnode, until, [&](timestamp due, std::string_view key) {
     result.emplace_back(due, key);
     return true;
   });
@@ -88,11 +88,11 @@ struct contents {
   std::map<std::pair<vnode_id, replica_id>, std::vector<std::pair<dot, std::string>>> log;
   std::vector<std::pair<vnode_id, protocol::dot_clock>> clocks;
   std::map<std::string, std::optional<std::string>> meta;
-  std::map<vnode_id, std::vector<std::pair<timestamp, std::string>>> graves;
+  std::map<vnode_id, std::vector<std::pair<timestamp, std::string>>> due_entries;
   std::vector<std::pair<vnode_id, std::string>> records;
   friend bool operator==(const contents& a, const contents& b) {
-    return a.data == b.data && a.log == b.log && a.clocks == b.clocks && a.meta == b.meta && a.graves == b.graves &&
-           a.records == b.records;
+    return a.data == b.data && a.log == b.log && a.clocks == b.clocks && a.meta == b.meta &&
+           a.due_entries == b.due_entries && a.records == b.records;
   }
 };
 
@@ -103,7 +103,7 @@ inline contents contents_of(const store& s, const std::vector<vnode_id>& vnodes,
     result.data[vnode] = all_of(s, vnode);
     for (auto replica : replicas)
       result.log[{vnode, replica}] = log_of(s, vnode, {replica, 0, last_counter});
-    result.graves[vnode] = graves_of(s, vnode);
+    result.due_entries[vnode] = due_entries_of(s, vnode);
   }
   auto clocks = s.load_clocks();
   EXPECT_EQ(clocks.what.error, "");

@@ -72,9 +72,9 @@ void fill(const std::vector<write_batch*>& batches, const std::vector<vnode_id>&
     } else if (what < 12) {
       batch->erase(vnode, key);
     } else if (what < 13) {
-      batch->bury(vnode, due, key);
+      batch->add_due(vnode, due, key);
     } else if (what < 14) {
-      batch->unbury(vnode, due, key);
+      batch->remove_due(vnode, due, key);
     } else if (what < 15) {
       batch->save_record(vnode, key);
     } else {

@@ -298,19 +298,19 @@ TEST_P(Store, ReplacesAndErasesWithoutJoining) {
   EXPECT_EQ(value_of(store_->get(here, "b")), "again");
 }
 
-TEST_P(Store, VisitsGravesInTheOrderInWhichTheyAreDue) {
+TEST_P(Store, VisitsDueEntriesInTheOrderInWhichTheyAreDue) {
   ASSERT_TRUE(write([](write_batch& batch) {
-                batch.bury(here, 300, "c");
-                batch.bury(here, 255, "a");
-                batch.bury(here, 256, "b");
-                batch.bury({3, 5}, 1, "another vnode");
+                batch.add_due(here, 300, "c");
+                batch.add_due(here, 255, "a");
+                batch.add_due(here, 256, "b");
+                batch.add_due({3, 5}, 1, "another vnode");
               }).ok());
-  auto due = graves_of(*store_, here, 256);
+  auto due = due_entries_of(*store_, here, 256);
   ASSERT_EQ(due.size(), 2U);
   EXPECT_EQ(due[0], std::make_pair(timestamp{255}, std::string{"a"}));
   EXPECT_EQ(due[1], std::make_pair(timestamp{256}, std::string{"b"}));
-  ASSERT_TRUE(write([](write_batch& batch) { batch.unbury(here, 255, "a"); }).ok());
-  EXPECT_EQ(graves_of(*store_, here).size(), 2U);
+  ASSERT_TRUE(write([](write_batch& batch) { batch.remove_due(here, 255, "a"); }).ok());
+  EXPECT_EQ(due_entries_of(*store_, here).size(), 2U);
 }
 
 TEST_P(Store, KeepsNothingButTheRecordWhenAVnodeIsDropped) {
@@ -320,7 +320,7 @@ TEST_P(Store, KeepsNothingButTheRecordWhenAVnodeIsDropped) {
                 batch.merge(here, "k", lww(1, "v"));
                 batch.log(here, {7, 1}, "k");
                 batch.save_clock(here, clock);
-                batch.bury(here, 5, "k");
+                batch.add_due(here, 5, "k");
                 batch.save_record(here, "record");
                 batch.merge({3, 5}, "k", lww(1, "neighbour"));
                 batch.log({3, 5}, {7, 1}, "k");
@@ -331,7 +331,7 @@ TEST_P(Store, KeepsNothingButTheRecordWhenAVnodeIsDropped) {
               }).ok());
   reopen();
   EXPECT_TRUE(all_of(*store_, here).empty());
-  EXPECT_TRUE(graves_of(*store_, here).empty());
+  EXPECT_TRUE(due_entries_of(*store_, here).empty());
   EXPECT_TRUE(log_of(*store_, here, {7, 1, 9}).empty());
   EXPECT_EQ(log_of(*store_, here, {9, 1, 9}).size(), 1U);
   auto clocks = store_->load_clocks().clocks;
@@ -347,8 +347,8 @@ TEST_P(Store, KeepsNothingButTheRecordWhenAVnodeIsDropped) {
 void fill_to_both_ends(write_batch& batch, vnode_id vnode) {
   for (const auto& key : {std::string(1, '\0'), std::string{"k"}, std::string(key_bytes_max, '\xff')}) {
     batch.merge(vnode, key, lww(1, "value"));
-    batch.bury(vnode, 0, key);
-    batch.bury(vnode, std::numeric_limits<timestamp>::max(), key);
+    batch.add_due(vnode, 0, key);
+    batch.add_due(vnode, std::numeric_limits<timestamp>::max(), key);
   }
   protocol::dot_clock clock;
   for (auto d : {dot{1, 1}, dot{~0ULL, last_counter}}) {
@@ -360,7 +360,7 @@ void fill_to_both_ends(write_batch& batch, vnode_id vnode) {
 
 /// Entries of `data`, `graves` and `log`.
 std::vector<size_t> sizes(const store& s, vnode_id vnode) {
-  return {all_of(s, vnode).size(), graves_of(s, vnode).size(),
+  return {all_of(s, vnode).size(), due_entries_of(s, vnode).size(),
           log_of(s, vnode, {1, 0, last_counter}).size() + log_of(s, vnode, {~0ULL, 0, last_counter}).size()};
 }
 

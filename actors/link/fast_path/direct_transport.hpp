@@ -30,9 +30,10 @@ public:
   void on_broker_input() override { routes.forget(); }
   void on_resumed(const caf::resumable* actor) override { routes.has_run(actor); }
   void flush() override;
-  void dial_lane_link(const lane_link_end& here, node_id peer, const caf::actor& porter,
+  void dial_lane_link(const lane_link_end& here, node_id peer, const caf::actor& peer_admission,
                       std::function<caf::expected<open_connection>()> connect) override;
-  void grant_lane_link(const lane_link_end& here, const caf::actor& there, std::shared_ptr<lobby> strangers) override;
+  void grant_lane_link(const lane_link_end& here, const caf::actor& there,
+                       std::shared_ptr<pending_peers> pending) override;
 
   short_routes routes;
   std::map<caf::node_id, lane_socket*> own_links; ///< The connections of this lane, by peer.

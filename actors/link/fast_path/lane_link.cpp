@@ -3,7 +3,7 @@
 // it:
 //
 //   the end that dials                 the peer
-//        ── wanted ──────────────────▶ its porter starts the other end
+//        ── wanted ──────────────────▶ its admission actor starts the other end
 //        ◀─ granted, with a ticket ──
 //        ══ the ticket ══════════════▶ a new connection to the peer port; sends over it from now on
 //        ◀─ switched ────────────────
@@ -33,7 +33,7 @@ namespace {
 /// A link that does not stand by then is given up. One that stands gets a heartbeat as often: firewalls forget idle
 /// connections, and TCP finds a cut only while something is under way.
 constexpr std::chrono::seconds lane_check_interval{10};
-/// Between the first attempts of two lanes: a peer port takes few strangers at a time.
+/// Between the first attempts of two lanes: a peer port takes few unauthenticated peers at a time.
 constexpr std::chrono::milliseconds lane_stagger{10};
 constexpr std::chrono::milliseconds lane_backoff_first{250};
 constexpr uint32_t lane_backoff_doublings = 5;
@@ -50,7 +50,7 @@ using lane_link_self = caf::stateful_actor<lane_link_state, loop_actor>*;
 
 struct lane_attempt {
   node_id peer{};
-  caf::actor porter;
+  caf::actor peer_admission;
   std::function<caf::expected<open_connection>()> connect;
   uint32_t failures = 0; // In a row, before this one.
   std::string why{};     // Of the last of them.
@@ -145,7 +145,7 @@ void try_again(lane_link_self self, lane_attempt next, const std::string& why) {
 
 caf::behavior dialling_end(lane_link_self self, const lane_link_end& here, const lane_attempt& attempt) {
   begin_end(self, here);
-  watch_while_alive(self, attempt.porter);
+  watch_while_alive(self, attempt.peer_admission);
   self->set_down_handler([self, attempt](const caf::down_msg& down) {
     down.source == self->state.there ? try_again(self, attempt, "connection lost") : self->quit();
   });
@@ -156,7 +156,7 @@ caf::behavior dialling_end(lane_link_self self, const lane_link_end& here, const
         if (attempt.failures == 1) // Only now: had the peer itself gone, this actor would have ended.
           here.env->log->warn("lane {} shares the node's link to {} until it has its own again: {}", here.lane,
                               here.env->name_of(attempt.peer), attempt.why);
-        send_note(self, attempt.porter, lane_note::kind::wanted);
+        send_note(self, attempt.peer_admission, lane_note::kind::wanted);
         check_later(self);
       },
       [self, attempt](const lane_note& x) {
@@ -178,14 +178,14 @@ caf::behavior dialling_end(lane_link_self self, const lane_link_end& here, const
 
 /// Ends at any failure: the other end tells of it, and tries again.
 caf::behavior granting_end(lane_link_self self, const lane_link_end& here, const caf::actor& there,
-                           const std::shared_ptr<lobby>& strangers) {
+                           const std::shared_ptr<pending_peers>& pending) {
   auto& st = self->state;
   begin_end(self, here);
   st.there = there;
   self->monitor(there);
   self->set_down_handler([self](const caf::down_msg&) { self->quit(); });
-  st.ticket = strangers->give_ticket(self);
-  self->attach_functor([strangers, ticket = st.ticket] { strangers->take_ticket(ticket); });
+  st.ticket = pending->give_ticket(self);
+  self->attach_functor([pending, ticket = st.ticket] { pending->take_ticket(ticket); });
   send_note(self, there, lane_note::kind::granted);
   check_later(self);
   return {
@@ -200,14 +200,15 @@ caf::behavior granting_end(lane_link_self self, const lane_link_end& here, const
 
 } // namespace
 
-void direct_transport::dial_lane_link(const lane_link_end& here, node_id peer, const caf::actor& porter,
+void direct_transport::dial_lane_link(const lane_link_end& here, node_id peer, const caf::actor& peer_admission,
                                       std::function<caf::expected<open_connection>()> connect) {
-  spawn_on_loop(here.loop->system(), here.loop, dialling_end, here, lane_attempt{peer, porter, std::move(connect)});
+  spawn_on_loop(here.loop->system(), here.loop, dialling_end, here,
+                lane_attempt{peer, peer_admission, std::move(connect)});
 }
 
 void direct_transport::grant_lane_link(const lane_link_end& here, const caf::actor& there,
-                                       std::shared_ptr<lobby> strangers) {
-  spawn_on_loop(here.loop->system(), here.loop, granting_end, here, there, std::move(strangers));
+                                       std::shared_ptr<pending_peers> pending) {
+  spawn_on_loop(here.loop->system(), here.loop, granting_end, here, there, std::move(pending));
 }
 
 } // namespace crema

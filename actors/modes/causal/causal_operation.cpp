@@ -19,26 +19,27 @@ constexpr std::chrono::milliseconds heard_lately{5};
 
 } // namespace
 
-causal_operation::causal_operation(operation_room& room, ticket t, eventual_requests::counts& counts,
+causal_operation::causal_operation(operation_context& context, request_state t, eventual_requests::counts& counts,
                                    causal_requests::session_counts& sessions)
-    : eventual_operation(room, std::move(t), counts), sessions_(sessions), past_(std::move(request.seen.past)),
+    : eventual_operation(context, std::move(t), counts), sessions_(sessions), past_(std::move(request.seen.past)),
       latest_(request.seen.latest) {
   if (!writing())
     wanted_.absorb(request.seen.of_key);
   if (request.what == client_request::kind::get)
-    mark_.settled = room_.env->settled->get().until;
-  if (writing() && giver_may_be_silent())
-    look_for_giver();
+    mark_.settled = context_.env->settled->get().until;
+  if (writing() && dot_source_may_be_silent())
+    look_for_dot_source();
 }
 
 /// A node that is cut off counts as up for a while. A write that it is asked to name cannot go to another owner: it
 /// might happen twice.
-bool causal_operation::giver_may_be_silent() const {
-  auto giver = std::find_if(nodes_.begin(), nodes_.end(), [this](node_id x) { return room_.peers.reachable(x); });
-  if (giver == nodes_.end() || *giver == room_.env->self)
+bool causal_operation::dot_source_may_be_silent() const {
+  auto dot_source =
+      std::find_if(nodes_.begin(), nodes_.end(), [this](node_id x) { return context_.peers.reachable(x); });
+  if (dot_source == nodes_.end() || *dot_source == context_.env->self)
     return false;
-  auto heard = room_.peers[*giver].heard;
-  return !heard || room_.now - *heard > heard_lately;
+  auto heard = context_.peers[*dot_source].heard;
+  return !heard || context_.now - *heard > heard_lately;
 }
 
 void causal_operation::start() {
@@ -49,9 +50,9 @@ void causal_operation::start() {
     op.partition = partition;
     op.key = request.key;
     op.ttl_ms = request.seen.pause_ms;
-    for (auto node : room_.peers.owners_of(partition, bucket->n))
-      if (room_.peers.reachable(node) && room_.peers[node].version >= first_with_pauses)
-        room_.port.send(node, op);
+    for (auto node : context_.peers.owners_of(partition, bucket->n))
+      if (context_.peers.reachable(node) && context_.peers[node].version >= first_with_pauses)
+        context_.port.send(node, op);
   }
   eventual_operation::start();
 }
@@ -59,7 +60,7 @@ void causal_operation::start() {
 void causal_operation::prepare(replica_op& op) {
   if (op.what == replica_op::kind::put) {
     op.time = planted(bug::time_of_session_ignored) ? op.time : std::max(op.time, latest_);
-    op.link = std::exchange(link.name, 0); // Riders depend on the first attempt only.
+    op.link = std::exchange(link.name, 0); // Pipelined writes depend on the first attempt only.
     op.after = link.after;
     op.past = planted(bug::past_not_stored) ? std::string{}
                                             : protocol::join_pasts(past_, protocol::join_pasts(read_, shown_.encode()));
@@ -79,14 +80,14 @@ void causal_operation::on_read_answer(node_id from, replica_answer& answer) {
     behind_.insert(from);
   } else if (!refused) {
     fresh_ = fresh_ || answer.fresh;
-    mark_.moment = has_it_ ? operation_room::new_moment() : room_.moment; // Several answers share it with nobody.
+    mark_.moment = has_it_ ? operation_context::new_moment() : context_.moment; // Several answers share it with nobody.
     has_it_ = from;
     behind_.erase(from);
   }
   if (has_it_)
     for (auto stale : behind_)
       if (repaired_.insert(stale).second)
-        room_.port.repair({vnode(), request.key, stale, *has_it_, 0});
+        context_.port.repair({vnode(), request.key, stale, *has_it_, 0});
   eventual_operation::on_read_answer(from, answer);
 }
 
@@ -113,7 +114,7 @@ void causal_operation::reply_failed(errc why, const protocol::shortfall& missing
     write_unseen();
   sessions_.waits += tries_ == 0 ? 1 : 0;
   pause_ = 1U << std::min(tries_++, doublings_max);
-  room_.remind(*this);
+  context_.remind(*this);
 }
 
 /// A write reads what there is next time, and replaces what its session has seen of the key as well. But if the session
@@ -130,11 +131,11 @@ void causal_operation::write_unseen() {
 /// of the next chain's values.
 void causal_operation::on_reminder() {
   if (written_)
-    return link.chain != nullptr && ++lingered_ < link.chain->size() ? room_.remind(*this) : finish_write();
+    return link.chain != nullptr && ++lingered_ < link.chain->size() ? context_.remind(*this) : finish_write();
   if (pause_ == 0)
     return; // It reads.
   if (--pause_ > 0)
-    return room_.remind(*this);
+    return context_.remind(*this);
   repaired_.clear();
   read_again();
 }
@@ -162,7 +163,7 @@ void causal_operation::on_ring() {
 
 void causal_operation::count_wait() {
   if (tries_ > 0)
-    sessions_.waited += room_.now - began;
+    sessions_.waited += context_.now - began;
 }
 
 void causal_operation::reply_unseen() {
@@ -170,32 +171,32 @@ void causal_operation::reply_unseen() {
   ++sessions_.unseen;
   std::vector<node_id> others;
   std::vector<std::string> who;
-  for (auto node : room_.peers.owners_of(partition, bucket->n))
+  for (auto node : context_.peers.owners_of(partition, bucket->n))
     if (behind_.count(node) > 0)
-      who.push_back(room_.env->name_of(node) + " lacks it");
+      who.push_back(context_.env->name_of(node) + " lacks it");
     else
       others.push_back(node);
   if (auto missing = missing_nodes(std::move(others)); !missing.empty())
     who.push_back(std::move(missing));
-  room_.refuse(*this, errc::unseen,
-               fmt::format("waited {} ms for what this session has seen of the key ({}){}{}",
-                           room_.env->config.read_timeout.count(), in_words(wanted_.of_partition(vnode())),
-                           who.empty() ? "" : ": ", fmt::join(who, ", ")));
+  context_.refuse(*this, errc::unseen,
+                  fmt::format("waited {} ms for what this session has seen of the key ({}){}{}",
+                              context_.env->config.read_timeout.count(), in_words(wanted_.of_partition(vnode())),
+                              who.empty() ? "" : ": ", fmt::join(who, ", ")));
 }
 
 // -- Writing --------------------------------------------------------------------------------------------------------
 
-/// Only the replica behind which a rider was sent knows its dependencies.
+/// Only the replica behind which a pipelined write was sent knows its dependencies.
 void causal_operation::send_put(node_id to, timestamp after, bool any_time) {
-  if (link.after != 0 && to != room_.env->self)
-    return room_.withdraw(*this);
+  if (link.after != 0 && to != context_.env->self)
+    return context_.withdraw(*this);
   eventual_operation::send_put(to, after, any_time);
 }
 
 void causal_operation::on_answer(node_id from, replica_answer answer) {
   if (link.after != 0 && writing() && !answered) {
     if (answer.what != replica_answer::kind::given)
-      return room_.withdraw(*this);
+      return context_.withdraw(*this);
     link.after = 0;
     past_ = protocol::past_of(answer.data); // For a second round.
   }
@@ -216,15 +217,15 @@ void causal_operation::on_lost(node_id node) {
 bool causal_operation::is_everywhere() const {
   if (planted(bug::settled_by_two) && owners() > 2 && !others_may_answer())
     return true;
-  return all_have_it() && !is_outdated(room_.peers.ring());
+  return all_have_it() && !is_outdated(context_.peers.ring());
 }
 
 void causal_operation::look_who_has_it() {
   if (!writing())
     return;
   if (is_everywhere() && !std::exchange(mentioned_, true)) {
-    room_.env->settled->note_everywhere(vnode(), given());
-    room_.port.note_everywhere(vnode(), given());
+    context_.env->settled->note_everywhere(vnode(), given());
+    context_.port.note_everywhere(vnode(), given());
   }
   auto holds_up_chain = link.chain != nullptr && link.chain->next() != nullptr;
   if (written_ && (!others_may_answer() || holds_up_chain))
@@ -242,7 +243,7 @@ void causal_operation::finish(client_reply r) {
   }
   written_ = std::move(r);
   if (others_may_answer())
-    room_.remind(*this);
+    context_.remind(*this);
   // Else look_who_has_it() ends it: this is called in the middle of an answer.
 }
 
@@ -263,7 +264,7 @@ void causal_operation::reply_to_session(client_reply r) {
   r.latest = latest();
   r.past = std::move(read_);
   r.shown = shown_.encode();
-  room_.reply(*this, std::move(r));
+  context_.reply(*this, std::move(r));
 }
 
 void causal_operation::explain(explanation::fields& summary) const {
@@ -272,7 +273,7 @@ void causal_operation::explain(explanation::fields& summary) const {
     auto seen = wanted_.of_partition(vnode());
     summary.emplace_back("session_had_seen", std::to_string(seen.size()));
     summary.emplace_back("session_writes", in_words(seen));
-    summary.emplace_back("satisfied_by", has_it_ ? room_.env->name_of(*has_it_) : "nobody");
+    summary.emplace_back("satisfied_by", has_it_ ? context_.env->name_of(*has_it_) : "nobody");
     summary.emplace_back("tries", std::to_string(tries_ + 1));
   }
 }

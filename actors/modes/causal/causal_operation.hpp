@@ -21,7 +21,7 @@ namespace crema {
 
 class causal_operation final : public eventual_operation {
 public:
-  causal_operation(operation_room& room, ticket t, eventual_requests::counts& counts,
+  causal_operation(operation_context& context, request_state t, eventual_requests::counts& counts,
                    causal_requests::session_counts& sessions);
 
   void start() override;
@@ -43,7 +43,7 @@ private:
   void reply_failed(errc why, const protocol::shortfall& missing) override;
 
   vnode_id vnode() const { return {bucket->id, partition}; }
-  bool giver_may_be_silent() const;
+  bool dot_source_may_be_silent() const;
   void reply_to_session(client_reply r);
   void write_unseen();
   void reply_unseen();

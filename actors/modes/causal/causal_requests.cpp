@@ -4,8 +4,8 @@
 
 namespace crema {
 
-std::unique_ptr<operation> causal_requests::begin(ticket t) {
-  return std::make_unique<causal_operation>(room_, std::move(t), counts_, session_counts_);
+std::unique_ptr<operation> causal_requests::begin(request_state t) {
+  return std::make_unique<causal_operation>(context_, std::move(t), counts_, session_counts_);
 }
 
 void causal_requests::count(std::map<std::string, uint64_t>& counters) const {

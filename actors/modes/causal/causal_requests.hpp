@@ -9,7 +9,7 @@ class causal_requests final : public eventual_requests {
 public:
   using eventual_requests::eventual_requests;
 
-  std::unique_ptr<operation> begin(ticket t) override;
+  std::unique_ptr<operation> begin(request_state t) override;
   void count(std::map<std::string, uint64_t>& counters) const override;
 
   struct session_counts {

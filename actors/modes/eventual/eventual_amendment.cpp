@@ -28,14 +28,14 @@ void eventual_operation::amend(const std::string& object) {
   auto x = protocol::decode_lww(object);
   auto asked = protocol::strong::decode_request(request.value);
   if ((!x && !object.empty()) || !asked || asked->commands.size() != 1)
-    return room_.refuse(*this, errc::storage_failure, "a replica returned a malformed object");
-  if (auto old = room_.peers.older_than(first_with_amendments))
-    return room_.refuse(*this, errc::unknown_version,
-                        fmt::format("{} runs an older crema, which cannot read what this command writes: upgrade it "
-                                    "first",
-                                    room_.env->name_of(*old)));
+    return context_.refuse(*this, errc::storage_failure, "a replica returned a malformed object");
+  if (auto old = context_.peers.older_than(first_with_amendments))
+    return context_.refuse(*this, errc::unknown_version,
+                           fmt::format("{} runs an older crema, which cannot read what this command writes: upgrade it "
+                                       "first",
+                                       context_.env->name_of(*old)));
   one_key stored{x};
-  auto now_ms = room_.env->wall_ms();
+  auto now_ms = context_.env->wall_ms();
   commands::keyspace keys{stored, now_ms};
   reply_ = protocol::strong::encode(commands::run(asked->commands.front(), keys));
   auto changes = keys.take();

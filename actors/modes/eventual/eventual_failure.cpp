@@ -12,10 +12,10 @@ namespace crema {
 std::vector<node_id> eventual_operation::could_have_been_asked(const protocol::shortfall& missing) {
   std::vector<node_id> nodes{nodes_.begin(), nodes_.begin() + static_cast<ptrdiff_t>(owners_)};
   if (missing.changing)
-    nodes = room_.peers.ring().also_written(partition, *bucket);
+    nodes = context_.peers.ring().also_written(partition, *bucket);
   if (!bucket->sloppy || missing.owners)
     return nodes;
-  const auto& list = room_.peers.preference_list(partition, *bucket);
+  const auto& list = context_.peers.preference_list(partition, *bucket);
   for (auto node = list.begin() + static_cast<ptrdiff_t>(owners_); node != list.end(); ++node)
     if (std::find(nodes.begin(), nodes.end(), *node) == nodes.end()) // Else a former owner.
       nodes.push_back(*node);
@@ -29,18 +29,18 @@ std::string eventual_operation::missing_nodes(std::vector<node_id> nodes) const 
   std::string text;
   size_t count = 0;
   for (auto node : nodes) {
-    const auto& x = room_.peers[node];
+    const auto& x = context_.peers[node];
     auto asked = may_ask(node);
     auto at = index_of(node);
-    const auto* why = room_.peers.awaited().include(node) ? "not linked yet"
-                      : !x.usable                         ? "down"
-                      : lacks_room(node)                  ? "full"
-                      : x.overloaded()                    ? "overloaded"
-                      : asked && said_incomplete(at)      ? "incomplete"
-                      : asked && owes(at)                 ? "silent"
-                                                          : nullptr;
+    const auto* why = context_.peers.awaited().include(node) ? "not linked yet"
+                      : !x.usable                            ? "down"
+                      : lacks_room(node)                     ? "full"
+                      : x.overloaded()                       ? "overloaded"
+                      : asked && said_incomplete(at)         ? "incomplete"
+                      : asked && owes(at)                    ? "silent"
+                                                             : nullptr;
     if (why != nullptr && ++count <= named_max)
-      text += fmt::format("{}{} {}", text.empty() ? "" : ", ", room_.env->name_of(node), why);
+      text += fmt::format("{}{} {}", text.empty() ? "" : ", ", context_.env->name_of(node), why);
   }
   return count <= named_max ? text : text + fmt::format(" and {} more", count - named_max);
 }
@@ -51,7 +51,7 @@ void eventual_operation::reply_failed(errc why, const protocol::shortfall& missi
   auto detail = (lacking.empty() ? "" : ": " + lacking) + (refusal_.empty() ? "" : "; " + refusal_);
   auto needed = fmt::format("needed {}{}{}", missing.needed, missing.owners ? " owners" : "",
                             missing.changing ? " of those that the key moves between" : "");
-  const auto& config = room_.env->config;
+  const auto& config = context_.env->config;
   std::string text;
   switch (why) {
   case errc::no_space:
@@ -62,10 +62,10 @@ void eventual_operation::reply_failed(errc why, const protocol::shortfall& missi
       break;
     }
     auto able = std::count_if(nodes.begin(), nodes.end(), [&](node_id node) {
-      return room_.peers.reachable(node) && !(may_ask(node) && said_incomplete(index_of(node)));
+      return context_.peers.reachable(node) && !(may_ask(node) && said_incomplete(index_of(node)));
     });
     if (std::any_of(nodes.begin(), nodes.end(),
-                    [this](node_id node) { return room_.peers[node].usable && room_.peers[node].overloaded(); }))
+                    [this](node_id node) { return context_.peers[node].usable && context_.peers[node].overloaded(); }))
       why = errc::busy;
     text = fmt::format("{}, reachable {}{}", needed, able, detail);
     break;
@@ -81,7 +81,7 @@ void eventual_operation::reply_failed(errc why, const protocol::shortfall& missi
   default:
     text = refusal_.empty() ? std::string{in_words(why)} : refusal_;
   }
-  room_.refuse(*this, why, std::move(text));
+  context_.refuse(*this, why, std::move(text));
 }
 
 } // namespace crema

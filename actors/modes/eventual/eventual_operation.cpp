@@ -6,19 +6,19 @@
 
 namespace crema {
 
-eventual_operation::eventual_operation(operation_room& room, ticket t, eventual_requests::counts& counts)
-    : operation(room, std::move(t)), counts_(counts),
+eventual_operation::eventual_operation(operation_context& context, request_state t, eventual_requests::counts& counts)
+    : operation(context, std::move(t)), counts_(counts),
       at_(request.begins_with_read() ? stage::reading : stage::writing) {
   place();
   if (request.context) {
-    context_ = std::move(*request.context);
+    causal_context_ = std::move(*request.context);
     has_context_ = true;
   }
 }
 
 void eventual_operation::place() {
-  epoch_ = room_.peers.ring().epoch;
-  set_nodes(room_.peers.owners_of(partition, bucket->n));
+  epoch_ = context_.peers.ring().epoch;
+  set_nodes(context_.peers.owners_of(partition, bucket->n));
   owners_ = holders_ = nodes_.size();
 }
 
@@ -37,7 +37,7 @@ uint8_t eventual_operation::round() const {
 }
 
 void eventual_operation::start() {
-  if (room_.peers.ring().epoch > epoch_)
+  if (context_.peers.ring().epoch > epoch_)
     place();
   if (writing())
     start_write();
@@ -46,9 +46,9 @@ void eventual_operation::start() {
   go_on();
 }
 
-void eventual_operation::look_for_giver() {
+void eventual_operation::look_for_dot_source() {
   at_ = stage::reading;
-  looks_for_giver_ = true;
+  looks_for_dot_source_ = true;
   request.read = {protocol::quorum_level::kind::one};
   request.read_owners = {};
   request.repair = protocol::read_repair::none;
@@ -66,7 +66,7 @@ void eventual_operation::on_answer(node_id from, replica_answer answer) {
   auto refused = answer.what == kind::refused;
   auto incomplete = refused && answer.status == errc::incomplete;
   if (incomplete || (!refused && answer.what != kind::written)) // Who is incomplete keeps writes aside, and says so.
-    room_.peers.set_incomplete(vnode, from, incomplete);
+    context_.peers.set_incomplete(vnode, from, incomplete);
   met_full_disk_ = met_full_disk_ || (refused && answer.status == errc::no_space);
   if (incomplete && may_ask(from))
     incomplete_ |= 1U << index_of(from);
@@ -88,7 +88,7 @@ void eventual_operation::on_stale(node_id from) {
       return put_->refused(from, errc::stale_epoch, *this);
     refused_as_stale_ = from;
   }
-  room_.port.want_ring(); // Its deadline is all that it waits for beside.
+  context_.port.want_ring(); // Its deadline is all that it waits for beside.
 }
 
 void eventual_operation::on_arrived(node_id node) {
@@ -123,8 +123,8 @@ void eventual_operation::on_ring() {
   rebased_ += put_->has_dot() ? 1 : 0;
   auto owners = write_set_of(nodes_, bucket->w);
   put_->rebase(owners, other_holders(), *this);
-  if (auto giver = std::exchange(refused_as_stale_, std::nullopt))
-    put_->refused(*giver, errc::stale_epoch, *this);
+  if (auto dot_source = std::exchange(refused_as_stale_, std::nullopt))
+    put_->refused(*dot_source, errc::stale_epoch, *this);
 }
 
 void eventual_operation::on_deadline() {
@@ -137,7 +137,7 @@ void eventual_operation::on_deadline() {
 void eventual_operation::send(node_id to, replica_op op) {
   auto at = index_of(to);
   // A former owner keeps what it had in a temporary vnode.
-  op.fallback = at >= (room_.peers.ring().joint() ? holders_ : owners_);
+  op.fallback = at >= (context_.peers.ring().joint() ? holders_ : owners_);
   if (at >= holders_ && !std::exchange(used_fallbacks_, true))
     ++counts_.fallback_requests;
   prepare(op);
@@ -147,11 +147,11 @@ void eventual_operation::send(node_id to, replica_op op) {
 std::optional<node_id> eventual_operation::next_fallback() {
   if (!bucket->sloppy)
     return std::nullopt;
-  const auto& list = room_.peers.preference_list(partition, *bucket);
+  const auto& list = context_.peers.preference_list(partition, *bucket);
   for (auto i = std::max(fallbacks_seen_, owners_); i < list.size(); ++i) {
-    if (!room_.peers.reachable(list[i]) || may_ask(list[i]))
+    if (!context_.peers.reachable(list[i]) || may_ask(list[i]))
       continue;
-    if (adds_data() && room_.env->disks->level_of(list[i]) >= protocol::disk_level::low) // Hints never fill a disk.
+    if (adds_data() && context_.env->disks->level_of(list[i]) >= protocol::disk_level::low) // Hints never fill a disk.
       continue;
     fallbacks_seen_ = i + 1;
     add_node(list[i]);

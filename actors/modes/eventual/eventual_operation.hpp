@@ -21,7 +21,7 @@ public:
   /// Every 16th read asks all owners, for read repair, and to learn how fast they are.
   static constexpr uint64_t ask_all_every = 16;
 
-  eventual_operation(operation_room& room, ticket t, eventual_requests::counts& counts);
+  eventual_operation(operation_context& context, request_state t, eventual_requests::counts& counts);
 
   void start() override;
   void on_answer(node_id from, replica_answer answer) override;
@@ -34,7 +34,7 @@ public:
   void on_deadline() override;
 
   bool writing() const override { return at_ != stage::reading; }
-  bool has_deadline_of_write() const override { return writing() || looks_for_giver_; }
+  bool has_deadline_of_write() const override { return writing() || looks_for_dot_source_; }
   bool done() const override { return writing() ? !put_ || put_->done() : !get_ || get_->done(); }
   uint8_t round() const override;
   void explain(explanation::fields& summary) const override;
@@ -44,7 +44,7 @@ protected:
   /// To an operation that goes out next.
   virtual void prepare(replica_op& /*op*/) {}
   /// What was read, or that the write was made.
-  virtual void finish(client_reply r) { room_.reply(*this, std::move(r)); }
+  virtual void finish(client_reply r) { context_.reply(*this, std::move(r)); }
   virtual void on_object(const std::string& /*object*/) {}
   virtual void on_read_answer(node_id from, replica_answer& answer);
   virtual void on_write_answer(node_id from, replica_answer& answer);
@@ -54,11 +54,11 @@ protected:
   std::string missing_nodes(std::vector<node_id> nodes) const;
   void read_again();
   /// A write that would not read first does so, only to learn which owner answers, within its own deadline. Before
-  /// the desk has it.
-  void look_for_giver();
+  /// the request table has it.
+  void look_for_dot_source();
   /// Beside what it reads first. They count as values that existed.
   void also_replace(const protocol::dot_clock& writes) {
-    context_.join(writes);
+    causal_context_.join(writes);
     existed_ = existed_ || !writes.empty();
   }
   bool all_have_it() const { return put_ && put_->has_dot() && put_->acks() == holders_; }
@@ -82,7 +82,7 @@ private:
   // eventual_read.cpp
   void start_read();
   void ask_for(node_id to, replica_op::kind what, bool by_clock);
-  void judge_vouchers();
+  void judge_witnesses();
   void send_get(node_id to) override;
   void send_digest(node_id to) override;
   void reply_object(const std::string& object) override;
@@ -129,13 +129,13 @@ private:
   uint32_t asked_late_ = 0;        // Bit i: nodes_[i] was asked after that.
   bool foreground_ = false;        // The reply waits for repairs.
   bool hedged_ = false;
-  std::optional<protocol::vouchers> vouchers_; // Nothing: all that are asked read.
+  std::optional<protocol::clock_witnesses> witnesses_; // Nothing: all that are asked read.
   uint32_t repairs_ = 0;
   bool write_next_ = false;         // The read of read_first is done.
-  bool looks_for_giver_ = false;    // What is read means nothing to the write.
+  bool looks_for_dot_source_ = false; // What is read means nothing to the write.
   std::optional<node_id> answerer_; // The first whose object the read has got.
 
-  protocol::dot_clock context_; // What the write replaces; later, what the client is told it has seen.
+  protocol::dot_clock causal_context_; // What the write replaces; later, what the client is told it has seen.
   bool has_context_ = false;
   bool existed_ = false;
   dot given_;

@@ -17,34 +17,35 @@ void eventual_operation::start_read() {
   auto required = request.read.resolve(n, std::min(bucket->r, n));
   auto of_owners = request.read_owners.resolve(n, 0);
   if ((!required || !of_owners) && !get_) // Else N has become smaller meanwhile, and all are asked.
-    return room_.refuse(*this, errc::no_quorum, fmt::format("R or PR is more than N {}", n));
+    return context_.refuse(*this, errc::no_quorum, fmt::format("R or PR is more than N {}", n));
   of_owners = of_owners.value_or(n);
   required = std::max(required.value_or(n), *of_owners);
   auto repair = request.repair.value_or(bucket->read_repair);
   foreground_ = repair == protocol::read_repair::foreground;
-  get_.emplace(bucket->conflict, nodes_, room_.peers.reachable(nodes_), *required, *of_owners,
-               looks_for_giver_ || room_.gets % ask_all_every == 0, repair, room_.peers.awaited().among(nodes_));
+  get_.emplace(bucket->conflict, nodes_, context_.peers.reachable(nodes_), *required, *of_owners,
+               looks_for_dot_source_ || context_.gets % ask_all_every == 0, repair,
+               context_.peers.awaited().among(nodes_));
   auto compares = *required == n || foreground_ || log; // What each owner really holds is wanted.
-  vouchers_.reset();
+  witnesses_.reset();
   if (*required > 1 && !compares && counts_.vouched.is_worth_trying())
-    vouchers_.emplace();
-  asked_at_ = room_.now;
+    witnesses_.emplace();
+  asked_at_ = context_.now;
   asked_late_ = 0;
   answerer_.reset();
   if (n > *required)
-    room_.hedge_later(*this, asked_at_, true);
+    context_.hedge_later(*this, asked_at_, true);
   get_->start(*this);
 }
 
 void eventual_operation::hedge(bool soon) {
   // A fallback may lack what owners and other fallbacks have: it is not asked before it is likely that they are gone.
   if (soon && !get_->has_owner_to_ask())
-    return room_.hedge_later(*this, asked_at_, false);
+    return context_.hedge_later(*this, asked_at_, false);
   ++counts_.hedged;
   hedged_ = true;
   get_->hedge(*this);
   if (!get_->replied() && get_->has_owner_to_ask()) // That one may be silent as well.
-    room_.hedge_later(*this, room_.now, true);
+    context_.hedge_later(*this, context_.now, true);
   go_on();
 }
 
@@ -59,17 +60,17 @@ void eventual_operation::ask_for(node_id to, replica_op::kind what, bool by_cloc
 }
 
 void eventual_operation::send_get(node_id to) {
-  ask_for(to, request.reads_values() ? replica_op::kind::get : replica_op::kind::outline, vouchers_.has_value());
+  ask_for(to, request.reads_values() ? replica_op::kind::get : replica_op::kind::outline, witnesses_.has_value());
 }
 
 void eventual_operation::send_digest(node_id to) {
-  if (looks_for_giver_) // The first answer is to be enough, whoever gives it.
+  if (looks_for_dot_source_) // The first answer is to be enough, whoever gives it.
     return send_get(to);
-  ask_for(to, replica_op::kind::digest, vouchers_.has_value());
+  ask_for(to, replica_op::kind::digest, witnesses_.has_value());
 }
 
-void eventual_operation::judge_vouchers() {
-  while (auto x = vouchers_ ? vouchers_->next() : std::nullopt) {
+void eventual_operation::judge_witnesses() {
+  while (auto x = witnesses_ ? witnesses_->next() : std::nullopt) {
     counts_.vouched.note(x->digest.has_value());
     if (x->digest) {
       get_->digest_received(x->node, *x->digest, *this);
@@ -84,44 +85,44 @@ void eventual_operation::judge_vouchers() {
 void eventual_operation::on_read_answer(node_id from, replica_answer& answer) {
   using kind = replica_answer::kind;
   if (auto at = index_of(from); at < nodes_.size() && (asked_late_ >> at & 1) == 0)
-    room_.peers.answered(from, room_.now - asked_at_);
+    context_.peers.answered(from, context_.now - asked_at_);
   if (answer.what == kind::object && !request.reads_values()) // Of a node that knows no outlines.
     if (auto x = protocol::outline(answer.data))
       answer.data = std::move(*x);
   if (answer.what == kind::object || answer.what == kind::outline) {
     answerer_ = answerer_.value_or(from);
-    if (vouchers_)
-      vouchers_->on_object(answer.clock, answer.digest);
+    if (witnesses_)
+      witnesses_->on_object(answer.clock, answer.digest);
     get_->object_received(from, std::move(answer.data), answer.digest, *this);
   } else if (answer.what == kind::digest && answer.clock != 0) {
-    if (vouchers_)
-      vouchers_->on_clock(from, answer.clock);
+    if (witnesses_)
+      witnesses_->on_clock(from, answer.clock);
   } else if (answer.what == kind::digest) {
     get_->digest_received(from, answer.digest, *this);
   } else if (answer.what == kind::refused) {
     get_->failed(from, answer.status, *this);
   }
-  judge_vouchers();
+  judge_witnesses();
 }
 
 void eventual_operation::repair(node_id stale, node_id source) {
   ++counts_.repairs;
   ++repairs_;
   if (log)
-    log->repairing(room_.env->name_of(stale), room_.env->name_of(source), room_.now);
+    log->repairing(context_.env->name_of(stale), context_.env->name_of(source), context_.now);
   auto waits = foreground_ && !answered;
-  room_.port.repair({{bucket->id, partition}, request.key, stale, source, waits ? id : 0});
+  context_.port.repair({{bucket->id, partition}, request.key, stale, source, waits ? id : 0});
 }
 
 void eventual_operation::on_repaired(const repair_done& ended) {
   if (writing())
     return;
-  const auto& stale = room_.env->name_of(ended.stale);
-  const auto& source = room_.env->name_of(ended.source);
+  const auto& stale = context_.env->name_of(ended.stale);
+  const auto& source = context_.env->name_of(ended.source);
   if (!ended.done)
     refusal_ = fmt::format("{} could not be repaired from {}", stale, source);
   if (log)
-    log->repaired(stale, source, ended.done, room_.now);
+    log->repaired(stale, source, ended.done, context_.now);
   get_->repaired(ended.stale, ended.source, ended.done, *this);
   go_on();
 }
@@ -131,7 +132,7 @@ bool eventual_operation::read_values(const std::string& object, client_reply& r)
   if (object.empty())
     return true;
   auto well_formed = true;
-  auto now_ms = planted(bug::expired_revived) ? 0 : room_.env->wall_ms();
+  auto now_ms = planted(bug::expired_revived) ? 0 : context_.env->wall_ms();
   auto add = [&](std::string_view value, protocol::expiry_ms expires_at, timestamp time) {
     if (protocol::expired(expires_at, now_ms))
       return;
@@ -159,12 +160,12 @@ bool eventual_operation::read_values(const std::string& object, client_reply& r)
 }
 
 void eventual_operation::reply_object(const std::string& object) {
-  if (looks_for_giver_) {
+  if (looks_for_dot_source_) {
     write_next_ = true;
     return;
   }
   if (request.reads_values())
-    room_.note_read(bucket->id, object.size());
+    context_.note_read(bucket->id, object.size());
   on_object(object);
   if (amends())
     return amend(object);
@@ -178,7 +179,7 @@ void eventual_operation::reply_object(const std::string& object) {
   // Now the write, which replaces what was read.
   existed_ = existed_ || !r.values.empty();
   if (bucket->conflict == conflict_rule::siblings && !has_context_) {
-    context_.join(r.context);
+    causal_context_.join(r.context);
     has_context_ = true;
   }
   write_next_ = true;

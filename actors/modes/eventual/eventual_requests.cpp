@@ -12,14 +12,14 @@ constexpr const char* role_owner = "owner";
 
 } // namespace
 
-std::unique_ptr<operation> eventual_requests::begin(ticket t) {
-  return std::make_unique<eventual_operation>(room_, std::move(t), counts_);
+std::unique_ptr<operation> eventual_requests::begin(request_state t) {
+  return std::make_unique<eventual_operation>(context_, std::move(t), counts_);
 }
 
 std::vector<explanation::fields> eventual_requests::explain_nodes(const protocol::bucket& bucket,
                                                                   partition_id partition) {
-  const auto& env = *room_.env;
-  auto& peers = room_.peers;
+  const auto& env = *context_.env;
+  auto& peers = context_.peers;
   const auto& ring = peers.ring();
   std::vector<explanation::fields> rows;
   auto add = [&](node_id node, const char* role, const char* part) {

@@ -2,15 +2,15 @@
 #pragma once
 
 #include "actors/request/operation.hpp"
-#include "protocol/modes/eventual/vouchers.hpp"
+#include "protocol/modes/eventual/clock_witnesses.hpp"
 
 namespace crema {
 
 class eventual_requests : public request_mode {
 public:
-  explicit eventual_requests(operation_room& room) : room_(room) {}
+  explicit eventual_requests(operation_context& context) : context_(context) {}
 
-  std::unique_ptr<operation> begin(ticket t) override;
+  std::unique_ptr<operation> begin(request_state t) override;
   /// Owners, next or former owners, and the nodes that would stand in.
   std::vector<explanation::fields> explain_nodes(const protocol::bucket& bucket, partition_id partition) override;
   void count(std::map<std::string, uint64_t>& counters) const override;
@@ -18,11 +18,11 @@ public:
   struct counts {
     uint64_t repairs = 0, hedged = 0, fallback_requests = 0, fallback_acks = 0, second_rounds = 0, rebased = 0;
     uint64_t read_after_all = 0; ///< By owners whose clocks did not fit.
-    protocol::voucher_record vouched;
+    protocol::witness_record vouched;
   };
 
 protected:
-  operation_room& room_;
+  operation_context& context_;
   counts counts_;
 };
 

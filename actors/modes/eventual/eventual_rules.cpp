@@ -15,15 +15,15 @@ using protocol::planted;
 
 void eventual_rules::handle(size_t source, replica_op& op, held_vnode* vnode, const answer_fn& answer) {
   auto& at = *vnode;
-  const auto& name = room_.env().name;
-  if (op.gives() && !room_.keeps_time())
-    return room_.refuse(source, op, errc::incomplete,
-                        fmt::format("{} has just started and has not heard from its peers yet", name), answer);
+  const auto& name = context_.env().name;
+  if (op.gives() && !context_.keeps_time())
+    return context_.refuse(source, op, errc::incomplete,
+                           fmt::format("{} has just started and has not heard from its peers yet", name), answer);
   // Until it is open it takes deltas, but cannot tell what is newest.
   if (at.state != protocol::vnode_state::complete && op.what != replica_op::kind::apply)
-    return room_.refuse(source, op, errc::incomplete, fmt::format("{} is being filled", name), answer);
+    return context_.refuse(source, op, errc::incomplete, fmt::format("{} is being filled", name), answer);
   if (lacks_room_for(op, at))
-    return room_.refuse(source, op, errc::no_space, fmt::format("the disk of {} is full", name), answer);
+    return context_.refuse(source, op, errc::no_space, fmt::format("the disk of {} is full", name), answer);
   switch (op.what) {
   case replica_op::kind::put:
     return put(source, op, at, answer);
@@ -34,21 +34,21 @@ void eventual_rules::handle(size_t source, replica_op& op, held_vnode* vnode, co
   case replica_op::kind::get:
   case replica_op::kind::digest:
   case replica_op::kind::outline:
-    return room_.read(source, op, at, answer);
+    return context_.read(source, op, at, answer);
   case replica_op::kind::run:
   case replica_op::kind::everywhere:
   case replica_op::kind::pause:
-  case replica_op::kind::look:
+  case replica_op::kind::follower_read:
     break;
   }
-  room_.refuse(source, op, errc::unknown_version, "unknown operation", answer);
+  context_.refuse(source, op, errc::unknown_version, "unknown operation", answer);
 }
 
 /// A full node starts no write, but takes those that another owner has made until it is exhausted.
 bool eventual_rules::lacks_room_for(const replica_op& op, const held_vnode& at) const {
-  if (!room_.env().disks->fits(op.data.size()))
+  if (!context_.env().disks->fits(op.data.size()))
     return true;
-  auto level = room_.env().disks->own();
+  auto level = context_.env().disks->own();
   if (level < protocol::disk_level::full || planted(bug::reserve_ignored))
     return false;
   if (op.what == replica_op::kind::put)
@@ -60,28 +60,28 @@ bool eventual_rules::lacks_room_for(const replica_op& op, const held_vnode& at) 
 bool eventual_rules::reads_first(const replica_op& op) const {
   return op.what == replica_op::kind::amend ||
          (op.what == replica_op::kind::put && !op.has_context && !op.remove &&
-          room_.ring().find_bucket(op.bucket)->conflict == conflict_rule::siblings);
+          context_.ring().find_bucket(op.bucket)->conflict == conflict_rule::siblings);
 }
 
 /// A put that replaces nothing adds a sibling: the one case in which a write looks before it leaps.
 bool eventual_rules::takes_sibling(size_t source, const replica_op& op, const held_vnode& at, const answer_fn& answer) {
-  room_.write_now(answer);
-  auto stored = room_.objects().get(at.node.id(), op.key);
+  context_.write_now(answer);
+  auto stored = context_.objects().get(at.node.id(), op.key);
   auto count = stored.object ? at.node.sibling_count(*stored.object) : 0;
   auto full = stored.object && stored.object->size() + op.data.size() > object_bytes_max;
   if (count >= siblings_max)
-    room_.refuse(source, op, errc::too_many_siblings,
-                 fmt::format("the key has {} siblings; read it (KV.GET) and write with the CONTEXT you get", count),
-                 answer);
+    context_.refuse(source, op, errc::too_many_siblings,
+                    fmt::format("the key has {} siblings; read it (KV.GET) and write with the CONTEXT you get", count),
+                    answer);
   else if (full)
-    room_.refuse(
+    context_.refuse(
         source, op, errc::too_big,
         fmt::format("the {} siblings of the key hold {} MiB; read it (KV.GET) and write with the CONTEXT you get",
                     count, stored.object->size() >> 20),
         answer);
   else if (count == siblings_warn) // Once on the way up.
-    room_.env().log->warn("bucket {}: a put without context on a key with {} siblings",
-                          room_.ring().find_bucket(op.bucket)->name, count);
+    context_.env().log->warn("bucket {}: a put without context on a key with {} siblings",
+                             context_.ring().find_bucket(op.bucket)->name, count);
   return count < siblings_max && !full;
 }
 
@@ -89,21 +89,21 @@ bool eventual_rules::takes_sibling(size_t source, const replica_op& op, const he
 void eventual_rules::amend(size_t source, replica_op& op, held_vnode& at, const answer_fn& answer) {
   auto read = at.node.rule() == conflict_rule::lww ? protocol::decode_lww(op.data) : std::nullopt;
   if (!read || read->tombstone)
-    return room_.refuse(source, op, errc::storage_failure, "an amendment of no value", answer);
+    return context_.refuse(source, op, errc::storage_failure, "an amendment of no value", answer);
   if (op.fallback)
-    return room_.refuse(source, op, errc::no_quorum,
-                        "no owner can be reached, and a fallback node cannot change an expiry", answer);
-  room_.write_now(answer);
-  auto stored = room_.objects().get(at.node.id(), op.key);
+    return context_.refuse(source, op, errc::no_quorum,
+                           "no owner can be reached, and a fallback node cannot change an expiry", answer);
+  context_.write_now(answer);
+  auto stored = context_.objects().get(at.node.id(), op.key);
   if (!stored.what.ok())
-    return room_.refuse(source, op, errc::storage_failure, stored.what.error, answer);
+    return context_.refuse(source, op, errc::storage_failure, stored.what.error, answer);
   auto holds = stored.object ? std::string_view{*stored.object} : std::string_view{};
-  auto now_ms = room_.env().wall_ms();
+  auto now_ms = context_.env().wall_ms();
   auto standing = at.node.standing_of(read->place(), holds, now_ms);
   if (standing == protocol::vnode::standing::current)
     return put(source, op, at, answer, read);
   if (standing == protocol::vnode::standing::unknown)
-    return room_.refuse(source, op, errc::behind, fmt::format("{} lacks the value", room_.env().name), answer);
+    return context_.refuse(source, op, errc::behind, fmt::format("{} lacks the value", context_.env().name), answer);
   auto x = protocol::decode_lww(holds);
   replica_answer a;
   a.request = op.request;
@@ -117,19 +117,19 @@ void eventual_rules::amend(size_t source, replica_op& op, held_vnode& at, const 
 /// @param amended the register whose value is to have another expiry; nothing: the value is a new one.
 void eventual_rules::put(size_t source, replica_op& op, held_vnode& at, const answer_fn& answer,
                          const std::optional<protocol::lww_view>& amended) {
-  const auto& env = room_.env();
-  auto& clock = room_.clock();
-  const auto& bucket = *room_.ring().find_bucket(op.bucket);
+  const auto& env = context_.env();
+  auto& clock = context_.clock();
+  const auto& bucket = *context_.ring().find_bucket(op.bucket);
   auto siblings = bucket.conflict == conflict_rule::siblings;
   if (op.after != 0 && op.after != last_link_)
-    return room_.refuse(source, op, errc::behind, "the write before it in the pipeline has no dot here", answer);
-  if (op.after != 0 && !planted(bug::rider_without_past))
+    return context_.refuse(source, op, errc::behind, "the write before it in the pipeline has no dot here", answer);
+  if (op.after != 0 && !planted(bug::pipelined_write_without_past))
     op.past = chain_.encode();
   auto wall = env.wall_micros();
   auto limit = env.time_limit();
   auto seconds_ahead = [wall](timestamp time) { return (to_micros(time) - wall) / 1'000'000; };
   if (!op.any_time && clock.ahead(limit) && !planted(bug::gives_ahead))
-    return room_.refuse(
+    return context_.refuse(
         source, op, errc::clock_skew,
         fmt::format("{} has given or seen times {} s ahead of its clock: set the clocks of all hosts (NTP)", env.name,
                     seconds_ahead(clock.latest())),
@@ -138,25 +138,25 @@ void eventual_rules::put(size_t source, replica_op& op, held_vnode& at, const an
   if (op.has_context) {
     auto decoded = dot_clock::decode(op.context);
     if (!decoded)
-      return room_.refuse(source, op, errc::invalid_context, "the context does not decode", answer);
+      return context_.refuse(source, op, errc::invalid_context, "the context does not decode", answer);
     context = std::move(*decoded);
   } else if (siblings && !op.remove && !takes_sibling(source, op, at, answer)) {
     return;
   }
   // At any time: all that could be asked are ahead, so the bound counts from the newest time here.
   if (!clock.observe(op.time, op.any_time ? std::max(limit, to_micros(clock.latest())) : limit))
-    return room_.refuse(source, op, errc::clock_skew,
-                        fmt::format("the write has to be later than one whose time is {} s ahead of {}'s clock: set "
-                                    "the clocks of all hosts (NTP)",
-                                    seconds_ahead(op.time), env.name),
-                        answer);
+    return context_.refuse(source, op, errc::clock_skew,
+                           fmt::format("the write has to be later than one whose time is {} s ahead of {}'s clock: set "
+                                       "the clocks of all hosts (NTP)",
+                                       seconds_ahead(op.time), env.name),
+                           answer);
   auto time = clock.now(wall);
   // A coordinator that speaks version 13 knows no moment.
   auto expires_at = op.expires_at != 0 ? op.expires_at : protocol::expiry_after(wall / 1000, op.ttl_ms);
-  room_.reserve_time(time);
+  context_.reserve_time(time);
   auto place = amended ? amended->place() : protocol::write_place{};
-  auto newest = !siblings && !room_.times().note(op.vnode(), op.key, amended ? place.time : time);
-  noting_sink sink{room_.batch(), at, newest && !amended};
+  auto newest = !siblings && !context_.times().note(op.vnode(), op.key, amended ? place.time : time);
+  noting_sink sink{context_.batch(), at, newest && !amended};
   auto given = at.node.give({op.key, op.remove, amended ? amended->value : op.data, expires_at,
                              siblings && op.has_context ? &context : nullptr, op.past, bucket.has_sessions(), place},
                             time, sink);
@@ -167,7 +167,7 @@ void eventual_rules::put(size_t source, replica_op& op, held_vnode& at, const an
     chain_.add(op.vnode(), op.key, given.id, time);
     last_link_ = op.link;
   }
-  room_.note_dots(at, 1);
+  context_.note_dots(at, 1);
   replica_answer a;
   a.request = op.request;
   a.what = replica_answer::kind::given;
@@ -179,36 +179,37 @@ void eventual_rules::put(size_t source, replica_op& op, held_vnode& at, const an
 }
 
 void eventual_rules::apply(size_t source, replica_op& op, held_vnode& at, const answer_fn& answer) {
-  auto& clock = room_.clock();
+  auto& clock = context_.clock();
   dot id{op.dot_replica, op.dot_counter};
   // Its own comes back when the owners have changed since it was given: what it said then counts no more. The vnode may
   // have been handed over meanwhile, and be a new one.
-  auto possible = id.replica != room_.self() || id.counter <= at.node.counter();
+  auto possible = id.replica != context_.self() || id.counter <= at.node.counter();
   if (id.replica == 0 || id.counter == 0 || !possible)
-    return room_.refuse(source, op, errc::storage_failure, "a delta with an impossible dot", answer);
-  auto limit = room_.env().time_limit();
+    return context_.refuse(source, op, errc::storage_failure, "a delta with an impossible dot", answer);
+  auto limit = context_.env().time_limit();
   // At any time: all owners that could be asked are ahead, so the bound counts from their times.
   if (!clock.observe(op.time, op.any_time ? std::max(limit, to_micros(clock.latest())) : limit))
-    return room_.refuse(source, op, errc::clock_skew,
-                        fmt::format("the write's time is {} s ahead of {}'s clock: set the clocks of all hosts (NTP)",
-                                    (to_micros(op.time) - room_.env().wall_micros()) / 1'000'000, room_.env().name),
-                        answer);
-  room_.reserve_time(clock.latest());
+    return context_.refuse(
+        source, op, errc::clock_skew,
+        fmt::format("the write's time is {} s ahead of {}'s clock: set the clocks of all hosts (NTP)",
+                    (to_micros(op.time) - context_.env().wall_micros()) / 1'000'000, context_.env().name),
+        answer);
+  context_.reserve_time(clock.latest());
   auto lww = at.node.rule() == conflict_rule::lww;
   auto written = lww ? protocol::skim_lww(op.data) : std::nullopt; // The vnode checks the rest.
   if (lww && (!written || written->time != op.time))
-    return room_.refuse(source, op, errc::storage_failure, "a delta with another time than its message", answer);
+    return context_.refuse(source, op, errc::storage_failure, "a delta with another time than its message", answer);
   // An amendment that loses is not to be written again: the value is another one.
   auto amends = written && written->amends.time != 0;
-  auto may_lose = lww && room_.times().note(op.vnode(), op.key, written->place().time) && !amends;
-  noting_sink sink{room_.batch(), at, lww && !may_lose && !amends};
+  auto may_lose = lww && context_.times().note(op.vnode(), op.key, written->place().time) && !amends;
+  noting_sink sink{context_.batch(), at, lww && !may_lose && !amends};
   if (at.node.apply(id, op.key, op.data, sink)) {
     ++(at.whole() ? applied_ : kept_aside_);
-    room_.note_dots(at, 1);
+    context_.note_dots(at, 1);
   } else if (at.node.clock().contains(id)) {
     ++known_;
   } else {
-    return room_.refuse(source, op, errc::storage_failure, "a malformed delta", answer);
+    return context_.refuse(source, op, errc::storage_failure, "a malformed delta", answer);
   }
   replica_answer a;
   a.request = op.request;
@@ -216,14 +217,14 @@ void eventual_rules::apply(size_t source, replica_op& op, held_vnode& at, const 
   if (lww && at.state != protocol::vnode_state::complete)
     a.time = time_unknown;
   if (may_lose)
-    comparisons_.push_back({room_.writes().size(), at.node.id(), std::move(op.key), id});
-  answer_when_durable(source, std::move(a), *room_.ring().find_bucket(op.bucket));
+    comparisons_.push_back({context_.writes().size(), at.node.id(), std::move(op.key), id});
+  answer_when_durable(source, std::move(a), *context_.ring().find_bucket(op.bucket));
 }
 
 void eventual_rules::answer_when_durable(size_t source, replica_answer a, const protocol::bucket& bucket) {
   auto fsync = bucket.durability == durability::fsync && !planted(bug::ack_before_disk);
-  a.fresh = bucket.has_sessions() && room_.take_fresh_read();
-  room_.writes().push_back({source, std::move(a), fsync});
+  a.fresh = bucket.has_sessions() && context_.take_fresh_read();
+  context_.writes().push_back({source, std::move(a), fsync});
 }
 
 void eventual_rules::on_written() {
@@ -233,9 +234,9 @@ void eventual_rules::on_written() {
   keys.reserve(comparisons_.size());
   for (const auto& c : comparisons_)
     keys.push_back({c.vnode, c.key});
-  room_.objects().read(keys, [this](size_t i, std::string_view object, const storage::status& what) {
+  context_.objects().read(keys, [this](size_t i, std::string_view object, const storage::status& what) {
     auto stored = what.ok() ? protocol::decode_lww(object) : std::nullopt;
-    auto& newer = room_.writes()[comparisons_[i].write].answer.time;
+    auto& newer = context_.writes()[comparisons_[i].write].answer.time;
     if (!stored && !(what.ok() && object.empty()))
       newer = time_unknown;
     else if (stored && stored->id != comparisons_[i].id && stored->amends.id != comparisons_[i].id)

@@ -13,7 +13,7 @@ namespace crema {
 
 class eventual_rules final : public partition_rules {
 public:
-  explicit eventual_rules(shard_room room) : room_(room) {}
+  explicit eventual_rules(shard_context context) : context_(context) {}
 
   void handle(size_t source, replica_op& op, held_vnode* at, const answer_fn& answer) override;
   bool reads_first(const replica_op& op) const override;
@@ -40,7 +40,7 @@ private:
   bool lacks_room_for(const replica_op& op, const held_vnode& at) const;
   void answer_when_durable(size_t source, replica_answer a, const protocol::bucket& bucket);
 
-  shard_room room_;
+  shard_context context_;
   std::vector<comparison> comparisons_;
   uint64_t last_link_ = 0; // The last put of a chain that got a dot here,
   protocol::past chain_;   // and what the put behind it depends on.

@@ -14,11 +14,11 @@ using protocol::planted;
 void eventual_operation::start_write() {
   auto n = static_cast<uint32_t>(owners_);
   if (!request.write.resolve(n, 1) || !request.write_owners.resolve(n, 0))
-    return room_.refuse(*this, errc::no_quorum, fmt::format("W or PW is more than N {}", n));
+    return context_.refuse(*this, errc::no_quorum, fmt::format("W or PW is more than N {}", n));
   reset_nodes(); // Late answers of the read that went before are not waited for.
   auto first = get_.has_value();
-  // A giver that stays silent leaves the outcome unknown: so one is asked that has just answered.
-  if (auto x = std::find(nodes_.begin(), nodes_.end(), answerer_); x != nodes_.end() && nodes_[0] != room_.env->self)
+  // A dot source that stays silent leaves the outcome unknown: so one is asked that has just answered.
+  if (auto x = std::find(nodes_.begin(), nodes_.end(), answerer_); x != nodes_.end() && nodes_[0] != context_.env->self)
     std::rotate(nodes_.begin(), x, x + 1);
   get_.reset();
   at_ = stage::writing;
@@ -28,24 +28,24 @@ void eventual_operation::start_write() {
   if (with_room < owners.required)
     return reply_failed(errc::no_space, {owners.required, 0, true, false});
   put_.emplace(owners, other_holders());
-  if (room_.env->any_time_is_taken())
+  if (context_.env->any_time_is_taken())
     put_->go_beyond_any_time();
   if (request.ttl_ms != 0)
-    request.expires_at = protocol::expiry_after(room_.env->wall_ms(), std::exchange(request.ttl_ms, 0));
-  if (first && !looks_for_giver_)
-    room_.begin_write(*this);
+    request.expires_at = protocol::expiry_after(context_.env->wall_ms(), std::exchange(request.ttl_ms, 0));
+  if (first && !looks_for_dot_source_)
+    context_.begin_write(*this);
   put_->start(*this);
 }
 
 bool eventual_operation::lacks_room(node_id node) const {
-  return adds_data() && room_.env->disks->is_full(node) && !planted(bug::reserve_ignored);
+  return adds_data() && context_.env->disks->is_full(node) && !planted(bug::reserve_ignored);
 }
 
 /// Of whom a write needs a quorum beside that of the owners; they become nodes of the request.
 protocol::write_set eventual_operation::other_holders() {
-  const auto& ring = room_.peers.ring();
+  const auto& ring = context_.peers.ring();
   auto nodes = ring.also_written(partition, *bucket);
-  if (nodes.empty() || (!ring.joint() && !room_.peers.may_be_read_from_former(partition, *bucket)))
+  if (nodes.empty() || (!ring.joint() && !context_.peers.may_be_read_from_former(partition, *bucket)))
     return {};
   if (planted(ring.joint() ? bug::joint_old_only : bug::former_forgotten))
     return {};
@@ -60,11 +60,11 @@ protocol::write_set eventual_operation::other_holders() {
 protocol::write_set eventual_operation::write_set_of(std::vector<node_id> nodes, uint32_t w) const {
   auto n = static_cast<uint32_t>(nodes.size());
   protocol::write_set result;
-  result.reachable = room_.peers.reachable(nodes);
+  result.reachable = context_.peers.reachable(nodes);
   for (size_t i = 0; i < nodes.size(); ++i)
     if (lacks_room(nodes[i]))
       result.reachable[i] = false;
-  result.awaited = room_.peers.awaited().among(nodes);
+  result.awaited = context_.peers.awaited().among(nodes);
   result.nodes = std::move(nodes);
   result.required_owners = request.write_owners.resolve(n, 0).value_or(n);
   result.required = std::max(request.write.resolve(n, std::min(w, n)).value_or(n), result.required_owners);
@@ -78,7 +78,7 @@ void eventual_operation::on_write_answer(node_id from, replica_answer& answer) {
     time_ = answer.time;
     delta_ = std::move(answer.data);
     std::string().swap(request.value);         // From here on the delta carries it.
-    rebased_ += asked_epoch_ < epoch_ ? 1 : 0; // What the giver says beside belongs to the ring of before.
+    rebased_ += asked_epoch_ < epoch_ ? 1 : 0; // What the dot source says beside belongs to the ring of before.
     put_->dot_given(from, answer.time, answer.durable, *this);
   } else if (answer.what == kind::written) {
     put_->acked(from, bucket->conflict == conflict_rule::lww ? answer.time : 0, *this);
@@ -105,9 +105,9 @@ void eventual_operation::send_put(node_id to, timestamp after, bool any_time) {
   op.remove = request.what == client_request::kind::remove;
   op.has_context = has_context_ && !planted(bug::context_dropped);
   if (has_context_)
-    op.context = context_.encode();
+    op.context = causal_context_.encode();
   op.key = request.key;
-  op.data = request.value; // Another giver may be asked for the same.
+  op.data = request.value; // Another dot source may be asked for the same.
   if (amends()) {
     op.what = replica_op::kind::amend;
     op.data = amended_;
@@ -115,7 +115,7 @@ void eventual_operation::send_put(node_id to, timestamp after, bool any_time) {
   }
   op.expires_at = request.expires_at;
   if (op.expires_at != 0)
-    op.ttl_ms = protocol::time_left(op.expires_at, room_.env->wall_ms());
+    op.ttl_ms = protocol::time_left(op.expires_at, context_.env->wall_ms());
   if (planted(bug::remove_repeated) && op.remove)
     send(to, op);
   send(to, std::move(op));
@@ -150,7 +150,7 @@ void eventual_operation::reply_written() {
     r.values.push_back({std::move(reply_)});
   r.existed = existed_;
   if (bucket->conflict == conflict_rule::siblings) {
-    r.context = std::move(context_);
+    r.context = std::move(causal_context_);
     r.context.add(given_);
   }
   counts_.fallback_acks += put_->fallback_acks();

@@ -7,23 +7,23 @@ namespace crema {
 static_assert(protocol::note_streams::settle_time > protocol::strong::log_leader::reads_at_most);
 
 bool change_announcer::is_wanted() const {
-  const auto* gateway = room_.env().gateway->load();
+  const auto* gateway = context_.env().gateway->load();
   return gateway != nullptr && gateway->wants_changes();
 }
 
 void change_announcer::before_ring(const held_partitions& held) {
-  if (room_.env().gateway->load() == nullptr)
+  if (context_.env().gateway->load() == nullptr)
     return;
-  const auto& all = room_.ring().roles;
+  const auto& all = context_.ring().roles;
   for (const auto& [id, x] : held.all) {
     const auto& before = x->partition->roles();
     auto next = all.find(id);
-    if (next != all.end() && next->second.reign == before.reign && next->second.primary == before.primary &&
+    if (next != all.end() && next->second.term == before.term && next->second.primary == before.primary &&
         !next->second.unsure())
       continue;
     if (auto open = x->partition->unreported_change()) {
       open->bucket = id.bucket;
-      in_doubt_.emplace_back(room_.env().own_time() + protocol::note_streams::settle_time, std::move(*open));
+      in_doubt_.emplace_back(context_.env().own_time() + protocol::note_streams::settle_time, std::move(*open));
     }
   }
 }
@@ -32,7 +32,7 @@ void change_announcer::on_flush(const held_partitions& held, const answer_fn& se
   for (; !waiting_.empty() && waiting_.front().announcement.expired(); waiting_.pop_front())
     send(waiting_.front().source, std::move(waiting_.front().what));
   std::vector<protocol::key_change> changes;
-  for (; !in_doubt_.empty() && in_doubt_.front().first <= room_.env().own_time(); in_doubt_.pop_front())
+  for (; !in_doubt_.empty() && in_doubt_.front().first <= context_.env().own_time(); in_doubt_.pop_front())
     changes.push_back(std::move(in_doubt_.front().second));
   for (auto* x : held.busy) {
     look_at(*x);
@@ -43,7 +43,7 @@ void change_announcer::on_flush(const held_partitions& held, const answer_fn& se
     changes.push_back(protocol::key_change::of_everything());
   announcement_.reset();
   if (!changes.empty() && is_wanted())
-    announcement_ = room_.env().gateway->load()->announce(std::move(changes));
+    announcement_ = context_.env().gateway->load()->announce(std::move(changes));
 }
 
 void change_announcer::answer(size_t source, replica_answer x, const answer_fn& send) {
@@ -57,7 +57,7 @@ std::optional<protocol::monotonic> change_announcer::poll_due() const {
   if (waiting_.empty())
     return std::nullopt;
   return waiting_.front().announcement.expired() ? protocol::monotonic{}
-                                                 : room_.env().own_time() + std::chrono::microseconds{100};
+                                                 : context_.env().own_time() + std::chrono::microseconds{100};
 }
 
 } // namespace crema

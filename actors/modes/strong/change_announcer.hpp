@@ -10,7 +10,7 @@ namespace crema {
 
 class change_announcer {
 public:
-  explicit change_announcer(shard_room room) : room_(room) {}
+  explicit change_announcer(shard_context context) : context_(context) {}
 
   bool is_wanted() const;
   /// Call it before the partitions learn of a new ring. A primary that steps down cannot tell whether its last changes
@@ -34,7 +34,7 @@ private:
     replica_answer what;
   };
 
-  shard_room room_;
+  shard_context context_;
   bool has_taken_over_ = false;
   std::weak_ptr<void> announcement_; // The one of this flush.
   std::deque<held_answer> waiting_;

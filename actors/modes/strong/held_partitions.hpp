@@ -15,7 +15,7 @@
 namespace crema {
 
 struct held_partition {
-  held_partition(shard_room room, vnode_id i) : id(i), store(room, i) {}
+  held_partition(shard_context context, vnode_id i) : id(i), store(context, i) {}
   vnode_id id;
   strong_store store;
   std::optional<protocol::strong::partition> partition;

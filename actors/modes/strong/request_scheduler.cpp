@@ -55,28 +55,28 @@ replica_answer answer_of(protocol::strong::partition& primary, protocol::strong:
   a.what = replica_answer::kind::ran;
   if (auto committed = primary.let_read(x.to.node, now)) {
     a.time = primary.leader()->permit_time().count();
-    a.dot_replica = committed->reign;
+    a.dot_replica = committed->term;
     a.dot_counter = committed->index;
   }
   return a;
 }
 
-request_scheduler::request_scheduler(shard_room room, held_partitions& held) : room_(room), held_(held) {
-  scripts_.know_client_commands(room_.env().is_client_command);
+request_scheduler::request_scheduler(shard_context context, held_partitions& held) : context_(context), held_(held) {
+  scripts_.know_client_commands(context_.env().is_client_command);
   scripts_.know_channels([this](const commands::arguments& args) {
-    const auto* gateway = room_.env().gateway->load();
+    const auto* gateway = context_.env().gateway->load();
     return gateway != nullptr ? gateway->count_subscribers(args) : commands::reply::integer(0);
   });
   scripts_.on_log([this](int level, const std::string& text) {
     constexpr int warning = 3; // redis.LOG_WARNING; the others are for who looks closely.
-    room_.env().log->log(level >= warning ? spdlog::level::warn : spdlog::level::debug, "a script says: {}",
-                         printable(text));
+    context_.env().log->log(level >= warning ? spdlog::level::warn : spdlog::level::debug, "a script says: {}",
+                            printable(text));
   });
 }
 
 protocol::strong::reply request_scheduler::run_script(const protocol::strong::arguments& args,
                                                       protocol::strong::keyspace& keys) {
-  if (inline_since_ && room_.env().own_time() > *inline_since_ + script_limits{}.in_passing_max)
+  if (inline_since_ && context_.env().own_time() > *inline_since_ + script_limits{}.in_passing_max)
     throw script_runner::too_long{}; // Earlier scripts of this request have used up the time.
   auto result = scripts_.run(args, keys, inline_since_.has_value());
   if (sliced_thread::is_cancelled())
@@ -85,58 +85,59 @@ protocol::strong::reply request_scheduler::run_script(const protocol::strong::ar
 }
 
 void request_scheduler::handle(size_t source, replica_op& op, const answer_fn& answer) {
-  auto now = room_.env().own_time();
+  auto now = context_.env().own_time();
   if (op.what == replica_op::kind::run && !resent_.admit(op.dot_replica, op.dot_counter, op.time, now))
-    return room_.refuse(source, op, errc::late, "the request has been sent again", answer);
+    return context_.refuse(source, op, errc::late, "the request has been sent again", answer);
   if (op.what == replica_op::kind::run)
     forget_copies_of(op);
-  serve({{source, std::move(op), now}, 0, {}}, room_.hurried(), answer);
+  serve({{source, std::move(op), now}, 0, {}}, context_.on_lane(), answer);
 }
 
-void request_scheduler::serve(pending request, bool hurried, const answer_fn& answer) {
+void request_scheduler::serve(pending request, bool on_lane, const answer_fn& answer) {
   auto source = request.source;
   auto& op = request.op;
   auto* found = held_.find(op.vnode());
-  if (op.what == replica_op::kind::look && found != nullptr)
-    return look(source, op, *found, answer);
+  if (op.what == replica_op::kind::follower_read && found != nullptr)
+    return follower_read(source, op, *found, answer);
   if (found == nullptr || !found->partition->leads())
-    return room_.refuse(source, op, errc::not_owner,
-                        fmt::format("{} is not the primary of partition {}", room_.env().name, op.partition), answer);
+    return context_.refuse(source, op, errc::not_owner,
+                           fmt::format("{} is not the primary of partition {}", context_.env().name, op.partition),
+                           answer);
   protocol::prefetch_whole(*found->partition->leader());
   if (op.what != replica_op::kind::run)
-    return room_.refuse(source, op, errc::unknown_version, "strong buckets know no such operation", answer);
+    return context_.refuse(source, op, errc::unknown_version, "strong buckets know no such operation", answer);
   if (op.settled_below != 0)
     found->partition->settle(op.dot_replica, op.settled_below);
   auto what = protocol::strong::decode_request(op.data);
   if (!what)
-    return room_.refuse(source, op, errc::unknown_version, "the commands do not decode", answer);
-  prefetch_keys(room_.objects(), op.vnode(), *what);
-  if (look_as_primary(source, op, *what, *found, answer))
+    return context_.refuse(source, op, errc::unknown_version, "the commands do not decode", answer);
+  prefetch_keys(context_.objects(), op.vnode(), *what);
+  if (read_committed(source, op, *what, *found, answer))
     return;
-  if (lines_.has(op.vnode()) || (!lines_.may_start() && !hurried && has_script(*what)))
-    return lines_.wait({source, std::move(op), request.came});
-  run(std::move(request), std::move(*what), *found, hurried, answer);
+  if (sliced_.has(op.vnode()) || (!sliced_.may_start() && !on_lane && has_script(*what)))
+    return sliced_.wait({source, std::move(op), request.came});
+  run(std::move(request), std::move(*what), *found, on_lane, answer);
 }
 
 /// A request that takes long leaves the lane and then runs in slices.
-void request_scheduler::run(pending request, protocol::strong::request what, held_partition& x, bool hurried,
+void request_scheduler::run(pending request, protocol::strong::request what, held_partition& x, bool on_lane,
                             const answer_fn& answer) {
-  auto now = room_.env().own_time();
+  auto now = context_.env().own_time();
   auto source = request.source;
   auto& op = request.op;
   auto scripted = has_script(what);
   // A request that the partition keeps for later runs in a flush, where nothing may take long.
   if (scripted && !x.partition->runs_at_once(now))
-    return room_.refuse(source, op, errc::late, x.partition->why_requests_wait(), answer);
-  if ((!scripted || hurried || what.together) && run_inline(request, what, x))
+    return context_.refuse(source, op, errc::late, x.partition->why_requests_wait(), answer);
+  if ((!scripted || on_lane || what.together) && run_inline(request, what, x))
     return;
   partition::asker from{source, op.request, op.from};
   if (what.together) // One by one: each has a deadline and a moment of its own then.
     return answer(source, answer_of(*x.partition, {from, protocol::strong::encode(protocol::strong::reply{})}, now));
-  if (hurried)
-    return room_.put_off(source, std::move(op));
-  if (!lines_.may_start())
-    return lines_.wait({source, std::move(op), request.came});
+  if (on_lane)
+    return context_.defer(source, std::move(op));
+  if (!sliced_.may_start())
+    return sliced_.wait({source, std::move(op), request.came});
   auto job = [this, from, client = op.dot_replica, number = op.dot_counter, what = std::move(what), &x, now] {
     carry_out(from, client, number, what, x, now, [&x](const std::string& name, bool is_page) {
       sliced_thread::pause_if_due(sliced_thread::clock::now());
@@ -146,7 +147,7 @@ void request_scheduler::run(pending request, protocol::strong::request what, hel
         x.store.on_next_read(strong_store::if_cold::pause);
     });
   };
-  lines_.start({source, std::move(op), now}, std::move(job));
+  sliced_.start({source, std::move(op), now}, std::move(job));
 }
 
 bool request_scheduler::run_inline(pending& request, const protocol::strong::request& what, held_partition& x) {
@@ -155,7 +156,7 @@ bool request_scheduler::run_inline(pending& request, const protocol::strong::req
     return false;
   const auto& op = request.op;
   auto is_done = true;
-  inline_since_ = room_.env().own_time();
+  inline_since_ = context_.env().own_time();
   try {
     carry_out({request.source, op.request, op.from}, op.dot_replica, op.dot_counter, what, x, *inline_since_,
               short_reads(x));
@@ -186,7 +187,7 @@ void request_scheduler::carry_out(partition::asker from, uint64_t client, uint64
                                   const read_hook& before_read) {
   running_request running{x.id.bucket, what};
   held_.wake(x); // Even a request that is given up may have removed an expired key.
-  auto changed = x.partition->run(from, client, number, what, wall_time_of(room_.env()), now, before_read);
+  auto changed = x.partition->run(from, client, number, what, wall_time_of(context_.env()), now, before_read);
   if (changed)
     held_.pace.on_write();
   ++ran_;
@@ -198,15 +199,15 @@ void request_scheduler::carry_out(partition::asker from, uint64_t client, uint64
 
 /// A request ends only in a slice in which it could also begin, so it is as if all of it happened then.
 void request_scheduler::go_on(const answer_fn& answer) {
-  auto now = room_.env().own_time();
+  auto now = context_.env().own_time();
   run_loaded(now, answer);
-  if (lines_.empty())
+  if (sliced_.empty())
     return;
-  auto& x = *held_.all.at(lines_.next_turn());
-  if (lines_.is_paused(x.id))
-    return x.partition->runs_at_once(now) ? lines_.resume(x.id) : cancel(x.id, x.partition->why_requests_wait());
-  while (room_.env().own_time() < now + sliced_thread::slice) {
-    auto next = lines_.take(x.id);
+  auto& x = *held_.all.at(sliced_.next_turn());
+  if (sliced_.is_paused(x.id))
+    return x.partition->runs_at_once(now) ? sliced_.resume(x.id) : cancel(x.id, x.partition->why_requests_wait());
+  while (context_.env().own_time() < now + sliced_thread::slice) {
+    auto next = sliced_.take(x.id);
     if (!next)
       return;
     if (now >= next->came + partition::early_kept()) { // Its reply might be forgotten before it is asked for.
@@ -227,7 +228,7 @@ void request_scheduler::run_loaded(protocol::monotonic now, const answer_fn& ans
     if (now < x.came + partition::early_kept())
       serve(std::move(x), false, answer);
     else
-      room_.refuse(x.source, x.op, errc::late, "its disk is slow", answer);
+      context_.refuse(x.source, x.op, errc::late, "its disk is slow", answer);
   }
 }
 
@@ -245,13 +246,13 @@ void request_scheduler::forget_copies_of(const replica_op& op) {
 std::optional<protocol::monotonic> request_scheduler::poll_due() const {
   if (cold_.empty())
     return std::nullopt;
-  return has_loaded() ? protocol::monotonic{} : room_.env().own_time() + std::chrono::microseconds{250};
+  return has_loaded() ? protocol::monotonic{} : context_.env().own_time() + std::chrono::microseconds{250};
 }
 
 void request_scheduler::on_time(protocol::monotonic now) {
-  const auto& config = room_.env().config;
+  const auto& config = context_.env().config;
   resent_.forget(now - primary_timeout(config) - late_after(config));
-  for (auto& x : lines_.take_older(now - partition::early_kept()))
+  for (auto& x : sliced_.take_older(now - partition::early_kept()))
     cancelled_.emplace_back(std::move(x), busy_with_slow);
   auto is_overdue = [now](const pending& x) { return now >= x.came + partition::early_kept(); };
   auto overdue = std::stable_partition(cold_.begin(), cold_.end(), std::not_fn(is_overdue));
@@ -262,13 +263,13 @@ void request_scheduler::on_time(protocol::monotonic now) {
 
 void request_scheduler::refuse_cancelled(const answer_fn& answer) {
   for (const auto& [x, why] : std::exchange(cancelled_, {}))
-    room_.refuse(x.source, x.op, errc::late, why, answer);
+    context_.refuse(x.source, x.op, errc::late, why, answer);
 }
 
 void request_scheduler::cancel(vnode_id id, const char* why) {
-  if (!lines_.has(id))
+  if (!sliced_.has(id))
     return;
-  for (auto& x : lines_.cancel(id))
+  for (auto& x : sliced_.cancel(id))
     cancelled_.emplace_back(std::move(x), why);
 }
 
@@ -277,16 +278,16 @@ bool request_scheduler::answer_at_once(size_t source, const replica_op& op, cons
   if (found == nullptr || op.what != replica_op::kind::run)
     return false;
   auto request = protocol::strong::decode_request(op.data);
-  return request && look_as_primary(source, op, *request, *found, answer);
+  return request && read_committed(source, op, *request, *found, answer);
 }
 
-bool request_scheduler::look_as_primary(size_t source, const replica_op& op, const protocol::strong::request& what,
-                                        held_partition& x, const answer_fn& answer) {
-  if (!only_looks(what)) // Writes are spared two looks at clocks.
+bool request_scheduler::read_committed(size_t source, const replica_op& op, const protocol::strong::request& what,
+                                       held_partition& x, const answer_fn& answer) {
+  if (!read_only(what)) // Writes are spared two looks at clocks.
     return false;
-  auto now = room_.env().own_time();
+  auto now = context_.env().own_time();
   auto reply =
-      unless_long([&] { return x.partition->look_as_primary(what, wall_time_of(room_.env()), now, short_reads(x)); });
+      unless_long([&] { return x.partition->read_committed(what, wall_time_of(context_.env()), now, short_reads(x)); });
   if (!reply || x.store.has_failed())
     return false;
   ++ran_;
@@ -295,16 +296,16 @@ bool request_scheduler::look_as_primary(size_t source, const replica_op& op, con
   return true;
 }
 
-void request_scheduler::look(size_t source, const replica_op& op, held_partition& x, const answer_fn& answer) {
+void request_scheduler::follower_read(size_t source, const replica_op& op, held_partition& x, const answer_fn& answer) {
   auto request = protocol::strong::decode_request(op.data);
   auto reply = unless_long([&] {
-    return request ? x.partition->look(*request, {op.dot_replica, op.dot_counter}, wall_time_of(room_.env()),
-                                       short_reads(x))
+    return request ? x.partition->follower_read(*request, {op.dot_replica, op.dot_counter},
+                                                wall_time_of(context_.env()), short_reads(x))
                    : std::nullopt;
   });
   if (!reply || x.store.has_failed())
-    return room_.refuse(source, op, errc::behind, "only the primary can tell", answer);
-  ++looks_;
+    return context_.refuse(source, op, errc::behind, "only the primary can tell", answer);
+  ++follower_reads_;
   replica_answer a;
   a.request = op.request;
   a.what = replica_answer::kind::ran;

@@ -23,11 +23,11 @@ bool pushes_back(const client_request& x) {
 
 strong_operation::~strong_operation() {
   if (protocol::strong::is_awaited(number_))
-    room_.env->awaited->locked()->close({request.bucket, partition}, number_, room_.env->own_time());
+    context_.env->awaited->locked()->close({request.bucket, partition}, number_, context_.env->own_time());
 }
 
 const protocol::strong::partition_roles* strong_operation::roles() const {
-  const auto& all = room_.peers.ring().roles;
+  const auto& all = context_.peers.ring().roles;
   auto found = all.find({bucket->id, partition});
   return found != all.end() ? &found->second : nullptr;
 }
@@ -39,34 +39,34 @@ bool strong_operation::is_outdated(const protocol::ring& ring) const {
 
 void strong_operation::start() {
   if (request.needs_outcome) {
-    auto awaited = room_.env->awaited->locked();
+    auto awaited = context_.env->awaited->locked();
     if (!awaited->takes_pops() && !pushes_back(request))
-      return room_.refuse(*this, errc::shutting_down,
-                          "this node leaves the cluster: ask another one; nothing was done");
+      return context_.refuse(*this, errc::shutting_down,
+                             "this node leaves the cluster: ask another one; nothing was done");
     client_ = awaited->client();
     number_ = awaited->open({request.bucket, partition});
   }
-  if (!request.only_looks || !look_here())
+  if (!request.read_only || !read_here())
     ask_primary();
 }
 
 /// @returns whether this node may, and was asked.
-bool strong_operation::look_here() {
+bool strong_operation::read_here() {
   auto may = permits_.find({bucket->id, partition});
   if (may == permits_.end())
     return false;
-  if (room_.env->own_time() >= may->second.until) {
+  if (context_.env->own_time() >= may->second.until) {
     permits_.erase(may);
     return false;
   }
-  looking_ = true;
-  epoch_ = room_.peers.ring().epoch;
-  set_nodes({room_.env->self});
+  reads_here_ = true;
+  epoch_ = context_.peers.ring().epoch;
+  set_nodes({context_.env->self});
   replica_op op;
-  op.what = replica_op::kind::look;
+  op.what = replica_op::kind::follower_read;
   op.key = request.key;
   op.data = request.value;
-  op.dot_replica = may->second.committed.reign;
+  op.dot_replica = may->second.committed.term;
   op.dot_counter = may->second.committed.index;
   ask(0, std::move(op), false);
   return true;
@@ -77,30 +77,30 @@ bool strong_operation::look_here() {
 bool strong_operation::would_be_left_open(const protocol::strong::partition_roles& known) const {
   if (!request.needs_outcome || may_have_run())
     return false;
-  auto stays = [this](node_id node) { return !room_.env->awaited->locked()->stops(node); };
+  auto stays = [this](node_id node) { return !context_.env->awaited->locked()->stops(node); };
   auto staying = static_cast<size_t>(std::count_if(known.in_sync.begin(), known.in_sync.end(), stays));
   if (staying == known.in_sync.size() || pushes_back(request))
     return false;
-  const auto& ring = room_.peers.ring();
-  auto is_up = [&](node_id node) { return room_.peers[node].usable && stays(node); };
+  const auto& ring = context_.peers.ring();
+  auto is_up = [&](node_id node) { return context_.peers[node].usable && stays(node); };
   return staying < protocol::min_in_sync(ring, {request.bucket, partition}) ||
          !protocol::cure_of_minority(ring, is_up).empty();
 }
 
 void strong_operation::ask_primary() {
   settle_with_all();
-  looking_ = false;
+  reads_here_ = false;
   may_have_run_ = may_have_run();
   unanswered_ = false;
   round_ += inquires_ ? 0 : 1; // The answer to any inquiry counts, also if it takes longer than the next deadline.
-  epoch_ = room_.peers.ring().epoch;
+  epoch_ = context_.peers.ring().epoch;
   const auto* known = roles();
   set_nodes(known != nullptr ? std::vector<node_id>{known->primary} : std::vector<node_id>{});
-  if (known == nullptr || !room_.peers.reachable(known->primary) || would_be_left_open(*known))
+  if (known == nullptr || !context_.peers.reachable(known->primary) || would_be_left_open(*known))
     return try_again_later();
   waits_ = false;
   if (!inquires_) // A permit counts from the earliest question that the answer may belong to.
-    asked_at_ = room_.env->own_time();
+    asked_at_ = context_.env->own_time();
   replica_op op;
   op.what = replica_op::kind::run;
   op.key = request.key;
@@ -108,7 +108,7 @@ void strong_operation::ask_primary() {
   op.dot_replica = client_;
   op.dot_counter = number_;
   if (request.needs_outcome)
-    op.settled_below = room_.env->awaited->locked()->lowest_open({request.bucket, partition});
+    op.settled_below = context_.env->awaited->locked()->lowest_open({request.bucket, partition});
   op.time = asked_; // The number of this copy (protocol/modes/strong/resent_requests.hpp).
   unanswered_ = true;
   ask(0, std::move(op), asked_++ > 0);
@@ -117,7 +117,7 @@ void strong_operation::ask_primary() {
 /// The request itself may be what ends primaries. One that is only silent, or was stopped in good order, has not
 /// crashed.
 void strong_operation::on_lost(node_id node) {
-  auto may_have_crashed = room_.peers[node].why == "connection lost";
+  auto may_have_crashed = context_.peers[node].why == "connection lost";
   may_have_run_ = may_have_run();
   if (!std::exchange(unanswered_, false) || !may_have_crashed || inquires_ || ++lost_primaries_ < 2)
     return try_again_later();
@@ -131,11 +131,11 @@ void strong_operation::inquire() {
 
 void strong_operation::try_again_later() {
   if (!std::exchange(waits_, true))
-    room_.hedge_later(*this, room_.now, false);
+    context_.hedge_later(*this, context_.now, false);
 }
 
 void strong_operation::hedge(bool /*soon*/) {
-  auto is_last_moment = asked_ > 0 && !may_have_run() && room_.now + last_answer_time >= deadline_;
+  auto is_last_moment = asked_ > 0 && !may_have_run() && context_.now + last_answer_time >= deadline_;
   if (std::exchange(waits_, false) && !is_last_moment)
     ask_primary();
 }
@@ -148,27 +148,27 @@ void strong_operation::on_answer(node_id /*from*/, replica_answer answer) {
                                            {answer.dot_replica, answer.dot_counter}};
     return inquires_ ? on_inquiry_answer(std::move(answer.data)) : finish(std::move(answer.data));
   }
-  if (looking_)
+  if (reads_here_)
     return ask_primary();
   may_have_run_ = may_have_run_ || !answer.not_run;
   refusal_ = std::move(answer.data);
   if (answer.status == errc::not_owner || answer.status == errc::stale_epoch) // Another one is by now.
-    room_.port.want_ring();
+    context_.port.want_ring();
   else if (answer.status != errc::late)
-    return room_.refuse(*this, answer.status, std::move(refusal_));
+    return context_.refuse(*this, answer.status, std::move(refusal_));
   try_again_later();
 }
 
 void strong_operation::finish(std::string encoded) {
   client_reply r;
   r.values.push_back({std::move(encoded)});
-  room_.reply(*this, std::move(r));
+  context_.reply(*this, std::move(r));
 }
 
 void strong_operation::on_inquiry_answer(std::string encoded) {
   auto has_not_run = encoded == protocol::strong::encode(protocol::strong::not_run_reply());
   auto is_error = !encoded.empty() && encoded.front() == static_cast<char>(commands::reply::kind::error);
-  if (is_error || (has_not_run && room_.env->awaited->locked()->has_older_peer()))
+  if (is_error || (has_not_run && context_.env->awaited->locked()->has_older_peer()))
     return give_up(fmt::format("the primary of partition {} has not kept the reply", partition));
   if (!has_not_run)
     return finish(std::move(encoded));
@@ -178,13 +178,13 @@ void strong_operation::on_inquiry_answer(std::string encoded) {
 
 void strong_operation::give_up(const std::string& why) {
   if (request.needs_outcome && may_have_run())
-    room_.env->log->error("a pop ends with an unknown outcome, so its elements may be lost: {}", why);
-  room_.refuse(*this, errc::no_quorum,
-               why + (may_have_run() && !request.only_looks ? "; outcome unknown" : "; nothing was done"));
+    context_.env->log->error("a pop ends with an unknown outcome, so its elements may be lost: {}", why);
+  context_.refuse(*this, errc::no_quorum,
+                  why + (may_have_run() && !request.read_only ? "; outcome unknown" : "; nothing was done"));
 }
 
 void strong_operation::on_deadline() {
-  deadline_ = room_.now + primary_timeout(room_.env->config);
+  deadline_ = context_.now + primary_timeout(context_.env->config);
   if (request.needs_outcome && may_have_run() && !protocol::planted(protocol::bug::pop_given_up))
     return inquire();
   give_up(cause_of_delay());
@@ -197,8 +197,8 @@ std::string strong_operation::cause_of_delay() const {
                        partition);
   if (known == nullptr)
     return fmt::format("partition {} has no primary yet", partition);
-  auto primary = fmt::format("the primary of partition {}, {}, ", partition, room_.env->name_of(known->primary));
-  if (const auto& x = room_.peers[known->primary]; !room_.peers.reachable(known->primary))
+  auto primary = fmt::format("the primary of partition {}, {}, ", partition, context_.env->name_of(known->primary));
+  if (const auto& x = context_.peers[known->primary]; !context_.peers.reachable(known->primary))
     return primary + (x.usable ? "has too many requests in flight" : "cannot be reached: " + x.why);
   if (would_be_left_open(*known))
     return primary + "cannot go on without an owner that stops";
@@ -209,11 +209,11 @@ std::string strong_operation::cause_of_delay() const {
 }
 
 void strong_operation::explain(explanation::fields& summary) const {
-  summary.emplace_back("epoch", std::to_string(room_.peers.ring().epoch));
+  summary.emplace_back("epoch", std::to_string(context_.peers.ring().epoch));
   summary.emplace_back("asked_primary", std::to_string(asked_));
   if (const auto* known = roles()) {
-    summary.emplace_back("primary", room_.env->name_of(known->primary));
-    summary.emplace_back("primary_since_epoch", std::to_string(known->reign));
+    summary.emplace_back("primary", context_.env->name_of(known->primary));
+    summary.emplace_back("primary_since_epoch", std::to_string(known->term));
   }
 }
 

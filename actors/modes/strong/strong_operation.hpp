@@ -5,7 +5,7 @@
 // can tell (protocol/modes/strong/awaited_notes.hpp), and is sent again if it has not run.
 //
 // The primary may let this node look at the partition by itself for a while
-// (protocol/modes/strong/partition_looks.cpp).
+// (protocol/modes/strong/partition_reads.cpp).
 #pragma once
 
 #include "actors/modes/strong/strong_requests.hpp"
@@ -17,9 +17,9 @@ namespace crema {
 class strong_operation final : public operation {
 public:
   /// @param client names this coordinator, of this process.
-  strong_operation(operation_room& room, ticket t, uint64_t client, strong_requests::permits& permits)
-      : operation(room, std::move(t)), client_(client), permits_(permits), number_(id),
-        deadline_(began + primary_timeout(room.env->config)) {}
+  strong_operation(operation_context& context, request_state t, uint64_t client, strong_requests::permits& permits)
+      : operation(context, std::move(t)), client_(client), permits_(permits), number_(id),
+        deadline_(began + primary_timeout(context.env->config)) {}
   ~strong_operation() override;
 
   void start() override;
@@ -38,7 +38,7 @@ public:
   bool is_outdated(const protocol::ring& ring) const override;
 
 private:
-  bool look_here();
+  bool read_here();
   void ask_primary();
   bool may_have_run() const { return may_have_run_ || unanswered_; }
   bool would_be_left_open(const protocol::strong::partition_roles& known) const;
@@ -58,7 +58,7 @@ private:
   uint8_t round_ = 0;
   uint64_t asked_ = 0;         // So often.
   bool waits_ = false;         // For a primary that can be asked.
-  bool looking_ = false;       // Here: the primary is asked next, if this owner cannot tell.
+  bool reads_here_ = false;    // Here: the primary is asked next, if this owner cannot tell.
   bool unanswered_ = false;    // A primary has the request.
   bool may_have_run_ = false;  // An earlier copy was not refused as not run.
   bool inquires_ = false;

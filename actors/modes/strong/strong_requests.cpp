@@ -8,31 +8,31 @@
 
 namespace crema {
 
-strong_requests::strong_requests(operation_room& room) : room_(room) {
+strong_requests::strong_requests(operation_context& context) : context_(context) {
   static std::atomic<uint64_t> coordinators{0}; // Of this process; their requests have the same numbers.
-  client_ = room.env->incarnation + 0x9E3779B97F4A7C15 * ++coordinators;
+  client_ = context.env->incarnation + 0x9E3779B97F4A7C15 * ++coordinators;
 }
 
-std::unique_ptr<operation> strong_requests::begin(ticket t) {
-  return std::make_unique<strong_operation>(room_, std::move(t), client_, permits_);
+std::unique_ptr<operation> strong_requests::begin(request_state t) {
+  return std::make_unique<strong_operation>(context_, std::move(t), client_, permits_);
 }
 
 std::vector<explanation::fields> strong_requests::explain_nodes(const protocol::bucket& bucket,
                                                                 partition_id partition) {
-  const auto& ring = room_.peers.ring();
+  const auto& ring = context_.peers.ring();
   std::vector<explanation::fields> rows;
   auto found = ring.roles.find({bucket.id, partition});
   if (found == ring.roles.end())
     return rows;
   const auto& roles = found->second;
-  auto now = room_.env->own_time();
+  auto now = context_.env->own_time();
   auto add = [&](node_id node, const char* role) {
-    const auto& x = room_.peers[node];
-    rows.push_back({{"node", room_.env->name_of(node)},
+    const auto& x = context_.peers[node];
+    rows.push_back({{"node", context_.env->name_of(node)},
                     {"role", role},
                     {"state", x.usable ? "up" : "down"},
-                    {"lease", room_.env->leases->may_count_on(node, now) ? "held by this node" : "none"},
-                    {"why", node == room_.env->self ? "this node" : x.why}});
+                    {"lease", context_.env->leases->may_count_on(node, now) ? "held by this node" : "none"},
+                    {"why", node == context_.env->self ? "this node" : x.why}});
   };
   add(roles.primary, "primary");
   for (auto node : roles.in_sync)

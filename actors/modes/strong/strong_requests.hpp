@@ -17,15 +17,15 @@ public:
   };
   using permits = boost::unordered_flat_map<vnode_id, permit, std::hash<vnode_id>>;
 
-  explicit strong_requests(operation_room& room);
+  explicit strong_requests(operation_context& context);
 
-  std::unique_ptr<operation> begin(ticket t) override;
+  std::unique_ptr<operation> begin(request_state t) override;
   /// The primary, the owners that are in sync, and the others.
   std::vector<explanation::fields> explain_nodes(const protocol::bucket& bucket, partition_id partition) override;
   void count(std::map<std::string, uint64_t>& /*counters*/) const override {}
 
 private:
-  operation_room& room_;
+  operation_context& context_;
   uint64_t client_;
   permits permits_;
 };

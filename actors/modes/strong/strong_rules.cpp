@@ -28,24 +28,24 @@ bool drops_slow_disks(const protocol::ring& ring, vnode_id id) {
 using protocol::strong::log_message;
 using protocol::strong::partition;
 
-strong_rules::strong_rules(shard_room room) : room_(room) { options_.seed = room_.env().incarnation; }
+strong_rules::strong_rules(shard_context context) : context_(context) { options_.seed = context_.env().incarnation; }
 
 held_partition& strong_rules::add(vnode_id id, std::string_view saved, bool has_all,
                                   const protocol::dot_clock& logged) {
-  auto& x = *(held_.all[id] = std::make_unique<held_partition>(room_, id));
+  auto& x = *(held_.all[id] = std::make_unique<held_partition>(context_, id));
   held_.by_id[id] = &x;
-  x.partition.emplace(room_.env().self, *room_.env().leases, x.store, saved, has_all, logged.ranges());
-  const auto& config = room_.env().config;
+  x.partition.emplace(context_.env().self, *context_.env().leases, x.store, saved, has_all, logged.ranges());
+  const auto& config = context_.env().config;
   x.partition->keep_replies(primary_timeout(config) + late_after(config));
   x.partition->ask_who_awaits([this](uint64_t client, uint64_t number, protocol::monotonic known_since) {
-    return room_.ring().find(protocol::strong::awaiting_node(client)) == nullptr ||
-           room_.env().awaited->locked()->is_settled(client, number, known_since);
+    return context_.ring().find(protocol::strong::awaiting_node(client)) == nullptr ||
+           context_.env().awaited->locked()->is_settled(client, number, known_since);
   });
   x.partition->set_options(options_);
   x.partition->report_changes_if([this] { return announcer_.is_wanted(); });
-  x.partition->set_limits(room_.env().logs, catch_ups_);
-  x.partition->set_disks(*room_.env().disks);
-  const auto& ring = room_.ring();
+  x.partition->set_limits(context_.env().logs, catch_ups_);
+  x.partition->set_disks(*context_.env().disks);
+  const auto& ring = context_.ring();
   std::function<bool(const std::string&)> has;
   if (!ring.find_bucket(id.bucket)->in_one_partition)
     has = [id, partitions = ring.partitions()](const std::string& key) {
@@ -58,15 +58,16 @@ held_partition& strong_rules::add(vnode_id id, std::string_view saved, bool has_
 void strong_rules::load(vnode_id id, const protocol::vnode_record& record, const protocol::dot_clock& logged) {
   auto& x = add(id, record.copied, false, logged);
   x.on_disk = true;
-  if (record.self != room_.self() && !needs_fsync(x)) { // A node takes a new replica id after a crash of its machine.
+  if (record.self != context_.self() &&
+      !needs_fsync(x)) { // A node takes a new replica id after a crash of its machine.
     x.store.keep_writer(record.self);
     x.partition->doubt();
   }
 }
 
 void strong_rules::on_ring() {
-  const auto& ring = room_.ring();
-  const auto& env = room_.env();
+  const auto& ring = context_.ring();
+  const auto& env = context_.env();
   if (ring.roles.empty() && held_.all.empty())
     return;
   follow_settings();
@@ -89,7 +90,7 @@ void strong_rules::on_ring() {
     x = ring.roles.count(x->first) > 0 ? std::next(x) : drop(x);
   place_new_disks();
   for (const auto& [id, roles] : ring.roles) {
-    if (!room_.has_partition(id.partition) || !named_)
+    if (!context_.has_partition(id.partition) || !named_)
       continue;
     auto owners = protocol::owners_to_be(ring, id);
     auto in_sync = roles.in_sync.count(env.self) > 0;
@@ -102,7 +103,7 @@ void strong_rules::on_ring() {
     if (in_sync || is_owner || holders.count(env.self) > 0) {
       // The primary began after this disk was named, and the node was never left out: if it holds nothing, nothing was
       // ever there.
-      auto is_new = in_sync && ring.find(env.self)->named <= roles.reign;
+      auto is_new = in_sync && ring.find(env.self)->named <= roles.term;
       auto& x = found != held_.all.end() ? *found->second : add(id, {}, is_new, {});
       x.store.set_primary(roles.primary == env.self);
       if (x.partition->leads() && roles.primary != env.self) // Else it would hand over again whenever the role returns.
@@ -117,7 +118,7 @@ void strong_rules::on_ring() {
                             ring.joint()},
                            now);
       x.partition->on_time(wall_time_of(env), now, sender(x)); // A new primary asks the others where they are.
-      taken_over_ += roles.primary == env.self && roles.reign == ring.epoch && !roles.deposed.empty() ? 1 : 0;
+      taken_over_ += roles.primary == env.self && roles.term == ring.epoch && !roles.deposed.empty() ? 1 : 0;
       held_.wake(x);
     } else if (found != held_.all.end()) {
       drop(found);
@@ -127,12 +128,12 @@ void strong_rules::on_ring() {
 }
 
 void strong_rules::follow_settings() {
-  const auto& ring = room_.ring();
+  const auto& ring = context_.ring();
   using commands::collection_support;
   // The shard's own ring decides, because its backups get the same ring before the first entry that has a collection.
   options_.collections = ring.stores_collections()
                              ? collection_support::enabled
-                             : std::min(room_.env().collections->support.load(), collection_support::ready);
+                             : std::min(context_.env().collections->support.load(), collection_support::ready);
   auto letters = ring.settings.find(protocol::setting::events);
   auto classes = letters != ring.settings.end() ? commands::parse_event_classes(letters->second).value_or(0) : 0;
   options_.events = (classes & (commands::event_class::by_key | commands::event_class::by_event)) != 0 ? classes : 0;
@@ -140,7 +141,7 @@ void strong_rules::follow_settings() {
 
 /// What a node has said counts for the disk that it had then.
 void strong_rules::place_new_disks() {
-  for (const auto& m : room_.ring().members) {
+  for (const auto& m : context_.ring().members) {
     auto& known = disks_[m.id];
     if (std::exchange(known, m.directory) != m.directory)
       on_link(m.id, true);
@@ -148,15 +149,15 @@ void strong_rules::place_new_disks() {
 }
 
 protocol::strong::log_leader::send_fn strong_rules::sender(const held_partition& x) const {
-  return [room = room_, &x](node_id to, const log_message& m) {
+  return [context = context_, &x](node_id to, const log_message& m) {
     if (!x.store.has_failed())
-      room.send(to, x.id, m);
+      context.send(to, x.id, m);
   };
 }
 
 /// A new partition always does: if a crash took its record, the node would take it for new and empty once more.
 bool strong_rules::needs_fsync(const held_partition& x) const {
-  return !x.on_disk || room_.ring().find_bucket(x.id.bucket)->durability == durability::fsync;
+  return !x.on_disk || context_.ring().find_bucket(x.id.bucket)->durability == durability::fsync;
 }
 
 void strong_rules::expect(const replica_op& op) const {
@@ -173,7 +174,7 @@ std::optional<protocol::monotonic> strong_rules::flush_due() const {
 }
 
 bool strong_rules::round_is_under_way() const {
-  return room_.env().own_time() < round_ + round_max &&
+  return context_.env().own_time() < round_ + round_max &&
          std::any_of(held_.busy.begin(), held_.busy.end(),
                      [](const held_partition* x) { return x->in_round && x->partition->awaits_others(); });
 }
@@ -185,7 +186,7 @@ void strong_rules::collect() {
     request_bytes_ = 0;
   if (held_.busy.empty() || (!is_full() && round_is_under_way()))
     return;
-  auto now = room_.env().own_time();
+  auto now = context_.env().own_time();
   held_.pace.on_ended(now);
   if (!is_full() && now < held_.pace.waits_until().value_or(now))
     return;
@@ -194,8 +195,8 @@ void strong_rules::collect() {
   auto any = false;
   for (auto* x : held_.busy) {
     if (x->partition->has_early())
-      x->partition->run_early(wall_time_of(room_.env()), round_);
-    x->in_round = x->partition->collect();
+      x->partition->run_early(wall_time_of(context_.env()), round_);
+    x->in_round = x->partition->seal_entry();
     any = any || x->in_round;
   }
   rounds_ += any ? 1 : 0;
@@ -206,7 +207,7 @@ void strong_rules::collect() {
 void strong_rules::on_written() {
   if (held_.busy.empty())
     return;
-  auto now = room_.env().own_time();
+  auto now = context_.env().own_time();
   for (auto* x : held_.busy) {
     x->store.on_written();
     x->partition->on_written(now, sender(*x));
@@ -231,7 +232,7 @@ void strong_rules::on_sync() {
 void strong_rules::on_disk() {
   if (held_.busy.empty())
     return;
-  auto now = room_.env().own_time();
+  auto now = context_.env().own_time();
   for (auto* x : held_.busy)
     if (x->partition->syncs()) {
       x->on_disk = true;
@@ -246,22 +247,22 @@ void strong_rules::on_message(node_id from, const log_message& m, const answer_f
   protocol::prefetch_whole(*found->second);
   // Only for this partition's sake: to write for each of thousands would take the square of their number.
   if (found->second->store.has_unwritten() && found->second->partition->reads_for(from, m))
-    room_.write_now(answer);
-  found->second->partition->on_message(from, m, room_.env().own_time(), sender(*found->second));
+    context_.write_now(answer);
+  found->second->partition->on_message(from, m, context_.env().own_time(), sender(*found->second));
   held_.wake(*found->second);
 }
 
 void strong_rules::on_link(node_id node, bool linked) {
   if (held_.all.empty())
     return;
-  auto now = room_.env().own_time();
+  auto now = context_.env().own_time();
   for (auto& [id, x] : held_.all)
     x->partition->on_link(node, linked, now);
 }
 
 protocol::roles_by_vnode strong_rules::on_time(bool leaves) {
   protocol::roles_by_vnode wanted;
-  const auto& env = room_.env();
+  const auto& env = context_.env();
   auto now = env.own_time();
   requests_.on_time(now);
   if (held_.all.empty())
@@ -275,7 +276,7 @@ protocol::roles_by_vnode strong_rules::on_time(bool leaves) {
     }
     x->partition->on_time(wall, now, sender(*x));
     announcer_.look_at(*x);
-    if (auto roles = x->partition->wish(leaves, held_.origins[id.bucket].most_by(now), now))
+    if (auto roles = x->partition->proposed_roles(leaves, held_.origins[id.bucket].most_by(now), now))
       wanted.emplace(id, std::move(*roles));
     if (x->partition->is_busy() || x->has_waiters != x->partition->has_waiters())
       held_.wake(*x);
@@ -288,7 +289,7 @@ void strong_rules::answer(const answer_fn& answer) {
   announcer_.on_flush(held_, answer);
   if (held_.busy.empty())
     return;
-  auto now = room_.env().own_time();
+  auto now = context_.env().own_time();
   if (!round_is_under_way())
     held_.pace.on_ended(now);
   for (auto* x : held_.busy) {
@@ -300,12 +301,12 @@ void strong_rules::answer(const answer_fn& answer) {
     auto counted = x->partition->take_tally();
     changes_ += counted.changes;
     if (counted.expired > 0)
-      room_.env().expired->own += counted.expired;
+      context_.env().expired->own += counted.expired;
     lease_waits_ += counted.lease_waits;
     if (counted.wants_collections)
-      room_.env().collections->wanted = true;
+      context_.env().collections->wanted = true;
     if (counted.leaks > 0)
-      room_.env().log->error(
+      context_.env().log->error(
           "partition {} of bucket {} has a damaged page, so the space of a deleted collection cannot be freed",
           x->id.partition, x->id.bucket);
     if (auto has_waiters = x->partition->has_waiters(); std::exchange(x->has_waiters, has_waiters) != has_waiters)
@@ -318,10 +319,10 @@ void strong_rules::answer(const answer_fn& answer) {
 }
 
 void strong_rules::publish_events(held_partition& x) {
-  const auto& publish = room_.env().publish;
+  const auto& publish = context_.env().publish;
   for (const auto& event : x.partition->take_events())
     for (auto& [channel, text] :
-         commands::event_messages(event, options_.events, room_.ring().find_bucket(x.id.bucket)->db))
+         commands::event_messages(event, options_.events, context_.ring().find_bucket(x.id.bucket)->db))
       if (publish)
         publish(std::move(channel), std::move(text));
 }
@@ -349,7 +350,7 @@ void strong_rules::compare(vnode_id id, const std::string& after, const std::fun
     told.wrong = {x.wrong.begin(), x.wrong.end()};
     done(std::move(told));
   };
-  found->second->partition->compare(after, room_.env().own_time(), sender(*found->second), tell);
+  found->second->partition->compare(after, context_.env().own_time(), sender(*found->second), tell);
 }
 
 void strong_rules::count(std::map<std::string, uint64_t>& counters) const {
@@ -361,7 +362,7 @@ void strong_rules::count(std::map<std::string, uint64_t>& counters) const {
       continue;
     ++primaries;
     const auto& in_sync = x->partition->roles().in_sync;
-    for (auto node : protocol::owners_to_be(room_.ring(), id))
+    for (auto node : protocol::owners_to_be(context_.ring(), id))
       lagging += in_sync.count(node) == 0 ? 1 : 0;
   }
   counters["strong_partitions"] += held_.all.size();

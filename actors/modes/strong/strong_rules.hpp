@@ -9,7 +9,7 @@ namespace crema {
 
 class strong_rules final : public partition_rules, public own_partitions {
 public:
-  explicit strong_rules(shard_room room);
+  explicit strong_rules(shard_context context);
 
   void handle(size_t source, replica_op& op, held_vnode* /*at*/, const answer_fn& answer) override {
     request_bytes_ += op.data.size();
@@ -54,18 +54,18 @@ private:
   protocol::strong::log_leader::send_fn sender(const held_partition& x) const;
   bool needs_fsync(const held_partition& x) const;
 
-  shard_room room_;
+  shard_context context_;
   commands::keyspace_options options_; // Settings that all partitions of the shard share.
   size_t with_waiters_ = 0;            // Partitions that have blocked clients.
   size_t request_bytes_ = 0;           // Since the last round.
   protocol::strong::catch_up_window catch_ups_;
   held_partitions held_;
-  change_announcer announcer_{room_};
+  change_announcer announcer_{context_};
   protocol::strong::lease_view::monotonic round_{}; // When something was collected last.
   bool named_ = false;                              // The ring means this node with the disk that it has.
   std::map<node_id, uint64_t> disks_;               // By the ring: their directory ids.
   uint64_t changes_ = 0, rounds_ = 0, taken_over_ = 0, lease_waits_ = 0;
-  request_scheduler requests_{room_, held_}; // Last, because paused requests refer to all the rest.
+  request_scheduler requests_{context_, held_}; // Last, because paused requests refer to all the rest.
 };
 
 } // namespace crema

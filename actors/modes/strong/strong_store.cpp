@@ -13,14 +13,14 @@ using protocol::strong::position;
 
 storage::write_batch& strong_store::batch() {
   unwritten_ = true;
-  return room_.batch();
+  return context_.batch();
 }
 
 void strong_store::check(const storage::status& what) {
   if (what.ok())
     return;
   failed_ = true;
-  room_.fail(what.error);
+  context_.fail(what.error);
 }
 
 storage::store::key_ref strong_store::locate(std::string_view name) const {
@@ -31,14 +31,14 @@ storage::store::key_ref strong_store::locate(std::string_view name) const {
 
 std::string strong_store::read(const std::string& key) {
   auto [place, name] = locate(key);
-  auto& objects = room_.objects();
+  auto& objects = context_.objects();
   reads_pages_ = reads_pages_ || place != id_;
   auto choice = std::exchange(next_read_, if_cold::wait);
   auto found = choice == if_cold::wait ? objects.get(place, name) : objects.try_get(place, name);
   if (!found) {
     constexpr size_t pages_ahead = 64; // A long request is likely to need the next pages of its tree as well.
     auto count = choice == if_cold::pause && place != id_ ? pages_ahead : 1;
-    auto loading = room_.store().preload(place, std::string{name}, count);
+    auto loading = context_.store().preload(place, std::string{name}, count);
     if (choice == if_cold::give_up)
       throw not_loaded{std::move(loading)};
     sliced_thread::wait_for(loading);
@@ -50,7 +50,7 @@ std::string strong_store::read(const std::string& key) {
 
 void strong_store::scan_pages(const std::string& after,
                               const std::function<bool(std::string_view, std::string_view)>& visit) {
-  check(room_.store().scan(storage::place_of_pages(id_), locate(after).key, [&visit](auto name, auto record) {
+  check(context_.store().scan(storage::place_of_pages(id_), locate(after).key, [&visit](auto name, auto record) {
     return visit(protocol::strong::full_page_name(name), record);
   }));
 }
@@ -59,28 +59,28 @@ void strong_store::scan(const std::string& after,
                         const std::function<bool(std::string_view, std::string_view)>& visit) {
   constexpr size_t preloaded_keys = 1024; // More than one page of SCAN.
   if (std::exchange(next_read_, if_cold::wait) != if_cold::give_up)
-    return check(room_.store().scan(id_, after, visit));
+    return check(context_.store().scan(id_, after, visit));
   auto reached = after;
-  auto scanned = room_.store().try_scan(id_, after, [&](auto key, auto object) {
+  auto scanned = context_.store().try_scan(id_, after, [&](auto key, auto object) {
     reached = key;
     return visit(key, object);
   });
   if (!scanned)
-    throw not_loaded{room_.store().preload(id_, reached, preloaded_keys)};
+    throw not_loaded{context_.store().preload(id_, reached, preloaded_keys)};
   check(*scanned);
 }
 
 void strong_store::scan_log(const std::vector<protocol::dot_range>& ranges,
                             const std::function<bool(position, std::string_view)>& visit) {
-  check(room_.store().scan_log(id_, ranges, [&visit](const dot& at, std::string_view record) {
+  check(context_.store().scan_log(id_, ranges, [&visit](const dot& at, std::string_view record) {
     return visit({at.replica, at.counter}, record);
   }));
 }
 
 /// Nothing is written while a request runs, so the two snapshots show the same moment.
 strong_store::snapshot strong_store::take_snapshot() {
-  std::shared_ptr<storage::snapshot> keys = room_.store().take_snapshot(id_),
-                                     pages = room_.store().take_snapshot(storage::place_of_pages(id_));
+  std::shared_ptr<storage::snapshot> keys = context_.store().take_snapshot(id_),
+                                     pages = context_.store().take_snapshot(storage::place_of_pages(id_));
   return [this, keys, pages](const std::string& first, const auto& visit) {
     if (!is_page_name(first))
       return check(keys->scan_from(first, visit));
@@ -101,23 +101,23 @@ void strong_store::put(const protocol::strong::key_state& x) {
   else if (protocol::is_patch(x.object))
     effects.merge(place, name, x.object);
   else if (place != id_ ? reads_pages_ : is_primary_ && x.object.size() <= cached_bytes_max)
-    room_.objects().replace_and_keep(place, name, x.object);
+    context_.objects().replace_and_keep(place, name, x.object);
   else
     effects.replace(place, name, x.object);
 }
 
-void strong_store::log(position at, const std::string& record) { batch().log(id_, {at.reign, at.index}, record); }
+void strong_store::log(position at, const std::string& record) { batch().log(id_, {at.term, at.index}, record); }
 
-void strong_store::remove_log(uint64_t reign, uint64_t first, uint64_t last) {
-  batch().trim_log(id_, {reign, first, last});
+void strong_store::remove_log(uint64_t term, uint64_t first, uint64_t last) {
+  batch().trim_log(id_, {term, first, last});
 }
 
-void strong_store::bury(uint64_t due_ms, const std::string& key) { batch().bury(id_, due_ms, key); }
+void strong_store::add_due(uint64_t due_ms, const std::string& key) { batch().add_due(id_, due_ms, key); }
 
-void strong_store::unbury(uint64_t due_ms, const std::string& key) { batch().unbury(id_, due_ms, key); }
+void strong_store::remove_due(uint64_t due_ms, const std::string& key) { batch().remove_due(id_, due_ms, key); }
 
 void strong_store::scan_due(uint64_t now_ms, const std::function<bool(uint64_t, const std::string&)>& visit) {
-  check(room_.store().scan_graves(
+  check(context_.store().scan_due_entries(
       id_, now_ms, [&visit](timestamp due, std::string_view key) { return visit(due, std::string{key}); }));
 }
 
@@ -137,7 +137,7 @@ void strong_store::save(const std::string& state) {
 void strong_store::drop() {
   protocol::vnode_record record;
   record.role = protocol::vnode_role::none;
-  record.self = room_.self();
+  record.self = context_.self();
   clear();
   batch().save_record(id_, protocol::encode(record));
 }

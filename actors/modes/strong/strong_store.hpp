@@ -1,5 +1,5 @@
 // The place of a strong partition in the shard's store (protocol/modes/strong/log_store.hpp). Its log is kept where
-// that of an eventual vnode would be, with the reign of a primary in place of a replica id.
+// that of an eventual vnode would be, with the term of a primary in place of a replica id.
 #pragma once
 
 #include "actors/replica/partition_rules.hpp"
@@ -19,7 +19,7 @@ public:
     std::shared_future<void> loading;
   };
 
-  strong_store(shard_room room, vnode_id id) : room_(room), id_(id), writer_(room.self()) {}
+  strong_store(shard_context context, vnode_id id) : context_(context), id_(id), writer_(context.self()) {}
 
   std::string read(const std::string& key) override;
   void scan(const std::string& after,
@@ -31,13 +31,13 @@ public:
   snapshot take_snapshot() override;
   void put(const protocol::strong::key_state& x) override;
   void log(protocol::strong::position at, const std::string& record) override;
-  void remove_log(uint64_t reign, uint64_t first, uint64_t last) override;
-  void bury(uint64_t due_ms, const std::string& key) override;
-  void unbury(uint64_t due_ms, const std::string& key) override;
+  void remove_log(uint64_t term, uint64_t first, uint64_t last) override;
+  void add_due(uint64_t due_ms, const std::string& key) override;
+  void remove_due(uint64_t due_ms, const std::string& key) override;
   void scan_due(uint64_t now_ms, const std::function<bool(uint64_t due_ms, const std::string& key)>& visit) override;
   void clear() override;
   void save(const std::string& state) override;
-  void trust() override { writer_ = room_.self(); }
+  void trust() override { writer_ = context_.self(); }
   /// Saved records keep the replica id from before a crash of the machine, so that the next start doubts the copy too.
   void keep_writer(replica_id before_crash) { writer_ = before_crash; }
   /// Applies to the next read() or scan() alone, because a request can be interrupted only at some of its reads.
@@ -56,7 +56,7 @@ private:
   storage::write_batch& batch();
   void check(const storage::status& what);
 
-  shard_room room_;
+  shard_context context_;
   vnode_id id_;
   replica_id writer_;
   if_cold next_read_ = if_cold::wait;

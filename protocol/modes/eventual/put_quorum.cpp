@@ -47,7 +47,7 @@ void put_quorum::start(put_outbox& out) {
   if (replied_)
     return;
   take_fallbacks(out);
-  ask_giver(out);
+  ask_dot_source(out);
 }
 
 void put_quorum::rebase(const write_set& owners, const write_set& others, put_outbox& out) {
@@ -56,16 +56,16 @@ void put_quorum::rebase(const write_set& owners, const write_set& others, put_ou
   if (held_) {
     take(owners, others);
     take_fallbacks(out);
-    return ask_giver(out);
+    return ask_dot_source(out);
   }
-  auto giver = nodes_[giver_];
+  auto dot_source = nodes_[dot_source_];
   auto before = planted(bug::acks_kept) ? nodes_ : std::vector<node>{};
   take(owners, others);
-  auto* known = find(giver.id);
-  giver_ = static_cast<uint32_t>(known == nullptr ? nodes_.size() : known - nodes_.data());
+  auto* known = find(dot_source.id);
+  dot_source_ = static_cast<uint32_t>(known == nullptr ? nodes_.size() : known - nodes_.data());
   if (has_dot_) {
     if (known == nullptr)
-      giver_ = 0;
+      dot_source_ = 0;
     for (size_t i = 0; i < nodes_.size(); ++i) {
       if (nodes_[i].what != state::idle)
         continue;
@@ -80,18 +80,18 @@ void put_quorum::rebase(const write_set& owners, const write_set& others, put_ou
   }
   asked_before_ = true;
   if (known == nullptr) {
-    giver.owner = giver.other = false;
-    giver.former = true;
-    nodes_.push_back(giver);
+    dot_source.owner = dot_source.other = false;
+    dot_source.former = true;
+    nodes_.push_back(dot_source);
   } else {
-    known->what = giver.what;
+    known->what = dot_source.what;
   }
   take_fallbacks(out);
 }
 
 /// The first that has not said that it is ahead; else the one that is the least ahead: what it gives is the least of a
 /// surprise to the others. Null: there is none.
-put_quorum::node* put_quorum::best_giver() {
+put_quorum::node* put_quorum::best_dot_source() {
   node* best = nullptr;
   for (auto& x : nodes_)
     if (x.what == state::idle && x.gives && (best == nullptr || x.ahead < best->ahead))
@@ -99,16 +99,16 @@ put_quorum::node* put_quorum::best_giver() {
   return best;
 }
 
-void put_quorum::ask_giver(put_outbox& out) {
+void put_quorum::ask_dot_source(put_outbox& out) {
   held_ = false;
   if (missing([](const node& x) { return x.what == state::idle; }).needed > 0) {
     held_ = missing([](const node& x) { return x.what == state::idle || x.what == state::awaited; }).needed == 0;
     return held_ ? void() : fail(errc::no_quorum, out);
   }
-  auto* best = best_giver();
+  auto* best = best_dot_source();
   if (best == nullptr) { // Owners that refused to give still take the delta: one node more has to.
     take_fallback(out);
-    best = best_giver();
+    best = best_dot_source();
   }
   if (best == nullptr) {
     held_ =
@@ -119,24 +119,24 @@ void put_quorum::ask_giver(put_outbox& out) {
   ask(*best, out);
 }
 
-void put_quorum::ask(node& giver, put_outbox& out) {
+void put_quorum::ask(node& dot_source, put_outbox& out) {
   asked_before_ = false;
-  giver_ = static_cast<uint32_t>(&giver - nodes_.data());
-  giver.what = state::waiting;
-  out.send_put(giver.id, after_, any_time_);
+  dot_source_ = static_cast<uint32_t>(&dot_source - nodes_.data());
+  dot_source.what = state::waiting;
+  out.send_put(dot_source.id, after_, any_time_);
 }
 
 void put_quorum::dot_given(node_id from, timestamp time, bool durable, put_outbox& out) {
-  auto& giver = nodes_[giver_];
-  if (from != giver.id || giver.what != state::waiting || has_dot_)
+  auto& dot_source = nodes_[dot_source_];
+  if (from != dot_source.id || dot_source.what != state::waiting || has_dot_)
     return;
   has_dot_ = true;
   limit_ = beyond_any_time_ ? time_unknown - 1
                             : time + std::min(UINT64_MAX - time, from_micros(hybrid_clock::default_drift_max.count()));
   if (std::exchange(asked_before_, false))
-    giver.what = giver.former ? state::failed : state::idle; // It is asked like the others.
+    dot_source.what = dot_source.former ? state::failed : state::idle; // It is asked like the others.
   else if (durable)
-    giver.what = state::acked;
+    dot_source.what = state::acked;
   // Even after the reply (a timeout, say): the write happened, and the sooner every owner has it the better.
   for (auto& x : nodes_) {
     if (x.what == state::idle) {
@@ -173,7 +173,7 @@ void put_quorum::refused(node_id from, errc why, put_outbox& out) {
       take_fallback(out);
     return check_reachable(out);
   }
-  // Only the giver is waiting then: it wrote nothing, so nothing was written anywhere.
+  // Only the dot source is waiting then: it wrote nothing, so nothing was written anywhere.
   if (!passes_on || replied_) {
     x->what = state::failed;
     return fail(why, out);
@@ -182,33 +182,33 @@ void put_quorum::refused(node_id from, errc why, put_outbox& out) {
   x->what = x->fallback() || x->former ? state::failed : state::idle;
   if (x->fallback())
     take_fallback(out);
-  ask_giver(out);
+  ask_dot_source(out);
 }
 
 void put_quorum::ahead(node_id from, timestamp next, put_outbox& out) {
-  auto& giver = nodes_[giver_];
+  auto& dot_source = nodes_[dot_source_];
   if (has_dot_ || any_time_ || replied_)
     return refused(from, errc::clock_skew, out);
-  if (from != giver.id || giver.what != state::waiting)
+  if (from != dot_source.id || dot_source.what != state::waiting)
     return;
-  giver.what = giver.former ? state::failed : state::idle; // It gets the delta like any other.
-  giver.ahead = std::max<timestamp>(next, 1);
-  ask_giver(out);
+  dot_source.what = dot_source.former ? state::failed : state::idle; // It gets the delta like any other.
+  dot_source.ahead = std::max<timestamp>(next, 1);
+  ask_dot_source(out);
 }
 
 void put_quorum::lost(node_id from, put_outbox& out) {
   auto* x = find(from);
   if (x == nullptr || (x->what != state::waiting && x->what != state::idle && x->what != state::awaited))
     return;
-  bool giver = !held_ && x == &nodes_[giver_];
+  bool dot_source = !held_ && x == &nodes_[dot_source_];
   x->what = state::failed;
-  if (planted(bug::write_repeated) && !has_dot_ && giver && count(state::idle) >= required_)
-    return ask_giver(out);
-  if (!has_dot_ && giver)
+  if (planted(bug::write_repeated) && !has_dot_ && dot_source && count(state::idle) >= required_)
+    return ask_dot_source(out);
+  if (!has_dot_ && dot_source)
     return fail(errc::unknown_outcome, out);
   take_fallback(out);
   if (held_ && !replied_)
-    return ask_giver(out);
+    return ask_dot_source(out);
   check_reachable(out);
 }
 
@@ -218,7 +218,7 @@ void put_quorum::arrived(node_id from, put_outbox& out) {
     return;
   x->what = state::idle;
   if (held_ && !replied_)
-    return ask_giver(out);
+    return ask_dot_source(out);
   if (!has_dot_)
     return; // It gets the delta like the others.
   x->what = state::waiting;
@@ -270,7 +270,7 @@ shortfall put_quorum::missing(Predicate counts) const {
   return others < required_other_owners_ ? shortfall{required_other_owners_, others, true, true} : shortfall{};
 }
 
-/// A former giver that has had its say is not found: it is never asked again, unless as a fallback.
+/// A former dot source that has had its say is not found: it is never asked again, unless as a fallback.
 put_quorum::node* put_quorum::find(node_id id) {
   auto i = std::find_if(nodes_.begin(), nodes_.end(),
                         [id](const node& x) { return x.id == id && !(x.former && x.what == state::failed); });
@@ -334,13 +334,13 @@ void put_quorum::write_again(timestamp after, put_outbox& out) {
     if (x.what == state::waiting || x.what == state::acked)
       x.what = state::idle;
   if (!far)
-    return ask_giver(out);
+    return ask_dot_source(out);
   any_time_ = true; // It is the one that can give such a time, whatever its clock says.
   ask(holder, out);
 }
 
 void put_quorum::check_reachable(put_outbox& out) {
-  // The giver has been asked, so the write may have happened, or may yet.
+  // The dot source has been asked, so the write may have happened, or may yet.
   if (missing([](const node& x) { return x.what == state::acked || may_ack(x); }).needed > 0)
     fail(errc::unknown_outcome, out);
   else

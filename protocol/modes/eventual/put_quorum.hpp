@@ -1,6 +1,6 @@
-// Decides when one coordinated write has reached its write quorum (Dynamo §4.5). One node, the giver, names the write
-// by a dot and applies it; then the delta goes to the others in parallel; W acknowledgements answer the client. A giver
-// whose clock is ahead gives nothing, and the next is asked (docs/internals/eventual.md, "Timestamps").
+// Decides when one coordinated write has reached its write quorum (Dynamo §4.5). One node, the dot source, names the
+// write by a dot and applies it; then the delta goes to the others in parallel; W acknowledgements answer the client. A
+// dot source whose clock is ahead gives nothing, and the next is asked (docs/internals/eventual.md, "Timestamps").
 //
 //   start ──▶ waiting for the dot ──▶ waiting for W acks ──▶ replied ──▶ done (every node asked has answered or is
 //                    ▲                        │                                lost)
@@ -62,7 +62,7 @@ struct write_set {
 /// Invariant: over its lifetime exactly one reply, whatever the order, loss or repetition of events.
 class put_quorum {
 public:
-  /// @param owners the bucket's N owners, best giver first (the coordinator's own node, if it is one).
+  /// @param owners the bucket's N owners, best dot source first (the coordinator's own node, if it is one).
   /// @param reachable whether owners[i] is believed up; same size.
   /// @param required how many nodes must have the write (W).
   /// @param required_owners how many of them must be owners (PW); 0: any may do.
@@ -80,21 +80,21 @@ public:
   /// Fewer reachable nodes than required: reply_failed(no_quorum), and nothing is sent. Else the first reachable owner,
   /// or with none the first fallback, is asked for the dot. To be called once.
   void start(put_outbox& out);
-  /// The giver gave the dot: every other node gets the delta, even if the reply was given already.
-  /// `durable`: the giver has it on disk as the bucket demands, which counts as its acknowledgement.
+  /// The dot source gave the dot: every other node gets the delta, even if the reply was given already.
+  /// `durable`: the dot source has it on disk as the bucket demands, which counts as its acknowledgement.
   void dot_given(node_id from, timestamp time, bool durable, put_outbox& out);
   /// A node has the write on disk as the bucket demands. Counted once per node and round.
   /// @param newer the time of a write of the key that it holds and that wins over this one; 0: there is none;
   /// time_unknown: it has not got all, and does not count while there are enough of others.
   void acked(node_id from, timestamp newer, put_outbox& out);
-  /// A node refused (`why` as it said). A giver that refuses wrote nothing: its reason is the reply, except in the
+  /// A node refused (`why` as it said). A dot source that refuses wrote nothing: its reason is the reply, except in the
   /// second round, where it is unknown_outcome. One that is `incomplete` gives no dots; the next is asked, and it gets
   /// the delta like the others.
   void refused(node_id from, errc why, put_outbox& out);
-  /// The giver's clock is ahead: it would have named the write no earlier than `next`, and wrote nothing. The next
+  /// The dot source's clock is ahead: it would have named the write no earlier than `next`, and wrote nothing. The next
   /// reachable node is asked. If all have said so, the one that is least ahead is asked to give at any time.
   void ahead(node_id from, timestamp next, put_outbox& out);
-  /// A node was lost (link down, believed dead), or is awaited no more. The giver, before it gave the dot:
+  /// A node was lost (link down, believed dead), or is awaited no more. The dot source, before it gave the dot:
   /// unknown_outcome. Else unknown_outcome as soon as `required` can no longer be reached; no_quorum, if nobody was
   /// asked yet. A node lost before the dot is not sent the delta.
   void lost(node_id from, put_outbox& out);
@@ -137,12 +137,12 @@ private:
   uint32_t count(state what) const;
   node* find(node_id id);
   void take_fallback(put_outbox& out);
-  node* best_giver();
-  void ask_giver(put_outbox& out);
+  node* best_dot_source();
+  void ask_dot_source(put_outbox& out);
   void fail(errc why, put_outbox& out);
   void check_acked(put_outbox& out);
   void write_again(timestamp after, put_outbox& out);
-  void ask(node& giver, put_outbox& out);
+  void ask(node& dot_source, put_outbox& out);
   static bool may_ack(const node& x) {
     return x.what == state::waiting || x.what == state::idle || x.what == state::awaited;
   }
@@ -154,7 +154,7 @@ private:
   uint32_t required_owners_ = 0;
   uint32_t required_others_ = 0;       // Of the second set; 0: there is none.
   uint32_t required_other_owners_ = 0; // And fallbacks do not count.
-  uint32_t giver_ = 0;                 // Index into nodes_.
+  uint32_t dot_source_ = 0;            // Index into nodes_.
   bool any_time_ = false;
   bool beyond_any_time_ = false;
   timestamp limit_ = 0; // In the first round: what is newer than this, no other node can be asked to go beyond.
@@ -162,7 +162,7 @@ private:
   bool held_ = false;   // Nobody is asked for the dot before somebody arrives.
   bool second_round_ = false;
   bool has_dot_ = false;
-  bool asked_before_ = false; // The giver, by an older ring.
+  bool asked_before_ = false; // The dot source, by an older ring.
   bool replied_ = false;
 };
 

@@ -1,5 +1,5 @@
-// A desk: the clients of one gateway thread that run blocking commands. It owns their timeouts, and keeps one long poll
-// open at each primary on which any of them waits (wait_orders.hpp), so idle clients cause no work of their own.
+// A poller: the clients of one gateway thread that run blocking commands. It owns their timeouts, and keeps one long
+// poll open at each primary on which any of them waits (wait_orders.hpp), so idle clients cause no work of their own.
 //
 //               found nothing                offered, or registered at another primary
 //   attempting ──────────────▶ waiting ──────────────────────────────────────────────▶ attempting
@@ -10,7 +10,7 @@
 // Invariants:
 //   * A client never ends with a timeout while one of its attempts is open, because that attempt may have popped.
 //   * No attempt is begun for a client that has left. What an open attempt pops for such a client is pushed back.
-//   * A node stops only when its desks are settled.
+//   * A node stops only when its pollers are settled.
 #pragma once
 
 #include "base/tunable.hpp"
@@ -36,7 +36,7 @@ public:
     bool needs_outcome = false; ///< It pops or pushes back (awaited_notes.hpp).
   };
 
-  /// None of these may call the desk.
+  /// None of these may call the poller.
   class outbox {
   public:
     virtual ~outbox() = default;
@@ -50,10 +50,10 @@ public:
     virtual void lost(vnode_id where, const std::string& why) = 0;
   };
 
-  /// @param id differs from that of every other desk, past or present. `out` outlives the desk.
+  /// @param id differs from that of every other poller, past or present. `out` outlives the poller.
   blocked_clients(uint64_t id, outbox& out) : id_(id), out_(out) {}
 
-  /// @param client a number that no other client of this desk has had.
+  /// @param client a number that no other client of this poller has had.
   void run(uint64_t client, vnode_id where, arguments command, monotonic now);
   /// Ends the client's wait with this reply, unless an open attempt serves it. Does nothing for an unknown client.
   void unblock(uint64_t client, reply last);

@@ -8,7 +8,7 @@
 namespace crema::protocol::strong {
 
 node_leases::node_leases(node_id self, const lease_times& times, uint64_t epoch, monotonic now)
-    : self_(self), times_(times), epoch_(epoch), begun_(now), next_beacon_(now) {}
+    : self_(self), times_(times), epoch_(epoch), begun_(now), next_lease_request_(now) {}
 
 void node_leases::on_epoch(uint64_t epoch) { epoch_ = std::max(epoch_, epoch); }
 
@@ -33,10 +33,10 @@ void node_leases::on_tick(monotonic now) {
   ticked_ = now;
 }
 
-bool node_leases::beacon_is_due(monotonic now) {
-  if (now < next_beacon_)
+bool node_leases::lease_request_is_due(monotonic now) {
+  if (now < next_lease_request_)
     return false;
-  next_beacon_ = now + times_.beacon();
+  next_lease_request_ = now + times_.lease_request();
   return true;
 }
 
@@ -63,10 +63,10 @@ bool node_leases::has_lapsed(node_id node, monotonic since, monotonic now) const
   return node != self_ && now > since + times_.lapse() && !has_stood_still(now);
 }
 
-node_leases::response node_leases::on_beacon(node_id from, uint64_t epoch, monotonic now,
-                                             std::chrono::milliseconds lease) {
+node_leases::response node_leases::on_lease_request(node_id from, uint64_t epoch, monotonic now,
+                                                    std::chrono::milliseconds lease) {
   auto& x = of(from);
-  if (epoch < epoch_ && !planted(bug::old_beacon_answered)) {
+  if (epoch < epoch_ && !planted(bug::old_lease_request_answered)) {
     if (std::exchange(x.old_epoch, epoch) != epoch)
       x.old_since = now;
     if (now < x.old_since + lease_times::adoption_max) // Deposing it would make another ring for it to adopt.
@@ -74,8 +74,8 @@ node_leases::response node_leases::on_beacon(node_id from, uint64_t epoch, monot
     return response::newer_ring;
   }
   x.spoke = now;
-  auto word = x.words.find(self_);
-  if (word != x.words.end() && word->second.epoch == epoch_ && !planted(bug::word_broken))
+  auto fencing_vote = x.fencing_votes.find(self_);
+  if (fencing_vote != x.fencing_votes.end() && fencing_vote->second.epoch == epoch_ && !planted(bug::vote_broken))
     return response::silence;
   x.granted[epoch] = std::max<monotonic>(x.granted[epoch], now + lease_times::by_any_clock(lease));
   while (now > x.granted.begin()->second)
@@ -96,7 +96,7 @@ bool node_leases::is_free_of(node_id node, uint64_t epoch, monotonic now) const 
   return now > granted_until(node, epoch) || planted(bug::deposed_forgotten);
 }
 
-std::vector<node_id> node_leases::give_words(const std::vector<node_id>& members, monotonic now) {
+std::vector<node_id> node_leases::cast_fencing_votes(const std::vector<node_id>& members, monotonic now) {
   std::vector<node_id> against;
   for (auto node : members) {
     if (node == self_)
@@ -104,25 +104,26 @@ std::vector<node_id> node_leases::give_words(const std::vector<node_id>& members
     auto& x = of(node);
     auto silence = x.unlinked ? monotonic{lease_times::by_any_clock(times_.lease)} : times_.failover + patience_;
     auto due = std::max<monotonic>(std::max(x.spoke, awake_since_) + silence, granted_until(node, UINT64_MAX));
-    if (now > (planted(bug::word_early) ? x.spoke + times_.lease / 2 : due))
-      x.words[self_].epoch = epoch_; // The vote stands until the next epoch, even if the peer speaks again.
-    if (auto word = x.words.find(self_); word != x.words.end() && word->second.epoch == epoch_)
+    if (now > (planted(bug::vote_early) ? x.spoke + times_.lease / 2 : due))
+      x.fencing_votes[self_].epoch = epoch_; // The vote stands until the next epoch, even if the peer speaks again.
+    if (auto fencing_vote = x.fencing_votes.find(self_);
+        fencing_vote != x.fencing_votes.end() && fencing_vote->second.epoch == epoch_)
       against.push_back(node);
   }
   return against;
 }
 
-void node_leases::on_word(node_id from, node_id against, uint64_t epoch, monotonic now) {
-  auto& word = of(against).words[from];
-  if (epoch >= word.epoch)
-    word = {epoch, now};
+void node_leases::on_fencing_vote(node_id from, node_id against, uint64_t epoch, monotonic now) {
+  auto& fencing_vote = of(against).fencing_votes[from];
+  if (epoch >= fencing_vote.epoch)
+    fencing_vote = {epoch, now};
 }
 
 std::set<node_id> node_leases::agree_against(node_id silent, monotonic now) const {
   std::set<node_id> result;
   if (auto found = peers_.find(silent); found != peers_.end())
-    for (const auto& [node, x] : found->second.words)
-      if ((x.epoch == epoch_ || planted(bug::word_kept)) && (node == self_ || now < x.heard + times_.lease))
+    for (const auto& [node, x] : found->second.fencing_votes)
+      if ((x.epoch == epoch_ || planted(bug::vote_kept)) && (node == self_ || now < x.heard + times_.lease))
         result.insert(node);
   return result;
 }

@@ -1,15 +1,16 @@
-// Which nodes a primary may count on, and when it has lost its partitions. Leases and words are between two nodes, and
-// hold for all partitions that they share.
+// Which nodes a primary may count on, and when it has lost its partitions. Leases and fencing votes are between two
+// nodes, and hold for all partitions that they share.
 //
-// A node sends beacons. Each answer is a lease: the sender may count on that node for `lease` after it *sent* the
-// beacon. Only while all in-sync owners of a partition are held by a lease may its primary answer a read. A node that
-// has heard no beacon of another for `failover` may give its word against it, and sooner if their connection has
-// closed. From then on it answers no beacon of that node, until it knows a newer epoch. With the words of others an
-// in-sync owner takes the place of a silent primary (roles.hpp).
+// A node sends lease requests. Each answer is a lease: the sender may count on that node for `lease` after it *sent*
+// the lease request. Only while all in-sync owners of a partition are held by a lease may its primary answer a read. A
+// node that has heard no lease request of another for `failover` may cast a fencing vote against it, and sooner if
+// their connection has closed. From then on it answers no lease request of that node, until it knows a newer epoch.
+// With the fencing votes of others an in-sync owner takes the place of a silent primary (roles.hpp).
 //
-// Invariant: a node gives its word against another, and is free of it, only after every lease that it may have granted
-// has ended by any clock. Each beacon states the length of its lease, so nodes can have different settings. No lease is
-// longer than `lease_max`, which a node assumes for older releases and for the time before its own start.
+// Invariant: a node casts a fencing vote against another, and is free of it, only after every lease that it may have
+// granted has ended by any clock. Each lease request states the length of its lease, so nodes can have different
+// settings. No lease is longer than `lease_max`, which a node assumes for older releases and for the time before its
+// own start.
 #pragma once
 
 #include "base/types.hpp"
@@ -41,7 +42,7 @@ struct lease_times {
   milliseconds lease = lease_max;
   milliseconds failover = by_any_clock(lease_max); ///< The silence after which a connected primary is replaced.
 
-  constexpr milliseconds beacon() const { return lease / 4; }
+  constexpr milliseconds lease_request() const { return lease / 4; }
   /// The silence after which a backup is dropped. It is shorter, so that the two proposals do not compete for an epoch.
   constexpr milliseconds lapse() const { return failover * 15 / 17; }
 };
@@ -70,10 +71,10 @@ class node_leases final : public lease_view {
 public:
   node_leases(node_id self, const lease_times& times, uint64_t epoch, monotonic now);
 
-  /// The epoch that this node knows: words of older ones are void.
+  /// The epoch that this node knows: fencing votes of older ones are void.
   void on_epoch(uint64_t epoch);
   uint64_t epoch() const { return epoch_; }
-  /// This node has gone by an older ring until now, so others had a reason to refuse its beacons.
+  /// This node has gone by an older ring until now, so others had a reason to refuse its lease requests.
   void on_adopting(monotonic now) { adopting_ = now; }
   /// Called several times per lease. After a gap this node has stood still, and the silence of others means nothing.
   void on_tick(monotonic now);
@@ -81,9 +82,9 @@ public:
   std::chrono::milliseconds lease() const override { return times_.lease; }
 
   // What this node may count on.
-  /// Every `beacon` one is due, to all members; it says when it was sent, and the epoch.
-  bool beacon_is_due(monotonic now);
-  /// @param sent what the answered beacon said.
+  /// Every `lease_request` one is due, to all members; it says when it was sent, and the epoch.
+  bool lease_request_is_due(monotonic now);
+  /// @param sent what the answered lease request said.
   void on_answer(node_id from, monotonic sent, monotonic now);
   bool may_count_on(node_id node, monotonic now) const override;
   bool has_lapsed(node_id node, monotonic since, monotonic now) const override;
@@ -91,54 +92,54 @@ public:
   // What others may count on.
   enum class response : uint8_t {
     answer,
-    silence,    ///< This node gave its word against the sender.
+    silence,    ///< This node voted against the sender.
     newer_ring, ///< The sender does not know the newest epoch: it is told the ring instead.
   };
-  /// After on_epoch(), if the beacon told of a newer one. @param lease that the sender takes the answer for.
-  response on_beacon(node_id from, uint64_t epoch, monotonic now,
-                     std::chrono::milliseconds lease = lease_times::lease_max);
+  /// After on_epoch(), if the lease request told of a newer one. @param lease that the sender takes the answer for.
+  response on_lease_request(node_id from, uint64_t epoch, monotonic now,
+                            std::chrono::milliseconds lease = lease_times::lease_max);
   bool is_free_of(node_id node, uint64_t epoch, monotonic now) const override;
 
-  // Words.
+  // Fencing votes.
   /// Silence counts from now on: before, it had no reason to speak, or this node did not listen.
   void listen_to(node_id node, monotonic now) { of(node).spoke = now; }
-  /// Gives this node's word against members that have been silent for too long. @returns all against whom it stands:
-  /// everybody is told, again and again.
-  std::vector<node_id> give_words(const std::vector<node_id>& members, monotonic now);
-  /// @param epoch that `from` knew when it gave its word.
-  void on_word(node_id from, node_id against, uint64_t epoch, monotonic now);
-  /// The nodes whose word against `silent` is good for the next epoch. A word that is not repeated is void: whoever
-  /// gave it may have lost what it had.
+  /// Gives this node's fencing vote against members that have been silent for too long. @returns all against whom it
+  /// stands: everybody is told, again and again.
+  std::vector<node_id> cast_fencing_votes(const std::vector<node_id>& members, monotonic now);
+  /// @param epoch that `from` knew when it voted.
+  void on_fencing_vote(node_id from, node_id against, uint64_t epoch, monotonic now);
+  /// The nodes whose fencing vote against `silent` is good for the next epoch. A fencing vote that is not repeated is
+  /// void: whoever gave it may have lost what it had.
   std::set<node_id> agree_against(node_id silent, monotonic now) const;
 
 private:
-  struct word {
+  struct fencing_vote {
     uint64_t epoch = 0;
     monotonic heard{};
   };
   struct peer {
-    std::optional<monotonic> answered;     // When this node sent the last beacon that the peer has answered.
-    monotonic spoke{};                     // When its last beacon came that counts.
-    uint64_t old_epoch = 0;                // The last outdated epoch in its beacons,
-    monotonic old_since{};                 // and when the first beacon with it came.
+    std::optional<monotonic> answered;     // When this node sent the last lease request that the peer has answered.
+    monotonic spoke{};                     // When its last lease request came that counts.
+    uint64_t old_epoch = 0;                // The last outdated epoch in its lease requests,
+    monotonic old_since{};                 // and when the first lease request with it came.
     bool unlinked = false;                 // The connection has closed.
     std::map<uint64_t, monotonic> granted; // When its leases end, by the epoch that it knew.
-    std::map<node_id, word> words;         // Against it, by who gave it.
+    std::map<node_id, fencing_vote> fencing_votes; // Against it, by who gave it.
   };
   peer& of(node_id node);
   /// When the leases end that the node was granted while it knew an epoch before `epoch`.
   monotonic granted_until(node_id node, uint64_t epoch) const;
   bool has_stood_still(monotonic now) const { return ticked_ && now > *ticked_ + times_.failover / 2; }
 
-  // A ring that this node adopts slowly also keeps its peers too busy to send beacons. Deposing them would make the
-  // next such ring, so the time that adoptions take beyond a lease extends the failover time for connected peers.
+  // A ring that this node adopts slowly also keeps its peers too busy to send lease requests. Deposing them would make
+  // the next such ring, so the time that adoptions take beyond a lease extends the failover time for connected peers.
   static constexpr int patience_factor = 4;
   static constexpr std::chrono::seconds patience_kept{30}; // The extra time ends this long after a slow adoption.
 
   node_id self_;
   lease_times times_;
   uint64_t epoch_;
-  monotonic begun_, next_beacon_;
+  monotonic begun_, next_lease_request_;
   monotonic awake_since_ = begun_, adopting_ = begun_, adoption_began_ = begun_;
   monotonic patience_{}, patient_until_{};
   std::optional<monotonic> ticked_;

@@ -41,7 +41,7 @@ void log_copy::save() {
   byte_writer out{state};
   out.u8(static_cast<uint8_t>(stage_));
   runs_.encode(out);
-  for (auto number : {trimmed_.reign, trimmed_.index, until_.reign, until_.index})
+  for (auto number : {trimmed_.term, trimmed_.index, until_.term, until_.index})
     out.varint(number);
   out.bytes(filled_to_);
   store_.save(state);
@@ -102,7 +102,7 @@ void log_copy::put(const key_state& x) {
   auto object = decode_lww(x.object);
   if (!object || object->expires_at == 0)
     return;
-  store_.bury(object->expires_at, x.key);
+  store_.add_due(object->expires_at, x.key);
   next_due_ms_ = std::min(next_due_ms_, object->expires_at);
 }
 
@@ -201,7 +201,7 @@ log_message log_copy::place_in(const log_message& lead) {
 
 void log_copy::remove_log(position after, position upto) {
   runs_.visit(after, upto,
-              [this](uint64_t reign, uint64_t first, uint64_t last) { store_.remove_log(reign, first, last); });
+              [this](uint64_t term, uint64_t first, uint64_t last) { store_.remove_log(term, first, last); });
   bytes_ -= bytes_between(after, upto);
   bare_bytes_ -= bytes_between(after, std::min(upto, bare_));
   sizes_.erase(sizes_.begin() + static_cast<ptrdiff_t>(entries_upto(after)),
@@ -210,8 +210,8 @@ void log_copy::remove_log(position after, position upto) {
 
 void log_copy::scan_log(position after, const std::function<bool(position, std::string_view)>& visit) const {
   std::vector<dot_range> ranges;
-  runs_.visit(after, last(), [&ranges](uint64_t reign, uint64_t first, uint64_t last) {
-    ranges.push_back({reign, first, last});
+  runs_.visit(after, last(), [&ranges](uint64_t term, uint64_t first, uint64_t last) {
+    ranges.push_back({term, first, last});
   });
   store_.scan_log(ranges, visit);
 }

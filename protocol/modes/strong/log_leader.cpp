@@ -59,7 +59,7 @@ void log_leader::on_ring(const partition_roles& roles, std::set<node_id> owners,
   }
 }
 
-void log_leader::look(monotonic now) {
+void log_leader::update(monotonic now) {
   auto all_have = own_;
   for (const auto& [node, x] : followers_)
     if (x.counts && !planted(bug::backups_not_awaited))
@@ -363,7 +363,7 @@ bool log_leader::needs_an_epoch(monotonic now) const {
   // Whatever was asked before is void when the next one is decided.
   if (resigning_ || std::any_of(asked_for_.begin(), asked_for_.end(), silent))
     return true;
-  // An owner that follows and answers no beacon has given its word against this node. Then it answers again.
+  // An owner that follows and answers no lease request has voted against this node. Then it answers again.
   // An unfit one, which counts as leaving, stays silent in every epoch.
   return begun_ && now > changed_ + forgiven_after() && std::any_of(owners_.begin(), owners_.end(), [&](node_id node) {
            return roles_.in_sync.count(node) == 0 && has_all(node) && silent(node) && !leases_.leaves(node) &&
@@ -371,7 +371,7 @@ bool log_leader::needs_an_epoch(monotonic now) const {
          });
 }
 
-std::optional<partition_roles> log_leader::wish(node_id preferred, bool leaves, monotonic now, size_t keep) {
+std::optional<partition_roles> log_leader::proposed_roles(node_id preferred, bool leaves, monotonic now, size_t keep) {
   auto full = full_disks(now);
   slow_owners slow{leases_, full.with_room(), keep, now};
   auto is_to_be_dropped = [&](node_id node) { return slow.is_to_be_dropped(node) || full.is_left_out(node); };

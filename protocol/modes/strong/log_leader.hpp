@@ -37,7 +37,7 @@ public:
   static constexpr tunable_time stuck_after{std::chrono::seconds{2}, 500,
                                             1500}; ///< Who owes an answer for so long is asked anew.
   static constexpr tunable_time forgiven_after{std::chrono::seconds{3}, 500,
-                                               2000}; ///< Calm for so long, an owner's word is void.
+                                               2000}; ///< Calm for so long, an owner's fencing vote is void.
   static constexpr tunable_time balanced_after{std::chrono::seconds{10}, 1000,
                                                8000}; ///< Calm for so long, it goes to who should be the primary.
   /// The longest permit_time() of any primary, and that time by any clock.
@@ -70,9 +70,9 @@ public:
   bool is_copying_to(node_id node) const;
 
   /// To be called after what may have committed something.
-  void look(monotonic now);
+  void update(monotonic now);
   position committed() const { return committed_; }
-  uint64_t reign() const { return roles_.reign; }
+  uint64_t term() const { return roles_.term; }
   /// True once everything that the primary found in its own log is committed, and every in-sync backup has dropped the
   /// entries that the primary lacks. Before that the primary neither reads nor writes.
   bool ready() const { return begun_ && !resigning_; }
@@ -86,7 +86,7 @@ public:
 
   /// The roles that the ring is to be asked for. @param preferred who should be the primary when all is well.
   /// @param leaves this node is about to stop. @param keep see slow_owners.
-  std::optional<partition_roles> wish(node_id preferred, bool leaves, monotonic now, size_t keep = SIZE_MAX);
+  std::optional<partition_roles> proposed_roles(node_id preferred, bool leaves, monotonic now, size_t keep = SIZE_MAX);
   /// The last entry that no owner needs from the log, as far as log_limits allows the log to be kept for it.
   /// May read the store.
   position needed_after(monotonic now);

@@ -14,7 +14,7 @@ namespace {
 constexpr uint8_t has_at = 1, has_range = 2, has_runs = 4, has_digest = 8;
 
 void write(byte_writer& out, position x) {
-  out.varint(x.reign);
+  out.varint(x.term);
   out.varint(x.index);
 }
 void write(byte_writer& out, const std::string& x) { out.bytes(x); }
@@ -46,7 +46,7 @@ void write(byte_writer& out, const std::vector<T>& items) {
 }
 
 void read(byte_reader& in, position& x) {
-  x.reign = in.varint();
+  x.term = in.varint();
   x.index = in.varint();
 }
 void read(byte_reader& in, std::string& x) { x = in.bytes(); }

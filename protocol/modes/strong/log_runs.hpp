@@ -14,12 +14,12 @@
 namespace crema::protocol::strong {
 
 struct position {
-  uint64_t reign = 0; ///< partition_roles::reign of the primary that wrote the entry.
+  uint64_t term = 0;  ///< partition_roles::term of the primary that wrote the entry.
   uint64_t index = 0; ///< From 1. {0, 0}: before the first entry ever.
 
-  friend bool operator==(position a, position b) { return a.reign == b.reign && a.index == b.index; }
+  friend bool operator==(position a, position b) { return a.term == b.term && a.index == b.index; }
   friend bool operator!=(position a, position b) { return !(a == b); }
-  friend bool operator<(position a, position b) { return std::tie(a.reign, a.index) < std::tie(b.reign, b.index); }
+  friend bool operator<(position a, position b) { return std::tie(a.term, a.index) < std::tie(b.term, b.index); }
   friend bool operator<=(position a, position b) { return !(b < a); }
 };
 
@@ -36,7 +36,7 @@ public:
   void cut(position last);
   /// Tells which entries there are after one position up to another: per primary from the first to the last.
   void visit(position after, position upto,
-             const std::function<void(uint64_t reign, uint64_t first, uint64_t last)>& tell) const;
+             const std::function<void(uint64_t term, uint64_t first, uint64_t last)>& tell) const;
   /// The last position that both have; nothing: what they may share was forgotten.
   std::optional<position> common(const log_runs& other) const;
   /// Forgets primaries of whom all entries are before `at`, so that the list stays short. @pre contains(at)

@@ -31,7 +31,7 @@ void log_search::on_told(node_id from, const log_message& m) {
     told_[from] = m;
 }
 
-std::optional<partition_roles> log_search::wish(const log_message& own) const {
+std::optional<partition_roles> log_search::proposed_roles(const log_message& own) const {
   auto next = roles_;
   auto longest = length(own);
   for (auto node : holders_) {
@@ -45,7 +45,7 @@ std::optional<partition_roles> log_search::wish(const log_message& own) const {
       next.primary = node;
     }
   }
-  next.reign = 0;
+  next.term = 0;
   next.in_sync = {next.primary};
   next.deposed.erase(next.primary);
   return next;

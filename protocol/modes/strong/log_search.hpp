@@ -29,7 +29,7 @@ public:
   void on_told(node_id from, const log_message& m);
   /// @param own log_copy::extent of this node.
   /// @returns who is to go on; nothing: some have not answered.
-  std::optional<partition_roles> wish(const log_message& own) const;
+  std::optional<partition_roles> proposed_roles(const log_message& own) const;
 
 private:
   partition_roles roles_;

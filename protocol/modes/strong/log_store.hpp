@@ -33,7 +33,7 @@ public:
     if (goes_on)
       scan_pages(is_page_name(after) ? after : "", visit);
   }
-  /// Visits the entries of the log within `ranges` (`replica` is the reign), in order, until `visit` returns false.
+  /// Visits the entries of the log within `ranges` (`replica` is the term), in order, until `visit` returns false.
   virtual void scan_log(const std::vector<dot_range>& ranges,
                         const std::function<bool(position at, std::string_view record)>& visit) = 0;
   /// Visits the keys, or the pages if `first` names one, from `first` on, as they were when the function was made.
@@ -44,12 +44,12 @@ public:
   /// The object may be a patch of a page.
   virtual void put(const key_state& x) = 0;
   virtual void log(position at, const std::string& record) = 0;
-  /// Removes the entries of one `reign` from `first` to `last`.
-  virtual void remove_log(uint64_t reign, uint64_t first, uint64_t last) = 0;
+  /// Removes the entries of one `term` from `first` to `last`.
+  virtual void remove_log(uint64_t term, uint64_t first, uint64_t last) = 0;
   /// Remembers that the key expires at `due_ms`, until it is said that it is gone.
-  virtual void bury(uint64_t due_ms, const std::string& key) = 0;
-  virtual void unbury(uint64_t due_ms, const std::string& key) = 0;
-  /// Visits what was buried and is due, the earliest first.
+  virtual void add_due(uint64_t due_ms, const std::string& key) = 0;
+  virtual void remove_due(uint64_t due_ms, const std::string& key) = 0;
+  /// Visits the entries that are due, the earliest first.
   virtual void scan_due(uint64_t now_ms, const std::function<bool(uint64_t due_ms, const std::string& key)>& visit) = 0;
   /// Removes all keys and pages, and the log.
   virtual void clear() = 0;

@@ -31,10 +31,10 @@ garbage decode_garbage(std::string_view bytes) {
   return {std::string{in.bytes()}, in.u8(), std::string{in.rest()}};
 }
 
-void page_round::reset(uint64_t reign) {
+void page_round::reset(uint64_t term) {
   changes_.take_changes();
   changes_.take_garbage();
-  reign_ = reign;
+  term_ = term;
   filter_.reset();
   has_list_ = true;
   sweeps_ = false;
@@ -53,7 +53,7 @@ std::string page_round::read_page(const std::string& name) {
 std::string page_round::new_tree_id() {
   std::string id;
   byte_writer out{id};
-  out.varint(reign_);
+  out.varint(term_);
   out.varint(++trees_);
   return id;
 }
@@ -97,7 +97,7 @@ void page_round::collect(log_entry& entry) {
     if (base && base->body == change.bytes)
       continue;
     if (change.what != page_kind::erased)
-      state.object = page_record(base, {entry.at.reign, entry.at.index}, change.bytes);
+      state.object = page_record(base, {entry.at.term, entry.at.index}, change.bytes);
     entry.states.push_back(std::move(state));
   }
 }

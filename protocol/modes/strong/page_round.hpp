@@ -27,8 +27,8 @@ public:
 
   explicit page_round(log_store& store) : store_(store) {}
 
-  /// Drops all changes. @param reign of the primary that makes the next ones.
-  void reset(uint64_t reign);
+  /// Drops all changes. @param term of the primary that makes the next ones.
+  void reset(uint64_t term);
   /// The stored pages under the changes of this round.
   commands::page_overlay& changes() { return changes_; }
   bool may_have_pages(const std::string& key);
@@ -53,7 +53,7 @@ private:
 
   log_store& store_;
   commands::page_overlay changes_{*this, false};
-  uint64_t reign_ = 0, trees_ = 0, leaks_ = 0;
+  uint64_t term_ = 0, trees_ = 0, leaks_ = 0;
   std::optional<std::string> filter_; // Read when it is first needed.
   bool has_list_ = true;              // False if the garbage list is known to be empty.
   bool sweeps_ = false;

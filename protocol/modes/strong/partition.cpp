@@ -17,8 +17,8 @@ partition::partition(node_id self, const lease_view& leases, log_store& store, s
     : self_(self), leases_(leases), store_(store), copy_(store, saved, has_all, logged), loaded_(!saved.empty()) {}
 
 void partition::on_ring(const partition_place& place, monotonic now) {
-  if (loaded_ && !reign_of_start_) {
-    reign_of_start_ = place.roles.reign;
+  if (loaded_ && !term_of_start_) {
+    term_of_start_ = place.roles.term;
     others_read_ = now + log_leader::reads_at_most;
   }
   if (place.roles.since != roles_.since && std::exchange(told_extent_, false) && !place.roles.unsure() &&
@@ -54,11 +54,11 @@ void partition::on_ring(const partition_place& place, monotonic now) {
     return forget_clients();
   }
   owed_.reset();
-  if (!leader_ || leader_->reign() != roles_.reign) // Another one was the primary meanwhile.
+  if (!leader_ || leader_->term() != roles_.term) // Another one was the primary meanwhile.
     begin_to_lead(now);
   leader_->on_ring(roles_, place.owners, now);
   leader_->set_disk_rule(disk_rule_);
-  leader_->look(now);
+  leader_->update(now);
 }
 
 /// Whoever waits asks the next primary.
@@ -67,12 +67,12 @@ void partition::forget_clients() {
   writes_.clear();
   reads_.clear();
   at_once_.clear();
-  pages_.reset(roles_.reign);
-  waits_.reset(roles_.reign);
+  pages_.reset(roles_.term);
+  waits_.reset(roles_.term);
   events_.clear();
   changes_.clear();
   reported_ = copy_.last();
-  known_ = {};
+  kept_replies_ = {};
   renewed_ = {};
   collected_.clear();
   missing_.clear();
@@ -92,7 +92,7 @@ void partition::begin_to_lead(monotonic now) {
 
 position partition::next() const {
   auto last = copy_.last();
-  return {roles_.reign, last.reign == roles_.reign ? last.index + 1 : 1};
+  return {roles_.term, last.term == roles_.term ? last.index + 1 : 1};
 }
 
 bool partition::run(asker from, uint64_t client, uint64_t number, const request& x, wall_time wall, monotonic now,
@@ -111,7 +111,7 @@ bool partition::run(asker from, uint64_t client, uint64_t number, const request&
 
 bool partition::run_request(asker from, uint64_t client, uint64_t number, const request& x, monotonic came,
                             wall_time wall, monotonic now, const read_hook& before_read) {
-  if (const auto* again = known_.find(client, number)) {
+  if (const auto* again = kept_replies_.find(client, number)) {
     writes_.push_back({again->at, {from, kept_reply(client, *again)}});
     return false;
   }
@@ -141,7 +141,7 @@ bool partition::conclude(asker from, uint64_t client, uint64_t number, const rep
   }
   ++tally_.changes;
   replies_.push_back({client, number, told.reply});
-  known_.add(replies_.back(), next(), now);
+  kept_replies_.add(replies_.back(), next(), now);
   if (!make_offers(&told, wall, now))
     writes_.push_back({next(), std::move(told)});
   return true;
@@ -165,7 +165,7 @@ void partition::run_early(wall_time wall, monotonic now) {
     run(x.from, x.client, x.number, x.what, wall, now);
 }
 
-bool partition::collect() {
+bool partition::seal_entry() {
   if (collected_.empty() && !pages_.has_work() && replies_.empty())
     return false;
   log_entry entry;
@@ -176,7 +176,7 @@ bool partition::collect() {
     const auto& x = change.mapped();
     key_state state{std::move(change.key()), {}};
     if (x.holds)
-      state.object = encode_entry(*x.holds, x.time, {entry.at.reign, entry.at.index});
+      state.object = encode_entry(*x.holds, x.time, {entry.at.term, entry.at.index});
     entry.states.push_back(std::move(state));
   }
   pages_.collect(entry);
@@ -211,7 +211,7 @@ void partition::on_disk(monotonic now, const send_fn& send) {
     send(owed->first, owed->second);
   if (leader_) {
     leader_->on_disk();
-    leader_->look(now);
+    leader_->update(now);
   }
 }
 
@@ -221,7 +221,7 @@ void partition::on_message(node_id from, const log_message& m, monotonic now, co
   if (m.what == kind::place || m.what == kind::taken || m.what == kind::lost) {
     if (leader_) {
       leader_->on_message(from, m, now, send);
-      leader_->look(now);
+      leader_->update(now);
     }
     return;
   }
@@ -276,7 +276,7 @@ void partition::on_time(wall_time wall, monotonic now, const send_fn& send) {
   leader_->on_time(now, send);
   if (comparison_ && now >= comparison_->until)
     end_comparison(send);
-  leader_->look(now);
+  leader_->update(now);
   run_early(wall, now);
   trim(now, send);
   snapshots_.on_time(now);
@@ -338,17 +338,18 @@ std::optional<partition_roles> partition::pass_on(monotonic now) const {
   return roles_without_primary(roles_, able);
 }
 
-std::optional<partition_roles> partition::wish(bool leaves, std::optional<node_id> clients_at, monotonic now) {
+std::optional<partition_roles> partition::proposed_roles(bool leaves, std::optional<node_id> clients_at,
+                                                         monotonic now) {
   if (search_)
-    return search_->wish(copy_.extent());
+    return search_->proposed_roles(copy_.extent());
   if (!leader_)
     return roles_.primary == self_ ? pass_on(now) : std::nullopt;
   auto best = clients_at && leader_->is_for(*clients_at) ? *clients_at : preferred_;
-  if (roles_.reign != reign_of_start_ || planted(bug::reign_kept)) // A move for speed alone waits for running backups.
-    return leader_->wish(snapshots_.empty() || leaves || damaged_ ? best : self_, leaves || damaged_, now,
-                         drops_slow_disks_ ? min_in_sync_ : SIZE_MAX);
+  if (roles_.term != term_of_start_ || planted(bug::term_kept)) // A move for speed alone waits for running backups.
+    return leader_->proposed_roles(snapshots_.empty() || leaves || damaged_ ? best : self_, leaves || damaged_, now,
+                                   drops_slow_disks_ ? min_in_sync_ : SIZE_MAX);
   auto next = roles_;
-  next.reign = 0;
+  next.term = 0;
   return next;
 }
 

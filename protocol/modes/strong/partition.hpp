@@ -104,7 +104,7 @@ public:
     is_settled_ = std::move(is_settled);
   }
   /// See kept_replies::settle.
-  void settle(uint64_t client, uint64_t below) { known_.settle(client, below); }
+  void settle(uint64_t client, uint64_t below) { kept_replies_.settle(client, below); }
   /// @param options outlive the partition, and may change at any time. Without them collections are enabled.
   void set_options(const commands::keyspace_options& options) { options_ = &options; }
   /// @pre on_ring() has not been called yet.
@@ -141,17 +141,17 @@ public:
   std::optional<position> let_read(node_id node, monotonic now);
   /// The reply of such an owner, while it may read. @param committed as the primary said. @returns nothing: what it
   /// asks for may have changed since.
-  std::optional<reply> look(const request& x, position committed, wall_time wall,
-                            const read_hook& before_read = {}) const;
+  std::optional<reply> follower_read(const request& x, position committed, wall_time wall,
+                                     const read_hook& before_read = {}) const;
   /// The reply of the primary, if it need not wait for a disk, a backup or a lease. @returns nothing: it is for run().
-  std::optional<reply> look_as_primary(const request& x, wall_time wall, monotonic now,
-                                       const read_hook& before_read = {}) const;
+  std::optional<reply> read_committed(const request& x, wall_time wall, monotonic now,
+                                      const read_hook& before_read = {}) const;
 
   bool has_early() const { return !early_.empty(); }
   /// Carries out what came before this node was ready to serve, if it is now; forgets what nobody waits for any more.
   void run_early(wall_time wall, monotonic now);
   /// Puts into the store what has been collected. @returns whether there was something.
-  bool collect();
+  bool seal_entry();
   /// Do other owners still lack something that was collected before?
   bool awaits_others() const { return leader_ && leader_->committed() < copy_.last(); }
   void on_written(monotonic now, const send_fn& send);
@@ -165,7 +165,7 @@ public:
   bool owes_answers() const {
     return !writes_.empty() || !reads_.empty() || !early_.empty() || !at_once_.empty() || waits_.has_answers();
   }
-  /// True while clients are blocked. Their desks are owed answers too, but nothing is to be done for them now.
+  /// True while clients are blocked. Their pollers are owed answers too, but nothing is to be done for them now.
   bool has_waiters() const { return !waits_.empty(); }
   /// Is something to be written, or awaited?
   bool is_busy() const {
@@ -210,7 +210,7 @@ public:
   void compare(const std::string& after, monotonic now, const send_fn& send, const compared_fn& done);
 
   /// @param leaves this node is about to stop. @param clients_at the node that most of them talk to, if there is one.
-  std::optional<partition_roles> wish(bool leaves, std::optional<node_id> clients_at, monotonic now);
+  std::optional<partition_roles> proposed_roles(bool leaves, std::optional<node_id> clients_at, monotonic now);
 
 private:
   struct collected {
@@ -277,7 +277,7 @@ private:
   void begin_to_lead(monotonic now);
   void forget_clients();
   /// What it wrote before a restart may be on the disks of others only, under positions that it would use again.
-  bool serves() const { return leader_->ready() && (roles_.reign != reign_of_start_ || planted(bug::reign_kept)); }
+  bool serves() const { return leader_->ready() && (roles_.term != term_of_start_ || planted(bug::term_kept)); }
   bool may_begin(monotonic now) const { return serves() && leader_->may_read(now); }
   void on_compared(node_id from, const log_message& m, const send_fn& send);
   void end_comparison(const send_fn& send);
@@ -299,7 +299,7 @@ private:
   log_limits limits_;
   catch_up_window window_;
   bool loaded_; // It was here before this process.
-  std::optional<uint64_t> reign_of_start_;
+  std::optional<uint64_t> term_of_start_;
   monotonic others_read_{}; // Whom the process before this one has let.
   partition_roles roles_;
   node_id preferred_{};
@@ -340,7 +340,7 @@ private:
   tally tally_;
   std::vector<kept_request> early_; // These came before this node was ready to serve.
   monotonic replies_kept_{std::chrono::seconds{20}};
-  kept_replies known_;
+  kept_replies kept_replies_;
   std::function<bool(uint64_t, uint64_t, monotonic)> is_settled_;
   position renewed_; // The entry with the last replies that were written again.
   snapshots snapshots_;

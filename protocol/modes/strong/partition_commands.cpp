@@ -86,7 +86,7 @@ std::optional<entry> partition::read(const std::string& key) {
 std::string partition::version_of(const std::string& key) {
   if (auto found = collected_.find(key); found != collected_.end()) {
     const auto& [holds, time] = found->second;
-    return holds && !has_expired(key, holds->expires_at) ? version_text(roles_.reign, time) : "";
+    return holds && !has_expired(key, holds->expires_at) ? version_text(roles_.term, time) : "";
   }
   if (before_read_)
     before_read_(key, false);
@@ -103,7 +103,7 @@ std::string partition::watch(const std::string& key, uint64_t now_ms) {
   if (missing_.size() >= (has_ ? missing_max() : missing_of_bucket_max()))
     missing_.clear();
   time_ = next_time(now_ms);
-  return version_text(roles_.reign, missing_.emplace(hash_of_key(key), time_).first->second);
+  return version_text(roles_.term, missing_.emplace(hash_of_key(key), time_).first->second);
 }
 
 /// Of the changes of the request that is carried out now.
@@ -118,7 +118,7 @@ reply partition::run_one(const arguments& args, keyspace& keys) {
   if (name == "kv.clear")
     return run_clear(keys);
   if (name == "kv.snapshot")
-    return snapshots_.run(args, store_, roles_.reign, wall_.confirmed ? wall_.ms : 0);
+    return snapshots_.run(args, store_, roles_.term, wall_.confirmed ? wall_.ms : 0);
   if (name == "kv.copies") // Each of these owners has every acknowledged write.
     return reply::integer(static_cast<int64_t>(roles_.in_sync.size()));
   if (script_call_of(name))
@@ -126,7 +126,7 @@ reply partition::run_one(const arguments& args, keyspace& keys) {
   if (name == "kv.describe" && args.size() == 2)
     return commands::describe_key(args[1], keys);
   if (name == "kv.stamp") // The version of all that this request changes.
-    return reply::bulk(version_text(roles_.reign, next_time(keys.now_ms())));
+    return reply::bulk(version_text(roles_.term, next_time(keys.now_ms())));
   if (name != "kv.versions" && name != "kv.watch")
     return commands::run(args, keys);
   std::vector<reply> versions;

@@ -85,7 +85,7 @@ void partition::clean(wall_time wall) {
     auto object = store_.read(key);
     auto x = decode_lww(object);
     if (!x || x->expires_at != due_ms) {
-      store_.unbury(due_ms, key);
+      store_.remove_due(due_ms, key);
     } else if (leader_ && collected_.count(key) == 0) {
       remove_expired(key);
       waits = true;

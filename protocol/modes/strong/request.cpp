@@ -66,7 +66,7 @@ reply_head read_reply_head(byte_reader& in, int depth) {
   return x;
 }
 
-bool only_looks(const request& x) {
+bool read_only(const request& x) {
   return x.watched.empty() && std::all_of(x.commands.begin(), x.commands.end(), [](const auto& args) {
            const auto* command = args.empty() ? nullptr : commands::data_commands().find_for(args);
            return command != nullptr && allows_follower_read(*command);

@@ -34,7 +34,7 @@ struct request {
 };
 
 /// May an owner carry it out that is not the primary (partition::look)?
-bool only_looks(const request& x);
+bool read_only(const request& x);
 bool has_script(const request& x);
 std::string encode(const request& x);
 /// A request of this one command.

@@ -9,8 +9,8 @@ namespace crema::protocol::strong {
 
 partition_roles as_agreed(const partition_roles& now, partition_roles proposed, uint64_t epoch) {
   proposed.since = epoch;
-  if (proposed.primary != now.primary || proposed.reign == 0)
-    proposed.reign = epoch;
+  if (proposed.primary != now.primary || proposed.term == 0)
+    proposed.term = epoch;
   return proposed;
 }
 

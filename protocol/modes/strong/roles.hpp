@@ -13,7 +13,7 @@ namespace crema::protocol::strong {
 
 struct partition_roles {
   uint64_t since = 0; ///< The epoch of their last change.
-  uint64_t reign = 0; ///< Since which epoch the primary is one, without a restart. 0, in a proposal: a new one begins.
+  uint64_t term = 0;  ///< Since which epoch the primary is one, without a restart. 0, in a proposal: a new one begins.
   node_id primary{};
   std::set<node_id> in_sync; ///< The primary among them; never empty.
   /// Primaries before it that were not asked. Each may go on reading until the leases end that it has.
@@ -23,7 +23,7 @@ struct partition_roles {
   bool unsure() const { return deposed.count(primary) > 0; }
 
   friend bool operator==(const partition_roles& a, const partition_roles& b) {
-    return a.since == b.since && a.reign == b.reign && a.primary == b.primary && a.in_sync == b.in_sync &&
+    return a.since == b.since && a.term == b.term && a.primary == b.primary && a.in_sync == b.in_sync &&
            a.deposed == b.deposed;
   }
 };
@@ -44,7 +44,7 @@ struct owner_facts {
 std::optional<partition_roles> next_roles(const partition_roles& now, node_id self, const std::set<node_id>& owners,
                                           const owner_facts& facts);
 
-/// What anybody may propose when the primary is silent. @param agreed the nodes that gave their word against it.
+/// What anybody may propose when the primary is silent. @param agreed the nodes that voted against it.
 /// @returns nothing: none of them is in sync.
 std::optional<partition_roles> roles_without_primary(const partition_roles& now, const std::set<node_id>& agreed);
 

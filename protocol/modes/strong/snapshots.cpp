@@ -54,13 +54,13 @@ reply values_in(const log_store::snapshot& scan, const lww_view& x) {
 
 } // namespace
 
-std::string version_text(uint64_t reign, timestamp time) { return std::to_string(reign) + "-" + std::to_string(time); }
+std::string version_text(uint64_t term, timestamp time) { return std::to_string(term) + "-" + std::to_string(time); }
 
-reply snapshots::run(const arguments& args, log_store& store, uint64_t reign, uint64_t now_ms) {
+reply snapshots::run(const arguments& args, log_store& store, uint64_t term, uint64_t now_ms) {
   if (args.size() == 2 && iequals(args[1], "open")) {
     if (open_.size() == open_max)
       open_.erase(open_.begin());
-    return reply::bulk(open_.emplace_back(held{version_text(reign, ++opened_), store.take_snapshot(), now_ms}).id);
+    return reply::bulk(open_.emplace_back(held{version_text(term, ++opened_), store.take_snapshot(), now_ms}).id);
   }
   if (args.size() < 3)
     return commands::to_reply(commands::syntax_error());

@@ -14,7 +14,7 @@
 namespace crema::protocol::strong {
 
 /// What changes with each write of a key: the primary's term, and its time.
-std::string version_text(uint64_t reign, timestamp time);
+std::string version_text(uint64_t term, timestamp time);
 
 class snapshots {
 public:
@@ -30,7 +30,7 @@ public:
   ///   export ID KEY CURSOR -> a part of a collection (commands/export.hpp)
   ///   close ID
   /// @param now_ms keys that have expired by then are left out of a new snapshot; 0: none are.
-  reply run(const arguments& args, log_store& store, uint64_t reign, uint64_t now_ms);
+  reply run(const arguments& args, log_store& store, uint64_t term, uint64_t now_ms);
   void on_time(std::chrono::nanoseconds now);
   bool empty() const { return open_.empty(); }
   void clear() { open_.clear(); }

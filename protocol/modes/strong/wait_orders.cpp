@@ -5,11 +5,11 @@ namespace crema::protocol::strong {
 using order_kind = wait_order::kind;
 
 std::string encode_wait_order(const wait_order& x, const arguments& command) {
-  auto desk = std::to_string(x.ticket.desk), client = std::to_string(x.ticket.client);
+  auto poller = std::to_string(x.ticket.poller), client = std::to_string(x.ticket.client);
   if (x.what != order_kind::attempt)
-    return x.what == order_kind::poll ? encode_command({"kv.await", desk, x.generation})
-                                      : encode_command({"kv.unblock", desk, client});
-  return encode(request{{{"kv.block", desk, client, std::to_string(x.ticket.order)}, command}, false, {}});
+    return x.what == order_kind::poll ? encode_command({"kv.await", poller, x.generation})
+                                      : encode_command({"kv.unblock", poller, client});
+  return encode(request{{{"kv.block", poller, client, std::to_string(x.ticket.order)}, command}, false, {}});
 }
 
 std::optional<wait_order> decode_wait_order(const request& x) {

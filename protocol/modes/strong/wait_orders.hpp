@@ -1,9 +1,9 @@
-// What a desk of blocked clients (blocked_clients.hpp) asks of a primary (wait_queues.hpp). Each order is an ordinary
+// What a poller of blocked clients (blocked_clients.hpp) asks of a primary (wait_queues.hpp). Each order is an ordinary
 // request, so it finds the primary, follows a failover and takes effect once like any other.
 //
-//   kv.block DESK CLIENT ORDER, then the command  -> [reply], or [order, timeout, generation, [command]] if it blocks
-//   kv.await DESK GENERATION                      -> [generation, client ...], when clients are to try again
-//   kv.unblock DESK CLIENT                        -> OK
+//   kv.block POLLER CLIENT ORDER, then the command  -> [reply], or [order, timeout, generation, [command]] if it blocks
+//   kv.await POLLER GENERATION                      -> [generation, client ...], when clients are to try again
+//   kv.unblock POLLER CLIENT                        -> OK
 #pragma once
 
 #include "protocol/modes/strong/request.hpp"
@@ -14,18 +14,18 @@ namespace crema::protocol::strong {
 struct wait_ticket {
   static constexpr uint64_t newcomer = UINT64_MAX; ///< The order of a client that has not blocked yet.
 
-  uint64_t order = newcomer, desk = 0, client = 0;
+  uint64_t order = newcomer, poller = 0, client = 0;
 
   friend bool operator<(const wait_ticket& a, const wait_ticket& b) {
-    return std::tie(a.order, a.desk, a.client) < std::tie(b.order, b.desk, b.client);
+    return std::tie(a.order, a.poller, a.client) < std::tie(b.order, b.poller, b.client);
   }
 };
 
 struct wait_order {
   enum class kind : uint8_t { attempt, poll, cancel };
   kind what = kind::attempt;
-  wait_ticket ticket;       ///< A poll names only the desk.
-  std::string generation{}; ///< poll: the one in which the desk's clients are registered.
+  wait_ticket ticket;       ///< A poll names only the poller.
+  std::string generation{}; ///< poll: the one in which the poller's clients are registered.
 };
 
 /// @param command attempt: the blocking command.

@@ -6,17 +6,17 @@
 
 namespace crema::protocol::strong {
 
-void wait_queues::reset(uint64_t reign) {
+void wait_queues::reset(uint64_t term) {
   auto counter = counter_;
   *this = {};
-  reign_ = reign;
+  term_ = term;
   counter_ = counter;
 }
 
-wait_queues::desk& wait_queues::desk_of(uint64_t id, node_id node, monotonic now) {
-  auto& x = desks_[id];
+wait_queues::poller& wait_queues::poller_of(uint64_t id, node_id node, monotonic now) {
+  auto& x = pollers_[id];
   if (x.generation.empty())
-    x.generation = std::to_string(reign_) + "-" + std::to_string(++counter_);
+    x.generation = std::to_string(term_) + "-" + std::to_string(++counter_);
   x.node = node;
   x.heard = now;
   return x;
@@ -24,7 +24,7 @@ wait_queues::desk& wait_queues::desk_of(uint64_t id, node_id node, monotonic now
 
 /// An attempt waits for the youngest older offer only. When that one closes, it is checked again.
 bool wait_queues::park(const wait_ticket& ticket, const kept_request& attempt) {
-  client_id id{ticket.desk, ticket.client};
+  client_id id{ticket.poller, ticket.client};
   parked_.erase(id);
   const auto& args = attempt.what.commands.back();
   const auto* command = offers_.empty() ? nullptr : commands::data_commands().find_for(args);
@@ -67,8 +67,8 @@ wait_registration wait_queues::enter(wait_ticket ticket, const arguments& comman
   constexpr unsigned counter_bits = 36; // Terms grow, so tickets keep their order across a failover.
   leave(ticket);
   if (ticket.order == wait_ticket::newcomer)
-    ticket.order = (reign_ << counter_bits) + ++counter_;
-  auto& home = desk_of(ticket.desk, node, now);
+    ticket.order = (term_ << counter_bits) + ++counter_;
+  auto& home = poller_of(ticket.poller, node, now);
   home.orders[ticket.client] = ticket.order;
   std::sort(wait.keys.begin(), wait.keys.end());
   wait.keys.erase(std::unique(wait.keys.begin(), wait.keys.end()), wait.keys.end());
@@ -83,10 +83,10 @@ wait_registration wait_queues::enter(wait_ticket ticket, const arguments& comman
 }
 
 void wait_queues::leave(const wait_ticket& ticket) {
-  auto home = desks_.find(ticket.desk);
-  if (home == desks_.end() || home->second.orders.count(ticket.client) == 0)
+  auto home = pollers_.find(ticket.poller);
+  if (home == pollers_.end() || home->second.orders.count(ticket.client) == 0)
     return;
-  auto found = waiters_.extract({home->second.orders.extract(ticket.client).mapped(), ticket.desk, ticket.client});
+  auto found = waiters_.extract({home->second.orders.extract(ticket.client).mapped(), ticket.poller, ticket.client});
   close_offer(found.key(), found.mapped());
   for (const auto& key : found.mapped().wait.keys) {
     auto& queue = queues_.at(key);
@@ -115,19 +115,19 @@ void wait_queues::close_offer(const wait_ticket& ticket, waiter& x) {
 }
 
 void wait_queues::poll(const wait_order& order, asker from, monotonic now) {
-  auto& x = desk_of(order.ticket.desk, from.node, now);
-  if (x.poll) // It is an earlier copy of this poll, or its desk has given up on it.
+  auto& x = poller_of(order.ticket.poller, from.node, now);
+  if (x.poll) // It is an earlier copy of this poll, or its poller has given up on it.
     answers_.push_back({*x.poll, encode(reply::array_of(reply::bulk(x.generation)))});
   x.poll = from;
   if (std::exchange(x.silent, false))
     for (auto [client, number] : x.orders)
-      for (const auto& key : waiters_.at({number, order.ticket.desk, client}).wait.keys)
+      for (const auto& key : waiters_.at({number, order.ticket.poller, client}).wait.keys)
         changed_.insert(key);
   if (!x.wakes.empty() || order.generation != x.generation)
     answer_poll(x);
 }
 
-void wait_queues::answer_poll(desk& x) {
+void wait_queues::answer_poll(poller& x) {
   if (!x.poll)
     return;
   auto told = reply::array_of(reply::bulk(x.generation));
@@ -145,7 +145,7 @@ std::vector<wait_ticket> wait_queues::servable(const std::string& key, const key
     if (queue.ending_on_removal == 0 && scratch.find(key) == nullptr)
       break;
     const auto& x = waiters_.at(ticket);
-    if (unserved.count(x.wait.interest) > 0 || desks_.at(ticket.desk).silent)
+    if (unserved.count(x.wait.interest) > 0 || pollers_.at(ticket.poller).silent)
       continue;
     scratch.blocked.reset();
     try {
@@ -178,8 +178,8 @@ bool wait_queues::make_offers(const std::function<keyspace()>& scratch, answer* 
       for (const auto& own : x.wait.keys)
         queues_.at(own).offered.insert(ticket);
       offers_.emplace_back(now, ticket);
-      desks_.at(ticket.desk).wakes.push_back(ticket.client);
-      woken.insert(ticket.desk);
+      pollers_.at(ticket.poller).wakes.push_back(ticket.client);
+      woken.insert(ticket.poller);
       if (claimed_.count(*key) == 0)
         caused.insert(ticket);
     }
@@ -187,7 +187,7 @@ bool wait_queues::make_offers(const std::function<keyspace()>& scratch, answer* 
   }
   claimed_.clear();
   for (auto id : woken)
-    answer_poll(desks_.at(id));
+    answer_poll(pollers_.at(id));
   for (auto& hold : holds_)
     if (std::exchange(hold.inherits, false))
       hold.open.insert(caused.begin(), caused.end());
@@ -197,8 +197,8 @@ bool wait_queues::make_offers(const std::function<keyspace()>& scratch, answer* 
   return true;
 }
 
-/// Its offers go to other clients. Its poll is answered, so that a desk that is alive polls again.
-void wait_queues::silence(uint64_t id, desk& x) {
+/// Its offers go to other clients. Its poll is answered, so that a poller that is alive polls again.
+void wait_queues::silence(uint64_t id, poller& x) {
   x.silent = true;
   x.wakes.clear();
   answer_poll(x);
@@ -207,7 +207,7 @@ void wait_queues::silence(uint64_t id, desk& x) {
 }
 
 void wait_queues::on_unlinked(node_id node) {
-  for (auto& [id, x] : desks_)
+  for (auto& [id, x] : pollers_)
     if (x.node == node)
       silence(id, x);
 }
@@ -216,15 +216,15 @@ void wait_queues::on_time(monotonic now) {
   for (; !offers_.empty() && offers_.front().first + offer_open_max() <= now; offers_.pop_front()) {
     auto [made, ticket] = offers_.front();
     if (auto x = waiters_.find(ticket); x != waiters_.end() && x->second.offered == made)
-      silence(ticket.desk, desks_.at(ticket.desk));
+      silence(ticket.poller, pollers_.at(ticket.poller));
   }
-  for (auto x = desks_.begin(); x != desks_.end();) {
+  for (auto x = pollers_.begin(); x != pollers_.end();) {
     auto& [id, one] = *x;
     if (now >= one.heard + poll_held())
       answer_poll(one);
-    while (now >= one.heard + desk_kept() && !one.orders.empty())
+    while (now >= one.heard + poller_kept() && !one.orders.empty())
       leave({0, id, one.orders.begin()->first});
-    x = now >= one.heard + desk_kept() ? desks_.erase(x) : std::next(x);
+    x = now >= one.heard + poller_kept() ? pollers_.erase(x) : std::next(x);
   }
 }
 

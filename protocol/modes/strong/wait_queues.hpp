@@ -1,8 +1,8 @@
 // The clients that are blocked on the keys of one partition, as its primary knows them. The queues live in memory only:
-// after a failover the desks register their clients again, with their old tickets.
+// after a failover the pollers register their clients again, with their old tickets.
 //
 // The primary never pops for a client. When a key changes, it tries the waiting commands on a scratch keyspace, oldest
-// first, and sends an offer to each client that would be served. The client's desk then runs the command again.
+// first, and sends an offer to each client that would be served. The client's poller then runs the command again.
 //
 // Invariants:
 //   * Nothing here changes a key, so losing any of it can delay a client but never lose an element.
@@ -24,15 +24,15 @@ public:
   using monotonic = std::chrono::nanoseconds;
   /// A poll is answered after this time at the latest, well before its coordinator gives up.
   static constexpr tunable_time poll_held{std::chrono::seconds{3}, 100, 1000};
-  /// A desk that leaves an offer open for this long is passed over until it polls again.
+  /// A poller that leaves an offer open for this long is passed over until it polls again.
   static constexpr tunable_time offer_open_max{std::chrono::milliseconds{500}, 5, 200};
   static constexpr tunable_time reply_held_max{std::chrono::milliseconds{50}, 1, 20};
-  /// The clients of a desk that has not been heard for this long are forgotten.
-  static constexpr tunable_time desk_kept{std::chrono::seconds{15}, 1200, 3000};
+  /// The clients of a poller that has not been heard for this long are forgotten.
+  static constexpr tunable_time poller_kept{std::chrono::seconds{15}, 1200, 3000};
 
-  /// Forgets everything. @param reign of the primary that makes the next tickets.
-  void reset(uint64_t reign);
-  bool empty() const { return desks_.empty() && holds_.empty() && answers_.empty() && parked_.empty(); }
+  /// Forgets everything. @param term of the primary that makes the next tickets.
+  void reset(uint64_t term);
+  bool empty() const { return pollers_.empty() && holds_.empty() && answers_.empty() && parked_.empty(); }
 
   /// Keeps an attempt while older clients have open offers for its keys. take_released() returns it later.
   /// @returns false if it may run now. Either way an earlier copy of the attempt is dropped.
@@ -65,7 +65,7 @@ public:
   std::vector<answer> take_writers(monotonic now);
 
 private:
-  using client_id = std::pair<uint64_t, uint64_t>; // The desk, and its number for the client.
+  using client_id = std::pair<uint64_t, uint64_t>; // The poller, and its number for the client.
   struct waiter {
     arguments command;
     commands::blocked_on wait;
@@ -76,8 +76,8 @@ private:
     std::set<wait_ticket> waiting, offered;
     size_t ending_on_removal = 0;
   };
-  struct desk {
-    std::string generation; // Changes when the primary forgets the desk's clients.
+  struct poller {
+    std::string generation; // Changes when the primary forgets the poller's clients.
     node_id node{};
     monotonic heard{};
     std::optional<asker> poll{};
@@ -92,14 +92,14 @@ private:
     bool inherits = false; // One of its offers was just claimed. It also waits for the offers which that claim causes.
   };
 
-  desk& desk_of(uint64_t id, node_id node, monotonic now);
-  void answer_poll(desk& x);
-  void silence(uint64_t id, desk& x);
+  poller& poller_of(uint64_t id, node_id node, monotonic now);
+  void answer_poll(poller& x);
+  void silence(uint64_t id, poller& x);
   void close_offer(const wait_ticket& ticket, waiter& x);
   std::vector<wait_ticket> servable(const std::string& key, const key_queue& queue, keyspace& scratch);
 
-  uint64_t reign_ = 0, counter_ = 0;
-  std::map<uint64_t, desk> desks_;
+  uint64_t term_ = 0, counter_ = 0;
+  std::map<uint64_t, poller> pollers_;
   std::map<wait_ticket, waiter> waiters_;
   std::map<std::string, key_queue> queues_;
   std::set<std::string> changed_; // Keys with waiters that have to be looked at.

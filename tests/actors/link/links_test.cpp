@@ -104,17 +104,17 @@ TEST(Links, WhereTlsIsRequiredOthersAreSentAway) {
   client silent{port}, web{port}, half{port};
   web.say("GET / HTTP/1.1\r\nHost: localhost\r\n\r\n");
   half.say("\x16\x03\x01");
-  for (auto* stranger : {&silent, &web, &half})
-    EXPECT_TRUE(stranger->is_closed());
+  for (auto* caller : {&silent, &web, &half})
+    EXPECT_TRUE(caller->is_closed());
 }
 
 TEST(Links, ANodeMustHaveTheNameThatItsCertificateIsFor) {
-  lobby strangers{nullptr};
+  pending_peers pending{nullptr};
   caf::node_id id = caf::make_node_id(1, caf::node_id::default_data::host_id_type{});
-  EXPECT_EQ(strangers.objection(id, "n1"), "") << "without TLS";
-  strangers.vouch(bytes_of(id), {"n2", "10.0.0.2"});
-  EXPECT_EQ(strangers.objection(id, "n2"), "");
-  EXPECT_EQ(strangers.objection(id, "n1"), "n1 shows a certificate that is for n2, 10.0.0.2");
+  EXPECT_EQ(pending.objection(id, "n1"), "") << "without TLS";
+  pending.vouch(bytes_of(id), {"n2", "10.0.0.2"});
+  EXPECT_EQ(pending.objection(id, "n2"), "");
+  EXPECT_EQ(pending.objection(id, "n1"), "n1 shows a certificate that is for n2, 10.0.0.2");
 }
 
 TEST(Links, APeerThatHasMovedIsDialledAtItsNewAddress) {
@@ -154,10 +154,10 @@ TEST(Links, BadFramesEndTheirConnectionAndNothingElse) {
   std::string handshake(32, '\0');
   handshake[0] = 1;
   for (char high : {'\x00', '\x01', '\x30'}) { // Of how many bytes: none, 16 MiB, 768 MiB.
-    client stranger{port};
+    client caller{port};
     handshake[4] = high;
-    stranger.say(handshake);
-    EXPECT_TRUE(stranger.is_closed()) << int{high};
+    caller.say(handshake);
+    EXPECT_TRUE(caller.is_closed()) << int{high};
   }
   client web{port};
   web.say("GET / HTTP/1.1\r\nHost: localhost\r\n\r\n");
@@ -171,19 +171,19 @@ TEST(Links, WhoSaysNothingIsSentAway) {
   auto port = free_port();
   linked_host n1{cluster_at({port}), "n1"};
   n1.listen();
-  client stranger{port};
-  EXPECT_TRUE(stranger.is_greeted());
-  EXPECT_TRUE(stranger.is_closed());
+  client caller{port};
+  EXPECT_TRUE(caller.is_greeted());
+  EXPECT_TRUE(caller.is_closed());
 }
 
-TEST(Links, OfTooManyStrangersTheOldestGoes) {
+TEST(Links, OfTooManyUnauthenticatedTheOldestGoes) {
   auto port = free_port();
   linked_host n1{cluster_at({port}), "n1"};
   n1.listen();
   client first{port};
   EXPECT_TRUE(first.is_greeted());
   std::vector<std::unique_ptr<client>> others;
-  for (size_t i = 0; i < lobby::strangers_max; ++i) {
+  for (size_t i = 0; i < pending_peers::unauthenticated_max; ++i) {
     others.push_back(std::make_unique<client>(port));
     EXPECT_TRUE(others.back()->is_greeted());
   }

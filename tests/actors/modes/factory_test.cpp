@@ -11,15 +11,15 @@
 namespace crema::factory_test {
 namespace {
 
-struct no_port final : desk_port {
+struct no_port final : request_port {
   void send(node_id /*to*/, replica_op /*op*/) override {}
   void note_everywhere(vnode_id /*vnode*/, const dot& /*write*/) override {}
   void reply(const std::shared_ptr<reply_sink>& /*sink*/, client_reply /*reply*/) override {}
   void repair(repair_wanted /*wanted*/) override {}
   void want_ring() override {}
 };
-struct no_desk final : operation_room {
-  using operation_room::operation_room;
+struct no_table final : operation_context {
+  using operation_context::operation_context;
   void reply(operation& /*from*/, client_reply /*r*/) override {}
   void refuse(operation& /*from*/, errc /*why*/, std::string /*text*/) override {}
   void withdraw(operation&) override {}
@@ -49,12 +49,12 @@ TEST(ModeFactory, ServesAllModes) {
     SCOPED_TRACE(protocol::word_of(mode));
     auto env = alone_with(mode);
     no_port port;
-    no_desk desk{env, port, protocol::monotonic{}};
-    EXPECT_NE(make_request_mode(mode, desk), nullptr);
+    no_table table{env, port, protocol::monotonic{}};
+    EXPECT_NE(make_request_mode(mode, table), nullptr);
     std::vector<replica_answer> answers;
     auto answer = [&](size_t, replica_answer a) { answers.push_back(std::move(a)); };
     shard replica{env, storage::open_memory(storage::make_memory_disk()), 7, 0, 1, {}};
-    replica.be_born({{0, 0}}, answer);
+    replica.bootstrap({{0, 0}}, answer);
     replica_op op;
     op.key = "k";
     replica.handle(0, op, answer);

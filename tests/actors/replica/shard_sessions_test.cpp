@@ -48,7 +48,7 @@ struct ShardSessions : testing::Test {
 
 TEST_F(ShardSessions, AreRefusedWhatIsOlderThanTheyHaveSeen) {
   start(7);
-  work->be_born({here}, answer);
+  work->bootstrap({here}, answer);
   auto first = put();
   EXPECT_EQ(read().what, replica_answer::kind::object);
   EXPECT_EQ(read(first).what, replica_answer::kind::object);
@@ -57,9 +57,9 @@ TEST_F(ShardSessions, AreRefusedWhatIsOlderThanTheyHaveSeen) {
   EXPECT_EQ(refused.status, errc::behind);
 }
 
-TEST_F(ShardSessions, GiveARiderTheDotsBeforeItOrRefuseIt) {
+TEST_F(ShardSessions, GiveAPipelinedWriteTheDotsBeforeItOrRefuseIt) {
   start(7);
-  work->be_born({here}, answer);
+  work->bootstrap({here}, answer);
   auto chained = [this](uint64_t link, uint64_t after) {
     replica_op op;
     op.what = replica_op::kind::put;
@@ -80,7 +80,7 @@ TEST_F(ShardSessions, GiveARiderTheDotsBeforeItOrRefuseIt) {
 
 TEST_F(ShardSessions, AreShownNothingAfterAWriteHasFailed) {
   start(7);
-  work->be_born({here}, answer);
+  work->bootstrap({here}, answer);
   put();
   answers.clear();
   replica_op write, look;
@@ -96,7 +96,7 @@ TEST_F(ShardSessions, AreShownNothingAfterAWriteHasFailed) {
 
 TEST_F(ShardSessions, AreToldWhatOthersMayLack) {
   start(7);
-  work->be_born({here}, answer);
+  work->bootstrap({here}, answer);
   auto write = put();
   EXPECT_TRUE(read().fresh);
   protocol::dot_clock writes;
@@ -117,7 +117,7 @@ TEST_F(ShardSessions, AreToldWhatOthersMayLack) {
 TEST_F(ShardSessions, WaitAfterACrashOfTheMachineForWhatAllOwnersHad) {
   for (auto how : {durability::interval, durability::fsync}) {
     start(7, how);
-    work->be_born({here}, answer);
+    work->bootstrap({here}, answer);
     put();
     start(7, how); // The process alone.
     EXPECT_EQ(read().what, replica_answer::kind::object);

@@ -48,7 +48,7 @@ env_ptr one_of_three(uint64_t ahead_micros = 0, bool restored = false) {
 
 class Shard : public testing::Test {
 protected:
-  Shard() { work_.be_born({here}, answer_); }
+  Shard() { work_.bootstrap({here}, answer_); }
 
   /// A register written elsewhere. @returns what the shard says of it.
   replica_answer apply(uint64_t counter, timestamp time, const std::string& key = "k") {
@@ -83,7 +83,7 @@ TEST(ShardTimes, TakesAnyTimeUnlessANodeIsLinkedThatDoesNot) {
   shard work{env, storage::open_memory(storage::make_memory_disk()), 7, 0, 1, {}};
   std::vector<replica_answer> answers;
   shard::answer_fn answer = [&](size_t, replica_answer a) { answers.push_back(std::move(a)); };
-  work.be_born({here}, answer);
+  work.bootstrap({here}, answer);
   auto far = from_micros(wall + 7'200'000'000);
   auto apply = [&](uint64_t counter, timestamp time) {
     replica_op op;
@@ -445,7 +445,7 @@ protected:
 
   Refill() {
     for (auto* o : {&a_, &b_})
-      o->work->be_born({here}, o->answer);
+      o->work->bootstrap({here}, o->answer);
   }
   static constexpr timestamp at(uint64_t n) { return from_micros(wall + n); }
 
@@ -480,7 +480,7 @@ TEST_F(Refill, StaysOpenAndKeepsWhatOnlyItHas) {
 
 TEST_F(Refill, SeveralCatchUpKeyByKeyWhileItIsWrittenTo) {
   owner c{3};
-  c.work->be_born({here}, c.answer);
+  c.work->bootstrap({here}, c.answer);
   for (uint64_t i = 1; i <= 6; ++i)
     a_.apply({9, i}, at(i), "k" + std::to_string(i));
   auto fetch_one = [&](owner& peer, uintptr_t asker) {
@@ -805,7 +805,7 @@ TEST_F(Refill, BeginsAnewWhenItsSourceDiedAmidARepair) {
   size_t half_done = 0;
   for (size_t writes = 0; writes < 4; ++writes) {
     owner from{2}, to{3};
-    from.work->be_born({here}, from.answer);
+    from.work->bootstrap({here}, from.answer);
     key_repairs repairs;
     for (uint64_t i = 1; i < 5; ++i) {
       auto key = "k" + std::to_string(i);
@@ -906,7 +906,7 @@ TEST_F(Refill, IsNotContinuedFromASourceThatWasRefilledItself) {
   next.about(1, here);
   auto page = b_.work->refills().make_fill_page(next, b_.answer).value();
   owner c{3};
-  c.work->be_born({here}, c.answer);
+  c.work->bootstrap({here}, c.answer);
   EXPECT_FALSE(refill(b_, c));
   next.source = page.source;
   next.stage = fill_stage::data;

@@ -1,7 +1,7 @@
 // More reads than the disk can serve before their deadline.
 #include "actors/replica/shard.hpp"
 #include "storage/memory_store.hpp"
-#include "tests/actors/request/desk_fixture.hpp"
+#include "tests/actors/request/request_table_fixture.hpp"
 
 #include <map>
 #include <memory>
@@ -10,7 +10,7 @@
 namespace crema::slow_disk_test {
 namespace {
 
-class SlowDisk : public Desk {};
+class SlowDisk : public RequestTable {};
 
 TEST_F(SlowDisk, IsSparedTheReadsThatWouldComeTooLate) {
   auto slow = std::make_shared<node_env>(*env);
@@ -21,7 +21,7 @@ TEST_F(SlowDisk, IsSparedTheReadsThatWouldComeTooLate) {
     EXPECT_TRUE(outcomes.emplace(a.request, a.status).second);
   };
   shard work{slow, storage::open_memory(storage::make_memory_disk()), 7, 0, 1, {}};
-  work.be_born({{0, 0}}, answer);
+  work.bootstrap({{0, 0}}, answer);
   ASSERT_TRUE(work.flush(answer).ok());
   auto ask_for = [&](uint64_t request, uint64_t key) {
     replica_op op;
@@ -55,7 +55,7 @@ TEST_F(SlowDisk, MakesTheClientHearBusyIfNoQuorumIsLeft) {
     a.request = port.sent.at(i).second.request;
     a.status = errc::busy;
     a.data = "its disk is too slow";
-    desk.on_answer(port.sent.at(i).first, std::move(a), now);
+    table.on_answer(port.sent.at(i).first, std::move(a), now);
   }
   EXPECT_EQ(only_reply(1).status, errc::busy);
   EXPECT_EQ(only_reply(1).error, "its disk is too slow");

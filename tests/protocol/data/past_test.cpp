@@ -185,7 +185,7 @@ TEST(Past, TravelsWithTheValueAndLeavesItWhenItIsSettled) {
     ASSERT_TRUE(b.apply(write, "answer"));
     auto stored = std::string{b.sink.stored("answer")};
     EXPECT_EQ(past_of(stored), seen);
-    EXPECT_EQ(b.sink.buried.count({40, "answer"}), 1U);
+    EXPECT_EQ(b.sink.due_entries.count({40, "answer"}), 1U);
     auto early = b.node.clean(stored, 40, 0, 0, 39);
     EXPECT_TRUE(early.past_stays);
     EXPECT_FALSE(early.settled || early.erase);

@@ -57,7 +57,7 @@ TEST(Vnode, AnExpiredValueThatIsEmptiedStillReplacesOlderWritesAndIsRemovedLater
   a.apply(older, "k");
   EXPECT_EQ(a.winner("k")->value, "");
   EXPECT_TRUE(expired(a.winner("k")->expires_at, noon_ms)) << "also for a clock that is behind";
-  EXPECT_EQ(a.sink.buried.count({noon, "k"}), 1U);
+  EXPECT_EQ(a.sink.due_entries.count({noon, "k"}), 1U);
   EXPECT_TRUE(a.node.clean(a.sink.stored("k"), noon, noon, noon_ms).erase);
 }
 
@@ -399,19 +399,19 @@ TEST(Vnode, CountsOnFromWhatItEverGave) {
   EXPECT_EQ(node.clock().size(), 1U);
 }
 
-TEST(Vnode, BuriesWhatLeavesRemains) {
+TEST(Vnode, AddsDueEntriesForWhatLeavesRemains) {
   test_replica a(lww, 1);
   a.give("value", "v", noon);
-  EXPECT_TRUE(a.sink.buried.empty());
+  EXPECT_TRUE(a.sink.due_entries.empty());
   auto removal = a.give("removed", std::nullopt, noon + 1);
   auto expiring = a.give("expiring", "v", noon + 2, nullptr, 5000);
   std::set<std::pair<timestamp, std::string>> expected{{noon + 1, "removed"},
                                                        {from_micros((noon_ms + 5000) * 1000), "expiring"}};
-  EXPECT_EQ(a.sink.buried, expected);
+  EXPECT_EQ(a.sink.due_entries, expected);
   test_replica b(lww, 2);
   b.apply(removal, "removed");
   b.apply(a.page("expiring", b.node.clock()));
-  EXPECT_EQ(b.sink.buried, expected);
+  EXPECT_EQ(b.sink.due_entries, expected);
   EXPECT_EQ(b.node.clock().size(), 2U);
 }
 
@@ -436,7 +436,7 @@ TEST(Vnode, LeavesAValueThatCameAfterItsTombstone) {
 TEST(Vnode, ErasesARegisterThatHasExpiredEverywhere) {
   test_replica a(lww, 1);
   a.give("k", "v", noon, nullptr, 5000);
-  auto due = a.sink.buried.begin()->first;
+  auto due = a.sink.due_entries.begin()->first;
   EXPECT_FALSE(a.node.clean(a.sink.stored("k"), due, noon + 1, noon_ms + 4999).erase);
   EXPECT_FALSE(a.node.clean(a.sink.stored("k"), due, noon - 1, noon_ms + 5000).erase);
   EXPECT_TRUE(a.node.clean(a.sink.stored("k"), due, noon, noon_ms + 5000).erase);
@@ -470,7 +470,7 @@ TEST(Vnode, ErasesARemovedKeyOfSiblingsOnceItKnowsAllThatWasReplaced) {
   auto value = a.give("k", "v", noon);
   auto context = a.node.clock();
   auto removal = a.give("k", std::nullopt, noon + 1, &context);
-  EXPECT_EQ(a.sink.buried.count({0, "k"}), 1U);
+  EXPECT_EQ(a.sink.due_entries.count({0, "k"}), 1U);
   EXPECT_TRUE(a.node.clean(a.sink.stored("k"), 0, 0, 0).erase);
   b.apply(removal, "k");
   auto early = b.node.clean(b.sink.stored("k"), 0, 0, 0);
@@ -484,8 +484,8 @@ TEST(Vnode, DropsExpiredSiblingsAndKeepsTheOthers) {
   a.give("k", "short", noon, nullptr, 1000);
   a.give("k", "long", noon + 1, nullptr, 9000);
   a.give("k", "ever", noon + 2);
-  ASSERT_EQ(a.sink.buried.size(), 2U);
-  auto first_due = a.sink.buried.begin()->first;
+  ASSERT_EQ(a.sink.due_entries.size(), 2U);
+  auto first_due = a.sink.due_entries.begin()->first;
   EXPECT_FALSE(a.node.clean(a.sink.stored("k"), first_due, 0, noon_ms + 999).settled);
   auto what = a.node.clean(a.sink.stored("k"), first_due, 0, noon_ms + 1000);
   EXPECT_TRUE(what.settled && !what.erase);
@@ -494,33 +494,33 @@ TEST(Vnode, DropsExpiredSiblingsAndKeepsTheOthers) {
   EXPECT_EQ(a.values("k"), (values{"long", "ever"}));
 }
 
-TEST(Vnode, BuriesWhatAPageLeavesWithoutItsKnownValues) {
+TEST(Vnode, AddsDueEntriesForWhatAPageLeavesWithoutItsKnownValues) {
   test_replica owner(siblings, 1), fallback(siblings, 2);
   auto value = owner.give("k", "v", noon);
   fallback.apply(value, "k");
   auto seen = owner.node.clock();
   owner.give("k", std::nullopt, noon, &seen);
   owner.sink.objects.clear(); // It has been cleaned.
-  owner.sink.buried.clear();
+  owner.sink.due_entries.clear();
   dot_clock nothing;
   fallback.give("k", std::nullopt, noon, &nothing); // A remove by one who has seen nothing.
   EXPECT_EQ(owner.apply(fallback.page("k", owner.node.clock())), 1U);
   EXPECT_TRUE(owner.values("k").empty());
-  EXPECT_EQ(owner.sink.buried.size(), 1U) << "the page has a value, but what is merged of it has none";
+  EXPECT_EQ(owner.sink.due_entries.size(), 1U) << "the page has a value, but what is merged of it has none";
 }
 
 // Seed 113: the one that expired later stayed for ever.
-TEST(Vnode, BuriesEachOfTheSiblingsThatExpireInAPage) {
+TEST(Vnode, AddsDueEntriesForEachOfTheSiblingsThatExpireInAPage) {
   test_replica owner(siblings, 1), late(siblings, 2);
   owner.give("k", "soon", noon, nullptr, 1000);
   owner.give("k", "later", noon + 1, nullptr, 5000);
   EXPECT_EQ(late.apply(owner.page("k", late.node.clock())), 2U);
-  EXPECT_EQ(late.sink.buried, owner.sink.buried);
-  EXPECT_EQ(late.sink.buried.size(), 2U);
+  EXPECT_EQ(late.sink.due_entries, owner.sink.due_entries);
+  EXPECT_EQ(late.sink.due_entries.size(), 2U);
   vnode copy({1, 2}, siblings, 9, {});
   memory_sink sink;
   EXPECT_TRUE(copy.adopt("k", owner.sink.stored("k"), sink));
-  EXPECT_EQ(sink.buried, owner.sink.buried);
+  EXPECT_EQ(sink.due_entries, owner.sink.due_entries);
 }
 
 TEST(Vnode, JoinedKeepsWhatTheOtherSideHasNotSeenGoing) {
@@ -590,7 +590,7 @@ TEST(Vnode, AdoptsWhatAPeerStoresAndRefusesRubbish) {
   memory_sink sink;
   EXPECT_TRUE(copy.adopt("k", a.sink.stored("k"), sink));
   EXPECT_EQ(sink.objects, a.sink.objects);
-  EXPECT_EQ(sink.buried, a.sink.buried);
+  EXPECT_EQ(sink.due_entries, a.sink.due_entries);
   EXPECT_TRUE(sink.logged.empty());
   EXPECT_FALSE(copy.adopt("k", "rubbish", sink));
   EXPECT_FALSE(copy.adopt("k", "", sink));

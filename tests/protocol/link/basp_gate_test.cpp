@@ -77,7 +77,7 @@ basp_gate greeted() {
 
 } // namespace
 
-TEST(BaspGate, AStrangerMaySayHelloAndAskToJoinAndNothingElse) {
+TEST(BaspGate, AUnauthenticatedMaySayHelloAndAskToJoinAndNothingElse) {
   auto gate = greeted();
   EXPECT_EQ(show(gate, message("@<>+crema::hello", "anything")), verdict::pass);
   EXPECT_EQ(show(gate, message("@<>+crema::join_request")), verdict::pass);
@@ -88,7 +88,7 @@ TEST(BaspGate, AStrangerMaySayHelloAndAskToJoinAndNothingElse) {
   EXPECT_EQ(gate.words(), 2U);
 }
 
-TEST(BaspGate, AStrangersWordsGoStraightToAnActorHere) {
+TEST(BaspGate, AUnauthenticatedWordsGoStraightToAnActorHere) {
   auto gate = greeted();
   EXPECT_EQ(show(gate, message("@<>+crema::hello", "", 1)), verdict::skip);
   auto by_name = message("@<>+crema::hello");
@@ -143,7 +143,7 @@ TEST(BaspGate, HeadersAreCheckedForPeersToo) {
   auto gate = greeted();
   constexpr auto object = static_cast<uint32_t>(object_bytes_max);
   auto long_message = message("@<>+crema::replica_batch");
-  EXPECT_FALSE(gate.begin(header_of(long_message, basp_gate::stranger_bytes_max + 1)));
+  EXPECT_FALSE(gate.begin(header_of(long_message, basp_gate::unauthenticated_bytes_max + 1)));
   gate.recognise();
   EXPECT_EQ(gate.begin(header_of(long_message, object)), object);
   EXPECT_FALSE(gate.begin(header_of(long_message, 3 * object)));

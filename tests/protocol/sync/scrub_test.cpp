@@ -175,11 +175,11 @@ TEST(ScrubJudge, NeverFindsADifferenceBetweenReplicasThatOnlyLag) {
     };
     auto some_writes = [&] {
       for (int i = 0; i < 4; ++i) {
-        auto& giver = all[random(3)];
-        auto seen = giver.node.clock();
+        auto& dot_source = all[random(3)];
+        auto seen = dot_source.node.clock();
         auto value = "v" + std::to_string(writes.size());
-        writes.push_back(giver.give("k", random(3) == 0 ? std::nullopt : std::optional<std::string_view>{value},
-                                    from_micros(writes.size() + 1), random(2) == 0 ? &seen : nullptr));
+        writes.push_back(dot_source.give("k", random(3) == 0 ? std::nullopt : std::optional<std::string_view>{value},
+                                         from_micros(writes.size() + 1), random(2) == 0 ? &seen : nullptr));
         all[random(3)].apply(writes[random(writes.size())], "k");
       }
     };

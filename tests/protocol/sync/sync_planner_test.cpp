@@ -99,7 +99,7 @@ TEST_F(SyncPlanner, DoesNothingWhenAllKnowTheSame) {
   auto plan = planner.plan(now);
   EXPECT_TRUE(plan.catch_ups.empty());
   EXPECT_TRUE(plan.refills.empty());
-  EXPECT_TRUE(plan.births.empty());
+  EXPECT_TRUE(plan.bootstraps.empty());
 }
 
 TEST_F(SyncPlanner, CatchesUpFromWhoKnowsMoreUntilItDoes) {
@@ -183,12 +183,12 @@ TEST_F(SyncPlanner, WaitsForTheRingOfAVnodeWhoseBucketItDoesNotKnow) {
   vnode_note note{{1, 0}, vnode_role::owner, vnode_state::unsure, {}};
   planner.set_own(note, {});
   planner.set_peer(b, note);
-  EXPECT_TRUE(planner.plan(now).births.empty());
+  EXPECT_TRUE(planner.plan(now).bootstraps.empty());
   auto with = *make_ring();
   with.buckets.push_back(bucket_of(3, 2));
   with.buckets.back().id = 1;
   planner.on_ring(std::make_shared<const ring>(with));
-  EXPECT_EQ(planner.plan(now).births.size(), 1U);
+  EXPECT_EQ(planner.plan(now).bootstraps.size(), 1U);
 }
 
 TEST_F(OnAFallback, CopiesWhatItIsToOwnUnlessTheChangeIsPaused) {
@@ -378,60 +378,60 @@ TEST_F(SyncPlanner, FillsANewVnodeFromACompleteOwner) {
   planner.set_peer(b, owner({}, vnode_state::unsure));
   planner.set_peer(c, owner(clock({{rb, 1, 1}})));
   auto plan = planner.plan(now);
-  EXPECT_TRUE(plan.births.empty());
+  EXPECT_TRUE(plan.bootstraps.empty());
   ASSERT_EQ(plan.refills.size(), 1U);
   EXPECT_EQ(plan.refills[0].from, c);
 }
 
 TEST_F(SyncPlanner, BeginsEmptyWhenAMajorityIsNew) {
   planner.set_own(owner({}, vnode_state::unsure), {});
-  EXPECT_TRUE(planner.plan(now).births.empty()); // Alone it may be the one whose disk was lost.
+  EXPECT_TRUE(planner.plan(now).bootstraps.empty()); // Alone it may be the one whose disk was lost.
   planner.set_peer(d, temporary({}));
-  EXPECT_TRUE(planner.plan(now).births.empty());
+  EXPECT_TRUE(planner.plan(now).bootstraps.empty());
   planner.set_peer(b, owner({}, vnode_state::unsure));
-  EXPECT_EQ(planner.plan(now).births.size(), 1U);
+  EXPECT_EQ(planner.plan(now).bootstraps.size(), 1U);
   planner.unlinked(b);
-  EXPECT_TRUE(planner.plan(now).births.empty());
+  EXPECT_TRUE(planner.plan(now).bootstraps.empty());
 }
 
 TEST_F(SyncPlanner, BeginsEmptyAlthoughTheOtherWasQuicker) {
   planner.set_own(owner({}, vnode_state::unsure), {});
   auto quicker = owner({});
   planner.set_peer(b, quicker);
-  EXPECT_TRUE(planner.plan(now).births.empty()) << "it may have been complete before this one lost its disk";
-  quicker.born_with_you = true;
+  EXPECT_TRUE(planner.plan(now).bootstraps.empty()) << "it may have been complete before this one lost its disk";
+  quicker.bootstrapped_with_you = true;
   planner.set_peer(b, quicker);
   auto plan = planner.plan(now);
-  EXPECT_EQ(plan.births.size(), 1U);
+  EXPECT_EQ(plan.bootstraps.size(), 1U);
   EXPECT_TRUE(plan.refills.empty());
 }
 
 /// What it tells `peer` of its vnode.
-class BornWithB : public SyncPlanner {
+class BootstrappedWithB : public SyncPlanner {
 protected:
-  BornWithB() {
+  BootstrappedWithB() {
     planner.set_own(owner({}, vnode_state::unsure), {});
     planner.set_peer(b, owner({}, vnode_state::unsure));
-    EXPECT_EQ(planner.plan(now).births.size(), 1U);
+    EXPECT_EQ(planner.plan(now).bootstraps.size(), 1U);
     planner.set_own(owner({}), {});
   }
   bool tells(node_id peer) {
     planner.tell_all(peer);
     auto news = planner.take_news(peer);
-    return !news.changed.empty() && news.changed[0].born_with_you;
+    return !news.changed.empty() && news.changed[0].bootstrapped_with_you;
   }
 };
 
 // A node that owned a partition from the first day, gave it away and got it again would begin empty (`--seed 72000222
 // --nodes 5 --minutes 1` of 2026-11-27: a read of one owner did not find what all had acknowledged).
-TEST_F(BornWithB, TellsItNoMoreWhenBHasBegun) {
+TEST_F(BootstrappedWithB, TellsItNoMoreWhenBHasBegun) {
   planner.set_peer(b, owner({}));
   planner.remove_peer(b, v);
   planner.set_peer(b, owner({}, vnode_state::unsure));
   EXPECT_FALSE(tells(b));
 }
 
-TEST_F(BornWithB, TellsItNoMoreWhenBIsNoOwner) {
+TEST_F(BootstrappedWithB, TellsItNoMoreWhenBIsNoOwner) {
   auto other = *make_ring();
   other.epoch = 2;
   other.owners = {{a, c, d}};
@@ -442,37 +442,37 @@ TEST_F(BornWithB, TellsItNoMoreWhenBIsNoOwner) {
   EXPECT_FALSE(tells(b));
 }
 
-TEST_F(OnAFallback, IsNotBornAsAnOwnerToBe) {
+TEST_F(OnAFallback, IsNotBootstrappedAsAnOwnerToBe) {
   auto joint = *make_ring();
   joint.epoch = 2;
   joint.next = {{a, b, d}};
   planner.on_ring(std::make_shared<const ring>(joint));
   planner.set_own(owner({}, vnode_state::unsure), {});
   auto before = owner(clock({{ra, 1, 5}}));
-  before.born_with_you = true;
+  before.bootstrapped_with_you = true;
   planner.set_peer(a, before);
-  EXPECT_TRUE(planner.plan(now).births.empty());
+  EXPECT_TRUE(planner.plan(now).bootstraps.empty());
   EXPECT_EQ(planner.plan(now).refills.size(), 1U);
 }
 
-TEST_F(BornWithB, TellsIt) {
+TEST_F(BootstrappedWithB, TellsIt) {
   EXPECT_TRUE(tells(b));
   EXPECT_FALSE(tells(c)) << "who was not there may have lost what was acknowledged since";
 }
 
-TEST_F(BornWithB, DoesNotTellAnotherProcess) {
+TEST_F(BootstrappedWithB, DoesNotTellAnotherProcess) {
   planner.unlinked(b);
   planner.linked(b);
   EXPECT_FALSE(tells(b)) << "it has not spoken yet";
   planner.begin_mirror(b, 1);
-  EXPECT_TRUE(planner.take_news(b).changed.at(0).born_with_you) << "told without being asked";
+  EXPECT_TRUE(planner.take_news(b).changed.at(0).bootstrapped_with_you) << "told without being asked";
   planner.begin_mirror(b, 2);
   EXPECT_FALSE(tells(b));
   planner.begin_mirror(b, 1);
   EXPECT_FALSE(tells(b));
 }
 
-TEST_F(BornWithB, CountsOnlyWhoWasThereAtOnce) {
+TEST_F(BootstrappedWithB, CountsOnlyWhoWasThereAtOnce) {
   planner.set_own(owner({}, vnode_state::unsure), {}); // As if the shard had not got to it yet.
   planner.set_peer(c, owner({}, vnode_state::unsure));
   planner.plan(now);
@@ -482,17 +482,17 @@ TEST_F(BornWithB, CountsOnlyWhoWasThereAtOnce) {
 }
 
 /// Node a and node b are unsure; c cannot be reached, or is not even there.
-class Births : public SyncPlanner {
+class Bootstraps : public SyncPlanner {
 protected:
-  Births() {
+  Bootstraps() {
     planner.unlinked(c);
     planner.set_own(owner({}, vnode_state::unsure), {});
     planner.set_peer(b, owner({}, vnode_state::unsure));
   }
-  bool begins() { return !planner.plan(now).births.empty(); }
+  bool begins() { return !planner.plan(now).bootstraps.empty(); }
 };
 
-TEST_F(Births, WaitForWhoMayHaveWhatALostDiskHad) {
+TEST_F(Bootstraps, WaitForWhoMayHaveWhatALostDiskHad) {
   EXPECT_TRUE(begins()) << "both are new";
   remembers(b, {{a, 1}, {b, 1}}, 2);
   EXPECT_FALSE(begins()) << "b and c may have acknowledged something";
@@ -502,7 +502,7 @@ TEST_F(Births, WaitForWhoMayHaveWhatALostDiskHad) {
   EXPECT_TRUE(begins()) << "who is here and incomplete would wait for us as well";
 }
 
-TEST_F(Births, WaitAlsoIfBothHaveLostTheirDisks) {
+TEST_F(Bootstraps, WaitAlsoIfBothHaveLostTheirDisks) {
   remembers(a, {{a, 2}, {b, 1}}, 2);
   EXPECT_FALSE(begins()) << "b remembers another directory";
   remembers(b, {{a, 2}, {b, 2}}, 2);
@@ -512,18 +512,18 @@ TEST_F(Births, WaitAlsoIfBothHaveLostTheirDisks) {
   EXPECT_TRUE(begins()) << "nobody is left";
 }
 
-TEST_F(Births, BelieveWhoIsNotAnOwnerAndWhoIsGone) {
+TEST_F(Bootstraps, BelieveWhoIsNotAnOwnerAndWhoIsGone) {
   remembers(a, {{a, 2}, {b, 1}, {c, 1}}, 2);
   remembers(b, {{a, 2}, {b, 1}, {d, 1}});
   planner.unlinked(d);
   EXPECT_FALSE(begins()) << "d had said so";
 }
 
-TEST_F(Births, WaitForAMajorityThatMayKnow) {
+TEST_F(Bootstraps, WaitForAMajorityThatMayKnow) {
   sync_planner fresh{a, make_ring()};
   fresh.set_own(owner({}, vnode_state::unsure), {});
   fresh.set_directories({1, {{a, 1}, {b, 1}}});
-  auto begins = [&] { return !fresh.plan(now).births.empty(); };
+  auto begins = [&] { return !fresh.plan(now).bootstraps.empty(); };
   fresh.linked(b);
   fresh.set_peer(b, owner({}, vnode_state::unsure));
   fresh.set_peer_directories(b, {1, {{b, 1}, {a, 1}}});
@@ -541,7 +541,7 @@ TEST_F(Births, WaitForAMajorityThatMayKnow) {
   EXPECT_TRUE(begins()) << "all owners are here, and none has anything";
 }
 
-TEST_F(Births, TellPeersWhatIsOnDisk) {
+TEST_F(Bootstraps, TellPeersWhatIsOnDisk) {
   planner.take_news(b);
   EXPECT_FALSE(planner.take_news(b).directories);
   remembers(a, {{a, 1}, {b, 1}});
@@ -572,10 +572,10 @@ TEST(SyncPlannerOfWideWrites, CountsLostDisksAlsoOfOwnersThatAreBeingFilled) {
     planner.set_peer_directories(peer, {peer == c ? 2U : 1U, met});
     planner.set_peer(peer, owner({}, peer == c ? vnode_state::filling : vnode_state::unsure));
   }
-  EXPECT_TRUE(planner.plan(now).births.empty()) << "b may be the third";
+  EXPECT_TRUE(planner.plan(now).bootstraps.empty()) << "b may be the third";
   planner.linked(b);
   planner.set_peer(b, owner({}, vnode_state::filling));
-  EXPECT_EQ(planner.plan(now).births.size(), 1U);
+  EXPECT_EQ(planner.plan(now).bootstraps.size(), 1U);
 }
 
 TEST(SyncPlannerOfWideWrites, BeginsEmptyOnlyWithWOwners) {
@@ -587,11 +587,11 @@ TEST(SyncPlannerOfWideWrites, BeginsEmptyOnlyWithWOwners) {
   sync_planner planner{a, r};
   planner.set_own(owner({}, vnode_state::unsure), {});
   for (auto peer : {b, c}) {
-    EXPECT_TRUE(planner.plan(now).births.empty());
+    EXPECT_TRUE(planner.plan(now).bootstraps.empty());
     planner.linked(peer);
     planner.set_peer(peer, owner({}, vnode_state::unsure));
   }
-  EXPECT_EQ(planner.plan(now).births.size(), 1U);
+  EXPECT_EQ(planner.plan(now).bootstraps.size(), 1U);
 }
 
 TEST_F(SyncPlanner, CallsStableWhatEveryOwnerHas) {
@@ -894,7 +894,7 @@ TEST_F(SyncPlanner, TellsTheFirstDirectoryOfNobodyWhomTheRingNames) {
 // had a copy, and nothing deleted was ever removed again.
 TEST_F(SyncPlanner, WaitsForNobodyWhoIsNoMemberAnyMoreAndGone) {
   vnode_facts deleted;
-  deleted.has_graves = true;
+  deleted.has_due_entries = true;
   planner.set_own(owner(clock({{ra, 1, 5}})), deleted);
   planner.set_peer(b, owner(clock({{ra, 1, 5}})));
   planner.set_peer(c, owner(clock({{ra, 1, 5}})));

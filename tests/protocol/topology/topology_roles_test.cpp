@@ -115,7 +115,7 @@ TEST(TopologyRoles, SayWhichPartitionsAreWithoutAQuorumAndWhoLags) {
   EXPECT_EQ(condition_of(three(), x.buckets[1], all).without_quorum.size(), 8U) << "nobody has a role yet";
 }
 
-TEST(TopologyRoles, OutdatedWishesAreVoid) {
+TEST(TopologyRoles, OutdatedProposalsAreVoid) {
   auto x = *deal_roles(three());
   auto vnode = x.roles.begin()->first;
   auto wanted = x.roles.begin()->second;
@@ -123,7 +123,7 @@ TEST(TopologyRoles, OutdatedWishesAreVoid) {
   auto next = with_roles(x, {{vnode, wanted}});
   ASSERT_TRUE(next);
   EXPECT_EQ(next->roles.at(vnode).since, 4U);
-  EXPECT_EQ(next->roles.at(vnode).reign, 3U);
+  EXPECT_EQ(next->roles.at(vnode).term, 3U);
   EXPECT_TRUE(same_topology(x, *next));
   EXPECT_FALSE(with_roles(*next, {{vnode, wanted}}));
 }

@@ -1,5 +1,5 @@
 // What a causal request asks of whom, without actors. n1, this node, n2 and n3 own everything.
-#include "actors/request/request_desk.hpp"
+#include "actors/request/request_table.hpp"
 #include "protocol/data/past.hpp"
 #include "tests/actors/causal_env.hpp"
 #include "tests/actors/recording_port.hpp"
@@ -18,7 +18,7 @@ class CausalOperation : public testing::Test {
 protected:
   CausalOperation() {
     for (uint32_t i = 0; i < 3; ++i)
-      desk.on_node(node_id{i}, true, "heard");
+      table.on_node(node_id{i}, true, "heard");
   }
   void ask(client_request::kind what, uint64_t seen = 0) {
     client_request r;
@@ -35,11 +35,11 @@ protected:
       r.seen.of_key = r.seen.past = past.encode();
       r.seen.latest = 70;
     }
-    desk.on_request(nullptr, std::move(r), now);
+    table.on_request(nullptr, std::move(r), now);
   }
   void answer(size_t sent, replica_answer a) {
     a.request = port.sent.at(sent).second.request;
-    desk.on_answer(port.sent.at(sent).first, std::move(a), now);
+    table.on_answer(port.sent.at(sent).first, std::move(a), now);
   }
   void behind(size_t sent) {
     replica_answer a;
@@ -81,7 +81,7 @@ protected:
       r.seen.follows = !batch.empty();
       add_to_batch(batch, std::move(r));
     }
-    desk.on_request(nullptr, std::move(batch.front()), now);
+    table.on_request(nullptr, std::move(batch.front()), now);
   }
   bool depends_on_a(size_t sent) const {
     auto past = protocol::past::decode(port.sent.at(sent).second.past);
@@ -89,12 +89,12 @@ protected:
   }
   void pass(milliseconds time) {
     now += time;
-    desk.on_time(now);
+    table.on_time(now);
   }
 
   recording_port port;
   env_ptr env = causal_env();
-  request_desk desk{env, port};
+  request_table table{env, port};
   protocol::monotonic now{0};
 };
 
@@ -132,10 +132,10 @@ TEST_F(CausalOperation, PipelinedWritesRideBehindEachOtherToTheReplicaOfThisNode
     written(i);
   ASSERT_EQ(port.replies.size(), 3U);
   EXPECT_EQ(port.replies[2].shown, "");
-  EXPECT_TRUE(desk.idle());
+  EXPECT_TRUE(table.idle());
 }
 
-TEST_F(CausalOperation, RefusedRidersStartAgainAfterTheWriteBeforeThem) {
+TEST_F(CausalOperation, RefusedPipelinedWritesStartAgainAfterTheWriteBeforeThem) {
   pipeline();
   replica_answer incomplete;
   incomplete.status = errc::incomplete;
@@ -166,7 +166,7 @@ TEST_F(CausalOperation, APipelinedWriteWaitsForTheQuorumOfTheOneBeforeAndNoLonge
     pass(env->config.write_timeout);
   EXPECT_EQ(port.replies.size(), 3U) << "each write has a deadline of its own";
   EXPECT_EQ(port.sent.back().second.key, "c");
-  EXPECT_TRUE(desk.idle());
+  EXPECT_TRUE(table.idle());
 }
 
 TEST_F(CausalOperation, ARemoveWaitsForNothingThatItsSessionHasSeen) {
@@ -208,7 +208,7 @@ TEST_F(CausalOperation, AsksAllAgainUntilOneHasIt) {
 }
 
 TEST_F(CausalOperation, SaysAtTheDeadlineWhatItWaitedForAndOnWhom) {
-  desk.on_node(node_id{2}, false, "gone");
+  table.on_node(node_id{2}, false, "gone");
   ask(client_request::kind::get, 5);
   behind(0);
   behind(1);
@@ -217,22 +217,22 @@ TEST_F(CausalOperation, SaysAtTheDeadlineWhatItWaitedForAndOnWhom) {
   EXPECT_EQ(port.replies[0].status, errc::unseen);
   EXPECT_EQ(port.replies[0].error, "waited 1000 ms for what this session has seen of the key (0000000000000009:5): "
                                    "n1 lacks it, n2 lacks it, n3 down");
-  EXPECT_TRUE(desk.idle());
+  EXPECT_TRUE(table.idle());
 }
 
 TEST_F(CausalOperation, AnswersAtTheDeadlineAlsoIfWhoLackedItIsGone) {
-  desk.on_node(node_id{1}, false, "gone");
-  desk.on_node(node_id{2}, false, "gone");
+  table.on_node(node_id{1}, false, "gone");
+  table.on_node(node_id{2}, false, "gone");
   ask(client_request::kind::get, 5);
   pass(env->config.read_timeout - milliseconds{1});
   behind(0);
-  desk.on_node(node_id{0}, false, "gone");
+  table.on_node(node_id{0}, false, "gone");
   EXPECT_TRUE(port.replies.empty()) << "it is to be asked again";
   pass(milliseconds{1});
   ASSERT_EQ(port.replies.size(), 1U);
   EXPECT_EQ(port.replies[0].error, "waited 1000 ms for what this session has seen of the key (0000000000000009:5): "
                                    "n1 down, n2 down, n3 down");
-  EXPECT_TRUE(desk.idle());
+  EXPECT_TRUE(table.idle());
 }
 
 TEST_F(CausalOperation, WritesWithWhatTheSessionHasSeen) {
@@ -264,12 +264,12 @@ TEST_F(CausalOperation, DoesNotWaitForSlowOwnersForLong) {
   EXPECT_TRUE(port.everywhere.empty());
   written(2);
   EXPECT_EQ(port.everywhere.size(), 1U) << "now all have it";
-  EXPECT_TRUE(desk.idle());
+  EXPECT_TRUE(table.idle());
 }
 
 TEST_F(CausalOperation, WritesToOneOwnerAtOnceIfTheOthersAreAway) {
-  desk.on_node(node_id{1}, false, "gone");
-  desk.on_node(node_id{2}, false, "gone");
+  table.on_node(node_id{1}, false, "gone");
+  table.on_node(node_id{2}, false, "gone");
   ask(client_request::kind::put);
   given(0);
   ASSERT_EQ(port.replies.size(), 1U);
@@ -285,8 +285,8 @@ protected:
     ring->epoch = 2;
     ring->members.push_back({node_id{3}, "n4", "h", "", 1});
     ring->owners.assign(8, {node_id{1}, node_id{2}, node_id{3}});
-    desk.on_node(node_id{3}, true, "heard");
-    desk.on_ring(ring);
+    table.on_node(node_id{3}, true, "heard");
+    table.on_ring(ring);
     ask(client_request::kind::get); // Else the next read would be the one of many that asks all owners at once.
     for (size_t i = 0; i < port.sent.size(); ++i)
       object(i, false);

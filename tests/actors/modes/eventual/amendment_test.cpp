@@ -1,5 +1,5 @@
 #include "protocol/modes/strong/request.hpp"
-#include "tests/actors/request/desk_fixture.hpp"
+#include "tests/actors/request/request_table_fixture.hpp"
 
 namespace crema::amendment_test {
 namespace {
@@ -8,7 +8,7 @@ namespace commands = protocol::strong;
 
 constexpr uint64_t now_ms = 1'700'000'000'000; // Of the fixture's clock.
 
-class Amendment : public Desk {
+class Amendment : public RequestTable {
 protected:
   Amendment() {
     up(1);
@@ -30,7 +30,7 @@ protected:
     a.digest = protocol::digest_lww(protocol::decode_lww(object));
     if (a.what == replica_answer::kind::object)
       a.data = object;
-    desk.on_answer(port.sent.at(sent).first, std::move(a), now);
+    table.on_answer(port.sent.at(sent).first, std::move(a), now);
   }
   commands::reply reply() {
     const auto& values = only_reply(1).values;
@@ -59,7 +59,7 @@ TEST_F(Amendment, WritesNothingIfNothingChanges) {
   run({"EXPIRE", "k", "100", "XX"});
   show(value);
   EXPECT_EQ(reply(), commands::reply::integer(0));
-  EXPECT_TRUE(desk.idle());
+  EXPECT_TRUE(table.idle());
 }
 
 TEST_F(Amendment, SaysThatThereIsNoKey) {
@@ -86,7 +86,7 @@ TEST_F(Amendment, TellsOfAKeyThatIsGoneByThen) {
   show(value);
   show_by(port.sent.size() - 1, {});
   EXPECT_EQ(reply(), commands::reply::integer(0));
-  EXPECT_TRUE(desk.idle());
+  EXPECT_TRUE(table.idle());
 }
 
 TEST_F(Amendment, AsksAnotherOwnerIfOneLacksTheValue) {
@@ -100,7 +100,7 @@ TEST_F(Amendment, AsksAnotherOwnerIfOneLacksTheValue) {
 }
 
 TEST_F(Amendment, IsRefusedWhileAMemberCannotReadIt) {
-  desk.on_version(node_id{2}, first_with_amendments - 1);
+  table.on_version(node_id{2}, first_with_amendments - 1);
   run({"EXPIRE", "k", "100"});
   show(value);
   EXPECT_EQ(only_reply(1).status, errc::unknown_version);

@@ -1,6 +1,6 @@
 // Whom a request for a strong bucket asks, without actors. n1, this node, and n2 own everything; n2 is the primary.
 #include "actors/awaited_replies.hpp"
-#include "actors/request/request_desk.hpp"
+#include "actors/request/request_table.hpp"
 #include "tests/actors/recording_port.hpp"
 
 #include <gtest/gtest.h>
@@ -31,18 +31,18 @@ protected:
     ring->roles[{0, 0}] = {1, 1, primary, {self, primary}};
     x->first_ring = ring;
     x->awaited = awaited;
-    desk = std::make_unique<request_desk>(x, port);
-    desk->on_node(self, true, "heard");
-    desk->on_node(primary, true, "heard");
+    table = std::make_unique<request_table>(x, port);
+    table->on_node(self, true, "heard");
+    table->on_node(primary, true, "heard");
   }
-  void ask(bool only_looks) {
+  void ask(bool read_only) {
     client_request r;
     r.what = client_request::kind::run;
     r.key = "k";
     r.partition = 0;
     r.value = "commands";
-    r.only_looks = only_looks;
-    desk->on_request(nullptr, std::move(r), now);
+    r.read_only = read_only;
+    table->on_request(nullptr, std::move(r), now);
   }
   void pop() {
     client_request r;
@@ -50,7 +50,7 @@ protected:
     r.partition = 0;
     r.value = lpop;
     r.needs_outcome = true;
-    desk->on_request(nullptr, std::move(r), now);
+    table->on_request(nullptr, std::move(r), now);
   }
   void answer_with(const commands::reply& x) {
     replica_answer a;
@@ -60,7 +60,7 @@ protected:
   }
   /// Refuses every copy of the request until the client has its reply. @returns the error.
   std::string refuse_all(bool is_first_not_run) {
-    for (size_t refused = 0; port.replies.empty(); desk->on_time(now += milliseconds{10}))
+    for (size_t refused = 0; port.replies.empty(); table->on_time(now += milliseconds{10}))
       if (refused < port.sent.size()) {
         replica_answer a;
         a.status = errc::late;
@@ -72,7 +72,7 @@ protected:
   }
   void answer(replica_answer a) {
     a.request = port.sent.back().second.request;
-    desk->on_answer(port.sent.back().first, std::move(a), now);
+    table->on_answer(port.sent.back().first, std::move(a), now);
   }
   void let_look() {
     ask(true);
@@ -89,14 +89,14 @@ protected:
   std::shared_ptr<awaited_replies> awaited = std::make_shared<awaited_replies>();
   recording_port port;
   protocol::monotonic now{std::chrono::seconds{1}};
-  std::unique_ptr<request_desk> desk;
+  std::unique_ptr<request_table> table;
 };
 
 TEST_F(StrongOperation, IsCountedAsWhatItIs) {
   ask(true);
   ask(false);
   ask(false);
-  auto counters = desk->counters();
+  auto counters = table->counters();
   EXPECT_EQ(counters["strong_reads"], 1U);
   EXPECT_EQ(counters["strong_writes"], 2U);
   EXPECT_EQ(counters["removes"], 0U);
@@ -105,9 +105,9 @@ TEST_F(StrongOperation, IsCountedAsWhatItIs) {
 TEST_F(StrongOperation, IsNotSentAgainAfterTwoPrimariesWereLostWithIt) {
   ask(false);
   for (const auto* why : {"silent for 1000 ms", "connection lost", "connection lost", "connection lost"}) {
-    desk->on_node(primary, false, why);
-    desk->on_node(primary, true, "heard");
-    desk->on_time(now += std::chrono::seconds{1});
+    table->on_node(primary, false, why);
+    table->on_node(primary, true, "heard");
+    table->on_time(now += std::chrono::seconds{1});
   }
   EXPECT_EQ(port.sent.size(), 3U);
   ASSERT_EQ(port.replies.size(), 1U);
@@ -132,7 +132,7 @@ TEST_F(StrongOperation, APopThatWasAlwaysRefusedEndsAtItsDeadline) {
 TEST_F(StrongOperation, APopAsksUnderOneIdUntilItKnowsItsOutcome) {
   pop();
   for (int i = 0; i < 100; ++i)
-    desk->on_time(now += std::chrono::seconds{1});
+    table->on_time(now += std::chrono::seconds{1});
   ASSERT_EQ(port.replies.size(), 0U);
   const auto &first = port.sent.front().second, &last = port.sent.back().second;
   EXPECT_EQ(last.data, protocol::strong::inquiry());
@@ -150,9 +150,9 @@ TEST_F(StrongOperation, APopAsksUnderOneIdUntilItKnowsItsOutcome) {
 TEST_F(StrongOperation, APopThatHasLostTwoPrimariesIsOnlyAskedAbout) {
   pop();
   for (int i = 0; i < 3; ++i) {
-    desk->on_node(primary, false, "connection lost");
-    desk->on_node(primary, true, "heard");
-    desk->on_time(now += std::chrono::seconds{1});
+    table->on_node(primary, false, "connection lost");
+    table->on_node(primary, true, "heard");
+    table->on_time(now += std::chrono::seconds{1});
   }
   EXPECT_EQ(std::count_if(port.sent.begin(), port.sent.end(), [this](auto& x) { return x.second.data == lpop; }), 2);
   answer_with(protocol::strong::not_run_reply());
@@ -163,7 +163,7 @@ TEST_F(StrongOperation, APopThatHasLostTwoPrimariesIsOnlyAskedAbout) {
 TEST_F(StrongOperation, APopDoesNotRunAgainIfAnOlderPrimaryMayHaveForgottenIt) {
   awaited->locked()->hear(primary, {}, now);
   pop();
-  desk->on_time(now += std::chrono::seconds{5});
+  table->on_time(now += std::chrono::seconds{5});
   answer_with(protocol::strong::not_run_reply());
   ASSERT_EQ(port.replies.size(), 1U);
   EXPECT_NE(port.replies[0].error.find("outcome unknown"), std::string::npos);
@@ -174,7 +174,7 @@ TEST_F(StrongOperation, LooksAtHomeAsLongAsThePrimaryHasSaid) {
   ask(true);
   EXPECT_EQ(port.sent.back().first, self);
   const auto& op = port.sent.back().second;
-  EXPECT_EQ(op.what, kind::look);
+  EXPECT_EQ(op.what, kind::follower_read);
   EXPECT_EQ(std::tie(op.data, op.dot_replica, op.dot_counter), std::make_tuple("commands", 1U, 9U));
   replica_answer a;
   a.what = replica_answer::kind::ran;

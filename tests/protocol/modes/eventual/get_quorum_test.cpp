@@ -18,7 +18,7 @@ using namespace crema::protocol;
 
 namespace {
 
-constexpr node_id a{1}, b{2}, c{3}, f{4}, g{5}, stranger{99};
+constexpr node_id a{1}, b{2}, c{3}, f{4}, g{5}, outsider{99};
 using words = std::vector<std::string>;
 using repairs = std::vector<std::pair<node_id, node_id>>;
 
@@ -462,7 +462,7 @@ TEST(GetQuorum, DoesNotCountFallbacksWhereOwnersAreAskedFor) {
   EXPECT_EQ(out.take(), (words{"get 1", "digest 4", "digest 5"}));
   one.digest_received(f, lww_digest(5), out);
   one.digest_received(g, lww_digest(5), out);
-  out.fallbacks = {stranger};
+  out.fallbacks = {outsider};
   one.failed(a, errc::no_quorum, out);
   EXPECT_EQ(out.take(), words{"failed no_quorum 0/1 owners"});
 }
@@ -609,7 +609,7 @@ public:
     get_.start(out_);
     bool hedged = false;
     for (int step = 0; step < 40; ++step) {
-      auto who = below(10) == 0 ? stranger : everyone_[below(static_cast<uint32_t>(everyone_.size()))];
+      auto who = below(10) == 0 ? outsider : everyone_[below(static_cast<uint32_t>(everyone_.size()))];
       bool before = get_.replied();
       switch (below(10)) {
       case 0:

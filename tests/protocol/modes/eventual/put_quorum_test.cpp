@@ -18,7 +18,7 @@ using namespace crema::protocol;
 
 namespace {
 
-constexpr node_id a{1}, b{2}, c{3}, f{4}, g{5}, stranger{99};
+constexpr node_id a{1}, b{2}, c{3}, f{4}, g{5}, outsider{99};
 
 using recorder = put_recorder;
 using words = std::vector<std::string>;
@@ -84,7 +84,7 @@ TEST(PutQuorum, CountsADurableDotAsAnAcknowledgement) {
   EXPECT_EQ(out.take(), (words{"put 1", "delta 2", "delta 3", "written"}));
 }
 
-TEST(PutQuorum, WaitsForTheGiverToBeDurableWhenItSaidItIsNot) {
+TEST(PutQuorum, WaitsForTheDotSourceToBeDurableWhenItSaidItIsNot) {
   put_with_dot x(1, false);
   EXPECT_FALSE(x.put.replied());
   x.put.acked(a, 0, x.out);
@@ -96,7 +96,7 @@ TEST(PutQuorum, CountsAnOwnerOnce) {
   for (int i = 0; i < 5; ++i)
     x.put.acked(b, 0, x.out);
   x.put.acked(a, 0, x.out);
-  x.put.acked(stranger, 0, x.out);
+  x.put.acked(outsider, 0, x.out);
   EXPECT_EQ(x.put.acks(), 2U);
   EXPECT_FALSE(x.put.replied());
 }
@@ -123,7 +123,7 @@ TEST(PutQuorum, IgnoresAcknowledgementsBeforeTheDot) {
   EXPECT_EQ(out.take(), (words{"put 1", "delta 2", "written"}));
 }
 
-TEST(PutQuorum, AnswersWithTheReasonOfAGiverThatRefuses) {
+TEST(PutQuorum, AnswersWithTheReasonOfADotSourceThatRefuses) {
   recorder out;
   put_quorum put({a, b, c}, {true, true, true}, 2);
   put.start(out);
@@ -132,7 +132,7 @@ TEST(PutQuorum, AnswersWithTheReasonOfAGiverThatRefuses) {
   EXPECT_TRUE(put.done());
 }
 
-TEST(PutQuorum, DoesNotKnowTheOutcomeWhenTheGiverIsLostBeforeTheDot) {
+TEST(PutQuorum, DoesNotKnowTheOutcomeWhenTheDotSourceIsLostBeforeTheDot) {
   recorder out;
   put_quorum put({a, b, c}, {true, true, true}, 2);
   put.start(out);
@@ -204,7 +204,7 @@ TEST(PutQuorum, StillSpreadsAWriteWhoseDotComesAfterTheDeadline) {
 
 // Clocks that are ahead.
 
-TEST(PutQuorum, AsksTheNextOwnerForTheDotWhenTheClockOfTheGiverIsAhead) {
+TEST(PutQuorum, AsksTheNextOwnerForTheDotWhenTheClockOfTheDotSourceIsAhead) {
   recorder out;
   put_quorum put({a, b, c}, {true, true, true}, 2);
   put.start(out);
@@ -281,7 +281,7 @@ TEST(PutQuorum, IgnoresThoseWhoSayThatTheyAreAheadUnasked) {
   put_quorum put({a, b}, {true, true}, 1);
   put.start(out);
   put.ahead(b, 70, out);
-  put.ahead(stranger, 70, out);
+  put.ahead(outsider, 70, out);
   put.ahead(a, 70, out);
   put.ahead(a, 70, out);
   EXPECT_EQ(out.take(), (words{"put 1", "put 2"}));
@@ -352,7 +352,7 @@ TEST(PutQuorum, ReplacesAnIncompleteOwnerButNotOneThatHasAnotherReason) {
   EXPECT_EQ(x.out.take(), words{"delta 4"});
 }
 
-TEST(PutQuorum, AsksTheNextGiverWhenOneIsIncompleteAndSendsItTheDelta) {
+TEST(PutQuorum, AsksTheNextDotSourceWhenOneIsIncompleteAndSendsItTheDelta) {
   recorder out;
   put_quorum put({a, b, c}, {true, true, false}, 2);
   put.start(out);
@@ -557,7 +557,7 @@ TEST(PutQuorum, DoesNotKnowTheOutcomeWhenTheSecondRoundFails) {
   EXPECT_EQ(late.out.last_error, errc::timeout);
 }
 
-TEST(PutQuorum, AsksAnotherGiverInTheSecondRoundWhenTheFirstIsGone) {
+TEST(PutQuorum, AsksAnotherDotSourceInTheSecondRoundWhenTheFirstIsGone) {
   put_with_dot x(2, false, {f});
   x.put.lost(a, x.out);
   x.put.acked(b, 70, x.out);
@@ -594,9 +594,9 @@ TEST(PutQuorum, RepliesExactlyOnceAndNeverClaimsAWriteThatTooFewOwnersHave) {
     put_quorum put(owners, reachable, required, required_owners);
     put.start(out);
     std::set<node_id> has_it; // The truth: who said it has the write on disk.
-    bool giver_refused = false, dot = false, second = false;
+    bool dot_source_refused = false, dot = false, second = false;
     for (int step = 0; step < 25; ++step) {
-      auto who = below(8) == 0 ? stranger : everyone[below(static_cast<uint32_t>(everyone.size()))];
+      auto who = below(8) == 0 ? outsider : everyone[below(static_cast<uint32_t>(everyone.size()))];
       auto put_to_who = "put " + std::to_string(to_index(who));
       bool asked_put =
           !out.said.empty() && (out.said.back() == put_to_who || out.said.back() == put_to_who + " at any time");
@@ -618,7 +618,7 @@ TEST(PutQuorum, RepliesExactlyOnceAndNeverClaimsAWriteThatTooFewOwnersHave) {
         has_it.insert(who);
         break;
       case 5:
-        giver_refused = giver_refused || (asked_put && !dot && !second);
+        dot_source_refused = dot_source_refused || (asked_put && !dot && !second);
         put.refused(who, below(2) == 0 ? errc::too_many_siblings : errc::incomplete, out);
         break;
       case 6:
@@ -644,7 +644,7 @@ TEST(PutQuorum, RepliesExactlyOnceAndNeverClaimsAWriteThatTooFewOwnersHave) {
       ASSERT_LE(out.replies, 1);
       ASSERT_EQ(put.replied(), out.replies == 1);
       if (out.replies == 1 && out.last_error == errc::too_many_siblings) {
-        ASSERT_TRUE(giver_refused); // "Nothing was written" is said only when nothing was.
+        ASSERT_TRUE(dot_source_refused); // "Nothing was written" is said only when nothing was.
       }
     }
     put.deadline_passed(out);

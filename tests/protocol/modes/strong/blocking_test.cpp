@@ -1,4 +1,4 @@
-// Desks of blocked clients against one primary.
+// Pollers of blocked clients against one primary.
 #include "base/text.hpp"
 #include "commands/pops.hpp"
 #include "protocol/modes/strong/blocked_clients.hpp"
@@ -20,8 +20,8 @@ std::string text_of(const reply& x) {
   return text;
 }
 
-struct test_desk final : blocked_clients::outbox {
-  explicit test_desk(uint64_t id) : clients(id, *this) {}
+struct test_table final : blocked_clients::outbox {
+  explicit test_table(uint64_t id) : clients(id, *this) {}
   void send(uint32_t number, blocked_clients::outgoing what) override {
     unsent.emplace_back(number, decode_request(what.encoded).value());
     ++sent;
@@ -45,7 +45,7 @@ struct test_desk final : blocked_clients::outbox {
 class BlockedClients : public testing::Test, protected lone_primary {
 protected:
   struct open_request {
-    test_desk* from;
+    test_table* from;
     uint32_t number;
     request what;
   };
@@ -58,21 +58,21 @@ protected:
         ++writers_answered;
   }
 
-  /// The second desk's requests arrive first.
+  /// The second poller's requests arrive first.
   void settle() {
     for (auto busy = true; busy;) {
-      for (auto* desk : {&b, &a})
-        for (; !desk->is_cut_off && !desk->unsent.empty(); desk->unsent.pop_front())
-          open.emplace(send(desk->unsent.front().second),
-                       open_request{desk, desk->unsent.front().first, desk->unsent.front().second});
+      for (auto* poller : {&b, &a})
+        for (; !poller->is_cut_off && !poller->unsent.empty(); poller->unsent.pop_front())
+          open.emplace(send(poller->unsent.front().second),
+                       open_request{poller, poller->unsent.front().first, poller->unsent.front().second});
       auto answers = commit();
       busy = !answers.empty();
       pass(answers);
     }
   }
 
-  void block(test_desk& desk, uint64_t client, arguments command) {
-    desk.clients.run(client, {}, std::move(command), now);
+  void block(test_table& poller, uint64_t client, arguments command) {
+    poller.clients.run(client, {}, std::move(command), now);
     settle();
   }
 
@@ -99,14 +99,14 @@ protected:
     settle();
   }
 
-  test_desk a{1}, b{2};
+  test_table a{1}, b{2};
   std::map<uint64_t, open_request> open;
   size_t writers_answered = 0;
 };
 
 using ends = std::map<uint64_t, std::string>;
 
-TEST_F(BlockedClients, AreServedInTheirOrderAcrossDesksAndFailovers) {
+TEST_F(BlockedClients, AreServedInTheirOrderAcrossPollersAndFailovers) {
   block(a, 1, {"blpop", "q", "0"});
   block(b, 2, {"blpop", "other", "q", "0"});
   block(a, 3, {"blpop", "q", "0"});
@@ -129,7 +129,7 @@ TEST_F(BlockedClients, HoldTheWritersReplyUntilTheirChainHasEnded) {
   EXPECT_EQ(b.ended, (ends{{2, "x"}}));
 }
 
-TEST_F(BlockedClients, OfASilentDeskArePassedOverAndKeepTheirPlace) {
+TEST_F(BlockedClients, OfASilentPollerArePassedOverAndKeepTheirPlace) {
   block(a, 1, {"blpop", "q", "0"});
   block(a, 2, {"blpop", "q", "0"});
   block(b, 3, {"blpop", "q", "0"});

@@ -137,7 +137,7 @@ TEST_F(StrongCatchUpWindow, APrimaryThatIsReplacedGivesItsRoomBack) {
   EXPECT_EQ(window.bytes(c, catch_up_window::source::full_copy), 0U);
 }
 
-/// Offers an empty backup these entries of a log that has three entries of reign 1 and two of reign 4.
+/// Offers an empty backup these entries of a log that has three entries of term 1 and two of term 4.
 bool takes(const std::vector<position>& entries) {
   memory_log_store store;
   log_copy copy{store, {}, true, {}};

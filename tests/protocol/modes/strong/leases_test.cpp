@@ -15,10 +15,10 @@ using response = node_leases::response;
 constexpr node_id a{0}, b{1}, c{2};
 const std::vector<node_id> only_b{b};
 
-TEST(StrongLeases, CountFromWhenTheBeaconWasSent) {
+TEST(StrongLeases, CountFromWhenTheLeaseRequestWasSent) {
   node_leases x{a, {}, 1, 0ms};
-  EXPECT_TRUE(x.beacon_is_due(0ms));
-  EXPECT_FALSE(x.beacon_is_due(299ms));
+  EXPECT_TRUE(x.lease_request_is_due(0ms));
+  EXPECT_FALSE(x.lease_request_is_due(299ms));
   EXPECT_FALSE(x.may_count_on(b, 0ms));
   x.on_answer(b, 0ms, 900ms);
   EXPECT_TRUE(x.may_count_on(b, 1199ms));
@@ -31,41 +31,41 @@ TEST(StrongLeases, CountFromWhenTheBeaconWasSent) {
 // Else a node that has lost its disk since becomes the primary (`crema sim --seed 44`).
 TEST(StrongLeases, AWordIsVoidWhenItIsNotRepeated) {
   node_leases x{a, {}, 1, 0ms};
-  x.on_word(c, b, 1, 100ms);
-  x.on_word(c, b, 1, 200ms);
+  x.on_fencing_vote(c, b, 1, 100ms);
+  x.on_fencing_vote(c, b, 1, 200ms);
   EXPECT_EQ(x.agree_against(b, 1399ms), std::set<node_id>{c});
   EXPECT_TRUE(x.agree_against(b, 1400ms).empty());
 }
 
 TEST(StrongLeases, WhoGaveItsWordIsSilentUntilTheNextEpoch) {
   node_leases x{a, {}, 1, 0ms};
-  EXPECT_TRUE(x.give_words({a, b, c}, 1700ms).empty());
-  EXPECT_EQ(x.on_beacon(c, 1, 1700ms), response::answer);
-  EXPECT_EQ(x.give_words({a, b, c}, 1701ms), only_b);
-  EXPECT_EQ(x.on_beacon(b, 1, 1702ms), response::silence);
-  x.on_word(c, b, 1, 1702ms);
+  EXPECT_TRUE(x.cast_fencing_votes({a, b, c}, 1700ms).empty());
+  EXPECT_EQ(x.on_lease_request(c, 1, 1700ms), response::answer);
+  EXPECT_EQ(x.cast_fencing_votes({a, b, c}, 1701ms), only_b);
+  EXPECT_EQ(x.on_lease_request(b, 1, 1702ms), response::silence);
+  x.on_fencing_vote(c, b, 1, 1702ms);
   EXPECT_EQ(x.agree_against(b, 1703ms), (std::set<node_id>{a, c}));
   x.on_epoch(2);
   EXPECT_TRUE(x.agree_against(b, 1703ms).empty());
-  EXPECT_EQ(x.on_beacon(b, 1, 1703ms), response::newer_ring);
-  EXPECT_EQ(x.on_beacon(b, 2, 1704ms), response::answer);
+  EXPECT_EQ(x.on_lease_request(b, 1, 1703ms), response::newer_ring);
+  EXPECT_EQ(x.on_lease_request(b, 2, 1704ms), response::answer);
 }
 
 TEST(StrongLeases, WhoSpeaksAgainIsAnsweredInTheNextEpoch) {
   node_leases x{a, {}, 1, 0ms};
-  EXPECT_EQ(x.give_words({a, b}, 1701ms), only_b);
-  EXPECT_EQ(x.on_beacon(b, 1, 9000ms), response::silence);
+  EXPECT_EQ(x.cast_fencing_votes({a, b}, 1701ms), only_b);
+  EXPECT_EQ(x.on_lease_request(b, 1, 9000ms), response::silence);
   x.on_epoch(2);
-  EXPECT_TRUE(x.give_words({a, b}, 9100ms).empty()) << "it has not been silent";
-  EXPECT_EQ(x.on_beacon(b, 2, 9300ms), response::answer);
+  EXPECT_TRUE(x.cast_fencing_votes({a, b}, 9100ms).empty()) << "it has not been silent";
+  EXPECT_EQ(x.on_lease_request(b, 2, 9300ms), response::answer);
 }
 
 TEST(StrongLeases, EndForAPrimaryThatWasDeposed) {
   node_leases x{a, lease_times::for_failover(400ms), 1, 0ms};
   EXPECT_FALSE(x.is_free_of(b, 2, 1700ms)) << "before a restart it may have granted the longest lease";
-  EXPECT_EQ(x.on_beacon(b, 1, 1800ms), response::answer);
+  EXPECT_EQ(x.on_lease_request(b, 1, 1800ms), response::answer);
   x.on_epoch(2);
-  EXPECT_EQ(x.on_beacon(b, 2, 3400ms), response::answer);
+  EXPECT_EQ(x.on_lease_request(b, 2, 3400ms), response::answer);
   EXPECT_FALSE(x.is_free_of(b, 2, 3500ms));
   EXPECT_TRUE(x.is_free_of(b, 2, 3501ms)) << "who knows the epoch knows that it is no primary";
 }
@@ -73,11 +73,11 @@ TEST(StrongLeases, EndForAPrimaryThatWasDeposed) {
 TEST(StrongLeases, AClosedConnectionShortensTheWaitToTheEndOfTheLease) {
   node_leases x{a, lease_times::for_failover(900ms), 1, 0ms};
   for (auto node : {b, c})
-    EXPECT_EQ(x.on_beacon(node, 1, 5000ms, 450ms), response::answer);
+    EXPECT_EQ(x.on_lease_request(node, 1, 5000ms, 450ms), response::answer);
   x.on_link(b, false);
-  EXPECT_TRUE(x.give_words({b, c}, 5638ms).empty());
-  EXPECT_EQ(x.give_words({b, c}, 5900ms), only_b);
-  EXPECT_EQ(x.give_words({b, c}, 5901ms).size(), 2U);
+  EXPECT_TRUE(x.cast_fencing_votes({b, c}, 5638ms).empty());
+  EXPECT_EQ(x.cast_fencing_votes({b, c}, 5900ms), only_b);
+  EXPECT_EQ(x.cast_fencing_votes({b, c}, 5901ms).size(), 2U);
 }
 
 TEST(StrongLeases, HaveEndedBeforeAVoteWhateverTheSettingsAndClocks) {
@@ -88,13 +88,13 @@ TEST(StrongLeases, HaveEndedBeforeAVoteWhateverTheSettingsAndClocks) {
     auto slow = [](milliseconds real) { return real * 85 / 100; };
     auto fast = [](milliseconds real) { return real * 115 / 100; };
     auto sent = milliseconds{random() % 5000};
-    ASSERT_EQ(grantor.on_beacon(a, 1, fast(sent), holder.lease()), response::answer);
+    ASSERT_EQ(grantor.on_lease_request(a, 1, fast(sent), holder.lease()), response::answer);
     holder.on_answer(b, slow(sent), slow(sent));
     if (random() % 2 == 0)
       grantor = node_leases{b, some_times(), 1, fast(sent)};
     grantor.on_link(a, random() % 2 == 0);
     auto now = sent;
-    while (grantor.give_words({a}, fast(now)).empty() && !grantor.is_free_of(a, 2, fast(now)))
+    while (grantor.cast_fencing_votes({a}, fast(now)).empty() && !grantor.is_free_of(a, 2, fast(now)))
       now += 1ms;
     ASSERT_FALSE(holder.may_count_on(b, slow(now))) << round;
   }
@@ -103,21 +103,21 @@ TEST(StrongLeases, HaveEndedBeforeAVoteWhateverTheSettingsAndClocks) {
 TEST(StrongLeases, ANodeThatIsAdoptingARingIsNotDeposedUnlessItIsStuck) {
   node_leases x{a, lease_times::for_failover(900ms), 2, 0ms};
   for (auto now = 100ms; now <= lease_times::adoption_max; now += 100ms) {
-    EXPECT_EQ(x.on_beacon(b, 1, now, 450ms), response::newer_ring);
-    ASSERT_TRUE(x.give_words({b}, now).empty()) << now.count();
+    EXPECT_EQ(x.on_lease_request(b, 1, now, 450ms), response::newer_ring);
+    ASSERT_TRUE(x.cast_fencing_votes({b}, now).empty()) << now.count();
   }
   auto later = lease_times::adoption_max + 901ms;
-  EXPECT_EQ(x.on_beacon(b, 1, later, 450ms), response::newer_ring);
-  EXPECT_EQ(x.give_words({b}, later), only_b);
+  EXPECT_EQ(x.on_lease_request(b, 1, later, 450ms), response::newer_ring);
+  EXPECT_EQ(x.cast_fencing_votes({b}, later), only_b);
 }
 
 TEST(StrongLeases, ANodeThatWasAdoptingARingDropsOnlySilentBackups) {
   node_leases x{a, lease_times::for_failover(900ms), 2, 0ms};
   x.on_adopting(5000ms);
-  x.on_beacon(b, 2, 5000ms, 450ms);
+  x.on_lease_request(b, 2, 5000ms, 450ms);
   EXPECT_FALSE(x.has_lapsed(b, 0ms, 5100ms));
   EXPECT_TRUE(x.has_lapsed(c, 0ms, 5100ms));
-  x.on_beacon(b, 2, 5800ms, 450ms);
+  x.on_lease_request(b, 2, 5800ms, 450ms);
   EXPECT_TRUE(x.has_lapsed(b, 0ms, 5900ms)) << "it speaks, and has had time to answer";
 }
 
@@ -129,7 +129,7 @@ struct adopting_node {
       if (adopting)
         leases.on_adopting(now);
       for (auto peer : {b, c}) {
-        leases.on_beacon(peer, 1, now, 450ms);
+        leases.on_lease_request(peer, 1, now, 450ms);
         leases.on_answer(peer, now, now);
       }
     }
@@ -148,7 +148,7 @@ struct adopting_node {
     return (later - now).count();
   }
   int64_t ms_until_vote() const {
-    return ms_until([](auto& x, auto at) { return !x.give_words({b}, at).empty(); });
+    return ms_until([](auto& x, auto at) { return !x.cast_fencing_votes({b}, at).empty(); });
   }
   int64_t ms_until_drop() const {
     return ms_until([](auto& x, auto at) { return x.has_lapsed(b, 0ms, at); });
@@ -196,10 +196,10 @@ TEST(StrongLeases, ANodeThatHasStoodStillBlamesNobody) {
   EXPECT_FALSE(x.has_lapsed(b, 0ms, 5000ms));
   for (auto now = 5000ms; now <= 5900ms; now += 100ms) {
     x.on_tick(now);
-    EXPECT_TRUE(x.give_words({b}, now).empty());
+    EXPECT_TRUE(x.cast_fencing_votes({b}, now).empty());
   }
   EXPECT_TRUE(x.has_lapsed(b, 0ms, 5901ms));
-  EXPECT_EQ(x.give_words({b}, 5901ms), only_b);
+  EXPECT_EQ(x.cast_fencing_votes({b}, 5901ms), only_b);
 }
 
 } // namespace

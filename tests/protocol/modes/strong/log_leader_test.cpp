@@ -48,15 +48,15 @@ protected:
 TEST_F(StrongLeader, AsksForAnEpochIfAnOwnerFollowsThatGaveItsWordAgainstIt) {
   partition_roles roles{1, 1, a, {a}};
   x.on_ring(roles, {a, b}, seconds{0});
-  x.look(seconds{0});
+  x.update(seconds{0});
   place_others(seconds{0});
   leases.silent = {b};
-  EXPECT_FALSE(x.wish(a, false, seconds{4})) << "this node may have been slow to adopt the ring";
+  EXPECT_FALSE(x.proposed_roles(a, false, seconds{4})) << "this node may have been slow to adopt the ring";
   leases.lapsed = {b};
-  EXPECT_FALSE(x.wish(a, false, seconds{1}));
-  EXPECT_EQ(x.wish(a, false, seconds{4}), roles) << "in the next epoch its word is void";
+  EXPECT_FALSE(x.proposed_roles(a, false, seconds{1}));
+  EXPECT_EQ(x.proposed_roles(a, false, seconds{4}), roles) << "in the next epoch its word is void";
   leases.silent.clear();
-  EXPECT_EQ(x.wish(a, false, seconds{4})->in_sync, (std::set<node_id>{a, b}));
+  EXPECT_EQ(x.proposed_roles(a, false, seconds{4})->in_sync, (std::set<node_id>{a, b}));
 }
 
 TEST_F(StrongLeader, BeginsAlthoughEachAnswerOfABackupTakesThreeSeconds) {
@@ -74,17 +74,17 @@ TEST_F(StrongLeader, BeginsAlthoughEachAnswerOfABackupTakesThreeSeconds) {
     x.on_time(now, send);
     for (; !answers.empty() && answers.front().first <= now; answers.pop_front())
       x.on_message(b, answers.front().second, now, send);
-    x.look(now);
+    x.update(now);
   }
   EXPECT_TRUE(x.ready());
 }
 
 TEST_F(StrongLeader, CommitsNothingWithoutAnOwnerThatMayStillRead) {
   x.on_ring({1, 1, a, {a, b, c}}, {a, b, c}, seconds{1});
-  x.look(seconds{1});
+  x.update(seconds{1});
   EXPECT_FALSE(x.let_read(b, seconds{1})) << "it has not said what it holds";
   place_others(seconds{1});
-  x.look(seconds{1});
+  x.update(seconds{1});
   EXPECT_TRUE(x.let_read(b, seconds{1}));
   leases.silent = {c};
   EXPECT_FALSE(x.let_read(b, seconds{2})) << "the primary may not read itself";
@@ -97,20 +97,20 @@ TEST_F(StrongLeader, CommitsNothingWithoutAnOwnerThatMayStillRead) {
   copy.append(entry);
   x.on_sync();
   x.on_disk();
-  x.look(seconds{2});
+  x.update(seconds{2});
   EXPECT_EQ(x.committed(), position{});
-  x.look(seconds{2} + log_leader::reads_at_most);
+  x.update(seconds{2} + log_leader::reads_at_most);
   EXPECT_EQ(x.committed(), entry.at);
 }
 
 TEST_F(StrongLeader, NamesNobodyElseWhileADroppedOwnerMayRead) {
   x.on_ring({1, 1, a, {a, b, c}}, {a, b, c}, seconds{1});
   place_others(seconds{1});
-  x.look(seconds{1});
+  x.update(seconds{1});
   EXPECT_TRUE(x.let_read(b, seconds{2}));
   x.on_ring({2, 1, a, {a, c}}, {a, c}, seconds{2});
-  EXPECT_FALSE(x.wish(a, true, seconds{2}));
-  auto next = x.wish(a, true, seconds{2} + log_leader::reads_at_most);
+  EXPECT_FALSE(x.proposed_roles(a, true, seconds{2}));
+  auto next = x.proposed_roles(a, true, seconds{2} + log_leader::reads_at_most);
   ASSERT_TRUE(next);
   EXPECT_EQ(next->primary, c);
 }

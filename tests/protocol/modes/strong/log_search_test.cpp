@@ -36,20 +36,20 @@ TEST_F(StrongSearch, NamesTheLongestLogWhenAllHaveAnswered) {
   EXPECT_EQ(asked(milliseconds{0}), (std::set<node_id>{b, c}));
   EXPECT_TRUE(asked(milliseconds{100}).empty());
   x.on_told(b, told(position{2, 9}));
-  EXPECT_FALSE(x.wish(told(position{2, 3}))) << "c may have more";
+  EXPECT_FALSE(x.proposed_roles(told(position{2, 3}))) << "c may have more";
   EXPECT_EQ(asked(milliseconds{300}), std::set<node_id>{c});
   x.on_told(c, told(position{3, 1}));
-  auto next = x.wish(told(position{2, 3}));
+  auto next = x.proposed_roles(told(position{2, 3}));
   ASSERT_TRUE(next);
   EXPECT_EQ(*next, (partition_roles{7, 0, c, {c}, {a}}));
   EXPECT_FALSE(next->unsure());
-  EXPECT_EQ(x.wish(told(position{3, 1}))->primary, a) << "it stays where nobody has more";
+  EXPECT_EQ(x.proposed_roles(told(position{3, 1}))->primary, a) << "it stays where nobody has more";
 }
 
 TEST_F(StrongSearch, PrefersWholeCopies) {
   x.on_told(b, told(position{1, 4}));
   x.on_told(c, told(position{2, 9}, false));
-  EXPECT_EQ(x.wish(told(std::nullopt, false))->primary, b);
+  EXPECT_EQ(x.proposed_roles(told(std::nullopt, false))->primary, b);
 }
 
 TEST_F(StrongSearch, TakesNoAnswerOfAnotherRing) {
@@ -57,7 +57,7 @@ TEST_F(StrongSearch, TakesNoAnswerOfAnotherRing) {
   old.round = 6;
   x.on_told(b, old);
   x.on_told(c, told(position{2, 9}));
-  EXPECT_FALSE(x.wish(told(position{2, 3})));
+  EXPECT_FALSE(x.proposed_roles(told(position{2, 3})));
 }
 
 } // namespace

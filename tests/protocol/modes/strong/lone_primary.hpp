@@ -13,8 +13,8 @@ public:
 
   /// Begins a new term, as after a failover.
   void lead() {
-    ++reign_;
-    x.on_ring({{reign_, reign_, self, {self}}, {self}, {self}, self}, now);
+    ++term_;
+    x.on_ring({{term_, term_, self, {self}}, {self}, {self}, self}, now);
     commit();
   }
 
@@ -25,7 +25,7 @@ public:
   }
 
   std::vector<answer> commit() {
-    x.collect();
+    x.seal_entry();
     x.on_written(now, {});
     x.on_sync();
     x.on_disk(now, {});
@@ -56,7 +56,7 @@ public:
   partition x{self, leases, store, {}, true, {}};
 
 private:
-  uint64_t reign_ = 0, number_ = 0;
+  uint64_t term_ = 0, number_ = 0;
 };
 
 /// Draws the limits of trees small while it exists.

@@ -49,11 +49,11 @@ public:
       now_.keys[x.key] = is_patch(x.object) ? join_page(read(x.key), x.object).value() : x.object;
   }
   void log(position at, const std::string& record) override { now_.log[at] = record; }
-  void remove_log(uint64_t reign, uint64_t first, uint64_t last) override {
-    now_.log.erase(now_.log.lower_bound({reign, first}), now_.log.upper_bound({reign, last}));
+  void remove_log(uint64_t term, uint64_t first, uint64_t last) override {
+    now_.log.erase(now_.log.lower_bound({term, first}), now_.log.upper_bound({term, last}));
   }
-  void bury(uint64_t due_ms, const std::string& key) override { now_.due.insert({due_ms, key}); }
-  void unbury(uint64_t due_ms, const std::string& key) override { now_.due.erase({due_ms, key}); }
+  void add_due(uint64_t due_ms, const std::string& key) override { now_.due.insert({due_ms, key}); }
+  void remove_due(uint64_t due_ms, const std::string& key) override { now_.due.erase({due_ms, key}); }
   void scan_due(uint64_t now_ms, const std::function<bool(uint64_t, const std::string&)>& visit) override {
     for (const auto& [due_ms, key] : now_.due)
       if (due_ms > now_ms || !visit(due_ms, key))
@@ -79,7 +79,7 @@ public:
   std::vector<dot_range> logged() const {
     dot_clock all;
     for (const auto& [at, record] : now_.log)
-      all.add(dot{at.reign, at.index});
+      all.add(dot{at.term, at.index});
     return all.ranges();
   }
 

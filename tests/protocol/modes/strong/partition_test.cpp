@@ -73,7 +73,7 @@ TEST_F(LonePrimary, AnswersNothingThatWasWrittenAfterItsSyncBegan) {
   for (uint64_t number = 1; number <= 3; ++number) {
     x.on_sync();
     x.run({0, number}, 1, number, {{{"INCR", "k"}}, false, {}}, 1000, now);
-    x.collect();
+    x.seal_entry();
     x.on_written(now, {});
     x.on_disk(now, {});
     auto answers = x.take_answers(now);
@@ -85,12 +85,12 @@ TEST_F(LonePrimary, AnswersNothingThatWasWrittenAfterItsSyncBegan) {
 TEST_F(LonePrimary, ShowsAtOnceWhatIsCommittedAndNothingElse) {
   lead();
   auto shown = [&](const char* key, uint64_t now_ms = 1000) {
-    auto reply = x.look_as_primary({{{"GET", key}}, false, {}}, now_ms, now);
+    auto reply = x.read_committed({{{"GET", key}}, false, {}}, now_ms, now);
     return reply ? reply->text : "waits";
   };
   auto write = [&](uint64_t number, const request& what) {
     x.run({0, number}, 1, number, what, 1000, now);
-    x.collect();
+    x.seal_entry();
     x.on_written(now, {});
     x.on_sync();
   };
@@ -118,7 +118,7 @@ TEST_F(LonePrimary, ReportsCommittedChangesEvenIfNobodyWantedThemWhenTheyRan) {
     x.run({0, number}, 1, number, {{command}, false, {}}, 1000, now);
   };
   auto write = [&] {
-    x.collect();
+    x.seal_entry();
     x.on_written(now, {});
     x.on_sync();
   };
@@ -163,7 +163,7 @@ TEST_F(LonePrimary, GivesALargeReplyAgainFromItsLog) {
   lead();
   auto ask = [&](uint64_t number, const arguments& command) {
     x.run({0, number}, 1, number, {{command}, false, {}}, 1000, now);
-    x.collect();
+    x.seal_entry();
     x.on_written(now, {});
     x.on_sync();
     x.on_disk(now, {});
@@ -196,18 +196,18 @@ TEST_F(LonePrimary, RemovesWhatHasExpiredThoughNobodyAsks) {
   auto nobody = [](node_id, const log_message&) {};
   lead();
   x.run({0, 1}, 1, 1, {{{"SET", "k", "v", "PX", "500"}}, false, {}}, 1000, now);
-  x.collect();
+  x.seal_entry();
   x.on_written(now, nobody);
   x.on_sync();
   x.on_disk(now, nobody);
   EXPECT_EQ(x.take_answers(now).size(), 1U);
   x.clean(1499);
-  EXPECT_FALSE(x.collect()) << "a new primary looks for garbage once, and finds none";
+  EXPECT_FALSE(x.seal_entry()) << "a new primary looks for garbage once, and finds none";
   x.clean(1499);
   EXPECT_FALSE(x.is_busy());
   x.clean(1500);
   EXPECT_TRUE(x.is_busy()) << "it is to be written";
-  x.collect();
+  x.seal_entry();
   EXPECT_EQ(store.read("k"), "");
 }
 

@@ -171,7 +171,7 @@ private:
   }
   void write(node& n, size_t p) {
     auto& x = *n.replicas[p];
-    x.collect();
+    x.seal_entry();
     x.on_written(clock(n), sender(n, p));
     n.unsynced[p] = n.unsynced[p] || x.wants_disk();
     answer(n, p);
@@ -240,7 +240,7 @@ private:
   void change_roles(node& n, size_t p) {
     if (sometimes(.01))
       clients_at_ = sometimes(.5) ? std::optional{node_id{static_cast<uint32_t>(random_() % nodes)}} : std::nullopt;
-    if (auto next = n.replicas[p]->wish(false, clients_at_, clock(n)))
+    if (auto next = n.replicas[p]->proposed_roles(false, clients_at_, clock(n)))
       propose(n, n.leases->epoch(), {{p, {*next, n.known[p].owners, n.known[p].former}}});
   }
   void take_over(node& n) {
@@ -305,14 +305,14 @@ private:
       x.commands.push_back(found->second.writes ? arguments{"APPEND", key, text} : arguments{"GET", key});
     if (auto may = coordinator.may_look.find(p);
         may != coordinator.may_look.end() && clock(coordinator) < may->second.first && !coordinator.paused)
-      if (auto reply = coordinator.replicas[p]->look(x, may->second.second, wall_ms(coordinator)))
+      if (auto reply = coordinator.replicas[p]->follower_read(x, may->second.second, wall_ms(coordinator)))
         return ++looked, on_answer(p, number, *reply);
     send(coordinator, coordinator.known[p].roles.primary,
          [this, number, p, x, sent = now_, by = coordinator.id, asked = clock(coordinator)](node& n) {
            if (now_ > sent + late || !n.replicas[p]->leads())
              return;
            n.asked[{number, by}] = asked;
-           if (auto reply = n.replicas[p]->look_as_primary(x, wall_ms(n), clock(n)))
+           if (auto reply = n.replicas[p]->read_committed(x, wall_ms(n), clock(n)))
              return answer(n, p, {0, number, by}, *reply);
            n.replicas[p]->run({0, number, by}, 1, number, x, wall_ms(n), clock(n));
            if (sometimes(.5)) // Else with what comes next.
@@ -358,9 +358,9 @@ private:
   }
 
   // What happens.
-  void on_beacon(node& n, node_id from, uint64_t epoch, const assigned& all, monotonic sent) {
+  void on_lease_request(node& n, node_id from, uint64_t epoch, const assigned& all, monotonic sent) {
     adopt(n, epoch, all);
-    switch (n.leases->on_beacon(from, epoch, clock(n))) {
+    switch (n.leases->on_lease_request(from, epoch, clock(n))) {
     case node_leases::response::answer:
       return send(n, from, [this, by = n.id, sent](node& x) { x.leases->on_answer(by, sent, clock(x)); });
     case node_leases::response::newer_ring:
@@ -385,18 +385,18 @@ private:
   void tick(node& n) {
     if (n.paused)
       return;
-    if (n.leases->beacon_is_due(clock(n)))
+    if (n.leases->lease_request_is_due(clock(n)))
       for (const auto& other : nodes_)
         if (other->id != n.id)
           send(n, other->id, [this, from = n.id, epoch = n.leases->epoch(), known = n.known, sent = clock(n)](node& x) {
-            on_beacon(x, from, epoch, known, sent);
+            on_lease_request(x, from, epoch, known, sent);
           });
     if (sometimes(.3))
-      for (auto silent : n.leases->give_words(all_nodes(), clock(n)))
+      for (auto silent : n.leases->cast_fencing_votes(all_nodes(), clock(n)))
         for (auto other : all_nodes())
           if (other != n.id)
             send(n, other, [this, by = n.id, silent, epoch = n.leases->epoch()](node& x) {
-              x.leases->on_word(by, silent, epoch, clock(x));
+              x.leases->on_fencing_vote(by, silent, epoch, clock(x));
             });
     for (size_t p = 0; p < partitions; ++p) {
       n.replicas[p]->on_time(wall_ms(n), clock(n), sender(n, p));

@@ -11,7 +11,7 @@ TEST(ResentRequests, ACopyThatWasOvertakenIsRefused) {
   EXPECT_TRUE(all.admit(7, 1, 2, seconds{1}));
   EXPECT_FALSE(all.admit(7, 1, 0, seconds{2}));
   EXPECT_FALSE(all.admit(7, 1, 1, seconds{2}));
-  EXPECT_TRUE(all.admit(7, 1, 2, seconds{2})) << "a copy that was put off is handled again";
+  EXPECT_TRUE(all.admit(7, 1, 2, seconds{2})) << "a copy that was deferred is handled again";
   EXPECT_TRUE(all.admit(7, 2, 0, seconds{2}) && all.admit(8, 1, 0, seconds{2}));
   EXPECT_TRUE(all.admit(7, 2, 1, seconds{3}));
   all.forget(seconds{2});

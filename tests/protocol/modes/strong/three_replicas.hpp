@@ -34,9 +34,9 @@ public:
   partition& operator[](node_id id) { return *at(id).replica; }
   const std::map<std::string, std::string>& keys_of(node_id id) { return at(id).store.keys(); }
 
-  /// Tells all replicas that are up of a new epoch. The reign changes with the primary.
+  /// Tells all replicas that are up of a new epoch. The term changes with the primary.
   void name(node_id primary, std::set<node_id> in_sync) {
-    roles_ = as_agreed(roles_, {0, roles_.reign, primary, std::move(in_sync)}, roles_.since + 1);
+    roles_ = as_agreed(roles_, {0, roles_.term, primary, std::move(in_sync)}, roles_.since + 1);
     for (auto id : {a, b, c})
       if (down.count(id) == 0)
         (*this)[id].on_ring({roles_, {a, b, c}, {a, b, c}, primary, false, min_in_sync}, now_);
@@ -59,7 +59,7 @@ public:
   }
   /// The in-sync set that the primary would propose now.
   std::set<node_id> wanted_in_sync() {
-    return (*this)[roles_.primary].wish(false, std::nullopt, now_).value_or(roles_).in_sync;
+    return (*this)[roles_.primary].proposed_roles(false, std::nullopt, now_).value_or(roles_).in_sync;
   }
 
   /// Sends a command to the primary. @param number repeats an earlier request.
@@ -104,7 +104,7 @@ private:
   }
   void flush(node_id id) {
     auto& x = (*this)[id];
-    x.collect();
+    x.seal_entry();
     x.on_written(now_, sender(id));
     x.on_sync();
     x.on_disk(now_, sender(id));

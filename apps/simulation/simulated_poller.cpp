@@ -1,4 +1,4 @@
-#include "apps/simulation/simulated_desk.hpp"
+#include "apps/simulation/simulated_poller.hpp"
 
 #include "commands/pops.hpp"
 
@@ -18,16 +18,16 @@ std::optional<commands::reply> reply_in(const client_reply& told) {
 
 } // namespace
 
-simulated_desk::simulated_desk(world& w, size_t node, uint64_t id, observer& out)
-    : w_(w), node_(node), life_(w.life(node)), out_(out), desk_(id, *this) {}
+simulated_poller::simulated_poller(world& w, size_t node, uint64_t id, observer& out)
+    : w_(w), node_(node), life_(w.life(node)), out_(out), poller_(id, *this) {}
 
-bool simulated_desk::check_process() {
+bool simulated_poller::check_process() {
   if (w_.life(node_) != life_)
     close();
   return !closed_;
 }
 
-void simulated_desk::close() {
+void simulated_poller::close() {
   closed_ = true;
   for (auto client : std::exchange(popping_, {}))
     if (has_crashed())
@@ -36,17 +36,17 @@ void simulated_desk::close() {
     out_.ended(client, fail("the connection was lost"));
 }
 
-void simulated_desk::run(uint64_t client, vnode_id where, commands::arguments command) {
+void simulated_poller::run(uint64_t client, vnode_id where, commands::arguments command) {
   clients_.insert(client);
-  desk_.run(client, where, std::move(command), w_.now());
+  poller_.run(client, where, std::move(command), w_.now());
 }
 
-void simulated_desk::unblock(uint64_t client) {
+void simulated_poller::unblock(uint64_t client) {
   if (check_process())
-    desk_.unblock(client, commands::reply::nil_array());
+    poller_.unblock(client, commands::reply::nil_array());
 }
 
-void simulated_desk::pop(uint64_t client, vnode_id where, commands::arguments command) {
+void simulated_poller::pop(uint64_t client, vnode_id where, commands::arguments command) {
   clients_.insert(client);
   begin_pop(client);
   ++plain_pops_;
@@ -59,23 +59,23 @@ void simulated_desk::pop(uint64_t client, vnode_id where, commands::arguments co
            if (!popped)
              return end(client, fail(told.status, told.error));
            if (auto back = commands::put_back_command(command, *popped); !back.empty() && out_.has_left(client))
-             desk_.put_back(where, std::move(back), w_.now());
+             poller_.put_back(where, std::move(back), w_.now());
            end(client, *popped);
          });
 }
 
-void simulated_desk::begin_pop(uint64_t client) {
+void simulated_poller::begin_pop(uint64_t client) {
   popping_.insert(client);
   out_.begins_pop(client);
 }
 
-void simulated_desk::on_popped(uint64_t client, const commands::reply* told) {
+void simulated_poller::on_popped(uint64_t client, const commands::reply* told) {
   popping_.erase(client);
   if (told != nullptr)
     out_.attempted(client, told);
 }
 
-void simulated_desk::send(uint32_t request, protocol::strong::blocked_clients::outgoing what) {
+void simulated_poller::send(uint32_t request, protocol::strong::blocked_clients::outgoing what) {
   auto sent = protocol::strong::decode_request(what.encoded).value();
   auto order = protocol::strong::decode_wait_order(sent);
   auto client = order && order->what == protocol::strong::wait_order::kind::attempt ? order->ticket.client : 0;
@@ -87,11 +87,11 @@ void simulated_desk::send(uint32_t request, protocol::strong::blocked_clients::o
       on_popped(client, answer ? &*answer : nullptr);
     for (size_t i = 1; is_put_back(sent) && answer && i < answer->items.size(); ++i)
       out_.has_put_back(sent.commands.at(i));
-    desk_.on_reply(request, encoded_in(told), w_.now());
+    poller_.on_reply(request, encoded_in(told), w_.now());
   });
 }
 
-void simulated_desk::submit(protocol::strong::blocked_clients::outgoing what, const world::reply_fn& done) {
+void simulated_poller::submit(protocol::strong::blocked_clients::outgoing what, const world::reply_fn& done) {
   client_request r;
   r.what = client_request::kind::run;
   r.bucket = what.to.bucket;
@@ -113,22 +113,22 @@ void simulated_desk::submit(protocol::strong::blocked_clients::outgoing what, co
     gone(); // A node that stops closes its connections.
 }
 
-void simulated_desk::end(uint64_t client, result<commands::reply> outcome) {
+void simulated_poller::end(uint64_t client, result<commands::reply> outcome) {
   if (clients_.erase(client) == 0)
     w_.report({"one reply per request", "a desk has ended client " + std::to_string(client) + " twice", w_.now()});
   else
     out_.ended(client, outcome);
 }
 
-void simulated_desk::set_timer() {
-  auto due = desk_.next_due();
+void simulated_poller::set_timer() {
+  auto due = poller_.next_due();
   if (!due || !timers_.insert(*due).second)
     return;
   w_.after(std::max(*due - w_.now(), sim_time{}), [this, at = *due] {
     timers_.erase(at);
     if (!check_process())
       return;
-    desk_.on_time(w_.now());
+    poller_.on_time(w_.now());
     set_timer();
   });
 }

@@ -1,5 +1,5 @@
-// The desk of blocked clients of one node process. It connects the production `blocked_clients` with the world, as
-// gateway/resp/blocking_desk.cpp does with sockets, and it ends with its process.
+// The poller of blocked clients of one node process. It connects the production `blocked_clients` with the world, as
+// gateway/resp/blocking_adapter.cpp does with sockets, and it ends with its process.
 #pragma once
 
 #include "apps/simulation/world.hpp"
@@ -7,9 +7,9 @@
 
 namespace crema::simulation {
 
-class simulated_desk final : protocol::strong::blocked_clients::outbox {
+class simulated_poller final : protocol::strong::blocked_clients::outbox {
 public:
-  /// None of these may call the desk.
+  /// None of these may call the poller.
   class observer {
   public:
     virtual ~observer() = default;
@@ -22,8 +22,8 @@ public:
     virtual void ended(uint64_t client, const result<commands::reply>& outcome) = 0;
   };
 
-  /// The desk must live as long as the world runs, because events refer to it.
-  simulated_desk(world& w, size_t node, uint64_t id, observer& out);
+  /// The poller must live as long as the world runs, because events refer to it.
+  simulated_poller(world& w, size_t node, uint64_t id, observer& out);
 
   /// Ends all clients if the process has ended. @returns false from then on.
   bool check_process();
@@ -31,8 +31,8 @@ public:
   /// Runs a pop that does not block, and pushes back what it takes for a client that has left.
   void pop(uint64_t client, vnode_id where, commands::arguments command);
   void unblock(uint64_t client);
-  bool is_waiting(uint64_t client) const { return desk_.is_waiting(client); }
-  bool is_settled() const { return desk_.is_settled() && plain_pops_ == 0; }
+  bool is_waiting(uint64_t client) const { return poller_.is_waiting(client); }
+  bool is_settled() const { return poller_.is_settled() && plain_pops_ == 0; }
   bool has_crashed() const { return w_.has_crashed(node_, life_); }
 
 private:
@@ -51,7 +51,7 @@ private:
   size_t node_;
   uint64_t life_;
   observer& out_;
-  protocol::strong::blocked_clients desk_;
+  protocol::strong::blocked_clients poller_;
   std::set<uint64_t> clients_;
   std::set<uint64_t> popping_; // The clients with a pop in flight.
   size_t plain_pops_ = 0;

@@ -9,7 +9,7 @@
 
 #include <future>
 
-namespace crema::test::short_way_test {
+namespace crema::test::direct_transport_test {
 namespace {
 
 struct nothing {};
@@ -50,7 +50,7 @@ caf::behavior ask(on_loop self, const caf::actor& peer, diary* seen) {
   }};
 }
 
-TEST(ShortWay, KeepsBatchesWholeAndInOrderWhicheverWayEachTakes) {
+TEST(DirectTransport, KeepsBatchesWholeAndInOrderWhicheverWayEachTakes) {
   auto cluster = cluster_at({free_port(), free_port()});
   cluster.peers.transport = config::transport::direct;
   diary seen;
@@ -100,4 +100,4 @@ TEST(LoopActor, IsRemindedInTheOrderOfTimesAndFlushesBehindItsMailbox) {
 }
 
 } // namespace
-} // namespace crema::test::short_way_test
+} // namespace crema::test::direct_transport_test

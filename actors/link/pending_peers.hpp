@@ -1,4 +1,5 @@
-// Who has come to the peer port, and who of them is known. Connections of strangers are few, and none stays silent.
+// Who has come to the peer port, and who of them is known. Connections of unauthenticated peers are few, and none stays
+// silent.
 #pragma once
 
 #include <caf/actor.hpp>
@@ -17,17 +18,17 @@
 namespace crema {
 
 /// Thread-safe.
-class lobby {
+class pending_peers {
 public:
   using time_point = std::chrono::steady_clock::time_point;
   /// As many nodes as may dial at the same moment. One more, and that which has been silent for the longest must go.
-  static constexpr size_t strangers_max = 256;
+  static constexpr size_t unauthenticated_max = 256;
   /// A node that is refused asks again within two seconds.
   static constexpr std::chrono::seconds silence_max{10};
   static constexpr std::chrono::seconds tell_interval{60};
 
   /// @param log is told of connections that are closed; null: nobody is.
-  explicit lobby(std::shared_ptr<spdlog::logger> log) : log_(std::move(log)) {}
+  explicit pending_peers(std::shared_ptr<spdlog::logger> log) : log_(std::move(log)) {}
 
   /// Nodes by the random ids that their CAF gave itself, as it sends them (protocol::basp_gate::id_bytes). One more for
   /// each life of a peer.
@@ -35,9 +36,9 @@ public:
   void recognise(const caf::node_id& id);
   bool knows(const std::string& id) const;
 
-  /// A stranger's socket has been accepted, or has just asked to be let in.
+  /// An unauthenticated peer's socket has been accepted, or has just asked to be let in.
   void heard(int socket, time_point now);
-  /// It is no stranger's any more, or is about to be closed.
+  /// It is no unauthenticated peer's any more, or is about to be closed.
   void leave(int socket);
   /// Ends the connections of those that have been silent for too long.
   void send_away_silent(time_point now);
@@ -63,7 +64,7 @@ private:
   mutable std::mutex mutex_;
   std::set<std::string> known_;
   std::map<std::string, std::vector<std::string>> certified_; // The names in their certificates, by id.
-  std::map<int, time_point> strangers_;                       // When they were heard last.
+  std::map<int, time_point> unauthenticated_;                 // When they were heard last.
   std::set<std::string> warned_;
   std::map<uint64_t, caf::actor> tickets_;
   time_point told_{};

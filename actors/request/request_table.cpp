@@ -1,4 +1,4 @@
-#include "actors/request/request_desk.hpp"
+#include "actors/request/request_table.hpp"
 
 #include "actors/modes/factory.hpp"
 #include "actors/request/explain.hpp"
@@ -22,15 +22,15 @@ size_t bytes_of(const client_request& x) { return request_overhead + x.key.size(
 
 } // namespace
 
-request_desk::request_desk(const env_ptr& e, desk_port& p, monotonic t)
-    : operation_room(e, p, t), patience_(e->config.read_timeout / 4) {
+request_table::request_table(const env_ptr& e, request_port& p, monotonic t)
+    : operation_context(e, p, t), patience_(e->config.read_timeout / 4) {
   for (auto mode : protocol::bucket_modes)
     modes_[static_cast<size_t>(mode)] = make_request_mode(mode, *this);
 }
 
-request_desk::~request_desk() = default;
+request_table::~request_table() = default;
 
-void request_desk::on_ring(protocol::ring_ptr ring) {
+void request_table::on_ring(protocol::ring_ptr ring) {
   peers.on_ring(std::move(ring), now);
   std::vector<uint64_t> changed, dropped;
   for (auto& [id, x] : pending_) {
@@ -53,7 +53,7 @@ void request_desk::on_ring(protocol::ring_ptr ring) {
 }
 
 /// The request cannot go on.
-void request_desk::end(uint64_t id, errc why, std::string text) {
+void request_table::end(uint64_t id, errc why, std::string text) {
   auto& x = *pending_.at(id);
   if (!x.answered)
     refuse(x, why, std::move(text));
@@ -61,7 +61,7 @@ void request_desk::end(uint64_t id, errc why, std::string text) {
   pending_.erase(id);
 }
 
-void request_desk::on_node(node_id node, bool usable, std::string why) {
+void request_table::on_node(node_id node, bool usable, std::string why) {
   auto change = peers.on_node(node, usable, std::move(why));
   if (change == request_peers::change::arrived)
     tell_operations_of(node, [node](operation& x) { x.on_arrived(node); });
@@ -70,7 +70,7 @@ void request_desk::on_node(node_id node, bool usable, std::string why) {
 }
 
 template <class Tell>
-void request_desk::tell_operations_of(node_id node, Tell tell) {
+void request_table::tell_operations_of(node_id node, Tell tell) {
   std::vector<uint64_t> concerned; // They wait for its answer, or to ask it.
   for (auto& [id, x] : pending_)
     if (x->started && x->may_ask(node))
@@ -86,7 +86,7 @@ void request_desk::tell_operations_of(node_id node, Tell tell) {
 }
 
 /// What was asked of the node is lost, and it will not be asked.
-void request_desk::lose(node_id node) {
+void request_table::lose(node_id node) {
   tell_operations_of(node, [this, node](operation& x) {
     x.settle_with(node);
     if (x.log)
@@ -96,8 +96,8 @@ void request_desk::lose(node_id node) {
   });
 }
 
-void request_desk::turn_away(const std::shared_ptr<reply_sink>& sink, const client_request& request,
-                             const chain_link& link, errc why, std::string text) {
+void request_table::turn_away(const std::shared_ptr<reply_sink>& sink, const client_request& request,
+                              const chain_link& link, errc why, std::string text) {
   ++failures_;
   client_reply r;
   r.id = request.id;
@@ -110,12 +110,12 @@ void request_desk::turn_away(const std::shared_ptr<reply_sink>& sink, const clie
   port.reply(sink, std::move(r));
 }
 
-partition_id request_desk::partition_of(const client_request& request, const protocol::bucket& bucket) const {
+partition_id request_table::partition_of(const client_request& request, const protocol::bucket& bucket) const {
   return request.partition.value_or(bucket.partition_of(request.key, peers.ring().partitions()));
 }
 
 /// A strong bucket carries out commands: only whether they change something is known here.
-void request_desk::count(const client_request& request) {
+void request_table::count(const client_request& request) {
   using kind = client_request::kind;
   if (request.what == kind::explain || request.is_poll)
     return;
@@ -123,12 +123,12 @@ void request_desk::count(const client_request& request) {
   auto& counted = request.what == kind::get      ? gets
                   : request.what == kind::put    ? puts_
                   : request.what == kind::remove ? removes_
-                  : request.only_looks           ? strong_reads_
+                  : request.read_only            ? strong_reads_
                                                  : strong_writes_;
   ++counted;
 }
 
-void request_desk::on_request(const std::shared_ptr<reply_sink>& sink, client_request request, monotonic at) {
+void request_table::on_request(const std::shared_ptr<reply_sink>& sink, client_request request, monotonic at) {
   now = at;
   count(request);
   if (request.followers.empty())
@@ -139,7 +139,7 @@ void request_desk::on_request(const std::shared_ptr<reply_sink>& sink, client_re
   start_chains();
 }
 
-void request_desk::start_chains() {
+void request_table::start_chains() {
   for (; !chains_.empty(); chains_.pop_front()) {
     auto chain = chains_.front();
     if (!chain->is_due())
@@ -158,7 +158,7 @@ void request_desk::start_chains() {
   }
 }
 
-void request_desk::tell_chain(const chain_link& link, const client_reply& r) {
+void request_table::tell_chain(const chain_link& link, const client_reply& r) {
   if (link.chain == nullptr)
     return;
   link.chain->on_reply(r);
@@ -166,14 +166,14 @@ void request_desk::tell_chain(const chain_link& link, const client_reply& r) {
     chains_.push_back(link.chain);
 }
 
-void request_desk::withdraw(operation& rider) {
-  leave(rider);
-  rider.withdrawn = true;
-  rider.link.chain->put_back(rider.link.index, std::move(rider.request));
-  chains_.push_back(rider.link.chain);
+void request_table::withdraw(operation& pipelined_write) {
+  leave(pipelined_write);
+  pipelined_write.withdrawn = true;
+  pipelined_write.link.chain->put_back(pipelined_write.link.index, std::move(pipelined_write.request));
+  chains_.push_back(pipelined_write.link.chain);
 }
 
-void request_desk::admit(const std::shared_ptr<reply_sink>& sink, client_request request, const chain_link& link) {
+void request_table::admit(const std::shared_ptr<reply_sink>& sink, client_request request, const chain_link& link) {
   const auto* bucket = peers.ring().find_bucket(request.bucket);
   if (bucket == nullptr) // It was dropped, or has only just been created.
     return turn_away(sink, request, link, errc::not_owner, fmt::format("{} knows no such bucket", env->name));
@@ -188,7 +188,7 @@ void request_desk::admit(const std::shared_ptr<reply_sink>& sink, client_request
   if (pending_.size() >= requests_max())
     return turn_away(sink, request, link, errc::busy,
                      fmt::format("{} requests are in flight on {}", pending_.size(), env->name));
-  ticket t;
+  request_state t;
   t.id = next_id_++;
   t.sink = sink;
   t.bucket = bucket;
@@ -219,7 +219,7 @@ void request_desk::admit(const std::shared_ptr<reply_sink>& sink, client_request
 
 /// Only a read of values returns much. A pop or push-back can outlast an outage, and must not keep others waiting for
 /// it.
-size_t request_desk::weight_of(const operation& x) const {
+size_t request_table::weight_of(const operation& x) const {
   if (x.request.needs_outcome)
     return request_overhead;
   if (!x.request.reads_values())
@@ -228,12 +228,12 @@ size_t request_desk::weight_of(const operation& x) const {
   return bytes_of(x.request) + (expected == read_bytes_expected_.end() ? read_bytes_first : expected->second);
 }
 
-void request_desk::note_read(bucket_id bucket, size_t bytes) {
+void request_table::note_read(bucket_id bucket, size_t bytes) {
   auto& expected = read_bytes_expected_.emplace(bucket, read_bytes_first).first->second;
   expected = std::max(bytes, expected - expected / 16);
 }
 
-void request_desk::start(operation& x) {
+void request_table::start(operation& x) {
   x.started = true;
   x.weight = weight_of(x); // By what is known now.
   active_bytes_ += x.weight;
@@ -241,7 +241,7 @@ void request_desk::start(operation& x) {
   settle(x.id);
 }
 
-void request_desk::start_waiting() {
+void request_table::start_waiting() {
   start_chains();
   while (!waiting_.empty()) {
     auto id = waiting_.front();
@@ -259,7 +259,7 @@ void request_desk::start_waiting() {
   }
 }
 
-void request_desk::leave(operation& x) {
+void request_table::leave(operation& x) {
   if (!x.request.is_poll)
     load_.took.add(std::chrono::duration_cast<std::chrono::microseconds>(now - x.began));
   x.answered = true;
@@ -267,7 +267,7 @@ void request_desk::leave(operation& x) {
   x.weight = 0;
 }
 
-void request_desk::reply(operation& from, client_reply r) {
+void request_table::reply(operation& from, client_reply r) {
   leave(from);
   r.id = from.request.id;
   r.explained = explain(from, r.status);
@@ -275,7 +275,7 @@ void request_desk::reply(operation& from, client_reply r) {
   port.reply(from.sink, std::move(r));
 }
 
-void request_desk::refuse(operation& from, errc why, std::string text) {
+void request_table::refuse(operation& from, errc why, std::string text) {
   ++failures_;
   client_reply r;
   r.status = why;
@@ -284,21 +284,21 @@ void request_desk::refuse(operation& from, errc why, std::string text) {
   reply(from, std::move(r));
 }
 
-void request_desk::begin_write(const operation& from) {
+void request_table::begin_write(const operation& from) {
   write_deadlines_.push_back({now + env->config.write_timeout, from.id});
 }
 
-void request_desk::hedge_later(const operation& from, monotonic since, bool soon) {
+void request_table::hedge_later(const operation& from, monotonic since, bool soon) {
   if (soon)
     hedges_.push_back({since + patience_, from.id});
   else
     late_hedges_.push_back({since + env->config.read_timeout / 4, from.id});
 }
 
-void request_desk::remind(const operation& from) { reminders_.push_back({now + reminder_delay, from.id}); }
+void request_table::remind(const operation& from) { reminders_.push_back({now + reminder_delay, from.id}); }
 
 /// Most have been answered by then, and need none.
-std::optional<monotonic> request_desk::next_reminder() {
+std::optional<monotonic> request_table::next_reminder() {
   while (!reminders_.empty()) {
     auto found = pending_.find(reminders_.front().id);
     if (found != pending_.end() && !found->second->answered)
@@ -308,7 +308,7 @@ std::optional<monotonic> request_desk::next_reminder() {
   return std::nullopt;
 }
 
-void request_desk::on_answer(node_id from, replica_answer answer, monotonic at) {
+void request_table::on_answer(node_id from, replica_answer answer, monotonic at) {
   now = at;
   peers.heard(from, now);
   auto id = answer.request >> 8;
@@ -328,7 +328,7 @@ void request_desk::on_answer(node_id from, replica_answer answer, monotonic at) 
   start_waiting();
 }
 
-void request_desk::on_repaired(const repair_done& ended, monotonic at) {
+void request_table::on_repaired(const repair_done& ended, monotonic at) {
   now = at;
   auto found = pending_.find(ended.request);
   if (found == pending_.end())
@@ -338,7 +338,7 @@ void request_desk::on_repaired(const repair_done& ended, monotonic at) {
   start_waiting();
 }
 
-void request_desk::on_time(monotonic at) {
+void request_table::on_time(monotonic at) {
   now = at;
   for (auto node : peers.give_up(now))
     lose(node);
@@ -355,7 +355,7 @@ void request_desk::on_time(monotonic at) {
   start_waiting();
 }
 
-void request_desk::pass_hedges(std::deque<due>& queue, bool soon) {
+void request_table::pass_hedges(std::deque<due>& queue, bool soon) {
   while (!queue.empty() && queue.front().at <= now) {
     auto id = queue.front().id;
     queue.pop_front();
@@ -371,7 +371,7 @@ void request_desk::pass_hedges(std::deque<due>& queue, bool soon) {
   }
 }
 
-void request_desk::pass_reminders() {
+void request_table::pass_reminders() {
   while (!reminders_.empty() && reminders_.front().at <= now) {
     auto id = reminders_.front().id;
     reminders_.pop_front();
@@ -383,7 +383,7 @@ void request_desk::pass_reminders() {
   }
 }
 
-void request_desk::pass_deadlines() {
+void request_table::pass_deadlines() {
   for (auto* queue : {&read_deadlines_, &write_deadlines_, &primary_deadlines_}) {
     while (!queue->empty() && queue->front().at <= now) {
       auto id = queue->front().id;
@@ -411,7 +411,7 @@ void request_desk::pass_deadlines() {
   }
 }
 
-void request_desk::settle(uint64_t id) {
+void request_table::settle(uint64_t id) {
   auto found = pending_.find(id);
   if (found == pending_.end() || !found->second->answered || !(found->second->withdrawn || found->second->done()))
     return;
@@ -419,7 +419,7 @@ void request_desk::settle(uint64_t id) {
   pending_.erase(found);
 }
 
-std::shared_ptr<const explanation> request_desk::explain(const operation& x, errc status) {
+std::shared_ptr<const explanation> request_table::explain(const operation& x, errc status) {
   if (x.bucket == nullptr) // It was dropped.
     return nullptr;
   auto limit = x.request.explain_after_us;
@@ -431,7 +431,7 @@ std::shared_ptr<const explanation> request_desk::explain(const operation& x, err
   return explain_request(x, *env, now, mode_of(*x.bucket));
 }
 
-std::map<std::string, uint64_t> request_desk::counters() const {
+std::map<std::string, uint64_t> request_table::counters() const {
   std::map<std::string, uint64_t> all{{"gets", gets},
                                       {"puts", puts_},
                                       {"requests", requests_},

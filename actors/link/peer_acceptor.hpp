@@ -5,8 +5,8 @@
 // connection over which nothing comes for a moment is one without a proof.
 #pragma once
 
-#include "actors/link/lobby.hpp"
 #include "actors/link/peer_credentials.hpp"
+#include "actors/link/pending_peers.hpp"
 #include "actors/link/secret_exchange.hpp"
 #include "config/tls/socket.hpp"
 
@@ -20,19 +20,19 @@
 
 namespace crema {
 
-class reception {
+class peer_acceptor {
 public:
   /// Gets a connection that may go on. @param tls null: it is not encrypted.
   using admission = std::function<void(int socket, std::unique_ptr<tls::socket> tls)>;
 
   /// @param limit of a handshake. A quarter of it is waited for the first byte, if connections may do without a proof.
-  reception(peer_credentials own, std::shared_ptr<lobby> strangers, std::chrono::milliseconds limit);
-  ~reception();
-  reception(const reception&) = delete;
-  reception& operator=(const reception&) = delete;
+  peer_acceptor(peer_credentials own, std::shared_ptr<pending_peers> pending, std::chrono::milliseconds limit);
+  ~peer_acceptor();
+  peer_acceptor(const peer_acceptor&) = delete;
+  peer_acceptor& operator=(const peer_acceptor&) = delete;
 
   /// Takes an accepted socket, which does not block. Thread-safe.
-  /// @param admit called on the reception's thread; else the socket is closed.
+  /// @param admit called on the acceptor's thread; else the socket is closed.
   void receive(int socket, admission admit);
   /// Closes those that have not been admitted, and all that come later.
   void stop();
@@ -58,7 +58,7 @@ private:
   bool refuse(guest& x, const std::string& why);
 
   const peer_credentials own_;
-  const std::shared_ptr<lobby> strangers_;
+  const std::shared_ptr<pending_peers> pending_;
   const std::chrono::milliseconds limit_;
   int wake_[2]{-1, -1}; ///< A pipe.
   std::mutex mutex_;

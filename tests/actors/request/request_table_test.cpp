@@ -1,17 +1,17 @@
 #include "protocol/data/outline.hpp"
 #include "protocol/ring/slot.hpp"
-#include "tests/actors/request/desk_fixture.hpp"
+#include "tests/actors/request/request_table_fixture.hpp"
 
 #include <algorithm>
 #include <random>
 
-namespace crema::request_desk_test {
+namespace crema::request_table_test {
 namespace {
 
 using protocol::monotonic;
 using std::chrono::milliseconds;
 
-TEST_F(Desk, AsksItsOwnNodeForTheDotAndSendsTheDeltaToTheOthers) {
+TEST_F(RequestTable, AsksItsOwnNodeForTheDotAndSendsTheDeltaToTheOthers) {
   up(1);
   up(2);
   ask(1, client_request::kind::put, "v");
@@ -26,67 +26,67 @@ TEST_F(Desk, AsksItsOwnNodeForTheDotAndSendsTheDeltaToTheOthers) {
   answer(1, replica_answer::kind::written);
   EXPECT_EQ(only_reply(1).status, errc::ok);
   answer(2, replica_answer::kind::written);
-  EXPECT_TRUE(desk.idle());
+  EXPECT_TRUE(table.idle());
 }
 
-TEST_F(Desk, ADrainedNodeIsAskedLast) {
+TEST_F(RequestTable, ADrainedNodeIsAskedLast) {
   up(1);
   up(2);
-  desk.on_drain(node_id{2}, true);
+  table.on_drain(node_id{2}, true);
   ask(1, client_request::kind::get);
   ASSERT_EQ(port.sent.size(), 2U);
   EXPECT_EQ(port.sent[1].first, node_id{1}) << "not the next in the ring";
-  desk.on_node(node_id{1}, false, "gone"); // It is asked all the same when it is needed.
+  table.on_node(node_id{1}, false, "gone"); // It is asked all the same when it is needed.
   ASSERT_EQ(port.sent.size(), 3U);
   EXPECT_EQ(port.sent[2].first, node_id{2});
-  desk.on_drain(node_id{2}, false);
+  table.on_drain(node_id{2}, false);
   up(1);
   port.sent.clear();
   ask(2, client_request::kind::get);
   EXPECT_EQ(port.sent.at(1).first, node_id{2});
-  desk.on_drain(node_id{2}, true);
-  desk.on_node(node_id{2}, false, "gone");
+  table.on_drain(node_id{2}, true);
+  table.on_node(node_id{2}, false, "gone");
   up(2); // Another process.
   port.sent.clear();
   ask(3, client_request::kind::get);
   EXPECT_EQ(port.sent.at(1).first, node_id{2});
 }
 
-TEST_F(Desk, AWriteThatMissesItsDeadlineSaysThatTheOutcomeIsUnknownAndWhoWasSilent) {
+TEST_F(RequestTable, AWriteThatMissesItsDeadlineSaysThatTheOutcomeIsUnknownAndWhoWasSilent) {
   up(1);
   up(2);
   ask(1, client_request::kind::put, "v");
   answer(0, replica_answer::kind::given);
   now += env->config.write_timeout;
-  desk.on_time(now);
+  table.on_time(now);
   EXPECT_EQ(only_reply(1).status, errc::timeout);
   EXPECT_NE(only_reply(1).error.find("n3 silent"), std::string::npos) << only_reply(1).error;
   EXPECT_NE(only_reply(1).error.find("outcome unknown"), std::string::npos);
-  EXPECT_TRUE(desk.idle());
+  EXPECT_TRUE(table.idle());
 }
 
-TEST_F(Desk, AnAnswerAfterTheDeadlineChangesNothing) {
+TEST_F(RequestTable, AnAnswerAfterTheDeadlineChangesNothing) {
   up(1);
   up(2);
   ask(1, client_request::kind::get);
   now += env->config.read_timeout;
-  desk.on_time(now);
+  table.on_time(now);
   answer(0, replica_answer::kind::object);
   answer(1, replica_answer::kind::digest);
   EXPECT_EQ(only_reply(1).status, errc::timeout);
 }
 
 /// What two owners say of a value of 300 bytes.
-class DeskAskedForSizes : public Desk {
+class TableAskedForSizes : public RequestTable {
 protected:
-  DeskAskedForSizes() {
+  TableAskedForSizes() {
     up(1);
     up(2);
     client_request r;
     r.id = 1;
     r.key = "k";
     r.sizes_only = true;
-    desk.on_request(nullptr, std::move(r), now);
+    table.on_request(nullptr, std::move(r), now);
   }
   void answer_with(replica_answer::kind what, std::string data) {
     replica_answer a;
@@ -94,11 +94,11 @@ protected:
     a.what = what;
     a.digest = protocol::digest_lww(protocol::decode_lww(whole));
     a.data = std::move(data);
-    desk.on_answer(port.sent[0].first, a, now);
+    table.on_answer(port.sent[0].first, a, now);
     a.what = replica_answer::kind::digest;
     a.request = port.sent.at(1).second.request;
     a.data = {};
-    desk.on_answer(port.sent[1].first, a, now);
+    table.on_answer(port.sent[1].first, a, now);
   }
   void expect_the_size() {
     ASSERT_EQ(only_reply(1).values.size(), 1U);
@@ -108,25 +108,25 @@ protected:
   std::string whole = protocol::encode_lww({5, {7, 1}, 0, false, std::string(300, 'v')});
 };
 
-TEST_F(DeskAskedForSizes, HasNoValueSent) {
+TEST_F(TableAskedForSizes, HasNoValueSent) {
   EXPECT_EQ(port.sent.at(0).second.what, replica_op::kind::outline);
   answer_with(replica_answer::kind::outline, *protocol::outline(whole));
   expect_the_size();
 }
 
-TEST_F(DeskAskedForSizes, TakesTheWholeObjectOfAnOlderNode) {
+TEST_F(TableAskedForSizes, TakesTheWholeObjectOfAnOlderNode) {
   answer_with(replica_answer::kind::object, whole);
   expect_the_size();
 }
 
-TEST_F(Desk, AWriteThatReadsFirstHasNoValueSent) {
+TEST_F(RequestTable, AWriteThatReadsFirstHasNoValueSent) {
   up(1);
   up(2);
   ask_reading_first(1);
   EXPECT_EQ(port.sent.at(0).second.what, replica_op::kind::outline);
 }
 
-TEST_F(Desk, APeerThatDoesNotAnswerIsLeftOutBeforeItsQueueGrowsWithoutBound) {
+TEST_F(RequestTable, APeerThatDoesNotAnswerIsLeftOutBeforeItsQueueGrowsWithoutBound) {
   up(1);
   up(2);
   std::string big(1 << 20, 'x');
@@ -144,26 +144,26 @@ TEST_F(Desk, APeerThatDoesNotAnswerIsLeftOutBeforeItsQueueGrowsWithoutBound) {
   EXPECT_GE(bytes_sent_to(1), 200U << 20);
 }
 
-TEST_F(Desk, WhatWouldHoldTooMuchTogetherWaitsItsTurnAndIsRefusedAtTheDeadline) {
+TEST_F(RequestTable, WhatWouldHoldTooMuchTogetherWaitsItsTurnAndIsRefusedAtTheDeadline) {
   up(1);
   up(2);
   std::string big(1 << 20, 'x');
   for (uint64_t id = 0; id < 100; ++id)
     ask(id, client_request::kind::put, big);
   auto started = port.sent.size();
-  EXPECT_LE(started, request_desk::active_bytes_max() >> 20);
+  EXPECT_LE(started, request_table::active_bytes_max() >> 20);
   give(0, 1, big);
   answer(started, replica_answer::kind::written);
   EXPECT_EQ(only_reply(0).status, errc::ok);
   EXPECT_EQ(port.sent.back().second.what, replica_op::kind::put) << "its place is given to one that waits";
   now += env->config.write_timeout;
-  desk.on_time(now);
+  table.on_time(now);
   EXPECT_EQ(only_reply(1).status, errc::timeout);
   EXPECT_EQ(only_reply(99).status, errc::busy);
-  EXPECT_TRUE(desk.idle());
+  EXPECT_TRUE(table.idle());
 }
 
-TEST_F(Desk, ReadsOfAnUnknownBucketStartFewAtATimeAndMoreOnceTheyProveSmall) {
+TEST_F(RequestTable, ReadsOfAnUnknownBucketStartFewAtATimeAndMoreOnceTheyProveSmall) {
   up(1);
   up(2);
   for (uint64_t id = 0; id < 5000; ++id)
@@ -175,19 +175,19 @@ TEST_F(Desk, ReadsOfAnUnknownBucketStartFewAtATimeAndMoreOnceTheyProveSmall) {
     answer(i, port.sent[i].second.what == replica_op::kind::get ? replica_answer::kind::object
                                                                 : replica_answer::kind::digest);
   EXPECT_EQ(port.replies.size(), 5000U);
-  EXPECT_TRUE(desk.idle());
+  EXPECT_TRUE(table.idle());
 }
 
-TEST_F(Desk, TheOwnersRefusalIsTheClientsError) {
+TEST_F(RequestTable, TheOwnersRefusalIsTheClientsError) {
   up(1);
   up(2);
   ask(1, client_request::kind::put, "v");
   answer(0, replica_answer::kind::refused, errc::storage_failure);
   EXPECT_EQ(only_reply(1).status, errc::storage_failure);
-  EXPECT_TRUE(desk.idle());
+  EXPECT_TRUE(table.idle());
 }
 
-TEST_F(Desk, CountsTheLifeOfAValueByItsOwnTimeAndPassesAMomentOn) {
+TEST_F(RequestTable, CountsTheLifeOfAValueByItsOwnTimeAndPassesAMomentOn) {
   up(1);
   up(2);
   constexpr uint64_t now_ms = 1'700'000'000'000;
@@ -196,11 +196,11 @@ TEST_F(Desk, CountsTheLifeOfAValueByItsOwnTimeAndPassesAMomentOn) {
   r.key = "k";
   r.id = 1;
   r.ttl_ms = 100'000;
-  desk.on_request(nullptr, r, now);
+  table.on_request(nullptr, r, now);
   r.id = 2;
   r.ttl_ms = 0;
   r.expires_at = now_ms + 7;
-  desk.on_request(nullptr, r, now);
+  table.on_request(nullptr, r, now);
   ASSERT_EQ(port.sent.size(), 2U);
   EXPECT_EQ(port.sent[0].second.expires_at, now_ms + 100'000);
   EXPECT_EQ(port.sent[0].second.ttl_ms, 100'000U) << "for a giver that speaks version 13";
@@ -208,7 +208,7 @@ TEST_F(Desk, CountsTheLifeOfAValueByItsOwnTimeAndPassesAMomentOn) {
   EXPECT_EQ(port.sent[1].second.ttl_ms, 7U);
 }
 
-TEST_F(Desk, AsksTheNextOwnerForTheSameWriteWhenTheClockOfTheGiverIsAhead) {
+TEST_F(RequestTable, AsksTheNextOwnerForTheSameWriteWhenTheClockOfTheDotSourceIsAhead) {
   up(1);
   up(2);
   ask(1, client_request::kind::put, "v");
@@ -227,7 +227,7 @@ TEST_F(Desk, AsksTheNextOwnerForTheSameWriteWhenTheClockOfTheGiverIsAhead) {
   EXPECT_EQ(only_reply(1).status, errc::ok);
 }
 
-TEST_F(Desk, ALateRefusalIsNotOneOfTheGiverThatIsToGiveAtAnyTime) {
+TEST_F(RequestTable, ALateRefusalIsNotOneOfTheDotSourceThatIsToGiveAtAnyTime) {
   up(1);
   ask(1, client_request::kind::put, "v");
   answer(0, replica_answer::kind::refused, errc::clock_skew);
@@ -242,24 +242,24 @@ TEST_F(Desk, ALateRefusalIsNotOneOfTheGiverThatIsToGiveAtAnyTime) {
   EXPECT_TRUE(port.sent[3].second.any_time);
   answer(3, replica_answer::kind::written);
   EXPECT_EQ(only_reply(1).status, errc::ok);
-  EXPECT_TRUE(desk.idle());
+  EXPECT_TRUE(table.idle());
 }
 
-TEST_F(Desk, AnOwnerLostBeforeTheDotIsNotSentTheDelta) {
+TEST_F(RequestTable, AnOwnerLostBeforeTheDotIsNotSentTheDelta) {
   up(1);
   up(2);
   ask(1, client_request::kind::put, "v");
-  desk.on_node(node_id{1}, false, "gone");
+  table.on_node(node_id{1}, false, "gone");
   give(0, 1, "delta");
   ASSERT_EQ(port.sent.size(), 2U);
   EXPECT_EQ(port.sent[1].first, node_id{2});
   answer(1, replica_answer::kind::written);
   EXPECT_EQ(only_reply(1).status, errc::ok);
-  EXPECT_TRUE(desk.idle());
+  EXPECT_TRUE(table.idle());
 }
 
 /// Node 2 is the first owner beside this one, and node 1 the last.
-class SlowNodes : public Desk {
+class SlowNodes : public RequestTable {
 protected:
   SlowNodes() {
     up(1);
@@ -277,7 +277,7 @@ protected:
       for (size_t i = 0; i < port.sent.size(); ++i)
         if (port.sent[i].first == node_id{node}) {
           now = began + after;
-          desk.on_time(now);
+          table.on_time(now);
           answer(i, port.sent[i].second.what == replica_op::kind::get ? replica_answer::kind::object
                                                                       : replica_answer::kind::digest);
         }
@@ -305,10 +305,10 @@ TEST_F(SlowNodes, AreNotWaitedForLongerThanUsual) {
   ASSERT_EQ(port.sent.size(), 2U);
   answer(0, replica_answer::kind::object);
   now += milliseconds{4};
-  desk.on_time(now);
+  table.on_time(now);
   EXPECT_EQ(port.sent.size(), 2U) << "six are usual";
   now += milliseconds{4};
-  desk.on_time(now);
+  table.on_time(now);
   ASSERT_EQ(port.sent.size(), 3U);
   EXPECT_EQ(port.sent[2].first, node_id{1});
   EXPECT_TRUE(port.replies[1000].empty());
@@ -317,7 +317,7 @@ TEST_F(SlowNodes, AreNotWaitedForLongerThanUsual) {
 }
 
 // Found by the simulator (seed 66): the read ended with the hedge, nobody started the write, and there was no reply.
-TEST_F(Desk, AWriteGoesOnWhenTheHedgeEndsTheReadBeforeIt) {
+TEST_F(RequestTable, AWriteGoesOnWhenTheHedgeEndsTheReadBeforeIt) {
   up(1);
   up(2);
   ask_reading_first(1, {protocol::quorum_level::kind::one, 0});
@@ -326,19 +326,19 @@ TEST_F(Desk, AWriteGoesOnWhenTheHedgeEndsTheReadBeforeIt) {
   digest.request = port.sent[1].second.request;
   digest.what = replica_answer::kind::digest;
   digest.digest = 5;
-  desk.on_answer(port.sent[1].first, digest, now);
+  table.on_answer(port.sent[1].first, digest, now);
   answer(0, replica_answer::kind::object); // Differs: the other object is asked for.
   ASSERT_EQ(port.sent.size(), 4U);
   now += env->config.read_timeout / 4;
-  desk.on_time(now);
+  table.on_time(now);
   ASSERT_EQ(port.sent.size(), 5U);
   EXPECT_EQ(port.sent[4].second.what, replica_op::kind::put);
   now += env->config.write_timeout;
-  desk.on_time(now);
+  table.on_time(now);
   EXPECT_EQ(only_reply(1).status, errc::timeout);
 }
 
-TEST_F(Desk, ALateRefusalOfTheReadIsNotOneOfTheWriteThatFollowed) {
+TEST_F(RequestTable, ALateRefusalOfTheReadIsNotOneOfTheWriteThatFollowed) {
   up(1);
   up(2);
   ask_reading_first(1);
@@ -354,9 +354,9 @@ TEST_F(Desk, ALateRefusalOfTheReadIsNotOneOfTheWriteThatFollowed) {
 }
 
 /// Five nodes, three of them owners.
-class SloppyDesk : public Desk {
+class SloppyTable : public RequestTable {
 protected:
-  SloppyDesk() : Desk(make_env(5, true)) {
+  SloppyTable() : RequestTable(make_env(5, true)) {
     for (uint32_t i = 1; i < 5; ++i)
       up(i);
   }
@@ -368,7 +368,7 @@ protected:
 };
 
 // Else a read would find nothing where a write went to an owner that has died since and to the first fallback.
-TEST_F(SloppyDesk, AnotherFallbackIsNotAskedAsSoonAsAnAnswerTakesLong) {
+TEST_F(SloppyTable, AnotherFallbackIsNotAskedAsSoonAsAnAnswerTakesLong) {
   down(1);
   down(2);
   for (uint64_t id = 1; id <= 100; ++id) {
@@ -377,7 +377,7 @@ TEST_F(SloppyDesk, AnotherFallbackIsNotAskedAsSoonAsAnAnswerTakesLong) {
     now += milliseconds{1};
     answer(0, replica_answer::kind::object);
     answer(1, replica_answer::kind::digest);
-    desk.on_time(now);
+    table.on_time(now);
   }
   up(1);
   port.sent.clear();
@@ -387,15 +387,15 @@ TEST_F(SloppyDesk, AnotherFallbackIsNotAskedAsSoonAsAnAnswerTakesLong) {
   ASSERT_EQ(port.sent.size(), 3U);
   EXPECT_EQ(port.sent[2].first, fallbacks()[0]);
   now += milliseconds{50};
-  desk.on_time(now);
+  table.on_time(now);
   EXPECT_EQ(port.sent.size(), 3U);
   now += env->config.read_timeout / 4;
-  desk.on_time(now);
+  table.on_time(now);
   ASSERT_EQ(port.sent.size(), 4U);
   EXPECT_EQ(port.sent[3].first, fallbacks()[1]);
 }
 
-TEST_F(SloppyDesk, AWriteGoesToTheNextFallbackInPlaceOfAnOwnerThatIsDown) {
+TEST_F(SloppyTable, AWriteGoesToTheNextFallbackInPlaceOfAnOwnerThatIsDown) {
   down(2);
   ask(1, client_request::kind::put, "v");
   answer(0, replica_answer::kind::given);
@@ -406,11 +406,11 @@ TEST_F(SloppyDesk, AWriteGoesToTheNextFallbackInPlaceOfAnOwnerThatIsDown) {
   EXPECT_TRUE(port.sent[2].second.fallback);
   answer(2, replica_answer::kind::written);
   EXPECT_EQ(only_reply(1).status, errc::ok);
-  EXPECT_EQ(desk.counters()["fallback_requests"], 1U);
-  EXPECT_EQ(desk.counters()["fallback_acks"], 1U);
+  EXPECT_EQ(table.counters()["fallback_requests"], 1U);
+  EXPECT_EQ(table.counters()["fallback_acks"], 1U);
 }
 
-TEST_F(SloppyDesk, AnOwnerThatIsLostBeforeItIsAskedIsReplacedAsWell) {
+TEST_F(SloppyTable, AnOwnerThatIsLostBeforeItIsAskedIsReplacedAsWell) {
   ask(1, client_request::kind::put, "v");
   down(2);
   answer(0, replica_answer::kind::given);
@@ -421,7 +421,7 @@ TEST_F(SloppyDesk, AnOwnerThatIsLostBeforeItIsAskedIsReplacedAsWell) {
   EXPECT_EQ(port.sent[3].first, fallbacks()[1]);
 }
 
-TEST_F(SloppyDesk, AReadAsksAFallbackWhenTooFewOwnersAreUp) {
+TEST_F(SloppyTable, AReadAsksAFallbackWhenTooFewOwnersAreUp) {
   down(1);
   down(2);
   ask(1, client_request::kind::get);
@@ -433,7 +433,7 @@ TEST_F(SloppyDesk, AReadAsksAFallbackWhenTooFewOwnersAreUp) {
   EXPECT_EQ(only_reply(1).status, errc::ok);
 }
 
-TEST_F(SloppyDesk, WhatIsMissingIsNamed) {
+TEST_F(SloppyTable, WhatIsMissingIsNamed) {
   down(1);
   down(2);
   client_request r;
@@ -441,12 +441,12 @@ TEST_F(SloppyDesk, WhatIsMissingIsNamed) {
   r.what = client_request::kind::put;
   r.key = "k";
   r.write_owners = {protocol::quorum_level::kind::number, 2};
-  desk.on_request(nullptr, r, now);
+  table.on_request(nullptr, r, now);
   EXPECT_EQ(only_reply(1).error, "needed 2 owners, reachable 1: n2 down, n3 down");
   r.id = 2;
   r.what = client_request::kind::get;
   r.read_owners = r.write_owners;
-  desk.on_request(nullptr, r, now);
+  table.on_request(nullptr, r, now);
   EXPECT_EQ(only_reply(2).error, "needed 2 owners, reachable 1: n2 down, n3 down");
   down(3);
   down(4);
@@ -455,7 +455,7 @@ TEST_F(SloppyDesk, WhatIsMissingIsNamed) {
   EXPECT_EQ(only_reply(3).error.substr(0, 43), "needed 2, reachable 1: n2 down, n3 down, n4");
 }
 
-TEST_F(Desk, AReadWithRepairInTheForegroundWaitsForIt) {
+TEST_F(RequestTable, AReadWithRepairInTheForegroundWaitsForIt) {
   up(1);
   up(2);
   auto object = [&](size_t sent, timestamp time) {
@@ -465,7 +465,7 @@ TEST_F(Desk, AReadWithRepairInTheForegroundWaitsForIt) {
                                                                         : replica_answer::kind::object;
     a.data = protocol::encode_lww({time, {7, time}, 0, false, "v" + std::to_string(time)});
     a.digest = protocol::digest_lww(protocol::decode_lww(a.data));
-    desk.on_answer(port.sent.at(sent).first, std::move(a), now);
+    table.on_answer(port.sent.at(sent).first, std::move(a), now);
   };
   client_request r;
   r.what = client_request::kind::get;
@@ -474,7 +474,7 @@ TEST_F(Desk, AReadWithRepairInTheForegroundWaitsForIt) {
     ++r.id;
     r.repair = protocol::read_repair::foreground;
     auto first = port.sent.size();
-    desk.on_request(nullptr, r, now);
+    table.on_request(nullptr, r, now);
     object(first, 5);
     object(first + 1, 6);
     object(first + 2, 6);
@@ -482,11 +482,11 @@ TEST_F(Desk, AReadWithRepairInTheForegroundWaitsForIt) {
     EXPECT_EQ(wanted.stale, port.sent.at(first).first);
     ASSERT_NE(wanted.request, 0U);
     EXPECT_TRUE(port.replies[r.id].empty());
-    desk.on_repaired({wanted.request, wanted.stale, wanted.source, done}, now);
+    table.on_repaired({wanted.request, wanted.stale, wanted.source, done}, now);
     if (!done) // Another one is asked.
       object(port.sent.size() - 1, 6);
     EXPECT_EQ(only_reply(r.id).values.at(0).value, "v6");
-    EXPECT_TRUE(desk.idle());
+    EXPECT_TRUE(table.idle());
   }
 }
 
@@ -500,13 +500,13 @@ std::string pick(const explanation::fields& all, std::initializer_list<std::stri
   return text;
 }
 
-TEST_F(SloppyDesk, ExplainsWhereAKeyLives) {
+TEST_F(SloppyTable, ExplainsWhereAKeyLives) {
   down(2);
   client_request r;
   r.id = 1;
   r.what = client_request::kind::explain;
   r.key = "k";
-  desk.on_request(nullptr, r, now);
+  table.on_request(nullptr, r, now);
   const auto& told = *only_reply(1).explained;
   EXPECT_EQ(pick(told.summary, {"bucket", "copies", "quorum"}), "bucket=default copies=3 quorum=sloppy");
   ASSERT_EQ(told.nodes.size(), 5U);
@@ -516,7 +516,7 @@ TEST_F(SloppyDesk, ExplainsWhereAKeyLives) {
   EXPECT_EQ(pick(told.nodes[3], {"role", "state"}), "role=fallback state=up");
 }
 
-TEST_F(SloppyDesk, ExplainsAWrite) {
+TEST_F(SloppyTable, ExplainsAWrite) {
   down(2);
   client_request r;
   r.id = 1;
@@ -524,7 +524,7 @@ TEST_F(SloppyDesk, ExplainsAWrite) {
   r.key = "k";
   r.value = "v";
   r.explain = true;
-  desk.on_request(nullptr, r, now);
+  table.on_request(nullptr, r, now);
   answer(0, replica_answer::kind::refused, errc::incomplete);
   now += std::chrono::microseconds{250};
   answer(1, replica_answer::kind::given);
@@ -543,14 +543,14 @@ TEST_F(SloppyDesk, ExplainsAWrite) {
   EXPECT_EQ(pick(told.nodes[1], {"node", "complete"}), "node=n1 complete=no");
 }
 
-TEST_F(Desk, ExplainsARead) {
+TEST_F(RequestTable, ExplainsARead) {
   up(1);
   up(2);
   client_request r;
   r.id = 1;
   r.key = "k";
   r.explain = true;
-  desk.on_request(nullptr, r, now);
+  table.on_request(nullptr, r, now);
   for (size_t i = 0; i < 3; ++i) {
     const auto& op = port.sent.at(i).second;
     replica_answer a;
@@ -559,7 +559,7 @@ TEST_F(Desk, ExplainsARead) {
     auto time = i == 0 ? 5U : 6U;
     a.data = protocol::encode_lww({time, {7, time}, 0, false, "v"});
     a.digest = protocol::digest_lww(protocol::decode_lww(a.data));
-    desk.on_answer(port.sent.at(i).first, std::move(a), now);
+    table.on_answer(port.sent.at(i).first, std::move(a), now);
   }
   const auto& told = *only_reply(1).explained;
   EXPECT_EQ(pick(told.summary, {"hedged", "repairs", "second_round"}), "hedged=no repairs=0");
@@ -570,7 +570,7 @@ TEST_F(Desk, ExplainsARead) {
 }
 
 /// Nobody has asked for an explanation, but whoever looks for the cause later may want one.
-class DeskThatIsWatched : public Desk {
+class TableThatIsWatched : public RequestTable {
 protected:
   void read(uint64_t id) {
     client_request r;
@@ -578,7 +578,7 @@ protected:
     r.key = "k";
     r.explain_after_us = 5000;
     port.sent.clear();
-    desk.on_request(nullptr, r, now);
+    table.on_request(nullptr, r, now);
   }
   void answer_both() {
     answer(0, replica_answer::kind::object);
@@ -586,7 +586,7 @@ protected:
   }
 };
 
-TEST_F(DeskThatIsWatched, ExplainsWhatFailsOrIsSlow) {
+TEST_F(TableThatIsWatched, ExplainsWhatFailsOrIsSlow) {
   up(1);
   up(2);
   read(1);
@@ -607,12 +607,12 @@ TEST_F(DeskThatIsWatched, ExplainsWhatFailsOrIsSlow) {
   read(3);
   answer(0, replica_answer::kind::object);
   now += env->config.read_timeout;
-  desk.on_time(now);
+  table.on_time(now);
   ASSERT_TRUE(only_reply(3).explained);
   EXPECT_EQ(pick(only_reply(3).explained->exchanges.at(1), {"node", "answer"}), "node=n3 answer=none yet");
 }
 
-TEST_F(DeskThatIsWatched, ExplainsSomeOfAFlood) {
+TEST_F(TableThatIsWatched, ExplainsSomeOfAFlood) {
   for (uint64_t id = 1; id <= 100; ++id)
     read(id); // Two owners are down.
   now += explain_pace::span;
@@ -623,7 +623,7 @@ TEST_F(DeskThatIsWatched, ExplainsSomeOfAFlood) {
   EXPECT_EQ(explained, explain_pace::explained_max + 1);
 }
 
-TEST_F(Desk, AWriteThatMeetsANewerOneIsWrittenAgainWithALaterTime) {
+TEST_F(RequestTable, AWriteThatMeetsANewerOneIsWrittenAgainWithALaterTime) {
   up(1);
   up(2);
   ask(1, client_request::kind::put, "v");
@@ -633,7 +633,7 @@ TEST_F(Desk, AWriteThatMeetsANewerOneIsWrittenAgainWithALaterTime) {
   newer.request = port.sent[1].second.request;
   newer.what = replica_answer::kind::written;
   newer.time = 70;
-  desk.on_answer(port.sent[1].first, newer, now);
+  table.on_answer(port.sent[1].first, newer, now);
   ASSERT_EQ(port.sent.size(), 4U);
   EXPECT_EQ(port.sent[3].second.what, replica_op::kind::put);
   EXPECT_EQ(port.sent[3].second.data, "v");
@@ -646,12 +646,12 @@ TEST_F(Desk, AWriteThatMeetsANewerOneIsWrittenAgainWithALaterTime) {
   EXPECT_TRUE(port.replies.empty()) << "an acknowledgement of the first round, repeated";
   answer(4, replica_answer::kind::written);
   EXPECT_EQ(only_reply(1).status, errc::ok);
-  EXPECT_EQ(desk.counters()["second_rounds"], 1U);
+  EXPECT_EQ(table.counters()["second_rounds"], 1U);
   answer(5, replica_answer::kind::written);
-  EXPECT_TRUE(desk.idle());
+  EXPECT_TRUE(table.idle());
 }
 
-TEST_F(Desk, ASecondRoundThatMissesTheDeadlineIsAnUnknownOutcome) {
+TEST_F(RequestTable, ASecondRoundThatMissesTheDeadlineIsAnUnknownOutcome) {
   up(1);
   up(2);
   ask(1, client_request::kind::put, "v");
@@ -660,13 +660,13 @@ TEST_F(Desk, ASecondRoundThatMissesTheDeadlineIsAnUnknownOutcome) {
   newer.request = port.sent[1].second.request;
   newer.what = replica_answer::kind::written;
   newer.time = 70;
-  desk.on_answer(port.sent[1].first, newer, now);
+  table.on_answer(port.sent[1].first, newer, now);
   answer(3, replica_answer::kind::refused, errc::storage_failure);
   EXPECT_EQ(only_reply(1).status, errc::unknown_outcome) << "the first write happened";
-  EXPECT_TRUE(desk.idle());
+  EXPECT_TRUE(table.idle());
 }
 
-TEST_F(Desk, TheNextOwnerIsAskedForTheDotWhenOneIsIncomplete) {
+TEST_F(RequestTable, TheNextOwnerIsAskedForTheDotWhenOneIsIncomplete) {
   up(1);
   up(2);
   ask(1, client_request::kind::put, "v");
@@ -681,11 +681,11 @@ TEST_F(Desk, TheNextOwnerIsAskedForTheDotWhenOneIsIncomplete) {
   EXPECT_EQ(only_reply(1).status, errc::ok);
 }
 
-TEST_F(SloppyDesk, ANodeThatIsIncompleteIsNamed) {
+TEST_F(SloppyTable, ANodeThatIsIncompleteIsNamed) {
   down(1);
   down(2);
   for (auto fallback : fallbacks())
-    desk.on_node(fallback, false, "gone");
+    table.on_node(fallback, false, "gone");
   up(1);
   ask(1, client_request::kind::get);
   answer(0, replica_answer::kind::object);
@@ -694,13 +694,13 @@ TEST_F(SloppyDesk, ANodeThatIsIncompleteIsNamed) {
   EXPECT_EQ(only_reply(1).error.substr(0, 49), "needed 2, reachable 1: n2 incomplete, n3 down, n4");
 }
 
-TEST_F(Desk, EveryRequestGetsOneReplyWhateverHappens) {
+TEST_F(RequestTable, EveryRequestGetsOneReplyWhateverHappens) {
   auto sloppy = make_env(5, true);
   for (uint32_t seed = 0; seed < 2000; ++seed) {
     SCOPED_TRACE("seed=" + std::to_string(seed));
     std::mt19937 rng{seed};
     recorder out;
-    request_desk d{rng() % 2 == 0 ? env : sloppy, out};
+    request_table d{rng() % 2 == 0 ? env : sloppy, out};
     monotonic t{0};
     uint64_t id = 0;
     for (int step = 0; step < 120; ++step) {
@@ -768,9 +768,9 @@ TEST_F(Desk, EveryRequestGetsOneReplyWhateverHappens) {
 // -----------------------------------------------------------------------------------------------
 
 /// Four nodes; n4 is to own what n2 owns.
-class ChangingDesk : public Desk {
+class ChangingTable : public RequestTable {
 protected:
-  ChangingDesk() : Desk(make_env(4)) {
+  ChangingTable() : RequestTable(make_env(4)) {
     for (uint32_t n : {1U, 2U, 3U})
       up(n);
   }
@@ -780,7 +780,7 @@ protected:
     r.since.assign(r.owners.size(), epoch);
     return r;
   }
-  void publish(protocol::ring r) { desk.on_ring(std::make_shared<protocol::ring>(std::move(r))); }
+  void publish(protocol::ring r) { table.on_ring(std::make_shared<protocol::ring>(std::move(r))); }
   void publish_joint() {
     auto r = next_ring(2);
     r.next.assign(8, {node_id{2}, node_id{0}, node_id{3}});
@@ -801,7 +801,7 @@ protected:
   }
 };
 
-TEST_F(ChangingDesk, WritesToOwnersToBeAndReadsFromOwners) {
+TEST_F(ChangingTable, WritesToOwnersToBeAndReadsFromOwners) {
   publish_joint();
   ask(1, client_request::kind::put, "v");
   answer(0, replica_answer::kind::given);
@@ -818,7 +818,7 @@ TEST_F(ChangingDesk, WritesToOwnersToBeAndReadsFromOwners) {
     EXPECT_NE(to_index(port.sent[before].first), 3U);
 }
 
-TEST_F(ChangingDesk, WritesToFormerOwnersUntilEnoughOfThemKnow) {
+TEST_F(ChangingTable, WritesToFormerOwnersUntilEnoughOfThemKnow) {
   publish_stable();
   ask(1, client_request::kind::put, "v");
   answer(0, replica_answer::kind::given);
@@ -828,17 +828,17 @@ TEST_F(ChangingDesk, WritesToFormerOwnersUntilEnoughOfThemKnow) {
   EXPECT_TRUE(port.replies.empty()) << "Somebody may still read n2 and n3.";
   answer(1, replica_answer::kind::written);
   EXPECT_EQ(only_reply(1).status, errc::ok);
-  desk.on_epoch(node_id{3}, 3);
+  table.on_epoch(node_id{3}, 3);
   ask(2, client_request::kind::put, "v");
   answer(4, replica_answer::kind::given);
   EXPECT_EQ(last(3), (std::vector<uint32_t>{2, 3, 1})) << "n4 was none of them.";
-  desk.on_epoch(node_id{2}, 3); // And this node: two of three.
+  table.on_epoch(node_id{2}, 3); // And this node: two of three.
   ask(3, client_request::kind::put, "v");
   answer(8, replica_answer::kind::given);
   EXPECT_EQ(last(2), (std::vector<uint32_t>{2, 3}));
 }
 
-TEST_F(ChangingDesk, NamesThoseWhoseQuorumIsMissingEachOnce) {
+TEST_F(ChangingTable, NamesThoseWhoseQuorumIsMissingEachOnce) {
   publish_joint();
   down(2);
   down(3);
@@ -860,9 +860,9 @@ TEST_F(ChangingDesk, NamesThoseWhoseQuorumIsMissingEachOnce) {
 }
 
 // Links come up as soon as anybody has heard of a node.
-TEST_F(ChangingDesk, RemembersWhoWasUpBeforeTheRingNamedIt) {
+TEST_F(ChangingTable, RemembersWhoWasUpBeforeTheRingNamedIt) {
   up(7);
-  desk.on_epoch(node_id{8}, 2);
+  table.on_epoch(node_id{8}, 2);
   auto r = next_ring(2);
   r.members.push_back({node_id{7}, "n8", "h", "", 1});
   r.next.assign(8, {node_id{2}, node_id{0}, node_id{7}});
@@ -873,9 +873,9 @@ TEST_F(ChangingDesk, RemembersWhoWasUpBeforeTheRingNamedIt) {
 }
 
 /// Nodes 7 and 8 become members, and are to own everything together with n1.
-class DeskWithNewMembers : public ChangingDesk {
+class TableWithNewMembers : public ChangingTable {
 protected:
-  DeskWithNewMembers() {
+  TableWithNewMembers() {
     auto r = next_ring(2);
     for (uint32_t i : {7U, 8U})
       r.members.push_back({node_id{i}, "n" + std::to_string(i + 1), "h", "", 1});
@@ -888,7 +888,7 @@ protected:
   }
 };
 
-TEST_F(DeskWithNewMembers, WaitsForTheirFirstLink) {
+TEST_F(TableWithNewMembers, WaitsForTheirFirstLink) {
   up(8);
   ASSERT_EQ(port.sent.size(), 1U);
   answer(0, replica_answer::kind::given);
@@ -898,24 +898,24 @@ TEST_F(DeskWithNewMembers, WaitsForTheirFirstLink) {
   EXPECT_EQ(only_reply(1).status, errc::ok);
 }
 
-TEST_F(DeskWithNewMembers, NamesThemAtTheDeadline) {
+TEST_F(TableWithNewMembers, NamesThemAtTheDeadline) {
   now += std::chrono::seconds{2};
-  desk.on_time(now);
+  table.on_time(now);
   EXPECT_EQ(only_reply(1).status, errc::no_quorum) << "nothing was written";
   EXPECT_EQ(only_reply(1).error,
             "needed 2 of those that the key moves between, reachable 1: n8 not linked yet, n9 not linked yet");
 }
 
-TEST_F(DeskWithNewMembers, DoesNotWaitForOneThatIsLostOrHasNotComeForLong) {
+TEST_F(TableWithNewMembers, DoesNotWaitForOneThatIsLostOrHasNotComeForLong) {
   up(7);
   down(7);
   now += protocol::awaited_members::patience;
-  desk.on_time(now);
+  table.on_time(now);
   ask(2, client_request::kind::put, "v");
   EXPECT_EQ(only_reply(2).error, "needed 2 of those that the key moves between, reachable 1: n8 down, n9 down");
 }
 
-TEST_F(ChangingDesk, ExplainsWhoIsToOwnTheKeyAndWhoDid) {
+TEST_F(ChangingTable, ExplainsWhoIsToOwnTheKeyAndWhoDid) {
   auto explained = [this](uint64_t id) {
     ask(id, client_request::kind::explain);
     std::vector<std::string> rows;
@@ -937,12 +937,12 @@ TEST_F(ChangingDesk, ExplainsWhoIsToOwnTheKeyAndWhoDid) {
   EXPECT_EQ(explained(3), (std::vector<std::string>{"n3, owner, read and written", "n1, owner, read and written",
                                                     "n4, owner, read and written",
                                                     "n2, former owner, written, as somebody may still read from it"}));
-  desk.on_epoch(node_id{1}, 3);
-  desk.on_epoch(node_id{2}, 3);
+  table.on_epoch(node_id{1}, 3);
+  table.on_epoch(node_id{2}, 3);
   EXPECT_EQ(explained(4).back(), "n2, former owner, hands over what it has");
 }
 
-TEST_F(ChangingDesk, EndsWhatIsUnderWayInABucketThatIsDropped) {
+TEST_F(ChangingTable, EndsWhatIsUnderWayInABucketThatIsDropped) {
   ask(1, client_request::kind::put, "v");
   ask(2, client_request::kind::get);
   auto r = next_ring(2);
@@ -952,12 +952,12 @@ TEST_F(ChangingDesk, EndsWhatIsUnderWayInABucketThatIsDropped) {
     EXPECT_EQ(only_reply(id).error, "the bucket was dropped meanwhile");
   EXPECT_EQ(only_reply(1).status, errc::unknown_outcome) << "who has not heard of it yet may show the write";
   EXPECT_EQ(only_reply(2).status, errc::not_owner);
-  EXPECT_TRUE(desk.idle());
+  EXPECT_TRUE(table.idle());
   ask(3, client_request::kind::get);
   EXPECT_EQ(only_reply(3).error, "n1 knows no such bucket");
 }
 
-TEST_F(ChangingDesk, WritesByBothNumbersOfABucketThatChanges) {
+TEST_F(ChangingTable, WritesByBothNumbersOfABucketThatChanges) {
   auto r = next_ring(2);
   r.next = r.owners;
   r.buckets.front().other = protocol::quorums{3, 1, 3};
@@ -970,7 +970,7 @@ TEST_F(ChangingDesk, WritesByBothNumbersOfABucketThatChanges) {
   EXPECT_EQ(only_reply(1).status, errc::ok);
 }
 
-TEST_F(ChangingDesk, BeginsAReadAnewUnderANewRing) {
+TEST_F(ChangingTable, BeginsAReadAnewUnderANewRing) {
   ask(1, client_request::kind::get);
   auto old = port.sent.size();
   publish_stable();
@@ -984,13 +984,13 @@ TEST_F(ChangingDesk, BeginsAReadAnewUnderANewRing) {
 }
 
 // It was answered twice: that R is more than N, and when its deadline had passed (`crema sim --seed 2558492712`).
-TEST_F(ChangingDesk, AsksAllWhereAReadWantsMoreOwnersThanThereAreByNow) {
+TEST_F(ChangingTable, AsksAllWhereAReadWantsMoreOwnersThanThereAreByNow) {
   client_request r;
   r.id = 1;
   r.what = client_request::kind::get;
   r.key = "k";
   r.read = r.read_owners = {protocol::quorum_level::kind::number, 3};
-  desk.on_request(nullptr, r, now);
+  table.on_request(nullptr, r, now);
   auto old = port.sent.size();
   auto fewer = next_ring(2);
   fewer.buckets.front().n = 2;
@@ -1000,13 +1000,13 @@ TEST_F(ChangingDesk, AsksAllWhereAReadWantsMoreOwnersThanThereAreByNow) {
   EXPECT_TRUE(port.replies.empty());
   answer(old + 1, replica_answer::kind::digest);
   EXPECT_EQ(only_reply(1).status, errc::ok);
-  EXPECT_TRUE(desk.idle());
+  EXPECT_TRUE(table.idle());
   r.id = 2;
-  desk.on_request(nullptr, r, now);
+  table.on_request(nullptr, r, now);
   EXPECT_EQ(only_reply(2).error, "R or PR is more than N 2");
 }
 
-TEST_F(ChangingDesk, WaitsForTheRingThatAReplicaKnows) {
+TEST_F(ChangingTable, WaitsForTheRingThatAReplicaKnows) {
   ask(1, client_request::kind::get);
   ask(2, client_request::kind::put, "v");
   auto put = port.sent.size() - 1;
@@ -1024,13 +1024,13 @@ TEST_F(ChangingDesk, WaitsForTheRingThatAReplicaKnows) {
   EXPECT_EQ(only_reply(2).status, errc::ok);
 }
 
-TEST_F(ChangingDesk, FailsAtTheDeadlineIfTheRingDoesNotCome) {
+TEST_F(ChangingTable, FailsAtTheDeadlineIfTheRingDoesNotCome) {
   ask(1, client_request::kind::get);
   answer(0, replica_answer::kind::refused, errc::stale_epoch);
   now += std::chrono::seconds{3};
-  desk.on_time(now);
+  table.on_time(now);
   EXPECT_EQ(only_reply(1).status, errc::timeout);
 }
 
 } // namespace
-} // namespace crema::request_desk_test
+} // namespace crema::request_table_test

@@ -39,7 +39,7 @@ public:
     record.erase(0, record.size() - page->body.size());
     return record;
   }
-  bool sure() const { return sure_ || planted(bug::looks_ahead); }
+  bool sure() const { return sure_ || planted(bug::reads_uncommitted); }
 
 private:
   /// The primary's clock decides whether it has expired, and a PERSIST that came in time may still be on its way.
@@ -58,16 +58,16 @@ std::optional<position> partition::let_read(node_id node, monotonic now) {
   return leader_ && leader_->let_read(node, now) ? std::optional{leader_->committed()} : std::nullopt;
 }
 
-std::optional<reply> partition::look(const request& x, position committed, wall_time wall,
-                                     const read_hook& before_read) const {
-  if (leader_ || !copy_.whole() || !copy_.runs().contains(committed) || !only_looks(x))
+std::optional<reply> partition::follower_read(const request& x, position committed, wall_time wall,
+                                              const read_hook& before_read) const {
+  if (leader_ || !copy_.whole() || !copy_.runs().contains(committed) || !read_only(x))
     return std::nullopt;
   return read_at(x, committed, wall, before_read);
 }
 
-std::optional<reply> partition::look_as_primary(const request& x, wall_time wall, monotonic now,
-                                                const read_hook& before_read) const {
-  if (!leader_ || !only_looks(x) || !may_begin(now))
+std::optional<reply> partition::read_committed(const request& x, wall_time wall, monotonic now,
+                                               const read_hook& before_read) const {
+  if (!leader_ || !read_only(x) || !may_begin(now))
     return std::nullopt;
   return read_at(x, leader_->committed(), wall, before_read);
 }

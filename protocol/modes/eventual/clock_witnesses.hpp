@@ -18,7 +18,7 @@
 namespace crema::protocol {
 
 /// Of one read. Clocks are given by their hashes.
-class vouchers {
+class clock_witnesses {
 public:
   struct verdict {
     node_id node;
@@ -50,7 +50,7 @@ private:
 
 /// Whether a coordinator asks for clocks. One that does not fit costs a round trip, as it does for missing keys, while
 /// an owner lags, or where a partition is written all the time.
-class voucher_record {
+class witness_record {
 public:
   /// To be called once for each read. Now and then it is tried whatever the record.
   bool is_worth_trying() { return credit_ > 0 || ++untried_ % tried_every == 0; }

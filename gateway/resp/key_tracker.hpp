@@ -19,9 +19,9 @@ namespace crema::gateway::resp {
 class client_socket;
 class worker;
 
-class tracking_desk {
+class key_tracker {
 public:
-  explicit tracking_desk(worker& home);
+  explicit key_tracker(worker& home);
 
   /// Thread-safe.
   void deliver(const std::shared_ptr<const tracking_news>& news);

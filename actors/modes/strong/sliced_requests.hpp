@@ -18,7 +18,7 @@
 
 namespace crema {
 
-class script_lines {
+class sliced_requests {
 public:
   struct waiting {
     size_t source = 0;
@@ -26,14 +26,14 @@ public:
     std::chrono::nanoseconds came{};
   };
 
-  bool empty() const { return lines_.empty(); }
+  bool empty() const { return sliced_.empty(); }
   /// Does the partition have a request that is paused or waits?
-  bool has(vnode_id id) const { return lines_.count(id) > 0; }
-  bool is_paused(vnode_id id) const { return has(id) && lines_.at(id).thread != nullptr; }
+  bool has(vnode_id id) const { return sliced_.count(id) > 0; }
+  bool is_paused(vnode_id id) const { return has(id) && sliced_.at(id).thread != nullptr; }
   /// Each paused script may hold all the memory that a script may have, so there are few.
   bool may_start() const { return paused_ < paused_max; }
 
-  void wait(waiting x) { lines_[x.op.vnode()].behind.push_back(std::move(x)); }
+  void wait(waiting x) { sliced_[x.op.vnode()].behind.push_back(std::move(x)); }
   /// Runs the first slice of a request. @pre may_start(), and none of its partition is paused.
   void start(waiting x, std::function<void()> job);
   /// The partition whose turn it is; each comes in its turn. @pre !empty()
@@ -56,7 +56,7 @@ private:
   };
   void forget_if_empty(vnode_id id);
 
-  std::map<vnode_id, line> lines_;
+  std::map<vnode_id, line> sliced_;
   std::unique_ptr<sliced_thread> idle_;
   size_t paused_ = 0;
   vnode_id last_turn_{};

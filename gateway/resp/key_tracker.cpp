@@ -1,4 +1,4 @@
-#include "gateway/resp/tracking_desk.hpp"
+#include "gateway/resp/key_tracker.hpp"
 
 #include "gateway/acl/rights.hpp"
 #include "gateway/resp/client_socket.hpp"
@@ -45,18 +45,18 @@ void write_invalidation(writer& out, const invalidation& x) {
 
 } // namespace
 
-tracking_desk::tracking_desk(worker& home) : home_(home), timer_(home.clock(), home.loop()) {}
+key_tracker::key_tracker(worker& home) : home_(home), timer_(home.clock(), home.loop()) {}
 
 // -- Clients and their reads ------------------------------------------------------------------------------------------
 
-void tracking_desk::add(client_socket& s) { sockets_.emplace(s.info().id, &s); }
+void key_tracker::add(client_socket& s) { sockets_.emplace(s.info().id, &s); }
 
-void tracking_desk::remove(client_socket& s) {
+void key_tracker::remove(client_socket& s) {
   sockets_.erase(s.info().id);
   held_.erase(s.info().id);
 }
 
-void tracking_desk::follow_options(client_socket& s) {
+void key_tracker::follow_options(client_socket& s) {
   auto id = s.info().id;
   const auto& options = s.client().tracking;
   auto& x = trackers_[id];
@@ -74,7 +74,7 @@ void tracking_desk::follow_options(client_socket& s) {
   want_tick();
 }
 
-bool tracking_desk::track_key(uint64_t client, std::string_view key, bool on) {
+bool key_tracker::track_key(uint64_t client, std::string_view key, bool on) {
   auto found = trackers_.find(client);
   if (found == trackers_.end())
     return false;
@@ -89,7 +89,7 @@ bool tracking_desk::track_key(uint64_t client, std::string_view key, bool on) {
   return is_new;
 }
 
-void tracking_desk::show_totals() {
+void key_tracker::show_totals() {
   auto& totals = home_.env().tracking;
   totals.keys += table_.keys() - std::exchange(shown_[0], table_.keys());
   totals.items += table_.items() - std::exchange(shown_[1], table_.items());
@@ -98,7 +98,7 @@ void tracking_desk::show_totals() {
 
 // -- Changes ----------------------------------------------------------------------------------------------------------
 
-void tracking_desk::deliver(const std::shared_ptr<const tracking_news>& news) {
+void key_tracker::deliver(const std::shared_ptr<const tracking_news>& news) {
   if (!has_trackers_ && !news->redirected)
     return;
   auto bytes = news->lost ? 0 : memory_of(news->changes);
@@ -110,7 +110,7 @@ void tracking_desk::deliver(const std::shared_ptr<const tracking_news>& news) {
     home_.post([this] { catch_up(); });
 }
 
-void tracking_desk::take_news() {
+void key_tracker::take_news() {
   std::unique_lock lock{mutex_};
   auto all = std::exchange(inbox_, {});
   auto has_dropped = std::exchange(inbox_bytes_, 0) > unread_change_bytes_max;
@@ -130,7 +130,7 @@ void tracking_desk::take_news() {
   show_totals();
 }
 
-void tracking_desk::on_changes(const std::vector<protocol::key_change>& changes) {
+void key_tracker::on_changes(const std::vector<protocol::key_change>& changes) {
   if (std::any_of(changes.begin(), changes.end(), [](const auto& x) { return x.everything; }))
     return invalidate_everything();
   for (const auto& x : changes) {
@@ -145,7 +145,7 @@ void tracking_desk::on_changes(const std::vector<protocol::key_change>& changes)
 }
 
 /// Sends one message for each prefix, with the keys that the client's user may read.
-void tracking_desk::broadcast(client_socket& s, const std::vector<protocol::key_change>& changes) {
+void key_tracker::broadcast(client_socket& s, const std::vector<protocol::key_change>& changes) {
   s.follow_view();
   const auto& client = s.client();
   if (s.closing())
@@ -166,14 +166,14 @@ void tracking_desk::broadcast(client_socket& s, const std::vector<protocol::key_
     send(s, {invalidation::kind::keys, client.info.id, client.tracking.redirect, {keys.begin(), keys.end()}});
 }
 
-void tracking_desk::invalidate_key(const std::string& key, uint64_t spared) {
+void key_tracker::invalidate_key(const std::string& key, uint64_t spared) {
   for (auto id : table_.take(key, spared)) {
     auto& s = *trackers_.at(id).socket;
     send(s, {invalidation::kind::keys, id, s.client().tracking.redirect, {key}});
   }
 }
 
-void tracking_desk::invalidate_everything() {
+void key_tracker::invalidate_everything() {
   table_ = {};
   for (auto& [id, x] : trackers_)
     if (const auto& options = x.socket->client().tracking; !std::exchange(x.is_empty, true) || options.broadcast)
@@ -182,7 +182,7 @@ void tracking_desk::invalidate_everything() {
 
 // -- Messages to clients ----------------------------------------------------------------------------------------------
 
-void tracking_desk::send(client_socket& s, invalidation x) {
+void key_tracker::send(client_socket& s, invalidation x) {
   auto id = s.info().id;
   if (s.nothing_in_flight() && held_.count(id) == 0)
     return emit(s, std::move(x));
@@ -201,7 +201,7 @@ void tracking_desk::send(client_socket& s, invalidation x) {
   want_tick();
 }
 
-void tracking_desk::release(client_socket& s) {
+void key_tracker::release(client_socket& s) {
   auto found = held_.find(s.info().id);
   if (found == held_.end())
     return;
@@ -217,7 +217,7 @@ void tracking_desk::release(client_socket& s) {
     held_.erase(found);
 }
 
-void tracking_desk::emit(client_socket& s, invalidation x) {
+void key_tracker::emit(client_socket& s, invalidation x) {
   auto& client = s.client();
   if (x.recipient() != client.info.id) {
     if (!home_.env().peers.redirect(std::move(x)))
@@ -238,7 +238,7 @@ void tracking_desk::emit(client_socket& s, invalidation x) {
 }
 
 /// The client would go on caching without invalidations, so it loses its connection.
-void tracking_desk::break_redirect(client_socket& s) {
+void key_tracker::break_redirect(client_socket& s) {
   if (!s.closing())
     s.break_off("ERR the node of the client that gets this connection's invalidations cannot be reached: drop the "
                 "cache and connect again");
@@ -248,12 +248,12 @@ void tracking_desk::break_redirect(client_socket& s) {
 
 // -- Later turns, in which connections may be written to and closed ---------------------------------------------------
 
-void tracking_desk::want_turn() {
+void key_tracker::want_turn() {
   if (!std::exchange(turn_is_posted_, true))
     home_.post([this] { turn(); });
 }
 
-void tracking_desk::turn() {
+void key_tracker::turn() {
   auto& env = home_.env();
   auto keys_max = env.tracking.keys_max.load();
   auto own_keys_max = keys_max == 0 ? SIZE_MAX : std::max<size_t>(keys_max / env.threads(), 1);
@@ -276,7 +276,7 @@ void tracking_desk::turn() {
 }
 
 /// Ticks let invalidations pass blocked commands, and apply a limit that CONFIG SET has lowered.
-void tracking_desk::want_tick() {
+void key_tracker::want_tick() {
   if ((trackers_.empty() && held_.empty()) || std::exchange(ticks_, true))
     return;
   timer_.start(tracking_tick, [this] {

@@ -1,16 +1,16 @@
 // Quorum reads in which an owner tells its clock instead of reading.
 #include "actors/replica/shard.hpp"
 #include "storage/memory_store.hpp"
-#include "tests/actors/request/desk_fixture.hpp"
+#include "tests/actors/request/request_table_fixture.hpp"
 
-namespace crema::vouchers_test {
+namespace crema::witnesses_test {
 namespace {
 
 using kind = replica_answer::kind;
 
-class Vouchers : public Desk {
+class Witnesses : public RequestTable {
 protected:
-  Vouchers() {
+  Witnesses() {
     for (uint32_t i = 0; i < 3; ++i)
       up(i);
   }
@@ -34,7 +34,7 @@ protected:
   void tell(size_t sent, replica_answer a, uint64_t clock) {
     a.request = port.sent.at(sent).second.request;
     a.clock = clock;
-    desk.on_answer(port.sent.at(sent).first, std::move(a), now);
+    table.on_answer(port.sent.at(sent).first, std::move(a), now);
   }
   void expect_asked_to_read() {
     EXPECT_TRUE(port.replies[id].empty());
@@ -47,7 +47,7 @@ protected:
   uint64_t id = 0;
 };
 
-TEST_F(Vouchers, CountIfTheClocksAreEqualWhicheverComesFirst) {
+TEST_F(Witnesses, CountIfTheClocksAreEqualWhicheverComesFirst) {
   read();
   EXPECT_TRUE(port.sent.at(0).second.by_clock && port.sent.at(1).second.by_clock);
   vouch(11);
@@ -59,35 +59,35 @@ TEST_F(Vouchers, CountIfTheClocksAreEqualWhicheverComesFirst) {
   EXPECT_TRUE(port.replies[id].empty());
   vouch(11);
   EXPECT_EQ(only_reply(id).values.at(0).value, "v");
-  EXPECT_TRUE(desk.idle());
+  EXPECT_TRUE(table.idle());
 }
 
-TEST_F(Vouchers, DoNotCountIfTheClocksDiffer) {
+TEST_F(Witnesses, DoNotCountIfTheClocksDiffer) {
   read();
   object(11);
   vouch(13);
   expect_asked_to_read();
 }
 
-TEST_F(Vouchers, DoNotCountForAnObjectWithoutAClock) {
+TEST_F(Witnesses, DoNotCountForAnObjectWithoutAClock) {
   read();
   vouch(11);
   object(0);
   expect_asked_to_read();
 }
 
-TEST_F(Vouchers, DoNotCountForAKeyThatIsMissing) {
+TEST_F(Witnesses, DoNotCountForAKeyThatIsMissing) {
   read();
   object(11, "");
   vouch(11);
   expect_asked_to_read();
 }
 
-TEST_F(Vouchers, AreHardlyAskedForWhileTheyDoNotFit) {
+TEST_F(Witnesses, AreHardlyAskedForWhileTheyDoNotFit) {
   size_t asked = 0;
   for (int i = 0; i < 1000; ++i) {
     now += env->config.read_timeout; // The last one is over.
-    desk.on_time(now);
+    table.on_time(now);
     read();
     object(11);
     if (!port.sent.at(1).second.by_clock)
@@ -99,11 +99,11 @@ TEST_F(Vouchers, AreHardlyAskedForWhileTheyDoNotFit) {
   EXPECT_LT(asked, 100U);
 }
 
-TEST_F(Vouchers, AreGivenForWhatIsNotInMemory) {
+TEST_F(Witnesses, AreGivenForWhatIsNotInMemory) {
   std::vector<replica_answer> answers;
   shard::answer_fn answer = [&answers](size_t, replica_answer a) { answers.push_back(std::move(a)); };
   shard work{env, storage::open_memory(storage::make_memory_disk()), 7, 0, 1, {}};
-  work.be_born({{0, 0}}, answer);
+  work.bootstrap({{0, 0}}, answer);
   auto said = [&](replica_op::kind what, const char* key) {
     replica_op op;
     op.what = what;
@@ -122,4 +122,4 @@ TEST_F(Vouchers, AreGivenForWhatIsNotInMemory) {
 }
 
 } // namespace
-} // namespace crema::vouchers_test
+} // namespace crema::witnesses_test

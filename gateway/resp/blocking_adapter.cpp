@@ -1,4 +1,4 @@
-#include "gateway/resp/blocking_desk.hpp"
+#include "gateway/resp/blocking_adapter.hpp"
 
 #include "gateway/resp/client_socket.hpp"
 #include "gateway/resp/worker.hpp"
@@ -11,30 +11,30 @@ namespace crema::gateway::resp {
 
 namespace {
 
-uint64_t random_desk_id() {
+uint64_t random_poller_id() {
   std::random_device device;
   return uint64_t{device()} << 32 | device();
 }
 
 } // namespace
 
-blocking_desk::blocking_desk(worker& home)
-    : home_(home), clients_(random_desk_id(), *this), timer_(home.clock(), home.loop()) {}
+blocking_adapter::blocking_adapter(worker& home)
+    : home_(home), clients_(random_poller_id(), *this), timer_(home.clock(), home.loop()) {}
 
-std::chrono::nanoseconds blocking_desk::now() const { return std::chrono::microseconds{home_.env().steady_us()}; }
+std::chrono::nanoseconds blocking_adapter::now() const { return std::chrono::microseconds{home_.env().steady_us()}; }
 
-void blocking_desk::run(client_socket& socket, uint64_t id, blocking_request request) {
+void blocking_adapter::run(client_socket& socket, uint64_t id, blocking_request request) {
   by_id_[id] = &socket;
   ids_[&socket] = id;
   clients_.run(id, request.where, std::move(request.command), now());
 }
 
-void blocking_desk::unblock(client_socket& socket, const commands::reply& last) {
+void blocking_adapter::unblock(client_socket& socket, const commands::reply& last) {
   if (auto found = ids_.find(&socket); found != ids_.end())
     clients_.unblock(found->second, last);
 }
 
-void blocking_desk::put_back(client_socket& socket) {
+void blocking_adapter::put_back(client_socket& socket) {
   if (socket.pops().empty())
     return;
   auto hold = home_.env().opts().hold_for_pops();
@@ -44,7 +44,7 @@ void blocking_desk::put_back(client_socket& socket) {
     hold_ = std::move(hold);
 }
 
-void blocking_desk::on_reply(client_reply&& reply) {
+void blocking_adapter::on_reply(client_reply&& reply) {
   auto request = static_cast<uint32_t>(reply.id >> 32);
   if (reply.status != errc::ok)
     clients_.on_reply(request, fail(reply.status, std::move(reply.error)), now());
@@ -54,7 +54,7 @@ void blocking_desk::on_reply(client_reply&& reply) {
   set_timer();
 }
 
-void blocking_desk::set_timer() {
+void blocking_adapter::set_timer() {
   auto due = clients_.next_due();
   if (!due || (timer_due_ && *timer_due_ <= *due))
     return;
@@ -66,7 +66,7 @@ void blocking_desk::set_timer() {
   });
 }
 
-void blocking_desk::send(uint32_t request, protocol::strong::blocked_clients::outgoing what) {
+void blocking_adapter::send(uint32_t request, protocol::strong::blocked_clients::outgoing what) {
   client_request x;
   x.id = uint64_t{request} << 32 | own_slot;
   x.what = client_request::kind::run;
@@ -79,16 +79,16 @@ void blocking_desk::send(uint32_t request, protocol::strong::blocked_clients::ou
   home_.send(std::move(x));
 }
 
-bool blocking_desk::has_left(uint64_t client) { return by_id_.at(client)->is_gone(); }
+bool blocking_adapter::has_left(uint64_t client) { return by_id_.at(client)->is_gone(); }
 
-void blocking_desk::lost(vnode_id where, const std::string& why) {
+void blocking_adapter::lost(vnode_id where, const std::string& why) {
   home_.env().opts().log->error(
       "elements of bucket {} that a closed connection had popped could not be pushed back: {}", where.bucket, why);
 }
 
-void blocking_desk::blocked(uint64_t client) { by_id_.at(client)->on_blocked(); }
+void blocking_adapter::blocked(uint64_t client) { by_id_.at(client)->on_blocked(); }
 
-void blocking_desk::end(uint64_t client, result<commands::reply> outcome) {
+void blocking_adapter::end(uint64_t client, result<commands::reply> outcome) {
   ids_.erase(by_id_.extract(client).mapped());
   client_reply reply;
   reply.id = client;

@@ -1,7 +1,7 @@
 // The coordinator's work without the actor: which requests have their turn, for how long, and how much they may hold.
 // What each does with its turn is for its bucket's mode to say (operation.hpp). Events come in through the on_...
-// functions, effects go out through desk_port; the actor around it (coordinator.cpp) turns them into batched messages.
-// Takes time only as an argument.
+// functions, effects go out through request_port; the actor around it (coordinator.cpp) turns them into batched
+// messages. Takes time only as an argument.
 #pragma once
 
 #include "actors/request/explain_pace.hpp"
@@ -20,7 +20,7 @@
 
 namespace crema {
 
-class request_desk final : operation_room {
+class request_table final : operation_context {
 public:
   static constexpr protocol::tunable<size_t> requests_max{
       100'000, 4, 12, protocol::limit_kind::overload}; ///< In flight at once; more are refused as busy.
@@ -32,8 +32,8 @@ public:
   static constexpr std::chrono::milliseconds patience_min{4};        ///< No node is slow before that.
   static constexpr std::chrono::milliseconds reminder_delay{4}; ///< And up to one more, so that they come together.
 
-  request_desk(const env_ptr& env, desk_port& port, protocol::monotonic now = {});
-  ~request_desk() override;
+  request_table(const env_ptr& env, request_port& port, protocol::monotonic now = {});
+  ~request_table() override;
 
   /// Requests in flight whose owners have changed go on under the new ring. What was handed to the port before belongs
   /// to the old one.
@@ -73,7 +73,7 @@ private:
 
   void reply(operation& from, client_reply r) override;
   void refuse(operation& from, errc why, std::string text) override;
-  void withdraw(operation& rider) override;
+  void withdraw(operation& pipelined_write) override;
   void begin_write(const operation& from) override;
   void hedge_later(const operation& from, protocol::monotonic since, bool soon) override;
   void remind(const operation& from) override;
@@ -86,7 +86,7 @@ private:
   /// To a request that was not let in.
   void turn_away(const std::shared_ptr<reply_sink>& sink, const client_request& request, const chain_link& link,
                  errc why, std::string text);
-  /// Starts the next write of each chain that is due, and the riders behind it.
+  /// Starts the next write of each chain that is due, and the pipelined writes behind it.
   void start_chains();
   void tell_chain(const chain_link& link, const client_reply& r);
   void start(operation& x);

@@ -7,13 +7,13 @@
 #include <random>
 #include <set>
 
-namespace crema::protocol::former_giver_test {
+namespace crema::protocol::former_dot_source_test {
 namespace {
 
 constexpr node_id a{1}, b{2}, c{3}, f{4}, g{5};
 using words = std::vector<std::string>;
 
-TEST(FormerGiver, IsSentNothingMoreIfItWasAhead) {
+TEST(FormerDotSource, IsSentNothingMoreIfItWasAhead) {
   put_recorder out;
   put_quorum put({a, b, c}, {true, true, true}, 2);
   put.start(out);
@@ -25,7 +25,7 @@ TEST(FormerGiver, IsSentNothingMoreIfItWasAhead) {
   EXPECT_EQ(out.take(), (words{"put 1", "put 2", "put 3", "put 2 at any time", "delta 3"}));
 }
 
-TEST(FormerGiver, IsSentNothingInTheSecondRound) {
+TEST(FormerDotSource, IsSentNothingInTheSecondRound) {
   put_recorder out;
   put_quorum put({a, b, c}, {true, true, true}, 2);
   put.start(out);
@@ -39,7 +39,7 @@ TEST(FormerGiver, IsSentNothingInTheSecondRound) {
   EXPECT_EQ(out.take(), (words{"put 2 after 20", "delta 3"}));
 }
 
-TEST(FormerGiver, CountsIfItIsAFallbackByNow) {
+TEST(FormerDotSource, CountsIfItIsAFallbackByNow) {
   put_recorder out;
   put_quorum put({a, b, c}, {true, true, true}, 2);
   put.start(out);
@@ -81,7 +81,7 @@ struct changing_owners : put_recorder {
   std::set<node_id> known;
 };
 
-TEST(FormerGiver, OnlyNodesOfTheNewestRingAreAskedWhateverHappens) {
+TEST(FormerDotSource, OnlyNodesOfTheNewestRingAreAskedWhateverHappens) {
   for (uint32_t seed = 0; seed < 20000 && !HasFailure(); ++seed) {
     SCOPED_TRACE("seed=" + std::to_string(seed));
     changing_owners out{seed};
@@ -112,4 +112,4 @@ TEST(FormerGiver, OnlyNodesOfTheNewestRingAreAskedWhateverHappens) {
 }
 
 } // namespace
-} // namespace crema::protocol::former_giver_test
+} // namespace crema::protocol::former_dot_source_test

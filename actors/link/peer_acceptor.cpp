@@ -1,4 +1,4 @@
-#include "actors/link/reception.hpp"
+#include "actors/link/peer_acceptor.hpp"
 
 #include "config/start_thread.hpp"
 
@@ -15,20 +15,21 @@
 
 namespace crema {
 
-reception::reception(peer_credentials own, std::shared_ptr<lobby> strangers, std::chrono::milliseconds limit)
-    : own_(std::move(own)), strangers_(std::move(strangers)), limit_(limit) {
+peer_acceptor::peer_acceptor(peer_credentials own, std::shared_ptr<pending_peers> pending,
+                             std::chrono::milliseconds limit)
+    : own_(std::move(own)), pending_(std::move(pending)), limit_(limit) {
   if (::pipe2(wake_, O_CLOEXEC | O_NONBLOCK) != 0)
     throw std::runtime_error("no pipe can be made");
-  thread_ = config::start_thread("crema-reception", [this] { run(); });
+  thread_ = config::start_thread("crema-acceptor", [this] { run(); });
 }
 
-reception::~reception() {
+peer_acceptor::~peer_acceptor() {
   stop();
   ::close(wake_[0]);
   ::close(wake_[1]);
 }
 
-void reception::receive(int socket, admission admit) {
+void peer_acceptor::receive(int socket, admission admit) {
   std::lock_guard lock{mutex_};
   if (stopping_) {
     ::close(socket);
@@ -39,7 +40,7 @@ void reception::receive(int socket, admission admit) {
   [[maybe_unused]] auto written = ::write(wake_[1], "", 1); // A full pipe wakes as well.
 }
 
-void reception::stop() {
+void peer_acceptor::stop() {
   {
     std::lock_guard lock{mutex_};
     stopping_ = true;
@@ -49,7 +50,7 @@ void reception::stop() {
     thread_.join();
 }
 
-void reception::run() {
+void peer_acceptor::run() {
   std::vector<pollfd> waiting;
   for (;;) {
     {
@@ -58,7 +59,7 @@ void reception::run() {
       if (stopping_)
         break;
     }
-    while (guests_.size() > lobby::strangers_max) { // The first has waited longest.
+    while (guests_.size() > pending_peers::unauthenticated_max) { // The first has waited longest.
       refuse(guests_.front(), "too many others came");
       guests_.pop_front();
     }
@@ -82,7 +83,7 @@ void reception::run() {
   guests_.clear();
 }
 
-bool reception::attend(guest& x, bool ready) {
+bool peer_acceptor::attend(guest& x, bool ready) {
   if (!ready) {
     if (clock::now() < x.until)
       return true;
@@ -107,21 +108,21 @@ bool reception::attend(guest& x, bool ready) {
   return x.tls ? shake_hands(x) : check_secret(x);
 }
 
-bool reception::check_secret(guest& x) {
+bool peer_acceptor::check_secret(guest& x) {
   auto state = x.secret->step();
   if (state == secret_exchange::state::wants_read)
     return true;
   return state == secret_exchange::state::done ? admit(x) : refuse(x, x.secret->error());
 }
 
-bool reception::admit_without_proof(guest& x, const char* why) {
+bool peer_acceptor::admit_without_proof(guest& x, const char* why) {
   if (!own_.requires_proof())
     return admit(x);
   return refuse(x, std::string{why} + (own_.requires_tls() ? ", and tls.peers requires TLS"
                                                            : ", and peers.secret requires the cluster secret"));
 }
 
-bool reception::shake_hands(guest& x) {
+bool peer_acceptor::shake_hands(guest& x) {
   switch (x.tls->handshake()) {
   case tls::socket::state::done: {
     auto why = tls::objection_to(x.tls->shown(), "");
@@ -138,14 +139,14 @@ bool reception::shake_hands(guest& x) {
   }
 }
 
-bool reception::admit(guest& x) {
+bool peer_acceptor::admit(guest& x) {
   x.admit(x.socket, std::move(x.tls));
   return false;
 }
 
-bool reception::refuse(guest& x, const std::string& why) {
+bool peer_acceptor::refuse(guest& x, const std::string& why) {
   auto from = caf::io::network::remote_addr_of_fd(x.socket);
-  strangers_->refused(from ? *from : "", why, clock::now());
+  pending_->refused(from ? *from : "", why, clock::now());
   ::close(x.socket);
   return false;
 }

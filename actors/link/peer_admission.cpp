@@ -1,4 +1,4 @@
-#include "actors/link/porter.hpp"
+#include "actors/link/peer_admission.hpp"
 
 #include "actors/errors.hpp"
 #include "messages/local.hpp"
@@ -10,33 +10,33 @@ namespace {
 
 constexpr std::chrono::milliseconds look_every{1000};
 
-struct porter_state {
-  static inline constexpr const char* name = "porter";
+struct peer_admission_state {
+  static inline constexpr const char* name = "peer_admission";
   caf::actor root;
-  std::shared_ptr<lobby> strangers;
+  std::shared_ptr<pending_peers> pending;
 };
-using porter_self = caf::stateful_actor<porter_state>*;
+using peer_admission_self = caf::stateful_actor<peer_admission_state>*;
 
-caf::result<welcome> on_hello(porter_self self, const hello& x) {
+caf::result<welcome> on_hello(peer_admission_self self, const hello& x) {
   auto from = self->current_sender() ? self->current_sender()->node() : caf::node_id{}; // The promise takes the sender.
-  if (auto why = self->state.strangers->objection(from, x.node); !why.empty())
+  if (auto why = self->state.pending->objection(from, x.node); !why.empty())
     return make_errc(errc::not_owner, why);
   auto promise = self->make_response_promise<welcome>();
   self->request(self->state.root, caf::infinite, x)
       .then(
           [self, promise, from](const welcome& w) mutable {
-            self->state.strangers->recognise(from); // Before it can say anything more.
+            self->state.pending->recognise(from); // Before it can say anything more.
             promise.deliver(w);
           },
           [promise](caf::error& e) mutable { promise.deliver(std::move(e)); });
   return promise;
 }
 
-caf::behavior porter(porter_self self, caf::actor root, std::shared_ptr<lobby> strangers, const env_ptr& env,
-                     const lane_loops& lanes) {
+caf::behavior peer_admission(peer_admission_self self, caf::actor root, std::shared_ptr<pending_peers> pending,
+                             const env_ptr& env, const lane_loops& lanes) {
   auto& st = self->state;
   st.root = std::move(root);
-  st.strangers = std::move(strangers);
+  st.pending = std::move(pending);
   self->monitor(st.root);
   self->set_down_handler([self](caf::down_msg& down) { self->quit(std::move(down.reason)); });
   self->set_default_handler(caf::drop);
@@ -44,7 +44,7 @@ caf::behavior porter(porter_self self, caf::actor root, std::shared_ptr<lobby> s
   return {
       [self](const hello& x) { return on_hello(self, x); },
       [self](const join_request& x) -> caf::result<join_answer> {
-        if (auto why = self->state.strangers->objection(self->current_sender()->node(), x.node); !why.empty())
+        if (auto why = self->state.pending->objection(self->current_sender()->node(), x.node); !why.empty())
           return make_errc(errc::not_owner, why);
         using members = caf::typed_actor<caf::replies_to<join_request>::with<join_answer>>;
         return self->delegate(caf::actor_cast<members>(self->state.root), x);
@@ -54,12 +54,12 @@ caf::behavior porter(porter_self self, caf::actor root, std::shared_ptr<lobby> s
         if (!env->speaks.include(x.version) || x.lane >= lanes.size() || !there)
           return;
         if (auto* fast = fast_path_of(lanes[x.lane]))
-          fast->grant_lane_link({env, x.lane, lanes[x.lane], x.version, self->address()}, there, self->state.strangers);
+          fast->grant_lane_link({env, x.lane, lanes[x.lane], x.version, self->address()}, there, self->state.pending);
         else if (x.version >= first_with_transports) // An older node shares CAF's link when it gets no answer.
           self->send(there, lane_note{x.version, lane_note::kind::declined, x.lane, 0});
       },
       [self](tick) {
-        self->state.strangers->send_away_silent(std::chrono::steady_clock::now());
+        self->state.pending->send_away_silent(std::chrono::steady_clock::now());
         self->delayed_send(self, look_every, tick{});
       },
   };
@@ -67,9 +67,9 @@ caf::behavior porter(porter_self self, caf::actor root, std::shared_ptr<lobby> s
 
 } // namespace
 
-caf::actor spawn_porter(caf::actor_system& system, caf::actor root, std::shared_ptr<lobby> strangers, env_ptr env,
-                        lane_loops lanes) {
-  return system.spawn(porter, std::move(root), std::move(strangers), std::move(env), std::move(lanes));
+caf::actor spawn_peer_admission(caf::actor_system& system, caf::actor root, std::shared_ptr<pending_peers> pending,
+                                env_ptr env, lane_loops lanes) {
+  return system.spawn(peer_admission, std::move(root), std::move(pending), std::move(env), std::move(lanes));
 }
 
 } // namespace crema

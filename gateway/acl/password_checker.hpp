@@ -15,22 +15,22 @@
 namespace crema::gateway::acl {
 
 /// Thread-safe.
-class password_desk {
+class password_checker {
 public:
   static constexpr size_t waiting_max = 1000;
 
-  password_desk();
-  ~password_desk();
+  password_checker();
+  ~password_checker();
   /// Forgets what waits; later() is refused from then on. May be called twice.
   void stop();
-  password_desk(const password_desk&) = delete;
-  password_desk& operator=(const password_desk&) = delete;
+  password_checker(const password_checker&) = delete;
+  password_checker& operator=(const password_checker&) = delete;
 
   /// Was it right before? At once.
   bool remembers(const user& who, const std::string& digest) const;
   /// Slow.
   bool is_right(const user& who, const std::string& digest);
-  /// Does it on the desk's thread, one after the other. @returns false if too many wait, or it has stopped.
+  /// Does it on the poller's thread, one after the other. @returns false if too many wait, or it has stopped.
   bool later(std::function<void()> work);
 
 private:

@@ -1,4 +1,4 @@
-#include "gateway/acl/password_desk.hpp"
+#include "gateway/acl/password_checker.hpp"
 
 #include "config/start_thread.hpp"
 #include "gateway/acl/passwords.hpp"
@@ -21,11 +21,11 @@ std::string random_secret() {
 
 } // namespace
 
-password_desk::password_desk() : secret_(random_secret()) {}
+password_checker::password_checker() : secret_(random_secret()) {}
 
-password_desk::~password_desk() { stop(); }
+password_checker::~password_checker() { stop(); }
 
-void password_desk::stop() {
+void password_checker::stop() {
   {
     std::lock_guard lock{mutex_};
     ends_ = true;
@@ -36,11 +36,11 @@ void password_desk::stop() {
     thread_.join();
 }
 
-std::string password_desk::mark(const std::string& stored, const std::string& digest) const {
+std::string password_checker::mark(const std::string& stored, const std::string& digest) const {
   return digest_of(secret_ + stored + digest);
 }
 
-bool password_desk::remembers(const user& who, const std::string& digest) const {
+bool password_checker::remembers(const user& who, const std::string& digest) const {
   return std::any_of(who.passwords.begin(), who.passwords.end(), [&](const std::string& stored) {
     auto wanted = mark(stored, digest);
     std::lock_guard lock{mutex_};
@@ -48,7 +48,7 @@ bool password_desk::remembers(const user& who, const std::string& digest) const 
   });
 }
 
-bool password_desk::is_right(const user& who, const std::string& digest) {
+bool password_checker::is_right(const user& who, const std::string& digest) {
   if (remembers(who, digest)) // Many connections come at once.
     return true;
   for (const auto& stored : who.passwords)
@@ -62,7 +62,7 @@ bool password_desk::is_right(const user& who, const std::string& digest) {
   return false;
 }
 
-bool password_desk::later(std::function<void()> work) {
+bool password_checker::later(std::function<void()> work) {
   std::lock_guard lock{mutex_};
   if (ends_ || work_.size() >= waiting_max)
     return false;
@@ -73,7 +73,7 @@ bool password_desk::later(std::function<void()> work) {
   return true;
 }
 
-void password_desk::run() {
+void password_checker::run() {
   std::unique_lock lock{mutex_};
   while (!ends_) {
     if (work_.empty()) {

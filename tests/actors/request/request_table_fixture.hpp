@@ -1,7 +1,7 @@
-// A request desk with its peers in the test's hands.
+// A request request table with its peers in the test's hands.
 #pragma once
 
-#include "actors/request/request_desk.hpp"
+#include "actors/request/request_table.hpp"
 
 #include <gtest/gtest.h>
 #include <spdlog/sinks/null_sink.h>
@@ -14,7 +14,7 @@
 
 namespace crema {
 
-struct recorder final : desk_port {
+struct recorder final : request_port {
   void note_everywhere(vnode_id /*vnode*/, const dot& /*write*/) override {}
   void send(node_id to, replica_op op) override { sent.emplace_back(to, std::move(op)); }
   void reply(const std::shared_ptr<reply_sink>&, client_reply r) override { replies[r.id].push_back(std::move(r)); }
@@ -47,18 +47,18 @@ inline env_ptr make_env(uint32_t nodes = 3, bool sloppy = false) {
   return env;
 }
 
-class Desk : public testing::Test {
+class RequestTable : public testing::Test {
 protected:
-  explicit Desk(env_ptr e = make_env()) : env(std::move(e)) {}
-  void up(uint32_t node) { desk.on_node(node_id{node}, true, "heard"); }
-  void down(uint32_t node) { desk.on_node(node_id{node}, false, "gone"); }
+  explicit RequestTable(env_ptr e = make_env()) : env(std::move(e)) {}
+  void up(uint32_t node) { table.on_node(node_id{node}, true, "heard"); }
+  void down(uint32_t node) { table.on_node(node_id{node}, false, "gone"); }
   void ask(uint64_t id, client_request::kind what, std::string value = {}) {
     client_request r;
     r.id = id;
     r.what = what;
     r.key = "k";
     r.value = std::move(value);
-    desk.on_request(nullptr, std::move(r), now);
+    table.on_request(nullptr, std::move(r), now);
   }
   /// A plain SET in a siblings bucket, or one that says what existed.
   void ask_reading_first(uint64_t id, protocol::quorum_level read = {}) {
@@ -69,7 +69,7 @@ protected:
     r.value = "v";
     r.read_first = true;
     r.read = read;
-    desk.on_request(nullptr, std::move(r), now);
+    table.on_request(nullptr, std::move(r), now);
   }
   void answer(size_t sent, replica_answer::kind what, errc status = errc::ok) {
     auto [to, op] = port.sent.at(sent);
@@ -83,7 +83,7 @@ protected:
     a.time = what == replica_answer::kind::given ? 5 : 0;
     if (what == replica_answer::kind::given)
       a.data = protocol::encode_lww({5, {7, 1}, 0, false, "v"});
-    desk.on_answer(to, std::move(a), now);
+    table.on_answer(to, std::move(a), now);
   }
   void give(size_t sent, uint64_t counter, std::string delta) {
     replica_answer a;
@@ -93,7 +93,7 @@ protected:
     a.dot_replica = 7;
     a.dot_counter = counter;
     a.data = std::move(delta);
-    desk.on_answer(port.sent.at(sent).first, std::move(a), now);
+    table.on_answer(port.sent.at(sent).first, std::move(a), now);
   }
   size_t bytes_sent_to(uint32_t node) const {
     size_t bytes = 0;
@@ -110,7 +110,7 @@ protected:
 
   recorder port;
   env_ptr env;
-  request_desk desk{env, port};
+  request_table table{env, port};
   protocol::monotonic now{0};
 };
 

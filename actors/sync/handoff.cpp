@@ -14,8 +14,8 @@ namespace crema {
 
 namespace {
 
-struct anti_entropy_state : sync_context {
-  static inline constexpr const char* name = "anti_entropy";
+struct handoff_state : sync_context {
+  static inline constexpr const char* name = "handoff";
   sync_rounds rounds{*this};
   sync_sessions sessions{*this, rounds};
   read_repairs repairs{*this};
@@ -30,19 +30,19 @@ struct anti_entropy_state : sync_context {
   std::set<vnode_id> begun_vnodes;                // Bootstrapped since the start.
   protocol::restored_data all_restored;
 };
-using anti_entropy_self = caf::stateful_actor<anti_entropy_state>*;
+using handoff_self = caf::stateful_actor<handoff_state>*;
 
 /// True if this node moves data in the background.
-bool moves(anti_entropy_self self) {
+bool moves(handoff_self self) {
   const auto& st = self->state;
   return st.sessions.running() || st.repairs.running() || st.is_recent(st.moved);
 }
 
-void tell(anti_entropy_self self, node_id node, const sync_context::peer& to) {
+void tell(handoff_self self, node_id node, const sync_context::peer& to) {
   self->state.rounds.tell(node, to, {moves(self), self->state.sessions.waits_for_long()});
 }
 
-void note_founding(anti_entropy_self self) {
+void note_founding(handoff_self self) {
   auto& known = *self->state.env->founding;
   if (known != 0)
     return;
@@ -52,7 +52,7 @@ void note_founding(anti_entropy_self self) {
 }
 
 /// @param newest that the copy may hold. An unclean end does not make it another one: then the first counts.
-void note_restored(anti_entropy_self self, protocol::restored_data before, timestamp newest) {
+void note_restored(handoff_self self, protocol::restored_data before, timestamp newest) {
   auto& st = self->state;
   if (st.env->restored) {
     // What is lost may have had times up to a reserve ahead; what is given from now on comes after that (shard.cpp).
@@ -65,7 +65,7 @@ void note_restored(anti_entropy_self self, protocol::restored_data before, times
 }
 
 /// It takes all members to find it, and stays true when one of them is down.
-protocol::restored_data note_all_restored(anti_entropy_self self, const protocol::restored_data& found) {
+protocol::restored_data note_all_restored(handoff_self self, const protocol::restored_data& found) {
   auto& known = self->state.all_restored;
   if (found.when > known.when) {
     known = found;
@@ -85,15 +85,15 @@ std::chrono::nanoseconds lost_after(const config::cluster_config& config) {
 }
 
 /// Into the log, each once: it is named until it has been done.
-void tell_births(anti_entropy_self self, const std::vector<protocol::birth_task>& births) {
+void tell_bootstraps(handoff_self self, const std::vector<protocol::bootstrap_task>& bootstraps) {
   auto& st = self->state;
-  auto is_first = [&st](const auto& birth) { return st.begun_vnodes.insert(birth.vnode).second; };
-  auto count = std::count_if(births.begin(), births.end(), is_first);
+  auto is_first = [&st](const auto& bootstrap) { return st.begun_vnodes.insert(bootstrap.vnode).second; };
+  auto count = std::count_if(bootstraps.begin(), bootstraps.end(), is_first);
   if (count > 0)
     st.env->log->info("{} vnodes begin with what their owners have: none that can be reached has them whole", count);
 }
 
-void act(anti_entropy_self self) {
+void act(handoff_self self) {
   auto& st = self->state;
   st.planner->set_exhausted(st.env->disks->exhausted_peers());
   auto plan = st.planner->plan(self->clock().now().time_since_epoch());
@@ -101,14 +101,14 @@ void act(anti_entropy_self self) {
   st.env->settled->take({of_all.until, note_all_restored(self, of_all.restored)});
   const auto& mine = st.own_replicas();
   auto shard_of = [&](vnode_id id) { return id.partition % mine.size(); };
-  std::map<size_t, births> born;
-  for (const auto& task : plan.births)
-    born[shard_of(task.vnode)].vnodes.push_back(task.vnode);
-  for (auto& [shard, message] : born)
+  std::map<size_t, bootstraps> bootstrapped;
+  for (const auto& task : plan.bootstraps)
+    bootstrapped[shard_of(task.vnode)].vnodes.push_back(task.vnode);
+  for (auto& [shard, message] : bootstrapped)
     self->send(mine[shard], std::move(message));
-  if (!born.empty())
+  if (!bootstrapped.empty())
     self->state.rounds.ask_for_reports(); // Others wait for it.
-  tell_births(self, plan.births);
+  tell_bootstraps(self, plan.bootstraps);
   std::map<size_t, openings> opened;
   auto some_new = false; // A shard that knows a newer ring refuses, and would again and again.
   for (auto& task : plan.openings) {
@@ -142,7 +142,7 @@ void act(anti_entropy_self self) {
 }
 
 /// Of what the shards have told, which is on disk.
-void tell_moves(anti_entropy_self self) {
+void tell_moves(handoff_self self) {
   auto& st = self->state;
   if (!st.ring_manager || st.rounds.epoch_told() != st.ring->epoch)
     return;
@@ -153,7 +153,7 @@ void tell_moves(anti_entropy_self self) {
                                             st.planner->first_met()});
 }
 
-void on_report(anti_entropy_self self, shard_report& report) {
+void on_report(handoff_self self, shard_report& report) {
   auto& st = self->state;
   st.rounds.on_report(report);
   st.points.note_report(report.shard);
@@ -167,7 +167,7 @@ void on_report(anti_entropy_self self, shard_report& report) {
   st.rounds.next_if_wanted();
 }
 
-void on_state(anti_entropy_self self, const sync_state& x) {
+void on_state(handoff_self self, const sync_state& x) {
   auto& st = self->state;
   auto found = st.peers.find(x.from);
   if (!st.env->speaks.include(x.version) || found == st.peers.end())
@@ -205,7 +205,7 @@ void on_state(anti_entropy_self self, const sync_state& x) {
     }
     st.planner->set_peer(x.from,
                          {id, static_cast<protocol::vnode_role>(n.role), static_cast<protocol::vnode_state>(n.state),
-                          std::move(*clock), n.born_with_you, n.copying});
+                          std::move(*clock), n.bootstrapped_with_you, n.copying});
   }
   if (x.directory != 0) {
     st.planner->set_peer_directories(x.from, {x.directory, x.directories_met});
@@ -226,7 +226,7 @@ void on_state(anti_entropy_self self, const sync_state& x) {
 
 /// No write was sent to a peer while it was down, and perhaps none came from it. The two directions of a connection go
 /// on at different times, so what it has may be told a round later.
-void on_liveness(anti_entropy_self self, const peer_liveness& x) {
+void on_liveness(handoff_self self, const peer_liveness& x) {
   auto& st = self->state;
   auto found = st.peers.find(x.node);
   if (!x.up || found == st.peers.end())
@@ -236,7 +236,7 @@ void on_liveness(anti_entropy_self self, const peer_liveness& x) {
 }
 
 /// What clients have felt since the last round decides how fast the background goes on.
-void weigh_load(anti_entropy_self self) {
+void weigh_load(handoff_self self) {
   auto& st = self->state;
   auto working = moves(self) || std::any_of(st.peers.begin(), st.peers.end(),
                                             [&](const auto& p) { return st.is_recent(p.second.moved); });
@@ -244,7 +244,7 @@ void weigh_load(anti_entropy_self self) {
   st.load = {};
 }
 
-void on_linked(anti_entropy_self self, const peer_linked& x) {
+void on_linked(handoff_self self, const peer_linked& x) {
   auto& st = self->state;
   st.replicas[x.node] = x.handles.replicas;
   st.peers[x.node] = {};
@@ -259,7 +259,7 @@ void on_linked(anti_entropy_self self, const peer_linked& x) {
 }
 
 /// A process that stands still, or a page that is on its way for long, may bring what a gap is to be closed for.
-void look_for_delays(anti_entropy_self self) {
+void look_for_delays(handoff_self self) {
   auto& st = self->state;
   auto now = self->clock().now();
   auto limit = now - silence_max(st.env->config);
@@ -272,8 +272,8 @@ void look_for_delays(anti_entropy_self self) {
     st.planner->gaps_may_fill();
 }
 
-caf::behavior anti_entropy(anti_entropy_self self, const env_ptr& env, std::vector<caf::actor> local_replicas,
-                           caf::actor root, anti_entropy_memory memory) {
+caf::behavior handoff(handoff_self self, const env_ptr& env, std::vector<caf::actor> local_replicas, caf::actor root,
+                      handoff_memory memory) {
   auto& st = self->state;
   st.env = env;
   drop_unexpected(self, env);
@@ -291,7 +291,7 @@ caf::behavior anti_entropy(anti_entropy_self self, const env_ptr& env, std::vect
   st.status.start(std::move(root));
   st.rounds.start(std::move(memory.directories));
   self->send(self, tick{});
-  return behavior_of<anti_entropy_messages>(
+  return behavior_of<handoff_messages>(
       [self](tick) {
         auto& s = self->state;
         s.sessions.begin_round();
@@ -361,9 +361,9 @@ caf::behavior anti_entropy(anti_entropy_self self, const env_ptr& env, std::vect
 
 } // namespace
 
-caf::actor spawn_anti_entropy(caf::actor_system& system, env_ptr env, std::vector<caf::actor> local_replicas,
-                              caf::actor root, anti_entropy_memory memory) {
-  return system.spawn(anti_entropy, std::move(env), std::move(local_replicas), std::move(root), std::move(memory));
+caf::actor spawn_handoff(caf::actor_system& system, env_ptr env, std::vector<caf::actor> local_replicas,
+                         caf::actor root, handoff_memory memory) {
+  return system.spawn(handoff, std::move(env), std::move(local_replicas), std::move(root), std::move(memory));
 }
 
 } // namespace crema

@@ -13,12 +13,12 @@ namespace crema::gateway::resp {
 class client_socket;
 class worker;
 
-class blocking_desk final : protocol::strong::blocked_clients::outbox {
+class blocking_adapter final : protocol::strong::blocked_clients::outbox {
 public:
-  /// The low half of the ids of the desk's own requests. No request of a connection has it.
+  /// The low half of the ids of the poller's own requests. No request of a connection has it.
   static constexpr uint32_t own_slot = UINT32_MAX - 1;
 
-  explicit blocking_desk(worker& home);
+  explicit blocking_adapter(worker& home);
 
   /// @param id of the reply that ends the command.
   void run(client_socket& socket, uint64_t id, blocking_request request);

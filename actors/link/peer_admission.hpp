@@ -3,7 +3,7 @@
 #pragma once
 
 #include "actors/link/fast_path.hpp"
-#include "actors/link/lobby.hpp"
+#include "actors/link/pending_peers.hpp"
 
 #include <caf/all.hpp>
 
@@ -12,7 +12,7 @@
 namespace crema {
 
 /// Ends with the root, for the same reason.
-caf::actor spawn_porter(caf::actor_system& system, caf::actor root, std::shared_ptr<lobby> strangers, env_ptr env,
-                        lane_loops lanes);
+caf::actor spawn_peer_admission(caf::actor_system& system, caf::actor root, std::shared_ptr<pending_peers> pending,
+                                env_ptr env, lane_loops lanes);
 
 } // namespace crema

@@ -1,4 +1,4 @@
-#include "actors/link/lobby.hpp"
+#include "actors/link/pending_peers.hpp"
 
 #include "config/tls/certificate.hpp"
 
@@ -21,34 +21,34 @@ std::string bytes_of(const caf::node_id& id) {
   return {bytes.begin(), bytes.end()};
 }
 
-void lobby::recognise(std::string id) {
+void pending_peers::recognise(std::string id) {
   std::lock_guard lock{mutex_};
   known_.insert(std::move(id));
 }
 
-void lobby::recognise(const caf::node_id& id) { recognise(bytes_of(id)); }
+void pending_peers::recognise(const caf::node_id& id) { recognise(bytes_of(id)); }
 
-bool lobby::knows(const std::string& id) const {
+bool pending_peers::knows(const std::string& id) const {
   std::lock_guard lock{mutex_};
   return known_.count(id) > 0;
 }
 
-void lobby::heard(int socket, time_point now) {
+void pending_peers::heard(int socket, time_point now) {
   std::lock_guard lock{mutex_};
-  strangers_[socket] = now;
-  if (strangers_.size() > strangers_max)
-    send_away(std::min_element(strangers_.begin(), strangers_.end(),
+  unauthenticated_[socket] = now;
+  if (unauthenticated_.size() > unauthenticated_max)
+    send_away(std::min_element(unauthenticated_.begin(), unauthenticated_.end(),
                                [](const auto& a, const auto& b) { return a.second < b.second; }));
 }
 
-void lobby::leave(int socket) {
+void pending_peers::leave(int socket) {
   std::lock_guard lock{mutex_};
-  strangers_.erase(socket);
+  unauthenticated_.erase(socket);
 }
 
-void lobby::send_away_silent(time_point now) {
+void pending_peers::send_away_silent(time_point now) {
   std::lock_guard lock{mutex_};
-  for (auto s = strangers_.begin(); s != strangers_.end();) {
+  for (auto s = unauthenticated_.begin(); s != unauthenticated_.end();) {
     auto who = s++;
     if (now - who->second >= silence_max)
       send_away(who);
@@ -56,12 +56,12 @@ void lobby::send_away_silent(time_point now) {
 }
 
 /// Its socket is closed by whoever reads from it, and finds the end; it is open here, since it has not left.
-void lobby::send_away(std::map<int, time_point>::iterator who) {
+void pending_peers::send_away(std::map<int, time_point>::iterator who) {
   ::shutdown(who->first, SHUT_RDWR);
-  strangers_.erase(who);
+  unauthenticated_.erase(who);
 }
 
-void lobby::refused(const std::string& from, std::string_view why, time_point now) {
+void pending_peers::refused(const std::string& from, std::string_view why, time_point now) {
   std::lock_guard lock{mutex_};
   ++untold_;
   if (log_ == nullptr || (told_ != time_point{} && now - told_ < tell_interval))
@@ -71,18 +71,18 @@ void lobby::refused(const std::string& from, std::string_view why, time_point no
              std::exchange(untold_, 0), from, why);
 }
 
-void lobby::warn_once(const std::string& text) {
+void pending_peers::warn_once(const std::string& text) {
   std::lock_guard lock{mutex_};
   if (log_ != nullptr && warned_.insert(text).second)
     log_->warn("{}", text);
 }
 
-void lobby::vouch(const std::string& id, std::vector<std::string> names) {
+void pending_peers::vouch(const std::string& id, std::vector<std::string> names) {
   std::lock_guard lock{mutex_};
   certified_[id] = std::move(names);
 }
 
-std::string lobby::objection(const caf::node_id& id, const std::string& name) const {
+std::string pending_peers::objection(const caf::node_id& id, const std::string& name) const {
   std::lock_guard lock{mutex_};
   auto found = certified_.find(bytes_of(id));
   if (found == certified_.end() || std::find(found->second.begin(), found->second.end(), name) != found->second.end())
@@ -90,7 +90,7 @@ std::string lobby::objection(const caf::node_id& id, const std::string& name) co
   return fmt::format("{} shows a certificate that is for {}", name, tls::in_words(found->second));
 }
 
-uint64_t lobby::give_ticket(caf::actor end) {
+uint64_t pending_peers::give_ticket(caf::actor end) {
   std::random_device random;
   auto ticket = std::uniform_int_distribution<uint64_t>{}(random);
   std::lock_guard lock{mutex_};
@@ -98,7 +98,7 @@ uint64_t lobby::give_ticket(caf::actor end) {
   return ticket;
 }
 
-caf::actor lobby::take_ticket(uint64_t ticket) {
+caf::actor pending_peers::take_ticket(uint64_t ticket) {
   std::lock_guard lock{mutex_};
   auto found = tickets_.extract(ticket);
   return found ? std::move(found.mapped()) : nullptr;

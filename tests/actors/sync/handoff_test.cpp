@@ -2,7 +2,7 @@
 #include "protocol/sync/sync_budget.hpp"
 #include "tests/actors/test_cluster.hpp"
 
-namespace crema::test::anti_entropy_test {
+namespace crema::test::handoff_test {
 namespace {
 
 /// A handoff among actors of the test: its replica, its root, and the handoff of a peer.
@@ -21,8 +21,8 @@ protected:
     auto env = make_env(cluster_, "n1", load_or_claim_ring(*store, cluster_).ring);
     env->wall_micros = [] { return uint64_t{1'700'000'000'000'000}; };
     env->log = std::make_shared<spdlog::logger>("n1", std::make_shared<spdlog::sinks::ostream_sink_mt>(log_));
-    handoff_ = spawn_anti_entropy(system_, env, {caf::actor_cast<caf::actor>(replica_)},
-                                  caf::actor_cast<caf::actor>(root_), {});
+    handoff_ =
+        spawn_handoff(system_, env, {caf::actor_cast<caf::actor>(replica_)}, caf::actor_cast<caf::actor>(root_), {});
     sched().run();
   }
   ~Handoff() override {
@@ -473,11 +473,11 @@ TEST(HandoffMemory, KnowsMembersByIdNotByName) {
   protocol::ring ring;
   ring.members = {{node_id{0}, "n1", "h1", "", 1}, {node_id{3}, "n2", "h2", "", 1}, {node_id{4}, "n4", "h4", "", 1}};
   ring.removed = {{node_id{1}, "n2", 12}};
-  auto memory = load_anti_entropy_memory(*store, ring);
+  auto memory = load_handoff_memory(*store, ring);
   EXPECT_EQ(memory.error, "");
   EXPECT_EQ(memory.directories.first, (std::map<node_id, uint64_t>{{node_id{0}, 11}, {node_id{4}, 14}}))
       << "n2 is another one than that which was met";
 }
 
 } // namespace
-} // namespace crema::test::anti_entropy_test
+} // namespace crema::test::handoff_test

@@ -1,0 +1,55 @@
+#include "actors/replica/partition_rules.hpp"
+#include "actors/replica/shard_parts.hpp"
+
+#include <utility>
+
+namespace crema {
+
+const node_env& shard_context::env() const { return *parts_.env; }
+const protocol::ring& shard_context::ring() const { return parts_.vnodes.ring(); }
+replica_id shard_context::self() const { return parts_.vnodes.self(); }
+protocol::hybrid_clock& shard_context::clock() const { return parts_.clock.hybrid(); }
+protocol::applied_times& shard_context::times() const { return parts_.clock.applied(); }
+bool shard_context::keeps_time() const { return parts_.clock.keeps_time(); }
+void shard_context::reserve_time(timestamp time) const { parts_.clock.reserve_time(time); }
+
+storage::write_batch& shard_context::batch() const { return parts_.commit.batch(); }
+storage::cached_store& shard_context::objects() const { return parts_.commit.objects(); }
+void shard_context::write_now(const answer_fn& answer) const { parts_.commit.write_now(answer); }
+void shard_context::note_dots(held_vnode& at, uint64_t count) const { parts_.vnodes.note_dots(at, count); }
+
+std::vector<write_answer>& shard_context::writes() const { return parts_.commit.writes(); }
+
+void shard_context::read(size_t source, replica_op& op, held_vnode& at, const answer_fn& answer) const {
+  std::optional<protocol::dot_clock> seen;
+  if (op.has_context && !(seen = protocol::dot_clock::decode(op.context)))
+    return refuse(source, op, errc::invalid_context, "the context does not decode", answer);
+  parts_.reads.add(
+      {source, op.request, &at, std::move(op.key), op.what, std::move(seen), std::move(op.past), op.by_clock});
+}
+
+bool shard_context::take_fresh_read() const { return parts_.reads.take_fresh_read(); }
+
+bool shard_context::on_lane() const { return parts_.on_lane; }
+void shard_context::defer(size_t source, replica_op op) const { parts_.deferred.emplace_back(source, std::move(op)); }
+
+bool shard_context::has_partition(partition_id partition) const { return parts_.vnodes.has_partition(partition); }
+storage::store& shard_context::store() const { return parts_.commit.store(); }
+void shard_context::send(node_id to, vnode_id vnode, const protocol::strong::log_message& m) const {
+  parts_.outgoing.push_back({to, vnode.partition, is_routine(m), protocol::strong::encode_as_batch(vnode, m)});
+}
+void shard_context::fail(const std::string& error) const { parts_.commit.fail(error); }
+
+void shard_context::refuse(size_t source, const replica_op& op, errc why, std::string text,
+                           const answer_fn& answer) const {
+  ++parts_.refused;
+  replica_answer a;
+  a.request = op.request;
+  a.status = why;
+  a.not_run = op.what == replica_op::kind::run;
+  a.time = parts_.clock.latest() + 1;
+  a.data = std::move(text);
+  answer(source, std::move(a));
+}
+
+} // namespace crema
