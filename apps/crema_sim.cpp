@@ -1,7 +1,7 @@
 // crema-sim, the program behind `crema sim`.
 #include "apps/commands.hpp"
-#include "apps/simulation/faults.hpp"
-#include "apps/simulation/history.hpp"
+#include "apps/simulation/checkers/history.hpp"
+#include "apps/simulation/faults/faults.hpp"
 #include "apps/simulation/many.hpp"
 #include "base/text.hpp"
 #include "protocol/planted.hpp"

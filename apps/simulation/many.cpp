@@ -1,6 +1,6 @@
 #include "apps/simulation/many.hpp"
 
-#include "apps/simulation/history.hpp"
+#include "apps/simulation/checkers/history.hpp"
 
 #include <fmt/format.h>
 

@@ -1,7 +1,7 @@
 #include "apps/simulation/run_settings.hpp"
 
-#include "apps/simulation/faults.hpp"
-#include "apps/simulation/random.hpp"
+#include "apps/simulation/faults/faults.hpp"
+#include "apps/simulation/world/random.hpp"
 
 #include <fmt/format.h>
 

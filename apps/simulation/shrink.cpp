@@ -1,6 +1,6 @@
 #include "apps/simulation/simulation.hpp"
 
-#include "apps/simulation/faults.hpp"
+#include "apps/simulation/faults/faults.hpp"
 
 #include <algorithm>
 

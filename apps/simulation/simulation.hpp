@@ -1,7 +1,7 @@
 // One simulated run from its options to its verdict, and many of them.
 #pragma once
 
-#include "apps/simulation/world.hpp"
+#include "apps/simulation/world/world.hpp"
 
 #include <chrono>
 #include <cstdint>

@@ -55,7 +55,7 @@ MODE_WORDS = {f"protocol/modes/strong/{name}.hpp"
 MODE_WORDS |= {f"protocol/modes/causal/{name}.hpp" for name in ("listed_keys", "session")}
 BUILDS_ON = {"causal": "eventual"}
 MODES_KNOWN_TO = {"actors/modes/factory.cpp", "protocol/ring/bucket.hpp", "protocol/ring/bucket.cpp"}
-MODES_KNOWN_TO |= {"apps/simulation/stored_pages.cpp"}  # It checks what strong replicas have stored.
+MODES_KNOWN_TO |= {"apps/simulation/checkers/stored_pages.cpp"}  # It checks what strong replicas have stored.
 
 IMPURE_CODE = re.compile(
     r"\b(?:system_clock|steady_clock|high_resolution_clock|utc_clock)\b"

@@ -1,7 +1,7 @@
 // The checkers of collections, queues and pages, and what they have found.
-#include "apps/simulation/collection_history.hpp"
-#include "apps/simulation/queue_ledger.hpp"
-#include "apps/simulation/stored_pages.hpp"
+#include "apps/simulation/checkers/collection_history.hpp"
+#include "apps/simulation/checkers/queue_ledger.hpp"
+#include "apps/simulation/checkers/stored_pages.hpp"
 #include "protocol/data/page.hpp"
 #include "protocol/modes/strong/wait_orders.hpp"
 #include "storage/keys.hpp"

@@ -1,7 +1,7 @@
 // Histories written by hand, to show the checkers something wrong (or right) without running anything.
 #pragma once
 
-#include "apps/simulation/checkers.hpp"
+#include "apps/simulation/checkers/checkers.hpp"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "apps/simulation/one_order.hpp"
+#include "apps/simulation/checkers/one_order.hpp"
 
 #include <gtest/gtest.h>
 

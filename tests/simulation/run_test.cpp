@@ -1,5 +1,5 @@
-#include "apps/simulation/calm.hpp"
-#include "apps/simulation/faults.hpp"
+#include "apps/simulation/checkers/calm.hpp"
+#include "apps/simulation/faults/faults.hpp"
 #include "apps/simulation/many.hpp"
 
 #include <gtest/gtest.h>

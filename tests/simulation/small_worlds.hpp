@@ -1,7 +1,7 @@
 // A few simulated nodes with one bucket, for tests that make their faults by hand.
 #pragma once
 
-#include "apps/simulation/world.hpp"
+#include "apps/simulation/world/world.hpp"
 #include "commands/table.hpp"
 #include "protocol/modes/strong/request.hpp"
 

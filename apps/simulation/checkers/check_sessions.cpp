@@ -1,0 +1,204 @@
+// Buckets with sessions: nobody goes back in time, whichever nodes he asks (docs/internals/causal.md). What a client
+// has seen follows from the operations alone: the versions that it read and wrote, and what their writers had seen.
+#include "apps/simulation/checkers/checkers.hpp"
+
+#include <fmt/format.h>
+
+#include <boost/dynamic_bitset.hpp>
+
+#include <algorithm>
+#include <utility>
+
+namespace crema::simulation {
+
+namespace {
+
+/// Writes, by number: those of one key follow each other, in the order of key_model::writes.
+using write_set = boost::dynamic_bitset<uint64_t>;
+
+class session_check {
+public:
+  session_check(const evidence& e, const model& m, std::set<std::pair<vnode_id, dot>> lost, findings& out)
+      : e_(e), m_(m), lost_(std::move(lost)), out_(out), at_begin_(e.operations.operations().size()) {
+    for (const auto& [key, k] : m.keys()) {
+      if (!e.bucket(k.bucket).has_sessions())
+        continue;
+      first_[&k] = writes_;
+      writes_ += k.writes.size();
+      for (const auto& a : k.acknowledged)
+        if (a.write == a.newest_write)
+          becomes_[a.operation] = a.write;
+    }
+  }
+
+  void run() {
+    struct event {
+      uint64_t order;
+      size_t operation;
+      bool begins;
+    };
+    std::vector<event> events;
+    const auto& all = e_.operations.operations();
+    for (size_t i = 0; i < all.size(); ++i) {
+      if (!e_.bucket(all[i].request.bucket).has_sessions())
+        continue;
+      events.push_back({all[i].begin_order, i, true});
+      if (all[i].end_order != 0 && all[i].result == outcome::ok)
+        events.push_back({all[i].end_order, i, false});
+    }
+    std::sort(events.begin(), events.end(), [](const event& a, const event& b) { return a.order < b.order; });
+    for (const auto& x : events)
+      x.begins ? begin(x.operation) : end(x.operation);
+  }
+
+private:
+  const key_model* key_of(const operation& op) const {
+    auto found = m_.keys().find({op.request.bucket, op.request.key});
+    return found != m_.keys().end() ? &found->second : nullptr;
+  }
+
+  void begin(size_t i) {
+    const auto& op = e_.operations[i];
+    if (!op.in_session)
+      return;
+    auto& known = at_begin_[i] = clients_.try_emplace(op.client, write_set{writes_}).first->second.seen;
+    if (op.request.seen.follows) { // The operation before it is the previous write of its pipeline.
+      const auto& before = e_.operations[i - 1];
+      known = at_begin_[i - 1];
+      if (before.result == outcome::ok && key_of(before) != nullptr)
+        learn(*key_of(before), versions(*key_of(before), before, i - 1), known);
+    }
+    const auto* k = key_of(op);
+    auto own = becomes_.find(i);
+    if (op.is_read() || k == nullptr || own == becomes_.end() || e_.bucket(k->bucket).conflict != conflict_rule::lww)
+      return;
+    const auto& mine = k->writes[own->second];
+    for (size_t w = 0; w < k->writes.size(); ++w)
+      if (known[first_.at(k) + w] && mine.is_older(k->writes[w]))
+        out_.push_back(
+            {"later writes win in a session",
+             fmt::format("{}. It had seen {}, which wins", describe(op, e_.cluster), name_of(k->writes[w], e_)),
+             op.completed});
+  }
+
+  void end(size_t i) {
+    const auto& op = e_.operations[i];
+    const auto* k = key_of(op);
+    if (k == nullptr || !op.in_session)
+      return;
+    auto shown = versions(*k, op, i);
+    if (op.is_read())
+      check(*k, op, i, shown);
+    auto& c = clients_.at(op.client);
+    learn(*k, shown, c.seen);
+    c.answered.push_back(i);
+  }
+
+  void learn(const key_model& k, const std::set<size_t>& shown, write_set& seen) const {
+    for (auto w : shown) {
+      seen.set(first_.at(&k) + w);
+      auto by = writer(k, w);
+      if (by != history::none && !at_begin_[by].empty())
+        seen |= at_begin_[by];
+    }
+  }
+
+  /// The first operation of the client after which it had seen the write.
+  const operation& told_by(size_t client, size_t write) const {
+    const auto& answered = clients_.at(client).answered;
+    return e_.operations[*std::find_if(answered.begin(), answered.end(), [&](size_t i) {
+      const auto& op = e_.operations[i];
+      write_set learned{writes_};
+      learn(*key_of(op), versions(*key_of(op), op, i), learned);
+      return learned.test(write);
+    })];
+  }
+
+  size_t writer(const key_model& k, size_t w) const {
+    if (k.writes[w].operation != history::none)
+      return k.writes[w].operation;
+    auto a = std::find_if(k.acknowledged.begin(), k.acknowledged.end(),
+                          [w](const auto& x) { return x.write == w && x.newest_write == w; });
+    return a != k.acknowledged.end() ? a->operation : history::none;
+  }
+
+  /// What the client saw, or wrote.
+  std::set<size_t> versions(const key_model& k, const operation& op, size_t i) const {
+    std::set<size_t> result;
+    auto lww = e_.bucket(k.bucket).conflict == conflict_rule::lww;
+    if (auto own = becomes_.find(i); lww && !op.is_read()) {
+      if (own != becomes_.end())
+        result.insert(own->second);
+      return result;
+    }
+    for (size_t w = 0; w < k.writes.size(); ++w) {
+      const auto& x = k.writes[w]; // Two nodes may give one time.
+      auto same = x.time == op.latest &&
+                  (op.values.empty() ? x.remove || x.expires_at != 0 : !x.remove && x.value == op.values.front().value);
+      if (lww ? same : op.context.contains(x.id))
+        result.insert(w);
+    }
+    return result;
+  }
+
+  bool is_lost(const write_record& w) const { return w.closed || lost_.count({w.vnode, w.id}) > 0; }
+
+  /// Most owners have crashed before it was on their disks: they go on without it until they meet one that has kept it.
+  bool is_forgotten(const key_model& k, size_t w, const operation& read) const {
+    auto by = writer(k, w);
+    return by != history::none && !read.must_succeed &&
+           may_have_lost(e_, k, e_.operations[by], read.completed).tails > e_.bucket(k.bucket).n / 2;
+  }
+
+  /// A session drops a write that loses to another one that it has seen, and so depends on that one alone.
+  bool lost_to_one_that_is_gone(const key_model& k, const write_record& x, size_t read) const {
+    for (size_t w = 0; w < k.writes.size(); ++w)
+      if (at_begin_[read][first_.at(&k) + w] && x.is_older(k.writes[w]) &&
+          (is_lost(k.writes[w]) || is_forgotten(k, w, e_.operations[read])))
+        return true;
+    return false;
+  }
+
+  void check(const key_model& k, const operation& op, size_t i, const std::set<size_t>& shown) {
+    auto lww = e_.bucket(k.bucket).conflict == conflict_rule::lww;
+    auto first = first_.at(&k);
+    for (size_t w = 0; w < k.writes.size(); ++w) {
+      if (!at_begin_[i][first + w])
+        continue;
+      const auto& x = k.writes[w];
+      auto there = lww ? std::any_of(shown.begin(), shown.end(), [&](size_t s) { return !k.writes[s].is_older(x); })
+                       : op.context.contains(x.id);
+      if (there || is_lost(x) || (lww && op.values.empty() && may_leave_nothing(k, x, op.completed)) ||
+          is_forgotten(k, w, op) || (lww && lost_to_one_that_is_gone(k, x, i)))
+        continue;
+      out_.push_back({"sessions never go back in time",
+                      fmt::format("{}. It had seen {}, or what came after that, when {}", describe(op, e_.cluster),
+                                  name_of(x, e_), describe(told_by(op.client, first + w), e_.cluster)),
+                      op.completed});
+    }
+  }
+
+  struct client {
+    explicit client(write_set s) : seen(std::move(s)) {}
+    write_set seen;
+    std::vector<size_t> answered; // Its operations.
+  };
+
+  const evidence& e_;
+  const model& m_;
+  std::set<std::pair<vnode_id, dot>> lost_;
+  findings& out_;
+  size_t writes_ = 0;
+  std::map<const key_model*, size_t> first_; // The number of the key's first write.
+  std::map<size_t, size_t> becomes_;         // Acknowledged operation -> its place among the key's writes.
+  std::map<size_t, client> clients_;
+  std::vector<write_set> at_begin_; // By operation: what its client had seen. Empty: it was not told.
+};
+
+} // namespace
+
+void check_sessions(const evidence& e, const model& m, const std::set<std::pair<vnode_id, dot>>& lost, findings& out) {
+  session_check{e, m, lost, out}.run();
+}
+
+} // namespace crema::simulation

@@ -1,0 +1,92 @@
+#include "apps/simulation/checkers/stored_pages.hpp"
+
+#include "commands/collections/head.hpp"
+#include "protocol/modes/strong/page_audit.hpp"
+#include "protocol/modes/strong/records.hpp"
+#include "storage/keys.hpp"
+
+#include <fmt/format.h>
+
+namespace crema::simulation {
+
+namespace {
+
+using replica_records = std::map<std::string, std::string>;
+
+std::string chunks_below(const storage::store& store, vnode_id place, const std::string& tree_id, std::string_view node,
+                         int height) {
+  std::string bytes;
+  for (const auto& cell : commands::cells_of(node)) {
+    if (height == 0) {
+      bytes += cell.value;
+      continue;
+    }
+    auto record = store.get(place, commands::page_name(tree_id, cell.child().page)).object.value_or("");
+    if (auto page = protocol::decode_page(record))
+      bytes += chunks_below(store, place, tree_id, page->body, height - 1);
+  }
+  return bytes;
+}
+
+replica_records pages_in(const storage::store& store, vnode_id vnode) {
+  replica_records found;
+  auto add = [&found](std::string_view name, std::string_view record) {
+    return found.emplace(protocol::strong::full_page_name(name), record).second;
+  };
+  store.scan(storage::place_of_pages(vnode), {}, add).ok();
+  return found;
+}
+
+replica_records keys_and_pages_in(const storage::store& store, vnode_id vnode) {
+  auto found = pages_in(store, vnode);
+  auto add = [&found](std::string_view key, std::string_view record) { return found.emplace(key, record).second; };
+  store.scan(vnode, {}, add).ok();
+  return found;
+}
+
+std::optional<violation> find_fault_of_replica(const world& w, size_t node, vnode_id vnode) {
+  const auto& ring = w.newest_ring();
+  const auto& name = w.cluster().nodes[node].name;
+  auto broken = [&](const char* rule, const std::string& what) {
+    const auto& bucket = find_bucket(w.cluster(), vnode.bucket)->name;
+    return violation{rule, fmt::format("{}, {} partition {}: {}", name, bucket, vnode.partition, what), w.now()};
+  };
+  auto roles = ring.roles.find(vnode);
+  if (roles == ring.roles.end() || roles->second.in_sync.count(ring.find(name)->id) == 0) {
+    if (auto left = pages_in(*w.store(node), vnode).size(); left > 0)
+      return broken("nothing left over", fmt::format("{} pages, although the node is not in sync", left));
+    return std::nullopt;
+  }
+  auto records = keys_and_pages_in(*w.store(node), vnode);
+  auto audit = protocol::strong::audit_pages(records);
+  if (!audit.fault.empty())
+    return broken("no page is leaked or shared", audit.fault);
+  if (audit.garbage_pages > 0)
+    return broken("nothing left over", fmt::format("{} pages of garbage", audit.garbage_pages));
+  if (records != keys_and_pages_in(*w.store(w.index_of(roles->second.primary)), vnode))
+    return broken("convergence", "the keys or pages differ from those of the primary");
+  return std::nullopt;
+}
+
+} // namespace
+
+std::string stored_string(const storage::store& store, vnode_id vnode, const std::string& key) {
+  auto record = store.get(vnode, key).object.value_or("");
+  auto x = protocol::decode_lww(record);
+  auto head = x && x->head_type ? commands::collection_head::decode(x->value) : std::nullopt;
+  if (!head)
+    return x ? std::string{x->value} : "";
+  const auto& root = head->roots[0];
+  return chunks_below(store, storage::place_of_pages(vnode), head->numbers.tree_id, root.node, root.height);
+}
+
+std::optional<violation> find_page_fault(const world& w) {
+  for (auto node : w.nodes_where([&w](size_t n) { return w.member(n); }))
+    for (const auto& b : w.cluster().buckets)
+      for (uint32_t p = 0; p < w.cluster().partitions && b.has_primaries(); ++p)
+        if (auto found = find_fault_of_replica(w, node, {b.id, static_cast<partition_id>(p)}))
+          return found;
+  return std::nullopt;
+}
+
+} // namespace crema::simulation

@@ -1,0 +1,16 @@
+// Looks at the pages of strong partitions on the nodes' disks.
+#pragma once
+
+#include "apps/simulation/world/world.hpp"
+
+namespace crema::simulation {
+
+/// The value of a string, whether it is paged or not. It is incomplete if the store lacks some of its pages.
+std::string stored_string(const storage::store& store, vnode_id vnode, const std::string& key);
+
+/// The first rule that the members' disks break, which must be none once the cluster has been calm for a while:
+///   * Every in-sync replica passes audit_pages(), has no garbage, and holds the same records as the primary.
+///   * No other member holds a page of the partition.
+std::optional<violation> find_page_fault(const world& w);
+
+} // namespace crema::simulation

@@ -1,0 +1,59 @@
+#include "apps/simulation/workloads/listings.hpp"
+
+#include <utility>
+
+namespace crema::simulation {
+
+void listings::start() {
+  w_.after(std::chrono::milliseconds{random_.between(500, 8000)}, [this] {
+    if (stopped_)
+      return;
+    const auto& buckets = w_.newest_ring().buckets;
+    const auto& bucket = buckets[random_.below(buckets.size())];
+    auto node = random_.below(w_.nodes());
+    if (!bucket.has_primaries() && w_.running(node)) {
+      key_query query;
+      query.bucket = bucket.id;
+      query.partition = static_cast<partition_id>(random_.below(w_.cluster().partitions));
+      query.keys_max = random_.one_in(2) ? 0 : 3;
+      ask(node, std::move(query), false);
+    }
+    start();
+  });
+}
+
+void listings::ask(size_t node, key_query query, bool must_succeed) {
+  listed_page page;
+  page.node = node;
+  page.asked = query;
+  page.must_succeed = must_succeed;
+  page.invoked = w_.now();
+  page.wall_invoked = w_.time_ms(node);
+  w_.list(node, std::move(query), [this, page](key_page told) mutable {
+    page.told = std::move(told);
+    page.completed = w_.now();
+    page.wall_completed = w_.time_ms(page.node);
+    auto next = page.asked;
+    next.after = page.told.until;
+    auto goes_on = page.told.status == errc::ok && !page.told.end;
+    pages_.push_back(std::move(page));
+    if (goes_on)
+      ask(pages_.back().node, std::move(next), pages_.back().must_succeed);
+  });
+}
+
+void listings::list_everything(const std::vector<size_t>& nodes) {
+  for (const auto& bucket : w_.newest_ring().buckets) {
+    if (bucket.has_primaries())
+      continue;
+    auto node = nodes[random_.below(nodes.size())];
+    for (uint32_t p = 0; p < w_.cluster().partitions; ++p) {
+      key_query query;
+      query.bucket = bucket.id;
+      query.partition = static_cast<partition_id>(p);
+      ask(node, std::move(query), true);
+    }
+  }
+}
+
+} // namespace crema::simulation

@@ -1,0 +1,66 @@
+#include "apps/simulation/workloads/strong_calls.hpp"
+
+#include <algorithm>
+
+namespace crema::simulation {
+
+namespace {
+
+result<std::vector<commands::reply>> replies_in(const client_reply& told) {
+  if (told.status != errc::ok)
+    return fail(told.status, told.error);
+  auto decoded = told.values.empty() ? std::nullopt : protocol::strong::decode_reply(told.values.front().value);
+  if (!decoded || decoded->what != commands::reply::kind::array)
+    return fail(decoded ? decoded->text : "the reply does not decode");
+  return std::move(decoded->items);
+}
+
+/// True if every copy of the request was answered with a refusal before it ran.
+bool was_always_refused(const explanation& x) {
+  auto is_refusal = [](const explanation::fields& exchange) {
+    auto why = std::find_if(exchange.begin(), exchange.end(), [](const auto& field) { return field.first == "why"; });
+    return why != exchange.end() && why->second.find("has run") == std::string::npos;
+  };
+  return std::all_of(x.exchanges.begin(), x.exchanges.end(), is_refusal);
+}
+
+} // namespace
+
+std::vector<bucket_id> strong_buckets(const world& w) {
+  std::vector<bucket_id> ids;
+  for (const auto& b : w.rings().front().ring->buckets)
+    if (b.has_primaries())
+      ids.push_back(b.id);
+  return ids;
+}
+
+size_t any_running_node(const world& w, random_stream& random) {
+  auto running = w.nodes_where([&w](size_t n) { return w.running(n); });
+  return running.empty() ? 0 : running[random.below(running.size())];
+}
+
+void run_transaction(world& w, size_t node, bucket_id bucket, const std::string& key,
+                     std::vector<commands::arguments> all,
+                     const std::function<void(const result<std::vector<commands::reply>>&)>& done) {
+  protocol::strong::request what{std::move(all), true, {}};
+  client_request r;
+  r.what = client_request::kind::run;
+  r.bucket = bucket;
+  r.key = key;
+  r.value = protocol::strong::encode(what);
+  r.read_only = protocol::strong::read_only(what);
+  auto end = [&w, done](const result<std::vector<commands::reply>>& told) {
+    w.after({}, [done, told] { done(told); });
+  };
+  r.explain = true;
+  auto answered = [&w, end, key](const client_reply& told) {
+    if (told.error.find("outcome unknown") != std::string::npos && told.explained &&
+        was_always_refused(*told.explained))
+      w.report({"refusals are certain", "a write of " + key + " never ran, and is told: " + told.error, w.now()});
+    end(replies_in(told));
+  };
+  if (!w.submit(node, std::move(r), answered, [end] { end(fail("the connection was lost")); }))
+    end(fail("the node does not run"));
+}
+
+} // namespace crema::simulation

@@ -1,0 +1,22 @@
+// Sends requests to strong buckets as the gateway does.
+#pragma once
+
+#include "apps/simulation/world/world.hpp"
+#include "base/result.hpp"
+#include "protocol/modes/strong/request.hpp"
+
+namespace crema::simulation {
+
+/// The strong buckets that the world begins with. No fault drops them.
+std::vector<bucket_id> strong_buckets(const world& w);
+
+/// A node that runs, or the first node if none does.
+size_t any_running_node(const world& w, random_stream& random);
+
+/// Runs the commands as one transaction on the partition of `key`. `done` is called exactly once, and never from within
+/// an actor. It gets one reply for each command, or a failure if the outcome is unknown.
+void run_transaction(world& w, size_t node, bucket_id bucket, const std::string& key,
+                     std::vector<commands::arguments> all,
+                     const std::function<void(const result<std::vector<commands::reply>>&)>& done);
+
+} // namespace crema::simulation

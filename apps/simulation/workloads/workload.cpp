@@ -1,0 +1,472 @@
+#include "apps/simulation/workloads/workload.hpp"
+
+#include "apps/simulation/workloads/client_connection.hpp"
+#include "protocol/modes/strong/request.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <deque>
+#include <map>
+#include <utility>
+
+namespace crema::simulation {
+
+using protocol::dot_clock;
+using protocol::quorum_level;
+using std::chrono::milliseconds;
+using kind = client_request::kind;
+
+namespace {
+
+constexpr size_t set_elements_max = 60;
+
+struct key_ref {
+  bucket_id bucket;
+  std::string key;
+  friend bool operator<(const key_ref& a, const key_ref& b) {
+    return std::tie(a.bucket, a.key) < std::tie(b.bucket, b.key);
+  }
+};
+
+} // namespace
+
+struct workload::impl {
+  struct client {
+    client(world& w, history& h, size_t number, random_stream r, const options& opts)
+        : index(number), random(r), connection(w, h, number, random, opts.acknowledged) {}
+
+    size_t index;
+    random_stream random;
+    client_connection connection;
+    uint64_t writes = 0;
+    uint64_t burst_left = 0;
+    std::map<key_ref, dot_clock> contexts; // The last one seen of a key; may be stale by the time it is used.
+  };
+  using next_fn = client_connection::next_fn;
+  using asking = client_connection::asking;
+
+  impl(world& world, history& history, random_stream random, options o) : w(world), h(history), opts(std::move(o)) {
+    for (size_t i = 0; i < opts.clients; ++i)
+      clients.emplace_back(w, h, i, random.split(), opts);
+  }
+
+  // -- Requests ----------------------------------------------------------------------------------------------------
+
+  quorum_level level(client& c) const {
+    switch (c.random.below(12)) {
+    case 0:
+      return {quorum_level::kind::one, 0};
+    case 1:
+      return {quorum_level::kind::quorum, 0};
+    case 2:
+      return {quorum_level::kind::all, 0};
+    case 3:
+      return {quorum_level::kind::number, static_cast<uint32_t>(c.random.between(1, 3))};
+    default:
+      return {};
+    }
+  }
+
+  client_request request(client& c, kind what, const key_ref& where) const {
+    client_request r;
+    r.what = what;
+    r.bucket = where.bucket;
+    r.key = where.key;
+    r.read = level(c);
+    r.write = level(c);
+    if (what == kind::get && c.random.one_in(4))
+      r.repair = protocol::read_repair::foreground;
+    if (c.random.one_in(4)) {
+      r.read_owners = level(c);
+      r.write_owners = level(c);
+    }
+    return r;
+  }
+
+  std::string fresh_value(client& c) const { return fmt::format("c{}-{}", c.index, ++c.writes); }
+
+  /// Submits `r` on the client's connection. `next` is called exactly once: with the reply, or with null.
+  void send(client& c, client_request r, next_fn next, bool must_succeed = false) {
+    std::vector<asking> one;
+    one.push_back({std::move(r), std::move(next)});
+    send_together(c, std::move(one), must_succeed);
+  }
+
+  /// Submits all of them at once, as a pipeline does.
+  void send_together(client& c, std::vector<asking> together, bool must_succeed = false) {
+    for (const auto& a : together)
+      used.insert({a.request.bucket, a.request.key});
+    c.connection.send(std::move(together), must_succeed);
+  }
+
+  // -- What clients do ---------------------------------------------------------------------------------------------
+
+  void loop(client& c) {
+    if (stopped || (opts.operations_max != 0 && h.operations().size() >= opts.operations_max))
+      return;
+    uint64_t think = 0;
+    if (c.burst_left > 0) {
+      --c.burst_left;
+      think = c.random.between(0, 30'000); // Microseconds: often several clients at a key.
+    } else {
+      c.burst_left = c.random.between(1, 20);
+      think = c.random.between(200'000, 30'000'000);
+    }
+    w.after(std::chrono::microseconds{think}, [this, &c] {
+      if (stopped)
+        return;
+      if (c.random.one_in(30))
+        c.connection.move();
+      act(c);
+    });
+  }
+
+  /// Clients hear of a new bucket as soon as there is one, and not always that one was dropped.
+  const protocol::bucket* some_bucket(client& c) const {
+    const auto& all = w.cluster().buckets;
+    const auto& present = w.newest_ring().buckets;
+    const auto& from = all.size() > present.size() && c.random.one_in(20) ? all : present;
+    std::vector<const protocol::bucket*> eventual;
+    for (const auto& b : from)
+      if (!b.has_primaries())
+        eventual.push_back(&b);
+    return eventual.empty() ? nullptr : eventual[c.random.below(eventual.size())];
+  }
+
+  void act(client& c) {
+    const auto* found = some_bucket(c);
+    if (found == nullptr)
+      return loop(c);
+    const auto& b = *found;
+    auto lww = b.conflict == conflict_rule::lww;
+    if (c.random.one_in(12))
+      return pipeline(c, {b.id, c.random.one_in(2) ? "hot" : name("r", c.random.below(8))});
+    if (b.has_sessions() && c.random.one_in(4))
+      return chain(c, b.id);
+    auto dice = c.random.below(lww ? 6 : 9);
+    switch (dice) {
+    case 0:
+      return delete_and_create(c, {b.id, name("d", c.random.below(4))});
+    case 1:
+      return expiring(c, {b.id, name("e", c.random.below(4))});
+    case 2:
+      return several(c, b.id);
+    case 3:
+      return one_register(c, {b.id, "hot"}, lww);
+    case 4:
+    case 5:
+      return one_register(c, {b.id, name("r", c.random.below(8))}, lww);
+    case 6:
+      return plain(c, {b.id, name("p", c.random.below(4))});
+    default:
+      return grow_set(c, {b.id, set_key()}, 3);
+    }
+  }
+
+  void one_register(client& c, const key_ref& where, bool lww) {
+    lww ? lww_register(c, where) : with_context(c, where);
+  }
+
+  static std::string name(std::string_view prefix, uint64_t i) { return fmt::format("{}{}", prefix, i); }
+
+  /// A new set every minute, so that none grows without end.
+  std::string set_key() const {
+    return name("set", static_cast<uint64_t>(std::chrono::duration_cast<std::chrono::minutes>(w.now()).count()));
+  }
+
+  next_fn go_on(client& c) {
+    return [this, &c](const client_reply*) { loop(c); };
+  }
+
+  void lww_register(client& c, const key_ref& where) {
+    switch (c.random.below(10)) {
+    case 0:
+      return send(c, request(c, kind::remove, where), go_on(c));
+    case 1:
+    case 2:
+    case 3:
+    case 4:
+      return put(c, where, c.random.one_in(10), go_on(c));
+    case 5:
+      if (const auto* b = find_bucket(w.cluster(), where.bucket); b != nullptr && !b->has_sessions())
+        return expire(c, where);
+      [[fallthrough]];
+    default:
+      return send(c, request(c, kind::get, where), go_on(c));
+    }
+  }
+
+  /// PEXPIREAT, at a moment that no other asks for.
+  void expire(client& c, const key_ref& where) {
+    auto moment = w.time_ms(c.connection.node()) + c.random.between(200, 60'000);
+    while (!moments.insert(moment).second)
+      ++moment;
+    auto r = request(c, kind::amend, where);
+    r.expires_at = moment;
+    r.value = protocol::strong::encode({{{"pexpireat", where.key, std::to_string(moment)}}, false, {}});
+    send(c, std::move(r), go_on(c));
+  }
+
+  client_request put_request(client& c, const key_ref& where, bool read_first, uint64_t ttl_ms = 0) const {
+    auto r = request(c, kind::put, where);
+    r.value = fresh_value(c);
+    r.read_first = read_first;
+    r.ttl_ms = ttl_ms;
+    return r;
+  }
+  void put(client& c, const key_ref& where, bool read_first, next_fn next, uint64_t ttl_ms = 0) {
+    send(c, put_request(c, where, read_first, ttl_ms), std::move(next));
+  }
+
+  /// A register in a siblings bucket: read it, then write or remove with what was read; or with an older context, or
+  /// without any.
+  void with_context(client& c, const key_ref& where) {
+    auto write = [this, &c, where](const dot_clock* context) {
+      auto remove = context != nullptr && c.random.one_in(6);
+      auto r = request(c, remove ? kind::remove : kind::put, where);
+      if (!remove)
+        r.value = fresh_value(c);
+      if (context != nullptr)
+        r.context = *context;
+      send(c, std::move(r), [this, &c, where](const client_reply* reply) {
+        if (reply != nullptr && reply->status == errc::ok)
+          c.contexts[where] = reply->context;
+        loop(c);
+      });
+    };
+    auto known = c.contexts.find(where);
+    auto dice = c.random.below(12);
+    if (dice == 0)
+      return write(nullptr);
+    if (dice <= 3 && known != c.contexts.end()) {
+      auto context = known->second;
+      return write(&context);
+    }
+    send(c, request(c, kind::get, where), [this, &c, where, write, dice](const client_reply* reply) {
+      if (reply == nullptr || reply->status != errc::ok)
+        return retry(c);
+      c.contexts[where] = reply->context;
+      if (dice >= 9)
+        return loop(c); // A reader.
+      write(&reply->context);
+    });
+  }
+
+  void retry(client& c) {
+    w.after(milliseconds{c.random.between(1, 400)}, [this, &c] { loop(c); });
+  }
+
+  /// Reads all siblings and writes their union and one element more, with the context of the read: whatever happens
+  /// meanwhile, no acknowledged element may be missing in the end.
+  void grow_set(client& c, const key_ref& where, int tries) {
+    send(c, request(c, kind::get, where), [this, &c, where, tries](const client_reply* reply) {
+      if (reply == nullptr || reply->status != errc::ok)
+        return retry(c);
+      std::set<std::string> elements;
+      for (const auto& v : reply->values)
+        for (auto e : elements_of(v.value))
+          elements.insert(std::string{e});
+      if (elements.size() >= set_elements_max)
+        return loop(c);
+      auto r = request(c, kind::put, where);
+      r.value = fresh_value(c);
+      char separator = '|';
+      for (const auto& e : elements) {
+        r.value += separator + e;
+        separator = ',';
+      }
+      r.context = reply->context;
+      send(c, std::move(r), [this, &c, where, tries](const client_reply* written) {
+        if ((written == nullptr || written->status != errc::ok) && tries > 0 && !stopped)
+          return w.after(milliseconds{c.random.between(1, 400)},
+                         [this, &c, where, tries] { stopped ? loop(c) : grow_set(c, where, tries - 1); });
+        loop(c);
+      });
+    });
+  }
+
+  /// Plain SET and DEL of a siblings bucket: the coordinator reads first.
+  void plain(client& c, const key_ref& where) {
+    switch (c.random.below(5)) {
+    case 0: {
+      auto r = request(c, kind::remove, where);
+      r.read_first = true;
+      return send(c, std::move(r), go_on(c));
+    }
+    case 1:
+    case 2:
+      return put(c, where, true, go_on(c));
+    default:
+      return send(c, request(c, kind::get, where), go_on(c));
+    }
+  }
+
+  void delete_and_create(client& c, const key_ref& where) {
+    auto siblings = rule(where.bucket) == conflict_rule::siblings;
+    auto remove = [this, &c, where, siblings](const next_fn& next) {
+      auto r = request(c, kind::remove, where);
+      r.read_first = siblings || c.random.one_in(2);
+      send(c, std::move(r), next);
+    };
+    auto read = [this, &c, where](const client_reply*) { send(c, request(c, kind::get, where), go_on(c)); };
+    if (c.random.one_in(2))
+      return remove(read);
+    put(c, where, siblings,
+        [this, &c, remove, read](const client_reply*) { c.random.one_in(2) ? remove(read) : read(nullptr); });
+  }
+
+  void expiring(client& c, const key_ref& where) {
+    if (c.random.one_in(2))
+      return one_register(c, where, rule(where.bucket) == conflict_rule::lww);
+    put(c, where, rule(where.bucket) == conflict_rule::siblings, go_on(c), c.random.between(200, 20'000));
+  }
+
+  /// A command over several keys, as the gateway takes it apart.
+  void several(client& c, bucket_id bucket) {
+    auto count = c.random.between(2, 5);
+    auto left = std::make_shared<uint64_t>(count);
+    auto writes = c.random.one_in(2);
+    auto siblings = rule(bucket) == conflict_rule::siblings;
+    auto done = [this, &c, left](const client_reply*) {
+      if (--*left == 0)
+        loop(c);
+    };
+    auto first = c.random.below(8);
+    std::vector<asking> together;
+    for (uint64_t i = 0; i < count; ++i) {
+      key_ref where{bucket, name("m", (first + i) % 8)};
+      together.push_back({writes ? put_request(c, where, siblings) : request(c, kind::get, where), done});
+    }
+    send_together(c, std::move(together));
+  }
+
+  /// Pipelined writes of a session, or reads of the same keys from the last to the first.
+  void chain(client& c, bucket_id bucket) {
+    constexpr uint64_t keys = 5;
+    if (c.random.one_in(2))
+      return read_backwards(c, bucket, keys);
+    auto left = std::make_shared<uint64_t>(keys);
+    std::vector<asking> together;
+    for (uint64_t i = 0; i < keys; ++i) {
+      auto r = put_request(c, {bucket, name("c", i)}, rule(bucket) == conflict_rule::siblings || c.random.one_in(10));
+      if (!c.random.one_in(8))
+        r.write = r.write_owners = {};
+      r.seen.follows = i > 0;
+      together.push_back({std::move(r), [this, &c, left](const client_reply*) { --*left == 0 ? loop(c) : void(); }});
+    }
+    send_together(c, std::move(together));
+  }
+
+  void read_backwards(client& c, bucket_id bucket, uint64_t keys) {
+    if (keys == 0 || stopped)
+      return loop(c);
+    send(c, request(c, kind::get, {bucket, name("c", keys - 1)}),
+         [this, &c, bucket, keys](const client_reply*) { read_backwards(c, bucket, keys - 1); });
+  }
+
+  /// Requests for one key, sent together: a coordinator gets them in one message, and deals with them in one batch.
+  void pipeline(client& c, const key_ref& where) {
+    auto count = c.random.between(2, 8);
+    auto left = std::make_shared<uint64_t>(count);
+    auto done = [this, &c, where, left](const client_reply* reply) {
+      if (reply != nullptr && reply->status == errc::ok)
+        c.contexts[where] = reply->context;
+      if (--*left == 0)
+        loop(c);
+    };
+    auto siblings = rule(where.bucket) == conflict_rule::siblings;
+    auto known = c.contexts.find(where);
+    auto writes = !siblings || known != c.contexts.end();
+    std::vector<asking> together;
+    for (uint64_t i = 0; i < count; ++i) {
+      auto dice = c.random.below(6);
+      auto what = !writes || dice < 3 ? kind::get : dice == 3 ? kind::remove : kind::put;
+      auto r = request(c, what, where);
+      if (what == kind::put)
+        r.value = fresh_value(c);
+      if (what != kind::get && siblings)
+        r.context = known->second;
+      together.push_back({std::move(r), done});
+    }
+    send_together(c, std::move(together));
+  }
+
+  conflict_rule rule(bucket_id bucket) const {
+    const auto* b = find_bucket(w.cluster(), bucket);
+    return b != nullptr ? b->conflict : conflict_rule::lww;
+  }
+
+  world& w;
+  history& h;
+  options opts;
+  std::deque<client> clients; // Callbacks refer to them, so they must not move.
+  std::set<key_ref> used;
+  std::set<uint64_t> moments; // At which clients had values expire.
+  bool stopped = false;
+};
+
+workload::workload(world& w, history& h, random_stream random, options opts)
+    : impl_(std::make_unique<impl>(w, h, random, std::move(opts))) {}
+workload::~workload() = default;
+
+void workload::start() {
+  for (auto& c : impl_->clients)
+    impl_->loop(c);
+}
+
+void workload::stop() { impl_->stopped = true; }
+
+void workload::read_everything() {
+  auto& c = impl_->clients.front();
+  for (const auto& where : std::set<key_ref>{impl_->used}) {
+    if (impl_->w.newest_ring().find_bucket(where.bucket) == nullptr)
+      continue;
+    for (auto level : {quorum_level::kind::bucket_default, quorum_level::kind::all}) {
+      client_request r;
+      r.bucket = where.bucket;
+      r.key = where.key;
+      r.read.level = level;
+      c.connection.use(c.connection.some_node());
+      impl_->send(
+          c, std::move(r), [](const client_reply*) {}, true);
+    }
+  }
+}
+
+void workload::write_once_more(const std::string& prefix) {
+  write_through(impl_->w.nodes_where([this](size_t n) { return impl_->w.member(n); }), prefix);
+}
+
+void workload::write_through(const std::vector<size_t>& nodes, const std::string& prefix) {
+  auto& c = impl_->clients.front();
+  for (const auto& b : impl_->w.newest_ring().buckets) {
+    for (auto node : b.has_primaries() ? std::vector<size_t>{} : nodes) {
+      // Clocks far ahead may have left registers that nothing can go beyond before its time
+      // (docs/internals/eventual.md).
+      auto r = impl_->request(c, kind::put, {b.id, impl::name(prefix, node)});
+      r.value = impl_->fresh_value(c);
+      r.write = r.write_owners = {};
+      c.connection.use(node);
+      impl_->send(
+          c, std::move(r), [](const client_reply*) {}, true);
+    }
+  }
+}
+
+void workload::use_dropped() {
+  auto& c = impl_->clients.front();
+  for (const auto& b : impl_->w.cluster().buckets) {
+    if (impl_->w.newest_ring().find_bucket(b.id) != nullptr || b.has_primaries())
+      continue;
+    for (size_t node = 0; node < impl_->w.nodes(); ++node) {
+      if (!impl_->w.member(node))
+        continue;
+      c.connection.use(node);
+      impl_->send(c, impl_->request(c, kind::get, {b.id, "hot"}), [](const client_reply*) {});
+      impl_->send(c, impl_->put_request(c, {b.id, "hot"}, false), [](const client_reply*) {});
+    }
+  }
+}
+
+} // namespace crema::simulation
