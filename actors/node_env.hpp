@@ -12,6 +12,7 @@
 #include "config/cluster_config.hpp"
 #include "messages/client.hpp"
 #include "messages/client_exchange.hpp"
+#include "messages/long_scripts.hpp"
 #include "protocol/data/hybrid_clock.hpp"
 #include "protocol/link/failure_detector.hpp"
 #include "protocol/log_limits.hpp"
@@ -104,6 +105,7 @@ struct node_env {
   std::shared_ptr<sentinel_board> sentinel; ///< Null: the node has no Redis clients.
   std::shared_ptr<awaited_replies> awaited;
   std::shared_ptr<condition_board> condition;
+  std::shared_ptr<long_scripts> scripts = std::make_shared<long_scripts>();
   std::shared_ptr<disk_levels> disks = std::make_shared<disk_levels>();
   /// sync_planner::founding(), from the moment it is known.
   std::shared_ptr<std::atomic<uint64_t>> founding = std::make_shared<std::atomic<uint64_t>>(0);
