@@ -216,7 +216,7 @@ std::vector<geo_match> find_in_area(sorted_set& zset, const geo_query& query) {
     });
   }
   if (query.descending || (query.count > 0 && !query.takes_any))
-    sort_reporting(zset.keys().pages(), matches, [&query](const auto& a, const auto& b) {
+    metered_sort(zset.keys().meter(), matches, [&query](const auto& a, const auto& b) {
       return query.descending == true ? a.distance > b.distance : a.distance < b.distance;
     });
   matches.resize(std::min(matches.size(), wanted));

@@ -99,6 +99,8 @@ public:
 
   uint64_t now_ms() const { return now_ms_; }
   const keyspace_options& options() const { return options_; }
+  /// As page_source::meter.
+  work_meter& meter() { return stored_.meter(); }
   uint64_t random_below(uint64_t bound);
 
   /// Null: there is no such key, or it has expired. Valid until the key is changed, or two others are asked for.

@@ -145,7 +145,7 @@ result<std::vector<std::string>> combined_members(set_operation what, const argu
     return true;
   }));
   if (what == set_operation::union_of) {
-    sort_reporting(keys.pages(), members);
+    metered_sort(keys.meter(), members);
     members.erase(std::unique(members.begin(), members.end()), members.end());
   }
   return members;

@@ -115,8 +115,8 @@ result<void> sort_elements(std::vector<sorted_element>& elements, const sort_opt
   auto is_less = [by_weight_only](const sorted_element& a, const sorted_element& b) {
     return by_weight_only ? a.weight < b.weight : std::tie(a.score, a.element) < std::tie(b.score, b.element);
   };
-  sort_reporting(keys.pages(), elements,
-                 [&](const auto& a, const auto& b) { return options.descending ? is_less(b, a) : is_less(a, b); });
+  metered_sort(keys.meter(), elements,
+               [&](const auto& a, const auto& b) { return options.descending ? is_less(b, a) : is_less(a, b); });
   return {};
 }
 

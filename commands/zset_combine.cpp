@@ -55,7 +55,7 @@ public:
       return reply::integer(count_);
     if (output_ == zset_output::stored)
       return sorted_set::store(keys, args[1], std::move(result_), to_lower(args[0]));
-    sort_reporting(keys.pages(), result_);
+    metered_sort(keys.meter(), result_);
     reply_items items;
     for (const auto& x : result_) {
       items.add(x.member);

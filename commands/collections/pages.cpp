@@ -32,7 +32,7 @@ std::string page_overlay::read_page(const std::string& name) {
     return below_.read_page(name);
   if (found->second.what == page_change::kind::erased)
     abort_as_damaged();
-  note_work();
+  meter().charge_items();
   return found->second.bytes;
 }
 

@@ -1,6 +1,8 @@
 // The pages of large collections. Like keys, they are changed in an overlay that is applied as a whole or not at all.
 #pragma once
 
+#include "base/work_meter.hpp"
+
 #include <algorithm>
 #include <cstdint>
 #include <map>
@@ -27,18 +29,18 @@ public:
   virtual std::string read_page(const std::string& name);
   /// Returns an id that no tree of the partition has ever had.
   virtual std::string new_tree_id();
-  /// Called for about every microsecond of work that reads no stored page. Like read_page(), it may pause the request
-  /// or throw, so that a long command does not stall others.
-  virtual void note_work() {}
+  /// The meter of the running request. Every charge may pause the request or throw. By default it only counts.
+  virtual work_meter& meter() { return counter_; }
+
+private:
+  work_meter counter_;
 };
 
-/// A stable sort that reports its work.
+/// A stable sort that charges its comparisons.
 template <class Item, class Less = std::less<>>
-void sort_reporting(page_source& pages, std::vector<Item>& items, const Less& less = {}) {
-  size_t comparisons = 0;
+void metered_sort(work_meter& meter, std::vector<Item>& items, const Less& less = {}) {
   std::stable_sort(items.begin(), items.end(), [&](const Item& a, const Item& b) {
-    if (++comparisons % 32 == 0)
-      pages.note_work();
+    meter.charge(40);
     return less(a, b);
   });
 }
@@ -65,7 +67,7 @@ public:
 
   std::string read_page(const std::string& name) override;
   std::string new_tree_id() override { return below_.new_tree_id(); }
-  void note_work() override { below_.note_work(); }
+  work_meter& meter() override { return below_.meter(); }
 
   void change(std::string name, page_change x);
   void discard(garbage x) { garbage_.push_back(std::move(x)); }

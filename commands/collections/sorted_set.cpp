@@ -55,12 +55,12 @@ result<sorted_set> sorted_set::open(keyspace& keys, const std::string& key) {
 reply sorted_set::store(keyspace& keys, const std::string& key, std::vector<scored_member> members,
                         std::string_view event) {
   collection stored{keys, key, value_type::zset};
-  sort_reporting(keys.pages(), members);
+  metered_sort(keys.meter(), members);
   for (auto& x : members) {
     put_in_index(stored.index(), x.member, x.score);
     x.member = member_key(x.member);
   }
-  sort_reporting(keys.pages(), members, [](const auto& a, const auto& b) { return a.member < b.member; });
+  metered_sort(keys.meter(), members, [](const auto& a, const auto& b) { return a.member < b.member; });
   for (const auto& x : members)
     stored.elements().put(x.member, stored_score(x.score));
   stored.save(event);

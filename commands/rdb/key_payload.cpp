@@ -121,9 +121,8 @@ private:
   /// A payload of 1 MB can expand to 40 million elements, which would occupy the primary for minutes.
   result<void> check(std::string_view element) {
     constexpr uint64_t elements_max = 4'000'000;
-    if (++count_ % 16 == 0)
-      keys_.pages().note_work();
-    if (count_ > elements_max)
+    keys_.meter().charge_items();
+    if (++count_ > elements_max)
       return fail("TOOBIG the payload has more than " + std::to_string(elements_max) +
                   " elements: copy the key with `crema import`, or with `crema dump` and `crema load`");
     if (element.size() > value_bytes_max)

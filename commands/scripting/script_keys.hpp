@@ -43,7 +43,7 @@ private:
   std::optional<commands::entry> read(const std::string& key) override;
   std::optional<commands::key_names> names(uint64_t /*now_ms*/) override { return all_.names(); }
   std::string read_page(const std::string& name) override { return all_.pages().read_page(name); }
-  void note_work() override { all_.pages().note_work(); }
+  work_meter& meter() override { return all_.meter(); }
   std::string new_tree_id() override { return all_.pages().new_tree_id(); }
   bool may_have_pages(const std::string& key) override { return all_.may_have_pages(key); }
   result<void> check_permission(const commands::data_command& command, const commands::arguments& args);

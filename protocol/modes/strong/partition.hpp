@@ -238,7 +238,6 @@ private:
   std::optional<entry> read(const std::string& key) override;
   std::optional<key_names> names(uint64_t now_ms) override;
   std::string read_page(const std::string& name) override;
-  void note_work() override;
   std::string new_tree_id() override { return pages_.changes().new_tree_id(); }
   bool may_have_pages(const std::string& key) override;
   std::optional<entry> read_even_if_expired(const std::string& key);
@@ -314,7 +313,6 @@ private:
   std::function<bool(const std::string&)> has_;
   const commands::keyspace_options* options_ = nullptr;
   mutable uint64_t seeds_ = 0; // Makes the random choices of each request differ.
-  uint64_t work_ = 0;          // Calls of note_work().
   read_hook before_read_;      // Of the request that is carried out.
   bool strayed_ = false;       // The request that is carried out has asked for a key of another partition.
   wall_time wall_{0};          // The time of that request.

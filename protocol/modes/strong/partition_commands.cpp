@@ -60,12 +60,6 @@ std::string partition::read_page(const std::string& name) {
   return pages_.changes().read_page(name);
 }
 
-void partition::note_work() {
-  constexpr uint64_t work_per_page = 16;
-  if (++work_ % work_per_page == 0 && before_read_)
-    before_read_({}, true);
-}
-
 commands::keyspace_options partition::next_options() const {
   auto options = options_ != nullptr ? *options_ : commands::keyspace_options{commands::collection_support::enabled};
   options.seed = (options.seed + ++seeds_) * 0xD1342543DE82EF95;
