@@ -16,7 +16,8 @@ function(crema_program name)
   endif()
 endfunction()
 
-file(GLOB sources CONFIGURE_DEPENDS *.cpp backup/*.cpp client/*.cpp cluster/*.cpp ctl/*.cpp dump/*.cpp import/*.cpp node/*.cpp serve/*.cpp)
+file(GLOB sources CONFIGURE_DEPENDS *.cpp backup/*.cpp client/*.cpp cluster/*.cpp ctl/*.cpp dump/*.cpp import/*.cpp node/*.cpp serve/*.cpp
+  transfer/*.cpp)
 list(REMOVE_ITEM sources ${CMAKE_CURRENT_SOURCE_DIR}/crema_sim.cpp)
 crema_program(crema ${sources})
 target_link_libraries(crema PRIVATE crema_actors crema_gateway ${ZSTD_LIBRARY})

@@ -5,7 +5,7 @@
 #include "apps/backup/thinning.hpp"
 #include "apps/commands.hpp"
 #include "apps/ctl/status_table.hpp"
-#include "apps/dump/interrupt.hpp"
+#include "apps/transfer/interrupt.hpp"
 #include "protocol/topology/topology_costs.hpp"
 
 #include <sys/stat.h>

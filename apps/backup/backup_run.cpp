@@ -1,8 +1,8 @@
 #include "apps/backup/backup_run.hpp"
 
-#include "apps/backup/cluster_settings.hpp"
 #include "apps/ctl/ctl_client.hpp"
 #include "apps/ctl/status_table.hpp"
+#include "apps/transfer/cluster_settings.hpp"
 #include "config/current_file.hpp"
 #include "config/json_reader.hpp"
 #include "protocol/topology/topology_costs.hpp"

@@ -3,10 +3,10 @@
 
 #include "apps/backup/archive.hpp"
 #include "apps/backup/bucket_saver.hpp"
-#include "apps/dump/failures.hpp"
-#include "apps/dump/options.hpp"
-#include "apps/dump/pipeline.hpp"
-#include "apps/dump/progress.hpp"
+#include "apps/transfer/failures.hpp"
+#include "apps/transfer/options.hpp"
+#include "apps/transfer/pipeline.hpp"
+#include "apps/transfer/progress.hpp"
 
 #include <cstdint>
 #include <memory>

@@ -1,6 +1,6 @@
 #include "apps/backup/bucket_saver.hpp"
 
-#include "apps/dump/interrupt.hpp"
+#include "apps/transfer/interrupt.hpp"
 #include "config/json_reader.hpp"
 
 #include <algorithm>

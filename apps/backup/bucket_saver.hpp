@@ -4,9 +4,9 @@
 
 #include "apps/backup/merged_keys.hpp"
 #include "apps/backup/part_writer.hpp"
-#include "apps/dump/collection_export.hpp"
-#include "apps/dump/failures.hpp"
-#include "apps/dump/pipeline.hpp"
+#include "apps/transfer/collection_export.hpp"
+#include "apps/transfer/failures.hpp"
+#include "apps/transfer/pipeline.hpp"
 
 #include <functional>
 #include <optional>

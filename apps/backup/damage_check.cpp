@@ -1,7 +1,7 @@
 #include "apps/backup/damage_check.hpp"
 
-#include "apps/dump/interrupt.hpp"
-#include "apps/dump/progress.hpp"
+#include "apps/transfer/interrupt.hpp"
+#include "apps/transfer/progress.hpp"
 
 #include <algorithm>
 #include <set>

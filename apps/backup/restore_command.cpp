@@ -1,7 +1,7 @@
 // crema restore: writes what `crema backup` has saved into a cluster, of whatever size.
 #include "apps/backup/restore_run.hpp"
 #include "apps/commands.hpp"
-#include "apps/dump/interrupt.hpp"
+#include "apps/transfer/interrupt.hpp"
 
 namespace crema::cli {
 

@@ -1,12 +1,12 @@
 #include "apps/backup/restore_run.hpp"
 
-#include "apps/backup/cluster_settings.hpp"
 #include "apps/backup/damage_check.hpp"
 #include "apps/backup/merged_keys.hpp"
 #include "apps/backup/users.hpp"
 #include "apps/ctl/status_table.hpp"
 #include "apps/ctl/topology_command.hpp"
-#include "apps/dump/interrupt.hpp"
+#include "apps/transfer/cluster_settings.hpp"
+#include "apps/transfer/interrupt.hpp"
 #include "config/json_reader.hpp"
 #include "config/json_text.hpp"
 

@@ -4,11 +4,11 @@
 #include "apps/backup/archive.hpp"
 #include "apps/backup/restore_plan.hpp"
 #include "apps/backup/saved_key.hpp"
-#include "apps/dump/collection_writer.hpp"
-#include "apps/dump/failures.hpp"
-#include "apps/dump/options.hpp"
-#include "apps/dump/pipeline.hpp"
-#include "apps/dump/progress.hpp"
+#include "apps/transfer/collection_writer.hpp"
+#include "apps/transfer/failures.hpp"
+#include "apps/transfer/options.hpp"
+#include "apps/transfer/pipeline.hpp"
+#include "apps/transfer/progress.hpp"
 
 #include <cstdint>
 #include <memory>

@@ -5,10 +5,10 @@
 //   {"key": "b", "gone": true}
 //   {"key": "c", "version": "3-17", "type": "set", "commands": [["sadd", "milk", "tea"]]}
 //
-// A large collection has one line for each of its parts (apps/dump/collection_part.hpp).
+// A large collection has one line for each of its parts (apps/transfer/collection_part.hpp).
 #pragma once
 
-#include "apps/dump/collection_part.hpp"
+#include "apps/transfer/collection_part.hpp"
 
 #include <cstdint>
 #include <optional>

@@ -2,7 +2,7 @@
 
 #include "apps/backup/merged_keys.hpp"
 #include "apps/backup/part_writer.hpp"
-#include "apps/dump/interrupt.hpp"
+#include "apps/transfer/interrupt.hpp"
 
 #include <algorithm>
 

@@ -1,8 +1,8 @@
 // Reads the collections that `crema dump` meets. Each one comes from a snapshot, so all its parts are of one moment.
 #pragma once
 
-#include "apps/dump/collection_export.hpp"
 #include "apps/dump/record.hpp"
+#include "apps/transfer/collection_export.hpp"
 
 #include <functional>
 #include <optional>

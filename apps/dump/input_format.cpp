@@ -1,6 +1,6 @@
 #include "apps/dump/input_format.hpp"
 
-#include "apps/dump/options.hpp"
+#include "apps/transfer/options.hpp"
 #include "commands/rdb/reader.hpp"
 #include "gateway/dispatch/command_table.hpp"
 

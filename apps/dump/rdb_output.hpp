@@ -3,9 +3,9 @@
 #pragma once
 
 #include "apps/dump/output.hpp"
-#include "apps/dump/pipeline.hpp"
 #include "apps/dump/record.hpp"
 #include "apps/dump/temporary_file.hpp"
+#include "apps/transfer/pipeline.hpp"
 #include "commands/rdb/writer.hpp"
 
 #include <map>

@@ -1,7 +1,7 @@
 #include "apps/dump/reader.hpp"
 
 #include "apps/dump/input_format.hpp"
-#include "apps/dump/interrupt.hpp"
+#include "apps/transfer/interrupt.hpp"
 #include "base/types.hpp"
 #include "commands/table.hpp"
 #include "gateway/dispatch/command_table.hpp"

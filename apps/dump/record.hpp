@@ -8,7 +8,7 @@
 #pragma once
 
 #include "apps/client/resp_client.hpp"
-#include "apps/dump/collection_part.hpp"
+#include "apps/transfer/collection_part.hpp"
 
 #include <cstdint>
 #include <optional>

@@ -1,6 +1,6 @@
 #include "apps/import/barrier_writes.hpp"
 
-#include "apps/dump/collection_export.hpp"
+#include "apps/transfer/collection_export.hpp"
 #include "commands/scripting/script_header.hpp"
 
 namespace crema::cli::importer {

@@ -1,6 +1,6 @@
 #include "apps/import/byte_file.hpp"
 
-#include "apps/dump/interrupt.hpp"
+#include "apps/transfer/interrupt.hpp"
 
 #include <algorithm>
 #include <cerrno>

@@ -1,10 +1,10 @@
 #include "apps/import/file_import.hpp"
 
-#include "apps/dump/interrupt.hpp"
-#include "apps/dump/progress.hpp"
 #include "apps/import/replayer.hpp"
 #include "apps/import/source_files.hpp"
 #include "apps/import/survey.hpp"
+#include "apps/transfer/interrupt.hpp"
+#include "apps/transfer/progress.hpp"
 #include "base/counted_noun.hpp"
 
 namespace crema::cli::importer {

@@ -1,10 +1,10 @@
 // crema import: brings the data of Redis or Valkey into the cluster, from files or from a running server.
 #include "apps/commands.hpp"
-#include "apps/dump/interrupt.hpp"
 #include "apps/import/file_import.hpp"
 #include "apps/import/live_import.hpp"
 #include "apps/import/scan_snapshot.hpp"
 #include "apps/import/verify.hpp"
+#include "apps/transfer/interrupt.hpp"
 #include "base/whole_number.hpp"
 
 namespace crema::cli {

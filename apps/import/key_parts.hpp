@@ -1,7 +1,7 @@
 // Cuts the keys of an RDB into parts of bounded size, each with the commands that build it.
 #pragma once
 
-#include "apps/dump/collection_part.hpp"
+#include "apps/transfer/collection_part.hpp"
 #include "commands/rdb/reader.hpp"
 
 namespace crema::cli::importer {

@@ -1,10 +1,10 @@
 #include "apps/import/live_import.hpp"
 
-#include "apps/dump/interrupt.hpp"
 #include "apps/import/barrier_writes.hpp"
 #include "apps/import/file_import.hpp"
 #include "apps/import/follower.hpp"
 #include "apps/import/survey.hpp"
+#include "apps/transfer/interrupt.hpp"
 
 #include <fmt/format.h>
 

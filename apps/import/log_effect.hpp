@@ -2,7 +2,7 @@
 // conditions that crema lacks can be dropped.
 #pragma once
 
-#include "apps/dump/collection_part.hpp"
+#include "apps/transfer/collection_part.hpp"
 
 #include <functional>
 

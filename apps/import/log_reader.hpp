@@ -1,7 +1,7 @@
 // Reads the commands of an append-only file or of a replication stream. Both are called a log here.
 #pragma once
 
-#include "apps/dump/collection_part.hpp"
+#include "apps/transfer/collection_part.hpp"
 #include "commands/rdb/source.hpp"
 
 #include <functional>

@@ -2,7 +2,7 @@
 
 #include "apps/backup/point.hpp"
 #include "apps/ctl/ctl_client.hpp"
-#include "apps/dump/interrupt.hpp"
+#include "apps/transfer/interrupt.hpp"
 #include "base/whole_number.hpp"
 #include "config/json_reader.hpp"
 

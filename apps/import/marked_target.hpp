@@ -6,9 +6,9 @@
 // Other buckets get only writes that may be repeated, and the marker follows when they are acknowledged.
 #pragma once
 
-#include "apps/dump/collection_writer.hpp"
-#include "apps/dump/options.hpp"
 #include "apps/import/key_parts.hpp"
+#include "apps/transfer/collection_writer.hpp"
+#include "apps/transfer/options.hpp"
 
 #include <map>
 

@@ -1,7 +1,7 @@
 // The command line of `crema import`.
 #pragma once
 
-#include "apps/dump/options.hpp"
+#include "apps/transfer/options.hpp"
 #include "config/tls/credentials.hpp"
 
 #include <map>

@@ -1,9 +1,9 @@
 #include "apps/import/survey.hpp"
 
-#include "apps/dump/interrupt.hpp"
-#include "apps/dump/progress.hpp"
 #include "apps/import/log_effect.hpp"
 #include "apps/import/source_files.hpp"
+#include "apps/transfer/interrupt.hpp"
+#include "apps/transfer/progress.hpp"
 #include "base/counted_noun.hpp"
 #include "base/whole_number.hpp"
 #include "commands/function_library.hpp"

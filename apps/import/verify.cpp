@@ -1,11 +1,11 @@
 #include "apps/import/verify.hpp"
 
-#include "apps/dump/interrupt.hpp"
-#include "apps/dump/progress.hpp"
 #include "apps/import/held_expiry.hpp"
 #include "apps/import/key_probes.hpp"
 #include "apps/import/source_files.hpp"
 #include "apps/import/survey.hpp"
+#include "apps/transfer/interrupt.hpp"
+#include "apps/transfer/progress.hpp"
 #include "base/counted_noun.hpp"
 
 #include <fmt/format.h>

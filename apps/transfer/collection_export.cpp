@@ -1,6 +1,6 @@
-#include "apps/dump/collection_export.hpp"
+#include "apps/transfer/collection_export.hpp"
 
-#include "apps/dump/interrupt.hpp"
+#include "apps/transfer/interrupt.hpp"
 
 #include <algorithm>
 

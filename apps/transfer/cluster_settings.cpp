@@ -1,4 +1,4 @@
-#include "apps/backup/cluster_settings.hpp"
+#include "apps/transfer/cluster_settings.hpp"
 
 #include "base/result.hpp"
 

@@ -1,4 +1,4 @@
-#include "apps/dump/options.hpp"
+#include "apps/transfer/options.hpp"
 
 #include "apps/client/redis_url.hpp"
 

@@ -1,8 +1,8 @@
 // Reads a collection from a snapshot of its partition, one part at a time (protocol/modes/strong/snapshots.hpp).
 #pragma once
 
-#include "apps/dump/collection_part.hpp"
-#include "apps/dump/pipeline.hpp"
+#include "apps/transfer/collection_part.hpp"
+#include "apps/transfer/pipeline.hpp"
 
 #include <string>
 

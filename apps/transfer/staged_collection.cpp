@@ -1,6 +1,6 @@
-#include "apps/dump/staged_collection.hpp"
+#include "apps/transfer/staged_collection.hpp"
 
-#include "apps/dump/interrupt.hpp"
+#include "apps/transfer/interrupt.hpp"
 #include "protocol/ring/slot.hpp"
 
 #include <fmt/format.h>

@@ -1,4 +1,4 @@
-#include "apps/dump/collection_part.hpp"
+#include "apps/transfer/collection_part.hpp"
 
 #include "base/text.hpp"
 #include "config/json_reader.hpp"

@@ -2,9 +2,9 @@
 // small one in one transaction, a large one by way of a temporary key (staged_collection.hpp).
 #pragma once
 
-#include "apps/dump/collection_part.hpp"
-#include "apps/dump/pipeline.hpp"
-#include "apps/dump/staged_collection.hpp"
+#include "apps/transfer/collection_part.hpp"
+#include "apps/transfer/pipeline.hpp"
+#include "apps/transfer/staged_collection.hpp"
 
 #include <functional>
 #include <optional>

@@ -2,8 +2,8 @@
 #pragma once
 
 #include "apps/backup/point.hpp"
-#include "apps/dump/failures.hpp"
-#include "apps/dump/pipeline.hpp"
+#include "apps/transfer/failures.hpp"
+#include "apps/transfer/pipeline.hpp"
 #include "base/result.hpp"
 
 #include <string>

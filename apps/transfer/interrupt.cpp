@@ -1,4 +1,4 @@
-#include "apps/dump/interrupt.hpp"
+#include "apps/transfer/interrupt.hpp"
 
 #include <csignal>
 

@@ -1,7 +1,7 @@
-#include "apps/dump/pipeline.hpp"
+#include "apps/transfer/pipeline.hpp"
 
 #include "apps/ctl/ctl_client.hpp"
-#include "apps/dump/interrupt.hpp"
+#include "apps/transfer/interrupt.hpp"
 #include "base/error_words.hpp"
 
 #include <algorithm>

@@ -8,8 +8,8 @@
 // After an unknown outcome the counter says whether the step has run, and WATCH rejects a delayed copy of it.
 #pragma once
 
-#include "apps/dump/collection_part.hpp"
-#include "apps/dump/pipeline.hpp"
+#include "apps/transfer/collection_part.hpp"
+#include "apps/transfer/pipeline.hpp"
 
 #include <string>
 #include <vector>

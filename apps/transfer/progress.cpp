@@ -1,4 +1,4 @@
-#include "apps/dump/progress.hpp"
+#include "apps/transfer/progress.hpp"
 
 #include "apps/ctl/status_table.hpp"
 #include "apps/ctl/topology_table.hpp"

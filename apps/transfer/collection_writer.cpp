@@ -1,4 +1,4 @@
-#include "apps/dump/collection_writer.hpp"
+#include "apps/transfer/collection_writer.hpp"
 
 #include "apps/backup/point.hpp"
 #include "commands/table.hpp"
