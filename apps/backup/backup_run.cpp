@@ -3,6 +3,7 @@
 #include "apps/ctl/ctl_client.hpp"
 #include "apps/ctl/status_table.hpp"
 #include "apps/transfer/cluster_settings.hpp"
+#include "apps/transfer/wall_clock.hpp"
 #include "config/current_file.hpp"
 #include "config/json_reader.hpp"
 #include "protocol/topology/topology_costs.hpp"
@@ -192,7 +193,7 @@ void backup_run::save_users() {
 }
 
 void backup_run::save_settings() {
-  for (const auto& note : save_cluster_settings(nodes_, point_)) {
+  for (const auto& note : save_cluster_settings(nodes_, point_.settings)) {
     progress_->clear();
     std::cerr << harmless(note) << "\n";
   }

@@ -5,7 +5,6 @@
 #include "gateway/http/body_text.hpp"
 
 #include <algorithm>
-#include <chrono>
 #include <ctime>
 
 namespace crema::cli {
@@ -105,13 +104,13 @@ std::string to_text(const backup_point& x) {
             {"buckets", buckets},
             {"users", x.users},
             {"users_missing", x.users_missing}};
-  for (const auto& code : x.libraries) {
+  for (const auto& code : x.settings.libraries) {
     nlohmann::ordered_json library;
     gateway::http::put_bytes(library, "code", code);
     tree["libraries"].push_back({{library.begin().key(), library.front().get<std::string>()}});
   }
-  if (!x.keyspace_events.empty())
-    tree["keyspace_events"] = x.keyspace_events;
+  if (!x.settings.keyspace_events.empty())
+    tree["keyspace_events"] = x.settings.keyspace_events;
   tree["sha256"] = sha256_of(exact_json_text(tree));
   return exact_json_text(tree, 2) + "\n";
 }
@@ -135,16 +134,11 @@ std::optional<backup_point> point_in(std::string_view text) {
   x.users = config::texts_in(tree, "users");
   x.users_missing = text_in(tree, "users_missing");
   for (const auto& library : list_in(tree, "libraries"))
-    x.libraries.push_back(gateway::http::get_bytes(library, "code").value_or(""));
-  x.keyspace_events = text_in(tree, "keyspace_events");
+    x.settings.libraries.push_back(gateway::http::get_bytes(library, "code").value_or(""));
+  x.settings.keyspace_events = text_in(tree, "keyspace_events");
   for (const auto& b : list_in(tree, "buckets"))
     x.buckets.push_back(bucket_in(b));
   return x;
-}
-
-uint64_t ms_since_1970() {
-  auto now = std::chrono::system_clock::now().time_since_epoch();
-  return static_cast<uint64_t>(std::chrono::duration_cast<std::chrono::milliseconds>(now).count());
 }
 
 std::string moment_in_words(uint64_t ms) {

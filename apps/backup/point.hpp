@@ -2,6 +2,7 @@
 #pragma once
 
 #include "apps/backup/packed_file.hpp"
+#include "apps/transfer/cluster_settings.hpp"
 
 #include <nlohmann/json.hpp>
 
@@ -43,8 +44,7 @@ struct backup_point {
   std::vector<saved_bucket> buckets;
   std::vector<std::string> users;     ///< As ACL LIST tells them.
   std::string users_missing;          ///< Why they are not there.
-  std::vector<std::string> libraries; ///< The source code of each function library.
-  std::string keyspace_events;        ///< The setting notify-keyspace-events.
+  cluster_settings settings;
 
   const saved_bucket* find_bucket(const std::string& name) const;
   uint64_t keys() const;
@@ -55,7 +55,6 @@ std::string to_text(const backup_point& x);
 /// @returns nothing if the text is not what to_text() has made.
 std::optional<backup_point> point_in(std::string_view text);
 
-uint64_t ms_since_1970();
 /// "2026-12-21 05:20:11", by the clock of this machine.
 std::string moment_in_words(uint64_t ms);
 

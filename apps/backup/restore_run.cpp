@@ -7,6 +7,7 @@
 #include "apps/ctl/topology_command.hpp"
 #include "apps/transfer/cluster_settings.hpp"
 #include "apps/transfer/interrupt.hpp"
+#include "apps/transfer/wall_clock.hpp"
 #include "config/json_reader.hpp"
 #include "config/json_text.hpp"
 
@@ -214,7 +215,7 @@ bool restore_run::write_part(const restore_step& step, saved_key&& x) {
 
 /// Users come last, because a restored password may end this client's access.
 void restore_run::write_settings_and_users() {
-  for (const auto& note : restore_cluster_settings(nodes_, *point_, o_.overwrite, failures_))
+  for (const auto& note : restore_cluster_settings(nodes_, point_->settings, o_.overwrite, failures_))
     std::cerr << harmless(note) << "\n";
   for (const auto& note : restore_users(nodes_, *point_, failures_))
     std::cerr << note << "\n";

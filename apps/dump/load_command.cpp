@@ -1,5 +1,4 @@
 // crema load: writes what `crema dump` has written, or SET commands, into the cluster.
-#include "apps/backup/point.hpp"
 #include "apps/client/redis_url.hpp"
 #include "apps/commands.hpp"
 #include "apps/dump/input_format.hpp"
@@ -11,6 +10,7 @@
 #include "apps/transfer/options.hpp"
 #include "apps/transfer/pipeline.hpp"
 #include "apps/transfer/progress.hpp"
+#include "apps/transfer/wall_clock.hpp"
 #include "config/json_reader.hpp"
 
 #include <fmt/format.h>

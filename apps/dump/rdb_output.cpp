@@ -1,6 +1,6 @@
 #include "apps/dump/rdb_output.hpp"
 
-#include "apps/backup/point.hpp"
+#include "apps/transfer/wall_clock.hpp"
 #include "base/counted_noun.hpp"
 #include "commands/rdb/format.hpp"
 #include "config/json_reader.hpp"

@@ -1,10 +1,10 @@
 #include "apps/import/follower.hpp"
 
-#include "apps/backup/point.hpp"
 #include "apps/import/log_reader.hpp"
 #include "apps/import/source_files.hpp"
 #include "apps/transfer/interrupt.hpp"
 #include "apps/transfer/progress.hpp"
+#include "apps/transfer/wall_clock.hpp"
 #include "base/whole_number.hpp"
 
 namespace crema::cli::importer {

@@ -3,6 +3,7 @@
 #include "apps/import/file_import.hpp"
 #include "apps/import/live_import.hpp"
 #include "apps/import/scan_snapshot.hpp"
+#include "apps/import/source_files.hpp"
 #include "apps/import/verify.hpp"
 #include "apps/transfer/interrupt.hpp"
 #include "base/whole_number.hpp"

@@ -1,8 +1,8 @@
 #include "apps/import/marked_target.hpp"
 
-#include "apps/backup/point.hpp"
 #include "apps/ctl/ctl_client.hpp"
 #include "apps/transfer/interrupt.hpp"
+#include "apps/transfer/wall_clock.hpp"
 #include "base/whole_number.hpp"
 #include "config/json_reader.hpp"
 

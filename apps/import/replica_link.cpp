@@ -1,8 +1,8 @@
 #include "apps/import/replica_link.hpp"
 
-#include "apps/backup/point.hpp"
 #include "apps/import/findings.hpp"
 #include "apps/import/log_reader.hpp"
+#include "apps/transfer/wall_clock.hpp"
 #include "base/text.hpp"
 #include "base/whole_number.hpp"
 

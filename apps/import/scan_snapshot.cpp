@@ -1,10 +1,10 @@
 #include "apps/import/scan_snapshot.hpp"
 
-#include "apps/backup/point.hpp"
 #include "apps/import/findings.hpp"
 #include "apps/import/log_reader.hpp"
 #include "apps/transfer/interrupt.hpp"
 #include "apps/transfer/progress.hpp"
+#include "apps/transfer/wall_clock.hpp"
 #include "base/whole_number.hpp"
 #include "commands/rdb/format.hpp"
 #include "commands/rdb/writer.hpp"

@@ -30,11 +30,11 @@ void select_strong_bucket(pipeline& nodes) {
     nodes.select(strong->name);
 }
 
-result<void> restore_libraries(pipeline& nodes, const backup_point& point, bool overwrite,
+result<void> restore_libraries(pipeline& nodes, const cluster_settings& saved, bool overwrite,
                                std::vector<std::string>& notes, failures& failed_ones) {
   CREMA_TRY(auto present, read_libraries(nodes));
   size_t loaded = 0;
-  for (const auto& code : point.libraries) {
+  for (const auto& code : saved.libraries) {
     if (std::find(present.begin(), present.end(), code) != present.end())
       continue;
     std::vector<std::string> words{"FUNCTION", "LOAD", code};
@@ -52,15 +52,15 @@ result<void> restore_libraries(pipeline& nodes, const backup_point& point, bool 
   return {};
 }
 
-result<void> restore_events(pipeline& nodes, const backup_point& point, bool overwrite,
+result<void> restore_events(pipeline& nodes, const cluster_settings& saved, bool overwrite,
                             std::vector<std::string>& notes) {
   CREMA_TRY(auto present, read_events(nodes));
-  if (present == point.keyspace_events)
+  if (present == saved.keyspace_events)
     return {};
   if (present.empty() || overwrite)
-    CREMA_CHECK(ask_or_fail(nodes, {"CONFIG", "SET", events_setting, point.keyspace_events}));
+    CREMA_CHECK(ask_or_fail(nodes, {"CONFIG", "SET", events_setting, saved.keyspace_events}));
   else
-    notes.push_back(std::string{events_setting} + " stays " + present + "; the backup has " + point.keyspace_events);
+    notes.push_back(std::string{events_setting} + " stays " + present + "; the backup has " + saved.keyspace_events);
   return {};
 }
 
@@ -80,31 +80,31 @@ result<std::vector<std::string>> read_libraries(pipeline& nodes) {
   return all;
 }
 
-std::vector<std::string> save_cluster_settings(pipeline& nodes, backup_point& point) {
+std::vector<std::string> save_cluster_settings(pipeline& nodes, cluster_settings& saved) {
   std::vector<std::string> notes;
   if (auto libraries = read_libraries(nodes))
-    point.libraries = std::move(*libraries);
+    saved.libraries = std::move(*libraries);
   else
     notes.push_back("function libraries are not in this backup: " + libraries.error().text);
   if (auto events = read_events(nodes))
-    point.keyspace_events = std::move(*events);
+    saved.keyspace_events = std::move(*events);
   else
     notes.push_back(std::string{events_setting} + " is not in this backup: " + events.error().text);
   return notes;
 }
 
-std::vector<std::string> restore_cluster_settings(pipeline& nodes, const backup_point& point, bool overwrite,
+std::vector<std::string> restore_cluster_settings(pipeline& nodes, const cluster_settings& saved, bool overwrite,
                                                   failures& failed_ones) {
   std::vector<std::string> notes;
-  if (point.libraries.empty() && point.keyspace_events.empty())
+  if (saved.libraries.empty() && saved.keyspace_events.empty())
     return notes;
   if (nodes.learn_buckets()) // The restore may have created the first strong bucket.
     select_strong_bucket(nodes);
-  if (!point.libraries.empty())
-    if (auto done = restore_libraries(nodes, point, overwrite, notes, failed_ones); !done)
+  if (!saved.libraries.empty())
+    if (auto done = restore_libraries(nodes, saved, overwrite, notes, failed_ones); !done)
       failed_ones.add("function libraries were not restored: " + done.error().text);
-  if (!point.keyspace_events.empty())
-    if (auto done = restore_events(nodes, point, overwrite, notes); !done)
+  if (!saved.keyspace_events.empty())
+    if (auto done = restore_events(nodes, saved, overwrite, notes); !done)
       failed_ones.add(std::string{events_setting} + " was not restored: " + done.error().text);
   return notes;
 }

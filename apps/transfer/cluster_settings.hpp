@@ -1,7 +1,6 @@
 // The settings that hold for a whole cluster, besides its users: function libraries and notify-keyspace-events.
 #pragma once
 
-#include "apps/backup/point.hpp"
 #include "apps/transfer/failures.hpp"
 #include "apps/transfer/pipeline.hpp"
 #include "base/result.hpp"
@@ -11,15 +10,20 @@
 
 namespace crema::cli {
 
+struct cluster_settings {
+  std::vector<std::string> libraries; ///< The source code of each function library.
+  std::string keyspace_events;        ///< The setting notify-keyspace-events.
+};
+
 /// The source code of each function library.
 result<std::vector<std::string>> read_libraries(pipeline& nodes);
 
 /// @returns a note for each setting that could not be read.
-std::vector<std::string> save_cluster_settings(pipeline& nodes, backup_point& point);
+std::vector<std::string> save_cluster_settings(pipeline& nodes, cluster_settings& saved);
 
 /// Adds the settings that the cluster lacks. @param overwrite also replaces those that differ. @returns notes for the
 /// operator.
-std::vector<std::string> restore_cluster_settings(pipeline& nodes, const backup_point& point, bool overwrite,
+std::vector<std::string> restore_cluster_settings(pipeline& nodes, const cluster_settings& saved, bool overwrite,
                                                   failures& failed_ones);
 
 } // namespace crema::cli

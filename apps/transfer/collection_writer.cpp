@@ -1,6 +1,6 @@
 #include "apps/transfer/collection_writer.hpp"
 
-#include "apps/backup/point.hpp"
+#include "apps/transfer/wall_clock.hpp"
 #include "commands/table.hpp"
 
 namespace crema::cli {

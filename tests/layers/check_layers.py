@@ -28,6 +28,8 @@ PURE_LIBRARIES = re.compile(r"xxhash\.h$|tl/expected\.hpp$|boost/container/")
 # Files -> subfolders that they may not include, and why.
 CLOSED = [
     (re.compile(r"(?!commands/scripting/|actors/|apps/)"), "commands/scripting/", "only actors/ and apps/ may depend on Lua"),
+    *[(re.compile(f"apps/(?!{tool}/)"), f"apps/{tool}/", "what dump, backup and import share belongs in apps/transfer/")
+      for tool in ("dump", "backup", "import")],
     (re.compile(r"(?!actors/link/fast_path/)"), "actors/link/fast_path/", "a build may leave it out: include actors/link/fast_path.hpp"),
     (re.compile(r"gateway/(http|acl)/"), "gateway/resp/", "HTTP and access control do not depend on the RESP socket code"),
 ]
@@ -295,6 +297,8 @@ VIOLATIONS = [
     ("gateway/v.cpp", '\n#include "messages/replica.hpp"\n', 2, "messages/replica.hpp -> caf/all.hpp"),
     ("config/CMakeLists.txt", "crema_library(config crema_protocol\n  crema_storage)\n", 2, "linked against crema_storage"),
     ("gateway/CMakeLists.txt", "target_link_libraries(crema_gateway PUBLIC crema_actors)\n", 1, "crema_actors"),
+    ("apps/dump/v.cpp", '#include "apps/backup/a.hpp"\n', 1, "belongs in apps/transfer/"),
+    ("apps/transfer/v.cpp", '#include "apps/import/a.hpp"\n', 1, "belongs in apps/transfer/"),
     ("apps/v.cpp", "#include <rocksdb/db.h>\n", 1, "RocksDB"),
     ("apps/v.cpp", '#include "tests/support/x.hpp"\n', 1, "apps/ may not include tests/"),
     ("actors/v.cpp", '#include "protocol/modes/strong/log.hpp"\n', 1, "only actors/modes/factory.cpp"),
