@@ -22,6 +22,8 @@ class CheckoutCase(unittest.TestCase):
             (self.root / name).parent.mkdir(exist_ok=True)
             shutil.copy(ROOT / name, self.root / name)
         self.git("init", "--quiet")
+        self.git("config", "user.name", "test")
+        self.git("config", "user.email", "test@example.invalid")
 
     def write(self, name, text):
         path = self.root / name
@@ -37,7 +39,7 @@ class CheckoutCase(unittest.TestCase):
         return done.stdout
 
     def git(self, *words):
-        return self.expect(0, "git", "-c", "user.name=test", "-c", "user.email=test@example.invalid", *words).strip()
+        return self.expect(0, "git", *words).strip()
 
     def commit(self):
         self.git("add", "--all")

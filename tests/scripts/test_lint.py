@@ -119,11 +119,24 @@ class Lint(CheckoutCase):
         self.assertIn("runs all checks", self.lint(2, "--record", "format"))
         self.write("tests/new.py", "print(1)\n")
         self.assertIn("uncommitted changes", self.lint(2, "--record"))
-        clean = self.commit()
+        self.commit()
         self.lint(0)
         self.assertEqual(self.recorded(), self.first)
         self.lint(0, "--record")
-        self.assertEqual(self.recorded(), clean)
+        self.assertEqual(self.recorded(), self.git("rev-parse", "HEAD^"))
+
+    def test_the_record_becomes_part_of_the_last_commit_which_is_still_linted(self):
+        parent = self.git("rev-parse", "HEAD")
+        self.write("tests/new.py", "print(1)\n")
+        self.commit()
+        self.lint(0, "--record")
+        self.assertEqual(self.git("status", "--porcelain"), "")
+        self.assertEqual(self.git("show", "--format=%P", "--name-only").split(), [parent, ".ci/linted.json", "tests/new.py"])
+        self.assertIn(f"2 files have new lines since {parent[:7]}", self.lint(0, "flake8"))
+
+    def test_a_pushed_commit_is_not_amended(self):
+        self.git("update-ref", "refs/remotes/origin/main", "HEAD")
+        self.assertIn("already pushed", self.lint(2, "--record"))
 
     def test_a_checkout_without_history_is_skipped_with_the_reason(self):
         self.git("checkout", "--quiet", "--orphan", "other")
