@@ -20,6 +20,7 @@ MARKS = re.compile(r'(\.\\" Generated[^\n]*\n).*(\.\\" End of what is generated\
 TEXT_COLUMN = 30  # Of the parser's help; a longer left side has a line of its own.
 # Options of which only one may be given are a group; what they are is indented further.
 GROUP = re.compile(r"^\[Option Group: .*\n(?: {2,3}(?! ).*\n)*?  options:\n((?: {4}.*\n)+)", re.MULTILINE | re.IGNORECASE)
+RELATIONS = re.compile(r" (Needs|Excludes):.*")  # The parser names related options after the argument and the default.
 COMMON_MIN = 4  # An option that so many commands have is described once.
 
 
@@ -48,7 +49,7 @@ def entries(section: list[str]) -> dict[str, str]:
 
 def option(left: str) -> tuple[str, str]:
     """"--timeout UINT:INT in [1 - 3600]=30" -> ("--timeout UINT", "30"); releases of the parser write defaults in two ways."""
-    parsed = re.match(r"((?:-\w, *)?-[\w-]+) ?(HOST:PORT\S*|[A-Z]*)(.*)", left)
+    parsed = re.match(r"((?:-\w, *)?-[\w-]+) ?(HOST:PORT\S*|[A-Z]*)(.*)", RELATIONS.sub("", left))
     assert parsed, f"no option: {left}"
     default = re.search(r"(?:=|(?<= )\[)([^\s\[\]]+)\]?$", parsed[3])
     return f"{re.sub(', *', ', ', parsed[1])} {parsed[2]}".strip(), default[1] if default else ""
