@@ -90,7 +90,7 @@ void add_backup_command(CLI::App& app, action& chosen) {
       ->add_option("--keep", options->keep, "Remove old backups, some at a time; at least so many stay (default: all)")
       ->check(CLI::Range(1, 1'000'000));
   command->add_flag("--list", options->list, "Show what backups there are, and do nothing else");
-  command->add_flag("--check", options->check, "Look whether all files are as they were written, and do nothing else");
+  command->add_flag("--check", options->check, "Only verify the backup's checksums");
   command->footer(
       "The first run saves everything. Each later one reads and adds only what has changed, and makes a backup of "
       "its own:\n`crema restore` puts any of them back. What is interrupted goes on with the next run.\n"

@@ -17,7 +17,7 @@ void add_transfer_options(CLI::App& command, transfer_options& options, const st
       .add_option("--rate", options.rate,
                   "At most so many requests a second, about one for each key: clients notice less (default: no limit)")
       ->check(CLI::Range(1, 1'000'000));
-  command.add_flag("--quiet", options.quiet, "Do not show how far it is");
+  command.add_flag("--quiet", options.quiet, "Do not show progress");
 }
 
 std::string same_options(const transfer_options& options) {
