@@ -104,6 +104,8 @@ public:
   virtual void on_reminder() {}
   /// It replies now, and is forgotten after that. One that has a primary gets another deadline if it does not reply.
   virtual void on_deadline() = 0;
+  /// Asked when the deadline of a read has passed. True gives the read another timeout in place of on_deadline().
+  virtual bool take_more_time() { return false; }
 
   /// It goes to the primary of its partition, and waits for the next one if need be.
   virtual bool has_primary() const { return false; }

@@ -397,6 +397,10 @@ void request_table::pass_deadlines() {
         continue;
       if (x.has_begun_to_write() && protocol::planted(protocol::bug::deadline_forgotten))
         continue;
+      if (queue == &read_deadlines_ && x.take_more_time()) {
+        queue->push_back({now + env->config.read_timeout, id});
+        continue;
+      }
       if (x.started)
         x.on_deadline();
       else

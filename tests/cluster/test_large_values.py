@@ -39,8 +39,7 @@ class LargeValues(ClusterCase):
         self.assertLess(megabytes(node, "*.sst"), 5)
         for db in range(len(BUCKETS)):
             with node.client(db=db) as client:
-                # One at a time: each DEL reads its value from disk, and a slow disk refuses hundreds of reads at once.
-                self.assertEqual({client.call("DEL", key) for key in range(KEYS) if key % 4}, {1})
+                self.assertEqual(set(client.pipeline([("DEL", key) for key in range(KEYS) if key % 4])), {1})
         wait_until(lambda: megabytes(node, "*") < 55, 120 * SLOWNESS, "the space of three quarters of the values is free", every=0.5)
         for db in range(len(BUCKETS)):
             with node.client(db=db) as client:

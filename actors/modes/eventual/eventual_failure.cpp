@@ -46,6 +46,10 @@ std::string eventual_operation::missing_nodes(std::vector<node_id> nodes) const 
 }
 
 void eventual_operation::reply_failed(errc why, const protocol::shortfall& missing) {
+  if (why == errc::busy && may_wait_for_disk()) {
+    read_next_ = true;
+    return;
+  }
   auto nodes = could_have_been_asked(missing);
   auto lacking = missing_nodes(nodes);
   auto detail = (lacking.empty() ? "" : ": " + lacking) + (refusal_.empty() ? "" : "; " + refusal_);

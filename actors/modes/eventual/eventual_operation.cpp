@@ -54,8 +54,11 @@ void eventual_operation::look_for_dot_source() {
   request.repair = protocol::read_repair::none;
 }
 
-/// The write that a finished read was for. Not before the machine that has read returns: it is gone then.
+/// Starts what follows a read: the same read again, or the write that it was for. The machine of the read must have
+/// returned, because this replaces it.
 void eventual_operation::go_on() {
+  if (std::exchange(read_next_, false))
+    return read_again();
   if (std::exchange(write_next_, false))
     start_write();
 }

@@ -12,6 +12,7 @@
 
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 namespace crema {
@@ -20,6 +21,8 @@ class eventual_operation : public operation, protected protocol::get_outbox, pro
 public:
   /// Every 16th read asks all owners, for read repair, and to learn how fast they are.
   static constexpr uint64_t ask_all_every = 16;
+  /// A read that slow disks refuse is repeated for this many read timeouts. After that the client gets BUSY.
+  static constexpr int disk_wait_timeouts = 5;
 
   eventual_operation(operation_context& context, request_state t, eventual_requests::counts& counts);
 
@@ -32,6 +35,7 @@ public:
   void on_ring() override;
   void hedge(bool soon) override;
   void on_deadline() override;
+  bool take_more_time() override { return std::exchange(waits_for_disk_, false) && !writing() && !answered; }
 
   bool writing() const override { return at_ != stage::reading; }
   bool has_deadline_of_write() const override { return writing() || looks_for_dot_source_; }
@@ -81,6 +85,7 @@ private:
 
   // eventual_read.cpp
   void start_read();
+  bool may_wait_for_disk() const;
   void ask_for(node_id to, replica_op::kind what, bool by_clock);
   void judge_witnesses();
   void send_get(node_id to) override;
@@ -129,6 +134,8 @@ private:
   uint32_t asked_late_ = 0;        // Bit i: nodes_[i] was asked after that.
   bool foreground_ = false;        // The reply waits for repairs.
   bool hedged_ = false;
+  bool waits_for_disk_ = false; // A slow disk has refused the read since the last deadline.
+  bool read_next_ = false;      // Slow disks have left the read without a quorum, and it is to be repeated.
   std::optional<protocol::clock_witnesses> witnesses_; // Nothing: all that are asked read.
   uint32_t repairs_ = 0;
   bool write_next_ = false;         // The read of read_first is done.

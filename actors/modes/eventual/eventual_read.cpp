@@ -37,6 +37,12 @@ void eventual_operation::start_read() {
   get_->start(*this);
 }
 
+/// A replica refuses a read only after it has spent a part of the read timeout on others (read_queue.cpp), so a read
+/// that is repeated at once does not spin.
+bool eventual_operation::may_wait_for_disk() const {
+  return !writing() && context_.now < began + disk_wait_timeouts * context_.env->config.read_timeout;
+}
+
 void eventual_operation::hedge(bool soon) {
   // A fallback may lack what owners and other fallbacks have: it is not asked before it is likely that they are gone.
   if (soon && !get_->has_owner_to_ask())
@@ -100,6 +106,7 @@ void eventual_operation::on_read_answer(node_id from, replica_answer& answer) {
   } else if (answer.what == kind::digest) {
     get_->digest_received(from, answer.digest, *this);
   } else if (answer.what == kind::refused) {
+    waits_for_disk_ = waits_for_disk_ || (answer.status == errc::busy && may_wait_for_disk());
     get_->failed(from, answer.status, *this);
   }
   judge_witnesses();

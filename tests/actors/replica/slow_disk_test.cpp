@@ -1,4 +1,5 @@
 // More reads than the disk can serve before their deadline.
+#include "actors/modes/eventual/eventual_operation.hpp"
 #include "actors/replica/shard.hpp"
 #include "storage/memory_store.hpp"
 #include "tests/actors/request/request_table_fixture.hpp"
@@ -10,7 +11,34 @@
 namespace crema::slow_disk_test {
 namespace {
 
-class SlowDisk : public RequestTable {};
+class SlowDisk : public RequestTable {
+protected:
+  SlowDisk() {
+    for (uint32_t i = 0; i < 3; ++i)
+      up(i);
+  }
+
+  /// Answers the operations of the newest round, including those that these answers cause.
+  void answer_round(errc status) {
+    auto round = port.sent.back().second.request;
+    for (; next_ < port.sent.size() && port.sent[next_].second.request == round; ++next_) {
+      auto [to, op] = port.sent[next_];
+      replica_answer a;
+      a.request = op.request;
+      a.status = status;
+      if (status == errc::ok)
+        a.what = op.what == replica_op::kind::digest ? replica_answer::kind::digest : replica_answer::kind::object;
+      else
+        a.data = "its disk is too slow";
+      table.on_answer(to, std::move(a), now);
+    }
+  }
+
+  void pass(protocol::monotonic time) { table.on_time(now += time); }
+
+private:
+  size_t next_ = 0;
+};
 
 TEST_F(SlowDisk, IsSparedTheReadsThatWouldComeTooLate) {
   auto slow = std::make_shared<node_env>(*env);
@@ -45,20 +73,44 @@ TEST_F(SlowDisk, IsSparedTheReadsThatWouldComeTooLate) {
   EXPECT_EQ(outcomes.at(1001), errc::ok);
 }
 
-TEST_F(SlowDisk, MakesTheClientHearBusyIfNoQuorumIsLeft) {
-  for (uint32_t i = 0; i < 3; ++i)
-    up(i);
+TEST_F(SlowDisk, DelaysAReadBeyondItsFirstDeadline) {
   ask(1, client_request::kind::get);
-  for (size_t i = 0; i < 2; ++i) {
-    EXPECT_TRUE(port.replies[1].empty());
-    replica_answer a;
-    a.request = port.sent.at(i).second.request;
-    a.status = errc::busy;
-    a.data = "its disk is too slow";
-    table.on_answer(port.sent.at(i).first, std::move(a), now);
+  for (int i = 0; i < 6; ++i) {
+    pass(env->config.read_timeout / 2);
+    answer_round(errc::busy);
+    ASSERT_TRUE(port.replies[1].empty());
+  }
+  answer_round(errc::ok);
+  EXPECT_EQ(only_reply(1).status, errc::ok);
+}
+
+TEST_F(SlowDisk, DelaysAWriteThatReadsFirst) {
+  ask_reading_first(1);
+  answer_round(errc::busy);
+  pass(env->config.read_timeout);
+  answer_round(errc::ok);
+  EXPECT_TRUE(port.replies[1].empty());
+  EXPECT_EQ(port.sent.back().second.what, replica_op::kind::put);
+}
+
+TEST_F(SlowDisk, MakesTheClientHearBusyWhenTheWaitIsOver) {
+  ask(1, client_request::kind::get);
+  for (int i = 0; i < 2 * eventual_operation::disk_wait_timeouts; ++i) {
+    ASSERT_TRUE(port.replies[1].empty());
+    pass(env->config.read_timeout / 2);
+    answer_round(errc::busy);
   }
   EXPECT_EQ(only_reply(1).status, errc::busy);
   EXPECT_EQ(only_reply(1).error, "its disk is too slow");
+}
+
+TEST_F(SlowDisk, GivesNoMoreTimeToReplicasThatFallSilent) {
+  ask(1, client_request::kind::get);
+  answer_round(errc::busy);
+  pass(env->config.read_timeout);
+  EXPECT_TRUE(port.replies[1].empty());
+  pass(env->config.read_timeout);
+  EXPECT_EQ(only_reply(1).status, errc::timeout);
 }
 
 } // namespace
