@@ -16,11 +16,17 @@ function(crema_program name)
   endif()
 endfunction()
 
+# The files that test_apps tests are a library, so that they are compiled once.
+set(unit_tested import/key_parts.cpp import/log_effect.cpp transfer/collection_part.cpp transfer/interrupt.cpp)
+list(TRANSFORM unit_tested PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/)
+add_library(crema_apps STATIC ${unit_tested})
+target_link_libraries(crema_apps PUBLIC crema_gateway)
+
 file(GLOB sources CONFIGURE_DEPENDS *.cpp backup/*.cpp client/*.cpp cluster/*.cpp ctl/*.cpp dump/*.cpp import/*.cpp node/*.cpp serve/*.cpp
   transfer/*.cpp)
-list(REMOVE_ITEM sources ${CMAKE_CURRENT_SOURCE_DIR}/crema_sim.cpp)
+list(REMOVE_ITEM sources ${CMAKE_CURRENT_SOURCE_DIR}/crema_sim.cpp ${unit_tested})
 crema_program(crema ${sources})
-target_link_libraries(crema PRIVATE crema_actors crema_gateway ${ZSTD_LIBRARY})
+target_link_libraries(crema PRIVATE crema_apps crema_actors crema_gateway ${ZSTD_LIBRARY})
 crema_precompile(crema CLI/CLI.hpp nlohmann/json.hpp PROJECT apps/client/resp_client.hpp apps/commands.hpp config/cluster_config.hpp)
 set_target_properties(crema PROPERTIES UNITY_BUILD_BATCH_SIZE 27)
 # `crema sim`: a program of its own, so that a first start need not compile it.
