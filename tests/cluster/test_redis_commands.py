@@ -1,5 +1,6 @@
 """What clients read about commands, and how arguments are refused, is the same here and from redis-server 7.0."""
 
+import pathlib
 import re
 import shutil
 import subprocess
@@ -60,6 +61,18 @@ class RedisCommands(ClusterCase):
         self.compare(EVERYWHERE, 0)
         self.compare(EVERYWHERE, 1)
         self.compare(STRONG, 0)
+
+    def test_the_manual_lists_the_commands_that_are_missing(self):
+        def names(client):
+            return {name.decode().upper().replace("|", " ") for name in client.call("COMMAND", "LIST")}
+
+        with self.node.client() as client:
+            missing = names(self.redis) - names(client)
+        missing -= {name for name in missing if " " in name and name.split()[0] in missing}  # A command stands for its subcommands.
+        page = (pathlib.Path(__file__).resolve().parents[2] / "docs/reference/differences.md").read_text()
+        listed = set(re.findall(r"`([A-Z][A-Z -]+)`", page.split("\n## Missing\n")[1].split("\n## ")[0]))
+        mentioned_but_known = {"DUMP", "MIGRATE", "OBJECT", "RESTORE"}
+        self.assertEqual(listed - mentioned_but_known, missing)
 
     def test_commands_are_described_as_redis_describes_them(self):
         def facts(command):
