@@ -1,11 +1,30 @@
 // What went wrong, for people: cause and, where there is one, cure. to_string() has the names, for programs.
 #pragma once
 
+#include "base/result.hpp"
 #include "base/types.hpp"
 
 #include <string_view>
+#include <utility>
 
 namespace crema {
+
+/// Parts of error texts by which the command line decides, because a reply has nothing but its text. The command line
+/// also talks to nodes of older releases, so these words must not change.
+namespace phrase {
+constexpr const char* outcome_unknown = "outcome unknown";
+constexpr const char* eventual_only = "is for eventual buckets";
+constexpr const char* not_primary = "is not the primary";
+constexpr const char* become_member = "to become a member";
+constexpr const char* force_epoch = "force-epoch";
+} // namespace phrase
+
+/// Marks the failure of a write that may have happened, and says so once in its text.
+inline failure with_unknown_outcome(failure x) {
+  if (!std::exchange(x.outcome_unknown, true))
+    x.text.append("; ").append(phrase::outcome_unknown);
+  return x;
+}
 
 constexpr std::string_view in_words(errc code) {
   switch (code) {

@@ -2,6 +2,7 @@
 // gateway can be built and tested without it.
 #pragma once
 
+#include "base/result.hpp"
 #include "base/types.hpp"
 #include "protocol/data/dot_clock.hpp"
 #include "protocol/data/object.hpp"
@@ -99,6 +100,7 @@ struct client_value {
 struct client_reply {
   uint64_t id = 0;
   errc status = errc::ok;
+  bool outcome_unknown = false; ///< Not ok: the write may have happened, and `error` says so.
   std::string error; ///< Not ok: the cause in words without the code, e.g. "needed 2, reachable 1: n2 down, n3 down".
   /// get: the values that have not expired, newest first; empty: not found. run, amend: the encoded reply.
   std::vector<client_value> values;
@@ -111,6 +113,13 @@ struct client_reply {
   std::string past;           ///< What the writers of the values that were read had seen.
   std::string shown;          ///< Another past: the versions that were read or written, unless all owners have them.
   protocol::read_mark mark{}; ///< get.
+
+  failure to_failure() const { return {status, error, outcome_unknown}; }
+  void set_failure(failure x) {
+    status = x.why;
+    outcome_unknown = x.outcome_unknown;
+    error = std::move(x.text);
+  }
 };
 
 /// Where replies go. Called from any thread; must not block.
@@ -182,6 +191,7 @@ struct key_query {
 };
 struct key_page {
   errc status = errc::ok;
+  bool outcome_unknown = false;  ///< As in client_reply.
   std::string error;             ///< As in client_reply.
   std::vector<std::string> keys; ///< In order.
   std::string until;             ///< Where the next page begins,
@@ -213,7 +223,8 @@ public:
   /// Carries out the order, and tells how far the scrub is, as JSON text (docs/reference/kv-commands.md, KV.REPAIR).
   /// `{"error": …}` if another one runs, or none that could be paused.
   virtual void repair(repair_order order, std::function<void(std::string json)> answer) = 0;
-  /// Carries out the order, and tells what came of it, as JSON text. `{"error": …}` says why not.
+  /// Carries out the order, and tells what came of it, as JSON text. `{"error": …}` says why not. It also
+  /// has the field "outdated" if a change of users or settings was made from an older ring.
   virtual void topology(topology_order order, std::function<void(std::string json)> answer) = 0;
   /// The number of keys of a bucket in the whole cluster, or an error in words.
   virtual void count_keys(bucket_id bucket,

@@ -168,9 +168,10 @@ caf::behavior dialer(dialer_self self, env_ptr env, caf::actor root, caf::actor 
     if (!s.linked || down.source != s.remote)
       return;
     s.linked = false;
-    auto why = down.reason == caf::exit_reason::remote_link_unreachable ? std::string{"connection lost"}
-                                                                        : "connection lost: " + text_of(down.reason);
-    self->send(s.root, peer_unlinked{s.peer, why});
+    if (down.reason == caf::exit_reason::remote_link_unreachable)
+      self->send(s.root, peer_unlinked{s.peer, "connection lost", link_loss::broken});
+    else
+      self->send(s.root, peer_unlinked{s.peer, "connection lost: " + text_of(down.reason), link_loss::other});
     self->delayed_send(self, backoff_first, tick{});
   });
   dial(self);

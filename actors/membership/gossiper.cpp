@@ -102,7 +102,7 @@ void publish(gossiper_self self, const std::vector<protocol::failure_detector::c
     if (!c.up)
       st.env->awaited->locked()->lose(c.node);
     for (const auto& listener : st.listeners)
-      self->send(listener, peer_liveness{c.node, c.up, c.why});
+      self->send(listener, peer_liveness{c.node, c.up, c.why, c.loss});
     st.relays->on_liveness(c.node, c.up);
   }
   if (std::any_of(changes.begin(), changes.end(), [](const auto& c) { return !c.up; }))
@@ -312,7 +312,7 @@ caf::behavior gossiper(gossiper_self self, const env_ptr& env, std::vector<caf::
         self->state.env->condition->change([&x](auto& board) { board.unfit_peers.erase(x.node); });
         self->state.env->disks->set_peer(x.node, protocol::disk_level::ample);
         on_peers_changed(self);
-        publish(self, self->state.detector->unlinked(x.node, x.why, now(self)));
+        publish(self, self->state.detector->unlinked(x.node, x.why, x.loss, now(self)));
         self->state.leases->on_link(x.node, false);
         self->state.relays->on_unlinked(x.node);
         self->state.scripts->on_unlinked(x.node);

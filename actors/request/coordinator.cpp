@@ -35,6 +35,7 @@ struct coordinator_state : request_port, listing_port {
     bool linked = false;
     bool up = false;
     std::string why = "not linked yet";
+    link_loss loss = link_loss::other;
     int64_t time = 0;                 // Of its clock, as last heard.
     std::vector<caf::actor> replicas; // By shard.
     std::vector<outgoing> out;        // By shard.
@@ -244,7 +245,7 @@ using coordinator_self = caf::stateful_actor<coordinator_state, loop_actor>*;
 namespace {
 
 void set_link(coordinator_state& st, node_id node, bool linked, std::vector<caf::actor> replicas, uint16_t version,
-              std::string why) {
+              std::string why, link_loss loss) {
   auto& p = st.peer_of(node);
   p.linked = linked;
   p.version = version;
@@ -252,11 +253,12 @@ void set_link(coordinator_state& st, node_id node, bool linked, std::vector<caf:
   p.out.clear(); // What waits for dead handles is lost; the request table is told.
   p.out.resize(p.replicas.size());
   p.why = std::move(why);
+  p.loss = loss;
   if (linked)
     st.table->on_version(node, version);
   else
     p.up = false;
-  st.table->on_node(node, p.usable(), p.why_not_direct(*st.env));
+  st.table->on_node(node, p.usable(), p.why_not_direct(*st.env), p.loss);
 }
 
 void set_route(coordinator_state& st, const peer_route& route) {
@@ -264,11 +266,11 @@ void set_route(coordinator_state& st, const peer_route& route) {
   st.send_relayed(p);
   auto had_one = std::exchange(p.route, route).via.has_value();
   if (had_one && !p.up) // The former relay may have lost what it was sent.
-    st.table->on_node(route.node, false, p.why);
+    st.table->on_node(route.node, false, p.why, p.loss);
   if (route.via && !p.linked)
     st.table->on_version(route.node, first_with_relays);
   st.table->on_route(route.node, route.via.has_value());
-  st.table->on_node(route.node, p.usable(), p.why_not_direct(*st.env));
+  st.table->on_node(route.node, p.usable(), p.why_not_direct(*st.env), p.loss);
 }
 
 /// One counting of keys over all nodes: for each partition the first owner that is up is asked. Not for
@@ -325,7 +327,7 @@ caf::behavior coordinator(coordinator_self self, const env_ptr& env, std::vector
   st.table = std::make_unique<request_table>(env, st, st.now());
   st.use(env->first_ring);
   st.peer_of(env->self).up = true;
-  set_link(st, env->self, true, std::move(local_replicas), env->speaks.newest, {});
+  set_link(st, env->self, true, std::move(local_replicas), env->speaks.newest, {}, link_loss::other);
   return behavior_of<coordinator_messages>(
       [self](client_batch& batch) {
         auto& s = self->state;
@@ -367,18 +369,19 @@ caf::behavior coordinator(coordinator_self self, const env_ptr& env, std::vector
         s.want_flush();
       },
       [self](const peer_linked& x) {
-        set_link(self->state, x.node, true, x.handles.replicas, x.version, "no heartbeat yet");
+        set_link(self->state, x.node, true, x.handles.replicas, x.version, "no heartbeat yet", link_loss::other);
         self->state.want_flush();
       },
       [self](const peer_unlinked& x) {
-        set_link(self->state, x.node, false, {}, 0, x.why);
+        set_link(self->state, x.node, false, {}, 0, x.why, x.loss);
         self->state.want_flush();
       },
       [self](const peer_liveness& x) {
         auto& p = self->state.peer_of(x.node);
         p.up = x.up && p.linked;
         p.why = x.why;
-        self->state.table->on_node(x.node, p.usable(), x.why);
+        p.loss = x.loss;
+        self->state.table->on_node(x.node, p.usable(), x.why, x.loss);
         self->state.want_flush();
       },
       [self](const peer_route& x) {

@@ -52,6 +52,7 @@ public:
       --waiting_;
       if (r.status != errc::ok && page_.status == errc::ok) {
         page_.status = r.status;
+        page_.outcome_unknown = r.outcome_unknown;
         page_.error = std::move(r.error);
       } else if (bucket_.has_primaries()) {
         take_from_primary(r);
@@ -222,6 +223,7 @@ private:
       return;
     key_page page;
     page.status = why;
+    page.outcome_unknown = page_.outcome_unknown;
     page.error = std::move(text);
     query_.answer(std::move(page));
   }

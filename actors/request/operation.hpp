@@ -62,7 +62,8 @@ struct operation_context {
 
   /// The one reply; the operation may go on, with what is to come after it.
   virtual void reply(operation& from, client_reply r) = 0;
-  virtual void refuse(operation& from, errc why, std::string text) = 0;
+  virtual void reply_failure(operation& from, failure what) = 0;
+  void refuse(operation& from, errc why, std::string text) { reply_failure(from, {why, std::move(text)}); }
   /// Ends a pipelined write that has written nothing, without a reply. Its chain starts the request again.
   virtual void withdraw(operation& pipelined_write) = 0;
   /// The deadline of a write begins; until then that of a read counts, if the request reads first.

@@ -31,11 +31,12 @@ void request_peers::on_ring(protocol::ring_ptr ring, protocol::monotonic now) {
   at(env_->self).epoch = ring_->epoch;
 }
 
-request_peers::change request_peers::on_node(node_id node, bool usable, std::string why) {
+request_peers::change request_peers::on_node(node_id node, bool usable, std::string why, link_loss loss) {
   auto& x = at(node);
   auto was = std::exchange(x.usable, usable);
   x.drained = x.drained && usable; // Its next process is another one.
   x.why = std::move(why);
+  x.loss = loss;
   if (usable && awaited_.arrived(node))
     return change::arrived;
   return !usable && was ? change::lost : change::none;

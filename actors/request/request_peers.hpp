@@ -6,6 +6,7 @@
 #include "base/tunable.hpp"
 #include "protocol/link/awaited_members.hpp"
 #include "protocol/link/failure_detector.hpp"
+#include "protocol/link/link_loss.hpp"
 #include "protocol/usual_time.hpp"
 
 #include <map>
@@ -28,6 +29,7 @@ public:
   struct peer {
     bool usable = false; ///< Linked, and believed up.
     std::string why = "not linked yet";
+    link_loss loss = link_loss::other;
     uint16_t version = message_version_newest; ///< Of messages, when it was linked last.
     size_t bytes = 0;                          ///< That it owes answers to.
     size_t requests = 0;
@@ -46,7 +48,7 @@ public:
 
   void on_ring(protocol::ring_ptr ring, protocol::monotonic now);
   /// @returns arrived: requests waited for its first link; lost: what it owes will not come.
-  change on_node(node_id node, bool usable, std::string why);
+  change on_node(node_id node, bool usable, std::string why, link_loss loss);
   void on_epoch(node_id node, uint64_t epoch);
   void on_version(node_id node, uint16_t version) { at(node).version = version; }
   /// A member that is known to speak older messages only; nothing: there is none.

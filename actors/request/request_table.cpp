@@ -61,8 +61,8 @@ void request_table::end(uint64_t id, errc why, std::string text) {
   pending_.erase(id);
 }
 
-void request_table::on_node(node_id node, bool usable, std::string why) {
-  auto change = peers.on_node(node, usable, std::move(why));
+void request_table::on_node(node_id node, bool usable, std::string why, link_loss loss) {
+  auto change = peers.on_node(node, usable, std::move(why), loss);
   if (change == request_peers::change::arrived)
     tell_operations_of(node, [node](operation& x) { x.on_arrived(node); });
   else if (change == request_peers::change::lost)
@@ -275,11 +275,10 @@ void request_table::reply(operation& from, client_reply r) {
   port.reply(from.sink, std::move(r));
 }
 
-void request_table::refuse(operation& from, errc why, std::string text) {
+void request_table::reply_failure(operation& from, failure what) {
   ++failures_;
   client_reply r;
-  r.status = why;
-  r.error = std::move(text);
+  r.set_failure(std::move(what));
   r.latest = from.latest(); // It may have been written.
   reply(from, std::move(r));
 }

@@ -46,7 +46,7 @@ public:
   void on_drain(node_id node, bool drained) { peers.on_drain(node, drained); }
   /// `usable`: linked and believed up. Not usable: what was asked of it is lost. Requests that lack a new member wait
   /// for its first link.
-  void on_node(node_id node, bool usable, std::string why);
+  void on_node(node_id node, bool usable, std::string why, link_loss loss = link_loss::other);
   void on_request(const std::shared_ptr<reply_sink>& sink, client_request request, protocol::monotonic now);
   /// The answers that follow come from one flush of one replica.
   void begin_answers() { moment = new_moment(); }
@@ -72,7 +72,7 @@ private:
   };
 
   void reply(operation& from, client_reply r) override;
-  void refuse(operation& from, errc why, std::string text) override;
+  void reply_failure(operation& from, failure what) override;
   void withdraw(operation& pipelined_write) override;
   void begin_write(const operation& from) override;
   void hedge_later(const operation& from, protocol::monotonic since, bool soon) override;

@@ -2,6 +2,7 @@
 #include "actors/errors.hpp"
 #include "actors/link/handshake.hpp"
 #include "actors/topology/ring_manager_state.hpp"
+#include "base/error_words.hpp"
 #include "config/json_text.hpp"
 #include "protocol/topology/topology_copies.hpp"
 #include "protocol/topology/topology_draft.hpp"
@@ -54,9 +55,10 @@ std::string fill_in(const ring_manager_state& st, std::vector<protocol::topology
       std::string waiting;
       for (const auto& [name, c] : st.candidates)
         waiting += (waiting.empty() ? "" : ", ") + name;
-      error = fmt::format("no node {} waits at {} to become a member: start it with `crema node --config FILE --join "
+      error = fmt::format("no node {} waits at {} {}: start it with `crema node --config FILE --join "
                           "HOST:PORT`, the address of {} (allowed now: {})",
-                          node.name, st.env->name, st.env->name, waiting.empty() ? "none waits" : waiting);
+                          node.name, st.env->name, phrase::become_member, st.env->name,
+                          waiting.empty() ? "none waits" : waiting);
       return;
     }
     auto group = node.group;
@@ -240,11 +242,12 @@ nlohmann::json outcome_json(const ring_manager_state& st, const protocol::agreem
                       "met: start {0}; if it will never be there, force it: crema "
                       "ctl force-epoch remove {0}",
                       names);
-    return error_json("nothing was changed: no majority of the members votes" + missing +
-                      " (bring them back, try again in some seconds if they have just been started, or see `crema ctl "
-                      "force-epoch --help`)");
+    return error_json(fmt::format("nothing was changed: no majority of the members votes{} (bring them back, try again "
+                                  "in some seconds if they have just been started, or see `crema ctl {} --help`)",
+                                  missing, phrase::force_epoch));
   case result::unknown:
-    return error_json("outcome unknown, the change may still happen: see `crema ctl status`" + missing);
+    return error_json(
+        fmt::format("{}, the change may still happen: see `crema ctl status`{}", phrase::outcome_unknown, missing));
   case result::busy:
     return error_json("another change is being agreed on: try again");
   case result::disk_failed:

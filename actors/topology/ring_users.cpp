@@ -38,7 +38,10 @@ void propose_users(ring_manager_self self) {
       }
     }
     if (!why.empty()) {
-      order.answer(json_text(error_json(why)));
+      auto refusal = error_json(why);
+      if (next == nullptr && std::get<protocol::refused>(result).is_outdated)
+        refusal["outdated"] = true;
+      order.answer(json_text(refusal));
       continue;
     }
     auto again = [&st, order](const protocol::agreement_outcome& x) {

@@ -3,6 +3,7 @@
 #include "apps/client/redis_url.hpp"
 #include "apps/commands.hpp"
 #include "apps/ctl/ctl_client.hpp"
+#include "base/error_words.hpp"
 #include "base/types.hpp"
 
 #include <fmt/format.h>
@@ -56,7 +57,7 @@ std::optional<resp_reply> ask(const kv_options& options, const std::vector<std::
   node_search search{options.nodes, std::chrono::milliseconds{options.timeout_ms}};
   while (auto client = search.next({"SELECT", options.bucket.empty() ? db_of_url_or("0") : options.bucket})) {
     auto reply = client->call(words);
-    auto is_strong = reply && reply->is_error() && reply->text.find("is for eventual buckets") != std::string::npos;
+    auto is_strong = reply && reply->is_error() && reply->text.find(phrase::eventual_only) != std::string::npos;
     if (auto plain = is_strong ? plain_command(options, words) : std::nullopt)
       if (reply = client->call(*plain); reply && !reply->is_error())
         return as_with_context(words.front(), std::move(*reply));

@@ -4,6 +4,7 @@
 #include "apps/ctl/status_table.hpp"
 #include "apps/ctl/topology_command.hpp"
 #include "apps/ctl/topology_table.hpp"
+#include "base/error_words.hpp"
 #include "config/topology_difference.hpp"
 
 #include <fmt/format.h>
@@ -97,10 +98,10 @@ private:
       }
     auto planned = ask_at({node_}, {"KV.TOPOLOGY", "PLAN", dump(difference_.changes)}, why_);
     if (!planned)
-      return why_.find("to become a member") != std::string::npos || was_overtaken() ? needs_retry : is_refused;
+      return why_.find(phrase::become_member) != std::string::npos || was_overtaken() ? needs_retry : is_refused;
     if (!ask_at({node_}, commit_command(text_in(planned->tree, "id")), why_, commit_timeout)) {
-      changed_ = changed_ || why_.find("outcome unknown") != std::string::npos;
-      return why_.find("force-epoch") != std::string::npos ? needs_force : needs_retry;
+      changed_ = changed_ || why_.find(phrase::outcome_unknown) != std::string::npos;
+      return why_.find(phrase::force_epoch) != std::string::npos ? needs_force : needs_retry;
     }
     changed_ = true;
     why_ = "the change is committed but has not finished";

@@ -3,6 +3,7 @@
 #include "apps/ctl/ctl_client.hpp"
 #include "apps/transfer/interrupt.hpp"
 #include "apps/transfer/wall_clock.hpp"
+#include "base/error_words.hpp"
 #include "base/whole_number.hpp"
 #include "config/json_reader.hpp"
 
@@ -74,7 +75,7 @@ result<std::vector<resp_reply>> marked_target::ask(const bucket_facts* bucket,
     const auto* error = first_error_in(*replies);
     if (error == nullptr)
       return std::move(*replies);
-    if (error->text.find("is not the primary") == std::string::npos || std::chrono::steady_clock::now() > deadline)
+    if (error->text.find(phrase::not_primary) == std::string::npos || std::chrono::steady_clock::now() > deadline)
       return fail(without_code(error->text));
   }
 }

@@ -49,6 +49,7 @@ key_query key_scan::query() const {
 client_reply reply_of(key_page&& page) {
   client_reply reply;
   reply.status = page.status;
+  reply.outcome_unknown = page.outcome_unknown;
   reply.error = std::move(page.status == errc::ok ? page.left_out : page.error);
   reply.existed = !page.end;
   reply.latest = page.latest;

@@ -54,6 +54,7 @@ void keep_trace(completion& done, uint64_t micros, std::string_view reply, const
   if (failed) { // With KV.EXPLAIN the error is the first of two replies.
     x.error = reply.substr(std::min(reply.find('-'), reply.size() - 1) + 1);
     x.error.resize(std::min(x.error.find('\r'), x.error.size()));
+    x.outcome_unknown = done.reply.outcome_unknown;
   }
   x.ended_ms = client.env.now_ms();
   x.explained = done.reply.explained;

@@ -44,7 +44,12 @@ struct completion {
 
   /// The text that a node_request was answered with.
   std::string_view text() const { return reply.values.empty() ? std::string_view{} : reply.values.front().value; }
-  void write_failure() { out.error(error_line(reply.status, reply.error, command.write)); }
+  /// The error for the client. Completes `reply` with what the client is told, for KV.TRACE.
+  std::string failure_line(bool is_write) {
+    reply.set_failure(told_failure(reply.to_failure(), is_write));
+    return error_line(reply.to_failure());
+  }
+  void write_failure() { out.error(failure_line(command.write)); }
 };
 
 /// The completion of a single request: `write(completion&)` if it succeeded, and the error otherwise. It allocates

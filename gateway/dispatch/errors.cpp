@@ -4,31 +4,33 @@
 
 namespace crema::gateway::resp {
 
-std::string error_line(errc status, std::string_view cause, bool write) {
-  auto text = [&](std::string_view code, std::string_view otherwise) {
-    return std::string(code).append(" ").append(cause.empty() ? otherwise : cause);
-  };
-  switch (status) {
+failure told_failure(failure x, bool write) {
+  if (x.why != errc::unknown_outcome && (x.why != errc::timeout || !write))
+    return x;
+  if (x.text.empty())
+    x.text = in_words(x.why);
+  return with_unknown_outcome(std::move(x));
+}
+
+std::string error_line(const failure& failed) {
+  std::string cause{failed.text.empty() ? in_words(failed.why) : std::string_view{failed.text}};
+  switch (failed.why) {
   case errc::timeout:
-  case errc::unknown_outcome: {
-    auto line = text("TIMEOUT", in_words(errc::timeout));
-    if ((write || status == errc::unknown_outcome) && line.find("outcome unknown") == std::string::npos)
-      line += "; outcome unknown"; // The write may have happened.
-    return line;
-  }
+  case errc::unknown_outcome:
+    return "TIMEOUT " + cause;
   case errc::no_quorum:
   case errc::incomplete:
-    return text("NOQUORUM", in_words(errc::no_quorum));
+    return "NOQUORUM " + cause;
   case errc::busy:
-    return text("BUSY", in_words(errc::busy));
+    return "BUSY " + cause;
   case errc::too_big:
-    return text("TOOBIG", in_words(errc::too_big));
+    return "TOOBIG " + cause;
   case errc::invalid_context:
-    return cause.empty() ? "ERR invalid context" : text("ERR invalid context:", "");
+    return failed.text.empty() ? "ERR invalid context" : "ERR invalid context: " + cause;
   case errc::unseen:
-    return text("CAUSALWAIT", in_words(errc::unseen));
+    return "CAUSALWAIT " + cause;
   case errc::no_space:
-    return text("OOM", in_words(errc::no_space));
+    return "OOM " + cause;
   case errc::too_many_siblings:
   case errc::ok:
   case errc::storage_failure:
@@ -43,7 +45,7 @@ std::string error_line(errc status, std::string_view cause, bool write) {
   case errc::bad_request:
     break;
   }
-  return text("ERR", in_words(status));
+  return "ERR " + cause;
 }
 
 unexpected needs_strong_bucket(std::string_view what, std::string_view or_else) {

@@ -8,8 +8,10 @@
 
 namespace crema::gateway::resp {
 
+/// The failure as the client is told of it: a write that has timed out may have happened.
+failure told_failure(failure x, bool write);
 /// The error reply to a failed request: "TIMEOUT ...; outcome unknown", "NOQUORUM needed 2, reachable 1: n2 down".
-std::string error_line(errc status, std::string_view cause, bool write);
+std::string error_line(const failure& failed);
 
 /// @param what a command, perhaps with an option. @param or_else another kind of bucket that would do.
 unexpected needs_strong_bucket(std::string_view what, std::string_view or_else = {});

@@ -48,8 +48,7 @@ void edit_libraries(call& c, decltype(library_edit::apply) apply) {
   auto edit = std::make_shared<library_edit>(library_edit{std::move(apply)});
   c.requests.ask(c, update_for(c.env, edit), [edit](completion& done) {
     auto failed = done.reply.status != errc::ok;
-    auto is_outdated = failed && done.reply.error.find("changed by somebody else") != std::string::npos;
-    if (is_outdated && edit->retries_left-- > 0) {
+    if (done.reply.status == errc::stale_epoch && edit->retries_left-- > 0) {
       done.requests.send({done.sequence, delay_part}, delay_request{});
       return false;
     }

@@ -106,7 +106,7 @@ struct flush_after_exec {
         return complete(done);
       }
     } else if (done.reply.status != errc::ok) {
-      held->items[position] = commands::reply::error(error_line(done.reply.status, done.reply.error, true));
+      held->items[position] = commands::reply::error(done.failure_line(true));
       scans.clear();
     } else {
       scans.back().take(std::exchange(done.reply, {}));

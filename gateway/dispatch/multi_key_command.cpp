@@ -66,18 +66,17 @@ private:
   bool reads() const { return each_.what == client_request::kind::get; }
 
   /// The client is told of the first key, in its own order, that failed.
-  void note_failure(size_t part, errc why, std::string text) {
+  void note_failure(size_t part, failure what) {
     if (part >= failed_part_)
       return;
     failed_part_ = part;
-    failure_.status = why;
-    failure_.error = std::move(text);
+    failure_.set_failure(std::move(what));
     values_ = {};
   }
 
   void collect(size_t part, client_reply& reply) {
     if (reply.status != errc::ok)
-      return note_failure(part, reply.status, std::move(reply.error));
+      return note_failure(part, reply.to_failure());
     ++succeeded_;
     existed_ += reply.existed ? 1 : 0;
     if (values_.empty())
@@ -87,17 +86,15 @@ private:
     value = reply.values.empty() ? std::nullopt : std::optional{std::move(reply.values.front())};
     value_bytes_ += value ? value->value.size() : 0;
     if (value_bytes_ > collected_bytes_max)
-      note_failure(part, errc::too_big,
-                   "the values are longer than " + std::to_string(collected_bytes_max) + " bytes together");
+      note_failure(part, {errc::too_big,
+                          "the values are longer than " + std::to_string(collected_bytes_max) + " bytes together"});
   }
 
   /// In a causal bucket the values of all keys must be consistent with each other.
   void repeat_inconsistent_reads(completion& done) {
     auto again = done.client.session.compare(done.sequence);
-    if (!again) {
-      auto why = causal_session::restless_keys();
-      return note_failure(0, why.status, std::move(why.error));
-    }
+    if (!again)
+      return note_failure(0, causal_session::restless_keys().to_failure());
     outstanding_ += again->size();
     for (auto& x : *again)
       done.requests.send_as_is(x.at, std::move(x.request));
@@ -106,7 +103,7 @@ private:
   void write(completion& done) {
     auto& out = done.out;
     if (done.reply.status != errc::ok) {
-      auto text = error_line(done.reply.status, done.reply.error, !reads());
+      auto text = done.failure_line(!reads());
       if (!reads() && keys_.size() > 1)
         text += "; done for " + std::to_string(succeeded_) + " of " + std::to_string(keys_.size()) + " keys";
       return out.error(text);

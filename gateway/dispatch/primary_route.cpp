@@ -1,5 +1,6 @@
 #include "gateway/dispatch/primary_route.hpp"
 
+#include "base/error_words.hpp"
 #include "gateway/acl/rights.hpp"
 #include "gateway/dispatch/requester.hpp"
 #include "gateway/dispatch/route.hpp"
@@ -122,8 +123,8 @@ public:
   bool is_atomic() const override { return true; }
 
   unexpected refusal(const command& spec) const override {
-    return fail("ERR " + std::string(spec.name) +
-                " is for eventual buckets: a strong bucket has no contexts, so use GET, SET or DEL");
+    return fail("ERR " + std::string(spec.name) + " " + phrase::eventual_only +
+                ": a strong bucket has no contexts, so use GET, SET or DEL");
   }
 
   bool can_explain(const command& spec, size_t /*argument_count*/) const override {

@@ -135,7 +135,7 @@ result<void> put_after_lookup(call& c) {
                   put = quorum_request(request_kind::put, c.client.bucket(), c.args[1])](completion& done) {
                    auto is_write = done.part == 1;
                    if (done.reply.status != errc::ok)
-                     done.out.error(error_line(done.reply.status, done.reply.error, is_write));
+                     done.out.error(done.failure_line(is_write));
                    else if (is_write)
                      done.out.ok();
                    else

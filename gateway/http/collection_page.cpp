@@ -120,7 +120,7 @@ read_step take_page(const acl::user& who, const protocol::bucket& bucket, uint32
                     const client_reply& reply) {
   using reply_kind = commands::reply::kind;
   if (reply.status != errc::ok)
-    return failed_read(problem_of(reply.status, reply.error, false));
+    return failed_read(problem_of(reply.to_failure(), false));
   auto answer = resp::primary_reply(reply);
   auto& page = what.page;
   if (answer.items.size() == 4) {

@@ -232,8 +232,11 @@ void data_service::keep_trace(const protocol::bucket& bucket, const std::string&
   if (!failed && !env_.slow.wants(micros))
     return;
   resp::request_trace x;
-  if (failed)
-    x.error = resp::error_line(reply.status, reply.error, what.what != kind::get);
+  if (failed) {
+    auto told = resp::told_failure(reply.to_failure(), what.what != kind::get);
+    x.error = resp::error_line(told);
+    x.outcome_unknown = told.outcome_unknown;
+  }
   x.ended_ms = env_.now_ms();
   x.explained = reply.explained;
   env_.traces.take(std::move(x), [&](resp::request_trace& kept) {

@@ -30,10 +30,10 @@ key_result result_of(const protocol::bucket& bucket, uint32_t partitions, const 
                      client_reply&& reply) {
   auto reads = what.what == key_operation::kind::get;
   if (reply.status != errc::ok)
-    return {{}, problem_of(reply.status, reply.error, !reads)};
+    return {{}, problem_of(reply.to_failure(), !reads)};
   auto found = resp::route_of(bucket).result_of(bucket, partitions, what, reply);
   if (!found && found.error().why == errc::no_space)
-    return {{}, problem_of(errc::no_space, found.error().text, true)};
+    return {{}, problem_of({errc::no_space, found.error().text}, true)};
   if (!found)
     return {{}, make_problem(found.error().why == errc::bad_request ? "bad_parameter" : "failed", found.error().text)};
   if (found->condition_failed)

@@ -54,7 +54,7 @@ struct data_service::listing : std::enable_shared_from_this<listing> {
 
   void take(client_reply&& page) {
     if (page.status != errc::ok)
-      return fail(problem_of(page.status, page.error, false));
+      return fail(problem_of({page.status, page.error, page.outcome_unknown}, false));
     session->seen.take({1, 0}, page);
     walk.take(std::move(page));
     std::string piece = begun ? "" : R"({"keys":[)";

@@ -2,6 +2,7 @@
 
 #include "base/error_words.hpp"
 #include "config/json_text.hpp"
+#include "gateway/dispatch/errors.hpp"
 
 #include <nlohmann/json.hpp>
 
@@ -58,13 +59,13 @@ problem make_problem(std::string_view code, std::string message) {
   return {&*found, std::move(message)};
 }
 
-problem problem_of(errc why, std::string_view cause, bool write) {
-  std::string message{cause.empty() ? in_words(why) : cause};
-  switch (why) {
+problem problem_of(const failure& failed, bool write) {
+  auto message = resp::told_failure(failed, write).text;
+  if (message.empty())
+    message = in_words(failed.why);
+  switch (failed.why) {
   case errc::timeout:
   case errc::unknown_outcome:
-    if ((write || why == errc::unknown_outcome) && message.find("outcome unknown") == std::string::npos)
-      message += "; outcome unknown";
     return make_problem("timeout", std::move(message));
   case errc::no_quorum:
   case errc::incomplete:

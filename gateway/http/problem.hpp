@@ -2,7 +2,7 @@
 // the codes (docs/reference/http.md); a test compares.
 #pragma once
 
-#include "base/types.hpp"
+#include "base/result.hpp"
 #include "gateway/http/message.hpp"
 
 #include <nlohmann/json_fwd.hpp>
@@ -27,7 +27,7 @@ struct problem {
 /// @pre `code` is in the list.
 problem make_problem(std::string_view code, std::string message);
 /// What the backend says. @param write it may have happened, if the time is over.
-problem problem_of(errc why, std::string_view cause, bool write);
+problem problem_of(const failure& failed, bool write);
 const std::vector<problem_kind>& all_problems();
 
 /// {"code": …, "message": …, "cure": …}

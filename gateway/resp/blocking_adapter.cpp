@@ -47,7 +47,7 @@ void blocking_adapter::put_back(client_socket& socket) {
 void blocking_adapter::on_reply(client_reply&& reply) {
   auto request = static_cast<uint32_t>(reply.id >> 32);
   if (reply.status != errc::ok)
-    clients_.on_reply(request, fail(reply.status, std::move(reply.error)), now());
+    clients_.on_reply(request, unexpected{reply.to_failure()}, now());
   else
     clients_.on_reply(request, reply.values.empty() ? "" : std::move(reply.values.front().value), now());
   hold_ = clients_.has_put_backs() ? home_.env().opts().hold_for_pops() : nullptr;
@@ -92,12 +92,10 @@ void blocking_adapter::end(uint64_t client, result<commands::reply> outcome) {
   ids_.erase(by_id_.extract(client).mapped());
   client_reply reply;
   reply.id = client;
-  if (outcome) {
+  if (outcome)
     reply.values.push_back({protocol::strong::encode(*outcome)});
-  } else {
-    reply.status = outcome.error().why;
-    reply.error = std::move(outcome.error().text);
-  }
+  else
+    reply.set_failure(std::move(outcome.error()));
   home_.deliver(std::move(reply));
 }
 

@@ -32,11 +32,12 @@ client_reply failed_reply(errc why, std::string text) {
   return reply;
 }
 
-/// A refused topology order is answered with an object that has only the field "error". Other answers may be large.
+/// A refused topology order is answered with an object whose first field is "error". Other answers may be large.
 client_reply topology_reply(std::string text) {
   auto tree = text.rfind(R"({"error":)", 0) == 0 ? parse_json(text) : nlohmann::json{};
   if (tree.is_object() && tree["error"].is_string())
-    return failed_reply(errc::bad_request, tree["error"].get<std::string>());
+    return failed_reply(tree.contains("outdated") ? errc::stale_epoch : errc::bad_request,
+                        tree["error"].get<std::string>());
   return reply_with_text(std::move(text));
 }
 

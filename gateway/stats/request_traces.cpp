@@ -9,16 +9,16 @@
 
 namespace crema::gateway::resp {
 
-std::string_view request_traces::kind_of(std::string_view error) {
-  if (error.find("outcome unknown") != std::string_view::npos)
+std::string_view request_traces::kind_of(const request_trace& x) {
+  if (x.outcome_unknown)
     return "UNKNOWN";
-  return error.empty() ? "SLOW" : error.substr(0, error.find(' '));
+  return x.error.empty() ? "SLOW" : std::string_view{x.error}.substr(0, x.error.find(' '));
 }
 
 /// @returns whether to keep it.
 bool request_traces::count(const request_trace& x) {
   std::lock_guard lock{mutex_};
-  auto& kind = kinds_[std::string(kind_of(x.error))];
+  auto& kind = kinds_[std::string(kind_of(x))];
   if (kind.count++ == 0)
     kind.first_ms = x.ended_ms;
   kind.last_ms = x.ended_ms;
@@ -35,7 +35,7 @@ void request_traces::take(request_trace x, const std::function<void(request_trac
   auto made = std::make_shared<request_trace>(std::move(x));
   std::lock_guard lock{mutex_};
   made->id = last_id_++;
-  auto& traces = kinds_[std::string(kind_of(made->error))].traces;
+  auto& traces = kinds_[std::string(kind_of(*made))].traces;
   if (traces.size() == kept_max) {
     auto repeated = std::find_if(traces.rbegin(), traces.rend(), [&](const trace_ptr& old) {
       return old->arguments == made->arguments && old->bucket == made->bucket;
@@ -61,7 +61,7 @@ request_traces::last(size_t count, std::string_view kind,
   std::vector<trace_ptr> chosen, others;
   std::set<std::string_view> seen;
   for (auto& x : all)
-    (seen.insert(kind_of(x->error)).second ? chosen : others).push_back(std::move(x));
+    (seen.insert(kind_of(*x)).second ? chosen : others).push_back(std::move(x));
   chosen.insert(chosen.end(), others.begin(), others.end());
   chosen.resize(std::min(count, chosen.size()));
   std::sort(chosen.begin(), chosen.end(), newer);

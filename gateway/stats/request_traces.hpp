@@ -21,6 +21,7 @@ struct request_trace {
   uint64_t ended_ms = 0; ///< Since 1970.
   uint64_t micros = 0;
   std::string error; ///< As the client was told; empty: the request was only slow.
+  bool outcome_unknown = false;
   std::string bucket, user;
   std::vector<std::string> arguments; ///< As far as they are kept (command_head.hpp).
   std::string client, client_name;
@@ -37,10 +38,9 @@ public:
   /// What is not explained is kept if nothing of its kind has come for so long: else it would wash away what is.
   static constexpr uint64_t unexplained_every_ms = 1000;
 
-  /// @param error as the client was told; empty: the request was only slow.
   /// @returns SLOW, the first word of the error, or UNKNOWN: the client does not know whether its write has happened.
-  static std::string_view kind_of(std::string_view error);
-  /// Counts a request, and keeps it unless there are too many. @param x needs `ended_ms`, `error` and `explained`.
+  static std::string_view kind_of(const request_trace& x);
+  /// Counts a request, and keeps it unless there are too many. @param x needs its end, its outcome and `explained`.
   /// @param describe fills in the rest, if it is kept.
   void take(request_trace x, const std::function<void(request_trace&)>& describe);
 

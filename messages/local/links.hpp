@@ -2,6 +2,7 @@
 #pragma once
 
 #include "messages/peer.hpp"
+#include "protocol/link/link_loss.hpp"
 
 #include <optional>
 #include <string>
@@ -20,6 +21,7 @@ struct peer_linked {
 struct peer_unlinked {
   node_id node{};
   std::string why;
+  link_loss loss = link_loss::other;
 };
 
 /// Gossiper -> node, coordinators; node -> handoff.
@@ -27,6 +29,7 @@ struct peer_liveness {
   node_id node{};
   bool up = false;
   std::string why;
+  link_loss loss = link_loss::other;
 };
 
 /// Gossiper -> node, coordinators: requests for a peer that is not up go through another one

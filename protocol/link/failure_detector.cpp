@@ -37,7 +37,8 @@ std::vector<failure_detector::change> failure_detector::linked(node_id node, mon
   return {};
 }
 
-std::vector<failure_detector::change> failure_detector::unlinked(node_id node, std::string why, monotonic now) {
+std::vector<failure_detector::change> failure_detector::unlinked(node_id node, std::string why, link_loss loss,
+                                                                 monotonic now) {
   absorb_pause(now);
   auto i = peers_.find(node);
   if (i == peers_.end())
@@ -46,7 +47,7 @@ std::vector<failure_detector::change> failure_detector::unlinked(node_id node, s
   peers_.erase(i);
   if (!was_up)
     return {};
-  return {{node, false, std::move(why)}};
+  return {{node, false, std::move(why), loss}};
 }
 
 std::vector<failure_detector::change> failure_detector::heard(node_id node, monotonic now) {
@@ -83,7 +84,7 @@ std::vector<failure_detector::change> failure_detector::tick(monotonic now) {
     auto level = suspicion(x, now);
     if (silence >= options_.silence_max || (silence >= options_.silence_min && level >= options_.phi_down)) {
       x.up = false;
-      changes.push_back({node, false, "silent for " + milliseconds(silence)});
+      changes.push_back({node, false, "silent for " + milliseconds(silence), link_loss::silent});
     }
   }
   return changes;

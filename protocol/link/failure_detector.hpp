@@ -4,6 +4,7 @@
 #pragma once
 
 #include "base/types.hpp"
+#include "protocol/link/link_loss.hpp"
 
 #include <chrono>
 #include <cstdint>
@@ -31,14 +32,15 @@ public:
     node_id node;
     bool up;
     std::string why;
+    link_loss loss = link_loss::other;
   };
 
   explicit failure_detector(options opts);
 
   /// The transport has a link to `node`. It is not up before it is heard.
   std::vector<change> linked(node_id node, monotonic now);
-  /// The link is lost: down at once. `why` as the transport says.
-  std::vector<change> unlinked(node_id node, std::string why, monotonic now);
+  /// The link is lost: down at once. `why` and `loss` come from the transport.
+  std::vector<change> unlinked(node_id node, std::string why, link_loss loss, monotonic now);
   /// A heartbeat, or anything else that proves that the peer's actors run: a linked peer is up.
   std::vector<change> heard(node_id node, monotonic now);
   /// To be called every heartbeat interval. If the last call is longer ago than two intervals, the observer itself was

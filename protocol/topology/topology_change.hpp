@@ -14,6 +14,7 @@ namespace crema::protocol {
 /// Why something is not done, and what would be ("… (allowed: …)").
 struct refused {
   std::string why;
+  bool is_outdated = false; ///< The change was made from an older ring. It may succeed if it is made again.
 };
 template <class T>
 using or_refused = std::variant<T, refused>;

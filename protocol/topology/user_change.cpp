@@ -25,7 +25,8 @@ or_refused<ring> with_users(const ring& now, const std::vector<user_change>& cha
     auto known = texts.find(x.name);
     if ((known == texts.end() ? "" : known->second) != x.before)
       return refused{(x.is_setting ? "'" : "user '") + x.name +
-                     "' was changed by somebody else at the same time: look at it, and try again"};
+                         "' was changed by somebody else at the same time: look at it, and try again",
+                     true};
     if (x.after.empty())
       texts.erase(x.name);
     else

@@ -1,3 +1,4 @@
+#include "base/error_words.hpp"
 #include "dialogue.hpp"
 
 #include "gateway/dispatch/multi_key_command.hpp"
@@ -342,6 +343,15 @@ TEST(DataCommands, DbsizeCountsTheSelectedBucketAfterAllEarlierCommands) {
   EXPECT_EQ(d.heard(), "+OK\r\n:42\r\n");
 }
 
+TEST(DataCommands, AnUnknownOutcomeIsSaidOnce) {
+  dialogue d;
+  d.send({"SET", "k", "v"});
+  client_reply late;
+  late.set_failure(with_unknown_outcome({errc::timeout, "late"}));
+  d.answer(0, late);
+  EXPECT_EQ(d.heard(), "-TIMEOUT late; outcome unknown\r\n");
+}
+
 TEST(DataCommands, EachStatusHasItsErrorCode) {
   struct {
     errc status;
@@ -351,8 +361,6 @@ TEST(DataCommands, EachStatusHasItsErrorCode) {
   } cases[] = {
       {errc::timeout, "needed 2, got 1", "-TIMEOUT needed 2, got 1\r\n",
        "-TIMEOUT needed 2, got 1; outcome unknown\r\n"},
-      {errc::timeout, "late, outcome unknown", "-TIMEOUT late, outcome unknown\r\n",
-       "-TIMEOUT late, outcome unknown\r\n"},
       {errc::unknown_outcome, "lost n2", "-TIMEOUT lost n2; outcome unknown\r\n",
        "-TIMEOUT lost n2; outcome unknown\r\n"},
       {errc::no_quorum, "needed 2, reachable 1: n2 down, n3 down",

@@ -75,17 +75,18 @@ void eventual_operation::reply_failed(errc why, const protocol::shortfall& missi
     break;
   }
   case errc::timeout:
-    text = fmt::format("{}, {} {} within {} ms{}{}", needed, writing() ? "acknowledged" : "answered", missing.had,
-                       (has_deadline_of_write() ? config.write_timeout : config.read_timeout).count(), detail,
-                       writing() ? "; outcome unknown" : "");
+    text = fmt::format("{}, {} {} within {} ms{}", needed, writing() ? "acknowledged" : "answered", missing.had,
+                       (has_deadline_of_write() ? config.write_timeout : config.read_timeout).count(), detail);
     break;
   case errc::unknown_outcome:
-    text = fmt::format("{}, acknowledged {}{}; outcome unknown", needed, missing.had, detail);
+    text = fmt::format("{}, acknowledged {}{}", needed, missing.had, detail);
     break;
   default:
     text = refusal_.empty() ? std::string{in_words(why)} : refusal_;
   }
-  context_.refuse(*this, why, std::move(text));
+  failure failed{why, std::move(text)};
+  auto may_have_written = why == errc::unknown_outcome || (why == errc::timeout && writing());
+  context_.reply_failure(*this, may_have_written ? with_unknown_outcome(std::move(failed)) : std::move(failed));
 }
 
 } // namespace crema

@@ -1,6 +1,7 @@
 #include "actors/modes/strong/request_scheduler.hpp"
 
 #include "actors/crash_report.hpp"
+#include "base/error_words.hpp"
 #include "base/prefetch.hpp"
 #include "storage/cached_store.hpp"
 
@@ -101,7 +102,7 @@ void request_scheduler::serve(pending request, bool on_lane, const answer_fn& an
     return follower_read(source, op, *found, answer);
   if (found == nullptr || !found->partition->leads())
     return context_.refuse(source, op, errc::not_owner,
-                           fmt::format("{} is not the primary of partition {}", context_.env().name, op.partition),
+                           fmt::format("{} {} of partition {}", context_.env().name, phrase::not_primary, op.partition),
                            answer);
   protocol::prefetch_whole(*found->partition->leader());
   if (op.what != replica_op::kind::run)

@@ -1,6 +1,7 @@
 #include "actors/modes/strong/strong_operation.hpp"
 
 #include "actors/awaited_replies.hpp"
+#include "base/error_words.hpp"
 #include "protocol/modes/strong/put_backs.hpp"
 #include "protocol/planted.hpp"
 #include "protocol/topology/topology_roles.hpp"
@@ -117,7 +118,7 @@ void strong_operation::ask_primary() {
 /// The request itself may be what ends primaries. One that is only silent, or was stopped in good order, has not
 /// crashed.
 void strong_operation::on_lost(node_id node) {
-  auto may_have_crashed = context_.peers[node].why == "connection lost";
+  auto may_have_crashed = context_.peers[node].loss == link_loss::broken;
   may_have_run_ = may_have_run();
   if (!std::exchange(unanswered_, false) || !may_have_crashed || inquires_ || ++lost_primaries_ < 2)
     return try_again_later();
@@ -179,8 +180,9 @@ void strong_operation::on_inquiry_answer(std::string encoded) {
 void strong_operation::give_up(const std::string& why) {
   if (request.needs_outcome && may_have_run())
     context_.env->log->error("a pop ends with an unknown outcome, so its elements may be lost: {}", why);
-  context_.refuse(*this, errc::no_quorum,
-                  why + (may_have_run() && !request.read_only ? "; outcome unknown" : "; nothing was done"));
+  if (may_have_run() && !request.read_only)
+    return context_.reply_failure(*this, with_unknown_outcome({errc::no_quorum, why}));
+  context_.refuse(*this, errc::no_quorum, why + "; nothing was done");
 }
 
 void strong_operation::on_deadline() {

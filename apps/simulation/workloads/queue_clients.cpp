@@ -192,7 +192,7 @@ void queue_clients::ended(uint64_t client, const result<commands::reply>& outcom
   const auto& x = consumers_.at(client);
   blocked_.erase(client);
   w_.trace(describe_consumer(client, x) + " ends: " + (outcome ? flat_text(*outcome) : outcome.error().text));
-  if (!outcome && outcome.error().text.find("outcome unknown") != std::string::npos)
+  if (!outcome && outcome.error().outcome_unknown)
     w_.report({"no element is lost", describe_consumer(client, x) + " is told: " + outcome.error().text, w_.now()});
   if (!outcome)
     return;

@@ -8,7 +8,7 @@ namespace {
 
 result<std::string> encoded_in(const client_reply& told) {
   if (told.status != errc::ok)
-    return fail(told.status, told.error);
+    return unexpected{told.to_failure()};
   return told.values.empty() ? "" : told.values.front().value;
 }
 
@@ -57,7 +57,7 @@ void simulated_poller::pop(uint64_t client, vnode_id where, commands::arguments 
            auto popped = reply_in(told);
            on_popped(client, popped ? &*popped : nullptr);
            if (!popped)
-             return end(client, fail(told.status, told.error));
+             return end(client, unexpected{told.to_failure()});
            if (auto back = commands::put_back_command(command, *popped); !back.empty() && out_.has_left(client))
              poller_.put_back(where, std::move(back), w_.now());
            end(client, *popped);

@@ -8,7 +8,7 @@ namespace {
 
 result<std::vector<commands::reply>> replies_in(const client_reply& told) {
   if (told.status != errc::ok)
-    return fail(told.status, told.error);
+    return unexpected{told.to_failure()};
   auto decoded = told.values.empty() ? std::nullopt : protocol::strong::decode_reply(told.values.front().value);
   if (!decoded || decoded->what != commands::reply::kind::array)
     return fail(decoded ? decoded->text : "the reply does not decode");
@@ -54,8 +54,7 @@ void run_transaction(world& w, size_t node, bucket_id bucket, const std::string&
   };
   r.explain = true;
   auto answered = [&w, end, key](const client_reply& told) {
-    if (told.error.find("outcome unknown") != std::string::npos && told.explained &&
-        was_always_refused(*told.explained))
+    if (told.outcome_unknown && told.explained && was_always_refused(*told.explained))
       w.report({"refusals are certain", "a write of " + key + " never ran, and is told: " + told.error, w.now()});
     end(replies_in(told));
   };

@@ -85,7 +85,7 @@ void network::node_died(size_t node) {
     if (other == node || pair(node, other).connection == 0)
       continue;
     if (in_reach(node, other) && host_.running(other))
-      break_connection(node, other, "connection lost");
+      break_connection(node, other, "connection lost", link_loss::broken);
     else
       pair(node, other).half_open = true;
     // Cut off or stopped: the peer finds out by the connection timeout; what waits on the way is lost with the sockets.
@@ -131,7 +131,7 @@ void network::watch(size_t a, size_t b) {
     if (p.connection != connection)
       return;
     if (p.half_open && in_reach(a, b))
-      return break_connection(a, b, "connection reset");
+      return break_connection(a, b, "connection reset", link_loss::other);
     auto alive = [this](size_t node) { return host_.responsive(node); };
     if (in_reach(a, b)) {
       p.unconfirmed_since = host_.now();
@@ -141,12 +141,12 @@ void network::watch(size_t a, size_t b) {
     // A stopped process closes nothing itself; its peer does.
     auto over = host_.now() - p.unconfirmed_since >= user_timeout || host_.now() - p.silent_since >= connection_timeout;
     if (over && (alive(a) || alive(b)))
-      return break_connection(a, b, "connection timeout");
+      return break_connection(a, b, "connection timeout", link_loss::other);
     watch(a, b);
   });
 }
 
-void network::break_connection(size_t a, size_t b, const std::string& why) {
+void network::break_connection(size_t a, size_t b, const std::string& why, link_loss loss) {
   auto& p = pair(a, b);
   if (p.connection == 0)
     return;
@@ -156,7 +156,7 @@ void network::break_connection(size_t a, size_t b, const std::string& why) {
   for (auto [viewer, peer] : {std::pair{a, b}, std::pair{b, a}}) {
     kill_proxies(viewer, peer);
     if (host_.running(viewer))
-      host_.on_unlink(viewer, peer, why);
+      host_.on_unlink(viewer, peer, why, loss);
   }
   dial_later(a, b, milliseconds{random_.between(redial_min.count(), redial_max.count())});
 }
@@ -177,7 +177,7 @@ void network::break_for_one(size_t node, size_t peer) {
   kill_proxies(node, peer);
   link(node, peer).waiting.clear();
   ++link(node, peer).stream;
-  host_.on_unlink(node, peer, "connection lost");
+  host_.on_unlink(node, peer, "connection lost", link_loss::broken);
   host_.after(milliseconds{random_.between(redial_min.count(), redial_max.count())}, [this, node, peer, connection] {
     if (pair(node, peer).connection == connection && !pair(node, peer).half_open)
       host_.on_link(node, peer);

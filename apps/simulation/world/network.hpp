@@ -5,6 +5,7 @@
 
 #include "apps/simulation/world/random.hpp"
 #include "apps/simulation/world/world.hpp"
+#include "protocol/link/link_loss.hpp"
 
 #include <caf/actor_proxy.hpp>
 #include <caf/all.hpp>
@@ -48,7 +49,7 @@ public:
   virtual bool acquainted(size_t a, size_t b) const = 0;
   /// A connection from `viewer` to `peer` stands.
   virtual void on_link(size_t viewer, size_t peer) = 0;
-  virtual void on_unlink(size_t viewer, size_t peer, const std::string& why) = 0;
+  virtual void on_unlink(size_t viewer, size_t peer, const std::string& why, link_loss loss) = 0;
   /// The bytes of a message do not make a message.
   virtual void on_malformed(size_t from, size_t to, const caf::message& what, const std::string& why) = 0;
   virtual void on_delivery(size_t from, size_t to, const caf::strong_actor_ptr& receiver, const caf::message& what) = 0;
@@ -67,7 +68,7 @@ public:
   void cut(size_t from, size_t to) { link(from, to).cut = true; }
   void heal(size_t from, size_t to);
   void heal_all();
-  void break_connection(size_t a, size_t b, const std::string& why);
+  void break_connection(size_t a, size_t b, const std::string& why, link_loss loss);
   /// `node` finds its connection broken and makes a new one before `peer` has noticed anything: what it had sent is
   /// lost.
   void break_for_one(size_t node, size_t peer);

@@ -62,8 +62,8 @@ void world::impl::on_link(size_t viewer, size_t peer) {
   caf::anon_send(nodes[viewer].root, peer_linked{nodes[peer].self, std::move(handles), version});
 }
 
-void world::impl::on_unlink(size_t viewer, size_t peer, const std::string& why) {
-  caf::anon_send(nodes[viewer].root, peer_unlinked{nodes[viewer].linked[peer], why});
+void world::impl::on_unlink(size_t viewer, size_t peer, const std::string& why, link_loss loss) {
+  caf::anon_send(nodes[viewer].root, peer_unlinked{nodes[viewer].linked[peer], why, loss});
 }
 
 /// Nodes refuse a peer that is no member by the ring they know.
@@ -276,7 +276,7 @@ void world::heal_all() {
 }
 void world::break_connection(size_t a, size_t b) {
   impl_->note("break " + impl_->name(a) + " - " + impl_->name(b));
-  impl_->net.break_connection(a, b, "connection lost");
+  impl_->net.break_connection(a, b, "connection lost", link_loss::broken);
 }
 void world::break_for_one(size_t node, size_t peer) {
   impl_->note(fmt::format("{} loses its connection to {} and makes a new one", impl_->name(node), impl_->name(peer)));

@@ -6,7 +6,7 @@
 namespace crema::protocol::strong {
 
 bool has_done_nothing(const failure& x) {
-  return x.why == errc::busy || (x.why == errc::no_quorum && x.text.find("outcome unknown") == std::string::npos);
+  return (x.why == errc::busy || x.why == errc::no_quorum) && !x.outcome_unknown;
 }
 
 std::vector<std::pair<vnode_id, std::string>> put_backs::take_due(monotonic now) {

@@ -21,7 +21,7 @@ struct no_port final : request_port {
 struct no_table final : operation_context {
   using operation_context::operation_context;
   void reply(operation& /*from*/, client_reply /*r*/) override {}
-  void refuse(operation& /*from*/, errc /*why*/, std::string /*text*/) override {}
+  void reply_failure(operation& /*from*/, failure /*what*/) override {}
   void withdraw(operation&) override {}
   void begin_write(const operation& /*from*/) override {}
   void hedge_later(const operation& /*from*/, protocol::monotonic /*since*/, bool /*soon*/) override {}

@@ -62,6 +62,7 @@ TEST_F(RequestTable, AWriteThatMissesItsDeadlineSaysThatTheOutcomeIsUnknownAndWh
   EXPECT_EQ(only_reply(1).status, errc::timeout);
   EXPECT_NE(only_reply(1).error.find("n3 silent"), std::string::npos) << only_reply(1).error;
   EXPECT_NE(only_reply(1).error.find("outcome unknown"), std::string::npos);
+  EXPECT_TRUE(only_reply(1).outcome_unknown);
   EXPECT_TRUE(table.idle());
 }
 

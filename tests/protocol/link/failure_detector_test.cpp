@@ -23,7 +23,7 @@ public:
   explicit observer(failure_detector::options opts = {}) : options_(opts), detector(opts) {}
 
   void link(node_id id) { note(detector.linked(id, now)); }
-  void unlink(node_id id) { note(detector.unlinked(id, "connection reset", now)); }
+  void unlink(node_id id) { note(detector.unlinked(id, "connection reset", link_loss::broken, now)); }
   void hear(node_id id) { note(detector.heard(id, now)); }
   void tick() { note(detector.tick(now)); }
 

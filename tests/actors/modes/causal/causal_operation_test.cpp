@@ -341,7 +341,7 @@ TEST_F(CausalOperationElsewhere, AWriteThatNoOwnerAnswersHasNotHappened) {
   pass(env->config.write_timeout);
   ASSERT_EQ(port.replies.size(), 1U);
   EXPECT_EQ(port.replies[0].status, errc::timeout);
-  EXPECT_EQ(port.replies[0].error.find("outcome unknown"), std::string::npos) << port.replies[0].error;
+  EXPECT_FALSE(port.replies[0].outcome_unknown) << port.replies[0].error;
 }
 
 } // namespace

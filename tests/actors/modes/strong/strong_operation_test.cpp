@@ -104,8 +104,8 @@ TEST_F(StrongOperation, IsCountedAsWhatItIs) {
 
 TEST_F(StrongOperation, IsNotSentAgainAfterTwoPrimariesWereLostWithIt) {
   ask(false);
-  for (const auto* why : {"silent for 1000 ms", "connection lost", "connection lost", "connection lost"}) {
-    table->on_node(primary, false, why);
+  for (auto loss : {link_loss::silent, link_loss::broken, link_loss::broken, link_loss::broken}) {
+    table->on_node(primary, false, "gone", loss);
     table->on_node(primary, true, "heard");
     table->on_time(now += std::chrono::seconds{1});
   }
@@ -150,7 +150,7 @@ TEST_F(StrongOperation, APopAsksUnderOneIdUntilItKnowsItsOutcome) {
 TEST_F(StrongOperation, APopThatHasLostTwoPrimariesIsOnlyAskedAbout) {
   pop();
   for (int i = 0; i < 3; ++i) {
-    table->on_node(primary, false, "connection lost");
+    table->on_node(primary, false, "gone", link_loss::broken);
     table->on_node(primary, true, "heard");
     table->on_time(now += std::chrono::seconds{1});
   }
@@ -166,7 +166,7 @@ TEST_F(StrongOperation, APopDoesNotRunAgainIfAnOlderPrimaryMayHaveForgottenIt) {
   table->on_time(now += std::chrono::seconds{5});
   answer_with(protocol::strong::not_run_reply());
   ASSERT_EQ(port.replies.size(), 1U);
-  EXPECT_NE(port.replies[0].error.find("outcome unknown"), std::string::npos);
+  EXPECT_TRUE(port.replies[0].outcome_unknown);
 }
 
 TEST_F(StrongOperation, LooksAtHomeAsLongAsThePrimaryHasSaid) {

@@ -224,13 +224,13 @@ TEST_F(BlockedClients, IgnoreAKeyThatGetsAnotherType) {
 
 TEST_F(BlockedClients, SurviveAnOutageUnlessAnAttemptMayHavePopped) {
   block(a, 1, {"blpop", "q", "0"});
-  auto fail_all = [this](const char* why) {
+  auto fail_all = [this](const failure& why) {
     for (auto& [number, what] : std::exchange(a.unsent, {}))
-      a.clients.on_reply(number, fail(errc::no_quorum, why), now);
+      a.clients.on_reply(number, unexpected{why}, now);
   };
   a.is_cut_off = true;
   write({"rpush", "q", "x"});
-  fail_all("nothing was done");
+  fail_all({errc::no_quorum, "refused"});
   EXPECT_EQ(a.ended, ends{});
   a.is_cut_off = false;
   wait(200ms);
@@ -238,8 +238,8 @@ TEST_F(BlockedClients, SurviveAnOutageUnlessAnAttemptMayHavePopped) {
   block(a, 2, {"blpop", "q", "0"});
   a.is_cut_off = true;
   write({"rpush", "q", "y"});
-  fail_all("outcome unknown");
-  EXPECT_EQ(a.ended.at(2), "outcome unknown");
+  fail_all({errc::no_quorum, "lost", true});
+  EXPECT_EQ(a.ended.at(2), "lost");
 }
 
 TEST_F(BlockedClients, RepeatAPushBackUntilItHasBeenDone) {
