@@ -5,6 +5,7 @@ usage: check_errors.py ROOT
 
 Errors are found as texts in the code that begin with their code ("ERR no such key"), and as the causes that operations
 and replicas give with an errc. What is put together at run time is "…", which in the page stands for anything.
+Errors that Redis has too are in redis_errors.txt instead, one per line.
 """
 import pathlib
 import re
@@ -74,6 +75,7 @@ def main(root):
     page = root / "docs/reference/errors.md"
     cells = re.findall(r"^\| (`.+?)(?<!\\) \| ", page.read_text(encoding="utf-8"), re.MULTILINE)
     errors = [error.replace("\\|", "|") for cell in cells for error in re.findall(r"`(.+?)`", cell)]
+    errors += (root / "tests/docs/redis_errors.txt").read_text(encoding="utf-8").splitlines()
     known = [re.compile(".*".join(map(re.escape, error.split("…")))) for error in errors if FIRST.match(error)]
     missing = {}
     for path in sources(root):
