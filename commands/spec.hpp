@@ -40,7 +40,7 @@ enum : uint64_t {
   allow_busy = 1ULL << 15,
   any_time = loading | stale,
 
-  // Which buckets serve the command, and how. A read-only data command works in all of them.
+  // Which buckets serve the command, and how. A read of strings works in all; a read of collections needs a strong one.
   strong_only = 1ULL << 16,    ///< Derived for a data command that writes and has no form that a quorum can serve.
   quorum_only = 1ULL << 17,    ///< Needs an eventual or causal bucket.
   returns_values = 1ULL << 18, ///< The reply is the stored value of each key.

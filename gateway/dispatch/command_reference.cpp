@@ -11,7 +11,7 @@ constexpr std::string_view reference_introduction = R"(# Commands
 
 This page is the output of `crema commands`. It lists every command that a node serves; any other command gets `ERR unknown command`.
 The column "Buckets" names the modes in which a command works. "LWW" means an eventual bucket whose conflict rule is last-write-wins.
-[Coming from Redis](../guide/coming-from-redis.md) describes where commands differ from Redis, and
+[Differences from Redis](differences.md) describes where commands differ, and
 [the KV commands](kv-commands.md) describes crema's own commands in full.
 )";
 
