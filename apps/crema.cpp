@@ -1,6 +1,6 @@
 // crema: the one binary. Each family of subcommands has a file of its own; run_node.cpp is the node itself.
 #include "apps/commands.hpp"
-#include "gateway/dispatch/command_table.hpp"
+#include "gateway/wire/command_table.hpp"
 
 #include <cstdio>
 #include <exception>

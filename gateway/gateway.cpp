@@ -1,8 +1,8 @@
 #include "gateway/gateway.hpp"
 
+#include "gateway/context/protected_mode.hpp"
 #include "gateway/http/server.hpp"
 #include "gateway/metrics.hpp"
-#include "gateway/protected_mode.hpp"
 #include "gateway/resp/server.hpp"
 #include "gateway/sentinel/events.hpp"
 #include "protocol/health/node_condition.hpp"

@@ -1,7 +1,7 @@
 // What clients speak: RESP and HTTP, on threads of their own, in front of a client_backend.
 #pragma once
 
-#include "gateway/options.hpp"
+#include "gateway/context/options.hpp"
 #include "messages/client.hpp"
 #include "messages/client_exchange.hpp"
 

@@ -1,6 +1,6 @@
 #include "gateway/metrics.hpp"
 
-#include "gateway/dispatch/command_table.hpp"
+#include "gateway/wire/command_table.hpp"
 
 #include <limits>
 

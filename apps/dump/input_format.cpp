@@ -2,7 +2,7 @@
 
 #include "apps/transfer/options.hpp"
 #include "commands/rdb/reader.hpp"
-#include "gateway/dispatch/command_table.hpp"
+#include "gateway/wire/command_table.hpp"
 
 #include <fmt/format.h>
 

@@ -4,8 +4,8 @@
 #include "apps/transfer/interrupt.hpp"
 #include "base/types.hpp"
 #include "commands/table.hpp"
-#include "gateway/dispatch/command_table.hpp"
 #include "gateway/dispatch/dump_guard.hpp"
+#include "gateway/wire/command_table.hpp"
 
 #include <cerrno>
 #include <cstring>

@@ -4,7 +4,7 @@
 
 #include "apps/dump/collection_commands.hpp"
 #include "apps/dump/record.hpp"
-#include "gateway/resp/parser.hpp"
+#include "gateway/wire/parser.hpp"
 
 #include <cstdint>
 #include <optional>

@@ -1,7 +1,7 @@
 #include "apps/node/file_limit.hpp"
 
 #include "config/share_of_cores.hpp"
-#include "gateway/options.hpp"
+#include "gateway/context/options.hpp"
 
 #include <sys/resource.h>
 

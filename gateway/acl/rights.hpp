@@ -3,7 +3,7 @@
 
 #include "commands/script_call.hpp"
 #include "gateway/acl/user.hpp"
-#include "gateway/dispatch/command_table.hpp"
+#include "gateway/wire/command_table.hpp"
 
 #include <cstdint>
 #include <string>

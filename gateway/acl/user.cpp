@@ -2,7 +2,7 @@
 
 #include "gateway/acl/passwords.hpp"
 #include "gateway/acl/redis_names.hpp"
-#include "gateway/dispatch/command_table.hpp"
+#include "gateway/wire/command_table.hpp"
 
 #include <algorithm>
 #include <cctype>

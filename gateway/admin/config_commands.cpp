@@ -3,8 +3,8 @@
 #include "base/types.hpp"
 #include "base/whole_number.hpp"
 #include "gateway/admin/shared.hpp"
+#include "gateway/client/route.hpp"
 #include "gateway/dispatch/requester.hpp"
-#include "gateway/dispatch/route.hpp"
 
 #include <algorithm>
 #include <functional>

@@ -3,8 +3,8 @@
 #include "gateway/acl/passwords.hpp"
 #include "gateway/acl/rights.hpp"
 #include "gateway/admin/shared.hpp"
+#include "gateway/client/route.hpp"
 #include "gateway/dispatch/requester.hpp"
-#include "gateway/dispatch/route.hpp"
 
 #include <algorithm>
 #include <optional>

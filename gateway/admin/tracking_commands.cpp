@@ -1,6 +1,6 @@
 // CLIENT TRACKING and its relatives: client-side caching (docs/internals/clients.md).
+#include "gateway/client/route.hpp"
 #include "gateway/dispatch/peer_step.hpp"
-#include "gateway/dispatch/route.hpp"
 #include "gateway/dispatch/transactions.hpp"
 
 #include <algorithm>

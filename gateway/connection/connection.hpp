@@ -4,8 +4,8 @@
 //   bytes ◀──────────── pipeline ◀──────── completion ◀─ requester ◀─┘
 #pragma once
 
-#include "gateway/dispatch/dispatcher.hpp"
-#include "gateway/resp/parser.hpp"
+#include "gateway/connection/dispatcher.hpp"
+#include "gateway/wire/parser.hpp"
 
 #include <functional>
 #include <string_view>

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "base/types.hpp"
-#include "gateway/dispatch/command_table.hpp"
+#include "gateway/wire/command_table.hpp"
 
 #include <atomic>
 #include <cstdint>

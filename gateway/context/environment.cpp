@@ -1,6 +1,6 @@
 #include "gateway/context/environment.hpp"
 
-#include "gateway/dispatch/command_table.hpp"
+#include "gateway/wire/command_table.hpp"
 #include "protocol/health/node_condition.hpp"
 
 #include <algorithm>

@@ -1,7 +1,7 @@
 #include "gateway/dispatch/call.hpp"
 
+#include "gateway/client/route.hpp"
 #include "gateway/dispatch/listing.hpp"
-#include "gateway/dispatch/route.hpp"
 
 namespace crema::gateway::resp {
 

@@ -1,7 +1,7 @@
 // What handlers and completions work with.
 #pragma once
 
-#include "gateway/connection/client_state.hpp"
+#include "gateway/client/client_state.hpp"
 #include "gateway/dispatch/errors.hpp"
 #include "gateway/dispatch/families.hpp"
 #include "gateway/dispatch/reply_writer.hpp"

@@ -1,5 +1,5 @@
 // Generates docs/reference/commands.md from the rows of the commands.
-#include "gateway/dispatch/command_table.hpp"
+#include "gateway/wire/command_table.hpp"
 
 #include <map>
 

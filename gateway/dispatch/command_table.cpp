@@ -1,4 +1,4 @@
-#include "gateway/dispatch/command_table.hpp"
+#include "gateway/wire/command_table.hpp"
 
 #include "gateway/dispatch/families.hpp"
 

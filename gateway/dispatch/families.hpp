@@ -1,7 +1,7 @@
 // The families of commands that the gateway handles itself, one file each in dispatch/ and admin/.
 #pragma once
 
-#include "gateway/dispatch/command_table.hpp"
+#include "gateway/wire/command_table.hpp"
 
 namespace crema::gateway::resp {
 

@@ -1,8 +1,8 @@
 // The KV commands on data: siblings, contexts, versions, snapshots and sessions.
 #pragma once
 
+#include "gateway/client/route.hpp"
 #include "gateway/dispatch/call.hpp"
-#include "gateway/dispatch/route.hpp"
 
 #include <functional>
 

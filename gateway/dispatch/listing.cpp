@@ -1,9 +1,9 @@
 #include "gateway/dispatch/listing.hpp"
 
 #include "gateway/acl/rights.hpp"
+#include "gateway/client/route.hpp"
 #include "gateway/dispatch/primary_route.hpp"
 #include "gateway/dispatch/requester.hpp"
-#include "gateway/dispatch/route.hpp"
 #include "protocol/topology/topology_growth.hpp"
 
 #include <algorithm>

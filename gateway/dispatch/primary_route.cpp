@@ -2,8 +2,8 @@
 
 #include "base/error_words.hpp"
 #include "gateway/acl/rights.hpp"
+#include "gateway/client/route.hpp"
 #include "gateway/dispatch/requester.hpp"
-#include "gateway/dispatch/route.hpp"
 #include "protocol/ring/slot.hpp"
 
 #include <utility>

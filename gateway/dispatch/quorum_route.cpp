@@ -3,10 +3,10 @@
 //
 // An entity tag is "VALUE" or "VALUE.CONTEXT": a hash of what was read and, in a bucket with siblings, the context for
 // a write that replaces it. The context alone would not do, because it changes with every write near the key.
+#include "gateway/client/route.hpp"
 #include "gateway/dispatch/multi_key_command.hpp"
 #include "gateway/dispatch/primary_route.hpp"
 #include "gateway/dispatch/requester.hpp"
-#include "gateway/dispatch/route.hpp"
 #include "protocol/data/context.hpp"
 
 #include <fmt/format.h>

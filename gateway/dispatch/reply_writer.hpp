@@ -2,7 +2,7 @@
 #pragma once
 
 #include "commands/reply.hpp"
-#include "gateway/resp/writer.hpp"
+#include "gateway/wire/writer.hpp"
 
 namespace crema::gateway::resp {
 

@@ -1,7 +1,7 @@
 #include "gateway/dispatch/requester.hpp"
 
+#include "gateway/client/route.hpp"
 #include "gateway/dispatch/accounting.hpp"
-#include "gateway/dispatch/route.hpp"
 
 #include <utility>
 

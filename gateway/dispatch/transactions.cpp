@@ -1,11 +1,11 @@
 #include "gateway/dispatch/transactions.hpp"
 
+#include "gateway/client/route.hpp"
 #include "gateway/dispatch/accounting.hpp"
 #include "gateway/dispatch/dump_guard.hpp"
 #include "gateway/dispatch/listing.hpp"
 #include "gateway/dispatch/peer_step.hpp"
 #include "gateway/dispatch/primary_route.hpp"
-#include "gateway/dispatch/route.hpp"
 #include "gateway/dispatch/tracked_reads.hpp"
 
 #include <algorithm>

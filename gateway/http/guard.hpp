@@ -2,8 +2,8 @@
 // his own machine, under the page's name or, if its DNS says so, under a name that leads here (DNS rebinding).
 #pragma once
 
+#include "gateway/context/options.hpp"
 #include "gateway/http/problem.hpp"
-#include "gateway/options.hpp"
 
 #include <optional>
 #include <string>

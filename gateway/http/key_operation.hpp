@@ -2,7 +2,7 @@
 // carries them out; here its outcomes become problems.
 #pragma once
 
-#include "gateway/dispatch/route.hpp"
+#include "gateway/client/route.hpp"
 #include "gateway/http/problem.hpp"
 
 #include <nlohmann/json.hpp>

@@ -1,7 +1,7 @@
 #include "gateway/http/listener.hpp"
 
 #include "config/start_thread.hpp"
-#include "gateway/sockets.hpp"
+#include "gateway/wire/sockets.hpp"
 
 #include <spdlog/spdlog.h>
 

@@ -2,8 +2,8 @@
 
 #include "gateway/acl/passwords.hpp"
 #include "gateway/acl/rights.hpp"
-#include "gateway/dispatch/command_table.hpp"
 #include "gateway/http/body_text.hpp"
+#include "gateway/wire/command_table.hpp"
 
 #include <boost/beast/core/string.hpp>
 

@@ -1,6 +1,6 @@
 #include "gateway/http/secure_stream.hpp"
 
-#include "gateway/sockets.hpp"
+#include "gateway/wire/sockets.hpp"
 
 #include <boost/asio/post.hpp>
 

@@ -1,6 +1,7 @@
 #include "gateway/http/server.hpp"
 
 #include "config/json_text.hpp"
+#include "gateway/context/protected_mode.hpp"
 #include "gateway/http/data_service.hpp"
 #include "gateway/http/guard.hpp"
 #include "gateway/http/listener.hpp"
@@ -8,7 +9,6 @@
 #include "gateway/http/openapi.hpp"
 #include "gateway/http/slow_requests.hpp"
 #include "gateway/http/web_page.hpp"
-#include "gateway/protected_mode.hpp"
 #include "protocol/health/node_condition.hpp"
 
 #include <boost/asio/steady_timer.hpp>

@@ -2,7 +2,7 @@
 // its timer and its requests.
 #pragma once
 
-#include "gateway/connection/request_port.hpp"
+#include "gateway/client/request_port.hpp"
 #include "gateway/resp/timer.hpp"
 #include "protocol/modes/strong/blocked_clients.hpp"
 

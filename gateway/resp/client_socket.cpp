@@ -2,7 +2,7 @@
 
 #include "config/tls/credentials.hpp"
 #include "gateway/resp/worker.hpp"
-#include "gateway/sockets.hpp"
+#include "gateway/wire/sockets.hpp"
 
 #include <fmt/format.h>
 #include <spdlog/logger.h>

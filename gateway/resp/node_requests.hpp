@@ -1,7 +1,7 @@
 // Passes the requests of connections that are not about one key to the node.
 #pragma once
 
-#include "gateway/connection/request_port.hpp"
+#include "gateway/client/request_port.hpp"
 #include "gateway/context/environment.hpp"
 
 #include <functional>

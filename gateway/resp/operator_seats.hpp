@@ -5,7 +5,7 @@
 // nothing makes room for the next: however many clients try to get in, the one who came last is heard.
 #pragma once
 
-#include "gateway/options.hpp"
+#include "gateway/context/options.hpp"
 #include "gateway/resp/timer.hpp"
 
 #include <functional>

@@ -2,8 +2,8 @@
 
 #include "config/listen.hpp"
 #include "config/start_thread.hpp"
-#include "gateway/protected_mode.hpp"
-#include "gateway/sockets.hpp"
+#include "gateway/context/protected_mode.hpp"
+#include "gateway/wire/sockets.hpp"
 #include "protocol/health/node_condition.hpp"
 
 #include <boost/asio/post.hpp>

@@ -2,7 +2,7 @@
 
 #include "gateway/resp/client_socket.hpp"
 #include "gateway/resp/node_requests.hpp"
-#include "gateway/sockets.hpp"
+#include "gateway/wire/sockets.hpp"
 
 namespace crema::gateway::resp {
 

@@ -4,9 +4,9 @@
 // batches too, one wake-up each at most, and every connection they concern is written to once.
 #pragma once
 
-#include "gateway/client_thread.hpp"
 #include "gateway/connection/connection.hpp"
 #include "gateway/resp/blocking_adapter.hpp"
+#include "gateway/resp/client_thread.hpp"
 #include "gateway/resp/key_tracker.hpp"
 #include "gateway/resp/open_sockets.hpp"
 #include "gateway/resp/operator_seats.hpp"

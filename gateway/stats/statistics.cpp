@@ -1,5 +1,5 @@
 #include "gateway/context/environment.hpp"
-#include "gateway/dispatch/command_table.hpp"
+#include "gateway/wire/command_table.hpp"
 
 #include <algorithm>
 #include <cmath>

@@ -1,6 +1,6 @@
 #include "dialogue.hpp"
 
-#include "gateway/dispatch/command_table.hpp"
+#include "gateway/wire/command_table.hpp"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "gateway/client_thread.hpp"
+#include "gateway/resp/client_thread.hpp"
 
 #include "tests/support/client_loop_checks.hpp"
 

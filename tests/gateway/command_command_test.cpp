@@ -1,7 +1,7 @@
 // COMMAND. tests/cluster/test_redis_commands.py compares all of it with redis-server.
 #include "dialogue.hpp"
 
-#include "gateway/dispatch/command_table.hpp"
+#include "gateway/wire/command_table.hpp"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "gateway/connection/pending.hpp"
+#include "gateway/client/pending.hpp"
 
 #include <gtest/gtest.h>
 

@@ -3,7 +3,7 @@
 #include "base/glob.hpp"
 #include "base/text.hpp"
 #include "gateway/admin/shared.hpp"
-#include "gateway/dispatch/command_table.hpp"
+#include "gateway/wire/command_table.hpp"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "gateway/connection/key_locks.hpp"
+#include "gateway/client/key_locks.hpp"
 
 #include <gtest/gtest.h>
 #include <rapidcheck.h>

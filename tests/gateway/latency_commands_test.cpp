@@ -1,8 +1,8 @@
 // What is counted and timed: INFO commandstats, errorstats and latencystats, LATENCY, SLOWLOG.
 #include "dialogue.hpp"
 
-#include "gateway/dispatch/command_table.hpp"
 #include "gateway/metrics.hpp"
+#include "gateway/wire/command_table.hpp"
 
 #include <gtest/gtest.h>
 

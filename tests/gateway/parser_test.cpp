@@ -1,4 +1,4 @@
-#include "gateway/resp/parser.hpp"
+#include "gateway/wire/parser.hpp"
 
 #include <gtest/gtest.h>
 #include <rapidcheck.h>

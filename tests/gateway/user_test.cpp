@@ -2,7 +2,7 @@
 #include "gateway/acl/passwords.hpp"
 #include "gateway/acl/rights.hpp"
 #include "gateway/acl/user_table.hpp"
-#include "gateway/dispatch/command_table.hpp"
+#include "gateway/wire/command_table.hpp"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "gateway/resp/writer.hpp"
+#include "gateway/wire/writer.hpp"
 
 #include <gtest/gtest.h>
 

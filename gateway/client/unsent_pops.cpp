@@ -1,4 +1,4 @@
-#include "gateway/connection/unsent_pops.hpp"
+#include "gateway/client/unsent_pops.hpp"
 
 #include "commands/pops.hpp"
 #include "protocol/modes/strong/request.hpp"

@@ -1,7 +1,7 @@
-#include "gateway/peers/peer_exchange.hpp"
+#include "gateway/context/peers/peer_exchange.hpp"
 
 #include "gateway/context/environment.hpp"
-#include "gateway/dispatch/command_table.hpp"
+#include "gateway/wire/command_table.hpp"
 
 #include <spdlog/logger.h>
 

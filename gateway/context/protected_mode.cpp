@@ -1,4 +1,4 @@
-#include "gateway/protected_mode.hpp"
+#include "gateway/context/protected_mode.hpp"
 
 #include "config/listen.hpp"
 

@@ -1,4 +1,4 @@
-#include "gateway/connection/replica_wait.hpp"
+#include "gateway/client/replica_wait.hpp"
 
 #include "protocol/modes/strong/request.hpp"
 

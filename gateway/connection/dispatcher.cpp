@@ -1,9 +1,9 @@
-#include "gateway/dispatch/dispatcher.hpp"
+#include "gateway/connection/dispatcher.hpp"
 
 #include "gateway/acl/rights.hpp"
 #include "gateway/admin/monitor_commands.hpp"
+#include "gateway/client/route.hpp"
 #include "gateway/dispatch/accounting.hpp"
-#include "gateway/dispatch/route.hpp"
 #include "gateway/dispatch/tracked_reads.hpp"
 #include "gateway/dispatch/transactions.hpp"
 #include "gateway/sentinel/events.hpp"

@@ -1,6 +1,6 @@
-#include "gateway/connection/pipeline.hpp"
+#include "gateway/client/pipeline.hpp"
 
-#include "gateway/resp/writer.hpp"
+#include "gateway/wire/writer.hpp"
 
 #include <algorithm>
 #include <cassert>

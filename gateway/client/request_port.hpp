@@ -2,8 +2,8 @@
 #pragma once
 
 #include "gateway/acl/user_table.hpp"
-#include "gateway/connection/pipeline.hpp"
-#include "gateway/peers/peer_exchange.hpp"
+#include "gateway/client/pipeline.hpp"
+#include "gateway/context/peers/peer_exchange.hpp"
 #include "messages/client.hpp"
 
 #include <functional>

@@ -3,7 +3,7 @@
 // worse.
 #pragma once
 
-#include "gateway/connection/recent_peak.hpp"
+#include "gateway/client/recent_peak.hpp"
 
 #include <cassert>
 #include <cstddef>

@@ -1,7 +1,7 @@
-#include "gateway/connection/client_state.hpp"
+#include "gateway/client/client_state.hpp"
 
 #include "gateway/acl/rights.hpp"
-#include "gateway/dispatch/route.hpp"
+#include "gateway/client/route.hpp"
 
 #include <fmt/format.h>
 

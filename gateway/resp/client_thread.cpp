@@ -1,4 +1,4 @@
-#include "gateway/client_thread.hpp"
+#include "gateway/resp/client_thread.hpp"
 
 #include "config/start_thread.hpp"
 

@@ -1,6 +1,6 @@
-#include "gateway/peers/client_query.hpp"
+#include "gateway/context/peers/client_query.hpp"
 
-#include "gateway/connection/client_state.hpp"
+#include "gateway/client/client_state.hpp"
 
 #include <algorithm>
 

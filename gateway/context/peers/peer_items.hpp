@@ -4,8 +4,8 @@
 
 #include "base/result.hpp"
 #include "gateway/context/channel_table.hpp"
+#include "gateway/context/peers/client_query.hpp"
 #include "gateway/context/tracking.hpp"
-#include "gateway/peers/client_query.hpp"
 
 #include <variant>
 

@@ -2,7 +2,7 @@
 // number of them, less the primary, among the partitions that the connection has written to. The primaries are asked.
 #pragma once
 
-#include "gateway/options.hpp"
+#include "gateway/context/options.hpp"
 #include "messages/client.hpp"
 
 #include <cstdint>

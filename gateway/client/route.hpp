@@ -6,7 +6,7 @@
 #pragma once
 
 #include "gateway/context/causal_session.hpp"
-#include "gateway/dispatch/command_table.hpp"
+#include "gateway/wire/command_table.hpp"
 
 #include <string>
 #include <vector>

@@ -4,9 +4,9 @@
 // all behind it. A pipelined "SET k 1, GET k" therefore returns 1.
 #pragma once
 
-#include "gateway/connection/key_locks.hpp"
-#include "gateway/connection/pending.hpp"
-#include "gateway/connection/unsent_pops.hpp"
+#include "gateway/client/key_locks.hpp"
+#include "gateway/client/pending.hpp"
+#include "gateway/client/unsent_pops.hpp"
 
 #include <string>
 #include <string_view>

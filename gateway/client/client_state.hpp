@@ -1,9 +1,9 @@
 // What a client has chosen or built up on its connection: user, bucket, transaction, session and subscriptions.
 #pragma once
 
-#include "gateway/connection/replica_wait.hpp"
-#include "gateway/connection/request_port.hpp"
-#include "gateway/connection/transaction.hpp"
+#include "gateway/client/replica_wait.hpp"
+#include "gateway/client/request_port.hpp"
+#include "gateway/client/transaction.hpp"
 #include "gateway/context/causal_session.hpp"
 #include "gateway/context/environment.hpp"
 

@@ -2,7 +2,7 @@
 // about its clients, and passes on the keys that its primaries change (docs/internals/clients.md).
 #pragma once
 
-#include "gateway/peers/peer_items.hpp"
+#include "gateway/context/peers/peer_items.hpp"
 #include "messages/client_exchange.hpp"
 #include "protocol/clients/note_streams.hpp"
 

@@ -1,4 +1,4 @@
-#include "gateway/peers/peer_items.hpp"
+#include "gateway/context/peers/peer_items.hpp"
 
 namespace crema::gateway::resp {
 

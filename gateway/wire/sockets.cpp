@@ -1,4 +1,4 @@
-#include "gateway/sockets.hpp"
+#include "gateway/wire/sockets.hpp"
 
 #include "config/address.hpp"
 

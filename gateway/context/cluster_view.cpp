@@ -1,4 +1,4 @@
-#include "gateway/options.hpp"
+#include "gateway/context/options.hpp"
 
 #include "base/whole_number.hpp"
 

@@ -1,9 +1,9 @@
 // Commands whose replies are not written yet, in the order in which they came.
 #pragma once
 
-#include "gateway/connection/recent_peak.hpp"
-#include "gateway/dispatch/command_table.hpp"
+#include "gateway/client/recent_peak.hpp"
 #include "gateway/stats/command_head.hpp"
+#include "gateway/wire/command_table.hpp"
 
 #include <cassert>
 #include <cstddef>
