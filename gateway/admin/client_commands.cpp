@@ -1,6 +1,7 @@
 // CLIENT: this connection, and the others at all nodes.
 #include "base/whole_number.hpp"
 #include "gateway/admin/shared.hpp"
+#include "gateway/context/client_line.hpp"
 #include "gateway/dispatch/peer_step.hpp"
 
 #include <algorithm>

@@ -2,6 +2,7 @@
 
 #include "gateway/acl/rights.hpp"
 #include "gateway/client/route.hpp"
+#include "gateway/context/client_line.hpp"
 
 #include <fmt/format.h>
 
@@ -10,24 +11,13 @@
 
 namespace crema::gateway::resp {
 
-namespace {
-
-/// As in Redis: P for a subscriber, x within MULTI, b if it is blocked, N if there is nothing to tell.
-std::string flags_of(const client_list::client& x) {
-  auto flags = fmt::format("{}{}{}{}", x.info.is_subscriber() ? "P" : "",
-                           x.activity.queued != client_activity::not_queuing ? "x" : "",
-                           x.activity.blocked != 0 ? "b" : "", x.info.tracking_flags);
-  return flags.empty() ? "N" : flags;
-}
-
-} // namespace
-
 client_state::client_state(environment& shared, statistics& of_thread, request_port& port, connection& owner,
                            const pipeline& output, client_info details)
     : env(shared), stats(of_thread), info(std::move(details)), port_(port), owner_(owner), output_(output),
       view_(&env.view()), bucket_(&view_->default_bucket()), route_(&route_of(*bucket_)),
       timed_as_(stats.by_bucket.place_of(bucket_->name)), last_us_(env.steady_us()) {
   info.db = bucket_->db;
+  info.fixed_bytes = sizeof(client_state) + sizeof(pipeline);
   log_out();
 }
 
@@ -178,23 +168,4 @@ void client_state::show_activity(size_t waiting) {
 }
 
 /// The fields of Redis 7.0 in its order, and those of the library. Buffers that crema does not have are shown as 0.
-std::string client_line(const client_list::client& x, const environment& env) {
-  const auto& info = x.info;
-  const auto& now = x.activity;
-  auto since = [](uint64_t then, uint64_t today, uint64_t unit) { return today > then ? (today - then) / unit : 0; };
-  auto queued = now.queued == client_activity::not_queuing ? -1 : static_cast<int64_t>(now.queued);
-  auto line = fmt::format("id={} addr={} laddr={} fd={} name={}", info.id, info.address, info.local_address,
-                          info.descriptor, info.name);
-  line += fmt::format(" age={} idle={} flags={} db={}", since(info.connected_at_ms, env.now_ms(), 1000),
-                      since(now.last_us, env.steady_us(), 1'000'000), flags_of(x), info.db);
-  line += fmt::format(" sub={} psub={} ssub={} multi={} qbuf={} qbuf-free=0 argv-mem=0 multi-mem=0", info.channels,
-                      info.patterns, info.shard_channels, queued, now.input_bytes);
-  line += fmt::format(" rbs={0} rbp={0} obl={1} oll=0 omem={2} tot-mem={3} events={4}", now.output_memory,
-                      now.output_bytes, now.waiting_bytes, sizeof(client_state) + sizeof(pipeline) + now.memory(),
-                      now.output_bytes > 0 ? "rw" : "r");
-  line += fmt::format(" cmd={} user={} redir={} resp={}", now.last != nullptr ? now.last->name : "NULL", info.user,
-                      info.redirect, info.resp3 ? 3 : 2);
-  return line + " lib-name=" + info.library + " lib-ver=" + info.library_version + "\n";
-}
-
 } // namespace crema::gateway::resp

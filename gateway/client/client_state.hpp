@@ -104,7 +104,4 @@ private:
   size_t input_waiting_ = 0;
 };
 
-/// One line of CLIENT LIST.
-std::string client_line(const client_list::client& x, const environment& env);
-
 } // namespace crema::gateway::resp

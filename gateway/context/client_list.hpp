@@ -64,6 +64,7 @@ struct client_info {
   std::string address; ///< "ip:port" of the client.
   std::string local_address;
   int descriptor = -1;
+  size_t fixed_bytes = 0; ///< The memory of the connection without its buffers.
   std::string name;
   std::string library;
   std::string library_version;

@@ -31,8 +31,9 @@ CLOSED = [
     *[(re.compile(f"apps/(?!{tool}/)"), f"apps/{tool}/", "what dump, backup and import share belongs in apps/transfer/")
       for tool in ("dump", "backup", "import")],
     (re.compile(r"(?!actors/link/fast_path/)"), "actors/link/fast_path/", "a build may leave it out: include actors/link/fast_path.hpp"),
-    (re.compile(r"gateway/(http|acl)/"), "gateway/resp/", "HTTP and access control do not depend on the RESP socket code"),
 ]
+# Each folder of the gateway may include those before it. The files in gateway/ itself come last.
+GATEWAY_ORDER = ["wire", "stats", "acl", "context", "client", "dispatch", "sentinel", "admin", "connection", "http", "resp"]
 LIBRARY_FOLDERS = {"scripting": "commands"}
 OTHER_FOLDERS = {"tests", "bench"}  # Nobody includes them.
 
@@ -148,10 +149,32 @@ def check_modes(root, source):
             yield number, f"{found.group(0)}: what differs between modes belongs to actors/modes"
 
 
+def gateway_rank(path):
+    """The place of a file of gateway/ in GATEWAY_ORDER; None if its folder is not listed."""
+    parts = path.split("/")
+    if len(parts) == 2:
+        return len(GATEWAY_ORDER)
+    return GATEWAY_ORDER.index(parts[1]) if parts[1] in GATEWAY_ORDER else None
+
+
+def check_gateway_order(root, source):
+    """Yields (line, rule) for the includes of a gateway file that point to a later folder."""
+    own = gateway_rank(source.path)
+    if own is None:
+        yield 1, "a new folder of gateway/ needs a place in GATEWAY_ORDER"
+        return
+    for include in source.includes:
+        target = resolve(root, source, include) or ""
+        if target.startswith("gateway/") and (gateway_rank(target) or 0) > own:
+            yield include.line, f"{target} comes later in the order of the gateway's folders: " + " < ".join(GATEWAY_ORDER)
+
+
 def check_source(root, source):
     """Yields (line, rule) for what one file includes itself."""
     allowed = MAY_INCLUDE[source.folder]
     yield from check_modes(root, source)
+    if source.folder == "gateway":
+        yield from check_gateway_order(root, source)
     for number in source.computed:
         yield number, "an include must name its header: a macro hides it from this check"
     for include in source.includes:
@@ -250,8 +273,9 @@ CLEAN = [
     ("messages/client.hpp", '#include "protocol/ring/ring.hpp"\n'),
     ("messages/replica.hpp", '#include <caf/all.hpp>\n#include "messages/client.hpp"\n'),
     ("actors/a.cpp", '#include <caf/all.hpp>\n#include "messages/replica.hpp"\n#include "storage/a.hpp"\n'),
-    ("gateway/resp/a.cpp", '#include <boost/asio.hpp>\n#include "messages/client.hpp"\n#include "../b.hpp"\n'),
-    ("gateway/b.hpp", '#include "config/a.hpp"\n'),
+    ("gateway/resp/a.cpp", '#include <boost/asio.hpp>\n#include "messages/client.hpp"\n#include "../wire/b.hpp"\n'),
+    ("gateway/wire/b.hpp", '#include "config/a.hpp"\n'),
+    ("gateway/b.hpp", '#include "gateway/resp/a.hpp"\n'),
     ("storage/CMakeLists.txt", "# crema_actors\ncrema_library(storage crema_protocol\n  crema_config RocksDB::rocksdb)\n"),
     ("apps/a.cpp", '#include <caf/all.hpp>\n#include <boost/asio/ip/tcp.hpp>\n#include "actors/a.hpp"\n'),
     ("protocol/modes/strong/log.hpp", "#include <vector>\n"),
@@ -309,7 +333,10 @@ VIOLATIONS = [
     ("commands/v.cpp", "#include <thread>\n", 1, "pure"),
     ("protocol/v.cpp", '#include "commands/scripting/a.hpp"\n', 1, "may depend on Lua"),
     ("actors/v.cpp", '#include "actors/link/fast_path/a.hpp"\n', 1, "a build may leave it out"),
-    ("gateway/http/v.cpp", '#include "gateway/resp/a.hpp"\n', 1, "RESP socket code"),
+    ("gateway/http/v.cpp", '#include "gateway/resp/a.hpp"\n', 1, "comes later in the order"),
+    ("gateway/context/peers/v.cpp", '\n#include "gateway/client/a.hpp"\n', 2, "comes later in the order"),
+    ("gateway/resp/v.cpp", '#include "gateway/b.hpp"\n', 1, "comes later in the order"),
+    ("gateway/new/v.cpp", "\n", 1, "needs a place in GATEWAY_ORDER"),
 ]
 
 

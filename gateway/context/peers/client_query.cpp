@@ -1,6 +1,6 @@
 #include "gateway/context/peers/client_query.hpp"
 
-#include "gateway/client/client_state.hpp"
+#include "gateway/context/client_line.hpp"
 
 #include <algorithm>
 
