@@ -113,18 +113,8 @@ struct node_env {
   std::shared_ptr<std::atomic<size_t>> lane_links = std::make_shared<std::atomic<size_t>>(0);
   std::shared_ptr<node_clock> clock; ///< Null: the clocks of the members are not compared.
   std::shared_ptr<spdlog::logger> log;
-  /// A client of another node has published something. May be empty.
-  std::function<void(const std::string& channel, const std::string& text, bool sharded)> published;
   /// Null until the gateway exists, which is before the first link. The gateway outlives the actors.
   std::shared_ptr<std::atomic<client_exchange*>> gateway = std::make_shared<std::atomic<client_exchange*>>(nullptr);
-  /// Sends a keyspace notification to the subscribers at all nodes. Thread-safe; may be empty.
-  std::function<void(std::string channel, std::string text)> publish;
-  /// The scripts that clients have loaded: all that this node knows, and one of another node (was it new?). May be
-  /// empty.
-  std::function<std::vector<script_news>()> loaded_scripts;
-  std::function<bool(const script_news&)> learn_script;
-  /// A script_name_check: true if the gateway has a command of this name. Thread-safe; may be empty.
-  std::function<bool(std::string_view name, bool is_called)> is_client_command;
 
   const std::string& name_of(node_id id) const {
     if (id == self)

@@ -244,7 +244,7 @@ uint64_t fingerprint_with(const node_env& env, const std::vector<config::bucket_
 }
 
 std::shared_ptr<node_env> make_env(config::cluster_config config, const std::string& name, protocol::ring_ptr ring,
-                                   uint64_t origin) {
+                                   uint64_t origin, std::shared_ptr<disk_levels> disks) {
   auto env = std::make_shared<node_env>();
   env->name = name;
   env->config = std::move(config);
@@ -255,6 +255,7 @@ std::shared_ptr<node_env> make_env(config::cluster_config config, const std::str
     env->self = removed->id;
   env->origin = ring->origin != 0 ? ring->origin : origin != 0 ? origin : origin_of(env->config, *ring);
   env->fingerprint = fingerprint_with(*env, env->config.buckets);
+  env->disks = std::move(disks);
   env->disks->set_self(env->self);
   env->speaks.newest = env->config.peers.message_version;
   env->own_time = [] {

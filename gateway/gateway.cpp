@@ -39,10 +39,9 @@ std::string metrics_page(resp::environment& env, const std::string& status_json)
 
 struct gateway::implementation {
   implementation(options opts, client_backend& backend)
-      : node(backend), env(with_defaults(std::move(opts))), clients(env, backend),
+      : env(with_defaults(std::move(opts))), clients(env, backend),
         web(env, backend, {[this](const std::string& json) { return metrics_page(env, json); }}) {}
 
-  client_backend& node;
   resp::environment env;
   resp::server clients;
   http::server web;
@@ -80,23 +79,7 @@ void gateway::stop() {
 
 void gateway::set_view(cluster_view view) { implementation_->env.set_view(std::move(view)); }
 
-void gateway::published(const std::string& channel, const std::string& text, bool sharded) {
-  implementation_->env.tell_listeners(std::make_shared<const resp::published>(resp::published{channel, text, sharded}));
-}
-
-void gateway::publish(std::string channel, std::string text) {
-  published(channel, text);
-  implementation_->node.publish(std::move(channel), std::move(text), false);
-}
-
 client_exchange& gateway::exchange() { return implementation_->env.peers; }
-
-std::vector<script_news> gateway::loaded_scripts() const { return implementation_->env.scripts.all(); }
-bool gateway::learn_script(const script_news& news) { return implementation_->env.scripts.learn(news); }
-
-void gateway::note_refused_in_script(std::string_view command) {
-  implementation_->env.unsupported.note(command, "is not supported in scripts", "a script");
-}
 
 void gateway::set_condition(const protocol::node_condition& condition) {
   auto& own = *implementation_;

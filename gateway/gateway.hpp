@@ -34,19 +34,7 @@ public:
   /// from one thread at a time.
   void set_condition(const protocol::node_condition& condition);
 
-  /// A client of another node has published something. Thread-safe.
-  void published(const std::string& channel, const std::string& text, bool sharded = false);
-  /// Sends a message to the subscribers at this node and at all others. Thread-safe.
-  void publish(std::string channel, std::string text);
-
-  /// What SCRIPT LOAD has left here, and what it has done at another node. @returns whether that was new. Thread-safe.
-  std::vector<script_news> loaded_scripts() const;
-  bool learn_script(const script_news& news);
-
-  /// A script has called a command that scripts cannot call here. Thread-safe.
-  void note_refused_in_script(std::string_view command);
-
-  /// The interface through which this node's actors report peers and changed keys. It lives as long as the gateway.
+  /// The interface through which this node's actors reach the clients. It lives as long as the gateway.
   client_exchange& exchange();
 
   /// The cluster has changed. Thread-safe.

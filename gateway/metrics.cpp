@@ -83,9 +83,8 @@ std::vector<MetricFamily> collect_metrics(resp::environment& env) {
   add("crema_session_token_bytes_total", "Their lengths", env.token_bytes);
   add("crema_client_bytes_in_total", "Bytes read from clients", env.total(&statistics::bytes_in));
   add("crema_client_bytes_out_total", "Bytes written to clients", env.total(&statistics::bytes_out));
-  const auto& ends = env.opts().certificate_ends;
   add("crema_certificate_end_timestamp_seconds", "When the certificate or an authority above it ends; 0 without TLS",
-      ends ? static_cast<uint64_t>(ends()) : 0, MetricType::Gauge);
+      static_cast<uint64_t>(env.facts().certificate_ends()), MetricType::Gauge);
   all.push_back(command_seconds(env));
   all.push_back(errors_by_kind(env));
   return all;

@@ -4,6 +4,7 @@
 
 #include "commands/arguments.hpp"
 #include "commands/reply.hpp"
+#include "messages/client.hpp"
 #include "protocol/clients/key_change.hpp"
 
 #include <map>
@@ -21,6 +22,12 @@ public:
   /// The gateway of another node has called client_backend::send_note().
   virtual void on_note(node_id from, std::string_view note) = 0;
   virtual void on_tick() = 0;
+  /// A client of another node has published a message.
+  virtual void on_published(const std::string& channel, const std::string& text, bool sharded) = 0;
+  /// The scripts that clients have loaded, for a peer that has just been linked.
+  virtual std::vector<script_news> loaded_scripts() const = 0;
+  /// Applies a SCRIPT LOAD or SCRIPT FLUSH of another node. @returns whether it was new.
+  virtual bool learn_script(const script_news& news) = 0;
 
   // From the primaries of strong buckets.
   /// True while a client of any node tracks keys.
@@ -29,6 +36,10 @@ public:
   virtual std::weak_ptr<void> announce(std::vector<protocol::key_change> changes) = 0;
   /// The reply to PUBSUB, PUBLISH or SPUBLISH in a script. Nothing is published.
   virtual commands::reply count_subscribers(const commands::arguments& command) const = 0;
+  /// Sends a keyspace notification to the subscribers at all nodes.
+  virtual void publish(std::string channel, std::string text) = 0;
+  /// True if clients have a command of this name. @param is_called a script has called it and is refused.
+  virtual bool is_client_command(std::string_view name, bool is_called) = 0;
 
 protected:
   ~client_exchange() = default;

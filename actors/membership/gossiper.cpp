@@ -278,8 +278,8 @@ caf::behavior gossiper(gossiper_self self, const env_ptr& env, std::vector<caf::
         const auto& s = self->state;
         if (x.from == s.env->self)
           s.relays->publish(x);
-        else if (s.env->published && s.env->speaks.include(x.version))
-          s.env->published(x.channel, x.text, x.sharded);
+        else if (auto* gateway = s.env->gateway->load(); gateway != nullptr && s.env->speaks.include(x.version))
+          gateway->on_published(x.channel, x.text, x.sharded);
       },
       [self](client_note& x) { self->state.relays->pass_on(x); },
       [self](const script_query& x) { self->state.scripts->on_query(x); },

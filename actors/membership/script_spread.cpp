@@ -13,10 +13,11 @@ script_note note_of(const script_news& x, uint16_t version, bool pass_on) {
 } // namespace
 
 void script_spread::on_linked(const peer_linked& x) {
-  if (x.version < first_with_shared_scripts || !env_->loaded_scripts)
+  const auto* gateway = env_->gateway->load();
+  if (x.version < first_with_shared_scripts || gateway == nullptr)
     return;
   tell_next(peers_[x.node] = {x.handles.gossiper, x.version},
-            std::make_shared<std::vector<script_news>>(env_->loaded_scripts()));
+            std::make_shared<std::vector<script_news>>(gateway->loaded_scripts()));
 }
 
 void script_spread::tell_next(const peer& to, const backlog& left) {
@@ -42,7 +43,8 @@ void script_spread::tell_all(const script_news& news, bool pass_on, const std::f
 
 script_note script_spread::on_note(const script_note& x) {
   script_news news{x.flushed_ms, x.loaded_ms, x.loaded_ms != 0 ? std::make_shared<const std::string>(x.text) : nullptr};
-  if (env_->speaks.include(x.version) && env_->learn_script && env_->learn_script(news) && x.pass_on)
+  auto* gateway = env_->gateway->load();
+  if (env_->speaks.include(x.version) && gateway != nullptr && gateway->learn_script(news) && x.pass_on)
     tell_all(news, false, [] {});
   return note_of({}, x.version, false);
 }

@@ -10,27 +10,10 @@
 #include "gateway/http/waiting_server.hpp"
 
 #include <atomic>
-#include <mutex>
 
 namespace crema {
 
-/// Written by one thread, read by another.
-template <class T>
-class shared_value {
-public:
-  void set(T value) {
-    std::lock_guard lock{mutex_};
-    value_ = std::move(value);
-  }
-  T get() const {
-    std::lock_guard lock{mutex_};
-    return value_;
-  }
-
-private:
-  mutable std::mutex mutex_;
-  T value_;
-};
+constexpr int node_ok = 0, node_failed = 1, node_misconfigured = 2; ///< The exit codes of run_node().
 
 struct process {
   std::shared_ptr<spdlog::logger> log;

@@ -77,7 +77,7 @@ result<void> acl_setuser(call& c) {
   if (!is_user_name(c.args[2]))
     return fail("ERR Usernames can't contain spaces or null characters");
   for (auto word = c.args.begin() + 3; word != c.args.end(); ++word)
-    if (c.env.opts().has_older_members() && acl::is_unknown_to_released_versions(*word))
+    if (c.env.facts().has_older_members() && acl::is_unknown_to_released_versions(*word))
       return commands::unfinished_upgrade(word->substr(0, 128));
   change_user(c, std::string{c.args[2]}, std::get<std::vector<std::string>>(std::move(joined)));
   return {};

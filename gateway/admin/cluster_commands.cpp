@@ -39,7 +39,7 @@ struct served_slots {
 /// By the owners of the default bucket, whose keys these clients use: the first one that is up.
 served_slots find_served_slots(const environment& env) {
   served_slots all{env.view(), {}, {}};
-  auto names = env.opts().up ? env.opts().up() : std::set<std::string>{};
+  auto names = env.facts().members_up();
   for (const auto& node : all.view.nodes)
     all.up.push_back(names.empty() || names.count(node.name) > 0);
   auto slots = slot_count / env.opts().partitions;

@@ -33,7 +33,7 @@ std::optional<std::string> set_log_level(const options& opts, std::string_view t
   for (const auto& [redis, ours] : level_names)
     if (level == redis)
       level = ours;
-  if (opts.set_log_level && opts.set_log_level(level))
+  if (opts.facts->set_log_level(level))
     return std::nullopt;
   return "argument(s) must be one of the following: trace, debug, info, warn, error, off";
 }
@@ -102,8 +102,7 @@ std::vector<parameter> parameters(const call& c) {
           {"maxmemory-policy", "noeviction"},
           {"maxclients", std::to_string(opts.max_clients)},
           {"databases", std::to_string(last_db + 1)},
-          {"loglevel", opts.get_log_level ? opts.get_log_level() : "info",
-           [&opts](auto level) { return set_log_level(opts, level); }},
+          {"loglevel", opts.facts->log_level(), [&opts](auto level) { return set_log_level(opts, level); }},
           {requirepass, password_shown(env)},
           {"protected-mode", opts.protected_mode.value_or(false) ? "yes" : "no"},
           {"port", std::to_string(opts.resp.port)},

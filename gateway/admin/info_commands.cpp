@@ -114,7 +114,7 @@ void info_stats(environment& env, info_text& out) {
   out.field("instantaneous_output_kbps", kib(&statistics::bytes_out_pace));
   out.field("rejected_connections", env.rejected);
   uint64_t expired_before = env.expired_at_reset;
-  out.field("expired_keys", env.opts().expired_keys() - expired_before);
+  out.field("expired_keys", env.facts().expired_keys() - expired_before);
   out.field("evicted_keys", 0);
   out.field("keyspace_hits", env.recent(&statistics::found));
   out.field("keyspace_misses", env.recent(&statistics::missing));

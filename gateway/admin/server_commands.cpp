@@ -36,7 +36,7 @@ result<void> run_shutdown(call& c) {
   if (const auto& log = c.env.opts().log)
     log->warn("SHUTDOWN by the user {} at {}", c.client.info.user, c.client.info.address);
   c.client.closing = true;
-  c.env.opts().shut_down();
+  c.env.facts().shut_down();
   return {};
 }
 

@@ -107,7 +107,7 @@ result<void> check_tracking_is_possible(const call& c) {
   if (!c.client.via().is_atomic())
     return fail("ERR CLIENT TRACKING needs a strong bucket, because only a primary sees every change of a key: SELECT "
                 "one first, or turn off the client's cache");
-  if (c.env.opts().has_older_members())
+  if (c.env.facts().has_older_members())
     return commands::unfinished_upgrade("client tracking");
   return {};
 }

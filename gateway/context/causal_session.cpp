@@ -10,9 +10,7 @@ namespace crema::gateway::resp {
 
 namespace {
 
-protocol::causal::issuer issuer_of(const options& opts) {
-  return {opts.cluster, opts.origin, opts.founding ? opts.founding() : 0};
-}
+protocol::causal::issuer issuer_of(const options& opts) { return {opts.cluster, opts.origin, opts.facts->founding()}; }
 
 } // namespace
 
@@ -170,8 +168,8 @@ resumed_session resume_session(const environment& env, std::string_view token) {
     return result;
   const auto& view = env.view();
   result.session->seen().keep_buckets([&view](bucket_id id) { return view.find_bucket(id) != nullptr; });
-  const auto& restored = env.opts().restored;
-  if (restored && restored().lacks(result.session->latest())) {
+  auto restored = env.facts().restored();
+  if (restored && restored->lacks(result.session->latest())) {
     result = {std::nullopt, "the cluster was restored from an older copy, which may lack what this session has seen",
               true};
   }

@@ -42,6 +42,7 @@ public:
   explicit environment(options opts);
 
   const options& opts() const { return opts_; }
+  node_facts& facts() const { return *opts_.facts; }
   /// The newest. Stays valid as long as the environment. Thread-safe.
   const cluster_view& view() const { return *view_.load(std::memory_order_acquire); }
   /// Thread-safe.
@@ -54,10 +55,13 @@ public:
   /// A clock that never goes back.
   uint64_t steady_us() const;
   /// What expiries go by.
-  uint64_t cluster_ms() const { return opts_.cluster_ms ? opts_.cluster_ms() : now_ms(); }
+  uint64_t cluster_ms() const {
+    auto agreed = facts().cluster_ms();
+    return agreed ? *agreed : now_ms();
+  }
   void settle(protocol::past& seen) const {
-    if (opts_.settle && !seen.empty())
-      opts_.settle(seen);
+    if (!seen.empty())
+      facts().settle(seen);
   }
 
   /// Thread-safe.
@@ -128,7 +132,7 @@ public:
   std::atomic<uint32_t> behind{0};     ///< Connections whose commands wait to be begun (backlog.hpp).
   std::atomic<uint64_t> accepted{0};
   std::atomic<uint64_t> rejected{0};
-  std::atomic<uint64_t> expired_at_reset{0}; ///< options::expired_keys() at the last CONFIG RESETSTAT.
+  std::atomic<uint64_t> expired_at_reset{0}; ///< node_facts::expired_keys() at the last CONFIG RESETSTAT.
   std::atomic<int64_t> busy_after_ms{5000};  ///< busy-reply-threshold. Scripts are stopped before they reach it.
   std::atomic<bool> cut_off{false};          ///< sentinel_state::sends_clients_away().
   const uint64_t started_ms;

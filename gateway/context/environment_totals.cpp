@@ -66,7 +66,7 @@ void environment::reset_statistics() {
                                                     &statistics::bytes_in, &statistics::bytes_out};
   for (auto field : fields)
     (at_reset_.*field).set(total(field));
-  expired_at_reset = opts_.expired_keys();
+  expired_at_reset = facts().expired_keys();
   for (const auto& x : every_command()) {
     auto sum = total_of(x);
     auto& before = at_reset_.by_command[x.number];

@@ -1,15 +1,11 @@
 // What the gateway needs to know, and where it listens.
 #pragma once
 
-#include "base/result.hpp"
-#include "commands/function_library.hpp"
 #include "config/cluster_config.hpp"
 #include "gateway/acl/user_table.hpp"
+#include "gateway/context/node_facts.hpp"
 #include "messages/sentinel_board.hpp"
-#include "protocol/data/past.hpp"
-#include "protocol/ring/bucket_keys.hpp"
 #include "protocol/ring/ring.hpp"
-#include "protocol/sync/settled_writes.hpp"
 
 #include <chrono>
 #include <cstdint>
@@ -107,42 +103,16 @@ struct options {
   /// How long stop() lets commands in flight finish.
   std::chrono::milliseconds stop_grace{2000};
 
-  std::function<bool(const std::string& level)> set_log_level; ///< false: no such level.
-  std::function<std::string()> get_log_level;
-  /// As tls::credentials::ends_at(). From any thread. Unset: the node has no certificate.
-  std::function<int64_t()> certificate_ends;
-  /// The members that are up, this node among them. From any thread. Unset: all.
-  std::function<std::set<std::string>()> up;
-  /// For INFO. Answers soon, from any thread. Unset: nothing is known.
-  std::function<void(bucket_keys_answer)> count_keys;
-  /// For INFO: in the whole cluster. From any thread.
-  std::function<uint64_t()> expired_keys = [] { return uint64_t{0}; };
-  /// While the result is held, the node is not removed, and peers that stop with it stay. From any thread.
-  std::function<std::shared_ptr<void>()> hold_for_pops = [] { return nullptr; };
-  /// For SHUTDOWN: begins an orderly stop of the node. From any thread.
-  std::function<void()> shut_down = [] {};
+  std::shared_ptr<node_facts> facts = std::make_shared<node_facts>();
   std::shared_ptr<sentinel_board> sentinel = std::make_shared<sentinel_board>(node_id{});
-  /// True while a member runs a release without collections. From any thread.
-  std::function<bool()> has_older_members = [] { return false; };
-  /// For SCRIPT LOAD: an error, or nothing. From any thread. Unset: all are taken.
-  std::function<std::string(const std::string& script)> fault_of_script;
-  /// For FUNCTION LOAD: runs the code to learn its functions, which may take half a second. From any thread.
-  std::function<result<commands::function_library>(const std::string& code)> compile_library = [](const std::string&) {
-    return fail("ERR the simulator cannot run scripts");
-  };
-  /// Forgets what all owners have, of what a session has seen. From any thread. Unset: it remembers everything.
-  std::function<void(protocol::past&)> settle;
-  std::function<protocol::restored_data()> restored; ///< When the data of the whole cluster was put back. Unset: never.
-  std::function<uint64_t()> founding;                ///< protocol::causal::issuer::founding. Unset: not known.
   std::function<uint64_t()> wall_clock_ms;           ///< Since 1970. Unset: the system's clock.
   std::function<uint64_t()> steady_us;               ///< Times commands. Unset: the system's steady clock.
-  std::function<uint64_t()> cluster_ms;              ///< The same for TTL, as the members agree. Unset: wall_clock_ms.
   std::shared_ptr<crema::tls::credentials> tls;      ///< For clients; null: they do not use it.
   std::shared_ptr<spdlog::logger> log;               ///< Unset: the default one.
   std::shared_ptr<prometheus::Registry> metrics;     ///< Shown by GET /metrics besides the gateway's own; may be null.
 };
 
-/// What the configuration says about the gateway of node `self`; the callbacks, version and metrics stay unset.
+/// What the configuration says about the gateway of node `self`; facts, version and metrics stay unset.
 options make_options(const config::cluster_config& cluster, const config::node_config& self);
 
 } // namespace crema::gateway

@@ -9,7 +9,7 @@ namespace crema::gateway::resp {
 namespace {
 
 using commands::function_library;
-using library_compiler = decltype(options::compile_library);
+using library_compiler = std::function<result<function_library>(const std::string& code)>;
 
 /// One command that changes libraries.
 struct library_edit {
@@ -31,9 +31,9 @@ std::vector<protocol::user_change> changed_settings(const ring_settings& before,
 }
 
 user_update update_for(const environment& env, const std::shared_ptr<library_edit>& edit) {
-  return {[edit, before = env.settings(), compile = env.opts().compile_library]() -> users_wanted {
+  return {[edit, before = env.settings(), facts = env.opts().facts]() -> users_wanted {
     auto after = *before;
-    auto answer = edit->apply(after, compile);
+    auto answer = edit->apply(after, [&facts](const std::string& code) { return facts->compile_library(code); });
     if (!answer) // The reply gets its code again.
       return {{}, answer.error().text.substr(answer.error().text.find(' ') + 1)};
     edit->answer = std::move(*answer);

@@ -60,7 +60,7 @@ vnode_id place_of(const call& c, std::string_view key) {
 void expect_pop(call& c, std::string_view key) {
   if (c.spec.has(flag::pops))
     c.requests.in_flight().expect_pop(
-        {place_of(c, key), {commands::arguments(c.args.begin(), c.args.end())}, false, c.env.opts().hold_for_pops()});
+        {place_of(c, key), {commands::arguments(c.args.begin(), c.args.end())}, false, c.env.facts().hold_for_pops()});
 }
 
 /// Nothing if no command of the transaction pops.
@@ -72,7 +72,7 @@ std::optional<unsent_pops::pop> pops_of(const call& c, const protocol::strong::r
       continue;
     if (!found)
       found = {place_of(c, key), std::vector<commands::arguments>(what.commands.size()), what.transaction,
-               c.env.opts().hold_for_pops()};
+               c.env.facts().hold_for_pops()};
     found->commands[i] = what.commands[i];
   }
   return found;

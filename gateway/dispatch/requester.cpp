@@ -78,7 +78,7 @@ void requester::ask(call& c, client_request&& request, completion_fn complete) {
 
 void requester::send(place at, client_request&& request, bool alone) {
   request.explain_after_us = client_.env.slow.explain_after_us();
-  if (client_.tracking.on && request.what == client_request::kind::run && !client_.env.opts().has_older_members())
+  if (client_.tracking.on && request.what == client_request::kind::run && !client_.env.facts().has_older_members())
     protocol::strong::add_tracking_client(request.value, client_.info.id);
   if (pipeline_.at(at.sequence).via->add_session(request, client_.session, client_.env, at, alone)) {
     client_.stats.session_requests.add(1);

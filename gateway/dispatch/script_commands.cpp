@@ -27,8 +27,7 @@ result<void> load_script(call& c) {
     c.env.scripts.add(c.args[2]); // An EVALSHA may follow in the same transaction.
     return queue_locally(c);
   }
-  const auto& check = c.env.opts().fault_of_script;
-  if (auto fault = check ? check(std::string{c.args[2]}) : std::string{}; !fault.empty())
+  if (auto fault = c.env.facts().fault_of_script(std::string{c.args[2]}); !fault.empty())
     return fail(std::move(fault));
   auto write = [name = sha1_of(c.args[2])](writer& out) { out.bulk(name); };
   if (auto news = c.env.scripts.load(c.args[2], c.env.cluster_ms()))
@@ -68,10 +67,10 @@ result<void> send_script(call& c, const std::string_view* script, const callable
   if (c.spec.has(flag::readonly) && !function.name.empty() && function.writes)
     return refuse_script(c, "ERR Can not execute a script with write flag using *_ro command.");
   const auto& user = c.client.user();
-  auto rights = acl::rights_of_script(*user, c.spec, c.args, c.client.bucket().name, c.env.opts().has_older_members());
+  auto rights = acl::rights_of_script(*user, c.spec, c.args, c.client.bucket().name, c.env.facts().has_older_members());
   rights.read_only = c.spec.has(flag::readonly) || !function.writes;
   rights.function = function.name;
-  if (is_in_served_db(c) && !c.env.opts().has_older_members()) // A script reaches only the selected db.
+  if (is_in_served_db(c) && !c.env.facts().has_older_members()) // A script reaches only the selected db.
     rights.denied.emplace_back("flushall");
   auto args = c.args;
   auto name = commands::name_of(rights);

@@ -37,7 +37,7 @@ void blocking_adapter::unblock(client_socket& socket, const commands::reply& las
 void blocking_adapter::put_back(client_socket& socket) {
   if (socket.pops().empty())
     return;
-  auto hold = home_.env().opts().hold_for_pops();
+  auto hold = home_.env().facts().hold_for_pops();
   for (auto& [where, command] : socket.pops().take_put_backs())
     clients_.put_back(where, std::move(command), now());
   if (clients_.has_put_backs())
@@ -50,7 +50,7 @@ void blocking_adapter::on_reply(client_reply&& reply) {
     clients_.on_reply(request, unexpected{reply.to_failure()}, now());
   else
     clients_.on_reply(request, reply.values.empty() ? "" : std::move(reply.values.front().value), now());
-  hold_ = clients_.has_put_backs() ? home_.env().opts().hold_for_pops() : nullptr;
+  hold_ = clients_.has_put_backs() ? home_.env().facts().hold_for_pops() : nullptr;
   set_timer();
 }
 

@@ -111,8 +111,8 @@ struct node_visitor {
   /// A db of `crema serve` has three copies, so in a larger cluster other nodes count the dbs that this one lacks.
   void operator()(keyspace_request& x) const {
     auto is_served = !env.setting(protocol::setting::served).empty();
-    auto count = [count_own = env.opts().count_keys, view = std::make_shared<const cluster_view>(env.view()),
-                  tell = with_text(), info = std::move(x.info), partitions = env.opts().partitions,
+    auto count = [facts = env.opts().facts, view = std::make_shared<const cluster_view>(env.view()), tell = with_text(),
+                  info = std::move(x.info), partitions = env.opts().partitions,
                   is_served](const client_findings& of_peers) {
       auto finish = [=](std::vector<bucket_keys> counted) {
         for (const auto& one : decode_counts(of_peers.lines))
@@ -120,7 +120,8 @@ struct node_visitor {
             counted.push_back(one);
         tell(with_keyspace(info, *view, as_listed(std::move(counted), *view, partitions, is_served)));
       };
-      count_own ? count_own(std::move(finish)) : finish({});
+      if (!facts->count_keys(finish))
+        finish({});
     };
     if (is_served && env.view().nodes.size() > protocol::served_copies)
       env.peers.ask({client_query{client_query::action::count_keys}}, std::move(count));

@@ -68,7 +68,7 @@ bool receipt_watch::linger(std::function<void()> done) {
     return false;
   ::shutdown(socket_, SHUT_WR);
   done_ = std::move(done);
-  hold_ = client_.env().opts().hold_for_pops();
+  hold_ = client_.env().facts().hold_for_pops();
   look_again();
   return true;
 }

@@ -42,7 +42,7 @@ server::server(environment& env, client_backend& backend) : env_(env) {
     for (auto& w : workers_)
       w->tracking().deliver(x);
   };
-  env_.peers.send_note = [&backend](node_id to, std::string note) { backend.send_note(to, std::move(note)); };
+  env_.peers.connect(backend);
   env_.tell_monitors = [this](const std::shared_ptr<const std::string>& line) {
     for (auto& w : workers_)
       w->tell_monitors(line);

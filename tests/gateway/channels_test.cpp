@@ -68,7 +68,7 @@ TEST(Channels, MessagesReachEverybodyWhoListens) {
   std::string of_pattern = "*4\r\n$8\r\npmessage\r\n$2\r\nn*\r\n$4\r\nnews\r\n$2\r\nhi\r\n";
   EXPECT_EQ(a.receive(message.size()), message);
   EXPECT_EQ(b.receive(of_pattern.size()), of_pattern);
-  g.published("news", "hi"); // At another node.
+  g.exchange().on_published("news", "hi", false); // At another node.
   EXPECT_EQ(a.receive(message.size()), message);
   EXPECT_EQ(backend.published, "news hi");
 }

@@ -19,10 +19,8 @@ TEST(ConfigCommands, GetMatchesPatterns) {
 }
 
 TEST(ConfigCommands, SetChangesTheLogLevelAndNothingElse) {
-  std::string level = "info";
   auto opts = test_options();
-  opts.get_log_level = [&] { return level; };
-  opts.set_log_level = [&](const std::string& x) { return x == "debug" || x == "warn" ? (level = x, true) : false; };
+  const auto& level = test_facts::of(opts).level;
   dialogue d(opts);
   EXPECT_EQ(d.call({"CONFIG", "SET", "loglevel", "debug"}), "+OK\r\n");
   EXPECT_EQ(d.call({"CONFIG", "GET", "loglevel"}), "*2\r\n$8\r\nloglevel\r\n$5\r\ndebug\r\n");

@@ -90,7 +90,7 @@ TEST(DataCommands, AMomentOfExpiryIsPassedOnAsItIs) {
 
 TEST(DataCommands, TimeToLiveIsCountedByTheClockOfTheCluster) {
   auto opts = test_options();
-  opts.cluster_ms = [] { return test_now_ms + 3'600'000; };
+  test_facts::of(opts).agreed_ms = test_now_ms + 3'600'000;
   dialogue d{opts};
   d.send({"PTTL", "k"});
   client_reply reply;

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "gateway/connection/connection.hpp"
+#include "tests/gateway/test_facts.hpp"
 
 #include <map>
 #include <optional>

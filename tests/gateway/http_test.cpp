@@ -83,8 +83,11 @@ TEST_F(Http, RefusesAVeryLongHeaderField) {
 
 TEST_F(Http, AnExceptionClosesOnlyItsConnection) {
   auto opts = resp::test_options();
-  opts.certificate_ends = []() -> int64_t { throw std::runtime_error{"planted"}; };
-  opts.set_log_level = [](const std::string&) -> bool { throw std::runtime_error{"planted"}; };
+  struct throwing_facts final : node_facts {
+    int64_t certificate_ends() const override { throw std::runtime_error{"planted"}; }
+    bool set_log_level(const std::string& /*level*/) override { throw std::runtime_error{"planted"}; }
+  };
+  opts.facts = std::make_shared<throwing_facts>();
   start(opts);
   EXPECT_EQ(get("/metrics"), "");
   EXPECT_EQ(body(get("/live")), "ok");

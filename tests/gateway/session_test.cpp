@@ -263,7 +263,7 @@ TEST_F(Sessions, MoveBetweenConnections) {
 
 TEST(RestoredClusters, TellATokenThatKnowsMore) {
   auto opts = with_feed();
-  opts.restored = [] { return protocol::restored_data{100, 200}; };
+  test_facts::of(opts).restore = protocol::restored_data{100, 200};
   dialogue d{opts};
   protocol::causal::session session;
   session.take(150, {});

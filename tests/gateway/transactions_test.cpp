@@ -48,9 +48,8 @@ TEST(Transactions, ARefusedOneWaitsForNothing) {
 }
 
 TEST(Options, OneThatIsNotUnderstoodLeavesNothingDone) {
-  std::string level = "info";
   auto opts = test_options();
-  opts.set_log_level = [&](const std::string& x) { return x == "loud" ? false : (level = x, true); };
+  const auto& level = test_facts::of(opts).level;
   dialogue d(opts);
   EXPECT_EQ(d.call({"HELLO", "3", "SETNAME", "me", "WHAT"})[0], '-');
   EXPECT_EQ(d.call({"CLIENT", "GETNAME"}), "$-1\r\n") << "neither the name nor version 3";

@@ -63,7 +63,10 @@ replica_answer answer_of(protocol::strong::partition& primary, protocol::strong:
 }
 
 request_scheduler::request_scheduler(shard_context context, held_partitions& held) : context_(context), held_(held) {
-  scripts_.know_client_commands(context_.env().is_client_command);
+  scripts_.know_client_commands([this](std::string_view name, bool is_called) {
+    auto* gateway = context_.env().gateway->load();
+    return gateway != nullptr && gateway->is_client_command(name, is_called);
+  });
   scripts_.know_channels([this](const commands::arguments& args) {
     const auto* gateway = context_.env().gateway->load();
     return gateway != nullptr ? gateway->count_subscribers(args) : commands::reply::integer(0);

@@ -319,12 +319,12 @@ void strong_rules::answer(const answer_fn& answer) {
 }
 
 void strong_rules::publish_events(held_partition& x) {
-  const auto& publish = context_.env().publish;
+  auto* gateway = context_.env().gateway->load();
   for (const auto& event : x.partition->take_events())
     for (auto& [channel, text] :
          commands::event_messages(event, options_.events, context_.ring().find_bucket(x.id.bucket)->db))
-      if (publish)
-        publish(std::move(channel), std::move(text));
+      if (gateway != nullptr)
+        gateway->publish(std::move(channel), std::move(text));
 }
 
 bool strong_rules::owes_answers() const {

@@ -86,6 +86,27 @@ commands::reply peer_exchange::count_subscribers(const commands::arguments& comm
   return env_.channels.describe(args);
 }
 
+void peer_exchange::on_published(const std::string& channel, const std::string& text, bool sharded) {
+  env_.tell_listeners(std::make_shared<const published>(published{channel, text, sharded}));
+}
+
+void peer_exchange::publish(std::string channel, std::string text) {
+  on_published(channel, text, false);
+  backend_->publish(std::move(channel), std::move(text), false);
+}
+
+// -- Scripts ----------------------------------------------------------------------------------------------------------
+
+std::vector<script_news> peer_exchange::loaded_scripts() const { return env_.scripts.all(); }
+
+bool peer_exchange::learn_script(const script_news& news) { return env_.scripts.learn(news); }
+
+bool peer_exchange::is_client_command(std::string_view name, bool is_called) {
+  if (is_called)
+    env_.unsupported.note(name, "is not supported in scripts", "a script");
+  return find_command(name) != nullptr;
+}
+
 // -- Questions --------------------------------------------------------------------------------------------------------
 
 bool peer_exchange::has_peers_for(const peer_request& x) const {
@@ -118,15 +139,15 @@ void peer_exchange::ask(const peer_request& x, std::function<void(client_finding
 void peer_exchange::answer_query(node_id from, const query_item& x) {
   if (x.query.what != client_query::action::count_keys)
     return send_item(from, findings_item{x.id, run_query(env_, x.query)});
-  if (!env_.opts().count_keys)
-    return send_item(from, findings_item{x.id, {}});
-  env_.opts().count_keys([back = way_back_, from, id = x.id](const std::vector<bucket_keys>& counted) {
+  auto answer = [back = way_back_, from, id = x.id](const std::vector<bucket_keys>& counted) {
     std::lock_guard alive{back->mutex};
     if (auto* self = back->exchange) {
       std::lock_guard lock{self->mutex_};
       self->send_item(from, findings_item{id, {0, encode_counts(counted)}});
     }
-  });
+  };
+  if (!env_.facts().count_keys(answer))
+    send_item(from, findings_item{x.id, {}});
 }
 
 // -- Client-side caching ----------------------------------------------------------------------------------------------

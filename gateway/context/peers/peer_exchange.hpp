@@ -23,8 +23,8 @@ public:
   explicit peer_exchange(environment& env);
   ~peer_exchange();
 
-  /// Set before there are peers.
-  std::function<void(node_id to, std::string note)> send_note = [](node_id, const std::string&) {};
+  /// @pre No actor knows this object yet. @param backend carries messages to the peers, and outlives this object.
+  void connect(client_backend& backend) { backend_ = &backend; }
 
   /// Peers learn of it with the next share_subscribers() or ask().
   void count_subscriber(subscription kind, const std::string& name, bool on);
@@ -40,9 +40,14 @@ public:
   void on_peers(const std::map<node_id, bool>& reachable) override;
   void on_note(node_id from, std::string_view note) override;
   void on_tick() override;
+  void on_published(const std::string& channel, const std::string& text, bool sharded) override;
+  std::vector<script_news> loaded_scripts() const override;
+  bool learn_script(const script_news& news) override;
   bool wants_changes() const override { return wants_changes_; }
   std::weak_ptr<void> announce(std::vector<protocol::key_change> changes) override;
   commands::reply count_subscribers(const commands::arguments& command) const override;
+  void publish(std::string channel, std::string text) override;
+  bool is_client_command(std::string_view name, bool is_called) override;
 
 private:
   /// Leads the thread that counts keys back to the exchange, which that thread can outlive.
@@ -56,7 +61,7 @@ private:
     protocol::note_streams::ticket held;
   };
 
-  void transmit(node_id to, std::string note) override { send_note(to, std::move(note)); }
+  void transmit(node_id to, std::string note) override { backend_->send_note(to, std::move(note)); }
   std::vector<std::string> snapshot() override;
   void apply(node_id from, std::string_view content) override;
   void forget(node_id from) override;
@@ -71,6 +76,7 @@ private:
   std::chrono::nanoseconds now() const;
 
   environment& env_;
+  client_backend* backend_ = nullptr;
   std::atomic<bool> wants_changes_{false};
   mutable std::mutex mutex_;
   std::string unshared_; // Items about subscribers.

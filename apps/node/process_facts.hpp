@@ -1,0 +1,62 @@
+// The answers of a real node to its gateway's questions.
+#pragma once
+
+#include "actors/awaited_replies.hpp"
+#include "actors/node_env.hpp"
+#include "apps/node/logging.hpp"
+#include "apps/node/shared_value.hpp"
+#include "commands/scripting/script_runner.hpp"
+#include "config/tls/credentials.hpp"
+#include "gateway/context/node_facts.hpp"
+#include "storage/keyspace_counter.hpp"
+
+#include <csignal>
+
+#include <unistd.h>
+
+namespace crema {
+
+class process_facts final : public gateway::node_facts {
+public:
+  /// @param own_tls null if the node has no certificate.
+  process_facts(const env_ptr& env, std::shared_ptr<const storage::store> store,
+                std::shared_ptr<tls::credentials> own_tls)
+      : env_(env), own_tls_(std::move(own_tls)),
+        keys_(std::move(store), env->config.partitions, [env] { return env->wall_ms(); }) {}
+
+  void set_members_up(std::set<std::string> names) { up_.set(std::move(names)); }
+
+  bool set_log_level(const std::string& level) override { return crema::set_log_level(*env_->log, level); }
+  std::string log_level() const override { return crema::log_level(*env_->log); }
+  int64_t certificate_ends() const override { return own_tls_ ? own_tls_->ends_at() : 0; }
+  void shut_down() override { ::kill(::getpid(), SIGTERM); }
+  std::shared_ptr<void> hold_for_pops() override { return env_->awaited->locked()->hold(); }
+
+  std::set<std::string> members_up() const override { return up_.get(); }
+  bool has_older_members() const override {
+    return env_->collections->support == commands::collection_support::refused;
+  }
+  std::optional<uint64_t> cluster_ms() const override { return env_->wall_ms(); }
+  bool count_keys(const bucket_keys_answer& answer) override {
+    keys_.ask(answer);
+    return true;
+  }
+  uint64_t expired_keys() const override { return env_->expired->own + env_->expired->of_peers; }
+
+  void settle(protocol::past& seen) const override { env_->settled->settle(seen); }
+  std::optional<protocol::restored_data> restored() const override { return env_->settled->get().restored; }
+  uint64_t founding() const override { return env_->founding->load(); }
+
+  std::string fault_of_script(const std::string& script) const override { return crema::fault_of_script(script); }
+  result<commands::function_library> compile_library(const std::string& code) const override {
+    return crema::compile_library(code);
+  }
+
+private:
+  env_ptr env_;
+  std::shared_ptr<tls::credentials> own_tls_;
+  shared_value<std::set<std::string>> up_;
+  storage::keyspace_counter keys_;
+};
+
+} // namespace crema

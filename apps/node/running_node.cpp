@@ -1,0 +1,208 @@
+#include "apps/node/running_node.hpp"
+
+#include "actors/node_setup.hpp"
+#include "config/share_of_cores.hpp"
+#include "protocol/health/node_condition.hpp"
+
+#include <fmt/format.h>
+
+#include <thread>
+
+namespace crema {
+
+running_node::running_node(const process& self, const config::node_config& me, storage::data_directory& directory,
+                           std::shared_ptr<storage::store> store, env_ptr env, vnode_clocks clocks)
+    : self_(self), me_(me), directory_(directory), store_(std::move(store)), env_(std::move(env)),
+      first_ring_(std::make_shared<const protocol::ring>(env_->addresses->in(*env_->first_ring))),
+      facts_(std::make_shared<process_facts>(env_, store_, self.own_tls)), certificates_(self.own_tls, self.log),
+      probe_(me.data_dir), caf_settings_(env_->config), threads_(system_, config::lanes_of(env_->config)),
+      links_(
+          system_, env_, [this](const std::string& /*why*/) { on_fatal_error(); },
+          [this](const std::string& why) { on_left(why); }, {self.own_tls, self.secret}, threads_.for_actors()),
+      root_(spawn_node(system_, env_, options_of_actors(std::move(clocks)))),
+      backend_(root_, coordinators_.get_future().get(), env_->config.partitions),
+      clients_(options_of_gateway(), backend_) {
+  note_agreement(*first_ring_);
+  *env_->gateway = &clients_.exchange();
+  built_.set_value();
+}
+
+node_options running_node::options_of_actors(vnode_clocks clocks) {
+  node_options options;
+  options.store = store_;
+  options.id = directory_.replica();
+  options.shards = env_->config.storage.shards;
+  options.coordinators = env_->config.limits.coordinators;
+  options.lanes = threads_.for_actors();
+  options.clocks = std::make_shared<const vnode_clocks>(std::move(clocks));
+  options.spawned = [this](const node_children& all) { coordinators_.set_value(all.coordinators); };
+  options.fatal = [this](const std::string& /*why*/) { on_fatal_error(); };
+  options.removed = [this](const std::string& why) { on_removed(why); };
+  options.ready = [this] { on_ready(); };
+  options.ring_changed = [this](const protocol::ring_ptr& newest) { on_ring(newest); };
+  options.condition = [this](const protocol::node_condition& x) { on_condition(x); };
+  options.up = [this](std::set<std::string> names) { facts_->set_members_up(std::move(names)); };
+  options.probe_disk = [this](std::function<void(std::string)> done) { probe_.start(std::move(done)); };
+  options.peer_said_hello = [this](node_id peer) { links_.nudge(peer); };
+  options.dial = [this](node_id peer, const protocol::address& at) { links_.move(peer, at.host, at.peer_port); };
+  return options;
+}
+
+gateway::options running_node::options_of_gateway() {
+  auto options = gateway::make_options(env_->config, me_);
+  options.self = env_->self;
+  options.origin = env_->origin;
+  options.version = CREMA_VERSION;
+  options.cluster_now = gateway::view_of(*first_ring_);
+  options.starting = true;
+  options.facts = facts_;
+  options.sentinel = env_->sentinel;
+  options.log = self_.log;
+  options.tls = self_.tls_for_clients();
+  options.recovery_password = self_.recovery_password;
+  if (!options.recovery_password.empty())
+    self_.log->warn("the user {} has all rights at this node, until it is restarted without --recovery-password-file",
+                    gateway::acl::user_table::recovery_name);
+  if (env_->config.limits.gateway_threads == 0)
+    options.loops = threads_.for_clients();
+  return options;
+}
+
+void running_node::on_fatal_error() const {
+  self_.log->flush();
+  std::_Exit(node_failed);
+}
+
+/// May be called repeatedly, also while the node stops.
+void running_node::on_removed(const std::string& why) {
+  if (stopping_.exchange(true))
+    return;
+  self_.log->warn("{}: stopping", why);
+  facts_->shut_down();
+}
+
+/// A majority of the members knows that this node has been removed.
+void running_node::on_left(const std::string& why) {
+  if (stopping_)
+    return;
+  if (auto noted = note_left(*store_); !noted.ok())
+    self_.log->error("{}", noted.error);
+  on_removed(why);
+}
+
+void running_node::on_ready() {
+  ready_ = true;
+  self_.manager.ready("serving");
+  self_.log->info("ready");
+}
+
+void running_node::on_ring(const protocol::ring_ptr& newest) {
+  is_built_.wait();
+  note_agreement(*newest);
+  links_.follow(root_, *newest);
+  clients_.set_view(gateway::view_of(*newest));
+  ring_.set(newest);
+}
+
+void running_node::on_condition(const protocol::node_condition& condition) {
+  *self_.is_live = !condition.fault.needs_restart;
+  is_built_.wait();
+  clients_.set_condition(condition);
+}
+
+/// Records in the data directory that the members have agreed on a ring.
+void running_node::note_agreement(const protocol::ring& ring) {
+  if (ring.epoch == 1)
+    return;
+  if (auto noted = directory_.note_members_agreed(); !noted.ok())
+    self_.log->error("{}", noted.error);
+}
+
+int running_node::run() {
+  auto signal = self_.hooks == nullptr ? serve() : serve_with_hooks();
+  if (signal) {
+    stopping_ = true;
+    self_.log->info("{}: stopping", *signal == SIGTERM ? "SIGTERM" : "SIGINT");
+  } else {
+    self_.log->critical("{}", signal.error().text);
+  }
+  stop(signal.has_value());
+  return signal ? node_ok : node_failed;
+}
+
+result<int> running_node::serve() {
+  CREMA_CHECK(listen_for_clients());
+  CREMA_CHECK(listen_for_peers());
+  auto bound = me_.listening();
+  self_.log->info("node {} of cluster {}: clients on {}:{} (RESP) and {}:{} (HTTP), peers on {}:{}, data in {}",
+                  me_.name, env_->config.cluster, bound.host, bound.resp_port, me_.http_host, me_.http_port, bound.host,
+                  bound.peer_port, me_.data_dir);
+  int signal = 0;
+  sigwait(&self_.signals, &signal);
+  return signal;
+}
+
+/// `crema serve` prepares the cluster before clients can connect.
+result<int> running_node::serve_with_hooks() {
+  constexpr std::chrono::milliseconds start_poll_interval{20}, watch_interval{250};
+  auto& hooks = *self_.hooks;
+  CREMA_CHECK(listen_for_peers());
+  if (auto signal = self_.poll_until(start_poll_interval, [&] { return hooks.prepare(*ring_.get(), backend_); }))
+    return signal;
+  CREMA_CHECK(listen_for_clients());
+  if (auto signal = self_.poll_until(start_poll_interval, [this] { return ready_.load(); }))
+    return signal;
+  return self_.poll_until(watch_interval, [&] {
+    hooks.watch(*ring_.get(), facts_->members_up());
+    return false;
+  });
+}
+
+result<void> running_node::listen_for_clients() {
+  if (auto error = clients_.start())
+    return fail(std::move(*error));
+  return {};
+}
+
+result<void> running_node::listen_for_peers() {
+  links_.follow(root_, *first_ring_); // First, so that a peer that says hello at once finds its dialer.
+  auto bound = me_.listening();
+  if (auto error = links_.publish(root_); !error.empty())
+    return fail(fmt::format("cannot listen for peers on {}:{}: {}", bound.host, bound.peer_port, error));
+  return {};
+}
+
+/// Gives clients time to move to other nodes, and peers time to finish their requests here.
+void running_node::send_clients_away() {
+  constexpr std::chrono::milliseconds clients_leave{1000}, requests_end{300}, poll_interval{5};
+  auto has_peers = ring_.get()->members.size() > 1;
+  caf::anon_send(root_, stop_soon{});
+  auto begun = std::chrono::steady_clock::now();
+  auto passed = [&] { return std::chrono::steady_clock::now() - begun; };
+  while ((clients_.clients() > 0 && passed() < clients_leave) || (has_peers && passed() < requests_end))
+    std::this_thread::sleep_for(poll_interval);
+}
+
+void running_node::stop(bool has_served) {
+  self_.manager.stopping();
+  watch_stop(self_.signals, self_.log, [env = env_] {
+    auto awaited = env->awaited->locked();
+    return awaited->is_busy(env->own_time()) || awaited->is_needed_by_peer();
+  });
+  env_->awaited->locked()->begin_stop();
+  if (has_served)
+    send_clients_away();
+  clients_.stop();
+  // The pops that other nodes have in flight may need this one for their commit.
+  auto end = std::chrono::steady_clock::now() + std::chrono::seconds{30};
+  while (env_->awaited->locked()->is_needed_by_peer() && std::chrono::steady_clock::now() < end)
+    std::this_thread::sleep_for(std::chrono::milliseconds{5});
+  {
+    caf::scoped_actor waiting{system_};
+    waiting->send(root_, stop_request{});
+    waiting->wait_for(root_);
+  }
+  links_.stop();
+}
+
+} // namespace crema

@@ -1,0 +1,84 @@
+// A node whose store is open: actors, links and gateway. The members are built in their order and destroyed in reverse,
+// so each may use those above it.
+#pragma once
+
+#include "actors/backend.hpp"
+#include "actors/interfaces.hpp"
+#include "actors/link/caf_links.hpp"
+#include "actors/loop/lanes.hpp"
+#include "apps/node/certificate_watch.hpp"
+#include "apps/node/disk_probe.hpp"
+#include "apps/node/process.hpp"
+#include "apps/node/process_facts.hpp"
+#include "apps/node/shared_value.hpp"
+#include "gateway/gateway.hpp"
+#include "storage/data_directory.hpp"
+
+#include <atomic>
+#include <future>
+
+namespace crema {
+
+class running_node {
+public:
+  using vnode_clocks = std::vector<std::pair<vnode_id, protocol::dot_clock>>;
+
+  /// Starts the actors. The arguments that are references outlive the node. @param clocks as the store has them.
+  running_node(const process& self, const config::node_config& me, storage::data_directory& directory,
+               std::shared_ptr<storage::store> store, env_ptr env, vnode_clocks clocks);
+  running_node(const running_node&) = delete;
+  running_node& operator=(const running_node&) = delete;
+
+  /// Serves until a signal arrives or a port cannot be opened, and then stops. Call it once. @returns the exit code.
+  int run();
+
+private:
+  struct caf_config : caf::actor_system_config {
+    explicit caf_config(const config::cluster_config& x) { configure_caf(*this, x.peers.transport, x.storage.shards); }
+  };
+
+  node_options options_of_actors(vnode_clocks clocks);
+  gateway::options options_of_gateway();
+
+  // The actors call these on their own threads.
+  void on_fatal_error() const;
+  void on_removed(const std::string& why);
+  void on_left(const std::string& why);
+  void on_ready();
+  void on_ring(const protocol::ring_ptr& newest);
+  void on_condition(const protocol::node_condition& condition);
+
+  // These two return the signal that has ended them.
+  result<int> serve();
+  result<int> serve_with_hooks();
+  result<void> listen_for_clients();
+  result<void> listen_for_peers();
+  void note_agreement(const protocol::ring& ring);
+  void send_clients_away();
+  void stop(bool has_served);
+
+  const process& self_;
+  const config::node_config& me_;
+  storage::data_directory& directory_;
+  const std::shared_ptr<storage::store> store_;
+  const env_ptr env_;
+  const protocol::ring_ptr first_ring_; // With the addresses that were known at the start.
+  shared_value<protocol::ring_ptr> ring_{first_ring_};
+  std::atomic<bool> ready_{false}, stopping_{false};
+  // The actors run before the members below them exist. A callback that needs those waits for this.
+  std::promise<void> built_;
+  const std::shared_future<void> is_built_ = built_.get_future().share();
+  const std::shared_ptr<process_facts> facts_;
+  certificate_watch certificates_;
+  disk_probe probe_;
+  caf_config caf_settings_;
+  caf::actor_system system_{caf_settings_};
+  lanes threads_;
+  caf_links links_;
+  std::promise<std::vector<caf::actor>> coordinators_; // Holds handles, which must go before threads_.
+  caf::actor root_;
+  actor_backend backend_;
+  gateway::gateway clients_;
+};
+
+} // namespace crema
