@@ -55,4 +55,9 @@ inline std::string joined(const std::vector<std::string>& words, std::string_vie
   return joined(words, separator, [](const std::string& word) { return word; });
 }
 
+/// "127.0.0.1:6401", "[::1]:6401"
+inline std::string address_text(const std::string& host, unsigned port) {
+  return (host.find(':') == std::string::npos ? host : "[" + host + "]") + ":" + std::to_string(port);
+}
+
 } // namespace crema

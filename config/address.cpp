@@ -1,5 +1,6 @@
 #include "config/address.hpp"
 
+#include "base/text.hpp"
 #include "base/whole_number.hpp"
 #include "config/json_reader.hpp"
 #include "config/rules.hpp"
@@ -37,10 +38,7 @@ host_and_port split(const std::string& text, bool port_required) {
 
 } // namespace
 
-std::string to_string(const address& where) {
-  auto host = where.host.find(':') == std::string::npos ? where.host : "[" + where.host + "]";
-  return host + ":" + std::to_string(where.port);
-}
+std::string to_string(const address& where) { return address_text(where.host, where.port); }
 
 std::string read_address(const std::string& text, address& result, uint16_t port_if_missing) {
   auto example = port_if_missing != 0 ? port_if_missing : uint16_t{7101};

@@ -143,7 +143,7 @@ void server::accepted(door& at, const error& e, tcp::socket socket) {
     send_away(socket, "-DENIED " + why + "\r\n");
   } else if (responsive_.empty()) {
     env_.rejected.fetch_add(1, std::memory_order_relaxed);
-    send_away(socket, "-DRAINED " + env_.opts().node + " takes no requests now, because its disk does not respond\r\n");
+    send_away(socket, "-" + env_.drained_text() + "\r\n");
   } else if (env_.take_place()) {
     responsive_[next_++ % responsive_.size()]->adopt_later(std::move(socket), at.peer, false);
   } else {

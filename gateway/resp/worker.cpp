@@ -92,7 +92,7 @@ void worker::adopt_later(tcp::socket socket, const tcp::endpoint& peer, bool bey
     if (info.beyond && (draining_ || !seats_.make_room())) {
       env_.rejected.fetch_add(1, std::memory_order_relaxed);
       sockets_.remove(owned->native_handle());
-      return gateway::send_away(*owned, "-" + std::string(environment::full_text) + "\r\n");
+      return crema::gateway::send_away(*owned, "-" + std::string(environment::full_text) + "\r\n");
     }
     adopt(owned->release(), std::move(info));
   });

@@ -55,8 +55,7 @@ std::string addresses_for_clients(const ring& ring, const node_facts& facts, con
     if (peers.count(m.id) == 0 || facts.drained.count(m.id) > 0 || m.state == member_state::joining ||
         m.state == member_state::gone)
       continue;
-    auto host = m.host.find(':') == std::string::npos ? m.host : "[" + m.host + "]";
-    append_part(text, ", ", m.name + " at " + host + ":" + std::to_string(m.resp_port));
+    append_part(text, ", ", m.name + " at " + address_text(m.host, m.resp_port));
   }
   return text;
 }
