@@ -56,6 +56,16 @@ def text_from(source, start):
     return re.sub(r"…+", "…", re.sub(r"\{[^}]*\}|%s", "…", text)).strip()
 
 
+def with_phrases(source, phrases):
+    """-> the source with the constants of base/error_words.hpp written out, also where they are arguments of a format."""
+    def fill(call):
+        arguments = iter(call.group(2).split(",")[1:])
+        return re.sub(r"\{\}", lambda hole: phrases.get(next(arguments, "").strip(" \n)"), hole.group()), call.group(1)) + call.group(2)
+
+    source = re.sub(r'(fmt::format\(\s*"[^"]*")([^";]*)', fill, source)
+    return re.sub(r"phrase::\w+", lambda name: f'"{phrases[name.group()]}"', source)
+
+
 def errors_in(source):
     source = re.sub(r"(^|\s)//[/ ].*$", "", source, flags=re.MULTILINE)
     for literal in LITERAL.finditer(source):
@@ -77,9 +87,11 @@ def main(root):
     errors = [error.replace("\\|", "|") for cell in cells for error in re.findall(r"`(.+?)`", cell)]
     errors += (root / "tests/docs/redis_errors.txt").read_text(encoding="utf-8").splitlines()
     known = [re.compile(".*".join(map(re.escape, error.split("…")))) for error in errors if FIRST.match(error)]
+    words = (root / "base/error_words.hpp").read_text(encoding="utf-8")
+    phrases = {f"phrase::{name}": text for name, text in re.findall(r'const char\* (\w+) = "(.*)";', words)}
     missing = {}
     for path in sources(root):
-        for error in errors_in(path.read_text(encoding="utf-8")):
+        for error in errors_in(with_phrases(path.read_text(encoding="utf-8"), phrases)):
             told = re.search("[a-z]", error)  # Else only a code stands there, and the words are elsewhere.
             as_in_redis = path.parent == root / "commands" and error.startswith("ERR ")  # The page does not list these.
             if told and not as_in_redis and not any(row.fullmatch(error) for row in known):
