@@ -1,5 +1,7 @@
-// What the gateway asks of the coordinators, and what it gets back. Stays inside one process; free of CAF, so that the
-// gateway can be built and tested without it.
+// The interface between the gateway and the coordinators: requests, replies and operators' orders. These types stay
+// inside one process and do not use CAF, so the gateway can be built and tested without it.
+//
+// Invariant: every submitted request gets exactly one reply, which carries the request's id.
 #pragma once
 
 #include "base/result.hpp"
@@ -19,14 +21,14 @@
 
 namespace crema {
 
-/// Where a key lives and how a request for it went, for people: names and values in the order in which to show them.
+/// The placement of a key and the course of a request, for KV.EXPLAIN and traces. Fields are in display order.
 struct explanation {
   using fields = std::vector<std::pair<std::string, std::string>>;
-  vnode_id vnode; ///< That the key is in.
+  vnode_id vnode; ///< The vnode of the key.
   fields summary;
   std::vector<fields> nodes;     ///< The preference list: owners, then fallbacks.
-  std::vector<fields> exchanges; ///< Who was asked for what, and what came back until the reply.
-  bool in_passing = false;       ///< The client has not asked for it, and does not wait for it.
+  std::vector<fields> exchanges; ///< The operations sent to replicas, and their answers up to the reply.
+  bool in_passing = false;       ///< Made for a trace: the client did not ask for it.
 };
 
 /// One operation on one key.
@@ -35,55 +37,54 @@ struct client_request {
     get,
     put,
     remove,
-    explain, ///< Only where the key lives.
+    explain, ///< Reports the placement of the key, and runs nothing.
     run,     ///< In a strong bucket: the commands in `value` (protocol/modes/strong/request.hpp).
-    /// In an eventual bucket with last-write-wins: the command in `value`, likewise, which changes nothing but when the
-    /// key expires.
+    /// In an eventual bucket with last-write-wins: the command in `value`, which changes only the key's expiry.
     amend,
   };
 
-  uint64_t id = 0; ///< Chosen by the sender; unique among its requests in flight; comes back in the reply.
+  uint64_t id = 0; ///< Chosen by the sender, and unique among its requests in flight.
   kind what = kind::get;
   bucket_id bucket = 0;
   std::string key;
-  std::optional<partition_id> partition{}; ///< run: instead of that of the key.
+  std::optional<partition_id> partition{}; ///< run: overrides the partition of the key.
   std::string value;                       ///< put, run, amend.
-  uint64_t ttl_ms = 0;                     ///< put only: how long the value is to live.
-  protocol::expiry_ms expires_at = 0;      ///< put only: until when instead. Both 0: it does not expire.
+  uint64_t ttl_ms = 0;                     ///< put: the value's time to live.
+  protocol::expiry_ms expires_at = 0;      ///< put: an absolute expiry. Both 0: the value never expires.
   protocol::quorum_level read;             ///< get, and the read of `read_first`.
   protocol::quorum_level write;            ///< put, remove.
-  protocol::quorum_level read_owners;      ///< How many of those must be owners; the default: any may do.
+  protocol::quorum_level read_owners;      ///< The owners within the quorum. By default fallbacks count too.
   protocol::quorum_level write_owners;
-  std::optional<protocol::read_repair> repair; ///< get; nothing: as the bucket says.
-  std::optional<protocol::dot_clock> context;  ///< put, remove: what the client has seen.
+  std::optional<protocol::read_repair> repair; ///< get. Empty: the bucket's setting applies.
+  std::optional<protocol::dot_clock> context;  ///< put, remove: the writes that the client has seen.
   /// put, remove: read a quorum first. In a siblings bucket the context of that read is used (plain SET and DEL); in
   /// every bucket the reply then says whether a value `existed`.
   bool read_first = false;
-  bool sizes_only = false; ///< get: the values themselves are not wanted.
-  bool read_only = false;  ///< run: another owner than the primary may answer, if it can.
-  bool is_poll = false;    ///< run: the primary may hold it for seconds, which says nothing of the load.
+  bool sizes_only = false; ///< get: return the sizes of the values without their bytes.
+  bool read_only = false;  ///< run: a backup may answer with a follower read.
+  bool is_poll = false;    ///< run: a long poll, whose latency is no sign of load.
   /// run: the request pops elements or pushes them back, so it does not end at its deadline while it may have run.
   bool needs_outcome = false;
-  bool explain = false;    ///< The reply is to say how the request went.
-  /// The reply may say so too if the request fails or takes longer than this; 0: it need not.
+  bool explain = false; ///< The client asks for an explanation.
+  /// A request that fails or takes longer than this may get an explanation too. 0 turns that off.
   uint64_t explain_after_us = 0;
-  /// In a bucket with sessions: what this one has seen (docs/internals/causal.md).
+  /// The state of the client's session in a causal bucket (docs/internals/causal.md).
   struct session {
-    timestamp latest = 0;  ///< What is written is later.
-    std::string of_key;    ///< The key's excerpt of the past: an answer must not contradict it.
-    std::string past;      ///< put, remove: goes with the write (protocol/data/past.hpp).
-    uint32_t pause_ms = 0; ///< get: the key changes too fast to be read together with others. Its writes are to wait.
+    timestamp latest = 0;  ///< A write gets a later timestamp than this.
+    std::string of_key;    ///< The dependencies on this key, which an answer must include.
+    std::string past;      ///< put, remove: the dependencies to store (protocol/data/past.hpp).
+    uint32_t pause_ms = 0; ///< get: pauses writes to the key, so that it can be read together with others.
     bool follows = false;  ///< put, remove: depends on the request before it, and takes its session from there.
   } seen;
   /// put, remove: the writes to other keys that follow this one in its pipeline. Each gets a reply of its own.
   std::vector<client_request> followers{};
 
   bool begins_with_read() const { return what == kind::get || what == kind::amend || read_first; }
-  /// A write that reads first needs to know what is there, and not how it reads.
+  /// False for a write that reads first, which needs only the metadata of the values.
   bool reads_values() const { return (what == kind::get && !sizes_only) || what == kind::amend; }
 };
 
-/// @pre If the request follows another, that one was the last to be added.
+/// @pre If the request follows another, its chain is the last element of `batch`.
 inline void add_to_batch(std::vector<client_request>& batch, client_request&& request) {
   (request.seen.follows ? batch.back().followers : batch).push_back(std::move(request));
 }
@@ -92,7 +93,7 @@ struct client_value {
   std::string value;
   protocol::expiry_ms expires_at = 0; ///< 0: never.
   timestamp time = 0;
-  uint64_t size = 0; ///< Of the value that is not here, if only sizes were asked for.
+  uint64_t size = 0; ///< The size of the omitted value, with `sizes_only`.
 
   uint64_t length() const { return value.size() + size; }
 };
@@ -104,14 +105,14 @@ struct client_reply {
   std::string error; ///< Not ok: the cause in words without the code, e.g. "needed 2, reachable 1: n2 down, n3 down".
   /// get: the values that have not expired, newest first; empty: not found. run, amend: the encoded reply.
   std::vector<client_value> values;
-  uint64_t count = 0;          ///< The answer to a request for a number.
+  uint64_t count = 0;          ///< The result of a request that counts.
   bool existed = false;        ///< remove, put with read_first.
   protocol::dot_clock context; ///< get: exact context of what was read; put, remove: with the new write in it.
-  std::shared_ptr<const explanation> explained; ///< If it was asked for.
-  // In a bucket with sessions: what the session has seen from now on.
+  std::shared_ptr<const explanation> explained; ///< Null without an explanation.
+  // In a causal bucket, these fields are added to the session.
   timestamp latest = 0;
-  std::string past;           ///< What the writers of the values that were read had seen.
-  std::string shown;          ///< Another past: the versions that were read or written, unless all owners have them.
+  std::string past;           ///< The dependencies stored with the values that were read.
+  std::string shown;          ///< The versions read or written that some owner may lack, encoded as a past.
   protocol::read_mark mark{}; ///< get.
 
   failure to_failure() const { return {status, error, outcome_unknown}; }
@@ -122,7 +123,7 @@ struct client_reply {
   }
 };
 
-/// Where replies go. Called from any thread; must not block.
+/// Receives replies. It is called from any thread and must not block.
 class reply_sink {
 public:
   virtual ~reply_sink() = default;
@@ -134,43 +135,43 @@ struct client_batch {
   std::vector<client_request> requests;
 };
 
-/// About the scrub of this node: the vnodes that it is the first to compare with their other owners.
+/// An order for this node's scrub, which covers the vnodes whose first owner it is.
 struct repair_order {
   enum class kind : uint8_t { start, status, pause, resume, cancel };
   kind what = kind::status;
-  std::optional<bucket_id> bucket;       ///< start; nothing: all.
-  std::optional<partition_id> partition; ///< start; nothing: all.
+  std::optional<bucket_id> bucket;       ///< start. Empty: all buckets.
+  std::optional<partition_id> partition; ///< start. Empty: all partitions.
 };
 
-/// What an operator wants of the topology (docs/reference/kv-commands.md).
+/// An operator's order about the topology (docs/reference/kv-commands.md).
 struct topology_order {
   enum class kind : uint8_t {
-    show,   ///< Epoch, members, the change that is under way, and how far it is.
-    plan,   ///< What would `changes` mean? Nothing is done.
-    commit, ///< Carry out a plan of this node.
-    cancel, ///< Back to the owners of before.
+    show,   ///< Reports the epoch, the members and the progress of the current change.
+    plan,   ///< Reports the effect of `changes` without applying them.
+    commit, ///< Carries out a plan that this node made.
+    cancel, ///< Returns to the previous owners.
     pause,
     resume,
-    force, ///< Without a majority: the members that `changes` remove are gone for good.
-    drain, ///< This node sends its clients to others, until it is restarted or told to
+    force, ///< Removes the members in `changes` without a majority.
+    drain, ///< Sends this node's clients to other nodes, until `undrain` or a restart.
     undrain,
-    users, ///< What clients may do changes, on all nodes.
+    users, ///< Changes users or settings on all nodes.
   };
   kind what = kind::show;
   std::vector<protocol::topology_change> changes; ///< plan, force
-  std::optional<uint64_t> confirmed; ///< force: the epoch that was shown; nothing: show it, and do nothing.
+  std::optional<uint64_t> confirmed; ///< force: the epoch of the plan that was shown. Empty: only show the plan.
   std::vector<protocol::user_change> users{};
-  std::string plan{}; ///< commit: its id (protocol::pending_plans).
+  std::string plan{}; ///< commit: the id of the plan (protocol::pending_plans).
 };
 
-/// A SCRIPT LOAD or SCRIPT FLUSH, which all nodes are to know. Times are in milliseconds since 1970.
+/// A SCRIPT LOAD or SCRIPT FLUSH, which is sent to all nodes. Times are in milliseconds since 1970.
 struct script_news {
-  uint64_t flushed_ms = 0; ///< Scripts that were loaded until then are gone.
+  uint64_t flushed_ms = 0; ///< Scripts loaded up to this time are flushed.
   uint64_t loaded_ms = 0;
-  std::shared_ptr<const std::string> text; ///< Null: none was loaded.
+  std::shared_ptr<const std::string> text; ///< The loaded script; null if there is none.
 };
 
-/// The partitions that a listing is about. The others are left out, and named.
+/// The partitions that a listing covers. The reply names those that it skips.
 struct listing_scope {
   std::string group;      ///< Not empty: only the partitions of this replica group.
   bool reachable = false; ///< Only the partitions that can be listed now.
@@ -178,14 +179,14 @@ struct listing_scope {
   bool is_limited() const { return reachable || !group.empty(); }
 };
 
-/// A page of the keys of one partition: SCAN and its like.
+/// A request for one page of a partition's keys, for SCAN and similar commands.
 struct key_query {
   bucket_id bucket = 0;
   partition_id partition = 0;
-  std::string after;            ///< Behind this key; empty: from the beginning.
-  uint32_t keys_max = 0;        ///< About so many are looked at; 0: as many as go into a page.
-  bool remove = false;          ///< Deletes what it finds, and tells no keys.
-  client_request::session seen; ///< In a bucket with sessions; `of_key` is about all keys of the partition.
+  std::string after;            ///< The page starts after this key. Empty: at the first key.
+  uint32_t keys_max = 0;        ///< The approximate number of keys to examine. 0: a full page.
+  bool remove = false;          ///< Deletes the keys instead of returning them.
+  client_request::session seen; ///< In a causal bucket. `of_key` covers all keys of the partition.
   listing_scope scope{};
   std::string type{}; ///< Not empty: only keys of this type, in lower case.
 };
@@ -194,21 +195,21 @@ struct key_page {
   bool outcome_unknown = false;  ///< As in client_reply.
   std::string error;             ///< As in client_reply.
   std::vector<std::string> keys; ///< In order.
-  std::string until;             ///< Where the next page begins,
-  bool end = false;              ///< unless there is none.
+  std::string until;             ///< The next page starts after this key.
+  bool end = false;              ///< This page is the last one.
   std::string left_out;          ///< Not empty: why the rest of the partition is outside the scope.
-  // In a bucket with sessions: what the session has seen from now on.
+  // In a causal bucket, these fields are added to the session.
   timestamp latest = 0;
   std::string past;
   struct version {
     std::string key;
-    timestamp time = 0; ///< Of its newest write.
+    timestamp time = 0; ///< The timestamp of the key's newest write.
     bool there = false;
   };
-  std::vector<version> versions; ///< Of these keys, and of those that are gone.
+  std::vector<version> versions; ///< The versions of the listed keys and of deleted ones.
 };
 
-/// What the gateway needs from the node behind it. All calls are thread-safe and return at once.
+/// The node's services for the gateway. All calls are thread-safe and return at once.
 class client_backend {
 public:
   virtual ~client_backend() = default;
@@ -216,26 +217,26 @@ public:
   virtual void submit(client_batch batch) = 0;
   /// The node's status as JSON text (`crema ctl status`, HTTP /status).
   virtual void status(std::function<void(std::string json)> answer) = 0;
-  /// Begins a sync point (`id` 0) or tells how far one is, as JSON text: `{"id": …, "reached": …, "waiting_for":
-  /// [{"node": …, "writes": …, "linked": …}]}`. It is reached when everything that this node had when it was begun is
-  /// on the disks of all its owners. `{"error": …}` if there is none of that id, or too many.
+  /// Begins a sync point (`id` 0) or reports its progress, as JSON text: `{"id": …, "reached": …, "waiting_for":
+  /// [{"node": …, "writes": …, "linked": …}]}`. It is reached when all writes that this node had at its start are on
+  /// the disks of all their owners. The answer is `{"error": …}` for an unknown id, or if too many are open.
   virtual void sync_point(uint64_t id, std::function<void(std::string json)> answer) = 0;
-  /// Carries out the order, and tells how far the scrub is, as JSON text (docs/reference/kv-commands.md, KV.REPAIR).
-  /// `{"error": …}` if another one runs, or none that could be paused.
+  /// Carries out the order, and reports the scrub's progress as JSON text (docs/reference/kv-commands.md, KV.REPAIR).
+  /// The answer is `{"error": …}` if a scrub already runs, or if there is none to pause.
   virtual void repair(repair_order order, std::function<void(std::string json)> answer) = 0;
-  /// Carries out the order, and tells what came of it, as JSON text. `{"error": …}` says why not. It also
-  /// has the field "outdated" if a change of users or settings was made from an older ring.
+  /// Carries out the order, and reports the result as JSON text. A refusal is `{"error": …}`, which also has the field
+  /// "outdated" if a change of users or settings was made from an older ring.
   virtual void topology(topology_order order, std::function<void(std::string json)> answer) = 0;
   /// The number of keys of a bucket in the whole cluster, or an error in words.
   virtual void count_keys(bucket_id bucket,
                           std::function<void(std::optional<uint64_t> count, std::string error)> answer) = 0;
-  /// Lists every key that is there all the time, and none that was deleted before.
+  /// Lists every key that exists during the whole listing, and none that was deleted before it began.
   virtual void list_keys(key_query query, std::function<void(key_page)> answer) = 0;
-  /// Tells all other nodes of a message, for their clients. Who is away misses it.
+  /// Sends a message to the subscribers of all other nodes. An unreachable node misses it.
   virtual void publish(std::string channel, std::string text, bool sharded) = 0;
   /// Sends a note to client_exchange::on_note() of another node. It may be lost.
   virtual void send_note(node_id to, std::string note) = 0;
-  /// `done` is called when all nodes that are linked know it, or after a second. The others learn it when they link.
+  /// Calls `done` when all linked nodes have the news, or after a second. Other nodes get it when they link.
   virtual void share_script(script_news news, std::function<void()> done) = 0;
 };
 

@@ -1,14 +1,14 @@
-// The replica's work without the actor: the vnodes of one storage shard, their clocks, and the order in which a flush
-// does things. Operations are collected by handle() and take effect at flush():
+// A shard is the state of one replica actor: its vnodes, their clocks and their pending writes. handle() collects
+// operations, and they take effect in four steps:
 //
-//   1. one atomic batch: data, dot log (and with it the clocks) of everything collected; then, where a register may
-//      hold something newer than what was applied, a look at it
-//   2. answers to writes that need no fsync, and the dots just given: the other owners can work meanwhile
-//   3. reads, after the writes: no read returns, and no context claims, what is not written
-//   4. one fsync if a bucket asks for it, then the answers that waited for it
+//   1. Write the data and the dot log of all collected operations as one atomic batch. Then read the last-write-wins
+//      keys that may hold a newer value than the one applied.
+//   2. Answer the writes that need no fsync, and return the newly assigned dots, so that other owners can start.
+//   3. Run the reads.
+//   4. Sync once if a bucket requires it, and send the answers that waited for the sync.
 //
-// If the store has no room for the batch of step 1, the batch waits, and what it was to answer; reads go on. They see
-// what was written before, and their contexts claim no more than that.
+// Invariant: no read returns, and no context claims, a write that is not in the store. If the store stalls the batch of
+// step 1, its answers wait with it, and reads continue on the state before that batch.
 #pragma once
 
 #include "actors/replica/partition_rules.hpp"
@@ -38,89 +38,92 @@ public:
 
   using answer_fn = crema::answer_fn;
 
-  /// From now on requests of older rings are refused. Vnodes that this node is to own begin to be here, and those that
-  /// it owns no more become temporary.
+  /// Adopts the ring: creates the vnodes that this node gains, and makes those that it loses temporary. Requests from
+  /// before a partition's last change are then refused.
   void on_ring(protocol::ring_ptr ring, const answer_fn& answer);
   void handle(size_t source, replica_op op, const answer_fn& answer);
-  /// All owners have this write.
+  /// Records that all owners have these writes.
   void note_everywhere(vnode_id vnode, const protocol::dot_clock& writes);
   /// Steps 1 to 3. @returns an error if the store failed to write: the shard must not go on.
   [[nodiscard]] storage::status flush(const answer_fn& answer);
-  /// Lets flush() leave a batch that the store has no room for waiting. `wake` is called from any thread when it has
-  /// been written, and on_room() is to be called then. Empty, as at the beginning: flush() waits itself.
+  /// Lets flush() return while the store stalls a batch. `wake` is called from any thread once the batch is written,
+  /// and the caller must then call on_room(). Without `wake`, flush() blocks.
   void wait_with(std::function<void(storage::status)> wake) { commit_.wait_with(std::move(wake)); }
-  /// Does a batch wait? Until it has been written only reads may be handled, and flush() answers them.
+  /// True while a batch is stalled. Only reads may be handled meanwhile, and flush() answers them.
   bool waiting() const { return commit_.waiting(); }
   /// True if more may be collected without a write first.
   bool batch_has_room() { return !waiting() && commit_.batch().bytes() <= group_commit::batch_bytes_max(); }
-  /// Writes what is collected, so that what follows need not wait for the store. @returns false if a batch waits, now
-  /// or since before.
+  /// Writes the collected batch, so that the next operation need not wait for the store. @returns false if this batch
+  /// or an earlier one is stalled.
   bool make_room(const answer_fn& answer) { return commit_.make_room(answer); }
-  /// Must what is collected be written before this operation is handled? It reads what its key holds.
+  /// True if the operation reads its key, so that the collected batch must be written first.
   bool reads_first(const replica_op& op) const;
-  /// For an operation that would have to wait for the store. @returns true: it only reads, and has been answered.
+  /// Tries to answer an operation that would otherwise wait for the store. @returns true if it was a read and is
+  /// answered.
   bool answer_at_once(size_t source, const replica_op& op, const answer_fn& answer);
-  /// For speed only: they are handled next.
+  /// Prefetches the keys of the operations that are handled next. This affects only speed.
   void prefetch(const std::vector<replica_op>& ops);
   bool may_take_long(const replica_op& op) const;
-  /// While others wait for what handle() does, it puts off what takes long.
+  /// While the shard runs on its lane, handle() defers operations that may take long.
   void set_on_lane(bool on) { parts_.on_lane = on; }
-  /// With their sources.
+  /// Returns the deferred operations with their sources.
   std::vector<std::pair<size_t, replica_op>> take_deferred() { return std::exchange(parts_.deferred, {}); }
   [[nodiscard]] storage::status on_room(storage::status written, const answer_fn& answer) {
     return commit_.on_room(std::move(written), answer);
   }
-  /// Is a step 4 due? Not while one is under way, nor while a batch waits: what it would confirm is not written.
+  /// True if step 4 is due. False during a sync, and while a batch is stalled, because a sync would not cover it.
   bool needs_sync() const;
-  /// Step 4, while everything else goes on. `done` is called from any thread, and on_synced() is to be called then.
+  /// Starts step 4 in the background. `done` is called from any thread, and the caller must then call on_synced().
   void begin_sync(const std::function<void(storage::status)>& done);
   void on_synced(const answer_fn& answer);
   bool syncing() const { return commit_.syncing(); }
-  // Partitions whose replicas speak to each other.
+  // Strong partitions, whose replicas exchange log messages.
   void on_message(node_id from, const protocol::strong::log_message& m, const answer_fn& answer);
   void on_link(node_id node, bool linked);
   protocol::roles_by_vnode on_time(bool leaves, const answer_fn& answer);
   log_outbox& outgoing() { return parts_.outgoing; }
   bool owes_answers() const;
-  /// As those of own_partitions.
+  /// See own_partitions for these two.
   bool has_paused() const;
   void go_on(const answer_fn& answer);
-  /// As own_partitions::flush_due, by node_env::own_time.
+  /// The earliest own_partitions::flush_due, on the clock of node_env::own_time.
   std::optional<protocol::monotonic> flush_due() const;
   bool has_primaries() const { return !vnodes_.ring().roles.empty(); }
 
-  /// Batches written since the start; the shell uses it to sync at intervals only if there is something to sync.
+  /// The number of batches written since the start. The actor skips a periodic sync if it has not changed.
   uint64_t batches() const { return commit_.batches(); }
 
-  // Anti-entropy. Each of these writes what is collected first.
+  // Anti-entropy. Each of these writes the collected batch first.
   catch_up_pages& pages() { return pages_; }
   refill& refills() { return refill_; }
   scrub_reader& scrubs() { return scrub_; }
   tombstone_gc& tombstones() { return tombstones_; }
   /// The encoded clock of a vnode that is not being filled.
   result<std::string> clock_of(vnode_id id);
-  /// Owner vnodes that begin empty.
+  /// Marks copies that have caught up as complete, so that they serve reads.
   void open(const std::vector<protocol::opening_task>& tasks, const answer_fn& answer);
+  /// Marks unsure vnodes as complete with the data that they have, because no owner can fill them.
   void bootstrap(const std::vector<vnode_id>& vnodes, const answer_fn& answer);
   void drop(const protocol::drop_task& task, const answer_fn& answer);
-  /// Keeps a number for load_handoff_memory().
+  /// Stores a number for load_handoff_memory().
   void put_number(std::string_view name, uint64_t number) { commit_.put_number(name, number); }
 
-  /// Notes what has changed since the last report; take_report() returns it once it is on disk. One at a time.
+  /// Collects the changes since the last report. take_report() returns them once they are on disk. Only one report can
+  /// be pending.
   void begin_report(const report_request& request, const answer_fn& answer);
   std::optional<shard_report> take_report();
   storage::status health() const { return commit_.store().health(); }
   bool report_waits() const { return report_.has_value(); }
-  /// Live keys of one partition of a bucket.
+  /// Counts the live keys of a vnode.
   result<uint64_t> count_keys(vnode_id id);
   void compare(const partition_check& what, const std::function<void(partition_compared)>& done,
                const answer_fn& answer);
 
-  /// Saves all clocks and syncs: the last act of an orderly stop.
+  /// Saves all clocks and syncs. This is the last step of an orderly stop.
   [[nodiscard]] storage::status close();
 
   uint64_t epoch() const { return vnodes_.ring().epoch; }
-  /// Is a request of a node that knows `epoch` to be refused (docs/internals/membership.md, rule R1)?
+  /// True if a request from `epoch` must be refused (docs/internals/membership.md, rule R1).
   bool stale(uint64_t epoch, partition_id partition) const {
     return epoch < vnodes_.ring().since_of(partition) && !protocol::planted(protocol::bug::stale_epoch_served);
   }
@@ -129,7 +132,7 @@ public:
 private:
   /// Null if there is no such bucket.
   partition_rules* rules_of(bucket_id id) const;
-  /// Null, unless the bucket's mode keeps its partitions itself.
+  /// Null unless the bucket's mode manages its own partitions, as the strong mode does.
   own_partitions* partitions_of(const protocol::bucket& bucket) const;
   void tell_partitions(const std::function<void(own_partitions&)>& tell) const;
   void collect();
@@ -148,7 +151,7 @@ private:
   std::array<std::unique_ptr<partition_rules>, protocol::bucket_modes.size()> rules_;
   struct waiting_report {
     shard_report what;
-    uint64_t written; // It may go out when so much is on disk.
+    uint64_t written; // The report is released once the disk has reached this point.
   };
   std::optional<waiting_report> report_;
   bool probes_disk_ = false; // A sync is due only to measure the disk.

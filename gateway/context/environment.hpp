@@ -1,4 +1,10 @@
-// What all connections of a node share: the options, the list of clients, and what is counted.
+// The state that all client connections of a node share: the options, the view of the cluster, the node's condition,
+// the registries of clients, channels and scripts, and the statistics.
+//
+// Invariants:
+// - A cluster_view stays valid as long as the environment, so a command can use one without a lock.
+// - Counters only grow. CONFIG RESETSTAT records a baseline instead of clearing them.
+// - The std::function members are set before the first connection is accepted.
 #pragma once
 
 #include "gateway/acl/denials.hpp"
@@ -30,7 +36,7 @@ struct node_condition;
 
 namespace crema::gateway::resp {
 
-/// A message of a channel.
+/// A message published on a channel.
 struct published {
   std::string channel, text;
   bool sharded = false;
@@ -43,18 +49,18 @@ public:
 
   const options& opts() const { return opts_; }
   node_facts& facts() const { return *opts_.facts; }
-  /// The newest. Stays valid as long as the environment. Thread-safe.
+  /// The newest view of the cluster. Thread-safe.
   const cluster_view& view() const { return *view_.load(std::memory_order_acquire); }
   /// Thread-safe.
   void set_view(cluster_view view);
   /// The ring's settings. They can be large, so the views that are kept do not hold them.
   shared_settings settings() const { return std::atomic_load(&settings_); }
-  /// Empty if it is not set.
+  /// Returns an empty string if the setting is not set.
   std::string setting(const std::string& name) const;
   uint64_t now_ms() const;
-  /// A clock that never goes back.
+  /// The monotonic clock.
   uint64_t steady_us() const;
-  /// What expiries go by.
+  /// The cluster's agreed time, which decides expiry.
   uint64_t cluster_ms() const {
     auto agreed = facts().cluster_ms();
     return agreed ? *agreed : now_ms();
@@ -70,32 +76,32 @@ public:
   /// The parts of the condition that every command looks at. A node that steps aside counts as drained.
   bool ready() const { return ready_.load(); }
   bool drained() const { return drained_.load(std::memory_order_relaxed); }
-  /// Why clients should use another node, as an error reply; empty: this one has started and is fit.
+  /// The error reply that sends clients to another node. Empty if this node has started and is fit.
   std::string not_ready() const;
-  /// Likewise for the clients of one bucket, which also need its quorum.
+  /// Like not_ready(), but also requires the quorum of one bucket.
   std::string not_ready_for(std::string_view name_or_db) const;
   /// True while connections are closed after their replies, so that their clients look for another node.
   bool sends_clients_away() const { return drained() || cut_off.load(std::memory_order_relaxed); }
-  /// What a client is told that wants something of it.
+  /// The error reply of a drained node.
   std::string drained_text() const;
 
-  /// The place of a client; it is given back by counting `connected` down. Only the thread that accepts takes places.
-  /// @returns false if there are max_clients.
+  /// Counts a new connection in `connected`, which the caller decrements when it closes. Only the accepting thread
+  /// calls this. @returns false if max_clients is reached.
   bool take_place();
-  static constexpr std::string_view full_text = "ERR max number of clients reached"; ///< Clients know these words.
+  static constexpr std::string_view full_text = "ERR max number of clients reached"; ///< Clients match this text.
 
   statistics& of_thread(size_t i) { return *statistics_[i]; }
   size_t threads() const { return statistics_.size(); }
-  /// Of all threads, since the start.
+  /// The sum over all threads since the start.
   uint64_t total(counter statistics::*field) const;
-  /// Of all threads, since the start or the last CONFIG RESETSTAT.
+  /// The sum over all threads since the start or the last CONFIG RESETSTAT.
   uint64_t recent(counter statistics::*field) const { return total(field) - (at_reset_.*field).get(); }
-  /// Of all threads, lately.
+  /// The rate per second over all threads, averaged over about 1.6 s.
   uint64_t per_second(pace statistics::*field) const;
   command_totals total_of(const command& x) const;
   command_totals recent_of(const command& x) const;
   std::map<std::string, uint64_t, std::less<>> recent_errors() const;
-  /// Of all threads, since the start.
+  /// The latencies of all threads since the start.
   times_by_bucket all_times() const;
   error_counts::by_command all_errors() const;
   void reset_statistics();
@@ -103,33 +109,33 @@ public:
   client_list clients;
   scan_cursors cursors;
   script_cache scripts;
-  std::atomic<uint64_t> tokens{0}, token_bytes{0}; ///< Of sessions, as clients were given them.
+  std::atomic<uint64_t> tokens{0}, token_bytes{0}; ///< The number and total size of session tokens issued.
   slow_log slow;
   request_traces traces;
   latency_spikes spikes;
   unsupported_log unsupported;
   acl::denials denials;
   acl::password_checker passwords;
-  /// Of set_view(). Who waits for it may outlive the environment.
+  /// Announces each set_view(). It is shared because a waiter may outlive the environment.
   const std::shared_ptr<view_news> news = std::make_shared<view_news>();
-  /// Ends these connections, soon. Set before there are any.
+  /// Closes these connections asynchronously.
   std::function<void(const std::vector<uint64_t>& ids)> close_clients = [](const auto&) {};
-  /// Ends the blocking command of this connection with a reply, soon. Set before there are any.
+  /// Ends the blocking command of this connection with the given reply, asynchronously.
   std::function<void(uint64_t id, const commands::reply& last)> unblock_client = [](auto, const auto&) {};
-  /// Shows a line to everybody who has said MONITOR: so many connections. Set before there are any.
+  /// Sends a line to the connections in MONITOR mode, which `monitors` counts.
   std::function<void(const std::shared_ptr<const std::string>&)> tell_monitors = [](const auto&) {};
-  /// Passes a message on to all connections that listen. Set before there are any.
+  /// Passes a message to all subscribed connections.
   std::function<void(const std::shared_ptr<const published>&)> tell_listeners = [](const auto&) {};
   channel_table channels;
-  /// Passes changes and invalidations to all threads that serve clients. Set before there are any.
+  /// Passes changes and invalidations to all threads that serve clients.
   std::function<void(const std::shared_ptr<const tracking_news>&)> tell_trackers = [](const auto&) {};
   tracking_totals tracking;
   peer_exchange peers{*this};
   std::atomic<uint32_t> monitors{0};
   std::atomic<uint64_t> connected{0}, blocked{0};
-  std::atomic<uint64_t> unfinished{0}; ///< Bytes of input that is no whole command yet, of all connections.
-  std::atomic<uint64_t> kept{0};       ///< Of commands that wait until their client reads replies.
-  std::atomic<uint32_t> behind{0};     ///< Connections whose commands wait to be begun (backlog.hpp).
+  std::atomic<uint64_t> unfinished{0}; ///< Bytes of incomplete commands, over all connections.
+  std::atomic<uint64_t> kept{0};       ///< Bytes of commands that wait until their client reads replies.
+  std::atomic<uint32_t> behind{0};     ///< Connections with queued commands (backlog.hpp).
   std::atomic<uint64_t> accepted{0};
   std::atomic<uint64_t> rejected{0};
   std::atomic<uint64_t> expired_at_reset{0}; ///< node_facts::expired_keys() at the last CONFIG RESETSTAT.
@@ -142,11 +148,11 @@ private:
   std::atomic<bool> ready_{false}, drained_{false};
   options opts_;
   std::mutex mutex_;
-  std::vector<std::unique_ptr<const cluster_view>> views_; ///< All there were: they are small, and change rarely.
+  std::vector<std::unique_ptr<const cluster_view>> views_; ///< All views so far. They are small and change rarely.
   std::atomic<const cluster_view*> view_;
   shared_settings settings_;
   std::vector<std::unique_ptr<statistics>> statistics_;
-  statistics at_reset_; ///< What the sums were: counters themselves only grow, as Prometheus expects.
+  statistics at_reset_; ///< The sums at the last reset. Prometheus expects counters that only grow.
 };
 
 } // namespace crema::gateway::resp

@@ -1,16 +1,17 @@
-// Which nodes a primary may count on, and when it has lost its partitions. Leases and fencing votes are between two
-// nodes, and hold for all partitions that they share.
+// Leases let a primary read without asking its backups, and fencing votes let a backup replace a silent primary. Both
+// are between two nodes, and cover all partitions that these nodes share.
 //
-// A node sends lease requests. Each answer is a lease: the sender may count on that node for `lease` after it *sent*
-// the lease request. Only while all in-sync owners of a partition are held by a lease may its primary answer a read. A
-// node that has heard no lease request of another for `failover` may cast a fencing vote against it, and sooner if
-// their connection has closed. From then on it answers no lease request of that node, until it knows a newer epoch.
-// With the fencing votes of others an in-sync owner takes the place of a silent primary (roles.hpp).
+// Each node sends lease requests. An answer grants a lease, which lasts for `lease` from when the request was *sent*. A
+// node that receives no request from a peer for `failover`, or less if their connection has closed, casts a fencing
+// vote against it. These votes allow an in-sync backup to become the primary (roles.hpp).
 //
-// Invariant: a node casts a fencing vote against another, and is free of it, only after every lease that it may have
-// granted has ended by any clock. Each lease request states the length of its lease, so nodes can have different
-// settings. No lease is longer than `lease_max`, which a node assumes for older releases and for the time before its
-// own start.
+// Invariants:
+// - A primary answers reads only while it holds a lease from every in-sync backup.
+// - A node votes against a peer, or is free of it, only after every lease that it may have granted to that peer has
+//   ended by any clock.
+// - After its vote, a node grants that peer no lease until it knows a newer epoch.
+// - No lease is longer than `lease_max`, which a node assumes for older releases and for the time before its own start.
+//   Each request states the length of its lease, so nodes can have different settings.
 #pragma once
 
 #include "base/types.hpp"
@@ -47,8 +48,8 @@ struct lease_times {
   constexpr milliseconds lapse() const { return failover * 15 / 17; }
 };
 
-/// What the replicas of a node want to know of its leases. All times are of this node's own clock, which never goes
-/// back, and goes on while the machine sleeps.
+/// The replicas' view of their node's leases. Times are on this node's monotonic clock, which keeps running while the
+/// machine is suspended.
 class lease_view {
 public:
   using monotonic = std::chrono::nanoseconds;
@@ -56,14 +57,16 @@ public:
   virtual ~lease_view() = default;
   /// The length of the leases that this node gets.
   virtual std::chrono::milliseconds lease() const { return lease_times::lease_max; }
+  /// True while this node holds a lease from `node`.
   virtual bool may_count_on(node_id node, monotonic now) const = 0;
-  /// For so long that an owner is to be given up. @param since when this node began to wait for it.
+  /// True if `node` has granted no lease for so long that it must leave the in-sync set.
+  /// @param since when this node began to wait for it.
   virtual bool has_lapsed(node_id node, monotonic since, monotonic now) const = 0;
-  /// Can `node` count on this one no more, unless it knows `epoch`?
+  /// True if all leases have ended that this node granted while `node` knew an epoch before `epoch`.
   virtual bool is_free_of(node_id node, uint64_t epoch, monotonic now) const = 0;
-  /// Is it about to stop, or drained? Then it is to be no primary.
+  /// True if the node is stopping, drained or unfit, and so must not become a primary.
   virtual bool leaves(node_id /*node*/) const { return false; }
-  /// Of the disk of this node or another, as last told.
+  /// The last reported sync times of the node's disk.
   virtual sync_times sync_times_of(node_id /*node*/) const { return {}; }
 };
 
@@ -71,45 +74,46 @@ class node_leases final : public lease_view {
 public:
   node_leases(node_id self, const lease_times& times, uint64_t epoch, monotonic now);
 
-  /// The epoch that this node knows: fencing votes of older ones are void.
+  /// Sets the epoch that this node knows. Fencing votes of older epochs are void.
   void on_epoch(uint64_t epoch);
   uint64_t epoch() const { return epoch_; }
-  /// This node has gone by an older ring until now, so others had a reason to refuse its lease requests.
+  /// Records that this node is still adopting a ring, so peers have a reason to refuse its lease requests.
   void on_adopting(monotonic now) { adopting_ = now; }
-  /// Called several times per lease. After a gap this node has stood still, and the silence of others means nothing.
+  /// Called several times per lease. A gap means that this node was paused, and does not count as its peers' silence.
   void on_tick(monotonic now);
   void on_link(node_id node, bool linked) { of(node).unlinked = !linked; }
   std::chrono::milliseconds lease() const override { return times_.lease; }
 
-  // What this node may count on.
-  /// Every `lease_request` one is due, to all members; it says when it was sent, and the epoch.
+  // Leases that this node holds.
+  /// True once per lease_times::lease_request(). The caller then sends the time and its epoch to all members.
   bool lease_request_is_due(monotonic now);
-  /// @param sent what the answered lease request said.
+  /// @param sent the time in the lease request that is answered.
   void on_answer(node_id from, monotonic sent, monotonic now);
   bool may_count_on(node_id node, monotonic now) const override;
   bool has_lapsed(node_id node, monotonic since, monotonic now) const override;
 
-  // What others may count on.
+  // Leases that this node grants.
   enum class response : uint8_t {
     answer,
     silence,    ///< This node voted against the sender.
-    newer_ring, ///< The sender does not know the newest epoch: it is told the ring instead.
+    newer_ring, ///< The sender's epoch is outdated, so it gets the ring instead of a lease.
   };
-  /// After on_epoch(), if the lease request told of a newer one. @param lease that the sender takes the answer for.
+  /// @pre on_epoch() has been called if the request names a newer epoch.
+  /// @param lease the length of the lease that the sender asks for.
   response on_lease_request(node_id from, uint64_t epoch, monotonic now,
                             std::chrono::milliseconds lease = lease_times::lease_max);
   bool is_free_of(node_id node, uint64_t epoch, monotonic now) const override;
 
   // Fencing votes.
-  /// Silence counts from now on: before, it had no reason to speak, or this node did not listen.
+  /// Starts counting the node's silence. Until now it had no reason to send requests, or this node was not listening.
   void listen_to(node_id node, monotonic now) { of(node).spoke = now; }
-  /// Gives this node's fencing vote against members that have been silent for too long. @returns all against whom it
-  /// stands: everybody is told, again and again.
+  /// Votes against the members that have been silent for too long.
+  /// @returns all nodes against which a vote stands. The caller announces these repeatedly.
   std::vector<node_id> cast_fencing_votes(const std::vector<node_id>& members, monotonic now);
-  /// @param epoch that `from` knew when it voted.
+  /// @param epoch the epoch that `from` knew when it voted.
   void on_fencing_vote(node_id from, node_id against, uint64_t epoch, monotonic now);
-  /// The nodes whose fencing vote against `silent` is good for the next epoch. A fencing vote that is not repeated is
-  /// void: whoever gave it may have lost what it had.
+  /// The nodes whose fencing vote against `silent` is valid for the next epoch. A vote that is not repeated within a
+  /// lease is void, because the voter may have lost its state.
   std::set<node_id> agree_against(node_id silent, monotonic now) const;
 
 private:
@@ -119,12 +123,12 @@ private:
   };
   struct peer {
     std::optional<monotonic> answered;     // When this node sent the last lease request that the peer has answered.
-    monotonic spoke{};                     // When its last lease request came that counts.
+    monotonic spoke{};                     // When the peer's last valid lease request arrived.
     uint64_t old_epoch = 0;                // The last outdated epoch in its lease requests,
     monotonic old_since{};                 // and when the first lease request with it came.
     bool unlinked = false;                 // The connection has closed.
     std::map<uint64_t, monotonic> granted; // When its leases end, by the epoch that it knew.
-    std::map<node_id, fencing_vote> fencing_votes; // Against it, by who gave it.
+    std::map<node_id, fencing_vote> fencing_votes; // Votes against the peer, by voter.
   };
   peer& of(node_id node);
   /// When the leases end that the node was granted while it knew an epoch before `epoch`.

@@ -1,9 +1,11 @@
-// What the primary of a partition knows of the other logs, and when an entry is committed: when all owners that are in
-// sync have it on their disks. Then the client hears.
+// The primary's side of log replication for one partition. It tracks the position of each backup, sends entries and
+// catch-up pages, computes the commit position, and proposes changes of roles (roles.hpp). A backup that is not in sync
+// receives new entries once it has caught up, and is then proposed for the in-sync set.
 //
-// Owners that are not in sync get the same entries as soon as they have the rest, and are taken in then (roles.hpp).
-// While the ring is being asked to take one in, or this node out, the primary keeps to both answers: entries wait for
-// the new owner too, and nothing is served.
+// Invariants:
+// - An entry is committed only when all in-sync owners have stored it, and no dropped backup can still read.
+// - While a proposal is undecided, the primary is safe under both outcomes. Entries wait for a backup that it has
+//   proposed as in sync, and it serves nothing after it has proposed a successor.
 #pragma once
 
 #include "base/tunable.hpp"
@@ -31,60 +33,60 @@ public:
   using monotonic = lease_view::monotonic;
   using send_fn = std::function<void(node_id to, const log_message& message)>;
   static constexpr tunable_time ask_again{std::chrono::milliseconds{300}, 100,
-                                          250}; ///< An owner that has not said where it is.
+                                          250}; ///< The wait for a backup's log position.
   static constexpr tunable_time unlinked_max{std::chrono::milliseconds{300}, 1,
-                                             200}; ///< Then it is not in sync any more.
-  static constexpr tunable_time stuck_after{std::chrono::seconds{2}, 500,
-                                            1500}; ///< Who owes an answer for so long is asked anew.
-  static constexpr tunable_time forgiven_after{std::chrono::seconds{3}, 500,
-                                               2000}; ///< Calm for so long, an owner's fencing vote is void.
-  static constexpr tunable_time balanced_after{std::chrono::seconds{10}, 1000,
-                                               8000}; ///< Calm for so long, it goes to who should be the primary.
+                                             200}; ///< A backup unlinked for longer is dropped.
+  static constexpr tunable_time stuck_after{std::chrono::seconds{2}, 500, 1500}; ///< The wait for any other answer.
+  /// After this time without a role change, the primary requests an epoch to void a backup's fencing vote.
+  static constexpr tunable_time forgiven_after{std::chrono::seconds{3}, 500, 2000};
+  /// After this time without a role change, the primary hands over to the preferred owner.
+  static constexpr tunable_time balanced_after{std::chrono::seconds{10}, 1000, 8000};
   /// The longest permit_time() of any primary, and that time by any clock.
   static constexpr std::chrono::milliseconds reads_for = lease_times::lease_max * 2 / 5,
                                              reads_at_most = lease_times::by_any_clock(reads_for);
 
-  /// @param others_read until when others may read whom a primary on this node has let before.
+  /// @param others_read the time until which backups may use read permits from an earlier primary on this node.
   log_leader(node_id self, const lease_view& leases, log_copy& copy, log_store& store, monotonic now,
              monotonic others_read = {}, const log_limits& limits = {}, catch_up_window window = {});
 
-  /// Of a newer ring. What was asked of the one before is settled by it.
+  /// Adopts the roles of a newer ring, which decides all earlier proposals.
   void on_ring(const partition_roles& roles, std::set<node_id> owners, monotonic now);
   void set_disk_rule(const disk_rule& rule) { disk_rule_ = rule; }
   full_owners full_disks(monotonic now) const { return {disk_rule_, leases_, roles_.in_sync, now}; }
-  /// The primary's own entry has been written: the others get it.
+  /// Sends the backups an entry that the primary has written to its own log.
   void send_entry(log_entry x, monotonic now, const send_fn& send);
-  /// All that is written now is on this node's disk at the next on_disk().
+  /// Marks the start of a sync. The entries written so far are durable at the next on_disk().
   void on_sync() { syncing_ = copy_.last(); }
   void on_disk() { own_ = syncing_; }
   void on_message(node_id from, const log_message& m, monotonic now, const send_fn& send);
-  /// A new link, or none any more: what was on its way is lost.
+  /// Called when a link opens or closes. Messages in flight on it count as lost.
   void on_link(node_id node, bool linked, monotonic now);
   /// May start a catch-up, which reads the store. All entries must have been written.
   void on_time(monotonic now, const send_fn& send);
-  /// Which owners have been sent all that is written here; nothing: not even that is so.
+  /// The in-sync backups that have been sent the whole log. Empty optional: the primary is not ready, or has unsent
+  /// entries.
   std::optional<std::set<node_id>> up_to_date() const;
   size_t owners() const { return owners_.size(); }
   bool is_for(node_id owner) const { return owners_.count(owner) > 0; }
-  /// What it says next leads to more of the copy that it is sent.
+  /// True while the node is catching up, so its next message can make the primary read a page from the store.
   bool is_copying_to(node_id node) const;
 
-  /// To be called after what may have committed something.
+  /// Advances the commit position. Call it after each event that may commit an entry.
   void update(monotonic now);
   position committed() const { return committed_; }
   uint64_t term() const { return roles_.term; }
   /// True once everything that the primary found in its own log is committed, and every in-sync backup has dropped the
   /// entries that the primary lacks. Before that the primary neither reads nor writes.
   bool ready() const { return begun_ && !resigning_; }
-  /// May what is committed be shown? Another primary may have been named, unless all owners in sync are held by leases.
+  /// True if committed data may be read. Without leases from all in-sync backups, another primary may exist.
   bool may_read(monotonic now) const;
-  /// May this owner read what is committed by itself from now on, for permit_time()? Until then nothing is committed
-  /// without it, whatever the ring will say, and no other primary is named that would do so.
+  /// Tries to permit follower reads at `node` for permit_time(). Until the permit ends, neither this primary nor a
+  /// successor commits without that node, even if the ring drops it. @returns true if the permit is granted.
   bool let_read(node_id node, monotonic now);
   /// Short enough to end within a lease that is about to be renewed.
   std::chrono::milliseconds permit_time() const { return leases_.lease() * 2 / 5; }
 
-  /// The roles that the ring is to be asked for. @param preferred who should be the primary when all is well.
+  /// The roles to propose for the next ring, if any. @param preferred the primary of a healthy partition.
   /// @param leaves this node is about to stop. @param keep see slow_owners.
   std::optional<partition_roles> proposed_roles(node_id preferred, bool leaves, monotonic now, size_t keep = SIZE_MAX);
   /// The last entry that no owner needs from the log, as far as log_limits allows the log to be kept for it.
@@ -101,22 +103,22 @@ private:
   struct follower {
     enum class stage : uint8_t { unknown, copying, streaming };
     stage what = stage::unknown;
-    bool counts = false;               // Entries wait for it: it is in sync, or the ring was asked to take it in.
-    position has;                      // On its disk.
-    std::optional<monotonic> asked;    // Since when it owes an answer.
-    std::optional<monotonic> unlinked; // Since when.
-    std::optional<monotonic> heard;    // When it last told how far it is.
-    size_t written_bytes = 0;          // By clients, since it was sent its last page.
+    bool counts = false;               // Commits wait for this backup: it is in sync, or proposed as in sync.
+    position has;                      // The last entry that it has stored.
+    std::optional<monotonic> asked;    // When the unanswered message was sent.
+    std::optional<monotonic> unlinked; // When the link closed.
+    std::optional<monotonic> heard;    // When it last reported its position.
+    size_t written_bytes = 0;          // Bytes that clients have written since its last page.
     uint64_t round = 0;
-    int unanswered = 0; // Each question makes the answer to the last one void, so each gets twice the time.
+    int unanswered = 0;                 // Each retry voids the previous answer, so the timeout doubles with this count.
     std::unique_ptr<log_message> place; // The owner's answer, which is kept until the window has room.
     catch_up_window::claim page;        // The last page's share of the window, until the owner confirms the page.
     std::string filled_to;              // The last key that a full copy has sent to this owner.
     position sifted;                    // It has been sent the removals up to here while its disk was full,
     size_t withheld_bytes = 0;          // and lacks this much other data.
     bool filling = false;
-    bool left_behind = false; // The log is not kept for it, until it says where it is.
-    bool broken = false;  // In sync by the ring, and not by its log.
+    bool left_behind = false; // The log is not kept for it until it reports its position.
+    bool broken = false;      // The ring lists it as in sync, but its log is not.
     bool follows = false; // It has confirmed in this round that its log has no entry that this one lacks.
   };
   void lead(node_id to, follower& x, monotonic now, const send_fn& send);
@@ -148,21 +150,21 @@ private:
   std::function<bool(uint64_t, uint64_t)> is_settled_;
   disk_rule disk_rule_;
   monotonic began_;
-  position found_; // The end of the log that it began with.
+  position found_; // The end of the log when the term began.
   partition_roles roles_;
   monotonic changed_{};
-  std::set<node_id> owners_; // That are to be in sync.
+  std::set<node_id> owners_; // The nodes that should be in sync.
   boost::container::flat_map<node_id, follower> followers_;
-  position last_sent_;                                     // An own entry, or what was found.
-  position syncing_;                                       // On its way to the disk.
-  position own_;                                           // On this node's disk.
-  position had_;                                           // By all owners in sync;
-  position committed_;                                     // and nobody reads without knowing of it.
-  boost::container::flat_map<node_id, monotonic> reading_; // Owners that may read, until then.
+  position last_sent_;                                     // The last entry sent, or `found_`.
+  position syncing_;                                       // The last entry of the running sync.
+  position own_;                                           // The last entry on this node's disk.
+  position had_;                                           // The last entry that all in-sync owners have.
+  position committed_;                                     // Follows `had_` once no dropped backup can read.
+  boost::container::flat_map<node_id, monotonic> reading_; // The end of each backup's read permit.
   monotonic others_read_;
   bool begun_ = false;
-  std::set<node_id> asked_for_; // The ring may have taken them in.
-  bool resigning_ = false;      // The ring may have named another primary.
+  std::set<node_id> asked_for_; // Backups proposed as in sync, while the proposal is undecided.
+  bool resigning_ = false;      // A successor is proposed, and the proposal is undecided.
 };
 
 } // namespace crema::protocol::strong
