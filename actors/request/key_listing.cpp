@@ -2,6 +2,7 @@
 
 #include "actors/request/exchange_log.hpp"
 #include "protocol/modes/causal/session.hpp"
+#include "protocol/modes/strong/internal_commands.hpp"
 #include "protocol/modes/strong/request.hpp"
 #include "protocol/planted.hpp"
 #include "protocol/sync/key_pages.hpp"
@@ -179,19 +180,19 @@ private:
   // -- A primary -----------------------------------------------------------------------------------------------------
 
   void ask_primary() {
-    strong::arguments page{"kv.page", query_.what.after}, clear{"kv.clear"};
-    if (query_.what.keys_max == 0)
-      page.emplace_back("all");
-    else if (!port_.nodes().older_than(first_with_page_sizes)) // Older primaries take any word for "all".
-      page.push_back(std::to_string(query_.what.keys_max));
-    if (!query_.what.type.empty() && has_types())
-      page.push_back(query_.what.type);
+    // Older primaries take any size for "all".
+    auto size = query_.what.keys_max == 0                         ? "all"
+                : port_.nodes().older_than(first_with_page_sizes) ? ""
+                                                                  : std::to_string(query_.what.keys_max);
+    auto command = query_.what.remove
+                       ? strong::internal::clear()
+                       : strong::internal::page(query_.what.after, size, has_types() ? query_.what.type : "");
     client_request r;
     r.what = client_request::kind::run;
     r.bucket = bucket_.id;
     r.key = "-"; // It is about none.
     r.partition = query_.what.partition;
-    r.value = strong::encode({{query_.what.remove ? clear : page}, false, {}});
+    r.value = strong::encode({{std::move(command)}, false, {}});
     waiting_ = 1;
     port_.submit(shared_from_this(), {std::move(r)});
   }

@@ -1,5 +1,6 @@
 #include "gateway/client/replica_wait.hpp"
 
+#include "protocol/modes/strong/internal_commands.hpp"
 #include "protocol/modes/strong/request.hpp"
 
 #include <algorithm>
@@ -50,7 +51,7 @@ std::vector<client_request> replica_wait::ask(uint64_t now_us) {
     requests[i].bucket = asked_[i].bucket;
     requests[i].partition = asked_[i].partition;
     requests[i].key = "-"; // It is about no key.
-    requests[i].value = strong::encode({{{"kv.copies"}}, false, {}});
+    requests[i].value = strong::encode({{strong::internal::copies()}, false, {}});
   }
   return requests;
 }

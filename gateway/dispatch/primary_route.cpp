@@ -4,6 +4,7 @@
 #include "gateway/acl/rights.hpp"
 #include "gateway/client/route.hpp"
 #include "gateway/dispatch/requester.hpp"
+#include "protocol/modes/strong/internal_commands.hpp"
 #include "protocol/ring/slot.hpp"
 
 #include <utility>
@@ -101,12 +102,12 @@ protocol::strong::request commands_for(const key_operation& what) {
   if (what.what == operation_kind::get)
     all.commands = {{what.metadata_only ? "strlen" : "get", what.key},
                     {"pexpiretime", what.key},
-                    {"kv.versions", what.key},
-                    {"kv.describe", what.key}}; // An older primary fails the last one.
+                    protocol::strong::internal::versions(what.key),
+                    protocol::strong::internal::describe(what.key)}; // An older primary fails the last one.
   else if (what.what == operation_kind::remove)
     all.commands = {{"del", what.key}};
   else
-    all.commands = {{"set", what.key, what.value}, {"kv.stamp"}};
+    all.commands = {{"set", what.key, what.value}, protocol::strong::internal::stamp()};
   auto& first = all.commands.front();
   if (what.what == operation_kind::put && what.ttl_ms > 0)
     first.insert(first.end(), {"px", std::to_string(what.ttl_ms)});

@@ -7,6 +7,7 @@
 #include "gateway/dispatch/peer_step.hpp"
 #include "gateway/dispatch/primary_route.hpp"
 #include "gateway/dispatch/tracked_reads.hpp"
+#include "protocol/modes/strong/internal_commands.hpp"
 
 #include <algorithm>
 #include <cassert>
@@ -200,8 +201,7 @@ result<void> run_watch(call& c) {
   if (!c.client.via().is_atomic())
     return c.client.via().refusal(c.spec);
   CREMA_CHECK(add_to_transaction(c, c.args));
-  commands::arguments args{c.args.begin(), c.args.end()};
-  args.front() = "kv.watch";
+  auto args = protocol::strong::internal::watch({c.args.begin() + 1, c.args.end()});
   for (auto key = args.begin() + 1; key != args.end(); ++key)
     multi.watched.push_back({*key, {}}); // The reply tells the version.
   ask_primary(c, {{std::move(args)}, false, {}}, c.args[1], complete_watch);

@@ -5,6 +5,7 @@
 #include "gateway/dispatch/primary_route.hpp"
 #include "gateway/http/body_text.hpp"
 #include "gateway/http/login.hpp"
+#include "protocol/modes/strong/internal_commands.hpp"
 
 #include <fmt/format.h>
 
@@ -59,7 +60,10 @@ read_step request_page(const acl::user& who, const protocol::bucket& bucket, con
     return failed_read(std::move(*denied));
   protocol::strong::request all;
   all.transaction = true;
-  all.commands = {std::move(command), {"pexpiretime", what.key}, {"kv.versions", what.key}, {"kv.describe", what.key}};
+  all.commands = {std::move(command),
+                  {"pexpiretime", what.key},
+                  protocol::strong::internal::versions(what.key),
+                  protocol::strong::internal::describe(what.key)};
   return resp::primary_request(bucket, what.key, protocol::strong::encode(all), false);
 }
 

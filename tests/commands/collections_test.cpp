@@ -109,13 +109,12 @@ protected:
 
   /// Counts the pages that the command reads.
   int pages_read(const arguments& command) {
-    auto pages = 0;
-    x.run({}, 2, ++asked, {{command}, false, {}}, now_ms, now,
-          [&pages](auto&, bool is_page) { pages += is_page ? 1 : 0; });
+    store.pages_read = 0;
+    send({{command}, false, {}});
+    auto pages = store.pages_read;
     commit();
     return pages;
   }
-  uint64_t asked = 0;
 };
 
 TEST_F(Collection, ThatIsSmallKeepsRedisOrder) {
@@ -302,10 +301,10 @@ TEST_F(Collection, IsRebuiltByTheCommandsOfItsExport) {
 
 TEST_F(Collection, ReportsEventsAfterTheirCommit) {
   keyspace_options options{collection_support::enabled, parse_event_classes("EAn").value()};
-  x.set_options(options);
+  x.settings().options = &options;
   auto events = [this] {
     std::string all;
-    for (const auto& event : x.take_events())
+    for (const auto& event : x.leading()->take_events())
       all += event.name + " " + event.key + ", ";
     return all;
   };
@@ -320,7 +319,7 @@ TEST_F(Collection, ReportsEventsAfterTheirCommit) {
 
 TEST_F(Collection, WaitsUntilTheClusterCanStoreIt) {
   keyspace_options options{collection_support::refused};
-  x.set_options(options);
+  x.settings().options = &options;
   EXPECT_NE(run({"hset", "h", "f", "v"}).text.find("finish the upgrade"), std::string::npos);
   EXPECT_EQ(run({"setrange", "s", "1000000", "x"}), reply::integer(1'000'001));
   options.collections = collection_support::on_request;

@@ -21,7 +21,7 @@ void change_announcer::before_ring(const held_partitions& held) {
     if (next != all.end() && next->second.term == before.term && next->second.primary == before.primary &&
         !next->second.unsure())
       continue;
-    if (auto open = x->partition->unreported_change()) {
+    if (auto open = x->primary() != nullptr ? x->primary()->unreported_change() : std::nullopt) {
       open->bucket = id.bucket;
       in_doubt_.emplace_back(context_.env().own_time() + protocol::note_streams::settle_time, std::move(*open));
     }
@@ -35,8 +35,10 @@ void change_announcer::on_flush(const held_partitions& held, const answer_fn& se
   for (; !in_doubt_.empty() && in_doubt_.front().first <= context_.env().own_time(); in_doubt_.pop_front())
     changes.push_back(std::move(in_doubt_.front().second));
   for (auto* x : held.busy) {
+    if (x->primary() == nullptr)
+      continue;
     look_at(*x);
-    for (auto& change : x->partition->take_changes())
+    for (auto& change : x->primary()->take_changes())
       changes.emplace_back(std::move(change)).bucket = x->id.bucket;
   }
   if (std::exchange(has_taken_over_, false))

@@ -17,7 +17,9 @@ public:
   /// will be committed. They are announced when no backup serves reads on its word any more.
   void before_ring(const held_partitions& held);
   /// Notices that a partition serves again after a takeover. The next flush then invalidates everything.
-  void look_at(held_partition& x) { has_taken_over_ = x.partition->take_unknown_changes() || has_taken_over_; }
+  void look_at(held_partition& x) {
+    has_taken_over_ = (x.primary() != nullptr && x.primary()->take_unknown_changes()) || has_taken_over_;
+  }
   /// Announces what has been committed, and sends the answers that have waited long enough.
   void on_flush(const held_partitions& held, const answer_fn& send);
   /// Sends an answer of this flush, now or later.

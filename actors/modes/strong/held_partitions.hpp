@@ -16,6 +16,10 @@ namespace crema {
 
 struct held_partition {
   held_partition(shard_context context, vnode_id i) : id(i), store(context, i) {}
+  /// Null unless this node leads the partition.
+  protocol::strong::primary* primary() const { return partition->leading(); }
+  bool has_blocked_clients() const { return primary() != nullptr && primary()->has_waiters(); }
+
   vnode_id id;
   strong_store store;
   std::optional<protocol::strong::partition> partition;

@@ -2,6 +2,7 @@
 
 #include "actors/crash_report.hpp"
 #include "base/error_words.hpp"
+#include "actors/modes/strong/request_budgets.hpp"
 #include "base/prefetch.hpp"
 #include "storage/cached_store.hpp"
 
@@ -11,7 +12,7 @@
 
 namespace crema {
 
-using protocol::strong::partition;
+using protocol::strong::asker;
 
 namespace {
 
@@ -43,8 +44,7 @@ void prefetch_keys(storage::cached_store& objects, vnode_id vnode, const protoco
 
 } // namespace
 
-replica_answer answer_of(protocol::strong::partition& primary, protocol::strong::partition::answer x,
-                         protocol::monotonic now) {
+replica_answer answer_of(protocol::strong::primary& primary, protocol::strong::answer x, protocol::monotonic now) {
   replica_answer a;
   a.request = x.to.request;
   a.data = std::move(x.reply);
@@ -54,10 +54,11 @@ replica_answer answer_of(protocol::strong::partition& primary, protocol::strong:
     return a;
   }
   a.what = replica_answer::kind::ran;
-  if (auto committed = primary.let_read(x.to.node, now)) {
-    a.time = primary.leader()->permit_time().count();
-    a.dot_replica = committed->term;
-    a.dot_counter = committed->index;
+  if (primary.leader().let_read(x.to.node, now)) {
+    auto committed = primary.leader().committed();
+    a.time = primary.leader().permit_time().count();
+    a.dot_replica = committed.term;
+    a.dot_counter = committed.index;
   }
   return a;
 }
@@ -103,15 +104,15 @@ void request_scheduler::serve(pending request, bool on_lane, const answer_fn& an
   auto* found = held_.find(op.vnode());
   if (op.what == replica_op::kind::follower_read && found != nullptr)
     return follower_read(source, op, *found, answer);
-  if (found == nullptr || !found->partition->leads())
+  if (found == nullptr || found->primary() == nullptr)
     return context_.refuse(source, op, errc::not_owner,
                            fmt::format("{} {} of partition {}", context_.env().name, phrase::not_primary, op.partition),
                            answer);
-  protocol::prefetch_whole(*found->partition->leader());
+  protocol::prefetch_whole(found->primary()->leader());
   if (op.what != replica_op::kind::run)
     return context_.refuse(source, op, errc::unknown_version, "strong buckets know no such operation", answer);
   if (op.settled_below != 0)
-    found->partition->settle(op.dot_replica, op.settled_below);
+    found->primary()->settle(op.dot_replica, op.settled_below);
   auto what = protocol::strong::decode_request(op.data);
   if (!what)
     return context_.refuse(source, op, errc::unknown_version, "the commands do not decode", answer);
@@ -131,25 +132,20 @@ void request_scheduler::run(pending request, protocol::strong::request what, hel
   auto& op = request.op;
   auto scripted = has_script(what);
   // A request that the partition keeps for later runs in a flush, where nothing may take long.
-  if (scripted && !x.partition->runs_at_once(now))
-    return context_.refuse(source, op, errc::late, x.partition->why_requests_wait(), answer);
+  if (scripted && !x.primary()->runs_at_once(now))
+    return context_.refuse(source, op, errc::late, x.primary()->why_requests_wait(), answer);
   if ((!scripted || on_lane || what.together) && run_inline(request, what, x))
     return;
-  partition::asker from{source, op.request, op.from};
+  asker from{source, op.request, op.from};
   if (what.together) // One by one: each has a deadline and a moment of its own then.
-    return answer(source, answer_of(*x.partition, {from, protocol::strong::encode(protocol::strong::reply{})}, now));
+    return answer(source, answer_of(*x.primary(), {from, protocol::strong::encode(protocol::strong::reply{})}, now));
   if (on_lane)
     return context_.defer(source, std::move(op));
   if (!sliced_.may_start())
     return sliced_.wait({source, std::move(op), request.came});
   auto job = [this, from, client = op.dot_replica, number = op.dot_counter, what = std::move(what), &x, now] {
-    carry_out(from, client, number, what, x, now, [&x](const std::string& name, bool is_page) {
-      sliced_thread::pause_if_due(sliced_thread::clock::now());
-      if (sliced_thread::is_cancelled())
-        throw sliced_thread::cancelled{};
-      if (!name.empty() || !is_page)
-        x.store.on_next_read(strong_store::if_cold::pause);
-    });
+    sliced_budget budget{x.store};
+    carry_out(from, client, number, what, x, now, budget);
   };
   sliced_.start({source, std::move(op), now}, std::move(job));
 }
@@ -160,10 +156,10 @@ bool request_scheduler::run_inline(pending& request, const protocol::strong::req
     return false;
   const auto& op = request.op;
   auto is_done = true;
+  inline_budget budget{x.store};
   inline_since_ = context_.env().own_time();
   try {
-    carry_out({request.source, op.request, op.from}, op.dot_replica, op.dot_counter, what, x, *inline_since_,
-              short_reads(x));
+    carry_out({request.source, op.request, op.from}, op.dot_replica, op.dot_counter, what, x, *inline_since_, budget);
   } catch (const script_runner::too_long&) {
     is_done = false;
   } catch (const strong_store::not_loaded& record) {
@@ -175,23 +171,12 @@ bool request_scheduler::run_inline(pending& request, const protocol::strong::req
   return is_done;
 }
 
-request_scheduler::read_hook request_scheduler::short_reads(held_partition& x) {
-  constexpr size_t pages_max = 1000;
-  pages_left_ = pages_max;
-  return [this, &x](const std::string& name, bool is_page) {
-    if (is_page && pages_left_-- == 0)
-      throw script_runner::too_long{};
-    if (!name.empty() || !is_page)
-      x.store.on_next_read(strong_store::if_cold::give_up);
-  };
-}
-
-void request_scheduler::carry_out(partition::asker from, uint64_t client, uint64_t number,
-                                  const protocol::strong::request& what, held_partition& x, protocol::monotonic now,
-                                  const read_hook& before_read) {
+void request_scheduler::carry_out(asker from, uint64_t client, uint64_t number, const protocol::strong::request& what,
+                                  held_partition& x, protocol::monotonic now,
+                                  protocol::strong::request_budget& budget) {
   running_request running{x.id.bucket, what};
   held_.wake(x); // Even a request that is given up may have removed an expired key.
-  auto changed = x.partition->run(from, client, number, what, wall_time_of(context_.env()), now, before_read);
+  auto changed = x.primary()->run(from, client, number, what, wall_time_of(context_.env()), now, budget);
   if (changed)
     held_.pace.on_write();
   ++ran_;
@@ -209,12 +194,13 @@ void request_scheduler::go_on(const answer_fn& answer) {
     return;
   auto& x = *held_.all.at(sliced_.next_turn());
   if (sliced_.is_paused(x.id))
-    return x.partition->runs_at_once(now) ? sliced_.resume(x.id) : cancel(x.id, x.partition->why_requests_wait());
+    return x.primary()->runs_at_once(now) ? sliced_.resume(x.id) : cancel(x.id, x.primary()->why_requests_wait());
   while (context_.env().own_time() < now + sliced_thread::slice) {
     auto next = sliced_.take(x.id);
     if (!next)
       return;
-    if (now >= next->came + partition::early_kept()) { // Its reply might be forgotten before it is asked for.
+    if (now >=
+        next->came + protocol::strong::primary::early_kept()) { // Its reply might be forgotten before it is asked for.
       cancelled_.emplace_back(std::move(*next), busy_with_slow);
       continue;
     }
@@ -229,7 +215,7 @@ void request_scheduler::run_loaded(protocol::monotonic now, const answer_fn& ans
   std::vector<pending> loaded{std::make_move_iterator(cold_.begin()), std::make_move_iterator(waiting)};
   cold_.erase(cold_.begin(), waiting);
   for (auto& x : loaded) {
-    if (now < x.came + partition::early_kept())
+    if (now < x.came + protocol::strong::primary::early_kept())
       serve(std::move(x), false, answer);
     else
       context_.refuse(x.source, x.op, errc::late, "its disk is slow", answer);
@@ -256,9 +242,9 @@ std::optional<protocol::monotonic> request_scheduler::poll_due() const {
 void request_scheduler::on_time(protocol::monotonic now) {
   const auto& config = context_.env().config;
   resent_.forget(now - primary_timeout(config) - late_after(config));
-  for (auto& x : sliced_.take_older(now - partition::early_kept()))
+  for (auto& x : sliced_.take_older(now - protocol::strong::primary::early_kept()))
     cancelled_.emplace_back(std::move(x), busy_with_slow);
-  auto is_overdue = [now](const pending& x) { return now >= x.came + partition::early_kept(); };
+  auto is_overdue = [now](const pending& x) { return now >= x.came + protocol::strong::primary::early_kept(); };
   auto overdue = std::stable_partition(cold_.begin(), cold_.end(), std::not_fn(is_overdue));
   for (auto x = overdue; x != cold_.end(); ++x)
     cancelled_.emplace_back(std::move(*x), "its disk is slow");
@@ -279,7 +265,7 @@ void request_scheduler::cancel(vnode_id id, const char* why) {
 
 bool request_scheduler::answer_at_once(size_t source, const replica_op& op, const answer_fn& answer) {
   auto* found = held_.find(op.vnode());
-  if (found == nullptr || op.what != replica_op::kind::run)
+  if (found == nullptr || found->primary() == nullptr || op.what != replica_op::kind::run)
     return false;
   auto request = protocol::strong::decode_request(op.data);
   return request && read_committed(source, op, *request, *found, answer);
@@ -290,21 +276,23 @@ bool request_scheduler::read_committed(size_t source, const replica_op& op, cons
   if (!read_only(what)) // Writes are spared two looks at clocks.
     return false;
   auto now = context_.env().own_time();
+  inline_budget budget{x.store};
   auto reply =
-      unless_long([&] { return x.partition->read_committed(what, wall_time_of(context_.env()), now, short_reads(x)); });
+      unless_long([&] { return x.primary()->read_committed(what, wall_time_of(context_.env()), now, budget); });
   if (!reply || x.store.has_failed())
     return false;
   ++ran_;
   held_.origins[op.bucket].count(op.from, now);
-  answer(source, answer_of(*x.partition, {{source, op.request, op.from}, protocol::strong::encode(*reply)}, now));
+  answer(source, answer_of(*x.primary(), {{source, op.request, op.from}, protocol::strong::encode(*reply)}, now));
   return true;
 }
 
 void request_scheduler::follower_read(size_t source, const replica_op& op, held_partition& x, const answer_fn& answer) {
   auto request = protocol::strong::decode_request(op.data);
+  inline_budget budget{x.store};
   auto reply = unless_long([&] {
     return request ? x.partition->follower_read(*request, {op.dot_replica, op.dot_counter},
-                                                wall_time_of(context_.env()), short_reads(x))
+                                                wall_time_of(context_.env()), budget)
                    : std::nullopt;
   });
   if (!reply || x.store.has_failed())

@@ -13,8 +13,7 @@
 namespace crema {
 
 /// The primary's answer, with the permission for the asking node to read by itself if it may.
-replica_answer answer_of(protocol::strong::partition& primary, protocol::strong::partition::answer x,
-                         protocol::monotonic now);
+replica_answer answer_of(protocol::strong::primary& primary, protocol::strong::answer x, protocol::monotonic now);
 
 class request_scheduler {
 public:
@@ -47,7 +46,6 @@ public:
   uint64_t follower_reads() const { return follower_reads_; }
 
 private:
-  using read_hook = protocol::strong::partition::read_hook;
   struct pending : sliced_requests::waiting {
     unsigned loads = 0;               // How often it was put aside.
     std::shared_future<void> loading; // The record that it waits for.
@@ -60,11 +58,8 @@ private:
   void run(pending request, protocol::strong::request what, held_partition& x, bool on_lane, const answer_fn& answer);
   /// @returns false if the request takes too long, and has done nothing.
   bool run_inline(pending& request, const protocol::strong::request& what, held_partition& x);
-  void carry_out(protocol::strong::partition::asker from, uint64_t client, uint64_t number,
-                 const protocol::strong::request& what, held_partition& x, protocol::monotonic now,
-                 const read_hook& before_read);
-  /// Lets an inline request read a limited number of pages, and nothing from the disk.
-  read_hook short_reads(held_partition& x);
+  void carry_out(protocol::strong::asker from, uint64_t client, uint64_t number, const protocol::strong::request& what,
+                 held_partition& x, protocol::monotonic now, protocol::strong::request_budget& budget);
   void run_loaded(protocol::monotonic now, const answer_fn& answer);
   bool has_loaded() const;
   void forget_copies_of(const replica_op& op);
@@ -79,7 +74,6 @@ private:
   protocol::strong::resent_requests resent_;
   script_runner scripts_;
   std::optional<protocol::monotonic> inline_since_; // Set while a request runs inline.
-  size_t pages_left_ = 0;                           // The pages that this request may still read.
   uint64_t ran_ = 0, follower_reads_ = 0;
   std::vector<pending> cold_;                    // These wait for a record.
   std::vector<std::pair<sliced_requests::waiting, const char*>> cancelled_; // Refused with the next answers, and why.

@@ -105,7 +105,7 @@ void strong_operation::ask_primary() {
   replica_op op;
   op.what = replica_op::kind::run;
   op.key = request.key;
-  op.data = inquires_ ? protocol::strong::inquiry() : request.value;
+  op.data = inquires_ ? protocol::strong::internal::inquiry() : request.value;
   op.dot_replica = client_;
   op.dot_counter = number_;
   if (request.needs_outcome)
@@ -167,7 +167,7 @@ void strong_operation::finish(std::string encoded) {
 }
 
 void strong_operation::on_inquiry_answer(std::string encoded) {
-  auto has_not_run = encoded == protocol::strong::encode(protocol::strong::not_run_reply());
+  auto has_not_run = encoded == protocol::strong::encode(protocol::strong::internal::not_run_reply());
   auto is_error = !encoded.empty() && encoded.front() == static_cast<char>(commands::reply::kind::error);
   if (is_error || (has_not_run && context_.env->awaited->locked()->has_older_peer()))
     return give_up(fmt::format("the primary of partition {} has not kept the reply", partition));

@@ -5,7 +5,7 @@
 // can tell (protocol/modes/strong/awaited_notes.hpp), and is sent again if it has not run.
 //
 // The primary may let this node look at the partition by itself for a while
-// (protocol/modes/strong/partition_reads.cpp).
+// (protocol/modes/strong/committed_reads.hpp).
 #pragma once
 
 #include "actors/modes/strong/strong_requests.hpp"

@@ -26,7 +26,6 @@ bool drops_slow_disks(const protocol::ring& ring, vnode_id id) {
 } // namespace
 
 using protocol::strong::log_message;
-using protocol::strong::partition;
 
 strong_rules::strong_rules(shard_context context) : context_(context) { options_.seed = context_.env().incarnation; }
 
@@ -36,22 +35,23 @@ held_partition& strong_rules::add(vnode_id id, std::string_view saved, bool has_
   held_.by_id[id] = &x;
   x.partition.emplace(context_.env().self, *context_.env().leases, x.store, saved, has_all, logged.ranges());
   const auto& config = context_.env().config;
-  x.partition->keep_replies(primary_timeout(config) + late_after(config));
-  x.partition->ask_who_awaits([this](uint64_t client, uint64_t number, protocol::monotonic known_since) {
-    return context_.ring().find(protocol::strong::awaiting_node(client)) == nullptr ||
-           context_.env().awaited->locked()->is_settled(client, number, known_since);
-  });
-  x.partition->set_options(options_);
-  x.partition->report_changes_if([this] { return announcer_.is_wanted(); });
-  x.partition->set_limits(context_.env().logs, catch_ups_);
-  x.partition->set_disks(*context_.env().disks);
-  const auto& ring = context_.ring();
-  std::function<bool(const std::string&)> has;
-  if (!ring.find_bucket(id.bucket)->in_one_partition)
-    has = [id, partitions = ring.partitions()](const std::string& key) {
+  auto& settings = x.partition->settings();
+  settings.limits = context_.env().logs;
+  settings.window = catch_ups_;
+  settings.disks = context_.env().disks.get();
+  settings.options = &options_;
+  settings.replies_kept =
+      (primary_timeout(config) + late_after(config) + protocol::strong::primary::early_kept()) * 5 / 4;
+  settings.run_script = [this](const auto& args, auto& keys) { return requests_.run_script(args, keys); };
+  if (const auto& ring = context_.ring(); !ring.find_bucket(id.bucket)->in_one_partition)
+    settings.has_key = [id, partitions = ring.partitions()](const std::string& key) {
       return protocol::partition_of(key, partitions) == id.partition;
     };
-  x.partition->set_scripts([this](const auto& args, auto& keys) { return requests_.run_script(args, keys); }, has);
+  settings.is_settled = [this](uint64_t client, uint64_t number, protocol::monotonic known_since) {
+    return context_.ring().find(protocol::strong::awaiting_node(client)) == nullptr ||
+           context_.env().awaited->locked()->is_settled(client, number, known_since);
+  };
+  settings.wants_changes = [this] { return announcer_.is_wanted(); };
   return x;
 }
 
@@ -106,7 +106,8 @@ void strong_rules::on_ring() {
       auto is_new = in_sync && ring.find(env.self)->named <= roles.term;
       auto& x = found != held_.all.end() ? *found->second : add(id, {}, is_new, {});
       x.store.set_primary(roles.primary == env.self);
-      if (x.partition->leads() && roles.primary != env.self) // Else it would hand over again whenever the role returns.
+      if (x.primary() != nullptr &&
+          roles.primary != env.self) // Else it would hand over again whenever the role returns.
         held_.origins.erase(id.bucket);
       x.partition->on_ring({roles,
                             {owners.begin(), owners.end()},
@@ -194,8 +195,8 @@ void strong_rules::collect() {
   round_ = now;
   auto any = false;
   for (auto* x : held_.busy) {
-    if (x->partition->has_early())
-      x->partition->run_early(wall_time_of(context_.env()), round_);
+    if (auto* primary = x->primary())
+      primary->run_early(wall_time_of(context_.env()), round_);
     x->in_round = x->partition->seal_entry();
     any = any || x->in_round;
   }
@@ -272,13 +273,14 @@ protocol::roles_by_vnode strong_rules::on_time(bool leaves) {
   for (auto& [id, x] : held_.all) {
     if (!requests_.is_paused(id)) {
       x->partition->clean(wall);
-      x->partition->serve_waiters(wall, now);
+      if (auto* primary = x->primary())
+        primary->serve_waiters(wall, now);
     }
     x->partition->on_time(wall, now, sender(*x));
     announcer_.look_at(*x);
     if (auto roles = x->partition->proposed_roles(leaves, held_.origins[id.bucket].most_by(now), now))
       wanted.emplace(id, std::move(*roles));
-    if (x->partition->is_busy() || x->has_waiters != x->partition->has_waiters())
+    if (x->partition->is_busy() || x->has_waiters != x->has_blocked_clients())
       held_.wake(*x);
   }
   return wanted;
@@ -293,10 +295,12 @@ void strong_rules::answer(const answer_fn& answer) {
   if (!round_is_under_way())
     held_.pace.on_ended(now);
   for (auto* x : held_.busy) {
-    publish_events(*x);
-    for (auto& y : x->partition->take_answers(now)) {
-      auto source = y.to.source;
-      announcer_.answer(source, answer_of(*x->partition, std::move(y), now), answer);
+    if (auto* primary = x->primary()) {
+      publish_events(x->id, *primary);
+      for (auto& y : primary->take_answers(now)) {
+        auto source = y.to.source;
+        announcer_.answer(source, answer_of(*primary, std::move(y), now), answer);
+      }
     }
     auto counted = x->partition->take_tally();
     changes_ += counted.changes;
@@ -309,7 +313,7 @@ void strong_rules::answer(const answer_fn& answer) {
       context_.env().log->error(
           "partition {} of bucket {} has a damaged page, so the space of a deleted collection cannot be freed",
           x->id.partition, x->id.bucket);
-    if (auto has_waiters = x->partition->has_waiters(); std::exchange(x->has_waiters, has_waiters) != has_waiters)
+    if (auto has_waiters = x->has_blocked_clients(); std::exchange(x->has_waiters, has_waiters) != has_waiters)
       has_waiters ? ++with_waiters_ : --with_waiters_;
     x->busy = x->partition->is_busy();
   }
@@ -318,11 +322,11 @@ void strong_rules::answer(const answer_fn& answer) {
       held_.busy.end());
 }
 
-void strong_rules::publish_events(held_partition& x) {
+void strong_rules::publish_events(vnode_id id, protocol::strong::primary& primary) {
   auto* gateway = context_.env().gateway->load();
-  for (const auto& event : x.partition->take_events())
+  for (const auto& event : primary.take_events())
     for (auto& [channel, text] :
-         commands::event_messages(event, options_.events, context_.ring().find_bucket(x.id.bucket)->db))
+         commands::event_messages(event, options_.events, context_.ring().find_bucket(id.bucket)->db))
       if (gateway != nullptr)
         gateway->publish(std::move(channel), std::move(text));
 }
@@ -330,7 +334,7 @@ void strong_rules::publish_events(held_partition& x) {
 bool strong_rules::owes_answers() const {
   return with_waiters_ > 0 || requests_.owes_answers() || announcer_.owes_answers() ||
          std::any_of(held_.busy.begin(), held_.busy.end(),
-                     [](const held_partition* x) { return x->partition->owes_answers(); });
+                     [](const held_partition* x) { return x->primary() != nullptr && x->primary()->owes_answers(); });
 }
 
 void strong_rules::compare(vnode_id id, const std::string& after, const std::function<void(partition_compared)>& done) {
@@ -340,7 +344,7 @@ void strong_rules::compare(vnode_id id, const std::string& after, const std::fun
     result.busy = true;
     return done(std::move(result));
   }
-  auto tell = [done](const partition::comparison& x) {
+  auto tell = [done](const protocol::strong::comparison& x) {
     partition_compared told;
     told.keys = x.keys;
     told.bytes = x.bytes;
@@ -358,7 +362,7 @@ void strong_rules::count(std::map<std::string, uint64_t>& counters) const {
     return;
   uint64_t primaries = 0, lagging = 0;
   for (const auto& [id, x] : held_.all) {
-    if (!x->partition->leads())
+    if (x->primary() == nullptr)
       continue;
     ++primaries;
     const auto& in_sync = x->partition->roles().in_sync;

@@ -48,7 +48,7 @@ private:
   static constexpr protocol::tunable<size_t> round_bytes_max{size_t{512} << 10, 100, 2000};
   bool round_is_under_way() const;
   void follow_settings();
-  void publish_events(held_partition& x);
+  void publish_events(vnode_id id, protocol::strong::primary& primary);
   held_partition& add(vnode_id id, std::string_view saved, bool has_all, const protocol::dot_clock& logged);
   void place_new_disks();
   protocol::strong::log_leader::send_fn sender(const held_partition& x) const;

@@ -2,6 +2,7 @@
 
 #include "apps/simulation/checkers/stored_pages.hpp"
 #include "apps/simulation/checkers/stored_vnodes.hpp"
+#include "protocol/modes/strong/internal_commands.hpp"
 #include "protocol/modes/strong/request.hpp"
 #include "protocol/topology/topology_roles.hpp"
 
@@ -143,7 +144,7 @@ void ask_every_primary(world& w, size_t node) {
     r.bucket = vnode.bucket;
     r.partition = vnode.partition;
     r.key = "-";
-    r.value = protocol::strong::encode({{{"kv.copies"}}, false, {}});
+    r.value = protocol::strong::encode({{protocol::strong::internal::copies()}, false, {}});
     auto fail = [&w, name = name_of(w, vnode)](const std::string& why) {
       w.report({"serves again after faults", fmt::format("{}: {}", name, why), w.now()});
     };

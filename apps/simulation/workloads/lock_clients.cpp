@@ -1,6 +1,7 @@
 #include "apps/simulation/workloads/lock_clients.hpp"
 
 #include "apps/simulation/checkers/history.hpp"
+#include "protocol/modes/strong/internal_commands.hpp"
 
 #include <fmt/format.h>
 
@@ -62,7 +63,7 @@ void lock_clients::read(client& c) {
 
 /// A page that covers the key and does not name it shows that the lock is gone.
 void lock_clients::list(client& c) {
-  send(c, {"kv.page", random_.one_in(2) ? "" : "loc"}, [this, &c](const strong::reply& r) {
+  send(c, strong::internal::page(random_.one_in(2) ? "" : "loc"), [this, &c](const strong::reply& r) {
     auto covers = r.items.at(0).what == strong::reply::kind::nil || r.items[0].text >= key;
     if (covers && std::none_of(r.items.begin() + 1, r.items.end(), [](const auto& x) { return x.text == key; }))
       saw(c, "");

@@ -1,6 +1,7 @@
 #include "apps/simulation/workloads/strong_clients.hpp"
 
 #include "apps/simulation/checkers/strong_watch.hpp"
+#include "protocol/modes/strong/internal_commands.hpp"
 #include "protocol/modes/strong/request.hpp"
 
 #include <fmt/format.h>
@@ -290,7 +291,7 @@ struct strong_clients::impl {
   /// WATCH, GET; then MULTI, SET, EXEC.
   static sending watching(const where& at, char which) {
     auto x = reading(at, which);
-    x.all.insert(x.all.begin(), {{"kv.watch", x.step.keys[0].key}});
+    x.all.insert(x.all.begin(), {strong::internal::watch({x.step.keys[0].key})});
     return x;
   }
   static sending setting(client& c, const where& at, char which, const std::string& old, const std::string& version) {

@@ -6,7 +6,6 @@
 #pragma once
 
 #include "base/types.hpp"
-#include "protocol/modes/strong/request.hpp"
 
 #include <chrono>
 #include <map>
@@ -22,13 +21,6 @@ constexpr bool is_awaited(uint64_t number) { return number >= first_awaited_numb
 /// The low bits of the client id of an awaited request are its node, and the others name the process.
 constexpr uint64_t awaiting_node_mask = (uint64_t{1} << 20) - 1;
 constexpr node_id awaiting_node(uint64_t client) { return node_id{static_cast<uint32_t>(client & awaiting_node_mask)}; }
-
-/// An inquiry is sent under the id of an awaited request, in place of its commands. The answer is the reply that the
-/// request got, or not_run_reply(). After that answer no earlier copy of the request runs. An error reply means that
-/// the primary cannot tell.
-inline std::string inquiry() { return encode_command({"kv.outcome"}); }
-inline bool is_inquiry(const request& x) { return x.commands.size() == 1 && x.commands[0][0] == "kv.outcome"; }
-inline reply not_run_reply() { return reply::status("NOTRUN"); }
 
 struct awaited_note {
   uint64_t client = 0; ///< 0: the sender runs an older release.

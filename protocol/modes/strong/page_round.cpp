@@ -31,15 +31,6 @@ garbage decode_garbage(std::string_view bytes) {
   return {std::string{in.bytes()}, in.u8(), std::string{in.rest()}};
 }
 
-void page_round::reset(uint64_t term) {
-  changes_.take_changes();
-  changes_.take_garbage();
-  term_ = term;
-  filter_.reset();
-  has_list_ = true;
-  sweeps_ = false;
-}
-
 std::string page_round::read_page(const std::string& name) {
   auto record = store_.read(full_page_name(name));
   auto page = decode_page(record);

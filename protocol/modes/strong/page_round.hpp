@@ -25,10 +25,9 @@ public:
   /// Pages that are freed in every round that makes garbage, and in addition at every tick.
   static constexpr tunable<size_t> freed_at_once{256, 1, 3}, freed_per_tick{2000, 1, 20};
 
-  explicit page_round(log_store& store) : store_(store) {}
+  /// @param term of the primary. @param trees counts the trees that this replica has created.
+  page_round(log_store& store, uint64_t term, uint64_t& trees) : store_(store), term_(term), trees_(trees) {}
 
-  /// Drops all changes. @param term of the primary that makes the next ones.
-  void reset(uint64_t term);
   /// The stored pages under the changes of this round.
   commands::page_overlay& changes() { return changes_; }
   bool may_have_pages(const std::string& key);
@@ -53,7 +52,8 @@ private:
 
   log_store& store_;
   commands::page_overlay changes_{*this, false};
-  uint64_t term_ = 0, trees_ = 0, leaks_ = 0;
+  uint64_t term_, leaks_ = 0;
+  uint64_t& trees_;
   std::optional<std::string> filter_; // Read when it is first needed.
   bool has_list_ = true;              // False if the garbage list is known to be empty.
   bool sweeps_ = false;

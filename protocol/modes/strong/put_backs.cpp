@@ -15,7 +15,7 @@ std::vector<std::pair<vnode_id, std::string>> put_backs::take_due(monotonic now)
   for (auto& [where, x] : queues_) {
     if (x.in_flight > 0 || now < x.not_before)
       continue;
-    request batch{{{std::string{put_back_marker}}}, true, {}};
+    request batch{{internal::put_back()}, true, {}};
     size_t bytes = 0;
     for (const auto& command : x.commands) {
       for (const auto& argument : command)

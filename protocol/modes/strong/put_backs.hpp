@@ -4,7 +4,7 @@
 // that has done nothing is repeated until it succeeds.
 #pragma once
 
-#include "protocol/modes/strong/request.hpp"
+#include "protocol/modes/strong/internal_commands.hpp"
 
 #include <chrono>
 #include <deque>
@@ -12,9 +12,7 @@
 
 namespace crema::protocol::strong {
 
-/// The first command of a push-back, which is not refused by a node that leaves or by a full disk. It does nothing.
-constexpr std::string_view put_back_marker = "kv.putback";
-inline bool is_put_back(const request& x) { return !x.commands.empty() && x.commands[0][0] == put_back_marker; }
+inline bool is_put_back(const request& x) { return internal::begins_with(x, internal::name::put_back); }
 
 /// True if the request has failed without an effect, and may succeed later.
 bool has_done_nothing(const failure& x);

@@ -6,6 +6,7 @@
 #include "protocol/modes/strong/request.hpp"
 
 #include "base/bytes.hpp"
+#include "protocol/modes/strong/internal_commands.hpp"
 
 #include <algorithm>
 
@@ -171,8 +172,9 @@ bool may_take_long(std::string_view request, const std::function<bool(std::strin
     auto size = in.varint();
     auto name = size > 0 ? in.bytes() : std::string_view{};
     const auto* command = commands::data_commands().find(name);
+    const auto* row = internal::find(name);
     if (command != nullptr ? command->has(commands::flag::may_be_slow)
-                           : name == "kv.page" || name == "kv.clear" || name == "kv.snapshot")
+                           : row != nullptr && row->has(internal::takes_long))
       return true;
     for (uint64_t j = 1; j < size && in.ok(); ++j)
       if (auto argument = in.bytes(); j == 1 && script_call_of(name) && is_slow(argument))

@@ -33,7 +33,7 @@ struct request {
   uint64_t tracking_client = 0; ///< The id of the client, if it tracks keys. Since message version 23.
 };
 
-/// May an owner carry it out that is not the primary (partition::look)?
+/// True if a backup may answer it (partition::follower_read).
 bool read_only(const request& x);
 bool has_script(const request& x);
 std::string encode(const request& x);

@@ -22,6 +22,9 @@ public:
   static constexpr std::chrono::seconds idle_max{60};
   static constexpr size_t reply_bytes_max = size_t{4} << 20;
 
+  /// @param opened counts the snapshots of this replica.
+  explicit snapshots(uint64_t& opened) : opened_(opened) {}
+
   /// @param args kv.snapshot, then
   ///   open                -> id
   ///   list ID AFTER COUNT -> [where it ended or nil, [key ...], [version ...]]
@@ -33,7 +36,6 @@ public:
   reply run(const arguments& args, log_store& store, uint64_t term, uint64_t now_ms);
   void on_time(std::chrono::nanoseconds now);
   bool empty() const { return open_.empty(); }
-  void clear() { open_.clear(); }
 
 private:
   struct held {
@@ -48,7 +50,7 @@ private:
   static reply export_key(const held& x, const std::string& key, uint64_t cursor);
 
   std::vector<held> open_; ///< Oldest first.
-  uint64_t opened_ = 0;
+  uint64_t& opened_;
 };
 
 } // namespace crema::protocol::strong

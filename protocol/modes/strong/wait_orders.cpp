@@ -1,5 +1,7 @@
 #include "protocol/modes/strong/wait_orders.hpp"
 
+#include "protocol/modes/strong/internal_commands.hpp"
+
 namespace crema::protocol::strong {
 
 using order_kind = wait_order::kind;
@@ -7,21 +9,22 @@ using order_kind = wait_order::kind;
 std::string encode_wait_order(const wait_order& x, const arguments& command) {
   auto poller = std::to_string(x.ticket.poller), client = std::to_string(x.ticket.client);
   if (x.what != order_kind::attempt)
-    return x.what == order_kind::poll ? encode_command({"kv.await", poller, x.generation})
-                                      : encode_command({"kv.unblock", poller, client});
-  return encode(request{{{"kv.block", poller, client, std::to_string(x.ticket.order)}, command}, false, {}});
+    return x.what == order_kind::poll ? encode_command({internal::name::await, poller, x.generation})
+                                      : encode_command({internal::name::unblock, poller, client});
+  return encode(request{{{internal::name::block, poller, client, std::to_string(x.ticket.order)}, command}, false, {}});
 }
 
 std::optional<wait_order> decode_wait_order(const request& x) {
-  if (x.transaction || x.commands.empty() || x.commands[0].size() < 3 || x.commands[0][0].rfind("kv.", 0) != 0)
+  const auto* row = x.transaction || x.commands.empty() ? nullptr : internal::find(x.commands[0][0]);
+  if (row == nullptr || x.commands[0].size() < row->arguments_min)
     return std::nullopt;
   const auto& args = x.commands[0];
   auto number = [&args](size_t i) { return commands::parse_cursor(args[i]).value_or(0); };
-  if (args[0] == "kv.block" && args.size() == 4 && x.commands.size() == 2)
+  if (args[0] == internal::name::block && x.commands.size() == 2)
     return wait_order{order_kind::attempt, {number(3), number(1), number(2)}};
-  if (args[0] == "kv.await")
+  if (args[0] == internal::name::await)
     return wait_order{order_kind::poll, {0, number(1), 0}, args[2]};
-  if (args[0] == "kv.unblock")
+  if (args[0] == internal::name::unblock)
     return wait_order{order_kind::cancel, {0, number(1), number(2)}};
   return std::nullopt;
 }

@@ -6,13 +6,6 @@
 
 namespace crema::protocol::strong {
 
-void wait_queues::reset(uint64_t term) {
-  auto counter = counter_;
-  *this = {};
-  term_ = term;
-  counter_ = counter;
-}
-
 wait_queues::poller& wait_queues::poller_of(uint64_t id, node_id node, monotonic now) {
   auto& x = pollers_[id];
   if (x.generation.empty())

@@ -30,8 +30,8 @@ public:
   /// The clients of a poller that has not been heard for this long are forgotten.
   static constexpr tunable_time poller_kept{std::chrono::seconds{15}, 1200, 3000};
 
-  /// Forgets everything. @param term of the primary that makes the next tickets.
-  void reset(uint64_t term);
+  /// @param term of the primary. @param counter counts the tickets and generations that this replica has given.
+  wait_queues(uint64_t term, uint64_t& counter) : term_(term), counter_(counter) {}
   bool empty() const { return pollers_.empty() && holds_.empty() && answers_.empty() && parked_.empty(); }
 
   /// Keeps an attempt while older clients have open offers for its keys. take_released() returns it later.
@@ -98,7 +98,8 @@ private:
   void close_offer(const wait_ticket& ticket, waiter& x);
   std::vector<wait_ticket> servable(const std::string& key, const key_queue& queue, keyspace& scratch);
 
-  uint64_t term_ = 0, counter_ = 0;
+  uint64_t term_;
+  uint64_t& counter_;
   std::map<uint64_t, poller> pollers_;
   std::map<wait_ticket, waiter> waiters_;
   std::map<std::string, key_queue> queues_;

@@ -1,6 +1,7 @@
 // Whom a request for a strong bucket asks, without actors. n1, this node, and n2 own everything; n2 is the primary.
 #include "actors/awaited_replies.hpp"
 #include "actors/request/request_table.hpp"
+#include "protocol/modes/strong/internal_commands.hpp"
 #include "tests/actors/recording_port.hpp"
 
 #include <gtest/gtest.h>
@@ -135,11 +136,11 @@ TEST_F(StrongOperation, APopAsksUnderOneIdUntilItKnowsItsOutcome) {
     table->on_time(now += std::chrono::seconds{1});
   ASSERT_EQ(port.replies.size(), 0U);
   const auto &first = port.sent.front().second, &last = port.sent.back().second;
-  EXPECT_EQ(last.data, protocol::strong::inquiry());
+  EXPECT_EQ(last.data, protocol::strong::internal::inquiry());
   EXPECT_EQ(std::tie(last.dot_replica, last.dot_counter), std::tie(first.dot_replica, first.dot_counter));
   EXPECT_EQ(awaited->locked()->settled_below(), first.dot_counter);
   auto number = first.dot_counter;
-  answer_with(protocol::strong::not_run_reply());
+  answer_with(protocol::strong::internal::not_run_reply());
   EXPECT_EQ(port.sent.back().second.data, lpop);
   answer_with(commands::reply::bulk("job"));
   ASSERT_EQ(port.replies.size(), 1U);
@@ -155,7 +156,7 @@ TEST_F(StrongOperation, APopThatHasLostTwoPrimariesIsOnlyAskedAbout) {
     table->on_time(now += std::chrono::seconds{1});
   }
   EXPECT_EQ(std::count_if(port.sent.begin(), port.sent.end(), [this](auto& x) { return x.second.data == lpop; }), 2);
-  answer_with(protocol::strong::not_run_reply());
+  answer_with(protocol::strong::internal::not_run_reply());
   ASSERT_EQ(port.replies.size(), 1U);
   EXPECT_NE(port.replies[0].error.find("not sent again; nothing was done"), std::string::npos);
 }
@@ -164,7 +165,7 @@ TEST_F(StrongOperation, APopDoesNotRunAgainIfAnOlderPrimaryMayHaveForgottenIt) {
   awaited->locked()->hear(primary, {}, now);
   pop();
   table->on_time(now += std::chrono::seconds{5});
-  answer_with(protocol::strong::not_run_reply());
+  answer_with(protocol::strong::internal::not_run_reply());
   ASSERT_EQ(port.replies.size(), 1U);
   EXPECT_TRUE(port.replies[0].outcome_unknown);
 }

@@ -19,7 +19,7 @@ protected:
     limits.trim_entries_min = 1;
     limits.catch_up_bytes_max = catch_up_bytes_max;
     limits.page_bytes = 1;
-    (*this)[a].set_limits(limits);
+    (*this)[a].settings().limits = limits;
     down = {c};
     name(a, {a, b});
     for (int i = 0; i < 60; ++i)
@@ -80,7 +80,8 @@ protected:
 
   /// c is absent while a key is written, and then returns.
   void begin(three_replicas& x) {
-    x[a].set_limits(limits, window);
+    x[a].settings().limits = limits;
+    x[a].settings().window = window;
     x.down = {c};
     x.name(a, {a, b});
     ASSERT_EQ(x.ask({"SET", "key", "value"}), "OK");
@@ -125,7 +126,8 @@ TEST_F(StrongCatchUpWindow, AnOwnerThatIsInSyncDoesNotWait) {
   three_replicas behind, other;
   begin(behind);
   ASSERT_GT(window.bytes(c, catch_up_window::source::log), 0U);
-  other[a].set_limits(limits, window);
+  other[a].settings().limits = limits;
+  other[a].settings().window = window;
   other.name(a, {a, b, c});
   EXPECT_EQ(other.ask({"SET", "key", "value"}), "OK");
 }

@@ -18,8 +18,8 @@ protected:
     limits.trim_entries_min = 1;
     limits.page_bytes = 500;
     for (auto id : {a, b, c}) {
-      (*this)[id].set_disks(*this);
-      (*this)[id].set_limits(limits);
+      (*this)[id].settings().disks = this;
+      (*this)[id].settings().limits = limits;
     }
     name(a, {a, b, c});
     pass(std::chrono::seconds{1});

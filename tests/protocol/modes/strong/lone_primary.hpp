@@ -20,7 +20,7 @@ public:
 
   /// Runs the request without committing it. @returns its number.
   uint64_t send(const request& what) {
-    x.run({0, ++number_}, 1, number_, what, now_ms, now);
+    x.leading()->run({0, ++number_}, 1, number_, what, now_ms, now, budget);
     return number_;
   }
 
@@ -29,7 +29,7 @@ public:
     x.on_written(now, {});
     x.on_sync();
     x.on_disk(now, {});
-    return x.take_answers(now);
+    return x.leading()->take_answers(now);
   }
 
   reply run(const request& what) {
@@ -41,7 +41,7 @@ public:
 
   std::vector<answer> tick() {
     x.clean(now_ms);
-    x.serve_waiters(now_ms, now);
+    x.leading()->serve_waiters(now_ms, now);
     x.on_time(now_ms, now, {});
     return commit();
   }
@@ -51,6 +51,7 @@ public:
   static constexpr node_id self{0};
   std::chrono::nanoseconds now{std::chrono::seconds{1}};
   uint64_t now_ms = 1'000'000;
+  request_budget budget;
   memory_log_store store;
   node_leases leases{self, lease_times{}, 1, now};
   partition x{self, leases, store, {}, true, {}};

@@ -14,7 +14,10 @@ namespace crema::protocol::strong {
 
 class memory_log_store final : public log_store {
 public:
+  int pages_read = 0;
+
   std::string read(const std::string& key) override {
+    pages_read += is_page_name(key) ? 1 : 0;
     auto found = now_.keys.find(key);
     return found != now_.keys.end() ? found->second : "";
   }

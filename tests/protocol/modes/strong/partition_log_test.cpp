@@ -1,5 +1,6 @@
 // How long replies and log entries are kept: for a node that awaits a reply, and for an owner that is away.
 #include "protocol/modes/strong/awaited_notes.hpp"
+#include "protocol/modes/strong/internal_commands.hpp"
 #include "tests/protocol/modes/strong/three_replicas.hpp"
 
 #include <gtest/gtest.h>
@@ -16,8 +17,8 @@ protected:
   void begin() {
     limits.page_bytes = limits.trim_bytes_min = 1000;
     for (auto id : {a, b, c}) {
-      (*this)[id].set_limits(limits);
-      (*this)[id].ask_who_awaits([this](uint64_t, uint64_t number, auto) { return number < settled_below; });
+      (*this)[id].settings().limits = limits;
+      (*this)[id].settings().is_settled = [this](uint64_t, uint64_t number, auto) { return number < settled_below; };
     }
     name(a, {a, b, c});
     loses = [this](const message& x) {
@@ -76,7 +77,7 @@ TEST_F(StrongLog, AnAwaitedReplyOutlastsTrimsAndFailovers) {
   wait(100s);
   EXPECT_EQ(ask({"kv.outcome"}, pop), job);
   EXPECT_EQ(ask({"LPOP", "jobs"}, pop), job) << "it runs once";
-  EXPECT_EQ(ask({"kv.outcome"}, pop + 1), not_run_reply().text);
+  EXPECT_EQ(ask({"kv.outcome"}, pop + 1), internal::not_run_reply().text);
 }
 
 TEST_F(StrongLog, ASettledReplyLeavesEveryLogAlthoughNothingElseIsWritten) {

@@ -63,6 +63,7 @@ protected:
 
   static constexpr node_id self{0};
   static constexpr std::chrono::seconds now{1};
+  request_budget budget;
   memory_log_store store;
   node_leases leases{self, lease_times{}, 1, now};
   partition x{self, leases, store, {}, true, {}};
@@ -72,11 +73,11 @@ TEST_F(LonePrimary, AnswersNothingThatWasWrittenAfterItsSyncBegan) {
   lead();
   for (uint64_t number = 1; number <= 3; ++number) {
     x.on_sync();
-    x.run({0, number}, 1, number, {{{"INCR", "k"}}, false, {}}, 1000, now);
+    x.leading()->run({0, number}, 1, number, {{{"INCR", "k"}}, false, {}}, 1000, now, budget);
     x.seal_entry();
     x.on_written(now, {});
     x.on_disk(now, {});
-    auto answers = x.take_answers(now);
+    auto answers = x.leading()->take_answers(now);
     EXPECT_EQ(answers.empty() ? 0 : answers.back().to.request, number - 1);
     EXPECT_TRUE(x.wants_disk());
   }
@@ -85,11 +86,11 @@ TEST_F(LonePrimary, AnswersNothingThatWasWrittenAfterItsSyncBegan) {
 TEST_F(LonePrimary, ShowsAtOnceWhatIsCommittedAndNothingElse) {
   lead();
   auto shown = [&](const char* key, uint64_t now_ms = 1000) {
-    auto reply = x.read_committed({{{"GET", key}}, false, {}}, now_ms, now);
+    auto reply = x.leading()->read_committed({{{"GET", key}}, false, {}}, now_ms, now, budget);
     return reply ? reply->text : "waits";
   };
   auto write = [&](uint64_t number, const request& what) {
-    x.run({0, number}, 1, number, what, 1000, now);
+    x.leading()->run({0, number}, 1, number, what, 1000, now, budget);
     x.seal_entry();
     x.on_written(now, {});
     x.on_sync();
@@ -104,18 +105,18 @@ TEST_F(LonePrimary, ShowsAtOnceWhatIsCommittedAndNothingElse) {
   x.on_disk(now, {});
   EXPECT_EQ(shown("changed"), "new");
   EXPECT_EQ(shown("removed"), "");
-  x.run({0, 3}, 1, 3, {{{"PERSIST", "brief"}}, false, {}}, 1000, now);
+  x.leading()->run({0, 3}, 1, 3, {{{"PERSIST", "brief"}}, false, {}}, 1000, now, budget);
   EXPECT_EQ(shown("brief", 60'000), "waits") << "it would be gone, and come back";
 }
 
 TEST_F(LonePrimary, ReportsCommittedChangesEvenIfNobodyWantedThemWhenTheyRan) {
   lead();
   auto wanted = false;
-  x.report_changes_if([&wanted] { return wanted; });
+  x.settings().wants_changes = [&wanted] { return wanted; };
   uint64_t number = 0;
   auto run = [&](const arguments& command) {
     ++number;
-    x.run({0, number}, 1, number, {{command}, false, {}}, 1000, now);
+    x.leading()->run({0, number}, 1, number, {{command}, false, {}}, 1000, now, budget);
   };
   auto write = [&] {
     x.seal_entry();
@@ -124,7 +125,7 @@ TEST_F(LonePrimary, ReportsCommittedChangesEvenIfNobodyWantedThemWhenTheyRan) {
   };
   auto reported = [&] {
     std::string keys;
-    for (const auto& change : x.take_changes())
+    for (const auto& change : x.leading()->take_changes())
       for (const auto& key : change.keys)
         keys += key;
     return keys;
@@ -142,14 +143,14 @@ TEST_F(LonePrimary, ReportsCommittedChangesEvenIfNobodyWantedThemWhenTheyRan) {
   write();
   x.on_disk(now, {});
   EXPECT_EQ(reported(), "abdc");
-  EXPECT_FALSE(x.unreported_change());
+  EXPECT_FALSE(x.leading()->unreported_change());
 }
 
 TEST_F(LonePrimary, ReportsUnknownChangesOnceItServesInPlaceOfADeposedOne) {
   auto unknown_at = [&](std::chrono::seconds time) {
     x.on_sync();
     x.on_disk(time, {});
-    return x.take_unknown_changes();
+    return x.leading()->take_unknown_changes();
   };
   x.on_ring({{2, 2, self, {self}, {node_id{1}}}, {self}, {self}, self}, now);
   EXPECT_FALSE(unknown_at(now)) << "the deposed one may still read";
@@ -162,13 +163,13 @@ TEST_F(LonePrimary, ReportsUnknownChangesOnceItServesInPlaceOfADeposedOne) {
 TEST_F(LonePrimary, GivesALargeReplyAgainFromItsLog) {
   lead();
   auto ask = [&](uint64_t number, const arguments& command) {
-    x.run({0, number}, 1, number, {{command}, false, {}}, 1000, now);
+    x.leading()->run({0, number}, 1, number, {{command}, false, {}}, 1000, now, budget);
     x.seal_entry();
     x.on_written(now, {});
     x.on_sync();
     x.on_disk(now, {});
     x.on_time(1000, now, {}); // The reply leaves the memory.
-    return decode_reply(x.take_answers(now).at(0).reply).value().text;
+    return decode_reply(x.leading()->take_answers(now).at(0).reply).value().text;
   };
   std::string large(5000, 'x');
   ask(1, {"SET", "k", large});
@@ -179,28 +180,28 @@ TEST_F(LonePrimary, GivesALargeReplyAgainFromItsLog) {
 
 TEST_F(LonePrimary, KeepsOnlySoManyRequestsWhileItCannotServe) {
   x.on_ring({{1, 1, self, {self, node_id{1}}}, {self, node_id{1}}, {self, node_id{1}}, self}, now);
-  for (uint64_t number = 1; number <= 2 * partition::early_max(); ++number)
-    x.run({0, number}, 1, number, {{{"GET", "k"}}, false, {}}, 1000, now);
-  auto surplus = x.take_answers(now);
-  EXPECT_EQ(surplus.size(), partition::early_max());
+  for (uint64_t number = 1; number <= 2 * primary::early_max(); ++number)
+    x.leading()->run({0, number}, 1, number, {{{"GET", "k"}}, false, {}}, 1000, now, budget);
+  auto surplus = x.leading()->take_answers(now);
+  EXPECT_EQ(surplus.size(), primary::early_max());
   EXPECT_TRUE(std::all_of(surplus.begin(), surplus.end(), [](const auto& a) { return a.refused && !a.has_run; }));
   auto later = now + std::chrono::seconds{2}; // The other owner may not read any more.
   x.on_ring({{2, 1, self, {self}}, {self}, {self}, self}, later);
   x.on_sync();
   x.on_disk(later, {});
-  x.run_early(1000, later);
-  EXPECT_EQ(x.take_answers(later).size(), partition::early_max());
+  x.leading()->run_early(1000, later);
+  EXPECT_EQ(x.leading()->take_answers(later).size(), primary::early_max());
 }
 
 TEST_F(LonePrimary, RemovesWhatHasExpiredThoughNobodyAsks) {
   auto nobody = [](node_id, const log_message&) {};
   lead();
-  x.run({0, 1}, 1, 1, {{{"SET", "k", "v", "PX", "500"}}, false, {}}, 1000, now);
+  x.leading()->run({0, 1}, 1, 1, {{{"SET", "k", "v", "PX", "500"}}, false, {}}, 1000, now, budget);
   x.seal_entry();
   x.on_written(now, nobody);
   x.on_sync();
   x.on_disk(now, nobody);
-  EXPECT_EQ(x.take_answers(now).size(), 1U);
+  EXPECT_EQ(x.leading()->take_answers(now).size(), 1U);
   x.clean(1499);
   EXPECT_FALSE(x.seal_entry()) << "a new primary looks for garbage once, and finds none";
   x.clean(1499);

@@ -118,6 +118,7 @@ private:
     size_t shown = 0;        // and how much of it had been shown.
   };
 
+  request_budget budget_;
   log_message read_last_; // Nothing of it may show in the next one.
 
   bool chance(double x) { return !calm_ && std::uniform_real_distribution<>{}(random_) < x; }
@@ -157,8 +158,10 @@ private:
     for (size_t p = 0; p < partitions; ++p) {
       n.replicas.push_back(
           std::make_unique<partition>(n.id, *n.leases, n.stores[p], n.stores[p].saved(), fresh, n.stores[p].logged()));
-      n.replicas.back()->keep_replies(patience + late);
-      n.replicas.back()->set_limits(limits_, window);
+      auto& settings = n.replicas.back()->settings();
+      settings.replies_kept = (patience + late + primary::early_kept()) * 5 / 4;
+      settings.limits = limits_;
+      settings.window = window;
       take_roles(n, p);
     }
   }
@@ -192,16 +195,19 @@ private:
     }
   }
   void answer(node& n, size_t p) {
-    for (auto& x : n.replicas[p]->take_answers(clock(n)))
+    if (n.replicas[p]->leading() == nullptr)
+      return;
+    for (auto& x : n.replicas[p]->leading()->take_answers(clock(n)))
       if (!x.refused) // Its client asks again.
         answer(n, p, x.to, *decode_reply(x.reply));
   }
-  void answer(node& n, size_t p, partition::asker to, const reply& x) {
+  void answer(node& n, size_t p, strong::asker to, const reply& x) {
     on_answer(p, to.request, x);
-    if (auto committed = n.replicas[p]->let_read(to.node, clock(n)))
-      send(n, to.node, [p, until = n.asked[{to.request, to.node}] + log_leader::reads_for, at = *committed](node& c) {
-        c.may_look[p] = {until, at};
-      });
+    if (auto& leader = n.replicas[p]->leading()->leader(); leader.let_read(to.node, clock(n)))
+      send(n, to.node,
+           [p, until = n.asked[{to.request, to.node}] + log_leader::reads_for, at = leader.committed()](node& c) {
+             c.may_look[p] = {until, at};
+           });
   }
 
   // What is agreed on.
@@ -305,16 +311,16 @@ private:
       x.commands.push_back(found->second.writes ? arguments{"APPEND", key, text} : arguments{"GET", key});
     if (auto may = coordinator.may_look.find(p);
         may != coordinator.may_look.end() && clock(coordinator) < may->second.first && !coordinator.paused)
-      if (auto reply = coordinator.replicas[p]->follower_read(x, may->second.second, wall_ms(coordinator)))
+      if (auto reply = coordinator.replicas[p]->follower_read(x, may->second.second, wall_ms(coordinator), budget_))
         return ++looked, on_answer(p, number, *reply);
     send(coordinator, coordinator.known[p].roles.primary,
          [this, number, p, x, sent = now_, by = coordinator.id, asked = clock(coordinator)](node& n) {
-           if (now_ > sent + late || !n.replicas[p]->leads())
+           if (now_ > sent + late || n.replicas[p]->leading() == nullptr)
              return;
            n.asked[{number, by}] = asked;
-           if (auto reply = n.replicas[p]->read_committed(x, wall_ms(n), clock(n)))
+           if (auto reply = n.replicas[p]->leading()->read_committed(x, wall_ms(n), clock(n), budget_))
              return answer(n, p, {0, number, by}, *reply);
-           n.replicas[p]->run({0, number, by}, 1, number, x, wall_ms(n), clock(n));
+           n.replicas[p]->leading()->run({0, number, by}, 1, number, x, wall_ms(n), clock(n), budget_);
            if (sometimes(.5)) // Else with what comes next.
              write(n, p);
          });
@@ -412,7 +418,7 @@ private:
       sync(n);
   }
   void compare(node& n, size_t p) {
-    n.replicas[p]->compare({}, clock(n), sender(n, p), [this](const partition::comparison& x) {
+    n.replicas[p]->compare({}, clock(n), sender(n, p), [this](const comparison& x) {
       compared += x.busy || x.partial ? 0 : 1;
       wrong += x.wrong.size();
       if (!damaged_ && (!x.wrong.empty() || x.undecided))

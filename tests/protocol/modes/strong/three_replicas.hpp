@@ -66,7 +66,9 @@ public:
   /// @returns the text or the number of the reply, "nil", "refused: …", or "no answer".
   std::string ask(arguments command, std::optional<uint64_t> number = {}) {
     auto id = number ? *number : ++last_request;
-    (*this)[roles_.primary].run({0, id, roles_.primary}, 1, id, {{std::move(command)}, false, {}}, wall, now_);
+    request_budget budget;
+    (*this)[roles_.primary].leading()->run({0, id, roles_.primary}, 1, id, {{std::move(command)}, false, {}}, wall,
+                                           now_, budget);
     flush(roles_.primary);
     deliver();
     return answer_to(id);
@@ -108,10 +110,12 @@ private:
     x.on_written(now_, sender(id));
     x.on_sync();
     x.on_disk(now_, sender(id));
-    for (const auto& answer : x.take_answers(now_))
+    if (x.leading() == nullptr)
+      return;
+    for (const auto& answer : x.leading()->take_answers(now_))
       answers_[answer.to.request] = text_of(answer);
   }
-  static std::string text_of(const partition::answer& answer) {
+  static std::string text_of(const strong::answer& answer) {
     if (answer.refused)
       return "refused: " + answer.reply;
     auto x = decode_reply(answer.reply).value();

@@ -1,0 +1,91 @@
+#include "protocol/modes/strong/change_reports.hpp"
+
+#include "protocol/modes/strong/internal_commands.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace crema::protocol::strong {
+
+namespace {
+
+bool is_flush(const arguments& args) {
+  const auto* row = internal::find(args.front());
+  return row != nullptr ? row->has(internal::flushes)
+                        : iequals(args.front(), "flushdb") || iequals(args.front(), "flushall");
+}
+
+/// As in Redis, clients hear of the keys in the order in which the request names them.
+std::vector<std::string> in_order_of(const request& x, const key_changes& changes) {
+  std::set<std::string_view> left;
+  for (const auto& change : changes)
+    left.insert(left.end(), change.first);
+  std::vector<std::string> keys;
+  for (const auto& args : x.commands)
+    for (size_t i = 1; i < args.size() && left.size() > 1; ++i)
+      if (left.erase(args[i]) > 0)
+        keys.push_back(args[i]);
+  keys.insert(keys.end(), left.begin(), left.end());
+  return keys;
+}
+
+} // namespace
+
+/// A client that has just begun to track may still read the values from before the uncommitted changes.
+bool change_reports::is_wanted() {
+  auto wanted = replica_.settings.wants_changes && replica_.settings.wants_changes();
+  if (std::exchange(was_wanted_, wanted) == wanted)
+    return wanted;
+  changes_.clear();
+  if (auto open = wanted ? unreported() : std::nullopt)
+    changes_.add(open_.newest(), std::move(*open));
+  return wanted;
+}
+
+void change_reports::on_request(const request& x, const key_changes& changes) {
+  if (!is_wanted())
+    return;
+  auto flushes = std::any_of(x.commands.begin(), x.commands.end(), is_flush);
+  if (!changes.empty())
+    changes_.add(open_.at(), flushes ? key_change::of_everything()
+                                     : key_change{0, x.tracking_client, false, in_order_of(x, changes)});
+  else if (flushes && replica_.settings.is_whole_bucket()) // An empty bucket reports it, but not in each partition.
+    changes_.add(open_.newest(), key_change::of_everything());
+}
+
+void change_reports::on_expired(const std::string& key) {
+  if (is_wanted())
+    changes_.add(open_.at(), key_change{0, 0, false, {key}});
+}
+
+std::optional<key_change> change_reports::unreported() const {
+  const auto& copy = replica_.copy;
+  key_change open;
+  auto reached = reported_;
+  if (copy.trimmed() <= reported_ && reported_ < copy.last())
+    copy.scan_log(reported_, [&](position at, std::string_view bytes) {
+      auto record = decode_log_record(bytes);
+      if (!record)
+        return false;
+      for (auto& key : record->keys)
+        if (!is_page_name(key))
+          open.keys.push_back(std::move(key));
+      reached = at;
+      return true;
+    });
+  if (reached < copy.last()) // The store has not written the last entry yet.
+    return key_change::of_everything();
+  for (const auto& change : open_.keys())
+    open.keys.push_back(change.first);
+  return open.keys.empty() ? std::nullopt : std::optional{std::move(open)};
+}
+
+std::vector<key_change> change_reports::take(position committed) {
+  is_wanted();
+  reported_ = std::max(reported_, committed);
+  std::vector<key_change> all;
+  changes_.take(committed, all);
+  return all;
+}
+
+} // namespace crema::protocol::strong

@@ -1,0 +1,15 @@
+// Reads that wait for no commit. The primary knows what is committed. Another owner was told so by the primary, which
+// commits nothing without that owner for a while. So both have every change that a client may know of.
+#pragma once
+
+#include "protocol/modes/strong/replica_parts.hpp"
+#include "protocol/modes/strong/request_budget.hpp"
+
+namespace crema::protocol::strong {
+
+/// Runs a read-only request on the keys as they were after the entry `committed`.
+/// @returns nothing if it needs a key that has changed since. The primary then runs it like a write.
+std::optional<reply> read_at(replica_parts& replica, const request& x, position committed, wall_time wall,
+                             request_budget& budget);
+
+} // namespace crema::protocol::strong

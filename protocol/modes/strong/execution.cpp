@@ -1,0 +1,165 @@
+#include "protocol/modes/strong/execution.hpp"
+
+#include "commands/table.hpp"
+#include "protocol/data/object.hpp"
+#include "protocol/modes/strong/internal_commands.hpp"
+#include "protocol/modes/strong/key_listing.hpp"
+
+#include <utility>
+
+namespace crema::protocol::strong {
+
+execution::outcome execution::run(const request& x, const full_owners& full, bool was_blocked) {
+  auto options = all_.replica.next_options();
+  options.for_tracker = x.tracking_client != 0;
+  auto needs_room = !internal::begins_with(x, internal::name::put_back); // A full disk takes popped elements back.
+  if (needs_room && !planted(bug::reserve_ignored))
+    options.space = full.space();
+  auto room_is_coming = full.has_room_without_them();
+  keyspace keys{*this, wall_.ms, options};
+  keys.was_blocked = was_blocked;
+  reply told;
+  try {
+    told = run_commands(x, keys);
+    if (const auto* disks = all_.replica.settings.disks; needs_room && disks != nullptr && !disks->fits(keys.bytes()))
+      return {reply::error("OOM the disk is full: it has no room for a write of this size")};
+  } catch (commands::out_of_space& refused) {
+    return {reply::error(std::move(refused.error)), false,
+            room_is_coming ? "an owner whose disk is full is still in sync" : ""};
+  } catch (commands::request_aborted& aborted) {
+    return {reply::error(std::move(aborted.error))};
+  }
+  auto changes = keys.take();
+  auto refusal = refusal_of(changes);
+  if (!refusal)
+    return {reply::error(std::move(refusal.error().text))};
+  if (!refusal->empty())
+    return {{}, false, std::move(*refusal)};
+  budget_.close();
+  outcome done{std::move(told), !changes.empty(), {}, std::move(keys.blocked)};
+  all_.apply(x, std::move(changes), keys);
+  return done;
+}
+
+reply execution::run_commands(const request& x, keyspace& keys) {
+  for (const auto& [key, version] : x.watched)
+    if (watch(key) != version)
+      return {};
+  commands::reply_items replies;
+  replies.reserve(x.commands.size());
+  for (const auto& args : x.commands) {
+    replies.add(run_command(args, keys));
+    if (keys.bytes() > changed_bytes_max())
+      throw commands::request_aborted{"TOOBIG a transaction that writes more than " +
+                                      std::to_string(changed_bytes_max()) + " bytes; nothing was changed"};
+  }
+  auto all = replies.take();
+  return x.transaction ? std::move(all) : all.items.empty() ? reply{} : std::move(all.items.back());
+}
+
+reply execution::run_command(const arguments& args, keyspace& keys) {
+  if (const auto* row = internal::find(args.front()); row != nullptr && row->accepts(args))
+    return row->run(args, *this, keys);
+  if (!script_call_of(args.front()))
+    return commands::run(args, keys);
+  const auto& run_script = all_.replica.settings.run_script;
+  return run_script ? run_script(args, keys) : reply::error("ERR the simulator cannot run scripts");
+}
+
+/// The reason why the changes cannot be taken now, if any. Fails with the reply if they are invalid: nobody has checked
+/// what a script writes.
+result<std::string> execution::refusal_of(const key_changes& changes) {
+  auto has_heads = false;
+  for (const auto& [key, holds] : changes) {
+    budget_.charge_items();
+    note_key(key);
+    needs_time_ = needs_time_ || (holds && holds->expires_at != 0);
+    has_heads = has_heads || (holds && holds->is_head());
+    if (key.empty() || key.size() > key_bytes_max || (holds && holds->value.size() > value_bytes_max))
+      return fail("TOOBIG a script has written an empty key, or a key or value that is too long; nothing was changed");
+    if (is_page_name(key))
+      return fail(
+          "ERR a key in a strong bucket must not begin with the bytes \\xff\\xfe\\xc0page\\xf5, which are reserved");
+  }
+  if (strayed_)
+    return fail("ERR Script attempted to access a non local key in a cluster node; nothing was changed");
+  if (needs_time_ && !wall_.confirmed)
+    return "the request depends on an expiry, and the clocks of the members that are up disagree: set them (NTP)";
+  if (has_heads && all_.replica.next_options().collections != commands::collection_support::enabled) {
+    all_.replica.tally.wants_collections = true;
+    return "the first collection needs a majority of the members, and every member must have been seen with "
+           "this release: start the members that are down, or remove them";
+  }
+  return changes.empty() ? std::string{} : lack_of_copies(all_.replica.place);
+}
+
+void execution::note_key(const std::string& key) {
+  const auto& has_key = all_.replica.settings.has_key;
+  strayed_ = strayed_ || (has_key && !has_key(key));
+}
+
+/// A key that a request finds expired is removed in the log before the reply leaves. So the key stays expired for the
+/// next primary, whose clock may be behind.
+bool execution::has_expired(const std::string& key, expiry_ms at) {
+  needs_time_ = needs_time_ || at != 0;
+  if (!wall_.confirmed || !expired(at, wall_.ms))
+    return false;
+  if (!planted(bug::expiry_not_logged))
+    all_.remove_expired(key);
+  return true;
+}
+
+std::optional<entry> execution::read(const std::string& key) {
+  note_key(key);
+  if (all_.open.keys().count(key) == 0)
+    budget_.before_read();
+  auto x = all_.open.read(key);
+  if (x && has_expired(key, x->expires_at))
+    x.reset();
+  return x;
+}
+
+std::optional<key_names> execution::names(uint64_t /*now_ms*/) {
+  return all_.replica.settings.is_whole_bucket() ? list_all_keys(*this) : std::nullopt;
+}
+
+std::string execution::read_page(const std::string& name) {
+  auto& pages = all_.open.pages().changes();
+  if (!pages.has(name))
+    budget_.before_read();
+  return pages.read_page(name);
+}
+
+/// A key is also read before it is overwritten if its expiry is to be announced.
+bool execution::may_have_pages(const std::string& key) {
+  return (all_.replica.next_options().events & commands::event_class::expired) != 0 ||
+         all_.open.pages().may_have_pages(key);
+}
+
+std::string execution::version_of(const std::string& key) {
+  budget_.charge_items();
+  if (auto found = all_.open.keys().find(key); found != all_.open.keys().end()) {
+    const auto& [holds, time] = found->second;
+    return holds && !has_expired(key, holds->expires_at) ? version_text(all_.replica.place.roles.term, time) : "";
+  }
+  budget_.before_read();
+  auto object = all_.replica.store.read(key);
+  budget_.charge_bytes(object.size());
+  auto x = decode_lww(object);
+  return x && !has_expired(key, x->expires_at) ? version_text(x->id.replica, x->time) : "";
+}
+
+std::string execution::watch(const std::string& key) {
+  auto version = version_of(key);
+  return version.empty() ? version_text(all_.replica.place.roles.term, all_.watch_missing(key, wall_.ms)) : version;
+}
+
+std::string lack_of_copies(const partition_place& place) {
+  auto in_sync = place.roles.in_sync.size();
+  if (in_sync >= place.min_in_sync || planted(bug::min_in_sync_ignored))
+    return {};
+  return "too few owners are in sync for a write: " + std::to_string(in_sync) + ", and min_in_sync is " +
+         std::to_string(place.min_in_sync);
+}
+
+} // namespace crema::protocol::strong

@@ -1,0 +1,62 @@
+// One attempt to run a request on the primary: the keys that it watches, its commands, and whether its changes are
+// taken. Nothing of it outlives the attempt.
+//
+// Invariant: an attempt that throws, or is refused, has changed nothing, except that it may have removed expired keys.
+#pragma once
+
+#include "protocol/modes/strong/primary_keys.hpp"
+#include "protocol/modes/strong/request_budget.hpp"
+
+namespace crema::protocol::strong {
+
+class execution final : public stored_keys {
+public:
+  static constexpr tunable<size_t> changed_bytes_max{size_t{128} << 20, 100, 600, limit_kind::overload};
+
+  struct outcome {
+    reply told;
+    bool changed = false;
+    std::string refusal{}; ///< If not empty, nothing was done, and the request may succeed later.
+    std::optional<commands::blocked_on> blocked{};
+  };
+
+  execution(primary_keys& all, wall_time wall, request_budget& budget) : all_(all), wall_(wall), budget_(budget) {}
+
+  /// @param was_blocked as keyspace::was_blocked.
+  outcome run(const request& x, const full_owners& full, bool was_blocked = false);
+
+  // For internal commands.
+  primary_keys& all() const { return all_; }
+  wall_time wall() const { return wall_; }
+  request_budget& budget() const { return budget_; }
+  /// Removes the key if it has expired.
+  bool has_expired(const std::string& key, expiry_ms at);
+  /// Empty: there is no such key.
+  std::string version_of(const std::string& key);
+  /// As version_of(), but a missing key has a version too.
+  std::string watch(const std::string& key);
+
+private:
+  std::optional<entry> read(const std::string& key) override;
+  std::optional<key_names> names(uint64_t now_ms) override;
+  std::string read_page(const std::string& name) override;
+  work_meter& meter() override { return budget_; }
+  std::string new_tree_id() override { return all_.open.pages().changes().new_tree_id(); }
+  bool may_have_pages(const std::string& key) override;
+
+  reply run_commands(const request& x, keyspace& keys);
+  reply run_command(const arguments& args, keyspace& keys);
+  result<std::string> refusal_of(const key_changes& changes);
+  void note_key(const std::string& key);
+
+  primary_keys& all_;
+  wall_time wall_;
+  request_budget& budget_;
+  bool strayed_ = false;    // The request has named a key of another partition.
+  bool needs_time_ = false; // The request has met or set an expiry.
+};
+
+/// The reason why no write may be acknowledged now. Empty: writes may be.
+std::string lack_of_copies(const partition_place& place);
+
+} // namespace crema::protocol::strong

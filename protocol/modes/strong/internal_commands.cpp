@@ -1,0 +1,100 @@
+#include "protocol/modes/strong/internal_commands.hpp"
+
+#include "base/whole_number.hpp"
+#include "protocol/modes/strong/execution.hpp"
+#include "protocol/modes/strong/key_listing.hpp"
+
+#include <algorithm>
+
+namespace crema::protocol::strong::internal {
+
+namespace {
+
+/// A bucket in one partition is listed and flushed at one moment, unless it is large.
+size_t keys_at_once(const execution& attempt) {
+  return attempt.all().replica.settings.is_whole_bucket() ? stored_keys::names_max : listed_keys_max();
+}
+
+reply run_page(const arguments& args, execution& attempt, keyspace& /*keys*/) {
+  auto count = args.size() > 2 && args[2] == "all" ? keys_at_once(attempt) : listed_keys_max();
+  if (auto wanted = args.size() > 2 ? to_integer(args[2]) : std::nullopt; wanted > 0)
+    count = std::min(count, static_cast<size_t>(*wanted));
+  auto found = list_keys(attempt, args[1], count, args.size() > 3 ? std::string_view{args[3]} : "");
+  std::vector<reply> items{reply::bulk_or_nil(std::move(found.ended))};
+  for (auto& key : found.keys)
+    items.push_back(reply::bulk(std::move(key)));
+  return reply::array(std::move(items));
+}
+
+reply run_clear(const arguments& /*args*/, execution& attempt, keyspace& keys) {
+  auto found = list_keys(attempt, {}, keys_at_once(attempt));
+  auto more = found.ended.has_value();
+  constexpr uint64_t overhead = 64, copies = 3; // A removal is written to the log, to the data and to a compaction.
+  uint64_t bytes = 0;
+  for (const auto& key : found.keys)
+    bytes += copies * (key.size() + overhead);
+  if (const auto* disks = attempt.all().replica.settings.disks;
+      disks != nullptr && found.keys.size() > listed_keys_max() && (disks->any_is_full() || !disks->fits(bytes))) {
+    found.keys.resize(listed_keys_max());
+    more = true;
+  }
+  for (const auto& key : found.keys)
+    keys.change(key, std::nullopt);
+  return reply::integer(more ? 1 : 0);
+}
+
+reply run_snapshot(const arguments& args, execution& attempt, keyspace& /*keys*/) {
+  auto& all = attempt.all();
+  return all.views.run(args, all.replica.store, all.replica.place.roles.term,
+                       attempt.wall().confirmed ? attempt.wall().ms : 0);
+}
+
+reply run_copies(const arguments& /*args*/, execution& attempt, keyspace& /*keys*/) {
+  return reply::count(attempt.all().replica.place.roles.in_sync.size());
+}
+
+reply run_describe(const arguments& args, execution& /*attempt*/, keyspace& keys) {
+  return commands::describe_key(args[1], keys);
+}
+
+reply run_stamp(const arguments& /*args*/, execution& attempt, keyspace& keys) {
+  const auto& all = attempt.all();
+  return reply::bulk(version_text(all.replica.place.roles.term, all.next_time(keys.now_ms())));
+}
+
+template <std::string (execution::*Version)(const std::string&)>
+reply run_versions(const arguments& args, execution& attempt, keyspace& /*keys*/) {
+  std::vector<reply> all;
+  for (auto key = args.begin() + 1; key != args.end(); ++key)
+    all.push_back(reply::bulk((attempt.*Version)(*key)));
+  return reply::array(std::move(all));
+}
+
+reply run_nothing(const arguments& /*args*/, execution& /*attempt*/, keyspace& /*keys*/) { return reply::ok(); }
+
+constexpr row rows[] = {
+    {name::page, 2, takes_long, run_page},
+    {name::clear, 1, takes_long | flushes, run_clear},
+    {name::snapshot, 1, takes_long, run_snapshot},
+    {name::copies, 1, 0, run_copies},
+    {name::describe, 2, 0, run_describe},
+    {name::stamp, 1, 0, run_stamp},
+    {name::versions, 1, 0, run_versions<&execution::version_of>},
+    {name::watch, 1, 0, run_versions<&execution::watch>},
+    {name::put_back, 1, 0, run_nothing},
+    {name::outcome, 1, 0, nullptr},
+    {name::block, 4, 0, nullptr},
+    {name::await, 3, 0, nullptr},
+    {name::unblock, 3, 0, nullptr},
+};
+
+} // namespace
+
+const row* find(std::string_view command) {
+  if (command.substr(0, 3) != "kv.")
+    return nullptr;
+  const auto* found = std::find_if(std::begin(rows), std::end(rows), [=](const row& x) { return x.name == command; });
+  return found != std::end(rows) ? found : nullptr;
+}
+
+} // namespace crema::protocol::strong::internal

@@ -1,0 +1,74 @@
+// The commands that nodes send to a primary beside those of clients. Each has a row in internal_commands.cpp, and a
+// function here that builds it. Their names and arguments travel between releases.
+#pragma once
+
+#include "protocol/modes/strong/request.hpp"
+
+namespace crema::protocol::strong {
+
+class execution;
+
+namespace internal {
+
+namespace name {
+constexpr const char *page = "kv.page", *clear = "kv.clear", *copies = "kv.copies", *describe = "kv.describe";
+constexpr const char *stamp = "kv.stamp", *versions = "kv.versions", *watch = "kv.watch", *snapshot = "kv.snapshot";
+constexpr const char *block = "kv.block", *await = "kv.await", *unblock = "kv.unblock"; ///< See wait_orders.hpp.
+constexpr const char *outcome = "kv.outcome", *put_back = "kv.putback";
+} // namespace name
+
+enum flag : uint8_t {
+  takes_long = 1, ///< It is never tried on a lane.
+  flushes = 2,    ///< Tracking clients are told that all keys have changed.
+};
+
+struct row {
+  std::string_view name;
+  size_t arguments_min; ///< Including the name.
+  unsigned flags;
+  /// Null: the command is an order to the primary, which does not run on keys.
+  reply (*run)(const arguments& args, execution& attempt, keyspace& keys);
+
+  bool has(flag x) const { return (flags & x) != 0; }
+  bool accepts(const arguments& args) const { return run != nullptr && args.size() >= arguments_min; }
+};
+/// Null: there is no such internal command.
+const row* find(std::string_view command);
+inline bool begins_with(const request& x, std::string_view command) {
+  return !x.commands.empty() && x.commands[0][0] == command;
+}
+
+/// -> [where it ended or nil, key ...]. @param size a number, "all", or empty for the usual size of a page.
+inline arguments page(const std::string& after, const std::string& size = {}, const std::string& type = {}) {
+  arguments args{name::page, after};
+  for (const auto* optional : {&size, &type})
+    if (!optional->empty())
+      args.push_back(*optional);
+  return args;
+}
+/// Removes as many keys as a page of all keys has. -> 1 if there are more.
+inline arguments clear() { return {name::clear}; }
+/// -> The number of owners that have every acknowledged write.
+inline arguments copies() { return {name::copies}; }
+/// -> As commands::describe_key().
+inline arguments describe(const std::string& key) { return {name::describe, key}; }
+/// -> The version of all that this request changes.
+inline arguments stamp() { return {name::stamp}; }
+/// -> [version], which is empty for a missing key.
+inline arguments versions(const std::string& key) { return {name::versions, key}; }
+/// -> [version ...], for request::watched.
+inline arguments watch(arguments keys) {
+  keys.insert(keys.begin(), name::watch);
+  return keys;
+}
+/// The first command of a push-back, which is not refused by a node that leaves or by a full disk. It does nothing.
+inline arguments put_back() { return {name::put_back}; }
+/// An inquiry is sent under the id of a request, in place of its commands. The answer is the reply that the request
+/// got, or not_run_reply(). After that answer no earlier copy of the request runs. An error reply means that the
+/// primary cannot tell.
+inline std::string inquiry() { return encode_command({name::outcome}); }
+inline reply not_run_reply() { return reply::status("NOTRUN"); }
+
+} // namespace internal
+
+} // namespace crema::protocol::strong

@@ -1,0 +1,99 @@
+// The primary of a partition during one term. It runs the requests of clients one after the other, and answers them
+// when their changes are committed. Stepping down destroys it, and whoever waits for it asks the next primary.
+//
+//   run() ... ──▶ seal_entry() ──▶ (the store writes) ──▶ on_written() ──▶ (all have it on disk) ──▶ take_answers()
+//
+// Invariant: no reply, event or changed key leaves before the entry that it depends on is committed.
+#pragma once
+
+#include "protocol/modes/strong/execution.hpp"
+#include "protocol/modes/strong/log_retention.hpp"
+
+namespace crema::protocol::strong {
+
+class primary {
+public:
+  using monotonic = replica_parts::monotonic;
+  static constexpr tunable<size_t> early_max{10'000, 1, 4, limit_kind::overload};
+  /// A request that has waited for so long is refused, in time for its client to learn that nothing was done.
+  static constexpr tunable_time early_kept{std::chrono::milliseconds{4500}, 500, 3000};
+
+  /// @param is_inherited the term began before this process. What the node wrote then may be on the disks of others
+  /// only, under positions that it would use again, so it does not serve. @param others_read see log_leader.
+  primary(replica_parts& replica, bool is_inherited, monotonic others_read, monotonic now);
+
+  log_leader& leader() { return leader_; }
+  const log_leader& leader() const { return leader_; }
+  bool serves() const { return leader_.ready() && !is_inherited_; }
+  /// True if it serves, and all in-sync owners are held by leases.
+  bool may_begin(monotonic now) const { return serves() && leader_.may_read(now); }
+  bool runs_at_once(monotonic now) const { return early_.empty() && may_begin(now); }
+  /// The reason why may_begin() is false, for the client.
+  const char* why_requests_wait() const {
+    return serves() ? "it does not reach all owners that are in sync"
+                    : "its role has just changed, and it waits for its disk or for the other owners";
+  }
+
+  /// @param client,number name the request, however often it is sent. @returns whether it has changed something now.
+  bool run(asker from, uint64_t client, uint64_t number, const request& x, wall_time wall, monotonic now,
+           request_budget& budget);
+  void run_early(wall_time wall, monotonic now);
+  /// The reply to a read that need not wait for a disk, a backup or a lease. Nothing: the request has to be run.
+  std::optional<reply> read_committed(const request& x, wall_time wall, monotonic now, request_budget& budget);
+  /// See kept_replies::settle.
+  void settle(uint64_t client, uint64_t below) { retention_.settle(client, below); }
+
+  /// Puts the open entry into the store. @returns false if it was empty.
+  bool seal_entry();
+  bool has_unsent_entry() const { return sealed_.has_value(); }
+  void on_written(monotonic now, const log_leader::send_fn& send);
+
+  /// These two may change keys. The first removes expired keys and frees garbage, and the second ends the polls and
+  /// offers that are overdue.
+  void clean(wall_time wall);
+  void serve_waiters(wall_time wall, monotonic now);
+  void on_time(wall_time wall, monotonic now, const log_leader::send_fn& send);
+  void on_link(node_id node, bool linked, monotonic now);
+
+  std::vector<answer> take_answers(monotonic now);
+  /// The keyspace notifications of committed changes, in the order of the log.
+  std::vector<commands::key_event> take_events();
+  /// See change_reports.
+  std::vector<key_change> take_changes() { return keys_.reports.take(leader_.committed()); }
+  std::optional<key_change> unreported_change() const { return keys_.reports.unreported(); }
+  /// True once, when the successor of a deposed primary has begun to serve. Any key may then have changed unreported.
+  bool take_unknown_changes() { return leader_.ready() && std::exchange(has_unknown_changes_, false); }
+
+  bool owes_answers() const {
+    return !writes_.empty() || !reads_.empty() || !early_.empty() || !at_once_.empty() || keys_.waits.has_answers();
+  }
+  /// True while clients are blocked. Their pollers are owed answers too, but nothing is to be done for them now.
+  bool has_waiters() const { return !keys_.waits.empty(); }
+  bool has_snapshots() const { return !keys_.views.empty(); }
+  /// True while something is to be written or told.
+  bool is_busy() const {
+    return owes_answers() || !keys_.open.empty() || !keys_.events.empty() || !keys_.reports.empty();
+  }
+
+private:
+  bool run_request(asker from, uint64_t client, uint64_t number, const request& x, monotonic came, wall_time wall,
+                   monotonic now, request_budget& budget);
+  bool run_wait_order(const wait_order& order, const kept_request& x, wall_time wall, monotonic now,
+                      request_budget& budget);
+  bool conclude(asker from, uint64_t client, uint64_t number, execution::outcome done, wall_time wall, monotonic now);
+  bool make_offers(answer* writer, wall_time wall, monotonic now);
+  void run_released(wall_time wall, monotonic now);
+
+  replica_parts& replica_;
+  bool is_inherited_;
+  log_leader leader_;
+  primary_keys keys_;
+  log_retention retention_;
+  std::optional<log_entry> sealed_; // It goes to the backups when the store has it.
+  commit_queue<answer> writes_, reads_;
+  std::vector<answer> at_once_;     // These wait for no commit.
+  std::vector<kept_request> early_; // These came before this node was ready to serve.
+  bool waits_for_lease_ = false, has_unknown_changes_;
+};
+
+} // namespace crema::protocol::strong

@@ -1,0 +1,58 @@
+#include "protocol/modes/strong/primary_keys.hpp"
+
+#include "protocol/data/object.hpp"
+
+#include <xxhash.h>
+
+#include <utility>
+
+namespace crema::protocol::strong {
+
+namespace {
+
+uint64_t hash_of_key(const std::string& key) { return XXH3_64bits(key.data(), key.size()); }
+
+} // namespace
+
+void primary_keys::apply(const request& x, key_changes changes, keyspace& keys) {
+  replica.time = next_time(keys.now_ms());
+  reports.on_request(x, changes);
+  open.pages().changes().absorb(keys.pages());
+  for (auto& event : keys.take_events())
+    events.add(open.at(), std::move(event));
+  while (!changes.empty()) {
+    auto change = changes.extract(changes.begin());
+    auto& holds = change.mapped();
+    if (holds && expired(holds->expires_at, keys.now_ms()))
+      holds.reset();
+    if (holds && holds->is_head() && commands::collection_head::may_have_pages(holds->value))
+      open.pages().note_pages_of(change.key());
+    if (!missing_.empty())
+      missing_.erase(hash_of_key(change.key()));
+    waits.on_changed(change.key());
+    open.set(std::move(change.key()), {std::move(holds), replica.time});
+  }
+}
+
+void primary_keys::remove_expired(const std::string& key) {
+  if (auto old = open.pages().may_have_pages(key) ? open.read(key) : std::nullopt)
+    discard_pages(*old, open.pages().changes());
+  reports.on_expired(key);
+  auto known = open.keys().find(key); // A listing may meet the key again before its removal is written.
+  replica.tally.expired += known == open.keys().end() || known->second.holds ? 1 : 0;
+  open.set(key, {});
+  waits.on_changed(key);
+  if ((replica.next_options().events & commands::event_class::expired) != 0)
+    events.add(open.at(), {"expired", key});
+}
+
+/// A key that is written and removed again leaves no trace in the store. So a missing one gets a version here, which is
+/// forgotten when the key changes. To forget it earlier is safe: EXEC does nothing, and its client tries again.
+timestamp primary_keys::watch_missing(const std::string& key, uint64_t now_ms) {
+  if (missing_.size() >= (replica.settings.is_whole_bucket() ? missing_of_bucket_max() : missing_max()))
+    missing_.clear();
+  replica.time = next_time(now_ms);
+  return missing_.emplace(hash_of_key(key), replica.time).first->second;
+}
+
+} // namespace crema::protocol::strong

@@ -1,0 +1,97 @@
+// The state of one replica of a partition that outlives the terms of its primary. The partition owns it, and lends it
+// to the primary.
+#pragma once
+
+#include "protocol/modes/strong/log_leader.hpp"
+#include "protocol/modes/strong/request.hpp"
+#include "protocol/planted.hpp"
+
+#include <functional>
+#include <set>
+
+namespace crema::protocol::strong {
+
+/// What the ring says of a partition.
+struct partition_place {
+  partition_roles roles;
+  std::set<node_id> owners;  ///< The nodes that are to be in sync.
+  std::set<node_id> holders; ///< The owners, and former owners that may still have a copy.
+  node_id preferred{};       ///< The node that should be the primary when all is well.
+  /// All other in-sync owners were given up, so this node's copy is all there is.
+  bool alone = false;
+  size_t min_in_sync = 1;        ///< With fewer owners in sync no write is run or acknowledged.
+  bool drops_slow_disks = false; ///< See slow_owners.hpp.
+  bool members_change = false;   ///< See full_owners.hpp.
+};
+
+/// The time that expiries are measured by.
+struct wall_time {
+  static constexpr uint64_t clocks_apart_ms = 5000; ///< More than the confirmed times of two nodes differ.
+
+  wall_time(uint64_t since_1970_ms, bool by_majority = true)
+      : ms(since_1970_ms), confirmed(by_majority || planted(bug::unconfirmed_time_used)) {}
+  uint64_t ms;
+  bool confirmed; ///< By the clocks of most members. Until then no expiry is set, judged or carried out.
+};
+
+/// What the shard decides for a partition. The pointers outlive the partition.
+struct partition_settings {
+  log_limits limits;
+  catch_up_window window;           ///< Shared by the partitions of a shard.
+  const disk_view* disks = nullptr; ///< Null: every disk has room.
+  /// May change at any time. Null: collections are enabled.
+  const commands::keyspace_options* options = nullptr;
+  /// Longer than a copy of a request can arrive after the request has run.
+  std::chrono::nanoseconds replies_kept{std::chrono::seconds{20}};
+  /// Runs EVAL and FCALL.
+  std::function<reply(const arguments& args, keyspace& keys)> run_script;
+  /// True if the key belongs to this partition; a script may name others. Empty: the partition is the whole bucket.
+  std::function<bool(const std::string& key)> has_key;
+  /// As awaited_notes::is_settled. Empty: awaited replies are kept until their clients settle them.
+  std::function<bool(uint64_t client, uint64_t number, std::chrono::nanoseconds known_since)> is_settled;
+  /// Changed keys are collected for tracking clients only while this returns true.
+  std::function<bool()> wants_changes;
+
+  bool is_whole_bucket() const { return !has_key; }
+};
+
+struct partition_tally {
+  uint64_t changes = 0;           ///< Requests that changed something.
+  uint64_t expired = 0;           ///< Keys that were removed because they had expired.
+  uint64_t lease_waits = 0;       ///< How often reads had to wait until all in-sync owners were held by leases.
+  uint64_t leaks = 0;             ///< See page_round::take_leaks.
+  bool wants_collections = false; ///< A request waits until the cluster stores collections.
+};
+
+struct replica_parts {
+  using monotonic = lease_view::monotonic;
+
+  /// The options of the next request, whose random choices differ from those of the last.
+  commands::keyspace_options next_options() {
+    auto options = settings.options != nullptr ? *settings.options
+                                               : commands::keyspace_options{commands::collection_support::enabled};
+    options.seed = (options.seed + ++seeds) * 0xD1342543DE82EF95;
+    return options;
+  }
+  disk_rule disks() const { return {settings.disks, place.min_in_sync, place.members_change}; }
+  /// Removes some of the replies that nobody asks for from the log.
+  void drop_replies() {
+    constexpr size_t pages_at_once = 32;
+    if (copy.whole())
+      copy.drop_replies(unasked_upto, pages_at_once * settings.limits.page_bytes);
+  }
+
+  node_id self;
+  const lease_view& leases;
+  log_store& store;
+  log_copy copy;
+  partition_settings settings{};
+  partition_place place{};
+  partition_tally tally{};
+  position unasked_upto{}; ///< Nobody asks for the replies of the entries up to this one.
+  timestamp time = 0;      ///< The timestamp of the last request.
+  /// Counters for ids. They never start again, because a node can lead twice in one term.
+  uint64_t seeds = 0, tree_ids = 0, ticket_ids = 0, snapshot_ids = 0;
+};
+
+} // namespace crema::protocol::strong

@@ -1,0 +1,29 @@
+// How much a request may do at a primary before others are served. Whoever runs the request derives from this class,
+// and may pause the request or end it with an exception. A request that ends in this way has had no effect.
+#pragma once
+
+#include "base/work_meter.hpp"
+
+namespace crema::protocol::strong {
+
+/// By itself it has no limit.
+class request_budget : public work_meter {
+public:
+  /// Called before each read from the store.
+  virtual void before_read() {}
+  /// The request begins to take effect, so on_work() is not called again.
+  void close() { is_closed_ = true; }
+
+protected:
+  virtual void on_work(uint64_t /*units*/) {}
+
+private:
+  void on_step(uint64_t units) final {
+    if (!is_closed_)
+      on_work(units);
+  }
+
+  bool is_closed_ = false;
+};
+
+} // namespace crema::protocol::strong
