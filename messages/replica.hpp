@@ -5,51 +5,54 @@
 
 #include "base/types.hpp"
 #include "messages/versioned.hpp"
+#include "protocol/modes/strong/log_message.hpp"
 
 #include <caf/meta/load_callback.hpp>
 #include <caf/sec.hpp>
 
+#include <chrono>
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <tuple>
 #include <vector>
 
 namespace crema {
 
-/// One operation on one key of one vnode. Fields that its kind does not name do not travel.
+/// One operation on one key of one vnode. Only the fields that its kind uses travel.
 struct replica_op {
   enum class kind : uint8_t {
-    put = 0,    ///< Give the write a dot, apply it, answer with the delta.
-    apply = 1,  ///< Apply a delta that another owner named.
-    get = 2,    ///< Answer with the object (expanded) and its digest.
+    put = 0,    ///< Assign a dot to the write, apply it, and answer with the delta.
+    apply = 1,  ///< Apply a delta whose dot another owner has assigned.
+    get = 2,    ///< Answer with the expanded object and its digest.
     digest = 3, ///< Answer with the digest only.
-    /// Answer with the outline of the object (protocol/data/outline.hpp). Since version 14; a get before.
+    /// Answer with the outline of the object (protocol/data/outline.hpp). Sent as a get before version 14.
     outline = 4,
-    /// To the primary of a strong partition: run the commands in `data` (protocol/modes/strong/request.hpp). The dot
-    /// names the request: it happens once, however often it is sent. Since version 15.
+    /// To the primary of a strong partition: run the commands in `data` (protocol/modes/strong/request.hpp). The
+    /// request takes effect once, however often it is sent. Since version 15.
     run = 5,
     /// All owners have the writes in `data` (protocol/data/vnode_clocks.hpp). Not answered. Since version 15.
     everywhere = 6,
-    /// To an owner in sync that may read for now: as `run`, but for commands that only look (protocol/modes/strong).
-    /// All up to the entry that the dot names is committed. Refused as `behind`, if it cannot tell. Since version 15.
+    /// To a backup that has a read permit: as `run`, for read-only commands. Refused as `behind` if only the primary
+    /// can answer. Since version 15.
     follower_read = 7,
-    /// As `put`, but `data` is the register that was read, whose value is to have another expiry. Answered with what
-    /// the key holds by now, if that value has been replaced. Since version 16.
+    /// As `put`, but `data` is the register that was read, whose value is to have another expiry. If that value has
+    /// been replaced, the answer is what the key holds now. Since version 16.
     amend = 8,
-    /// Give no write of the key for `ttl_ms` (actors/replica/paused_keys.hpp). Not answered. Since version 17.
+    /// Start no write of the key for `ttl_ms` (actors/replica/paused_keys.hpp). Not answered. Since version 17.
     pause = 9,
   };
-  uint64_t request = 0; ///< The coordinator's; comes back in the answer.
+  uint64_t request = 0; ///< Chosen by the coordinator, and returned in the answer.
   kind what = kind::get;
-  bool remove = false; ///< put: a delete.
-  /// get, digest, outline: of a session, in a bucket that has them. A replica that lacks a write in the context
-  /// refuses as `behind`, unless `past` shows that its own version has replaced that write.
+  bool remove = false; ///< put: the write is a delete.
+  /// get, digest, outline: the read belongs to a causal session. A replica that lacks a write in the context refuses
+  /// as `behind`, unless `past` shows that its own version has replaced that write.
   bool has_context = false;
-  /// put: give even if the clock is ahead. apply: its dot source did (protocol/modes/eventual/put_quorum.hpp).
+  /// put: accept the write even if the clock is ahead. apply: the dot source did so (eventual/put_quorum.hpp).
   bool any_time = false;
-  bool fallback = false; ///< The receiver is no owner and stands in for one: in a temporary vnode.
-  /// get, outline: tell the clock as well. digest: tell it instead, if the object is not in memory
-  /// (protocol/modes/eventual/clock_witnesses.hpp). Since version 18; older receivers do not hear of it.
+  bool fallback = false; ///< The receiver stands in for an owner, and keeps the write in a temporary vnode.
+  /// get, outline: also report the vnode's clock. digest: report it instead, if the object is not in memory
+  /// (protocol/modes/eventual/clock_witnesses.hpp). Since version 18.
   bool by_clock = false;
   bucket_id bucket = 0;
   partition_id partition = 0;
@@ -62,10 +65,10 @@ struct replica_op {
   timestamp time = 0; ///< apply: of the delta. put: the write is to be later than this.
   /// put: milliseconds since 1970. 0: does not expire, or the sender speaks version 13 and knows ttl_ms only.
   uint64_t expires_at = 0;
-  /// put: what its writer had seen (protocol/data/past.hpp), since version 15. Reads with a context: the key's excerpt
-  /// of the session's past, since version 22.
+  /// put: the causal past of its writer (protocol/data/past.hpp), since version 15. Reads with a context: the key's
+  /// excerpt of the session's past, since version 22.
   std::string past;
-  node_id from{}; ///< Of the batch that it came in.
+  node_id from{}; ///< The sender of its batch.
   /// put in a chain (actors/request/write_chain.hpp): its own name, and that of the put whose dot and past it depends
   /// on. Refused as `behind` unless that was the replica's last put with a name. 0: none. Both stay within the node.
   uint64_t link = 0, after = 0;
@@ -76,23 +79,31 @@ struct replica_op {
   vnode_id vnode() const { return {bucket, partition}; }
   bool gives() const { return what == kind::put || what == kind::amend; }
   bool writes() const { return gives() || what == kind::apply || what == kind::run; }
+
+  // Operations on strong partitions keep other things in the dot and the time, and use only these accessors for them.
+  protocol::strong::request_id request_id() const { return {dot_replica, dot_counter}; }
+  /// How often the request was sent before.
+  uint64_t copy_number() const { return time; }
+  void set_request(protocol::strong::request_id id, uint64_t copy) {
+    std::tie(dot_replica, dot_counter, time) = std::tie(id.client, id.number, copy);
+  }
+  /// follower_read: the last entry that is known to be committed.
+  protocol::strong::position committed() const { return {dot_replica, dot_counter}; }
+  void set_committed(protocol::strong::position x) { std::tie(dot_replica, dot_counter) = std::tie(x.term, x.index); }
 };
 
-/// What a replica says of one operation. Fields that its kind does not name do not travel.
+/// A replica's answer to one operation. Only the fields that its kind uses travel.
 struct replica_answer {
   enum class kind : uint8_t {
-    given = 0, ///< put: here are the dot, its time and the delta. `durable` as the bucket demands?
-    /// put (after given with durable = false) or apply: durable as the bucket demands. apply, lww: `time` is that of a
-    /// register that the replica holds and that wins over the write; 0: there is none; time_unknown: it has not got
-    /// all.
+    given = 0, ///< put: the dot, its time and the delta. If `durable` is false, `written` follows.
+    /// put or apply: the write is as durable as the bucket demands. For an apply with last-write-wins, `time` is that
+    /// of a stored register that wins over the write, 0 if there is none, or time_unknown if the replica is incomplete.
     written = 1,
     object = 2,
     digest = 3,
     refused = 4, ///< `status` says why; nothing was done.
     outline = 5,
-    /// run, look: `data` is the reply to the commands. For the next `time` milliseconds since it asked, 0 for the most
-    /// part, the asker's node may look at this partition itself; all up to the entry that the dot names is committed.
-    ran = 6,
+    ran = 6, ///< run, follower_read: `data` is the reply to the commands.
   };
   uint64_t request = 0;
   kind what = kind::refused;
@@ -100,7 +111,8 @@ struct replica_answer {
   bool durable = false;   ///< given.
   replica_id dot_replica = 0;
   uint64_t dot_counter = 0;
-  timestamp time = 0;  ///< given: of the delta. written: see there. refused: none would be given before it.
+  timestamp time =
+      0; ///< given: of the delta. written: see there. refused: the earliest time that the replica would assign.
   uint64_t digest = 0; ///< object, outline, digest.
   /// object, outline, digest, by_clock: dot_clock::hash() of the vnode; then a digest has no `digest`. 0: not told.
   uint64_t clock = 0;
@@ -109,6 +121,13 @@ struct replica_answer {
   bool fresh = false;
   bool not_run = false; ///< refused: this copy of a `run` has had no effect, and will have none. Since version 25.
   std::string data; ///< given: the delta. object, outline: encoded, expanded, or empty. refused: the reason in words.
+
+  /// ran: for this long after it asked, the coordinator's node may answer reads of the partition itself. 0: it may not.
+  std::chrono::milliseconds permit_time() const { return std::chrono::milliseconds{time}; }
+  protocol::strong::position committed() const { return {dot_replica, dot_counter}; }
+  void set_read_permit(std::chrono::milliseconds duration, protocol::strong::position x) {
+    std::tie(time, dot_replica, dot_counter) = std::tuple{duration.count(), x.term, x.index};
+  }
 };
 
 /// @param version of the message that they are in.

@@ -1,5 +1,6 @@
-// What enters the vnodes of one mode, and what is answered (actors/modes). The shard has found the vnode; it writes
-// what was collected between two flushes in one atomic batch, and sends the answers when they are durable.
+// The interface between a shard and the modes of buckets (actors/modes). The shard finds the vnode of an operation and
+// passes it to the rules of its mode. It writes everything that the rules have collected between two flushes in one
+// atomic batch, and sends the answers when the batch is durable.
 #pragma once
 
 #include "actors/node_env.hpp"
@@ -25,7 +26,7 @@ namespace crema {
 
 struct shard_parts;
 
-/// The shard as its rules see it.
+/// The services of a shard that the rules of a mode may use.
 class shard_context {
 public:
   explicit shard_context(shard_parts& parts) : parts_(parts) {}
@@ -35,9 +36,9 @@ public:
   replica_id self() const; ///< Names this replica's own writes.
   protocol::hybrid_clock& clock() const;
   protocol::applied_times& times() const;
-  /// False until the times that this node once announced are known: what it gives must be later.
+  /// False until this node knows the timestamps that it once announced. New ones must be later than those.
   bool keeps_time() const;
-  /// No time that is given, or is in the store, is above a bound that is on disk.
+  /// Raises the durable upper bound of all timestamps that this replica has assigned or stored.
   void reserve_time(timestamp time) const;
 
   storage::write_batch& batch() const;
@@ -47,41 +48,41 @@ public:
   /// The vnode has new dots.
   void note_dots(held_vnode& at, uint64_t count) const;
 
-  /// To writes that were collected since the last batch was written.
+  /// The answers to the writes that were collected since the last batch was written.
   std::vector<write_answer>& writes() const;
   /// Has the key read and answered at the next flush.
   void read(size_t source, replica_op& op, held_vnode& at, const answer_fn& answer) const;
   void refuse(size_t source, const replica_op& op, errc why, std::string text, const answer_fn& answer) const;
-  /// Has a session read a write that some owner may lack, since the last call?
+  /// True if a session has read a write that some owner may lack, since the last call.
   bool take_fresh_read() const;
 
-  /// Do clients and other nodes wait for what is done now?
+  /// True while the shard runs on its lane, whose clients and links wait for it.
   bool on_lane() const;
   /// Has the operation handled again when nobody does.
   void defer(size_t source, replica_op op) const;
 
   // For modes that keep their partitions themselves.
-  bool has_partition(partition_id partition) const; ///< This shard, of those of the node.
+  bool has_partition(partition_id partition) const; ///< True if the partition belongs to this shard.
   storage::store& store() const;
-  /// To the node's replica of the same partition.
+  /// Sends a message to the node's replica of the same partition.
   void send(node_id to, vnode_id vnode, const protocol::strong::log_message& m) const;
-  /// The store cannot be trusted any more.
+  /// Reports an error of the store, which stops the node.
   void fail(const std::string& error) const;
 
 private:
   shard_parts& parts_;
 };
 
-/// What the shard tells a mode of its partitions. Between two writes its effects collect in the batch.
+/// The events for a mode that keeps its partitions itself. Its writes collect in the shard's batch.
 class own_partitions {
 public:
   virtual ~own_partitions() = default;
-  /// At the start, what is known of one. @param logged the dots of its log.
+  /// Loads a stored partition at the start. @param logged the dots of its log.
   virtual void load(vnode_id id, const protocol::vnode_record& record, const protocol::dot_clock& logged) = 0;
   virtual void on_ring() = 0;
-  /// The batch is written next.
+  /// Called just before the batch is written.
   virtual void collect() = 0;
-  /// When the shard is to flush at the latest, if something waits for nothing but time.
+  /// The time of the next flush, if something waits only for time to pass.
   virtual std::optional<protocol::monotonic> flush_due() const = 0;
   virtual bool wants_disk() const = 0;
   /// Everything that is written now is on disk at the next on_disk().
@@ -89,15 +90,15 @@ public:
   virtual void on_disk() = 0;
   virtual void on_message(node_id from, const protocol::strong::log_message& m, const answer_fn& answer) = 0;
   virtual void on_link(node_id node, bool linked) = 0;
-  /// Every now and then. @param leaves this node is about to stop. @returns what the ring is to say.
+  /// Called on every tick. @param leaves this node is about to stop. @returns the roles to propose.
   virtual protocol::roles_by_vnode on_time(bool leaves) = 0;
-  /// Answers that have waited.
+  /// Sends the answers that are ready.
   virtual void answer(const answer_fn& answer) = 0;
   virtual bool owes_answers() const = 0;
-  /// Is there work that was interrupted so that others are served? go_on() does some of it, and may write.
+  /// True if waiting or paused requests can continue. go_on() runs some of them, off the lane, and may write.
   virtual bool has_paused() const = 0;
   virtual void go_on(const answer_fn& answer) = 0;
-  /// What was collected is written.
+  /// @pre the batch is written.
   virtual void compare(vnode_id id, const std::string& after, const std::function<void(partition_compared)>& done) = 0;
 };
 
@@ -106,15 +107,15 @@ public:
   virtual ~partition_rules() = default;
   /// @param at null if this mode keeps its partitions itself.
   virtual void handle(size_t source, replica_op& op, held_vnode* at, const answer_fn& answer) = 0;
-  /// Must what is collected be written before this operation is handled? It reads what its key holds.
+  /// True if the operation reads its key, so that the batch must be written first.
   virtual bool reads_first(const replica_op& op) const = 0;
   /// Answers an operation that might have written, if it turns out to need nothing that waits for the store.
   virtual bool answer_at_once(size_t /*source*/, const replica_op& /*op*/, const answer_fn& /*answer*/) {
     return false;
   }
-  /// For speed only: it is handled soon.
+  /// Prefetches the memory that the operation will need.
   virtual void expect(const replica_op& /*op*/) const {}
-  /// Should others not wait for it?
+  /// True if the operation is to be handled off the lane.
   virtual bool may_take_long(const replica_op& /*op*/) const { return false; }
   /// True if so much waits outside the batch that it is to be written now.
   virtual bool is_full() const { return false; }
@@ -122,7 +123,7 @@ public:
   virtual void on_written() = 0;
   virtual void count(std::map<std::string, uint64_t>& counters) const = 0;
 
-  /// The part of a mode that keeps its partitions itself, and whose replicas speak to each other; null: it does not.
+  /// Null unless the mode keeps its partitions itself, and its replicas exchange messages.
   virtual own_partitions* partitions() { return nullptr; }
 };
 

@@ -54,12 +54,8 @@ replica_answer answer_of(protocol::strong::primary& primary, protocol::strong::a
     return a;
   }
   a.what = replica_answer::kind::ran;
-  if (primary.leader().let_read(x.to.node, now)) {
-    auto committed = primary.leader().committed();
-    a.time = primary.leader().permit_time().count();
-    a.dot_replica = committed.term;
-    a.dot_counter = committed.index;
-  }
+  if (primary.leader().let_read(x.to.node, now))
+    a.set_read_permit(primary.leader().permit_time(), primary.leader().committed());
   return a;
 }
 
@@ -91,7 +87,7 @@ protocol::strong::reply request_scheduler::run_script(const protocol::strong::ar
 
 void request_scheduler::handle(size_t source, replica_op& op, const answer_fn& answer) {
   auto now = context_.env().own_time();
-  if (op.what == replica_op::kind::run && !resent_.admit(op.dot_replica, op.dot_counter, op.time, now))
+  if (op.what == replica_op::kind::run && !resent_.admit(op.request_id(), op.copy_number(), now))
     return context_.refuse(source, op, errc::late, "the request has been sent again", answer);
   if (op.what == replica_op::kind::run)
     forget_copies_of(op);
@@ -112,7 +108,7 @@ void request_scheduler::serve(pending request, bool on_lane, const answer_fn& an
   if (op.what != replica_op::kind::run)
     return context_.refuse(source, op, errc::unknown_version, "strong buckets know no such operation", answer);
   if (op.settled_below != 0)
-    found->primary()->settle(op.dot_replica, op.settled_below);
+    found->primary()->settle(op.request_id().client, op.settled_below);
   auto what = protocol::strong::decode_request(op.data);
   if (!what)
     return context_.refuse(source, op, errc::unknown_version, "the commands do not decode", answer);
@@ -143,7 +139,8 @@ void request_scheduler::run(pending request, protocol::strong::request what, hel
     return context_.defer(source, std::move(op));
   if (!sliced_.may_start())
     return sliced_.wait({source, std::move(op), request.came});
-  auto job = [this, from, client = op.dot_replica, number = op.dot_counter, what = std::move(what), &x, now] {
+  auto job = [this, from, client = op.request_id().client, number = op.request_id().number, what = std::move(what), &x,
+              now] {
     sliced_budget budget{x.store};
     carry_out(from, client, number, what, x, now, budget);
   };
@@ -159,7 +156,8 @@ bool request_scheduler::run_inline(pending& request, const protocol::strong::req
   inline_budget budget{x.store};
   inline_since_ = context_.env().own_time();
   try {
-    carry_out({request.source, op.request, op.from}, op.dot_replica, op.dot_counter, what, x, *inline_since_, budget);
+    carry_out({request.source, op.request, op.from}, op.request_id().client, op.request_id().number, what, x,
+              *inline_since_, budget);
   } catch (const script_runner::too_long&) {
     is_done = false;
   } catch (const strong_store::not_loaded& record) {
@@ -227,9 +225,7 @@ bool request_scheduler::has_loaded() const { return !cold_.empty() && cold_.fron
 
 /// An earlier copy of a request must not run after a later one.
 void request_scheduler::forget_copies_of(const replica_op& op) {
-  auto is_copy = [&op](const pending& x) {
-    return x.op.dot_replica == op.dot_replica && x.op.dot_counter == op.dot_counter;
-  };
+  auto is_copy = [&op](const pending& x) { return x.op.request_id() == op.request_id(); };
   cold_.erase(std::remove_if(cold_.begin(), cold_.end(), is_copy), cold_.end());
 }
 
@@ -291,8 +287,7 @@ void request_scheduler::follower_read(size_t source, const replica_op& op, held_
   auto request = protocol::strong::decode_request(op.data);
   inline_budget budget{x.store};
   auto reply = unless_long([&] {
-    return request ? x.partition->follower_read(*request, {op.dot_replica, op.dot_counter},
-                                                wall_time_of(context_.env()), budget)
+    return request ? x.partition->follower_read(*request, op.committed(), wall_time_of(context_.env()), budget)
                    : std::nullopt;
   });
   if (!reply || x.store.has_failed())

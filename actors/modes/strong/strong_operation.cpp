@@ -67,8 +67,7 @@ bool strong_operation::read_here() {
   op.what = replica_op::kind::follower_read;
   op.key = request.key;
   op.data = request.value;
-  op.dot_replica = may->second.committed.term;
-  op.dot_counter = may->second.committed.index;
+  op.set_committed(may->second.committed);
   ask(0, std::move(op), false);
   return true;
 }
@@ -106,11 +105,9 @@ void strong_operation::ask_primary() {
   op.what = replica_op::kind::run;
   op.key = request.key;
   op.data = inquires_ ? protocol::strong::internal::inquiry() : request.value;
-  op.dot_replica = client_;
-  op.dot_counter = number_;
+  op.set_request({client_, number_}, asked_);
   if (request.needs_outcome)
     op.settled_below = context_.env->awaited->locked()->lowest_open({request.bucket, partition});
-  op.time = asked_; // The number of this copy (protocol/modes/strong/resent_requests.hpp).
   unanswered_ = true;
   ask(0, std::move(op), asked_++ > 0);
 }
@@ -144,9 +141,8 @@ void strong_operation::hedge(bool /*soon*/) {
 void strong_operation::on_answer(node_id /*from*/, replica_answer answer) {
   unanswered_ = false;
   if (answer.what == replica_answer::kind::ran) {
-    if (answer.time != 0)
-      permits_[{bucket->id, partition}] = {asked_at_ + std::chrono::milliseconds{answer.time},
-                                           {answer.dot_replica, answer.dot_counter}};
+    if (answer.permit_time().count() != 0)
+      permits_[{bucket->id, partition}] = {asked_at_ + answer.permit_time(), answer.committed()};
     return inquires_ ? on_inquiry_answer(std::move(answer.data)) : finish(std::move(answer.data));
   }
   if (reads_here_)

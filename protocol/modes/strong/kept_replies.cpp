@@ -77,7 +77,7 @@ std::vector<std::pair<uint64_t, kept_replies::kept>> kept_replies::forget(std::c
     forgotten_ = std::max(forgotten_, x.at);
     renewed_bytes_ -= x.renewed_bytes;
     if (auto found = awaited_.find(x.id); found != awaited_.end() && found->second.at == x.at)
-      due.emplace_back(x.id.first, std::move(awaited_.extract(found).mapped()));
+      due.emplace_back(x.id.client, std::move(awaited_.extract(found).mapped()));
     arrivals_.pop_front();
   }
   if (due.empty() && awaited_.empty())

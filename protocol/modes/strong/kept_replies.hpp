@@ -27,7 +27,6 @@ public:
     std::chrono::nanoseconds since{};
     std::string reply; ///< Empty: only that entry has it.
   };
-  using request_id = std::pair<uint64_t, uint64_t>; ///< The client and its number.
 
   /// Null: the request is a new one. Valid until the next change.
   const kept* find(uint64_t client, uint64_t number) const;

@@ -31,6 +31,16 @@ struct key_state {
   friend bool operator==(const key_state& a, const key_state& b) { return a.key == b.key && a.object == b.object; }
 };
 
+/// Names a request, however often it is sent.
+struct request_id {
+  uint64_t client = 0, number = 0;
+
+  friend bool operator<(request_id a, request_id b) {
+    return std::pair{a.client, a.number} < std::pair{b.client, b.number};
+  }
+  friend bool operator==(request_id a, request_id b) { return a.client == b.client && a.number == b.number; }
+};
+
 /// The reply to a request that has changed something. Who asks again, after the primary died, gets it again.
 struct given_reply {
   uint64_t client = 0, number = 0; ///< Name the request.

@@ -5,6 +5,8 @@
 // Invariant: a copy does not run after a later copy of the same request has arrived.
 #pragma once
 
+#include "protocol/modes/strong/log_message.hpp"
+
 #include <algorithm>
 #include <chrono>
 #include <cstdint>
@@ -17,13 +19,13 @@ namespace crema::protocol::strong {
 class resent_requests {
 public:
   /// @param copy how often the request was sent before. @returns false if a later copy has already arrived.
-  bool admit(uint64_t client, uint64_t number, uint64_t copy, std::chrono::nanoseconds now) {
+  bool admit(request_id id, uint64_t copy, std::chrono::nanoseconds now) {
     if (copy == 0)
-      return latest_.count({client, number}) == 0;
-    auto& latest = latest_[{client, number}];
+      return latest_.count(id) == 0;
+    auto& latest = latest_[id];
     if (copy > latest) {
       latest = copy;
-      arrivals_.push_back({now, {client, number}, copy});
+      arrivals_.push_back({now, id, copy});
     }
     return copy == latest;
   }
@@ -36,7 +38,6 @@ public:
   }
 
 private:
-  using request_id = std::pair<uint64_t, uint64_t>;
   struct arrival {
     std::chrono::nanoseconds at;
     request_id id;
