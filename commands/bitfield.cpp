@@ -75,12 +75,13 @@ struct field_operation {
   }
 };
 
-result<std::vector<field_operation>> parse_field_operations(argument_reader in) {
+result<std::vector<field_operation>> parse_field_operations(argument_reader in, work_meter& meter) {
   using kind = field_operation::kind;
   using on_overflow = field_operation::on_overflow;
   std::vector<field_operation> operations;
   field_operation next;
   while (in.more()) {
+    meter.charge_items();
     if (in.take_with_value("overflow")) {
       auto word = to_lower(in.next());
       if (word != "wrap" && word != "sat" && word != "fail")
@@ -104,12 +105,12 @@ result<std::vector<field_operation>> parse_field_operations(argument_reader in) 
 
 template <bool ReadOnly>
 result<reply> bitfield(const arguments& args, keyspace& keys) {
-  CREMA_TRY(auto operations, parse_field_operations({args, 2}));
+  CREMA_TRY(auto operations, parse_field_operations({args, 2}, keys.meter()));
   auto writes = [](const field_operation& x) { return x.what != field_operation::kind::get; };
   if (ReadOnly && std::any_of(operations.begin(), operations.end(), writes))
     return fail("ERR BITFIELD_RO only supports the GET subcommand");
   CREMA_CHECK(keys.find_as(args[1], value_type::string));
-  reply_items values;
+  reply_items values{keys.meter()};
   auto has_changed = false;
   for (const auto& x : operations) {
     auto stored = read_string(keys, keys.find(args[1]), x.first_byte(), x.byte_count());

@@ -4,6 +4,7 @@
 #include "commands/table.hpp"
 
 #include <algorithm>
+#include <cstring>
 #include <functional>
 #include <utility>
 
@@ -11,7 +12,7 @@ namespace crema::commands {
 
 namespace {
 
-constexpr size_t combined_bytes_max = size_t{256} << 20; // Others wait meanwhile.
+constexpr size_t combined_bytes_max = size_t{256} << 20; // Other writers wait meanwhile.
 
 bool bit_in(const std::string& value, size_t at) {
   return at / 8 < value.size() && (static_cast<unsigned char>(value[at / 8]) >> (7 - at % 8) & 1) != 0;
@@ -46,30 +47,50 @@ result<bit_range> parse_bit_range(const arguments& args, size_t at, size_t bytes
   return from > to ? bit_range{1, 0} : in_bits ? bit_range{from, to} : bit_range{from * 8, to * 8 + 7};
 }
 
-bool is_whole_byte(int64_t at, const bit_range& range) { return at % 8 == 0 && at + 7 <= range.last; }
+/// The bits of a range, in words of 64 where the range has a whole one. The order of bits within a word is unspecified.
+class bit_walk {
+public:
+  bit_walk(const std::string& value, const bit_range& range, work_meter& meter)
+      : value_(value), at_(range.first), last_(range.last), meter_(meter) {}
 
-int64_t count_in(const std::string& value, const bit_range& range) {
-  int64_t count = 0;
-  for (auto at = range.first; at <= range.last;) {
-    auto whole = is_whole_byte(at, range);
-    count += whole ? __builtin_popcount(static_cast<unsigned char>(value[static_cast<size_t>(at) / 8]))
-                   : static_cast<int>(bit_in(value, static_cast<size_t>(at)));
-    at += whole ? 8 : 1;
+  int64_t count() {
+    int64_t ones = 0;
+    while (at_ <= last_) {
+      auto whole = word();
+      ones += whole ? __builtin_popcountll(*whole) : static_cast<int>(bit());
+      at_ += whole ? word_bits : 1;
+    }
+    return ones;
   }
-  return count;
-}
 
-/// @returns where the first such bit is; -1: nowhere.
-int64_t find_in(const std::string& value, const bit_range& range, bool bit) {
-  const auto without = static_cast<char>(bit ? 0 : 0xff);
-  for (auto at = range.first; at <= range.last;) {
-    auto nothing = is_whole_byte(at, range) && value[static_cast<size_t>(at) / 8] == without;
-    if (!nothing && bit_in(value, static_cast<size_t>(at)) == bit)
-      return at;
-    at += nothing ? 8 : 1;
+  /// @returns the position of the first such bit; -1: there is none.
+  int64_t find(bool wanted) {
+    while (at_ <= last_) {
+      auto lacks_it = word() == (wanted ? 0 : UINT64_MAX);
+      if (!lacks_it && bit() == wanted)
+        return at_;
+      at_ += lacks_it ? word_bits : 1;
+    }
+    return -1;
   }
-  return -1;
-}
+
+private:
+  static constexpr int64_t word_bits = 64;
+
+  bool bit() const { return bit_in(value_, static_cast<size_t>(at_)); }
+  std::optional<uint64_t> word() {
+    meter_.charge(4);
+    if (at_ % 8 != 0 || at_ + word_bits - 1 > last_)
+      return std::nullopt;
+    uint64_t bits = 0;
+    std::memcpy(&bits, &value_[static_cast<size_t>(at_) / 8], sizeof bits);
+    return bits;
+  }
+
+  const std::string& value_;
+  int64_t at_, last_;
+  work_meter& meter_;
+};
 
 /// Both counted from the end: then it is empty, however short the value is.
 bool ends_before_it_begins(const std::string& first, const std::string& last) {
@@ -107,7 +128,7 @@ result<reply> bitcount(const arguments& args, keyspace& keys) {
   if (args.size() == 3)
     return syntax_error();
   CREMA_TRY(auto range, parse_bit_range(args, 2, found->value.size(), false));
-  return reply::integer(count_in(found->value, range));
+  return reply::integer(bit_walk{found->value, range, keys.meter()}.count());
 }
 
 result<reply> bitpos(const arguments& args, keyspace& keys) {
@@ -118,7 +139,7 @@ result<reply> bitpos(const arguments& args, keyspace& keys) {
   if (found == nullptr)
     return reply::integer(bit == 1 ? -1 : 0);
   CREMA_TRY(auto range, parse_bit_range(args, 3, found->value.size(), true));
-  auto position = find_in(found->value, range, bit == 1);
+  auto position = bit_walk{found->value, range, keys.meter()}.find(bit == 1);
   // Zeros follow the value, unless the client gave an end.
   auto ends_open = position < 0 && bit == 0 && args.size() < 5 && !range.empty();
   return reply::integer(ends_open ? static_cast<int64_t>(found->value.size()) * 8 : position);
@@ -131,10 +152,15 @@ result<reply> bitop(const arguments& args, keyspace& keys) {
   if (what == "not" && args.size() != 4)
     return fail("ERR BITOP NOT must be called with a single source key.");
   std::string combined; // A key that is not there is all zeros, and so is what lies behind a value.
-  auto combine = [&combined](std::string_view source, auto operation) {
+  auto combine = [&combined, &meter = keys.meter()](std::string_view source, auto operation) {
     combined.resize(std::max(combined.size(), source.size()));
-    for (size_t at = 0; at < combined.size(); ++at)
-      combined[at] = static_cast<char>(operation(combined[at], at < source.size() ? source[at] : '\0'));
+    constexpr size_t piece_bytes = 4096;
+    for (size_t at = 0; at < combined.size();) {
+      auto end = std::min(at + piece_bytes, combined.size());
+      meter.charge(end - at);
+      for (auto* bytes = combined.data(); at < end; ++at)
+        bytes[at] = static_cast<char>(operation(bytes[at], at < source.size() ? source[at] : '\0'));
+    }
   };
   for (size_t i = 3, bytes = 0; i < args.size(); ++i) {
     CREMA_TRY(const auto* x, keys.find_string(args[i]));
@@ -149,7 +175,7 @@ result<reply> bitop(const arguments& args, keyspace& keys) {
       return fail("TOOBIG BITOP of more than " + std::to_string(combined_bytes_max) + " bytes; nothing was changed");
   }
   if (what == "not")
-    std::transform(combined.begin(), combined.end(), combined.begin(), std::bit_not<>{});
+    combine({}, [](char x, char /*other*/) { return ~x; });
   auto size = combined.size();
   if (size == 0) {
     keys.erase(args[2]);

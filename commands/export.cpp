@@ -31,7 +31,7 @@ public:
 
 private:
   void add(const arguments& args) {
-    reply_items words;
+    reply_items words{from_.meter()};
     for (const auto& word : args)
       words.add(word);
     commands_.add(words.take());
@@ -111,7 +111,7 @@ private:
   uint64_t cursor_;
   uint64_t count_ = 0;
   size_t bytes_ = 0;
-  reply_items commands_;
+  reply_items commands_{from_.meter()};
 };
 
 } // namespace

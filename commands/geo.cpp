@@ -10,6 +10,9 @@ namespace crema::commands {
 
 namespace {
 
+/// The costs of decoding a position and measuring its distance, and of writing it in decimal digits.
+constexpr uint64_t point_units = 200, point_text_units = 1500;
+
 result<geo_point> parse_point(argument_reader& in) {
   CREMA_TRY(auto longitude, parse_double(in.next()));
   CREMA_TRY(auto latitude, parse_double(in.next()));
@@ -41,6 +44,7 @@ result<reply> geoadd(const arguments& args, keyspace& keys) {
   argument_reader in{args, 2};
   auto if_absent = false, if_present = false;
   arguments zadd{"zadd", args[1]};
+  zadd.reserve(args.size());
   while (in.take("nx") || in.take("xx") || in.take("ch")) {
     const auto& option = zadd.emplace_back(to_lower(args[in.position() - 1]));
     if_absent = if_absent || option == "nx";
@@ -51,17 +55,20 @@ result<reply> geoadd(const arguments& args, keyspace& keys) {
   while (in.more()) {
     CREMA_TRY(auto point, parse_point(in));
     zadd.push_back(std::to_string(point.score()));
-    zadd.emplace_back(in.next());
+    keys.meter().charge(2 * point_units + zadd.emplace_back(in.next()).size() / 2);
   }
-  return run(zadd, keys);
+  auto added = run(zadd, keys);
+  metered_clear(keys.meter(), zadd);
+  return added;
 }
 
 template <bool AsGeohash>
 result<reply> geopos(const arguments& args, keyspace& keys) {
   CREMA_TRY(auto zset, sorted_set::open(keys, args[1]));
-  reply_items positions;
+  reply_items positions{keys.meter()};
   for (size_t i = 2; i < args.size(); ++i) {
     auto score = zset.score_of(args[i]);
+    keys.meter().charge(AsGeohash ? point_units : point_text_units);
     if (AsGeohash)
       positions.add(score ? reply::bulk(geo_point::from_score(*score).geohash()) : reply{});
     else
@@ -200,7 +207,7 @@ struct geo_match {
 
 std::vector<geo_match> find_in_area(sorted_set& zset, const geo_query& query) {
   std::vector<geo_match> matches;
-  work_bytes held;
+  work_bytes held{zset.meter()};
   auto wanted = query.count > 0 ? static_cast<size_t>(query.count) : SIZE_MAX;
   for (auto [first, end] : query.area.score_ranges()) {
     if (query.takes_any && matches.size() >= wanted)
@@ -208,18 +215,19 @@ std::vector<geo_match> find_in_area(sorted_set& zset, const geo_query& query) {
     rank_range ranks{zset.count_below(static_cast<double>(first), false),
                      zset.count_below(static_cast<double>(end), false)};
     zset.visit(ranks, [&](std::string_view member, double score) {
+      zset.meter().charge(point_units);
       auto distance = query.area.distance_if_inside(geo_point::from_score(score));
       if (!distance || (query.takes_any && matches.size() >= wanted))
         return;
-      held.add(member.size());
-      matches.push_back({{std::string{member}, score}, *distance / query.unit});
+      held.push(matches, {{std::string{member}, score}, *distance / query.unit}, member.size());
     });
   }
   if (query.descending || (query.count > 0 && !query.takes_any))
-    metered_sort(zset.keys().meter(), matches, [&query](const auto& a, const auto& b) {
+    metered_sort(zset.meter(), matches, 0, [&query](const auto& a, const auto& b) {
       return query.descending == true ? a.distance > b.distance : a.distance < b.distance;
     });
-  matches.resize(std::min(matches.size(), wanted));
+  for (; matches.size() > wanted; matches.pop_back())
+    zset.meter().charge(move_units<geo_match>);
   return matches;
 }
 
@@ -244,13 +252,16 @@ result<reply> geosearch(const arguments& args, keyspace& keys) {
       return fail("ERR could not decode requested zset member");
     query.area.centre = geo_point::from_score(*score);
   }
-  reply_items items;
+  reply_items items{keys.meter()};
   std::vector<scored_member> stored;
-  for (auto& x : find_in_area(zset, query))
+  for (auto& x : find_in_area(zset, query)) {
+    keys.meter().charge((query.with_point ? point_text_units : 0) + (query.with_distance ? point_units : 0));
     if (query.store_at > 0)
-      stored.push_back({std::move(x.found.member), query.stores_distance ? x.distance : x.found.score});
+      metered_push(keys.meter(), stored,
+                   {std::move(x.found.member), query.stores_distance ? x.distance : x.found.score});
     else
       items.add(match_reply(std::move(x), query));
+  }
   if (query.store_at == 0)
     return items.take();
   return sorted_set::store(keys, args[query.store_at], std::move(stored),

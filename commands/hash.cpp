@@ -31,7 +31,7 @@ result<reply> hmset(const arguments& args, keyspace& keys) {
 
 result<reply> hexists(const arguments& args, keyspace& keys) {
   CREMA_TRY(auto hash, open_hash(keys, args[1]));
-  return reply::integer(find_field(hash, args[2]) ? 1 : 0);
+  return reply::integer(hash.elements().contains(member_key(args[2])) ? 1 : 0);
 }
 
 result<reply> hsetnx(const arguments& args, keyspace& keys) {
@@ -46,15 +46,17 @@ result<reply> hget(const arguments& args, keyspace& keys) {
 
 result<reply> hmget(const arguments& args, keyspace& keys) {
   CREMA_TRY(auto hash, open_hash(keys, args[1]));
-  reply_items values;
+  reply_items values{keys.meter()};
   for (size_t i = 2; i < args.size(); ++i)
     values.add(reply::bulk_or_nil(find_field(hash, args[i])));
   return values.take();
 }
 
 result<reply> hstrlen(const arguments& args, keyspace& keys) {
-  CREMA_TRY(auto value, hget(args, keys));
-  return reply::count(value.text.size());
+  CREMA_TRY(auto hash, open_hash(keys, args[1]));
+  size_t size = 0;
+  hash.elements().look_up(member_key(args[2]), [&size](std::string_view stored) { size = field_value(stored).size(); });
+  return reply::count(size);
 }
 
 result<reply> hlen(const arguments& args, keyspace& keys) {
@@ -105,7 +107,7 @@ result<reply> hincrbyfloat(const arguments& args, keyspace& keys) {
 template <bool Fields, bool Values>
 result<reply> whole_hash(const arguments& args, keyspace& keys) {
   CREMA_TRY(auto hash, open_hash(keys, args[1]));
-  reply_items items;
+  reply_items items{keys.meter()};
   items.reserve(hash.size() * (Fields && Values ? 2 : 1));
   auto add = [&items](std::string_view field, std::string_view stored) {
     if (Fields)
@@ -114,7 +116,7 @@ result<reply> whole_hash(const arguments& args, keyspace& keys) {
       items.add(field_value(stored));
   };
   std::vector<member_item> ordered;
-  work_bytes held;
+  work_bytes held{keys.meter()};
   hash.elements().visit_all([&](std::string_view key, std::string_view stored) {
     if (hash.size() > ordered_size_max) {
       add(member_of(key), stored);
@@ -141,7 +143,7 @@ result<reply> hscan(const arguments& args, keyspace& keys) {
   CREMA_TRY(auto page, scan_members(args, keys, value_type::hash));
   if (page.is_everything)
     sort_by_insertion(page.items);
-  reply_items items;
+  reply_items items{keys.meter()};
   for (const auto& x : page.items) {
     items.add(x.member);
     items.add(field_value(x.value));

@@ -7,13 +7,19 @@ namespace crema::commands {
 
 namespace {
 
+/// The cost of one pass over the registers of a sketch.
+constexpr uint64_t sketch_units = 25'000;
+
 /// The union of the sketches in the arguments [1, end).
 result<hyperloglog_sketch> merge_sketches(const arguments& args, size_t end, keyspace& keys) {
+  keys.meter().charge(sketch_units); // The caller counts or encodes the union.
   hyperloglog_sketch all;
   for (size_t i = 1; i < end; ++i) {
     CREMA_TRY(const auto* found, keys.find_string(args[i]));
-    if (found != nullptr)
-      CREMA_CHECK(all.merge(found->value));
+    if (found == nullptr)
+      continue;
+    keys.meter().charge(std::min(sketch_units, 10 * found->value.size()));
+    CREMA_CHECK(all.merge(found->value));
   }
   return all;
 }
@@ -32,8 +38,10 @@ void store_sketch(const hyperloglog_sketch& sketch, const std::string& key, keys
 result<reply> pfadd(const arguments& args, keyspace& keys) {
   CREMA_TRY(auto sketch, merge_sketches(args, 2, keys));
   auto has_changed = keys.find(args[1]) == nullptr;
-  for (size_t i = 2; i < args.size(); ++i)
+  for (size_t i = 2; i < args.size(); ++i) {
+    keys.meter().charge(30 + args[i].size() / 2);
     has_changed = sketch.add(args[i]) || has_changed;
+  }
   if (has_changed)
     store_sketch(sketch, args[1], keys);
   return reply::integer(has_changed ? 1 : 0);

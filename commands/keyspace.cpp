@@ -2,12 +2,16 @@
 
 #include "commands/collections/head.hpp"
 #include "commands/collections/paged_string.hpp"
+#include "commands/metered.hpp"
 
 #include <utility>
 
 namespace crema::commands {
 
 namespace {
+
+constexpr uint64_t key_lookup_units = 150;
+constexpr size_t key_overhead_bytes = 160; // A node of a map with a key and an entry.
 
 size_t value_bytes_of(const std::optional<entry>& x) { return x ? x->value.size() : 0; }
 
@@ -41,12 +45,19 @@ uint64_t keyspace::random_below(uint64_t bound) {
   return (x ^ x >> 31) % bound;
 }
 
+bool keyspace::has_read_too_much() const {
+  constexpr size_t read_keys_max = 10'000;
+  return read_bytes_ > read_bytes_max() || read_.size() > read_keys_max;
+}
+
 const std::optional<entry>& keyspace::at(const std::string& key) {
+  auto& work = meter();
+  work.charge(key_lookup_units + key.size());
   if (auto changed = changed_.find(key); changed != changed_.end())
     return changed->second;
   auto found = read_.find(key);
   if (found == read_.end()) {
-    if (read_bytes_ > read_bytes_max()) {
+    if (has_read_too_much()) {
       auto last = read_.extract(last_read_);
       read_.clear();
       read_.insert(std::move(last));
@@ -54,8 +65,9 @@ const std::optional<entry>& keyspace::at(const std::string& key) {
     }
     found = read_.emplace(key, stored_.read(key)).first;
     read_bytes_ += value_bytes_of(found->second);
+    work.charge(stored_read_units + value_bytes_of(found->second) / 4);
   }
-  if (read_bytes_ > read_bytes_max())
+  if (has_read_too_much())
     last_read_ = key;
   return found->second;
 }
@@ -78,11 +90,14 @@ void keyspace::update(const std::string& key, std::optional<entry> x) {
 }
 
 void keyspace::store(const std::string& key, std::optional<entry> x) {
+  meter().charge(4 * key_lookup_units + key.size() + value_bytes_of(x) / 4);
+  auto count = changed_.size();
   auto read = read_.extract(key);
   if (read)
     read.mapped().reset();
   changed_.insert(std::move(read));
   auto& holds = changed_[key];
+  key_bytes_ += changed_.size() > count ? key_overhead_bytes + key.size() : 0;
   changed_bytes_ += value_bytes_of(x) - value_bytes_of(holds);
   holds = std::move(x);
 }
@@ -101,6 +116,7 @@ result<const entry*> keyspace::find_as(const std::string& key, value_type type) 
 
 result<const entry*> keyspace::find_string(const std::string& key) {
   CREMA_TRY(const auto* found, find_as(key, value_type::string));
+  meter().charge_bytes(found != nullptr ? found->value.size() : 0);
   if (found == nullptr || !found->paged)
     return found;
   assembled_.resize(2);
@@ -129,22 +145,26 @@ bool keyspace::erase(const std::string& key) {
 }
 
 void keyspace::notify(unsigned event_class, std::string_view name, const std::string& key) {
-  if ((options_.events & event_class) != 0)
-    events_.push_back({std::string{name}, key});
+  if ((options_.events & event_class) == 0)
+    return;
+  key_bytes_ += sizeof(key_event) + key.size();
+  metered_push(meter(), events_, {std::string{name}, key});
 }
 
 void keyspace::absorb(keyspace& upper) {
-  for (auto& [key, holds] : upper.take()) // Also a key that has come and gone: somebody may watch it.
-    store(key, std::move(holds));
+  // A key that has come and gone is stored too, because a client may watch it.
+  for (auto changes = upper.take(); !changes.empty(); changes.erase(changes.begin()))
+    store(changes.begin()->first, std::move(changes.begin()->second));
   pages_.absorb(upper.pages_);
   for (auto& x : upper.take_events())
-    events_.push_back(std::move(x));
+    metered_push(meter(), events_, std::move(x));
 }
 
 std::optional<key_names> keyspace::names() {
   auto all = stored_.names(now_ms_);
   if (!all)
     return all;
+  meter().charge_items(2 * all->size());
   for (const auto& [key, holds] : changed_)
     if (find(key) != nullptr)
       all->insert(key);
@@ -155,7 +175,7 @@ std::optional<key_names> keyspace::names() {
 
 std::map<std::string, std::optional<entry>> keyspace::take() {
   read_.clear();
-  read_bytes_ = changed_bytes_ = 0;
+  read_bytes_ = changed_bytes_ = key_bytes_ = 0;
   return std::exchange(changed_, {});
 }
 

@@ -107,7 +107,7 @@ public:
   const entry* find(const std::string& key);
   /// As find(), but fails with WRONGTYPE if the key holds another type.
   result<const entry*> find_as(const std::string& key, value_type type);
-  /// As find_as(), and the entry has the whole value even if the string is paged.
+  /// As find_as(), and the entry has the whole value even if the string is paged. Charges for one copy of the value.
   result<const entry*> find_string(const std::string& key);
   bool may_have_pages(const std::string& key) { return changed_.count(key) > 0 || stored_.may_have_pages(key); }
   /// As stored_keys::names.
@@ -129,7 +129,8 @@ public:
 
   /// The size of the values and pages that were written, and are still there.
   size_t bytes() const { return changed_bytes_ + pages_.bytes(); }
-  size_t page_bytes() const { return pages_.bytes(); }
+  /// The memory that all changes and events take, with their keys.
+  size_t held_bytes() const { return bytes() + key_bytes_; }
   /// Nothing in place of an entry: the key is removed. Changed pages are taken from pages().
   std::map<std::string, std::optional<entry>> take();
   std::vector<key_event> take_events() { return std::exchange(events_, {}); }
@@ -145,6 +146,7 @@ private:
                                                             200}; // Then they are read again if they are needed.
   using entries = std::map<std::string, std::optional<entry>>;
   const std::optional<entry>& at(const std::string& key);
+  bool has_read_too_much() const;
   void store(const std::string& key, std::optional<entry> x);
 
   stored_keys& stored_;
@@ -152,7 +154,7 @@ private:
   keyspace_options options_;
   entries read_, changed_; // No key is in both.
   std::string last_read_;
-  size_t read_bytes_ = 0, changed_bytes_ = 0;
+  size_t read_bytes_ = 0, changed_bytes_ = 0, key_bytes_ = 0;
   page_overlay pages_;
   std::vector<key_event> events_;
   std::vector<entry> assembled_; // The last two paged strings that find_string() has returned.

@@ -26,7 +26,7 @@ std::optional<uint64_t> rank_of_index(int64_t index, const collection& list) {
 }
 
 reply list_range(collection& list, rank_range range, bool backwards = false) {
-  reply_items items;
+  reply_items items{list.meter()};
   items.reserve(range.size());
   auto add = [&items](std::string_view /*key*/, std::string_view value) {
     items.add(value);
@@ -186,7 +186,7 @@ struct list_search {
     uint64_t compared = 0, matched = 0;
     auto compare = [&](std::string_view /*key*/, std::string_view value) {
       if (value == wanted && matched++ >= skipped)
-        ranks.push_back(backwards ? list.size() - 1 - compared : compared);
+        metered_push(list.meter(), ranks, backwards ? list.size() - 1 - compared : compared);
       return ++compared < compared_max && ranks.size() < matches_max;
     };
     list.elements().visit(0, list.size(), compare, backwards);
@@ -213,9 +213,10 @@ result<reply> lrem(const arguments& args, keyspace& keys) {
   CREMA_TRY(auto count, parse_integer(args[2]));
   CREMA_TRY(auto list, open_list(keys, args[1]));
   auto found = list_search{count < 0, 0, limit_or_all(std::max(count, -INT64_MAX))}.run(list, args[3]);
-  std::sort(found.begin(), found.end());
-  for (auto rank = found.rbegin(); rank != found.rend(); ++rank)
-    list.elements().erase_range(*rank, *rank + 1);
+  for (size_t i = 0; i < found.size(); ++i) {
+    auto rank = found[count < 0 ? i : found.size() - 1 - i]; // From the back, so that the other ranks stay valid.
+    list.elements().erase_range(rank, rank + 1);
+  }
   if (!found.empty())
     list.save("lrem");
   return reply::count(found.size());
@@ -247,7 +248,7 @@ result<reply> lpos(const arguments& args, keyspace& keys) {
   auto found = search.run(list, args[2]);
   if (!has_count)
     return found.empty() ? reply{} : reply::count(found.front());
-  reply_items ranks;
+  reply_items ranks{keys.meter()};
   for (auto rank : found)
     ranks.add(reply::count(rank));
   return ranks.take();

@@ -46,15 +46,15 @@ result<listing_options> scan(argument_reader in) {
 }
 
 reply matches(const key_names& all, const listing_options& options, keyspace& keys) {
-  std::vector<reply> found;
+  reply_items found{keys.meter()};
   for (const auto& key : all) {
-    if (!protocol::glob_matches(options.pattern, key, false))
+    if (!protocol::glob_matches(options.pattern, key, keys.meter()))
       continue;
     const auto* typed = options.type ? keys.find(key) : nullptr;
     if (!options.type || (typed != nullptr && iequals(*options.type, type_name(typed->type))))
-      found.push_back(reply::bulk(key));
+      found.add(key);
   }
-  return reply::array(std::move(found));
+  return found.take();
 }
 
 } // namespace
@@ -69,7 +69,7 @@ result<reply> run_listing(std::string_view command, const listing_options& optio
                 std::to_string(stored_keys::names_max) + " keys");
   switch (options.what) {
   case listing_kind::scan: // Everything at once, whatever the cursor: COUNT is a hint, and a key may come twice.
-    return reply::array({reply::bulk("0"), matches(*all, options, keys)});
+    return reply::array_of(reply::bulk("0"), matches(*all, options, keys));
   case listing_kind::keys:
     return matches(*all, options, keys);
   case listing_kind::count:

@@ -2,8 +2,16 @@
 
 #include "commands/arguments.hpp"
 #include "commands/collections/pages.hpp"
+#include "commands/metered.hpp"
 
 namespace crema::commands {
+
+void discard_reply(work_meter& meter, reply& x) {
+  for (; !x.items.empty(); x.items.pop_back()) {
+    meter.charge(move_units<reply>);
+    discard_reply(meter, x.items.back());
+  }
+}
 
 void reply_items::check_count(uint64_t count) {
   if (count > exchange_bytes_max / reply{}.bytes())
@@ -16,10 +24,12 @@ void reply_items::reserve(uint64_t count) {
 }
 
 void reply_items::add(reply x) {
-  bytes_ += x.bytes();
+  auto bytes = x.bytes();
+  meter_.charge((x.what == reply::kind::real ? 200 : 30) + 100 * x.items.size() + bytes / 2);
+  bytes_ += bytes;
   if (bytes_ > exchange_bytes_max)
     throw request_aborted{too_large_a_reply().value().text};
-  items_.push_back(std::move(x));
+  metered_push(meter_, items_, std::move(x));
 }
 
 } // namespace crema::commands

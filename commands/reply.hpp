@@ -1,6 +1,8 @@
 // What a command answers, as Redis would; the gateway writes it in the client's protocol.
 #pragma once
 
+#include "base/work_meter.hpp"
+
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -79,9 +81,14 @@ struct reply {
   friend bool operator!=(const reply& a, const reply& b) { return !(a == b); }
 };
 
-/// Collects the items of a reply, and aborts the request as soon as they exceed exchange_bytes_max.
+/// Frees a reply that may have millions of items, and charges the meter meanwhile.
+void discard_reply(work_meter& meter, reply& x);
+
+/// Collects the items of a reply, charges for them, and aborts the request as soon as they exceed exchange_bytes_max.
 class reply_items {
 public:
+  explicit reply_items(work_meter& meter) : meter_(meter) {}
+
   /// Aborts the request early if so many items cannot fit into a reply.
   static void check_count(uint64_t count);
   void reserve(uint64_t count);
@@ -94,11 +101,13 @@ public:
     add(name);
     add(std::move(value));
   }
+  work_meter& meter() const { return meter_; }
   size_t size() const { return items_.size(); }
   size_t bytes() const { return bytes_; }
   reply take(reply::kind what = reply::kind::array) { return {what, 0, {}, std::move(items_)}; }
 
 private:
+  work_meter& meter_;
   std::vector<reply> items_;
   size_t bytes_ = 0;
 };

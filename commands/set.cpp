@@ -50,9 +50,9 @@ result<reply> scard(const arguments& args, keyspace& keys) {
 
 result<reply> smismember(const arguments& args, keyspace& keys) {
   CREMA_TRY(auto members, open_set(keys, args[1]));
-  reply_items found;
+  reply_items found{keys.meter()};
   for (size_t i = 2; i < args.size(); ++i)
-    found.add(reply::integer(members.elements().find(member_key(args[i])) ? 1 : 0));
+    found.add(reply::integer(members.elements().contains(member_key(args[i])) ? 1 : 0));
   return found.take();
 }
 
@@ -68,7 +68,7 @@ result<reply> smove(const arguments& args, keyspace& keys) {
   CREMA_TRY(auto destination, open_set(keys, args[2]));
   auto member = member_key(args[3]);
   if (args[1] == args[2])
-    return reply::integer(source.elements().find(member) ? 1 : 0);
+    return reply::integer(source.elements().contains(member) ? 1 : 0);
   if (!source.elements().erase(member))
     return reply::integer(0);
   source.save("srem");
@@ -105,7 +105,7 @@ result<reply> srandmember(const arguments& args, keyspace& keys) {
 
 result<reply> sscan(const arguments& args, keyspace& keys) {
   CREMA_TRY(auto page, scan_members(args, keys, value_type::set));
-  reply_items items;
+  reply_items items{keys.meter()};
   for (const auto& x : page.items)
     items.add(x.member);
   return reply::array_of(reply::bulk(std::to_string(page.cursor)), in_set_order(items.take()));
@@ -117,20 +117,22 @@ result<void> combine_sets(set_operation what, const arguments& args, size_t firs
   std::vector<collection> sets;
   for (auto i = first; i < end; ++i) {
     CREMA_TRY(auto members, open_set(keys, args[i]));
-    sets.push_back(std::move(members));
+    metered_push(keys.meter(), sets, std::move(members));
   }
   if (what == set_operation::union_of) {
     for (auto& x : sets)
       x.elements().visit_all([&visit](std::string_view key, auto /*value*/) { return visit(key); });
+    metered_clear(keys.meter(), sets);
     return {};
   }
   auto intersects = what == set_operation::intersection;
   if (intersects)
-    std::stable_sort(sets.begin(), sets.end(), [](const auto& a, const auto& b) { return a.size() < b.size(); });
+    metered_sort(keys.meter(), sets, 0, [](const auto& a, const auto& b) { return a.size() < b.size(); });
   sets.front().elements().visit_all([&](std::string_view key, auto /*value*/) {
-    auto allows = [&](collection& x) { return x.elements().find(key).has_value() == intersects; };
+    auto allows = [&](collection& x) { return x.elements().contains(key) == intersects; };
     return !std::all_of(sets.begin() + 1, sets.end(), allows) || visit(key);
   });
+  metered_clear(keys.meter(), sets);
   return {};
 }
 
@@ -138,31 +140,37 @@ result<void> combine_sets(set_operation what, const arguments& args, size_t firs
 result<std::vector<std::string>> combined_members(set_operation what, const arguments& args, size_t first,
                                                   keyspace& keys) {
   std::vector<std::string> members;
-  work_bytes held;
+  work_bytes held{keys.meter()};
   CREMA_CHECK(combine_sets(what, args, first, args.size(), keys, [&](std::string_view key) {
-    held.add(key.size());
-    members.emplace_back(key);
+    held.push(members, std::string{key}, key.size());
     return true;
   }));
-  if (what == set_operation::union_of) {
-    metered_sort(keys.meter(), members);
-    members.erase(std::unique(members.begin(), members.end()), members.end());
+  if (what != set_operation::union_of)
+    return members;
+  metered_sort(keys.meter(), members, held.total());
+  std::vector<std::string> distinct;
+  for (auto& key : members) {
+    keys.meter().charge(50 + key.size() / 8);
+    if (distinct.empty() || distinct.back() != key)
+      metered_push(keys.meter(), distinct, std::move(key));
   }
-  return members;
+  metered_clear(keys.meter(), members);
+  return distinct;
 }
 
 template <set_operation What>
 result<reply> read_combined(const arguments& args, keyspace& keys) {
   CREMA_TRY(auto members, combined_members(What, args, 1, keys));
-  reply_items items;
+  reply_items items{keys.meter()};
   for (const auto& key : members)
     items.add(member_of(key));
+  metered_clear(keys.meter(), members);
   return in_set_order(items.take(reply::kind::set));
 }
 
 result<reply> smembers(const arguments& args, keyspace& keys) {
   CREMA_TRY(auto members, open_set(keys, args[1]));
-  reply_items items;
+  reply_items items{keys.meter()};
   items.reserve(members.size());
   members.elements().visit_all([&items](std::string_view key, auto /*value*/) {
     items.add(member_of(key));
@@ -177,6 +185,7 @@ result<reply> store_combined(const arguments& args, keyspace& keys) {
   collection stored{keys, args[1], value_type::set};
   for (const auto& key : members)
     stored.elements().put(key, {});
+  metered_clear(keys.meter(), members);
   stored.save(to_lower(args[0]));
   return reply::count(stored.size());
 }

@@ -55,6 +55,7 @@ std::pair<size_t, size_t> find_sort_destination(argument_reader in) {
 
 /// The value that a pattern of BY or GET names: "#", "prefix*suffix" or "prefix*suffix->field".
 std::optional<std::string> look_up_pattern(keyspace& keys, std::string_view pattern, const std::string& element) {
+  keys.meter().charge(30 + pattern.size() / 2 + element.size() / 4);
   auto star = pattern.find('*');
   if (star == std::string_view::npos)
     return pattern == "#" ? std::optional{element} : std::nullopt;
@@ -79,10 +80,9 @@ struct sorted_element {
 
 std::vector<sorted_element> read_elements(collection from, rank_range ranks, bool backwards) {
   std::vector<sorted_element> elements;
-  work_bytes held;
+  work_bytes held{from.meter()};
   auto add = [&](std::string_view element) {
-    held.add(element.size());
-    elements.push_back({std::string{element}});
+    held.push(elements, {std::string{element}}, element.size());
     return true;
   };
   if (from.type() == value_type::zset)
@@ -96,14 +96,17 @@ std::vector<sorted_element> read_elements(collection from, rank_range ranks, boo
 }
 
 result<void> sort_elements(std::vector<sorted_element>& elements, const sort_options& options, keyspace& keys) {
-  work_bytes held;
+  work_bytes held{keys.meter()};
+  size_t element_bytes = 0;
   for (auto& x : elements) {
+    element_bytes += x.element.size();
     auto weight = options.by ? look_up_pattern(keys, *options.by, x.element) : std::nullopt;
     if (options.alphabetical) {
       held.add(weight ? weight->size() : 0);
       x.weight = std::move(weight);
     } else if (weight || !options.by) {
       const auto& text = weight ? *weight : x.element;
+      keys.meter().charge(100 + text.size());
       char* end = nullptr;
       errno = 0;
       x.score = std::strtod(text.c_str(), &end);
@@ -115,7 +118,7 @@ result<void> sort_elements(std::vector<sorted_element>& elements, const sort_opt
   auto is_less = [by_weight_only](const sorted_element& a, const sorted_element& b) {
     return by_weight_only ? a.weight < b.weight : std::tie(a.score, a.element) < std::tie(b.score, b.element);
   };
-  metered_sort(keys.meter(), elements,
+  metered_sort(keys.meter(), elements, by_weight_only ? held.total() : element_bytes,
                [&](const auto& a, const auto& b) { return options.descending ? is_less(b, a) : is_less(a, b); });
   return {};
 }
@@ -135,9 +138,11 @@ result<std::vector<sorted_element>> select_elements(collection from, sort_option
   }
   auto elements = read_elements(std::move(from), {0, size}, false);
   CREMA_CHECK(sort_elements(elements, options, keys));
-  elements.resize(window.end);
-  elements.erase(elements.begin(), elements.begin() + static_cast<ptrdiff_t>(window.first));
-  return elements;
+  std::vector<sorted_element> selected;
+  for (auto i = window.first; i < window.end; ++i)
+    metered_push(keys.meter(), selected, std::move(elements[i]));
+  metered_clear(keys.meter(), elements);
+  return selected;
 }
 
 result<reply> sort_key(const arguments& args, keyspace& keys) {
@@ -150,17 +155,20 @@ result<reply> sort_key(const arguments& args, keyspace& keys) {
   CREMA_TRY(auto elements, select_elements(std::move(from), options, keys));
   if (options.gets.empty())
     options.gets.emplace_back("#");
-  reply_items values;
+  reply_items values{keys.meter()};
   for (const auto& x : elements)
     for (auto pattern : options.gets)
       values.add(reply::bulk_or_nil(look_up_pattern(keys, pattern, x.element)));
+  metered_clear(keys.meter(), elements);
   if (options.store_at == 0)
     return values.take();
   collection stored{keys, args[options.store_at], value_type::list};
   auto items = values.take().items;
-  std::vector<std::string_view> texts(items.size());
-  std::transform(items.begin(), items.end(), texts.begin(), [](const reply& x) { return std::string_view{x.text}; });
+  std::vector<std::string_view> texts;
+  for (const auto& x : items)
+    metered_push(keys.meter(), texts, std::string_view{x.text});
   stored.elements().insert_all_at(0, texts);
+  metered_clear(keys.meter(), items);
   stored.save("sortstore");
   return reply::count(stored.size());
 }

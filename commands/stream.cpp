@@ -159,7 +159,7 @@ result<reply> xdel(const arguments& args, keyspace& keys) {
   CREMA_TRY(auto x, stream::open(keys, args[1]));
   if (!x.exists())
     return reply::integer(0);
-  CREMA_TRY(auto ids, stream_id::parse_all({args, 2}));
+  CREMA_TRY(auto ids, stream_id::parse_all({args, 2}, keys.meter()));
   auto before = x.size();
   for (auto id : ids)
     if (x.elements().erase(id.key()))

@@ -100,7 +100,7 @@ result<reply> xack(const arguments& args, keyspace& keys) {
   auto group = consumer_group::find(x, args[2]);
   if (!group)
     return reply::integer(0);
-  CREMA_TRY(auto ids, stream_id::parse_all({args, 3}));
+  CREMA_TRY(auto ids, stream_id::parse_all({args, 3}, keys.meter()));
   auto acknowledged = std::count_if(ids.begin(), ids.end(), [&group](auto id) { return group->erase_pending(id); });
   if (acknowledged > 0)
     x.commit({});
@@ -109,17 +109,18 @@ result<reply> xack(const arguments& args, keyspace& keys) {
 
 /// Hands pending entries to a consumer, for XCLAIM and XAUTOCLAIM.
 struct entry_claims {
+  work_meter& meter;
   std::string consumer;
   int64_t idle_ms_min = 0;
   uint64_t now_ms = 0, delivered_ms = now_ms;
   std::optional<uint64_t> deliveries{};
   bool only_ids = false, forces = false;
-  reply_items claimed{}, deleted{};
+  reply_items claimed{meter}, deleted{meter};
 
   /// A pending entry that was deleted from the stream is dropped.
   void claim(stream& x, consumer_group& group, stream_id id) {
     auto pending = group.find_pending(id);
-    auto found = x.find_entry(id);
+    auto found = x.elements().contains(id.key());
     if (!found && group.erase_pending(id))
       deleted.add(id.to_reply());
     if (!found ||
@@ -127,7 +128,7 @@ struct entry_claims {
       return;
     auto counted = (pending ? pending->deliveries : 1) + (only_ids ? 0 : 1);
     group.put_pending({id, consumer, delivered_ms, deliveries.value_or(counted)});
-    claimed.add(only_ids ? id.to_reply() : std::move(*found));
+    claimed.add(only_ids ? id.to_reply() : x.find_entry(id).value());
   }
 
   void commit(stream& x, consumer_group& group) const {
@@ -167,10 +168,12 @@ result<reply> xclaim(const arguments& args, keyspace& keys) {
   CREMA_TRY(auto x, stream::open(keys, args[1]));
   CREMA_TRY(auto group, consumer_group::require(x, args[2]));
   CREMA_TRY(auto idle_ms_min, parse_claim_number(args[4], "min-idle-time", "XCLAIM"));
-  entry_claims claims{args[3], idle_ms_min, keys.now_ms()};
+  entry_claims claims{keys.meter(), args[3], idle_ms_min, keys.now_ms()};
   std::vector<stream_id> ids;
-  for (size_t i = 5; i < args.size() && stream_id::parse(args[i]); ++i)
+  for (size_t i = 5; i < args.size() && stream_id::parse(args[i]); ++i) {
+    keys.meter().charge_items();
     ids.push_back(stream_id::parse(args[i]).value());
+  }
   stream_id last_id;
   for (argument_reader in{args, 5 + ids.size()}; in.more();)
     CREMA_CHECK(parse_xclaim_option(in, claims, last_id));
@@ -189,7 +192,7 @@ result<reply> xautoclaim(const arguments& args, keyspace& keys) {
   constexpr uint64_t attempts_per_claim = 10;
   CREMA_TRY(auto idle_ms_min, parse_claim_number(args[4], "min-idle-time", "XAUTOCLAIM"));
   CREMA_TRY(auto first, stream_id::parse_start(args[5]));
-  entry_claims claims{args[3], idle_ms_min, keys.now_ms()};
+  entry_claims claims{keys.meter(), args[3], idle_ms_min, keys.now_ms()};
   uint64_t count = 100;
   for (argument_reader in{args, 6}; in.more();) {
     if (in.take_with_value("count")) {
@@ -204,10 +207,9 @@ result<reply> xautoclaim(const arguments& args, keyspace& keys) {
   CREMA_TRY(auto x, stream::open(keys, args[1]));
   CREMA_TRY(auto group, consumer_group::require(x, args[2]));
   std::vector<stream_id> ids;
-  work_bytes held;
+  work_bytes held{keys.meter()};
   group.visit_pending(nullptr, first, [&](const pending_entry& one) {
-    held.add(0);
-    ids.push_back(one.id);
+    held.push(ids, one.id, 0);
     return ids.size() <= count * attempts_per_claim;
   });
   size_t tried = 0;

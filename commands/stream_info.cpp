@@ -9,7 +9,7 @@ namespace {
 reply number_or_nil(std::optional<int64_t> x) { return x ? reply::integer(*x) : reply{}; }
 uint64_t elapsed_ms(uint64_t then_ms, const keyspace& keys) { return keys.now_ms() - std::min(keys.now_ms(), then_ms); }
 
-reply pending_summary(const consumer_group& group) {
+reply pending_summary(const consumer_group& group, work_meter& meter) {
   auto count = group.pending_count();
   if (count == 0)
     return reply::array({reply::integer(0), {}, {}, reply::nil_array()});
@@ -18,7 +18,7 @@ reply pending_summary(const consumer_group& group) {
     first = x.id;
     return false;
   });
-  reply_items owners;
+  reply_items owners{meter};
   for (const auto& x : group.consumers())
     if (auto owned = group.pending_count(&x.name); owned > 0)
       owners.add(reply::array_of(reply::bulk(x.name), reply::bulk(std::to_string(owned))));
@@ -54,8 +54,8 @@ result<reply> xpending(const arguments& args, keyspace& keys) {
   CREMA_TRY(auto x, stream::open(keys, args[1]));
   CREMA_TRY(auto group, consumer_group::require(x, args[2]));
   if (args.size() == 3)
-    return pending_summary(group);
-  reply_items found;
+    return pending_summary(group, keys.meter());
+  reply_items found{keys.meter()};
   group.visit_pending(query.consumer, query.first, [&](pending_entry one) {
     if (query.last < one.id || static_cast<int64_t>(found.size()) >= query.count)
       return false;
@@ -75,9 +75,9 @@ void add_progress(reply_items& fields, const consumer_group& group) {
 
 result<reply> xinfo_groups(const arguments& args, keyspace& keys) {
   CREMA_TRY(auto x, stream::open_existing(keys, args[2]));
-  reply_items groups;
+  reply_items groups{keys.meter()};
   for (const auto& group : consumer_group::all_of(x)) {
-    reply_items fields;
+    reply_items fields{keys.meter()};
     fields.add("name", reply::bulk(group.name()));
     fields.add("consumers", reply::count(group.consumer_count()));
     fields.add("pending", reply::count(group.pending_count()));
@@ -90,9 +90,9 @@ result<reply> xinfo_groups(const arguments& args, keyspace& keys) {
 result<reply> xinfo_consumers(const arguments& args, keyspace& keys) {
   CREMA_TRY(auto x, stream::open_existing(keys, args[2]));
   CREMA_TRY(auto group, consumer_group::require_in_existing(x, args[3]));
-  reply_items consumers;
+  reply_items consumers{keys.meter()};
   for (const auto& one : group.consumers()) {
-    reply_items fields;
+    reply_items fields{keys.meter()};
     fields.add("name", reply::bulk(one.name));
     fields.add("pending", reply::count(group.pending_count(&one.name)));
     fields.add("idle", reply::count(elapsed_ms(one.seen_ms, keys)));
@@ -102,7 +102,7 @@ result<reply> xinfo_consumers(const arguments& args, keyspace& keys) {
 }
 
 void add_pending(reply_items& fields, const consumer_group& group, const std::string* consumer, uint64_t count) {
-  reply_items entries;
+  reply_items entries{fields.meter()};
   group.visit_pending(consumer, {}, [&](const pending_entry& x) {
     auto one = reply::array_of(x.id.to_reply(), reply::count(x.delivered_ms), reply::count(x.deliveries));
     if (consumer == nullptr)
@@ -114,13 +114,13 @@ void add_pending(reply_items& fields, const consumer_group& group, const std::st
   fields.add("pending", entries.take());
 }
 
-reply full_group(const consumer_group& group, uint64_t count) {
-  reply_items fields, consumers;
+reply full_group(const consumer_group& group, uint64_t count, work_meter& meter) {
+  reply_items fields{meter}, consumers{meter};
   fields.add("name", reply::bulk(group.name()));
   add_progress(fields, group);
   add_pending(fields, group, nullptr, count);
   for (const auto& x : group.consumers()) {
-    reply_items own;
+    reply_items own{meter};
     own.add("name", reply::bulk(x.name));
     own.add("seen-time", reply::count(x.seen_ms));
     add_pending(own, group, &x.name, count);
@@ -139,7 +139,7 @@ result<reply> xinfo_stream(const arguments& args, keyspace& keys) {
     return fail("ERR unknown subcommand or wrong number of arguments for '" + args[1] + "'. Try XINFO HELP.");
   CREMA_TRY(auto wanted, parse_integer(count_text));
   auto count = wanted == 0 ? UINT64_MAX : static_cast<uint64_t>(wanted < 0 ? 10 : wanted);
-  reply_items fields, groups;
+  reply_items fields{keys.meter()}, groups{keys.meter()};
   fields.add("length", reply::count(x.size()));
   fields.add("radix-tree-keys", reply::count((x.size() + 99) / 100)); // Clients expect these two fields.
   fields.add("radix-tree-nodes", reply::count((x.size() + 99) / 100 + 1));
@@ -150,13 +150,13 @@ result<reply> xinfo_stream(const arguments& args, keyspace& keys) {
   if (is_full) {
     fields.add("entries", x.entries({0, x.size()}, count));
     for (const auto& group : consumer_group::all_of(x))
-      groups.add(full_group(group, count));
+      groups.add(full_group(group, count, keys.meter()));
     fields.add("groups", groups.take());
   } else {
     fields.add("groups", reply::count(consumer_group::all_of(x).size()));
     for (auto is_last : {false, true})
       fields.add(is_last ? "last-entry" : "first-entry",
-                 x.size() > 0 ? x.entries({0, x.size()}, 1, is_last).items.front() : reply{});
+                 x.size() > 0 ? std::move(x.entries({0, x.size()}, 1, is_last).items.front()) : reply{});
   }
   return fields.take(reply::kind::map);
 }

@@ -63,6 +63,7 @@ reply deliver_new(stream& x, consumer_group& group, const xread_options& options
     return entries;
   group.touch(options.consumer);
   for (const auto& one : entries.items) {
+    x.meter().charge_items();
     group.advance_to(stream_id::parse(one.items.front().text).value());
     if (!options.no_ack)
       group.put_pending({group.last_id, options.consumer, x.keys().now_ms(), 1});
@@ -75,12 +76,12 @@ reply deliver_new(stream& x, consumer_group& group, const xread_options& options
 reply deliver_again(stream& x, consumer_group& group, stream_id after, const xread_options& options) {
   constexpr uint64_t seen_every_ms = 1000; // A consumer that polls an empty history causes no write each time.
   std::vector<pending_entry> delivered;
-  reply_items entries;
+  reply_items entries{x.meter()};
   if (auto first = after.next())
     group.visit_pending(&options.consumer, *first, [&](const pending_entry& one) {
       auto found = x.find_entry(one.id);
       if (found)
-        delivered.push_back({one.id, options.consumer, x.keys().now_ms(), one.deliveries + 1});
+        metered_push(x.meter(), delivered, {one.id, options.consumer, x.keys().now_ms(), one.deliveries + 1});
       entries.add(found ? std::move(*found) : reply::array_of(one.id.to_reply(), reply::nil_array()));
       return entries.size() < options.count;
     });
@@ -149,7 +150,7 @@ result<reply> xread(const arguments& args, keyspace& keys) {
     if (after)
       id = after->text(); // "$" means the last id at the first attempt.
   }
-  reply_items streams;
+  reply_items streams{keys.meter()};
   for (size_t i = 0; i < options.key_count; ++i)
     if (auto x = stream::open(keys, wait.keys[i]))
       if (auto entries = read_stream(*x, positions[i], options))

@@ -27,6 +27,7 @@ void set_string(keyspace& keys, const std::string& key, entry x, std::string_vie
 
 result<reply> mget(const arguments& args, keyspace& keys) {
   std::vector<reply> values;
+  values.reserve(args.size() - 1);
   for (size_t i = 1, bytes = 0; i < args.size(); ++i) {
     bytes += values.emplace_back(value_or_nil(keys.find_string(args[i]).value_or(nullptr))).bytes();
     if (bytes > exchange_bytes_max)
@@ -158,14 +159,22 @@ result<reply> getrange(const arguments& args, keyspace& keys) {
 /// The lengths of the longest common subsequences of all prefixes of two strings.
 class lcs_table {
 public:
-  /// Bounds the time for which LCS holds up other clients. It also keeps every length below 2^16.
+  /// Bounds the memory. It also keeps every length below 2^16.
   static constexpr size_t cells_max = size_t{1} << 24;
 
-  lcs_table(std::string_view a, std::string_view b) : columns_(b.size() + 1), cells_((a.size() + 1) * columns_) {
-    for (size_t i = 1; i <= a.size(); ++i)
-      for (size_t j = 1; j <= b.size(); ++j)
-        cells_[i * columns_ + j] =
-            a[i - 1] == b[j - 1] ? static_cast<uint16_t>(at(i - 1, j - 1) + 1) : std::max(at(i - 1, j), at(i, j - 1));
+  lcs_table(std::string_view a, std::string_view b, work_meter& meter) : columns_(b.size() + 1) {
+    cells_.reserve((a.size() + 1) * columns_);
+    cells_.resize(columns_);
+    for (auto x : a) {
+      meter.charge(10);
+      cells_.resize(cells_.size() + columns_);
+      auto* row = &cells_[cells_.size() - columns_];
+      const auto* above = row - columns_;
+      for (size_t j = 1; j <= b.size(); ++j) {
+        meter.charge(3);
+        row[j] = x == b[j - 1] ? static_cast<uint16_t>(above[j - 1] + 1) : std::max(above[j], row[j - 1]);
+      }
+    }
   }
   uint16_t at(size_t i, size_t j) const { return cells_[i * columns_ + j]; }
 
@@ -180,10 +189,11 @@ struct common_run {
 };
 
 /// The runs of a longest common subsequence, last one first.
-std::vector<common_run> common_runs(std::string_view a, std::string_view b) {
-  lcs_table table{a, b};
+std::vector<common_run> common_runs(std::string_view a, std::string_view b, work_meter& meter) {
+  lcs_table table{a, b, meter};
   std::vector<common_run> runs;
   for (size_t i = a.size(), j = b.size(); i > 0 && j > 0;) {
+    meter.charge(4);
     if (a[i - 1] == b[j - 1]) {
       if (runs.empty() || runs.back().in_a != i || runs.back().in_b != j)
         runs.emplace_back();
@@ -233,7 +243,7 @@ result<reply> lcs(const arguments& args, keyspace& keys) {
 
   std::string common;
   std::vector<reply> matches;
-  for (const auto& run : common_runs(a, b)) {
+  for (const auto& run : common_runs(a, b, keys.meter())) {
     common.insert(0, a.substr(run.in_a, run.length));
     if (indexes && static_cast<int64_t>(run.length) >= shortest_match)
       matches.push_back(match_of(run, match_lengths));

@@ -15,6 +15,9 @@ uint64_t handler::implied_flags(const command_spec& spec) const {
 }
 
 result<reply> handler::operator()(const arguments& args, keyspace& keys) const {
+  auto& meter = keys.meter();
+  for (const auto& word : args)
+    meter.charge(50 + word.size() / 4);
   if (on_keys != nullptr)
     return on_keys(args, keys);
   if (as_put != nullptr) {

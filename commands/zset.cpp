@@ -47,6 +47,7 @@ result<reply> zadd(const arguments& args, keyspace& keys) {
   std::vector<std::pair<double, std::string_view>> pairs;
   while (in.more()) {
     CREMA_TRY(auto score, parse_double(in.next()));
+    keys.meter().charge_items();
     pairs.emplace_back(score, in.next());
   }
   CREMA_TRY(auto zset, sorted_set::open(keys, args[1]));
@@ -92,7 +93,7 @@ result<reply> zcard(const arguments& args, keyspace& keys) {
 
 result<reply> zmscore(const arguments& args, keyspace& keys) {
   CREMA_TRY(auto zset, sorted_set::open(keys, args[1]));
-  reply_items scores;
+  reply_items scores{keys.meter()};
   for (size_t i = 2; i < args.size(); ++i) {
     auto score = zset.score_of(args[i]);
     scores.add(score ? double_reply(*score) : reply{});
@@ -127,8 +128,8 @@ result<reply> zscan(const arguments& args, keyspace& keys) {
   members.reserve(page.items.size());
   for (auto& x : page.items)
     members.push_back({std::move(x.member), sorted_set::score_in(x.value)});
-  std::sort(members.begin(), members.end());
-  reply_items items;
+  metered_sort(keys.meter(), members, 0);
+  reply_items items{keys.meter()};
   for (const auto& x : members)
     items.add(x.member, reply::bulk(double_text(x.score)));
   return scan_reply(page.cursor, std::move(items));
@@ -177,7 +178,7 @@ result<reply> zmpop(const arguments& args, keyspace& keys) {
     return reply::nil_array();
   auto key = reply::bulk(zset->key());
   auto popped = pop_scored(sorted_set{std::move(*zset)}, pop.from_back, pop.count);
-  reply_items pairs;
+  reply_items pairs{keys.meter()};
   for (size_t i = 0; i < popped.items.size(); i += 2)
     pairs.add(reply::array_of(std::move(popped.items[i]), std::move(popped.items[i + 1])));
   return reply::array_of(std::move(key), pairs.take());

@@ -3,7 +3,7 @@
 #include "commands/table.hpp"
 
 #include <cmath>
-#include <unordered_map>
+#include <map>
 
 namespace crema::commands {
 
@@ -25,7 +25,8 @@ struct weighted_source {
 
 class zset_combination {
 public:
-  zset_combination(zset_operation what, zset_output output) : what_(what), output_(output) {}
+  zset_combination(zset_operation what, zset_output output, work_meter& meter)
+      : what_(what), output_(output), meter_(meter) {}
 
   result<void> parse(const arguments& args, keyspace& keys) {
     argument_reader in{args, output_ == zset_output::stored ? 2U : 1U};
@@ -39,29 +40,31 @@ public:
       const auto* found = keys.find(key);
       auto type = found != nullptr && found->type == value_type::set ? value_type::set : value_type::zset;
       CREMA_TRY(auto members, collection::open(keys, key, type));
-      sources_.push_back({std::move(members)});
+      metered_push(meter_, sources_, {std::move(members)});
     }
     while (in.more())
       CREMA_CHECK(parse_option(in));
     if (what_ != zset_operation::difference) // Redis adds the scores in this order.
-      std::stable_sort(sources_.begin(), sources_.end(),
-                       [](const auto& a, const auto& b) { return a.members.size() < b.members.size(); });
+      metered_sort(meter_, sources_, 0,
+                   [](const auto& a, const auto& b) { return a.members.size() < b.members.size(); });
     return {};
   }
 
   reply run(const arguments& args, keyspace& keys) {
     what_ == zset_operation::union_of ? unite() : filter();
+    metered_clear(meter_, sources_);
     if (output_ == zset_output::count)
       return reply::integer(count_);
     if (output_ == zset_output::stored)
       return sorted_set::store(keys, args[1], std::move(result_), to_lower(args[0]));
-    metered_sort(keys.meter(), result_);
-    reply_items items;
+    metered_sort(meter_, result_, held_.total());
+    reply_items items{keys.meter()};
     for (const auto& x : result_) {
       items.add(x.member);
       if (with_scores_)
         items.add(double_reply(x.score));
     }
+    metered_clear(meter_, result_);
     return items.take(with_scores_ ? reply::kind::pairs : reply::kind::array);
   }
 
@@ -70,6 +73,7 @@ private:
     auto has_scores = what_ != zset_operation::difference && output_ != zset_output::count;
     if (has_scores && in.take_with_value("weights", sources_.size())) {
       for (auto& x : sources_) {
+        meter_.charge_items();
         CREMA_TRY(x.weight, parse_double(in.next(), "weight value is not a float"));
       }
     } else if (has_scores && in.take_with_value("aggregate")) {
@@ -93,19 +97,23 @@ private:
   }
 
   void unite() {
-    std::unordered_map<std::string, double> scores;
+    std::map<std::string, double> scores; // By the key in the tree, in whose order each source is read.
     for (auto& x : sources_)
       x.members.elements().visit_all([&](std::string_view key, std::string_view stored) {
         auto score = zero_if_nan(x.score_in(stored));
-        auto [known, is_new] = scores.try_emplace(std::string{member_of(key)}, score);
+        meter_.charge_items();
+        auto [known, is_new] = scores.try_emplace(std::string{key}, score);
         if (is_new)
           held_.add(key.size());
         else
           known->second = aggregate(known->second, score);
         return true;
       });
-    for (const auto& [member, score] : scores)
-      result_.push_back({member, score});
+    for (; !scores.empty(); scores.erase(scores.begin())) {
+      const auto& [key, score] = *scores.begin();
+      meter_.charge(100 + key.size() / 4);
+      metered_push(meter_, result_, {std::string{member_of(key)}, score});
+    }
   }
 
   /// Keeps the members of the first source that all other sources have, or that none of them has.
@@ -118,27 +126,26 @@ private:
           return true;
         score = found ? aggregate(score, x->score_in(*found)) : score;
       }
-      if (output_ != zset_output::count) {
-        held_.add(key.size());
-        result_.push_back({std::string{member_of(key)}, score});
-      }
+      if (output_ != zset_output::count)
+        held_.push(result_, {std::string{member_of(key)}, score}, key.size());
       return ++count_ != limit_;
     });
   }
 
   zset_operation what_;
   zset_output output_;
+  work_meter& meter_;
   std::vector<weighted_source> sources_;
   std::string aggregate_ = "sum";
   bool with_scores_ = false;
   int64_t limit_ = 0, count_ = 0;
   std::vector<scored_member> result_;
-  work_bytes held_;
+  work_bytes held_{meter_};
 };
 
 template <zset_operation What, zset_output Output>
 result<reply> combine_zsets(const arguments& args, keyspace& keys) {
-  zset_combination combination{What, Output};
+  zset_combination combination{What, Output, keys.meter()};
   CREMA_CHECK(combination.parse(args, keys));
   return combination.run(args, keys);
 }

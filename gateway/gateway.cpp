@@ -74,6 +74,7 @@ void gateway::stop() {
   implementation_->env.opts().sentinel->watch(nullptr);
   implementation_->clients.stop();
   implementation_->env.passwords.stop(); // Its answers would find nobody.
+  implementation_->env.long_reads.stop();
   implementation_->web.stop();
 }
 

@@ -4,6 +4,7 @@ namespace crema::commands {
 
 collection::collection(keyspace& keys, std::string key, const entry& found)
     : keys_(&keys), key_(std::move(key)), type_(found.type), exists_(true), expires_at_(found.expires_at) {
+  keys.meter().charge(150 + found.value.size() / 4);
   auto head = collection_head::decode(found.value);
   if (!head)
     abort_as_damaged();

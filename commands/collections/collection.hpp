@@ -4,6 +4,7 @@
 
 #include "commands/collections/head.hpp"
 #include "commands/keyspace.hpp"
+#include "commands/metered.hpp"
 
 namespace crema::commands {
 
@@ -19,6 +20,7 @@ public:
   const std::string& key() const { return key_; }
   value_type type() const { return type_; }
   keyspace& keys() const { return *keys_; }
+  work_meter& meter() const { return keys_->meter(); }
   bool exists() const { return exists_; }
   uint64_t size() const { return head_.roots[0].count; }
   tree elements() { return {keys_->pages(), head_.numbers, head_.roots[0]}; }
@@ -40,12 +42,26 @@ private:
   collection_head head_;
 };
 
-/// Bounds the memory of a command that collects elements. It aborts the request beyond request_bytes_max.
+/// Bounds the memory of a command that collects elements, and charges for their copies. It aborts the request beyond
+/// request_bytes_max.
 class work_bytes {
 public:
-  void add(size_t element_bytes) { check_request_bytes(bytes_ += element_bytes + 48); }
+  explicit work_bytes(work_meter& meter) : meter_(meter) {}
+
+  void add(size_t element_bytes) {
+    meter_.charge(50 + element_bytes / 2);
+    check_request_bytes(bytes_ += element_bytes + 48);
+  }
+  /// Counts an element and appends it.
+  template <class Item>
+  void push(std::vector<Item>& items, Item x, size_t element_bytes) {
+    add(element_bytes);
+    metered_push(meter_, items, std::move(x));
+  }
+  size_t total() const { return bytes_; }
 
 private:
+  work_meter& meter_;
   size_t bytes_ = 0;
 };
 

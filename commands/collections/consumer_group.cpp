@@ -90,17 +90,17 @@ arguments consumer_group::export_record(stream& of, uint64_t rank) {
     return {};
   auto x = decode_pending(stream_id::from_key(key), stored);
   auto time = std::to_string(x.delivered_ms), count = std::to_string(x.deliveries);
-  if (!of.elements().find(x.id.key()))
+  if (!of.elements().contains(x.id.key()))
     return {"kv.xpending", group.name_, x.consumer, x.id.text(), time, count};
   return {"xclaim", group.name_, x.consumer, "0", x.id.text(), "time", time, "retrycount", count, "force", "justid"};
 }
 
 std::vector<consumer_group> consumer_group::all_of(stream& of) {
   std::vector<consumer_group> groups;
-  work_bytes held;
+  work_bytes held{of.meter()};
   visit_with_prefix(of.index(), "a", {}, [&](std::string_view name, std::string_view stored) {
-    held.add(name.size());
-    groups.emplace_back(of, std::string{name}).read_state(stored);
+    held.push(groups, {of, std::string{name}}, name.size());
+    groups.back().read_state(stored);
     return true;
   });
   return groups;
@@ -136,10 +136,9 @@ std::optional<int64_t> consumer_group::lag() const {
 
 std::vector<stream_consumer> consumer_group::consumers() const {
   std::vector<stream_consumer> all;
-  work_bytes held;
+  work_bytes held{stream_->meter()};
   visit_with_prefix(stream_->index(), prefix('c'), {}, [&](std::string_view name, std::string_view stored) {
-    held.add(name.size());
-    all.push_back({std::string{name}, protocol::byte_reader{stored}.varint()});
+    held.push(all, {std::string{name}, protocol::byte_reader{stored}.varint()}, name.size());
     return true;
   });
   return all;
@@ -164,15 +163,14 @@ bool consumer_group::put_consumer(const stream_consumer& x) {
 }
 
 void consumer_group::remove_consumer(const std::string& consumer) {
-  std::vector<std::string> ids;
-  work_bytes held;
+  std::vector<stream_id> ids;
+  work_bytes held{stream_->meter()};
   visit_with_prefix(stream_->index(), pending_prefix(&consumer), {}, [&](std::string_view id, auto /*value*/) {
-    held.add(id.size());
-    ids.emplace_back(id);
+    held.push(ids, stream_id::from_key(id), id.size());
     return true;
   });
-  for (const auto& id : ids)
-    stream_->index().erase(prefix('p') + id);
+  for (auto id : ids)
+    stream_->index().erase(prefix('p') + id.key());
   erase_with_prefix(stream_->index(), pending_prefix(&consumer));
   stream_->index().erase(prefix('c') + consumer);
 }
@@ -193,7 +191,7 @@ void consumer_group::visit_pending(const std::string* consumer, stream_id first,
 }
 
 stream_id consumer_group::last_pending() const {
-  return stream_id::from_key(stream_->index().at(ranks_with_prefix(stream_->index(), prefix('p')).end - 1).first);
+  return stream_id::from_key(stream_->index().key_at(ranks_with_prefix(stream_->index(), prefix('p')).end - 1));
 }
 
 std::optional<pending_entry> consumer_group::find_pending(stream_id id) const {

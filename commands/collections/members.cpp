@@ -4,7 +4,7 @@
 
 #include <xxhash.h>
 
-#include <unordered_map>
+#include <map>
 
 namespace crema::commands {
 
@@ -23,23 +23,46 @@ uint64_t hash_in(std::string_view key) {
   return high << 16 | in.be16();
 }
 
-void visit_random(collection& from, int64_t count, const tree::visitor& f) {
+/// Reads the members once, for a request that wants each of them several times.
+void visit_often(collection& from, uint64_t wanted, bool with_values, const tree::visitor& f) {
+  std::vector<std::pair<std::string, std::string>> all;
+  work_bytes held{from.meter()};
+  from.elements().visit_all([&](std::string_view key, std::string_view stored) {
+    auto value = with_values ? stored : "";
+    held.push(all, {std::string{key}, std::string{value}}, key.size() + value.size());
+    return true;
+  });
+  for (uint64_t i = 0; i < wanted; ++i) {
+    const auto& [key, value] = all[from.keys().random_below(all.size())];
+    f(key, value);
+  }
+  metered_clear(from.meter(), all);
+}
+
+void visit_random(collection& from, const random_options& options, const tree::visitor& f) {
   auto size = from.size();
+  auto count = options.count;
   if (size == 0)
     return;
   if (count >= 0 && static_cast<uint64_t>(count) >= size)
     return from.elements().visit_all(f);
   auto wanted = static_cast<uint64_t>(std::abs(count));
   reply_items::check_count(wanted);
-  std::unordered_map<uint64_t, uint64_t> moved; // A Fisher-Yates shuffle of the ranks, of which only changes are kept.
+  if (wanted / 4 >= size)
+    return visit_often(from, wanted, options.with_values, f);
+  std::map<uint64_t, uint64_t> moved; // A Fisher-Yates shuffle of the ranks, of which only changes are kept.
   auto rank_at = [&moved](uint64_t i) { return moved.try_emplace(i, i).first->second; };
   for (uint64_t i = 0; i < wanted; ++i) {
     auto place = count < 0 ? from.keys().random_below(size) : i + from.keys().random_below(size - i);
     auto rank = count < 0 ? place : rank_at(place);
-    if (count > 0)
+    if (count > 0) {
       moved[place] = rank_at(i);
+      moved.erase(i);
+    }
     from.elements().visit(rank, rank + 1, f);
   }
+  for (; !moved.empty(); moved.erase(moved.begin()))
+    from.meter().charge_items();
 }
 
 } // namespace
@@ -82,7 +105,7 @@ result<member_page> scan_members(const arguments& args, keyspace& keys, value_ty
     last_hash = hash;
     --wanted;
     bytes += key.size() + value.size();
-    if (!pattern || protocol::glob_matches(*pattern, member_of(key), false))
+    if (!pattern || protocol::glob_matches(*pattern, member_of(key), keys.meter()))
       page.items.push_back({std::string{member_of(key)}, std::string{value}});
     return true;
   });
@@ -110,8 +133,8 @@ result<random_options> parse_random_options(const arguments& args, std::string_v
 
 reply random_members(collection& from, const random_options& options,
                      const std::function<reply(std::string_view stored)>& to_value) {
-  reply_items items;
-  visit_random(from, options.count, [&](std::string_view key, std::string_view stored) {
+  reply_items items{from.meter()};
+  visit_random(from, options, [&](std::string_view key, std::string_view stored) {
     items.add(member_of(key));
     if (options.with_values)
       items.add(to_value(stored));

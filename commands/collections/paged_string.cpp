@@ -93,6 +93,7 @@ size_t string_size(const entry* x) { return x == nullptr ? 0 : x->paged ? paged_
 std::string read_string(keyspace& keys, const entry* x, size_t offset, size_t size) {
   if (x != nullptr && x->paged)
     return paged_string{*x}.read(keys.pages(), offset, size);
+  keys.meter().charge_bytes(std::min(size, string_size(x)));
   return offset < string_size(x) ? x->value.substr(offset, size) : "";
 }
 

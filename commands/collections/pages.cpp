@@ -4,6 +4,12 @@
 
 namespace crema::commands {
 
+namespace {
+
+constexpr uint64_t page_lookup_units = 150;
+
+} // namespace
+
 void abort_as_damaged() {
   throw request_aborted{"ERR a page of the collection is missing or damaged on the primary, and nothing was changed: "
                         "run `crema ctl repair`, or delete the key"};
@@ -26,17 +32,51 @@ std::string page_name(const std::string& tree_id, uint64_t number) {
   return name;
 }
 
-std::string page_overlay::read_page(const std::string& name) {
+void page_overlay::charge(uint64_t units, size_t bytes) {
+  if (is_bounded_)
+    meter().charge(units + bytes / 4);
+}
+
+const std::string* page_overlay::find_changed(const std::string& name) const {
   auto found = changes_.find(name);
-  if (found == changes_.end())
-    return below_.read_page(name);
-  if (found->second.what == page_change::kind::erased)
+  if (found != changes_.end() && found->second.what == page_change::kind::erased)
     abort_as_damaged();
-  meter().charge_items();
-  return found->second.bytes;
+  return found != changes_.end() ? &found->second.bytes : nullptr;
+}
+
+std::string page_overlay::read_below(const std::string& name) {
+  auto page = below_.read_page(name);
+  charge(stored_read_units, page.size());
+  return page;
+}
+
+std::string page_overlay::read_page(const std::string& name) {
+  const auto* changed = find_changed(name);
+  if (changed == nullptr)
+    return read_below(name);
+  charge(page_lookup_units, changed->size());
+  return *changed;
+}
+
+std::shared_ptr<const std::string> page_overlay::share_page(const std::string& name) {
+  constexpr size_t large_bytes_min = size_t{32} << 10, kept_bytes_max = size_t{64} << 20;
+  charge(page_lookup_units, 0);
+  if (const auto* changed = find_changed(name))
+    return {std::shared_ptr<void>{}, changed}; // The overlay stays the owner.
+  if (auto found = large_.find(name); found != large_.end())
+    return found->second;
+  auto page = std::make_shared<const std::string>(read_below(name));
+  if (page->size() < large_bytes_min)
+    return page;
+  if (large_bytes_ += page->size(); large_bytes_ > kept_bytes_max) {
+    large_.clear();
+    large_bytes_ = page->size();
+  }
+  return large_[name] = std::move(page);
 }
 
 void page_overlay::change(std::string name, page_change x) {
+  charge(page_lookup_units, x.bytes.size());
   created_ += x.what == page_change::kind::created ? 1 : 0;
   auto [at, is_first] = changes_.try_emplace(std::move(name));
   auto& known = at->second;
@@ -59,7 +99,8 @@ void page_overlay::absorb(page_overlay& upper) {
 }
 
 std::map<std::string, page_change> page_overlay::take_changes() {
-  bytes_ = created_ = 0;
+  large_.clear();
+  bytes_ = created_ = large_bytes_ = 0;
   return std::exchange(changes_, {});
 }
 

@@ -3,9 +3,9 @@
 
 #include "base/work_meter.hpp"
 
-#include <algorithm>
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -22,6 +22,9 @@ constexpr size_t request_bytes_max = size_t{128} << 20;
 /// Aborts the request if `bytes` exceeds request_bytes_max.
 void check_request_bytes(size_t bytes);
 
+/// The cost of reading a small record or page that the store has in its cache.
+constexpr uint64_t stored_read_units = 1000;
+
 class page_source {
 public:
   virtual ~page_source() = default;
@@ -35,15 +38,6 @@ public:
 private:
   work_meter counter_;
 };
-
-/// A stable sort that charges its comparisons.
-template <class Item, class Less = std::less<>>
-void metered_sort(work_meter& meter, std::vector<Item>& items, const Less& less = {}) {
-  std::stable_sort(items.begin(), items.end(), [&](const Item& a, const Item& b) {
-    meter.charge(40);
-    return less(a, b);
-  });
-}
 
 std::string page_name(const std::string& tree_id, uint64_t number);
 
@@ -63,11 +57,15 @@ struct garbage {
 class page_overlay final : public page_source {
 public:
   /// @param is_bounded the overlay belongs to a request, which is aborted if it grows beyond request_bytes_max.
+  /// Only such an overlay charges the meter.
   explicit page_overlay(page_source& below, bool is_bounded = true) : below_(below), is_bounded_(is_bounded) {}
 
   std::string read_page(const std::string& name) override;
   std::string new_tree_id() override { return below_.new_tree_id(); }
   work_meter& meter() override { return below_.meter(); }
+  /// As read_page(), but without a copy. The result is valid until the page is changed. Large pages are kept for the
+  /// rest of the request, so that repeated lookups beside a large element do not load it again.
+  std::shared_ptr<const std::string> share_page(const std::string& name);
 
   void change(std::string name, page_change x);
   void discard(garbage x) { garbage_.push_back(std::move(x)); }
@@ -83,11 +81,17 @@ public:
   std::vector<garbage> take_garbage();
 
 private:
+  /// Null if the overlay has no change of the page.
+  const std::string* find_changed(const std::string& name) const;
+  std::string read_below(const std::string& name);
+  void charge(uint64_t units, size_t bytes);
+
   page_source& below_;
   bool is_bounded_;
   std::map<std::string, page_change> changes_;
   std::vector<garbage> garbage_;
-  size_t bytes_ = 0, created_ = 0;
+  std::map<std::string, std::shared_ptr<const std::string>> large_; // Pages as they are below.
+  size_t bytes_ = 0, created_ = 0, large_bytes_ = 0;
 };
 
 } // namespace crema::commands

@@ -55,14 +55,18 @@ result<sorted_set> sorted_set::open(keyspace& keys, const std::string& key) {
 reply sorted_set::store(keyspace& keys, const std::string& key, std::vector<scored_member> members,
                         std::string_view event) {
   collection stored{keys, key, value_type::zset};
-  metered_sort(keys.meter(), members);
+  size_t bytes = 0;
+  for (const auto& x : members)
+    bytes += x.member.size();
+  metered_sort(keys.meter(), members, bytes);
   for (auto& x : members) {
     put_in_index(stored.index(), x.member, x.score);
     x.member = member_key(x.member);
   }
-  metered_sort(keys.meter(), members, [](const auto& a, const auto& b) { return a.member < b.member; });
+  metered_sort(keys.meter(), members, 0, [](const auto& a, const auto& b) { return a.member < b.member; });
   for (const auto& x : members)
     stored.elements().put(x.member, stored_score(x.score));
+  metered_clear(keys.meter(), members);
   stored.save(event);
   return reply::count(stored.size());
 }
@@ -92,8 +96,7 @@ void sorted_set::erase(rank_range ranks) {
   if (ranks.size() == size()) {
     elements().erase_range(0, size());
   } else {
-    for (const auto& x : members_in(ranks))
-      elements().erase(member_key(x.member));
+    visit(ranks, [this](std::string_view member, double /*score*/) { elements().erase(member_key(member)); });
   }
   index().erase_range(ranks.first, ranks.end);
 }
@@ -118,17 +121,16 @@ void sorted_set::visit(rank_range ranks, const visitor& f, bool backwards) {
 
 std::vector<scored_member> sorted_set::members_in(rank_range ranks, bool backwards) {
   std::vector<scored_member> members;
-  work_bytes held;
+  work_bytes held{meter()};
   auto add = [&](std::string_view member, double score) {
-    held.add(member.size());
-    members.push_back({std::string{member}, score});
+    held.push(members, {std::string{member}, score}, member.size());
   };
   visit(ranks, add, backwards);
   return members;
 }
 
 reply sorted_set::reply_for(rank_range ranks, bool backwards, bool with_scores) {
-  reply_items items;
+  reply_items items{meter()};
   items.reserve(ranks.size() * (with_scores ? 2 : 1));
   auto add = [&](std::string_view member, double score) {
     items.add(member);

@@ -4,11 +4,11 @@ namespace crema::commands {
 
 namespace {
 
-reply entry_reply(stream_id id, std::string_view stored) {
-  auto fields = reply::array({});
+reply entry_reply(stream_id id, std::string_view stored, work_meter& meter) {
+  reply_items fields{meter};
   for (protocol::byte_reader in{stored}; in.ok() && in.left() > 0;)
-    fields.items.push_back(reply::bulk(std::string{in.bytes()}));
-  return reply::array_of(id.to_reply(), std::move(fields));
+    fields.add(in.bytes());
+  return reply::array_of(id.to_reply(), fields.take());
 }
 
 } // namespace
@@ -42,8 +42,11 @@ void stream::commit(std::string_view event) {
 
 void stream::append(stream_id id, argument_reader fields) {
   std::string stored;
-  for (protocol::byte_writer out{stored}; fields.more();)
-    out.bytes(fields.next());
+  for (protocol::byte_writer out{stored}; fields.more();) {
+    auto word = fields.next();
+    meter().charge(20 + word.size() / 2);
+    out.bytes(word);
+  }
   elements().put(id.key(), stored);
   last_id = id;
   entries_added += entries_added < INT64_MAX ? 1 : 0;
@@ -54,9 +57,9 @@ rank_range stream::ranks_of(stream_id first, stream_id last) {
 }
 
 reply stream::entries(rank_range ranks, uint64_t count_max, bool backwards) {
-  reply_items items;
+  reply_items items{meter()};
   auto add = [&](std::string_view key, std::string_view stored) {
-    items.add(entry_reply(stream_id::from_key(key), stored));
+    items.add(entry_reply(stream_id::from_key(key), stored, meter()));
     return items.size() < count_max;
   };
   elements().visit(ranks.first, ranks.end, add, backwards);
@@ -65,7 +68,7 @@ reply stream::entries(rank_range ranks, uint64_t count_max, bool backwards) {
 
 std::optional<reply> stream::find_entry(stream_id id) {
   auto stored = elements().find(id.key());
-  return stored ? std::optional{entry_reply(id, *stored)} : std::nullopt;
+  return stored ? std::optional{entry_reply(id, *stored, meter())} : std::nullopt;
 }
 
 bool stream::may_have_gaps_from(stream_id id) {

@@ -24,7 +24,7 @@ public:
   void append(stream_id id, argument_reader fields);
   /// 0-0 if the stream is empty.
   stream_id first_id() { return size() > 0 ? id_at(0) : stream_id{}; }
-  stream_id id_at(uint64_t rank) { return stream_id::from_key(elements().at(rank).first); }
+  stream_id id_at(uint64_t rank) { return stream_id::from_key(elements().key_at(rank)); }
   /// Both bounds are inclusive.
   rank_range ranks_of(stream_id first, stream_id last);
   /// The replies [id, [field, value, ...]] of the first `count_max` of these entries.

@@ -13,9 +13,10 @@ result<stream_id> stream_id::parse(std::string_view text, uint64_t default_seque
   return stream_id{*ms, *sequence};
 }
 
-result<std::vector<stream_id>> stream_id::parse_all(argument_reader in) {
+result<std::vector<stream_id>> stream_id::parse_all(argument_reader in, work_meter& meter) {
   std::vector<stream_id> ids;
   while (in.more()) {
+    meter.charge(100);
     CREMA_TRY(ids.emplace_back(), parse(in.next()));
   }
   return ids;

@@ -17,7 +17,7 @@ struct stream_id {
   static constexpr stream_id max() { return {UINT64_MAX, UINT64_MAX}; }
   /// Parses MS-SEQUENCE or MS.
   static result<stream_id> parse(std::string_view text, uint64_t default_sequence = 0);
-  static result<std::vector<stream_id>> parse_all(argument_reader in);
+  static result<std::vector<stream_id>> parse_all(argument_reader in, work_meter& meter);
   /// Also accepts "-" and "+".
   static result<stream_id> parse_bound(std::string_view text, uint64_t default_sequence = 0);
   /// These two also accept "(" before an id, and return an inclusive bound.

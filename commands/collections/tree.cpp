@@ -65,27 +65,44 @@ struct tree::edit {
   tree_edge edge() const { return rightmost ? tree_edge::back : leftmost ? tree_edge::front : tree_edge::none; }
 };
 
+/// A search reads the cells of a node one by one. A node beyond the size of a page has only a few cells.
+void tree::charge_search(std::string_view node, std::string_view key) const {
+  meter_.charge(50 + std::min(node.size(), page_bytes_max()) / 3 + key.size() / 4);
+}
+
 /// Calls `at_leaf(leaf, elements before it)` with the leaf in which the key belongs.
 template <class Visit>
 void tree::descend(std::string_view key, bool counts, const Visit& at_leaf) const {
-  std::string page;
+  std::shared_ptr<const std::string> page;
   std::string_view node = root_.node;
   uint64_t before = 0;
   for (int height = root_.height; height > 0; --height) {
-    page = read(child_for_key(node, key, counts ? &before : nullptr).child().page);
-    node = page;
+    charge_search(node, key);
+    page = share(child_for_key(node, key, counts ? &before : nullptr).child().page);
+    node = *page;
   }
+  charge_search(node, key);
   at_leaf(node, before);
 }
 
-[[gnu::flatten]] std::optional<std::string> tree::find(std::string_view key) const {
+std::optional<std::string> tree::find(std::string_view key) const {
   std::optional<std::string> found;
+  look_up(key, [&](std::string_view value) {
+    meter_.charge_bytes(value.size());
+    found = value;
+  });
+  return found;
+}
+
+[[gnu::flatten]] bool tree::look_up(std::string_view key, const std::function<void(std::string_view value)>& f) const {
+  auto found = false;
   descend(key, false, [&](std::string_view leaf, uint64_t /*before*/) {
     for (cell x; x.end < leaf.size();) {
       x = cell_at(leaf, x.end);
       auto order = compare_keys(x.key, key);
-      if (order == 0)
-        found = x.value;
+      found = order == 0;
+      if (found)
+        f(x.value);
       if (order >= 0)
         return;
     }
@@ -112,10 +129,12 @@ void tree::visit(uint64_t first, uint64_t end, const visitor& f, bool backwards)
 bool tree::visit_node(std::string_view node, int height, uint64_t first, uint64_t end, const visitor& f,
                       bool backwards) const {
   auto enter = [&](const cell& x, uint64_t rank) {
+    meter_.charge(30 + x.size() / 8);
     if (height == 0)
       return f(x.key, x.value);
-    return visit_node(read(x.child().page), height - 1, first - std::min(first, rank), end - rank, f, backwards);
+    return visit_node(*share(x.child().page), height - 1, first - std::min(first, rank), end - rank, f, backwards);
   };
+  charge_search(node);
   std::vector<std::pair<cell, uint64_t>> postponed;
   uint64_t rank = 0;
   for (cell x; x.end < node.size() && rank < end;) {
@@ -134,6 +153,15 @@ std::pair<std::string, std::string> tree::at(uint64_t rank) const {
   std::pair<std::string, std::string> found;
   visit(rank, rank + 1, [&found](std::string_view key, std::string_view value) {
     found = {std::string{key}, std::string{value}};
+    return false;
+  });
+  return found;
+}
+
+std::string tree::key_at(uint64_t rank) const {
+  std::string found;
+  visit(rank, rank + 1, [&found](std::string_view key, std::string_view /*value*/) {
+    found = key;
     return false;
   });
   return found;
@@ -165,6 +193,7 @@ void tree::insert_all_at(uint64_t rank, const std::vector<std::string_view>& val
       out.bytes(*next++);
       ++x.growth;
     }
+    meter_.charge(20 * static_cast<uint64_t>(x.growth));
     apply(x);
   }
 }
@@ -184,6 +213,7 @@ void tree::apply(edit& x) {
 
 /// @returns whether the bytes of `node` have changed.
 bool tree::edit_node(std::string& node, int height, edit& x) {
+  charge_search(node, x.key.value_or(""));
   if (height == 0)
     return edit_leaf(node, x);
   auto link = x.key ? child_for_key(node, *x.key) : child_for_rank(node, x.rank);
@@ -233,6 +263,7 @@ void tree::erase_range(uint64_t first, uint64_t end) {
 }
 
 void tree::erase_in_node(std::string& node, int height, uint64_t first, uint64_t count, tree_edge edge) {
+  charge_search(node);
   if (height == 0) {
     auto begin = offset_after(node, 0, first);
     node.erase(begin, offset_after(node, begin, count) - begin);
@@ -276,6 +307,7 @@ bool tree::store_child(std::string& parent, const cell& link, std::string child,
   if (count == 0) {
     write(page, {page_kind::erased});
   } else if (child.size() > page_bytes_max()) {
+    meter_.charge(4 * page_bytes_max());
     auto pieces = split_node(child, height == 0, page_bytes_max(), growth > 0 ? edge : tree_edge::none);
     pieces.front().lower_bound = link.key;
     // The largest piece keeps the page, because then the fewest bytes change.
@@ -332,11 +364,11 @@ void tree::fit_root(bool has_shrunk, tree_edge edge) {
     root_ = {};
   while (has_shrunk && has_one_child()) {
     auto page = cell_at(root_.node, 0).child().page;
-    auto child = read(page);
-    if (child.size() > root_bytes_max(root_.height - 1) / 2)
+    auto child = share(page);
+    if (child->size() > root_bytes_max(root_.height - 1) / 2)
       break;
+    root_.node = *child;
     write(page, {page_kind::erased});
-    root_.node = std::move(child);
     --root_.height;
   }
   while (root_.node.size() > root_bytes_max(root_.height) && !has_one_child()) {

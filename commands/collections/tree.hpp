@@ -30,10 +30,16 @@ public:
   static constexpr protocol::tunable<size_t> page_bytes_max{2048, 24, 120};
 
   /// All three outlive the tree, which is only a view of them.
-  tree(page_overlay& pages, page_numbers& numbers, tree_root& root) : pages_(pages), numbers_(numbers), root_(root) {}
+  tree(page_overlay& pages, page_numbers& numbers, tree_root& root)
+      : pages_(pages), meter_(pages.meter()), numbers_(numbers), root_(root) {}
 
   uint64_t size() const { return root_.count; }
   std::optional<std::string> find(std::string_view key) const;
+  /// As find(), but shows the value to `f` without copying it. @returns whether the key is there.
+  bool look_up(std::string_view key, const std::function<void(std::string_view value)>& f) const;
+  bool contains(std::string_view key) const {
+    return look_up(key, [](std::string_view /*value*/) {});
+  }
   /// The number of elements whose key is less than `key`.
   uint64_t rank_of(std::string_view key) const;
 
@@ -44,6 +50,7 @@ public:
   void visit_all(const visitor& f) const { visit(0, size(), f); }
   /// The key and the value. @pre rank < size()
   std::pair<std::string, std::string> at(uint64_t rank) const;
+  std::string key_at(uint64_t rank) const;
 
   /// Gets the old value, if there is one. Returns the new value, or nothing to leave the tree as it is.
   using updater = std::function<std::optional<std::string>(std::optional<std::string_view> old)>;
@@ -63,6 +70,8 @@ public:
 private:
   struct edit;
   std::string read(uint64_t page) const { return pages_.read_page(page_name(numbers_.tree_id, page)); }
+  auto share(uint64_t page) const { return pages_.share_page(page_name(numbers_.tree_id, page)); }
+  void charge_search(std::string_view node, std::string_view key = {}) const;
   void write(uint64_t page, page_change x) { pages_.change(page_name(numbers_.tree_id, page), std::move(x)); }
   uint64_t create(std::string bytes);
 
@@ -81,6 +90,7 @@ private:
   void fit_root(bool has_shrunk, tree_edge edge);
 
   page_overlay& pages_;
+  work_meter& meter_;
   page_numbers& numbers_;
   tree_root& root_;
 };

@@ -1,6 +1,8 @@
 // Finds duplicates among the members of a collection, in bounded memory: names beyond the first 16 MiB are not checked.
 #pragma once
 
+#include "base/work_meter.hpp"
+
 #include <algorithm>
 #include <cstdint>
 #include <functional>
@@ -21,9 +23,12 @@ public:
   }
 
   /// Forgets the names. @returns true if they were distinct.
-  bool finish() {
+  bool finish(work_meter& meter) {
     auto text = [this](const place& x) { return std::string_view{bytes_}.substr(x.offset, x.size); };
-    auto less = [&](const place& a, const place& b) { return a.hash != b.hash ? a.hash < b.hash : text(a) < text(b); };
+    auto less = [&](const place& a, const place& b) {
+      meter.charge(10 + (a.hash == b.hash ? a.size / 8 : 0));
+      return a.hash != b.hash ? a.hash < b.hash : text(a) < text(b);
+    };
     std::sort(names_.begin(), names_.end(), less);
     auto are_distinct = std::adjacent_find(names_.begin(), names_.end(), std::not_fn(less)) == names_.end();
     names_.clear();

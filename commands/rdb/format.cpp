@@ -37,14 +37,27 @@ uint64_t checksum(std::string_view bytes, uint64_t crc) {
   return crc;
 }
 
+uint64_t checksum(std::string_view bytes, uint64_t crc, work_meter& meter) {
+  for (size_t at = 0; at < bytes.size(); at += metered_piece_bytes) {
+    auto piece = bytes.substr(at, metered_piece_bytes);
+    meter.charge(piece.size());
+    crc = checksum(piece, crc);
+  }
+  return crc;
+}
+
 /// LZF is a sequence of literal runs and of references to earlier output.
-bool expand_lzf(std::string_view compressed, size_t size, std::string& out) {
+bool expand_lzf(std::string_view compressed, size_t size, std::string& out, work_meter& meter) {
   constexpr size_t ratio_max = 88; // A reference of 3 bytes stands for at most 264.
   if (size / ratio_max > compressed.size())
     return false;
-  out.resize(size);
+  out.clear();
+  out.reserve(size);
   size_t written = 0;
   for (protocol::byte_reader in{compressed}; in.left() > 0;) {
+    if (out.size() - written < 3 * ratio_max) // The next step may not fit.
+      out.resize(std::min(size, written + metered_piece_bytes));
+    meter.charge(20);
     size_t control = in.u8(), length = control / 32;
     if (length == 0) {
       auto literal = in.raw(control + 1);
@@ -57,6 +70,7 @@ bool expand_lzf(std::string_view compressed, size_t size, std::string& out) {
     auto distance = control % 32 * 256 + in.u8() + 1;
     if (!in.ok() || distance > written || length > size - written)
       return false;
+    meter.charge(length);
     for (auto end = written + length; written < end; ++written) // Source and target may overlap.
       out[written] = out[written - distance];
   }
@@ -87,7 +101,7 @@ void append_little_endian(std::string& out, uint64_t x, size_t size) {
     out.push_back(static_cast<char>(x >> 8 * i));
 }
 
-std::optional<opened_payload> open_payload(std::string_view payload) {
+std::optional<opened_payload> open_payload(std::string_view payload, work_meter& meter) {
   constexpr size_t version_bytes = 2, checksum_bytes = 8;
   if (payload.size() < version_bytes + checksum_bytes)
     return std::nullopt;
@@ -95,7 +109,7 @@ std::optional<opened_payload> open_payload(std::string_view payload) {
   auto body = covered.substr(0, covered.size() - version_bytes);
   auto version = static_cast<unsigned>(little_endian(covered.substr(body.size())));
   auto is_known = version <= redis_version_max || (version >= valkey_version_min && version <= valkey_version_max);
-  if (!is_known || little_endian(payload.substr(covered.size())) != checksum(covered))
+  if (!is_known || little_endian(payload.substr(covered.size())) != checksum(covered, 0, meter))
     return std::nullopt;
   return opened_payload{body, version};
 }

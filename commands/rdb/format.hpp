@@ -7,6 +7,8 @@
 // Fixed-size numbers are little-endian, except in lengths and stream ids.
 #pragma once
 
+#include "base/work_meter.hpp"
+
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -81,10 +83,14 @@ enum : uint8_t { bits_14 = 0x40, bits_32 = 0x80, bits_64 = 0x81, int8 = 0xC0, in
 /// The flags of an entry in a node of a stream.
 constexpr int64_t entry_is_deleted = 1, entry_has_same_fields = 2;
 
+/// Long strings are copied and checked in pieces of this size, with a charge for each.
+constexpr size_t metered_piece_bytes = size_t{256} << 10;
+
 /// CRC-64 with the Jones polynomial. @param crc the checksum of the bytes before these.
 uint64_t checksum(std::string_view bytes, uint64_t crc = 0);
+uint64_t checksum(std::string_view bytes, uint64_t crc, work_meter& meter);
 /// @returns false if the input is damaged or does not expand to exactly `size` bytes.
-bool expand_lzf(std::string_view compressed, size_t size, std::string& out);
+bool expand_lzf(std::string_view compressed, size_t size, std::string& out, work_meter& meter);
 
 /// @pre bytes.size() <= 8
 uint64_t little_endian(std::string_view bytes);
@@ -100,6 +106,6 @@ struct opened_payload {
 };
 constexpr const char* wrong_payload_footer = "ERR DUMP payload version or checksum are wrong";
 /// @returns nothing if the version is unknown or the checksum is wrong.
-std::optional<opened_payload> open_payload(std::string_view payload);
+std::optional<opened_payload> open_payload(std::string_view payload, work_meter& meter);
 
 } // namespace crema::commands::rdb

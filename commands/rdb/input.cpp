@@ -33,7 +33,7 @@ unexpected input::refuse(const std::string& what, errc why) {
 
 const position& input::settle() {
   if (used_ > 0) {
-    at.checksum = checksum(window_.substr(0, used_), at.checksum);
+    at.checksum = checksum(window_.substr(0, used_), at.checksum, meter());
     at.offset += used_;
     window_.remove_prefix(used_);
     from_.consume(std::exchange(used_, 0));
@@ -50,6 +50,7 @@ result<void> input::refill() {
 }
 
 result<uint8_t> input::byte() {
+  meter().charge(30);
   if (used_ == window_.size())
     CREMA_CHECK(refill());
   return static_cast<uint8_t>(window_[used_++]);
@@ -60,7 +61,8 @@ result<void> input::append(uint64_t size, std::string& out) {
   while (size > 0) {
     if (used_ == window_.size())
       CREMA_CHECK(refill());
-    auto part = window_.substr(used_, size);
+    auto part = window_.substr(used_, std::min<uint64_t>(size, metered_piece_bytes));
+    meter().charge_bytes(part.size());
     out += part;
     used_ += part.size();
     size -= part.size();
@@ -125,7 +127,7 @@ result<void> input::string(std::string& out) {
   if (size > options_.expanded_bytes_max - expanded_bytes_)
     return too_large("the RDB expands to more than " + std::to_string(options_.expanded_bytes_max) + " bytes");
   expanded_bytes_ += size;
-  if (!expand_lzf(compressed_, size, out))
+  if (!expand_lzf(compressed_, size, out, meter()))
     return damaged("a compressed string cannot be expanded");
   return {};
 }

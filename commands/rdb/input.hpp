@@ -21,6 +21,8 @@ public:
   result<void> skip_lengths(int count);
   result<void> skip_string() { return string(skipped_); }
 
+  work_meter& meter() { return options_.meter != nullptr ? *options_.meter : counter_; }
+
   /// Consumes from the source what has been read, and updates the offset and the checksum in `at`.
   const position& settle();
   uint64_t offset() const { return at.offset + used_; }
@@ -43,6 +45,7 @@ private:
 
   source& from_;
   const read_options& options_;
+  work_meter counter_;
   std::string_view window_; // Bytes of the source that are not consumed. The first `used_` have been read.
   size_t used_ = 0;
   uint64_t expanded_bytes_ = 0;

@@ -2,6 +2,7 @@
 
 #include "commands/collections/hash_fields.hpp"
 #include "commands/collections/sorted_set.hpp"
+#include "commands/rdb/format.hpp"
 #include "commands/rdb/writer.hpp"
 
 namespace crema::commands::rdb {
@@ -37,13 +38,13 @@ void encode_stream(stream from, collection_encoder& out) {
   from.elements().visit_all([&](std::string_view key, std::string_view stored) {
     fields.clear();
     for (protocol::byte_reader in{stored}; in.ok() && in.left() > 0;)
-      fields.push_back(in.bytes());
+      metered_push(from.meter(), fields, in.bytes());
     out.add_entry(stream_id::from_key(key), fields);
     check_payload_bytes(out.body.size());
     return true;
   });
   out.set_counters({from.size(), from.last_id, from.max_deleted_id, static_cast<uint64_t>(from.entries_added)});
-  work_bytes held;
+  work_bytes held{from.meter()};
   for (const auto& group : consumer_group::all_of(from)) {
     out.add_group(group.name(), group.last_id, group.entries_read);
     for (const auto& consumer : group.consumers()) {
@@ -73,7 +74,9 @@ void encode_collection(collection from, collection_encoder& out) {
   });
 }
 
-const read_options payload_limits{exchange_bytes_max, std::nullopt, request_bytes_max};
+read_options payload_options(keyspace& keys) {
+  return {exchange_bytes_max, std::nullopt, request_bytes_max, &keys.meter()};
+}
 
 /// Finds everything that would make payload_builder fail halfway.
 class payload_checker final : public visitor {
@@ -118,10 +121,10 @@ private:
                 " bytes");
   }
 
-  /// A payload of 1 MB can expand to 40 million elements, which would occupy the primary for minutes.
+  /// A payload of 1 MB can expand to 40 million elements, which would keep other writers waiting for minutes.
   result<void> check(std::string_view element) {
     constexpr uint64_t elements_max = 4'000'000;
-    keys_.meter().charge_items();
+    keys_.meter().charge(50 + element.size() / 4);
     if (++count_ > elements_max)
       return fail("TOOBIG the payload has more than " + std::to_string(elements_max) +
                   " elements: copy the key with `crema import`, or with `crema dump` and `crema load`");
@@ -237,6 +240,7 @@ private:
 } // namespace
 
 std::string payload_of(keyspace& keys, const std::string& key) {
+  constexpr size_t footer_bytes = 10;
   const auto& found = *keys.find(key);
   std::string payload(1, static_cast<char>(encoding_for(found.type)));
   if (found.type == value_type::string) {
@@ -246,21 +250,26 @@ std::string payload_of(keyspace& keys, const std::string& key) {
     encode_collection({keys, key, found}, out);
     out.finish();
     append_length(payload, out.count());
-    payload += out.body;
+    payload.reserve(payload.size() + out.body.size() + footer_bytes);
+    for (size_t at = 0; at < out.body.size(); at += metered_piece_bytes) {
+      auto piece = std::string_view{out.body}.substr(at, metered_piece_bytes);
+      keys.meter().charge_bytes(piece.size());
+      payload += piece;
+    }
   }
-  seal_payload(payload);
+  seal_payload(payload, keys.meter());
   check_payload_bytes(payload.size() + reply{}.bytes());
   return payload;
 }
 
 result<void> check_payload(std::string_view payload, keyspace& keys) {
   payload_checker checker{keys};
-  return read_payload(payload, checker, payload_limits);
+  return read_payload(payload, checker, payload_options(keys));
 }
 
 result<void> store_payload(std::string_view payload, keyspace& keys, const std::string& key, expiry_ms expires_at) {
   payload_builder builder{keys, key, expires_at};
-  return read_payload(payload, builder, payload_limits);
+  return read_payload(payload, builder, payload_options(keys));
 }
 
 } // namespace crema::commands::rdb

@@ -36,7 +36,7 @@ std::string_view packed_element::text() {
 
 std::optional<int64_t> packed_element::number() const { return number_ ? number_ : protocol::to_integer(bytes_); }
 
-std::optional<packed> packed::open(kind what, std::string_view bytes) {
+std::optional<packed> packed::open(kind what, std::string_view bytes, work_meter& meter) {
   protocol::byte_reader header{bytes};
   auto first = little_endian(header.raw(what == kind::zipmap ? 1 : 4));
   auto second = little_endian(header.raw(what == kind::ziplist || what == kind::intset ? 4 : 0));
@@ -49,7 +49,7 @@ std::optional<packed> packed::open(kind what, std::string_view bytes) {
       return std::nullopt;
     entries.remove_suffix(1);
   }
-  packed opened{what, entries};
+  packed opened{what, entries, meter};
   if (what == kind::intset) {
     if (first != 2 && first != 4 && first != 8)
       return std::nullopt;
@@ -76,6 +76,7 @@ packed_element packed::next() {
 }
 
 packed_element packed::decode() {
+  meter_->charge(30);
   auto x = what_ == kind::listpack  ? decode_listpack()
            : what_ == kind::ziplist ? decode_ziplist()
            : what_ == kind::intset  ? decode_intset()

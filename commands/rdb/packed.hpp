@@ -7,6 +7,7 @@
 #pragma once
 
 #include "base/bytes.hpp"
+#include "base/work_meter.hpp"
 
 #include <array>
 #include <optional>
@@ -34,15 +35,15 @@ class packed {
 public:
   enum class kind : uint8_t { listpack, ziplist, intset, zipmap };
 
-  /// Checks the whole container. @param bytes outlive the result. @returns nothing if they are damaged.
-  static std::optional<packed> open(kind what, std::string_view bytes);
+  /// Checks the whole container. @param bytes, meter outlive the result. @returns nothing if they are damaged.
+  static std::optional<packed> open(kind what, std::string_view bytes, work_meter& meter);
 
   uint64_t left() const { return left_; }
   /// An empty text once nothing is left.
   packed_element next();
 
 private:
-  packed(kind what, std::string_view entries) : what_(what), in_(entries) {}
+  packed(kind what, std::string_view entries, work_meter& meter) : what_(what), in_(entries), meter_(&meter) {}
   packed_element decode();
   packed_element decode_listpack();
   packed_element decode_ziplist();
@@ -51,6 +52,7 @@ private:
 
   kind what_;
   protocol::byte_reader in_;
+  work_meter* meter_;
   uint64_t left_ = 0, decoded_ = 0;
   size_t entry_bytes_ = 0;  // The size of the last entry; in an intset, of every entry.
   int64_t last_number_ = 0; // Only for an intset.

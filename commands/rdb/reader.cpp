@@ -204,7 +204,8 @@ result<position> read_file(source& in, visitor& out, const read_options& options
 }
 
 result<void> read_payload(std::string_view payload, visitor& out, const read_options& options) {
-  auto opened = open_payload(payload);
+  work_meter counter;
+  auto opened = open_payload(payload, options.meter != nullptr ? *options.meter : counter);
   if (!opened)
     return fail(wrong_payload_footer);
   memory_source bytes{opened->body};

@@ -118,6 +118,8 @@ struct read_options {
   std::optional<position> resume_at;
   /// The most that all compressed strings together may expand to.
   uint64_t expanded_bytes_max = UINT64_MAX;
+  /// Is charged for the reading, if it is not null.
+  work_meter* meter = nullptr;
 };
 
 /// True if the bytes begin with the header of an RDB file, which is 9 bytes long.

@@ -2,6 +2,7 @@
 //
 //   live entries | deleted entries | number of fields | fields... | 0 | entries...
 //   entry: flags | ms - base | sequence - base | values..., or their number and fields with values | number of items
+#include "commands/metered.hpp"
 #include "commands/rdb/format.hpp"
 #include "commands/rdb/value_reader.hpp"
 
@@ -21,7 +22,7 @@ public:
     CREMA_TRY(auto groups, in_.length());
     for (; groups > 0; --groups)
       CREMA_CHECK(read_group());
-    if (!groups_.finish())
+    if (!groups_.finish(in_.meter()))
       return in_.damaged("a consumer group occurs twice");
     return encoding_ >= code::stream_4 ? skip_producers() : result<void>{};
   }
@@ -52,7 +53,7 @@ private:
       return damaged_node();
     auto base = stream_id::from_key(text_);
     CREMA_CHECK(in_.string(text_));
-    auto node = packed::open(packed::kind::listpack, text_);
+    auto node = packed::open(packed::kind::listpack, text_, in_.meter());
     if (!node)
       return damaged_node();
     CREMA_TRY(auto live, next_count(*node, node->left()));
@@ -80,6 +81,7 @@ private:
     if (count == 0 || count > node.left())
       return damaged_node();
     words_.clear();
+    words_.reserve(2 * count);
     for (size_t i = 0; i < count; ++i) {
       words_.push_back(has_same_fields ? base_fields_[i] : node.next());
       words_.push_back(node.next());
@@ -97,7 +99,7 @@ private:
       first_ = id;
     texts_.clear();
     for (auto& word : words_)
-      texts_.push_back(word.text());
+      metered_push(in_.meter(), texts_, word.text());
     return out_.stream_entry(id, texts_);
   }
 
@@ -150,7 +152,7 @@ private:
     CREMA_TRY(auto consumers, in_.length());
     for (; consumers > 0; --consumers)
       CREMA_CHECK(read_consumer());
-    if (!consumers_.finish())
+    if (!consumers_.finish(in_.meter()))
       return in_.damaged("a consumer occurs twice");
     CREMA_TRY(auto unowned, encoding_ >= code::stream_5 ? in_.length() : uint64_t{0});
     for (auto i = unowned; i > 0; --i)
@@ -170,9 +172,9 @@ private:
       CREMA_TRY(auto id, read_raw_id());
       CREMA_TRY(auto time, read_time());
       CREMA_TRY(auto times, in_.length());
-      deliveries_.push_back({id, time, std::min<uint64_t>(times, INT64_MAX) & INT64_MAX, 0});
+      metered_push(in_.meter(), deliveries_, {id, time, std::min<uint64_t>(times, INT64_MAX) & INT64_MAX, 0});
     }
-    std::sort(deliveries_.begin(), deliveries_.end(), [](const auto& a, const auto& b) { return a.id < b.id; });
+    metered_sort(in_.meter(), deliveries_, 0, [](const auto& a, const auto& b) { return a.id < b.id; });
     return {};
   }
 

@@ -1,5 +1,6 @@
 #include "commands/rdb/value_reader.hpp"
 
+#include "commands/metered.hpp"
 #include "commands/numbers.hpp"
 #include "commands/rdb/format.hpp"
 
@@ -12,7 +13,7 @@ result<bool> value_reader::read(uint8_t encoding, const key_header& key) {
   key_ = key;
   has_begun_ = has_expiring_fields_ = false;
   CREMA_CHECK(read_encoded(encoding));
-  if (!names_.finish())
+  if (!names_.finish(in_.meter()))
     return in_.damaged("a member or field occurs twice");
   return has_begun_;
 }
@@ -192,7 +193,7 @@ result<void> value_reader::read_list_nodes(packed::kind what) {
 result<packed> value_reader::open_packed(packed::kind what) {
   constexpr std::array<const char*, 4> names{"a listpack", "a ziplist", "an intset", "a zipmap"};
   CREMA_CHECK(in_.string(first_));
-  if (auto opened = packed::open(what, first_))
+  if (auto opened = packed::open(what, first_, in_.meter()))
     return *opened;
   return in_.damaged(names[static_cast<size_t>(what)] + std::string{" is inconsistent"});
 }
@@ -223,7 +224,8 @@ result<std::vector<std::string>> value_reader::read_field_names(bool are_packed)
     return in_.damaged("a hash template has no fields");
   std::vector<std::string> names;
   for (; count > 0; --count) {
-    auto& name = names.emplace_back(elements ? elements->next().text() : "");
+    metered_push(in_.meter(), names, std::string{elements ? elements->next().text() : ""});
+    auto& name = names.back();
     if (!elements)
       CREMA_CHECK(in_.string(name));
     template_bytes_ += name.size() + sizeof(std::string);

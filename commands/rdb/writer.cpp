@@ -34,9 +34,9 @@ void append_string(std::string& out, std::string_view text) {
   append_little_endian(out, static_cast<uint64_t>(*number), size_t{1} << width);
 }
 
-void seal_payload(std::string& payload) {
+void seal_payload(std::string& payload, work_meter& meter) {
   append_little_endian(payload, written_version, 2);
-  append_little_endian(payload, checksum(payload), 8);
+  append_little_endian(payload, checksum(payload, 0, meter), 8);
 }
 
 std::string file_header() { return "REDIS00" + std::to_string(written_version); }

@@ -13,7 +13,7 @@ namespace crema::commands::rdb {
 void append_length(std::string& out, uint64_t length);
 void append_string(std::string& out, std::string_view text);
 /// Adds the version and the checksum to the body of a payload.
-void seal_payload(std::string& payload);
+void seal_payload(std::string& payload, work_meter& meter);
 
 // The records of a file. A key is followed by its value: append_string(), or the count and body of a
 // collection_encoder.

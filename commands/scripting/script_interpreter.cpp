@@ -100,7 +100,7 @@ reply script_interpreter::run(const arguments& args, size_t begin, size_t keys_c
   if (!call(is_function ? 2 : 0, in_passing) && !context_.stopped())
     return error_of(is_function ? function : sha1_of(args[1]).data());
   if (!context_.stopped())
-    if (auto result = to_reply(lua, limits_.memory_bytes_max, context_.resp3))
+    if (auto result = to_reply(lua, limits_.memory_bytes_max, context_.resp3, keys.meter()))
       return std::move(*result);
   context_.stop(script_watch::cause::memory); // Unless there is another cause.
   return reply::error(context_.verdict());

@@ -34,6 +34,7 @@ public:
   /// Adds the value on top. @returns false, with more on the stack, if that is too much.
   bool add() {
     constexpr double number_bytes = 24;
+    check_time_at(lua_, values_++);
     bytes_ += number_bytes;
     if (lua_type(lua_, -1) == LUA_TSTRING)
       add_string({lua_tostring(lua_, -1), lua_objlen(lua_, -1)});
@@ -52,6 +53,8 @@ private:
   bool add_members() {
     constexpr double hole_bytes = 5; // null,
     double members = 0, highest = 0;
+    if (script_context::of(lua_).heap_bytes() > buffer_bytes_max) // A table may be large although it is empty.
+      check_time(lua_);
     for (lua_pushnil(lua_); lua_next(lua_, -2) != 0; ++members) {
       if (!add())
         return false;
@@ -69,6 +72,7 @@ private:
 
   lua_State* lua_;
   double bytes_ = 0, bytes_max_;
+  size_t values_ = 0;
   double sparse_ratio_ = 0, sparse_safe_ = 0;
 };
 

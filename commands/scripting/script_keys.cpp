@@ -12,7 +12,7 @@ using commands::reply;
 
 namespace {
 
-constexpr size_t key_overhead_bytes = 200;
+constexpr size_t message_overhead_bytes = 400;
 constexpr std::string_view denied =
     "NOPERM No permissions to access a key: this user may not use all keys, so the script must declare it in KEYS";
 
@@ -52,8 +52,6 @@ reply script_keys::run(const arguments& args) {
   auto answer = commands::run(*command, args, changes_);
   if (writes) // As in Redis. So a worker's script can take a job and record that it has.
     allow_oom();
-  if (writes && answer.what != reply::kind::error)
-    command->for_each_key(args, [&](size_t i, unsigned /*use*/) { measure(args[i], changes_.find(args[i])); });
   return answer;
 }
 
@@ -115,10 +113,13 @@ reply script_keys::publish(const arguments& args) {
   auto is_sharded = iequals(args.front(), "spublish");
   if (is_sharded && all_.options().collections == commands::collection_support::refused)
     return commands::to_reply(commands::unfinished_upgrade("spublish"));
+  auto receivers = channels_ ? channels_(args) : reply::integer(0);
+  if (receivers.what == reply::kind::error)
+    return receivers;
   published_.push_back(is_sharded ? reply::status(args[1]) : reply::bulk(args[1]));
   published_.push_back(reply::bulk(args[2]));
-  bytes_ += 2 * key_overhead_bytes + args[1].size() + args[2].size();
-  return channels_ ? channels_(args) : reply::integer(0);
+  published_bytes_ += message_overhead_bytes + args[1].size() + args[2].size();
+  return receivers;
 }
 
 reply script_keys::keep(reply result) {
@@ -133,15 +134,7 @@ reply script_keys::keep(reply result) {
 
 std::optional<entry> script_keys::read(const std::string& key) {
   const auto* x = all_.find(key);
-  measure(key, x);
   return x != nullptr ? std::optional{*x} : std::nullopt;
-}
-
-void script_keys::measure(const std::string& key, const entry* x) {
-  auto& bytes = sizes_[key];
-  bytes_ -= bytes;
-  bytes = key_overhead_bytes + key.size() + (x != nullptr ? x->value.size() : 0);
-  bytes_ += bytes;
 }
 
 } // namespace crema

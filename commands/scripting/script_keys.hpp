@@ -8,7 +8,6 @@
 #include <optional>
 #include <set>
 #include <string>
-#include <unordered_map>
 #include <utility>
 #include <vector>
 
@@ -28,6 +27,7 @@ public:
   void refuse_all_keys() { all_refused_ = true; }
   /// The script may add data on a disk that is at its reserve.
   void allow_oom() { changes_.may_use_reserve = true; }
+  work_meter& meter() override { return all_.meter(); }
   bool wanted_all_keys() const { return all_wanted_; }
 
   /// What redis.call does. Errors are worded as Redis does for scripts.
@@ -36,14 +36,14 @@ public:
   std::optional<bool> permits(const commands::arguments& args);
   /// Hands over what was changed. @returns the script's result, with what it has published.
   commands::reply keep(commands::reply result);
-  /// Memory for the keys that were read or changed.
-  size_t bytes() const { return bytes_ + changes_.page_bytes(); }
+  /// The memory for changes and messages. Keys that were only read do not count, because the keyspace keeps few of
+  /// them.
+  size_t bytes() const { return published_bytes_ + changes_.held_bytes(); }
 
 private:
   std::optional<commands::entry> read(const std::string& key) override;
   std::optional<commands::key_names> names(uint64_t /*now_ms*/) override { return all_.names(); }
   std::string read_page(const std::string& name) override { return all_.pages().read_page(name); }
-  work_meter& meter() override { return all_.meter(); }
   std::string new_tree_id() override { return all_.pages().new_tree_id(); }
   bool may_have_pages(const std::string& key) override { return all_.may_have_pages(key); }
   result<void> check_permission(const commands::data_command& command, const commands::arguments& args);
@@ -52,7 +52,6 @@ private:
   result<void> check_pubsub(const commands::arguments& args) const;
   result<void> check_not_denied(std::string_view command) const;
   bool is_allowed(const std::string& key) const { return !allowed_ || allowed_->count(key) > 0; }
-  void measure(const std::string& key, const commands::entry* x);
 
   commands::keyspace& all_;
   commands::keyspace changes_;
@@ -62,9 +61,8 @@ private:
   bool all_refused_ = false, all_wanted_ = false, has_read_ = false;
   std::optional<std::set<std::string>> allowed_;
   std::vector<std::string> denied_;
-  std::unordered_map<std::string, size_t> sizes_;
   std::vector<commands::reply> published_; // Channel and text in turns.
-  size_t bytes_ = 0;
+  size_t published_bytes_ = 0;
 };
 
 } // namespace crema

@@ -31,6 +31,11 @@ void add_redis_library(lua_State* lua);
 std::string_view checked_text(lua_State* lua, int index);
 /// Ends the script if its time is up. For C functions, which count no instructions.
 void check_time(lua_State* lua);
+/// For loops: calls check_time() at every thousandth step.
+inline void check_time_at(lua_State* lua, size_t step) {
+  if (step % 1000 == 999)
+    check_time(lua);
+}
 
 /// Puts a guard before functions of the table on top. It runs in their place, so that errors name the same line, and
 /// goes on with guarded().

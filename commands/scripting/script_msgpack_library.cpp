@@ -35,6 +35,7 @@ public:
 
   /// Packs the value on top and removes it.
   void take(int depth) {
+    check_time_at(lua_, values_++);
     auto type = lua_type(lua_, -1);
     if (type == LUA_TSTRING) {
       auto text = checked_text(lua_, -1);
@@ -81,6 +82,7 @@ private:
     size_t count = 0;
     double highest = 0;
     for (lua_pushnil(lua_); lua_next(lua_, -2) != 0; lua_pop(lua_, 1), ++count) {
+      check_time_at(lua_, count);
       auto key = lua_type(lua_, -2) == LUA_TNUMBER ? lua_tonumber(lua_, -2) : 0;
       highest = std::max(highest, key >= 1 && key == std::floor(key) ? key : HUGE_VAL);
     }
@@ -103,6 +105,7 @@ private:
 
   lua_State* lua_;
   script_bytes out_;
+  size_t values_ = 0;
 };
 
 class unpacker {

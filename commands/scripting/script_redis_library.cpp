@@ -59,6 +59,7 @@ bool run_command(lua_State* lua) {
   check_arguments_size(lua);
   auto& script = script_context::of(lua);
   script.attempt([&] {
+    commands::discard_reply(script.keys->meter(), script.answer);
     script.answer = script.keys->run(take_arguments(lua));
     script.hold(script.keys->bytes());
   });
@@ -103,6 +104,7 @@ int redis_sha1hex(lua_State* lua) {
   size_t size = 0;
   const auto* text = lua_tolstring(lua, 1, &size);
   lua_pushstring(lua, sha1_of({text, size}).data());
+  check_time(lua);
   return 1;
 }
 

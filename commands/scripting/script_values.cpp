@@ -1,5 +1,8 @@
 #include "commands/scripting/script_values.hpp"
 
+#include "commands/metered.hpp"
+#include "commands/scripting/script_libraries.hpp"
+
 #include <fmt/format.h>
 #include <openssl/sha.h>
 
@@ -32,6 +35,7 @@ void push_field(lua_State* lua, const char* name, std::string_view text) {
 void push_items(lua_State* lua, const reply* first, size_t count, bool resp3) {
   lua_createtable(lua, static_cast<int>(count), 0);
   for (size_t i = 0; i < count; ++i) {
+    check_time_at(lua, i);
     push_reply(lua, first[i], resp3);
     lua_rawseti(lua, -2, static_cast<int>(i + 1));
   }
@@ -49,6 +53,7 @@ void push_pairs(lua_State* lua, const std::vector<reply>& items, bool resp3) {
 void push_members(lua_State* lua, const std::vector<reply>& items, bool is_map) {
   lua_newtable(lua);
   for (size_t i = 0; i < items.size(); ++i) {
+    check_time_at(lua, is_map ? i / 2 : i);
     push_reply(lua, items[i], true);
     is_map ? push_reply(lua, items[++i], true) : lua_pushboolean(lua, 1);
     lua_rawset(lua, -3);
@@ -73,7 +78,8 @@ int64_t to_whole(lua_Number x) {
 
 class reply_reader {
 public:
-  reply_reader(lua_State* lua, size_t bytes_max, bool resp3) : lua_(lua), bytes_left_(bytes_max), resp3_(resp3) {}
+  reply_reader(lua_State* lua, size_t bytes_max, bool resp3, work_meter& meter)
+      : lua_(lua), bytes_left_(bytes_max), resp3_(resp3), meter_(meter) {}
   bool full() const { return full_; }
 
   /// Of the value on top, which it removes.
@@ -81,6 +87,7 @@ public:
     auto result = read(depth);
     lua_pop(lua_, 1);
     count(sizeof(reply) + result.text.size());
+    meter_.charge(50 + result.text.size() / 2);
     return result;
   }
 
@@ -118,7 +125,7 @@ private:
         lua_pop(lua_, 1);
         break;
       }
-      items.push_back(take(depth + 1));
+      commands::metered_push(meter_, items, take(depth + 1));
     }
     return reply::array(std::move(items));
   }
@@ -151,9 +158,9 @@ private:
         break;
       }
       lua_pushvalue(lua_, -2);
-      result.items.push_back(take(depth + 1));
+      commands::metered_push(meter_, result.items, take(depth + 1));
       if (what == reply::kind::map)
-        result.items.push_back(take(depth + 1));
+        commands::metered_push(meter_, result.items, take(depth + 1));
       else
         lua_pop(lua_, 1);
     }
@@ -163,6 +170,7 @@ private:
 
   /// The field of the table on top, if it has this type.
   bool push_if(const char* field, int type) {
+    meter_.charge(50);
     lua_pushstring(lua_, field);
     lua_rawget(lua_, -2);
     if (lua_type(lua_, -1) == type)
@@ -174,6 +182,7 @@ private:
   std::optional<std::string> bytes_of(const char* field) {
     if (!push_if(field, LUA_TSTRING))
       return std::nullopt;
+    meter_.charge(lua_objlen(lua_, -1));
     std::string result{lua_tostring(lua_, -1), lua_objlen(lua_, -1)};
     lua_pop(lua_, 1);
     return result;
@@ -195,6 +204,7 @@ private:
   lua_State* lua_;
   size_t bytes_left_;
   bool resp3_;
+  work_meter& meter_;
   bool full_ = false;
 };
 
@@ -249,10 +259,13 @@ void push_script_error(lua_State* lua, const char* text) {
   lua_setfield(lua, -2, "err");
 }
 
-std::optional<reply> to_reply(lua_State* lua, size_t bytes_max, bool resp3) {
-  reply_reader reader{lua, bytes_max, resp3};
+std::optional<reply> to_reply(lua_State* lua, size_t bytes_max, bool resp3, work_meter& meter) {
+  reply_reader reader{lua, bytes_max, resp3, meter};
   auto result = reader.take(0);
-  return reader.full() ? std::nullopt : std::optional{std::move(result)};
+  if (!reader.full())
+    return result;
+  commands::discard_reply(meter, result);
+  return std::nullopt;
 }
 
 std::string in_one_line(std::string text) {

@@ -19,8 +19,9 @@ void push_reply(lua_State* lua, const commands::reply& x, bool resp3);
 void push_script_error(lua_State* lua, const char* text);
 
 /// What the value on top of the stack means to a client. Raises no error while nothing is limited.
+/// The meter may throw, so this must not be called from within Lua.
 /// @returns nothing if it takes more than `bytes_max`.
-std::optional<commands::reply> to_reply(lua_State* lua, size_t bytes_max, bool resp3);
+std::optional<commands::reply> to_reply(lua_State* lua, size_t bytes_max, bool resp3, work_meter& meter);
 
 /// For the line of an error: without ends of lines.
 std::string in_one_line(std::string text);

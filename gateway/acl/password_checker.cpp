@@ -1,6 +1,5 @@
 #include "gateway/acl/password_checker.hpp"
 
-#include "config/start_thread.hpp"
 #include "gateway/acl/passwords.hpp"
 
 #include <algorithm>
@@ -22,19 +21,6 @@ std::string random_secret() {
 } // namespace
 
 password_checker::password_checker() : secret_(random_secret()) {}
-
-password_checker::~password_checker() { stop(); }
-
-void password_checker::stop() {
-  {
-    std::lock_guard lock{mutex_};
-    ends_ = true;
-    work_.clear();
-  }
-  news_.notify_one();
-  if (thread_.joinable())
-    thread_.join();
-}
 
 std::string password_checker::mark(const std::string& stored, const std::string& digest) const {
   return digest_of(secret_ + stored + digest);
@@ -60,32 +46,6 @@ bool password_checker::is_right(const user& who, const std::string& digest) {
       return true;
     }
   return false;
-}
-
-bool password_checker::later(std::function<void()> work) {
-  std::lock_guard lock{mutex_};
-  if (ends_ || work_.size() >= waiting_max)
-    return false;
-  work_.push_back(std::move(work));
-  if (!thread_.joinable())
-    thread_ = config::start_thread("crema-password", [this] { run(); });
-  news_.notify_one();
-  return true;
-}
-
-void password_checker::run() {
-  std::unique_lock lock{mutex_};
-  while (!ends_) {
-    if (work_.empty()) {
-      news_.wait(lock);
-      continue;
-    }
-    auto next = std::move(work_.front());
-    work_.pop_front();
-    lock.unlock();
-    next();
-    lock.lock();
-  }
 }
 
 } // namespace crema::gateway::acl

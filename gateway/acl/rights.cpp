@@ -1,6 +1,7 @@
 #include "gateway/acl/rights.hpp"
 
 #include "base/glob.hpp"
+#include "base/work_limit.hpp"
 
 #include <algorithm>
 
@@ -41,9 +42,14 @@ bool selects_allowed_db(const selector& x, const command& spec, const arguments&
          std::any_of(x.dbs.begin(), x.dbs.end(), [&args](const auto& db) { return iequals(args[1], db); });
 }
 
+/// A match that takes too long grants nothing.
+bool fits_rule(std::string_view pattern, std::string_view text) {
+  auto fits = false;
+  return within_work_limit([&](work_meter& meter) { fits = protocol::glob_matches(pattern, text, meter); }) && fits;
+}
+
 bool fits_any(const std::vector<std::string>& patterns, std::string_view text) {
-  return std::any_of(patterns.begin(), patterns.end(),
-                     [&](const auto& pattern) { return protocol::glob_matches(pattern, text, false); });
+  return std::any_of(patterns.begin(), patterns.end(), [&](const auto& pattern) { return fits_rule(pattern, text); });
 }
 
 bool is_any(const std::vector<std::string>& patterns, std::string_view text) {
@@ -53,7 +59,7 @@ bool is_any(const std::vector<std::string>& patterns, std::string_view text) {
 
 bool is_allowed(const selector& x, std::string_view key, bool reads, bool writes) {
   return std::any_of(x.keys.begin(), x.keys.end(), [&](const key_pattern& pattern) {
-    return (pattern.reads || !reads) && (pattern.writes || !writes) && protocol::glob_matches(pattern.text, key, false);
+    return (pattern.reads || !reads) && (pattern.writes || !writes) && fits_rule(pattern.text, key);
   });
 }
 

@@ -50,7 +50,10 @@ result<void> change_subscriptions(call& c) {
 template <bool Sharded>
 result<void> run_publish(call& c) {
   CREMA_CHECK(check_value(c.args[2]));
-  c.reply.integer(static_cast<int64_t>(c.env.channels.receivers(c.args[1], Sharded)));
+  auto receivers = c.env.channels.receivers(c.args[1], Sharded);
+  if (receivers.what == commands::reply::kind::error)
+    return fail(std::move(receivers.text));
+  c.reply.integer(receivers.number);
   c.requests.port().send_to_channel(std::string{c.args[1]}, std::string{c.args[2]}, Sharded);
   return {};
 }

@@ -1,5 +1,6 @@
 // COMMAND: what clients ask to learn which commands there are, and where their keys are.
 #include "base/glob.hpp"
+#include "base/work_limit.hpp"
 #include "gateway/dispatch/requester.hpp"
 
 #include <algorithm>
@@ -130,15 +131,19 @@ result<void> command_list(call& c) {
   auto by = c.args.size() == 5 ? to_lower(c.args[3].substr(0, 16)) : "";
   if (!by.empty() && by != "module" && by != "aclcat" && by != "pattern")
     return syntax_error();
-  auto wanted = [&](const command& x) {
+  auto wanted = [&](const command& x, work_meter& meter) {
     if (by == "pattern")
-      return protocol::glob_matches(c.args[4], x.name);
+      return protocol::glob_matches(c.args[4], x.name, meter, true);
     return by.empty() || (by == "aclcat" && x.is_in(to_lower(c.args[4].substr(0, 32))));
   };
   std::vector<std::string_view> names;
-  for (const auto& x : every_command())
-    if (wanted(x))
-      names.push_back(x.name);
+  auto select = [&](work_meter& meter) {
+    for (const auto& x : every_command())
+      if (wanted(x, meter))
+        names.push_back(x.name);
+  };
+  if (!within_work_limit(select))
+    return fail(protocol::costly_pattern);
   c.reply.array(names.size());
   for (auto name : names)
     c.reply.bulk(name);

@@ -2,6 +2,7 @@
 #include "base/glob.hpp"
 #include "base/types.hpp"
 #include "base/whole_number.hpp"
+#include "base/work_limit.hpp"
 #include "gateway/admin/shared.hpp"
 #include "gateway/client/route.hpp"
 #include "gateway/dispatch/requester.hpp"
@@ -129,12 +130,15 @@ unexpected cannot_set(std::string_view name, const std::string& why) {
 
 void config_get(call& c) {
   auto all = parameters(c);
-  all.erase(std::remove_if(all.begin(), all.end(),
-                           [&](const auto& x) {
-                             return std::none_of(c.args.begin() + 2, c.args.end(),
-                                                 [&](auto pattern) { return protocol::glob_matches(pattern, x.name); });
-                           }),
-            all.end());
+  auto select = [&](work_meter& meter) {
+    auto is_left_out = [&](const auto& x) {
+      return std::none_of(c.args.begin() + 2, c.args.end(),
+                          [&](auto pattern) { return protocol::glob_matches(pattern, x.name, meter, true); });
+    };
+    all.erase(std::remove_if(all.begin(), all.end(), is_left_out), all.end());
+  };
+  if (!within_work_limit(select))
+    return c.reply.error(protocol::costly_pattern);
   c.reply.map(all.size());
   for (const auto& x : all) {
     c.reply.bulk(x.name);

@@ -52,6 +52,11 @@ struct user_update {
 };
 /// Answered after some milliseconds. The reply is a failure if the client has closed the connection.
 struct delay_request {};
+/// A command on values that quorums have returned, which takes too long for the client's thread. The reply is encoded
+/// like that of a primary.
+struct long_read {
+  std::function<commands::reply()> run;
+};
 /// A command that may block. The reply is encoded like that of a primary.
 struct blocking_request {
   vnode_id where;
@@ -62,7 +67,7 @@ struct blocking_request {
 /// the count and the lines of its client_findings.
 using node_request = std::variant<status_request, sync_point_request, repair_order, topology_order, key_count_request,
                                   key_query, keyspace_request, password_check, user_update, script_news, delay_request,
-                                  blocking_request, peer_request>;
+                                  blocking_request, peer_request, long_read>;
 
 class request_port {
 public:

@@ -2,6 +2,7 @@
 
 #include "base/glob.hpp"
 #include "base/text.hpp"
+#include "base/work_limit.hpp"
 
 #include <utility>
 
@@ -58,14 +59,18 @@ size_t channel_table::subscribers(subscription kind, std::string_view name) cons
   return found == total_[kind].end() ? 0 : found->second;
 }
 
-size_t channel_table::receivers(std::string_view channel, bool sharded) const {
+commands::reply channel_table::receivers(std::string_view channel, bool sharded) const {
   std::lock_guard lock{mutex_};
   if (sharded)
-    return subscribers(subscription::shard, channel);
+    return commands::reply::count(subscribers(subscription::shard, channel));
   auto count = subscribers(subscription::channel, channel);
-  for (const auto& [pattern, listeners] : total_[subscription::pattern])
-    count += protocol::glob_matches(pattern, channel, false) ? listeners : 0;
-  return count;
+  auto add_patterns = [&](work_meter& meter) {
+    for (const auto& [pattern, listeners] : total_[subscription::pattern])
+      count += protocol::glob_matches(pattern, channel, meter) ? listeners : 0;
+  };
+  if (!within_work_limit(add_patterns))
+    return commands::reply::error("TOOBIG the subscribed patterns take too long to match: use a shorter channel name");
+  return commands::reply::count(count);
 }
 
 commands::reply channel_table::describe(const commands::argument_views& args) const {
@@ -85,10 +90,12 @@ commands::reply channel_table::describe(const commands::argument_views& args) co
   }
   if (args.size() > 3)
     return reply::error(commands::wrong_arity("pubsub|" + question).value().text);
-  for (const auto& [name, listeners] : total_[kind])
-    if (args.size() == 2 || protocol::glob_matches(args[2], name, false))
-      items.push_back(reply::bulk(name));
-  return reply::array(std::move(items));
+  auto select = [&](work_meter& meter) {
+    for (const auto& [name, listeners] : total_[kind])
+      if (args.size() == 2 || protocol::glob_matches(args[2], name, meter))
+        items.push_back(reply::bulk(name));
+  };
+  return within_work_limit(select) ? reply::array(std::move(items)) : reply::error(protocol::costly_pattern);
 }
 
 } // namespace crema::gateway::resp

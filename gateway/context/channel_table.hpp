@@ -42,7 +42,8 @@ public:
   size_t own_subscribers(std::string_view channel) const;
 
   /// The subscriptions in the cluster that get what is published on this channel.
-  size_t receivers(std::string_view channel, bool sharded) const;
+  /// The reply is an error if matching the patterns exceeds within_work_limit().
+  commands::reply receivers(std::string_view channel, bool sharded) const;
   /// The reply to a subcommand of PUBSUB, for the cluster. @pre The arguments name one that counts or lists.
   commands::reply describe(const commands::argument_views& args) const;
 

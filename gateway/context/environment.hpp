@@ -116,6 +116,7 @@ public:
   unsupported_log unsupported;
   acl::denials denials;
   acl::password_checker passwords;
+  config::job_thread long_reads{"crema-long-read"}; ///< Runs each long_read.
   /// Announces each set_view(). It is shared because a waiter may outlive the environment.
   const std::shared_ptr<view_news> news = std::make_shared<view_news>();
   /// Closes these connections asynchronously.

@@ -1,6 +1,7 @@
 #include "gateway/context/key_scan.hpp"
 
 #include "base/glob.hpp"
+#include "base/work_limit.hpp"
 #include "protocol/ring/slot.hpp"
 
 #include <xxhash.h>
@@ -13,6 +14,8 @@ namespace crema::gateway::resp {
 namespace {
 
 constexpr int key_bits = 39;
+/// After so much matching the rest of a page is requested again, so that the thread serves other clients in between.
+constexpr uint64_t matching_units_max = 10'000'000;
 
 uint64_t cursor_of(const scan_cursors::place& x) {
   auto cursor = uint64_t{x.next} << key_bits;
@@ -25,7 +28,7 @@ uint64_t cursor_of(const scan_cursors::place& x) {
 } // namespace
 
 bool key_scan::done() const {
-  return left == 0 || (found.size() >= enough && !(whole && !after.empty())) ||
+  return is_too_costly || left == 0 || (found.size() >= enough && !(whole && !after.empty())) ||
          (what == kind::random && !found.empty());
 }
 
@@ -64,23 +67,41 @@ client_reply reply_of(key_page&& page) {
   return reply;
 }
 
+void key_scan::keep(client_value&& key) {
+  auto there = key.expires_at == 0;
+  if (versions)
+    versions->take(std::move(key.value), key.time, there);
+  else if (there && what == kind::count)
+    ++counted;
+  else if (there)
+    found.push_back(std::move(key.value));
+}
+
 void key_scan::take(client_reply&& page) {
   begun = true;
+  uint64_t spent = 0;
+  auto matches = [&](const std::string& key) {
+    auto does = false;
+    is_too_costly = !within_work_limit([&](work_meter& meter) {
+      does = protocol::glob_matches(pattern, key, meter);
+      spent += meter.spent();
+    });
+    return does;
+  };
   for (auto key = page.values.begin() + 1; key != page.values.end(); ++key) {
     if (what == kind::scan && !whole && found.size() == enough) {
       after = found.back();
       return;
     }
-    if ((slot >= 0 && protocol::slot_of(key->value) != slot) ||
-        (pattern != "*" && !protocol::glob_matches(pattern, key->value, false)))
-      continue;
-    auto there = key->expires_at == 0;
-    if (versions)
-      versions->take(std::move(key->value), key->time, there);
-    else if (there && what == kind::count)
-      ++counted;
-    else if (there)
-      found.push_back(std::move(key->value));
+    auto is_wanted = (slot < 0 || protocol::slot_of(key->value) == slot) && (pattern == "*" || matches(key->value));
+    if (is_too_costly)
+      return;
+    if (spent > matching_units_max) {
+      after = key->value;
+      return is_wanted ? keep(std::move(*key)) : void();
+    }
+    if (is_wanted)
+      keep(std::move(*key));
   }
   if (!page.error.empty())
     left_out.emplace_back(next, std::move(page.error));

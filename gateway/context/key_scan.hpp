@@ -32,6 +32,7 @@ struct key_scan {
   size_t enough = SIZE_MAX; ///< So many keys end it, or the page of a SCAN.
   bool whole = false;       ///< SCAN: but not before the end of a partition.
   bool begun = false;       ///< A page has come.
+  bool is_too_costly = false; ///< Matching one key has exceeded within_work_limit(), which ends the scan as a failure.
   uint64_t random = 0;      ///< RANDOMKEY.
   listing_scope scope;
   std::vector<std::pair<partition_id, std::string>> left_out; ///< With the reasons.
@@ -44,6 +45,9 @@ struct key_scan {
   key_query query() const;
   /// The next page, as worker::list_keys hands it over.
   void take(client_reply&& page);
+
+private:
+  void keep(client_value&& key);
 };
 
 /// In a reply: whether there is more, where it begins, then the keys; those that are gone have expired. The error

@@ -1,5 +1,6 @@
 // FUNCTION. The libraries belong to the whole cluster (context/function_store.hpp). FCALL is in script_commands.cpp.
 #include "base/glob.hpp"
+#include "base/work_limit.hpp"
 #include "gateway/context/function_store.hpp"
 #include "gateway/dispatch/function_dump.hpp"
 #include "gateway/dispatch/requester.hpp"
@@ -181,8 +182,12 @@ result<void> function_list(call& c) {
     else
       pattern = c.args[i];
   auto all = stored_libraries(*c.env.settings());
-  auto is_left_out = [&](const auto& x) { return pattern && !protocol::glob_matches(*pattern, x.name); };
-  all.erase(std::remove_if(all.begin(), all.end(), is_left_out), all.end());
+  auto select = [&](work_meter& meter) {
+    auto is_left_out = [&](const auto& x) { return !protocol::glob_matches(*pattern, x.name, meter, true); };
+    all.erase(std::remove_if(all.begin(), all.end(), is_left_out), all.end());
+  };
+  if (pattern && !within_work_limit(select))
+    return fail(protocol::costly_pattern);
   c.reply.array(all.size());
   for (const auto& x : all)
     write_library(c.reply, x, with_code);
@@ -196,7 +201,8 @@ void function_stats(call& c) {
   size_t functions = 0;
   for (const auto& x : all)
     functions += x.functions.size();
-  commands::reply_items counts, engines, stats;
+  work_meter meter;
+  commands::reply_items counts{meter}, engines{meter}, stats{meter};
   counts.add("libraries_count", reply::count(all.size()));
   counts.add("functions_count", reply::count(functions));
   engines.add("LUA", counts.take(reply::kind::map));

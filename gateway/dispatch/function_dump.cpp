@@ -12,12 +12,14 @@ std::string dump_libraries(const std::vector<commands::function_library>& librar
   std::string payload;
   for (const auto& x : libraries)
     rdb::append_function(payload, x.code);
-  rdb::seal_payload(payload);
+  work_meter meter;
+  rdb::seal_payload(payload, meter);
   return payload;
 }
 
 result<std::vector<std::string>> read_library_dump(std::string_view payload) {
-  auto opened = rdb::open_payload(payload);
+  work_meter meter;
+  auto opened = rdb::open_payload(payload, meter);
   if (!opened)
     return fail(rdb::wrong_payload_footer);
   rdb::memory_source bytes{opened->body};

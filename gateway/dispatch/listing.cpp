@@ -1,5 +1,6 @@
 #include "gateway/dispatch/listing.hpp"
 
+#include "base/glob.hpp"
 #include "gateway/acl/rights.hpp"
 #include "gateway/client/route.hpp"
 #include "gateway/dispatch/primary_route.hpp"
@@ -23,6 +24,8 @@ void write_left_out(writer& out, const key_scan& x) {
 }
 
 void write_scan(writer& out, key_scan& x, scan_cursors& cursors) {
+  if (x.is_too_costly)
+    return out.error(protocol::costly_pattern);
   auto write_keys = [&] {
     out.array(x.found.size());
     for (const auto& key : x.found)

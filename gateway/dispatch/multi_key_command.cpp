@@ -1,5 +1,7 @@
 #include "gateway/dispatch/multi_key_command.hpp"
 
+#include "base/work_limit.hpp"
+#include "gateway/dispatch/reply_writer.hpp"
 #include "gateway/dispatch/requester.hpp"
 
 #include <algorithm>
@@ -13,16 +15,45 @@ namespace {
 
 constexpr size_t collected_bytes_max = size_t{64} << 20;
 
-struct fetched_keys final : commands::stored_keys {
-  std::unordered_map<std::string_view, const client_value*> values;
+constexpr uint32_t long_read_part = UINT32_MAX;
+constexpr uint64_t inline_read_units_max = 20'000'000;
 
+/// The values that quorums have returned for one command.
+class fetched_keys final : commands::stored_keys {
+public:
+  fetched_keys(const commands::arguments& args, std::vector<std::optional<client_value>> values, uint64_t now_ms)
+      : now_ms_(now_ms) {
+    for (size_t i = 0; i < values.size(); ++i)
+      if (auto& x = values[i]) {
+        if (expired(x->expires_at, now_ms_)) // The coordinator has decided that it is alive.
+          now_ms_ = x->expires_at - 1;
+        values_.try_emplace(args[i], std::move(*x));
+      }
+  }
+
+  commands::reply run(const commands::handler& command, const commands::arguments& args, work_meter& meter) {
+    meter_ = &meter;
+    commands::keyspace keys{*this, now_ms_};
+    try {
+      return commands::to_reply(command(args, keys));
+    } catch (commands::request_aborted& x) {
+      return commands::reply::error(std::move(x.error));
+    }
+  }
+
+private:
   std::optional<commands::entry> read(const std::string& key) override {
-    auto found = values.find(key);
-    if (found == values.end())
+    auto found = values_.find(key);
+    if (found == values_.end())
       return std::nullopt;
-    const auto& x = *found->second;
+    const auto& x = found->second;
     return commands::entry{x.value, x.expires_at, commands::value_type::string, x.size};
   }
+  work_meter& meter() override { return *meter_; }
+
+  std::unordered_map<std::string, client_value> values_;
+  uint64_t now_ms_;
+  work_meter* meter_ = nullptr; // Valid during run().
 };
 
 class multi_key_command {
@@ -45,6 +76,8 @@ public:
   }
 
   bool on_reply(completion& done) {
+    if (write_long_read(done))
+      return true;
     --outstanding_;
     if (reads())
       done.requests.in_flight().note_read_size(done.text().size());
@@ -57,6 +90,8 @@ public:
     if (outstanding_ > 0)
       return false;
     done.reply = std::move(failure_); // For KV.TRACE.
+    if (done.reply.status == errc::ok && reads() && !done.command.spec->has(flag::returns_values))
+      return run_on_values(done, args_, std::move(values_));
     write(done);
     values_ = {};
     return true;
@@ -110,8 +145,6 @@ private:
     }
     if (!reads())
       return each_.what == client_request::kind::put ? out.ok() : out.integer(existed_);
-    if (!done.command.spec->has(flag::returns_values))
-      return run_on_values(done, args_, values_);
     out.array(keys_.size());
     for (auto i : keys_)
       values_[i] ? out.bulk(values_[i]->value) : out.null();
@@ -155,18 +188,32 @@ result<void> run_on_each_key(call& c, client_request each) {
   return {};
 }
 
-void run_on_values(completion& done, const commands::arguments& args,
-                   std::vector<std::optional<client_value>>& values) {
-  auto now_ms = done.client.env.cluster_ms();
-  fetched_keys fetched;
-  for (size_t i = 0; i < values.size(); ++i)
-    if (auto& x = values[i]) {
-      if (expired(x->expires_at, now_ms)) // The coordinator has decided that it is alive.
-        now_ms = x->expires_at - 1;
-      fetched.values.emplace(args[i], &*x);
-    }
-  commands::keyspace keys{fetched, now_ms};
-  write_reply(done.out, commands::to_reply((*done.command.spec->run.data)(args, keys)));
+bool run_on_values(completion& done, const commands::arguments& args, std::vector<std::optional<client_value>> values) {
+  const auto* command = done.command.spec->run.data;
+  fetched_keys fetched{args, std::move(values), done.client.env.cluster_ms()};
+  auto run_here = [&](work_meter& meter) { write_reply(done.out, fetched.run(*command, args, meter)); };
+  // The reply to an earlier command may repeat a causal read at any time. Such a read has one key, so it is short.
+  auto may_be_repeated = done.client.session.has_reads() && done.sequence != done.requests.in_flight().first();
+  if (may_be_repeated || done.command.explained) {
+    work_meter unlimited;
+    run_here(unlimited);
+    return true;
+  }
+  if (within_work_limit(run_here, inline_read_units_max))
+    return true;
+  auto run_elsewhere = [command, args, keys = std::move(fetched)]() mutable {
+    work_meter unlimited;
+    return keys.run(*command, args, unlimited);
+  };
+  done.requests.send({done.sequence, long_read_part}, long_read{std::move(run_elsewhere)});
+  return false;
+}
+
+bool write_long_read(completion& done) {
+  if (done.part != long_read_part)
+    return false;
+  done.reply.status == errc::ok ? write_encoded_reply(done.out, done.text()) : done.write_failure();
+  return true;
 }
 
 } // namespace crema::gateway::resp

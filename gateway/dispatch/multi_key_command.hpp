@@ -11,8 +11,12 @@ constexpr size_t keys_in_flight_max = 128;
 /// @param each the request for every key, without the key and the value.
 result<void> run_on_each_key(call& c, client_request each);
 
-/// Runs a read-only command on what quorums returned, and writes its reply.
+/// Runs a read-only command on what quorums returned. A command that takes more than about 20 ms starts again on
+/// another thread, and the completion must then pass its next reply to write_long_read().
 /// @param values by the position of their key in `args`; nothing if the key does not exist.
-void run_on_values(completion& done, const commands::arguments& args, std::vector<std::optional<client_value>>& values);
+/// @returns true if the reply has been written.
+bool run_on_values(completion& done, const commands::arguments& args, std::vector<std::optional<client_value>> values);
+/// Writes the reply if it comes from that other thread. @returns whether it does.
+bool write_long_read(completion& done);
 
 } // namespace crema::gateway::resp

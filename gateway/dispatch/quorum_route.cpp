@@ -47,14 +47,20 @@ result<void> quorum_read(call& c) {
     return {};
   }
   c.requests.ask(c, std::move(request),
-                 on_success([args = commands::arguments(c.args.begin(), c.args.end()), at](completion& done) {
+                 [args = commands::arguments(c.args.begin(), c.args.end()), at](completion& done) {
+                   if (write_long_read(done))
+                     return true;
+                   if (done.reply.status != errc::ok) {
+                     done.write_failure();
+                     return true;
+                   }
                    std::vector<std::optional<client_value>> values(at + 1);
                    done.command.sizes_reads = true;
                    done.requests.in_flight().note_read_size(done.text().size());
                    if (!done.reply.values.empty())
                      values[at] = std::move(done.reply.values.front());
-                   run_on_values(done, args, values);
-                 }));
+                   return run_on_values(done, args, std::move(values));
+                 });
   return {};
 }
 

@@ -57,6 +57,8 @@ struct data_service::listing : std::enable_shared_from_this<listing> {
       return fail(problem_of({page.status, page.error, page.outcome_unknown}, false));
     session->seen.take({1, 0}, page);
     walk.take(std::move(page));
+    if (walk.is_too_costly)
+      return fail(problem_of({errc::too_big, "the pattern takes too long to match", false}, false));
     std::string piece = begun ? "" : R"({"keys":[)";
     begin();
     for (const auto& key : std::exchange(walk.found, {})) {

@@ -2,6 +2,7 @@
 
 #include "config/json_text.hpp"
 #include "gateway/admin/shared.hpp"
+#include "protocol/modes/strong/request.hpp"
 #include "protocol/topology/topology_growth.hpp"
 
 #include <nlohmann/json.hpp>
@@ -127,6 +128,11 @@ struct node_visitor {
       env.peers.ask({client_query{client_query::action::count_keys}}, std::move(count));
     else
       count({});
+  }
+
+  void operator()(long_read& x) const {
+    if (!env.long_reads.later([tell = with_text(), run = std::move(x.run)] { tell(protocol::strong::encode(run())); }))
+      answer(failed_reply(errc::busy, "too many long commands are waiting: try again"));
   }
 
   void operator()(password_check& x) const {

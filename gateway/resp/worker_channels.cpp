@@ -1,5 +1,6 @@
 // A worker passes the messages of channels to those of its connections that have subscribed.
 #include "base/glob.hpp"
+#include "base/work_limit.hpp"
 #include "gateway/resp/client_socket.hpp"
 #include "gateway/resp/worker.hpp"
 
@@ -51,11 +52,18 @@ void worker::pass_on(const published& x) {
   const auto& by_name = listeners_[x.sharded ? subscription::shard : subscription::channel];
   if (auto found = by_name.find(x.channel); found != by_name.end())
     tell(found->second, nullptr);
-  for (const auto& [pattern, listeners] : listeners_[subscription::pattern])
-    if (!x.sharded && protocol::glob_matches(pattern, x.channel, false))
-      tell(listeners, &pattern);
+  std::set<client_socket*> dropped; // Their pattern takes too long, and they must not miss a message unnoticed.
+  for (const auto& one : listeners_[subscription::pattern]) {
+    auto matches = false;
+    auto match = [&](work_meter& meter) { matches = protocol::glob_matches(one.first, x.channel, meter); };
+    if (!x.sharded && !within_work_limit(match))
+      dropped.insert(one.second.begin(), one.second.end());
+    if (matches)
+      tell(one.second, &one.first);
+  }
+  told.insert(dropped.begin(), dropped.end());
   for (auto* s : told) {
-    s->closing() ? s->close() : s->pump(); // A subscriber that does not read is not waited for.
+    s->closing() || dropped.count(s) > 0 ? s->close() : s->pump(); // A subscriber that does not read is not waited for.
     if (s->finished())
       destroy(*s);
   }

@@ -67,7 +67,8 @@ struct scratch_keys : stored_keys {
 };
 
 inline std::string sealed(std::string body) {
-  rdb::seal_payload(body);
+  work_meter meter;
+  rdb::seal_payload(body, meter);
   return body;
 }
 

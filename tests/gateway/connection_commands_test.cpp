@@ -150,7 +150,8 @@ TEST(CommandTable, FindsEveryCommandInAnyCase) {
 }
 
 TEST(Glob, MatchesAsRedisDoes) {
-  using protocol::glob_matches;
+  work_meter meter;
+  auto glob_matches = [&meter](auto pattern, auto text) { return protocol::glob_matches(pattern, text, meter, true); };
   EXPECT_TRUE(glob_matches("*", ""));
   EXPECT_TRUE(glob_matches("*", "anything"));
   EXPECT_TRUE(glob_matches("a*c", "abbbc"));

@@ -78,7 +78,7 @@ commands::reply peer_exchange::count_subscribers(const commands::arguments& comm
   argument_views args{command.begin(), command.end()};
   const auto& spec = *find_command(args);
   if (spec.has(flag::first_is_channel))
-    return commands::reply::count(env_.channels.receivers(args[1], iequals(args[0], "spublish")));
+    return env_.channels.receivers(args[1], iequals(args[0], "spublish"));
   if (!spec.has(flag::pubsub))
     return commands::reply::error("ERR This Redis command is not allowed from script");
   if (!spec.accepts(args.size()))

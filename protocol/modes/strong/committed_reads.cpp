@@ -54,7 +54,7 @@ std::optional<reply> read_at(replica_parts& replica, const request& x, position 
                              request_budget& budget) {
   committed_keys stored{replica.store, committed, replica.copy.last_removal(), wall, budget};
   keyspace keys{stored, wall.ms, replica.next_options()};
-  commands::reply_items replies;
+  commands::reply_items replies{keys.meter()};
   try {
     replies.reserve(x.commands.size());
     for (const auto& args : x.commands)

@@ -45,7 +45,7 @@ reply execution::run_commands(const request& x, keyspace& keys) {
   for (const auto& [key, version] : x.watched)
     if (watch(key) != version)
       return {};
-  commands::reply_items replies;
+  commands::reply_items replies{keys.meter()};
   replies.reserve(x.commands.size());
   for (const auto& args : x.commands) {
     replies.add(run_command(args, keys));
