@@ -6,6 +6,10 @@
 #include "gateway/admin/shared.hpp"
 #include "gateway/client/route.hpp"
 #include "gateway/dispatch/requester.hpp"
+#include "gateway/dispatch/settings_edit.hpp"
+#include "protocol/ring/script_times.hpp"
+
+#include <spdlog/logger.h>
 
 #include <algorithm>
 #include <functional>
@@ -39,32 +43,63 @@ std::optional<std::string> set_log_level(const options& opts, std::string_view t
   return "argument(s) must be one of the following: trace, debug, info, warn, error, off";
 }
 
+result<int64_t> parse_number(std::string_view text, int64_t smallest) {
+  auto x = protocol::to_integer(text);
+  if (!x)
+    return fail("argument couldn't be parsed into an integer");
+  if (*x < smallest)
+    return fail("argument must be between " + std::to_string(smallest) + " and " + std::to_string(largest) +
+                " inclusive");
+  return *x;
+}
+
 template <class Number>
 parameter number(std::string name, std::atomic<Number>& place, int64_t smallest) {
   return {std::move(name), std::to_string(place.load()), [&place, smallest](auto text) -> std::optional<std::string> {
-            auto x = protocol::to_integer(text);
+            auto x = parse_number(text, smallest);
             if (!x)
-              return "argument couldn't be parsed into an integer";
-            if (*x < smallest)
-              return "argument must be between " + std::to_string(smallest) + " and " + std::to_string(largest) +
-                     " inclusive";
+              return x.error().text;
             place = static_cast<Number>(*x);
             return std::nullopt;
           }};
 }
 
-/// Redis answers BUSY to other clients once a script has run for this long; 0 means never. A node stops a script at its
-/// time limit and never answers BUSY for it, so it keeps the promise of 0 and of every value from that limit on.
-parameter busy_threshold(std::string name, environment& env) {
-  auto x = number(std::move(name), env.busy_after_ms, 0);
-  x.set = [store = std::move(x.set)](std::string_view text) -> std::optional<std::string> {
-    constexpr int64_t limit = 2000; // script_limits::time_max, which this layer cannot include.
-    if (auto ms = protocol::to_integer(text).value_or(0); ms > 0 && ms < limit)
-      return "other clients wait for a script until it is stopped after " + std::to_string(limit) +
-             " ms, so the value cannot be lower";
-    return store(text);
-  };
-  return x;
+/// A time in milliseconds that holds for the whole cluster. The ring stores it only if it differs from the default.
+struct script_time {
+  const char* name;
+  const char* setting;
+  std::chrono::milliseconds usual;
+  int64_t smallest;
+};
+constexpr script_time script_time_parameters[] = {
+    {"lua-time-limit", protocol::setting::busy_after, protocol::script_times{}.busy_after, 0},
+    {protocol::setting::busy_after, protocol::setting::busy_after, protocol::script_times{}.busy_after, 0},
+    {protocol::setting::cpu_limit, protocol::setting::cpu_limit, protocol::script_times{}.cpu_limit, 1}};
+
+constexpr const char* not_in_exec = "it cannot be a part of a transaction: send it before MULTI or after EXEC";
+
+/// Frameworks raise the threshold when they start, and released versions accept these values in any state.
+bool is_always_accepted(std::string_view setting, int64_t ms) {
+  constexpr int64_t released_minimum_ms = 2000;
+  return setting == protocol::setting::busy_after && (ms == 0 || ms >= released_minimum_ms);
+}
+
+/// @param wanted receives the new value if it differs.
+parameter cluster_time(const script_time& x, const call& c, ring_settings& wanted) {
+  auto stored = c.env.setting(x.setting);
+  return {x.name, stored.empty() ? std::to_string(x.usual.count()) : stored,
+          [&x, &c, &wanted, stored](std::string_view text) -> std::optional<std::string> {
+            auto ms = parse_number(text, x.smallest);
+            if (!ms)
+              return ms.error().text;
+            auto value = *ms == x.usual.count() ? "" : std::to_string(*ms);
+            if (value == stored)
+              return std::nullopt;
+            if (c.in_exec && !is_always_accepted(x.setting, *ms))
+              return not_in_exec;
+            wanted[x.setting] = std::move(value);
+            return std::nullopt;
+          }};
 }
 
 /// A setting of Redis' persistence. A request for less than the node does anyway is granted, and changes nothing.
@@ -87,7 +122,8 @@ std::string password_shown(const environment& env) {
 }
 
 // The names are those of Redis. A setting that has no meaning here has the nearest value.
-std::vector<parameter> parameters(const call& c) {
+// Changes of the cluster's settings are collected in `wanted`, where an empty value removes a setting.
+std::vector<parameter> parameters(const call& c, ring_settings& wanted) {
   auto& env = c.env;
   const auto& opts = env.opts();
   uint16_t last_db = 0;
@@ -114,8 +150,9 @@ std::vector<parameter> parameters(const call& c) {
           {"cluster-enabled", "no"},
           {"io-threads", std::to_string(opts.threads)},
           {protocol::setting::events, env.setting(protocol::setting::events)},
-          busy_threshold("lua-time-limit", env),
-          busy_threshold("busy-reply-threshold", env),
+          cluster_time(script_time_parameters[0], c, wanted),
+          cluster_time(script_time_parameters[1], c, wanted),
+          cluster_time(script_time_parameters[2], c, wanted),
           {"latency-tracking", "yes"},
           {"latency-tracking-info-percentiles", "50 99 99.9"},
           number("latency-monitor-threshold", env.spikes.threshold_ms, 0),
@@ -129,7 +166,8 @@ unexpected cannot_set(std::string_view name, const std::string& why) {
 }
 
 void config_get(call& c) {
-  auto all = parameters(c);
+  ring_settings unchanged;
+  auto all = parameters(c, unchanged);
   auto select = [&](work_meter& meter) {
     auto is_left_out = [&](const auto& x) {
       return std::none_of(c.args.begin() + 2, c.args.end(),
@@ -146,20 +184,47 @@ void config_get(call& c) {
   }
 }
 
-/// The setting holds for the whole cluster. @returns nothing if it has this value already.
-result<std::optional<protocol::user_change>> change_of_events(const call& c, std::string_view letters) {
+result<void> set_events(const call& c, std::string_view letters, ring_settings& wanted) {
   constexpr auto name = protocol::setting::events;
   auto classes = commands::parse_event_classes(letters);
   if (!classes)
     return cannot_set(name, classes.error().text);
-  protocol::user_change change{name, c.env.setting(name), commands::event_letters(*classes), true};
-  if (change.before == change.after)
-    return std::nullopt;
+  auto value = commands::event_letters(*classes);
+  if (value == c.env.setting(name))
+    return {};
   if (c.in_exec)
-    return cannot_set(name, "it cannot be a part of a transaction: send it before MULTI or after EXEC");
-  if (!change.after.empty() && !c.client.via().is_atomic())
+    return cannot_set(name, not_in_exec);
+  if (!value.empty() && !c.client.via().is_atomic())
     return cannot_set(name, "only strong buckets report keyspace events: SELECT one first");
-  return change;
+  wanted[name] = std::move(value);
+  return {};
+}
+
+/// True if CONFIG SET succeeds even if the ring refuses it: older members may be the cause, or no script can run.
+bool may_go_unstored(const environment& env, const ring_settings& wanted) {
+  const auto& [name, value] = *wanted.begin();
+  const auto& buckets = env.view().buckets;
+  auto runs_scripts = std::any_of(buckets.begin(), buckets.end(), [](const auto& x) { return x.has_primaries(); });
+  return wanted.size() == 1 && is_always_accepted(name, protocol::to_integer(value).value_or(0)) &&
+         (env.settings()->empty() || !runs_scripts);
+}
+
+void warn_of_unstored(completion& done) {
+  if (const auto& log = done.client.env.opts().log)
+    log->warn("CONFIG SET {} has no effect: {}", protocol::setting::busy_after, done.reply.error);
+  done.out.ok();
+}
+
+void store_in_ring(call& c, const ring_settings& wanted) {
+  auto apply = [wanted](ring_settings& settings) -> result<std::string> {
+    for (const auto& [name, value] : wanted)
+      if (value.empty())
+        settings.erase(name);
+      else
+        settings[name] = value;
+    return "";
+  };
+  edit_settings(c, apply, may_go_unstored(c.env, wanted) ? warn_of_unstored : nullptr);
 }
 
 result<void> config_set(call& c) {
@@ -167,17 +232,17 @@ result<void> config_set(call& c) {
     return wrong_arity(c.spec.name);
   if (iequals(c.args[2], requirepass) && c.args.size() == 4) {
     if (c.in_exec)
-      return cannot_set(requirepass, "it cannot be a part of a transaction: send it before MULTI or after EXEC");
+      return cannot_set(requirepass, not_in_exec);
     require_password(c, std::string{c.args[3]});
     return {};
   }
-  auto all = parameters(c);
+  ring_settings wanted;
+  auto all = parameters(c, wanted);
   std::set<std::string_view> given;
   std::vector<std::pair<const parameter*, std::string_view>> changes;
-  std::optional<protocol::user_change> events;
   for (size_t i = 2; i < c.args.size(); i += 2) {
     if (iequals(c.args[i], protocol::setting::events)) {
-      CREMA_TRY(events, change_of_events(c, c.args[i + 1]));
+      CREMA_CHECK(set_events(c, c.args[i + 1], wanted));
       continue;
     }
     auto found = std::find_if(all.begin(), all.end(), [&](const auto& x) { return iequals(c.args[i], x.name); });
@@ -202,10 +267,7 @@ result<void> config_set(call& c) {
       done->first->set(done->first->value);
     return cannot_set(x->first->name, *why);
   }
-  if (events)
-    c.requests.ask(c, user_update{[change = *events] { return users_wanted{{change}, {}}; }}, reply_ok());
-  else
-    c.reply.ok();
+  wanted.empty() ? c.reply.ok() : store_in_ring(c, wanted);
   return {};
 }
 

@@ -140,7 +140,6 @@ public:
   std::atomic<uint64_t> accepted{0};
   std::atomic<uint64_t> rejected{0};
   std::atomic<uint64_t> expired_at_reset{0}; ///< node_facts::expired_keys() at the last CONFIG RESETSTAT.
-  std::atomic<int64_t> busy_after_ms{5000};  ///< busy-reply-threshold. Scripts are stopped before they reach it.
   std::atomic<bool> cut_off{false};          ///< sentinel_state::sends_clients_away().
   const uint64_t started_ms;
 

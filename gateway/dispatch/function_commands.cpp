@@ -4,6 +4,7 @@
 #include "gateway/context/function_store.hpp"
 #include "gateway/dispatch/function_dump.hpp"
 #include "gateway/dispatch/requester.hpp"
+#include "gateway/dispatch/settings_edit.hpp"
 
 namespace crema::gateway::resp {
 
@@ -12,53 +13,10 @@ namespace {
 using commands::function_library;
 using library_compiler = std::function<result<function_library>(const std::string& code)>;
 
-/// One command that changes libraries.
-struct library_edit {
-  /// Runs on another thread, because compiling is slow. @returns the text to reply with; empty: OK.
-  std::function<result<std::string>(ring_settings&, const library_compiler&)> apply;
-  std::string answer{};
-  int retries_left = 100;
-};
-
-std::vector<protocol::user_change> changed_settings(const ring_settings& before, const ring_settings& after) {
-  std::vector<protocol::user_change> changes;
-  for (const auto& [name, text] : before)
-    if (auto now = after.find(name); now == after.end() || now->second != text)
-      changes.push_back({name, text, now == after.end() ? "" : now->second, true});
-  for (const auto& [name, text] : after)
-    if (before.count(name) == 0)
-      changes.push_back({name, {}, text, true});
-  return changes;
-}
-
-user_update update_for(const environment& env, const std::shared_ptr<library_edit>& edit) {
-  return {[edit, before = env.settings(), facts = env.opts().facts]() -> users_wanted {
-    auto after = *before;
-    auto answer = edit->apply(after, [&facts](const std::string& code) { return facts->compile_library(code); });
-    if (!answer) // The reply gets its code again.
-      return {{}, answer.error().text.substr(answer.error().text.find(' ') + 1)};
-    edit->answer = std::move(*answer);
-    return {changed_settings(*before, after), {}};
-  }};
-}
-
-/// Applications load their libraries when they start, often at several nodes at once. So an edit that the ring refuses
-/// as outdated is repeated with newer settings after a delay.
-void edit_libraries(call& c, decltype(library_edit::apply) apply) {
-  constexpr uint32_t update_part = 0, delay_part = 1;
-  auto edit = std::make_shared<library_edit>(library_edit{std::move(apply)});
-  c.requests.ask(c, update_for(c.env, edit), [edit](completion& done) {
-    auto failed = done.reply.status != errc::ok;
-    if (done.reply.status == errc::stale_epoch && edit->retries_left-- > 0) {
-      done.requests.send({done.sequence, delay_part}, delay_request{});
-      return false;
-    }
-    if (!failed && done.part == delay_part) {
-      done.requests.send({done.sequence, update_part}, update_for(done.client.env, edit));
-      return false;
-    }
-    failed ? done.write_failure() : edit->answer.empty() ? done.out.ok() : done.out.bulk(edit->answer);
-    return true;
+/// @param apply runs on another thread, because compiling is slow.
+void edit_libraries(call& c, std::function<result<std::string>(ring_settings&, const library_compiler&)> apply) {
+  edit_settings(c, [apply = std::move(apply), facts = c.env.opts().facts](ring_settings& settings) {
+    return apply(settings, [&facts](const std::string& code) { return facts->compile_library(code); });
   });
 }
 

@@ -39,7 +39,6 @@ class Habits(ClusterCase):
         self.assertEqual(node.ask("CONFIG", "GET", "appendfsync", db=1)[1], b"everysec")
         self.assertEqual([node.ask("CONFIG", "SET", "lua-time-limit", 60000), node.ask("CONFIG", "GET", "busy-reply-threshold")[1]],
                          ["OK", b"60000"])
-        self.assert_error(node.ask("CONFIG", "SET", "busy-reply-threshold", 10), "ERR", "stopped after 2000 ms")
         with node.client() as client:
             for refused in (("MOVE", "k", 1), ("SHUTDOWN",)):
                 self.assert_error(client.pipeline([("MULTI",), ("DEL", "k"), refused, ("EXEC",)])[-1], "EXECABORT")

@@ -44,6 +44,46 @@ TEST(ConfigCommands, SetTakesAllOrNothing) {
   EXPECT_TRUE(contains(d.call({"CONFIG", "SET", "loglevel", "info", "LOGLEVEL", "info"}), "duplicate parameter"));
 }
 
+TEST(ConfigCommands, ScriptTimesAreSettingsOfTheCluster) {
+  auto opts = test_options();
+  opts.cluster_now.settings = std::make_shared<const std::map<std::string, std::string>>(
+      std::map<std::string, std::string>{{"busy-reply-threshold", "10"}});
+  dialogue d{opts};
+  EXPECT_EQ(d.call({"CONFIG", "GET", "lua-time-limit"}), "*2\r\n$14\r\nlua-time-limit\r\n$2\r\n10\r\n");
+  EXPECT_TRUE(contains(d.call({"CONFIG", "GET", "script-cpu-limit"}), "60000"));
+  EXPECT_TRUE(contains(d.call({"CONFIG", "SET", "script-cpu-limit", "0"}), "must be between 1 and"));
+  EXPECT_EQ(d.call({"CONFIG", "SET", "lua-time-limit", "10"}), "+OK\r\n");
+  d.send({"CONFIG", "SET", "lua-time-limit", "5000", "script-cpu-limit", "7"});
+  auto asked = d.port.take_question();
+  auto changes = asked.as<user_update>().prepare().changes;
+  ASSERT_EQ(changes.size(), 2U);
+  EXPECT_EQ(changes[0].name + "=" + changes[0].after, "busy-reply-threshold=") << "the default is not stored";
+  EXPECT_EQ(changes[1].name + "=" + changes[1].after, "script-cpu-limit=7");
+}
+
+TEST(ConfigCommands, AnOutdatedChangeOfTheClusterIsRepeated) {
+  dialogue d;
+  d.send({"CONFIG", "SET", "script-cpu-limit", "7"});
+  auto sequence = d.port.take_question().sequence;
+  d.talk.on_reply(sequence, 0, error_reply(errc::stale_epoch));
+  EXPECT_TRUE(std::holds_alternative<delay_request>(d.port.take_question().request));
+  d.talk.on_reply(sequence, 1, {});
+  EXPECT_TRUE(std::holds_alternative<user_update>(d.port.take_question().request));
+  d.talk.on_reply(sequence, 0, {});
+  EXPECT_EQ(d.heard(), "+OK\r\n");
+}
+
+TEST(ConfigCommands, OlderMembersDoNotFailARaisedThreshold) {
+  dialogue d;
+  auto refused = [&d](const char* ms) {
+    d.send({"CONFIG", "SET", "busy-reply-threshold", ms});
+    d.talk.on_reply(d.port.take_question().sequence, 0, error_reply(errc::bad_request, "n2 is too old"));
+    return d.heard();
+  };
+  EXPECT_EQ(refused("60000"), "+OK\r\n");
+  EXPECT_EQ(refused("10"), "-ERR n2 is too old\r\n");
+}
+
 TEST(ConfigCommands, WhatASettingIsAnywayItMayBeSetTo) {
   dialogue d;
   EXPECT_EQ(d.call({"CONFIG", "SET", "maxmemory-policy", "noeviction", "save", ""}), "+OK\r\n");
