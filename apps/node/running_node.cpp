@@ -56,6 +56,7 @@ gateway::options running_node::options_of_gateway() {
   options.cluster_now = gateway::view_of(*first_ring_);
   options.starting = true;
   options.facts = facts_;
+  options.scripts = env_->scripts;
   options.sentinel = env_->sentinel;
   options.log = self_.log;
   options.tls = self_.tls_for_clients();

@@ -78,6 +78,14 @@ bool connection::is_parked() {
          (spec != nullptr && spec->has(flag::barrier) && !spec->takes_keys() && !spec->has(flag::ends_transaction));
 }
 
+bool connection::awaits_script_since(uint64_t began_us) {
+  if (pipeline_.empty())
+    return false;
+  const auto& oldest = pipeline_.at(pipeline_.first());
+  return oldest.spec != nullptr && oldest.spec->has(flag::runs_script | flag::ends_transaction) &&
+         oldest.began_us < began_us;
+}
+
 void connection::abandon() {
   client_.stop_listening();
   client_.set_blocked(false);

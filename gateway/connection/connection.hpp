@@ -60,6 +60,8 @@ public:
   bool has_answered_before(uint64_t sequence) const { return pipeline_.first() >= sequence; }
   /// True if the only command in flight may wait for long, and returns no value from before that: BLPOP or WAIT.
   bool is_parked();
+  /// True if the oldest command in flight is a script or EXEC that began before this time.
+  bool awaits_script_since(uint64_t began_us);
   bool idle() const { return nothing_in_flight() && unsent().empty(); }
   /// Requests that the node has not answered yet.
   size_t outstanding() const { return requests_.outstanding(); }

@@ -78,6 +78,8 @@ bool dispatcher::must_wait(const command& spec, const argument_views& args) {
   waits_for_node_ = spec.is_about_data() && via.serves(spec) && !client_.env.ready();
   if (waits_for_node_ || pipeline_.empty())
     return waits_for_node_;
+  if (!client_.env.busy.empty() && !busy_text_for(spec).empty()) // The busy script may be the client's own.
+    return pipeline_.wait_for_all();
   size_t keys = 0;
   spec.for_each_key(args, [&keys](size_t, unsigned) { ++keys; });
   if (spec.has(flag::barrier) || (spec.has(flag::runs_script) && keys == 0))
@@ -97,6 +99,18 @@ bool dispatcher::must_wait(const command& spec, const argument_views& args) {
   return waits;
 }
 
+/// Redis refuses nearly every command while a script is busy. A bucket in one partition refuses the commands that would
+/// wait for the script, and PING, by which clients ask for that state. In other buckets only the primary can tell.
+/// @returns the text after the code BUSY; empty if the command may run.
+std::string_view dispatcher::busy_text_for(const command& spec) const {
+  if (!client_.bucket().in_one_partition || spec.has(flag::allow_busy))
+    return {};
+  auto is_probe = spec.name == "ping" && !asked_as_sentinel_ && client_.subscriptions() == 0;
+  if (!client_.multi.open && !spec.has(flag::write | flag::runs_script) && !is_probe)
+    return {};
+  return client_.env.busy.busy_text(client_.bucket().id, client_.stats.now_us);
+}
+
 /// A client that connected while the node was drained is not served. One that connected earlier is, and is disconnected
 /// after its reply (client_socket.cpp). A client beyond max_clients is served only if another one has left since.
 bool dispatcher::is_sent_away() {
@@ -104,6 +118,7 @@ bool dispatcher::is_sent_away() {
   auto& env = client_.env;
   auto by_operator = current_ != nullptr && current_->has(flag::for_operators | flag::served_when_drained);
   (by_operator ? asked_by_operator_ : asked_for_data_) = true;
+  asked_as_sentinel_ = asked_as_sentinel_ || (by_operator && current_->group == "sentinel");
   if (by_operator || !(info.late || info.beyond))
     return false;
   if (info.late && env.drained()) {
@@ -177,6 +192,10 @@ result<void> dispatcher::admit(call& c) {
                                  client_.info.address);
   else if (spec.has(flag::container) && c.args.size() > 1) // A known subcommand has a row of its own.
     client_.env.unsupported.note(fmt::format("{}|{}", spec.name, c.args[1].substr(0, 64)), client_.info.address);
+  if (auto busy = client_.env.busy.empty() ? std::string_view{} : busy_text_for(spec); !busy.empty()) {
+    auto aborts = spec.has(flag::ends_transaction) && std::exchange(client_.multi, {}).open;
+    return fail((aborts ? "EXECABORT Transaction discarded because of: BUSY " : "BUSY ") + std::string{busy});
+  }
   if (spec.has(flag::controls_transaction))
     return {};
   if (client_.multi.refused)

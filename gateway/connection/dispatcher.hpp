@@ -33,6 +33,7 @@ private:
   const argument_views& look_up(const argument_views& args);
   bool shed();
   bool must_wait(const command& spec, const argument_views& args);
+  std::string_view busy_text_for(const command& spec) const;
   bool is_sent_away();
   void run(const argument_views& args, std::string_view text);
   void run_unknown(const argument_views& args);
@@ -49,6 +50,7 @@ private:
   size_t shed_ = 0;                  // Overdue commands whose errors are not written yet.
   bool waits_for_node_ = false;
   bool asked_for_data_ = false, asked_by_operator_ = false;
+  bool asked_as_sentinel_ = false;
 };
 
 } // namespace crema::gateway::resp

@@ -9,6 +9,7 @@
 
 #include "gateway/acl/denials.hpp"
 #include "gateway/acl/password_checker.hpp"
+#include "gateway/context/busy_scripts.hpp"
 #include "gateway/context/channel_table.hpp"
 #include "gateway/context/client_list.hpp"
 #include "gateway/context/key_scan.hpp"
@@ -109,6 +110,7 @@ public:
   client_list clients;
   scan_cursors cursors;
   script_cache scripts;
+  busy_scripts busy;
   std::atomic<uint64_t> tokens{0}, token_bytes{0}; ///< The number and total size of session tokens issued.
   slow_log slow;
   request_traces traces;

@@ -4,6 +4,7 @@
 #include "config/cluster_config.hpp"
 #include "gateway/acl/user_table.hpp"
 #include "gateway/context/node_facts.hpp"
+#include "messages/long_scripts.hpp"
 #include "messages/sentinel_board.hpp"
 #include "protocol/ring/ring.hpp"
 
@@ -104,6 +105,7 @@ struct options {
   std::chrono::milliseconds stop_grace{2000};
 
   std::shared_ptr<node_facts> facts = std::make_shared<node_facts>();
+  std::shared_ptr<long_scripts> scripts = std::make_shared<long_scripts>();
   std::shared_ptr<sentinel_board> sentinel = std::make_shared<sentinel_board>(node_id{});
   std::function<uint64_t()> wall_clock_ms;           ///< Since 1970. Unset: the system's clock.
   std::function<uint64_t()> steady_us;               ///< Times commands. Unset: the system's steady clock.

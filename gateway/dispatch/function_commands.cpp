@@ -4,6 +4,7 @@
 #include "gateway/context/function_store.hpp"
 #include "gateway/dispatch/function_dump.hpp"
 #include "gateway/dispatch/requester.hpp"
+#include "gateway/dispatch/script_kill.hpp"
 #include "gateway/dispatch/settings_edit.hpp"
 
 namespace crema::gateway::resp {
@@ -152,7 +153,23 @@ result<void> function_list(call& c) {
   return {};
 }
 
-/// Functions run at their primaries, so none is ever reported as running here.
+/// A function counts as running once it is busy, at any node.
+commands::reply running_function(const call& c) {
+  using commands::reply;
+  auto running = c.env.busy.oldest_function();
+  const auto* bucket = running ? c.env.view().find_bucket(running->bucket) : nullptr;
+  if (bucket == nullptr || !acl::may_use_bucket(*c.client.user(), bucket->name))
+    return {};
+  work_meter meter;
+  commands::reply_items words{meter}, fields{meter};
+  for (const auto& word : running->call)
+    words.add(word);
+  fields.add("name", reply::bulk(running->call.size() > 1 ? running->call[1] : ""));
+  fields.add("command", words.take(reply::kind::array));
+  fields.add("duration_ms", reply::count((c.env.steady_us() - running->began_us) / 1000));
+  return fields.take(reply::kind::map);
+}
+
 void function_stats(call& c) {
   using commands::reply;
   auto all = stored_libraries(*c.env.settings());
@@ -164,12 +181,12 @@ void function_stats(call& c) {
   counts.add("libraries_count", reply::count(all.size()));
   counts.add("functions_count", reply::count(functions));
   engines.add("LUA", counts.take(reply::kind::map));
-  stats.add("running_script", reply{});
+  stats.add("running_script", running_function(c));
   stats.add("engines", engines.take(reply::kind::map));
   write_reply(c.reply, stats.take(reply::kind::map));
 }
 
-void function_kill(call& c) { c.reply.error("NOTBUSY No scripts in execution right now."); }
+void function_kill(call& c) { kill_busy_scripts(c, true); }
 
 } // namespace
 
@@ -186,8 +203,8 @@ void add_function_commands(command_table& table) {
     {"function|flush", -2, write | noscript | barrier, {}, function_flush, "7.0.0", "Delete all libraries",
      tip::on_all_shards},
     {"function|help", 2, any_time | at_exec, {}, run_help, "7.0.0", "List the subcommands"},
-    {"function|kill", 2, noscript | allow_busy | at_exec, {}, function_kill, "7.0.0",
-     "Always fails: a function is stopped at its time limit",
+    {"function|kill", 2, noscript | allow_busy | at_exec | served_when_drained, {}, function_kill, "7.0.0",
+     "End the busy functions of all nodes, and undo their writes",
      "request_policy:all_shards response_policy:one_succeeded"},
     {"function|list", -2, noscript | at_exec, {}, function_list, "7.0.0",
      "List libraries and their functions: [LIBRARYNAME pattern] [WITHCODE]", tip::any_order},
@@ -196,7 +213,7 @@ void add_function_commands(command_table& table) {
     {"function|restore", -3, write | denyoom | noscript | barrier, {}, function_restore, "7.0.0",
      "Add the libraries of a dump: payload [APPEND | REPLACE | FLUSH]", tip::on_all_shards},
     {"function|stats", 2, noscript | allow_busy | at_exec, {}, function_stats, "7.0.0",
-     "Count libraries and functions", tip::report_by_shard},
+     "Count libraries and functions, and show a busy one", tip::report_by_shard},
   });
   // clang-format on
 }

@@ -4,6 +4,7 @@
 #include "gateway/dispatch/listing.hpp"
 #include "gateway/dispatch/primary_route.hpp"
 #include "gateway/dispatch/requester.hpp"
+#include "gateway/dispatch/script_kill.hpp"
 #include "gateway/dispatch/tracked_reads.hpp"
 #include "gateway/dispatch/transactions.hpp"
 
@@ -50,8 +51,7 @@ result<void> flush_scripts(call& c) {
   return {};
 }
 
-/// Scripts run at their primaries, which stop them.
-result<void> kill_script(call& /*c*/) { return fail("NOTBUSY No scripts in execution right now."); }
+void kill_script(call& c) { kill_busy_scripts(c, false); }
 
 /// After MULTI the error becomes a part of the reply to EXEC.
 result<void> refuse_script(call& c, std::string error) {
@@ -76,7 +76,9 @@ result<void> send_script(call& c, const std::string_view* script, const callable
   auto name = commands::name_of(rights);
   args[0] = name;
   args[1] = *script;
-  return send_to_primary(c, args, on_success([user, reads = track_script(c)](completion& done) {
+  return send_to_primary(c, args,
+                         on_success([user, bucket = c.client.bucket().id, reads = track_script(c)](completion& done) {
+                           done.client.env.busy.note_reply(bucket, done.client.stats.now_us);
                            auto answer = primary_reply(done.reply);
                            end_script_reads(done, answer, reads);
                            publish_for_script(done, answer, *user);
@@ -131,10 +133,13 @@ void add_script_commands(command_table& table) {
     {"script|flush", -2, noscript, {}, flush_scripts, "2.6.0", "Empty the script cache, on all nodes",
      tip::on_all_nodes},
     {"script|help", 2, any_time, {}, run_help, "5.0.0", "List the subcommands"},
-    {"script|kill", 2, noscript | allow_busy, {}, kill_script, "2.6.0", "Always fails: a time limit stops long scripts",
-     "request_policy:all_shards response_policy:one_succeeded"},
     {"script|load", 3, noscript | stale | queues_itself, {}, load_script, "2.6.0", "Cache a script, on all nodes",
      tip::on_all_nodes},
+  });
+  table.add("scripting", "scripting", {
+    {"script|kill", 2, noscript | allow_busy | at_exec | served_when_drained, {}, kill_script, "2.6.0",
+     "End the busy scripts of all nodes, and undo their writes",
+     "request_policy:all_shards response_policy:one_succeeded"},
   });
   // clang-format on
 }

@@ -104,6 +104,7 @@ bool take_primary_reply(completion& done, exec_reply& reply, const acl::user& by
   } else if (answer.what != commands::reply::kind::array) {
     write_reply(done.out, answer);
   } else {
+    done.client.env.busy.note_reply(done.client.bucket().id, done.client.stats.now_us);
     for (const auto& x : answer.items)
       publish_for_script(done, x, by);
     return reply.begin(done.client, done.requests, done.out, std::move(answer.items));

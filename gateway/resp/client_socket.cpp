@@ -201,13 +201,18 @@ size_t client_socket::run_commands(std::string_view input) {
 
 void client_socket::look_at_backlog() {
   auto is_held_up = !input_.empty() && !wants_input();
-  if (closed_ || awaited_.out || blocked() || (nothing_in_flight() && behind_ && unread_bytes(socket_) == 0))
+  // The commands behind a long script wait for that script, which says nothing of the node's load.
+  auto now_us = home_.stats().now_us;
+  auto awaits_script =
+      is_held_up && awaits_script_since(now_us - std::min(now_us, uint64_t{env().opts().backlog_ms} * 1000 / 2));
+  if (closed_ || awaited_.out || blocked() || awaits_script ||
+      (nothing_in_flight() && behind_ && unread_bytes(socket_) == 0))
     backlog_.excuse();
   else if (is_held_up && !nothing_in_flight())
     measure_backlog();
   if (std::exchange(behind_, backlog_.is_behind()) != backlog_.is_behind())
     behind_ ? ++env().behind : --env().behind;
-  auto refusing = behind_ && backlog_.refuses(home_.stats().now_us);
+  auto refusing = behind_ && backlog_.refuses(now_us);
   if (std::exchange(refusing_, refusing) != refusing)
     refusing ? ++home_.refusing : --home_.refusing;
 }

@@ -1,6 +1,7 @@
 // Accepts RESP connections and deals them out to the threads that serve them.
 #pragma once
 
+#include "gateway/resp/busy_watch.hpp"
 #include "gateway/resp/worker.hpp"
 
 #include <boost/asio/executor_work_guard.hpp>
@@ -53,6 +54,7 @@ private:
   std::vector<std::unique_ptr<door>> doors_;
   std::vector<worker*> responsive_; // The workers that get new connections.
   boost::asio::steady_timer watch_timer_{doors_loop_};
+  busy_watch busy_watch_{env_, doors_loop_};
   size_t next_ = 0; // Worker to get the next connection.
   bool out_of_descriptors_ = false;
   bool running_ = false;

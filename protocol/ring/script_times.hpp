@@ -21,7 +21,7 @@ struct script_times {
   std::chrono::milliseconds cpu_limit{60'000};
 
   static script_times of(const ring& x) {
-    constexpr int64_t endless_ms = int64_t{1} << 42; // More than a century, and still fits into nanoseconds.
+    static constexpr int64_t endless_ms = int64_t{1} << 42; // More than a century, and still fits into nanoseconds.
     auto read = [&x](const char* name, std::chrono::milliseconds otherwise) {
       auto found = x.settings.find(name);
       auto number = found != x.settings.end() ? to_integer(found->second) : std::nullopt;

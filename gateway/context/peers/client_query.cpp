@@ -6,6 +6,25 @@
 
 namespace crema::gateway::resp {
 
+namespace {
+
+client_findings kill_own_scripts(const long_scripts& scripts, const client_query& query) {
+  client_findings found;
+  for (const auto& x : scripts.all()) {
+    if (!x->is_busy || query.buckets.count(x->where.bucket) == 0)
+      continue;
+    if (x->is_function == (query.what == client_query::action::kill_function)) {
+      x->is_killed = true;
+      ++found.count;
+    } else {
+      found.lines += '\n';
+    }
+  }
+  return found;
+}
+
+} // namespace
+
 bool client_query::concerns(node_id node) const {
   return of_type != type::none &&
          (ids.empty() || std::any_of(ids.begin(), ids.end(), [node](auto id) { return node_of_client(id) == node; }));
@@ -20,6 +39,8 @@ bool client_query::selects(const client_info& x, uint64_t now_ms) const {
 }
 
 client_findings run_query(environment& env, const client_query& query) {
+  if (query.kills_scripts())
+    return kill_own_scripts(*env.opts().scripts, query);
   using action = client_query::action;
   constexpr size_t line_bytes_max = size_t{32} << 20; // The lines of a node travel in one message.
   auto unblocks = query.what == action::unblock || query.what == action::unblock_with_error;
@@ -76,6 +97,11 @@ void write_query(protocol::byte_writer& out, const client_query& x) {
   }
   out.varint(x.age_min_ms);
   out.varint(x.spared);
+  if (!x.kills_scripts())
+    return;
+  out.varint(x.buckets.size());
+  for (auto bucket : x.buckets)
+    out.varint(bucket);
 }
 
 client_query read_query(protocol::byte_reader& in) {
@@ -89,7 +115,9 @@ client_query read_query(protocol::byte_reader& in) {
       *text = in.bytes();
   x.age_min_ms = in.varint();
   x.spared = in.varint();
-  if (x.what > client_query::action::count_keys || x.of_type > client_query::type::none)
+  for (auto count = x.kills_scripts() ? in.varint() : 0; count > 0 && in.ok(); --count)
+    x.buckets.insert(static_cast<bucket_id>(in.varint()));
+  if (x.what > client_query::action::kill_function || x.of_type > client_query::type::none)
     in.fail();
   return x;
 }

@@ -1,5 +1,5 @@
 // CLIENT LIST, KILL and UNBLOCK in the form in which each node applies them to its own clients. INFO uses the same
-// form to ask for the keys of buckets of which the node has no copy.
+// form to ask for the keys of buckets of which the node has no copy, and so do SCRIPT KILL and FUNCTION KILL.
 #pragma once
 
 #include "base/bytes.hpp"
@@ -21,7 +21,16 @@ constexpr node_id node_of_client(uint64_t id) { return static_cast<node_id>(id /
 
 struct client_query {
   // The numbers travel between nodes.
-  enum class action : uint8_t { list, count, kill, unblock, unblock_with_error, count_keys };
+  enum class action : uint8_t {
+    list,
+    count,
+    kill,
+    unblock,
+    unblock_with_error,
+    count_keys,
+    kill_script,
+    kill_function
+  };
   enum class type : uint8_t { any, normal, pubsub, none };
 
   action what = action::list;
@@ -30,17 +39,21 @@ struct client_query {
   std::optional<std::string> address{}, local_address{}, user{};
   uint64_t age_min_ms = 0;
   uint64_t spared = 0; ///< The id of a client that is left out.
+  std::set<bucket_id> buckets{}; ///< The buckets whose scripts may be killed.
 
+  bool kills_scripts() const { return what == action::kill_script || what == action::kill_function; }
   bool concerns(node_id node) const;
   bool selects(const client_info& x, uint64_t now_ms) const;
 };
 
 struct client_findings {
   uint64_t count = 0;
-  std::string lines; ///< For action::list, and encode_counts() for action::count_keys.
+  /// For action::list, and encode_counts() for action::count_keys. A query that kills scripts has one line for each
+  /// busy script of the other kind.
+  std::string lines;
 };
 
-/// Applies the query to the clients of this node. Thread-safe.
+/// Applies the query to the clients or the scripts of this node. Thread-safe.
 client_findings run_query(environment& env, const client_query& query);
 
 /// Several such texts can be joined and decoded as one.

@@ -61,6 +61,7 @@ void peer_exchange::send_unshared() {
 
 std::vector<std::string> peer_exchange::snapshot() {
   std::vector<std::string> contents(1);
+  append_item(contents.back(), busy_scripts_item());
   auto own = env_.channels.own();
   for (auto kind : subscription_kinds)
     for (const auto& [name, count] : own[kind])
@@ -71,6 +72,7 @@ std::vector<std::string> peer_exchange::snapshot() {
 
 void peer_exchange::forget(node_id from) {
   env_.channels.forget(from);
+  env_.busy.forget(from);
   counts_.erase(counts_.lower_bound({from, 0}), counts_.upper_bound({from, UINT64_MAX}));
 }
 
@@ -107,12 +109,41 @@ bool peer_exchange::is_client_command(std::string_view name, bool is_called) {
   return find_command(name) != nullptr;
 }
 
+void peer_exchange::share_busy_scripts(std::vector<long_scripts::script_ptr> running) {
+  running.erase(std::remove_if(running.begin(), running.end(), [](const auto& x) { return !x->is_busy; }),
+                running.end());
+  std::lock_guard lock{mutex_};
+  if (running == told_busy_)
+    return;
+  told_busy_ = std::move(running);
+  env_.busy.set(env_.opts().self, own_busy_scripts());
+  for (auto node : streams_.receivers())
+    send_item(node, busy_scripts_item());
+}
+
+std::vector<busy_script> peer_exchange::own_busy_scripts() const {
+  std::vector<busy_script> scripts;
+  scripts.reserve(told_busy_.size());
+  for (const auto& x : told_busy_)
+    scripts.push_back(busy_script_of(*x, env_.steady_us()));
+  return scripts;
+}
+
+findings_item peer_exchange::busy_scripts_item() const {
+  auto scripts = own_busy_scripts();
+  return {findings_item::busy_scripts_id, {0, encode_busy(scripts, env_.steady_us())}};
+}
+
 // -- Questions --------------------------------------------------------------------------------------------------------
+
+bool peer_exchange::is_asked(node_id node, const peer_request& x) const {
+  return !x.query || (x.query->kills_scripts() ? env_.busy.has_heard(node) : x.query->concerns(node));
+}
 
 bool peer_exchange::has_peers_for(const peer_request& x) const {
   std::lock_guard lock{mutex_};
   auto nodes = streams_.receivers();
-  return std::any_of(nodes.begin(), nodes.end(), [&x](node_id node) { return !x.query || x.query->concerns(node); });
+  return std::any_of(nodes.begin(), nodes.end(), [&](node_id node) { return is_asked(node, x); });
 }
 
 /// A peer sends its findings in the note that acknowledges the query, so they are here when the wait ends.
@@ -125,7 +156,7 @@ void peer_exchange::ask(const peer_request& x, std::function<void(client_finding
                                         findings_.erase(id);
                                       }};
   for (auto node : streams_.receivers()) {
-    if (x.query && !x.query->concerns(node))
+    if (!is_asked(node, x))
       continue;
     if (x.query)
       send_item(node, query_item{id, *x.query});
@@ -245,7 +276,9 @@ void peer_exchange::apply(node_id from, std::string_view content) {
       deliver(std::move(*redirected));
     } else if (auto* asked = std::get_if<query_item>(&item)) {
       answer_query(from, *asked);
-    } else if (auto& told = std::get<findings_item>(item); findings_.count(told.id) > 0) {
+    } else if (auto& told = std::get<findings_item>(item); told.id == findings_item::busy_scripts_id) {
+      env_.busy.set(from, decode_busy(told.found.lines, env_.steady_us()));
+    } else if (findings_.count(told.id) > 0) {
       findings_[told.id].count += told.found.count;
       findings_[told.id].lines += told.found.lines;
       counts_.erase({from, told.id});

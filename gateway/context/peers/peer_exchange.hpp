@@ -2,6 +2,7 @@
 // about its clients, and passes on the keys that its primaries change (docs/internals/clients.md).
 #pragma once
 
+#include "gateway/context/busy_scripts.hpp"
 #include "gateway/context/peers/peer_items.hpp"
 #include "messages/client_exchange.hpp"
 #include "protocol/clients/note_streams.hpp"
@@ -30,6 +31,8 @@ public:
   void count_subscriber(subscription kind, const std::string& name, bool on);
   void share_subscribers();
   void count_tracker(bool on);
+  /// Tells this node and its peers which of these scripts are busy, if that has changed.
+  void share_busy_scripts(std::vector<long_scripts::script_ptr> running);
   /// False if the request would find no peer to wait for.
   bool has_peers_for(const peer_request& x) const;
   /// `answer` gets the sum of what the peers have found. It is called on any thread, and must not call this object.
@@ -69,6 +72,9 @@ private:
 
   void send_item(node_id to, const peer_item& x);
   void send_unshared();
+  std::vector<busy_script> own_busy_scripts() const;
+  findings_item busy_scripts_item() const;
+  bool is_asked(node_id node, const peer_request& x) const;
   void answer_query(node_id from, const query_item& x);
   void deliver(invalidation x);
   void tell_threads(tracking_news news) const;
@@ -80,6 +86,7 @@ private:
   std::atomic<bool> wants_changes_{false};
   mutable std::mutex mutex_;
   std::string unshared_; // Items about subscribers.
+  std::vector<long_scripts::script_ptr> told_busy_;
   uint64_t last_query_ = 0;
   std::map<uint64_t, client_findings> findings_; // By open query. Destroyed after the tickets, which use it.
   std::map<std::pair<node_id, uint64_t>, awaited_count> counts_; // By peer and query.

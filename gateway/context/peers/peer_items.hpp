@@ -22,6 +22,9 @@ struct query_item {
   client_query query;
 };
 struct findings_item {
+  /// No query has this id. Its findings are the sender's busy scripts (encode_busy), which older releases ignore.
+  static constexpr uint64_t busy_scripts_id = 0;
+
   uint64_t id = 0; ///< As in the query_item.
   client_findings found;
 };
