@@ -111,6 +111,8 @@ std::string to_text(const backup_point& x) {
   }
   if (!x.settings.keyspace_events.empty())
     tree["keyspace_events"] = x.settings.keyspace_events;
+  for (const auto& [name, value] : x.settings.script_times)
+    tree["script_times"].push_back({{"name", name}, {"value", value}});
   tree["sha256"] = sha256_of(exact_json_text(tree));
   return exact_json_text(tree, 2) + "\n";
 }
@@ -136,6 +138,8 @@ std::optional<backup_point> point_in(std::string_view text) {
   for (const auto& library : list_in(tree, "libraries"))
     x.settings.libraries.push_back(gateway::http::get_bytes(library, "code").value_or(""));
   x.settings.keyspace_events = text_in(tree, "keyspace_events");
+  for (const auto& time : list_in(tree, "script_times"))
+    x.settings.script_times[text_in(time, "name")] = text_in(time, "value");
   for (const auto& b : list_in(tree, "buckets"))
     x.buckets.push_back(bucket_in(b));
   return x;

@@ -1,6 +1,7 @@
 #include "apps/transfer/cluster_settings.hpp"
 
 #include "base/result.hpp"
+#include "protocol/ring/script_times.hpp"
 
 #include <algorithm>
 
@@ -17,9 +18,17 @@ result<resp_reply> ask_or_fail(pipeline& nodes, const std::vector<std::string>& 
   return std::move(*told);
 }
 
-result<std::string> read_events(pipeline& nodes) {
-  CREMA_TRY(auto told, ask_or_fail(nodes, {"CONFIG", "GET", events_setting}));
-  return told.elements.size() == 2 ? told.elements[1].text : "";
+std::string default_of(const std::string& name) {
+  constexpr protocol::script_times usual;
+  if (name == protocol::setting::busy_after)
+    return std::to_string(usual.busy_after.count());
+  return name == protocol::setting::cpu_limit ? std::to_string(usual.cpu_limit.count()) : "";
+}
+
+/// @returns an empty text if the setting has its default value, or the node does not know it.
+result<std::string> read_setting(pipeline& nodes, const std::string& name) {
+  CREMA_TRY(auto told, ask_or_fail(nodes, {"CONFIG", "GET", name}));
+  return told.elements.size() == 2 && told.elements[1].text != default_of(name) ? told.elements[1].text : "";
 }
 
 /// Only a client of a strong bucket may turn keyspace events on. Without such a bucket, the node gives the reason.
@@ -52,15 +61,15 @@ result<void> restore_libraries(pipeline& nodes, const cluster_settings& saved, b
   return {};
 }
 
-result<void> restore_events(pipeline& nodes, const cluster_settings& saved, bool overwrite,
-                            std::vector<std::string>& notes) {
-  CREMA_TRY(auto present, read_events(nodes));
-  if (present == saved.keyspace_events)
+result<void> restore_setting(pipeline& nodes, const std::string& name, const std::string& saved, bool overwrite,
+                             std::vector<std::string>& notes) {
+  CREMA_TRY(auto present, read_setting(nodes, name));
+  if (present == saved)
     return {};
   if (present.empty() || overwrite)
-    CREMA_CHECK(ask_or_fail(nodes, {"CONFIG", "SET", events_setting, saved.keyspace_events}));
+    CREMA_CHECK(ask_or_fail(nodes, {"CONFIG", "SET", name, saved}));
   else
-    notes.push_back(std::string{events_setting} + " stays " + present + "; the backup has " + saved.keyspace_events);
+    notes.push_back(name + " stays " + present + "; the backup has " + saved);
   return {};
 }
 
@@ -86,26 +95,38 @@ std::vector<std::string> save_cluster_settings(pipeline& nodes, cluster_settings
     saved.libraries = std::move(*libraries);
   else
     notes.push_back("function libraries are not in this backup: " + libraries.error().text);
-  if (auto events = read_events(nodes))
+  auto events = read_setting(nodes, events_setting);
+  if (events)
     saved.keyspace_events = std::move(*events);
   else
     notes.push_back(std::string{events_setting} + " is not in this backup: " + events.error().text);
+  if (!events) // The user may not call CONFIG GET.
+    return notes;
+  for (const std::string name : {protocol::setting::busy_after, protocol::setting::cpu_limit}) {
+    if (auto value = read_setting(nodes, name); !value)
+      notes.push_back(name + " is not in this backup: " + value.error().text);
+    else if (!value->empty())
+      saved.script_times[name] = std::move(*value);
+  }
   return notes;
 }
 
 std::vector<std::string> restore_cluster_settings(pipeline& nodes, const cluster_settings& saved, bool overwrite,
                                                   failures& failed_ones) {
   std::vector<std::string> notes;
-  if (saved.libraries.empty() && saved.keyspace_events.empty())
+  auto values = saved.script_times;
+  if (!saved.keyspace_events.empty())
+    values[events_setting] = saved.keyspace_events;
+  if (saved.libraries.empty() && values.empty())
     return notes;
   if (nodes.learn_buckets()) // The restore may have created the first strong bucket.
     select_strong_bucket(nodes);
   if (!saved.libraries.empty())
     if (auto done = restore_libraries(nodes, saved, overwrite, notes, failed_ones); !done)
       failed_ones.add("function libraries were not restored: " + done.error().text);
-  if (!saved.keyspace_events.empty())
-    if (auto done = restore_events(nodes, saved, overwrite, notes); !done)
-      failed_ones.add(std::string{events_setting} + " was not restored: " + done.error().text);
+  for (const auto& [name, value] : values)
+    if (auto done = restore_setting(nodes, name, value, overwrite, notes); !done)
+      failed_ones.add(name + " was not restored: " + done.error().text);
   return notes;
 }
 

@@ -1,10 +1,12 @@
-// The settings that hold for a whole cluster, besides its users: function libraries and notify-keyspace-events.
+// The settings that hold for a whole cluster, besides its users: function libraries, notify-keyspace-events and the
+// times of scripts.
 #pragma once
 
 #include "apps/transfer/failures.hpp"
 #include "apps/transfer/pipeline.hpp"
 #include "base/result.hpp"
 
+#include <map>
 #include <string>
 #include <vector>
 
@@ -13,6 +15,7 @@ namespace crema::cli {
 struct cluster_settings {
   std::vector<std::string> libraries; ///< The source code of each function library.
   std::string keyspace_events;        ///< The setting notify-keyspace-events.
+  std::map<std::string, std::string> script_times; ///< By name, if they differ from their defaults.
 };
 
 /// The source code of each function library.

@@ -178,12 +178,14 @@ class Backups(CollectionCase):
     def test_functions_and_keyspace_events_come_back(self):
         source, target = self.strong_cluster(), self.cluster(1, buckets=ONE_BUCKET)
         directory, node = source.directory / "backups", target["n1"]
-        self.run_all(source["n1"], 1, [("FUNCTION", "LOAD", LIBRARY % "hello"), ("CONFIG", "SET", "notify-keyspace-events", "Ex")])
+        self.run_all(source["n1"], 1, [("FUNCTION", "LOAD", LIBRARY % "hello"), ("CONFIG", "SET", "notify-keyspace-events", "Ex"),
+                                       ("CONFIG", "SET", "script-cpu-limit", 90_000)])
         self.crema(source, "backup", directory)
         self.assertEqual(self.refused_by_releases(directory, 1), [])
         self.crema(target, "restore", directory)
         self.assertEqual(node.ask("FCALL", "greet", 0, db=2), b"hello")
         self.assertEqual(node.ask("CONFIG", "GET", "notify-keyspace-events")[1], b"xE")
+        self.assertEqual(node.ask("CONFIG", "GET", "script-cpu-limit")[1], b"90000")
         self.run_all(node, 2, [("FUNCTION", "LOAD", "REPLACE", LIBRARY % "newer")])
         for options, greeting in (((), b"newer"), (("--overwrite",), b"hello")):
             self.crema(target, "restore", directory, *options)
