@@ -85,6 +85,7 @@ class SlowScripts(ClusterCase):
     def test_other_buckets_and_reads_go_on_while_a_script_never_ends(self):
         buckets = [STRONG, {**STRONG, "name": "other", "db": 1}, {"name": "plain", "db": 2, "n": 1}]
         node = self.cluster(1, buckets=buckets, storage={"shards": 1}, timeouts={"write_ms": 60_000})["n1"]
+        self.assertEqual(node.ask("CONFIG", "SET", "busy-reply-threshold", 0), "OK")
         self.assertEqual([node.ask("SET", "k", 1, db=db) for db in range(3)], ["OK"] * 3)
         with node.client(SOON) as client:
             client.socket.sendall(resp.encode(("EVAL", "redis.call('set', 'k', 7) while true do end", 0)))
@@ -92,8 +93,9 @@ class SlowScripts(ClusterCase):
             self.assertEqual([node.ask("GET", "k"), node.ask("EVAL", SLOW_INCREMENT, 0, db=1), node.ask("SET", "k", 2, db=2)],
                              [b"1", 2, "OK"])
             self.assertEqual(select.select([client.socket], [], [], 0)[0], [], "the script still runs")
-            self.assertEqual(node.ask("INCR", "k", timeout=SOON), 2)
+            self.assertEqual(node.ask("CONFIG", "SET", "script-cpu-limit", 1), "OK")
             self.assert_error(client.read_reply(), "ERR", "nothing was changed")
+            self.assertEqual(client.call("INCR", "k"), 2)
 
     def test_one_is_not_sent_to_a_third_primary(self):
         cluster = self.cluster(5, buckets=[{**STRONG, "n": 4}], partitions=8, timeouts={"write_ms": 60_000})

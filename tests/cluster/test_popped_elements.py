@@ -254,6 +254,7 @@ class Refusals(PopCase):
 
     def test_slow_scripts_on_a_single_node_are_not_blamed_on_other_owners(self):
         node = self.start(1)["n1"]
+        self.assertEqual(node.ask("CONFIG", "SET", "script-cpu-limit", 2000), "OK")
         clients = [self.send(node, ("EVAL", "while true do end", 0)) for _ in range(4)]
         errors = [client.read_reply() for client in clients]
         self.assertEqual([x for x in errors if "script" not in x or "owner" in x], [])

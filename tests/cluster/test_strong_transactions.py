@@ -84,6 +84,7 @@ class StrongTransactions(ClusterCase):
         self.assertEqual(self.one.call("SETBIT", "large", 16 * MIB * 8 - 1, 1), 0)
         self.assert_error(self.one.call("BITOP", "OR", "all", *["large"] * 1000), "TOOBIG")
         self.assertEqual(self.executed(*(("COPY", "large", f"k{i}") for i in range(1000))), "-TOOBIG")
+        self.assertEqual(self.one.call("CONFIG", "SET", "script-cpu-limit", 500), "OK")
         self.assert_error(self.one.call("EVAL", "while true do redis.call('incr', 'n') end", 0), "ERR", "nothing was changed")
         self.assertEqual(self.one.call("KEYS", "*"), [b"large"])
 

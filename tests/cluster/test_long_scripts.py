@@ -1,0 +1,128 @@
+"""Long scripts finish, make their bucket answer BUSY after a threshold, and can be killed from any node."""
+
+import resp
+from harness import SLOWNESS, ClusterCase, wait_until
+from test_crashes import runs_script
+from test_gray_failures import primary_of
+
+SOON = 30 * SLOWNESS
+BUCKETS = [{"name": "app", "db": 0, "mode": "strong", "transactions": "bucket"}, {"name": "plain", "db": 1}]
+ENDLESS = "redis.call('set', 'k', 'dirty') while true do end"
+# Longer than the default threshold, and than a request's deadline.
+EIGHT_SECONDS = """redis.call('set', 'k', 10)
+local begun = os.clock()
+while os.clock() < begun + 8 do end
+return redis.call('incr', 'k')"""
+# A job queue finishes a job, and deletes all finished jobs but the newest 1,000.
+FINISH_JOB = """redis.call('ZADD', KEYS[1], ARGV[1], ARGV[1])
+for _, id in ipairs(redis.call('ZREVRANGE', KEYS[1], 1000, -1)) do
+  local job = 'job:' .. id
+  redis.call('HMGET', job, 'parent', 'owner')
+  redis.call('DEL', job, job .. ':log', job .. ':children', job .. ':results', job .. ':errors', job .. ':lock')
+end
+return redis.call('ZREMRANGEBYRANK', KEYS[1], 0, -1001)"""
+
+
+def is_busy(node):
+    return node.ask("PING").startswith("BUSY ")
+
+
+class LongScripts(ClusterCase):
+    TIMEOUT = 180
+
+    def start(self, size=3):
+        """-> the primary, and the other nodes."""
+        self.nodes = self.cluster(size, buckets=[{**bucket, "n": size} for bucket in BUCKETS], partitions=8)
+        wait_until(lambda: self.nodes["n1"].ask("SET", "k", 1) == "OK", SOON, "the bucket serves")
+        primary = primary_of(self.nodes, self.nodes["n1"])
+        return primary, [node for node in self.nodes if node is not primary]
+
+    def configure(self, name, value):
+        self.assertEqual(self.nodes["n1"].ask("CONFIG", "SET", name, value, timeout=SOON), "OK")
+        wait_until(lambda: all(node.ask("CONFIG", "GET", name)[1] == b"%d" % value for node in self.nodes), SOON, f"all know {name}")
+
+    def send(self, node, *commands):
+        client = self.enterContext(node.client(4 * SOON))
+        client.socket.sendall(b"".join(map(resp.encode, commands)))
+        return client
+
+    def wait_until_busy(self):
+        wait_until(lambda: all(map(is_busy, self.nodes.running())), SOON, "all nodes answer BUSY")
+
+    def wait_until_free(self):
+        wait_until(lambda: not any(map(is_busy, self.nodes.running())), SOON, "no node answers BUSY")
+
+    def test_a_queue_trims_its_backlog_with_the_default_settings(self):
+        jobs = 150_000
+        node, _ = self.start(1)
+        with node.client(4 * SOON) as client:
+            for first in range(0, jobs, 1000):
+                numbers = range(first, first + 1000)
+                replies = client.pipeline([("HSET", f"job:{i}", "name", "mail", "data", i) for i in numbers]
+                                          + [("ZADD", "finished", *(word for i in numbers for word in (i, i)))])
+                self.assertEqual(replies, [2] * 1000 + [1000])
+            self.assertEqual([client.call("EVAL", FINISH_JOB, 1, "finished", jobs + i) for i in range(2)], [jobs - 999, 1])
+            self.assertEqual([client.call("ZCARD", "finished"), client.call("EXISTS", "job:0")], [1000, 0])
+
+    def test_all_nodes_answer_busy_until_another_node_kills_the_script(self):
+        primary, others = self.start()
+        self.configure("busy-reply-threshold", 10)
+        self.assert_error(others[0].ask("SCRIPT", "KILL"), "NOTBUSY")
+        client = self.send(primary, ("EVAL", ENDLESS, 0))
+        self.wait_until_busy()
+        for node in self.nodes:
+            self.assert_error(node.ask("SET", "k", 2), "BUSY", "SCRIPT KILL")
+            self.assertEqual([node.ask("GET", "k"), node.ask("SET", "k", 2, db=1), node.ready()], [b"1", "OK", True])
+            with node.client() as other:
+                self.assert_error(other.pipeline([("MULTI",), ("INCR", "k"), ("EXEC",)])[-1], "EXECABORT", "BUSY")
+        self.assert_error(others[0].ask("FUNCTION", "KILL"), "BUSY", "SCRIPT KILL")
+        self.assertEqual(others[0].ask("SCRIPT", "KILL", db=1), "OK")
+        self.assert_error(client.read_reply(), "ERR", "killed by user with SCRIPT KILL")
+        self.assertEqual(client.call("INCR", "k"), 2, "the script's write is undone")
+        self.wait_until_free()
+
+    def test_a_function_is_shown_and_killed_at_another_node(self):
+        primary, others = self.start()
+        self.configure("lua-time-limit", 10)
+        library = f"#!lua name=slow\nredis.register_function('spin', function() {ENDLESS} end)"
+        self.assertEqual(primary.ask("FUNCTION", "LOAD", library, timeout=SOON), b"slow")
+        client = self.send(primary, ("FCALL", "spin", 0))
+        self.wait_until_busy()
+        self.assertEqual(others[0].ask("FUNCTION", "STATS")[1][:4], [b"name", b"spin", b"command", [b"fcall", b"spin", b"0"]])
+        self.assert_error(others[0].ask("SCRIPT", "KILL"), "BUSY", "FUNCTION KILL")
+        self.assertEqual(others[0].ask("FUNCTION", "KILL"), "OK")
+        self.assert_error(client.read_reply(), "ERR", "killed by user with FUNCTION KILL")
+        self.assertEqual(client.call("GET", "k"), b"1")
+        self.wait_until_free()
+
+    def test_a_silent_primary_is_not_busy_for_its_peers(self):
+        primary, others = self.start()
+        self.configure("busy-reply-threshold", 10)
+        self.send(primary, ("EVAL", ENDLESS, 0))
+        self.wait_until_busy()
+        primary.pause()
+        try:
+            wait_until(lambda: not any(map(is_busy, others)), SOON, "the peers forget the script")
+        finally:
+            primary.kill()
+
+    def test_writers_wait_for_a_script_under_a_raised_threshold(self):
+        primary, others = self.start()
+        self.configure("busy-reply-threshold", 120_000)
+        script = self.send(primary, ("EVAL", EIGHT_SECONDS, 0))
+        wait_until(lambda: runs_script(primary), SOON, "the script runs")
+        writers = [self.send(node, ("INCR", "k")) for node in (primary, *others)]
+        self.assertEqual(script.read_reply(), 11)
+        self.assertEqual(sorted(writer.read_reply() for writer in writers), [12, 13, 14])
+
+    def test_a_node_that_is_not_the_primary_gets_the_reply_and_those_behind_it(self):
+        _, others = self.start()
+        client = self.send(others[0], ("EVAL", EIGHT_SECONDS, 0), ("INCR", "k"))
+        self.assertEqual([client.read_reply(), client.read_reply(), client.call("INCR", "k")], [11, 12, 13])
+
+    def test_the_cpu_limit_ends_an_endless_loop(self):
+        node, _ = self.start(1)
+        self.assert_error(node.ask("CONFIG", "SET", "script-cpu-limit", 0), "ERR", "between 1 and")
+        self.configure("script-cpu-limit", 200)
+        self.assert_error(node.ask("EVAL", ENDLESS, 0, timeout=SOON), "ERR", "script-cpu-limit", "nothing was changed")
+        self.assertEqual(node.ask("INCR", "k"), 2)
