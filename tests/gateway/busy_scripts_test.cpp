@@ -1,4 +1,5 @@
 #include "dialogue.hpp"
+#include "gateway/resp/busy_watch.hpp"
 #include "memory_backend.hpp"
 
 #include <gtest/gtest.h>
@@ -109,6 +110,24 @@ TEST(BusyScripts, AreHiddenFromAUserOfOtherBuckets) {
   EXPECT_EQ(d.call({"FUNCTION", "KILL"}), not_busy);
   EXPECT_EQ(d.call({"FUNCTION", "STATS"}).find("slow"), std::string::npos);
   EXPECT_FALSE(function->is_killed);
+}
+
+TEST(BusyScripts, AreFoundByTheWatchWhichThenRests) {
+  environment env{options_of(0)};
+  boost::asio::io_context loop;
+  busy_watch watch{env, loop};
+  loop.run();
+  auto script = std::make_shared<long_scripts::script>(vnode_id{}, false);
+  env.opts().scripts->add(script);
+  loop.restart();
+  loop.run_one();
+  EXPECT_TRUE(env.busy.empty());
+  script->is_busy = true;
+  loop.run_one();
+  EXPECT_FALSE(env.busy.empty());
+  env.opts().scripts->remove(script);
+  loop.run(); // Returns only if the watch stops polling.
+  EXPECT_TRUE(env.busy.empty());
 }
 
 struct note_backend : memory_backend {
