@@ -2,6 +2,7 @@
 #pragma once
 
 #include "actors/awaited_replies.hpp"
+#include "actors/modes/factory.hpp"
 #include "actors/node_env.hpp"
 #include "apps/node/logging.hpp"
 #include "apps/node/shared_value.hpp"
