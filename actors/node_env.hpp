@@ -142,6 +142,9 @@ inline std::chrono::milliseconds silence_max(const config::cluster_config& confi
 inline std::chrono::milliseconds primary_timeout(const config::cluster_config& config) {
   return std::max<std::chrono::milliseconds>(config.write_timeout, std::chrono::seconds{5});
 }
+/// A request that has certainly not run is refused for good this long before that timeout, so that its client can be
+/// told that nothing was done.
+constexpr std::chrono::milliseconds last_answer_time{500};
 /// A write that may have been on its way for so long is refused. In health the time that comes back with it is as old
 /// as two heartbeats and a second.
 inline std::chrono::milliseconds late_after(const config::cluster_config& config) {

@@ -3,6 +3,7 @@
 // built. So a command that uses these parts is metered without doing anything.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <utility>
@@ -14,11 +15,14 @@ public:
   /// on_step() is called whenever at least this much work has been charged.
   static constexpr uint64_t step_units = 20'000;
 
+  work_meter() = default;
+  /// @param step is used instead of step_units if it is smaller.
+  explicit work_meter(uint64_t step) : step_(std::min(step, step_units)) {}
   virtual ~work_meter() = default;
 
   /// Each of these may pause the request, or throw. Charge work before it is done, if its size is known.
   void charge(uint64_t units) {
-    if ((open_ += units) >= step_units)
+    if ((open_ += units) >= step_)
       end_step();
   }
   /// For bytes that are copied, compared or hashed.
@@ -38,7 +42,7 @@ private:
     on_step(std::exchange(open_, 0));
   }
 
-  uint64_t ended_ = 0, open_ = 0;
+  uint64_t step_ = step_units, ended_ = 0, open_ = 0;
 };
 
 } // namespace crema

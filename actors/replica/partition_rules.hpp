@@ -58,8 +58,6 @@ public:
 
   /// True while the shard runs on its lane, whose clients and links wait for it.
   bool on_lane() const;
-  /// Has the operation handled again when nobody does.
-  void defer(size_t source, replica_op op) const;
 
   // For modes that keep their partitions themselves.
   bool has_partition(partition_id partition) const; ///< True if the partition belongs to this shard.
@@ -97,7 +95,7 @@ public:
   virtual bool owes_answers() const = 0;
   /// True if waiting or paused requests can continue. go_on() runs some of them, off the lane, and may write.
   virtual bool has_paused() const = 0;
-  virtual void go_on(const answer_fn& answer) = 0;
+  virtual void go_on() = 0;
   /// @pre the batch is written.
   virtual void compare(vnode_id id, const std::string& after, const std::function<void(partition_compared)>& done) = 0;
 };

@@ -59,7 +59,7 @@ bool take_note(replica_state& st, uint64_t epoch, const replica_op& op) {
 /// @param first nothing waits that came before the batch.
 bool take(replica_self self, const caf::strong_actor_ptr& from, replica_batch& batch, bool first) {
   auto& st = self->state;
-  std::vector<replica_op> later, paused, slow;
+  std::vector<replica_op> later, paused;
   auto source = source_of(self, from);
   st.senders[source].version = batch.version;
   st.senders[source].expected += batch.ops.size();
@@ -100,10 +100,6 @@ bool take(replica_self self, const caf::strong_actor_ptr& from, replica_batch& b
     st.refused_late += status == errc::late ? 1 : 0;
   }
   batch.ops.clear();
-  for (auto& [from_here, op] : st.work->take_deferred())
-    slow.push_back(std::move(op));
-  if (!slow.empty())
-    do_elsewhere(self, taking_again(self, from, batch, std::move(slow)));
   if (!paused.empty())
     st.paused.afterwards(taking_again(self, from, batch, std::move(paused)));
   batch.ops = std::move(later);
@@ -147,6 +143,8 @@ void on_log_batch(replica_self self, log_batch& x) {
   auto messages = st.links.receive(x);
   if (!messages)
     return;
+  constexpr size_t large_bytes = size_t{2} << 20;
+  auto is_large = messages->size() >= large_bytes;
   auto handle = [self, from = x.from, bytes = std::move(*messages)] {
     protocol::byte_reader in{bytes};
     protocol::strong::log_message m;
@@ -159,6 +157,10 @@ void on_log_batch(replica_self self, log_batch& x) {
       self->state.env->log->error("{} sent a log message that does not decode", self->state.env->name_of(from));
     want_flush(self);
   };
+  if (is_large || !st.elsewhere.empty()) { // Messages keep their order.
+    auto job = [self, later = std::move(handle)]() mutable { in_turn(self, std::move(later)); };
+    return st.elsewhere.empty() ? do_elsewhere(self, std::move(job)) : st.elsewhere.push_back(std::move(job));
+  }
   if (st.held_back.empty() && st.work->batch_has_room()) // The entries of all primaries share one write of the store.
     return handle();
   in_turn(self, std::move(handle));

@@ -83,7 +83,7 @@ void resume_paused(replica_self self) {
   defer(self, [self] {
     self->state.resumes = false;
     if (!self->state.stops)
-      self->state.work->go_on(answers(self));
+      self->state.work->go_on();
   });
 }
 

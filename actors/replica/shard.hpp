@@ -64,10 +64,8 @@ public:
   /// Prefetches the keys of the operations that are handled next. This affects only speed.
   void prefetch(const std::vector<replica_op>& ops);
   bool may_take_long(const replica_op& op) const;
-  /// While the shard runs on its lane, handle() defers operations that may take long.
+  /// Set before handle(). See shard_context::on_lane().
   void set_on_lane(bool on) { parts_.on_lane = on; }
-  /// Returns the deferred operations with their sources.
-  std::vector<std::pair<size_t, replica_op>> take_deferred() { return std::exchange(parts_.deferred, {}); }
   [[nodiscard]] storage::status on_room(storage::status written, const answer_fn& answer) {
     return commit_.on_room(std::move(written), answer);
   }
@@ -85,7 +83,7 @@ public:
   bool owes_answers() const;
   /// See own_partitions for these two.
   bool has_paused() const;
-  void go_on(const answer_fn& answer);
+  void go_on();
   /// The earliest own_partitions::flush_due, on the clock of node_env::own_time.
   std::optional<protocol::monotonic> flush_due() const;
   bool has_primaries() const { return !vnodes_.ring().roles.empty(); }

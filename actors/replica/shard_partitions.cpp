@@ -46,8 +46,8 @@ bool shard::has_paused() const {
   return paused;
 }
 
-void shard::go_on(const answer_fn& answer) {
-  tell_partitions([&answer](own_partitions& x) { x.go_on(answer); });
+void shard::go_on() {
+  tell_partitions([](own_partitions& x) { x.go_on(); });
 }
 
 void shard::on_message(node_id from, const protocol::strong::log_message& m, const answer_fn& answer) {

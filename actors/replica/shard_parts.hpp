@@ -15,8 +15,7 @@ struct shard_parts {
   vnode_table& vnodes;
   read_queue& reads;
   log_outbox outgoing{};
-  bool on_lane = false;                                  ///< Clients or peers wait for what the shard does now.
-  std::vector<std::pair<size_t, replica_op>> deferred{}; ///< Slow operations and their sources.
+  bool on_lane = false; ///< Clients or peers wait for what the shard does now.
   uint64_t refused = 0;
 };
 

@@ -18,9 +18,16 @@ struct script_limits {
   uint64_t instructions_max = 1'000'000'000;
   /// What the script holds itself, and the keys it has read or changed. There may be as much garbage as what it holds.
   size_t memory_bytes_max = size_t{128} << 20;
-  /// Well below the patience of coordinators: the client is to hear why, and others wait behind the script.
   std::chrono::milliseconds time_max{2000};
   std::chrono::milliseconds in_passing_max{20}; ///< Then it is run again where nobody waits for it.
+
+  /// For scripts that run on a sliced_thread, whose owner ends them.
+  static script_limits until_cancelled() {
+    script_limits x;
+    x.instructions_max = UINT64_MAX;
+    x.time_max = std::chrono::hours{1'000'000};
+    return x;
+  }
 };
 
 /// Gets what scripts say. @param level from 0, redis.LOG_DEBUG, to 3, redis.LOG_WARNING.

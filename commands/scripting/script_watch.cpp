@@ -89,10 +89,9 @@ bool script_watch::has_room(size_t more_bytes) {
 }
 
 bool script_watch::has_time() {
-  auto now = clock::now();
-  if (now >= deadline_)
+  if (clock::now() >= deadline_)
     stop(cause::time);
-  deadline_ += sliced_thread::pause_if_due(now);
+  sliced_thread::pause_if_due();
   if (sliced_thread::is_cancelled())
     stop(cause::time);
   return !stopped();

@@ -2,6 +2,7 @@
 
 #include <pthread.h>
 
+#include <ctime>
 #include <utility>
 
 namespace crema {
@@ -10,9 +11,15 @@ namespace {
 
 thread_local sliced_thread* this_sliced_thread = nullptr;
 
+std::chrono::nanoseconds cpu_time_of_thread() {
+  timespec x{};
+  clock_gettime(CLOCK_THREAD_CPUTIME_ID, &x); // It cannot fail for the calling thread.
+  return std::chrono::seconds{x.tv_sec} + std::chrono::nanoseconds{x.tv_nsec};
+}
+
 } // namespace
 
-sliced_thread::sliced_thread() : thread_([this] { serve(); }) {}
+sliced_thread::sliced_thread(std::function<time()> now) : now_(std::move(now)), thread_([this] { serve(); }) {}
 
 sliced_thread::~sliced_thread() {
   cancel();
@@ -32,6 +39,7 @@ void sliced_thread::serve() {
     turn_changed_.wait(lock, [this] { return job_runs_; });
   }
   while (job_) {
+    cpu_before_ = cpu_time_of_thread();
     try {
       job_();
     } catch (...) {
@@ -57,7 +65,7 @@ bool sliced_thread::start(std::function<void()> job) {
 }
 
 bool sliced_thread::resume() {
-  slice_end_ = clock::now() + slice;
+  slice_end_ = now_() + slice;
   take_turns(true);
   if (failure_)
     std::rethrow_exception(std::exchange(failure_, nullptr));
@@ -71,12 +79,17 @@ void sliced_thread::cancel() {
   failure_ = nullptr; // Nobody wants its result.
 }
 
-sliced_thread::clock::duration sliced_thread::pause_if_due(clock::time_point now) {
+void sliced_thread::pause() {
+  cpu_time_ = cpu_time_of_thread() - cpu_before_;
+  take_turns(false);
+}
+
+bool sliced_thread::pause_if_due(bool is_over) {
   auto* self = this_sliced_thread;
-  if (self == nullptr || self->cancelled_ || now < self->slice_end_)
-    return {};
-  self->take_turns(false);
-  return clock::now() - now;
+  if (self == nullptr || self->cancelled_ || (!is_over && self->now_() < self->slice_end_))
+    return false;
+  self->pause();
+  return true;
 }
 
 /// Each slice waits for a millisecond, so that neither side spins.
@@ -85,7 +98,7 @@ void sliced_thread::wait_for(const std::shared_future<void>& event) {
   while (self != nullptr && event.wait_for(std::chrono::milliseconds{1}) != std::future_status::ready) {
     if (self->cancelled_)
       throw cancelled{};
-    self->take_turns(false);
+    self->pause();
   }
   if (is_cancelled())
     throw cancelled{};

@@ -14,12 +14,13 @@ namespace crema {
 
 class sliced_thread {
 public:
-  using clock = std::chrono::steady_clock;
+  using time = std::chrono::nanoseconds;
   static constexpr std::chrono::milliseconds slice{5};
   /// A job that finds itself cancelled throws this.
   struct cancelled {};
 
-  sliced_thread();
+  /// @param now the clock that slices are measured by.
+  explicit sliced_thread(std::function<time()> now);
   ~sliced_thread();
   sliced_thread(const sliced_thread&) = delete;
   sliced_thread& operator=(const sliced_thread&) = delete;
@@ -29,21 +30,25 @@ public:
   bool resume();
   /// Lets the job run until it has noticed.
   void cancel();
+  /// The CPU time of the job, up to its last pause.
+  time cpu_time() const { return cpu_time_; }
 
   // For jobs. On any other thread they do nothing.
-  /// Waits for the next slice if this one is over. @returns how long it has waited.
-  static clock::duration pause_if_due(clock::time_point now);
+  /// Waits for the next slice if this one is over, by the clock or because `is_over`. @returns whether it has waited.
+  static bool pause_if_due(bool is_over = false);
   /// Hands the turn back to the owner until `event` has happened. Throws `cancelled` if the job is cancelled meanwhile.
   static void wait_for(const std::shared_future<void>& event);
   static bool is_cancelled();
 
 private:
   void serve();
+  void pause();
   void take_turns(bool job_runs);
 
+  std::function<time()> now_;
   std::function<void()> job_; // Empty: there is none.
   std::exception_ptr failure_;
-  clock::time_point slice_end_;
+  time slice_end_{}, cpu_before_{}, cpu_time_{};
   bool cancelled_ = false;
   std::mutex mutex_;
   std::condition_variable turn_changed_;

@@ -2,44 +2,51 @@
 #pragma once
 
 #include "actors/modes/strong/strong_store.hpp"
+#include "base/tunable.hpp"
 #include "commands/scripting/script_runner.hpp"
 #include "commands/scripting/sliced_thread.hpp"
 #include "protocol/modes/strong/request_budget.hpp"
 
 namespace crema {
 
-/// Throws script_runner::too_long after a few milliseconds of work, and strong_store::not_loaded instead of waiting
-/// for the disk.
+/// Throws script_runner::too_long after about 5 ms of work, and strong_store::not_loaded instead of waiting for the
+/// disk.
 class inline_budget final : public protocol::strong::request_budget {
 public:
-  static constexpr uint64_t units_max = 5'000'000;
+  static constexpr protocol::tunable<uint64_t> units_max{5'000'000, 2000, 20'000};
 
-  explicit inline_budget(strong_store& store) : store_(store) {}
+  explicit inline_budget(strong_store& store) : request_budget(units_max()), store_(store) {}
   void before_read() override { store_.on_next_read(strong_store::if_cold::give_up); }
 
 private:
   void on_work(uint64_t /*units*/) override {
-    if (spent() > units_max)
+    if (spent() >= units_max())
       throw script_runner::too_long{};
   }
 
   strong_store& store_;
 };
 
-/// For a job of a sliced_thread. Pauses it at the end of each slice and while it waits for the disk.
+/// For a job of a sliced_thread. Pauses it at the end of each slice, and while it waits for the disk.
 class sliced_budget final : public protocol::strong::request_budget {
 public:
-  explicit sliced_budget(strong_store& store) : store_(store) {}
+  /// A slice normally ends by the clock. The simulator's clock stands still meanwhile, so it ends them by their work.
+  static constexpr protocol::tunable<uint64_t> slice_units_max{20'000'000, 1000, 10'000};
+
+  explicit sliced_budget(strong_store& store) : request_budget(slice_units_max()), store_(store) {}
   void before_read() override { store_.on_next_read(strong_store::if_cold::pause); }
 
 private:
-  void on_work(uint64_t /*units*/) override {
-    sliced_thread::pause_if_due(sliced_thread::clock::now());
+  void on_work(uint64_t units) override {
+    slice_units_ += units;
+    if (sliced_thread::pause_if_due(slice_units_ >= slice_units_max()))
+      slice_units_ = 0;
     if (sliced_thread::is_cancelled())
       throw sliced_thread::cancelled{};
   }
 
   strong_store& store_;
+  uint64_t slice_units_ = 0;
 };
 
 } // namespace crema

@@ -1,9 +1,11 @@
 #include "actors/modes/strong/request_scheduler.hpp"
 
 #include "actors/crash_report.hpp"
-#include "base/error_words.hpp"
 #include "actors/modes/strong/request_budgets.hpp"
+#include "base/error_words.hpp"
 #include "base/prefetch.hpp"
+#include "protocol/modes/strong/internal_commands.hpp"
+#include "protocol/ring/script_times.hpp"
 #include "storage/cached_store.hpp"
 
 #include <fmt/format.h>
@@ -12,11 +14,9 @@
 
 namespace crema {
 
-using protocol::strong::asker;
+using protocol::strong::client_command;
 
 namespace {
-
-constexpr const char* busy_with_slow = "it is busy with a slow script or command";
 
 /// A read that would take long is left to the primary's ordinary path.
 template <class Read>
@@ -42,6 +42,15 @@ void prefetch_keys(storage::cached_store& objects, vnode_id vnode, const protoco
   objects.prefetch(keys);
 }
 
+/// Advances `last` to the next key of a map that is not empty, and starts again after the last one.
+template <class Map>
+auto next_after(const Map& all, vnode_id& last) {
+  auto next = all.upper_bound(last);
+  next = next != all.end() ? next : all.begin();
+  last = next->first;
+  return next;
+}
+
 } // namespace
 
 replica_answer answer_of(protocol::strong::primary& primary, protocol::strong::answer x, protocol::monotonic now) {
@@ -59,7 +68,8 @@ replica_answer answer_of(protocol::strong::primary& primary, protocol::strong::a
   return a;
 }
 
-request_scheduler::request_scheduler(shard_context context, held_partitions& held) : context_(context), held_(held) {
+request_scheduler::request_scheduler(shard_context context, held_partitions& held)
+    : context_(context), held_(held), scripts_(script_limits::until_cancelled()), sliced_(context.env()) {
   scripts_.know_client_commands([this](std::string_view name, bool is_called) {
     auto* gateway = context_.env().gateway->load();
     return gateway != nullptr && gateway->is_client_command(name, is_called);
@@ -89,197 +99,279 @@ void request_scheduler::handle(size_t source, replica_op& op, const answer_fn& a
   auto now = context_.env().own_time();
   if (op.what == replica_op::kind::run && !resent_.admit(op.request_id(), op.copy_number(), now))
     return context_.refuse(source, op, errc::late, "the request has been sent again", answer);
-  if (op.what == replica_op::kind::run)
-    forget_copies_of(op);
-  serve({{source, std::move(op), now}, 0, {}}, context_.on_lane(), answer);
-}
-
-void request_scheduler::serve(pending request, bool on_lane, const answer_fn& answer) {
-  auto source = request.source;
-  auto& op = request.op;
-  auto* found = held_.find(op.vnode());
-  if (op.what == replica_op::kind::follower_read && found != nullptr)
-    return follower_read(source, op, *found, answer);
-  if (found == nullptr || found->primary() == nullptr)
+  auto* x = held_.find(op.vnode());
+  if (op.what == replica_op::kind::follower_read && x != nullptr)
+    return has_time(now) ? follower_read(source, op, *x, answer)
+                         : context_.refuse(source, op, errc::behind, "it has no time for this read", answer);
+  if (x == nullptr || x->primary() == nullptr)
     return context_.refuse(source, op, errc::not_owner,
                            fmt::format("{} {} of partition {}", context_.env().name, phrase::not_primary, op.partition),
                            answer);
-  protocol::prefetch_whole(found->primary()->leader());
+  protocol::prefetch_whole(*x->primary());
   if (op.what != replica_op::kind::run)
     return context_.refuse(source, op, errc::unknown_version, "strong buckets know no such operation", answer);
   if (op.settled_below != 0)
-    found->primary()->settle(op.request_id().client, op.settled_below);
+    x->primary()->settle(op.request_id().client, op.settled_below);
   auto what = protocol::strong::decode_request(op.data);
   if (!what)
     return context_.refuse(source, op, errc::unknown_version, "the commands do not decode", answer);
-  prefetch_keys(context_.objects(), op.vnode(), *what);
-  if (read_committed(source, op, *what, *found, answer))
-    return;
-  if (sliced_.has(op.vnode()) || (!sliced_.may_start() && !on_lane && has_script(*what)))
-    return sliced_.wait({source, std::move(op), request.came});
-  run(std::move(request), std::move(*what), *found, on_lane, answer);
+  client_command command{{source, op.request, op.from}, op.request_id(), std::move(*what)};
+  waiting_.drop(command.id);
+  if (auto* paused = sliced_.find(x->id); paused != nullptr && paused->request.command.id == command.id) {
+    if (!protocol::strong::internal::begins_with(command.what, protocol::strong::internal::name::outcome)) {
+      paused->request.command.from = command.from; // The work that was done for the older copy is kept.
+      paused->request.heard = now;
+      return;
+    }
+    sliced_.cancel(x->id);
+  }
+  prefetch_keys(context_.objects(), x->id, command.what);
+  if (!read_committed(command, *x, now, answer))
+    admit({x->id, std::move(command), op.data.size(), now}, *x, now);
 }
 
-/// A request that takes long leaves the lane and then runs in slices.
-void request_scheduler::run(pending request, protocol::strong::request what, held_partition& x, bool on_lane,
-                            const answer_fn& answer) {
-  auto now = context_.env().own_time();
-  auto source = request.source;
-  auto& op = request.op;
-  auto scripted = has_script(what);
-  // A request that the partition keeps for later runs in a flush, where nothing may take long.
-  if (scripted && !x.primary()->runs_at_once(now))
-    return context_.refuse(source, op, errc::late, x.primary()->why_requests_wait(), answer);
-  if ((!scripted || on_lane || what.together) && run_inline(request, what, x))
+void request_scheduler::admit(waiting_request request, held_partition& x, monotonic now) {
+  const auto* paused = sliced_.find(x.id);
+  if (!waiting_.has_room())
+    return refuse(request, errc::late, "too many requests wait for it");
+  if (paused == nullptr && !waiting_.has_line(x.id) && has_time(now)) {
+    attempt(std::move(request), x, context_.on_lane());
+    return run_line(x, context_.on_lane());
+  }
+  if (x.primary()->may_begin(now) && x.primary()->answer_again(request.command))
+    return held_.wake(x);
+  if (paused != nullptr && paused->script && paused->script->is_busy)
+    return refuse(request, errc::busy, long_scripts::busy_text(paused->script->is_function));
+  waiting_.add(std::move(request), wait_reason::sliced_request);
+}
+
+bool request_scheduler::has_time(monotonic now) {
+  constexpr std::chrono::milliseconds turn_max{20};
+  turn_began_ = turn_began_.value_or(now);
+  return now < *turn_began_ + turn_max;
+}
+
+/// A script that arrives off the lane is known to be slow (may_take_long), and is not tried inline.
+void request_scheduler::attempt(waiting_request request, held_partition& x, bool on_lane) {
+  const auto& what = request.command.what;
+  if (!request.needs_slices && (on_lane || what.together || !has_script(what))) {
+    auto reason = try_inline(request, x);
+    if (reason && request.needs_slices && what.together) // Its gateway then sends the commands one by one.
+      answer_with(request, {});
+    else if (reason)
+      waiting_.add(std::move(request), *reason);
     return;
-  asker from{source, op.request, op.from};
-  if (what.together) // One by one: each has a deadline and a moment of its own then.
-    return answer(source, answer_of(*x.primary(), {from, protocol::strong::encode(protocol::strong::reply{})}, now));
-  if (on_lane)
-    return context_.defer(source, std::move(op));
-  if (!sliced_.may_start())
-    return sliced_.wait({source, std::move(op), request.came});
-  auto job = [this, from, client = op.request_id().client, number = op.request_id().number, what = std::move(what), &x,
-              now] {
+  }
+  if (!sliced_.may_start()) {
+    request.needs_slices = true;
+    return waiting_.add(std::move(request), wait_reason::sliced_request);
+  }
+  on_slice(sliced_.start(std::move(request), [this, &x](const client_command& command) {
     sliced_budget budget{x.store};
-    carry_out(from, client, number, what, x, now, budget);
-  };
-  sliced_.start({source, std::move(op), now}, std::move(job));
+    return try_run(command, x, budget);
+  }));
 }
 
-bool request_scheduler::run_inline(pending& request, const protocol::strong::request& what, held_partition& x) {
+sliced_requests::outcome request_scheduler::try_inline(waiting_request& request, held_partition& x) {
   constexpr unsigned loads_max = 12; // Each attempt starts from the beginning.
-  if (request.loads == loads_max)
-    return false;
-  const auto& op = request.op;
-  auto is_done = true;
-  inline_budget budget{x.store};
+  sliced_requests::outcome reason;
   inline_since_ = context_.env().own_time();
   try {
-    carry_out({request.source, op.request, op.from}, op.request_id().client, op.request_id().number, what, x,
-              *inline_since_, budget);
+    inline_budget budget{x.store};
+    reason = try_run(request.command, x, budget);
   } catch (const script_runner::too_long&) {
-    is_done = false;
+    request.needs_slices = true;
+    reason = wait_reason::sliced_request;
   } catch (const strong_store::not_loaded& record) {
-    ++request.loads;
-    request.loading = record.loading;
-    cold_.push_back(std::move(request));
+    request.needs_slices = ++request.loads == loads_max;
+    loads_.push_back({request.command.id, record.loading});
+    reason = wait_reason::record;
   }
   inline_since_.reset();
-  return is_done;
+  return reason;
 }
 
-void request_scheduler::carry_out(asker from, uint64_t client, uint64_t number, const protocol::strong::request& what,
-                                  held_partition& x, protocol::monotonic now,
-                                  protocol::strong::request_budget& budget) {
-  running_request running{x.id.bucket, what};
+sliced_requests::outcome request_scheduler::try_run(const client_command& command, held_partition& x,
+                                                    protocol::strong::request_budget& budget) {
+  running_request reported{x.id.bucket, command.what};
+  auto now = inline_since_ ? *inline_since_ : context_.env().own_time();
+  auto& primary = *x.primary();
   held_.wake(x); // Even a request that is given up may have removed an expired key.
-  auto changed = x.primary()->run(from, client, number, what, wall_time_of(context_.env()), now, budget);
+  auto writes = primary.writes();
+  auto reason = primary.try_run(command, wall_time_of(context_.env()), now, budget);
+  auto changed = primary.writes() != writes;
   if (changed)
     held_.pace.on_write();
-  ++ran_;
+  ran_ += reason ? 0 : 1;
   // Idle blocked clients must not attract the primary. They poll for ever, and each move makes them register again.
-  if (changed || !protocol::strong::decode_wait_order(what))
-    held_.origins[x.id.bucket].count(from.node, now);
+  if (!reason && (changed || !protocol::strong::decode_wait_order(command.what)))
+    held_.origins[x.id.bucket].count(command.from.node, now);
+  release_attempts(x);
   held_.wake(x);
+  return reason;
 }
 
-/// A request ends only in a slice in which it could also begin, so it is as if all of it happened then.
-void request_scheduler::go_on(const answer_fn& answer) {
-  auto now = context_.env().own_time();
-  run_loaded(now, answer);
-  if (sliced_.empty())
-    return;
-  auto& x = *held_.all.at(sliced_.next_turn());
-  if (sliced_.is_paused(x.id))
-    return x.primary()->runs_at_once(now) ? sliced_.resume(x.id) : cancel(x.id, x.primary()->why_requests_wait());
-  while (context_.env().own_time() < now + sliced_thread::slice) {
-    auto next = sliced_.take(x.id);
-    if (!next)
+void request_scheduler::on_slice(std::unique_ptr<running> ended) {
+  if (ended && ended->waits_for)
+    waiting_.add(std::move(ended->request), *ended->waits_for);
+}
+
+void request_scheduler::release_attempts(held_partition& x) {
+  for (auto id : x.primary()->take_released())
+    waiting_.release(id, wait_reason::older_client);
+}
+
+bool request_scheduler::may_run_line(const held_partition& x, bool on_lane, monotonic now) const {
+  return waiting_.has_line(x.id) && !is_paused(x.id) &&
+         (!waiting_.first(x.id).needs_slices || (!on_lane && sliced_.may_start())) && x.primary()->may_begin(now);
+}
+
+void request_scheduler::run_line(held_partition& x, bool on_lane) {
+  while (waiting_.has_line(x.id)) {
+    auto now = context_.env().own_time();
+    if (!has_time(now) || !may_run_line(x, on_lane, now))
       return;
-    if (now >=
-        next->came + protocol::strong::primary::early_kept()) { // Its reply might be forgotten before it is asked for.
-      cancelled_.emplace_back(std::move(*next), busy_with_slow);
-      continue;
-    }
-    auto what = protocol::strong::decode_request(next->op.data).value();
-    forget_copies_of(next->op);
-    run({std::move(*next), 0, {}}, std::move(what), x, false, answer);
-  }
-}
-
-void request_scheduler::run_loaded(protocol::monotonic now, const answer_fn& answer) {
-  auto waiting = std::find_if(cold_.begin(), cold_.end(), [](const pending& x) { return !x.is_loaded(); });
-  std::vector<pending> loaded{std::make_move_iterator(cold_.begin()), std::make_move_iterator(waiting)};
-  cold_.erase(cold_.begin(), waiting);
-  for (auto& x : loaded) {
-    if (now < x.came + protocol::strong::primary::early_kept())
-      serve(std::move(x), false, answer);
+    auto request = waiting_.take_first(x.id);
+    if (now >= request.heard + protocol::strong::waiting_requests::wait_max()) // Its reply may have been forgotten.
+      refuse_overdue(request, now);
     else
-      context_.refuse(x.source, x.op, errc::late, "its disk is slow", answer);
+      attempt(std::move(request), x, on_lane);
   }
 }
 
-/// Records are loaded in the order of the requests.
-bool request_scheduler::has_loaded() const { return !cold_.empty() && cold_.front().is_loaded(); }
+bool request_scheduler::has_ready() const {
+  if (!loads_.empty() && loads_.front().is_done())
+    return true;
+  if (sliced_.empty() && waiting_.all_lines().empty())
+    return false;
+  auto now = context_.env().own_time();
+  auto can_go_on = [&](const auto& x) { return may_resume(*x.second, now) || is_given_up(*x.second, now); };
+  auto can_run = [&](const auto& line) { return may_run_line(*held_.find(line.first), false, now); };
+  return std::any_of(sliced_.all().begin(), sliced_.all().end(), can_go_on) ||
+         std::any_of(waiting_.all_lines().begin(), waiting_.all_lines().end(), can_run);
+}
 
-/// An earlier copy of a request must not run after a later one.
-void request_scheduler::forget_copies_of(const replica_op& op) {
-  auto is_copy = [&op](const pending& x) { return x.op.request_id() == op.request_id(); };
-  cold_.erase(std::remove_if(cold_.begin(), cold_.end(), is_copy), cold_.end());
+bool request_scheduler::may_resume(const running& x, monotonic now) const {
+  return now >= x.next_slice && held_.find(x.request.partition)->primary()->may_begin(now);
+}
+
+void request_scheduler::go_on() {
+  turn_began_.reset();
+  for (; !loads_.empty() && loads_.front().is_done(); loads_.pop_front())
+    waiting_.release(loads_.front().by, wait_reason::record);
+  if (!sliced_.empty()) {
+    auto& x = *next_after(sliced_.all(), last_slice_)->second;
+    if (auto now = context_.env().own_time(); review(x, now) && may_resume(x, now))
+      on_slice(sliced_.resume(last_slice_));
+  }
+  const auto& lines = waiting_.all_lines();
+  for (auto left = lines.size(); left > 0 && !lines.empty() && has_time(context_.env().own_time()); --left)
+    run_line(*held_.find(next_after(lines, last_line_)->first), false);
 }
 
 std::optional<protocol::monotonic> request_scheduler::poll_due() const {
-  if (cold_.empty())
+  if (loads_.empty())
     return std::nullopt;
-  return has_loaded() ? protocol::monotonic{} : context_.env().own_time() + std::chrono::microseconds{250};
+  return loads_.front().is_done() ? monotonic{} : context_.env().own_time() + std::chrono::microseconds{250};
 }
 
-void request_scheduler::on_time(protocol::monotonic now) {
+/// The request ends a little before its coordinator gives up, so that its client learns that nothing was done.
+bool request_scheduler::is_given_up(const running& x, monotonic now) const {
+  return now >= x.request.heard + primary_timeout(context_.env().config) - last_answer_time;
+}
+
+bool request_scheduler::review(running& x, monotonic now) {
+  using protocol::strong::reply;
+  auto limits = protocol::script_times::of(context_.ring());
+  auto partition = x.request.partition;
+  auto script = x.script;
+  if (script && script->is_killed) {
+    answer_with(sliced_.cancel(partition), reply::error(fmt::format("ERR Script killed by user with {} KILL...",
+                                                                    script->is_function ? "FUNCTION" : "SCRIPT")));
+  } else if (x.thread->cpu_time() > limits.cpu_limit) {
+    answer_with(sliced_.cancel(partition),
+                reply::error(fmt::format("ERR the {} used more than {} ms of CPU time (script-cpu-limit) and was "
+                                         "stopped; nothing was changed",
+                                         script ? "script" : "command", limits.cpu_limit.count())));
+  } else if (is_given_up(x, now)) {
+    refuse_overdue(sliced_.cancel(partition), now);
+  } else {
+    auto is_busy = limits.busy_after.count() > 0 && now >= x.began + limits.busy_after;
+    if (script && !script->is_busy.exchange(is_busy) && is_busy)
+      for (const auto& other : waiting_.take_if([&](const waiting_request& y) { return y.partition == partition; }))
+        refuse(other, errc::busy, long_scripts::busy_text(script->is_function));
+    return true;
+  }
+  return false;
+}
+
+void request_scheduler::cancel_if(const std::function<bool(vnode_id)>& term_ends) {
+  constexpr const char* why = "the roles of the partition have just changed";
+  for (auto next = sliced_.all().begin(); next != sliced_.all().end();)
+    if (auto partition = (next++)->first; term_ends(partition))
+      refuse(sliced_.cancel(partition), errc::late, why);
+  for (const auto& x : waiting_.take_if([&](const waiting_request& y) { return term_ends(y.partition); }))
+    refuse(x, errc::late, why);
+}
+
+void request_scheduler::on_time(monotonic now) {
   const auto& config = context_.env().config;
   resent_.forget(now - primary_timeout(config) - late_after(config));
-  for (auto& x : sliced_.take_older(now - protocol::strong::primary::early_kept()))
-    cancelled_.emplace_back(std::move(x), busy_with_slow);
-  auto is_overdue = [now](const pending& x) { return now >= x.came + protocol::strong::primary::early_kept(); };
-  auto overdue = std::stable_partition(cold_.begin(), cold_.end(), std::not_fn(is_overdue));
-  for (auto x = overdue; x != cold_.end(); ++x)
-    cancelled_.emplace_back(std::move(*x), "its disk is slow");
-  cold_.erase(overdue, cold_.end());
+  for (const auto& x : waiting_.take_overdue(now))
+    refuse_overdue(x, now);
 }
 
-void request_scheduler::refuse_cancelled(const answer_fn& answer) {
-  for (const auto& [x, why] : std::exchange(cancelled_, {}))
-    context_.refuse(x.source, x.op, errc::late, why, answer);
+void request_scheduler::refuse_overdue(const waiting_request& x, monotonic now) {
+  const auto& primary = *held_.find(x.partition)->primary();
+  refuse(x, errc::late,
+         !primary.may_begin(now)                 ? primary.why_requests_wait()
+         : x.reason == wait_reason::record       ? "its disk is slow"
+         : x.reason == wait_reason::older_client ? "older blocked clients are still being served"
+                                                 : "it is busy with a slow script or command");
 }
 
-void request_scheduler::cancel(vnode_id id, const char* why) {
-  if (!sliced_.has(id))
-    return;
-  for (auto& x : sliced_.cancel(id))
-    cancelled_.emplace_back(std::move(x), why);
+void request_scheduler::refuse(const waiting_request& x, errc why, std::string_view text) {
+  replica_op op;
+  op.what = replica_op::kind::run;
+  op.request = x.command.from.request;
+  context_.refuse(x.command.from.source, op, why, std::string{text},
+                  [this](size_t source, replica_answer a) { answers_.emplace_back(source, std::move(a)); });
+}
+
+void request_scheduler::answer_with(const waiting_request& x, const protocol::strong::reply& told) {
+  auto& a = answers_.emplace_back(x.command.from.source, replica_answer{}).second;
+  a.request = x.command.from.request;
+  a.what = replica_answer::kind::ran;
+  a.data = protocol::strong::encode(told);
+}
+
+void request_scheduler::on_flush(const answer_fn& answer) {
+  turn_began_.reset();
+  for (auto& [source, a] : std::exchange(answers_, {}))
+    answer(source, std::move(a));
 }
 
 bool request_scheduler::answer_at_once(size_t source, const replica_op& op, const answer_fn& answer) {
-  auto* found = held_.find(op.vnode());
-  if (found == nullptr || found->primary() == nullptr || op.what != replica_op::kind::run)
+  auto* x = held_.find(op.vnode());
+  if (x == nullptr || x->primary() == nullptr || op.what != replica_op::kind::run)
     return false;
-  auto request = protocol::strong::decode_request(op.data);
-  return request && read_committed(source, op, *request, *found, answer);
+  auto what = protocol::strong::decode_request(op.data);
+  return what && read_committed({{source, op.request, op.from}, op.request_id(), std::move(*what)}, *x,
+                                context_.env().own_time(), answer);
 }
 
-bool request_scheduler::read_committed(size_t source, const replica_op& op, const protocol::strong::request& what,
-                                       held_partition& x, const answer_fn& answer) {
-  if (!read_only(what)) // Writes are spared two looks at clocks.
+bool request_scheduler::read_committed(const client_command& command, held_partition& x, monotonic now,
+                                       const answer_fn& answer) {
+  if (!read_only(command.what) || !has_time(now))
     return false;
-  auto now = context_.env().own_time();
   inline_budget budget{x.store};
   auto reply =
-      unless_long([&] { return x.primary()->read_committed(what, wall_time_of(context_.env()), now, budget); });
+      unless_long([&] { return x.primary()->read_committed(command.what, wall_time_of(context_.env()), now, budget); });
   if (!reply || x.store.has_failed())
     return false;
   ++ran_;
-  held_.origins[op.bucket].count(op.from, now);
-  answer(source, answer_of(*x.primary(), {{source, op.request, op.from}, protocol::strong::encode(*reply)}, now));
+  held_.origins[x.id.bucket].count(command.from.node, now);
+  answer(command.from.source, answer_of(*x.primary(), {command.from, protocol::strong::encode(*reply)}, now));
   return true;
 }
 

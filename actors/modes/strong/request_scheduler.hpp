@@ -1,14 +1,24 @@
 // Decides when a client's request to a strong partition runs, so that no request stalls the other clients of the shard.
+// It is the only caller of primary::try_run().
 //
-// A request is first tried inline. If it needs a record that is not in memory, it is put aside while a thread of the
-// store loads the record, and is then tried again. If it takes long, or was put aside too often, it runs in slices
-// (sliced_requests.hpp). An attempt that is given up has no effect.
+//            ┌───────────────── released, or first in its line ◀──────────────┐
+//            ▼                                                                │
+//   ──▶ tried inline ──▶ lease, record, older client, or too long ──▶ waiting_requests
+//            │                                                                │ too long
+//            ▼                                                                ▼
+//          done ◀──────────────────────────────────────────────────── sliced_requests
+//
+// Invariants:
+//   * A request runs only with a budget, and an attempt that is given up has no effect.
+//   * A slice runs only while the request could also begin, so it is as if all of it happened in its last slice.
 #pragma once
 
 #include "actors/modes/strong/held_partitions.hpp"
 #include "actors/modes/strong/sliced_requests.hpp"
 #include "commands/scripting/script_runner.hpp"
 #include "protocol/modes/strong/resent_requests.hpp"
+
+#include <deque>
 
 namespace crema {
 
@@ -30,53 +40,72 @@ public:
   protocol::strong::reply run_script(const protocol::strong::arguments& args, protocol::strong::keyspace& keys);
 
   /// True if go_on() has something to do.
-  bool has_ready() const { return !sliced_.empty() || has_loaded(); }
-  void go_on(const answer_fn& answer);
-  /// The time at which to look for loaded records again. The loading thread does not wake the shard.
+  bool has_ready() const;
+  /// Runs one slice of a long request, and some of those that wait. @pre the shard is off its lane.
+  void go_on();
+  /// The time at which has_ready() may become true without an event. The loading thread does not wake the shard.
   std::optional<protocol::monotonic> poll_due() const;
   /// True while a request of the partition is between two slices. Nothing else may change its keys then.
-  bool is_paused(vnode_id id) const { return sliced_.is_paused(id); }
-  /// Gives up the sliced request of a partition and the requests behind it. Their coordinators send them again.
-  void cancel(vnode_id id, const char* why);
-  void refuse_cancelled(const answer_fn& answer);
-  bool owes_answers() const { return !cold_.empty() || !sliced_.empty() || !cancelled_.empty(); }
+  bool is_paused(vnode_id id) const { return sliced_.find(id) != nullptr; }
+  /// Lets the blocked clients' attempts go on that the primary has released. @pre x.primary() is not null.
+  void release_attempts(held_partition& x);
+  /// Gives up all requests of the partitions whose terms end. Their coordinators send them again.
+  void cancel_if(const std::function<bool(vnode_id)>& term_ends);
   void on_time(protocol::monotonic now);
+  /// Sends the answers that no primary has given, and begins a new turn.
+  void on_flush(const answer_fn& answer);
+  bool owes_answers() const { return !waiting_.empty() || !sliced_.empty() || !answers_.empty(); }
 
   uint64_t requests() const { return ran_; }
   uint64_t follower_reads() const { return follower_reads_; }
 
 private:
-  struct pending : sliced_requests::waiting {
-    unsigned loads = 0;               // How often it was put aside.
-    std::shared_future<void> loading; // The record that it waits for.
-    bool is_loaded() const { return loading.wait_for(std::chrono::seconds{0}) == std::future_status::ready; }
+  using monotonic = protocol::monotonic;
+  using waiting_request = protocol::strong::waiting_request;
+  using wait_reason = protocol::strong::wait_reason;
+  using running = sliced_requests::running;
+  struct load {
+    protocol::strong::request_id by;
+    std::shared_future<void> done;
+    bool is_done() const { return done.wait_for(std::chrono::seconds{0}) == std::future_status::ready; }
   };
 
-  /// @param on_lane others wait meanwhile.
-  void serve(pending request, bool on_lane, const answer_fn& answer);
-  /// @pre nothing of the partition is paused.
-  void run(pending request, protocol::strong::request what, held_partition& x, bool on_lane, const answer_fn& answer);
-  /// @returns false if the request takes too long, and has done nothing.
-  bool run_inline(pending& request, const protocol::strong::request& what, held_partition& x);
-  void carry_out(protocol::strong::asker from, uint64_t client, uint64_t number, const protocol::strong::request& what,
-                 held_partition& x, protocol::monotonic now, protocol::strong::request_budget& budget);
-  void run_loaded(protocol::monotonic now, const answer_fn& answer);
-  bool has_loaded() const;
-  void forget_copies_of(const replica_op& op);
-  /// Answers as an owner that is not the primary, if it can.
+  void admit(waiting_request request, held_partition& x, monotonic now);
+  /// Runs the request, starts its slices, or lets it wait. @pre no request of the partition is paused.
+  void attempt(waiting_request request, held_partition& x, bool on_lane);
+  sliced_requests::outcome try_inline(waiting_request& request, held_partition& x);
+  sliced_requests::outcome try_run(const protocol::strong::client_command& command, held_partition& x,
+                                   protocol::strong::request_budget& budget);
+  void on_slice(std::unique_ptr<running> ended);
+  void run_line(held_partition& x, bool on_lane);
+  bool may_run_line(const held_partition& x, bool on_lane, monotonic now) const;
+  /// False when the requests since the last flush have taken so long that the others have to wait for the next one.
+  bool has_time(monotonic now);
+
+  /// Ends the request if it is killed, over its limit or given up. @returns false if it has ended.
+  bool review(running& x, monotonic now);
+  bool may_resume(const running& x, monotonic now) const;
+  bool is_given_up(const running& x, monotonic now) const;
+  void refuse(const waiting_request& x, errc why, std::string_view text);
+  void refuse_overdue(const waiting_request& x, monotonic now);
+  void answer_with(const waiting_request& x, const protocol::strong::reply& told);
+
   void follower_read(size_t source, const replica_op& op, held_partition& x, const answer_fn& answer);
   /// @returns whether the primary has answered, with what is committed already.
-  bool read_committed(size_t source, const replica_op& op, const protocol::strong::request& what, held_partition& x,
+  bool read_committed(const protocol::strong::client_command& command, held_partition& x, monotonic now,
                       const answer_fn& answer);
 
   shard_context context_;
   held_partitions& held_;
   protocol::strong::resent_requests resent_;
+  protocol::strong::waiting_requests waiting_;
+  std::deque<load> loads_; // In the order in which the store loads their records.
+  std::vector<std::pair<size_t, replica_answer>> answers_;
   script_runner scripts_;
-  std::optional<protocol::monotonic> inline_since_; // Set while a request runs inline.
+  std::optional<monotonic> turn_began_;
+  std::optional<monotonic> inline_since_; // Set while a request runs inline.
+  vnode_id last_line_{}, last_slice_{};   // Partitions take turns.
   uint64_t ran_ = 0, follower_reads_ = 0;
-  std::vector<pending> cold_;                    // These wait for a record.
-  std::vector<std::pair<sliced_requests::waiting, const char*>> cancelled_; // Refused with the next answers, and why.
   sliced_requests sliced_; // Last, because paused requests refer to all the rest.
 };
 

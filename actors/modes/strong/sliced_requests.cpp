@@ -1,69 +1,61 @@
 #include "actors/modes/strong/sliced_requests.hpp"
 
-#include <iterator>
 #include <utility>
 
 namespace crema {
 
-void sliced_requests::start(waiting x, std::function<void()> job) {
+sliced_requests::~sliced_requests() {
+  while (!paused_.empty())
+    cancel(paused_.begin()->first);
+}
+
+sliced_requests::running* sliced_requests::find(vnode_id partition) const {
+  auto found = paused_.find(partition);
+  return found != paused_.end() ? found->second.get() : nullptr;
+}
+
+std::unique_ptr<sliced_requests::running>
+sliced_requests::start(waiting_request request, std::function<outcome(const protocol::strong::client_command&)> job) {
   if (!idle_)
-    idle_ = std::make_unique<sliced_thread>();
-  if (idle_->start(std::move(job)))
-    return;
-  auto& own = sliced_[x.op.vnode()];
-  own.thread = std::move(idle_);
-  own.running = std::move(x);
-  ++paused_;
+    idle_ = std::make_unique<sliced_thread>(env_.own_time);
+  auto x = std::make_unique<running>(running{std::move(request), env_.own_time()});
+  if (idle_->start([&own = *x, run = std::move(job)] { own.waits_for = run(own.request.command); }))
+    return x;
+  x->thread = std::move(idle_);
+  auto partition = x->request.partition;
+  for (const auto& args : x->request.command.what.commands)
+    if (auto call = x->script ? std::nullopt : commands::script_call_of(args.front()))
+      env_.scripts->add(x->script = std::make_shared<long_scripts::script>(partition, !call->function.empty()));
+  pause(*x);
+  paused_.emplace(partition, std::move(x));
+  return nullptr;
 }
 
-vnode_id sliced_requests::next_turn() {
-  auto next = sliced_.upper_bound(last_turn_);
-  return last_turn_ = (next != sliced_.end() ? next : sliced_.begin())->first;
+std::unique_ptr<sliced_requests::running> sliced_requests::resume(vnode_id partition) {
+  auto& x = *paused_.at(partition);
+  if (x.thread->resume())
+    return take(partition);
+  pause(x);
+  return nullptr;
 }
 
-void sliced_requests::resume(vnode_id id) {
-  auto& own = sliced_.at(id);
-  if (!own.thread->resume())
-    return;
-  idle_ = std::move(own.thread);
-  --paused_;
-  forget_if_empty(id);
+/// A slice takes no time in the simulator, so it draws a delay in which other things can happen.
+void sliced_requests::pause(running& x) const {
+  constexpr protocol::tunable_time delay{std::chrono::milliseconds{0}, 1, 1500, protocol::limit_kind::overload};
+  x.next_slice = env_.own_time() + delay();
 }
 
-std::optional<sliced_requests::waiting> sliced_requests::take(vnode_id id) {
-  if (!has(id) || is_paused(id) || !may_start())
-    return std::nullopt;
-  auto& behind = sliced_.at(id).behind;
-  auto first = std::move(behind.front());
-  behind.pop_front();
-  forget_if_empty(id);
-  return first;
+sliced_requests::waiting_request sliced_requests::cancel(vnode_id partition) {
+  paused_.at(partition)->thread->cancel();
+  return std::move(take(partition)->request);
 }
 
-std::vector<sliced_requests::waiting> sliced_requests::take_older(std::chrono::nanoseconds upto) {
-  std::vector<waiting> older;
-  for (auto own = sliced_.begin(); own != sliced_.end();) {
-    auto& behind = own->second.behind;
-    for (; !behind.empty() && behind.front().came <= upto; behind.pop_front())
-      older.push_back(std::move(behind.front()));
-    own = behind.empty() && !own->second.thread ? sliced_.erase(own) : std::next(own);
-  }
-  return older;
-}
-
-std::vector<sliced_requests::waiting> sliced_requests::cancel(vnode_id id) {
-  auto own = std::move(sliced_.extract(id).mapped());
-  if (own.thread) {
-    own.thread->cancel();
-    own.behind.push_front(std::move(own.running));
-    --paused_;
-  }
-  return {std::make_move_iterator(own.behind.begin()), std::make_move_iterator(own.behind.end())};
-}
-
-void sliced_requests::forget_if_empty(vnode_id id) {
-  if (sliced_.at(id).behind.empty())
-    sliced_.erase(id);
+std::unique_ptr<sliced_requests::running> sliced_requests::take(vnode_id partition) {
+  auto x = std::move(paused_.extract(partition).mapped());
+  idle_ = std::move(x->thread);
+  if (x->script)
+    env_.scripts->remove(x->script);
+  return x;
 }
 
 } // namespace crema

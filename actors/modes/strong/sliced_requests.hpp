@@ -1,65 +1,61 @@
-// Requests with scripts that take long run in slices, so that the other partitions of their shard go on meanwhile. The
-// requests for the same partition wait in a line (docs/internals/strong.md, "Slow scripts").
+// The long requests of one shard. Each runs in slices on a thread of its own, so that the other partitions of the shard
+// go on meanwhile (docs/internals/strong.md, "Long requests").
 //
-// Invariant: while a request of a partition is paused, nothing else runs in that partition or changes its keys.
+// Invariant: while a request of a partition is paused, nothing else changes the keys of that partition.
 #pragma once
 
-#include "base/types.hpp"
+#include "actors/node_env.hpp"
 #include "commands/scripting/sliced_thread.hpp"
-#include "messages/replica.hpp"
+#include "protocol/modes/strong/waiting_requests.hpp"
 
-#include <chrono>
-#include <deque>
 #include <functional>
 #include <map>
 #include <memory>
 #include <optional>
-#include <vector>
 
 namespace crema {
 
 class sliced_requests {
 public:
-  struct waiting {
-    size_t source = 0;
-    replica_op op;
-    std::chrono::nanoseconds came{};
+  using waiting_request = protocol::strong::waiting_request;
+  using outcome = std::optional<protocol::strong::wait_reason>;
+
+  struct running {
+    waiting_request request;
+    protocol::monotonic began{}, next_slice{};
+    long_scripts::script_ptr script{}; ///< Null unless it is a script and has had its first slice.
+    outcome waits_for{};               ///< Set when it has ended.
+    std::unique_ptr<sliced_thread> thread{};
   };
 
-  bool empty() const { return sliced_.empty(); }
-  /// Does the partition have a request that is paused or waits?
-  bool has(vnode_id id) const { return sliced_.count(id) > 0; }
-  bool is_paused(vnode_id id) const { return has(id) && sliced_.at(id).thread != nullptr; }
-  /// Each paused script may hold all the memory that a script may have, so there are few.
-  bool may_start() const { return paused_ < paused_max; }
+  explicit sliced_requests(const node_env& env) : env_(env) {}
+  ~sliced_requests();
+  sliced_requests(const sliced_requests&) = delete;
+  sliced_requests& operator=(const sliced_requests&) = delete;
 
-  void wait(waiting x) { sliced_[x.op.vnode()].behind.push_back(std::move(x)); }
-  /// Runs the first slice of a request. @pre may_start(), and none of its partition is paused.
-  void start(waiting x, std::function<void()> job);
-  /// The partition whose turn it is; each comes in its turn. @pre !empty()
-  vnode_id next_turn();
-  /// Runs the next slice. @pre is_paused(id)
-  void resume(vnode_id id);
-  /// The first request of the line, if it may start now.
-  std::optional<waiting> take(vnode_id id);
-  /// Removes the requests that have waited since this time.
-  std::vector<waiting> take_older(std::chrono::nanoseconds upto);
-  /// Ends the paused request, of which nothing is done then. @returns it and all behind it.
-  std::vector<waiting> cancel(vnode_id id);
+  bool empty() const { return paused_.empty(); }
+  /// Each paused script may hold all the memory that a script may have, so there are few.
+  bool may_start() const { return paused_.size() < paused_max; }
+  /// Null: no request of the partition is paused.
+  running* find(vnode_id partition) const;
+  const std::map<vnode_id, std::unique_ptr<running>>& all() const { return paused_; }
+
+  /// These two run one slice. @returns the request if it has ended.
+  /// @pre may_start(), and no request of its partition is paused.
+  std::unique_ptr<running> start(waiting_request x,
+                                 std::function<outcome(const protocol::strong::client_command&)> job);
+  std::unique_ptr<running> resume(vnode_id partition);
+  /// Ends the paused request, which then has had no effect.
+  waiting_request cancel(vnode_id partition);
 
 private:
   static constexpr size_t paused_max = 4;
-  struct line {
-    std::unique_ptr<sliced_thread> thread; // Null: nothing is paused.
-    waiting running;
-    std::deque<waiting> behind;
-  };
-  void forget_if_empty(vnode_id id);
+  std::unique_ptr<running> take(vnode_id partition);
+  void pause(running& x) const;
 
-  std::map<vnode_id, line> sliced_;
+  const node_env& env_;
+  std::map<vnode_id, std::unique_ptr<running>> paused_;
   std::unique_ptr<sliced_thread> idle_;
-  size_t paused_ = 0;
-  vnode_id last_turn_{};
 };
 
 } // namespace crema

@@ -12,9 +12,6 @@ namespace crema {
 
 namespace {
 
-/// A request that has certainly not run is not sent again shortly before its deadline, so that its client can be told.
-constexpr std::chrono::milliseconds last_answer_time{500};
-
 bool pushes_back(const client_request& x) {
   auto decoded = protocol::strong::decode_request(x.value);
   return decoded && is_put_back(*decoded);

@@ -41,7 +41,7 @@ held_partition& strong_rules::add(vnode_id id, std::string_view saved, bool has_
   settings.disks = context_.env().disks.get();
   settings.options = &options_;
   settings.replies_kept =
-      (primary_timeout(config) + late_after(config) + protocol::strong::primary::early_kept()) * 5 / 4;
+      (primary_timeout(config) + late_after(config) + protocol::strong::waiting_requests::wait_max()) * 5 / 4;
   settings.run_script = [this](const auto& args, auto& keys) { return requests_.run_script(args, keys); };
   if (const auto& ring = context_.ring(); !ring.find_bucket(id.bucket)->in_one_partition)
     settings.has_key = [id, partitions = ring.partitions()](const std::string& key) {
@@ -75,10 +75,10 @@ void strong_rules::on_ring() {
   env.leases->with([&](protocol::strong::node_leases& x) { x.on_epoch(ring.epoch); });
   named_ = env.leases->is_named(ring, env.self);
   announcer_.before_ring(held_);
-  for (const auto& [id, x] : held_.all)
-    if (auto roles = ring.roles.find(id);
-        !named_ || roles == ring.roles.end() || !(roles->second == x->partition->roles()))
-      requests_.cancel(id, "the roles of the partition have just changed");
+  requests_.cancel_if([&](vnode_id id) {
+    auto roles = ring.roles.find(id);
+    return !named_ || roles == ring.roles.end() || !held_.find(id)->partition->keeps_primary(roles->second);
+  });
   auto drop = [this](auto x) {
     held_.busy.erase(std::remove(held_.busy.begin(), held_.busy.end(), x->second.get()), held_.busy.end());
     with_waiters_ -= x->second->has_waiters ? 1 : 0;
@@ -118,7 +118,7 @@ void strong_rules::on_ring() {
                             drops_slow_disks(ring, id),
                             ring.joint()},
                            now);
-      x.partition->on_time(wall_time_of(env), now, sender(x)); // A new primary asks the others where they are.
+      x.partition->on_time(now, sender(x)); // A new primary asks the others where they are.
       taken_over_ += roles.primary == env.self && roles.term == ring.epoch && !roles.deposed.empty() ? 1 : 0;
       held_.wake(x);
     } else if (found != held_.all.end()) {
@@ -195,8 +195,6 @@ void strong_rules::collect() {
   round_ = now;
   auto any = false;
   for (auto* x : held_.busy) {
-    if (auto* primary = x->primary())
-      primary->run_early(wall_time_of(context_.env()), round_);
     x->in_round = x->partition->seal_entry();
     any = any || x->in_round;
   }
@@ -273,12 +271,16 @@ protocol::roles_by_vnode strong_rules::on_time(bool leaves) {
   for (auto& [id, x] : held_.all) {
     if (!requests_.is_paused(id)) {
       x->partition->clean(wall);
-      if (auto* primary = x->primary())
+      if (auto* primary = x->primary()) {
         primary->serve_waiters(wall, now);
+        requests_.release_attempts(*x);
+      }
     }
-    x->partition->on_time(wall, now, sender(*x));
+    x->partition->on_time(now, sender(*x));
     announcer_.look_at(*x);
-    if (auto roles = x->partition->proposed_roles(leaves, held_.origins[id.bucket].most_by(now), now))
+    // A primary does not move for speed alone while it runs a long request.
+    auto clients_at = requests_.is_paused(id) && !leaves ? env.self : held_.origins[id.bucket].most_by(now);
+    if (auto roles = x->partition->proposed_roles(leaves, clients_at, now))
       wanted.emplace(id, std::move(*roles));
     if (x->partition->is_busy() || x->has_waiters != x->has_blocked_clients())
       held_.wake(*x);
@@ -287,7 +289,7 @@ protocol::roles_by_vnode strong_rules::on_time(bool leaves) {
 }
 
 void strong_rules::answer(const answer_fn& answer) {
-  requests_.refuse_cancelled(answer);
+  requests_.on_flush(answer);
   announcer_.on_flush(held_, answer);
   if (held_.busy.empty())
     return;

@@ -39,7 +39,7 @@ public:
   void answer(const answer_fn& answer) override;
   bool owes_answers() const override;
   bool has_paused() const override { return requests_.has_ready(); }
-  void go_on(const answer_fn& answer) override { requests_.go_on(answer); }
+  void go_on() override { requests_.go_on(); }
   void compare(vnode_id id, const std::string& after, const std::function<void(partition_compared)>& done) override;
 
 private:

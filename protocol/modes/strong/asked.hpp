@@ -1,9 +1,8 @@
 // A request at a primary, and its answer.
 #pragma once
 
+#include "protocol/modes/strong/log_message.hpp"
 #include "protocol/modes/strong/request.hpp"
-
-#include <chrono>
 
 namespace crema::protocol::strong {
 
@@ -13,19 +12,25 @@ struct asker {
   node_id node{}; ///< Of the coordinator.
 };
 
+struct client_command {
+  asker from;
+  request_id id;
+  request what;
+};
+
+/// Why a request cannot run yet.
+enum class wait_reason : uint8_t {
+  lease,          ///< The term has not begun, or an in-sync owner is not held by a lease.
+  record,         ///< A record is being loaded from the disk.
+  sliced_request, ///< A long request has the partition, or this one is long and waits for its turn.
+  older_client,   ///< An older blocked client has an offer for one of its keys.
+};
+
 struct answer {
   asker to;
   std::string reply;    ///< Encoded; of a refusal the reason, in words.
   bool refused = false; ///< The request cannot be answered now, and may be sent again.
   bool has_run = false; ///< The request is refused although it has taken effect.
-};
-
-/// A request that is kept to be run later.
-struct kept_request {
-  asker from;
-  uint64_t client = 0, number = 0;
-  request what;
-  std::chrono::nanoseconds came{};
 };
 
 } // namespace crema::protocol::strong

@@ -85,7 +85,7 @@ result<std::string> execution::refusal_of(const key_changes& changes) {
     return fail("ERR Script attempted to access a non local key in a cluster node; nothing was changed");
   if (needs_time_ && !wall_.confirmed)
     return "the request depends on an expiry, and the clocks of the members that are up disagree: set them (NTP)";
-  if (has_heads && all_.replica.next_options().collections != commands::collection_support::enabled) {
+  if (has_heads && all_.replica.options().collections != commands::collection_support::enabled) {
     all_.replica.tally.wants_collections = true;
     return "the first collection needs a majority of the members, and every member must have been seen with "
            "this release: start the members that are down, or remove them";
@@ -132,8 +132,7 @@ std::string execution::read_page(const std::string& name) {
 
 /// A key is also read before it is overwritten if its expiry is to be announced.
 bool execution::may_have_pages(const std::string& key) {
-  return (all_.replica.next_options().events & commands::event_class::expired) != 0 ||
-         all_.open.pages().may_have_pages(key);
+  return (all_.replica.options().events & commands::event_class::expired) != 0 || all_.open.pages().may_have_pages(key);
 }
 
 std::string execution::version_of(const std::string& key) {

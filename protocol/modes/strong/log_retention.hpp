@@ -22,7 +22,7 @@ public:
   /// Keeps the reply to a request that has changed something, in the open entry.
   void keep(given_reply x, monotonic now);
   /// Null: the request has changed nothing so far.
-  const kept_replies::kept* find(uint64_t client, uint64_t number) const { return replies_.find(client, number); }
+  const kept_replies::kept* find(request_id id) const { return replies_.find(id.client, id.number); }
   /// The encoded reply, which may have to be read from the log.
   std::string text_of(uint64_t client, const kept_replies::kept& x) const;
   void settle(uint64_t client, uint64_t below) { replies_.settle(client, below); }

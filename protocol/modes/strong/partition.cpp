@@ -154,7 +154,7 @@ void partition::on_link(node_id node, bool linked, monotonic now) {
     primary_->on_link(node, linked, now);
 }
 
-void partition::on_time(wall_time wall, monotonic now, const send_fn& send) {
+void partition::on_time(monotonic now, const send_fn& send) {
   if (search_)
     search_->on_time(now, send);
   if (!primary_)
@@ -162,7 +162,7 @@ void partition::on_time(wall_time wall, monotonic now, const send_fn& send) {
   primary_->leader().on_time(now, send);
   if (comparison_ && comparison_->is_overdue(now))
     end_comparison(send);
-  primary_->on_time(wall, now, send);
+  primary_->on_time(now, send);
 }
 
 void partition::clean(wall_time wall) { primary_ ? primary_->clean(wall) : sweep_expired(parts_, nullptr, wall); }

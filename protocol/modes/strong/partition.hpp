@@ -27,6 +27,11 @@ public:
   void doubt() { parts_.copy.doubt(); }
 
   void on_ring(const partition_place& place, monotonic now);
+  /// True if the primary outlives a ring with these roles. @pre leading()
+  bool keeps_primary(const partition_roles& next) const {
+    return next.term == roles().term && next.primary == parts_.self && next.in_sync.count(parts_.self) > 0 &&
+           !next.unsure();
+  }
   const partition_roles& roles() const { return parts_.place.roles; }
   const log_copy& copy() const { return parts_.copy; }
   /// Null unless this node leads. Valid until the next on_ring().
@@ -56,7 +61,7 @@ public:
   /// True if on_message() reads the store, which must then have written everything.
   bool reads_for(node_id from, const log_message& m) const;
   void on_link(node_id node, bool linked, monotonic now);
-  void on_time(wall_time wall, monotonic now, const send_fn& send);
+  void on_time(monotonic now, const send_fn& send);
   /// See expiry_sweep.hpp. On a primary it may change keys.
   void clean(wall_time wall);
   /// Since it was last asked.

@@ -1,6 +1,5 @@
 #include "protocol/modes/strong/primary.hpp"
 
-#include "protocol/modes/strong/awaited_notes.hpp"
 #include "protocol/modes/strong/committed_reads.hpp"
 #include "protocol/modes/strong/expiry_sweep.hpp"
 #include "protocol/modes/strong/internal_commands.hpp"
@@ -17,45 +16,39 @@ primary::primary(replica_parts& replica, bool is_inherited, monotonic others_rea
       keys_(replica), retention_(replica, leader_, keys_.open, now),
       has_unknown_changes_(!replica.place.roles.deposed.empty()) {}
 
-bool primary::run(asker from, uint64_t client, uint64_t number, const request& x, wall_time wall, monotonic now,
-                  request_budget& budget) {
-  if (!runs_at_once(now)) {
-    if (early_.size() < early_max())
-      early_.push_back({from, client, number, x, now});
-    else
-      at_once_.push_back({from, why_requests_wait(), true});
-    return false;
+std::optional<wait_reason> primary::try_run(const client_command& x, wall_time wall, monotonic now,
+                                            request_budget& budget) {
+  if (!may_begin(now)) {
+    replica_.tally.lease_waits += serves() ? 1 : 0;
+    return wait_reason::lease;
   }
-  auto changed = run_request(from, client, number, x, now, wall, now, budget);
-  run_released(wall, now);
-  return changed;
+  if (answer_again(x))
+    return std::nullopt;
+  std::optional<wait_reason> reason;
+  if (auto order = decode_wait_order(x.what))
+    reason = run_wait_order(*order, x, wall, now, budget);
+  else if (internal::begins_with(x.what, internal::name::outcome))
+    conclude(x, {internal::not_run_reply()}, wall, now);
+  else
+    conclude(x, execution{keys_, wall, budget}.run(x.what, leader_.full_disks(now)), wall, now);
+  release_writers(now);
+  return reason;
 }
 
-bool primary::run_request(asker from, uint64_t client, uint64_t number, const request& x, monotonic came,
-                          wall_time wall, monotonic now, request_budget& budget) {
-  if (const auto* again = retention_.find(client, number)) {
-    writes_.add(again->at, {from, retention_.text_of(client, *again)});
-    return false;
-  }
-  if (auto order = decode_wait_order(x))
-    return run_wait_order(*order, {from, client, number, x, came}, wall, now, budget);
-  if (is_awaited(number) && internal::begins_with(x, internal::name::outcome)) {
-    keys_.waits.drop_parked(client, number);
-    return conclude(from, client, number, {internal::not_run_reply()}, wall, now);
-  }
-  return conclude(from, client, number, execution{keys_, wall, budget}.run(x, leader_.full_disks(now)), wall, now);
+bool primary::answer_again(const client_command& x) {
+  const auto* kept = retention_.find(x.id);
+  if (kept != nullptr)
+    writes_.add(kept->at, {x.from, retention_.text_of(x.id.client, *kept)});
+  return kept != nullptr;
 }
 
-bool primary::run_wait_order(const wait_order& order, const kept_request& x, wall_time wall, monotonic now,
-                             request_budget& budget) {
+std::optional<wait_reason> primary::run_wait_order(const wait_order& order, const client_command& x, wall_time wall,
+                                                   monotonic now, request_budget& budget) {
   auto& waits = keys_.waits;
-  if (order.what == wait_order::kind::poll) {
-    waits.poll(order, x.from, now);
-  } else if (order.what == wait_order::kind::cancel) {
-    waits.leave(order.ticket);
-    at_once_.push_back({x.from, encode(reply::ok())});
-  } else if (!waits.park(order.ticket, x)) {
-    const auto& command = x.what.commands.back();
+  const auto& command = x.what.commands.back();
+  if (order.what == wait_order::kind::attempt) {
+    if (waits.has_to_wait(order.ticket, command, x.id))
+      return wait_reason::older_client;
     auto was_blocked = order.ticket.order != wait_ticket::newcomer;
     auto done = execution{keys_, wall, budget}.run({{command}, false, {}}, leader_.full_disks(now), was_blocked);
     done.told = reply::array_of(std::move(done.told));
@@ -63,64 +56,49 @@ bool primary::run_wait_order(const wait_order& order, const kept_request& x, wal
       done.told = waits.enter(order.ticket, command, std::move(*done.blocked), x.from.node, now).to_reply();
     else if (done.refusal.empty())
       waits.leave(order.ticket);
-    return conclude(x.from, x.client, x.number, std::move(done), wall, now);
+    conclude(x, std::move(done), wall, now);
+    return std::nullopt;
+  }
+  if (order.what == wait_order::kind::poll) {
+    waits.poll(order, x.from, now);
+  } else {
+    waits.leave(order.ticket);
+    at_once_.push_back({x.from, encode(reply::ok())});
   }
   make_offers(nullptr, wall, now);
-  return false;
+  return std::nullopt;
 }
 
-/// Queues the answer to a request that was executed. @returns whether the request has changed something.
-bool primary::conclude(asker from, uint64_t client, uint64_t number, execution::outcome done, wall_time wall,
-                       monotonic now) {
-  if (!done.refusal.empty()) {
-    at_once_.push_back({from, std::move(done.refusal), true});
-    return false;
-  }
-  answer told{from, encode(done.told)};
+/// Queues the answer to a request that was executed.
+void primary::conclude(const client_command& x, execution::outcome done, wall_time wall, monotonic now) {
+  if (!done.refusal.empty())
+    return at_once_.push_back({x.from, std::move(done.refusal), true});
+  answer told{x.from, encode(done.told)};
   if (!done.changed) {
     reads_.add(keys_.open.newest(), std::move(told));
     make_offers(nullptr, wall, now);
-    return false;
+    return;
   }
   ++replica_.tally.changes;
-  retention_.keep({client, number, told.reply}, now);
+  ++writes_count_;
+  retention_.keep({x.id.client, x.id.number, told.reply}, now);
   if (!make_offers(&told, wall, now))
     writes_.add(keys_.open.at(), std::move(told));
-  return true;
 }
 
 /// @returns whether the writer's answer is held.
 bool primary::make_offers(answer* writer, wall_time wall, monotonic now) {
   if (keys_.waits.empty())
     return false;
-  request_budget budget;
+  offer_budget budget;
   execution trial{keys_, wall, budget};
-  return keys_.waits.make_offers([&] { return keyspace{trial, wall.ms, replica_.next_options()}; }, writer, now);
+  auto scratch = [&] { return keyspace{trial, wall.ms, replica_.next_options()}; };
+  return keys_.waits.make_offers(scratch, budget, writer, now);
 }
 
-void primary::run_released(wall_time wall, monotonic now) {
-  if (keys_.waits.empty())
-    return;
-  while (auto x = keys_.waits.take_released())
-    if (request_budget budget; now < x->came + early_kept())
-      run_request(x->from, x->client, x->number, x->what, x->came, wall, now, budget);
-    else
-      at_once_.push_back({x->from, "older blocked clients are still being served", true});
+void primary::release_writers(monotonic now) {
   for (auto& x : keys_.waits.take_writers(now))
     writes_.add(keys_.open.newest(), std::move(x));
-}
-
-void primary::run_early(wall_time wall, monotonic now) {
-  auto overdue = early_.begin();
-  for (; overdue != early_.end() && now >= overdue->came + early_kept(); ++overdue)
-    at_once_.push_back({overdue->from, why_requests_wait(), true});
-  early_.erase(early_.begin(), overdue);
-  if (early_.empty() || !may_begin(now))
-    return;
-  for (auto& x : std::exchange(early_, {})) {
-    request_budget budget;
-    run(x.from, x.client, x.number, x.what, wall, now, budget);
-  }
 }
 
 std::optional<reply> primary::read_committed(const request& x, wall_time wall, monotonic now, request_budget& budget) {
@@ -153,15 +131,14 @@ void primary::serve_waiters(wall_time wall, monotonic now) {
   if (keys_.waits.empty())
     return;
   keys_.waits.on_time(now);
-  if (!runs_at_once(now))
+  if (!may_begin(now))
     return;
   make_offers(nullptr, wall, now);
-  run_released(wall, now);
+  release_writers(now);
 }
 
-void primary::on_time(wall_time wall, monotonic now, const log_leader::send_fn& send) {
+void primary::on_time(monotonic now, const log_leader::send_fn& send) {
   leader_.update(now);
-  run_early(wall, now);
   retention_.on_time(serves(), now, send);
   keys_.views.on_time(now);
 }
@@ -182,7 +159,7 @@ std::vector<answer> primary::take_answers(monotonic now) {
       x = {x.to, "the write has run, but " + why, true, true};
   for (auto some : {std::exchange(at_once_, {}), keys_.waits.take_answers()})
     std::move(some.begin(), some.end(), std::back_inserter(all));
-  auto may_read = (reads_.empty() && (early_.empty() || !serves())) || leader_.may_read(now);
+  auto may_read = reads_.empty() || leader_.may_read(now);
   if (may_read)
     reads_.take(leader_.committed(), all);
   replica_.tally.lease_waits += !may_read && !waits_for_lease_ ? 1 : 0;

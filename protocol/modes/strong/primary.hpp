@@ -1,7 +1,8 @@
 // The primary of a partition during one term. It runs the requests of clients one after the other, and answers them
-// when their changes are committed. Stepping down destroys it, and whoever waits for it asks the next primary.
+// when their changes are committed. It keeps no request that has not run (waiting_requests.hpp). Stepping down destroys
+// it, and whoever waits for an answer asks the next primary.
 //
-//   run() ... ──▶ seal_entry() ──▶ (the store writes) ──▶ on_written() ──▶ (all have it on disk) ──▶ take_answers()
+//   try_run() ──▶ seal_entry() ──▶ (the store writes) ──▶ on_written() ──▶ (all have it on disk) ──▶ take_answers()
 //
 // Invariant: no reply, event or changed key leaves before the entry that it depends on is committed.
 #pragma once
@@ -14,9 +15,6 @@ namespace crema::protocol::strong {
 class primary {
 public:
   using monotonic = replica_parts::monotonic;
-  static constexpr tunable<size_t> early_max{10'000, 1, 4, limit_kind::overload};
-  /// A request that has waited for so long is refused, in time for its client to learn that nothing was done.
-  static constexpr tunable_time early_kept{std::chrono::milliseconds{4500}, 500, 3000};
 
   /// @param is_inherited the term began before this process. What the node wrote then may be on the disks of others
   /// only, under positions that it would use again, so it does not serve. @param others_read see log_leader.
@@ -27,17 +25,20 @@ public:
   bool serves() const { return leader_.ready() && !is_inherited_; }
   /// True if it serves, and all in-sync owners are held by leases.
   bool may_begin(monotonic now) const { return serves() && leader_.may_read(now); }
-  bool runs_at_once(monotonic now) const { return early_.empty() && may_begin(now); }
   /// The reason why may_begin() is false, for the client.
   const char* why_requests_wait() const {
     return serves() ? "it does not reach all owners that are in sync"
                     : "its role has just changed, and it waits for its disk or for the other owners";
   }
 
-  /// @param client,number name the request, however often it is sent. @returns whether it has changed something now.
-  bool run(asker from, uint64_t client, uint64_t number, const request& x, wall_time wall, monotonic now,
-           request_budget& budget);
-  void run_early(wall_time wall, monotonic now);
+  /// Runs the request, or changes nothing and returns what it has to wait for. What the budget throws passes through.
+  std::optional<wait_reason> try_run(const client_command& x, wall_time wall, monotonic now, request_budget& budget);
+  /// Queues the reply that the request got before. @returns false if it has changed nothing so far. @pre may_begin()
+  bool answer_again(const client_command& x);
+  /// The requests that need not wait for an older client any more.
+  std::vector<request_id> take_released() { return keys_.waits.take_released(); }
+  /// The number of requests that have changed something.
+  uint64_t writes() const { return writes_count_; }
   /// The reply to a read that need not wait for a disk, a backup or a lease. Nothing: the request has to be run.
   std::optional<reply> read_committed(const request& x, wall_time wall, monotonic now, request_budget& budget);
   /// See kept_replies::settle.
@@ -52,7 +53,7 @@ public:
   /// offers that are overdue.
   void clean(wall_time wall);
   void serve_waiters(wall_time wall, monotonic now);
-  void on_time(wall_time wall, monotonic now, const log_leader::send_fn& send);
+  void on_time(monotonic now, const log_leader::send_fn& send);
   void on_link(node_id node, bool linked, monotonic now);
 
   std::vector<answer> take_answers(monotonic now);
@@ -65,7 +66,7 @@ public:
   bool take_unknown_changes() { return leader_.ready() && std::exchange(has_unknown_changes_, false); }
 
   bool owes_answers() const {
-    return !writes_.empty() || !reads_.empty() || !early_.empty() || !at_once_.empty() || keys_.waits.has_answers();
+    return !writes_.empty() || !reads_.empty() || !at_once_.empty() || keys_.waits.has_answers();
   }
   /// True while clients are blocked. Their pollers are owed answers too, but nothing is to be done for them now.
   bool has_waiters() const { return !keys_.waits.empty(); }
@@ -76,13 +77,11 @@ public:
   }
 
 private:
-  bool run_request(asker from, uint64_t client, uint64_t number, const request& x, monotonic came, wall_time wall,
-                   monotonic now, request_budget& budget);
-  bool run_wait_order(const wait_order& order, const kept_request& x, wall_time wall, monotonic now,
-                      request_budget& budget);
-  bool conclude(asker from, uint64_t client, uint64_t number, execution::outcome done, wall_time wall, monotonic now);
+  std::optional<wait_reason> run_wait_order(const wait_order& order, const client_command& x, wall_time wall,
+                                            monotonic now, request_budget& budget);
+  void conclude(const client_command& x, execution::outcome done, wall_time wall, monotonic now);
   bool make_offers(answer* writer, wall_time wall, monotonic now);
-  void run_released(wall_time wall, monotonic now);
+  void release_writers(monotonic now);
 
   replica_parts& replica_;
   bool is_inherited_;
@@ -92,7 +91,7 @@ private:
   std::optional<log_entry> sealed_; // It goes to the backups when the store has it.
   commit_queue<answer> writes_, reads_;
   std::vector<answer> at_once_;     // These wait for no commit.
-  std::vector<kept_request> early_; // These came before this node was ready to serve.
+  uint64_t writes_count_ = 0;
   bool waits_for_lease_ = false, has_unknown_changes_;
 };
 

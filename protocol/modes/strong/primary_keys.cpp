@@ -42,7 +42,7 @@ void primary_keys::remove_expired(const std::string& key) {
   replica.tally.expired += known == open.keys().end() || known->second.holds ? 1 : 0;
   open.set(key, {});
   waits.on_changed(key);
-  if ((replica.next_options().events & commands::event_class::expired) != 0)
+  if ((replica.options().events & commands::event_class::expired) != 0)
     events.add(open.at(), {"expired", key});
 }
 

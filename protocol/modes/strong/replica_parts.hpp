@@ -66,12 +66,15 @@ struct partition_tally {
 struct replica_parts {
   using monotonic = lease_view::monotonic;
 
+  commands::keyspace_options options() const {
+    return settings.options != nullptr ? *settings.options
+                                       : commands::keyspace_options{commands::collection_support::enabled};
+  }
   /// The options of the next request, whose random choices differ from those of the last.
   commands::keyspace_options next_options() {
-    auto options = settings.options != nullptr ? *settings.options
-                                               : commands::keyspace_options{commands::collection_support::enabled};
-    options.seed = (options.seed + ++seeds) * 0xD1342543DE82EF95;
-    return options;
+    auto next = options();
+    next.seed = (next.seed + ++seeds) * 0xD1342543DE82EF95;
+    return next;
   }
   disk_rule disks() const { return {settings.disks, place.min_in_sync, place.members_change}; }
   /// Removes some of the replies that nobody asks for from the log.

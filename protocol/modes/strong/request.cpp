@@ -165,6 +165,9 @@ std::optional<request> decode_request(std::string_view bytes) {
 }
 
 bool may_take_long(std::string_view request, const std::function<bool(std::string_view script)>& is_slow) {
+  constexpr size_t large_bytes = size_t{1} << 20; // Even decoding it takes milliseconds.
+  if (request.size() >= large_bytes)
+    return true;
   byte_reader in{request};
   in.u8();
   auto commands = in.varint();

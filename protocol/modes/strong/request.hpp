@@ -45,8 +45,8 @@ std::string encode_together(const std::vector<std::string_view>& requests);
 void add_tracking_client(std::string& request, uint64_t client);
 std::optional<request> decode_request(std::string_view bytes);
 
-/// Of an encoded request: are there commands about whole partitions or many large values in it, or scripts that are
-/// known to be slow?
+/// True if the encoded request is large, or has commands about whole partitions or many large values, or scripts that
+/// are known to be slow.
 bool may_take_long(std::string_view request, const std::function<bool(std::string_view script)>& is_slow);
 std::string encode(const reply& x);
 std::optional<reply> decode_reply(std::string_view bytes);

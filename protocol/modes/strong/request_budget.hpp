@@ -9,6 +9,8 @@ namespace crema::protocol::strong {
 /// By itself it has no limit.
 class request_budget : public work_meter {
 public:
+  using work_meter::work_meter;
+
   /// Called before each read from the store.
   virtual void before_read() {}
   /// The request begins to take effect, so on_work() is not called again.

@@ -16,10 +16,7 @@ wait_queues::poller& wait_queues::poller_of(uint64_t id, node_id node, monotonic
 }
 
 /// An attempt waits for the youngest older offer only. When that one closes, it is checked again.
-bool wait_queues::park(const wait_ticket& ticket, const kept_request& attempt) {
-  client_id id{ticket.poller, ticket.client};
-  parked_.erase(id);
-  const auto& args = attempt.what.commands.back();
+bool wait_queues::has_to_wait(const wait_ticket& ticket, const arguments& args, request_id attempt) {
   const auto* command = offers_.empty() ? nullptr : commands::data_commands().find_for(args);
   if (command == nullptr || !command->accepts(args.size()))
     return false;
@@ -32,27 +29,9 @@ bool wait_queues::park(const wait_ticket& ticket, const kept_request& attempt) {
     if (auto next = offered.lower_bound(ticket); next != offered.begin())
       ahead = std::max(*std::prev(next), ahead.value_or(wait_ticket{0}));
   });
-  if (!ahead)
-    return false;
-  waiters_.at(*ahead).behind.push_back(id);
-  parked_.emplace(id, attempt);
-  return true;
-}
-
-std::optional<kept_request> wait_queues::take_released() {
-  while (!released_.empty()) {
-    auto found = parked_.extract(released_.front());
-    released_.pop_front();
-    if (found)
-      return std::move(found.mapped());
-  }
-  return std::nullopt;
-}
-
-void wait_queues::drop_parked(uint64_t client, uint64_t number) {
-  auto is_it = [=](const auto& x) { return x.second.client == client && x.second.number == number; };
-  if (auto found = std::find_if(parked_.begin(), parked_.end(), is_it); found != parked_.end())
-    parked_.erase(found);
+  if (ahead)
+    waiters_.at(*ahead).behind.push_back(attempt);
+  return ahead.has_value();
 }
 
 wait_registration wait_queues::enter(wait_ticket ticket, const arguments& command, commands::blocked_on wait,
@@ -71,7 +50,7 @@ wait_registration wait_queues::enter(wait_ticket ticket, const arguments& comman
   }
   auto next = wait.retry_args.empty() ? command : std::exchange(wait.retry_args, {});
   wait_registration told{ticket.order, wait.timeout_ms, home.generation, next};
-  waiters_[ticket] = {std::move(next), std::move(wait)};
+  waiters_[ticket] = {std::move(next), std::move(wait), changes_};
   return told;
 }
 
@@ -135,30 +114,35 @@ std::vector<wait_ticket> wait_queues::servable(const std::string& key, const key
   std::set<std::string> unserved; // Interests.
   scratch.was_blocked = true;
   for (const auto& ticket : queue.waiting) {
-    if (queue.ending_on_removal == 0 && scratch.find(key) == nullptr)
-      break;
-    const auto& x = waiters_.at(ticket);
-    if (unserved.count(x.wait.interest) > 0 || pollers_.at(ticket.poller).silent)
+    auto& x = waiters_.at(ticket);
+    if (x.tried_at >= queue.changed_at || pollers_.at(ticket.poller).silent)
       continue;
-    scratch.blocked.reset();
     try {
+      if (queue.ending_on_removal == 0 && scratch.find(key) == nullptr)
+        break;
+      if (unserved.count(x.wait.interest) > 0)
+        continue;
+      scratch.blocked.reset();
       commands::run(x.command, scratch);
-    } catch (const commands::request_aborted&) { // The client learns the error from its own attempt.
+    } catch (const commands::request_aborted&) { // The client learns the outcome from its own attempt.
       served.push_back(ticket);
       break;
     }
     if (!scratch.blocked)
       served.push_back(ticket);
-    else if (!x.wait.interest.empty())
+    else if (served.empty()) // Otherwise it may get what an older client declines.
+      x.tried_at = changes_;
+    if (scratch.blocked && !x.wait.interest.empty())
       unserved.insert(x.wait.interest);
   }
   return served;
 }
 
-bool wait_queues::make_offers(const std::function<keyspace()>& scratch, answer* writer, monotonic now) {
+bool wait_queues::make_offers(const std::function<keyspace()>& scratch, const offer_budget& budget, answer* writer,
+                              monotonic now) {
   std::set<wait_ticket> caused; // By the changes of the last request, as opposed to those that had to wait for it.
   std::set<uint64_t> woken;
-  for (auto key = changed_.begin(); key != changed_.end();) {
+  for (auto key = changed_.begin(); key != changed_.end() && !budget.is_spent();) {
     const auto& queue = queues_.at(*key);
     if (!queue.offered.empty()) {
       ++key;

@@ -11,6 +11,7 @@
 
 #include "base/tunable.hpp"
 #include "protocol/modes/strong/asked.hpp"
+#include "protocol/modes/strong/request_budget.hpp"
 #include "protocol/modes/strong/wait_orders.hpp"
 
 #include <deque>
@@ -18,6 +19,21 @@
 #include <set>
 
 namespace crema::protocol::strong {
+
+/// Bounds the trial runs of one call of make_offers(). The client whose trial it ends gets an offer.
+class offer_budget final : public request_budget {
+public:
+  static constexpr tunable<uint64_t> units_max{5'000'000, 500, 5000};
+
+  offer_budget() : request_budget(units_max()) {}
+  bool is_spent() const { return spent() >= units_max(); }
+
+private:
+  void on_work(uint64_t /*units*/) override {
+    if (is_spent())
+      throw commands::request_aborted{};
+  }
+};
 
 class wait_queues {
 public:
@@ -32,14 +48,11 @@ public:
 
   /// @param term of the primary. @param counter counts the tickets and generations that this replica has given.
   wait_queues(uint64_t term, uint64_t& counter) : term_(term), counter_(counter) {}
-  bool empty() const { return pollers_.empty() && holds_.empty() && answers_.empty() && parked_.empty(); }
+  bool empty() const { return pollers_.empty() && holds_.empty() && answers_.empty(); }
 
-  /// Keeps an attempt while older clients have open offers for its keys. take_released() returns it later.
-  /// @returns false if it may run now. Either way an earlier copy of the attempt is dropped.
-  bool park(const wait_ticket& ticket, const kept_request& attempt);
-  std::optional<kept_request> take_released();
-  /// The request with this id does not run, if it is parked.
-  void drop_parked(uint64_t client, uint64_t number);
+  /// True while older clients have open offers for the keys of an attempt. take_released() then returns its id later.
+  bool has_to_wait(const wait_ticket& ticket, const arguments& args, request_id attempt);
+  std::vector<request_id> take_released() { return std::exchange(released_, {}); }
   /// An attempt has found nothing. The client keeps its place, or gets one.
   wait_registration enter(wait_ticket ticket, const arguments& command, commands::blocked_on wait, node_id node,
                           monotonic now);
@@ -48,13 +61,16 @@ public:
   void poll(const wait_order& order, asker from, monotonic now);
 
   void on_changed(const std::string& key) {
-    if (!queues_.empty() && queues_.count(key) > 0)
+    if (auto queue = queues_.find(key); queue != queues_.end()) {
+      queue->second.changed_at = ++changes_;
       changed_.insert(key);
+    }
   }
-  /// Makes the offers that changes allow. @param writer if not null, the answer to the request that has made the
+  /// Makes the offers that changes allow, as far as the budget of `scratch` goes. The next call makes the others.
+  /// @param writer if not null, the answer to the request that has made the
   /// changes. It is held until the offers are claimed, so that the writer's next command sees what it would in Redis.
   /// @returns whether that answer is held.
-  bool make_offers(const std::function<keyspace()>& scratch, answer* writer, monotonic now);
+  bool make_offers(const std::function<keyspace()>& scratch, const offer_budget& budget, answer* writer, monotonic now);
   void on_unlinked(node_id node);
   void on_time(monotonic now);
 
@@ -65,16 +81,17 @@ public:
   std::vector<answer> take_writers(monotonic now);
 
 private:
-  using client_id = std::pair<uint64_t, uint64_t>; // The poller, and its number for the client.
   struct waiter {
     arguments command;
     commands::blocked_on wait;
+    uint64_t tried_at = 0; // The command finds nothing unless one of its keys has changed after this.
     std::optional<monotonic> offered{};
-    std::vector<client_id> behind{}; // Their parked attempts wait for this offer.
+    std::vector<request_id> behind{}; // These attempts wait for this offer.
   };
   struct key_queue {
     std::set<wait_ticket> waiting, offered;
     size_t ending_on_removal = 0;
+    uint64_t changed_at = 0;
   };
   struct poller {
     std::string generation; // Changes when the primary forgets the poller's clients.
@@ -100,14 +117,14 @@ private:
 
   uint64_t term_;
   uint64_t& counter_;
+  uint64_t changes_ = 0; // Counts the changes of keys that have waiters.
   std::map<uint64_t, poller> pollers_;
   std::map<wait_ticket, waiter> waiters_;
   std::map<std::string, key_queue> queues_;
   std::set<std::string> changed_; // Keys with waiters that have to be looked at.
   std::set<std::string> claimed_; // The keys of the offers that were closed since the last make_offers().
   std::deque<std::pair<monotonic, wait_ticket>> offers_; // In the order in which they were made; some are closed.
-  std::map<client_id, kept_request> parked_;
-  std::deque<client_id> released_;
+  std::vector<request_id> released_;
   std::vector<held_reply> holds_;
   std::vector<answer> answers_;
 };

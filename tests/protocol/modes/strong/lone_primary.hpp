@@ -2,8 +2,8 @@
 #pragma once
 
 #include "protocol/modes/strong/page_audit.hpp"
-#include "protocol/modes/strong/partition.hpp"
 #include "tests/protocol/modes/strong/memory_log_store.hpp"
+#include "tests/protocol/modes/strong/request_runner.hpp"
 
 namespace crema::protocol::strong {
 
@@ -14,13 +14,15 @@ public:
   /// Begins a new term, as after a failover.
   void lead() {
     ++term_;
+    requests = {};
     x.on_ring({{term_, term_, self, {self}}, {self}, {self}, self}, now);
     commit();
   }
 
   /// Runs the request without committing it. @returns its number.
   uint64_t send(const request& what) {
-    x.leading()->run({0, ++number_}, 1, number_, what, now_ms, now, budget);
+    ++number_;
+    requests.run(x, {{0, number_}, {1, number_}, what}, now_ms, now);
     return number_;
   }
 
@@ -42,7 +44,8 @@ public:
   std::vector<answer> tick() {
     x.clean(now_ms);
     x.leading()->serve_waiters(now_ms, now);
-    x.on_time(now_ms, now, {});
+    requests.go_on(x, now_ms, now);
+    x.on_time(now, {});
     return commit();
   }
 
@@ -51,7 +54,7 @@ public:
   static constexpr node_id self{0};
   std::chrono::nanoseconds now{std::chrono::seconds{1}};
   uint64_t now_ms = 1'000'000;
-  request_budget budget;
+  request_runner requests;
   memory_log_store store;
   node_leases leases{self, lease_times{}, 1, now};
   partition x{self, leases, store, {}, true, {}};

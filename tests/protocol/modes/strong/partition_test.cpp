@@ -60,6 +60,9 @@ TEST(StrongPartition, GetsACopyOfWhatMostOwnersHoldWhereADiskHasChangedSomething
 class LonePrimary : public testing::Test {
 protected:
   void lead() { x.on_ring({{1, 1, self, {self}}, {self}, {self}, self}, now); }
+  void send(uint64_t number, const request& what) {
+    ASSERT_FALSE(x.leading()->try_run({{0, number}, {1, number}, what}, 1000, now, budget));
+  }
 
   static constexpr node_id self{0};
   static constexpr std::chrono::seconds now{1};
@@ -73,7 +76,7 @@ TEST_F(LonePrimary, AnswersNothingThatWasWrittenAfterItsSyncBegan) {
   lead();
   for (uint64_t number = 1; number <= 3; ++number) {
     x.on_sync();
-    x.leading()->run({0, number}, 1, number, {{{"INCR", "k"}}, false, {}}, 1000, now, budget);
+    send(number, {{{"INCR", "k"}}, false, {}});
     x.seal_entry();
     x.on_written(now, {});
     x.on_disk(now, {});
@@ -90,7 +93,7 @@ TEST_F(LonePrimary, ShowsAtOnceWhatIsCommittedAndNothingElse) {
     return reply ? reply->text : "waits";
   };
   auto write = [&](uint64_t number, const request& what) {
-    x.leading()->run({0, number}, 1, number, what, 1000, now, budget);
+    send(number, what);
     x.seal_entry();
     x.on_written(now, {});
     x.on_sync();
@@ -105,7 +108,7 @@ TEST_F(LonePrimary, ShowsAtOnceWhatIsCommittedAndNothingElse) {
   x.on_disk(now, {});
   EXPECT_EQ(shown("changed"), "new");
   EXPECT_EQ(shown("removed"), "");
-  x.leading()->run({0, 3}, 1, 3, {{{"PERSIST", "brief"}}, false, {}}, 1000, now, budget);
+  send(3, {{{"PERSIST", "brief"}}, false, {}});
   EXPECT_EQ(shown("brief", 60'000), "waits") << "it would be gone, and come back";
 }
 
@@ -116,7 +119,7 @@ TEST_F(LonePrimary, ReportsCommittedChangesEvenIfNobodyWantedThemWhenTheyRan) {
   uint64_t number = 0;
   auto run = [&](const arguments& command) {
     ++number;
-    x.leading()->run({0, number}, 1, number, {{command}, false, {}}, 1000, now, budget);
+    send(number, {{command}, false, {}});
   };
   auto write = [&] {
     x.seal_entry();
@@ -163,12 +166,12 @@ TEST_F(LonePrimary, ReportsUnknownChangesOnceItServesInPlaceOfADeposedOne) {
 TEST_F(LonePrimary, GivesALargeReplyAgainFromItsLog) {
   lead();
   auto ask = [&](uint64_t number, const arguments& command) {
-    x.leading()->run({0, number}, 1, number, {{command}, false, {}}, 1000, now, budget);
+    send(number, {{command}, false, {}});
     x.seal_entry();
     x.on_written(now, {});
     x.on_sync();
     x.on_disk(now, {});
-    x.on_time(1000, now, {}); // The reply leaves the memory.
+    x.on_time(now, {}); // The reply leaves the memory.
     return decode_reply(x.leading()->take_answers(now).at(0).reply).value().text;
   };
   std::string large(5000, 'x');
@@ -178,25 +181,44 @@ TEST_F(LonePrimary, GivesALargeReplyAgainFromItsLog) {
   EXPECT_EQ(ask(3, {"GETDEL", "k"}), "");
 }
 
-TEST_F(LonePrimary, KeepsOnlySoManyRequestsWhileItCannotServe) {
+TEST_F(LonePrimary, RunsNothingAndKeepsNothingWhileItCannotServe) {
   x.on_ring({{1, 1, self, {self, node_id{1}}}, {self, node_id{1}}, {self, node_id{1}}, self}, now);
-  for (uint64_t number = 1; number <= 2 * primary::early_max(); ++number)
-    x.leading()->run({0, number}, 1, number, {{{"GET", "k"}}, false, {}}, 1000, now, budget);
-  auto surplus = x.leading()->take_answers(now);
-  EXPECT_EQ(surplus.size(), primary::early_max());
-  EXPECT_TRUE(std::all_of(surplus.begin(), surplus.end(), [](const auto& a) { return a.refused && !a.has_run; }));
-  auto later = now + std::chrono::seconds{2}; // The other owner may not read any more.
-  x.on_ring({{2, 1, self, {self}}, {self}, {self}, self}, later);
-  x.on_sync();
-  x.on_disk(later, {});
-  x.leading()->run_early(1000, later);
-  EXPECT_EQ(x.leading()->take_answers(later).size(), primary::early_max());
+  EXPECT_EQ(x.leading()->try_run({{}, {1, 1}, {{{"SET", "k", "v"}}, false, {}}}, 1000, now, budget),
+            wait_reason::lease);
+  EXPECT_FALSE(x.leading()->is_busy());
+}
+
+TEST_F(LonePrimary, TakesNothingOfARequestThatItsBudgetEnds) {
+  struct ending_budget : request_budget {
+    explicit ending_budget(uint64_t units) : request_budget(1), limit(units) {}
+    void on_work(uint64_t /*units*/) override {
+      if (spent() > limit)
+        throw std::runtime_error{"too long"};
+    }
+    uint64_t limit;
+  };
+  lead();
+  request what{{{"SET", "a", "1"}, {"RPUSH", "b", "1", "2"}, {"kv.page", ""}}, true, {}};
+  auto ended = 0;
+  for (uint64_t limit = 0; x.leading()->writes() == 0; limit += 50) {
+    ASSERT_FALSE(x.leading()->is_busy()) << limit;
+    try {
+      ending_budget small{limit};
+      x.leading()->try_run({{}, {1, 1}, what}, 1000, now, small);
+    } catch (const std::runtime_error&) {
+      ++ended;
+    }
+  }
+  EXPECT_GT(ended, 2);
+  x.seal_entry();
+  EXPECT_NE(store.read("a"), "");
+  EXPECT_NE(store.read("b"), "");
 }
 
 TEST_F(LonePrimary, RemovesWhatHasExpiredThoughNobodyAsks) {
   auto nobody = [](node_id, const log_message&) {};
   lead();
-  x.leading()->run({0, 1}, 1, 1, {{{"SET", "k", "v", "PX", "500"}}, false, {}}, 1000, now, budget);
+  send(1, {{{"SET", "k", "v", "PX", "500"}}, false, {}});
   x.seal_entry();
   x.on_written(now, nobody);
   x.on_sync();

@@ -4,8 +4,8 @@
 // takes a majority; who asked for it hears of it later. Whatever a client was told must stay true.
 #pragma once
 
-#include "protocol/modes/strong/partition.hpp"
 #include "tests/protocol/modes/strong/memory_log_store.hpp"
+#include "tests/protocol/modes/strong/request_runner.hpp"
 
 #include <algorithm>
 #include <functional>
@@ -99,6 +99,7 @@ private:
     assigned known;     // what it says.
     std::vector<memory_log_store> stores{partitions}, backup;
     std::vector<std::unique_ptr<partition>> replicas;
+    std::vector<request_runner> requests;
     std::vector<bool> unsynced = std::vector<bool>(partitions);
     std::unique_ptr<node_leases> leases;
     std::map<size_t, std::pair<monotonic, position>> may_look; // Until when, and what is committed.
@@ -152,6 +153,7 @@ private:
     ++n.life;
     n.paused = false;
     n.replicas.clear();
+    n.requests.assign(partitions, {});
     n.may_look.clear();
     n.leases = std::make_unique<node_leases>(n.id, lease_times{}, n.epoch, clock(n));
     catch_up_window window;
@@ -159,7 +161,7 @@ private:
       n.replicas.push_back(
           std::make_unique<partition>(n.id, *n.leases, n.stores[p], n.stores[p].saved(), fresh, n.stores[p].logged()));
       auto& settings = n.replicas.back()->settings();
-      settings.replies_kept = (patience + late + primary::early_kept()) * 5 / 4;
+      settings.replies_kept = (patience + late + waiting_requests::wait_max()) * 5 / 4;
       settings.limits = limits_;
       settings.window = window;
       take_roles(n, p);
@@ -320,7 +322,7 @@ private:
            n.asked[{number, by}] = asked;
            if (auto reply = n.replicas[p]->leading()->read_committed(x, wall_ms(n), clock(n), budget_))
              return answer(n, p, {0, number, by}, *reply);
-           n.replicas[p]->leading()->run({0, number, by}, 1, number, x, wall_ms(n), clock(n), budget_);
+           n.requests[p].run(*n.replicas[p], {{0, number, by}, {1, number}, x}, wall_ms(n), clock(n));
            if (sometimes(.5)) // Else with what comes next.
              write(n, p);
          });
@@ -405,7 +407,8 @@ private:
               x.leases->on_fencing_vote(by, silent, epoch, clock(x));
             });
     for (size_t p = 0; p < partitions; ++p) {
-      n.replicas[p]->on_time(wall_ms(n), clock(n), sender(n, p));
+      n.replicas[p]->on_time(clock(n), sender(n, p));
+      n.requests[p].go_on(*n.replicas[p], wall_ms(n), clock(n));
       write(n, p);
       if (sometimes(.2))
         change_roles(n, p);

@@ -2,8 +2,8 @@
 // held back. Leases are always held, and every write is on disk at once.
 #pragma once
 
-#include "protocol/modes/strong/partition.hpp"
 #include "tests/protocol/modes/strong/memory_log_store.hpp"
+#include "tests/protocol/modes/strong/request_runner.hpp"
 
 #include <array>
 #include <deque>
@@ -47,7 +47,8 @@ public:
     for (auto id : {a, b, c})
       if (down.count(id) == 0) {
         (*this)[id].clean(wall);
-        (*this)[id].on_time(wall, now_, sender(id));
+        (*this)[id].on_time(now_, sender(id));
+        at(id).requests.go_on((*this)[id], wall, now_);
         flush(id);
       }
     deliver();
@@ -66,9 +67,9 @@ public:
   /// @returns the text or the number of the reply, "nil", "refused: …", or "no answer".
   std::string ask(arguments command, std::optional<uint64_t> number = {}) {
     auto id = number ? *number : ++last_request;
-    request_budget budget;
-    (*this)[roles_.primary].leading()->run({0, id, roles_.primary}, 1, id, {{std::move(command)}, false, {}}, wall,
-                                           now_, budget);
+    at(roles_.primary)
+        .requests.run((*this)[roles_.primary], {{0, id, roles_.primary}, {1, id}, {{std::move(command)}, false, {}}},
+                      wall, now_);
     flush(roles_.primary);
     deliver();
     return answer_to(id);
@@ -94,6 +95,7 @@ private:
   struct node {
     memory_log_store store;
     std::optional<partition> replica;
+    request_runner requests;
   };
 
   node& at(node_id id) { return nodes_.at(to_index(id)); }

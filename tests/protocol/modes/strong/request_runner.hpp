@@ -1,0 +1,38 @@
+// What the scheduler of a shard does for one partition, without budgets and slices.
+#pragma once
+
+#include "protocol/modes/strong/partition.hpp"
+#include "protocol/modes/strong/waiting_requests.hpp"
+
+namespace crema::protocol::strong {
+
+class request_runner {
+public:
+  void run(partition& x, client_command command, wall_time wall, std::chrono::nanoseconds now) {
+    waiting_.add({{}, std::move(command), 0, now}, wait_reason::lease);
+    go_on(x, wall, now);
+  }
+
+  /// Runs what can run. Requests that have waited for too long, or for a former primary, get no answer.
+  void go_on(partition& x, wall_time wall, std::chrono::nanoseconds now) {
+    waiting_.take_overdue(now);
+    auto* leader = x.leading();
+    if (leader == nullptr)
+      waiting_ = {};
+    while (leader != nullptr) {
+      for (auto id : leader->take_released())
+        waiting_.release(id, wait_reason::older_client);
+      if (!waiting_.has_line({}) || !leader->may_begin(now))
+        return;
+      auto next = waiting_.take_first({});
+      request_budget budget;
+      if (auto reason = leader->try_run(next.command, wall, now, budget))
+        waiting_.add(std::move(next), *reason);
+    }
+  }
+
+private:
+  waiting_requests waiting_;
+};
+
+} // namespace crema::protocol::strong
