@@ -18,7 +18,7 @@ struct log_limits {
   /// is kept beyond this size. The owner then starts again with a full copy.
   uint64_t catch_up_bytes_max = uint64_t{1} << 30;
   std::chrono::seconds catch_up_silence_max{60};
-  /// The awaited replies of one partition that are written to the log again, because their nodes are away.
+  /// Awaited replies whose nodes are away are written to the log again, in entries of about this size at most.
   size_t renewed_bytes_max = size_t{64} << 20;
   /// The size of a message to an owner that is not in sync. Under heavy writes it grows, up to the second value.
   size_t page_bytes = size_t{128} << 10, page_bytes_max = size_t{32} << 20;

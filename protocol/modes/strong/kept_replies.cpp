@@ -32,7 +32,7 @@ void kept_replies::add(given_reply x, position at, std::chrono::nanoseconds now)
   if (x.reply.size() > small_bytes_max())
     large_.push_back({x.client, x.number, at});
   if (is_awaited(x.number)) {
-    arrivals_.push_back({{x.client, x.number}, at, now});
+    arrivals_.push_back({{x.client, x.number}, at, now, x.reply.size()});
     awaited_[arrivals_.back().id] = {x.number, at, now, std::move(x.reply)};
     return;
   }
@@ -42,11 +42,10 @@ void kept_replies::add(given_reply x, position at, std::chrono::nanoseconds now)
   highest = std::max(highest, x.number);
 }
 
-void kept_replies::renew(given_reply& x, position at, std::chrono::nanoseconds now, size_t bytes_max) {
-  if (renewed_bytes_ + x.reply.size() > bytes_max)
-    x.reply = encode(reply::error("the reply was too large to be kept"));
-  add(x, at, now);
-  renewed_bytes_ += arrivals_.back().renewed_bytes = x.reply.size();
+void kept_replies::renew(given_reply x, position at, std::chrono::nanoseconds now) {
+  renewed_bytes_ += x.reply.size();
+  add(std::move(x), at, now);
+  arrivals_.back().is_renewed = true;
 }
 
 bool kept_replies::is_settled(uint64_t client, uint64_t number) const {
@@ -63,7 +62,7 @@ void kept_replies::leave_to_log(position written) {
   large_.erase(large_.begin(), x);
 }
 
-std::vector<std::pair<uint64_t, kept_replies::kept>> kept_replies::forget(std::chrono::nanoseconds upto) {
+std::vector<std::pair<uint64_t, kept_replies::kept>> kept_replies::forget(std::chrono::nanoseconds upto, size_t bytes_max) {
   for (auto of = clients_.begin(); of != clients_.end();) {
     auto& replies = of->second.replies;
     for (; !replies.empty() && replies.front().since <= upto; replies.pop_front())
@@ -71,11 +70,20 @@ std::vector<std::pair<uint64_t, kept_replies::kept>> kept_replies::forget(std::c
     of = replies.empty() ? clients_.erase(of) : std::next(of);
   }
   std::vector<std::pair<uint64_t, kept>> due;
+  size_t bytes = 0;
+  position last;
+  held_after_.reset();
   // An entry is trimmed as a whole, so a younger reply is due with the oldest one of its entry.
   while (!arrivals_.empty() && (arrivals_.front().since <= upto || arrivals_.front().at <= forgotten_)) {
     const auto& x = arrivals_.front();
+    if (bytes > bytes_max && last < x.at) {
+      held_after_ = last;
+      break;
+    }
+    last = x.at;
+    bytes += x.bytes;
     forgotten_ = std::max(forgotten_, x.at);
-    renewed_bytes_ -= x.renewed_bytes;
+    renewed_bytes_ -= x.is_renewed ? x.bytes : 0;
     if (auto found = awaited_.find(x.id); found != awaited_.end() && found->second.at == x.at)
       due.emplace_back(x.id.client, std::move(awaited_.extract(found).mapped()));
     arrivals_.pop_front();
@@ -86,7 +94,7 @@ std::vector<std::pair<uint64_t, kept_replies::kept>> kept_replies::forget(std::c
 }
 
 std::optional<position> kept_replies::needed_after() const {
-  return !clients_.empty() || !awaited_.empty() ? std::optional{forgotten_} : std::nullopt;
+  return !clients_.empty() || !awaited_.empty() ? std::optional{held_after_.value_or(forgotten_)} : std::nullopt;
 }
 
 } // namespace crema::protocol::strong

@@ -33,10 +33,10 @@ public:
   /// @pre neither `at` nor `now` is before that of an earlier call.
   void add(given_reply x, position at, std::chrono::nanoseconds now);
   /// Forgets replies that were added up to then; one that was overtaken goes with those before it.
-  /// @returns the awaited ones among them.
-  std::vector<std::pair<uint64_t, kept>> forget(std::chrono::nanoseconds upto);
-  /// Adds an awaited reply again. If all such replies together would exceed `bytes_max`, `x` becomes an error reply.
-  void renew(given_reply& x, position at, std::chrono::nanoseconds now, size_t bytes_max);
+  /// @returns the awaited ones among them. After `bytes_max` of them, further log entries are left for the next call.
+  std::vector<std::pair<uint64_t, kept>> forget(std::chrono::nanoseconds upto, size_t bytes_max = SIZE_MAX);
+  /// Adds an awaited reply again.
+  void renew(given_reply x, position at, std::chrono::nanoseconds now);
   size_t renewed_bytes() const { return renewed_bytes_; }
   /// The client has the outcomes of its awaited requests with lower numbers.
   void settle(uint64_t client, uint64_t below) { settled_[client] = std::max(settled_[client], below); }
@@ -60,7 +60,8 @@ private:
     request_id id;
     position at;
     std::chrono::nanoseconds since;
-    size_t renewed_bytes = 0;
+    size_t bytes;
+    bool is_renewed = false;
   };
   std::map<request_id, kept> awaited_;
   std::deque<arrival> arrivals_; // The expiry queue of `awaited_`, in log order. A renewed reply appears twice.
@@ -69,6 +70,7 @@ private:
   std::vector<large> large_; // In the order of the log.
   boost::container::flat_map<uint64_t, of_client> clients_;
   position forgotten_;
+  std::optional<position> held_after_; // Replies after this entry are due, but were left for the next forget().
 };
 
 } // namespace crema::protocol::strong

@@ -47,14 +47,14 @@ void log_retention::renew_replies(monotonic now) {
   auto renewed = replies_.renewed_bytes();
   if (renewed > 0 && replica_.copy.bytes() - replica_.copy.bare_bytes() < 2 * renewed + settings.limits.trim_bytes_min)
     return;
-  for (const auto& [client, x] : replies_.forget(now - settings.replies_kept)) {
+  for (const auto& [client, x] : replies_.forget(now - settings.replies_kept, settings.limits.renewed_bytes_max)) {
     if (is_settled(client, x.number, x.since + settings.replies_kept / 2) || planted(bug::awaited_reply_forgotten))
       continue;
     given_reply again{client, x.number, text_of(client, x)};
     if (again.reply.empty()) // An earlier primary knew that it was settled.
       continue;
     renewed_ = open_.at();
-    replies_.renew(again, renewed_, now, settings.limits.renewed_bytes_max);
+    replies_.renew(again, renewed_, now);
     open_.add_reply(std::move(again));
   }
 }

@@ -1,5 +1,7 @@
 #include "protocol/modes/strong/kept_replies.hpp"
 
+#include "protocol/modes/strong/awaited_notes.hpp"
+
 #include <gtest/gtest.h>
 
 namespace crema::protocol::strong::kept_replies_test {
@@ -22,6 +24,17 @@ TEST(KeptReplies, AreFoundInWhateverOrderTheyCameUntilTheyAreOld) {
   EXPECT_EQ(reply_to(7, 2) + reply_to(7, 5), "new5");
   EXPECT_EQ(all.needed_after(), (position{1, 1}));
   all.forget(std::chrono::seconds{3});
+  EXPECT_FALSE(all.needed_after());
+}
+
+TEST(KeptReplies, ThatAreAwaitedHoldTheLogUntilTheyHaveBeenReturned) {
+  kept_replies all;
+  for (uint64_t i = 1; i <= 3; ++i)
+    all.add({7, first_awaited_number + i, "job"}, {1, i}, {});
+  all.add({8, 1, "other"}, {1, 4}, {});
+  EXPECT_EQ(all.forget({}, 4).size(), 2U);
+  EXPECT_EQ(all.needed_after(), (position{1, 2}));
+  EXPECT_EQ(all.forget({}, 4).size(), 1U);
   EXPECT_FALSE(all.needed_after());
 }
 

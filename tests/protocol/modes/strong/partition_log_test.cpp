@@ -88,15 +88,15 @@ TEST_F(StrongLog, ASettledReplyLeavesEveryLogAlthoughNothingElseIsWritten) {
     EXPECT_EQ(log_bytes(id), 0U);
 }
 
-TEST_F(StrongLog, AwaitedRepliesAreBoundedInBytes) {
-  limits.renewed_bytes_max = 25'000;
+TEST_F(StrongLog, AwaitedRepliesAreKeptHoweverManyAndRenewedInSteps) {
+  limits.renewed_bytes_max = 5000;
   begin();
   pass_jobs(3);
   settled_below = 0;
   wait(100s);
-  EXPECT_EQ(ask({"kv.outcome"}, pop + 1), job);
-  EXPECT_EQ(ask({"kv.outcome"}, pop + 2), "the reply was too large to be kept");
-  EXPECT_LT(log_bytes(b), 2 * limits.renewed_bytes_max);
+  for (uint64_t i = 0; i < 3; ++i)
+    EXPECT_EQ(ask({"kv.outcome"}, pop + i), job) << i;
+  EXPECT_LT(log_bytes(b), 3 * 3 * job.size());
 }
 
 TEST_F(StrongLog, TheLogOfAnAbsentOwnerLosesItsReplies) {
