@@ -41,6 +41,9 @@ struct replica_op {
     amend = 8,
     /// Start no write of the key for `ttl_ms` (actors/replica/paused_keys.hpp). Not answered. Since version 17.
     pause = 9,
+    /// To a primary that has reported `progress`: the coordinator still waits for this `run`. Answered with `progress`
+    /// while the primary has the request. Since version 26.
+    probe = 10,
   };
   uint64_t request = 0; ///< Chosen by the coordinator, and returned in the answer.
   kind what = kind::get;
@@ -87,6 +90,11 @@ struct replica_op {
   void set_request(protocol::strong::request_id id, uint64_t copy) {
     std::tie(dot_replica, dot_counter, time) = std::tie(id.client, id.number, copy);
   }
+  /// probe: the time of the sender's own clock, which the answer repeats.
+  std::chrono::nanoseconds probed_at() const { return std::chrono::nanoseconds{time}; }
+  void set_probe(protocol::strong::request_id id, std::chrono::nanoseconds at) {
+    set_request(id, static_cast<uint64_t>(at.count()));
+  }
   /// follower_read: the last entry that is known to be committed.
   protocol::strong::position committed() const { return {dot_replica, dot_counter}; }
   void set_committed(protocol::strong::position x) { std::tie(dot_replica, dot_counter) = std::tie(x.term, x.index); }
@@ -104,6 +112,8 @@ struct replica_answer {
     refused = 4, ///< `status` says why; nothing was done.
     outline = 5,
     ran = 6, ///< run, follower_read: `data` is the reply to the commands.
+    /// run, probe: the request is long, or waits behind a long one, and its answer follows. Since version 26.
+    progress = 7,
   };
   uint64_t request = 0;
   kind what = kind::refused;
@@ -120,8 +130,12 @@ struct replica_answer {
   /// the last write, so the replica wants to hear soon what all owners have.
   bool fresh = false;
   bool not_run = false; ///< refused: this copy of a `run` has had no effect, and will have none. Since version 25.
+  bool is_long = false; ///< progress: the request itself is the long one.
   std::string data; ///< given: the delta. object, outline: encoded, expanded, or empty. refused: the reason in words.
 
+  /// progress: the time of a probe after which the request had still not taken effect, and work went on. 0: none.
+  std::chrono::nanoseconds probed_at() const { return std::chrono::nanoseconds{time}; }
+  void set_probed_at(std::chrono::nanoseconds at) { time = static_cast<uint64_t>(at.count()); }
   /// ran: for this long after it asked, the coordinator's node may answer reads of the partition itself. 0: it may not.
   std::chrono::milliseconds permit_time() const { return std::chrono::milliseconds{time}; }
   protocol::strong::position committed() const { return {dot_replica, dot_counter}; }

@@ -10,8 +10,9 @@
 //             everywhere  bytes clocks, since version 15
 //             run    bytes request | u64 client | varint number, since version 15 | varint copy, since version 23
 //                    | varint settled below, since version 25
-//             look   bytes request | varint term | varint index, since version 15
+//             follower_read  bytes request | varint term | varint index, since version 15
 //             pause  varint milliseconds, since version 17
+//             probe  u64 client | varint number | varint time, since version 26
 //   answer    kind | varint request, and then
 //             given   u64 replica id | varint counter | u64 time | bytes delta
 //             written varint time
@@ -19,6 +20,7 @@
 //             digest  u64 digest | u64 clock, if the kind says so
 //             refused status | u64 time | bytes reason
 //             ran     varint time | unless it is 0, varint term and varint index | bytes reply
+//             progress  varint time, since version 26
 //
 // The kind's byte holds the flags as well. bytes: varint size, then so many.
 #include "messages/replica.hpp"
@@ -46,6 +48,7 @@ constexpr uint8_t flag_durable = 0x80;  // given
 constexpr uint8_t flag_fresh = 0x40;    // object, outline; given and written since version 19
 constexpr uint8_t flag_by_clock = 0x40; // get, digest, outline
 constexpr uint8_t flag_not_run = 0x10;  // refused, since version 25
+constexpr uint8_t flag_long = 0x10;     // progress
 constexpr uint8_t flag_clock = 0x20;    // object, outline, digest
 
 constexpr bool reads(replica_op::kind what) {
@@ -68,6 +71,7 @@ constexpr uint8_t flags_of(replica_answer::kind what, uint16_t version) {
          : what == kind::object || what == kind::outline ? flag_fresh | flag_clock
          : what == kind::digest                          ? flag_clock
          : what == kind::refused                         ? of_refusals
+         : what == kind::progress                        ? flag_long
                                                          : 0;
 }
 
@@ -78,6 +82,14 @@ constexpr uint16_t first_with_copy_numbers = 23;
 constexpr size_t op_bytes_min = 5;
 constexpr size_t answer_bytes_min = 2;
 constexpr size_t fixed_bytes = 64; // Of an operation or answer, at most, beside its strings.
+
+/// Older coordinators pass over an incomplete owner as newer ones do over a full one. They take `busy` for the outcome
+/// of a request, although an earlier copy may have run.
+errc status_for(uint16_t version, const replica_answer& x) {
+  if (x.status == errc::no_space && version < first_with_disk_levels)
+    return errc::incomplete;
+  return x.status == errc::busy && x.not_run && version < first_with_progress ? errc::late : x.status;
+}
 
 // All fields by name: a new one does not compile before it has been thought of here and in read().
 
@@ -122,6 +134,10 @@ void write(byte_writer& out, const replica_op& x, uint16_t version) {
     out.bytes(data);
     out.varint(dot_replica);
     out.varint(dot_counter);
+  } else if (what == kind::probe) {
+    out.u64(dot_replica);
+    out.varint(dot_counter);
+    out.varint(time);
   } else if (what == kind::pause) {
     out.varint(ttl_ms);
   } else if (what == kind::everywhere) {
@@ -135,9 +151,10 @@ void write(byte_writer& out, const replica_op& x, uint16_t version) {
 
 void write(byte_writer& out, const replica_answer& x, uint16_t version) {
   using kind = replica_answer::kind;
-  const auto& [request, what, status, durable, dot_replica, dot_counter, time, digest, clock, fresh, not_run, data] = x;
+  const auto& [request, what, status, durable, dot_replica, dot_counter, time, digest, clock, fresh, not_run, is_long,
+               data] = x;
   auto flags = (durable ? flag_durable : 0) | (fresh ? flag_fresh : 0) | (clock != 0 ? flag_clock : 0) |
-               (not_run ? flag_not_run : 0);
+               (not_run ? flag_not_run : 0) | (is_long ? flag_long : 0);
   out.u8(static_cast<uint8_t>(static_cast<uint8_t>(what) | (flags & flags_of(what, version))));
   out.varint(request);
   switch (what) {
@@ -148,6 +165,7 @@ void write(byte_writer& out, const replica_answer& x, uint16_t version) {
     out.bytes(data);
     break;
   case kind::written:
+  case kind::progress:
     out.varint(time);
     break;
   case kind::object:
@@ -160,9 +178,7 @@ void write(byte_writer& out, const replica_answer& x, uint16_t version) {
       out.bytes(data);
     break;
   case kind::refused:
-    // Older coordinators pass over an incomplete owner, as newer ones do over a full one.
-    out.u8(
-        static_cast<uint8_t>(status == errc::no_space && version < first_with_disk_levels ? errc::incomplete : status));
+    out.u8(static_cast<uint8_t>(status_for(version, x)));
     out.u64(time);
     out.bytes(data);
     break;
@@ -198,8 +214,10 @@ bool read(byte_reader& in, replica_op& x, uint16_t version) {
   using kind = replica_op::kind;
   auto head = in.u8();
   auto what = head & kind_mask;
-  if (what >
-      newest_of(version, kind::digest, kind::follower_read, version < first_with_pauses ? kind::amend : kind::pause))
+  if (what > newest_of(version, kind::digest, kind::follower_read,
+                       version < first_with_pauses     ? kind::amend
+                       : version < first_with_progress ? kind::pause
+                                                       : kind::probe))
     return false;
   x.what = static_cast<kind>(what);
   if ((head & ~kind_mask & ~flags_of(x.what)) != 0)
@@ -238,6 +256,10 @@ bool read(byte_reader& in, replica_op& x, uint16_t version) {
     x.data = in.bytes();
     x.dot_replica = in.varint();
     x.dot_counter = in.varint();
+  } else if (x.what == kind::probe) {
+    x.dot_replica = in.u64();
+    x.dot_counter = in.varint();
+    x.time = in.varint();
   } else if (x.what == kind::pause) {
     x.ttl_ms = in.varint();
   } else if (x.what == kind::everywhere) {
@@ -254,14 +276,15 @@ bool read(byte_reader& in, replica_answer& x, uint16_t version) {
   using kind = replica_answer::kind;
   auto head = in.u8();
   auto what = head & kind_mask;
-  if (what > newest_of(version, kind::refused, kind::ran, kind::ran))
+  if (what > newest_of(version, kind::refused, kind::ran, version < first_with_progress ? kind::ran : kind::progress))
     return false;
   x.what = static_cast<kind>(what);
   if ((head & ~kind_mask & ~flags_of(x.what, version)) != 0)
     return false;
   x.durable = (head & flag_durable) != 0;
   x.fresh = (head & flag_fresh) != 0;
-  x.not_run = (head & flag_not_run) != 0;
+  x.not_run = x.what == kind::refused && (head & flag_not_run) != 0;
+  x.is_long = x.what == kind::progress && (head & flag_long) != 0;
   x.request = in.varint();
   switch (x.what) {
   case kind::given:
@@ -271,6 +294,7 @@ bool read(byte_reader& in, replica_answer& x, uint16_t version) {
     x.data = in.bytes();
     break;
   case kind::written:
+  case kind::progress:
     x.time = in.varint();
     break;
   case kind::object:

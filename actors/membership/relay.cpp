@@ -42,8 +42,8 @@ void relay::on_tick() {
   if (auto* gateway = env_->gateway->load())
     gateway->on_tick();
   auto unanswerable = now() - primary_timeout(env_->config) - env_->config.read_timeout;
-  while (!forwarded_.empty() && forwarded_.begin()->second.at < unanswerable)
-    forwarded_.erase(forwarded_.begin());
+  for (auto x = forwarded_.begin(); x != forwarded_.end() && x->second.at < unanswerable;)
+    x = x->second.progressed_at < unanswerable ? forwarded_.erase(x) : std::next(x);
 }
 
 void relay::update_routes() {
@@ -127,7 +127,7 @@ void relay::forward(relayed_batch& x) {
     return; // The next heartbeat tells the sender.
   const auto& batch = x.message;
   auto& entry = forwarded_[next_request_];
-  entry = {caf::actor_cast<caf::actor>(self_.current_sender()), x.version, {}, now()};
+  entry = {caf::actor_cast<caf::actor>(self_.current_sender()), x.version, {}, now(), now()};
   // The receiver refuses writes that may be old, so the time that the batch has travelled so far counts there too.
   auto in_time = batch.heard >= 0 && batch.heard <= now().count();
   auto heard = in_time ? to->time - (now().count() - batch.heard) : -1;
@@ -148,9 +148,14 @@ void relay::send_back(answer_batch& x) {
     auto after = forwarded_.upper_bound(a.request);
     if (after == forwarded_.begin())
       continue; // Its coordinator has stopped waiting.
-    const auto& [first, batch] = *std::prev(after);
+    auto& [first, batch] = *std::prev(after);
     if (a.request - first >= batch.requests.size())
       continue;
+    if (a.what == replica_answer::kind::progress) {
+      if (batch.version < first_with_progress)
+        continue;
+      batch.progressed_at = now();
+    }
     a.request = batch.requests[a.request - first];
     auto out = by_coordinator.try_emplace(batch.coordinator, answer_batch{batch.version, x.epoch, x.from, {}}).first;
     out->second.answers.push_back(std::move(a));

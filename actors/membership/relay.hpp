@@ -53,7 +53,7 @@ private:
     caf::actor coordinator;
     uint16_t version = 0;
     std::vector<uint64_t> requests; // The coordinator's numbers.
-    protocol::monotonic at{};
+    protocol::monotonic at{}, progressed_at{}; // A long request keeps its batch known.
   };
 
   protocol::monotonic now() const { return self_.clock().now().time_since_epoch(); }

@@ -23,6 +23,8 @@ void send_answers(replica_self self, replica_state::sender& s) {
 
 void answer(replica_self self, size_t source, replica_answer a) {
   auto& s = self->state.senders[source];
+  if (a.what == replica_answer::kind::progress && s.version < first_with_progress)
+    return;
   s.bytes += a.data.size() + 64;
   if (s.out.answers.empty())
     s.out.answers.reserve(std::min(s.expected, replica_state::answers_per_message_max()));

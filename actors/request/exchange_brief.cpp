@@ -30,6 +30,8 @@ const char* word_for(replica_answer::kind what) {
     return "outline";
   case replica_answer::kind::ran:
     return "ran";
+  case replica_answer::kind::progress:
+    return "in progress";
   }
   return "?";
 }

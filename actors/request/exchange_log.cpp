@@ -28,6 +28,8 @@ const char* name_of(replica_op::kind what) {
     return "everywhere";
   case replica_op::kind::follower_read:
     return "look";
+  case replica_op::kind::probe:
+    return "probe";
   case replica_op::kind::amend:
     return "amend";
   }
@@ -136,6 +138,9 @@ void exchange_log::answered(const std::string& node, const replica_answer& a, pr
     break;
   case kind::ran:
     out.emplace_back("answer", "ran");
+    break;
+  case kind::progress:
+    out.emplace_back("answer", "in progress");
     break;
   case kind::refused:
     out.emplace_back("answer", "refused: " + std::string{to_string(a.status)});

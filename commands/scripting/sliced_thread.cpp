@@ -95,12 +95,13 @@ bool sliced_thread::pause_if_due(bool is_over) {
 /// Each slice waits for a millisecond, so that neither side spins.
 void sliced_thread::wait_for(const std::shared_future<void>& event) {
   auto* self = this_sliced_thread;
-  while (self != nullptr && event.wait_for(std::chrono::milliseconds{1}) != std::future_status::ready) {
-    if (self->cancelled_)
-      throw cancelled{};
+  if (self == nullptr)
+    return;
+  self->waits_since_ = self->now_();
+  while (!self->cancelled_ && event.wait_for(std::chrono::milliseconds{1}) != std::future_status::ready)
     self->pause();
-  }
-  if (is_cancelled())
+  self->waits_since_.reset();
+  if (self->cancelled_)
     throw cancelled{};
 }
 

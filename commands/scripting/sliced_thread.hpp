@@ -8,6 +8,7 @@
 #include <functional>
 #include <future>
 #include <mutex>
+#include <optional>
 #include <thread>
 
 namespace crema {
@@ -32,6 +33,8 @@ public:
   void cancel();
   /// The CPU time of the job, up to its last pause.
   time cpu_time() const { return cpu_time_; }
+  /// Set while the job is in wait_for().
+  std::optional<time> waits_since() const { return waits_since_; }
 
   // For jobs. On any other thread they do nothing.
   /// Waits for the next slice if this one is over, by the clock or because `is_over`. @returns whether it has waited.
@@ -49,6 +52,7 @@ private:
   std::function<void()> job_; // Empty: there is none.
   std::exception_ptr failure_;
   time slice_end_{}, cpu_before_{}, cpu_time_{};
+  std::optional<time> waits_since_;
   bool cancelled_ = false;
   std::mutex mutex_;
   std::condition_variable turn_changed_;

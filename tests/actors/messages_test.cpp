@@ -166,6 +166,29 @@ TEST_F(Messages, OfStrongAndCausalBucketsTravelAsWell) {
   EXPECT_EQ(fields(answers[1]), fields(y.answers[1]));
 }
 
+TEST_F(Messages, CarryProbesAndProgress) {
+  replica_batch x;
+  x.ops.emplace_back().what = replica_op::kind::probe;
+  x.ops[0].set_probe({7, 8}, std::chrono::seconds{9});
+  EXPECT_EQ(fields(round_trip(system_, x).ops.at(0)), fields(x.ops[0]));
+  answer_batch y;
+  y.answers.emplace_back().what = replica_answer::kind::progress;
+  y.answers[0].is_long = true;
+  y.answers[0].set_probed_at(std::chrono::seconds{9});
+  auto told = round_trip(system_, y).answers.at(0);
+  EXPECT_TRUE(told.is_long && !told.not_run);
+  EXPECT_EQ(told.probed_at(), std::chrono::seconds{9});
+}
+
+TEST_F(Messages, LetOlderCoordinatorsRepeatWhatABusyScriptRefuses) {
+  answer_batch x;
+  x.answers.emplace_back().status = errc::busy;
+  x.answers[0].not_run = true;
+  EXPECT_EQ(round_trip(system_, x).answers.at(0).status, errc::busy);
+  x.version = first_with_progress - 1;
+  EXPECT_EQ(round_trip(system_, x).answers.at(0).status, errc::late);
+}
+
 TEST_F(Messages, TellOfFreshReadsOnlyThoseWhoKnowOfThem) {
   for (auto what : {replica_answer::kind::given, replica_answer::kind::written}) {
     answer_batch x;

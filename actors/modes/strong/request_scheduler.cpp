@@ -108,6 +108,8 @@ void request_scheduler::handle(size_t source, replica_op& op, const answer_fn& a
                            fmt::format("{} {} of partition {}", context_.env().name, phrase::not_primary, op.partition),
                            answer);
   protocol::prefetch_whole(*x->primary());
+  if (op.what == replica_op::kind::probe)
+    return on_probe(op, *x, now);
   if (op.what != replica_op::kind::run)
     return context_.refuse(source, op, errc::unknown_version, "strong buckets know no such operation", answer);
   if (op.settled_below != 0)
@@ -121,7 +123,7 @@ void request_scheduler::handle(size_t source, replica_op& op, const answer_fn& a
     if (!protocol::strong::internal::begins_with(command.what, protocol::strong::internal::name::outcome)) {
       paused->request.command.from = command.from; // The work that was done for the older copy is kept.
       paused->request.heard = now;
-      return;
+      return report_progress(paused->request);
     }
     sliced_.cancel(x->id);
   }
@@ -156,9 +158,11 @@ void request_scheduler::attempt(waiting_request request, held_partition& x, bool
   const auto& what = request.command.what;
   if (!request.needs_slices && (on_lane || what.together || !has_script(what))) {
     auto reason = try_inline(request, x);
-    if (reason && request.needs_slices && what.together) // Its gateway then sends the commands one by one.
-      answer_with(request, {});
-    else if (reason)
+    if (request.needs_slices && what.together) // Its gateway then sends the commands one by one.
+      return answer_with(request, {});
+    if (request.needs_slices) // Before its first slice, in case the request silences this node after all.
+      report_progress(request);
+    if (reason)
       waiting_.add(std::move(request), *reason);
     return;
   }
@@ -170,6 +174,8 @@ void request_scheduler::attempt(waiting_request request, held_partition& x, bool
     sliced_budget budget{x.store};
     return try_run(command, x, budget);
   }));
+  if (auto* paused = sliced_.find(x.id); paused != nullptr && !paused->request.is_announced)
+    report_progress(paused->request);
 }
 
 sliced_requests::outcome request_scheduler::try_inline(waiting_request& request, held_partition& x) {
@@ -319,6 +325,45 @@ void request_scheduler::on_time(monotonic now) {
   resent_.forget(now - primary_timeout(config) - late_after(config));
   for (const auto& x : waiting_.take_overdue(now))
     refuse_overdue(x, now);
+  if (!sliced_.empty())
+    waiting_.for_each([&](waiting_request& x) {
+      if (!x.is_announced && now >= x.heard + last_answer_time && makes_progress(x, now))
+        report_progress(x);
+    });
+}
+
+/// True if a long request is running, and `x` is that request or waits for it.
+bool request_scheduler::makes_progress(const waiting_request& x, monotonic now) const {
+  constexpr std::chrono::seconds load_max{1};
+  const auto& primary = *held_.find(x.partition)->primary();
+  if (!primary.may_begin(now) || primary.has_run(x.command.id))
+    return false;
+  auto works = [&](const running& y) { return now < y.thread->waits_since().value_or(now) + load_max; };
+  if (const auto* paused = sliced_.find(x.partition))
+    return works(*paused);
+  return waiting_.has_line(x.partition) && // Its line waits for a thread.
+         std::any_of(sliced_.all().begin(), sliced_.all().end(), [&](const auto& y) { return works(*y.second); });
+}
+
+void request_scheduler::on_probe(const replica_op& op, held_partition& x, monotonic now) {
+  auto* paused = sliced_.find(x.id);
+  auto* request = paused != nullptr && paused->request.command.id == op.request_id() ? &paused->request
+                                                                                     : waiting_.find(op.request_id());
+  if (request == nullptr || request->partition != x.id)
+    return; // Its answer is on its way.
+  auto goes_on = makes_progress(*request, now);
+  request->heard = goes_on ? now : request->heard;
+  report_progress(*request, goes_on ? op.probed_at() : monotonic{});
+}
+
+void request_scheduler::report_progress(waiting_request& x, monotonic probed_at) {
+  const auto* paused = sliced_.find(x.partition);
+  auto& a = answers_.emplace_back(x.command.from.source, replica_answer{}).second;
+  a.request = x.command.from.request;
+  a.what = replica_answer::kind::progress;
+  a.is_long = x.needs_slices || (paused != nullptr && &paused->request == &x);
+  a.set_probed_at(probed_at);
+  x.is_announced = true;
 }
 
 void request_scheduler::refuse_overdue(const waiting_request& x, monotonic now) {

@@ -11,6 +11,8 @@
 // Invariants:
 //   * A request runs only with a budget, and an attempt that is given up has no effect.
 //   * A slice runs only while the request could also begin, so it is as if all of it happened in its last slice.
+//   * A long request and those behind it outlast their deadlines only while their coordinators probe, work goes on,
+//     and no copy of them has taken effect. So a reply is kept for as long as a copy can arrive.
 #pragma once
 
 #include "actors/modes/strong/held_partitions.hpp"
@@ -86,6 +88,9 @@ private:
   bool review(running& x, monotonic now);
   bool may_resume(const running& x, monotonic now) const;
   bool is_given_up(const running& x, monotonic now) const;
+  void on_probe(const replica_op& op, held_partition& x, monotonic now);
+  void report_progress(waiting_request& x, monotonic probed_at = {});
+  bool makes_progress(const waiting_request& x, monotonic now) const;
   void refuse(const waiting_request& x, errc why, std::string_view text);
   void refuse_overdue(const waiting_request& x, monotonic now);
   void answer_with(const waiting_request& x, const protocol::strong::reply& told);

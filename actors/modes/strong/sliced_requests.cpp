@@ -24,8 +24,12 @@ sliced_requests::start(waiting_request request, std::function<outcome(const prot
   x->thread = std::move(idle_);
   auto partition = x->request.partition;
   for (const auto& args : x->request.command.what.commands)
-    if (auto call = x->script ? std::nullopt : commands::script_call_of(args.front()))
-      env_.scripts->add(x->script = std::make_shared<long_scripts::script>(partition, !call->function.empty()));
+    if (auto call = x->script ? std::nullopt : commands::script_call_of(args.front())) {
+      auto is_function = !call->function.empty();
+      x->script = std::make_shared<long_scripts::script>(
+          partition, is_function, is_function ? long_scripts::fcall_of(call->function, args) : commands::arguments{});
+      env_.scripts->add(x->script);
+    }
   pause(*x);
   paused_.emplace(partition, std::move(x));
   return nullptr;

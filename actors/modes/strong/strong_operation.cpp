@@ -84,8 +84,21 @@ bool strong_operation::would_be_left_open(const protocol::strong::partition_role
          !protocol::cure_of_minority(ring, is_up).empty();
 }
 
+bool strong_operation::has_silenced_primary(const protocol::strong::partition_roles& known) const {
+  return long_at_ && *long_at_ != known.primary &&
+         (known.deposed.count(*long_at_) > 0 || !context_.peers[*long_at_].usable);
+}
+
 void strong_operation::ask_primary() {
+  if (context_.now >= deadline_) // The reply to an earlier copy may have been forgotten.
+    return on_deadline();
+  if (const auto* known = roles(); known != nullptr && has_silenced_primary(*known)) {
+    long_at_.reset();
+    has_silenced_ = true;
+    return inquire();
+  }
   settle_with_all();
+  probes_ = false;
   reads_here_ = false;
   may_have_run_ = may_have_run();
   unanswered_ = false;
@@ -113,6 +126,8 @@ void strong_operation::ask_primary() {
 /// crashed.
 void strong_operation::on_lost(node_id node) {
   auto may_have_crashed = context_.peers[node].loss == link_loss::broken;
+  if (context_.peers[node].loss != link_loss::silent)
+    long_at_.reset();
   may_have_run_ = may_have_run();
   if (!std::exchange(unanswered_, false) || !may_have_crashed || inquires_ || ++lost_primaries_ < 2)
     return try_again_later();
@@ -130,13 +145,40 @@ void strong_operation::try_again_later() {
 }
 
 void strong_operation::hedge(bool /*soon*/) {
-  auto is_last_moment = asked_ > 0 && !may_have_run() && context_.now + last_answer_time >= deadline_;
-  if (std::exchange(waits_, false) && !is_last_moment)
+  if (std::exchange(probes_, false) && unanswered_)
+    return probe();
+  if (!std::exchange(waits_, false))
+    return;
+  if (asked_ == 0 || may_have_run() || context_.now + last_answer_time < deadline_)
     ask_primary();
+  else if (deadline_ > began + primary_timeout(context_.env->config)) // The request table would tell it much later.
+    give_up(cause_of_delay());
+}
+
+void strong_operation::probe() {
+  replica_op op;
+  op.what = replica_op::kind::probe;
+  op.key = request.key;
+  op.set_probe({client_, number_}, context_.now);
+  ask(0, std::move(op), true);
+}
+
+/// The deadline counts from the probe, not from its answer: the request can take effect at any time after the probe.
+void strong_operation::on_progress(const replica_answer& answer) {
+  if (!unanswered_)
+    return;
+  if (answer.is_long)
+    long_at_ = nodes_.front();
+  deadline_ = std::max<protocol::monotonic>(deadline_, answer.probed_at() + primary_timeout(context_.env->config));
+  if (!std::exchange(probes_, true))
+    context_.hedge_later(*this, context_.now, false);
 }
 
 void strong_operation::on_answer(node_id /*from*/, replica_answer answer) {
+  if (answer.what == replica_answer::kind::progress)
+    return on_progress(answer);
   unanswered_ = false;
+  long_at_.reset();
   if (answer.what == replica_answer::kind::ran) {
     if (answer.permit_time().count() != 0)
       permits_[{bucket->id, partition}] = {asked_at_ + answer.permit_time(), answer.committed()};
@@ -148,7 +190,7 @@ void strong_operation::on_answer(node_id /*from*/, replica_answer answer) {
   refusal_ = std::move(answer.data);
   if (answer.status == errc::not_owner || answer.status == errc::stale_epoch) // Another one is by now.
     context_.port.want_ring();
-  else if (answer.status != errc::late)
+  else if (answer.status != errc::late && !(answer.status == errc::busy && may_have_run_))
     return context_.refuse(*this, answer.status, std::move(refusal_));
   try_again_later();
 }
@@ -167,7 +209,7 @@ void strong_operation::on_inquiry_answer(std::string encoded) {
   if (!has_not_run)
     return finish(std::move(encoded));
   inquires_ = may_have_run_ = false;
-  lost_primaries_ < 2 ? ask_primary() : give_up(cause_of_delay());
+  lost_primaries_ < 2 && !has_silenced_ ? ask_primary() : give_up(cause_of_delay());
 }
 
 void strong_operation::give_up(const std::string& why) {
@@ -179,6 +221,8 @@ void strong_operation::give_up(const std::string& why) {
 }
 
 void strong_operation::on_deadline() {
+  if (context_.now < deadline_)
+    return;
   deadline_ = context_.now + primary_timeout(context_.env->config);
   if (request.needs_outcome && may_have_run() && !protocol::planted(protocol::bug::pop_given_up))
     return inquire();
@@ -189,6 +233,9 @@ std::string strong_operation::cause_of_delay() const {
   const auto* known = roles();
   if (lost_primaries_ >= 2)
     return fmt::format("partition {} has lost its primary twice during this request, which is not sent again",
+                       partition);
+  if (has_silenced_)
+    return fmt::format("the primary of partition {} fell silent during this long request, which is not sent again",
                        partition);
   if (known == nullptr)
     return fmt::format("partition {} has no primary yet", partition);

@@ -4,6 +4,10 @@
 // A request that needs its outcome does not end at its deadline if it may have run. It sends inquiries until a primary
 // can tell (protocol/modes/strong/awaited_notes.hpp), and is sent again if it has not run.
 //
+// The primary reports progress on a long request, and on those that wait behind it. The operation then probes, and each
+// answer moves its deadline. If a primary falls silent during a long request, the request may be the cause, so the next
+// primary is only asked whether it has taken effect.
+//
 // The primary may let this node look at the partition by itself for a while
 // (protocol/modes/strong/committed_reads.hpp).
 #pragma once
@@ -42,6 +46,9 @@ private:
   void ask_primary();
   bool may_have_run() const { return may_have_run_ || unanswered_; }
   bool would_be_left_open(const protocol::strong::partition_roles& known) const;
+  bool has_silenced_primary(const protocol::strong::partition_roles& known) const;
+  void on_progress(const replica_answer& answer);
+  void probe();
   void inquire();
   void on_inquiry_answer(std::string encoded);
   void finish(std::string encoded);
@@ -62,6 +69,9 @@ private:
   bool unanswered_ = false;    // A primary has the request.
   bool may_have_run_ = false;  // An earlier copy was not refused as not run.
   bool inquires_ = false;
+  bool probes_ = false;            // A probe is due at the next hedge.
+  std::optional<node_id> long_at_; // The primary that runs the request in slices, and has not answered it.
+  bool has_silenced_ = false;
   uint8_t lost_primaries_ = 0; // Primaries that were lost while the request was in flight.
   std::string refusal_;
 };

@@ -24,6 +24,7 @@ struct waiting_request {
   std::chrono::nanoseconds heard; ///< When its coordinator last asked for it.
   wait_reason reason = wait_reason::lease;
   bool needs_slices = false; ///< It has been tried inline, and takes too long.
+  bool is_announced = false; ///< Its coordinator has been told to probe.
   unsigned loads = 0;        ///< How often it has waited for a record.
   uint64_t arrival = 0;      ///< Its place in the order. Set when it first waits.
 };
@@ -55,6 +56,11 @@ public:
   waiting_request take_first(vnode_id partition) { return take(*lines_.at(partition).begin()); }
   std::vector<waiting_request> take_overdue(monotonic now) {
     return take_if([now](const waiting_request& x) { return now >= x.heard + wait_max(); });
+  }
+  template <class Visit>
+  void for_each(const Visit& visit) {
+    for (auto& x : all_)
+      visit(x.second);
   }
   /// In the order of their arrival.
   template <class Predicate>

@@ -30,7 +30,7 @@ protected:
     ring->members = {{self, "n1", "h", "", 1}, {primary, "n2", "h", "", 1}};
     ring->owners.assign(8, {self, primary});
     ring->roles[{0, 0}] = {1, 1, primary, {self, primary}};
-    x->first_ring = ring;
+    x->first_ring = first_ring = ring;
     x->awaited = awaited;
     table = std::make_unique<request_table>(x, port);
     table->on_node(self, true, "heard");
@@ -75,6 +75,21 @@ protected:
     a.request = port.sent.back().second.request;
     table->on_answer(port.sent.back().first, std::move(a), now);
   }
+  void report_progress(bool is_long) {
+    replica_answer a;
+    a.what = replica_answer::kind::progress;
+    a.is_long = is_long;
+    if (const auto& op = port.sent.back().second; op.what == kind::probe)
+      a.set_probed_at(op.probed_at());
+    answer(a);
+  }
+  /// Makes this node the primary.
+  void fail_over(std::set<node_id> deposed) {
+    auto ring = std::make_shared<protocol::ring>(*first_ring);
+    ring->epoch = 2;
+    ring->roles[{0, 0}] = {2, 2, self, {self}, std::move(deposed)};
+    table->on_ring(ring);
+  }
   void let_look() {
     ask(true);
     ASSERT_EQ(port.sent.back().first, primary);
@@ -88,6 +103,7 @@ protected:
 
   const std::string lpop = protocol::strong::encode_command({"lpop", "jobs"});
   std::shared_ptr<awaited_replies> awaited = std::make_shared<awaited_replies>();
+  protocol::ring_ptr first_ring;
   recording_port port;
   protocol::monotonic now{std::chrono::seconds{1}};
   std::unique_ptr<request_table> table;
@@ -113,6 +129,63 @@ TEST_F(StrongOperation, IsNotSentAgainAfterTwoPrimariesWereLostWithIt) {
   EXPECT_EQ(port.sent.size(), 3U);
   ASSERT_EQ(port.replies.size(), 1U);
   EXPECT_NE(port.replies.front().error.find("twice"), std::string::npos);
+}
+
+TEST_F(StrongOperation, OutlastsItsDeadlineOnlyWhileProbesAreAnswered) {
+  ask(false);
+  for (auto second = 0; second < 60; ++second) {
+    report_progress(true);
+    table->on_time(now += std::chrono::seconds{1});
+    ASSERT_EQ(port.sent.back().second.what, kind::probe);
+  }
+  EXPECT_TRUE(port.replies.empty());
+  auto sent = port.sent.size();
+  table->on_node(primary, false, "connection lost", link_loss::broken);
+  table->on_node(primary, true, "heard");
+  table->on_time(now += std::chrono::seconds{4});
+  EXPECT_EQ(port.sent.size(), sent) << "the reply to the first copy may have been forgotten";
+  ASSERT_EQ(port.replies.size(), 1U);
+  EXPECT_TRUE(port.replies.front().outcome_unknown);
+}
+
+TEST_F(StrongOperation, ThatSilencedItsPrimaryIsNotSentToTheNext) {
+  ask(false);
+  report_progress(true);
+  fail_over({primary});
+  EXPECT_EQ(port.sent.back().second.data, protocol::strong::internal::inquiry());
+  answer_with(protocol::strong::internal::not_run_reply());
+  EXPECT_EQ(port.sent.size(), 2U);
+  ASSERT_EQ(port.replies.size(), 1U);
+  EXPECT_NE(port.replies.front().error.find("not sent again; nothing was done"), std::string::npos);
+}
+
+TEST_F(StrongOperation, ThatOnlyWaitedAtASilentPrimaryIsSentToTheNext) {
+  ask(false);
+  report_progress(false);
+  fail_over({primary});
+  EXPECT_EQ(port.sent.back().first, self);
+  EXPECT_EQ(port.sent.back().second.data, "commands");
+}
+
+TEST_F(StrongOperation, ThatIsLongFollowsAPlannedHandover) {
+  ask(false);
+  report_progress(true);
+  fail_over({});
+  EXPECT_EQ(port.sent.back().second.data, "commands");
+}
+
+TEST_F(StrongOperation, IsBusyOnlyIfNoCopyMayHaveRun) {
+  replica_answer busy;
+  busy.status = errc::busy;
+  busy.not_run = true;
+  ask(false);
+  answer(busy);
+  ASSERT_EQ(port.replies.size(), 1U);
+  EXPECT_EQ(port.replies.front().status, errc::busy);
+  ask(false);
+  fail_over({primary});
+  answer(busy);
+  EXPECT_EQ(port.replies.size(), 1U);
 }
 
 TEST_F(StrongOperation, ThatWasAlwaysRefusedHasDoneNothing) {
