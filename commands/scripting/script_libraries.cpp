@@ -41,6 +41,7 @@ void protect_strings(lua_State* lua) {
 void open_script_libraries(lua_State* lua) {
   lua_pushvalue(lua, LUA_GLOBALSINDEX);
   add_lua_library(lua);
+  add_pattern_library(lua);
   add_json_library(lua);
   add_msgpack_library(lua);
   add_struct_library(lua);

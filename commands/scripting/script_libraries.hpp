@@ -22,6 +22,7 @@ int load_source(lua_State* lua, std::string_view source, const char* name);
 
 // The parts of open_script_libraries(). Each adds to the table of globals on top.
 void add_lua_library(lua_State* lua);
+void add_pattern_library(lua_State* lua);
 void add_json_library(lua_State* lua);
 void add_msgpack_library(lua_State* lua);
 void add_struct_library(lua_State* lua);

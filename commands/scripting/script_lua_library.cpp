@@ -1,7 +1,6 @@
 // Lua's own libraries and bit, without what reaches beyond the script or takes the process down.
 #include "commands/scripting/script_context.hpp"
 #include "commands/scripting/script_libraries.hpp"
-#include "commands/scripting/script_pattern.hpp"
 
 extern "C" {
 #include <lua5.1/lua-bitop.h>
@@ -172,45 +171,6 @@ int guard_callback(lua_State* lua) {
   return guarded(lua);
 }
 
-enum class searching : uint8_t { find, match, gmatch, gsub };
-
-/// What the function makes of its arguments. A pattern ends at a zero byte.
-pattern_search search_of(lua_State* lua, searching how) {
-  pattern_search x{checked_text(lua, 1), checked_text(lua, 2)};
-  auto pattern = x.pattern.substr(0, x.pattern.find('\0'));
-  x.plain = how == searching::find &&
-            (lua_toboolean(lua, 4) != 0 || pattern.find_first_of("^$*+?.([%-") == std::string_view::npos);
-  x.anchored = !x.plain && how != searching::gmatch && pattern.substr(0, 1) == "^";
-  if (!x.plain)
-    x.pattern = pattern.substr(x.anchored ? 1 : 0);
-  if (how == searching::gmatch || how == searching::gsub) {
-    x.matches_max = how == searching::gsub ? std::max(0, luaL_optint(lua, 4, INT32_MAX)) : INT32_MAX;
-    return x;
-  }
-  auto size = static_cast<lua_Integer>(x.text.size());
-  auto first = luaL_optinteger(lua, 3, 1);
-  x.from = static_cast<size_t>(std::clamp<lua_Integer>(first < 0 ? first + size : first - 1, 0, size));
-  return x;
-}
-
-/// Lua 5.1 limits neither how long it searches nor how deep it calls itself: once for each of these characters.
-template <searching How>
-int guard_pattern(lua_State* lua) {
-  constexpr std::ptrdiff_t calls_max = 10'000;
-  auto search = search_of(lua, How);
-  auto calls = std::count_if(search.pattern.begin(), search.pattern.end(),
-                             [](char c) { return std::string_view{"?*+-()"}.find(c) != std::string_view::npos; });
-  if (calls > calls_max && !search.plain)
-    return luaL_error(lua, "pattern too complex");
-  auto& script = script_context::of(lua);
-  auto matches = count_matches(search, script.steps_max());
-  // gsub goes through the replacement for each match, also where that adds nothing to the result.
-  auto replacement = How == searching::gsub && lua_type(lua, 3) == LUA_TSTRING ? lua_objlen(lua, 3) : 0;
-  if (!matches || *matches * replacement > script.steps_max())
-    script.stop(script_watch::cause::instructions);
-  return script.has_time() ? guarded(lua) : script.raise(lua);
-}
-
 /// bit.tohex takes -8 for eight large digits, and fails to negate the smallest int. It reads any number, or text of a
 /// number, as 32 bits; so it is given the result of that.
 int guard_tohex(lua_State* lua) {
@@ -259,10 +219,6 @@ void add_lua_library(lua_State* lua) {
   guard_library(lua, "table", {"sort"}, guard_callback<true>);
   guard_library(lua, "table", {"foreach", "foreachi"}, guard_callback<false>);
   guard_library(lua, "string", {"rep"}, guard_rep);
-  guard_library(lua, "string", {"find"}, guard_pattern<searching::find>);
-  guard_library(lua, "string", {"match"}, guard_pattern<searching::match>);
-  guard_library(lua, "string", {"gmatch", "gfind"}, guard_pattern<searching::gmatch>);
-  guard_library(lua, "string", {"gsub"}, guard_pattern<searching::gsub>);
   guard_library(lua, "bit", {"tohex"}, guard_tohex);
 
   constexpr luaL_Reg random[] = {{"random", script_random}, {"randomseed", script_randomseed}, {nullptr, nullptr}};

@@ -1,11 +1,12 @@
+#include "base/work_limit.hpp"
 #include "commands/script_call.hpp"
-#include "commands/scripting/script_pattern.hpp"
 #include "commands/scripting/script_runner.hpp"
 #include "protocol/modes/strong/request.hpp"
 #include "tests/commands/redis_process.hpp"
 
 #include <fmt/format.h>
 #include <gtest/gtest.h>
+#include <lua5.1/lua.hpp>
 
 #include <algorithm>
 #include <chrono>
@@ -32,7 +33,10 @@ struct memory final : commands::stored_keys {
     auto found = keys.find(key);
     return found != keys.end() ? std::optional{found->second} : std::nullopt;
   }
+  work_meter& meter() override { return chosen_meter != nullptr ? *chosen_meter : stored_keys::meter(); }
+
   std::map<std::string, entry> keys;
+  work_meter* chosen_meter = nullptr;
 };
 
 class ScriptRunner : public testing::Test {
@@ -378,6 +382,24 @@ TEST_F(ScriptRunner, AnswersWithListsThatOtherNodesCanRead) {
   EXPECT_EQ(protocol::strong::decode_reply(protocol::strong::encode(result)), result);
 }
 
+TEST_F(ScriptRunner, CanBeEndedWhileItsResultIsConverted) {
+  for (const std::string table : {"t[1], t[2] = t, t", "for i = 1, 30 do t = {t, t} end", "t.map = {t, t}"}) {
+    auto convert = [&](work_meter& meter) {
+      store.chosen_meter = &meter;
+      eval("local t = {} " + table + " return t");
+    };
+    EXPECT_FALSE(within_work_limit(convert, 1'000'000)) << table;
+    store.chosen_meter = nullptr;
+    EXPECT_EQ(eval("return 1"), reply::integer(1));
+  }
+}
+
+TEST_F(ScriptRunner, DoesNotCountKeysThatItOnlyReadsAsMemory) {
+  limits.memory_bytes_max = size_t{4} << 20;
+  runner = std::make_unique<script_runner>(limits);
+  EXPECT_EQ(eval("for i = 1, 1e5 do redis.call('del', 'missing' .. i) end return 1"), reply::integer(1));
+}
+
 class ScriptLimits : public ScriptRunner {
 protected:
   /// Each script is stopped, nothing of it stays, and the next one runs as if it had not been there.
@@ -416,25 +438,45 @@ TEST_F(ScriptLimits, HoldForPatterns) {
       "ran more than 100000 instructions");
 }
 
-TEST_F(ScriptRunner, CountsTheStepsOfTheSearchThatLuaMakes) {
-  const std::vector<std::string> parts{"a", "b", ".", "%d",  "%A", "[a-b]", "[^a]", "[]%d-]", "*", "+", "-",
-                                       "?", "(", ")", "(.)", "()", "%1",    "%bab", "%f[a]",  "$", "%-"};
+TEST_F(ScriptRunner, MatchesPatternsAsLuaDoes) {
+  const std::string script = R"(
+    local text, pattern, number = ARGV[1], ARGV[2], tonumber(ARGV[3])
+    local out = {}
+    local function add(...)
+      for i = 1, select('#', ...) do out[#out + 1] = type((select(i, ...))) .. tostring((select(i, ...))) end
+    end
+    add(pcall(string.find, text, pattern, number))
+    add(pcall(string.find, text, pattern, number, true))
+    add(pcall(string.match, text, pattern, number))
+    add(pcall(string.gsub, text, pattern, '<%1>', number))
+    for _, with in ipairs({'', '%0%%x%', '%2', 7, {a = 1, b = false, ab = {}}, function(...) add(...) return (...) end}) do
+      add(pcall(string.gsub, text, pattern, with))
+    end
+    local next_match = string.gmatch(text, pattern)
+    for i = 1, 5 do add(pcall(next_match)) end
+    return table.concat(out, ' '))";
+  const std::unique_ptr<lua_State, void (*)(lua_State*)> plain{luaL_newstate(), lua_close};
+  luaL_openlibs(plain.get());
+  ASSERT_EQ(luaL_loadstring(plain.get(), ("local ARGV = {...} " + script).c_str()), 0);
+  const std::vector<std::string> parts{"a",     "b", ".",  "%d", "%A", "[a-b]", "[^a]", "[]%d-]", "*",
+                                       "+",     "-", "?",  "(",  ")",  "(.)",   "()",   "%1",     "%bab",
+                                       "%f[a]", "$", "%-", "^",  "%",  "[",     "%z",   {'\0'}};
   std::mt19937 random{1};
-  int compared = 0;
-  for (int i = 0; i < 5000; ++i) {
-    std::string text, pattern;
+  for (int i = 0; i < 20'000; ++i) {
+    std::string text, pattern, number = std::to_string(static_cast<int>(random() % 12) - 4);
     for (auto count = random() % 12; count > 0; --count)
-      text += "aabb1-]"[random() % 7];
+      text += "aabb1-]"[random() % 8];
     for (auto count = random() % 6; count > 0; --count)
       pattern += parts[random() % parts.size()];
-    auto ours = count_matches({text, pattern, 0, false, false, UINT64_MAX}, UINT64_MAX);
-    auto luas = eval(fmt::format("return select(2, string.gsub('{}', '{}', ''))", text, pattern));
-    if (luas.what == reply::kind::error)
-      continue;
-    ASSERT_EQ(ours, static_cast<uint64_t>(luas.number)) << pattern << " in " << text;
-    ++compared;
+    lua_settop(plain.get(), 1);
+    lua_pushvalue(plain.get(), 1);
+    for (const auto& word : {text, pattern, number})
+      lua_pushlstring(plain.get(), word.data(), word.size());
+    ASSERT_EQ(lua_pcall(plain.get(), 3, 1, 0), 0);
+    ASSERT_EQ(run({"eval", script, "0", text, pattern, number}).text,
+              std::string(lua_tostring(plain.get(), -1), lua_objlen(plain.get(), -1)))
+        << pattern << " in " << text;
   }
-  EXPECT_GT(compared, 3000);
 }
 
 TEST_F(ScriptLimits, HoldForTime) {
@@ -460,11 +502,11 @@ TEST_F(ScriptLimits, HoldInsideLibraryFunctions) {
   limits.time_max = std::chrono::milliseconds{100};
   const std::string sparse = "local t = {} for i = 29, 0, -1 do t[2^i] = 1 end ";
   expect_stopped({"local s, t = ('\\0'):rep(1e5), {} for i = 1, 1e4 do t[i] = s end table.sort(t)",
+                  "local s = ('x'):rep(1e5):gsub('(y*)', ('%1'):rep(1e5))",
                   sparse + "table.foreachi(t, math.randomseed)",
                   "loadstring(('x = a' .. (' and a'):rep(3e4) .. ' '):rep(50))",
                   "load(function() return ('x = a' .. (' and a'):rep(3e4) .. ' '):rep(50) end)"},
                  "ran for more than 100 ms");
-  expect_stopped({"local s = ('x'):rep(1e5):gsub('(y*)', ('%1'):rep(1e5))"}, "ran more than 1000000000 instructions");
   for (std::string call : {"table.insert(t, 1, 1)", "table.remove(t, 1)"})
     EXPECT_NE(eval(sparse + call).text.find("position out of bounds"), std::string::npos);
   std::string slow_to_compile;
@@ -523,7 +565,7 @@ TEST_F(ScriptLimits, HoldForMemory) {
           "cjson.encode_sparse_array(false, 0) return #cjson.encode({[5e8] = 1})",
           "cjson.encode_sparse_array(false, 2, 6e8) return #cjson.encode({[5e8] = 1})",
           "local s = ('x'):rep(1e6) redis.call('exists', s, s, s, s, s)",
-          "for i = 1, 1e6 do redis.call('get', i) end",
+          "for i = 1, 1e6 do redis.call('set', i, '') end",
           "for i = 1, 1e6 do redis.call('setrange', i, 1e6, 'x') end",
           "redis.call('setrange', 'a', 1e6, 'x') for i = 1, 1e6 do redis.call('copy', 'a', i) end",
       },
