@@ -27,8 +27,11 @@ void reply_items::add(reply x) {
   auto bytes = x.bytes();
   meter_.charge((x.what == reply::kind::real ? 200 : 30) + 100 * x.items.size() + bytes / 2);
   bytes_ += bytes;
-  if (bytes_ > exchange_bytes_max)
+  if (bytes_ > exchange_bytes_max) {
+    auto all = take();
+    discard_reply(meter_, all);
     throw request_aborted{too_large_a_reply().value().text};
+  }
   metered_push(meter_, items_, std::move(x));
 }
 
