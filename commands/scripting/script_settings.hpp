@@ -17,7 +17,7 @@ namespace crema {
 struct script_limits {
   uint64_t instructions_max = 1'000'000'000;
   /// What the script holds itself, and the keys it has read or changed. There may be as much garbage as what it holds.
-  size_t memory_bytes_max = size_t{128} << 20;
+  size_t memory_bytes_max = size_t{192} << 20;
   std::chrono::milliseconds time_max{2000};
   std::chrono::milliseconds in_passing_max{20}; ///< Then it is run again where nobody waits for it.
 
