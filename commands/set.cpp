@@ -26,8 +26,10 @@ reply in_set_order(reply members) {
 result<reply> sadd(const arguments& args, keyspace& keys) {
   CREMA_TRY(auto members, open_set(keys, args[1]));
   auto before = members.size();
+  member_batch batch{members};
   for (size_t i = 2; i < args.size(); ++i)
-    members.elements().put(member_key(args[i]), {});
+    batch.add(args[i]);
+  batch.flush();
   if (members.size() > before)
     members.save("sadd");
   return reply::count(members.size() - before);

@@ -71,6 +71,33 @@ std::string member_key(std::string_view member) {
   return hash_prefix(XXH3_64bits(member.data(), member.size()) >> 32).append(member);
 }
 
+void member_batch::add(std::string_view member) {
+  constexpr size_t held_bytes_max = size_t{64} << 20;
+  set_.meter().charge(50 + member.size() / 2);
+  metered_push(set_.meter(), keys_, member_key(member));
+  if (bytes_ += sizeof(std::string) + member.size(); bytes_ > held_bytes_max)
+    flush();
+}
+
+void member_batch::flush() {
+  constexpr size_t appended_min = 1000;
+  auto& meter = set_.meter();
+  if (keys_.size() >= appended_min)
+    metered_sort(meter, keys_, bytes_);
+  auto are_equal = [&meter](const std::string& a, const std::string& b) {
+    meter.charge(20 + a.size() / 8);
+    return a == b;
+  };
+  if (keys_.size() >= appended_min && set_.size() == 0 &&
+      std::adjacent_find(keys_.begin(), keys_.end(), are_equal) == keys_.end())
+    set_.elements().append_keys(keys_);
+  else
+    for (const auto& key : keys_)
+      set_.elements().put(key, {});
+  metered_clear(meter, keys_);
+  bytes_ = 0;
+}
+
 result<member_page> scan_members(const arguments& args, keyspace& keys, value_type type) {
   CREMA_TRY(auto cursor, parse_cursor(args[2]));
   CREMA_TRY(auto all, collection::open(keys, args[1], type));

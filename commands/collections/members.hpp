@@ -11,6 +11,20 @@ namespace crema::commands {
 std::string member_key(std::string_view member);
 inline std::string_view member_of(std::string_view key) { return key.substr(sizeof(uint32_t)); }
 
+/// Adds members to a set. They are collected and sorted first, which makes a large batch several times faster.
+class member_batch {
+public:
+  explicit member_batch(collection& set) : set_(set) {}
+  void add(std::string_view member);
+  /// Must be called after the last member.
+  void flush();
+
+private:
+  collection& set_;
+  std::vector<std::string> keys_;
+  size_t bytes_ = 0;
+};
+
 /// A member and what the tree holds for it.
 struct member_item {
   std::string member, value;

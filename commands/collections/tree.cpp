@@ -184,18 +184,32 @@ std::optional<std::string> tree::erase(std::string_view key) {
   return std::move(x.removed);
 }
 
-/// Values go into a leaf many at a time, which is then split, so that each does not need a descent of its own.
-void tree::insert_all_at(uint64_t rank, const std::vector<std::string_view>& values) {
-  for (auto next = values.begin(); next != values.end();) {
-    edit x{std::nullopt, rank + static_cast<uint64_t>(next - values.begin())};
-    for (protocol::byte_writer out{x.inserted}; next != values.end() && x.inserted.size() < page_bytes_max() / 4;) {
-      out.bytes({});
-      out.bytes(*next++);
+/// Cells go into a leaf many at a time, which is then split, so that each does not need a descent of its own.
+template <class Item, class WriteCell>
+void tree::insert_cells(uint64_t rank, const std::vector<Item>& items, const WriteCell& write_cell) {
+  for (auto next = items.begin(); next != items.end();) {
+    edit x{std::nullopt, rank + static_cast<uint64_t>(next - items.begin())};
+    for (protocol::byte_writer out{x.inserted}; next != items.end() && x.inserted.size() < page_bytes_max() / 4;) {
+      write_cell(out, *next++);
       ++x.growth;
     }
     meter_.charge(20 * static_cast<uint64_t>(x.growth));
     apply(x);
   }
+}
+
+void tree::insert_all_at(uint64_t rank, const std::vector<std::string_view>& values) {
+  insert_cells(rank, values, [](protocol::byte_writer& out, std::string_view value) {
+    out.bytes({});
+    out.bytes(value);
+  });
+}
+
+void tree::append_keys(const std::vector<std::string>& keys) {
+  insert_cells(size(), keys, [](protocol::byte_writer& out, std::string_view key) {
+    out.bytes(key);
+    out.bytes({});
+  });
 }
 
 void tree::replace_at(uint64_t rank, std::string_view value) {

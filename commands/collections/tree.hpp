@@ -57,6 +57,8 @@ public:
   void update(std::string_view key, const updater& f);
   /// @returns true if the key is new.
   bool put(std::string_view key, std::string_view value);
+  /// Adds keys with empty values, many per descent. @pre They ascend, and are greater than all keys of the tree.
+  void append_keys(const std::vector<std::string>& keys);
   /// @returns the value that the key had.
   std::optional<std::string> erase(std::string_view key);
 
@@ -79,6 +81,8 @@ private:
   void descend(std::string_view key, bool counts, const Visit& at_leaf) const;
   bool visit_node(std::string_view node, int height, uint64_t first, uint64_t end, const visitor& f,
                   bool backwards) const;
+  template <class Item, class WriteCell>
+  void insert_cells(uint64_t rank, const std::vector<Item>& items, const WriteCell& write_cell);
   void apply(edit& x);
   bool edit_node(std::string& node, int height, edit& x);
   static bool edit_leaf(std::string& node, edit& x);

@@ -150,7 +150,7 @@ public:
     else if (key.type == value_type::zset)
       scored_.emplace(std::move(empty));
     else if (key.type != value_type::string)
-      plain_.emplace(std::move(empty));
+      members_.emplace(plain_.emplace(std::move(empty)));
     return {};
   }
   result<void> end_key(const position& /*after*/) override {
@@ -160,6 +160,7 @@ public:
       scored_->save({});
     if (plain_) {
       flush_list();
+      members_->flush();
       plain_->save({});
     }
     return {};
@@ -177,7 +178,7 @@ public:
     return {};
   }
   result<void> set_member(std::string_view member) override {
-    plain_->elements().put(member_key(member), {});
+    members_->add(member);
     return {};
   }
   result<void> zset_member(std::string_view member, double score) override {
@@ -230,6 +231,7 @@ private:
   const std::string& key_;
   expiry_ms expires_at_;
   std::optional<collection> plain_; // A list, set or hash.
+  std::optional<member_batch> members_;
   std::vector<std::string> list_tail_;
   std::optional<sorted_set> scored_;
   std::optional<stream> stream_;

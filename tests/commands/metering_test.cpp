@@ -119,6 +119,17 @@ TEST(Metering, ChargesAPayloadByWhatItExpandsTo) {
   EXPECT_LE(meter.largest_slice, slice_units_max);
 }
 
+TEST(MemberBatch, BuildsASetInWhichEveryMemberIsFound) {
+  auto& store = small_store();
+  work_meter meter;
+  for (const auto* line : {"sadd new {m#}", "sadd new {m# m#}", "restore new 0 {dump set}"}) {
+    auto fill = store.expand(line);
+    EXPECT_EQ(store.attempt({fill, {"scard", "new"}}, meter), reply::count(small_scale)) << line;
+    EXPECT_EQ(store.attempt({fill, store.expand("sadd new {m#} other")}, meter), reply::count(1)) << line;
+    EXPECT_EQ(store.attempt({fill, store.expand("srem new {m#}")}, meter), reply::count(small_scale)) << line;
+  }
+}
+
 TEST(MeteredSort, AgreesWithAStableSort) {
   std::mt19937 random{1};
   for (size_t size : {0, 1, 4096, 4097, 8192, 30'000}) {
