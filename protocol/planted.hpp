@@ -112,6 +112,7 @@ enum class bug : uint8_t {
   pop_given_up,
   awaited_reply_forgotten,
   put_back_given_up,
+  sliced_request_overtaken,
   refusal_called_unknown,
   reserve_ignored,
   count,
@@ -219,6 +220,7 @@ constexpr std::array<std::string_view, static_cast<size_t>(bug::count)> bug_name
     "pop-given-up",
     "awaited-reply-forgotten",
     "put-back-given-up",
+    "sliced-request-overtaken",
     "refusal-called-unknown",
     "reserve-ignored",
 };

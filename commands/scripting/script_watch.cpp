@@ -15,6 +15,7 @@ constexpr uint64_t instructions_in_passing = 10'000;
 constexpr int instructions_between_looks = 1000, instructions_between_close_looks = 20;
 constexpr size_t much_bytes = size_t{2} << 20;
 constexpr size_t bytes_between_looks = size_t{64} << 10; // For C functions, which count no instructions.
+constexpr uint64_t frees_between_looks = 4096;
 
 } // namespace
 
@@ -27,6 +28,8 @@ void* script_watch::allocate(void* watch, void* block, size_t old_bytes, size_t 
     if (self.heap_bytes_ < much_bytes && self.heap_bytes_ + more >= much_bytes)
       lua_sethook(self.running_, count, LUA_MASKCOUNT, instructions_between_close_looks);
   }
+  if (bytes == 0 && ++self.frees_ % frees_between_looks == 0) // A collection or lua_close() may free millions.
+    sliced_thread::pause_if_due();
   auto* result = bytes > 0 ? std::realloc(block, bytes) : nullptr;
   if (bytes == 0)
     std::free(block);

@@ -67,7 +67,7 @@ private:
   size_t bytes_max_ = 0;        // With what the interpreter took before.
   size_t bytes_since_look_ = 0; // At the clock.
   std::optional<std::pair<char*, size_t>> library_input_;
-  uint64_t instructions_ = 0, instructions_max_ = 0;
+  uint64_t frees_ = 0, instructions_ = 0, instructions_max_ = 0;
   clock::time_point deadline_;
 };
 

@@ -136,7 +136,8 @@ void request_scheduler::admit(waiting_request request, held_partition& x, monoto
   const auto* paused = sliced_.find(x.id);
   if (!waiting_.has_room())
     return refuse(request, errc::late, "too many requests wait for it");
-  if (paused == nullptr && !waiting_.has_line(x.id) && has_time(now)) {
+  auto is_free = paused == nullptr || protocol::planted(protocol::bug::sliced_request_overtaken);
+  if (is_free && !waiting_.has_line(x.id) && has_time(now)) {
     attempt(std::move(request), x, context_.on_lane());
     return run_line(x, context_.on_lane());
   }
