@@ -128,6 +128,8 @@ class reply_sink {
 public:
   virtual ~reply_sink() = default;
   virtual void deliver(std::vector<client_reply> replies) = 0;
+  /// Calls `on_gone` soon, on any thread, if the client of this request has hung up.
+  virtual void check_client(uint64_t /*request*/, const std::function<void()>& /*on_gone*/) {}
 };
 
 struct client_batch {

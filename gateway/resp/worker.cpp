@@ -28,6 +28,15 @@ void inbox::deliver(std::vector<client_reply> replies) {
     owner_->post([owner = owner_] { owner->on_arrived(); });
 }
 
+void inbox::check_client(uint64_t request, const std::function<void()>& on_gone) {
+  std::lock_guard lock(mutex_);
+  if (owner_ != nullptr)
+    owner_->post([owner = owner_, request, on_gone] {
+      if (const auto* s = owner->client_of(request); s != nullptr && s->is_gone())
+        on_gone();
+    });
+}
+
 void inbox::detach() {
   std::lock_guard lock(mutex_);
   owner_ = nullptr;
@@ -233,12 +242,18 @@ void worker::on_arrived() {
   end_if_settled();
 }
 
+client_socket* worker::client_of(uint64_t request) const {
+  auto index = static_cast<uint32_t>(request);
+  auto is_open = index < slots_.size() && slots_[index].generation == request >> 32;
+  return is_open ? static_cast<client_socket*>(slots_[index].from.to) : nullptr;
+}
+
 void worker::pass_reply(client_reply&& reply) {
   auto index = static_cast<uint32_t>(reply.id);
   if (index == blocking_adapter::own_slot)
     return poller_.on_reply(std::move(reply));
-  auto generation = static_cast<uint32_t>(reply.id >> 32);
-  if (index >= slots_.size() || slots_[index].from.to == nullptr || slots_[index].generation != generation)
+  auto* s = client_of(reply.id);
+  if (s == nullptr)
     return;
   auto& free = slots_[index];
   auto taken = free;
@@ -247,7 +262,6 @@ void worker::pass_reply(client_reply&& reply) {
   free.next_free = free_slot_;
   free_slot_ = index;
   --in_flight_;
-  auto* s = static_cast<client_socket*>(taken.from.to);
   try {
     s->on_reply(taken.from.sequence, taken.from.part, std::move(reply)); // May ask for more: `free` is void then.
   } catch (const std::exception& e) {

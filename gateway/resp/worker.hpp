@@ -34,6 +34,7 @@ class inbox : public reply_sink {
 public:
   explicit inbox(worker& owner) : owner_(&owner) {}
   void deliver(std::vector<client_reply> replies) override;
+  void check_client(uint64_t request, const std::function<void()>& on_gone) override;
   /// Drops everything from now on.
   void detach();
   /// The batches that have arrived since the last call.
@@ -90,6 +91,8 @@ public:
   /// A connection has been closed; its session may live on until its requests are answered.
   void closed(client_socket& s);
   void on_arrived();
+  /// The connection that waits for this request; null: none does.
+  client_socket* client_of(uint64_t request) const;
   blocking_adapter& poller() { return poller_; }
   key_tracker& tracking() { return tracking_; }
   /// Adds a request that has its id to the next batch.

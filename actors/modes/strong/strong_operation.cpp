@@ -156,6 +156,12 @@ void strong_operation::hedge(bool /*soon*/) {
 }
 
 void strong_operation::probe() {
+  if (!has_left_)
+    has_left_ = std::make_shared<std::atomic<bool>>(false);
+  if (*has_left_)
+    return;
+  if (sink)
+    sink->check_client(request.id, [flag = has_left_] { *flag = true; });
   replica_op op;
   op.what = replica_op::kind::probe;
   op.key = request.key;

@@ -4,9 +4,9 @@
 // A request that needs its outcome does not end at its deadline if it may have run. It sends inquiries until a primary
 // can tell (protocol/modes/strong/awaited_notes.hpp), and is sent again if it has not run.
 //
-// The primary reports progress on a long request, and on those that wait behind it. The operation then probes, and each
-// answer moves its deadline. If a primary falls silent during a long request, the request may be the cause, so the next
-// primary is only asked whether it has taken effect.
+// The primary reports progress on a long request, and on those that wait behind it. The operation then probes while its
+// client is connected, and each answer moves its deadline. If a primary falls silent during a long request, the request
+// may be the cause, so the next primary is only asked whether it has taken effect.
 //
 // The primary may let this node look at the partition by itself for a while
 // (protocol/modes/strong/committed_reads.hpp).
@@ -14,6 +14,7 @@
 
 #include "actors/modes/strong/strong_requests.hpp"
 
+#include <atomic>
 #include <string>
 
 namespace crema {
@@ -72,6 +73,7 @@ private:
   bool probes_ = false;            // A probe is due at the next hedge.
   std::optional<node_id> long_at_; // The primary that runs the request in slices, and has not answered it.
   bool has_silenced_ = false;
+  std::shared_ptr<std::atomic<bool>> has_left_; // The client has hung up. Null before the first probe.
   uint8_t lost_primaries_ = 0; // Primaries that were lost while the request was in flight.
   std::string refusal_;
 };
