@@ -134,8 +134,6 @@ void request_scheduler::handle(size_t source, replica_op& op, const answer_fn& a
 
 void request_scheduler::admit(waiting_request request, held_partition& x, monotonic now) {
   const auto* paused = sliced_.find(x.id);
-  if (!waiting_.has_room())
-    return refuse(request, errc::late, "too many requests wait for it");
   auto is_free = paused == nullptr || protocol::planted(protocol::bug::sliced_request_overtaken);
   if (is_free && !waiting_.has_line(x.id) && has_time(now)) {
     attempt(std::move(request), x, context_.on_lane());
@@ -145,7 +143,13 @@ void request_scheduler::admit(waiting_request request, held_partition& x, monoto
     return held_.wake(x);
   if (paused != nullptr && paused->script && paused->script->is_busy)
     return refuse(request, errc::busy, long_scripts::busy_text(paused->script->is_function));
-  waiting_.add(std::move(request), wait_reason::sliced_request);
+  wait(std::move(request), wait_reason::sliced_request);
+}
+
+void request_scheduler::wait(waiting_request request, wait_reason reason) {
+  if (request.arrival == 0 && !waiting_.has_room())
+    return refuse(request, errc::late, "too many requests wait for it");
+  waiting_.add(std::move(request), reason);
 }
 
 bool request_scheduler::has_time(monotonic now) {
@@ -164,12 +168,12 @@ void request_scheduler::attempt(waiting_request request, held_partition& x, bool
     if (request.needs_slices) // Before its first slice, in case the request silences this node after all.
       report_progress(request);
     if (reason)
-      waiting_.add(std::move(request), *reason);
+      wait(std::move(request), *reason);
     return;
   }
   if (!sliced_.may_start()) {
     request.needs_slices = true;
-    return waiting_.add(std::move(request), wait_reason::sliced_request);
+    return wait(std::move(request), wait_reason::sliced_request);
   }
   on_slice(sliced_.start(std::move(request), [this, &x](const client_command& command) {
     sliced_budget budget{x.store};
@@ -220,7 +224,7 @@ sliced_requests::outcome request_scheduler::try_run(const client_command& comman
 
 void request_scheduler::on_slice(std::unique_ptr<running> ended) {
   if (ended && ended->waits_for)
-    waiting_.add(std::move(ended->request), *ended->waits_for);
+    wait(std::move(ended->request), *ended->waits_for);
 }
 
 void request_scheduler::release_attempts(held_partition& x) {

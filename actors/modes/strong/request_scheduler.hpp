@@ -73,6 +73,7 @@ private:
   };
 
   void admit(waiting_request request, held_partition& x, monotonic now);
+  void wait(waiting_request request, wait_reason reason);
   /// Runs the request, starts its slices, or lets it wait. @pre no request of the partition is paused.
   void attempt(waiting_request request, held_partition& x, bool on_lane);
   sliced_requests::outcome try_inline(waiting_request& request, held_partition& x);

@@ -269,17 +269,17 @@ protocol::roles_by_vnode strong_rules::on_time(bool leaves) {
   auto wall = wall_time_of(env);
   follow_settings();
   for (auto& [id, x] : held_.all) {
-    if (!requests_.is_paused(id)) {
+    auto is_paused = requests_.is_paused(id);
+    if (!is_paused)
       x->partition->clean(wall);
-      if (auto* primary = x->primary()) {
-        primary->serve_waiters(wall, now);
-        requests_.release_attempts(*x);
-      }
+    if (auto* primary = x->primary()) {
+      primary->serve_waiters(wall, now, !is_paused);
+      requests_.release_attempts(*x);
     }
     x->partition->on_time(now, sender(*x));
     announcer_.look_at(*x);
     // A primary does not move for speed alone while it runs a long request.
-    auto clients_at = requests_.is_paused(id) && !leaves ? env.self : held_.origins[id.bucket].most_by(now);
+    auto clients_at = is_paused && !leaves ? env.self : held_.origins[id.bucket].most_by(now);
     if (auto roles = x->partition->proposed_roles(leaves, clients_at, now))
       wanted.emplace(id, std::move(*roles));
     if (x->partition->is_busy() || x->has_waiters != x->has_blocked_clients())

@@ -127,13 +127,14 @@ void primary::clean(wall_time wall) {
   sweep_expired(replica_, &keys_, wall);
 }
 
-void primary::serve_waiters(wall_time wall, monotonic now) {
+void primary::serve_waiters(wall_time wall, monotonic now, bool may_change_keys) {
   if (keys_.waits.empty())
     return;
   keys_.waits.on_time(now);
   if (!may_begin(now))
     return;
-  make_offers(nullptr, wall, now);
+  if (may_change_keys)
+    make_offers(nullptr, wall, now);
   release_writers(now);
 }
 

@@ -50,10 +50,10 @@ public:
   bool has_unsent_entry() const { return sealed_.has_value(); }
   void on_written(monotonic now, const log_leader::send_fn& send);
 
-  /// These two may change keys. The first removes expired keys and frees garbage, and the second ends the polls and
-  /// offers that are overdue.
+  /// Removes expired keys, and frees garbage.
   void clean(wall_time wall);
-  void serve_waiters(wall_time wall, monotonic now);
+  /// Ends the polls and offers that are overdue. @param may_change_keys further offers are made too.
+  void serve_waiters(wall_time wall, monotonic now, bool may_change_keys = true);
   void on_time(monotonic now, const log_leader::send_fn& send);
   void on_link(node_id node, bool linked, monotonic now);
 
