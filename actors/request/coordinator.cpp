@@ -345,7 +345,7 @@ caf::behavior coordinator(coordinator_self self, const env_ptr& env, std::vector
         s.table->begin_answers();
         for (auto& a : batch.answers) {
           if (a.fresh)
-            s.everywhere.set_on_lane();
+            s.everywhere.hurry();
           s.table->on_answer(batch.from, std::move(a), now);
         }
         s.want_flush();

@@ -21,7 +21,7 @@ public:
   /// What was true of other owners.
   void clear() { notes_.clear(); }
   /// A session has read such a write. To tell early costs writes some per cent, so it is done only then.
-  void set_on_lane() { hurried_ = true; }
+  void hurry() { hurried_ = true; }
 
   /// Calls `send(node, op)` once for each member and shard, if it is time.
   /// @param shards_of how many a node has; 0: it cannot be told.

@@ -48,7 +48,7 @@ public:
       return report(
           fmt::format("dot {}, though the newest that its clock knows is {}", show(x->id), name_of(*newest, e_)));
     if (x->time != newest->time || !has_value_of(*x, *newest) || x->tombstone != newest->remove)
-      report(fmt::format("{} with another content than its giver wrote", name_of(*newest, e_)));
+      report(fmt::format("{} with another content than its dot source wrote", name_of(*newest, e_)));
   }
 
   void check_siblings(const std::optional<std::string>& stored) {
@@ -76,7 +76,7 @@ public:
       if (present && !known_[i])
         return report(fmt::format("{}, though its clock does not know it", name_of(w, e_)));
       if (present && !same_content(x, w))
-        return report(fmt::format("{} with another content than its giver wrote", name_of(w, e_)));
+        return report(fmt::format("{} with another content than its dot source wrote", name_of(w, e_)));
       if (x.seen.contains(w.id) && !known_[i] && !replaced && !w.closed)
         return report(fmt::format("the claim that {} is replaced, which nothing it knows has done", name_of(w, e_)));
       if (replaced && !clock_.contains(w.id) && !x.seen.contains(w.id))

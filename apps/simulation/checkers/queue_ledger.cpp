@@ -41,7 +41,7 @@ void queue_ledger::check(std::vector<violation>& out) const {
     else if (x.moved > x.moved_at_end)
       report("no element is lost", "is not where it was moved to");
     else if (places == 0 && x.reached_poller > x.put_back && !x.poller_crashed)
-      report("no element is lost", "has reached a desk and no client");
+      report("no element is lost", "has reached a poller and no client");
     else if (places == 0 && x.reached_poller <= x.put_back && (x.acknowledged || x.put_back > 0) &&
              !blame_crashed_pop(excuses, x.key))
       report("no element is lost", "is gone");

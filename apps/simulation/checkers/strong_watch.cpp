@@ -73,7 +73,7 @@ void check_logs(world& w, const fault_log& faults) {
         if (auto last = primary.highest(x.replica);
             x.replica < roles.term && last > 0 && last < x.last && !has_lost_disk(faults, w.index_of(id)))
           w.report({"old tails are dropped first",
-                    fmt::format("{}: the primary writes, and {} still has entry {} of reign {}", name_of(w, vnode),
+                    fmt::format("{}: the primary writes, and {} still has entry {} of term {}", name_of(w, vnode),
                                 ring.find(id)->name, x.last, x.replica),
                     w.now()});
   }

@@ -162,8 +162,7 @@ bool queue_clients::dismiss(size_t node) {
   return poller->is_settled();
 }
 
-// -- What the pollers report
-// --------------------------------------------------------------------------------------------
+// -- What the pollers report ------------------------------------------------------------------------------------------
 
 /// Some clients hang up at the worst moment.
 void queue_clients::begins_pop(uint64_t client) {
@@ -185,7 +184,7 @@ void queue_clients::attempted(uint64_t client, const commands::reply* told) {
 void queue_clients::has_put_back(const commands::arguments& command) {
   const auto& key = command.at(1);
   ++groups_.at(key.substr(0, key.size() - 1)).ledger.elements[command.back()].put_back;
-  w_.trace("a desk has put back " + command.back());
+  w_.trace("a poller has put back " + command.back());
 }
 
 void queue_clients::ended(uint64_t client, const result<commands::reply>& outcome) {

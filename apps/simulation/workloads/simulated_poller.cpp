@@ -115,7 +115,7 @@ void simulated_poller::submit(protocol::strong::blocked_clients::outgoing what, 
 
 void simulated_poller::end(uint64_t client, result<commands::reply> outcome) {
   if (clients_.erase(client) == 0)
-    w_.report({"one reply per request", "a desk has ended client " + std::to_string(client) + " twice", w_.now()});
+    w_.report({"one reply per request", "a poller has ended client " + std::to_string(client) + " twice", w_.now()});
   else
     out_.ended(client, outcome);
 }

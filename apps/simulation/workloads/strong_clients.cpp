@@ -90,8 +90,7 @@ struct strong_clients::impl {
     c.node = present[c.random.below(present.size())];
   }
 
-  // -- One step
-  // --------------------------------------------------------------------------------------------------------
+  // -- One step -------------------------------------------------------------------------------------------------------
 
   /// The commands are one transaction, or one command alone. `done` is called exactly once.
   void send(client& c, sending x, done_fn done) {
@@ -173,8 +172,7 @@ struct strong_clients::impl {
     return simulation::describe(x, [this](size_t n) { return w.cluster().nodes[n].name; });
   }
 
-  // -- What they do
-  // ----------------------------------------------------------------------------------------------------
+  // -- What they do ---------------------------------------------------------------------------------------------------
 
   void loop(client& c) {
     if (stopped)

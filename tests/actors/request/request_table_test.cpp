@@ -765,8 +765,7 @@ TEST_F(RequestTable, EveryRequestGetsOneReplyWhateverHappens) {
   }
 }
 
-// -- While owners change
-// -----------------------------------------------------------------------------------------------
+// -- While owners change ----------------------------------------------------------------------------------------------
 
 /// Four nodes; n4 is to own what n2 owns.
 class ChangingTable : public RequestTable {

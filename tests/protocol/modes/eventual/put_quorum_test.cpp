@@ -682,8 +682,7 @@ TEST(PutQuorum, IsWrittenWhateverTheOrderWhenEveryOwnerAcknowledges) {
   }
 }
 
-// -- While owners change (docs/internals/membership.md)
-// ----------------------------------------------------------------
+// -- While owners change (docs/internals/membership.md) ---------------------------------------------------------------
 
 namespace {
 

@@ -20,8 +20,8 @@ std::string text_of(const reply& x) {
   return text;
 }
 
-struct test_table final : blocked_clients::outbox {
-  explicit test_table(uint64_t id) : clients(id, *this) {}
+struct test_poller final : blocked_clients::outbox {
+  explicit test_poller(uint64_t id) : clients(id, *this) {}
   void send(uint32_t number, blocked_clients::outgoing what) override {
     unsent.emplace_back(number, decode_request(what.encoded).value());
     ++sent;
@@ -45,7 +45,7 @@ struct test_table final : blocked_clients::outbox {
 class BlockedClients : public testing::Test, protected lone_primary {
 protected:
   struct open_request {
-    test_table* from;
+    test_poller* from;
     uint32_t number;
     request what;
   };
@@ -71,7 +71,7 @@ protected:
     }
   }
 
-  void block(test_table& poller, uint64_t client, arguments command) {
+  void block(test_poller& poller, uint64_t client, arguments command) {
     poller.clients.run(client, {}, std::move(command), now);
     settle();
   }
@@ -99,7 +99,7 @@ protected:
     settle();
   }
 
-  test_table a{1}, b{2};
+  test_poller a{1}, b{2};
   std::map<uint64_t, open_request> open;
   size_t writers_answered = 0;
 };
