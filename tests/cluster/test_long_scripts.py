@@ -13,6 +13,11 @@ EIGHT_SECONDS = """redis.call('set', 'k', 10)
 local begun = os.clock()
 while os.clock() < begun + 8 do end
 return redis.call('incr', 'k')"""
+ADD_JOBS = """for i = tonumber(ARGV[1]), tonumber(ARGV[2]) do
+  redis.call('HSET', 'job:' .. i, 'name', 'mail', 'data', i)
+  redis.call('ZADD', KEYS[1], i, i)
+end
+return redis.call('ZCARD', KEYS[1])"""
 # A job queue finishes a job, and deletes all finished jobs but the newest 1,000.
 FINISH_JOB = """redis.call('ZADD', KEYS[1], ARGV[1], ARGV[1])
 for _, id in ipairs(redis.call('ZREVRANGE', KEYS[1], 1000, -1)) do
@@ -56,11 +61,8 @@ class LongScripts(ClusterCase):
         jobs = 150_000
         node, _ = self.start(1)
         with node.client(4 * SOON) as client:
-            for first in range(0, jobs, 1000):
-                numbers = range(first, first + 1000)
-                replies = client.pipeline([("HSET", f"job:{i}", "name", "mail", "data", i) for i in numbers]
-                                          + [("ZADD", "finished", *(word for i in numbers for word in (i, i)))])
-                self.assertEqual(replies, [2] * 1000 + [1000])
+            for first in range(0, jobs, 10_000):
+                self.assertEqual(client.call("EVAL", ADD_JOBS, 1, "finished", first, first + 9999), first + 10_000)
             self.assertEqual([client.call("EVAL", FINISH_JOB, 1, "finished", jobs + i) for i in range(2)], [jobs - 999, 1])
             self.assertEqual([client.call("ZCARD", "finished"), client.call("EXISTS", "job:0")], [1000, 0])
 
@@ -105,6 +107,29 @@ class LongScripts(ClusterCase):
             wait_until(lambda: not any(map(is_busy, others)), SOON, "the peers forget the script")
         finally:
             primary.kill()
+
+    def test_a_script_whose_primary_falls_silent_is_not_sent_to_the_next(self):
+        primary, others = self.start()
+        self.configure("busy-reply-threshold", 10)
+        client = self.send(others[0], ("EVAL", ENDLESS, 0))
+        self.wait_until_busy()
+        primary.pause()
+        try:
+            self.assert_error(client.read_reply(), "NOQUORUM", "not sent again; nothing was done")
+            wait_until(lambda: client.call("INCR", "k") == 2, SOON, "the next primary serves")
+        finally:
+            primary.kill()
+
+    def test_a_script_is_stopped_when_its_client_or_its_node_is_gone(self):
+        primary, others = self.start()
+        self.configure("busy-reply-threshold", 10)
+        self.configure("script-cpu-limit", 1_000_000)
+        for node, leave in ((others[0], lambda client: client.close()), (others[1], lambda _: others[1].kill())):
+            client = self.send(node, ("EVAL", ENDLESS, 0))
+            self.wait_until_busy()
+            leave(client)
+            self.wait_until_free()
+            self.assertEqual(primary.ask("GET", "k"), b"1")
 
     def test_writers_wait_for_a_script_under_a_raised_threshold(self):
         primary, others = self.start()
