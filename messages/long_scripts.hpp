@@ -23,8 +23,8 @@ public:
         : where(partition), is_function(function), call(std::move(command)) {}
 
     const vnode_id where;
-    const bool is_function;             ///< It was called with FCALL.
-    const commands::arguments call;     ///< From fcall_of(), if it is a function.
+    const bool is_function;         ///< It was called with FCALL.
+    const commands::arguments call; ///< From fcall_of(), if it is a function.
     const std::chrono::steady_clock::time_point began = std::chrono::steady_clock::now();
     std::atomic<bool> is_busy{false};   ///< Set by the shard: it has run for longer than busy-reply-threshold.
     std::atomic<bool> is_killed{false}; ///< Set by the gateway. The shard then ends it before its next slice.

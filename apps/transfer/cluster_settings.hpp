@@ -13,8 +13,8 @@
 namespace crema::cli {
 
 struct cluster_settings {
-  std::vector<std::string> libraries; ///< The source code of each function library.
-  std::string keyspace_events;        ///< The setting notify-keyspace-events.
+  std::vector<std::string> libraries;              ///< The source code of each function library.
+  std::string keyspace_events;                     ///< The setting notify-keyspace-events.
   std::map<std::string, std::string> script_times; ///< By name, if they differ from their defaults.
 };
 

@@ -62,7 +62,8 @@ void kept_replies::leave_to_log(position written) {
   large_.erase(large_.begin(), x);
 }
 
-std::vector<std::pair<uint64_t, kept_replies::kept>> kept_replies::forget(std::chrono::nanoseconds upto, size_t bytes_max) {
+std::vector<std::pair<uint64_t, kept_replies::kept>> kept_replies::forget(std::chrono::nanoseconds upto,
+                                                                          size_t bytes_max) {
   for (auto of = clients_.begin(); of != clients_.end();) {
     auto& replies = of->second.replies;
     for (; !replies.empty() && replies.front().since <= upto; replies.pop_front())

@@ -91,7 +91,7 @@ private:
   log_retention retention_;
   std::optional<log_entry> sealed_; // It goes to the backups when the store has it.
   commit_queue<answer> writes_, reads_;
-  std::vector<answer> at_once_;     // These wait for no commit.
+  std::vector<answer> at_once_; // These wait for no commit.
   uint64_t writes_count_ = 0;
   bool waits_for_lease_ = false, has_unknown_changes_;
 };
