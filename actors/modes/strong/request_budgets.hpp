@@ -33,7 +33,9 @@ public:
   /// A slice normally ends by the clock. The simulator's clock stands still meanwhile, so it ends them by their work.
   static constexpr protocol::tunable<uint64_t> slice_units_max{20'000'000, 1000, 10'000};
 
-  explicit sliced_budget(strong_store& store) : request_budget(slice_units_max()), store_(store) {}
+  sliced_budget(strong_store& store, const node_env& env)
+      : request_budget(slice_units_max()), store_(store), env_(env), began_(env.own_time()) {}
+  std::chrono::nanoseconds duration() const override { return env_.own_time() - began_; }
   void before_read() override { store_.on_next_read(strong_store::if_cold::pause); }
 
 private:
@@ -46,6 +48,8 @@ private:
   }
 
   strong_store& store_;
+  const node_env& env_;
+  protocol::monotonic began_;
   uint64_t slice_units_ = 0;
 };
 

@@ -139,7 +139,7 @@ void request_scheduler::admit(waiting_request request, held_partition& x, monoto
     attempt(std::move(request), x, context_.on_lane());
     return run_line(x, context_.on_lane());
   }
-  if (x.primary()->may_begin(now) && x.primary()->answer_again(request.command))
+  if (x.primary()->may_begin(now) && x.primary()->answer_from_log(request.command))
     return held_.wake(x);
   if (paused != nullptr && paused->script && paused->script->is_busy)
     return refuse(request, errc::busy, long_scripts::busy_text(paused->script->is_function));
@@ -176,7 +176,7 @@ void request_scheduler::attempt(waiting_request request, held_partition& x, bool
     return wait(std::move(request), wait_reason::sliced_request);
   }
   on_slice(sliced_.start(std::move(request), [this, &x](const client_command& command) {
-    sliced_budget budget{x.store};
+    sliced_budget budget{x.store, context_.env()};
     return try_run(command, x, budget);
   }));
   if (auto* paused = sliced_.find(x.id); paused != nullptr && !paused->request.is_announced)

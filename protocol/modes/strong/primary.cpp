@@ -22,24 +22,28 @@ std::optional<wait_reason> primary::try_run(const client_command& x, wall_time w
     replica_.tally.lease_waits += serves() ? 1 : 0;
     return wait_reason::lease;
   }
-  if (answer_again(x))
+  if (answer_from_log(x))
     return std::nullopt;
   std::optional<wait_reason> reason;
-  if (auto order = decode_wait_order(x.what))
+  if (auto order = decode_wait_order(x.what)) {
     reason = run_wait_order(*order, x, wall, now, budget);
-  else if (internal::begins_with(x.what, internal::name::outcome))
-    conclude(x, {internal::not_run_reply()}, wall, now);
-  else
-    conclude(x, execution{keys_, wall, budget}.run(x.what, leader_.full_disks(now)), wall, now);
+  } else {
+    auto done = execution{keys_, wall, budget}.run(x.what, leader_.full_disks(now));
+    now += budget.duration(); // Its reply is kept from its end on.
+    conclude(x, std::move(done), wall, now);
+  }
   release_writers(now);
   return reason;
 }
 
-bool primary::answer_again(const client_command& x) {
+bool primary::answer_from_log(const client_command& x) {
   const auto* kept = retention_.find(x.id);
+  auto is_inquiry = internal::begins_with(x.what, internal::name::outcome);
   if (kept != nullptr)
     writes_.add(kept->at, {x.from, retention_.text_of(x.id.client, *kept)});
-  return kept != nullptr;
+  else if (is_inquiry)
+    reads_.add(keys_.open.newest(), {x.from, encode(internal::not_run_reply())});
+  return kept != nullptr || is_inquiry;
 }
 
 std::optional<wait_reason> primary::run_wait_order(const wait_order& order, const client_command& x, wall_time wall,
@@ -51,6 +55,7 @@ std::optional<wait_reason> primary::run_wait_order(const wait_order& order, cons
       return wait_reason::older_client;
     auto was_blocked = order.ticket.order != wait_ticket::newcomer;
     auto done = execution{keys_, wall, budget}.run({{command}, false, {}}, leader_.full_disks(now), was_blocked);
+    now += budget.duration();
     done.told = reply::array_of(std::move(done.told));
     if (done.blocked)
       done.told = waits.enter(order.ticket, command, std::move(*done.blocked), x.from.node, now).to_reply();

@@ -33,8 +33,10 @@ public:
 
   /// Runs the request, or changes nothing and returns what it has to wait for. What the budget throws passes through.
   std::optional<wait_reason> try_run(const client_command& x, wall_time wall, monotonic now, request_budget& budget);
-  /// Queues the reply that the request got before. @returns false if it has changed nothing so far. @pre may_begin()
-  bool answer_again(const client_command& x);
+  /// Answers an inquiry, or a request that has run before, without a look at keys. @returns false for any other
+  /// request.
+  /// @pre may_begin()
+  bool answer_from_log(const client_command& x);
   bool has_run(request_id id) const { return retention_.find(id) != nullptr; }
   /// The requests that need not wait for an older client any more.
   std::vector<request_id> take_released() { return keys_.waits.take_released(); }

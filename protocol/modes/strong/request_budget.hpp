@@ -4,6 +4,8 @@
 
 #include "base/work_meter.hpp"
 
+#include <chrono>
+
 namespace crema::protocol::strong {
 
 /// By itself it has no limit.
@@ -13,6 +15,8 @@ public:
 
   /// Called before each read from the store.
   virtual void before_read() {}
+  /// The time since the request began, if it may have been paused.
+  virtual std::chrono::nanoseconds duration() const { return {}; }
   /// The request begins to take effect, so on_work() is not called again.
   void close() { is_closed_ = true; }
 

@@ -181,6 +181,19 @@ TEST_F(LonePrimary, GivesALargeReplyAgainFromItsLog) {
   EXPECT_EQ(ask(3, {"GETDEL", "k"}), "");
 }
 
+TEST_F(LonePrimary, KeepsTheReplyToALongRequestFromItsEndOn) {
+  struct : request_budget {
+    std::chrono::nanoseconds duration() const override { return std::chrono::minutes{1}; }
+  } slow;
+  lead();
+  ASSERT_FALSE(x.leading()->try_run({{}, {1, 1}, {{{"INCR", "k"}}, false, {}}}, 1000, now, slow));
+  auto end = now + slow.duration();
+  x.on_time(end + x.settings().replies_kept / 2, {});
+  EXPECT_TRUE(x.leading()->has_run({1, 1}));
+  x.on_time(end + x.settings().replies_kept, {});
+  EXPECT_FALSE(x.leading()->has_run({1, 1}));
+}
+
 TEST_F(LonePrimary, RunsNothingAndKeepsNothingWhileItCannotServe) {
   x.on_ring({{1, 1, self, {self, node_id{1}}}, {self, node_id{1}}, {self, node_id{1}}, self}, now);
   EXPECT_EQ(x.leading()->try_run({{}, {1, 1}, {{{"SET", "k", "v"}}, false, {}}}, 1000, now, budget),
