@@ -131,6 +131,15 @@ class LongScripts(ClusterCase):
             self.wait_until_free()
             self.assertEqual(primary.ask("GET", "k"), b"1")
 
+    def test_an_orderly_stop_ends_the_scripts_of_its_clients(self):
+        primary, others = self.start()
+        self.configure("busy-reply-threshold", 10)
+        client = self.send(others[0], ("EVAL", ENDLESS, 0))
+        self.wait_until_busy()
+        self.assertEqual(others[0].terminate(SOON), 0)
+        self.assert_error(client.read_reply(), "NOQUORUM", "is stopping", "nothing was done")
+        wait_until(lambda: primary.ask("INCR", "k") == 2, SOON, "the bucket serves")
+
     def test_writers_wait_for_a_script_under_a_raised_threshold(self):
         primary, others = self.start()
         self.configure("busy-reply-threshold", 120_000)

@@ -93,9 +93,7 @@ void strong_operation::ask_primary() {
   if (context_.now >= deadline_) // The reply to an earlier copy may have been forgotten.
     return on_deadline();
   if (const auto* known = roles(); known != nullptr && has_silenced_primary(*known)) {
-    long_at_.reset();
-    has_silenced_ = true;
-    return inquire();
+    return abandon("its primary fell silent while it ran");
   }
   settle_with_all();
   probes_ = false;
@@ -139,6 +137,13 @@ void strong_operation::inquire() {
   ask_primary();
 }
 
+/// The inquiry also ends the request, if it is waiting or running.
+void strong_operation::abandon(const char* why) {
+  long_at_.reset();
+  not_sent_again_ = why;
+  inquire();
+}
+
 void strong_operation::try_again_later() {
   if (!std::exchange(waits_, true))
     context_.hedge_later(*this, context_.now, false);
@@ -156,6 +161,8 @@ void strong_operation::hedge(bool /*soon*/) {
 }
 
 void strong_operation::probe() {
+  if (not_sent_again_ == nullptr && context_.env->awaited->locked()->note(false, context_.env->own_time()).stops)
+    return abandon("this node is stopping");
   if (!has_left_)
     has_left_ = std::make_shared<std::atomic<bool>>(false);
   if (*has_left_)
@@ -215,7 +222,7 @@ void strong_operation::on_inquiry_answer(std::string encoded) {
   if (!has_not_run)
     return finish(std::move(encoded));
   inquires_ = may_have_run_ = false;
-  lost_primaries_ < 2 && !has_silenced_ ? ask_primary() : give_up(cause_of_delay());
+  lost_primaries_ < 2 && not_sent_again_ == nullptr ? ask_primary() : give_up(cause_of_delay());
 }
 
 void strong_operation::give_up(const std::string& why) {
@@ -240,9 +247,9 @@ std::string strong_operation::cause_of_delay() const {
   if (lost_primaries_ >= 2)
     return fmt::format("partition {} has lost its primary twice during this request, which is not sent again",
                        partition);
-  if (has_silenced_)
-    return fmt::format("the primary of partition {} fell silent during this long request, which is not sent again",
-                       partition);
+  if (not_sent_again_ != nullptr)
+    return fmt::format("a request for partition {} took long, and {}, so it is not sent again", partition,
+                       not_sent_again_);
   if (known == nullptr)
     return fmt::format("partition {} has no primary yet", partition);
   auto primary = fmt::format("the primary of partition {}, {}, ", partition, context_.env->name_of(known->primary));

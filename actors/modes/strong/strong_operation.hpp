@@ -51,6 +51,7 @@ private:
   void on_progress(const replica_answer& answer);
   void probe();
   void inquire();
+  void abandon(const char* why);
   void on_inquiry_answer(std::string encoded);
   void finish(std::string encoded);
   void give_up(const std::string& why);
@@ -72,7 +73,7 @@ private:
   bool inquires_ = false;
   bool probes_ = false;            // A probe is due at the next hedge.
   std::optional<node_id> long_at_; // The primary that runs the request in slices, and has not answered it.
-  bool has_silenced_ = false;
+  const char* not_sent_again_ = nullptr;        // If set, the reason why only the outcome is asked for.
   std::shared_ptr<std::atomic<bool>> has_left_; // The client has hung up. Null before the first probe.
   uint8_t lost_primaries_ = 0; // Primaries that were lost while the request was in flight.
   std::string refusal_;
