@@ -1,12 +1,15 @@
 """Long scripts finish, make their bucket answer BUSY after a threshold, and can be killed from any node."""
 
+import select
+
 import resp
 from harness import SLOWNESS, ClusterCase, wait_until
 from test_crashes import runs_script
 from test_gray_failures import primary_of
 
 SOON = 30 * SLOWNESS
-BUCKETS = [{"name": "app", "db": 0, "mode": "strong", "transactions": "bucket"}, {"name": "plain", "db": 1}]
+BUCKETS = [{"name": "app", "db": 0, "mode": "strong", "transactions": "bucket"}, {"name": "plain", "db": 1},
+           {"name": "sharded", "db": 2, "mode": "strong"}]
 ENDLESS = "redis.call('set', 'k', 'dirty') while true do end"
 # Longer than the default threshold, and than a request's deadline.
 EIGHT_SECONDS = """redis.call('set', 'k', 10)
@@ -37,7 +40,7 @@ class LongScripts(ClusterCase):
 
     def start(self, size=3):
         """-> the primary, and the other nodes."""
-        self.nodes = self.cluster(size, buckets=[{**bucket, "n": size} for bucket in BUCKETS], partitions=8)
+        self.nodes = self.cluster(size, buckets=[{**bucket, "n": size} for bucket in BUCKETS], partitions=8, storage={"shards": 1})
         wait_until(lambda: self.nodes["n1"].ask("SET", "k", 1) == "OK", SOON, "the bucket serves")
         primary = primary_of(self.nodes, self.nodes["n1"])
         return primary, [node for node in self.nodes if node is not primary]
@@ -139,6 +142,16 @@ class LongScripts(ClusterCase):
         self.assertEqual(others[0].terminate(SOON), 0)
         self.assert_error(client.read_reply(), "NOQUORUM", "is stopping", "nothing was done")
         wait_until(lambda: primary.ask("INCR", "k") == 2, SOON, "the bucket serves")
+
+    def test_many_endless_scripts_hold_up_only_their_partitions(self):
+        node, _ = self.start(1)
+        self.configure("busy-reply-threshold", 10)
+        clients = [self.send(node, ("SELECT", 2), ("EVAL", "while true do end", 1, f"key{i}")) for i in range(30)]
+        wait_until(lambda: "BUSY" in str(node.ask("SET", "key0", 1, db=2, timeout=SOON)), SOON, "a script is busy")
+        self.assertEqual(node.ask("SADD", "large", *range(50_000), timeout=SOON), 50_000)
+        self.assertEqual(node.ask("EVAL", "return string.find('ab', 'b')", 0, timeout=SOON), 2)
+        self.assertEqual([client.read_reply() for client in clients], ["OK"] * 30)
+        wait_until(lambda: len(select.select([x.socket for x in clients], [], [], 0)[0]) == 26, SOON, "all but four are refused")
 
     def test_writers_wait_for_a_script_under_a_raised_threshold(self):
         primary, others = self.start()

@@ -171,16 +171,19 @@ void request_scheduler::attempt(waiting_request request, held_partition& x, bool
       wait(std::move(request), *reason);
     return;
   }
-  if (!sliced_.may_start()) {
-    request.needs_slices = true;
-    return wait(std::move(request), wait_reason::sliced_request);
-  }
+  auto has_room = sliced_.has_room(has_script(what)); // Without room, a script may still end in its first slice.
   on_slice(sliced_.start(std::move(request), [this, &x](const client_command& command) {
     sliced_budget budget{x.store, context_.env()};
     return try_run(command, x, budget);
   }));
-  if (auto* paused = sliced_.find(x.id); paused != nullptr && !paused->request.is_announced)
+  auto* paused = sliced_.find(x.id);
+  if (paused == nullptr)
+    return;
+  paused->request.needs_slices = true;
+  if (!paused->request.is_announced)
     report_progress(paused->request);
+  if (!has_room)
+    wait(sliced_.cancel(x.id), wait_reason::sliced_request);
 }
 
 sliced_requests::outcome request_scheduler::try_inline(waiting_request& request, held_partition& x) {
@@ -233,8 +236,11 @@ void request_scheduler::release_attempts(held_partition& x) {
 }
 
 bool request_scheduler::may_run_line(const held_partition& x, bool on_lane, monotonic now) const {
-  return waiting_.has_line(x.id) && !is_paused(x.id) &&
-         (!waiting_.first(x.id).needs_slices || (!on_lane && sliced_.may_start())) && x.primary()->may_begin(now);
+  if (!waiting_.has_line(x.id) || is_paused(x.id))
+    return false;
+  const auto& first = waiting_.first(x.id);
+  return (!first.needs_slices || (!on_lane && sliced_.has_room(has_script(first.command.what)))) &&
+         x.primary()->may_begin(now);
 }
 
 void request_scheduler::run_line(held_partition& x, bool on_lane) {
@@ -330,6 +336,9 @@ void request_scheduler::on_time(monotonic now) {
   resent_.forget(now - primary_timeout(config) - late_after(config));
   for (const auto& x : waiting_.take_overdue(now))
     refuse_overdue(x, now);
+  if (const auto* script = sliced_.script_in_the_way())
+    for (const auto& x : waiting_.take_if([](const auto& y) { return y.needs_slices && has_script(y.command.what); }))
+      refuse(x, errc::busy, long_scripts::busy_text(script->is_function));
   if (!sliced_.empty())
     waiting_.for_each([&](waiting_request& x) {
       if (!x.is_announced && now >= x.heard + last_answer_time && makes_progress(x, now))
@@ -362,11 +371,10 @@ void request_scheduler::on_probe(const replica_op& op, held_partition& x, monoto
 }
 
 void request_scheduler::report_progress(waiting_request& x, monotonic probed_at) {
-  const auto* paused = sliced_.find(x.partition);
   auto& a = answers_.emplace_back(x.command.from.source, replica_answer{}).second;
   a.request = x.command.from.request;
   a.what = replica_answer::kind::progress;
-  a.is_long = x.needs_slices || (paused != nullptr && &paused->request == &x);
+  a.is_long = x.needs_slices;
   a.set_probed_at(probed_at);
   x.is_announced = true;
 }

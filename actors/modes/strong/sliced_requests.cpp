@@ -1,5 +1,6 @@
 #include "actors/modes/strong/sliced_requests.hpp"
 
+#include <algorithm>
 #include <utility>
 
 namespace crema {
@@ -7,6 +8,21 @@ namespace crema {
 sliced_requests::~sliced_requests() {
   while (!paused_.empty())
     cancel(paused_.begin()->first);
+}
+
+bool sliced_requests::has_room(bool for_script) const {
+  auto is_of_its_kind = [for_script](const auto& x) { return (x.second->script != nullptr) == for_script; };
+  return static_cast<size_t>(std::count_if(paused_.begin(), paused_.end(), is_of_its_kind)) < paused_max;
+}
+
+const long_scripts::script* sliced_requests::script_in_the_way() const {
+  const long_scripts::script* found = nullptr;
+  for (const auto& [partition, x] : paused_) {
+    if (x->script && !x->script->is_busy)
+      return nullptr;
+    found = x->script ? x->script.get() : found;
+  }
+  return has_room(true) ? nullptr : found;
 }
 
 sliced_requests::running* sliced_requests::find(vnode_id partition) const {

@@ -34,14 +34,16 @@ public:
   sliced_requests& operator=(const sliced_requests&) = delete;
 
   bool empty() const { return paused_.empty(); }
-  /// Each paused script may hold all the memory that a script may have, so there are few.
-  bool may_start() const { return paused_.size() < paused_max; }
+  /// Each paused request may hold much memory, so there are few. Scripts leave room for commands, which always end.
+  bool has_room(bool for_script) const;
+  /// One of the scripts, if they leave no room and all are busy. Otherwise null.
+  const long_scripts::script* script_in_the_way() const;
   /// Null: no request of the partition is paused.
   running* find(vnode_id partition) const;
   const std::map<vnode_id, std::unique_ptr<running>>& all() const { return paused_; }
 
   /// These two run one slice. @returns the request if it has ended.
-  /// @pre may_start(), and no request of its partition is paused.
+  /// @pre no request of its partition is paused.
   std::unique_ptr<running> start(waiting_request x,
                                  std::function<outcome(const protocol::strong::client_command&)> job);
   std::unique_ptr<running> resume(vnode_id partition);
@@ -49,7 +51,7 @@ public:
   waiting_request cancel(vnode_id partition);
 
 private:
-  static constexpr size_t paused_max = 4;
+  static constexpr size_t paused_max = 4; // Scripts, and as many commands.
   std::unique_ptr<running> take(vnode_id partition);
   void pause(running& x) const;
 
