@@ -79,7 +79,7 @@ std::string fault_in_lua(const std::string& script) {
   if (!header.fault.empty())
     return header.fault;
   script_limits limits;
-  limits.time_max = std::chrono::milliseconds{200}; // The caller's thread serves other clients too.
+  limits.time_max = std::chrono::milliseconds{50}; // The caller's thread serves other clients too.
   script_log nobody;
   script_interpreter compiler{limits, nobody};
   auto fault = compiler.fault_of(script, header.size, false);

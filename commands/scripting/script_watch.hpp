@@ -8,7 +8,6 @@
 
 #include <lua5.1/lua.hpp>
 
-#include <algorithm>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -45,7 +44,7 @@ public:
   size_t room() const;
   size_t memory_bytes_max() const { return limits_.memory_bytes_max; }
   /// For one search of a pattern: each takes as long as some four instructions.
-  uint64_t steps_max() const { return std::min(instructions_max_, script_limits{}.instructions_max) / 4; }
+  uint64_t steps_max() const { return instructions_max_ / 4; }
   bool stopped() const { return stopped_ != cause::none; }
   cause why_stopped() const { return stopped_; }
   size_t heap_bytes() const { return heap_bytes_; }
