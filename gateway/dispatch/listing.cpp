@@ -171,22 +171,25 @@ result<void> list_keys(call& c) {
 
 void run_scan(call& c, key_scan scan, std::vector<key_scan> further) {
   auto state = std::make_shared<key_scan>(std::move(scan));
-  auto sequence = c.requests.begin(c, [state, further = std::move(further)](completion& done) mutable {
-    if (done.reply.status != errc::ok) {
-      done.write_failure();
-      return true;
-    }
-    state->take(std::exchange(done.reply, {}));
-    if (state->done() && !further.empty()) {
-      *state = std::move(further.back());
-      further.pop_back();
-    }
-    if (state->done())
-      write_scan(done.out, *state, done.client.env.cursors);
-    else
-      ask_for_page(done.requests, done.client, done.sequence, *state);
-    return state->done();
-  });
+  auto sequence =
+      c.requests.begin(c, [state, further = std::move(further), has_removed = false](completion& done) mutable {
+        if (done.reply.status != errc::ok) {
+          done.out.error(done.failure_line(done.command.write) +
+                         (has_removed ? "; earlier steps of the flush may have removed keys" : ""));
+          return true;
+        }
+        has_removed = state->what == key_scan::kind::flush;
+        state->take(std::exchange(done.reply, {}));
+        if (state->done() && !further.empty()) {
+          *state = std::move(further.back());
+          further.pop_back();
+        }
+        if (state->done())
+          write_scan(done.out, *state, done.client.env.cursors);
+        else
+          ask_for_page(done.requests, done.client, done.sequence, *state);
+        return state->done();
+      });
   ask_for_page(c.requests, c.client, sequence, *state);
 }
 

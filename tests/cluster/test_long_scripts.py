@@ -49,8 +49,8 @@ class LongScripts(ClusterCase):
         self.assertEqual(self.nodes["n1"].ask("CONFIG", "SET", name, value, timeout=SOON), "OK")
         wait_until(lambda: all(node.ask("CONFIG", "GET", name)[1] == b"%d" % value for node in self.nodes), SOON, f"all know {name}")
 
-    def send(self, node, *commands):
-        client = self.enterContext(node.client(4 * SOON))
+    def send(self, node, *commands, db=None):
+        client = self.enterContext(node.client(4 * SOON, db))
         client.socket.sendall(b"".join(map(resp.encode, commands)))
         return client
 
@@ -139,19 +139,17 @@ class LongScripts(ClusterCase):
         self.configure("busy-reply-threshold", 10)
         client = self.send(others[0], ("EVAL", ENDLESS, 0))
         self.wait_until_busy()
-        self.assertEqual(others[0].terminate(SOON), 0)
+        self.assertEqual(others[0].terminate(SOON)[0], 0)
         self.assert_error(client.read_reply(), "NOQUORUM", "is stopping", "nothing was done")
         wait_until(lambda: primary.ask("INCR", "k") == 2, SOON, "the bucket serves")
 
     def test_many_endless_scripts_hold_up_only_their_partitions(self):
         node, _ = self.start(1)
         self.configure("busy-reply-threshold", 10)
-        clients = [self.send(node, ("SELECT", 2), ("EVAL", "while true do end", 1, f"key{i}")) for i in range(30)]
-        wait_until(lambda: "BUSY" in str(node.ask("SET", "key0", 1, db=2, timeout=SOON)), SOON, "a script is busy")
+        sockets = [self.send(node, ("EVAL", "while true do end", 1, f"key{i}"), db=2).socket for i in range(30)]
+        wait_until(lambda: len(select.select(sockets, [], [], 0)[0]) == 26, SOON, "all but four are refused")
         self.assertEqual(node.ask("SADD", "large", *range(50_000), timeout=SOON), 50_000)
         self.assertEqual(node.ask("EVAL", "return string.find('ab', 'b')", 0, timeout=SOON), 2)
-        self.assertEqual([client.read_reply() for client in clients], ["OK"] * 30)
-        wait_until(lambda: len(select.select([x.socket for x in clients], [], [], 0)[0]) == 26, SOON, "all but four are refused")
 
     def test_writers_wait_for_a_script_under_a_raised_threshold(self):
         primary, others = self.start()
