@@ -15,7 +15,8 @@ namespace crema::gateway::resp {
 class busy_watch {
 public:
   /// @param loop has one thread, and stops before the watch is destroyed.
-  busy_watch(environment& env, boost::asio::io_context& loop) : env_(env), scripts_(*env.opts().scripts), timer_(loop) {
+  busy_watch(environment& env, boost::asio::io_context& loop)
+      : env_(env), scripts_(*env.opts().scripts), loop_(loop), timer_(loop) {
     scripts_.watch([this] { wake(); });
     wake();
   }
@@ -26,7 +27,7 @@ public:
 private:
   void wake() {
     if (!is_polling_.exchange(true))
-      boost::asio::post(timer_.get_executor(), [this] { poll(); });
+      boost::asio::post(loop_, [this] { poll(); });
   }
 
   void poll() {
@@ -48,6 +49,7 @@ private:
 
   environment& env_;
   long_scripts& scripts_;
+  boost::asio::io_context& loop_;
   boost::asio::steady_timer timer_;
   std::atomic<bool> is_polling_{false};
 };

@@ -96,7 +96,7 @@ TEST_F(StrongLog, AwaitedRepliesAreKeptHoweverManyAndRenewedInSteps) {
   wait(100s);
   for (uint64_t i = 0; i < 3; ++i)
     EXPECT_EQ(ask({"kv.outcome"}, pop + i), job) << i;
-  EXPECT_LT(log_bytes(b), 3 * 3 * job.size());
+  EXPECT_LT(log_bytes(b), job.size() * 3 * 3);
 }
 
 TEST_F(StrongLog, TheLogOfAnAbsentOwnerLosesItsReplies) {
