@@ -56,6 +56,10 @@ public:
   status write(write_batch& batch) override { return batch.operations() == 0 ? health() : *write_with({}, batch); }
 
   std::optional<status> try_write(write_batch& batch) override {
+    // Writing it would take so long that the caller had better go on serving reads.
+    constexpr size_t large_bytes = size_t{8} << 20, many_operations = 20'000;
+    if (batch.bytes() >= large_bytes || batch.operations() >= many_operations)
+      return std::nullopt;
     // Each write that is refused counts against the next ones while RocksDB slows writers down: so it is asked first.
     if ((halted_.load(std::memory_order_relaxed) && is_halted()) || (space_ && space_->holds_writes()))
       return std::nullopt;

@@ -75,8 +75,8 @@ public:
   /// Atomic; leaves the batch as it is. After return the effects are visible to reads and survive the death of the
   /// process; they survive a machine crash after the next sync().
   virtual status write(write_batch& batch) = 0;
-  /// Like write(), but does not wait for room. Nothing: there is none, since the store makes writers wait until what
-  /// they have written is in order; then nothing was written. An empty batch asks whether there is room.
+  /// Like write(), unless that would take long because the store is stalled or the batch is very large. Then nothing is
+  /// written and nothing is returned. An empty batch asks whether the store is stalled.
   virtual std::optional<status> try_write(write_batch& batch) { return write(batch); }
   /// Writes as soon as there is room, and calls `done` then, from any thread. Until then nobody touches the batch. An
   /// empty one waits as well.

@@ -144,7 +144,7 @@ std::optional<request> decode_request(std::string_view bytes) {
   for (uint64_t i = 0; i < commands && in.ok(); ++i) {
     auto& command = x.commands.emplace_back();
     auto size = in.varint();
-    command.reserve(std::min<uint64_t>(size, 16));
+    command.reserve(std::min<uint64_t>(size, in.left()));
     for (uint64_t j = 0; j < size && in.ok(); ++j)
       command.emplace_back(in.bytes());
     if (command.empty())
