@@ -19,7 +19,7 @@ namespace {
 
 using protocol::basp_gate;
 
-/// What an unauthenticated peer does not fetch of the answers to what it says.
+/// The most output that an unauthenticated peer may leave unread.
 constexpr size_t unread_max = size_t{1} << 20;
 /// The broker gets a frame after so many bytes: else it would take a slow link, full of batches, for a silent one.
 constexpr size_t unseen_max = size_t{256} << 10;

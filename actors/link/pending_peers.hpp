@@ -1,5 +1,5 @@
-// Who has come to the peer port, and who of them is known. Connections of unauthenticated peers are few, and none stays
-// silent.
+// The connections to the peer port that have not authenticated yet, and the ids of the nodes that have. The number of
+// such connections is limited, and silent ones are closed.
 #pragma once
 
 #include <caf/actor.hpp>

@@ -40,8 +40,8 @@ public:
     if (replica < taken_.size())
       taken_[replica] = epoch;
   }
-  /// What lease requests may say that this node knows. It may have heard of newer epochs, but a lease is for all
-  /// replicas: one that still goes by an older ring would read as the primary that it was.
+  /// The epoch that lease requests report: the newest one that all replicas of this node have adopted. A lease covers
+  /// every replica, and one that still has an older ring would serve reads as the primary that it used to be.
   uint64_t taken() const {
     std::lock_guard lock{mutex_};
     return taken_.empty() ? 0 : *std::min_element(taken_.begin(), taken_.end());

@@ -250,7 +250,7 @@ void set_link(coordinator_state& st, node_id node, bool linked, std::vector<caf:
   p.linked = linked;
   p.version = version;
   p.replicas = std::move(replicas);
-  p.out.clear(); // What waits for dead handles is lost; the request table is told.
+  p.out.clear(); // Drops the batches for the old link. The request table learns of the loss.
   p.out.resize(p.replicas.size());
   p.why = std::move(why);
   p.loss = loss;

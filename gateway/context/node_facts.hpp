@@ -1,5 +1,5 @@
-// What the gateway asks of its process and gets without a message to the actors. All calls are thread-safe. The
-// defaults describe a node that knows nothing, so a test overrides only what it needs.
+// Facts about the node that the gateway reads directly, without a message to the actors. All calls are thread-safe.
+// The defaults describe a node that knows nothing, so a test overrides only what it needs.
 #pragma once
 
 #include "base/result.hpp"

@@ -139,10 +139,10 @@ private:
   std::optional<protocol::clock_witnesses> witnesses_; // Nothing: all that are asked read.
   uint32_t repairs_ = 0;
   bool write_next_ = false;         // The read of read_first is done.
-  bool looks_for_dot_source_ = false; // What is read means nothing to the write.
+  bool looks_for_dot_source_ = false; // The read only finds an owner that answers.
   std::optional<node_id> answerer_; // The first whose object the read has got.
 
-  protocol::dot_clock causal_context_; // What the write replaces; later, what the client is told it has seen.
+  protocol::dot_clock causal_context_; // The versions that the write replaces; later, the context of the reply.
   bool has_context_ = false;
   bool existed_ = false;
   dot given_;

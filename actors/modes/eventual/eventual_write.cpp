@@ -78,7 +78,7 @@ void eventual_operation::on_write_answer(node_id from, replica_answer& answer) {
     time_ = answer.time;
     delta_ = std::move(answer.data);
     std::string().swap(request.value);         // From here on the delta carries it.
-    rebased_ += asked_epoch_ < epoch_ ? 1 : 0; // What the dot source says beside belongs to the ring of before.
+    rebased_ += asked_epoch_ < epoch_ ? 1 : 0; // Further answers of the dot source belong to the earlier ring.
     put_->dot_given(from, answer.time, answer.durable, *this);
   } else if (answer.what == kind::written) {
     put_->acked(from, bucket->conflict == conflict_rule::lww ? answer.time : 0, *this);
