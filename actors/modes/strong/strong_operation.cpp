@@ -92,9 +92,9 @@ bool strong_operation::has_silenced_primary(const protocol::strong::partition_ro
 void strong_operation::ask_primary() {
   if (context_.now >= deadline_) // The reply to an earlier copy may have been forgotten.
     return on_deadline();
-  if (const auto* known = roles(); known != nullptr && has_silenced_primary(*known)) {
+  const auto* known = roles();
+  if (known != nullptr && has_silenced_primary(*known))
     return abandon("its primary fell silent while it ran");
-  }
   settle_with_all();
   probes_ = false;
   reads_here_ = false;
@@ -102,7 +102,6 @@ void strong_operation::ask_primary() {
   unanswered_ = false;
   round_ += inquires_ ? 0 : 1; // The answer to any inquiry counts, also if it takes longer than the next deadline.
   epoch_ = context_.peers.ring().epoch;
-  const auto* known = roles();
   set_nodes(known != nullptr ? std::vector<node_id>{known->primary} : std::vector<node_id>{});
   if (known == nullptr || !context_.peers.reachable(known->primary) || would_be_left_open(*known))
     return try_again_later();
