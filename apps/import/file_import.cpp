@@ -95,4 +95,11 @@ result<void> import_files(const import_options& options, std::vector<byte_file>&
   return {};
 }
 
+result<void> import_path(const import_options& options) {
+  CREMA_TRY(auto files, open_source_files(options.source, options.spool_dir));
+  marked_target target{options};
+  CREMA_CHECK(target.open());
+  return import_files(options, files, target, {});
+}
+
 } // namespace crema::cli::importer
