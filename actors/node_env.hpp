@@ -101,6 +101,9 @@ struct node_env {
   std::shared_ptr<lease_table> leases = std::make_shared<lease_table>();
   std::shared_ptr<settled_table> settled = std::make_shared<settled_table>();
   std::shared_ptr<collection_gate> collections = std::make_shared<collection_gate>();
+  /// The oldest message version that this node speaks with a member that is up.
+  std::shared_ptr<std::atomic<uint16_t>> oldest_version =
+      std::make_shared<std::atomic<uint16_t>>(message_version_newest);
   std::shared_ptr<expiry_counts> expired = std::make_shared<expiry_counts>();
   std::shared_ptr<sentinel_board> sentinel; ///< Null: the node has no Redis clients.
   std::shared_ptr<awaited_replies> awaited;

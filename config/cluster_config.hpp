@@ -62,6 +62,8 @@ struct cluster_config {
   /// While nobody needs a password, only clients on a node's own machine are let in. Absent: everybody is, with a
   /// warning.
   std::optional<bool> protected_mode;
+  /// False: clients see one server. The ring's setting cluster-enabled overrides it. Absent: true.
+  std::optional<bool> cluster_enabled;
   bool slots_by_owner = false; ///< "cluster_clients": "owners". Else one node is named as the master of all slots.
   struct {
     std::string level = "info";      ///< trace, debug, info, warn, error, off.

@@ -233,6 +233,10 @@ void parse_cluster(const json& value, bool with_nodes, cluster_config& config, s
   top.boolean("protected_mode", is_protected);
   if (top.has("protected_mode"))
     config.protected_mode = is_protected;
+  auto is_cluster = true;
+  top.boolean("cluster_enabled", is_cluster);
+  if (top.has("cluster_enabled"))
+    config.cluster_enabled = is_cluster;
   top.choice<bool>("cluster_clients", config.slots_by_owner, {{"one_master", false}, {"owners", true}});
   top.report_unknown();
 }

@@ -26,8 +26,9 @@ namespace crema {
 ///   24  lease_note::lease_ms
 ///   25  a node's condition, disk level and awaited replies in heartbeats; replica_answer::not_run; errc::no_space
 ///   26  replica_op::probe, replica_answer::progress, and errc::busy for a `run`
+///   27  the setting cluster-enabled, CLIENT PAUSE, and the right of scripts to call INFO
 constexpr uint16_t message_version_oldest = 12;
-constexpr uint16_t message_version_newest = 26;
+constexpr uint16_t message_version_newest = 27;
 /// A node that speaks an older one cannot be in a cluster with other than eventual buckets.
 constexpr uint16_t first_with_modes = 15;
 /// Who speaks an older one cannot read what EXPIRE writes in an eventual bucket.
@@ -45,6 +46,7 @@ constexpr uint16_t first_with_collections = 23, first_with_client_notes = 23;
 constexpr uint16_t first_with_lease_lengths = 24;
 constexpr uint16_t first_with_conditions = 25, first_with_disk_levels = 25, first_with_awaited_replies = 25;
 constexpr uint16_t first_with_progress = 26;
+constexpr uint16_t first_with_single_server = 27, first_with_client_pauses = 27, first_with_script_info = 27;
 
 struct spoken_versions {
   uint16_t oldest = message_version_oldest;

@@ -273,6 +273,7 @@ caf::behavior ring_manager(ring_manager_self self, const ring_manager_options& o
           ask_for_ring(s);
         s.agreed->on_tick(s.now(), s);
         offer_collections(s);
+        publish_oldest_version(s);
         settle(self);
         admit_candidates(self); // First, so that nodes that join together are copied to together.
         settle(self);

@@ -154,6 +154,8 @@ void note_version(ring_manager_state& st, node_id node, uint16_t version);
 std::string too_old_for_settings(const ring_manager_state& st);
 /// Tells the shards whether collections are possible, and proposes them if a shard wants that. Called at every tick.
 void offer_collections(ring_manager_state& st);
+/// Sets node_env::oldest_version. Called at every tick.
+void publish_oldest_version(const ring_manager_state& st);
 
 /// Why a ring cannot even be proposed; empty: it can.
 /// @param alone it would not help to leave out those that are missing: this node has no vote without them.

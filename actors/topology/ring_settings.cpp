@@ -53,6 +53,13 @@ std::string too_old_for_settings(const ring_manager_state& st) {
                      fmt::join(names, ", "));
 }
 
+void publish_oldest_version(const ring_manager_state& st) {
+  auto oldest = st.env->speaks.newest;
+  for (const auto& [node, peer] : st.peers)
+    oldest = std::min(oldest, peer.version);
+  *st.env->oldest_version = oldest;
+}
+
 void offer_collections(ring_manager_state& st) {
   using commands::collection_support;
   auto& gate = *st.env->collections;

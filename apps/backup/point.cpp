@@ -111,7 +111,7 @@ std::string to_text(const backup_point& x) {
   }
   if (!x.settings.keyspace_events.empty())
     tree["keyspace_events"] = x.settings.keyspace_events;
-  for (const auto& [name, value] : x.settings.script_times)
+  for (const auto& [name, value] : x.settings.others)
     tree["script_times"].push_back({{"name", name}, {"value", value}});
   tree["sha256"] = sha256_of(exact_json_text(tree));
   return exact_json_text(tree, 2) + "\n";
@@ -139,7 +139,7 @@ std::optional<backup_point> point_in(std::string_view text) {
     x.settings.libraries.push_back(gateway::http::get_bytes(library, "code").value_or(""));
   x.settings.keyspace_events = text_in(tree, "keyspace_events");
   for (const auto& time : list_in(tree, "script_times"))
-    x.settings.script_times[text_in(time, "name")] = text_in(time, "value");
+    x.settings.others[text_in(time, "name")] = text_in(time, "value");
   for (const auto& b : list_in(tree, "buckets"))
     x.buckets.push_back(bucket_in(b));
   return x;

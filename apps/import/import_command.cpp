@@ -25,8 +25,18 @@ result<void> end_unfinished(const import_options& options, marked_target& target
   return {};
 }
 
+/// The clients of a single server may take the cluster for a Redis Cluster, and then refuse what has worked before.
+void advise_single_server(marked_target& target, const std::string& when) {
+  auto told = target.ask(nullptr, {{"INFO", "cluster"}}); // A user who may not call INFO gets no advice.
+  if (told && info_field(told->front().text, "cluster_enabled") == "1")
+    remark(when + ", send `CONFIG SET cluster-enabled no` to crema before you switch. Some clients would take it for "
+                  "a Redis Cluster, and refuse commands on several keys");
+}
+
 result<void> run_on_server(const import_options& options, const redis_url& url, marked_target& target) {
   CREMA_TRY(auto server, source_server::find(url, options.source_tls));
+  if (!options.verify && server.masters().front().slots.empty())
+    advise_single_server(target, "since the source is a single server");
   if (!options.verify && !options.scan) {
     CREMA_TRY(auto refusal, follow_server(options, server, target));
     if (refusal.empty())
@@ -53,6 +63,8 @@ result<void> run_import(const import_options& options, const std::optional<redis
   }
   CREMA_TRY(auto files, open_source_files(options.source, options.spool_dir));
   CREMA_CHECK(target.open());
+  if (!options.verify)
+    advise_single_server(target, "if the data is from a single server");
   return options.verify ? verify_files(options, files, target, 0) : import_files(options, files, target, {});
 }
 

@@ -37,6 +37,7 @@ public:
   bool has_older_members() const override {
     return env_->collections->support == commands::collection_support::refused;
   }
+  bool all_speak(uint16_t version) const override { return *env_->oldest_version >= version; }
   std::optional<uint64_t> cluster_ms() const override { return env_->wall_ms(); }
   bool count_keys(const bucket_keys_answer& answer) override {
     keys_.ask(answer);

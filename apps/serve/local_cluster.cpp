@@ -43,6 +43,8 @@ struct child_node {
       words.insert(words.end(), {"--http-bind", options.http_bind});
     if (options.protected_mode)
       words.insert(words.end(), {"--protected-mode", *options.protected_mode ? "yes" : "no"});
+    if (options.cluster_enabled)
+      words.insert(words.end(), {"--cluster-enabled", *options.cluster_enabled ? "yes" : "no"});
     if (!options.config_file.empty())
       words.insert(words.end(), {"--config", options.config_file});
     return words;

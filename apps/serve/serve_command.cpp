@@ -60,6 +60,12 @@ public:
     return value;
   }
 
+  result<std::optional<bool>> yes_or_no(const std::string& name) const {
+    if (has(name) && !iequals(text(name), "yes") && !iequals(text(name), "no"))
+      return wrong(name, config::quoted(text(name)) + " is neither yes nor no");
+    return has(name) ? std::optional{iequals(text(name), "yes")} : std::nullopt;
+  }
+
   result<std::optional<config::address>> host_and_port(const std::string& name, uint16_t port_if_missing) const {
     if (!has(name))
       return std::nullopt;
@@ -137,10 +143,8 @@ result<serve_options> read_options(given_options given) {
   x.name = given.text("name");
   if (auto why = config::check_name(x.name); given.has("name") && !why.empty())
     return given.wrong("name", fmt::format("{} {} (allowed: {})", config::quoted(x.name), why, config::name_allowed));
-  if (const auto& mode = given.text("protected-mode"); iequals(mode, "yes") || iequals(mode, "no"))
-    x.protected_mode = iequals(mode, "yes");
-  else if (!mode.empty())
-    return given.wrong("protected-mode", config::quoted(mode) + " is neither yes nor no");
+  CREMA_TRY(x.protected_mode, given.yes_or_no("protected-mode"));
+  CREMA_TRY(x.cluster_enabled, given.yes_or_no("cluster-enabled"));
   return x;
 }
 
@@ -179,6 +183,7 @@ void add_serve_command(CLI::App& app, action& chosen) {
   add("http-port", "PORT", "The port for HTTP (default: --port plus 2011, so 8390)");
   add("http-bind", "ADDRESS", "The address on which HTTP listens (default: 127.0.0.1)");
   add("protected-mode", "WORD", "With no, other machines are served without a password (default: yes)");
+  add("cluster-enabled", "WORD", "With no, all nodes look like one Redis server to clients (default: yes)");
   add("config", "FILE", "Further settings, such as tls and storage: a configuration file without nodes and buckets");
   add("local-nodes", "COUNT", "Set by --nodes for the processes that it starts")->group("");
   command->footer("Every option can also be set in the environment: CREMA_PORT, CREMA_SECRET_FILE and so on.\n"

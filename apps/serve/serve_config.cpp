@@ -82,6 +82,8 @@ result<config::cluster_config> serve_config(const serve_options& options, const 
   tree.emplace("cluster", "crema-serve");
   if (options.protected_mode || !tree.contains("protected_mode"))
     tree["protected_mode"] = options.protected_mode.value_or(true);
+  if (options.cluster_enabled)
+    tree["cluster_enabled"] = *options.cluster_enabled;
   tree["buckets"] = dbs_of_redis();
   tree["nodes"] = nlohmann::json::array({{{"name", directory.record.name}, {"host", advertised.host}}});
   if (auto& peers = tree["peers"]; peers.is_null() || peers.is_object())

@@ -27,6 +27,8 @@ std::string encode_record(const serve_record& x) {
     tree["join"] = config::to_string(*x.join);
   if (x.password)
     tree["requirepass"] = *x.password;
+  if (!x.cluster_enabled.empty())
+    tree["cluster_enabled"] = x.cluster_enabled;
   return json_text(tree, 2) + "\n";
 }
 
@@ -40,6 +42,7 @@ std::optional<serve_record> decode_record(const std::string& text) {
   x.host = config::text_in(*tree, "host");
   x.joins = config::field_in(*tree, "joins").get<bool>();
   x.contact = config::text_in(*tree, "contact");
+  x.cluster_enabled = config::text_in(*tree, "cluster_enabled");
   if (tree->contains("requirepass"))
     x.password = config::text_in(*tree, "requirepass");
   if (tree->contains("join") && !config::read_address(config::text_in(*tree, "join"), x.join.emplace()).empty())

@@ -24,6 +24,7 @@ struct serve_record {
   std::string contact;                  ///< The name of the member that has answered there.
   std::vector<config::address> members; ///< The peer addresses of the other members.
   std::optional<std::string> password;  ///< A hash of the last --requirepass, or empty. Absent before the first start.
+  std::string cluster_enabled;          ///< The last --cluster-enabled, or empty.
 };
 
 std::string data_dir_in(const std::string& dir);

@@ -82,6 +82,8 @@ bool serve_hooks::prepare(const protocol::ring& ring, client_backend& node) {
       order.users.push_back({protocol::setting::served, "", "on", true});
     if (auto change = password_.change_for(ring))
       order.users.push_back(std::move(*change));
+    if (auto change = cluster_enabled_.change_for(ring))
+      order.users.push_back(std::move(*change));
     if (!order.users.empty()) {
       auto answer = std::make_shared<std::promise<std::string>>();
       outcome_ = answer->get_future();
@@ -96,7 +98,13 @@ bool serve_hooks::prepare(const protocol::ring& ring, client_backend& node) {
   if (password_.differs_from(ring))
     log_->warn("--requirepass is not the password of the cluster, which stays as it is. `crema ctl password` changes "
                "it on all nodes");
+  if (cluster_enabled_.differs_from(ring))
+    log_->warn(
+        "cluster-enabled is not {0} in the cluster, and stays as it is. `CONFIG SET cluster-enabled {0}` changes "
+        "it on all nodes",
+        cluster_enabled_.value());
   directory_.record.password = password_.hash();
+  directory_.record.cluster_enabled = cluster_enabled_.value();
   save_record();
   return true;
 }

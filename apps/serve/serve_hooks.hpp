@@ -3,6 +3,7 @@
 #pragma once
 
 #include "apps/node/node_hooks.hpp"
+#include "apps/serve/cluster_enabled_option.hpp"
 #include "apps/serve/serve_directory.hpp"
 #include "apps/serve/serve_options.hpp"
 #include "apps/serve/serve_password.hpp"
@@ -37,6 +38,7 @@ private:
   const bool is_new_;
   const std::vector<std::string> warnings_;
   const password_option password_;
+  const cluster_enabled_option cluster_enabled_{config_.cluster_enabled, directory_.record.cluster_enabled, is_new_};
   std::shared_ptr<spdlog::logger> log_;
 
   std::future<std::string> outcome_; // The answer to the change that prepare() has asked for, as JSON.

@@ -32,7 +32,7 @@ struct serve_options {
   std::string secret;   ///< As in a secret file: one per line.
   std::string name;
   std::string config_file;
-  std::optional<bool> protected_mode;
+  std::optional<bool> protected_mode, cluster_enabled;
   uint16_t nodes = 0;       ///< Not 0: run a cluster of so many processes.
   uint16_t local_nodes = 0; ///< Not 0: this node is one of such a cluster.
 

@@ -27,6 +27,10 @@ std::string default_of(const std::string& name) {
 
 /// @returns an empty text if the setting has its default value, or the node does not know it.
 result<std::string> read_setting(pipeline& nodes, const std::string& name) {
+  if (name == protocol::setting::cluster_enabled) { // Older releases answer CONFIG GET with "no", but act as a cluster.
+    CREMA_TRY(auto info, ask_or_fail(nodes, {"INFO", "cluster"}));
+    return info.text.find("\ncluster_enabled:0") != std::string::npos ? "no" : "";
+  }
   CREMA_TRY(auto told, ask_or_fail(nodes, {"CONFIG", "GET", name}));
   return told.elements.size() == 2 && told.elements[1].text != default_of(name) ? told.elements[1].text : "";
 }
@@ -102,11 +106,12 @@ std::vector<std::string> save_cluster_settings(pipeline& nodes, cluster_settings
     notes.push_back(std::string{events_setting} + " is not in this backup: " + events.error().text);
   if (!events) // The user may not call CONFIG GET.
     return notes;
-  for (const std::string name : {protocol::setting::busy_after, protocol::setting::cpu_limit}) {
+  for (const std::string name :
+       {protocol::setting::busy_after, protocol::setting::cpu_limit, protocol::setting::cluster_enabled}) {
     if (auto value = read_setting(nodes, name); !value)
       notes.push_back(name + " is not in this backup: " + value.error().text);
     else if (!value->empty())
-      saved.script_times[name] = std::move(*value);
+      saved.others[name] = std::move(*value);
   }
   return notes;
 }
@@ -114,7 +119,7 @@ std::vector<std::string> save_cluster_settings(pipeline& nodes, cluster_settings
 std::vector<std::string> restore_cluster_settings(pipeline& nodes, const cluster_settings& saved, bool overwrite,
                                                   failures& failed_ones) {
   std::vector<std::string> notes;
-  auto values = saved.script_times;
+  auto values = saved.others;
   if (!saved.keyspace_events.empty())
     values[events_setting] = saved.keyspace_events;
   if (saved.libraries.empty() && values.empty())

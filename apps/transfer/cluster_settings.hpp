@@ -1,5 +1,5 @@
-// The settings that hold for a whole cluster, besides its users: function libraries, notify-keyspace-events and the
-// times of scripts.
+// The settings that hold for a whole cluster, besides its users: function libraries, notify-keyspace-events, the
+// times of scripts, and cluster-enabled.
 #pragma once
 
 #include "apps/transfer/failures.hpp"
@@ -15,7 +15,7 @@ namespace crema::cli {
 struct cluster_settings {
   std::vector<std::string> libraries;              ///< The source code of each function library.
   std::string keyspace_events;                     ///< The setting notify-keyspace-events.
-  std::map<std::string, std::string> script_times; ///< By name, if they differ from their defaults.
+  std::map<std::string, std::string> others;       ///< By name, if they differ from their defaults.
 };
 
 /// The source code of each function library.

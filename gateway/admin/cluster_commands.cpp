@@ -1,6 +1,7 @@
 // CLUSTER: what clients that know Redis Cluster are told. Any node answers for any key, and nobody is ever sent
 // elsewhere (MOVED). So clients that add up DBSIZE or SCAN over all masters are right only if there is one master. That
 // is the default; "cluster_clients": "owners" sends them straight to an owner of each key instead.
+// With `cluster-enabled no`, these commands fail as they do on a single Redis server.
 #include "gateway/admin/shared.hpp"
 #include "gateway/dispatch/listing.hpp"
 #include "gateway/dispatch/requester.hpp"
@@ -10,6 +11,7 @@
 #include <xxhash.h>
 
 #include <algorithm>
+#include <type_traits>
 
 namespace crema::gateway::resp {
 
@@ -98,7 +100,21 @@ void write_shard_node(call& c, const cluster_view::node& node, bool is_master, b
   c.reply.integer(0);
 }
 
-void run_cluster(call& c) { c.reply.error("ERR This instance has cluster support disabled"); }
+unexpected cluster_disabled() { return fail("ERR This instance has cluster support disabled"); }
+
+result<void> run_cluster(call& /*c*/) { return cluster_disabled(); }
+
+template <auto Handler>
+result<void> if_enabled(call& c) {
+  if (!c.env.cluster_enabled())
+    return cluster_disabled();
+  if constexpr (std::is_void_v<decltype(Handler(c))>) {
+    Handler(c);
+    return {};
+  } else {
+    return Handler(c);
+  }
+}
 
 void cluster_keyslot(call& c) { c.reply.integer(protocol::slot_of(c.args[2])); }
 
@@ -206,7 +222,7 @@ result<void> cluster_getkeysinslot(call& c) {
   return {};
 }
 
-void run_readonly(call& c) { c.reply.ok(); }
+void run_without_effect(call& c) { c.reply.ok(); }
 
 } // namespace
 
@@ -221,21 +237,26 @@ void add_cluster_commands(command_table& table) {
   // clang-format off
   table.add("cluster", "", {
     {"cluster", -2, container, {}, run_cluster, "3.0.0", "Describe the cluster to Redis Cluster clients"},
-    {"cluster|countkeysinslot", 3, stale | barrier | uses_bucket, {}, cluster_countkeysinslot, "3.0.0",
+    {"cluster|countkeysinslot", 3, stale | barrier | uses_bucket, {}, if_enabled<cluster_countkeysinslot>, "3.0.0",
      "Count the keys of a slot"},
-    {"cluster|getkeysinslot", 4, stale | barrier | uses_bucket, {}, cluster_getkeysinslot, "3.0.0",
+    {"cluster|getkeysinslot", 4, stale | barrier | uses_bucket, {}, if_enabled<cluster_getkeysinslot>, "3.0.0",
      "Find keys of a slot: slot count", tip::varies},
-    {"cluster|help", 2, any_time, {}, run_help, "5.0.0", "List the subcommands"},
-    {"cluster|info", 2, stale, {}, cluster_info, "3.0.0", "Count the slots and nodes", tip::varies},
-    {"cluster|keyslot", 3, stale, {}, cluster_keyslot, "3.0.0", "Return the slot of a key"},
-    {"cluster|myid", 2, stale, {}, cluster_myid, "3.0.0", "Return the ID of this node"},
-    {"cluster|nodes", 2, stale, {}, cluster_nodes, "3.0.0", "List the nodes with their slots, as text", tip::varies},
-    {"cluster|shards", 2, stale, {}, cluster_shards, "7.0.0", "List the nodes with their slots", tip::varies},
-    {"cluster|slots", 2, stale, {}, cluster_slots, "3.0.0", "List the slots with their nodes", tip::varies},
   });
-  table.add("cluster", "connection", {
-    {"readonly", 1, any_time | fast, {}, run_readonly, "3.0.0", "Has no effect: every node serves every key"},
-    {"readwrite", 1, any_time | fast, {}, run_readonly, "3.0.0", "Has no effect: every node serves every key"},
+  table.add("cluster", "", stale | at_exec, {
+    {"cluster|help", 2, any_time, {}, if_enabled<run_help>, "5.0.0", "List the subcommands"},
+    {"cluster|info", 2, 0, {}, if_enabled<cluster_info>, "3.0.0", "Count the slots and nodes", tip::varies},
+    {"cluster|keyslot", 3, 0, {}, if_enabled<cluster_keyslot>, "3.0.0", "Return the slot of a key"},
+    {"cluster|myid", 2, 0, {}, if_enabled<cluster_myid>, "3.0.0", "Return the ID of this node"},
+    {"cluster|nodes", 2, 0, {}, if_enabled<cluster_nodes>, "3.0.0", "List the nodes with their slots, as text",
+     tip::varies},
+    {"cluster|shards", 2, 0, {}, if_enabled<cluster_shards>, "7.0.0", "List the nodes with their slots", tip::varies},
+    {"cluster|slots", 2, 0, {}, if_enabled<cluster_slots>, "3.0.0", "List the slots with their nodes", tip::varies},
+  });
+  constexpr auto accept = if_enabled<run_without_effect>;
+  table.add("cluster", "connection", fast | at_exec, {
+    {"asking", 1, 0, {}, accept, "3.0.0", "Has no effect: every node serves every key"},
+    {"readonly", 1, any_time, {}, accept, "3.0.0", "Has no effect: every node serves every key"},
+    {"readwrite", 1, any_time, {}, accept, "3.0.0", "Has no effect: every node serves every key"},
   });
   // clang-format on
 }

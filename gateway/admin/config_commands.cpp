@@ -102,6 +102,25 @@ parameter cluster_time(const script_time& x, const call& c, ring_settings& wante
           }};
 }
 
+parameter cluster_support(const call& c, ring_settings& wanted) {
+  constexpr auto name = protocol::setting::cluster_enabled;
+  std::string present = c.env.cluster_enabled() ? "yes" : "no";
+  return {name, present, [&c, &wanted, present](std::string_view text) -> std::optional<std::string> {
+            auto value = to_lower(text.substr(0, 16));
+            if (value != "yes" && value != "no")
+              return "argument must be 'yes' or 'no'";
+            const auto* obstacle = c.in_exec ? not_in_exec
+                                   : c.env.facts().all_speak(first_with_single_server)
+                                       ? nullptr
+                                       : "a member runs an older release, which would ignore it: finish the upgrade";
+            if (obstacle == nullptr)
+              wanted[name] = std::move(value);
+            else if (value != present)
+              return obstacle;
+            return std::nullopt;
+          }};
+}
+
 /// A setting of Redis' persistence. A request for less than the node does anyway is granted, and changes nothing.
 /// @param granted empty: any value.
 parameter persistence(std::string name, std::string value, std::vector<std::string_view> granted) {
@@ -147,7 +166,7 @@ std::vector<parameter> parameters(const call& c, ring_settings& wanted) {
           {"timeout", "0"},
           {"tcp-keepalive", "300"},
           {"proto-max-bulk-len", std::to_string(value_bytes_max)},
-          {"cluster-enabled", "no"},
+          cluster_support(c, wanted),
           {"io-threads", std::to_string(opts.threads)},
           {protocol::setting::events, env.setting(protocol::setting::events)},
           cluster_time(script_time_parameters[0], c, wanted),

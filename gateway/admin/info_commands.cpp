@@ -186,7 +186,7 @@ void info_latencystats(environment& env, info_text& out) {
 
 void info_cluster(environment& env, info_text& out) {
   out.section("Cluster");
-  out.field("cluster_enabled", 1); // Some clients ask for that before CLUSTER SLOTS.
+  out.field("cluster_enabled", env.cluster_enabled() ? 1 : 0); // Some clients ask for that before CLUSTER SLOTS.
   out.field("crema_partitions", env.opts().partitions);
   for (const auto& x : env.view().nodes)
     out.field("crema_node_" + x.name, "host=" + x.host + ",resp_port=" + std::to_string(x.resp_port));

@@ -59,6 +59,11 @@ std::string environment::setting(const std::string& name) const {
   return found != all->end() ? found->second : "";
 }
 
+bool environment::cluster_enabled() const {
+  auto stored = setting(protocol::setting::cluster_enabled);
+  return stored.empty() ? opts_.cluster_enabled : stored != "no";
+}
+
 uint64_t environment::now_ms() const { return wall_clock_ms(opts_); }
 
 uint64_t environment::steady_us() const {

@@ -58,6 +58,8 @@ public:
   shared_settings settings() const { return std::atomic_load(&settings_); }
   /// Returns an empty string if the setting is not set.
   std::string setting(const std::string& name) const;
+  /// False if clients are to see one server instead of a Redis Cluster.
+  bool cluster_enabled() const;
   uint64_t now_ms() const;
   /// The monotonic clock.
   uint64_t steady_us() const;

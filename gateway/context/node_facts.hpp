@@ -36,6 +36,8 @@ public:
   virtual std::set<std::string> members_up() const { return {}; }
   /// True while a member runs a release without collections.
   virtual bool has_older_members() const { return false; }
+  /// True if all members that are up speak this message version.
+  virtual bool all_speak(uint16_t /*version*/) const { return true; }
   /// Milliseconds since 1970, as the members agree. Nothing: the wall clock counts.
   virtual std::optional<uint64_t> cluster_ms() const { return std::nullopt; }
   /// Counts the keys of this node, and answers soon on another thread. @returns false if it cannot, and never answers.

@@ -105,6 +105,7 @@ size_t moved(const ring_table& from, const ring_table& to);
 
 /// The names in ring::settings.
 namespace setting {
+constexpr const char* cluster_enabled = "cluster-enabled"; ///< "yes" or "no". Absent: the configuration decides.
 constexpr const char* collections = "collections"; ///< Set before the first collection is stored, and never removed.
 constexpr const char* events = "notify-keyspace-events";
 constexpr const char* library_prefix = "library/"; ///< Before the name of a library of FUNCTION LOAD.

@@ -21,6 +21,7 @@ struct test_facts final : node_facts {
   }
   std::string log_level() const override { return level; }
   bool has_older_members() const override { return older_members; }
+  bool all_speak(uint16_t /*version*/) const override { return !older_members; }
   std::optional<uint64_t> cluster_ms() const override { return agreed_ms; }
   std::optional<protocol::restored_data> restored() const override { return restore; }
 
