@@ -1,10 +1,12 @@
 #include "apps/node/logging.hpp"
 
+#include "base/repeat_filter.hpp"
 #include "config/json_text.hpp"
 
 #include <nlohmann/json.hpp>
 #include <spdlog/pattern_formatter.h>
 #include <spdlog/sinks/basic_file_sink.h>
+#include <spdlog/sinks/dist_sink.h>
 #include <spdlog/sinks/stdout_color_sinks.h>
 
 namespace crema {
@@ -21,6 +23,30 @@ public:
   std::unique_ptr<custom_flag_formatter> clone() const override { return std::make_unique<json_message>(); }
 };
 
+/// Thins out repeated warnings and errors.
+class thinning_sink final : public spdlog::sinks::dist_sink_mt {
+public:
+  explicit thinning_sink(spdlog::sink_ptr sink) { add_sink(std::move(sink)); }
+
+protected:
+  void sink_it_(const spdlog::details::log_msg& msg) override {
+    if (msg.level < spdlog::level::warn)
+      return dist_sink::sink_it_(msg);
+    std::string text{msg.payload.data(), msg.payload.size()};
+    auto left_out = repeats_.pass(text, std::chrono::steady_clock::now().time_since_epoch());
+    if (!left_out)
+      return;
+    if (*left_out > 0)
+      text += fmt::format(" ({} times since it was last logged)", *left_out + 1);
+    auto counted = msg;
+    counted.payload = text;
+    dist_sink::sink_it_(counted);
+  }
+
+private:
+  repeat_filter repeats_;
+};
+
 } // namespace
 
 std::shared_ptr<spdlog::logger> make_log(const config::cluster_config& config, const std::string& node,
@@ -35,7 +61,7 @@ std::shared_ptr<spdlog::logger> make_log(const config::cluster_config& config, c
     error = e.what();
     return nullptr;
   }
-  auto log = std::make_shared<spdlog::logger>(node, std::move(sink));
+  auto log = std::make_shared<spdlog::logger>(node, std::make_shared<thinning_sink>(std::move(sink)));
   auto formatter = std::make_unique<spdlog::pattern_formatter>();
   formatter->add_flag<json_message>('J');
   formatter->set_pattern(config.logging.format == "json"
