@@ -18,6 +18,7 @@ public:
     protocol::own_fault fault;                                   ///< From the node actor.
     std::map<node_id, std::string> unfit_peers;                  ///< From the gossiper.
     std::map<node_id, uint64_t> directories;                     ///< From the ring manager.
+    std::map<node_id, std::string> rejecting;                    ///< From the dialers: protocol::rejections.
     std::optional<protocol::vital_signs::monotonic> probe_began; ///< While a probe of the disk is under way.
     std::string probe_error;                                     ///< The result of the last probe.
   };

@@ -91,7 +91,9 @@ caf::result<welcome> on_hello(node_self self, const hello& x) {
     }
   }
   if (!why.empty()) {
-    if (std::exchange(st.last_refusal, why) != why) // It will try again and again.
+    if (st.refusals.size() >= node_state::refusals_max)
+      st.refusals.clear();
+    if (std::exchange(st.refusals[x.node], why) != why) // It will try again and again.
       st.env->log->log(no_member ? spdlog::level::info : spdlog::level::err, "refused a peer: {}", why);
     return no_member ? make_no_member(code, why, st.ring->epoch) : make_errc(code, why);
   }

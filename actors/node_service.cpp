@@ -3,6 +3,7 @@
 #include "actors/node_state.hpp"
 #include "config/json_text.hpp"
 #include "messages/sentinel_board.hpp"
+#include "protocol/topology/split_guards.hpp"
 
 #include <nlohmann/json.hpp>
 
@@ -47,10 +48,18 @@ void tell_who_is_up(node_state& st) {
 
 } // namespace
 
+std::string with_rejections(const node_state& st, std::string text) {
+  auto is_up = [&st](node_id x) { return st.facts.up.count(x) > 0; };
+  return protocol::with_rejections(std::move(text), *st.ring, is_up, st.env->condition->get().rejecting);
+}
+
 void update_condition(node_self self) {
   auto& st = self->state;
   st.facts = facts_of(st);
   auto before = std::exchange(st.condition, protocol::assess(*st.ring, st.facts));
+  st.condition.strong_outage = with_rejections(st, st.condition.strong_outage);
+  for (auto& [bucket, cure] : st.condition.unserved)
+    cure = with_rejections(st, cure);
   auto set_standing = [&st](sentinel_state& x) { x.choice.set_standing(st.condition.standing); };
   auto has_new_ticket = st.env->sentinel && st.env->sentinel->change(set_standing);
   if (has_new_ticket || before.drained != st.drained || before.fault.why != st.condition.fault.why)

@@ -44,7 +44,8 @@ struct node_state {
   std::vector<std::vector<caf::actor>> stop_groups;
   std::set<caf::actor_addr> stopping;
   bool stop_requested = false;
-  std::string last_refusal;
+  static constexpr size_t refusals_max = 64;
+  std::map<std::string, std::string> refusals; // The last one that was logged, by the peer's name. Emptied when full.
   static constexpr std::chrono::seconds twin_told{3};
   std::map<node_id, protocol::monotonic> twins; // Who has said hello although its node is up elsewhere, since when.
   protocol::monotonic started{};
@@ -87,6 +88,8 @@ caf::result<welcome> on_hello(node_self self, const hello& x);
 // node_service.cpp: does it serve clients, and whom are they sent to if not?
 /// Assesses the node anew, and tells the gateway, the Sentinel board and the peers.
 void update_condition(node_self self);
+/// Corrects the advice in `text` for members that seem lost, but are running and refuse the link.
+std::string with_rejections(const node_state& st, std::string text);
 void set_drained(node_self self, bool drained);
 void on_drain(node_self self, const topology_query& query);
 /// This node is no member of the newest ring.

@@ -4,6 +4,7 @@
 #include "base/text.hpp"
 #include "config/json_text.hpp"
 #include "protocol/partition_ranges.hpp"
+#include "protocol/topology/split_guards.hpp"
 #include "protocol/topology/topology_copies.hpp"
 #include "protocol/topology/topology_growth.hpp"
 #include "protocol/topology/topology_roles.hpp"
@@ -65,7 +66,7 @@ nlohmann::json strong_json(const node_state& st, std::map<std::string, uint64_t>
     std::string lagging;
     for (const auto& [node, count] : found.lagging)
       lagging += fmt::format("{}{}: {}", lagging.empty() ? "" : ", ", st.env->name_of(node), count);
-    auto cure = protocol::cure_of_bucket(*st.ring, b, st.facts);
+    auto cure = with_rejections(st, protocol::cure_of_bucket(*st.ring, b, st.facts));
     for (const auto& [node, count] : found.lagging)
       if (auto obstacle = obstacle_of(st, node);
           is_up(node) && !obstacle.empty() && cure.find(obstacle) == std::string::npos)
@@ -124,6 +125,7 @@ nlohmann::json status_json(node_self self) {
     buckets.push_back(to_json(b, ring.joint()));
   const auto& storage = st.env->config.storage;
   return {{"cluster", st.env->config.cluster},
+          {"cluster_id", protocol::cluster_id_of(st.env->origin)},
           {"node", st.env->name},
           {"epoch", ring.epoch},
           {"partitions", ring.partitions()},
@@ -229,9 +231,9 @@ void on_status(node_self self, const status_query& query) {
   if (auto strong = strong_json(st, all->sums); !strong.empty())
     all->status["strong"] = std::move(strong);
   if (auto why = blocked_by_absence(st); !why.empty())
-    all->status["blocked"] = std::move(why);
+    all->status["blocked"] = with_rejections(st, std::move(why));
   if (protocol::is_served(*st.ring))
-    all->status["safety"] = protocol::safety_of(*st.ring, who_takes_requests(st));
+    all->status["safety"] = with_rejections(st, protocol::safety_of(*st.ring, who_takes_requests(st)));
   add_disks(st, all->status, all->sums);
   all->answer = query.answer;
   auto children = st.coordinators;

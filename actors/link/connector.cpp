@@ -99,7 +99,7 @@ private:
       }
     if (state == secret_exchange::state::done)
       return true;
-    why_ = caf::make_error(caf::sec::runtime_error, exchange.error());
+    why_ = caf::make_error(exchange.is_answered() ? proof_refused : caf::sec::runtime_error, exchange.error());
     if (!trust_.own.requires_proof() && exchange.is_answered())
       told_.warn_once("the link to " + trust_.peer +
                       " goes without the secret, which peers.secret allows: " + exchange.error());
@@ -135,7 +135,7 @@ private:
 
   /// A node that does not know TLS yet is no news on the way there; a bad certificate is.
   bool refuse(const open_connection& x, const std::string& why) {
-    why_ = caf::make_error(caf::sec::runtime_error, "TLS: " + why);
+    why_ = caf::make_error(x.tls->is_answered() ? proof_refused : caf::sec::runtime_error, "TLS: " + why);
     if (!trust_.own.requires_tls() && x.tls->is_answered())
       told_.warn_once("the link to " + trust_.peer + " goes without TLS, which tls.peers allows: " + why);
     return false;

@@ -21,6 +21,9 @@ struct link_trust {
   std::string peer;                ///< The node that is dialled; empty: any of the cluster.
 };
 
+/// The error of a connection at which a node has answered, but the secrets or certificates of the two do not match.
+constexpr auto proof_refused = caf::sec::disconnect_during_handshake;
+
 /// Connects and publishes (caf::connect_atom, caf::publish_atom) on a thread of its own.
 /// @param limit of one attempt to connect, and then of the wait until somebody speaks there.
 /// @param stopping ends an attempt at once.

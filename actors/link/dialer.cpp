@@ -1,6 +1,8 @@
 #include "actors/link/dialer.hpp"
 
+#include "actors/condition_board.hpp"
 #include "actors/errors.hpp"
+#include "actors/link/connector.hpp"
 #include "actors/link/handshake.hpp"
 #include "messages/local.hpp"
 #include "messages/peer.hpp"
@@ -37,6 +39,7 @@ struct dialer_state {
   uint64_t attempt = 0;   // Answers to older attempts are ignored.
   size_t failures = 0;    // Since the last link.
   std::string last_error; // Logged once, not at every attempt.
+  std::string rejection;  // Why the peer, which is running, has refused the last attempt.
   std::function<void(const std::string&)> removed;
   std::shared_ptr<const std::atomic<uint64_t>> epoch; // Of this node.
   lanes_to_link lanes;
@@ -45,8 +48,23 @@ using dialer_self = caf::stateful_actor<dialer_state>*;
 
 void dial(dialer_self self);
 
-void retry(dialer_self self, const std::string& why) {
+/// @param why empty: the peer does not refuse. @returns true if that is news.
+bool note_rejection(dialer_state& st, const std::string& why) {
+  if (std::exchange(st.rejection, why) == why)
+    return false;
+  st.env->condition->change([&st](condition_board::entries& board) {
+    if (st.rejection.empty())
+      board.rejecting.erase(st.peer);
+    else
+      board.rejecting[st.peer] = st.rejection;
+  });
+  return true;
+}
+
+void retry(dialer_self self, const std::string& why, bool is_rejected = false) {
   auto& st = self->state;
+  if (note_rejection(st, is_rejected ? why : ""))
+    self->send(st.root, peer_unlinked{st.peer, why});
   // The first attempts often only find a peer that is starting as well.
   if (++st.failures >= quiet_failures && why != st.last_error) {
     st.last_error = why;
@@ -86,7 +104,8 @@ void on_welcome(dialer_self self, const caf::actor& remote, const welcome& w) {
     return retry(self, fmt::format("{} answers there, not {}", w.self.node, st.env->name_of(st.peer)));
   auto version = common_version(st.env->speaks, w.self.versions());
   if (!version)
-    return retry(self, no_common_version(w.self, *st.env));
+    return retry(self, no_common_version(w.self, *st.env), true);
+  note_rejection(st, "");
   st.dialing = false;
   st.linked = true;
   st.backoff = backoff_first;
@@ -122,10 +141,10 @@ void say_hello(dialer_self self, const caf::actor& remote, uint64_t attempt) {
               self->state.removed(text_of(e));
             if (self->state.linked)
               return self->delayed_send(self, leave_interval, ask_to_leave{});
-            auto why = words_for(e);
-            if (errc_of(e) != errc::ok && why != self->state.last_error) // It is there, and refuses.
-              self->send(self->state.root, peer_unlinked{self->state.peer, why});
-            retry(self, why);
+            if (asks_for_address(e)) // A lost introduction is repeated with the next attempt.
+              self->request(remote, hello_timeout_max, introduction_of(*self->state.env))
+                  .then([](const join_answer&) {}, [](const caf::error&) {});
+            retry(self, words_for(e), errc_of(e) != errc::ok);
           });
 }
 
@@ -146,7 +165,7 @@ void dial(dialer_self self) {
           },
           [=](const caf::error& e) {
             if (self->state.attempt == attempt)
-              retry(self, words_for(e));
+              retry(self, words_for(e), e == proof_refused);
           });
 }
 

@@ -15,6 +15,15 @@
 
 namespace crema {
 
+namespace {
+
+std::string source_of_socket(int socket) {
+  auto host = caf::io::network::remote_addr_of_fd(socket);
+  return host ? *host : "";
+}
+
+} // namespace
+
 peer_acceptor::peer_acceptor(peer_credentials own, std::shared_ptr<pending_peers> pending,
                              std::chrono::milliseconds limit)
     : own_(std::move(own)), pending_(std::move(pending)), limit_(limit) {
@@ -98,6 +107,7 @@ bool peer_acceptor::attend(guest& x, bool ready) {
     } else if (got == 1 && first == secret_exchange::prefix.front() && own_.secret && !own_.requires_tls()) {
       x.secret.emplace(own_.secret, x.socket, secret_exchange::side::accepted);
     } else if (got == 1 && first == tls::first_byte) { // A node that tries TLS first, and the secret next.
+      pending_->note_call({"", source_of_socket(x.socket)});
       ::close(x.socket);
       return false;
     } else {
@@ -145,8 +155,10 @@ bool peer_acceptor::admit(guest& x) {
 }
 
 bool peer_acceptor::refuse(guest& x, const std::string& why) {
-  auto from = caf::io::network::remote_addr_of_fd(x.socket);
-  pending_->refused(from ? *from : "", why, clock::now());
+  auto from = source_of_socket(x.socket);
+  if (x.tls || x.secret)
+    pending_->note_call({"", from});
+  pending_->refused(from, why, clock::now());
   ::close(x.socket);
   return false;
 }

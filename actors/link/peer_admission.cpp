@@ -1,6 +1,7 @@
 #include "actors/link/peer_admission.hpp"
 
 #include "actors/errors.hpp"
+#include "actors/link/handshake.hpp"
 #include "messages/local.hpp"
 #include "messages/register.hpp"
 
@@ -17,7 +18,7 @@ struct peer_admission_state {
 };
 using peer_admission_self = caf::stateful_actor<peer_admission_state>*;
 
-caf::result<welcome> on_hello(peer_admission_self self, const hello& x) {
+caf::result<welcome> on_hello(peer_admission_self self, const hello& x, bool is_stranger) {
   auto from = self->current_sender() ? self->current_sender()->node() : caf::node_id{}; // The promise takes the sender.
   if (auto why = self->state.pending->objection(from, x.node); !why.empty())
     return make_errc(errc::not_owner, why);
@@ -28,7 +29,13 @@ caf::result<welcome> on_hello(peer_admission_self self, const hello& x) {
             self->state.pending->recognise(from); // Before it can say anything more.
             promise.deliver(w);
           },
-          [promise](caf::error& e) mutable { promise.deliver(std::move(e)); });
+          [self, promise, from, is_stranger, name = x.node](caf::error& e) mutable {
+            if (is_stranger && epoch_of(e) == 0) {
+              self->state.pending->note_call({name, self->state.pending->source_of(from)});
+              e = with_question_for_address(e);
+            }
+            promise.deliver(std::move(e));
+          });
   return promise;
 }
 
@@ -42,10 +49,14 @@ caf::behavior peer_admission(peer_admission_self self, caf::actor root, std::sha
   self->set_default_handler(caf::drop);
   self->delayed_send(self, look_every, tick{});
   return {
-      [self](const hello& x) { return on_hello(self, x); },
+      [self, env](const hello& x) { return on_hello(self, x, x.fingerprint != env->fingerprint); },
       [self](const join_request& x) -> caf::result<join_answer> {
         if (auto why = self->state.pending->objection(self->current_sender()->node(), x.node); !why.empty())
           return make_errc(errc::not_owner, why);
+        if (is_introduction(x)) {
+          self->state.pending->note_call({x.node, x.host, x.peer_port});
+          return join_answer{x.version, {}, {}};
+        }
         using members = caf::typed_actor<caf::replies_to<join_request>::with<join_answer>>;
         return self->delegate(caf::actor_cast<members>(self->state.root), x);
       },

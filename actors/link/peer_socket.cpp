@@ -95,8 +95,10 @@ private:
       return refuse(loop, "not what a node begins with");
     if (!certified_.empty() && !gate_.peer().empty())
       pending_peers_->vouch(gate_.peer(), std::exchange(certified_, {}));
-    if (gate_.words() != said)
+    if (gate_.words() != said) {
       pending_peers_->heard(stream_.fd(), now());
+      pending_peers_->note_source(gate_.peer(), addr());
+    }
     if (gate_.known()) // By what it has just said.
       pending_peers_->recognise(gate_.peer());
     return verdict == basp_gate::verdict::skip ? skip() : pass(loop, payload);

@@ -90,6 +90,30 @@ std::string pending_peers::objection(const caf::node_id& id, const std::string& 
   return fmt::format("{} shows a certificate that is for {}", name, tls::in_words(found->second));
 }
 
+void pending_peers::note_source(const std::string& id, const std::string& host) {
+  std::lock_guard lock{mutex_};
+  if (sources_.size() >= unauthenticated_max)
+    sources_.clear();
+  sources_[id] = host;
+}
+
+std::string pending_peers::source_of(const caf::node_id& id) const {
+  std::lock_guard lock{mutex_};
+  auto found = sources_.find(bytes_of(id));
+  return found != sources_.end() ? found->second : "";
+}
+
+void pending_peers::note_call(peer_call call) {
+  std::lock_guard lock{mutex_};
+  if (calls_.size() < calls_max)
+    calls_.insert(std::move(call));
+}
+
+std::set<peer_call> pending_peers::take_calls() {
+  std::lock_guard lock{mutex_};
+  return std::exchange(calls_, {});
+}
+
 uint64_t pending_peers::give_ticket(caf::actor end) {
   std::random_device random;
   auto ticket = std::uniform_int_distribution<uint64_t>{}(random);

@@ -2,6 +2,8 @@
 // such connections is limited, and silent ones are closed.
 #pragma once
 
+#include "actors/link/peer_call.hpp"
+
 #include <caf/actor.hpp>
 #include <caf/node_id.hpp>
 #include <spdlog/logger.h>
@@ -26,6 +28,7 @@ public:
   /// A node that is refused asks again within two seconds.
   static constexpr std::chrono::seconds silence_max{10};
   static constexpr std::chrono::seconds tell_interval{60};
+  static constexpr size_t calls_max = 64;
 
   /// @param log is told of connections that are closed; null: nobody is.
   explicit pending_peers(std::shared_ptr<spdlog::logger> log) : log_(std::move(log)) {}
@@ -52,6 +55,14 @@ public:
   /// May the node with this id have this name? @returns why not, or nothing. Without TLS it may.
   std::string objection(const caf::node_id& id, const std::string& name) const;
 
+  /// The node with this id has sent a request from this host.
+  void note_source(const std::string& id, const std::string& host);
+  /// Empty if it is not known.
+  std::string source_of(const caf::node_id& id) const;
+  /// Keeps the call until take_calls(). Beyond calls_max it is dropped: the caller calls again.
+  void note_call(peer_call call);
+  std::set<peer_call> take_calls();
+
   /// @returns a random number: the connection that shows it is for this end of a lane's link (lane_link.cpp).
   uint64_t give_ticket(caf::actor end);
   /// A ticket counts once. @returns null: there is no such ticket.
@@ -65,6 +76,8 @@ private:
   std::set<std::string> known_;
   std::map<std::string, std::vector<std::string>> certified_; // The names in their certificates, by id.
   std::map<int, time_point> unauthenticated_;                 // When they were heard last.
+  std::map<std::string, std::string> sources_;                // By id. Emptied when it has unauthenticated_max.
+  std::set<peer_call> calls_;
   std::set<std::string> warned_;
   std::map<uint64_t, caf::actor> tickets_;
   time_point told_{};

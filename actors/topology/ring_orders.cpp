@@ -1,9 +1,11 @@
 // What the ring manager does for operators (plans, changes, force), and for nodes that want to join.
+#include "actors/condition_board.hpp"
 #include "actors/errors.hpp"
 #include "actors/link/handshake.hpp"
 #include "actors/topology/ring_manager_state.hpp"
 #include "base/error_words.hpp"
 #include "config/json_text.hpp"
+#include "protocol/topology/split_guards.hpp"
 #include "protocol/topology/topology_copies.hpp"
 #include "protocol/topology/topology_draft.hpp"
 #include "protocol/topology/topology_force.hpp"
@@ -176,6 +178,8 @@ nlohmann::json force(ring_manager_self self, const topology_order& order) {
       return error_json(fmt::format("{}: cannot be forced (allowed: remove)", protocol::to_words(change)));
     lost.push_back(removal->name);
   }
+  if (auto why = protocol::objection_to_force(st.ring(), lost, st.env->condition->get().rejecting); !why.empty())
+    return error_json(why);
   // A forced epoch that names an outdated directory of a member would leave that member without a vote.
   for (const auto& [node, peer] : st.peers)
     if (st.ring().find(node) != nullptr && st.state.directories.count(node) == 0)

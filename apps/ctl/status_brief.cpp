@@ -37,7 +37,8 @@ void drop_unused_settings(json& status) {
 void shorten_status(json& status) {
   if (!status.is_object())
     return;
-  for (const char* name : {"clock_ahead_ms", "counters", "incarnation", "lane_links", "lanes", "transport"})
+  for (const char* name :
+       {"clock_ahead_ms", "cluster_id", "counters", "incarnation", "lane_links", "lanes", "transport"})
     status.erase(name);
   if (auto members = status.find("members"); members != status.end() && members->is_array() && !members->empty()) {
     for (auto& m : *members)
