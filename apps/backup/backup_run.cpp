@@ -10,6 +10,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <filesystem>
 #include <iostream>
 #include <utility>
@@ -20,6 +21,16 @@ namespace {
 
 /// After so many backups of what has changed one is whole again: to restore it takes no longer, however many there are.
 constexpr size_t chain_max = 200;
+
+/// A node of an older release does not tell the id, but an upgraded member does.
+std::string id_of_cluster(const nlohmann::json& status) {
+  auto id = text_in(status, "cluster_id");
+  std::string unanswered;
+  for (const auto& m : members_in(status))
+    if (auto told = id.empty() ? ask_at({m.where}, {"KV.STATUS"}, unanswered, std::chrono::seconds{2}) : std::nullopt)
+      id = text_in(told->tree, "cluster_id");
+  return id;
+}
 
 } // namespace
 
@@ -63,11 +74,21 @@ bool backup_run::look() {
   point_.number = archive_.next_number();
   point_.begun_ms = ms_since_1970();
   point_.cluster = text_in(*status, "cluster");
+  point_.cluster_id = id_of_cluster(*status);
   point_.nodes = config::size_in(*status, "members");
   point_.partitions = number_in(*status, "partitions");
-  if (const auto& before = archive_.points(); !before.empty() && before.back().cluster != point_.cluster) {
+  const auto& saved = archive_.points();
+  auto is_foreign = [this](const backup_point& x) {
+    return x.cluster != point_.cluster || (!x.cluster_id.empty() && x.cluster_id != point_.cluster_id);
+  };
+  if (auto other = std::find_if(saved.begin(), saved.end(), is_foreign); other != saved.end()) {
+    auto show_ids = other->cluster == point_.cluster;
+    auto in_words = [show_ids](const backup_point& x) {
+      return !show_ids ? x.cluster
+                       : x.cluster + (x.cluster_id.empty() ? " of an older release" : " with the id " + x.cluster_id);
+    };
     why_ = fmt::format("{} has backups of the cluster {}, and this is {} (allowed: a directory for each cluster)",
-                       o_.directory, before.back().cluster, point_.cluster);
+                       o_.directory, in_words(*other), in_words(point_));
     return false;
   }
   for (const auto& b : list_in(*status, "buckets"))
