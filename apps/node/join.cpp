@@ -1,8 +1,8 @@
 #include "apps/node/join.hpp"
 
 #include "actors/errors.hpp"
-#include "actors/link/caf_links.hpp"
 #include "actors/node_setup.hpp"
+#include "apps/node/inquiry.hpp"
 #include "apps/node/node_hooks.hpp"
 #include "protocol/ring/ring_encoding.hpp"
 #include "storage/files.hpp"
@@ -14,31 +14,6 @@
 namespace crema {
 
 namespace {
-
-class joining_config : public caf::actor_system_config {
-public:
-  joining_config() { configure_caf(*this); }
-};
-
-join_request request_of(const config::cluster_config& config, const config::node_config& me, uint64_t directory) {
-  join_request x;
-  x.version = config.peers.message_version;
-  x.cluster = config.cluster;
-  x.node = me.name;
-  x.host = me.host;
-  x.peer_port = me.peer_port;
-  x.resp_port = me.resp_port;
-  x.zone = me.zone;
-  x.weight = me.weight;
-  x.group = me.group;
-  x.directory = directory;
-  return x;
-}
-
-/// The start has checked both files.
-peer_credentials credentials_of(const config::cluster_config& config, const config::node_config& me) {
-  return {tls::credentials::open(config, me.name).made, config::peer_secret::open(config).made};
-}
 
 std::string shape_file(const std::string& data_dir) { return data_dir + "/joined.json"; }
 
@@ -70,23 +45,13 @@ std::string take_shape(config::cluster_config& config, const std::string& shape,
 
 std::optional<running_cluster> find_running_cluster(const config::cluster_config& config,
                                                     const config::node_config& me) {
-  joining_config settings;
-  caf::actor_system system{settings};
-  auto own = credentials_of(config, me);
+  inquiry asking{config, me};
   for (const auto& other : config.nodes) {
     if (other.name == me.name)
       continue;
-    auto request = request_of(config, me, 0);
-    auto ask = [&] {
-      return ask_to_join(system, other.host, other.peer_port, request, config.peers.connect_timeout, own);
-    };
-    auto answer = ask();
-    while (!answer && errc_of(answer.error()) == errc::unknown_version && request.version > message_version_oldest) {
-      --request.version;
-      answer = ask();
-    }
-    if (answer) // Else it is not there, or refuses this node: then it says so again when they link.
-      return running_cluster{{other.host, other.peer_port}, answer->shape, protocol::decode_ring(answer->ring)};
+    // A member that refuses this node says so again when they link.
+    if (auto reply = asking.ask({other.host, other.peer_port}); reply.what == peer_reply::kind::member)
+      return running_cluster{reply.from, std::move(reply.shape), std::move(reply.ring)};
   }
   return std::nullopt;
 }
@@ -116,8 +81,9 @@ bool join_client::find_member() {
   if (hooks_ == nullptr || has_member_)
     return true;
   auto found = hooks_->find_member();
+  founds_ = found && !found->has_value();
   if (found)
-    member_ = std::move(*found);
+    member_ = found->value_or(member_);
   else if (std::exchange(told_, found.error().text) != found.error().text)
     log_->warn("cannot join yet: {}; trying again", told_);
   return has_member_ = found.has_value();
@@ -145,7 +111,7 @@ template <class Done>
 join_end join_client::ask(uint64_t directory, Done done) {
   constexpr timespec between{1, 0}, at_once{0, 0};
   constexpr std::chrono::milliseconds held_least{500};
-  joining_config settings;
+  asking_config settings;
   caf::actor_system system{settings};
   auto own = credentials_of(config_, me_);
   auto request = request_of(config_, me_, directory);
@@ -156,6 +122,8 @@ join_end join_client::ask(uint64_t directory, Done done) {
     while (!find_member())
       if (sigtimedwait(&signals_, nullptr, &between) > 0)
         return join_end::stopped;
+    if (founds_)
+      return join_end::founds;
     auto asked = std::chrono::steady_clock::now();
     auto answer = ask_to_join(system, member_.host, member_.port, request, config_.peers.connect_timeout, own);
     if (answer) {

@@ -37,7 +37,12 @@ std::optional<running_cluster> find_running_cluster(const config::cluster_config
                                                     const config::node_config& me);
 
 /// How long the member is asked again and again.
-enum class join_end : uint8_t { done, stopped, refused };
+enum class join_end : uint8_t {
+  done,
+  stopped,
+  refused,
+  founds, ///< The hooks have decided that this node founds the cluster. Only before it has a data directory.
+};
 
 /// The same for a node that has asked to be let in and was stopped before it was: until one answers. It must not begin
 /// a cluster of its own, however long the others are away.
@@ -71,6 +76,7 @@ private:
   const sigset_t& signals_;
   node_hooks* hooks_;
   bool has_member_ = false;  // The hooks have found `member_`, and it has not been silent since.
+  bool founds_ = false;
   std::string told_;         // The last failure that was logged.
   size_t wrong_secrets_ = 0; // Attempts in a row.
 };

@@ -1,10 +1,13 @@
 // The points at which `crema serve` takes part in the life of a node. All are called on the main thread.
 #pragma once
 
+#include "actors/link/peer_call.hpp"
 #include "base/result.hpp"
 #include "config/address.hpp"
 #include "messages/client.hpp"
 #include "protocol/ring/address_book.hpp"
+#include "protocol/topology/split_guards.hpp"
+#include "storage/store.hpp"
 
 #include <spdlog/logger.h>
 
@@ -19,20 +22,31 @@ class node_hooks {
 public:
   using addresses = std::map<std::string, protocol::address>; ///< By the name of a member.
 
+  struct node_view {
+    protocol::ring_ptr ring;
+    uint64_t origin = 0;
+    std::function<bool(node_id)> is_up; ///< True for this node too.
+    protocol::rejections rejecting;
+    std::set<peer_call> calls; ///< Since the last view.
+  };
+
   virtual ~node_hooks() = default;
 
   /// Called before all others.
   virtual void use_log(std::shared_ptr<spdlog::logger> log) = 0;
   /// The peer address of a member that a new node can ask. Called again whenever that member does not answer.
-  virtual result<config::address> find_member() = 0;
+  /// Nothing: the node founds the cluster instead.
+  virtual result<std::optional<config::address>> find_member() = 0;
   /// The member of this name has answered the request to join.
   virtual void on_answer(const std::string& member) = 0;
   /// The node is about to start with this ring, unless that fails. @returns further places to look for members.
   virtual result<addresses> on_start(const protocol::ring& ring) = 0;
   /// Called again and again while the node is linked with its peers. Clients can connect once it returns true.
   virtual bool prepare(const protocol::ring& ring, client_backend& node) = 0;
-  /// Called several times a second while the node serves. @param up the members that are up, including this one.
-  virtual void watch(const protocol::ring& ring, const std::set<std::string>& up) = 0;
+  /// Called several times a second while the node serves. A failure stops the node at once.
+  virtual result<void> watch(const node_view& node) = 0;
+  /// The node has stopped, and nothing writes to the store any more.
+  virtual void on_stop(const storage::store& store) = 0;
 };
 
 } // namespace crema

@@ -112,7 +112,10 @@ int run_on_store(const config::cluster_config& file, const config::cluster_confi
     log->critical("{}", failed);
     return node_failed;
   }
-  return running_node{self, me, directory, store, std::move(env), std::move(clocks.clocks)}.run();
+  auto code = running_node{self, me, directory, store, std::move(env), std::move(clocks.clocks)}.run();
+  if (self.hooks != nullptr)
+    self.hooks->on_stop(*store);
+  return code;
 }
 
 } // namespace
@@ -161,10 +164,15 @@ int run_node(const config::cluster_config& file, const std::string& node_name, c
   auto path = config::node_path(config, node_name);
   if (auto problems = joining ? config::check_ports(*me, path) : std::vector<config::problem>{}; !problems.empty())
     return refuse(config, problems);
-  if (joining && is_new)
-    if (auto end = self.wait_for_cluster(*me, [&] { return joining->fetch_shape(shape.shape.emplace()); });
-        end != join_end::done)
+  if (joining && is_new) {
+    auto end = self.wait_for_cluster(*me, [&] { return joining->fetch_shape(shape.shape.emplace()); });
+    if (end == join_end::stopped || end == join_end::refused)
       return end == join_end::stopped ? node_ok : node_misconfigured;
+    if (end == join_end::founds) {
+      joining.reset();
+      shape.shape.reset();
+    }
+  }
   if (shape.shape)
     shape.error = take_shape(config, *shape.shape, is_new ? "what the cluster says" : me->data_dir + "/joined.json");
   if (!shape.error.empty()) {

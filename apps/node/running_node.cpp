@@ -1,5 +1,6 @@
 #include "apps/node/running_node.hpp"
 
+#include "actors/condition_board.hpp"
 #include "actors/node_setup.hpp"
 #include "config/share_of_cores.hpp"
 #include "protocol/health/node_condition.hpp"
@@ -153,10 +154,14 @@ result<int> running_node::serve_with_hooks() {
   CREMA_CHECK(listen_for_clients());
   if (auto signal = self_.poll_until(start_poll_interval, [this] { return ready_.load(); }))
     return signal;
-  return self_.poll_until(watch_interval, [&] {
-    hooks.watch(*ring_.get(), facts_->members_up());
-    return false;
+  result<void> watched;
+  auto signal = self_.poll_until(watch_interval, [&] {
+    auto is_up = [this, up = facts_->members_up()](node_id x) { return up.count(env_->name_of(x)) > 0; };
+    watched = hooks.watch({ring_.get(), env_->origin, is_up, env_->condition->get().rejecting, links_.take_calls()});
+    return !watched;
   });
+  CREMA_CHECK(watched);
+  return signal;
 }
 
 result<void> running_node::listen_for_clients() {

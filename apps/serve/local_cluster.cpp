@@ -68,7 +68,7 @@ result<std::vector<child_node>> plan_children(const serve_options& options) {
   const auto& first = found != nodes.end() ? *found : nodes.front();
   for (auto& node : nodes)
     if (&node != &first)
-      node.options.join = first.local_address(first.options.own_peer_port());
+      node.options.join = {first.local_address(first.options.own_peer_port())};
   return nodes;
 }
 
@@ -77,8 +77,8 @@ result<std::vector<child_node>> plan_children(const serve_options& options) {
 result<void> start_child(child_node& node) {
   auto words = node.command();
   words.insert(words.end(), {"--name", node.options.name, "--local-nodes", std::to_string(node.options.nodes)});
-  if (node.options.join)
-    words.insert(words.end(), {"--join", config::to_string(*node.options.join)});
+  if (!node.options.join.empty())
+    words.insert(words.end(), {"--join", config::to_string(node.options.join.front())});
   std::vector<char*> arguments(words.size() + 1, nullptr);
   std::transform(words.begin(), words.end(), arguments.begin(), [](std::string& word) { return word.data(); });
   storage::descriptor log{::open(node.log().c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0644)};

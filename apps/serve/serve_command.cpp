@@ -20,7 +20,7 @@ namespace crema::cli::serving {
 
 namespace {
 
-constexpr uint16_t local_nodes_max = 16;
+constexpr uint16_t local_nodes_max = 16, founders_max = 256;
 
 /// The text of each option by its name, without the dashes. An empty text counts as not given.
 class given_options {
@@ -69,15 +69,34 @@ public:
   result<std::optional<config::address>> host_and_port(const std::string& name, uint16_t port_if_missing) const {
     if (!has(name))
       return std::nullopt;
+    return address_in(name, text(name), port_if_missing);
+  }
+
+  /// Reads addresses that are separated by commas or spaces. Each may have its own port.
+  result<std::vector<config::address>> hosts_and_ports(const std::string& name, uint16_t port_if_missing) const {
+    auto list = text(name);
+    std::replace(list.begin(), list.end(), ',', ' ');
+    std::vector<config::address> all;
+    for (auto word : split(list))
+      if (!word.empty()) {
+        CREMA_TRY(auto where, address_in(name, std::string{word}, port_if_missing));
+        all.push_back(std::move(where));
+      }
+    if (has(name) && all.empty())
+      return wrong(name, config::quoted(text(name)) + " names no host");
+    return all;
+  }
+
+private:
+  result<config::address> address_in(const std::string& name, const std::string& word, uint16_t port_if_missing) const {
     config::address where;
-    if (auto why = config::read_address(text(name), where, port_if_missing); !why.empty())
+    if (auto why = config::read_address(word, where, port_if_missing); !why.empty())
       return wrong(name, why);
     if (is_any_address(where.host))
       return wrong(name, where.host + " cannot be dialled (allowed: the name or address of one machine)");
     return where;
   }
 
-private:
   std::map<std::string, std::string> texts_;
   std::map<std::string, std::string> variables_; // The environment variable that an option has come from.
 };
@@ -109,7 +128,10 @@ result<void> read_network(const given_options& given, serve_options& x) {
   if (x.own_peer_port() == x.port || x.http_port == x.port || x.http_port == x.own_peer_port())
     return fail("--port, --peer-port and --http-port need three different ports");
   CREMA_TRY(x.advertise, given.host_and_port("advertise", x.port));
-  CREMA_TRY(x.join, given.host_and_port("join", default_port));
+  CREMA_TRY(x.join, given.hosts_and_ports("join", default_port));
+  if (x.founds_together()) { // Nodes with one command line have one port.
+    CREMA_TRY(x.join, given.hosts_and_ports("join", x.advertise ? x.advertise->port : x.port));
+  }
   auto bind = addresses_to_bind(given.has("bind") ? given.text("bind") : x.nodes > 0 ? "localhost" : "");
   if (!bind)
     return given.wrong("bind", bind.error().text);
@@ -126,11 +148,11 @@ result<void> read_network(const given_options& given, serve_options& x) {
 result<serve_options> read_options(given_options given) {
   given.read_environment();
   serve_options x;
-  CREMA_TRY(auto nodes, given.number("nodes", local_nodes_max));
+  CREMA_TRY(auto nodes, given.number("nodes", given.has("join") ? founders_max : local_nodes_max));
   CREMA_TRY(auto local_nodes, given.number("local-nodes", local_nodes_max));
   x.local_nodes = local_nodes.value_or(0);
-  x.nodes = local_nodes ? 0 : nodes.value_or(0);
-  for (const auto* name : {"join", "name", "peer-port", "http-port"})
+  (given.has("join") ? x.founders : x.nodes) = local_nodes ? 0 : nodes.value_or(0);
+  for (const auto* name : {"name", "peer-port", "http-port"})
     if (x.nodes > 0 && given.has(name))
       return given.wrong(name, "applies to a single node, so it cannot be combined with --nodes");
   CREMA_CHECK(read_network(given, x));
@@ -173,11 +195,17 @@ void add_serve_command(CLI::App& app, action& chosen) {
   add("requirepass", "PASSWORD", "The password for clients, on all nodes. Without one, only this machine is served");
   add("advertise", "HOST",
       "The HOST or HOST:PORT at which other nodes and clients reach this node (default: this machine's address)");
-  add("join", "HOST", "Join the cluster of the node at HOST or HOST:PORT. Keep the option for later starts");
+  add("join", "HOSTS",
+      "Nodes of the cluster, as HOST or HOST:PORT, separated by commas. If the list has this node too, the listed "
+      "nodes "
+      "found the cluster together when all are new. Keep the option for later starts");
   add("secret", "SECRET",
       "The cluster secret, of at least 16 characters (default: DIR/cluster-secret, which the first node creates)");
   add("secret-file", "FILE", "Read the cluster secret from this file");
-  add("nodes", "COUNT", "Run a cluster of so many processes on this machine, on --port and the ports after it");
+  add("nodes", "COUNT",
+      "Run a cluster of so many processes on this machine, on --port and the ports after it. With --join: the number "
+      "of "
+      "nodes behind its names");
   add("name", "NAME", "The name of this node, read at its first start (default: HOST-PORT as advertised)");
   add("peer-port", "PORT", "The port for other nodes (default: --port plus 10111, so 16490)");
   add("http-port", "PORT", "The port for HTTP (default: --port plus 2011, so 8390)");
@@ -189,8 +217,7 @@ void add_serve_command(CLI::App& app, action& chosen) {
   command->footer("Every option can also be set in the environment: CREMA_PORT, CREMA_SECRET_FILE and so on.\n"
                   "Each db is a strong bucket. Copies rise to three as nodes join, and three nodes survive the loss of "
                   "one.\nExamples:\n  crema serve\n"
-                  "  crema serve --requirepass PASSWORD --secret SECRET                    # on 10.0.0.1\n"
-                  "  crema serve --requirepass PASSWORD --secret SECRET --join 10.0.0.1    # on two more machines\n"
+                  "  crema serve --requirepass PASSWORD --secret SECRET --join a,b,c    # on the machines a, b and c\n"
                   "  crema serve --nodes 3");
   command->callback([given, &chosen] { chosen = [given] { return serving::run_serve(*given); }; });
 }

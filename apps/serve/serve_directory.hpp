@@ -20,7 +20,7 @@ struct serve_record {
   std::string name;
   std::string host;                     ///< The advertised host, if it was detected.
   bool joins = false;                   ///< The node belongs to a cluster that exists, so it must never found one.
-  std::optional<config::address> join;  ///< The last --join.
+  std::optional<config::address> join;  ///< The last --join, if it was a single node.
   std::string contact;                  ///< The name of the member that has answered there.
   std::vector<config::address> members; ///< The peer addresses of the other members.
   std::optional<std::string> password;  ///< A hash of the last --requirepass, or empty. Absent before the first start.

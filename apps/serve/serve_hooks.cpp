@@ -13,8 +13,9 @@
 namespace crema::cli::serving {
 
 serve_hooks::serve_hooks(const serve_options& options, const config::cluster_config& config, serve_directory& directory,
-                         bool is_new, std::vector<std::string> warnings)
-    : options_(options), config_(config), directory_(directory), is_new_(is_new), warnings_(std::move(warnings)),
+                         other_cluster& other, bool is_new, std::vector<std::string> warnings)
+    : options_(options), config_(config), directory_(directory), other_(other),
+      search_(options, config, directory.record), is_new_(is_new), warnings_(std::move(warnings)),
       password_(options.password, directory.record.password) {}
 
 void serve_hooks::use_log(std::shared_ptr<spdlog::logger> log) {
@@ -23,35 +24,40 @@ void serve_hooks::use_log(std::shared_ptr<spdlog::logger> log) {
     log_->warn("{}", warning);
 }
 
-result<config::address> serve_hooks::find_member() {
-  const auto& record = directory_.record;
-  if (options_.local_nodes > 0 && options_.join) // --nodes passes the peer address.
-    return *options_.join;
-  auto places = record.members;
-  if (record.join)
-    places.insert(places.begin(), *record.join);
-  std::vector<std::string> failures;
-  for (const auto& where : places) {
-    auto kind = probe_port(where);
-    if (kind)
-      return config::address{where.host, *kind == port_kind::clients ? peer_port_for(where.port) : where.port};
-    failures.push_back(kind.error().text);
+result<std::optional<config::address>> serve_hooks::find_member() {
+  if (options_.local_nodes > 0 && !options_.join.empty()) // --nodes passes the peer address.
+    return options_.join.front();
+  CREMA_TRY(auto member, search_.look(log_));
+  if (!member) {
+    directory_.record.joins = false;
+    CREMA_CHECK(directory_.save());
+    log_->info("all {} nodes are new, so this one founds the cluster", search_.founders());
   }
-  return fail(failures.empty() ? "no member of the cluster is known: start this node with --join" : joined(failures));
+  return member;
 }
 
 void serve_hooks::on_answer(const std::string& member) {
-  if (directory_.record.contact.empty() && directory_.record.members.empty()) // Else another member may have answered.
-    directory_.record.contact = member;
+  auto& record = directory_.record;
+  if (record.join && record.contact.empty() && (search_.is_found_at_join() || options_.local_nodes > 0))
+    record.contact = member;
   save_record();
+}
+
+/// @pre this node is the only member of its cluster.
+bool serve_hooks::finds_another_cluster() const {
+  if (!options_.founds_together())
+    return !options_.join.empty();
+  auto replies = ask_places(options_, config_, listed_places(options_, options_.join, {me().host, me().resp_port}));
+  return std::any_of(replies.begin(), replies.end(), std::mem_fn(&peer_reply::is_of_cluster));
 }
 
 result<node_hooks::addresses> serve_hooks::on_start(const protocol::ring& ring) {
   const auto& record = directory_.record;
-  if (options_.join && !record.joins && ring.members.size() == 1)
+  if (!is_new_ && !record.joins && ring.members.size() == 1 && finds_another_cluster())
     return fail(fmt::format("--join: {} holds a cluster of its own, and two clusters cannot be merged. To join, use an "
                             "empty --dir. To keep this data, start without --join",
                             options_.dir));
+  started_ = std::chrono::steady_clock::now();
   note_members(ring);
   // A host name still leads to its member after all nodes have got new addresses, as containers do.
   auto is_there = [&record](const protocol::member& m) {
@@ -92,8 +98,7 @@ bool serve_hooks::prepare(const protocol::ring& ring, client_backend& node) {
     }
     prepared_epoch_ = ring.epoch;
   }
-  // A local cluster is there to have a node killed, so it opens its ports only when it survives that.
-  if (is_new_ && options_.local_nodes > 0 && (ring.job || ring.members.size() < options_.local_nodes))
+  if (waits_for_members(ring))
     return false;
   if (password_.differs_from(ring))
     log_->warn("--requirepass is not the password of the cluster, which stays as it is. `crema ctl password` changes "
@@ -109,21 +114,36 @@ bool serve_hooks::prepare(const protocol::ring& ring, client_backend& node) {
   return true;
 }
 
-void serve_hooks::watch(const protocol::ring& ring, const std::set<std::string>& up) {
+/// A cluster that begins with several nodes opens its ports when its first write gets all copies. The parent of a local
+/// cluster notices a node that has died; other founders stop waiting for it.
+bool serve_hooks::waits_for_members(const protocol::ring& ring) const {
+  constexpr std::chrono::seconds founders_take_max{30};
+  auto has_all = [&ring](size_t nodes) { return nodes == 0 || (!ring.job && ring.members.size() >= nodes); };
+  return is_new_ && (!has_all(options_.local_nodes) ||
+                     (!has_all(search_.founders()) && std::chrono::steady_clock::now() - started_ < founders_take_max));
+}
+
+result<void> serve_hooks::watch(const node_view& node) {
+  const auto& ring = *node.ring;
+  CREMA_CHECK(other_.check_calls(node));
   if (!std::exchange(has_greeted_, true))
-    greet(ring);
+    greet(node);
   note_members(ring);
-  auto safety = protocol::safety_of(ring, [&](node_id id) {
-    const auto* member = ring.find(id);
-    return member != nullptr && up.count(member->name) > 0;
-  });
+  auto safety = protocol::with_rejections(protocol::safety_of(ring, node.is_up), ring, node.is_up, node.rejecting);
   constexpr std::chrono::seconds links_take{2}; // A link that is just being made is not reported as a failure.
   auto now = std::chrono::steady_clock::now();
   if (std::exchange(safety_seen_, safety) != safety)
     safety_since_ = now;
-  auto is_certain = up.size() >= ring.members.size() || now - safety_since_ >= links_take;
+  auto is_up = [&node](const protocol::member& m) { return node.is_up(m.id); };
+  auto is_certain = std::all_of(ring.members.begin(), ring.members.end(), is_up) || now - safety_since_ >= links_take;
   if (is_certain && std::exchange(safety_told_, safety) != safety)
     log_->info("{}", safety);
+  return {};
+}
+
+void serve_hooks::on_stop(const storage::store& store) {
+  if (other_.is_found())
+    other_.weigh_data(store, *log_);
 }
 
 void serve_hooks::note_members(const protocol::ring& ring) {
@@ -140,12 +160,14 @@ void serve_hooks::save_record() {
     log_->error("{}", saved.error().text);
 }
 
-void serve_hooks::greet(const protocol::ring& ring) const {
+void serve_hooks::greet(const node_view& node) const {
+  const auto& ring = *node.ring;
   auto advertised = config::to_string({me().host, me().resp_port});
   log_->info("Ready to accept connections on port {}, advertised as {}. Other nodes use port {}, HTTP is on {}, and "
              "the data is in {}",
              options_.port, advertised, me().peer_port, config::to_string({me().http_host, me().http_port}),
              directory_.path());
+  log_->info("the id of the cluster is {}", protocol::cluster_id_of(node.origin));
   auto is_local = config::is_local_only(me().listen_host);
   if (!is_local && !needs_password(ring))
     log_->warn("{}", config_.protected_mode.value_or(false)
@@ -156,7 +178,7 @@ void serve_hooks::greet(const protocol::ring& ring) const {
                "`crema ctl password` changes it");
   if (ring.members.size() >= protocol::served_copies)
     return;
-  if (config::is_local_only(me().host))
+  if (is_unreachable(options_, me().host))
     log_->info("other machines cannot join, because this node is at {}. Set --bind and --advertise", me().host);
   auto port = options_.peer_port.value_or(me().resp_port);
   log_->info("to add a node, run: crema serve --join {} --secret SECRET (the secret is in {})",

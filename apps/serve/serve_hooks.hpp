@@ -4,6 +4,8 @@
 
 #include "apps/node/node_hooks.hpp"
 #include "apps/serve/cluster_enabled_option.hpp"
+#include "apps/serve/cluster_search.hpp"
+#include "apps/serve/other_cluster.hpp"
 #include "apps/serve/serve_directory.hpp"
 #include "apps/serve/serve_options.hpp"
 #include "apps/serve/serve_password.hpp"
@@ -17,30 +19,36 @@ class serve_hooks final : public node_hooks {
 public:
   /// @param is_new the node has no data yet. @param warnings are logged as soon as there is a log.
   serve_hooks(const serve_options& options, const config::cluster_config& config, serve_directory& directory,
-              bool is_new, std::vector<std::string> warnings);
+              other_cluster& other, bool is_new, std::vector<std::string> warnings);
 
   void use_log(std::shared_ptr<spdlog::logger> log) override;
-  result<config::address> find_member() override;
+  result<std::optional<config::address>> find_member() override;
   void on_answer(const std::string& member) override;
   result<addresses> on_start(const protocol::ring& ring) override;
   bool prepare(const protocol::ring& ring, client_backend& node) override;
-  void watch(const protocol::ring& ring, const std::set<std::string>& up) override;
+  result<void> watch(const node_view& node) override;
+  void on_stop(const storage::store& store) override;
 
 private:
   const config::node_config& me() const { return config_.nodes.front(); }
+  bool finds_another_cluster() const;
+  bool waits_for_members(const protocol::ring& ring) const;
   void note_members(const protocol::ring& ring);
   void save_record();
-  void greet(const protocol::ring& ring) const;
+  void greet(const node_view& node) const;
 
   const serve_options& options_;
   const config::cluster_config& config_;
   serve_directory& directory_;
+  other_cluster& other_;
+  cluster_search search_;
   const bool is_new_;
   const std::vector<std::string> warnings_;
   const password_option password_;
   const cluster_enabled_option cluster_enabled_{config_.cluster_enabled, directory_.record.cluster_enabled, is_new_};
   std::shared_ptr<spdlog::logger> log_;
 
+  std::chrono::steady_clock::time_point started_; // The call of on_start().
   std::future<std::string> outcome_; // The answer to the change that prepare() has asked for, as JSON.
   std::string refusal_;              // The last reason why such a change was not made.
   uint64_t agreed_epoch_ = 0;        // The ring that has that change.

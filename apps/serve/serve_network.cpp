@@ -1,6 +1,5 @@
 #include "apps/serve/serve_network.hpp"
 
-#include "actors/link/secret_exchange.hpp"
 #include "apps/cluster/local_node.hpp"
 #include "base/text.hpp"
 #include "base/whole_number.hpp"
@@ -8,7 +7,6 @@
 #include "config/listen.hpp"
 #include "config/resolve.hpp"
 #include "config/rules.hpp"
-#include "config/tls/socket.hpp"
 #include "storage/files.hpp"
 
 #include <fmt/format.h>
@@ -41,12 +39,11 @@ std::string numeric_host(const sockaddr* where, socklen_t size) {
   return host.rfind(mapped_ipv4, 0) == 0 ? host.substr(mapped_ipv4.size()) : host;
 }
 
-/// @param get getsockname or getpeername.
-std::string host_of_socket(int fd, int (*get)(int, sockaddr*, socklen_t*)) {
+std::string own_host_of(int socket) {
   sockaddr_storage where{};
   socklen_t size = sizeof where;
   auto* plain = reinterpret_cast<sockaddr*>(&where);
-  return get(fd, plain, &size) == 0 ? numeric_host(plain, size) : "";
+  return ::getsockname(socket, plain, &size) == 0 ? numeric_host(plain, size) : "";
 }
 
 /// The IPv4 address from which this machine would send to `member`. Connecting a datagram socket sends nothing.
@@ -55,7 +52,7 @@ std::string host_towards(const config::address& member) {
   for (const auto* a = found.list.get(); a != nullptr; a = a->ai_next) {
     storage::descriptor socket{::socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0)};
     if (a->ai_family == AF_INET && ::connect(socket.get(), a->ai_addr, a->ai_addrlen) == 0)
-      return host_of_socket(socket.get(), ::getsockname);
+      return own_host_of(socket.get());
   }
   return {};
 }
@@ -102,19 +99,6 @@ int await_socket(int fd, short events) {
   if (::poll(&waiting, 1, limit_ms) > 0 && ::getsockopt(fd, SOL_SOCKET, SO_ERROR, &error, &size) != 0)
     return errno;
   return error;
-}
-
-/// Invalid on failure, which the start of the node then reports.
-storage::descriptor open_listener(const std::string& host, uint16_t port) {
-  auto found = look_up(host, port);
-  if (!found.list)
-    return {};
-  storage::descriptor socket{::socket(found.list->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0)};
-  int on = 1;
-  if (::setsockopt(socket.get(), SOL_SOCKET, SO_REUSEADDR, &on, sizeof on) != 0 ||
-      ::bind(socket.get(), found.list->ai_addr, found.list->ai_addrlen) != 0 || ::listen(socket.get(), SOMAXCONN) != 0)
-    return {};
-  return socket;
 }
 
 } // namespace
@@ -178,16 +162,24 @@ std::string own_host(const serve_options& options, const std::string& before) {
   }
   if (!before.empty() && !config::is_local_only(before) && is_this_machine(before))
     return before;
-  auto routed = options.join ? host_towards(*options.join) : "";
-  return routed.empty() || config::is_local_only(routed) ? host_of_interfaces() : routed;
+  for (const auto& member : options.join)
+    if (auto routed = host_towards(member); !routed.empty() && !config::is_local_only(routed))
+      return routed;
+  return host_of_interfaces();
 }
 
-bool resolves_to(const std::string& host, const std::string& numeric) {
+std::vector<std::string> numeric_hosts(const std::string& host) {
   auto found = look_up(host, 0);
+  std::vector<std::string> all;
   for (const auto* a = found.list.get(); a != nullptr; a = a->ai_next)
-    if (numeric_host(a->ai_addr, a->ai_addrlen) == numeric)
-      return true;
-  return false;
+    if (auto numeric = numeric_host(a->ai_addr, a->ai_addrlen); std::count(all.begin(), all.end(), numeric) == 0)
+      all.push_back(std::move(numeric));
+  return all;
+}
+
+bool is_unreachable(const serve_options& options, const std::string& host) {
+  return config::is_local_only(host) && (config::misleading_name(host).empty() ||
+                                         std::all_of(options.bind.begin(), options.bind.end(), config::is_local_only));
 }
 
 result<port_kind> probe_port(const config::address& where) {
@@ -211,28 +203,6 @@ result<port_kind> probe_port(const config::address& where) {
     why = std::strerror(error);
   }
   return fail(fmt::format("no answer from {}: {}", config::to_string(where), why));
-}
-
-std::optional<std::string> listen_for_members(const serve_options& options) {
-  // Members dial every 300 ms, or every 1.3 s while the machine was down. A start without a secret is most likely a
-  // single node, which should come up fast.
-  const std::chrono::milliseconds listen_for{options.secret.empty() ? 700 : 2000};
-  constexpr int look_every_ms = 10;
-  std::vector<storage::descriptor> listeners, callers;
-  listeners.reserve(options.bind.size());
-  for (const auto& host : options.bind)
-    listeners.push_back(open_listener(host, options.own_peer_port()));
-  for (auto end = std::chrono::steady_clock::now() + listen_for; std::chrono::steady_clock::now() < end;) {
-    ::poll(nullptr, 0, look_every_ms);
-    for (const auto& listener : listeners)
-      if (storage::descriptor caller{::accept4(listener.get(), nullptr, nullptr, SOCK_CLOEXEC)}; caller.valid())
-        callers.push_back(std::move(caller));
-    for (const auto& caller : callers)
-      if (char first = 0; ::recv(caller.get(), &first, 1, MSG_PEEK | MSG_DONTWAIT) == 1 &&
-                          (first == secret_exchange::prefix.front() || first == tls::first_byte))
-        return host_of_socket(caller.get(), ::getpeername);
-  }
-  return std::nullopt;
 }
 
 std::vector<config::address> nodes_served_here() {

@@ -24,15 +24,17 @@ result<void> check_own_ports(const serve_options& options);
 /// The host to advertise if none is given. @param before the result at the last start, which is kept while it is valid.
 std::string own_host(const serve_options& options, const std::string& before);
 
-/// True if the numeric address is among those of the host.
-bool resolves_to(const std::string& host, const std::string& numeric);
+/// The addresses of a host, without duplicates. Empty if it has none.
+std::vector<std::string> numeric_hosts(const std::string& host);
+
+/// Debian's /etc/hosts gives this address to the machine's own name, which other machines resolve to a real one.
+constexpr const char* own_name_address = "127.0.1.1";
+/// True if no other machine can reach this node at `host`.
+bool is_unreachable(const serve_options& options, const std::string& host);
 
 enum class port_kind : uint8_t { clients, peers };
 /// Sends PING. A client port answers something, even without the password, and a peer port hangs up.
 result<port_kind> probe_port(const config::address& where);
-
-/// Listens on the peer port for as long as members take to dial again. @returns the address of a node that has dialled.
-std::optional<std::string> listen_for_members(const serve_options& options);
 
 /// The client addresses of the nodes that `crema serve` runs on this machine with the default or CREMA_PORT.
 std::vector<config::address> nodes_served_here();

@@ -2,10 +2,11 @@
 #include "apps/cluster/local_node.hpp"
 #include "apps/commands.hpp"
 #include "apps/node/join.hpp"
+#include "apps/node/process.hpp"
 #include "apps/serve/serve_config.hpp"
 #include "apps/serve/serve_hooks.hpp"
 #include "apps/serve/serve_network.hpp"
-#include "config/listen.hpp"
+#include "base/text.hpp"
 #include "storage/identity_file.hpp"
 
 #include <fmt/format.h>
@@ -25,104 +26,149 @@ std::string name_for(const config::address& advertised) {
   return name + "-" + std::to_string(advertised.port);
 }
 
+/// Empty unless --bind has named this machine, and /etc/hosts has made a loopback address of that.
+std::string warning_of_own_name(const serve_options& options) {
+  if (options.bind != std::vector<std::string>{own_name_address})
+    return {};
+  return fmt::format("this node listens only on {}, which /etc/hosts gives to this machine's own name, and which no "
+                     "other machine reaches. Leave out --bind, or give it a network address",
+                     own_name_address);
+}
+
 result<void> check_join(const serve_options& options, const config::address& advertised) {
-  const auto& member = *options.join;
-  auto is_own_port = member.port == options.port || member.port == options.own_peer_port();
-  auto is_bound = std::any_of(options.bind.begin(), options.bind.end(), [&member](const std::string& host) {
-    return is_any_address(host) || host == member.host;
-  });
-  if (member == advertised || (is_own_port && is_bound && is_this_machine(member.host)))
-    return fail(fmt::format("--join: {} is this node itself. Start the first node without --join, and give further "
-                            "nodes on one machine their own --port and --dir",
-                            config::to_string(member)));
-  if (config::is_local_only(advertised.host) && !is_this_machine(member.host))
-    return fail(fmt::format("--join: {} cannot reach this node at {}. Set --bind and --advertise to a network address",
-                            member.host, advertised.host));
+  auto places = listed_places(options, options.join, advertised);
+  auto is_own = [](const join_place& x) { return x.what == join_place::kind::own; };
+  if (!options.founds_together() && std::all_of(places.begin(), places.end(), is_own))
+    return fail(fmt::format("--join: {} is this node itself. List all nodes, or give their number with --nodes if the "
+                            "name stands for several. Nodes on one machine need their own --port and --dir",
+                            config::to_string(options.join.front())));
+  auto cause = warning_of_own_name(options);
+  if (cause.empty() && !is_unreachable(options, advertised.host))
+    return {};
+  for (const auto& x : places) // The other names of a list may get their addresses later.
+    if ((x.what == join_place::kind::unresolved && !options.founds_together()) ||
+        (x.what == join_place::kind::listed && !is_this_machine(x.where.host)))
+      return fail(fmt::format("--join: {} cannot reach this node at {}{}", x.where.host, advertised.host,
+                              cause.empty() ? ". Set --bind and --advertise to a network address" : ": " + cause));
   return {};
 }
 
-/// The first node of a cluster has no --join. If it loses its directory, only the calls of the other members show that
-/// it must not found a second cluster.
-result<void> look_for_own_cluster(const serve_options& options, const config::address& advertised, bool has_secret,
-                                  serve_record& record) {
-  auto caller = listen_for_members(options);
-  if (!caller)
-    return {};
-  if (!has_secret || is_this_machine(*caller))
-    return fail(fmt::format("a node at {0} expects a member of its cluster here, but {1} is empty. To take that place "
-                            "again, start with --join {0}:PORT and the cluster's --secret. To found a new cluster, "
-                            "stop the old one or choose another --port",
-                            *caller, options.dir));
-  record.joins = true;
-  record.join = config::address{*caller, advertised.port};
-  return {};
+/// A first node may have no --join. If it loses its directory, only the calls of the other members show that it must
+/// not found a second cluster. @returns true if a member calls.
+result<bool> is_called_by_member(const serve_options& options, const config::cluster_config& config,
+                                 const std::string& secret) {
+  CREMA_TRY(auto call, listen_for_members(config, secret));
+  if (call && call->node.empty())
+    return fail(
+        fmt::format("a node at {} expects a member of its cluster here, but {} is empty, and this node does not "
+                    "have that cluster's secret or certificate. To take that place again, start with the "
+                    "cluster's --secret. To found a new cluster, stop the old one or choose another --port",
+                    call->host, options.dir));
+  return call.has_value();
 }
 
 /// A changed --join is taken as the new address of the member that has answered at the old one (serve_hooks::on_start),
 /// unless it is a name for a known member.
 void note_join(const config::address& join, serve_record& record) {
-  auto is_named = [&join](const config::address& member) { return resolves_to(join.host, member.host); };
+  auto is_named = [hosts = numeric_hosts(join.host)](const config::address& member) {
+    return std::find(hosts.begin(), hosts.end(), member.host) != hosts.end();
+  };
   if (record.join && record.join->host != join.host &&
       std::any_of(record.members.begin(), record.members.end(), is_named))
     record.contact.clear();
   record.join = join;
 }
 
-/// Invariant: a node founds a cluster only if nothing says that it has belonged to one or has tried to join one.
+/// Invariant: a node founds a cluster alone only if nothing says that it has belonged to one or has tried to join one.
 /// @param warnings gets what the user should know about the decision.
-result<void> settle_role(const serve_options& options, const config::address& advertised, bool is_new,
+result<void> settle_role(const serve_options& options, const config::cluster_config& config, bool is_new,
                          serve_directory& directory, std::vector<std::string>& warnings) {
   auto& record = directory.record;
   CREMA_TRY(auto kept, directory.kept_secret());
   auto has_secret = !options.secret.empty() || !kept.empty();
-  if (options.join && is_new)
-    CREMA_CHECK(check_join(options, advertised));
+  auto has_join = !options.join.empty();
+  if (has_join && is_new)
+    CREMA_CHECK(check_join(options, {config.nodes.front().host, config.nodes.front().resp_port}));
+  if (auto warning = warning_of_own_name(options); !warning.empty())
+    warnings.push_back(std::move(warning));
   record.joins = record.joins || kept_shape(data_dir_in(directory.path())).shape.has_value() ||
-                 (is_new && (options.join || !record.members.empty()));
-  if (options.join && record.joins)
-    note_join(*options.join, record);
-  if (is_new && !record.joins && options.local_nodes == 0)
-    CREMA_CHECK(look_for_own_cluster(options, advertised, has_secret, record));
+                 (is_new && (has_join || !record.members.empty()));
+  if (options.founds_together())
+    record.join.reset();
+  else if (has_join && record.joins)
+    note_join(options.join.front(), record);
+  if (is_new && !record.joins && options.local_nodes == 0) {
+    CREMA_TRY(record.joins, is_called_by_member(options, config, options.secret.empty() ? kept : options.secret));
+  }
   if (!has_secret && (record.joins || !record.members.empty()))
     return fail("the cluster secret is missing. Pass it with --secret, --secret-file or CREMA_SECRET: every member has "
                 "it in the file cluster-secret in its --dir");
-  if (is_new && record.joins && !options.join)
+  if (is_new && record.joins && !has_join)
     warnings.push_back(fmt::format("this node belongs to an existing cluster, and joins it. To found a new cluster "
                                    "instead, stop the old one and start with an empty --dir in place of {}",
                                    options.dir));
   CREMA_TRY(auto secret, directory.keep_secret(options.secret));
-  if (!kept.empty() && secret != kept && !record.members.empty())
-    warnings.emplace_back("the cluster secret has changed since the last start, so the other nodes must accept it too");
+  auto before = split(kept, '\n');
+  if (!kept.empty() && !record.members.empty() && std::count(before.begin(), before.end(), split(secret, '\n')[0]) == 0)
+    warnings.emplace_back("the cluster secret has changed since the last start, so the other nodes must accept it too. "
+                          "To rotate it, first give all nodes the old one and the new one, on two lines");
   return directory.save();
+}
+
+/// Chooses the name of the node, and makes its configuration. @param stored_name empty if the node has no data.
+result<config::cluster_config> config_at(const serve_options& options, const std::string& host,
+                                         const std::string& stored_name, serve_directory& directory) {
+  auto& record = directory.record;
+  record.host = options.advertise ? "" : host;
+  auto advertised = options.advertise.value_or(config::address{host, options.port});
+  if (!stored_name.empty())
+    record.name = stored_name;
+  else if (!options.name.empty() || record.members.empty())
+    record.name = options.name.empty() ? name_for(advertised) : options.name;
+  if (!options.name.empty() && options.name != record.name)
+    return fail(fmt::format("--name: the node in {} is called {}, and cannot be renamed", options.dir, record.name));
+  return serve_config(options, directory, advertised);
+}
+
+bool is_member_as(const serve_options& options, const config::cluster_config& config) {
+  const auto& me = config.nodes.front();
+  auto replies = ask_places(options, config, listed_places(options, options.join, {me.host, me.resp_port}));
+  return std::any_of(replies.begin(), replies.end(), [](const peer_reply& x) { return x.ring.has_value(); });
 }
 
 result<int> start_and_run(const serve_options& options) {
   CREMA_CHECK(check_own_ports(options));
   CREMA_TRY(auto directory, serve_directory::open(options.dir));
-  auto& record = directory.record;
   auto identity = storage::read_identity(data_dir_in(directory.path()));
   if (!identity.what.ok())
     return fail(identity.what.error);
   auto is_new = !identity.record;
+  auto stored_name = is_new ? "" : identity.record->who.node;
 
-  record.host = options.advertise ? "" : own_host(options, record.host);
-  auto advertised = options.advertise.value_or(config::address{record.host, options.port});
-  if (!is_new)
-    record.name = identity.record->who.node;
-  else if (!options.name.empty() || record.members.empty())
-    record.name = options.name.empty() ? name_for(advertised) : options.name;
-  if (!options.name.empty() && options.name != record.name)
-    return fail(fmt::format("--name: the node in {} is called {}, and cannot be renamed", options.dir, record.name));
-
-  CREMA_TRY(auto config, serve_config(options, directory, advertised));
+  // The name in a list of --join still leads to the node when its address has changed.
+  auto detected = options.advertise ? "" : own_host(options, directory.record.host);
+  auto listed = options.advertise || detected == directory.record.host ? "" : own_host_in_list(options);
+  CREMA_TRY(auto config, config_at(options, listed.empty() ? detected : listed, stored_name, directory));
+  other_cluster other{options, config, directory};
+  CREMA_CHECK(other.check_start(is_new));
   std::vector<std::string> warnings;
-  CREMA_CHECK(settle_role(options, advertised, is_new, directory, warnings));
-  serve_hooks hooks{options, config, directory, is_new, std::move(warnings)};
+  CREMA_CHECK(settle_role(options, config, is_new, directory, warnings));
+  if (is_new && !listed.empty() && listed != detected) { // It may have become a member before it was given the list.
+    CREMA_TRY(auto by_address, config_at(options, detected, stored_name, directory));
+    CREMA_TRY(config, config_at(options, is_member_as(options, by_address) ? detected : listed, "", directory));
+    CREMA_CHECK(directory.save());
+  }
+
+  serve_hooks hooks{options, config, directory, other, is_new, std::move(warnings)};
   start_options start;
   start.hooks = &hooks;
-  if (record.joins)
+  if (directory.record.joins)
     start.join.emplace();
-  return run_node(config, config.nodes.front().name, start);
+  auto code = run_node(config, config.nodes.front().name, start);
+  if (!other.is_found())
+    return code;
+  CREMA_CHECK(other.rejoin_if_empty());
+  return node_misconfigured;
 }
 
 } // namespace

@@ -26,7 +26,8 @@ struct serve_options {
   std::vector<std::string> bind; ///< Numeric addresses; at least one.
   std::string http_bind = "127.0.0.1";
   std::optional<config::address> advertise;
-  std::optional<config::address> join; ///< The client port or the peer port of a member.
+  std::vector<config::address> join; ///< The client ports or peer ports of members, or of the founders.
+  uint16_t founders = 0;             ///< Not 0: --nodes with --join. Every address of a name is a node then.
   std::string dir;
   std::string password; ///< Empty: not given. The same holds for the next three.
   std::string secret;   ///< As in a secret file: one per line.
@@ -36,6 +37,7 @@ struct serve_options {
   uint16_t nodes = 0;       ///< Not 0: run a cluster of so many processes.
   uint16_t local_nodes = 0; ///< Not 0: this node is one of such a cluster.
 
+  bool founds_together() const { return join.size() > 1 || founders > 0; }
   uint16_t own_peer_port() const { return peer_port.value_or(peer_port_for(port)); }
 };
 

@@ -133,7 +133,9 @@ class Alone(ClusterCase):
                 (["--advertise", "0.0.0.0"], {}, "cannot be dialled"),
                 (["--bind", "192.0.2.1"], {}, "not an address of this machine"),
                 (["--protected-mode", "maybe"], {}, "neither yes nor no"),
-                (["--nodes", "3", "--join", "127.0.0.1"], {}, "cannot be combined with --nodes"),
+                (["--nodes", "3", "--name", "n1"], {}, "cannot be combined with --nodes"),
+                (["--join", "127.0.0.1,127.0.0.1:web"], {}, "\"127.0.0.1:web\" has no port"),
+                (["--join", ","], {}, "names no host"),
                 (["--join", f"127.0.0.1:{port}", "--secret", SECRET], {}, "is this node itself"),
                 (["--join", f"127.0.0.1:{free_serve_port()}"], {}, "the cluster secret is missing"),
                 (["--config", "nodes.json"], {}, "names nodes or buckets"),
@@ -206,6 +208,7 @@ class Growing(ClusterCase):
 
         first.kill()
         shutil.rmtree(first.dir)
+        first.options[1] = "a-secret-with-a-typing-error"
         self.assertEqual(first.start().wait_exit(), 2, "an empty first node must not found a second cluster")
         self.assertIn("expects a member of its cluster here", first.log_text())
 

@@ -1,0 +1,145 @@
+#include "apps/serve/other_cluster.hpp"
+
+#include "apps/serve/join_places.hpp"
+#include "base/text.hpp"
+#include "protocol/data/object.hpp"
+#include "protocol/data/vnode_record.hpp"
+#include "protocol/topology/topology_growth.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cstring>
+#include <filesystem>
+#include <fstream>
+
+#include <unistd.h>
+
+namespace crema::cli::serving {
+
+namespace {
+
+/// True if clients have stored users, buckets or functions.
+bool has_definitions(const protocol::ring& ring) {
+  auto is_library = [](const auto& x) { return x.first.rfind(protocol::setting::library_prefix, 0) == 0; };
+  return ring.users.size() > ring.users.count("default") || ring.buckets.size() > protocol::served_dbs ||
+         std::any_of(ring.settings.begin(), ring.settings.end(), is_library);
+}
+
+/// Also true if the store cannot be read.
+bool has_keys(const storage::store& store) {
+  auto stored = store.load_records();
+  return !stored.what.ok() || std::any_of(stored.records.begin(), stored.records.end(), [&store](const auto& x) {
+    auto record = protocol::decode_vnode_record(x.second);
+    auto is_empty = true;
+    auto visit = [&is_empty](std::string_view /*key*/, std::string_view object) {
+      auto value = protocol::decode_lww(object);
+      return is_empty = value && value->tombstone;
+    };
+    return !record || !store.scan(record->place_of(x.first), {}, visit).ok() || !is_empty;
+  });
+}
+
+unexpected start_program_again() {
+  std::vector<std::string> words;
+  std::ifstream command_line{"/proc/self/cmdline"};
+  for (std::string word; std::getline(command_line, word, '\0');)
+    words.push_back(word);
+  std::vector<char*> arguments(words.size() + 1, nullptr);
+  std::transform(words.begin(), words.end(), arguments.begin(), [](std::string& word) { return word.data(); });
+  std::error_code error;
+  ::execv(std::filesystem::read_symlink("/proc/self/exe", error).c_str(), arguments.data());
+  ::execv("/proc/self/exe", arguments.data()); // The file was replaced or deleted.
+  return fail(fmt::format("cannot start again: {}. Start this node with the same command line", std::strerror(errno)));
+}
+
+} // namespace
+
+std::string other_cluster::advice() const {
+  return fmt::format("this node is a member of another cluster too, and keeps the data that it has in {0}. To rejoin "
+                     "that cluster, move {0} away and start again. To save the data first, start with another --port "
+                     "and run `crema dump`. To stay, remove this node from that cluster or stop it, and delete {1}",
+                     data_dir_in(directory_.path()), file());
+}
+
+result<void> other_cluster::check_start(bool is_new) {
+  std::error_code error;
+  if (std::filesystem::remove_all(discarded_dir(), error); error)
+    return fail(discarded_dir() + " cannot be removed: " + error.message());
+  auto text = storage::read_file(file());
+  if (!text.what.ok())
+    return fail(text.what.error);
+  if (!text.bytes)
+    return {};
+  std::vector<config::address> members;
+  if (!config::read_addresses(text.bytes->substr(0, text.bytes->find('\n')), members).empty())
+    return fail(advice());
+  const auto& me = config_.nodes.front();
+  if (!is_new)
+    return members.front() == config::address{me.host, me.peer_port} ? fail(advice()) : result<void>{};
+  directory_.record.members.assign(members.begin() + 1, members.end());
+  directory_.record.joins = true;
+  directory_.record.contact.clear();
+  CREMA_CHECK(directory_.save());
+  if (std::filesystem::remove(file(), error); error)
+    return fail(file() + " cannot be removed: " + error.message());
+  return {};
+}
+
+result<void> other_cluster::note(const protocol::ring& other) const {
+  const auto& me = config_.nodes.front();
+  auto text = config::to_string({me.host, me.peer_port});
+  for (const auto& m : other.members)
+    if (m.name != me.name && !m.host.empty())
+      text += "," + config::to_string({m.host, m.peer_port});
+  if (auto written = storage::write_file_atomically(file(), text + "\n"); !written.ok())
+    return fail(written.error);
+  return {};
+}
+
+result<void> other_cluster::check_calls(const node_hooks::node_view& node) {
+  constexpr std::chrono::seconds pause{3};
+  auto now = std::chrono::steady_clock::now();
+  for (auto x = asked_until_.begin(); x != asked_until_.end();)
+    x = x->second <= now ? asked_until_.erase(x) : std::next(x);
+  std::set<peer_call> calls;
+  for (const auto& call : node.calls)
+    if (asked_until_.emplace(call, now + pause).second)
+      calls.insert(call);
+  if (calls.empty())
+    return {};
+  auto own = *node.ring;
+  own.origin = node.origin;
+  for (const auto& reply : ask_places(options_, config_, places_of_callers(options_, calls))) {
+    if (!reply.ring || !protocol::must_yield(own, *reply.ring, config_.nodes.front().name, reply.member, node.is_up))
+      continue;
+    auto why =
+        fmt::format("{} shows that this node is a member of cluster {}, so it stops serving cluster {}", reply.member,
+                    protocol::cluster_id_of(reply.ring->origin), protocol::cluster_id_of(own.origin));
+    if (auto noted = note(*reply.ring); !noted)
+      return fail(why + ". " + noted.error().text);
+    is_found_ = true;
+    holds_data_ = has_definitions(own);
+    return fail(why);
+  }
+  return {};
+}
+
+void other_cluster::weigh_data(const storage::store& store, spdlog::logger& log) {
+  holds_data_ = holds_data_ || has_keys(store);
+  if (holds_data_)
+    log.critical("{}", advice());
+  else
+    log.warn("this node holds no data, and rejoins its cluster");
+}
+
+result<void> other_cluster::rejoin_if_empty() const {
+  if (holds_data_)
+    return {};
+  std::error_code error;
+  if (std::filesystem::rename(data_dir_in(directory_.path()), discarded_dir(), error); error)
+    return fail(data_dir_in(directory_.path()) + " cannot be moved: " + error.message());
+  return start_program_again(); // The stop of a node ends its process within seconds (watch_stop).
+}
+
+} // namespace crema::cli::serving
