@@ -57,6 +57,7 @@ enum : uint8_t {
   template_array = 31,
   template_array_reference = 32,
 
+  enterprise_recency = 107, ///< Redis Enterprise: one length before a key, like idle_time.
   hash_template = 242,
   key_metadata = 243,
   valkey_slot_import = 243,

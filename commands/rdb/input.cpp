@@ -45,7 +45,7 @@ result<void> input::refill() {
   settle();
   CREMA_TRY(window_, from_.peek());
   if (window_.empty())
-    return refuse("the RDB is truncated: it ends within a record");
+    return refuse("the RDB is truncated: it ends within a record", errc::incomplete);
   return {};
 }
 

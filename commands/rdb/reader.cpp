@@ -110,6 +110,7 @@ private:
     case code::expiry_ms:
     case code::expiry_s:
     case code::idle_time:
+    case code::enterprise_recency:
     case code::frequency:
       return read_key_prefix(opcode);
     default:
@@ -120,7 +121,7 @@ private:
   /// Reads a record that belongs to the next key.
   result<void> read_key_prefix(uint8_t opcode) {
     is_within_key_ = true;
-    if (opcode == code::idle_time)
+    if (opcode == code::idle_time || opcode == code::enterprise_recency)
       return in_.skip_lengths(1);
     if (opcode == code::key_metadata) {
       has_metadata_ = true;
@@ -136,7 +137,8 @@ private:
   }
 
   result<void> read_key(uint8_t encoding) {
-    CREMA_CHECK(in_.string(name_));
+    if (auto named = in_.string(name_); !named) // An unknown record need not begin with a key.
+      return values_.knows(encoding) || !in_.has_refused() ? named : values_.refuse_unknown(encoding);
     key_.name = in_.key.emplace(name_);
     key_.db = in_.at.db;
     if (std::exchange(has_metadata_, false))

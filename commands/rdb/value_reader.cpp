@@ -18,10 +18,18 @@ result<bool> value_reader::read(uint8_t encoding, const key_header& key) {
   return has_begun_;
 }
 
+bool value_reader::knows(uint8_t encoding) const {
+  return encoding <= (in_.at.is_valkey ? code::valkey_expiring_hash : code::template_array_reference);
+}
+
+unexpected value_reader::refuse_unknown(uint8_t encoding) {
+  return in_.refuse("the RDB is damaged, or has a type that crema does not know: the code " + std::to_string(encoding));
+}
+
 result<void> value_reader::read_encoded(uint8_t encoding) {
   using kind = packed::kind;
   using unsupported = unsupported_item::kind;
-  switch (in_.at.is_valkey && encoding > code::valkey_expiring_hash ? uint8_t{code::end} : encoding) {
+  switch (knows(encoding) ? encoding : uint8_t{code::end}) {
   case code::string:
     CREMA_CHECK(in_.string(first_));
     CREMA_CHECK(begin(value_type::string));
@@ -89,8 +97,7 @@ result<void> value_reader::read_encoded(uint8_t encoding) {
     return {};
   }
   default:
-    return in_.refuse("the RDB is damaged, or has a type that crema does not know: the code " +
-                      std::to_string(encoding));
+    return refuse_unknown(encoding);
   }
 }
 

@@ -17,6 +17,8 @@ public:
   result<bool> read(uint8_t encoding, const key_header& key);
   /// Reads a record with field names that later hashes refer to.
   result<void> read_template();
+  bool knows(uint8_t encoding) const;
+  unexpected refuse_unknown(uint8_t encoding);
 
 private:
   result<void> read_encoded(uint8_t encoding);
