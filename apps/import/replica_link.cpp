@@ -12,6 +12,8 @@ namespace crema::cli::importer {
 
 namespace {
 
+constexpr std::chrono::milliseconds guard_interval{100};
+
 /// A master sends empty lines while it prepares the snapshot.
 result<std::string> next_line(socket_source& in) {
   for (;;) {
@@ -72,11 +74,10 @@ replica_link::status replica_link::look() const {
   return status_;
 }
 
-void replica_link::acknowledge(uint64_t generation, uint64_t offset) {
+void replica_link::release(uint64_t generation, uint64_t offset) {
   std::lock_guard lock{mutex_};
   if (generation != status_.generation)
     return;
-  applied_ = offset;
   status_.snapshot.reset();
   if (auto later = arrivals_.upper_bound(offset); later != arrivals_.begin())
     arrivals_.erase(arrivals_.begin(), std::prev(later));
@@ -93,12 +94,22 @@ void replica_link::move_to(const address& where) {
   where_ = where;
 }
 
+address replica_link::where() const {
+  std::lock_guard lock{mutex_};
+  return where_;
+}
+
 void replica_link::run() {
   sigset_t signals;
   ::sigfillset(&signals);
   ::pthread_sigmask(SIG_BLOCK, &signals, nullptr);
   while (!is_stopping_) {
     auto problem = follow().error();
+    if (problem.why == errc::busy) {
+      stay_away();
+      continue;
+    }
+    leave_at_.reset();
     {
       std::lock_guard lock{mutex_};
       status_.is_connected = is_streaming_ = false;
@@ -115,25 +126,43 @@ void replica_link::run() {
   }
 }
 
-/// Publishes the commands that are complete, and acknowledges often enough that the master keeps the replica.
+/// Returns when the source has no objection, or has writes that justify a short visit.
+void replica_link::stay_away() {
+  constexpr std::chrono::seconds visit_interval{5};
+  is_streaming_ = false;
+  auto known = look();
+  for (auto next_visit = std::chrono::steady_clock::now() + visit_interval; !is_stopping_;) {
+    std::this_thread::sleep_for(guard_interval);
+    auto source = guard_.look(where(), false);
+    if (source.objection.empty() || source.replication_id != known.replication_id) {
+      leave_at_.reset();
+      return;
+    }
+    if (std::exchange(last_problem_, source.objection) != source.objection)
+      remark(source.objection + ", so the import connects only to fetch writes");
+    leave_at_ = source.offset;
+    if (source.offset > known.received && std::chrono::steady_clock::now() >= next_visit)
+      return;
+  }
+}
+
+/// Publishes the commands that are complete, and keeps the link alive. Fails with errc::busy if it has to stay away.
 result<void> replica_link::before_wait(resp_client& client) {
-  constexpr uint64_t acknowledge_interval_ms = 200;
   if (is_stopping_)
     return fail("stopped");
   if (!is_streaming_)
     return {};
   std::unique_lock lock{mutex_};
   status_.received = complete_;
-  auto applied = applied_;
   lock.unlock();
-  auto now_ms = ms_since_1970();
-  if (applied == acknowledged_ && now_ms - acknowledged_ms_ < acknowledge_interval_ms)
-    return {};
-  acknowledged_ = applied;
-  acknowledged_ms_ = now_ms;
-  if (!client.queue({"REPLCONF", "ACK", std::to_string(applied)}) || !client.flush())
-    return fail(client.error());
-  return {};
+  if (auto now = std::chrono::steady_clock::now(); now >= next_look_) {
+    next_look_ = now + guard_interval;
+    if (!client.queue({"REPLCONF", "ACK", std::to_string(acknowledged_)}) || !client.flush())
+      return fail(client.error());
+    auto source = guard_.look(where(), true);
+    leave_at_ = source.objection.empty() ? std::nullopt : std::optional{leave_at_.value_or(source.offset)};
+  }
+  return leave_at_ && complete_ >= *leave_at_ ? fail(errc::busy, "the source objects") : result<void>{};
 }
 
 /// @param answer "+FULLRESYNC ID OFFSET", or "+CONTINUE" with the new id after a failover of the source.
@@ -153,7 +182,7 @@ result<void> replica_link::begin_generation(socket_source& in, const std::string
     next.received = protocol::parse_whole<uint64_t>(words[2]).value_or(0);
     CREMA_TRY(next.snapshot, byte_file::temporary(spool_dir_, "the snapshot of the source"));
     CREMA_CHECK(receive_snapshot(in, *next.snapshot));
-  } else {
+  } else if (!leave_at_) {
     remark("continuing at replication offset " + std::to_string(next.received));
   }
   auto is_new = is_full || next.generation == 0;
@@ -165,7 +194,6 @@ result<void> replica_link::begin_generation(socket_source& in, const std::string
   lock.lock();
   if (is_new) {
     status_ = next;
-    applied_ = 0;
     arrivals_.clear();
   }
   status_.replication_id = next.replication_id;
@@ -176,10 +204,7 @@ result<void> replica_link::begin_generation(socket_source& in, const std::string
 /// Ends only with a failure.
 result<void> replica_link::follow() {
   constexpr uint64_t arrival_precision_ms = 100;
-  std::unique_lock lock{mutex_};
-  auto where = where_;
-  lock.unlock();
-  CREMA_TRY(auto client, server_.connect(where));
+  CREMA_TRY(auto client, server_.connect(where()));
   // Valkey sends the newer types only to a replica that names a version. Other servers refuse that option.
   auto capable = client->call({"REPLCONF", "capa", "eof", "capa", "psync2"});
   if (!capable || !client->call({"REPLCONF", "version", "9.0.0"}))
@@ -188,17 +213,21 @@ result<void> replica_link::follow() {
     return refusal_of_source(capable->text);
   auto from = look();
   auto has_place = !from.replication_id.empty();
+  // A new replica counts as having acknowledged 0, which is also the offset of a new master. No command ends at 1 or 2.
   if (!client->queue(
           {"PSYNC", has_place ? from.replication_id : "?", has_place ? std::to_string(from.received + 1) : "-1"}) ||
-      !client->flush())
+      !client->queue({"REPLCONF", "ACK", "1"}) || !client->flush())
     return fail(client->error());
   socket_source in{*client, [&] { return before_wait(*client); }};
   CREMA_TRY(auto answer, next_line(in));
   CREMA_CHECK(begin_generation(in, answer));
-  last_problem_.clear();
+  if (!leave_at_)
+    last_problem_.clear();
   from = look();
   from.snapshot.reset();
   auto written = complete_ = from.received;
+  acknowledged_ = complete_ == 1 ? 2 : 1; // A master without replicas counts the writes to its append-only file.
+  next_look_ = {};
   is_streaming_ = true;
   CREMA_CHECK(in.tee([&](std::string_view bytes) {
     std::lock_guard guard{mutex_};

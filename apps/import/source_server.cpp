@@ -28,6 +28,10 @@ std::string info_field(const std::string& info, const std::string& name) {
   return info.substr(at, info.find_first_of("\r\n", at) - at);
 }
 
+bool is_forbidden(const resp_reply& reply) {
+  return reply.text.rfind("NOPERM", 0) == 0 || reply.text.rfind("ERR unknown", 0) == 0;
+}
+
 /// A line is "ID HOST:PORT@BUS FLAGS MASTER PING PONG EPOCH LINK SLOTS...". A moving slot stands in brackets.
 result<std::vector<master>> masters_known_to(resp_client& node) {
   constexpr size_t first_slot_field = 8;

@@ -19,6 +19,8 @@ struct master {
 std::vector<bool> slots_in(const std::string& slots);
 /// The value of a field in the reply to INFO; empty if there is none.
 std::string info_field(const std::string& info, const std::string& name);
+/// True if the server lacks the command, or the user may not run it.
+bool is_forbidden(const resp_reply& reply);
 /// The masters that a node of a Redis Cluster knows, ordered by their slots. Fails with errc::busy while slots move.
 result<std::vector<master>> masters_known_to(resp_client& node);
 

@@ -197,6 +197,11 @@ class ImportCase(ClusterCase):
     def run_import(self, node, *arguments, code=0, environment=None):
         return Importer(self, node, *arguments, environment=environment).wait(code)
 
+    def catch_up(self, source, node, key="mark"):
+        mark = os.urandom(8)
+        source.run([("SET", key, mark)])
+        wait_until(lambda: node.ask("GET", key) == mark, PATIENCE, "the import has caught up")
+
     def assert_same(self, source, node, dbs=(0, 1)):
         wanted, found = content(source, dbs), content(node, dbs)
         differing = sorted(key for key in wanted.keys() | found.keys() if wanted.get(key) != found.get(key))

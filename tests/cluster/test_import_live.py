@@ -3,6 +3,7 @@
 import subprocess
 
 import ports
+import resp
 from harness import wait_until
 from imports import LIBRARY, PATIENCE, ImportCase, Importer, Redis, Writers, content, every_type
 
@@ -48,7 +49,8 @@ class Replication(ImportCase):
         importer = Importer(self, node, source.url).wait_for("in sync")
         source.run([("FLUSHALL",), ("FUNCTION", "FLUSH"), ("FUNCTION", "LOAD", LIBRARY % ("new", "new")), ("PUBLISH", "news", "x"),
                     *every_type("", 300), ("MOVE", "large list", 1), ("COPY", "stream", "copy", "DB", 1)])
-        self.assertEqual(source.run([("RESTORE", "restored", 5000000, source.ask("DUMP", "large hash")), ("WAIT", 1, 0)])[1], 1)
+        source.run([("RESTORE", "restored", 5000000, source.ask("DUMP", "large hash"))])
+        self.catch_up(source, node)
         self.assertEqual(node.ask("HLEN", "restored"), 300)
         self.assertEqual(node.ask("PEXPIRETIME", "packed"), source.ask("PEXPIRETIME", "packed"))
         self.assertIn("are not passed on", importer.interrupt())
@@ -77,12 +79,13 @@ class Replication(ImportCase):
     def test_keys_expire_only_when_the_source_says_so(self):
         source, node = Redis(self), self.target()
         importer = Importer(self, node, source.url).wait_for("in sync")
-        source.run([("SET", "extended", "a", "PX", 60000), ("SET", "far", 1, "EX", 100000), ("WAIT", 1, 0)])
+        source.run([("SET", "extended", "a", "PX", 60000), ("SET", "far", 1, "EX", 100000)])
+        self.catch_up(source, node)
         self.assertGreater(node.ask("PTTL", "extended"), 10**15)
         importer.kill()
         source.run([("MULTI",), ("PEXPIRE", "extended", 200), ("APPEND", "extended", "b"), ("PERSIST", "extended"),
                     ("SET", "over", 1, "PX", 200), ("INCR", "over"), ("SET", "near", 1, "EX", 110), ("EXEC",)])
-        wait_until(lambda: source.ask("DBSIZE") == 3, PATIENCE, "the key expires")
+        wait_until(lambda: source.ask("DBSIZE") == 4, PATIENCE, "the key expires")
         self.assertIn("continuing at", self.run_import(node, source.url, "--once"))
         self.assert_same(source, node)
 
@@ -101,6 +104,39 @@ class Replication(ImportCase):
         self.assert_same(source, node)
 
 
+class HarmToTheSource(ImportCase):
+    def test_the_import_is_never_promoted_and_confirms_no_write(self):
+        source, node = Redis(self), self.target()
+        importer = Importer(self, node, source.url).wait_for("in sync")
+        source.run([("FAILOVER",)])  # The offset of the source is still 0.
+        importer.wait_for("it was aborted")
+        self.catch_up(source, node)
+        with source.client() as client:
+            self.assertEqual(client.pipeline([("SET", "a", 1), ("WAIT", 1, 500)]), ["OK", 0])
+        replica = Redis(self, "--replicaof", "127.0.0.1", source.port)
+        wait_until(lambda: replica.ask("GET", "a") == b"1", PATIENCE, "the replica follows")
+        replica.run([("CLIENT", "PAUSE", 1000, "ALL")])
+        self.catch_up(source, node)
+        source.run([("FAILOVER",)])
+        wait_until(lambda: replica.info("role") == "master", PATIENCE, "the replica takes over")
+        self.catch_up(replica, node)
+
+    def test_the_import_does_not_stand_in_for_a_replica(self):
+        source, node = Redis(self), self.target()
+        importer = Importer(self, node, source.url).wait_for("in sync")
+        source.run([("SET", "a", 1), ("CONFIG", "SET", "min-replicas-to-write", 1)])
+        importer.wait_for("too few other replicas")
+        self.assertIsInstance(source.ask("SET", "a", 2), resp.Error)
+        replica = Redis(self, "--replicaof", "127.0.0.1", source.port)
+        wait_until(lambda: source.ask("SET", "a", 3) == "OK", PATIENCE, "the replica counts")
+        self.catch_up(source, node)
+        replica.kill()
+        importer.wait_for("too few other replicas")
+        self.assertIsInstance(source.ask("SET", "a", 4), resp.Error)
+        self.assertIn("finished", importer.interrupt())
+        self.assert_same(source, node)
+
+
 class OtherSources(ImportCase):
     def test_each_master_of_a_redis_cluster(self):
         node = self.target((0,))
@@ -113,7 +149,8 @@ class OtherSources(ImportCase):
         for master, tag in zip(masters, tags):
             master.run(every_type(tag))
         importer = Importer(self, node, masters[0].url).wait_for("in sync")
-        masters[0].run([("FLUSHALL",), ("INCR", "{b}count"), ("WAIT", 1, 0)])
+        masters[0].run([("FLUSHALL",), ("INCR", "{b}count")])
+        self.catch_up(masters[0], node, "{b}mark")
         importer.kill()
         masters[1].run([("DEL", "{a}text")] + [("SET", "{a}filler", "x" * 1000)] * 200)
         self.run_import(node, masters[0].url, "--once")
