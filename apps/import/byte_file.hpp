@@ -14,6 +14,7 @@ struct byte_file {
   std::string name;
   std::shared_ptr<storage::descriptor> descriptor;
   uint64_t size = 0; ///< Readers stop here, even if the file has grown.
+  size_t shard = 0;  ///< The files of one server have the same number.
 
   /// Copies a pipe, or "-" for standard input, into a temporary file, because the input is read twice.
   static result<byte_file> open(const std::string& path, const std::string& spool_dir);
@@ -29,7 +30,7 @@ struct byte_file {
 
 class file_source final : public commands::rdb::source {
 public:
-  explicit file_source(byte_file file) : file_(std::move(file)) {}
+  explicit file_source(byte_file file, uint64_t offset = 0) : file_(std::move(file)), offset_(offset) {}
 
   result<std::string_view> peek() override;
   void consume(size_t size) override {
@@ -43,7 +44,7 @@ private:
   byte_file file_;
   std::string buffer_;
   std::string_view rest_;
-  uint64_t offset_ = 0;
+  uint64_t offset_;
 };
 
 } // namespace crema::cli::importer

@@ -1,7 +1,9 @@
 #include "apps/import/file_import.hpp"
 
 #include "apps/import/replayer.hpp"
+#include "apps/import/shard_check.hpp"
 #include "apps/import/source_files.hpp"
+#include "apps/import/source_finder.hpp"
 #include "apps/import/survey.hpp"
 #include "apps/transfer/interrupt.hpp"
 #include "apps/transfer/progress.hpp"
@@ -31,10 +33,13 @@ result<void> delete_staged_keys(batch_writer& writer) {
   return {};
 }
 
-result<void> replay_files(const std::vector<byte_file>& files, const survey& found, batch_writer& writer) {
+result<void> replay_files(const std::vector<byte_file>& files, const survey& found,
+                          const std::vector<slot_set>& flushed, batch_writer& writer) {
   auto has_log = found.commands() > 0;
   held_expiry expiry{writer, has_log ? held_expiry::scope::all : held_expiry::scope::none};
   replayer player{writer, expiry, found.final_dbs()};
+  if (has_log)
+    player.fields().emplace();
   uint64_t all = 0, done = 0;
   for (const auto& file : files)
     all += file.size;
@@ -44,7 +49,11 @@ result<void> replay_files(const std::vector<byte_file>& files, const survey& fou
     return interrupted() ? fail(errc::shutting_down, "interrupted") : result<void>{};
   };
   for (const auto& file : files) {
+    if (!flushed.empty())
+      player.limit_flushes_to(flushed[file.shard]);
     CREMA_CHECK(read_source_file(file, player, after_record, writer.options().spool_dir));
+    if (&file == &files.back() || std::next(&file)->shard != file.shard)
+      CREMA_CHECK(player.delete_expired_fields());
     done += file.size;
   }
   CREMA_CHECK(finish_import(writer));
@@ -76,6 +85,10 @@ result<void> import_files(const import_options& options, std::vector<byte_file>&
   CREMA_TRY(auto found, survey::of(files, options.quiet));
   if (options.merge && found.commands() > 0)
     return fail("the commands of an append-only file need dbs of their own, so --merge is not possible");
+  std::vector<slot_set> flushed;
+  if (files.back().shard > 0 && !options.merge) {
+    CREMA_TRY(flushed, check_shards(files, options));
+  }
   findings left_out;
   batch_writer writer{options, target, left_out};
   CREMA_TRY(auto is_resumed, writer.resume(source));
@@ -89,14 +102,14 @@ result<void> import_files(const import_options& options, std::vector<byte_file>&
     remark(continues ? "continuing the unfinished import" : "the unfinished import begins again");
   CREMA_CHECK(found.prepare(writer, left_out, false));
   CREMA_CHECK(continues ? delete_staged_keys(writer) : begin_anew(writer, is_resumed));
-  if (auto replayed = replay_files(files, found, writer); !replayed)
+  if (auto replayed = replay_files(files, found, flushed, writer); !replayed)
     return unfinished(replayed.error());
   report_left_out(left_out);
   return {};
 }
 
 result<void> import_path(const import_options& options) {
-  CREMA_TRY(auto files, open_source_files(options.source, options.spool_dir));
+  CREMA_TRY(auto files, open_source_files(options));
   marked_target target{options};
   CREMA_CHECK(target.open());
   return import_files(options, files, target, {});

@@ -18,6 +18,7 @@ follower::follower(const source_server& server, size_t index, batch_writer& writ
 result<void> follower::load(uint64_t selected_db) {
   writer_.use_stream(index_);
   replayer player{writer_, expiry_};
+  player.fields().emplace();
   const auto& file = *seen_.snapshot;
   progress shown{writer_.options().quiet, file.size};
   auto after_key = [&](uint64_t offset) -> result<void> {
@@ -30,19 +31,20 @@ result<void> follower::load(uint64_t selected_db) {
   writer_.use_stream(index_);
   CREMA_CHECK(writer_.save());
   shown.end("copied", player.keys(), file.size);
-  begin_stream();
+  begin_stream().fields() = std::move(player.fields());
   return {};
 }
 
-void follower::begin_stream() {
+replayer& follower::begin_stream() {
   generation_ = seen_.generation;
   applied_ = seen_.start;
   discarded_ = polled_offset_ = 0;
   is_polled_ = false;
   in_.emplace(seen_.stream);
-  player_.emplace(writer_, expiry_)
-      .begin_stream(writer_.state().streams[index_].selected_db, server_.is_before_redis_7());
+  auto& player = player_.emplace(writer_, expiry_);
+  player.begin_stream(writer_.state().streams[index_].selected_db, server_.is_before_redis_7());
   link_.release(generation_, applied_);
+  return player;
 }
 
 result<bool> follower::apply() {
@@ -72,6 +74,11 @@ result<bool> follower::apply() {
   return true;
 }
 
+result<void> follower::finish() {
+  writer_.use_stream(index_);
+  return player_ ? player_->delete_expired_fields() : result<void>{};
+}
+
 uint64_t follower::lag_ms() const {
   auto now_ms = ms_since_1970();
   return applied_ < seen_.received ? now_ms - std::min(now_ms, link_.arrival_ms(applied_)) : 0;
@@ -88,10 +95,9 @@ result<std::vector<master>> follower::poll() {
     control_.reset();
     return std::vector<master>{};
   }
-  auto is_forbidden = info->text.rfind("NOPERM", 0) == 0 || info->text.rfind("ERR unknown", 0) == 0;
   auto offset = protocol::parse_whole<uint64_t>(info_field(info->text, "master_repl_offset"));
   polled_offset_ = offset.value_or(seen_.received);
-  is_polled_ = (offset || is_forbidden) && info_field(info->text, "master_link_status") != "down";
+  is_polled_ = (offset || is_forbidden(*info)) && info_field(info->text, "master_link_status") != "down";
   if (server_.masters()[index_].slots.empty())
     return std::vector<master>{};
   auto masters = masters_known_to(*control_);

@@ -4,9 +4,6 @@ namespace crema::cli::importer {
 
 namespace {
 
-/// Held times lie 200 million years ahead. A time after the year 4199 needs no holding.
-constexpr uint64_t held_base = uint64_t{0x5A} << 56, held_span = uint64_t{1} << 46;
-
 void note_real(uint64_t& earliest, uint64_t expires_at) {
   earliest = earliest == 0 ? expires_at : std::min(earliest, expires_at);
 }
@@ -35,9 +32,7 @@ unexpected too_late() { return fail(errc::late, "keys may have expired in crema 
 
 } // namespace
 
-uint64_t real_expiry(uint64_t stored) {
-  return stored > held_base && stored < held_base + held_span ? stored - held_base : stored;
-}
+uint64_t real_expiry(uint64_t stored) { return is_held(stored) ? stored - held_base : stored; }
 
 uint64_t held_expiry::stored(uint64_t expires_at) {
   auto& state = writer_.state();

@@ -3,7 +3,7 @@
 #include "apps/import/file_import.hpp"
 #include "apps/import/live_import.hpp"
 #include "apps/import/scan_snapshot.hpp"
-#include "apps/import/source_files.hpp"
+#include "apps/import/source_finder.hpp"
 #include "apps/import/verify.hpp"
 #include "apps/transfer/interrupt.hpp"
 #include "base/whole_number.hpp"
@@ -61,7 +61,7 @@ result<void> run_import(const import_options& options, const std::optional<redis
     CREMA_CHECK(target.open());
     return options.finish ? end_unfinished(options, target) : run_on_server(options, *url, target);
   }
-  CREMA_TRY(auto files, open_source_files(options.source, options.spool_dir));
+  CREMA_TRY(auto files, open_source_files(options));
   CREMA_CHECK(target.open());
   if (!options.verify)
     advise_single_server(target, "if the data is from a single server");
@@ -70,7 +70,10 @@ result<void> run_import(const import_options& options, const std::optional<redis
 
 int check_and_run(import_options options) {
   if (options.source.empty() && !options.finish)
-    return misused("import needs a SOURCE: a file, an append-only directory or a redis:// URL");
+    return misused("import needs a SOURCE: a file, a directory or a redis:// URL");
+  if (!options.shards.empty() &&
+      (is_url(options.source) || std::any_of(options.shards.begin(), options.shards.end(), is_url)))
+    return misused("only files can be imported together; one node of a Redis Cluster stands for all its shards");
   if (auto db = db_of_url_or("0"); options.bucket.empty() && db != "0")
     options.bucket = db;
   std::optional<redis_url> url;
@@ -128,8 +131,9 @@ void add_import_command(CLI::App& app, action& chosen) {
   auto& o = *options;
   auto* command = app.add_subcommand("import", "Bring the data of Redis or Valkey, from its files or while it runs");
   command->add_option("SOURCE", o.source,
-                      "An RDB file, an append-only file or directory, - for standard input, or "
+                      "An RDB or append-only file, Redis' directory, an archive, - for standard input, or "
                       "redis[s]://[[USER]:PASSWORD@]HOST[:PORT][/DB]");
+  command->add_option("SHARD", o.shards, "The files or directories of further shards");
   add_transfer_options(*command, o, "Write into this bucket (default: the one with the number of the source's db)");
   command
       ->add_option_function<std::vector<std::string>>(

@@ -39,6 +39,8 @@ public:
     weight_ = 0;
     if (auto flaw = flaw_of_key(part_.key); !flaw.empty())
       cancel(flaw);
+    if (key.expires_at_ms && is_held(part_.content.expires_at))
+      cancel(reserved_time);
     return {};
   }
 
@@ -59,8 +61,11 @@ public:
     return add("zadd", {commands::double_text(score), member});
   }
 
-  result<void> hash_field(std::string_view field, std::string_view value, uint64_t /*expires_at_ms*/) override {
-    return add("hset", {field, value});
+  result<void> hash_field(std::string_view field, std::string_view value, uint64_t expires_at_ms) override {
+    CREMA_CHECK(add("hset", {field, value}));
+    if (expires_at_ms != 0 && !part_.content.cancelled)
+      part_.expiring_fields.emplace_back(field, expires_at_ms);
+    return {};
   }
 
   result<void> stream_entry(stream_id id, const std::vector<std::string_view>& fields) override {
@@ -127,7 +132,7 @@ private:
     if (weight_ > 0 && weight_ + weight > part_weight_max) {
       collection_part full{content.type, content.number++,   false,
                            false,        content.expires_at, std::exchange(content.commands, {})};
-      CREMA_CHECK(pass_on({part_.db, part_.key, {}, std::move(full)}));
+      CREMA_CHECK(pass_on({part_.db, part_.key, {}, std::move(full), std::exchange(part_.expiring_fields, {})}));
       weight_ = 0;
     }
     weight_ += weight;

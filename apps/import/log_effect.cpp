@@ -5,6 +5,7 @@
 #include "config/json_reader.hpp"
 #include "gateway/dispatch/function_dump.hpp"
 
+#include <set>
 #include <unordered_map>
 
 namespace crema::cli::importer {
@@ -14,7 +15,7 @@ namespace {
 using commands::argument_reader;
 using effect_kind = log_effect::kind;
 
-constexpr const char* field_expiry = "the expiry of hash fields";
+constexpr const char* lacking_option = "an option that crema lacks";
 
 log_effect writing(command_words command) {
   log_effect x{effect_kind::write};
@@ -39,8 +40,9 @@ public:
   translator(command_words& words, const log_context& context) : words_(words), in_(words, 1), context_(context) {}
 
   result<log_effect> nothing() { return log_effect{}; }
-  result<log_effect> flushdb() { return log_effect{effect_kind::flush_db}; }
-  result<log_effect> flushall() { return log_effect{effect_kind::flush_all}; }
+  result<log_effect> flushdb() { return flush(effect_kind::flush_db); }
+  result<log_effect> flushall() { return flush(effect_kind::flush_all); }
+  result<log_effect> cluster() { return lacking("a move of slots (import the source after the resharding)"); }
   result<log_effect> publish() { return ignoring("messages that are published at the source are not passed on"); }
   result<log_effect> script() { return ignoring(script_cache_note); }
   result<log_effect> eval() {
@@ -51,41 +53,57 @@ public:
   result<log_effect> select() {
     log_effect x{effect_kind::select};
     CREMA_TRY(x.db, next_db());
-    return x;
+    return at_end(x);
   }
 
   result<log_effect> swapdb() {
     log_effect x{effect_kind::swap_dbs};
     CREMA_TRY(x.db, next_db());
     CREMA_TRY(x.other_db, next_db());
-    return x;
+    return at_end(x);
   }
 
   result<log_effect> move() {
     CREMA_TRY(auto key, next());
     log_effect x{effect_kind::move, {}, {key, key}};
     CREMA_TRY(x.db, next_db());
-    return x;
+    take_one_of("replace");
+    return at_end(x);
   }
 
   result<log_effect> copy() {
-    for (in_.skip(2); in_.more(); in_.skip(1))
-      if (in_.take_with_value("db")) {
-        log_effect x{effect_kind::copy, {}, {words_[1], words_[2]}};
+    CREMA_TRY(auto from, next());
+    CREMA_TRY(auto to, next());
+    log_effect x{effect_kind::none, {}, {from, to}};
+    while (in_.more()) {
+      if (in_.take("db")) {
+        x.what = effect_kind::copy;
         CREMA_TRY(x.db, next_db());
-        auto flaw = flaw_of_key(words_[2]);
-        return flaw.empty() ? x : lacking(flaw);
+      } else if (!in_.take("replace")) {
+        return commands::syntax_error();
       }
-    return writing(std::move(words_));
+    }
+    if (x.what == effect_kind::none)
+      return writing(std::move(words_));
+    auto flaw = flaw_of_key(to);
+    return flaw.empty() ? x : lacking(flaw);
   }
 
   result<log_effect> restore() {
     if (words_.size() < 4)
       return commands::syntax_error();
-    auto is_absolute = std::any_of(words_.begin() + 4, words_.end(), [](auto& x) { return iequals(x, "absttl"); });
+    auto is_absolute = false;
+    for (in_.skip(3); in_.more();) {
+      if (in_.take("absttl"))
+        is_absolute = true;
+      else if (in_.take_with_value("idletime") || in_.take_with_value("freq"))
+        in_.skip(1);
+      else if (!in_.take("replace"))
+        return commands::syntax_error();
+    }
     log_effect x{effect_kind::restore};
     if (words_[2] != "0") {
-      CREMA_TRY(x.expires_at, stored_time(words_[2], 1, !is_absolute));
+      CREMA_TRY(x.expires_at, stored(time_of(words_[2], 1, !is_absolute)));
     }
     x.words.push_back(words_[1]);
     x.words.push_back(std::move(words_[3]));
@@ -93,16 +111,17 @@ public:
   }
 
   result<log_effect> function() {
-    if (in_.take_with_value("load"))
-      return log_effect{effect_kind::load_functions, {}, {words_.back()}};
-    if (in_.take_with_value("delete"))
-      return log_effect{effect_kind::delete_function, {}, {words_.back()}};
     if (in_.take("flush"))
-      return log_effect{effect_kind::replace_functions};
-    if (!in_.take_with_value("restore"))
-      return log_effect{};
-    CREMA_TRY(auto codes, gateway::resp::read_library_dump(in_.next()));
-    return log_effect{in_.take("flush") ? effect_kind::replace_functions : effect_kind::load_functions, {}, codes};
+      return flush(effect_kind::replace_functions);
+    auto action = take_one_of("load delete restore");
+    if (action == "load")
+      take_one_of("replace");
+    CREMA_TRY(auto argument, action.empty() ? commands::syntax_error() : next());
+    if (action != "restore")
+      return at_end({action == "load" ? effect_kind::load_functions : effect_kind::delete_function, {}, {argument}});
+    CREMA_TRY(auto codes, gateway::resp::read_library_dump(argument));
+    auto replaces_all = take_one_of("flush append replace") == "flush";
+    return at_end({replaces_all ? effect_kind::replace_functions : effect_kind::load_functions, {}, codes});
   }
 
   result<log_effect> set() {
@@ -118,7 +137,7 @@ public:
   result<log_effect> setex() {
     if (words_.size() != 4)
       return commands::syntax_error();
-    CREMA_TRY(auto at, stored_time(words_[2], unit_of_command(), true));
+    CREMA_TRY(auto at, stored(time_of(words_[2], unit_of_command(), true)));
     return writing({"SET", words_[1], std::move(words_[3]), "PXAT", std::to_string(at)});
   }
 
@@ -139,24 +158,25 @@ public:
 
   result<log_effect> getex() {
     CREMA_TRY(auto key, next());
-    CREMA_TRY(auto at, expiry_option());
-    return at > 0 || in_.take("persist") ? writing(expiry_command(key, at)) : log_effect{};
+    CREMA_TRY(auto at, stored(expiry_option()));
+    return at_end(at > 0 || in_.take("persist") ? writing(expiry_command(key, at)) : log_effect{});
   }
 
+  /// The condition has held at the source. In crema it would compare a held time with a real one.
   result<log_effect> expire() {
-    if (words_.size() < 3)
-      return commands::syntax_error();
-    CREMA_TRY(auto at, stored_time(words_[2], unit_of_command(), to_lower(words_[0].back()) != 't'));
-    words_[0] = "PEXPIREAT";
-    words_[2] = std::to_string(at);
-    if (!context_.keeps_order)
-      words_.resize(3);
-    return writing(std::move(words_));
+    CREMA_TRY(auto key, next());
+    CREMA_TRY(auto at, stored(time_of_command()));
+    while (in_.more())
+      if (take_one_of("nx xx gt lt").empty())
+        return commands::syntax_error();
+    return writing(expiry_command(key, at));
   }
 
   result<log_effect> delete_if() {
     CREMA_TRY(auto key, next());
-    return writing({"DEL", key});
+    if (iequals(words_[0], "delifeq") || !take_one_of(comparisons).empty())
+      CREMA_CHECK(next());
+    return at_end(writing({"DEL", key}));
   }
 
   result<log_effect> bitop() {
@@ -172,22 +192,46 @@ public:
     return writing(std::move(words_));
   }
 
-  result<log_effect> hexpire() { return lacking(field_expiry); }
-  result<log_effect> hgetdel() { return on_listed("HDEL", "fields"); }
-
-  result<log_effect> hgetex() {
-    in_.skip(1);
-    return in_.take("persist") || in_.take("fields") ? log_effect{} : lacking(field_expiry);
+  result<log_effect> hexpire() {
+    CREMA_TRY(auto key, next());
+    CREMA_TRY(auto at, time_of_command());
+    CREMA_TRY(auto x, listing_of("fields", "nx xx gt lt"));
+    if (x.options.size() > 1 || x.expires_at > 0)
+      return commands::syntax_error();
+    return with_times({}, {key, std::move(x.items), at, x.options.empty() ? "" : *x.options.begin()});
   }
 
+  result<log_effect> hgetdel() {
+    CREMA_TRY(auto key, next());
+    CREMA_TRY(auto x, listing_of("fields", ""));
+    return x.expires_at > 0 ? commands::syntax_error() : on_items("HDEL", key, x);
+  }
+
+  result<log_effect> hgetex_or_hpersist() {
+    CREMA_TRY(auto key, next());
+    CREMA_TRY(auto x, listing_of("fields", "persist"));
+    if (x.options.empty() && x.expires_at == 0 && iequals(words_[0], "hgetex"))
+      return log_effect{};
+    return with_times({}, {key, std::move(x.items), x.expires_at});
+  }
+
+  /// The conditions are about the key or about all fields together, and have held.
   result<log_effect> hsetex() {
-    auto expires = has_option({"ex", "px", "exat", "pxat"}, "fields");
-    CREMA_TRY(auto x, on_listed("HSET", "fields"));
-    return expires ? lacking(field_expiry, std::move(x)) : x;
+    CREMA_TRY(auto key, next());
+    CREMA_TRY(auto x, listing_of("fields", "nx xx fnx fxx keepttl", 2));
+    field_times times{key, {}, x.expires_at};
+    for (size_t i = 0; i < x.items.size() && x.options.count("keepttl") == 0; i += 2)
+      times.fields.push_back(x.items[i]);
+    CREMA_TRY(auto rest, on_items("HSET", key, x));
+    return with_times(std::move(rest), std::move(times));
   }
 
   result<log_effect> xdelex() {
-    return has_option({"delref", "acked"}, "ids") ? lacking("an option that crema lacks") : on_listed("XDEL", "ids");
+    CREMA_TRY(auto key, next());
+    CREMA_TRY(auto x, listing_of("ids", "keepref delref acked"));
+    if (x.options.count("delref") + x.options.count("acked") > 0 || x.expires_at > 0)
+      return lacking(lacking_option);
+    return on_items("XDEL", key, x);
   }
 
   /// A log has "XCLAIM key group consumer 0 id TIME ms RETRYCOUNT n FORCE JUSTID [LASTID id]". Since Redis 7 this drops
@@ -207,31 +251,37 @@ public:
     CREMA_TRY(auto key, next());
     command_words command{words_[0], key};
     std::string unsupported;
-    for (auto is_exact = true;;) {
-      auto first = in_.position();
-      auto is_kept = true;
-      if (in_.take_with_value("maxlen") || in_.take_with_value("minid")) {
-        is_exact = !in_.take_with_value("~");
-        in_.take_with_value("=");
-        in_.skip(1);
-      } else if (in_.take_with_value("limit")) {
-        is_kept = !is_exact;
-        in_.skip(1);
-      } else if (auto is_automatic = in_.take_with_value("idmpauto"); is_automatic || in_.take_with_value("idmp", 2)) {
-        unsupported = "the id of an idempotent producer";
-        in_.skip(is_automatic ? 1 : 2);
-        continue;
-      } else if (in_.take("delref") || in_.take("acked")) {
-        unsupported = "an option that crema lacks";
-        continue;
-      } else if (in_.take("keepref")) {
-        continue;
-      } else if (!in_.take("nomkstream")) {
+    command_words trim;
+    auto may_trim = true;
+    for (;;) {
+      if (auto rule = take_one_of("maxlen minid"); !rule.empty()) {
+        if (take_one_of("= ~") == "~")
+          return lacking("a trim with ~, which depends on how Redis stores the stream");
+        CREMA_TRY(auto threshold, next());
+        trim = {to_upper(rule), "=", threshold};
+      } else if (auto name = take_one_of("limit idmpauto idmp"); !name.empty()) {
+        in_.skip(name == "idmp" ? 2 : 1);
+        unsupported = name == "limit" ? unsupported : "the id of an idempotent producer";
+      } else if (auto policy = take_one_of("delref acked"); !policy.empty()) {
+        unsupported = lacking_option;
+        may_trim = policy != "acked"; // A plain trim would also delete entries that are not acknowledged.
+      } else if (in_.take("nomkstream")) {
+        command.emplace_back("NOMKSTREAM");
+      } else if (!in_.take("keepref")) {
         break;
       }
-      for (; is_kept && first < in_.position(); ++first)
-        command.push_back(words_[first]);
     }
+    auto is_xtrim = iequals(words_[0], "xtrim");
+    if (is_xtrim ? in_.more() || trim.empty() : in_.left() < 3 || in_.left() % 2 == 0)
+      return commands::syntax_error();
+    if (is_xtrim && !may_trim)
+      return lacking(unsupported);
+    if (!is_xtrim && words_[in_.position()] == "*")
+      return lacking("an id from the clock");
+    if (!is_xtrim && words_[in_.position()].find_first_not_of("0123456789-*") != std::string::npos)
+      return commands::syntax_error();
+    if (may_trim)
+      command.insert(command.end(), trim.begin(), trim.end());
     // Redis 5 rewrites a stream that never had an entry with this impossible id. Its next command is XSETID 0-0.
     if (words_.size() == 7 && iequals(words_[2], "maxlen") && words_[3] == "0" && words_[4] == "0-0")
       words_[4] = "0-1";
@@ -239,6 +289,34 @@ public:
   }
 
 private:
+  static constexpr std::string_view comparisons = "ifeq ifne ifdeq ifdne";
+
+  /// "KEYWORD count items...", and the options before and after it.
+  struct listing {
+    command_words items;
+    std::set<std::string> options;
+    uint64_t expires_at = 0;
+  };
+
+  result<log_effect> at_end(log_effect x) const {
+    if (in_.more())
+      return commands::syntax_error();
+    return x;
+  }
+
+  /// @param names in lower case, with spaces between them. @returns the one that came next, or "".
+  std::string take_one_of(std::string_view names) {
+    for (auto name : split(names))
+      if (in_.take(name))
+        return std::string{name};
+    return {};
+  }
+
+  result<log_effect> flush(effect_kind what) {
+    take_one_of("sync async");
+    return at_end({what});
+  }
+
   result<std::string> next() {
     if (!in_.more())
       return commands::syntax_error();
@@ -251,28 +329,46 @@ private:
     return static_cast<uint64_t>(number);
   }
 
-  int64_t unit_of_command() const { return to_lower(words_[0][0]) == 'p' ? 1 : 1000; }
+  int64_t unit_of_command() const { return to_lower(words_[0][0]) == 'p' || to_lower(words_[0][1]) == 'p' ? 1 : 1000; }
 
-  result<uint64_t> stored_time(std::string_view number, int64_t unit_ms, bool is_relative) const {
+  result<uint64_t> time_of(std::string_view number, int64_t unit_ms, bool is_relative) const {
     CREMA_TRY(auto at, commands::parse_integer(number));
     if (__builtin_mul_overflow(at, unit_ms, &at) ||
         __builtin_add_overflow(at, static_cast<int64_t>(is_relative ? context_.now_ms : 0), &at))
       return commands::invalid_expiry(words_[0]);
-    return context_.stored(static_cast<uint64_t>(std::max<int64_t>(at, 1)));
+    return static_cast<uint64_t>(std::max<int64_t>(at, 1));
+  }
+
+  /// Reads the time of EXPIRE, HPEXPIREAT and their like.
+  result<uint64_t> time_of_command() {
+    CREMA_TRY(auto number, next());
+    return time_of(number, unit_of_command(), to_lower(words_[0].back()) != 't');
+  }
+
+  result<uint64_t> stored(const result<uint64_t>& time) const {
+    if (!time || *time == 0)
+      return time;
+    if (is_held(*time))
+      return fail(reserved_time);
+    return context_.stored(*time);
   }
 
   /// @returns 0 unless EX, PX, EXAT or PXAT comes next.
   result<uint64_t> expiry_option() {
     for (std::string_view name : {"ex", "px", "exat", "pxat"})
       if (in_.take_with_value(name))
-        return stored_time(in_.next(), name[0] == 'p' ? 1 : 1000, name.size() == 2);
+        return time_of(in_.next(), name[0] == 'p' ? 1 : 1000, name.size() == 2);
     return 0;
   }
 
   result<command_words> set_options(bool keeps_condition = true) {
     command_words options;
     while (in_.more()) {
-      CREMA_TRY(auto at, expiry_option());
+      if (!take_one_of(comparisons).empty()) {
+        CREMA_CHECK(next());
+        continue;
+      }
+      CREMA_TRY(auto at, stored(expiry_option()));
       if (at > 0) {
         options.insert(options.end(), {"PXAT", std::to_string(at)});
         continue;
@@ -281,32 +377,44 @@ private:
       auto is_condition = option == "nx" || option == "xx";
       if (option == "keepttl" || (is_condition && keeps_condition))
         options.push_back(option);
-      else if (option == "ifeq" || option == "ifne" || option == "ifdeq" || option == "ifdne")
-        in_.skip(1);
       else if (option != "get" && !is_condition)
         return commands::syntax_error();
     }
     return options;
   }
 
-  bool has_option(std::initializer_list<std::string_view> names, std::string_view last) const {
-    for (size_t i = 2; i < words_.size() && !iequals(words_[i], last); ++i)
-      if (std::find(names.begin(), names.end(), to_lower(words_[i])) != names.end())
-        return true;
-    return false;
+  /// Reads all remaining arguments. @param options see take_one_of(). @param width the words of each item.
+  result<listing> listing_of(std::string_view keyword, std::string_view options, size_t width = 1) {
+    listing x;
+    while (in_.more()) {
+      if (x.items.empty() && in_.take(keyword)) {
+        CREMA_TRY(auto count, next_db());
+        if (count == 0 || in_.left() < count * width)
+          return commands::syntax_error();
+        while (x.items.size() < count * width)
+          x.items.emplace_back(in_.next());
+      } else if (auto option = take_one_of(options); !option.empty()) {
+        x.options.insert(option);
+      } else {
+        CREMA_TRY(x.expires_at, expiry_option());
+        if (x.expires_at == 0)
+          return commands::syntax_error();
+      }
+    }
+    if (x.items.empty())
+      return commands::syntax_error();
+    return x;
   }
 
-  /// Turns "COMMAND key options... KEYWORD count items..." into "NAME key items...".
-  result<log_effect> on_listed(const char* name, std::string_view keyword) {
-    CREMA_TRY(auto key, next());
-    while (in_.more() && !in_.take(keyword))
-      in_.skip(1);
-    CREMA_TRY(auto count, next_db());
-    count *= iequals(name, "hset") ? 2 : 1;
-    if (in_.left() < count)
-      return commands::syntax_error();
-    words_.resize(in_.position() + count);
-    return with_rest({name, key});
+  static result<log_effect> on_items(const char* name, const std::string& key, listing& x) {
+    x.items.insert(x.items.begin(), {name, key});
+    return writing(std::move(x.items));
+  }
+
+  static log_effect with_times(log_effect x, field_times times) {
+    x.unsupported = times.expires_at > 0 ? "the expiry of hash fields" : "";
+    x.times = std::move(times);
+    return x;
   }
 
   log_effect with_rest(command_words command) {
@@ -327,7 +435,8 @@ translation translation_for(const std::string& name) {
     using t = translator;
     std::unordered_map<std::string_view, translation> all;
     for (auto [names, function] : std::initializer_list<std::pair<std::string_view, translation>>{
-             {"multi exec ping replconf hpersist", &t::nothing},
+             {"multi exec ping replconf", &t::nothing},
+             {"cluster trimslots sflush", &t::cluster},
              {"publish spublish", &t::publish},
              {"script", &t::script},
              {"eval evalsha fcall", &t::eval},
@@ -349,7 +458,7 @@ translation translation_for(const std::string& name) {
              {"setbit setrange", &t::write_at_offset},
              {"hexpire hpexpire hexpireat hpexpireat", &t::hexpire},
              {"hgetdel", &t::hgetdel},
-             {"hgetex", &t::hgetex},
+             {"hgetex hpersist", &t::hgetex_or_hpersist},
              {"hsetex", &t::hsetex},
              {"xdelex", &t::xdelex},
              {"xclaim", &t::xclaim},
@@ -378,13 +487,16 @@ std::string flaw_of_command(const command_words& command, const commands::data_c
   return flaw;
 }
 
-log_effect checked(log_effect x) {
+result<log_effect> checked(log_effect x) {
   for (const auto& command : x.commands) {
     const auto* spec = commands::data_commands().find_for(command);
     if (auto flaw = flaw_of_command(command, spec); !flaw.empty())
       return lacking(flaw);
     if (!spec->has(commands::flag::write)) // PFCOUNT, for example, changes only a cache.
-      return {};
+      return log_effect{};
+    CREMA_TRY(x.doubt, uncertainty_of(spec->name, command));
+    if (!x.doubt.reason.empty() && x.doubt.questions.empty())
+      return lacking(x.doubt.reason);
   }
   return x;
 }
@@ -397,10 +509,13 @@ log_effect effect_of(command_words command, const log_context& context) {
   auto first = command.size() > 1 ? command[1].substr(0, shown_bytes_max) : "";
   auto translate = translation_for(name);
   auto translated = translate != nullptr ? (translator{command, context}.*translate)() : writing(std::move(command));
-  auto x = translated ? checked(std::move(*translated))
+  if (translated)
+    translated = checked(std::move(*translated));
+  auto x = translated ? std::move(*translated)
                       : lacking("arguments that crema does not accept (" + translated.error().text + ")");
-  if (!x.unsupported.empty())
-    x.unsupported = "command " + config::quoted(to_upper(name) + " " + first) + ": " + x.unsupported;
+  for (auto* text : {&x.unsupported, &x.doubt.reason})
+    if (!text->empty())
+      *text = "command " + config::quoted(to_upper(name) + " " + first) + ": " + *text;
   return x;
 }
 

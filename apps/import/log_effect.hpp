@@ -1,14 +1,22 @@
 // Translates a command of Redis' log into what crema has to do. A log holds only commands that have succeeded, so
-// conditions that crema lacks can be dropped.
+// their conditions can be dropped. A form that is not parsed completely, or whose result may differ, is unsupported.
 #pragma once
 
-#include "apps/transfer/collection_part.hpp"
+#include "apps/import/uncertainty.hpp"
 
 #include <functional>
 
 namespace crema::cli::importer {
 
 constexpr const char* script_cache_note = "the script cache is not imported; clients fill it again by themselves";
+
+/// A change of the expiry of hash fields.
+struct field_times {
+  std::string key;
+  command_words fields{};
+  uint64_t expires_at = 0; ///< 0: never.
+  std::string condition{}; ///< "nx", "xx", "gt" or "lt", which need not have held for all fields; or empty.
+};
 
 struct log_effect {
   enum class kind : uint8_t {
@@ -34,12 +42,13 @@ struct log_effect {
   std::string note{};
   /// The part of the command that crema cannot represent. The other fields then describe the rest of it.
   std::string unsupported{};
+  uncertainty doubt{}; ///< If it has questions, their answers decide whether `commands` may run.
+  std::optional<field_times> times{};
 };
 
 struct log_context {
   uint64_t now_ms = 0;                        ///< Relative times count from here.
   std::function<uint64_t(uint64_t)> stored{}; ///< Maps a time to the one that is stored (held_expiry.hpp).
-  bool keeps_order = true;                    ///< False if `stored` can reverse the order of two times.
   bool is_before_redis_7 = false;
 };
 

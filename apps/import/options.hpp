@@ -11,6 +11,7 @@ namespace crema::cli::importer {
 
 struct import_options : transfer_options {
   std::string source;                  ///< A path or a URL.
+  std::vector<std::string> shards;     ///< The paths of further shards.
   std::map<uint64_t, std::string> dbs; ///< --db: the chosen dbs and their buckets. Empty: all dbs.
   tls::files source_tls;
   std::string spool_dir = "/var/tmp";

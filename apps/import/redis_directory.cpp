@@ -25,6 +25,8 @@ result<redis_data> find_redis_data(const std::string& directory, const redis_fil
   // Redis 7 moves the single append-only file of an older version into its directory, after it has written a manifest.
   auto manifest = root / options.appenddirname / (options.appendfilename + ".manifest");
   CREMA_TRY(auto log, first_existing({manifest, root / options.appendfilename}));
+  if (std::error_code unused; log != manifest && std::filesystem::file_size(log, unused) == 0)
+    log.clear();
   CREMA_TRY(auto dump, first_existing({root / options.dbfilename}));
   return options.appendonly.value_or(!log.empty()) ? redis_data{log, dump} : redis_data{dump, log};
 }

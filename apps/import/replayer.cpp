@@ -5,6 +5,7 @@
 #include "apps/import/survey.hpp"
 #include "base/whole_number.hpp"
 #include "config/json_reader.hpp"
+#include "protocol/ring/slot.hpp"
 
 #include <fmt/format.h>
 
@@ -50,6 +51,11 @@ result<void> replayer::flush() {
 }
 
 result<void> replayer::end_record() {
+  if (fields_ && fields_->is_full()) {
+    if (!is_live())
+      return fail("the expiry times of hash fields take more than 1 GiB of memory (allowed: an RDB file)");
+    fields_.reset();
+  }
   writer_.reach(position_, selected_);
   return writer_.is_full(in_multi_) ? commit() : result<void>{};
 }
@@ -72,8 +78,12 @@ result<void> replayer::write_part(const bucket_facts& bucket, key_part&& part) {
                      content.expires_at <= writer_.target().now_ms();
   if (content.last && !content.cancelled)
     ++(has_expired ? expired_keys_ : keys_);
+  if (fields_)
+    fields_->on_part(bucket.db, part);
   if (writer_.has_applied(bucket, position_))
     return {};
+  if (expiry_.held() == held_expiry::scope::none)
+    drop_expired_fields(part, writer_.target().now_ms());
   if (part.is_string() || has_transactions(bucket)) {
     content.cancelled = content.cancelled || has_expired;
     auto expires_at = expiry_.stored(content.expires_at);
@@ -106,7 +116,7 @@ result<void> replayer::apply(command_words&& command, uint64_t offset, uint64_t 
     return end_record();
   in_multi_ = is_in_multi_after(command, in_multi_);
   auto x = effect_of(std::move(command),
-                     {received_ms, [this](uint64_t at) { return expiry_.stored(at); }, !is_live(), is_before_redis_7_});
+                     {received_ms, [this](uint64_t at) { return expiry_.stored(at); }, is_before_redis_7_});
   if (!x.unsupported.empty() && writer_.options().bucket_for(selected_)) {
     note_write();
     CREMA_CHECK(report(fmt::format("db {}, {}", selected_, x.unsupported)));
@@ -119,7 +129,9 @@ result<void> replayer::perform(log_effect&& x) {
   using kind = log_effect::kind;
   switch (x.what) {
   case kind::none:
-    return {};
+    if (!x.times || !fields_)
+      return {};
+    break;
   case kind::ignored:
     if (notes_.insert(x.note).second)
       remark(x.note);
@@ -154,7 +166,55 @@ result<void> replayer::perform(log_effect&& x) {
     return copy(bucket, x);
   if (bucket == nullptr)
     return {};
-  return x.what == kind::restore ? restore(*bucket, x) : write(*bucket, std::move(x.commands));
+  if (x.what == kind::restore)
+    return restore(*bucket, x);
+  CREMA_TRY(auto may_run, is_certain(*bucket, x.doubt));
+  if (!may_run)
+    return writer_.refuse(fmt::format("db {}, {}", selected_, x.doubt.reason));
+  CREMA_CHECK(follow_fields(*bucket, x));
+  return x.commands.empty() ? result<void>{} : write(*bucket, std::move(x.commands));
+}
+
+/// A question that crema refuses, for example for the size of its reply, leaves the doubt.
+result<bool> replayer::is_certain(const bucket_facts& bucket, const uncertainty& doubt) {
+  if (doubt.questions.empty() || writer_.has_applied(bucket, position_))
+    return true;
+  note_write();
+  CREMA_CHECK(flush());
+  auto replies = writer_.target().ask(&bucket, doubt.questions);
+  if (!replies && replies.error().why == errc::shutting_down)
+    return unexpected{replies.error()};
+  return replies && doubt.is_certain(*replies);
+}
+
+result<void> replayer::follow_fields(const bucket_facts& bucket, const log_effect& x) {
+  if (!fields_)
+    return {};
+  fields_->on_write(bucket.db, x);
+  if (x.commands.empty() || !fields_->take_doubt(bucket.db, x.commands[0]) || writer_.has_applied(bucket, position_))
+    return {};
+  const auto &key = x.commands[0][1], &field = x.commands[0][2];
+  CREMA_CHECK(flush());
+  CREMA_TRY(auto exists, writer_.target().ask(&bucket, {{"HEXISTS", key, field}}));
+  if (exists[0].integer == 0)
+    fields_->erase_field({bucket.db, key}, field);
+  return {};
+}
+
+result<void> replayer::delete_expired_fields() {
+  if (!fields_)
+    return {};
+  auto by_db = fields_->take_deletions(writer_.target().now_ms());
+  if (!by_db.empty())
+    CREMA_CHECK(flush());
+  for (auto& [db, deletions] : by_db)
+    while (!deletions.empty()) {
+      std::vector<command_words> some;
+      for (size_t weight = 0; !deletions.empty() && weight < transaction_weight_max; deletions.pop_back())
+        weight += weight_of(some.emplace_back(std::move(deletions.back())));
+      CREMA_CHECK(writer_.rewrite(*writer_.target().bucket_with_db(db), std::move(some)));
+    }
+  return {};
 }
 
 void replayer::note_write() {
@@ -198,14 +258,16 @@ result<void> replayer::judge_deletions() {
 
 result<void> replayer::restore(const bucket_facts& bucket, const log_effect& x) {
   note_write();
-  if (writer_.has_applied(bucket, position_))
-    return {};
   // The payload is checked first, so that a damaged one leaves nothing behind.
   uint64_t parts = 0;
-  auto found = read_restored(x.words[1], x.words[0], 0, [&parts](key_part&& /*part*/) {
+  auto found = read_restored(x.words[1], x.words[0], 0, [&](key_part&& part) {
+    if (fields_)
+      fields_->on_part(bucket.db, part);
     ++parts;
     return result<void>{};
   });
+  if (writer_.has_applied(bucket, position_))
+    return {};
   CREMA_CHECK(report(found ? *found : "key " + config::quoted(x.words[0]) + ": " + without_code(found.error().text)));
   if (!found)
     return {};
@@ -230,6 +292,10 @@ result<void> replayer::copy(const bucket_facts* from, const log_effect& x) {
         fmt::format("key {} comes from db {}, which is left out", config::quoted(x.words[0]), selected_));
   if (from == nullptr)
     return {};
+  if (fields_ && to != nullptr)
+    fields_->copy({from->db, x.words[0]}, {to->db, x.words[1]});
+  if (fields_ && to != from && x.what == log_effect::kind::move)
+    fields_->erase({from->db, x.words[0]});
   if (to == from)
     return x.words[0] == x.words[1] ? result<void>{} : write(*to, {{"COPY", x.words[0], x.words[1], "REPLACE"}});
   if (to != nullptr && !writer_.has_applied(*to, position_)) {
@@ -246,10 +312,14 @@ result<void> replayer::copy(const bucket_facts* from, const log_effect& x) {
 
 result<void> replayer::empty(const bucket_facts& bucket) {
   note_write();
+  if (fields_)
+    fields_->erase_db(bucket.db);
   if (writer_.has_applied(bucket, position_))
     return {};
   CREMA_CHECK(flush());
-  CREMA_CHECK(writer_.wipe(bucket, writer_.stream().slots));
+  auto is_flushed = [this](const std::string& key) -> bool { return flushed_slots_[protocol::slot_of(key)]; };
+  CREMA_CHECK(flushed_slots_.empty() ? writer_.wipe(bucket, writer_.stream().slots)
+                                     : writer_.delete_keys(bucket, is_flushed));
   writer_.add(bucket, position_, {});
   return {};
 }

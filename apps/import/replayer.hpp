@@ -2,8 +2,9 @@
 // checkpoint counts as applied are passed over.
 #pragma once
 
+#include "apps/import/field_expiry.hpp"
 #include "apps/import/held_expiry.hpp"
-#include "apps/import/log_effect.hpp"
+#include "apps/import/shard_check.hpp"
 
 namespace crema::cli::importer {
 
@@ -30,6 +31,13 @@ public:
   bool is_in_multi() const { return in_multi_; }
   /// Commits all that was applied, and waits for it.
   result<void> flush();
+  /// FLUSHDB and FLUSHALL delete only the keys in these slots, because the others belong to other shards.
+  void limit_flushes_to(slot_set slots) { flushed_slots_ = std::move(slots); }
+  /// The times of hash fields. Set it before the first key of a server if a log follows. Nothing: they are not
+  /// followed, which only a running server can make up for, because it sends a deletion for each field that expires.
+  std::optional<field_expiry>& fields() { return fields_; }
+  /// Call it at the end of the log.
+  result<void> delete_expired_fields();
 
   uint64_t keys() const { return keys_; }
   uint64_t expired_keys() const { return expired_keys_; }
@@ -49,6 +57,8 @@ private:
   result<const bucket_facts*> bucket_of(uint64_t db);
   result<void> write_part(const bucket_facts& bucket, key_part&& part);
   result<void> perform(log_effect&& x);
+  result<bool> is_certain(const bucket_facts& bucket, const uncertainty& doubt);
+  result<void> follow_fields(const bucket_facts& bucket, const log_effect& x);
   result<void> write(const bucket_facts& bucket, std::vector<command_words> commands);
   result<void> restore(const bucket_facts& bucket, const log_effect& x);
   result<void> copy(const bucket_facts* from, const log_effect& x);
@@ -65,6 +75,8 @@ private:
   std::map<uint64_t, uint64_t> final_dbs_;
   std::map<uint64_t, const bucket_facts*> routes_; ///< By final db. Null: the db is left out.
   std::set<std::string> notes_;
+  std::optional<field_expiry> fields_;
+  slot_set flushed_slots_;          ///< Empty: those of the stream.
   std::vector<deletion> deletions_; ///< The deletions of single keys since the last other write.
   uint64_t position_ = 0, selected_ = 0, last_write_ = 0;
   uint64_t keys_ = 0, expired_keys_ = 0, writes_ = 0;

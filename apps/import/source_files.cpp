@@ -1,106 +1,60 @@
 #include "apps/import/source_files.hpp"
 
-#include "apps/import/findings.hpp"
 #include "apps/import/key_sorter.hpp"
 #include "apps/import/log_reader.hpp"
-#include "config/json_reader.hpp"
+#include "commands/rdb/format.hpp"
 
 #include <fmt/format.h>
 #include <xxhash.h>
-
-#include <filesystem>
-#include <iomanip>
-#include <sstream>
 
 namespace crema::cli::importer {
 
 namespace {
 
-namespace fs = std::filesystem;
-
-result<fs::path> manifest_in(const fs::path& directory) {
-  std::vector<fs::path> found;
-  std::error_code error;
-  for (fs::directory_iterator at{directory, error}, end; !error && at != end; at.increment(error))
-    if (at->path().extension() == ".manifest" && at->path().filename().string().rfind("temp-", 0) != 0)
-      found.push_back(at->path());
-  if (error)
-    return fail("cannot read " + directory.string() + ": " + error.message());
-  if (found.size() != 1)
-    return fail(
-        fmt::format("{} has {} manifests (allowed: an append-only directory such as appendonlydir, its manifest, "
-                    "or a file such as dump.rdb)",
-                    directory.string(), found.size()));
-  return found.front();
-}
-
-/// A line is "file NAME seq N type b|i|h", for the base, an increment, or history that awaits its deletion.
-result<std::vector<byte_file>> open_manifest(const fs::path& manifest, const std::string& spool_dir) {
-  CREMA_TRY(auto listing, byte_file::open(manifest, spool_dir));
-  file_source in{listing};
-  std::vector<byte_file> files;
-  auto has_base = false;
-  while (in.offset() < listing.size) {
-    CREMA_TRY(auto line, read_line(in));
-    if (!line)
-      return fail(manifest.string() + " ends in the middle of a line");
-    if (line->empty() || line->front() == '#')
-      continue;
-    std::map<std::string, std::string> fields;
-    std::istringstream words{*line};
-    for (std::string name, value; words >> name >> std::quoted(value);)
-      fields[name] = value;
-    const auto &name = fields["file"], &type = fields["type"];
-    if (name.empty() || name.find('/') != std::string::npos || (type != "b" && type != "i" && type != "h") ||
-        (type == "b" && std::exchange(has_base, true)))
-      return fail(fmt::format("{} has an invalid line: {}", manifest.string(), config::quoted(*line)));
-    if (type == "h")
-      continue;
-    CREMA_TRY(auto file, byte_file::open(manifest.parent_path() / name, spool_dir));
-    files.insert(type == "b" ? files.begin() : files.end(), std::move(file));
-  }
-  if (files.empty())
-    return fail(manifest.string() + " names no files");
-  return files;
-}
-
-result<void> check_format(const byte_file& file) {
+/// A server with `rdbchecksum no` writes zero.
+result<bool> ends_like_an_rdb(const byte_file& file) {
+  constexpr size_t checksum_bytes = 8;
   file_source in{file};
-  CREMA_TRY(auto start, in.peek());
-  auto begins_with = [&start](std::string_view magic) { return start.substr(0, magic.size()) == magic; };
-  if (commands::rdb::has_file_header(start) || begins_with("*") || begins_with("#"))
-    return {};
-  if (start.empty())
-    return fail(file.name + " is empty");
-  if (begins_with("\x1f\x8b") || begins_with("\x28\xb5\x2f\xfd"))
-    return fail(fmt::format("{} is compressed: use '{} FILE | crema import -'", file.name,
-                            begins_with("\x1f") ? "zcat" : "zstdcat"));
-  return fail(file.name + " is neither an RDB file nor an append-only file ('crema load' reads crema's own dumps)");
+  uint64_t computed = 0;
+  char last = 0;
+  std::string stored;
+  CREMA_CHECK(read_bytes(in, file.size - checksum_bytes, [&](std::string_view bytes) {
+    computed = commands::rdb::checksum(bytes, computed);
+    last = bytes.back();
+    return result<void>{};
+  }));
+  CREMA_CHECK(read_bytes(in, checksum_bytes, [&stored](std::string_view bytes) {
+    stored += bytes;
+    return result<void>{};
+  }));
+  auto checksum = commands::rdb::little_endian(stored);
+  return static_cast<uint8_t>(last) == commands::rdb::code::end && (checksum == computed || checksum == 0);
 }
 
-/// `redis-cli --rdb -` cannot take back the 40 digits that end a diskless transfer.
-result<bool> is_at_transfer_mark(file_source& in, uint64_t size) {
+/// A record in an unknown form can lead the reader past the end of a whole file.
+unexpected explained(const failure& cause, const byte_file& file) {
+  auto place = cause.text.find(" (at byte");
+  if (cause.why != errc::incomplete || place == std::string::npos || !ends_like_an_rdb(file).value_or(false))
+    return unexpected{cause};
+  return fail("the RDB has its proper end, but a record in it is damaged or has a form that crema does not know" +
+              cause.text.substr(place));
+}
+
+/// True if no command follows the RDB that ends at `offset`. Redis ignores what may be there: padding, or the 40 digits
+/// that end a diskless transfer to `redis-cli --rdb -`.
+result<bool> is_only_an_rdb(const byte_file& file, uint64_t offset) {
   constexpr size_t mark_bytes = 40;
+  file_source in{file, offset};
   CREMA_TRY(auto rest, in.peek());
-  return size - in.offset() == mark_bytes && rest.find_first_not_of("0123456789abcdef") == std::string_view::npos;
+  if (!rest.empty() && (rest[0] == '*' || rest[0] == '#'))
+    return false;
+  if (commands::rdb::has_file_header(rest) ||
+      commands::rdb::has_file_header(rest.substr(std::min(mark_bytes, rest.size()))))
+    return fail(fmt::format("a second RDB begins at offset {} (allowed: each file as an argument of its own)", offset));
+  return rest.size() == file.size - offset && rest.find("\r\n") == std::string_view::npos;
 }
 
 } // namespace
-
-result<std::vector<byte_file>> open_source_files(const std::string& path, const std::string& spool_dir) {
-  if (std::error_code unused; fs::is_directory(path, unused)) {
-    CREMA_TRY(auto manifest, manifest_in(path));
-    return open_manifest(manifest, spool_dir);
-  }
-  fs::path given{path};
-  if (given.extension() == ".manifest")
-    return open_manifest(given, spool_dir);
-  CREMA_TRY(auto file, byte_file::open(path, spool_dir));
-  CREMA_CHECK(check_format(file));
-  if (auto role = given.stem().extension(); role == ".base" || role == ".incr")
-    remark(path + " is only one file of an append-only directory; name the directory to import all of it");
-  return std::vector{std::move(file)};
-}
 
 result<uint64_t> read_source_file(const byte_file& file, source_handler& out,
                                   const std::function<result<void>(uint64_t)>& after_record,
@@ -108,9 +62,11 @@ result<uint64_t> read_source_file(const byte_file& file, source_handler& out,
   file_source in{file};
   CREMA_TRY(auto start, in.peek());
   if (commands::rdb::has_file_header(start)) {
-    CREMA_CHECK(sort_dir ? read_rdb_sorted(in, out, *sort_dir, after_record)
-                         : read_rdb(in, out, [&] { return after_record(in.offset()); }));
-    CREMA_TRY(auto is_over, is_at_transfer_mark(in, file.size));
+    auto read = sort_dir ? read_rdb_sorted(in, out, *sort_dir, after_record)
+                         : read_rdb(in, out, [&] { return after_record(in.offset()); });
+    if (!read)
+      return explained(read.error(), file);
+    CREMA_TRY(auto is_over, is_only_an_rdb(file, in.offset()));
     if (is_over)
       return file.size;
   }

@@ -1,13 +1,10 @@
-// Finds the files that a path stands for, and reads them: an RDB, a log, or an RDB that a log follows.
+// Reads the files of Redis: an RDB, a log, or an RDB that a log follows.
 #pragma once
 
 #include "apps/import/byte_file.hpp"
 #include "apps/import/key_parts.hpp"
 
 namespace crema::cli::importer {
-
-/// One file, or those that the manifest of an append-only directory names, in order.
-result<std::vector<byte_file>> open_source_files(const std::string& path, const std::string& spool_dir);
 
 /// @param after_record gets the offset after each part and command, and ends the read if it fails.
 /// @param sort_dir if it is given, the keys of an RDB are sorted there (key_sorter.hpp).

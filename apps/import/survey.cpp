@@ -50,7 +50,7 @@ result<survey> survey::of(std::vector<byte_file>& files, bool quiet) {
     done += file.size;
     if (*complete == file.size)
       continue;
-    if (&file != &files.back())
+    if (&file != &files.back() && std::next(&file)->shard == file.shard)
       return fail(file.name + " ends within a command or transaction, and is not the last file; nothing was written");
     remark(fmt::format("{}: the last {} are an incomplete command or transaction, which is left out, as in Redis",
                        file.name, protocol::number(file.size - *complete, "byte")));
@@ -116,7 +116,7 @@ result<void> survey::on_command(command_words&& command) {
   }
   if (!x.unsupported.empty())
     on_unsupported(selected_, x.unsupported);
-  commands_ += x.what == kind::none || x.what == kind::select ? 0 : 1;
+  commands_ += (x.what == kind::none && !x.times) || x.what == kind::select ? 0 : 1;
   if (x.what == kind::select)
     selected_ = x.db;
   if (x.what == kind::write || x.what == kind::restore || x.what == kind::copy || x.what == kind::move)

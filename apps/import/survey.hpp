@@ -13,7 +13,7 @@ result<const bucket_facts*> route_db(const import_options& options, const marked
 
 class survey final : public source_handler {
 public:
-  /// Reads the files, and shortens the last one if it ends within a command or a transaction.
+  /// Reads the files, and shortens the last one of a shard if it ends within a command or a transaction.
   static result<survey> of(std::vector<byte_file>& files, bool quiet);
 
   /// Reports all problems, and fails unless they may be left out. Then claims the buckets.

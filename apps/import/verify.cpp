@@ -1,5 +1,6 @@
 #include "apps/import/verify.hpp"
 
+#include "apps/import/field_expiry.hpp"
 #include "apps/import/held_expiry.hpp"
 #include "apps/import/key_probes.hpp"
 #include "apps/import/source_files.hpp"
@@ -59,7 +60,9 @@ public:
       filter_.add((*bucket)->db, part.key);
       ++keys_;
     }
-    expectation x{keys_, part.db, (*bucket)->db, part.key, part.content.expires_at, is_first, {}};
+    drop_expired_fields(part, target_.now_ms());
+    auto is_empty = !part.is_string() && part.content.commands.empty();
+    expectation x{keys_, part.db, (*bucket)->db, part.key, part.content.expires_at, is_first, is_empty, {}};
     awaited_bytes_ += part.value.size() + part.content.bytes();
     pipeline::request request;
     request.commands.push_back({"PEXPIRETIME", part.key});
@@ -114,6 +117,7 @@ private:
     std::string key;
     uint64_t expires_at;
     bool is_first;
+    bool is_empty; ///< All fields of the part have expired.
     std::vector<probe> probes;
   };
 
@@ -127,7 +131,7 @@ private:
     if (replies[0].is_error())
       return without_code(replies[0].text);
     if (replies[0].integer == -2)
-      return is_over(x.expires_at) ? "" : "missing in crema";
+      return is_over(x.expires_at) || x.is_empty ? "" : "missing in crema";
     if ((at == 0) != (x.expires_at == 0) || std::max(at, x.expires_at) - std::min(at, x.expires_at) > tolerance_ms_)
       return fmt::format("the expiry differs: {} at the source and {} in crema (0: none)", x.expires_at, at);
     for (size_t i = 0; i < x.probes.size() && !is_over(x.expires_at); ++i) {

@@ -1,5 +1,10 @@
 """`crema import` of the files that redis-server writes."""
 
+import bz2
+import gzip
+import lzma
+import shutil
+import struct
 import time
 
 import resp
@@ -160,3 +165,81 @@ class AppendOnlyFiles(FileCase):
             self.assertIn('"INCR text" has failed', self.run_import(node, log, code=1))
         self.run_import(node, "--finish")
         self.assertEqual(content(node), {(0, b"text"): (b"a", -1), (0, b"later"): (b"1", 10**13)})
+
+    def test_a_command_runs_only_where_its_result_is_defined(self):
+        source, node = Redis(self, "--appendonly", "yes", "--appendfsync", "always"), self.target()
+        nearest = ("GEOSEARCHSTORE", "near", "places", "FROMLONLAT", 13, 52, "BYRADIUS", 500, "km", "COUNT")
+        by_weight = ("SORT", "set", "BY", "w*", "ALPHA", "STORE", "sorted")
+        source.run([("GEOADD", "places", 13.1, 52, "a", 13.2, 52, "b", 13.2, 52, "c"), (*nearest, 1), ("SADD", "set", 1, 2, 3),
+                    ("GEORADIUSBYMEMBER", "places", "c", 500, "km", "COUNT", 2, "STOREDIST", "twins"),
+                    ("MSET", "w1", "c", "w2", "b", "w3", "a"), by_weight, ("ZADD", "names", 0, "a", 0, "b", 0, "c"),
+                    ("ZRANGESTORE", "some", "names", "[b", "+", "BYLEX"), ("ZREMRANGEBYLEX", "names", "-", "[a")])
+        self.run_import(node, source.directory)
+        self.assert_same(source, node)
+        source.run([(*nearest, 2), ("SET", "w1", "a"), by_weight, ("ZADD", "names", 1, "z"), ("ZREMRANGEBYLEX", "names", "[b", "+")])
+        self.assertIn("at the same distance", self.run_import(node, source.directory, "--flush", code=1))
+        output = self.run_import(node, source.directory, "--skip-unsupported")
+        for text in ("equal weight", "different scores"):
+            self.assertIn(text, output)
+
+
+def rdb_of(records):
+    return b"REDIS0012\xfe\x00" + records + b"\xff" + bytes(8)
+
+
+def short(*texts):
+    return b"".join(bytes([len(text)]) + text for text in texts)
+
+
+class ExpiredFields(FileCase):
+    def test_fields_stay_only_if_they_live_at_the_end_of_the_log(self):
+        node, past, future = self.target(), 1000, 10**13
+        dump = rdb_of(b"\x18" + short(b"h") + struct.pack("<q", past) + b"\x03\x00" + short(b"a", b"1") + b"\x01" + short(b"b", b"1")
+                      + b"\x01" + short(b"c", b"1") + b"\x18" + short(b"gone") + struct.pack("<q", past) + b"\x01\x01" + short(b"a", b"1"))
+        self.run_import(node, self.file(dump), "--skip-unsupported")
+        self.assertEqual(content(node), {(0, b"h"): ({b"a": b"1"}, -1)})
+        self.run_import(node, self.file(dump), "--skip-unsupported", "--verify")
+        log = log_of(("HPEXPIREAT", "h", future, "FIELDS", 1, "b"), ("HSETEX", "h", "FIELDS", 2, "d", 1, "e", 1, "PXAT", past),
+                     ("HSET", "h", "e", 2), ("HPEXPIREAT", "h", past, "NX", "FIELDS", 3, "a", "b", "absent"),
+                     ("HINCRBY", "h", "absent", 1), ("HINCRBY", "h", "a", 1), ("RENAME", "h", "new"), ("COPY", "new", "copy", "DB", 1),
+                     ("HPERSIST", "new", "FIELDS", 1, "c"))
+        self.run_import(node, self.file(dump + log), "--skip-unsupported", "--flush")
+        living = {b"b": b"1", b"e": b"2", b"absent": b"1"}
+        self.assertEqual(content(node, (0, 1)), {(0, b"new"): ({**living, b"c": b"1"}, -1), (1, b"copy"): (living, -1)})
+
+
+class PathsAndShards(FileCase):
+    def test_directories_archives_and_compressed_files(self):
+        source, node, spool = Redis(self, "--appendonly", "yes", "--appendfsync", "always"), self.target(), self.directory()
+        source.run(every_type(""))
+        dump = source.save().read_bytes()
+        for pack in (gzip.compress, bz2.compress, lzma.compress):
+            self.run_import(node, self.file(pack(dump)), "--flush")
+            self.assert_same(source, node)
+        source.run([("SET", "only in the log", 1)])
+        archive = shutil.make_archive(str(self.directory() / "backup"), "gztar", source.directory.parent, source.directory.name)
+        for path in (source.directory, archive):
+            self.assertIn("dump.rdb is not read", self.run_import(node, path, "--flush", "--spool-dir", spool))
+            self.assert_same(source, node)
+        self.assertEqual(list(spool.iterdir()), [])
+        self.assertIn("gzip -dc < FILE | crema import -", self.run_import(node, archive, code=1, environment={"PATH": str(spool)}))
+        self.assertIn("cannot unpack", self.run_import(node, self.file(gzip.compress(dump)[:-20]), code=1))
+
+    def test_no_shard_changes_the_keys_of_another(self):
+        node = self.target()
+        first = self.file(rdb_of(b"\x00" + short(b"{a}1", b"v")))
+        flushing = self.file(log_of(("SET", "{b}1", 1), ("FLUSHALL",), ("SET", "{a}2", "v")))
+        self.run_import(node, first, flushing)
+        self.assertEqual(sorted(node.ask("KEYS", "*")), [b"{a}1", b"{a}2"])
+        for commands, text in (([("DEL", "{a}1")], 'both have db 0, key "{a}1"'), ([("SWAPDB", 0, 1)], "SWAPDB"),
+                               ([("SET", "{a}2", 1), ("FLUSHDB",)], "FLUSHDB")):
+            self.assertIn(text, self.run_import(node, first, self.file(log_of(*commands)), "--flush", code=1))
+        self.assertEqual(node.ask("DBSIZE"), 2)
+
+    def test_only_a_file_that_lacks_its_end_is_called_truncated(self):
+        node, key = self.target(), b"\x00" + short(b"k", b"v")
+        self.assertNotIn("incomplete", self.run_import(node, self.file(rdb_of(b"\x6b\x41\x2c" + key) + bytes(100))))
+        self.assertEqual(node.ask("GET", "k"), b"v")
+        for data, text in ((rdb_of(b"\x6c\x41\x2c" + key), "the code 108"), (rdb_of(b"\x00\x01k\x3f"), "has its proper end"),
+                           (rdb_of(key) * 2, "a second RDB"), (rdb_of(key)[:-10], "truncated")):
+            self.assertIn(text, self.run_import(node, self.file(data), "--flush", code=1))

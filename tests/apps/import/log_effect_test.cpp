@@ -49,11 +49,34 @@ TEST_F(LogEffect, MakesEveryExpiryAbsolute) {
   EXPECT_EQ(effect("RESTORE k 0 payload").expires_at, 0U);
 }
 
-TEST_F(LogEffect, DropsAComparisonOfTimesIfStoredTimesHaveAnotherOrder) {
-  EXPECT_EQ(writes("PEXPIREAT k 5 GT"), "PEXPIREAT k 5 GT");
+TEST_F(LogEffect, DropsAComparisonOfTimesBecauseStoredTimesHaveAnotherOrder) {
   context.stored = [](uint64_t at) { return 100 - at; };
-  context.keeps_order = false;
-  EXPECT_EQ(writes("PEXPIREAT k 5 GT"), "PEXPIREAT k 95");
+  EXPECT_EQ(writes("PEXPIREAT k 5 XX GT"), "PEXPIREAT k 95");
+}
+
+TEST_F(LogEffect, SeesOptionsAfterAList) {
+  EXPECT_EQ(writes("XDELEX s IDS 1 1-1 KEEPREF"), "XDEL s 1-1");
+  EXPECT_NE(effect("XDELEX s IDS 1 1-1 ACKED").unsupported, "");
+  auto x = effect("HSETEX h FIELDS 1 f v PXAT 7");
+  EXPECT_EQ(x.unsupported, R"(command "HSETEX h": the expiry of hash fields)");
+  EXPECT_EQ(x.times.value_or(field_times{}).expires_at, 7U);
+}
+
+TEST_F(LogEffect, NeverTrimsEntriesThatTheSourceMayHaveKept) {
+  EXPECT_EQ(effect("XADD s MAXLEN 0 ACKED 1-1 f v").commands,
+            (std::vector<command_words>{{"XADD", "s", "1-1", "f", "v"}}));
+  EXPECT_TRUE(effect("XTRIM s ACKED MAXLEN 0").commands.empty());
+}
+
+TEST_F(LogEffect, AsksAboutTheKeysOnlyIfTheResultDependsOnTheirOrder) {
+  for (const auto* line : {"SORT s BY w* STORE d", "SORT s BY w* GET alpha STORE d", "ZREMRANGEBYLEX z - +",
+                           "GEOSEARCHSTORE d g FROMMEMBER any BYRADIUS 1 km", "GEORADIUS g 1 2 3 km STORE count"}) {
+    EXPECT_EQ(writes(line), line);
+    EXPECT_TRUE(effect(line).doubt.questions.empty()) << line;
+  }
+  for (const auto* line : {"SORT s BY w* ALPHA STORE d", "ZREMRANGEBYLEX z [a +", "ZRANGESTORE d z [a + BYLEX",
+                           "GEORADIUS g 1 2 3 km COUNT 1 STORE d"})
+    EXPECT_FALSE(effect(line).doubt.questions.empty()) << line;
 }
 
 TEST_F(LogEffect, RewritesCommandsOfNewerServers) {
@@ -65,10 +88,7 @@ TEST_F(LogEffect, RewritesCommandsOfNewerServers) {
   EXPECT_EQ(writes("XDELEX s KEEPREF IDS 1 1-1"), "XDEL s 1-1");
 }
 
-TEST_F(LogEffect, KeepsTheLimitOfAnApproximateTrimOnly) {
-  EXPECT_EQ(writes("XTRIM s MAXLEN = 5 LIMIT 100"), "XTRIM s MAXLEN = 5");
-  EXPECT_EQ(writes("XADD s MAXLEN ~ 5 LIMIT 100 1-1 f v"), "XADD s MAXLEN ~ 5 LIMIT 100 1-1 f v");
-}
+TEST_F(LogEffect, DropsTheLimitOfATrim) { EXPECT_EQ(writes("XTRIM s MAXLEN = 5 LIMIT 100"), "XTRIM s MAXLEN = 5"); }
 
 TEST_F(LogEffect, KeepsThePendingEntriesOfOlderServers) {
   const auto* claim = "XCLAIM s g c 0 1-1 TIME 7 RETRYCOUNT 2 FORCE JUSTID LASTID 3-0";
@@ -95,10 +115,38 @@ TEST_F(LogEffect, ReportsWhatCannotBeStoredAndKeepsTheRest) {
 }
 
 TEST_F(LogEffect, WritesNothingForAnUnsupportedOrMalformedCommand) {
-  for (const auto* line :
-       {"JSON.SET k . 1", "EVAL script 0", "SET crema:import v", "SETRANGE k 16777216 x", "SET k", "SET k v EX",
-        "SETEX k 5", "EXPIRE k 9223372036854775807", "MSETEX 2 a 1", "HGETDEL h FIELDS 2 a", "SELECT -1", "MOVE k",
-        "RESTORE k 0", "COPY a", "XADD", "XTRIM s MAXLEN"}) {
+  for (const auto* line : {"JSON.SET k . 1",
+                           "EVAL script 0",
+                           "SET crema:import v",
+                           "SETRANGE k 16777216 x",
+                           "SET k",
+                           "SET k v EX",
+                           "SETEX k 5",
+                           "EXPIRE k 9223372036854775807",
+                           "MSETEX 2 a 1",
+                           "HGETDEL h FIELDS 2 a",
+                           "SELECT -1",
+                           "MOVE k",
+                           "RESTORE k 0",
+                           "COPY a",
+                           "XADD",
+                           "XTRIM s MAXLEN",
+                           "XTRIM s MAXLEN ~ 5",
+                           "XADD s * f v",
+                           "SPOP s",
+                           "XTRIM s MAXLEN 5 NEW",
+                           "MOVE k 1 NEW",
+                           "COPY a b DB 1 NEW",
+                           "RESTORE k 0 payload NEW",
+                           "FLUSHALL NEW",
+                           "FUNCTION NEW x",
+                           "DELEX k NEW v",
+                           "GETEX k NEW",
+                           "PEXPIREAT k 5 NEW",
+                           "HGETDEL h FIELDS 1 a NEW",
+                           "ZUNIONSTORE d 1 z AGGREGATE COUNT",
+                           "PEXPIREAT k 6485183463413514241",
+                           "GEOSEARCHSTORE d g FROMLONLAT 1 2 BYRADIUS 1 km COUNT 5 ANY"}) {
     auto x = effect(line);
     EXPECT_NE(x.unsupported, "") << line;
     EXPECT_EQ(x.what, kind::none) << line;
