@@ -139,20 +139,26 @@ topology_change read_rebalance(const json& value, const std::string& path, probl
   return protocol::rebalance{};
 }
 
-void required_bucket(object_reader& reader, std::string& target) {
-  reader.require("name", bucket_name_allowed);
-  reader.string("name", target, check_bucket_name, bucket_name_allowed);
+std::string read_name_or_db(const json& value, const std::string& path, problems& found) {
+  return value.is_number_unsigned() ? std::to_string(value.get<uint64_t>()) : read_name(value, path, found);
+}
+
+topology_change read_drop_bucket(const json& value, const std::string& path, problems& found) {
+  return protocol::drop_bucket{read_name_or_db(value, path, found)};
 }
 
 void read_fields(object_reader& reader, protocol::create_bucket& change) {
-  required_bucket(reader, change.name);
+  reader.require("name", bucket_name_allowed);
+  reader.string("name", change.name, check_bucket_name, bucket_name_allowed);
   reader.integer("db", change.db, 0, protocol::db_max, "a number");
   read_bucket_kind(reader, change.mode, change.conflict, change.in_one_partition);
   change.settings = read_bucket_settings(reader);
 }
 
 void read_fields(object_reader& reader, protocol::set_bucket& change) {
-  required_bucket(reader, change.name);
+  reader.require("name", "the name or db of a bucket");
+  if (const auto* name = reader.any("name"))
+    change.name = read_name_or_db(*name, reader.path_of("name"), reader.problems());
   for (const auto* fixed : {"mode", "conflict", "db", "transactions"})
     if (reader.any(fixed) != nullptr)
       reader.report(fixed, "cannot be changed", "only when the bucket is created");
@@ -184,7 +190,7 @@ constexpr change_kind kinds[] = {{"join", read_join},
                                  {"rebalance", read_rebalance},
                                  {"create-bucket", read_object<protocol::create_bucket>},
                                  {"set-bucket", read_object<protocol::set_bucket>},
-                                 {"drop-bucket", read_named<protocol::drop_bucket>}};
+                                 {"drop-bucket", read_drop_bucket}};
 
 void read_change(const json& value, const std::string& path, std::vector<topology_change>& changes, problems& found) {
   object_reader reader{value, path, found};

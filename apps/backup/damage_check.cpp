@@ -13,7 +13,7 @@ std::vector<std::string> damage_check::of(const backup_point& point, const std::
   std::vector<const file_facts*> files;
   uint64_t bytes = 0;
   for (const auto& b : point.buckets) {
-    if (!bucket.empty() && b.name() != bucket)
+    if (!bucket.empty() && !b.is_called(bucket))
       continue;
     auto chain = archive_.chain_of(point, b.name());
     if (chain.empty())

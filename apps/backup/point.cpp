@@ -53,6 +53,10 @@ saved_bucket bucket_in(const json& tree) {
 
 std::string saved_bucket::name() const { return text_in(settings, "name"); }
 
+bool saved_bucket::is_called(const std::string& name_or_db) const {
+  return name_or_db == name() || name_or_db == std::to_string(config::number_in(settings, "db"));
+}
+
 std::string saved_bucket::kind() const {
   auto text = text_in(settings, "mode");
   return text + (text == "strong" ? ", transactions: " + text_in(settings, "transactions")
@@ -60,7 +64,7 @@ std::string saved_bucket::kind() const {
 }
 
 const saved_bucket* backup_point::find_bucket(const std::string& name) const {
-  auto found = std::find_if(buckets.begin(), buckets.end(), [&](const auto& b) { return b.name() == name; });
+  auto found = std::find_if(buckets.begin(), buckets.end(), [&](const auto& b) { return b.is_called(name); });
   return found != buckets.end() ? &*found : nullptr;
 }
 

@@ -31,6 +31,7 @@ struct saved_bucket {
   bool has_collections = false; ///< In its own parts.
 
   std::string name() const;
+  bool is_called(const std::string& name_or_db) const;
   /// What a bucket is for all its life: "eventual, siblings", "strong, transactions: slot".
   std::string kind() const;
 };

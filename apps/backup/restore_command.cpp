@@ -24,12 +24,12 @@ void add_restore_command(CLI::App& app, action& chosen) {
   auto* command =
       app.add_subcommand("restore", "Write a backup into a cluster, which may have another number of nodes");
   command->add_option("DIRECTORY", options->directory, "Where crema backup has saved it")->required();
-  add_transfer_options(*command, *options, "Only this bucket (default: all, with users and function libraries)");
+  add_transfer_options(*command, *options, "Only this bucket or db (default: all, with users and function libraries)");
   command
       ->add_option("--at", options->at,
                    "The number of the backup, as crema backup --list shows it (default: the newest)")
       ->check(CLI::PositiveNumber);
-  command->add_option("--into", options->into, "Another name for the bucket of --bucket");
+  command->add_option("--into", options->into, "The bucket or db that gets the keys of --bucket");
   command->add_flag("--overwrite", options->overwrite,
                     "Also into buckets that have keys: those that the backup has are replaced, others stay");
   command->add_flag("--dry-run", options->dry_run, "Check everything, say what would be done, and do nothing");

@@ -1,5 +1,6 @@
 #include "apps/backup/restore_plan.hpp"
 
+#include "base/whole_number.hpp"
 #include "config/bucket_settings.hpp"
 #include "config/current_file.hpp"
 #include "config/json_reader.hpp"
@@ -75,10 +76,14 @@ public:
     }
   }
 
-  void add(const saved_bucket& saved, const std::string& name) {
-    auto there = std::find_if(there_.begin(), there_.end(), [&](const auto& b) { return b.name() == name; });
-    if (there == there_.end())
-      return create(saved, name);
+  /// @param into a name or a db. A bucket that is created for a db is called like those of `crema serve`.
+  void add(const saved_bucket& saved, const std::string& into) {
+    auto there = std::find_if(there_.begin(), there_.end(), [&](const auto& b) { return b.is_called(into); });
+    if (there == there_.end()) {
+      auto db = protocol::parse_whole<uint16_t>(into);
+      return create(saved, db ? "db" + into : into, db);
+    }
+    auto name = there->name();
     if (there->kind() == saved.kind())
       return result.steps.push_back({&saved, name, nullptr, differences(saved.settings, there->settings)});
     result.refusals.push_back(fmt::format(
@@ -96,9 +101,11 @@ private:
                        [db](const auto& b) { return number_in(b.settings, "db") == db; });
   }
 
-  void create(const saved_bucket& saved, const std::string& name) {
+  void create(const saved_bucket& saved, const std::string& name, std::optional<uint16_t> wanted_db) {
     auto settings = saved.settings;
     settings["name"] = name;
+    if (wanted_db)
+      settings["db"] = *wanted_db;
     auto db = number_in(settings, "db");
     if (!dbs_.insert(db).second) {
       for (uint64_t tried = 0; tried <= protocol::db_max && (is_in_backup(db) || !dbs_.insert(db).second); ++tried)
@@ -127,7 +134,7 @@ restore_plan plan_restore(const backup_point& point, const json& topology, const
   std::string names;
   for (const auto& b : point.buckets) {
     names += (names.empty() ? "" : ", ") + b.name();
-    if (bucket.empty() || b.name() == bucket)
+    if (bucket.empty() || b.is_called(bucket))
       x.add(b, into.empty() ? b.name() : into);
   }
   if (x.result.steps.empty() && x.result.refusals.empty())

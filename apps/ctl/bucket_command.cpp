@@ -64,7 +64,7 @@ bool confirmed(const ctl_options& options, const std::string& name) {
     return options.yes;
   if (isatty(STDIN_FILENO) == 0)
     return false;
-  std::cout << fmt::format("Drop bucket {} and all its data permanently? Type its name: ", name) << std::flush;
+  std::cout << fmt::format("Drop bucket {0} and all its data permanently? Type {0} to confirm: ", name) << std::flush;
   std::string typed;
   std::getline(std::cin, typed);
   return typed == name;
@@ -131,7 +131,7 @@ void add_bucket_command(const add_ctl_command& add, const std::shared_ptr<ctl_op
   command->add_option("ORDER", options->order, "create, set, drop or list")
       ->required()
       ->check(CLI::IsMember({"create", "set", "drop", "list"}));
-  command->add_option("NAME", options->changes, "Name of the bucket, then its settings: FIELD=VALUE ...");
+  command->add_option("NAME", options->changes, "Name or db of the bucket, then its settings: FIELD=VALUE ...");
   command->add_flag("--yes", options->yes, "Drop without asking for confirmation");
   command->footer(
       "Fields, as in the configuration file: n, r, w, sloppy, durability, read_repair. create also takes db, "

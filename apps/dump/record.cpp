@@ -89,9 +89,9 @@ std::string read(const json& line, record& x) {
   if (!wrong.empty())
     return wrong;
   if (auto bucket = line.find("bucket"); bucket != line.end()) {
-    if (!bucket->is_string())
-      return "bucket is no name";
-    x.bucket = bucket->get<std::string>();
+    if (!bucket->is_string() && !bucket->is_number_unsigned())
+      return "bucket is no name or db";
+    x.bucket = bucket->is_string() ? bucket->get<std::string>() : std::to_string(bucket->get<uint64_t>());
   }
   auto key = get_bytes(line, "key");
   if (!key || key->empty())

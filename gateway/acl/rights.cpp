@@ -1,6 +1,7 @@
 #include "gateway/acl/rights.hpp"
 
 #include "base/glob.hpp"
+#include "base/whole_number.hpp"
 #include "base/work_limit.hpp"
 
 #include <algorithm>
@@ -52,6 +53,14 @@ bool fits_any(const std::vector<std::string>& patterns, std::string_view text) {
   return std::any_of(patterns.begin(), patterns.end(), [&](const auto& pattern) { return fits_rule(pattern, text); });
 }
 
+/// A number means a db, because no bucket has a number as its name.
+bool has_bucket(const selector& x, bucket_ref bucket) {
+  return std::any_of(x.buckets.begin(), x.buckets.end(), [&bucket](const std::string& pattern) {
+    auto db = protocol::parse_whole<uint16_t>(pattern);
+    return db ? db == bucket.db : fits_rule(pattern, bucket.name);
+  });
+}
+
 bool is_any(const std::vector<std::string>& patterns, std::string_view text) {
   return std::any_of(patterns.begin(), patterns.end(),
                      [&](const auto& pattern) { return pattern == "*" || pattern == text; });
@@ -73,11 +82,11 @@ std::optional<std::string> denied_channel(const selector& x, const command& spec
   return std::nullopt;
 }
 
-verdict judge(const selector& x, const command& spec, const arguments& args, std::string_view bucket) {
+verdict judge(const selector& x, const command& spec, const arguments& args, bucket_ref bucket) {
   if (!is_allowed(x, spec) && !selects_allowed_db(x, spec, args))
     return {denial::command, std::string{spec.name}};
-  if (spec.is_about_data() && !fits_any(x.buckets, bucket))
-    return {denial::bucket, std::string{bucket}};
+  if (spec.is_about_data() && !has_bucket(x, bucket))
+    return {denial::bucket, std::string{bucket.name}};
   if (auto channel = denied_channel(x, spec, args))
     return {denial::channel, std::move(*channel)};
   verdict result;
@@ -100,7 +109,7 @@ verdict judge(const selector& x, const command& spec, const arguments& args, std
 
 } // namespace
 
-verdict judge(const user& who, const command& spec, const arguments& args, std::string_view bucket) {
+verdict judge(const user& who, const command& spec, const arguments& args, bucket_ref bucket) {
   verdict nearest;
   for (const auto& x : who.selectors) {
     auto one = judge(x, spec, args, bucket);
@@ -112,19 +121,19 @@ verdict judge(const user& who, const command& spec, const arguments& args, std::
   return nearest;
 }
 
-bool may_read_key(const user& who, std::string_view bucket, std::string_view key) {
+bool may_read_key(const user& who, bucket_ref bucket, std::string_view key) {
   return who.may_do_everything() || std::any_of(who.selectors.begin(), who.selectors.end(), [&](const selector& x) {
-           return fits_any(x.buckets, bucket) && is_allowed(x, key, true, false);
+           return has_bucket(x, bucket) && is_allowed(x, key, true, false);
          });
 }
 
-bool may_use_bucket(const user& who, std::string_view name) {
+bool may_use_bucket(const user& who, bucket_ref bucket) {
   return std::any_of(who.selectors.begin(), who.selectors.end(),
-                     [&](const selector& x) { return fits_any(x.buckets, name); });
+                     [&](const selector& x) { return has_bucket(x, bucket); });
 }
 
-commands::script_call rights_of_script(const user& who, const command& spec, const arguments& args,
-                                       std::string_view bucket, bool older_members) {
+commands::script_call rights_of_script(const user& who, const command& spec, const arguments& args, bucket_ref bucket,
+                                       bool older_members) {
   using reach = commands::script_call::reach;
   static const auto callable = commands_that([](const command& c) {
     return c.run.data != nullptr ? c.takes_keys() : c.has(flag::pubsub) && c.is_subcommand();

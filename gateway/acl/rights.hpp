@@ -4,8 +4,10 @@
 #include "commands/script_call.hpp"
 #include "gateway/acl/user.hpp"
 #include "gateway/wire/command_table.hpp"
+#include "protocol/ring/bucket.hpp"
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -20,15 +22,23 @@ struct verdict {
   std::string what; ///< The command, bucket, key or channel.
 };
 
+/// The two ways in which a rule can name a bucket.
+struct bucket_ref {
+  bucket_ref() = default; ///< For commands that use no bucket.
+  bucket_ref(const protocol::bucket& x) : name(x.name), db(x.db) {}
+
+  std::string_view name;
+  std::optional<uint16_t> db;
+};
+
 /// @param args of the command, of which there are as many as it needs. @param bucket where it is to be carried out.
-verdict judge(const user& who, const resp::command& spec, const std::vector<std::string_view>& args,
-              std::string_view bucket);
-bool may_use_bucket(const user& who, std::string_view name);
-bool may_read_key(const user& who, std::string_view bucket, std::string_view key);
+verdict judge(const user& who, const resp::command& spec, const std::vector<std::string_view>& args, bucket_ref bucket);
+bool may_use_bucket(const user& who, bucket_ref bucket);
+bool may_read_key(const user& who, bucket_ref bucket, std::string_view key);
 /// The keys that one run of a script may use, and the commands that it must not call. The primary checks them call by
 /// call. @pre judge() admits the script. @param older_members a primary may run a released version.
 commands::script_call rights_of_script(const user& who, const resp::command& spec,
-                                       const std::vector<std::string_view>& args, std::string_view bucket,
+                                       const std::vector<std::string_view>& args, bucket_ref bucket,
                                        bool older_members);
 /// A user who may not use all keys sees only the traces of its own requests.
 bool may_see_trace(const user& who, std::string_view traced_user);

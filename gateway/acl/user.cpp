@@ -1,5 +1,6 @@
 #include "gateway/acl/user.hpp"
 
+#include "base/whole_number.hpp"
 #include "gateway/acl/passwords.hpp"
 #include "gateway/acl/redis_names.hpp"
 #include "gateway/wire/command_table.hpp"
@@ -94,6 +95,17 @@ void add_bucket(selector& x, std::string pattern) {
     x.buckets.push_back(std::move(pattern));
 }
 
+/// Valkey's rule "db=0,3", which replaces the list.
+std::optional<std::string> set_dbs(selector& x, std::string_view list) {
+  auto dbs = split(list, ',');
+  if (dbs.empty() || !std::all_of(dbs.begin(), dbs.end(), [](auto db) { return protocol::parse_whole<uint16_t>(db); }))
+    return "Syntax error";
+  x.buckets.clear();
+  for (auto db : dbs)
+    add_bucket(x, std::string{db});
+  return std::nullopt;
+}
+
 /// @returns why not; nothing, and `known` false: it is not about a selector.
 std::optional<std::string> apply_to(selector& x, const std::string& word, bool& known) {
   known = true;
@@ -127,8 +139,8 @@ std::optional<std::string> apply_to(selector& x, const std::string& word, bool& 
     x.buckets = {"*"};
   } else if (iequals(word, "resetbuckets") || iequals(word, "resetdbs")) {
     x.buckets.clear();
-  } else if (iequals(word.substr(0, 3), "db=")) { // Valkey's rule.
-    return "Rules name buckets, not their numbers: write bucket:NAME (`crema ctl bucket list` has the names)";
+  } else if (iequals(word.substr(0, 3), "db=")) {
+    return set_dbs(x, std::string_view{word}.substr(3));
   } else {
     known = false;
   }

@@ -186,7 +186,7 @@ result<void> acl_dryrun(call& c) {
     return fail("ERR Command '" + std::string(args.front().substr(0, 128)) + "' not found");
   if (!spec->accepts(args.size()))
     return wrong_arity(spec->name);
-  auto found = acl::judge(*who, *spec, args, c.client.bucket().name);
+  auto found = acl::judge(*who, *spec, args, c.client.bucket());
   if (found.why == acl::denial::none) {
     c.reply.ok();
     return {};

@@ -11,8 +11,7 @@ namespace {
 result<void> check_queued_subscription(const call& c) {
   if (c.client.user() == nullptr)
     return fail("NOAUTH Authentication required.");
-  if (auto verdict = acl::judge(*c.client.user(), c.spec, c.args, c.client.bucket().name);
-      verdict.why != acl::denial::none)
+  if (auto verdict = acl::judge(*c.client.user(), c.spec, c.args, c.client.bucket()); verdict.why != acl::denial::none)
     return fail(acl::in_words(verdict));
   return {};
 }

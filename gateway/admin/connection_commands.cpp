@@ -125,7 +125,7 @@ result<void> run_hello(call& c) {
 
 result<void> run_select(call& c) {
   const auto* bucket = c.env.view().find_bucket(c.args[1]);
-  auto is_allowed = bucket != nullptr && acl::may_use_bucket(*c.client.user(), bucket->name);
+  auto is_allowed = bucket != nullptr && acl::may_use_bucket(*c.client.user(), *bucket);
   if (!is_allowed && c.client.in_dump_guard) // The keys that follow must not go to the wrong bucket.
     c.client.closing = true;
   if (bucket != nullptr && !is_allowed) {

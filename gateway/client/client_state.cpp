@@ -79,7 +79,7 @@ void client_state::note_denied(std::string reason, std::string object, std::stri
 /// True if the user could still start all of the connection's subscriptions, and its MONITOR.
 bool client_state::may_keep_listening() const {
   auto may = [this](const std::vector<std::string_view>& args) {
-    return acl::judge(*user_, *find_command(args), args, bucket_->name).why == acl::denial::none;
+    return acl::judge(*user_, *find_command(args), args, *bucket_).why == acl::denial::none;
   };
   auto may_all = [&may](std::string_view verb, const auto& names) {
     return std::all_of(names.begin(), names.end(), [&](const auto& name) { return may({verb, name}); });

@@ -210,7 +210,7 @@ result<void> dispatcher::check_permission(const call& c) {
   const auto& user = *client_.user();
   if (user.may_do_everything())
     return {};
-  auto found = acl::judge(user, c.spec, c.args, client_.bucket().name);
+  auto found = acl::judge(user, c.spec, c.args, client_.bucket());
   if (found.why == acl::denial::none)
     return {};
   constexpr const char* reasons[] = {"", "command", "bucket", "key", "channel"};

@@ -158,7 +158,7 @@ commands::reply running_function(const call& c) {
   using commands::reply;
   auto running = c.env.busy.oldest_function();
   const auto* bucket = running ? c.env.view().find_bucket(running->bucket) : nullptr;
-  if (bucket == nullptr || !acl::may_use_bucket(*c.client.user(), bucket->name))
+  if (bucket == nullptr || !acl::may_use_bucket(*c.client.user(), *bucket))
     return {};
   work_meter meter;
   commands::reply_items words{meter}, fields{meter};

@@ -80,7 +80,7 @@ result<std::vector<key_scan>> other_dbs_to_flush(call& c) {
   for (const auto& b : c.client.view().buckets) {
     if (!is_db_of_redis(b) || b.id == c.client.bucket().id)
       continue;
-    if (auto verdict = acl::judge(*c.client.user(), *find_command(flushall), flushall, b.name);
+    if (auto verdict = acl::judge(*c.client.user(), *find_command(flushall), flushall, b);
         verdict.why != acl::denial::none) {
       c.client.note_denied("bucket", b.name, c.client.user()->name);
       return fail(acl::in_words(verdict));

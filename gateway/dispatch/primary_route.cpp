@@ -273,14 +273,13 @@ completion_fn write_primary_reply() {
 }
 
 void publish_for_script(completion& done, const commands::reply& answer, const acl::user& by) {
-  const auto& bucket = done.client.stats.by_bucket.name_of(done.command.timed_as);
   for (size_t i = 1; answer.what == answer_kind::published && i < answer.items.size(); i += 2) {
     const auto &channel = answer.items[i].text, &message = answer.items[i + 1].text;
     if (answer.items[i].what == answer_kind::nil)
       continue;
     auto is_sharded = answer.items[i].what == answer_kind::status;
     argument_views args{is_sharded ? "spublish" : "publish", channel, message};
-    if (acl::judge(by, *find_command(args), args, bucket).why == acl::denial::none)
+    if (acl::judge(by, *find_command(args), args, {}).why == acl::denial::none)
       done.requests.port().send_to_channel(channel, message, is_sharded);
     else
       done.client.note_denied("channel", channel, by.name);

@@ -67,7 +67,7 @@ result<void> send_script(call& c, const std::string_view* script, const callable
   if (c.spec.has(flag::readonly) && !function.name.empty() && function.writes)
     return refuse_script(c, "ERR Can not execute a script with write flag using *_ro command.");
   const auto& user = c.client.user();
-  auto rights = acl::rights_of_script(*user, c.spec, c.args, c.client.bucket().name, c.env.facts().has_older_members());
+  auto rights = acl::rights_of_script(*user, c.spec, c.args, c.client.bucket(), c.env.facts().has_older_members());
   rights.read_only = c.spec.has(flag::readonly) || !function.writes;
   rights.function = function.name;
   if (is_in_served_db(c) && !c.env.facts().has_older_members()) // A script reaches only the selected db.

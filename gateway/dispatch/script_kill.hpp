@@ -11,7 +11,7 @@ namespace crema::gateway::resp {
 inline void kill_busy_scripts(call& c, bool functions) {
   client_query query{functions ? client_query::action::kill_function : client_query::action::kill_script};
   for (const auto& bucket : c.env.view().buckets)
-    if (acl::may_use_bucket(*c.client.user(), bucket.name))
+    if (acl::may_use_bucket(*c.client.user(), bucket))
       query.buckets.insert(bucket.id);
   auto here = run_query(c.env, query);
   ask_peers(c, {std::move(query)}, [here, functions](writer& out, const client_findings& of_peers) {

@@ -97,7 +97,7 @@ void data_service::tell_session(response& r, told_session& session, const protoc
 
 const protocol::bucket* data_service::bucket_of(const exchange_ptr& to) const {
   const auto& name = to->where().parts[1];
-  const auto* bucket = env_.view().find_named(name);
+  const auto* bucket = env_.view().find_bucket(std::string_view{name});
   if (bucket == nullptr)
     to->answer(refuse(to->asked(), make_problem("no_such_bucket", "there is no bucket '" + name.substr(0, 128) + "'")));
   return bucket;
@@ -106,7 +106,7 @@ const protocol::bucket* data_service::bucket_of(const exchange_ptr& to) const {
 void data_service::tell_buckets(const exchange_ptr& to, const acl::user& who) const {
   ordered_json all = ordered_json::array();
   for (const auto& b : env_.view().buckets) {
-    if (!acl::may_use_bucket(who, b.name))
+    if (!acl::may_use_bucket(who, b))
       continue;
     ordered_json row{
         {"name", b.name}, {"db", b.db}, {"mode", protocol::word_of(b.mode)}, {"n", config::copies_json(b.n)}};

@@ -34,7 +34,7 @@ constexpr const char *right = "right", *wrong = "wrong";
 client wrong_password() { return make_problem("wrong_password", "the user or the password is wrong"); }
 
 std::optional<problem> refuse_to(const acl::user& who, const char* command, const std::vector<std::string_view>& args,
-                                 std::string_view bucket) {
+                                 acl::bucket_ref bucket) {
   auto found = acl::judge(who, *resp::find_command(command), args, bucket);
   if (found.why == acl::denial::none)
     return std::nullopt;
@@ -98,21 +98,21 @@ std::optional<problem> may_use(const acl::user& who, const protocol::bucket& buc
                                std::optional<key_operation::kind> operation, std::string_view key) {
   using kind = key_operation::kind;
   if (!operation)
-    return refuse_to(who, "scan", {"scan", "0"}, bucket.name);
+    return refuse_to(who, "scan", {"scan", "0"}, bucket);
   switch (*operation) {
   case kind::get:
-    return refuse_to(who, "get", {"get", key}, bucket.name);
+    return refuse_to(who, "get", {"get", key}, bucket);
   case kind::put:
-    return refuse_to(who, "set", {"set", key, ""}, bucket.name);
+    return refuse_to(who, "set", {"set", key, ""}, bucket);
   case kind::remove:
-    return refuse_to(who, "del", {"del", key}, bucket.name);
+    return refuse_to(who, "del", {"del", key}, bucket);
   }
   return std::nullopt;
 }
 
 std::optional<problem> may_run(const acl::user& who, const protocol::bucket& bucket,
                                const std::vector<std::string>& command) {
-  return refuse_to(who, command.front().c_str(), {command.begin(), command.end()}, bucket.name);
+  return refuse_to(who, command.front().c_str(), {command.begin(), command.end()}, bucket);
 }
 
 } // namespace crema::gateway::http

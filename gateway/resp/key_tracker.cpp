@@ -159,7 +159,7 @@ void key_tracker::broadcast(client_socket& s, const std::vector<protocol::key_ch
       continue;
     for (const auto& key : x.keys)
       if (const auto* prefix = prefix_of(client.tracking, key);
-          prefix != nullptr && acl::may_read_key(*client.user(), bucket->name, key))
+          prefix != nullptr && acl::may_read_key(*client.user(), *bucket, key))
         by_prefix[*prefix].insert(key);
   }
   for (const auto& [prefix, keys] : by_prefix)

@@ -72,6 +72,22 @@ void learn_directories(std::vector<member>& members, const std::map<node_id, uin
 
 namespace {
 
+/// Replaces db numbers by the names of their buckets. An unknown number stays, and is refused like an unknown name.
+std::vector<topology_change> with_bucket_names(const ring& now, std::vector<topology_change> changes) {
+  auto resolve = [&now](std::string& name) {
+    auto found = std::find_if(now.buckets.begin(), now.buckets.end(),
+                              [&name](const bucket& b) { return std::to_string(b.db) == name; });
+    if (found != now.buckets.end())
+      name = found->name;
+  };
+  for (auto& change : changes)
+    if (auto* set = std::get_if<set_bucket>(&change))
+      resolve(set->name);
+    else if (auto* drop = std::get_if<drop_bucket>(&change))
+      resolve(drop->name);
+  return changes;
+}
+
 /// A change that is completed waits until who leaves has handed over what it has. If it died meanwhile, an operator may
 /// say so: it is not waited for any more. Nothing: it is something else that is wanted.
 std::optional<topology_plan> give_up_leaving(const ring& now, const std::vector<topology_change>& changes) {
@@ -148,8 +164,9 @@ std::string why_not_to_follow(const ring& now, const topology_draft& draft, cons
 
 } // namespace
 
-or_refused<topology_plan> plan_topology(const ring& now, const std::vector<topology_change>& changes,
+or_refused<topology_plan> plan_topology(const ring& now, const std::vector<topology_change>& asked,
                                         const planning& given) {
+  const auto changes = with_bucket_names(now, asked);
   if (auto plan = give_up_leaving(now, changes))
     return std::move(*plan);
   if (auto plan = change_buckets_only(now, changes, given))

@@ -25,13 +25,20 @@ std::string why_not(const std::vector<std::string>& words, const std::string& la
   return change(who, last).value_or("");
 }
 
-denial verdict_on(const user& who, const std::vector<std::string_view>& args, std::string_view bucket = "default") {
-  return judge(who, *resp::find_command(args), args, bucket).why;
+protocol::bucket bucket_called(const char* name, uint16_t db = 0) {
+  protocol::bucket x;
+  x.name = name;
+  x.db = db;
+  return x;
+}
+
+denial verdict_on(const user& who, const std::vector<std::string_view>& args, const char* bucket = "default") {
+  return judge(who, *resp::find_command(args), args, bucket_called(bucket)).why;
 }
 
 commands::script_call in_scripts(const user& who, const std::vector<std::string_view>& args = {"eval", "return 1", "0"},
                                  bool older_members = false) {
-  return rights_of_script(who, *resp::find_command(args), args, "default", older_members);
+  return rights_of_script(who, *resp::find_command(args), args, bucket_called("default"), older_members);
 }
 
 bool may_script_any_key(const user& who) { return in_scripts(who).keys != commands::script_call::reach::declared; }
@@ -182,8 +189,16 @@ TEST(Rights, OfBuckets) {
   EXPECT_EQ(verdict_on(who, {"get", "a"}), denial::bucket);
   EXPECT_EQ(verdict_on(who, {"get", "a"}, "shops"), denial::none);
   EXPECT_EQ(verdict_on(who, {"ping"}), denial::none);
-  EXPECT_TRUE(may_use_bucket(who, "shop"));
-  EXPECT_FALSE(may_use_bucket(who, "default"));
+  EXPECT_TRUE(may_use_bucket(who, bucket_called("shop")));
+  EXPECT_FALSE(may_use_bucket(who, bucket_called("default")));
+}
+
+TEST(Rights, NameABucketByItsDb) {
+  EXPECT_TRUE(may_use_bucket(make({"bucket:3"}), bucket_called("feed", 3)));
+  EXPECT_FALSE(may_use_bucket(make({"bucket:3"}), bucket_called("db3", 13)));
+  EXPECT_FALSE(may_use_bucket(make({"bucket:1*"}), bucket_called("feed", 13)));
+  EXPECT_EQ(words_of_buckets(make({"bucket:shop", "db=0,3"}).selectors.front()), "bucket:0 bucket:3");
+  EXPECT_EQ(why_not({}, "db=0,x"), "Syntax error");
 }
 
 TEST(Rights, ForScriptsAreCheckedCallByCall) {
