@@ -51,6 +51,27 @@ int status(const ctl_options& options) {
   return exit_ok;
 }
 
+/// Asks only the first node that accepts a connection, because a health check is about one node.
+int ready(const ctl_options& options) {
+  std::vector<std::string> words{"KV.READY"};
+  if (!options.bucket.empty())
+    words.push_back(options.bucket);
+  std::string why;
+  for (const auto& where : nodes_to_ask(options.where)) {
+    resp_client client{call_timeout};
+    auto is_there = client.connect(where);
+    auto reply = is_there ? client.call(words) : std::nullopt;
+    why = !reply ? client.error() : reply->is_error() ? without_code(reply->text) : "";
+    if (is_there)
+      break;
+  }
+  if (options.json)
+    std::cout << dump({{"ready", why.empty()}, {"why", why}});
+  else if (why.empty())
+    std::cout << "ready\n";
+  return why.empty() ? exit_ok : failed(why);
+}
+
 /// Any member knows where the one is that is meant.
 int drain_or_not(const ctl_options& options, const char* word, const char* text) {
   std::string why;
@@ -288,6 +309,9 @@ void add_ctl_commands(CLI::App& app, action& chosen) {
   auto* view = add("status", "Show a node's view of the cluster: members, buckets and problems", status);
   view->add_flag("--details", options->details, "Also show counters and the sync state of each peer");
   view->footer("Example:\n  crema ctl status --json | jq .members");
+  auto* probe = add("ready", "Exit with 0 if the node serves requests; needs no password", ready);
+  probe->add_option("--bucket", options->bucket, "The node must be able to serve this bucket (name or db)");
+  probe->footer("Example, as the health check of a container:\n  crema ctl ready");
   auto of_node = [&](CLI::App* command, const char* footer) {
     command->add_option("NODE", options->node, "Name of a member")->required();
     command->footer(footer);
@@ -324,6 +348,7 @@ void add_ctl_commands(CLI::App& app, action& chosen) {
   add_topology_commands(add, options);
   add_bucket_command(add, options);
   add_password_command(add, options);
+  add_acl_command(add, options);
 }
 
 } // namespace crema::cli

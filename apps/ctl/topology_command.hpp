@@ -17,6 +17,7 @@ using add_ctl_command =
 void add_topology_commands(const add_ctl_command& add, const std::shared_ptr<ctl_options>& options);
 void add_apply_command(const add_ctl_command& add, const std::shared_ptr<ctl_options>& options);
 void add_bucket_command(const add_ctl_command& add, const std::shared_ptr<ctl_options>& options);
+void add_acl_command(const add_ctl_command& add, const std::shared_ptr<ctl_options>& options);
 void add_password_command(const add_ctl_command& add, const std::shared_ptr<ctl_options>& options);
 
 /// KV.TOPOLOGY with these words, and its answer. @returns nothing, and says why, if it was not carried out.

@@ -1,4 +1,6 @@
 // ACL: users and what they may do. The cluster agrees on them (protocol/topology/user_change.hpp).
+#include "config/tls/credentials.hpp"
+#include "gateway/acl/acl_file.hpp"
 #include "gateway/acl/rights.hpp"
 #include "gateway/admin/shared.hpp"
 #include "gateway/dispatch/requester.hpp"
@@ -35,19 +37,31 @@ std::string stored_words(const environment& env, const std::string& name) {
   return found == stored.end() ? "" : found->second;
 }
 
+bool certificates_log_in(const environment& env) {
+  return env.opts().tls && env.opts().tls->how().client_certificates != tls::use::off;
+}
+
+/// Scripts replay an ACL file as one SETUSER with `reset` per line. If such a line took the rights of the last
+/// administrator, the lines after it could not run.
+bool is_reset_of_last_administrator(const environment& env, const std::string& name,
+                                    const std::vector<std::string>& words) {
+  const auto& all = env.view().users->all();
+  return std::any_of(words.begin(), words.end(), [](const auto& word) { return iequals(word, "reset"); }) &&
+         all.count(name) > 0 && std::all_of(all.begin(), all.end(), [&](const auto& x) {
+           return acl::is_administrator(*x.second, certificates_log_in(env)) == (x.first == name);
+         });
+}
+
 /// Slow, if there are passwords among the words.
 users_wanted changed_user(const std::string& name, const std::string& before, const std::vector<std::string>& words) {
   auto is_default = name == acl::user_table::default_name;
-  auto who = acl::from_words(name, before.empty() && is_default ? acl::user_table::default_words : before);
-  for (const auto& word : words)
-    if (auto why = acl::change(who, word))
-      return {{}, "Error in ACL SETUSER modifier '" + word.substr(0, 128) + "': " + *why};
-  auto after = acl::to_words(who);
-  if (acl::to_words(acl::from_words(name, after)) != after)
-    return {{}, "Error in ACL SETUSER: these rules cannot be stored; a pattern in a selector must not end with ')'"};
-  if (after == before)
+  auto after = acl::with_rules(
+      acl::from_words(name, before.empty() && is_default ? acl::user_table::default_words : before), words);
+  if (!after)
+    return {{}, after.error().text};
+  if (*after == before)
     return {};
-  return {{{name, before, std::move(after)}}, {}};
+  return {{{name, before, std::move(*after)}}, {}};
 }
 
 /// Later commands wait, because the change may concern what this client may do.
@@ -58,23 +72,25 @@ void update_users(call& c, std::function<users_wanted()> prepare, completion_fn 
 
 void change_user(call& c, std::string name, std::vector<std::string> words) {
   auto before = stored_words(c.env, name);
+  auto is_needed = is_reset_of_last_administrator(c.env, name, words);
   update_users(
       c,
-      [name = std::move(name), before = std::move(before), words = std::move(words)] {
-        return changed_user(name, before, words);
+      [name = std::move(name), before = std::move(before), words = std::move(words), is_needed,
+       by_certificate = certificates_log_in(c.env)]() -> users_wanted {
+        auto wanted = changed_user(name, before, words);
+        if (is_needed && !wanted.changes.empty() &&
+            !acl::is_administrator(acl::from_words(name, wanted.changes.front().after), by_certificate))
+          return {{}, fmt::format("{}. `crema ctl acl FILE` loads an ACL file as one step", acl::no_administrator)};
+        return wanted;
       },
       reply_ok());
-}
-
-bool is_user_name(std::string_view name) {
-  return !name.empty() && name.find_first_of(std::string_view(" \0\r\n\t", 5)) == std::string_view::npos;
 }
 
 result<void> acl_setuser(call& c) {
   auto joined = acl::join_parentheses({c.args.begin() + 3, c.args.end()});
   if (auto* why = std::get_if<std::string>(&joined))
     return fail("ERR " + *why);
-  if (!is_user_name(c.args[2]))
+  if (!acl::is_user_name(c.args[2]))
     return fail("ERR Usernames can't contain spaces or null characters");
   for (auto word = c.args.begin() + 3; word != c.args.end(); ++word)
     if (c.env.facts().has_older_members() && acl::is_unknown_to_released_versions(*word))
@@ -97,6 +113,32 @@ result<void> acl_deluser(call& c) {
   update_users(
       c, [wanted = std::move(wanted)] { return wanted; },
       on_success([count](completion& done) { done.out.integer(count); }));
+  return {};
+}
+
+/// KV.ACL text [DROP]. It does the work of SETUSER and DELUSER, so it needs the rights to them.
+result<void> run_kv_acl(call& c) {
+  acl::load_options how{c.args.size() > 2, certificates_log_in(c.env)};
+  if (how.drops_others && (c.args.size() > 3 || !iequals(c.args[2], "drop")))
+    return fail("ERR syntax error");
+  for (const auto* order : {"setuser", how.drops_others ? "deluser" : "setuser"}) {
+    const std::vector<std::string_view> args{"acl", order, ""};
+    if (auto found = acl::judge(*c.client.user(), *find_command(args), args, {}); found.why != acl::denial::none)
+      return fail(acl::in_words(found));
+  }
+  update_users(
+      c,
+      [now = c.env.view().stored, text = std::string{c.args[1]}, how,
+       has_older = c.env.facts().has_older_members()]() -> users_wanted {
+        auto changes = acl::load_users(now, text, how);
+        if (!changes)
+          return {{}, changes.error().text};
+        for (const auto& x : *changes)
+          if (has_older && x.after != x.before && acl::is_unknown_to_released_versions(x.after))
+            return {{}, "the rules of the user '" + x.name + "' need all members to be upgraded first"};
+        return {std::move(*changes), {}};
+      },
+      reply_ok());
   return {};
 }
 
@@ -271,6 +313,10 @@ void add_acl_commands(command_table& table) {
      "List the names of all users"},
     {"acl|whoami", 2, noscript | any_time | for_operators, {}, acl_whoami, "6.0.0",
      "Return the name of this connection's user"},
+  });
+  table.add("kv", "", {
+    {"kv.acl", -2, admin | noscript | any_time | has_secrets | for_operators, {}, run_kv_acl, "0.4.0",
+     "Load the text of an ACL file as one step, and [DROP] the users that it does not name"},
   });
   // clang-format on
 }

@@ -148,9 +148,11 @@ TEST(Rights, EachCommandCanBeGivenAndTaken) {
   for (const auto& x : resp::every_command()) {
     auto args = fewest_arguments(x);
     auto name = std::string{x.name};
-    auto open = judge(make({"~*", "&*", "-@all"}), x, args, "default").why == denial::none; // AUTH and the like.
-    EXPECT_EQ(judge(make({"~*", "&*", "-@all", "+" + name}), x, args, "default").why, denial::none) << name;
-    EXPECT_EQ(judge(make({"~*", "&*", "+@all", "-" + name}), x, args, "default").why,
+    auto open =
+        judge(make({"~*", "&*", "-@all"}), x, args, bucket_called("default")).why == denial::none; // AUTH and the like.
+    EXPECT_EQ(judge(make({"~*", "&*", "-@all", "+" + name}), x, args, bucket_called("default")).why, denial::none)
+        << name;
+    EXPECT_EQ(judge(make({"~*", "&*", "+@all", "-" + name}), x, args, bucket_called("default")).why,
               open ? denial::none : denial::command)
         << name;
   }
@@ -163,11 +165,11 @@ TEST(Rights, EachCategoryCanBeGivenAndTaken) {
     auto others = make({"~*", "&*", "+@all", "-@" + name});
     for (const auto& x : resp::every_command()) {
       auto args = fewest_arguments(x);
-      if (judge(make({"~*", "&*", "-@all"}), x, args, "default").why == denial::none)
+      if (judge(make({"~*", "&*", "-@all"}), x, args, bucket_called("default")).why == denial::none)
         continue;
       auto categories = x.categories();
       auto in_it = std::find(categories.begin(), categories.end(), category) != categories.end();
-      auto of_command = [&](const user& who) { return judge(who, x, args, "default").why; };
+      auto of_command = [&](const user& who) { return judge(who, x, args, bucket_called("default")).why; };
       EXPECT_EQ(of_command(only), in_it ? denial::none : denial::command) << name << " " << x.name;
       EXPECT_EQ(of_command(others), in_it ? denial::command : denial::none) << name << " " << x.name;
     }

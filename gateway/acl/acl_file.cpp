@@ -1,0 +1,101 @@
+#include "gateway/acl/acl_file.hpp"
+
+#include "base/text.hpp"
+#include "gateway/acl/rights.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+namespace crema::gateway::acl {
+
+namespace {
+
+/// Redis knows no quotes in this file.
+std::vector<std::string> words_of_line(std::string_view line) {
+  constexpr std::string_view space = " \t\r";
+  std::vector<std::string> words;
+  for (auto at = line.find_first_not_of(space); at != std::string_view::npos; at = line.find_first_not_of(space, at))
+    at += words.emplace_back(line.substr(at, line.find_first_of(space, at) - at)).size();
+  return words;
+}
+
+result<void> read_user_line(const std::vector<std::string>& words, stored_users& users) {
+  if (words.size() < 2 || words[0] != "user" || !is_user_name(words[1]))
+    return fail("a line must begin with 'user' and a name");
+  if (users.count(words[1]) > 0)
+    return fail("the user '" + words[1].substr(0, 128) + "' has two lines");
+  auto rules = join_parentheses({words.begin() + 2, words.end()});
+  if (const auto* why = std::get_if<std::string>(&rules))
+    return fail(*why);
+  CREMA_TRY(users[words[1]], with_rules(user{words[1]}, std::get<std::vector<std::string>>(rules)));
+  return {};
+}
+
+result<stored_users> read_user_lines(std::string_view text) {
+  constexpr size_t bytes_max = size_t{1} << 20; // The limit of all users together.
+  if (text.size() > bytes_max)
+    return fail("the ACL file is larger than 1 MiB");
+  stored_users users;
+  size_t number = 0;
+  for (auto line : split(text, '\n')) {
+    ++number;
+    auto words = words_of_line(line);
+    if (words.empty() || words.front().front() == '#')
+      continue;
+    if (auto read = read_user_line(words, users); !read)
+      return fail(fmt::format("line {}: {}. Nothing was changed", number, read.error().text));
+  }
+  return users;
+}
+
+} // namespace
+
+result<std::vector<protocol::user_change>> load_users(const stored_users& now, std::string_view text,
+                                                      load_options how) {
+  CREMA_TRY(auto after, read_user_lines(text));
+  for (const auto& stored : now)
+    if (!how.drops_others || stored.first == user_table::default_name)
+      after.insert(stored);
+  if (!has_administrator(user_table{after}, how.certificates_log_in))
+    return fail(std::string{no_administrator});
+  std::vector<protocol::user_change> changes;
+  if (after == now)
+    return changes;
+  // Unchanged users are listed too, so the step is refused if the administrator was changed meanwhile.
+  auto before = now;
+  before.try_emplace(std::string{user_table::default_name});
+  for (const auto& stored : after)
+    before.try_emplace(stored.first);
+  changes.reserve(before.size());
+  for (const auto& [name, words] : before)
+    changes.push_back({name, words, after[name]});
+  return changes;
+}
+
+bool is_administrator(const user& who, bool certificates_log_in) {
+  const std::vector<std::string_view> args{"acl", "setuser", who.name};
+  return who.enabled && (who.needs_no_password || !who.passwords.empty() || certificates_log_in) &&
+         judge(who, *resp::find_command(args), args, {}).why == denial::none;
+}
+
+bool has_administrator(const user_table& users, bool certificates_log_in) {
+  return std::any_of(users.all().begin(), users.all().end(),
+                     [=](const auto& x) { return is_administrator(*x.second, certificates_log_in); });
+}
+
+bool is_user_name(std::string_view name) {
+  return !name.empty() && name.find_first_of(std::string_view(" \0\r\n\t", 5)) == std::string_view::npos;
+}
+
+result<std::string> with_rules(user who, const std::vector<std::string>& words) {
+  for (const auto& word : words)
+    if (auto why = change(who, word))
+      return fail("Error in ACL SETUSER modifier '" + word.substr(0, 128) + "': " + *why);
+  auto stored = to_words(who);
+  if (to_words(from_words(who.name, stored)) != stored)
+    return fail("Error in ACL SETUSER: these rules cannot be stored; a pattern in a selector must not end with ')'");
+  return stored;
+}
+
+} // namespace crema::gateway::acl

@@ -1,0 +1,37 @@
+// An ACL file of Redis, as one change of the cluster's users:
+//
+//   user default off
+//   user ops on >password ~* &* +@all
+#pragma once
+
+#include "base/result.hpp"
+#include "gateway/acl/user_table.hpp"
+#include "protocol/topology/topology_change.hpp"
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace crema::gateway::acl {
+
+struct load_options {
+  bool drops_others = false;        ///< Users that the file does not name are deleted, except for the default user.
+  bool certificates_log_in = false; ///< A user needs no password to log in.
+};
+
+/// The changes that give each user of the file exactly its rules there; none if nothing differs. Slow: it hashes the
+/// passwords. Fails if a line is wrong, or if no administrator would be left. The error has no code.
+result<std::vector<protocol::user_change>> load_users(const stored_users& now, std::string_view text, load_options how);
+
+/// True if the user can log in and run ACL SETUSER, and so can get all other rights.
+bool is_administrator(const user& who, bool certificates_log_in);
+bool has_administrator(const user_table& users, bool certificates_log_in);
+constexpr std::string_view no_administrator =
+    "nobody could administer the cluster afterwards, so nothing was changed: one user must be on, able to log in, and "
+    "allowed to run ACL SETUSER";
+
+bool is_user_name(std::string_view name);
+/// Applies the words of ACL SETUSER. @returns the user as it is stored. The error has no code.
+result<std::string> with_rules(user who, const std::vector<std::string>& words);
+
+} // namespace crema::gateway::acl
