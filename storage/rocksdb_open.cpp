@@ -67,7 +67,9 @@ rocksdb::Status open_with(database& target, rocksdb::DBOptions options, const ro
   options.env = target.guard->environment();
   options.listeners.push_back(target.guard);
   rocksdb::DB* db = nullptr;
-  auto s = rocksdb::DB::Open(options, target.path, column_families(sizes), &target.families, &db);
+  auto families = column_families(sizes);
+  auto s = target.is_read_only ? rocksdb::DB::OpenForReadOnly(options, target.path, families, &target.families, &db)
+                               : rocksdb::DB::Open(options, target.path, families, &target.families, &db);
   target.db.reset(db);
   return s;
 }
@@ -170,15 +172,7 @@ status check_opened(database& opened, const synced_state& synced) {
   return blobs.ok() ? status{} : damaged(opened.path, blobs.error);
 }
 
-} // namespace
-
-database::~database() {
-  synced.sync().ok(); // Only to be of more use at the next start.
-  for (auto* family : families)
-    db->DestroyColumnFamilyHandle(family).PermitUncheckedError();
-}
-
-database_result open_database(const std::string& path, const rocksdb_options& options, bool create) {
+database_result open_checked(const std::string& path, const rocksdb_options& options, bool create, bool read_only) {
   auto boot_id = options.boot_id ? *options.boot_id : current_boot_id();
   std::error_code code;
   auto kind = fs::status(path, code);
@@ -213,17 +207,32 @@ database_result open_database(const std::string& path, const rocksdb_options& op
 
   auto opened = std::make_unique<database>();
   opened->path = path;
+  opened->is_read_only = read_only;
   auto rebooted = boot_id.empty() || boot_id != synced.boot_id;
   auto what = replay(*opened, options, synced, rebooted);
   if (what.ok())
     what = check_opened(*opened, synced);
   // What RocksDB replayed it has flushed to synced files: all of it is on disk now.
   auto last = what.ok() ? opened->db->GetLatestSequenceNumber() : 0;
-  if (what.ok())
+  if (what.ok() && !read_only)
     what = opened->synced.open(path, {boot_id, last, last});
   if (!what.ok())
     return {nullptr, what};
   return {std::move(opened), {}};
 }
+
+} // namespace
+
+database::~database() {
+  synced.sync().ok(); // Only to be of more use at the next start.
+  for (auto* family : families)
+    db->DestroyColumnFamilyHandle(family).PermitUncheckedError();
+}
+
+database_result open_database(const std::string& path, const rocksdb_options& options, bool create) {
+  return open_checked(path, options, create, false);
+}
+
+database_result open_database_to_read(const std::string& path) { return open_checked(path, {}, false, true); }
 
 } // namespace crema::storage

@@ -20,6 +20,7 @@ struct database {
   ~database();
 
   std::string path;
+  bool is_read_only = false;
   std::unique_ptr<wal_check> check; ///< RocksDB keeps a pointer to it.
   std::shared_ptr<write_guard> guard; ///< Likewise.
   std::unique_ptr<rocksdb::DB> db;
@@ -32,5 +33,7 @@ struct database_result {
   status what;
 };
 database_result open_database(const std::string& path, const rocksdb_options& options, bool create);
+/// Runs the same checks, and writes nothing.
+database_result open_database_to_read(const std::string& path);
 
 } // namespace crema::storage

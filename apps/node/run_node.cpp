@@ -73,9 +73,7 @@ int run_on_store(const config::cluster_config& file, const config::cluster_confi
     return ring.misconfigured ? node_misconfigured : node_failed;
   }
   if (has_left(*store, *ring.ring, me.name, own.id)) {
-    log->critical("{} is no member of cluster {} any more, as of epoch {}: to let it in again, give it an empty "
-                  "data_dir (now {}) and start it with --join",
-                  me.name, config.cluster, ring.ring->epoch, me.data_dir);
+    log->critical("{}", former_member_text(config, me, ring.ring->epoch));
     return node_misconfigured;
   }
   if (self.hooks == nullptr)

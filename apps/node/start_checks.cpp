@@ -1,11 +1,15 @@
 #include "apps/node/start_checks.hpp"
 
+#include "actors/interfaces.hpp"
+#include "actors/node_setup.hpp"
 #include "apps/node/join.hpp"
+#include "apps/node/node_hooks.hpp"
 #include "config/founding.hpp"
 #include "config/host_check.hpp"
 #include "config/peer_secret.hpp"
 #include "config/tls/credentials.hpp"
 #include "storage/identity_file.hpp"
+#include "storage/meta_copy.hpp"
 
 #include <fmt/format.h>
 
@@ -73,6 +77,30 @@ bool can_write(std::filesystem::path file) {
   return std::filesystem::is_directory(file, error) != exists && ::access(file.c_str(), W_OK) == 0;
 }
 
+/// Takes the steps of a start on a copy in memory. @returns why the start would end, or nothing.
+std::string check_stored_ring(const config::cluster_config& config, const config::node_config& me, node_hooks* hooks) {
+  auto identity = storage::read_identity(me.data_dir).record;
+  if (!identity)
+    return {};
+  auto copy = storage::copy_of_meta(me.data_dir);
+  if (!copy.opened)
+    return copy.what.error;
+  auto& store = *copy.opened;
+  auto is_copy = identity->copied || identity->replica == 0 || storage::is_a_copy(me.data_dir, *identity);
+  auto own = own_directory(store, UINT64_MAX, is_copy);
+  if (!own.error.empty())
+    return own.error;
+  if (auto agreed = load_ring_record(store); !agreed.record && kept_shape(me.data_dir).shape)
+    return agreed.error; // The node is still joining.
+  auto ring = load_or_claim_ring(store, config);
+  if (!ring.ring)
+    return ring.error;
+  if (has_left(store, *ring.ring, me.name, own.id))
+    return former_member_text(config, me, ring.ring->epoch);
+  auto places = hooks != nullptr ? hooks->on_start(*ring.ring) : node_hooks::addresses{};
+  return places ? "" : places.error().text;
+}
+
 } // namespace
 
 std::vector<config::problem> check_host(const config::cluster_config& config, const std::string& node_name) {
@@ -98,7 +126,7 @@ std::vector<config::problem> check_host(const config::cluster_config& config, co
   return problems;
 }
 
-std::vector<config::problem> check_start(config::cluster_config file, const std::string& node_name) {
+std::vector<config::problem> check_start(config::cluster_config file, const std::string& node_name, node_hooks* hooks) {
   auto data_dir = file.find_node(node_name)->data_dir;
   auto shape = kept_shape(data_dir);
   if (shape.shape)
@@ -108,7 +136,15 @@ std::vector<config::problem> check_start(config::cluster_config file, const std:
   if (problems.empty() && !shape.error.empty())
     problems.push_back({config::node_path(file, node_name) + ".data_dir", shape.error,
                         "a readable directory of a node of this cluster"});
+  if (auto why = problems.empty() ? check_stored_ring(file, *file.find_node(node_name), hooks) : ""; !why.empty())
+    problems.push_back({config::node_path(file, node_name) + ".data_dir", why, "the data of a member, or no data"});
   return problems;
+}
+
+std::string former_member_text(const config::cluster_config& config, const config::node_config& me, uint64_t epoch) {
+  return fmt::format("{} is no member of cluster {} any more, as of epoch {}: to let it in again, give it an empty "
+                     "data_dir (now {}) and start it with --join",
+                     me.name, config.cluster, epoch, me.data_dir);
 }
 
 } // namespace crema
