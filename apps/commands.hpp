@@ -49,6 +49,9 @@ void add_kv_commands(CLI::App& app, action& chosen);
 void add_sim_command(CLI::App& app, action& chosen);
 void add_tls_commands(CLI::App& app, action& chosen);
 
+/// Runs `crema` with these arguments in this process. @returns the exit code.
+int run_command(std::vector<std::string> words);
+
 /// Loads a configuration, or prints all its problems on standard error.
 std::optional<config::cluster_config> load_or_complain(const std::string& file);
 void complain(const std::string& file, const std::vector<config::problem>& problems);

@@ -2,6 +2,7 @@
 #include "apps/commands.hpp"
 #include "gateway/wire/command_table.hpp"
 
+#include <algorithm>
 #include <cstdio>
 #include <exception>
 #include <iostream>
@@ -78,6 +79,13 @@ int parse_and_run(int argc, char** argv) {
 }
 
 } // namespace
+
+int crema::cli::run_command(std::vector<std::string> words) {
+  words.insert(words.begin(), "crema");
+  std::vector<char*> arguments(words.size() + 1, nullptr);
+  std::transform(words.begin(), words.end(), arguments.begin(), [](std::string& word) { return word.data(); });
+  return parse_and_run(static_cast<int>(words.size()), arguments.data());
+}
 
 int main(int argc, char** argv) {
   int code = exit_failure;

@@ -1,5 +1,9 @@
 // crema tls: a private authority, and certificates for nodes and clients.
+#include "apps/client/any_node.hpp"
 #include "apps/commands.hpp"
+#include "apps/ctl/ctl_client.hpp"
+#include "apps/serve/named_node.hpp"
+#include "apps/serve/serve_config.hpp"
 #include "config/resolve.hpp"
 #include "config/rules.hpp"
 #include "config/tls/authority.hpp"
@@ -29,6 +33,7 @@ constexpr int days_of_authority = 3650;
 struct tls_options {
   std::string config, out, client;
   std::vector<std::string> nodes;
+  std::vector<address> where;
   int days = 825;
   bool force = false;
 };
@@ -113,8 +118,50 @@ int issue_for_nodes(const tls::authority& authority, const certificate_directory
   return exit_ok;
 }
 
+/// The nodes of `crema serve`: those of the command line, or else the members of the running cluster.
+result<std::vector<config::node_config>> served_nodes(const tls_options& options,
+                                                      const certificate_directory& directory) {
+  std::vector<std::string> texts = options.nodes;
+  if (texts.empty()) {
+    std::string why;
+    auto told = ask_at(options.where, {"KV.STATUS"}, why);
+    if (!told)
+      return fail("name the hosts of the nodes, or a running cluster with --address: " + why);
+    for (const auto& m : members_in(told->tree))
+      texts.push_back(m.name + "=" + to_string(m.where));
+  }
+  std::vector<config::node_config> nodes;
+  for (const auto& text : texts) {
+    CREMA_TRY(auto node, serving::read_named_node(text));
+    if (node.name != text && directory.has(text))
+      return fail(fmt::format("{0} is the name of a node: write {0}=HOST", text));
+    nodes.push_back(std::move(node));
+  }
+  return nodes;
+}
+
+bool has_cluster_file(const tls_options& options) {
+  return !options.config.empty() && !serving::is_settings_file(options.config);
+}
+
+/// @returns nothing, and says why, if the nodes are not known.
+std::optional<config::cluster_config> cluster_of(const tls_options& options) {
+  if (has_cluster_file(options))
+    return load_or_complain(options.config);
+  auto config = serving::load_settings_file(options.config);
+  auto nodes = config.and_then([&](const auto& x) { return served_nodes(options, directory_of(options, x)); });
+  if (!nodes) {
+    failed(nodes.error().text);
+    return std::nullopt;
+  }
+  config->nodes = std::move(*nodes);
+  return std::move(*config);
+}
+
 int init(const tls_options& options) {
-  auto config = load_or_complain(options.config);
+  if (has_cluster_file(options) && !options.nodes.empty())
+    return misused(options.config + " names the nodes, so give none on the command line");
+  auto config = cluster_of(options);
   if (!config)
     return exit_usage;
   auto directory = directory_of(options, *config);
@@ -138,6 +185,7 @@ int init(const tls_options& options) {
   std::cout << "\nNext:\n"
                "1. Copy ca.crt and the node's own two files to the folder tls beside the configuration of each node.\n"
                "2. Add to the configuration:  \"tls\": {\"peers\": \"allow\", \"clients\": \"allow\"}\n"
+               "   For `crema serve`, write that between braces into settings.json, and pass --config settings.json.\n"
                "3. Restart one node after the other. All of them use TLS among each other then, and clients may.\n"
                "4. To refuse everything else, write \"require\" in place of \"allow\", and restart them again.\n";
   return exit_ok;
@@ -151,10 +199,17 @@ std::optional<tls::authority> load_authority(const certificate_directory& direct
   return authority;
 }
 
-int add(const tls_options& options) {
-  auto config = load_or_complain(options.config);
+int add(tls_options options) {
+  if (has_cluster_file(options) && options.nodes.empty())
+    return misused("name the nodes of " + options.config + " that need a certificate");
+  auto config = cluster_of(options);
   if (!config)
     return exit_usage;
+  if (!has_cluster_file(options)) {
+    options.nodes.clear();
+    for (const auto& node : config->nodes)
+      options.nodes.push_back(node.name);
+  }
   auto directory = directory_of(options, *config);
   for (const auto& name : options.nodes) {
     if (!has_node_or_complain(*config, name))
@@ -200,20 +255,24 @@ void add_tls_commands(CLI::App& app, action& chosen) {
         ->capture_default_str();
     command->add_flag("--force", options->force, "Replace files that exist");
   };
+  auto add_nodes = [&options](CLI::App* command, const char* about) {
+    command->add_option("NODE", options->nodes, about);
+    command->add_option("--config", options->config, "A JSON file with the nodes, or the settings of crema serve");
+    add_address_option(*command, options->where);
+  };
   constexpr const char* beside = "The directory of the certificates (default: tls, beside FILE)";
 
-  auto* first = family->add_subcommand("init", "Make a private authority, and a certificate for each node of a file");
-  first->add_option("--config", options->config, "The cluster's JSON file")->required();
+  auto* first = family->add_subcommand("init", "Make a private authority, and a certificate for each node");
+  add_nodes(first, "For crema serve: [NAME=]HOST[:PORT] as advertised (default: the members at --address)");
   add_common(first, beside);
-  first->footer("Example:\n  crema tls init --config shop.json");
+  first->footer("Examples:\n  crema tls init 10.0.0.1 10.0.0.2 10.0.0.3\n  crema tls init --config shop.json");
   first->callback([options, &chosen] { chosen = [options] { return init(*options); }; });
 
   auto* next = family->add_subcommand("add", "Issue certificates for new nodes, or renew existing ones");
-  next->add_option("NODE", options->nodes, "Nodes of the file")->required();
-  next->add_option("--config", options->config, "A JSON file with these nodes")->required();
+  add_nodes(next, "Nodes of the file, or for crema serve [NAME=]HOST[:PORT] (default: the members at --address)");
   add_common(next, beside);
-  next->footer(
-      "Examples:\n  crema tls add n4 --config n4.json --out tls\n  crema tls add n1 n2 n3 --config shop.json --force");
+  next->footer("Examples:\n  crema tls add 10.0.0.4\n  crema tls add n4 --config n4.json --out tls\n  crema tls add n1 "
+               "n2 n3 --config shop.json --force");
   next->callback([options, &chosen] { chosen = [options] { return add(*options); }; });
 
   auto* person = family->add_subcommand("client", "Issue a client certificate");

@@ -4,6 +4,7 @@
 #include "apps/commands.hpp"
 #include "apps/ctl/status_table.hpp"
 #include "apps/node/membership.hpp"
+#include "apps/serve/serve_network.hpp"
 
 #include <fmt/format.h>
 
@@ -157,6 +158,8 @@ int cluster_status(const cluster_options& options) {
     return exit_usage;
   if (names->empty()) {
     std::cout << fmt::format("no nodes are running from {}\n", options.dir);
+    if (!serving::nodes_served_here().empty())
+      std::cout << "`crema serve` runs on this machine: `crema ctl status` shows its cluster\n";
     return exit_failure;
   }
   std::vector<std::vector<std::string>> rows{{"node", "pid", "state", "host", "resp", "http", "peer", "uptime"}};

@@ -2,6 +2,7 @@
 #include "apps/cluster/local_node.hpp"
 #include "apps/commands.hpp"
 #include "apps/node/start_checks.hpp"
+#include "apps/serve/serve_config.hpp"
 #include "config/peer_secret.hpp"
 #include "config/tls/credentials.hpp"
 #include "storage/files.hpp"
@@ -32,7 +33,7 @@ std::vector<config::problem> check_certificate(const config::cluster_config& con
   return found.problems;
 }
 
-int config_check(const config_options& options) {
+int check_cluster_file(const config_options& options) {
   auto config = load_or_complain(options.config);
   if (!config)
     return exit_usage;
@@ -58,6 +59,48 @@ int config_check(const config_options& options) {
   return exit_ok;
 }
 
+int check_settings_file(const std::string& file) {
+  auto config = serving::load_settings_file(file);
+  if (!config)
+    return misused(config.error().text);
+  if (std::string why; config->tls && config->tls->is_on() &&
+                       config->tls->authority.find("{node}") == std::string::npos &&
+                       !tls::read_certificate(tls::files_of(*config, "").authority, why))
+    return misused(fmt::format("{}: tls.authority: {}; `crema tls init` makes one", file, why));
+  std::cout << file
+            << ": ok: settings for `crema serve`. Add --dir and its other options to run the checks of a start\n";
+  return exit_ok;
+}
+
+/// A file that is empty or missing counts as JSON, whose parser says so.
+bool is_json_file(const std::string& file) {
+  auto text = storage::read_file(file).bytes.value_or("");
+  auto first = text.find_first_not_of(" \t\r\n\xef\xbb\xbf");
+  return first == std::string::npos || std::string_view{"{[/"}.find(text[first]) != std::string_view::npos;
+}
+
+/// @param words the file, if there is one, and options of `crema serve`.
+int config_check(config_options options, std::vector<std::string> words) {
+  if (!words.empty() && words.front().rfind('-', 0) != 0) {
+    options.config = words.front();
+    words.erase(words.begin());
+  }
+  const auto& file = options.config;
+  if (file.empty() && !options.node.empty())
+    return misused("--node needs the cluster's file: crema config check FILE --node NAME");
+  auto is_settings = serving::is_settings_file(file);
+  if (!file.empty() && (!options.node.empty() || (is_json_file(file) && !is_settings)))
+    return words.empty() ? check_cluster_file(options)
+                         : misused(words.front() + " does not apply to the file of a cluster");
+  if (is_settings && words.empty())
+    return check_settings_file(file);
+  words.emplace_back("--check");
+  if (!file.empty())
+    words.insert(words.begin(), is_settings ? "--config=" + file : file);
+  words.insert(words.begin(), "serve");
+  return run_command(std::move(words));
+}
+
 int write_secret(const std::string& file) {
   std::error_code error;
   if (std::filesystem::exists(file, error)) {
@@ -68,7 +111,7 @@ int write_secret(const std::string& file) {
   ::umask(S_IRWXG | S_IRWXO);
   if (auto written = storage::write_file_atomically(std::filesystem::absolute(file).string(), line); !written.ok())
     return failed(written.error);
-  std::cout << file << " has a new secret: copy it to every host, and name it in peers.secret_file\n";
+  std::cout << file << " has a new secret: copy it to every host, and name it in --secret-file or peers.secret_file\n";
   return exit_ok;
 }
 
@@ -79,14 +122,20 @@ void add_config_commands(CLI::App& app, action& chosen) {
   auto* family = app.add_subcommand("config", "Work with configuration files");
   family->require_subcommand(1);
   family->footer("Example:\n  crema config check config/three-nodes.json");
-  auto* check = family->add_subcommand("check", "Check a configuration file, and report all that is wrong with it");
-  check->add_option("FILE", options->config, "The cluster's JSON file")->required();
+  auto* check = family->add_subcommand(
+      "check", "Check a configuration FILE, or options of crema serve, and report what is wrong");
+  check->allow_extras();
   check->add_option("--node", options->node, "Also run this node's startup checks on this host");
-  check->footer("Example:\n  crema config check config/three-nodes.json --node n1");
-  check->callback([options, &chosen] { chosen = [options] { return config_check(*options); }; });
+  check->footer(
+      "FILE is the JSON file of a cluster, or the settings or redis.conf of `crema serve`. With options of `crema "
+      "serve`,\nthe checks of its start are run. Nothing is written.\nExamples:\n  crema config check "
+      "config/three-nodes.json --node n1\n  crema config check settings.json --dir /var/lib/crema/serve");
+  check->callback([options, check, &chosen] {
+    chosen = [options, words = check->remaining()] { return config_check(*options, words); };
+  });
   add_config_show(*family, chosen);
   auto* secret = family->add_subcommand("secret", "Write a new cluster secret, unless the file exists");
-  secret->add_option("FILE", options->config, "The file to write, for peers.secret_file")->required();
+  secret->add_option("FILE", options->config, "The file to write, for --secret-file or peers.secret_file")->required();
   secret->footer("Example:\n  crema config secret /etc/crema/secret");
   secret->callback([options, &chosen] { chosen = [options] { return write_secret(options->config); }; });
 }

@@ -2,6 +2,7 @@
 #include "apps/client/any_node.hpp"
 #include "apps/commands.hpp"
 #include "apps/ctl/ctl_client.hpp"
+#include "apps/serve/serve_config.hpp"
 #include "config/current_file.hpp"
 #include "config/json_reader.hpp"
 
@@ -24,7 +25,7 @@ struct show_options {
 int show(const show_options& options) {
   config::own_fields known;
   for (const auto& file : options.files) {
-    if (!load_or_complain(file))
+    if (!serving::is_settings_file(file) && !load_or_complain(file))
       return exit_usage;
     std::ifstream in{file, std::ios::binary};
     std::string text{std::istreambuf_iterator<char>{in}, {}};
@@ -52,7 +53,7 @@ void add_config_show(CLI::App& family, action& chosen) {
   add_address_option(*command, options->from, "--from");
   command
       ->add_option("--config", options->files,
-                   "An older file, of the cluster or of one of its nodes; may be given several times")
+                   "An older file of the cluster or a node, or the settings of crema serve; may be given several times")
       ->allow_extra_args(false);
   command->footer("Lists the members, their current addresses and the buckets. Local settings such as data_dir, "
                   "http_port and\ntimeouts come from --config; otherwise they keep their defaults, and a comment says "

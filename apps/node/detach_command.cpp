@@ -1,6 +1,7 @@
 // crema detach
 #include "apps/commands.hpp"
 #include "apps/node/run_node.hpp"
+#include "apps/serve/serve_detach.hpp"
 
 #include <fmt/format.h>
 
@@ -14,9 +15,24 @@ namespace {
 struct detach_options {
   std::string config;
   std::string node;
+  std::string dir;
+  std::vector<std::string> moves;
 };
 
+int detach_served(const detach_options& options) {
+  auto node = serving::detach_directory(options.dir, options.moves);
+  if (!node)
+    return failed(node.error().text);
+  std::cout << fmt::format("{}: its data in {} belongs to a new cluster. Start it at its new address\n", *node,
+                           options.dir);
+  return exit_ok;
+}
+
 int detach(const detach_options& options) {
+  if (!options.dir.empty())
+    return detach_served(options);
+  if (options.config.empty())
+    return misused("--config or --dir is required");
   auto config = load_or_complain(options.config);
   if (!config || (!options.node.empty() && !has_node_or_complain(*config, options.node)))
     return exit_usage;
@@ -41,12 +57,17 @@ int detach(const detach_options& options) {
 void add_detach_command(CLI::App& app, action& chosen) {
   auto options = std::make_shared<detach_options>();
   auto* command = app.add_subcommand("detach", "Turn a copy of a cluster's data into an independent cluster");
+  auto* dir = command->add_option("--dir", options->dir, "The copy of a --dir of crema serve");
+  command->add_option("MEMBER", options->moves, "With --dir: NAME=HOST[:PORT], the new address of each member")
+      ->needs(dir);
   command->add_option("--config", options->config, "The JSON file of the copy: another cluster name, its own addresses")
-      ->required();
-  command->add_option("--node", options->node, "Only this node (default: all whose data is on this machine)");
-  command->footer("Run it on each machine of the copy before you start its nodes; the original may keep running.\nCopy "
-                  "the data of all nodes at the same moment: the new cluster has only what was copied.\n"
-                  "Example:\n  crema detach --config test.json");
+      ->excludes(dir);
+  command->add_option("--node", options->node, "Only this node (default: all whose data is on this machine)")
+      ->excludes(dir);
+  command->footer(
+      "Run it on each machine of the copy before you start its nodes; the original may keep running.\nCopy "
+      "the data of all nodes at the same moment: the new cluster has only what was copied.\n"
+      "Examples:\n  crema detach --config test.json\n  crema detach --dir copy n1=10.1.0.1 n2=10.1.0.2 n3=10.1.0.3");
   command->callback([options, &chosen] { chosen = [options] { return detach(*options); }; });
 }
 

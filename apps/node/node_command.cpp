@@ -3,6 +3,7 @@
 #include "apps/cluster/local_node.hpp"
 #include "apps/commands.hpp"
 #include "apps/node/run_node.hpp"
+#include "apps/serve/serve_config.hpp"
 #include "base/text.hpp"
 #include "config/address.hpp"
 
@@ -11,6 +12,14 @@
 #include <fstream>
 #include <iostream>
 #include <memory>
+
+crema::result<std::string> crema::read_recovery_password(const std::string& file) {
+  std::string password;
+  if (std::ifstream in{file}; !file.empty() && (!std::getline(in, password) || password.empty()))
+    return fail("--recovery-password-file: the first line of " + file +
+                " is empty or unreadable: put the password there");
+  return password;
+}
 
 namespace crema::cli {
 
@@ -41,12 +50,10 @@ const config::node_config* node_of_this_machine(const config::cluster_config& co
 
 int node(const node_options& options) {
   start_options start;
-  if (!options.recovery_file.empty()) {
-    std::ifstream in{options.recovery_file};
-    if (!std::getline(in, start.recovery_password) || start.recovery_password.empty())
-      return misused("--recovery-password-file: the first line of " + options.recovery_file +
-                     " is empty or unreadable: put the password there");
-  }
+  auto recovery = read_recovery_password(options.recovery_file);
+  if (!recovery)
+    return misused(recovery.error().text);
+  start.recovery_password = std::move(*recovery);
   if (options.config.empty())
     return run_node(config::single_node_config(), "n1", start);
   auto config = load_or_complain(options.config);
@@ -73,6 +80,9 @@ int node(const node_options& options) {
 std::optional<config::cluster_config> load_or_complain(const std::string& file) {
   auto result = config::load_config(file);
   complain(file, result.problems);
+  if (!result.config && serving::is_settings_file(file))
+    failed(file +
+           " names no nodes, like the settings of `crema serve`. --help shows this command's form for such a node");
   if (result.config)
     use_tls_of(*result.config); // Should the command ask the nodes.
   return std::move(result.config);

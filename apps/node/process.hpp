@@ -20,7 +20,7 @@ struct process {
   sigset_t signals;
   std::shared_ptr<tls::credentials> own_tls;
   std::shared_ptr<const config::peer_secret> secret;
-  std::string recovery_password;
+  std::string recovery_password, acl_file;
   node_hooks* hooks; ///< May be null.
   std::shared_ptr<std::atomic<bool>> is_live = std::make_shared<std::atomic<bool>>(true);
   service_manager manager{[is_live = is_live] { return is_live->load(); }};

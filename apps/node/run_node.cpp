@@ -133,7 +133,7 @@ int run_node(const config::cluster_config& file, const std::string& node_name, c
   auto secret = config::peer_secret::open(config);
   if (!secret.problems.empty())
     return refuse(config, secret.problems);
-  const process self{log, signals, own_tls.made, secret.made, start.recovery_password, start.hooks};
+  const process self{log, signals, own_tls.made, secret.made, start.recovery_password, start.acl_file, start.hooks};
   if (start.hooks != nullptr)
     start.hooks->use_log(log);
   std::optional<join_client> joining;

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "base/result.hpp"
 #include "config/address.hpp"
 #include "config/cluster_config.hpp"
 
@@ -20,8 +21,12 @@ struct start_options {
   /// those of the cluster then, whatever the configuration says.
   std::optional<peer_address> join;
   std::string recovery_password; ///< Not empty: of a user with all rights, whom only this node knows.
+  std::string acl_file;          ///< The file of ACL LOAD; may be empty.
   node_hooks* hooks = nullptr;   ///< Set by `crema serve`. They find the member to join, so `join` only has to be set.
 };
+
+/// The first line of the file of --recovery-password-file; empty if `file` is.
+result<std::string> read_recovery_password(const std::string& file);
 
 /// Makes the copied data of a node, which is stopped, that of the cluster that `config` names.
 /// @returns an error, or nothing.

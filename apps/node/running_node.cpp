@@ -61,6 +61,7 @@ gateway::options running_node::options_of_gateway() {
   options.sentinel = env_->sentinel;
   options.log = self_.log;
   options.tls = self_.tls_for_clients();
+  options.acl_file = self_.acl_file;
   options.recovery_password = self_.recovery_password;
   if (!options.recovery_password.empty())
     self_.log->warn("the user {} has all rights at this node, until it is restarted without --recovery-password-file",

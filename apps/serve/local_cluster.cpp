@@ -47,6 +47,8 @@ struct child_node {
       words.insert(words.end(), {"--cluster-enabled", *options.cluster_enabled ? "yes" : "no"});
     if (!options.config_file.empty())
       words.insert(words.end(), {"--config", options.config_file});
+    if (!options.recovery_file.empty())
+      words.insert(words.end(), {"--recovery-password-file", options.recovery_file});
     return words;
   }
 };
@@ -176,6 +178,19 @@ void stop_children(std::vector<child_node>& nodes, const sigset_t& signals) {
         signal_all(SIGKILL);
 }
 
+int check_children(std::vector<child_node>& nodes, const serve_directory& directory) {
+  auto secret = directory.keep_secret(nodes.front().options.secret);
+  if (!secret)
+    return misused(secret.error().text);
+  auto code = exit_ok;
+  for (auto& node : nodes) {
+    node.options.secret = *secret;
+    node.options.local_nodes = std::exchange(node.options.nodes, 0);
+    code = std::max(code, serve_node(node.options));
+  }
+  return code;
+}
+
 /// The secret and the password travel in the environment, where other users cannot read them.
 result<void> export_secrets(const serve_options& options, const serve_directory& directory) {
   CREMA_TRY(auto secret, directory.keep_secret(options.secret));
@@ -192,9 +207,11 @@ int serve_local_cluster(const serve_options& options) {
   auto nodes = plan_children(options);
   if (!nodes)
     return misused(nodes.error().text);
-  auto directory = serve_directory::open(options.dir);
+  auto directory = serve_directory::open(options.dir, options.check_only);
   if (!directory)
     return misused(directory.error().text);
+  if (options.check_only)
+    return check_children(*nodes, *directory);
   auto ran = export_secrets(options, *directory).and_then([&] { return run_children(*nodes, signals); });
   stop_children(*nodes, signals);
   return ran ? exit_ok : failed(ran.error().text);

@@ -87,6 +87,8 @@ public:
     return all;
   }
 
+  bool check_only = false;
+
 private:
   result<config::address> address_in(const std::string& name, const std::string& word, uint16_t port_if_missing) const {
     config::address where;
@@ -162,6 +164,8 @@ result<serve_options> read_options(given_options given) {
   x.dir = given.has("dir") ? given.text("dir") : "crema-serve";
   x.password = given.text("requirepass");
   x.config_file = given.text("config");
+  x.recovery_file = given.text("recovery-password-file");
+  x.check_only = given.check_only;
   x.name = given.text("name");
   if (auto why = config::check_name(x.name); given.has("name") && !why.empty())
     return given.wrong("name", fmt::format("{} {} (allowed: {})", config::quoted(x.name), why, config::name_allowed));
@@ -213,6 +217,9 @@ void add_serve_command(CLI::App& app, action& chosen) {
   add("protected-mode", "WORD", "With no, other machines are served without a password (default: yes)");
   add("cluster-enabled", "WORD", "With no, all nodes look like one Redis server to clients (default: yes)");
   add("config", "FILE", "Further settings, such as tls and storage: a configuration file without nodes and buckets");
+  add("recovery-password-file", "FILE",
+      "Enable the user crema-recovery here, with all rights and the password in this file");
+  command->add_flag("--check", given->check_only, "Only run the checks of a start, and write nothing");
   add("local-nodes", "COUNT", "Set by --nodes for the processes that it starts")->group("");
   command->footer("Every option can also be set in the environment: CREMA_PORT, CREMA_SECRET_FILE and so on.\n"
                   "Each db is a strong bucket. Copies rise to three as nodes join, and three nodes survive the loss of "

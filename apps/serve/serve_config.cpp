@@ -107,4 +107,20 @@ result<config::cluster_config> serve_config(const serve_options& options, const 
   return std::move(*parsed.config);
 }
 
+bool is_settings_file(const std::string& file) {
+  std::vector<config::problem> problems;
+  auto tree = config::read_json_file(storage::read_file(file).bytes.value_or(""), problems);
+  return tree && tree->is_object() && !tree->contains("nodes") && !tree->contains("buckets");
+}
+
+result<config::cluster_config> load_settings_file(const std::string& file) {
+  CREMA_TRY(auto tree, further_settings(file));
+  tree.emplace("cluster", "crema-serve");
+  tree["nodes"] = nlohmann::json::array({{{"name", "n1"}, {"host", "127.0.0.1"}}});
+  auto parsed = config::parse_config(json_text(tree), file);
+  if (!parsed.config)
+    return fail_with(file, parsed.problems);
+  return std::move(*parsed.config);
+}
+
 } // namespace crema::cli::serving

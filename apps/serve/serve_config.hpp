@@ -11,4 +11,9 @@ namespace crema::cli::serving {
 result<config::cluster_config> serve_config(const serve_options& options, const serve_directory& directory,
                                             const config::address& advertised);
 
+/// True for a JSON object without nodes and buckets, as `crema serve --config` takes it.
+bool is_settings_file(const std::string& file);
+/// Checks such a file without looking at this machine. The result has one node that stands for any.
+result<config::cluster_config> load_settings_file(const std::string& file);
+
 } // namespace crema::cli::serving

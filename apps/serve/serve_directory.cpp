@@ -7,6 +7,7 @@
 #include "config/peer_secret.hpp"
 #include "storage/identity_file.hpp"
 
+#include <cstdlib>
 #include <filesystem>
 
 #include <fcntl.h>
@@ -64,11 +65,21 @@ result<void> write_private_file(const std::string& file, const std::string& text
 
 } // namespace
 
+std::string default_directory() {
+  const char* given = std::getenv("CREMA_DIR");
+  return given != nullptr && *given != 0 ? given : "crema-serve";
+}
+
 std::string data_dir_in(const std::string& dir) { return dir + "/node"; }
 
-result<serve_directory> serve_directory::open(const std::string& path) {
+result<serve_directory> serve_directory::open(const std::string& path, bool read_only) {
   serve_directory x;
+  x.is_read_only_ = read_only;
   std::error_code error;
+  if (read_only && !std::filesystem::exists(path, error)) {
+    x.path_ = std::filesystem::absolute(path, error).string();
+    return x;
+  }
   std::filesystem::create_directories(path, error);
   if (!error)
     x.path_ = std::filesystem::canonical(path, error).string();
@@ -92,6 +103,15 @@ result<serve_directory> serve_directory::open(const std::string& path) {
   return x;
 }
 
+result<serve_directory> serve_directory::open_existing(const std::string& path) {
+  auto identity = storage::read_identity(data_dir_in(path));
+  if (!identity.what.ok())
+    return fail(identity.what.error);
+  if (!identity.record)
+    return fail(path + " holds no data of `crema serve`. Pass the node's --dir, or for `crema node` its --config");
+  return open(path);
+}
+
 result<std::string> serve_directory::kept_secret() const {
   auto file = storage::read_file(secret_file());
   if (!file.what.ok())
@@ -107,14 +127,14 @@ result<std::string> serve_directory::kept_secret() const {
 result<std::string> serve_directory::keep_secret(const std::string& given) const {
   CREMA_TRY(auto kept, kept_secret());
   auto secret = !given.empty() ? given : !kept.empty() ? kept : config::peer_secret::generate();
-  if (secret != kept)
+  if (secret != kept && !is_read_only_)
     CREMA_CHECK(write_private_file(secret_file(), secret + "\n"));
   return secret;
 }
 
 result<void> serve_directory::save() {
   auto text = encode_record(record);
-  if (text != saved_)
+  if (text != saved_ && !is_read_only_)
     CREMA_CHECK(write_private_file(record_file(), text));
   saved_ = std::move(text);
   return {};

@@ -27,12 +27,17 @@ struct serve_record {
   std::string cluster_enabled;          ///< The last --cluster-enabled, or empty.
 };
 
+/// The directory of `crema serve` without --dir: CREMA_DIR, or ./crema-serve.
+std::string default_directory();
 std::string data_dir_in(const std::string& dir);
 
 class serve_directory {
 public:
   /// Creates the directory if needed, locks it, and reads the record.
-  static result<serve_directory> open(const std::string& path);
+  /// @param read_only nothing is created, and later changes are not stored.
+  static result<serve_directory> open(const std::string& path, bool read_only = false);
+  /// The same for a directory that holds the data of a node.
+  static result<serve_directory> open_existing(const std::string& path);
 
   const std::string& path() const { return path_; }
   std::string secret_file() const { return path_ + "/cluster-secret"; }
@@ -51,6 +56,7 @@ private:
   std::string path_; // Absolute.
   storage::descriptor lock_;
   std::string saved_;
+  bool is_read_only_ = false;
 };
 
 } // namespace crema::cli::serving

@@ -3,6 +3,8 @@
 #include "apps/commands.hpp"
 #include "apps/node/join.hpp"
 #include "apps/node/process.hpp"
+#include "apps/node/start_checks.hpp"
+#include "apps/serve/named_node.hpp"
 #include "apps/serve/serve_config.hpp"
 #include "apps/serve/serve_hooks.hpp"
 #include "apps/serve/serve_network.hpp"
@@ -16,15 +18,6 @@
 namespace crema::cli::serving {
 
 namespace {
-
-/// A node that has lost its disk gets its old name again, and so is refilled as the member that it was.
-std::string name_for(const config::address& advertised) {
-  constexpr size_t host_bytes_max = 58;
-  auto name = advertised.host.substr(0, host_bytes_max);
-  std::replace_if(
-      name.begin(), name.end(), [](char c) { return c == ':' || c == '%'; }, '_');
-  return name + "-" + std::to_string(advertised.port);
-}
 
 /// Empty unless --bind has named this machine, and /etc/hosts has made a loopback address of that.
 std::string warning_of_own_name(const serve_options& options) {
@@ -97,7 +90,7 @@ result<void> settle_role(const serve_options& options, const config::cluster_con
     record.join.reset();
   else if (has_join && record.joins)
     note_join(options.join.front(), record);
-  if (is_new && !record.joins && options.local_nodes == 0) {
+  if (is_new && !record.joins && options.local_nodes == 0 && !options.check_only) {
     CREMA_TRY(record.joins, is_called_by_member(options, config, options.secret.empty() ? kept : options.secret));
   }
   if (!has_secret && (record.joins || !record.members.empty()))
@@ -136,9 +129,21 @@ bool is_member_as(const serve_options& options, const config::cluster_config& co
   return std::any_of(replies.begin(), replies.end(), [](const peer_reply& x) { return x.ring.has_value(); });
 }
 
+int check_node(config::cluster_config config, serve_hooks& hooks) {
+  config.peers.secret_file.clear(); // The secret has been checked, and only a start writes its file.
+  const auto& me = config.nodes.front();
+  auto problems = check_start(config, me.name, &hooks);
+  complain(config.file, problems);
+  if (problems.empty())
+    std::cout << fmt::format("ok: {} can start, with its data in {}\n", me.name, me.data_dir);
+  return problems.empty() ? exit_ok : exit_usage;
+}
+
 result<int> start_and_run(const serve_options& options) {
+  start_options start;
+  CREMA_TRY(start.recovery_password, read_recovery_password(options.recovery_file));
   CREMA_CHECK(check_own_ports(options));
-  CREMA_TRY(auto directory, serve_directory::open(options.dir));
+  CREMA_TRY(auto directory, serve_directory::open(options.dir, options.check_only));
   auto identity = storage::read_identity(data_dir_in(directory.path()));
   if (!identity.what.ok())
     return fail(identity.what.error);
@@ -153,14 +158,16 @@ result<int> start_and_run(const serve_options& options) {
   CREMA_CHECK(other.check_start(is_new));
   std::vector<std::string> warnings;
   CREMA_CHECK(settle_role(options, config, is_new, directory, warnings));
-  if (is_new && !listed.empty() && listed != detected) { // It may have become a member before it was given the list.
+  if (is_new && !listed.empty() && listed != detected &&
+      !options.check_only) { // It may be a member from before the list.
     CREMA_TRY(auto by_address, config_at(options, detected, stored_name, directory));
     CREMA_TRY(config, config_at(options, is_member_as(options, by_address) ? detected : listed, "", directory));
     CREMA_CHECK(directory.save());
   }
 
   serve_hooks hooks{options, config, directory, other, is_new, std::move(warnings)};
-  start_options start;
+  if (options.check_only)
+    return check_node(config, hooks);
   start.hooks = &hooks;
   if (directory.record.joins)
     start.join.emplace();

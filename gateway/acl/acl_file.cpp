@@ -1,6 +1,7 @@
 #include "gateway/acl/acl_file.hpp"
 
 #include "base/text.hpp"
+#include "gateway/acl/passwords.hpp"
 #include "gateway/acl/rights.hpp"
 
 #include <fmt/format.h>
@@ -20,7 +21,18 @@ std::vector<std::string> words_of_line(std::string_view line) {
   return words;
 }
 
-result<void> read_user_line(const std::vector<std::string>& words, stored_users& users) {
+/// A hash has a random salt. Reusing the stored one makes a second load of the same file change nothing.
+void reuse_hashes(std::vector<std::string>& rules, const user& known) {
+  for (auto& rule : rules) {
+    auto digest = rule.front() == '>' ? digest_of(rule.substr(1)) : rule.front() == '#' ? rule.substr(1) : "";
+    auto same = std::find_if(known.passwords.begin(), known.passwords.end(),
+                             [&digest](const auto& stored) { return is_digest(digest) && fits(stored, digest); });
+    if (same != known.passwords.end())
+      rule = "#" + *same;
+  }
+}
+
+result<void> read_user_line(const std::vector<std::string>& words, const stored_users& now, stored_users& users) {
   if (words.size() < 2 || words[0] != "user" || !is_user_name(words[1]))
     return fail("a line must begin with 'user' and a name");
   if (users.count(words[1]) > 0)
@@ -28,13 +40,15 @@ result<void> read_user_line(const std::vector<std::string>& words, stored_users&
   auto rules = join_parentheses({words.begin() + 2, words.end()});
   if (const auto* why = std::get_if<std::string>(&rules))
     return fail(*why);
-  CREMA_TRY(users[words[1]], with_rules(user{words[1]}, std::get<std::vector<std::string>>(rules)));
+  auto& list = std::get<std::vector<std::string>>(rules);
+  if (auto known = now.find(words[1]); known != now.end())
+    reuse_hashes(list, from_words(known->first, known->second));
+  CREMA_TRY(users[words[1]], with_rules(user{words[1]}, list));
   return {};
 }
 
-result<stored_users> read_user_lines(std::string_view text) {
-  constexpr size_t bytes_max = size_t{1} << 20; // The limit of all users together.
-  if (text.size() > bytes_max)
+result<stored_users> read_user_lines(std::string_view text, const stored_users& now) {
+  if (text.size() > file_bytes_max)
     return fail("the ACL file is larger than 1 MiB");
   stored_users users;
   size_t number = 0;
@@ -43,7 +57,7 @@ result<stored_users> read_user_lines(std::string_view text) {
     auto words = words_of_line(line);
     if (words.empty() || words.front().front() == '#')
       continue;
-    if (auto read = read_user_line(words, users); !read)
+    if (auto read = read_user_line(words, now, users); !read)
       return fail(fmt::format("line {}: {}. Nothing was changed", number, read.error().text));
   }
   return users;
@@ -53,7 +67,7 @@ result<stored_users> read_user_lines(std::string_view text) {
 
 result<std::vector<protocol::user_change>> load_users(const stored_users& now, std::string_view text,
                                                       load_options how) {
-  CREMA_TRY(auto after, read_user_lines(text));
+  CREMA_TRY(auto after, read_user_lines(text, now));
   for (const auto& stored : now)
     if (!how.drops_others || stored.first == user_table::default_name)
       after.insert(stored);

@@ -14,6 +14,8 @@
 
 namespace crema::gateway::acl {
 
+constexpr size_t file_bytes_max = size_t{1} << 20; ///< The limit of all users together.
+
 struct load_options {
   bool drops_others = false;        ///< Users that the file does not name are deleted, except for the default user.
   bool certificates_log_in = false; ///< A user needs no password to log in.

@@ -9,6 +9,7 @@
 #include <openssl/rand.h>
 
 #include <algorithm>
+#include <fstream>
 #include <utility>
 
 namespace crema::gateway::resp {
@@ -116,19 +117,11 @@ result<void> acl_deluser(call& c) {
   return {};
 }
 
-/// KV.ACL text [DROP]. It does the work of SETUSER and DELUSER, so it needs the rights to them.
-result<void> run_kv_acl(call& c) {
-  acl::load_options how{c.args.size() > 2, certificates_log_in(c.env)};
-  if (how.drops_others && (c.args.size() > 3 || !iequals(c.args[2], "drop")))
-    return fail("ERR syntax error");
-  for (const auto* order : {"setuser", how.drops_others ? "deluser" : "setuser"}) {
-    const std::vector<std::string_view> args{"acl", order, ""};
-    if (auto found = acl::judge(*c.client.user(), *find_command(args), args, {}); found.why != acl::denial::none)
-      return fail(acl::in_words(found));
-  }
+void load_acl_text(call& c, std::string text, bool drops_others) {
   update_users(
       c,
-      [now = c.env.view().stored, text = std::string{c.args[1]}, how,
+      [now = c.env.view().stored, text = std::move(text),
+       how = acl::load_options{drops_others, certificates_log_in(c.env)},
        has_older = c.env.facts().has_older_members()]() -> users_wanted {
         auto changes = acl::load_users(now, text, how);
         if (!changes)
@@ -139,6 +132,19 @@ result<void> run_kv_acl(call& c) {
         return {std::move(*changes), {}};
       },
       reply_ok());
+}
+
+/// KV.ACL text [DROP]. It does the work of SETUSER and DELUSER, so it needs the rights to them.
+result<void> run_kv_acl(call& c) {
+  auto drops_others = c.args.size() > 2;
+  if (drops_others && (c.args.size() > 3 || !iequals(c.args[2], "drop")))
+    return fail("ERR syntax error");
+  for (const auto* order : {"setuser", drops_others ? "deluser" : "setuser"}) {
+    const std::vector<std::string_view> args{"acl", order, ""};
+    if (auto found = acl::judge(*c.client.user(), *find_command(args), args, {}); found.why != acl::denial::none)
+      return fail(acl::in_words(found));
+  }
+  load_acl_text(c, std::string{c.args[1]}, drops_others);
   return {};
 }
 
@@ -272,10 +278,29 @@ result<void> acl_log(call& c) {
 }
 
 /// Each change is on the disks of a majority before it is answered.
-void acl_save(call& c) { c.reply.ok(); }
+result<void> acl_save(call& c) {
+  if (!c.env.opts().acl_file.empty())
+    return fail("ERR crema does not write the ACL file. The cluster keeps every change until the file is loaded again, "
+                "so copy the lines of ACL LIST into it");
+  c.reply.ok();
+  return {};
+}
 
-/// All nodes go by what was agreed last.
-void acl_load(call& c) { c.reply.ok(); }
+/// Without a file, all nodes have the newest users already.
+result<void> acl_load(call& c) {
+  const auto& file = c.env.opts().acl_file;
+  if (file.empty()) {
+    c.reply.ok();
+    return {};
+  }
+  std::ifstream in{file, std::ios::binary};
+  std::string text(acl::file_bytes_max + 1, '\0');
+  text.resize(static_cast<size_t>(in.read(text.data(), static_cast<std::streamsize>(text.size())).gcount()));
+  if (!in.is_open() || in.bad())
+    return fail("ERR the ACL file " + file + " cannot be read");
+  load_acl_text(c, std::move(text), true);
+  return {};
+}
 
 } // namespace
 
@@ -302,11 +327,11 @@ void add_acl_commands(command_table& table) {
     {"acl|help", 2, any_time | for_operators, {}, run_help, "6.0.0", "List the subcommands"},
     {"acl|list", 2, admin | noscript | any_time | for_operators, {}, acl_list, "6.0.0", "Describe all users"},
     {"acl|load", 2, admin | noscript | any_time | for_operators, {}, acl_load, "6.0.0",
-     "Has no effect: every node knows all users"},
+     "Replace the users by those of --aclfile, on all nodes; without that option, no effect"},
     {"acl|log", -2, admin | noscript | any_time | for_operators, {}, acl_log, "6.0.0",
      "List what this node has denied [count|RESET]"},
     {"acl|save", 2, admin | noscript | any_time | for_operators, {}, acl_save, "6.0.0",
-     "Has no effect: every change is saved at once"},
+     "Has no effect: every change is saved at once. Fails with --aclfile"},
     {"acl|setuser", -3, admin | noscript | any_time | has_secrets | for_operators, {}, acl_setuser, "6.0.0",
      "Create or change a user, on all nodes: user rule [rule ...]"},
     {"acl|users", 2, admin | noscript | any_time | for_operators, {}, acl_users, "6.0.0",

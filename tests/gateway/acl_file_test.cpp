@@ -36,6 +36,11 @@ TEST(AclFile, DropsOtherUsersButNeverTheDefaultUser) {
   EXPECT_FALSE(load_users(now, "", {true, false}));
 }
 
+TEST(AclFile, ChangesNothingTheSecondTime) {
+  const auto* text = "user ops on >secret +@all";
+  EXPECT_TRUE(load_users(after_loading({}, text), text, {}).value().empty());
+}
+
 TEST(AclFile, MustLeaveAnAdministrator) {
   for (const auto* ops : {"off nopass +@all", "on +@all", "on nopass +@all -@dangerous", "on nopass +@all -acl"})
     EXPECT_EQ(refusal_of_file(std::string{"user default off\nuser ops "} + ops), no_administrator) << ops;
