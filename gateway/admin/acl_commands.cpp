@@ -138,7 +138,7 @@ void load_acl_text(call& c, std::string text, bool drops_others) {
 result<void> run_kv_acl(call& c) {
   auto drops_others = c.args.size() > 2;
   if (drops_others && (c.args.size() > 3 || !iequals(c.args[2], "drop")))
-    return fail("ERR syntax error");
+    return syntax_error();
   for (const auto* order : {"setuser", drops_others ? "deluser" : "setuser"}) {
     const std::vector<std::string_view> args{"acl", order, ""};
     if (auto found = acl::judge(*c.client.user(), *find_command(args), args, {}); found.why != acl::denial::none)
@@ -280,8 +280,7 @@ result<void> acl_log(call& c) {
 /// Each change is on the disks of a majority before it is answered.
 result<void> acl_save(call& c) {
   if (!c.env.opts().acl_file.empty())
-    return fail("ERR crema does not write the ACL file. The cluster keeps every change until the file is loaded again, "
-                "so copy the lines of ACL LIST into it");
+    return fail("ERR the ACL file is not written by crema: copy the lines of ACL LIST into it");
   c.reply.ok();
   return {};
 }

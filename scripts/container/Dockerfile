@@ -1,6 +1,6 @@
 # The Debian package in a container: it is built in the first stage, and only installed in the second one.
 #   docker build -t crema -f scripts/container/Dockerfile .
-#   docker run -p 6379:6379 -v crema:/var/lib/crema -e CREMA_REQUIREPASS=PASSWORD crema serve
+#   docker run --restart unless-stopped -p 6379:6379 -v crema:/var/lib/crema -e CREMA_REQUIREPASS=PASSWORD crema serve
 FROM debian:bookworm-slim AS build
 COPY . /crema
 RUN /crema/scripts/package
@@ -17,5 +17,6 @@ VOLUME /var/lib/crema
 # For `serve`: its directory, and its ports for clients and for other nodes.
 ENV CREMA_DIR=/var/lib/crema/serve
 EXPOSE 6379 16490
+HEALTHCHECK --interval=5s --timeout=6s --start-period=1m CMD ["/usr/bin/crema", "ctl", "ready"]
 ENTRYPOINT ["/usr/bin/crema"]
 CMD ["node", "--config", "/etc/crema/crema.json"]

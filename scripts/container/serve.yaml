@@ -5,6 +5,9 @@ name: crema-serve
 x-node: &node
   image: crema
   pull_policy: never
+  restart: unless-stopped
+  stop_grace_period: 75s # A stop waits up to a minute for pops.
+  healthcheck: {test: [CMD, crema, ctl, ready], interval: 5s, timeout: 6s, start_period: 1m}
   environment:
     CREMA_REQUIREPASS: ${CREMA_REQUIREPASS:?the password for clients}
     CREMA_SECRET: ${CREMA_SECRET:?the cluster secret, of at least 16 characters}

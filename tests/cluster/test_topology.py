@@ -92,6 +92,9 @@ class Topology(ClusterCase):
         self.ends(cluster["n4"], "n4 was removed from the cluster (as of epoch ")
         cluster["n4"].start()
         self.ends(cluster["n4"], "n4 is no member of cluster")
+        checked = subprocess.run([BINARY, "config", "check", cluster.file, "--node", "n4"], capture_output=True, text=True, check=False)
+        self.assertEqual(checked.returncode, 2)
+        self.assertIn("n4 is no member of cluster", checked.stderr)
         ring = self.ctl(cluster["n3"], "ring").stdout
         self.assertNotIn("n4", ring)
         self.assertEqual(ring.count("#" * 40), 3, ring)
