@@ -150,8 +150,13 @@ result<int> running_node::serve_with_hooks() {
   constexpr std::chrono::milliseconds start_poll_interval{20}, watch_interval{250};
   auto& hooks = *self_.hooks;
   CREMA_CHECK(listen_for_peers());
-  if (auto signal = self_.poll_until(start_poll_interval, [&] { return hooks.prepare(*ring_.get(), backend_); }))
-    return signal;
+  { // Without a majority this can take long, and a supervisor must not restart the node for it.
+    gateway::http::waiting_server probes{"waiting for its cluster", self_.tls_for_clients(), self_.log};
+    if (auto failure = probes.start(me_.http_host, me_.http_port))
+      return fail("HTTP: " + *failure);
+    if (auto signal = self_.poll_until(start_poll_interval, [&] { return hooks.prepare(*ring_.get(), backend_); }))
+      return signal;
+  }
   CREMA_CHECK(listen_for_clients());
   if (auto signal = self_.poll_until(start_poll_interval, [this] { return ready_.load(); }))
     return signal;

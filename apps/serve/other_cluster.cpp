@@ -64,7 +64,9 @@ std::string other_cluster::advice() const {
 
 result<void> other_cluster::check_start(bool is_new) {
   std::error_code error;
-  if (std::filesystem::remove_all(discarded_dir(), error); error)
+  if (!options_.check_only)
+    std::filesystem::remove_all(discarded_dir(), error);
+  if (error)
     return fail(discarded_dir() + " cannot be removed: " + error.message());
   auto text = storage::read_file(file());
   if (!text.what.ok())
@@ -81,7 +83,7 @@ result<void> other_cluster::check_start(bool is_new) {
   directory_.record.joins = true;
   directory_.record.contact.clear();
   CREMA_CHECK(directory_.save());
-  if (std::filesystem::remove(file(), error); error)
+  if (!options_.check_only && !std::filesystem::remove(file(), error) && error)
     return fail(file() + " cannot be removed: " + error.message());
   return {};
 }
