@@ -77,11 +77,16 @@ bool can_write(std::filesystem::path file) {
   return std::filesystem::is_directory(file, error) != exists && ::access(file.c_str(), W_OK) == 0;
 }
 
+std::string objection_of(node_hooks& hooks, const protocol::ring& ring) {
+  auto places = hooks.on_start(ring);
+  return places ? "" : places.error().text;
+}
+
 /// Takes the steps of a start on a copy in memory. @returns why the start would end, or nothing.
 std::string check_stored_ring(const config::cluster_config& config, const config::node_config& me, node_hooks* hooks) {
   auto identity = storage::read_identity(me.data_dir).record;
   if (!identity)
-    return {};
+    return hooks != nullptr ? objection_of(*hooks, claim_ring(config)) : "";
   auto copy = storage::copy_of_meta(me.data_dir);
   if (!copy.opened)
     return copy.what.error;
@@ -97,8 +102,7 @@ std::string check_stored_ring(const config::cluster_config& config, const config
     return ring.error;
   if (has_left(store, *ring.ring, me.name, own.id))
     return former_member_text(config, me, ring.ring->epoch);
-  auto places = hooks != nullptr ? hooks->on_start(*ring.ring) : node_hooks::addresses{};
-  return places ? "" : places.error().text;
+  return hooks != nullptr ? objection_of(*hooks, *ring.ring) : "";
 }
 
 } // namespace

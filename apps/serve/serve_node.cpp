@@ -132,6 +132,7 @@ bool is_member_as(const serve_options& options, const config::cluster_config& co
 int check_node(config::cluster_config config, serve_hooks& hooks) {
   config.peers.secret_file.clear(); // The secret has been checked, and only a start writes its file.
   const auto& me = config.nodes.front();
+  hooks.use_log(std::make_shared<spdlog::logger>(me.name)); // It has no sink, so the log file stays as it is.
   auto problems = check_start(config, me.name, &hooks);
   complain(config.file, problems);
   if (problems.empty())
