@@ -35,6 +35,9 @@ struct node_config {
   std::string group;         ///< Placement `groups`: all nodes have one, or none has (then it is "").
   std::string listen_host{}; ///< The next three: what the node binds, if that is not what others dial.
   uint16_t listen_peer_port = 0, listen_resp_port = 0;
+  uint16_t sentinel_port = 0;        ///< 0: the node has none.
+  uint16_t listen_sentinel_port = 0; ///< What the node binds, if that is not what others dial.
+  bool sentinel_is_optional = false; ///< Nobody has asked for that port, so the node also starts without it.
 
   /// The same node with the host and ports that it binds.
   node_config listening() const {
@@ -42,6 +45,7 @@ struct node_config {
     x.host = listen_host.empty() ? host : listen_host;
     x.peer_port = listen_peer_port == 0 ? peer_port : listen_peer_port;
     x.resp_port = listen_resp_port == 0 ? resp_port : listen_resp_port;
+    x.sentinel_port = listen_sentinel_port == 0 || sentinel_port == 0 ? sentinel_port : listen_sentinel_port;
     return x;
   }
 };

@@ -57,9 +57,14 @@ std::vector<problem> check_ports(const node_config& configured, std::string path
     path = "nodes[\"" + node.name + "\"]";
   std::vector<problem> problems;
   const auto peer_path = path + ".peer_port", resp_path = path + ".resp_port";
-  for (auto each : crema::split(node.host)) // A host without an address is reported once, and not waited for again.
-    if (std::string host{each}; check_port(host, node.peer_port, peer_path, problems))
-      check_port(host, node.resp_port, resp_path, problems);
+  for (auto each : crema::split(node.host)) {
+    std::string host{each};
+    if (!check_port(host, node.peer_port, peer_path, problems))
+      continue; // A host without an address is reported once, and not waited for again.
+    check_port(host, node.resp_port, resp_path, problems);
+    if (node.sentinel_port != 0 && !node.sentinel_is_optional)
+      check_port(host, node.sentinel_port, path + ".sentinel_port", problems);
+  }
   check_port(node.http_host, node.http_port, path + ".http_port", problems);
   return problems;
 }

@@ -43,9 +43,11 @@ node_config parse_node(const json& value, const std::string& path, std::vector<p
   reader.integer("peer_port", node.peer_port, 1, 65535, "a port number");
   reader.integer("resp_port", node.resp_port, 1, 65535, "a port number");
   reader.integer("http_port", node.http_port, 1, 65535, "a port number");
+  reader.integer("sentinel_port", node.sentinel_port, 0, 65535, "a port number (0: none)");
   reader.string("listen_host", node.listen_host, check_host, host_allowed);
   reader.integer("listen_peer_port", node.listen_peer_port, 1, 65535, "a port number");
   reader.integer("listen_resp_port", node.listen_resp_port, 1, 65535, "a port number");
+  reader.integer("listen_sentinel_port", node.listen_sentinel_port, 1, 65535, "a port number");
   reader.string("http_host", node.http_host, check_host, host_allowed);
   if (!node.name.empty())
     node.data_dir = "data/" + node.name;

@@ -83,6 +83,7 @@ void check_listeners(const cluster_config& config, std::vector<problem>& problem
     const auto& node = config.nodes[i];
     check_listener(node, {node_path(i) + ".peer_port", &node.host, node.peer_port}, all, problems);
     check_listener(node, {node_path(i) + ".resp_port", &node.host, node.resp_port}, all, problems);
+    check_listener(node, {node_path(i) + ".sentinel_port", &node.host, node.sentinel_port}, all, problems);
     if (node.listen_peer_port == 0 &&
         node.listen_resp_port == 0) // Else it may have a network of its own, in a container.
       check_listener(node, {node_path(i) + ".http_port", &node.http_host, node.http_port}, all, problems);

@@ -105,6 +105,8 @@ options make_options(const config::cluster_config& cluster, const config::node_c
   opts.cluster = cluster.cluster;
   opts.node = self.name;
   opts.resp = {self.listening().host, self.listening().resp_port};
+  opts.sentinel_port = {self.listening().sentinel_port, self.sentinel_port, self.sentinel_is_optional};
+  opts.suspect_after = cluster.peers.suspect_after;
   opts.cluster_enabled = cluster.cluster_enabled.value_or(true);
   opts.slots_by_owner = cluster.slots_by_owner;
   opts.http = {self.http_host, self.http_port};

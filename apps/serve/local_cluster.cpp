@@ -41,6 +41,8 @@ struct child_node {
       words.insert(words.end(), {"--advertise", config::to_string(*options.advertise)});
     if (options.http_bind != serve_options{}.http_bind)
       words.insert(words.end(), {"--http-bind", options.http_bind});
+    if (options.sentinel_port)
+      words.insert(words.end(), {"--sentinel-port", std::to_string(*options.sentinel_port)});
     if (options.protected_mode)
       words.insert(words.end(), {"--protected-mode", *options.protected_mode ? "yes" : "no"});
     if (options.cluster_enabled)
@@ -63,6 +65,10 @@ result<std::vector<child_node>> plan_children(const serve_options& options) {
     own.port = static_cast<uint16_t>(options.port + i);
     if (own.advertise)
       own.advertise->port = static_cast<uint16_t>(own.advertise->port + i);
+    if (auto first = options.sentinel_port.value_or(0); first + i > UINT16_MAX)
+      return fail("--sentinel-port: the last node would need a port above 65535");
+    else if (first != 0)
+      own.sentinel_port = static_cast<uint16_t>(first + i);
     CREMA_CHECK(check_own_ports(own));
   }
   auto has_data = [](const child_node& x) { return storage::read_identity(data_dir_in(x.options.dir)).record; };

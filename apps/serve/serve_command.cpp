@@ -129,6 +129,10 @@ result<void> read_network(const given_options& given, serve_options& x) {
   CREMA_TRY(x.http_port, given.number("http-port", UINT16_MAX));
   if (x.own_peer_port() == x.port || x.http_port == x.port || x.http_port == x.own_peer_port())
     return fail("--port, --peer-port and --http-port need three different ports");
+  CREMA_TRY(x.sentinel_port, given.text("sentinel-port") == "0" ? std::optional<uint16_t>{0}
+                                                                : given.number("sentinel-port", UINT16_MAX));
+  if (auto own = x.sentinel_port; own && (own == x.port || own == x.own_peer_port() || own == x.http_port))
+    return given.wrong("sentinel-port", "the node uses this port for something else");
   CREMA_TRY(x.advertise, given.host_and_port("advertise", x.port));
   CREMA_TRY(x.join, given.hosts_and_ports("join", default_port));
   if (x.founds_together()) { // Nodes with one command line have one port.
@@ -212,6 +216,7 @@ void add_serve_command(CLI::App& app, action& chosen) {
       "nodes behind its names");
   add("name", "NAME", "The name of this node, read at its first start (default: HOST-PORT as advertised)");
   add("peer-port", "PORT", "The port for other nodes (default: --port plus 10111, so 16490)");
+  add("sentinel-port", "PORT", "The port for Sentinel clients, or 0 (default: --port plus 20000, if that is free)");
   add("http-port", "PORT", "The port for HTTP (default: --port plus 2011, so 8390)");
   add("http-bind", "ADDRESS", "The address on which HTTP listens (default: 127.0.0.1)");
   add("protected-mode", "WORD", "With no, other machines are served without a password (default: yes)");

@@ -49,7 +49,9 @@ result<uint16_t> choose_http_port(const serve_options& options) {
   constexpr uint16_t step = 97, tries = 20;
   auto hosts = config::listening_addresses(options.http_bind);
   auto port = options.http_port.value_or(http_port_for(options.port));
-  auto error_at = [&] { return port == options.own_peer_port() ? EADDRINUSE : bind_error(hosts, port); };
+  auto error_at = [&] {
+    return port == options.own_peer_port() || port == options.sentinel_port ? EADDRINUSE : bind_error(hosts, port);
+  };
   for (uint16_t i = 0; !options.http_port && i < tries && error_at() == EADDRINUSE; ++i)
     port = port_beside(port, step);
   if (auto error = error_at(); error != 0)
@@ -99,6 +101,10 @@ result<config::cluster_config> serve_config(const serve_options& options, const 
   node.listen_host = joined(options.bind, " ");
   node.listen_resp_port = options.port;
   node.listen_peer_port = options.own_peer_port();
+  node.sentinel_is_optional = !options.sentinel_port;
+  node.listen_sentinel_port = options.sentinel_port.value_or(sentinel_port_for(options.port));
+  if (node.listen_sentinel_port != node.listen_peer_port)
+    node.sentinel_port = options.sentinel_port.value_or(sentinel_port_for(advertised.port));
   node.http_host = options.http_bind;
   node.http_port = http_port;
   node.data_dir = data_dir_in(directory.path());

@@ -151,6 +151,10 @@ result<void> check_own_ports(const serve_options& options) {
   if (auto error = bind_error(options.bind, options.own_peer_port()); error != 0)
     return fail(fmt::format("cannot listen for other nodes on port {}: {}. Choose another --port or --peer-port",
                             options.own_peer_port(), std::strerror(error)));
+  auto sentinel_port = options.sentinel_port.value_or(0);
+  if (auto error = sentinel_port != 0 ? bind_error(options.bind, sentinel_port) : 0; error != 0)
+    return fail(fmt::format("cannot listen for Sentinel clients on port {}: {}. Choose another --sentinel-port, or 0",
+                            sentinel_port, std::strerror(error)));
   return {};
 }
 

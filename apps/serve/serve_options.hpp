@@ -19,10 +19,13 @@ constexpr uint16_t port_beside(uint16_t port, uint16_t distance) {
 }
 constexpr uint16_t peer_port_for(uint16_t port) { return port_beside(port, 10111); }
 constexpr uint16_t http_port_for(uint16_t port) { return port_beside(port, 2011); }
+/// Redis' own distance: 26379 beside 6379.
+constexpr uint16_t sentinel_port_for(uint16_t port) { return port_beside(port, 20000); }
 
 struct serve_options {
   uint16_t port = default_port;
   std::optional<uint16_t> peer_port, http_port;
+  std::optional<uint16_t> sentinel_port; ///< 0: none.
   std::vector<std::string> bind; ///< Numeric addresses; at least one.
   std::string http_bind = "127.0.0.1";
   std::optional<config::address> advertise;

@@ -89,6 +89,7 @@ result<client_query> parse_list_filters(const call& c) {
 /// Applies a query at all nodes, and calls `write` with the sum. Later commands wait for it.
 template <class Write>
 void query_clients(call& c, client_query query, Write write) {
+  query.on_sentinel_port = c.client.info.on_sentinel_port;
   auto own = run_query(c.env, query);
   ask_peers(c, {std::move(query)}, [own = std::move(own), write](writer& out, const client_findings& others) {
     write(out, client_findings{own.count + others.count, own.lines + others.lines});
@@ -146,6 +147,7 @@ result<void> client_kill(call& c) {
   } else {
     CREMA_TRY(wanted, parse_kill_filters(c));
   }
+  wanted.on_sentinel_port = c.client.info.on_sentinel_port;
   auto ends_itself = wanted.selects(c.client.info, c.env.now_ms()); // The caller is closed after the reply.
   c.client.closing = c.client.closing || ends_itself;
   wanted.spared = c.client.info.id;

@@ -2,6 +2,7 @@
 #include "base/glob.hpp"
 #include "base/work_limit.hpp"
 #include "gateway/dispatch/requester.hpp"
+#include "gateway/sentinel/access.hpp"
 
 #include <algorithm>
 
@@ -87,13 +88,25 @@ void document(writer& out, const command& x) {
     document(out, *one);
 }
 
+/// @returns null in place of a command that the client's port does not have.
+const command* if_known(const call& c, const command* x) {
+  return x != nullptr && is_known_to(c.client.info, *x) ? x : nullptr;
+}
+
+std::vector<const command*> known_commands(const call& c) {
+  auto all = subcommands_of(nullptr);
+  all.erase(std::remove_if(all.begin(), all.end(), [&c](const auto* x) { return !is_known_to(c.client.info, *x); }),
+            all.end());
+  return all;
+}
+
 // The commands named from the third argument on, or all.
 std::vector<const command*> named_commands(call& c) {
   if (c.args.size() <= 2)
-    return subcommands_of(nullptr);
+    return known_commands(c);
   std::vector<const command*> named;
   for (size_t i = 2; i < c.args.size(); ++i)
-    named.push_back(find_named(c.args[i]));
+    named.push_back(if_known(c, find_named(c.args[i])));
   return named;
 }
 
@@ -123,7 +136,7 @@ void command_docs(call& c) {
     document(c.reply, *x);
 }
 
-void command_count(call& c) { c.reply.integer(static_cast<int64_t>(subcommands_of(nullptr).size())); }
+void command_count(call& c) { c.reply.integer(static_cast<int64_t>(known_commands(c).size())); }
 
 result<void> command_list(call& c) {
   if (c.args.size() != 2 && (c.args.size() != 5 || !iequals(c.args[2], "filterby")))
@@ -139,7 +152,7 @@ result<void> command_list(call& c) {
   std::vector<std::string_view> names;
   auto select = [&](work_meter& meter) {
     for (const auto& x : every_command())
-      if (wanted(x, meter))
+      if (is_known_to(c.client.info, x) && wanted(x, meter))
         names.push_back(x.name);
   };
   if (!within_work_limit(select))
@@ -153,7 +166,7 @@ result<void> command_list(call& c) {
 template <bool WithFlags>
 result<void> command_getkeys(call& c) {
   std::vector<std::string_view> args(c.args.begin() + 2, c.args.end());
-  const auto* spec = find_command(args);
+  const auto* spec = if_known(c, find_command(args));
   if (spec == nullptr)
     return fail("ERR Invalid command specified");
   if (!spec->takes_keys())

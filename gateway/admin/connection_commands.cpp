@@ -71,7 +71,8 @@ void say_hello(client_state& client, writer& out, bool resp3) {
   client.info.resp3 = resp3;
   client.publish();
   out = writer(out.out(), resp3);
-  out.map(7);
+  auto is_sentinel = client.info.on_sentinel_port;
+  out.map(is_sentinel ? 6 : 7);
   out.bulk("server");
   out.bulk("crema");
   out.bulk("version");
@@ -81,9 +82,11 @@ void say_hello(client_state& client, writer& out, bool resp3) {
   out.bulk("id");
   out.integer(static_cast<int64_t>(client.info.id));
   out.bulk("mode");
-  out.bulk("standalone");
-  out.bulk("role");
-  out.bulk("master");
+  out.bulk(is_sentinel ? "sentinel" : "standalone");
+  if (!is_sentinel) {
+    out.bulk("role");
+    out.bulk("master");
+  }
   out.bulk("modules");
   out.array(0);
 }
@@ -115,7 +118,7 @@ result<void> run_hello(call& c) {
     client.info.name = name.value_or(client.info.name);
     say_hello(client, out, resp3);
   };
-  if (login == 0 && c.client.user() == nullptr)
+  if (login == 0 && c.client.user() == nullptr && !c.client.info.on_sentinel_port)
     return fail("NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO AUTH "
                 "<user> <pass> option can be used to authenticate the client and select the RESP protocol "
                 "version at the same time");

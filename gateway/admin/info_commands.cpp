@@ -36,7 +36,7 @@ void info_server(environment& env, info_text& out) {
   auto uptime = (std::max(env.now_ms(), env.started_ms) - env.started_ms) / 1000;
   out.section("Server");
   out.field("redis_version", "7.0.0"); // The version whose replies clients may expect.
-  out.field("redis_mode", "standalone");
+  out.field("redis_mode", out.reader->on_sentinel_port ? "sentinel" : "standalone");
   utsname os{};
   if (uname(&os) == 0)
     out.field("os", fmt::format("{} {} {}", os.sysname, os.release, os.machine));
@@ -47,7 +47,7 @@ void info_server(environment& env, info_text& out) {
   out.field("server_time_usec", env.now_ms() * 1000);
   out.field("process_id", static_cast<uint64_t>(getpid()));
   out.field("run_id", id_of_node(opts.cluster, opts.node));
-  out.field("tcp_port", opts.resp.port);
+  out.field("tcp_port", out.reader->on_sentinel_port ? opts.sentinel_port.port : opts.resp.port);
   out.field("uptime_in_seconds", uptime);
   out.field("uptime_in_days", uptime / 86400);
 }
@@ -200,6 +200,23 @@ void info_cluster(environment& env, info_text& out) {
   }
 }
 
+void info_sentinel(environment& env, info_text& out) {
+  sentinel_topology all{env};
+  auto names = listed_master_names(env, all);
+  out.section("Sentinel");
+  out.field("sentinel_masters", names.size());
+  out.field("sentinel_tilt", 0);
+  out.field("sentinel_tilt_since_seconds", "-1");
+  out.field("sentinel_running_scripts", 0);
+  out.field("sentinel_scripts_queue_length", 0);
+  out.field("sentinel_simulate_failure_flags", 0);
+  auto sentinels = all.other_sentinels(env, *out.reader).size() + 1;
+  for (size_t i = 0; i < names.size(); ++i)
+    out.field(fmt::format("master{}", i),
+              fmt::format("name={},status=ok,address={}:{},slaves={},sentinels={}", names[i], all.master->host,
+                          all.master->resp_port, all.view.nodes.size() - 1, sentinels));
+}
+
 struct info_section {
   std::string_view name;
   void (*write)(environment&, info_text&);
@@ -220,24 +237,48 @@ const info_section info_sections[] = {
     {"cluster", info_cluster},
 };
 
+const info_section sentinel_sections[] = {{"server", info_server},
+                                          {"clients", info_clients},
+                                          {"stats", info_stats},
+                                          {"cpu", info_cpu},
+                                          {"sentinel", info_sentinel}};
+/// For a client of the Sentinel port that has not logged in.
+const info_section open_sections[] = {{"server", info_server}, {"sentinel", info_sentinel}};
+
+template <size_t Count>
+std::string write_sections(environment& env, const client_info& reader, const argument_views& args,
+                           const info_section (&sections)[Count]) {
+  info_text out{{}, &reader};
+  for (const auto& section : sections)
+    if (asks_for_section(args, section.name, section.by_default))
+      section.write(env, out);
+  return std::move(out.text);
+}
+
 void run_info(call& c) {
-  info_text out{{}, &c.client.info};
-  auto wanted = [&](std::string_view section, bool by_default = true) {
-    return (c.args.size() == 1 && by_default) || std::any_of(c.args.begin() + 1, c.args.end(), [&](auto arg) {
-             return iequals(arg, section) || iequals(arg, "all") || iequals(arg, "everything") ||
-                    (by_default && iequals(arg, "default"));
-           });
-  };
-  for (const auto& section : info_sections)
-    if (wanted(section.name, section.by_default))
-      section.write(c.env, out);
-  if (!wanted("keyspace") || c.in_exec)
-    return c.reply.verbatim(out.text);
-  c.requests.ask(c, keyspace_request{std::move(out.text)},
+  const auto& reader = c.client.info;
+  if (reader.on_sentinel_port)
+    return c.reply.verbatim(c.client.user() != nullptr ? write_sections(c.env, reader, c.args, sentinel_sections)
+                                                       : write_sections(c.env, reader, c.args, open_sections));
+  auto text = info_without_keyspace(c.env, reader, c.args);
+  if (!asks_for_section(c.args, "keyspace") || c.in_exec)
+    return c.reply.verbatim(text);
+  c.requests.ask(c, keyspace_request{std::move(text)},
                  on_success([](completion& done) { done.out.verbatim(done.text()); }));
 }
 
 } // namespace
+
+bool asks_for_section(const argument_views& args, std::string_view section, bool by_default) {
+  return (args.size() == 1 && by_default) || std::any_of(args.begin() + 1, args.end(), [&](auto arg) {
+           return iequals(arg, section) || iequals(arg, "all") || iequals(arg, "everything") ||
+                  (by_default && iequals(arg, "default"));
+         });
+}
+
+std::string info_without_keyspace(environment& env, const client_info& reader, const argument_views& args) {
+  return write_sections(env, reader, args, info_sections);
+}
 
 std::string with_keyspace(std::string info, const cluster_view& view, const std::vector<bucket_keys>& counted) {
   info_text out{std::move(info)};

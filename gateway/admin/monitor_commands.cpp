@@ -34,7 +34,7 @@ void run_monitor(call& c) {
 } // namespace
 
 void show_to_monitors(const call& c) {
-  if (c.spec.has(flag::admin | flag::has_secrets))
+  if (c.spec.has(flag::admin | flag::has_secrets) || c.client.info.on_sentinel_port)
     return;
   const auto& env = c.env;
   auto now = env.now_ms();

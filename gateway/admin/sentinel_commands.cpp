@@ -1,4 +1,6 @@
 // SENTINEL and ROLE. Every master name means this cluster (protocol/link/master_choice.hpp chooses the master).
+#include "base/glob.hpp"
+#include "base/work_limit.hpp"
 #include "gateway/admin/shared.hpp"
 #include "gateway/dispatch/requester.hpp"
 #include "gateway/sentinel/topology.hpp"
@@ -6,6 +8,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <iterator>
 
 namespace crema::gateway::resp {
 
@@ -13,10 +16,6 @@ namespace {
 
 using protocol::sentinel_usage;
 using instance_fields = std::vector<std::pair<std::string_view, std::string>>;
-
-/// redis-py looks for its name in the reply to SENTINEL MASTERS, and never sends it. So the reply has the common names.
-constexpr std::string_view common_master_names =
-    "mymaster myMaster master myprimary primary default redis redis-master redismaster";
 
 /// Notes that a client uses the name, and returns the topology.
 sentinel_topology topology_for(call& c, std::string_view name, bool wants_replicas = false) {
@@ -33,14 +32,7 @@ unexpected no_master() { return fail("NOQUORUM this node knows no member that ca
 
 size_t majority_of_members(const sentinel_topology& all) { return all.view.nodes.size() / 2 + 1; }
 
-void write_instance(call& c, const sentinel_topology& all, const cluster_view::node& node, std::string_view name,
-                    std::string_view role, const instance_fields& more) {
-  instance_fields fields{{"name", std::string{name}},
-                         {"ip", node.host},
-                         {"port", std::to_string(node.resp_port)},
-                         {"runid", id_of_node(c.env.opts().cluster, node.name)},
-                         {"flags", all.serves(node) ? std::string{role} : fmt::format("s_down,{},disconnected", role)}};
-  fields.insert(fields.end(), more.begin(), more.end());
+void write_sentinel_fields(call& c, const instance_fields& fields) {
   c.reply.map(fields.size());
   for (const auto& [field, value] : fields) {
     c.reply.bulk(field);
@@ -48,30 +40,43 @@ void write_instance(call& c, const sentinel_topology& all, const cluster_view::n
   }
 }
 
+/// Heartbeats replace Sentinel's probes, so the ages of probes are 0.
+void write_instance(call& c, const sentinel_topology& all, const cluster_view::node& node, uint16_t port,
+                    std::string_view name, std::string_view role, const instance_fields& more) {
+  instance_fields fields{{"name", std::string{name}},
+                         {"ip", node.host},
+                         {"port", std::to_string(port)},
+                         {"runid", id_of_node(c.env.opts().cluster, node.name)},
+                         {"flags", all.serves(node) ? std::string{role} : fmt::format("s_down,{},disconnected", role)},
+                         {"link-pending-commands", "0"},
+                         {"link-refcount", "1"},
+                         {"last-ping-sent", "0"},
+                         {"last-ok-ping-reply", "0"},
+                         {"last-ping-reply", "0"},
+                         {"down-after-milliseconds", std::to_string(c.env.opts().suspect_after.count())}};
+  if (role != "sentinel")
+    fields.insert(fields.end(),
+                  {{"info-refresh", "0"}, {"role-reported", std::string{role}}, {"role-reported-time", "0"}});
+  fields.insert(fields.end(), more.begin(), more.end());
+  write_sentinel_fields(c, fields);
+}
+
 /// @pre There is a master.
 void write_master(call& c, const sentinel_topology& all, std::string_view name) {
-  auto others = std::to_string(all.view.nodes.size() - 1);
-  write_instance(c, all, *all.master, name, "master",
-                 {{"role-reported", "master"},
-                  {"config-epoch", std::to_string(all.state.choice.round())},
-                  {"num-slaves", others},
-                  {"num-other-sentinels", others},
-                  {"quorum", std::to_string(majority_of_members(all))}});
+  write_instance(c, all, *all.master, all.master->resp_port, name, "master",
+                 {{"config-epoch", std::to_string(all.state.choice.round())},
+                  {"num-slaves", std::to_string(all.view.nodes.size() - 1)},
+                  {"num-other-sentinels", std::to_string(all.other_sentinels(c.env, c.client.info).size())},
+                  {"quorum", std::to_string(majority_of_members(all))},
+                  {"failover-timeout", "180000"},
+                  {"parallel-syncs", "1"}});
 }
 
 void sentinel_masters(call& c) {
   auto all = topology_for(c, {});
-  if (all.master == nullptr) // Clients then ask the next node.
-    return c.reply.array(0);
-  auto known = known_master_names(c.env, all.state);
-  std::vector<std::string_view> names{known.begin(), known.end()};
-  auto guessed = split(common_master_names);
-  guessed.emplace_back(c.env.opts().cluster);
-  for (auto name : guessed)
-    if (std::find(names.begin(), names.end(), name) == names.end())
-      names.push_back(name);
+  auto names = listed_master_names(c.env, all);
   c.reply.array(names.size());
-  for (auto name : names)
+  for (const auto& name : names)
     write_master(c, all, name);
 }
 
@@ -97,9 +102,8 @@ void sentinel_replicas(call& c) {
   auto replicas = all.others(all.master);
   c.reply.array(replicas.size());
   for (const auto* x : replicas)
-    write_instance(c, all, *x, fmt::format("{}:{}", x->host, x->resp_port), "slave",
-                   {{"role-reported", "slave"},
-                    {"master-link-down-time", "0"},
+    write_instance(c, all, *x, x->resp_port, fmt::format("{}:{}", x->host, x->resp_port), "slave",
+                   {{"master-link-down-time", "0"},
                     {"master-link-status", all.serves(*x) ? "ok" : "err"},
                     {"master-host", all.master != nullptr ? all.master->host : "?"},
                     {"master-port", std::to_string(all.master != nullptr ? all.master->resp_port : 0)},
@@ -110,10 +114,11 @@ void sentinel_replicas(call& c) {
 
 void sentinel_sentinels(call& c) {
   auto all = topology_for(c, c.args[2]);
-  auto sentinels = all.others(all.self);
+  auto sentinels = all.other_sentinels(c.env, c.client.info);
   c.reply.array(sentinels.size());
-  for (const auto* x : sentinels)
-    write_instance(c, all, *x, id_of_node(c.env.opts().cluster, x->name), "sentinel", {});
+  for (const auto& [x, port] : sentinels)
+    write_instance(c, all, *x, port, id_of_node(c.env.opts().cluster, x->name), "sentinel",
+                   {{"last-hello-message", "0"}, {"voted-leader", "?"}, {"voted-leader-epoch", "0"}});
 }
 
 void sentinel_myid(call& c) { c.reply.bulk(id_of_node(c.env.opts().cluster, c.env.opts().node)); }
@@ -167,9 +172,42 @@ result<void> sentinel_set(call& /*c*/) {
   return fail("ERR SENTINEL SET is not available: peers.suspect_after_ms in the configuration sets the failover time");
 }
 
+result<void> sentinel_config(call& c) {
+  if (iequals(c.args[2], "set"))
+    return sentinel_set(c);
+  if (!iequals(c.args[2], "get") || c.args.size() != 4)
+    return fail("ERR Only SENTINEL CONFIG GET <option> / SET <option> <value> are supported.");
+  const instance_fields all{
+      {"resolve-hostnames", "yes"}, {"announce-hostnames", "yes"},
+      {"announce-ip", ""},          {"announce-port", std::to_string(c.env.opts().sentinel_port.advertised)},
+      {"sentinel-user", ""},        {"sentinel-pass", ""}};
+  instance_fields found;
+  auto select = [&](work_meter& meter) {
+    std::copy_if(all.begin(), all.end(), std::back_inserter(found),
+                 [&](const auto& x) { return protocol::glob_matches(c.args[3], x.first, meter, true); });
+  };
+  if (!within_work_limit(select))
+    return fail(protocol::costly_pattern);
+  write_sentinel_fields(c, found);
+  return {};
+}
+
+void sentinel_pending_scripts(call& c) { c.reply.array(0); }
+
+void write_sentinel_role(call& c, const sentinel_topology& all) {
+  auto names = listed_master_names(c.env, all);
+  c.reply.array(2);
+  c.reply.bulk("sentinel");
+  c.reply.array(names.size());
+  for (const auto& name : names)
+    c.reply.bulk(name);
+}
+
 /// Replication offsets are always 0, because no node lags behind the master.
 void run_role(call& c) {
   sentinel_topology all{c.env};
+  if (c.client.info.on_sentinel_port)
+    return write_sentinel_role(c, all);
   if (!all.is_master()) {
     c.reply.array(5);
     c.reply.bulk("slave");
@@ -201,6 +239,7 @@ void add_sentinel_commands(command_table& table) {
   table.add("sentinel", "", noscript | any_time | for_operators, {
     {"sentinel", -2, admin | container, {}, {}, "2.8.4", "Answer as a Sentinel, under any master name"},
     {"sentinel|ckquorum", 3, no_auth, {}, sentinel_ckquorum, "2.8.4", "Check that a majority of the members serves"},
+    {"sentinel|config", -4, admin | has_secrets, {}, sentinel_config, "6.2.0", "GET the settings that match a pattern"},
     {"sentinel|failover", 3, admin, {}, sentinel_failover, "2.8.4", "Name another node as the master"},
     {"sentinel|flushconfig", 2, admin, {}, sentinel_flushconfig, "2.8.4",
      "Has no effect: every change is saved at once"},
@@ -212,6 +251,7 @@ void add_sentinel_commands(command_table& table) {
     {"sentinel|monitor", -3, admin | barrier, {}, sentinel_monitor, "2.8.4",
      "Store a name for SENTINEL MASTERS, on all nodes"},
     {"sentinel|myid", 2, no_auth, {}, sentinel_myid, "6.2.0", "Return the ID of this node"},
+    {"sentinel|pending-scripts", 2, admin, {}, sentinel_pending_scripts, "2.8.4", "Always empty"},
     {"sentinel|remove", 3, admin | barrier, {}, sentinel_remove, "2.8.4", "Remove a stored name"},
     {"sentinel|replicas", 3, no_auth, {}, sentinel_replicas, "5.0.0", "Describe the members other than the master"},
     {"sentinel|reset", 3, admin, {}, sentinel_reset, "2.8.4", "Has no effect: removed members are forgotten at once"},

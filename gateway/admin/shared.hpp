@@ -18,6 +18,9 @@ std::string id_of_node(const std::string& cluster, const std::string& node);
 /// The resident memory of this process, now and at its peak.
 uint64_t resident_bytes();
 uint64_t resident_bytes_max();
+/// True if these arguments of INFO include the section. @param by_default INFO without arguments has it.
+bool asks_for_section(const argument_views& args, std::string_view section, bool by_default = true);
+std::string info_without_keyspace(environment& env, const client_info& reader, const argument_views& args);
 /// Appends the last section of INFO, which needs the counts of keys.
 std::string with_keyspace(std::string info, const cluster_view& view, const std::vector<bucket_keys>& counted);
 

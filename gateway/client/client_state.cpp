@@ -101,7 +101,8 @@ void client_state::subscribe(subscription kind, const std::string& name, bool on
   if (on ? !known.insert(name).second : known.erase(name) == 0)
     return;
   port_.listen(owner_, kind, name, on);
-  env.peers.count_subscriber(kind, name, on);
+  if (!info.on_sentinel_port)
+    env.peers.count_subscriber(kind, name, on);
   info.channels = subscribed_[subscription::channel].size();
   info.patterns = subscribed_[subscription::pattern].size();
   info.shard_channels = subscribed_[subscription::shard].size();

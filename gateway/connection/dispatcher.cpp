@@ -6,7 +6,7 @@
 #include "gateway/dispatch/accounting.hpp"
 #include "gateway/dispatch/tracked_reads.hpp"
 #include "gateway/dispatch/transactions.hpp"
-#include "gateway/sentinel/events.hpp"
+#include "gateway/sentinel/access.hpp"
 
 #include <fmt/format.h>
 
@@ -46,6 +46,8 @@ bool dispatcher::try_run(const argument_views& parsed, std::string_view text, bo
 const argument_views& dispatcher::look_up(const argument_views& args) {
   explained_args_.clear();
   current_ = find_command(args);
+  if (client_.info.on_sentinel_port && current_ != nullptr && !is_known_to(client_.info, *current_))
+    current_ = nullptr;
   const auto* inner = current_ != nullptr && current_->has(flag::explains) && args.size() > 2
                           ? find_command(argument_views{args.begin() + 1, args.end()})
                           : nullptr;
@@ -117,8 +119,10 @@ bool dispatcher::is_sent_away() {
   auto& info = client_.info;
   auto& env = client_.env;
   auto by_operator = current_ != nullptr && current_->has(flag::for_operators | flag::served_when_drained);
+  if (info.on_sentinel_port) // Subscribers still leave a node that is cut off, because it would miss events.
+    by_operator = current_ == nullptr || !current_->has(flag::pubsub);
   (by_operator ? asked_by_operator_ : asked_for_data_) = true;
-  asked_as_sentinel_ = asked_as_sentinel_ || (by_operator && current_->group == "sentinel");
+  asked_as_sentinel_ = asked_as_sentinel_ || info.on_sentinel_port || (by_operator && current_->group == "sentinel");
   if (by_operator || !(info.late || info.beyond))
     return false;
   if (info.late && env.drained()) {
@@ -179,11 +183,13 @@ result<void> dispatcher::admit(call& c) {
       return fail("EXECABORT Transaction discarded because of: wrong number of arguments for 'exec' command");
     return wrong_arity(spec.name);
   }
-  auto is_open = spec.has(flag::no_auth) || (client_.user() == nullptr && is_open_to_sentinel_clients(c));
+  auto is_open = spec.has(flag::no_auth) || is_open_to_sentinel_clients(c);
   if (client_.user() == nullptr && !is_open)
     return fail("NOAUTH Authentication required.");
   if (is_served && !is_open)
     CREMA_CHECK(check_permission(c));
+  if (client_.info.on_sentinel_port)
+    CREMA_CHECK(check_on_sentinel_port(c));
   if (client_.subscriptions() > 0 && !client_.info.resp3 && !spec.has(flag::while_subscribed))
     return fail("ERR Can't execute '" + std::string(spec.name) +
                 "': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context");
@@ -228,7 +234,7 @@ void dispatcher::run_unknown(const argument_views& args) {
     auto limit = text.size() + shown_max;
     for (size_t i = 1; i < args.size() && text.size() < limit; ++i)
       text.append("'").append(args[i].substr(0, limit - text.size())).append("' ");
-    if (client_.user() != nullptr)
+    if (client_.user() != nullptr && !client_.info.on_sentinel_port)
       client_.env.unsupported.note(args[0], client_.info.address);
     note_rejected(client_, nullptr, false);
     count_error(client_.stats, {}, "-ERR");

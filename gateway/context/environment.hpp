@@ -39,8 +39,12 @@ namespace crema::gateway::resp {
 
 /// A message published on a channel.
 struct published {
+  /// Whose subscribers get the message. Only Sentinel's events reach the Sentinel port.
+  enum class ports : uint8_t { client, sentinel, both };
+
   std::string channel, text;
   bool sharded = false;
+  ports to = ports::client;
 };
 
 class environment {

@@ -90,6 +90,13 @@ struct options {
   std::string version;
   endpoint resp{"127.0.0.1", 0};
   endpoint http{"127.0.0.1", 0};
+  /// The port that answers as a Sentinel, on the host of `resp`.
+  struct {
+    uint16_t port = 0;        ///< 0: there is none.
+    uint16_t advertised = 0;  ///< What clients dial.
+    bool is_optional = false; ///< The gateway also starts if it cannot listen there.
+  } sentinel_port;
+  std::chrono::milliseconds suspect_after{2000}; ///< As in the configuration.
   std::vector<std::string> http_names; ///< By which clients may name the node, beside its own; "*": any.
   uint32_t threads = 0;                ///< For RESP connections; at least 1.
   std::vector<client_loop*> loops;     ///< Instead of these threads. They outlive the gateway.

@@ -51,14 +51,42 @@ server::server(environment& env, client_backend& backend) : env_(env) {
 
 server::~server() { stop(); }
 
-std::optional<std::string> server::start() {
-  const auto& at = env_.opts().resp;
-  for (const auto& address : config::listening_addresses(at.host)) {
+std::optional<std::string> server::open_doors(uint16_t& port, bool is_sentinel) {
+  auto before = doors_.size();
+  for (const auto& address : config::listening_addresses(env_.opts().resp.host)) {
     auto& opened = *doors_.emplace_back(std::make_unique<door>(doors_loop_));
-    if (auto failure = listen(opened.acceptor, address, port_ != 0 ? port_ : at.port))
+    opened.is_sentinel = is_sentinel;
+    if (auto failure = listen(opened.acceptor, address, port)) {
+      doors_.resize(before);
       return failure;
-    port_ = opened.acceptor.local_endpoint().port();
+    }
+    port = opened.acceptor.local_endpoint().port();
   }
+  return {};
+}
+
+std::optional<std::string> server::open_sentinel_port() {
+  auto [port, advertised, is_optional] = env_.opts().sentinel_port;
+  if (port == 0)
+    return {};
+  auto failure = open_doors(port, true);
+  if (failure && !is_optional)
+    return "the Sentinel port: " + *failure;
+  if (failure) {
+    env_.opts().log->warn("this node has no Sentinel port: {}. Choose another --sentinel-port, or 0", *failure);
+    return {};
+  }
+  env_.opts().log->info("the Sentinel port is {}", port);
+  env_.peers.share_sentinel_port(advertised);
+  return {};
+}
+
+std::optional<std::string> server::start() {
+  port_ = env_.opts().resp.port;
+  if (auto failure = open_doors(port_, false))
+    return failure;
+  if (auto failure = open_sentinel_port())
+    return failure;
   running_ = true;
   watch_workers();
   for (auto& opened : doors_)
@@ -145,9 +173,9 @@ void server::accepted(door& at, const error& e, tcp::socket socket) {
     env_.rejected.fetch_add(1, std::memory_order_relaxed);
     send_away(socket, "-" + env_.drained_text() + "\r\n");
   } else if (env_.take_place()) {
-    responsive_[next_++ % responsive_.size()]->adopt_later(std::move(socket), at.peer, false);
+    responsive_[next_++ % responsive_.size()]->adopt_later(std::move(socket), at.peer, false, at.is_sentinel);
   } else {
-    responsive_.front()->adopt_later(std::move(socket), at.peer, true);
+    responsive_.front()->adopt_later(std::move(socket), at.peer, true, at.is_sentinel);
   }
   accept(at);
 }

@@ -40,7 +40,11 @@ private:
     boost::asio::ip::tcp::acceptor acceptor;
     boost::asio::ip::tcp::endpoint peer; // Of the connection being accepted.
     boost::asio::steady_timer retry;
+    bool is_sentinel = false;
   };
+  /// Listens at all addresses or at none. @param port 0 is replaced by the system's choice. @returns an error in words.
+  std::optional<std::string> open_doors(uint16_t& port, bool is_sentinel);
+  std::optional<std::string> open_sentinel_port();
   void accept(door& at);
   void accepted(door& at, const boost::system::error_code& e, boost::asio::ip::tcp::socket socket);
   void accept_later(door& at);

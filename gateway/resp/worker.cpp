@@ -88,13 +88,14 @@ bool worker::probe() {
   return true;
 }
 
-void worker::adopt_later(tcp::socket socket, const tcp::endpoint& peer, bool beyond) {
+void worker::adopt_later(tcp::socket socket, const tcp::endpoint& peer, bool beyond, bool on_sentinel_port) {
   client_info info;
   info.address = text_of(peer);
   boost::system::error_code e;
   auto local = socket.local_endpoint(e);
   info.local_address = e ? std::string() : text_of(local);
   info.beyond = beyond;
+  info.on_sentinel_port = on_sentinel_port;
   socket.non_blocking(true, e); // For TLS, which is not told with each call. Fails if the client has left.
   sockets_.add(socket.native_handle());
   post([this, owned = std::make_shared<tcp::socket>(std::move(socket)), info = std::move(info)]() mutable {

@@ -65,7 +65,8 @@ public:
   /// On the worker's thread, unless it has stopped by then. Thread-safe.
   void post(std::function<void()> what);
   /// Of a connection that was just accepted. Thread-safe.
-  void adopt_later(boost::asio::ip::tcp::socket socket, const boost::asio::ip::tcp::endpoint& peer, bool beyond);
+  void adopt_later(boost::asio::ip::tcp::socket socket, const boost::asio::ip::tcp::endpoint& peer, bool beyond,
+                   bool on_sentinel_port);
   /// environment::drained() has changed. Thread-safe.
   void drained();
   /// environment::ready() has become true. Thread-safe.
@@ -138,7 +139,8 @@ private:
   template <class F>
   void for_each_session(F what);
   void send_away(client_socket& s);
-  void pass_on(const published& x);
+  using listeners = std::map<std::string, std::vector<client_socket*>, std::less<>>;
+  void pass_on(const published& x, const by_subscription<listeners>& to);
   void close_after(std::chrono::milliseconds grace);
   void end_if_settled();
   void end();
@@ -175,8 +177,7 @@ private:
   std::vector<std::vector<client_reply>> batches_; // Reused.
   std::vector<client_socket*> monitors_;
   std::atomic<bool> has_monitors_{false};
-  using listeners = std::map<std::string, std::vector<client_socket*>, std::less<>>;
-  by_subscription<listeners> listeners_;
+  by_subscription<listeners> listeners_, sentinel_listeners_;
   std::atomic<bool> has_listeners_{false};
   std::vector<client_socket*> touched_; // By the replies being handled.
   std::array<char, 65536> read_buffer_;

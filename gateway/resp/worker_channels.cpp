@@ -10,7 +10,7 @@
 namespace crema::gateway::resp {
 
 void worker::listen(connection& who, subscription kind, const std::string& name, bool on) {
-  auto& all = listeners_[kind];
+  auto& all = (who.info().on_sentinel_port ? sentinel_listeners_ : listeners_)[kind];
   auto* s = static_cast<client_socket*>(&who);
   auto& listeners = all[name];
   if (on)
@@ -28,11 +28,13 @@ void worker::send_to_channel(std::string channel, std::string text, bool sharded
 }
 
 void worker::tell_listeners(const std::shared_ptr<const published>& x) {
-  if (has_listeners_)
-    post([this, x] { pass_on(*x); });
+  if (x->to != published::ports::sentinel && has_listeners_)
+    post([this, x] { pass_on(*x, listeners_); });
+  if (x->to != published::ports::client)
+    post([this, x] { pass_on(*x, sentinel_listeners_); });
 }
 
-void worker::pass_on(const published& x) {
+void worker::pass_on(const published& x, const by_subscription<listeners>& to) {
   std::set<client_socket*> told;
   auto tell = [&](const std::vector<client_socket*>& listeners, const std::string* pattern) {
     for (auto* s : listeners) {
@@ -49,11 +51,11 @@ void worker::pass_on(const published& x) {
       told.insert(s);
     }
   };
-  const auto& by_name = listeners_[x.sharded ? subscription::shard : subscription::channel];
+  const auto& by_name = to[x.sharded ? subscription::shard : subscription::channel];
   if (auto found = by_name.find(x.channel); found != by_name.end())
     tell(found->second, nullptr);
   std::set<client_socket*> dropped; // Their pattern takes too long, and they must not miss a message unnoticed.
-  for (const auto& one : listeners_[subscription::pattern]) {
+  for (const auto& one : to[subscription::pattern]) {
     auto matches = false;
     auto match = [&](work_meter& meter) { matches = protocol::glob_matches(one.first, x.channel, meter); };
     if (!x.sharded && !within_work_limit(match))

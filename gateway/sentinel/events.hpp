@@ -1,7 +1,7 @@
 // The events that a node publishes as a Sentinel. They reach only its own subscribers, since every node sends them.
 #pragma once
 
-#include "gateway/dispatch/call.hpp"
+#include "gateway/context/environment.hpp"
 
 namespace crema::gateway::resp {
 
@@ -17,9 +17,5 @@ private:
   const cluster_view::node* master_ = nullptr; // The last one. Views live as long as the environment.
   bool is_down_ = false;                       // +sdown was published for it.
 };
-
-/// True for the commands, other than SENTINEL, that libraries send to a Sentinel without a password: they name the
-/// client, or subscribe to Sentinel's events. None of them reaches data or the messages of applications.
-bool is_open_to_sentinel_clients(const call& c);
 
 } // namespace crema::gateway::resp

@@ -24,6 +24,15 @@ std::vector<const cluster_view::node*> sentinel_topology::others(const cluster_v
   return found;
 }
 
+std::vector<std::pair<const cluster_view::node*, uint16_t>>
+sentinel_topology::other_sentinels(const environment& env, const client_info& client) const {
+  std::vector<std::pair<const cluster_view::node*, uint16_t>> found;
+  for (const auto* node : others(self))
+    if (auto port = client.on_sentinel_port ? env.peers.sentinel_port_of(node->id) : node->resp_port; port != 0)
+      found.emplace_back(node, port);
+  return found;
+}
+
 bool sentinel_topology::expects_replicas(const client_info& client) const {
   auto has_asked = [&client](const auto& hosts) { return protocol::sentinel_usage::has(hosts, host_of(client)); };
   const auto& of_peers = state.replica_hosts_of_peers;
@@ -38,6 +47,19 @@ std::vector<std::string> known_master_names(const environment& env, const sentin
     if (setting.rfind(monitored_prefix, 0) == 0)
       names.insert(setting.substr(monitored_prefix.size()));
   return {names.begin(), names.end()};
+}
+
+/// redis-py looks for its name in the reply to SENTINEL MASTERS, and never sends it.
+std::vector<std::string> listed_master_names(const environment& env, const sentinel_topology& all) {
+  if (all.master == nullptr) // Clients then ask the next node.
+    return {};
+  auto names = known_master_names(env, all.state);
+  auto guessed = split("mymaster myMaster master myprimary primary default redis redis-master redismaster");
+  guessed.emplace_back(env.opts().cluster);
+  for (auto name : guessed)
+    if (std::find(names.begin(), names.end(), name) == names.end())
+      names.emplace_back(name);
+  return names;
 }
 
 std::string_view host_of(const client_info& client) {

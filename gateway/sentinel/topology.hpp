@@ -5,6 +5,7 @@
 
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 namespace crema::gateway::resp {
@@ -19,6 +20,9 @@ struct sentinel_topology {
 
   /// The members other than `but`, which may be null.
   std::vector<const cluster_view::node*> others(const cluster_view::node* but) const;
+  /// The other members that a client can use as Sentinels, each with its port of the kind that the client is on.
+  std::vector<std::pair<const cluster_view::node*, uint16_t>> other_sentinels(const environment& env,
+                                                                              const client_info& client) const;
   bool serves(const cluster_view::node& node) const { return &node == master || state.choice.serves(node.id); }
   bool is_master() const { return master != nullptr && master == self; }
   /// True if the host of this client has asked any node for replicas.
@@ -32,6 +36,8 @@ struct sentinel_topology {
 
 /// The names that were stored or that clients have used, sorted.
 std::vector<std::string> known_master_names(const environment& env, const sentinel_state& state);
+/// The names under which the master is listed: the known ones, and common ones. Empty if there is no master.
+std::vector<std::string> listed_master_names(const environment& env, const sentinel_topology& all);
 std::string_view host_of(const client_info& client);
 
 } // namespace crema::gateway::resp

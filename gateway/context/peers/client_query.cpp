@@ -26,15 +26,16 @@ client_findings kill_own_scripts(const long_scripts& scripts, const client_query
 } // namespace
 
 bool client_query::concerns(node_id node) const {
-  return of_type != type::none &&
+  return of_type != type::none && !on_sentinel_port &&
          (ids.empty() || std::any_of(ids.begin(), ids.end(), [node](auto id) { return node_of_client(id) == node; }));
 }
 
 bool client_query::selects(const client_info& x, uint64_t now_ms) const {
   auto fits = [](const std::optional<std::string>& wanted, const std::string& is) { return !wanted || *wanted == is; };
   auto own_type = x.is_subscriber() ? type::pubsub : type::normal;
-  return x.id != spared && (ids.empty() || ids.count(x.id) > 0) && (of_type == type::any || of_type == own_type) &&
-         fits(address, x.address) && fits(local_address, x.local_address) && fits(user, x.user) &&
+  return x.on_sentinel_port == on_sentinel_port && x.id != spared && (ids.empty() || ids.count(x.id) > 0) &&
+         (of_type == type::any || of_type == own_type) && fits(address, x.address) &&
+         fits(local_address, x.local_address) && fits(user, x.user) &&
          now_ms - std::min(now_ms, x.connected_at_ms) >= age_min_ms;
 }
 

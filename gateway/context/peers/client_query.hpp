@@ -40,6 +40,7 @@ struct client_query {
   uint64_t age_min_ms = 0;
   uint64_t spared = 0; ///< The id of a client that is left out.
   std::set<bucket_id> buckets{}; ///< The buckets whose scripts may be killed.
+  bool on_sentinel_port = false; ///< The query is about the clients of this node's Sentinel port, and is not sent.
 
   bool kills_scripts() const { return what == action::kill_script || what == action::kill_function; }
   bool concerns(node_id node) const;

@@ -20,6 +20,8 @@ uint64_t random_stream_seed() {
   return uint64_t{device()} << 32 | device();
 }
 
+findings_item sentinel_port_item(uint16_t port) { return {findings_item::sentinel_port_id, {port, {}}}; }
+
 } // namespace
 
 peer_exchange::peer_exchange(environment& env) : env_(env), streams_(random_stream_seed(), *this) {
@@ -62,6 +64,7 @@ void peer_exchange::send_unshared() {
 std::vector<std::string> peer_exchange::snapshot() {
   std::vector<std::string> contents(1);
   append_item(contents.back(), busy_scripts_item());
+  append_item(contents.back(), sentinel_port_item(own_sentinel_port_));
   auto own = env_.channels.own();
   for (auto kind : subscription_kinds)
     for (const auto& [name, count] : own[kind])
@@ -132,6 +135,21 @@ std::vector<busy_script> peer_exchange::own_busy_scripts() const {
 findings_item peer_exchange::busy_scripts_item() const {
   auto scripts = own_busy_scripts();
   return {findings_item::busy_scripts_id, {0, encode_busy(scripts, env_.steady_us())}};
+}
+
+// -- Sentinel ports ---------------------------------------------------------------------------------------------------
+
+void peer_exchange::share_sentinel_port(uint16_t port) {
+  std::lock_guard lock{mutex_};
+  own_sentinel_port_ = port;
+  for (auto node : streams_.receivers())
+    send_item(node, sentinel_port_item(port));
+}
+
+uint16_t peer_exchange::sentinel_port_of(node_id node) const {
+  std::lock_guard lock{mutex_};
+  auto found = sentinel_ports_.find(node);
+  return found != sentinel_ports_.end() ? found->second : 0;
 }
 
 // -- Questions --------------------------------------------------------------------------------------------------------
@@ -278,6 +296,8 @@ void peer_exchange::apply(node_id from, std::string_view content) {
       answer_query(from, *asked);
     } else if (auto& told = std::get<findings_item>(item); told.id == findings_item::busy_scripts_id) {
       env_.busy.set(from, decode_busy(told.found.lines, env_.steady_us()));
+    } else if (told.id == findings_item::sentinel_port_id) {
+      sentinel_ports_[from] = static_cast<uint16_t>(told.found.count);
     } else if (findings_.count(told.id) > 0) {
       findings_[told.id].count += told.found.count;
       findings_[told.id].lines += told.found.lines;

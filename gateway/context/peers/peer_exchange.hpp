@@ -33,6 +33,9 @@ public:
   void count_tracker(bool on);
   /// Tells this node and its peers which of these scripts are busy, if that has changed.
   void share_busy_scripts(std::vector<long_scripts::script_ptr> running);
+  void share_sentinel_port(uint16_t port);
+  /// The last one that the node has told. 0: it has none, or has not told it.
+  uint16_t sentinel_port_of(node_id node) const;
   /// False if the request would find no peer to wait for.
   bool has_peers_for(const peer_request& x) const;
   /// `answer` gets the sum of what the peers have found. It is called on any thread, and must not call this object.
@@ -87,6 +90,8 @@ private:
   mutable std::mutex mutex_;
   std::string unshared_; // Items about subscribers.
   std::vector<long_scripts::script_ptr> told_busy_;
+  uint16_t own_sentinel_port_ = 0;
+  std::map<node_id, uint16_t> sentinel_ports_;
   uint64_t last_query_ = 0;
   std::map<uint64_t, client_findings> findings_; // By open query. Destroyed after the tickets, which use it.
   std::map<std::pair<node_id, uint64_t>, awaited_count> counts_; // By peer and query.

@@ -24,6 +24,8 @@ struct query_item {
 struct findings_item {
   /// No query has this id. Its findings are the sender's busy scripts (encode_busy), which older releases ignore.
   static constexpr uint64_t busy_scripts_id = 0;
+  /// Likewise. The count is the sender's Sentinel port, or 0.
+  static constexpr uint64_t sentinel_port_id = UINT64_MAX;
 
   uint64_t id = 0; ///< As in the query_item.
   client_findings found;
