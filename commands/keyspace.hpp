@@ -79,6 +79,7 @@ struct keyspace_options {
   bool for_subscriber = false; ///< The client speaks RESP2 and has subscriptions, so it expects only messages.
   bool for_tracker = false;    ///< The client tracks keys, so a script tells it if it has read none.
   free_space space = free_space::enough;
+  uint16_t db = 0; ///< The number of the bucket.
 };
 
 /// The report of a blocking command that has found nothing to return.

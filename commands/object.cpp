@@ -68,6 +68,15 @@ reply describe_key(const std::string& key, keyspace& keys) {
                          reply::count(estimated_bytes(x.elements()) + estimated_bytes(x.index())));
 }
 
+result<void> check_memory_samples(const argument_views& args) {
+  if (args.size() == 3)
+    return {};
+  if (args.size() != 5 || !iequals(args[3], "samples"))
+    return syntax_error();
+  CREMA_TRY(auto samples, parse_integer(args[4]));
+  return samples >= 0 ? result<void>{} : syntax_error();
+}
+
 void add_object_commands(data_table& table) {
   using namespace row_terms;
   // clang-format off

@@ -99,6 +99,8 @@ result<reply> list_subcommands(const arguments& args, keyspace& keys);
 bool sorts_by_pattern(const argument_views& args);
 /// [type, number of elements or bytes, estimated bytes], or nil if the key does not exist.
 reply describe_key(const std::string& key, keyspace& keys);
+/// Checks the option of MEMORY USAGE, which has no effect: estimates always use the same number of samples.
+result<void> check_memory_samples(const argument_views& args);
 result<reply> run_put(const std::string& key, const put_options& options, keyspace& keys);
 result<reply> run_listing(std::string_view command, const listing_options& options, keyspace& keys);
 

@@ -34,8 +34,8 @@ public:
   virtual bool wants_changes() const = 0;
   /// @returns a pointer that expires when the nodes of those clients have the changes, or are no longer waited for.
   virtual std::weak_ptr<void> announce(std::vector<protocol::key_change> changes) = 0;
-  /// The reply to PUBSUB, PUBLISH or SPUBLISH in a script. Nothing is published.
-  virtual commands::reply count_subscribers(const commands::arguments& command) const = 0;
+  /// The reply to INFO, PUBSUB, PUBLISH or SPUBLISH in a script. Nothing is published.
+  virtual commands::reply answer_script(const commands::arguments& command) const = 0;
   /// Sends a keyspace notification to the subscribers at all nodes.
   virtual void publish(std::string channel, std::string text) = 0;
   /// True if clients have a command of this name. @param is_called a script has called it and is refused.

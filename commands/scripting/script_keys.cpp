@@ -25,15 +25,19 @@ commands::keyspace_options options_of_script(commands::keyspace& all) {
 
 bool is_publish(const arguments& args) { return iequals(args.front(), "publish") || iequals(args.front(), "spublish"); }
 
+bool is_memory_usage(const arguments& args) {
+  return args.size() > 1 && iequals(args[0], "memory") && iequals(args[1], "usage");
+}
+
 reply refuse_to_write() { return reply::error("ERR Write commands are not allowed from read-only scripts."); }
 reply wrong_arity_in_script() { return reply::error("ERR Wrong number of args calling Redis command from script"); }
 
 } // namespace
 
 script_keys::script_keys(commands::keyspace& all, bool read_only, const script_name_check& is_client_command,
-                         const script_channels& channels)
+                         const script_node_commands& ask_node)
     : all_(all), changes_(*this, all.now_ms(), options_of_script(all)), read_only_(read_only),
-      is_client_command_(is_client_command), channels_(channels) {}
+      is_client_command_(is_client_command), ask_node_(ask_node) {}
 
 reply script_keys::run(const arguments& args) {
   const auto* command = commands::data_commands().find_for(args);
@@ -91,19 +95,52 @@ std::optional<bool> script_keys::permits(const arguments& args) {
     return command->accepts(args.size()) && check_permission(*command, args);
   if (is_publish(args)) // The client's node checks the channel later.
     return true;
-  if (channels_ && iequals(args.front(), "pubsub"))
+  if (ask_node_ && iequals(args.front(), "pubsub"))
     return check_pubsub(args).has_value();
+  if (iequals(args.front(), "select") || (ask_node_ && iequals(args.front(), "info")))
+    return check_not_denied(to_lower(args.front())).has_value();
+  if (is_memory_usage(args))
+    return args.size() > 2 && check_memory_usage(args);
   return is_client_command_ && is_client_command_(args.front(), false) ? std::optional{false} : std::nullopt;
 }
 
 reply script_keys::run_without_keys(const arguments& args) {
   if (is_publish(args))
     return args.size() == 3 ? publish(args) : wrong_arity_in_script();
-  if (channels_ && iequals(args.front(), "pubsub"))
-    return commands::to_reply(check_pubsub(args).map([&] { return channels_(args); }));
+  if (ask_node_ && iequals(args.front(), "pubsub"))
+    return commands::to_reply(check_pubsub(args).map([&] { return ask_node_(args); }));
+  if (ask_node_ && iequals(args.front(), "info"))
+    return commands::to_reply(check_not_denied("info").map([&] { return ask_node_(args); }));
+  if (iequals(args.front(), "select"))
+    return args.size() == 2 ? commands::to_reply(select(args)) : wrong_arity_in_script();
+  if (is_memory_usage(args))
+    return args.size() > 2 ? commands::to_reply(memory_usage(args)) : wrong_arity_in_script();
   if (is_client_command_ && is_client_command_(args.front(), true))
     return reply::error("ERR This Redis command is not allowed from script");
   return reply::error("ERR Unknown Redis command called from script: '" + args.front().substr(0, 128) + "'");
+}
+
+result<reply> script_keys::select(const arguments& args) const {
+  CREMA_CHECK(check_not_denied("select"));
+  CREMA_TRY(auto db, commands::parse_integer(args[1]));
+  if (db != all_.options().db)
+    return fail("ERR a script cannot SELECT another db: select that db before EVAL or FCALL");
+  return reply::status("OK");
+}
+
+result<void> script_keys::check_memory_usage(const arguments& args) const {
+  CREMA_CHECK(check_not_denied("memory|usage"));
+  return is_allowed(args[2]) ? result<void>{} : fail(std::string{denied});
+}
+
+result<reply> script_keys::memory_usage(const arguments& args) {
+  CREMA_CHECK(check_memory_usage(args));
+  CREMA_CHECK(commands::check_memory_samples({args.begin(), args.end()}));
+  has_read_ = true;
+  auto described = commands::describe_key(args[2], changes_);
+  if (described.items.empty())
+    return described;
+  return reply::integer(static_cast<int64_t>(args[2].size()) + described.items.back().number);
 }
 
 /// The client's node sends the message when the script has been committed. An older one knows no sharded channels.
@@ -113,7 +150,7 @@ reply script_keys::publish(const arguments& args) {
   auto is_sharded = iequals(args.front(), "spublish");
   if (is_sharded && all_.options().collections == commands::collection_support::refused)
     return commands::to_reply(commands::unfinished_upgrade("spublish"));
-  auto receivers = channels_ ? channels_(args) : reply::integer(0);
+  auto receivers = ask_node_ ? ask_node_(args) : reply::integer(0);
   if (receivers.what == reply::kind::error)
     return receivers;
   published_.push_back(is_sharded ? reply::status(args[1]) : reply::bulk(args[1]));

@@ -15,9 +15,9 @@ namespace crema {
 
 class script_keys final : commands::stored_keys {
 public:
-  /// @param all, is_client_command, channels outlive it.
+  /// @param all, is_client_command, ask_node outlive it.
   script_keys(commands::keyspace& all, bool read_only, const script_name_check& is_client_command,
-              const script_channels& channels);
+              const script_node_commands& ask_node);
 
   /// All other keys are refused.
   void allow_only(std::set<std::string> keys) { allowed_ = std::move(keys); }
@@ -49,6 +49,9 @@ private:
   result<void> check_permission(const commands::data_command& command, const commands::arguments& args);
   commands::reply run_without_keys(const commands::arguments& args);
   commands::reply publish(const commands::arguments& args);
+  result<commands::reply> select(const commands::arguments& args) const;
+  result<commands::reply> memory_usage(const commands::arguments& args);
+  result<void> check_memory_usage(const commands::arguments& args) const;
   result<void> check_pubsub(const commands::arguments& args) const;
   result<void> check_not_denied(std::string_view command) const;
   bool is_allowed(const std::string& key) const { return !allowed_ || allowed_->count(key) > 0; }
@@ -57,7 +60,7 @@ private:
   commands::keyspace changes_;
   bool read_only_;
   const script_name_check& is_client_command_;
-  const script_channels& channels_;
+  const script_node_commands& ask_node_;
   bool all_refused_ = false, all_wanted_ = false, has_read_ = false;
   std::optional<std::set<std::string>> allowed_;
   std::vector<std::string> denied_;

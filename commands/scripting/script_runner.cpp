@@ -50,7 +50,7 @@ reply script_runner::run(const arguments& args, commands::keyspace& keys, bool i
   auto interpreter = std::exchange(interpreter_, nullptr); // It does not come back after an exception.
   if (!interpreter)
     interpreter = std::make_unique<script_interpreter>(limits_, log_);
-  script_keys seen{keys, read_only || !header.writes, is_client_command_, channels_};
+  script_keys seen{keys, read_only || !header.writes, is_client_command_, ask_node_};
   seen.deny(std::move(denied));
   if (header.allows_oom)
     seen.allow_oom();

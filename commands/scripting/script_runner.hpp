@@ -28,8 +28,8 @@ public:
   void on_log(script_log log) { log_ = std::move(log); }
   /// Lets the error tell a command that scripts may not call from an unknown one.
   void know_client_commands(script_name_check check) { is_client_command_ = std::move(check); }
-  /// Until it is set, no channel has subscribers and scripts cannot call PUBSUB.
-  void know_channels(script_channels channels) { channels_ = std::move(channels); }
+  /// Until it is set, no channel has subscribers and scripts cannot call INFO or PUBSUB.
+  void know_node_commands(script_node_commands ask_node) { ask_node_ = std::move(ask_node); }
 
   /// @param args "eval" or "eval_ro" in any case, script, number of keys, keys ..., arguments ...
   /// A script that passes a limit changes nothing; one that ends with an error keeps what it had changed, as in Redis.
@@ -44,7 +44,7 @@ private:
   limits limits_;
   script_log log_;
   script_name_check is_client_command_;
-  script_channels channels_;
+  script_node_commands ask_node_;
   std::unordered_set<size_t> slow_;                 // Hashes.
   std::unique_ptr<script_interpreter> interpreter_; // From the first script on; sometimes it is replaced.
 };

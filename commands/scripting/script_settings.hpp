@@ -35,7 +35,7 @@ using script_log = std::function<void(int level, const std::string& text)>;
 /// True for a command that clients can call and that scripts cannot.
 /// @param is_called a script has called the command and is refused; false: it only asks for its rights.
 using script_name_check = std::function<bool(std::string_view name, bool is_called)>;
-/// Answers PUBSUB, and counts the receivers of PUBLISH and SPUBLISH.
-using script_channels = std::function<commands::reply(const commands::arguments& args)>;
+/// Answers INFO and PUBSUB, and counts the receivers of PUBLISH and SPUBLISH.
+using script_node_commands = std::function<commands::reply(const commands::arguments& args)>;
 
 } // namespace crema

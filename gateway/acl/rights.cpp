@@ -136,7 +136,10 @@ commands::script_call rights_of_script(const user& who, const command& spec, con
                                        bool older_members) {
   using reach = commands::script_call::reach;
   static const auto callable = commands_that([](const command& c) {
-    return c.run.data != nullptr ? c.takes_keys() : c.has(flag::pubsub) && c.is_subcommand();
+    if (c.run.data != nullptr)
+      return c.takes_keys();
+    return (c.has(flag::pubsub) && c.is_subcommand()) || c.name == "info" || c.name == "memory|usage" ||
+           c.name == "select";
   });
   static const auto listings =
       commands_that([](const command& c) { return c.run.data != nullptr && c.run.data->as_listing != nullptr; });
@@ -161,9 +164,12 @@ commands::script_call rights_of_script(const user& who, const command& spec, con
   if (!admitted_fully && admitting != nullptr)
     limiting = {admitting};
   rights.keys = !admitted_fully || !names_any_key ? reach::declared : lists_keys ? reach::all : reach::named;
-  for (const auto* c : callable)
-    if (std::any_of(limiting.begin(), limiting.end(), [c](const selector* x) { return !is_allowed(*x, *c); }))
+  for (const auto* c : callable) {
+    // A script can select only the db that the user has selected already.
+    auto denies = [c](const selector* x) { return !is_allowed(*x, *c) && (c->name != "select" || x->dbs.empty()); };
+    if (std::any_of(limiting.begin(), limiting.end(), denies))
       rights.denied.emplace_back(c->name);
+  }
   return rights;
 }
 

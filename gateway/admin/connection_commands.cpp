@@ -5,6 +5,7 @@
 #include "gateway/admin/shared.hpp"
 #include "gateway/client/route.hpp"
 #include "gateway/dispatch/requester.hpp"
+#include "gateway/dispatch/transactions.hpp"
 
 #include <algorithm>
 #include <optional>
@@ -128,6 +129,10 @@ result<void> run_hello(call& c) {
 
 result<void> run_select(call& c) {
   const auto* bucket = c.env.view().find_bucket(c.args[1]);
+  if (c.client.multi.open && bucket != nullptr && bucket->id == c.client.bucket().id)
+    return queue_locally(c);
+  if (c.client.multi.open)
+    return fail("ERR SELECT of another db cannot be a part of a transaction: send it before MULTI or after EXEC");
   auto is_allowed = bucket != nullptr && acl::may_use_bucket(*c.client.user(), *bucket);
   if (!is_allowed && c.client.in_dump_guard) // The keys that follow must not go to the wrong bucket.
     c.client.closing = true;
@@ -163,7 +168,7 @@ void add_connection_commands(command_table& table) {
      run_quit, "1.0.0", "Close the connection"},
     {"reset", 1, noscript | any_time | fast | no_auth | allow_busy | controls_transaction | while_subscribed, {},
      run_reset, "6.2.0", "Reset the connection"},
-    {"select", 2, any_time | fast, {}, run_select, "1.0.0", "Choose a bucket by name or db"},
+    {"select", 2, any_time | fast | queues_itself, {}, run_select, "1.0.0", "Choose a bucket by name or db"},
   });
   // clang-format on
 }

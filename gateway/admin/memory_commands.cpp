@@ -22,10 +22,7 @@ uint64_t bytes_of_clients(const environment& env) {
 }
 
 result<void> memory_usage(call& c) {
-  if (c.args.size() > 3 && (c.args.size() != 5 || !iequals(c.args[3], "samples")))
-    return syntax_error();
-  if (c.args.size() == 5) // The size of a collection is always estimated from the same number of samples.
-    CREMA_CHECK(parse_integer(c.args[4]));
+  CREMA_CHECK(commands::check_memory_samples(c.args));
   return read_key(c, c.args[2], true, [key_bytes = c.args[2].size()](writer& out, const key_result& found) {
     auto bytes = key_bytes;
     for (const auto& x : found.values)

@@ -135,6 +135,8 @@ public:
   std::function<void(const std::shared_ptr<const std::string>&)> tell_monitors = [](const auto&) {};
   /// Passes a message to all subscribed connections.
   std::function<void(const std::shared_ptr<const published>&)> tell_listeners = [](const auto&) {};
+  /// The reply to INFO in a script of this node.
+  std::function<std::string(const argument_views& args)> info_for_script = [](const auto&) { return ""; };
   channel_table channels;
   /// Passes changes and invalidations to all threads that serve clients.
   std::function<void(const std::shared_ptr<const tracking_news>&)> tell_trackers = [](const auto&) {};

@@ -8,6 +8,7 @@
 #include <nlohmann/json.hpp>
 
 #include <algorithm>
+#include <future>
 #include <utility>
 
 namespace crema::gateway::resp {
@@ -163,6 +164,20 @@ struct node_visitor {
 };
 
 } // namespace
+
+std::string info_for_script(environment& env, const argument_views& args) {
+  constexpr std::chrono::milliseconds patience{100}; // The script holds up its partition meanwhile.
+  auto info = info_without_keyspace(env, {}, args);
+  auto counted = std::make_shared<std::promise<std::vector<bucket_keys>>>();
+  auto counts = counted->get_future();
+  if (!asks_for_section(args, "keyspace") ||
+      !env.facts().count_keys([counted](const std::vector<bucket_keys>& x) { counted->set_value(x); }) ||
+      counts.wait_for(patience) != std::future_status::ready)
+    return info;
+  const auto& view = env.view();
+  auto is_served = !env.setting(protocol::setting::served).empty();
+  return with_keyspace(std::move(info), view, as_listed(counts.get(), view, env.opts().partitions, is_served));
+}
 
 void ask_node(environment& env, client_backend& backend, node_request request,
               std::function<void(client_reply)> answer) {

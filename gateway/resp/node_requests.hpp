@@ -13,4 +13,7 @@ namespace crema::gateway::resp {
 void ask_node(environment& env, client_backend& backend, node_request request,
               std::function<void(client_reply)> answer);
 
+/// Blocks briefly for the counts of keys, and leaves their section out if they come too late. Thread-safe.
+std::string info_for_script(environment& env, const argument_views& args);
+
 } // namespace crema::gateway::resp

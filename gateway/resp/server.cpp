@@ -3,6 +3,7 @@
 #include "config/listen.hpp"
 #include "config/start_thread.hpp"
 #include "gateway/context/protected_mode.hpp"
+#include "gateway/resp/node_requests.hpp"
 #include "gateway/wire/sockets.hpp"
 #include "protocol/health/node_condition.hpp"
 
@@ -42,6 +43,7 @@ server::server(environment& env, client_backend& backend) : env_(env) {
     for (auto& w : workers_)
       w->tracking().deliver(x);
   };
+  env_.info_for_script = [&env](const argument_views& args) { return info_for_script(env, args); };
   env_.peers.connect(backend);
   env_.tell_monitors = [this](const std::shared_ptr<const std::string>& line) {
     for (auto& w : workers_)

@@ -74,9 +74,9 @@ request_scheduler::request_scheduler(shard_context context, held_partitions& hel
     auto* gateway = context_.env().gateway->load();
     return gateway != nullptr && gateway->is_client_command(name, is_called);
   });
-  scripts_.know_channels([this](const commands::arguments& args) {
+  scripts_.know_node_commands([this](const commands::arguments& args) {
     const auto* gateway = context_.env().gateway->load();
-    return gateway != nullptr ? gateway->count_subscribers(args) : commands::reply::integer(0);
+    return gateway != nullptr ? gateway->answer_script(args) : commands::reply::integer(0);
   });
   scripts_.on_log([this](int level, const std::string& text) {
     constexpr int warning = 3; // redis.LOG_WARNING; the others are for who looks closely.

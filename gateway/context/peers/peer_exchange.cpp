@@ -79,9 +79,12 @@ void peer_exchange::forget(node_id from) {
   counts_.erase(counts_.lower_bound({from, 0}), counts_.upper_bound({from, UINT64_MAX}));
 }
 
-commands::reply peer_exchange::count_subscribers(const commands::arguments& command) const {
+commands::reply peer_exchange::answer_script(const commands::arguments& command) const {
   argument_views args{command.begin(), command.end()};
   const auto& spec = *find_command(args);
+  if (spec.name == "info") // An older node would not say that the script's user lacks this command.
+    return env_.facts().all_speak(first_with_script_info) ? commands::reply::bulk(env_.info_for_script(args))
+                                                          : commands::to_reply(commands::unfinished_upgrade(spec.name));
   if (spec.has(flag::first_is_channel))
     return env_.channels.receivers(args[1], iequals(args[0], "spublish"));
   if (!spec.has(flag::pubsub))

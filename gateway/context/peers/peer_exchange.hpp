@@ -51,7 +51,7 @@ public:
   bool learn_script(const script_news& news) override;
   bool wants_changes() const override { return wants_changes_; }
   std::weak_ptr<void> announce(std::vector<protocol::key_change> changes) override;
-  commands::reply count_subscribers(const commands::arguments& command) const override;
+  commands::reply answer_script(const commands::arguments& command) const override;
   void publish(std::string channel, std::string text) override;
   bool is_client_command(std::string_view name, bool is_called) override;
 

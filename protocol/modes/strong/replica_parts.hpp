@@ -41,6 +41,7 @@ struct partition_settings {
   const disk_view* disks = nullptr; ///< Null: every disk has room.
   /// May change at any time. Null: collections are enabled.
   const commands::keyspace_options* options = nullptr;
+  uint16_t db = 0; ///< The number of the bucket.
   /// Longer than a copy of a request can arrive after the request has run.
   std::chrono::nanoseconds replies_kept{std::chrono::seconds{20}};
   /// Runs EVAL and FCALL.
@@ -74,6 +75,7 @@ struct replica_parts {
   commands::keyspace_options next_options() {
     auto next = options();
     next.seed = (next.seed + ++seeds) * 0xD1342543DE82EF95;
+    next.db = settings.db;
     return next;
   }
   disk_rule disks() const { return {settings.disks, place.min_in_sync, place.members_change}; }
