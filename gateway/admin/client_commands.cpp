@@ -188,7 +188,32 @@ result<void> client_unblock(call& c) {
   return {};
 }
 
-void client_unpause(call& c) { c.reply.ok(); }
+void pause_all_nodes(call& c, client_action what, uint64_t ms) {
+  client_query query{what};
+  query.pause_ms = ms;
+  query.spared = c.client.info.id; // Its own EXEC may be in flight.
+  ask_peers(c, {std::move(query)}, [](writer& out, const client_findings&) { out.ok(); });
+}
+
+result<void> client_begin_pause(call& c) {
+  if (c.args.size() > 4)
+    return fail("ERR unknown subcommand or wrong number of arguments for '" + std::string{c.args[1]} +
+                "'. Try CLIENT HELP.");
+  auto writes_only = c.args.size() == 4 && iequals(c.args[3], "write");
+  if (c.args.size() == 4 && !writes_only && !iequals(c.args[3], "all"))
+    return fail("ERR CLIENT PAUSE mode must be WRITE or ALL");
+  auto ms = protocol::to_integer(c.args[2]);
+  if (!ms)
+    return fail("ERR timeout is not an integer or out of range");
+  if (*ms < 0)
+    return fail("ERR timeout is negative");
+  if (!c.env.facts().all_speak(first_with_client_pauses))
+    return commands::unfinished_upgrade(c.spec.name);
+  pause_all_nodes(c, writes_only ? client_action::pause_writes : client_action::pause_all, static_cast<uint64_t>(*ms));
+  return {};
+}
+
+void client_unpause(call& c) { pause_all_nodes(c, client_action::unpause, 0); }
 
 } // namespace
 
@@ -220,6 +245,8 @@ void add_client_commands(command_table& table) {
      "Has no effect: clients are never evicted"},
     {"client|no-touch", 3, noscript | any_time | at_exec | for_operators, {}, take_switch, "7.2.0",
      "Has no effect: reads do not change keys"},
+    {"client|pause", -3, admin | noscript | any_time | at_exec | for_operators | barrier, {}, client_begin_pause,
+     "3.0.0", "Hold back the commands of clients at all nodes: milliseconds [WRITE|ALL]"},
     {"client|reply", 3, noscript | any_time | for_operators, {}, client_reply_mode, "3.2.0",
      "Turn replies ON or OFF, or SKIP the next one"},
     {"client|setinfo", 4, noscript | any_time | at_exec | for_operators, {}, client_setinfo, "7.2.0",
@@ -228,8 +255,8 @@ void add_client_commands(command_table& table) {
      "Name the connection"},
     {"client|unblock", -3, admin | noscript | any_time | at_exec | for_operators, {}, client_unblock, "5.0.0",
      "End the blocking command of a client at any node: id [timeout|error]"},
-    {"client|unpause", 2, admin | noscript | any_time | at_exec | for_operators, {}, client_unpause, "6.2.0",
-     "Has no effect: clients are never paused"},
+    {"client|unpause", 2, admin | noscript | any_time | at_exec | for_operators | barrier, {}, client_unpause, "6.2.0",
+     "End the pause at all nodes"},
   });
   // clang-format on
 }

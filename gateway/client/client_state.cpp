@@ -153,6 +153,7 @@ bool client_state::set_blocked(bool on) {
 client_activity client_state::activity() const {
   client_activity x;
   x.blocked = blocked_ ? 1 : 0;
+  x.paused = paused_ ? 1 : 0;
   x.last = last_command_;
   x.last_us = last_us_;
   x.input_bytes = input_waiting_;

@@ -71,6 +71,10 @@ public:
   /// Notes whether a blocking command waits for an element. @returns whether one did.
   bool set_blocked(bool on);
   bool blocked() const { return blocked_; }
+  /// Notes whether the next command waits for the end of CLIENT PAUSE. As in Redis, the client then counts as blocked.
+  /// @pre No command is in flight.
+  void set_paused(bool on) { set_blocked(paused_ = on); }
+  bool paused() const { return paused_; }
 
   // What CLIENT LIST shows.
   void publish() { env.clients.update(info, board_); }
@@ -96,7 +100,7 @@ private:
   bool by_db_ = true;
   uint16_t timed_as_ = 0;
   acl::user_ptr user_;
-  bool monitors_ = false, blocked_ = false;
+  bool monitors_ = false, blocked_ = false, paused_ = false;
   by_subscription<std::set<std::string>> subscribed_;
   activity_board board_;
   const command* last_command_ = nullptr;

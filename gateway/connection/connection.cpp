@@ -10,7 +10,7 @@ connection::connection(environment& env, statistics& stats, request_port& port, 
       dispatcher_(client_, pipeline_, requests_) {}
 
 bool connection::wants_input() const {
-  return !client_.closing && !requests_.abandoned() && !client_.killed() &&
+  return !client_.closing && !requests_.abandoned() && !client_.killed() && !client_.paused() &&
          pipeline_.has_room(requests_.port().window()) && !dispatcher_.waits_for_node();
 }
 
@@ -76,6 +76,13 @@ bool connection::is_parked() {
   const auto* spec = pipeline_.empty() ? nullptr : pipeline_.at(pipeline_.first()).spec;
   return blocked() ||
          (spec != nullptr && spec->has(flag::barrier) && !spec->takes_keys() && !spec->has(flag::ends_transaction));
+}
+
+bool connection::has_write_in_flight() {
+  for (auto sequence = pipeline_.first(); !blocked() && sequence < next_sequence(); ++sequence)
+    if (const auto& x = pipeline_.at(sequence); x.write && !x.done)
+      return true;
+  return false;
 }
 
 bool connection::awaits_script_since(uint64_t began_us) {

@@ -51,6 +51,7 @@ public:
 
   /// Its blocking command has found nothing, and waits.
   void mark_blocked() { client_.set_blocked(true); }
+  bool paused() const { return client_.paused(); }
   bool blocked() const { return client_.blocked(); }
 
   bool closing() const { return client_.closing; }
@@ -60,6 +61,8 @@ public:
   bool has_answered_before(uint64_t sequence) const { return pipeline_.first() >= sequence; }
   /// True if the only command in flight may wait for long, and returns no value from before that: BLPOP or WAIT.
   bool is_parked();
+  /// A blocking command that has found nothing does not count.
+  bool has_write_in_flight();
   /// True if the oldest command in flight is a script or EXEC that began before this time.
   bool awaits_script_since(uint64_t began_us);
   bool idle() const { return nothing_in_flight() && unsent().empty(); }

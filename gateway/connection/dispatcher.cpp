@@ -4,6 +4,7 @@
 #include "gateway/admin/monitor_commands.hpp"
 #include "gateway/client/route.hpp"
 #include "gateway/dispatch/accounting.hpp"
+#include "gateway/dispatch/paused_commands.hpp"
 #include "gateway/dispatch/tracked_reads.hpp"
 #include "gateway/dispatch/transactions.hpp"
 #include "gateway/sentinel/access.hpp"
@@ -75,6 +76,12 @@ bool dispatcher::must_wait(const command& spec, const argument_views& args) {
     return true;
   if (!spec.accepts(args.size()))
     return false;
+  if (auto pause = client_.env.pause.mode_at(client_.stats.now_us);
+      pause != pause_mode::none && is_held_by_pause(pause, client_, spec, args)) {
+    if (!pipeline_.wait_for_all())
+      client_.set_paused(true);
+    return true;
+  }
   // A node that has just started does not know yet which of its peers would answer.
   const auto& via = client_.via();
   waits_for_node_ = spec.is_about_data() && via.serves(spec) && !client_.env.ready();

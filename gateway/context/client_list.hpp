@@ -23,7 +23,8 @@ struct client_activity {
   uint64_t output_memory = 0;    ///< ... and the memory that they are in.
   uint64_t waiting_bytes = 0;    ///< Replies that wait for an earlier one.
   uint64_t queued = not_queuing; ///< Commands since MULTI, in a strong bucket.
-  uint64_t blocked = 0;          ///< 1 while a blocking command waits.
+  uint64_t blocked = 0;          ///< 1 while a blocking command waits, or the client is paused.
+  uint64_t paused = 0;
 
   uint64_t memory() const { return input_bytes + output_memory + waiting_bytes; }
 
@@ -53,7 +54,7 @@ private:
   static constexpr uint64_t client_activity::*fields[] = {
       &client_activity::last_us,       &client_activity::input_bytes,   &client_activity::output_bytes,
       &client_activity::output_memory, &client_activity::waiting_bytes, &client_activity::queued,
-      &client_activity::blocked};
+      &client_activity::blocked,       &client_activity::paused};
   std::atomic<const command*> last_{nullptr};
   std::atomic<uint64_t> values_[std::size(fields)]{};
 };

@@ -12,6 +12,7 @@
 #include "gateway/context/busy_scripts.hpp"
 #include "gateway/context/channel_table.hpp"
 #include "gateway/context/client_list.hpp"
+#include "gateway/context/client_pause.hpp"
 #include "gateway/context/key_scan.hpp"
 #include "gateway/context/options.hpp"
 #include "gateway/context/peers/peer_exchange.hpp"
@@ -131,6 +132,10 @@ public:
   std::function<void(const std::vector<uint64_t>& ids)> close_clients = [](const auto&) {};
   /// Ends the blocking command of this connection with the given reply, asynchronously.
   std::function<void(uint64_t id, const commands::reply& last)> unblock_client = [](auto, const auto&) {};
+  client_pause pause;
+  /// Tells all connections that `pause` has changed. Calls `then` later, on one of their threads, when the writes that
+  /// had begun have ended or have taken too long. The client `spared` is not waited for.
+  std::function<void(uint64_t spared, const std::function<void()>& then)> follow_pause = [](auto, const auto&) {};
   /// Sends a line to the connections in MONITOR mode, which `monitors` counts.
   std::function<void(const std::shared_ptr<const std::string>&)> tell_monitors = [](const auto&) {};
   /// Passes a message to all subscribed connections.

@@ -191,6 +191,15 @@ struct data_service::single : std::enable_shared_from_this<single> {
   }
 };
 
+std::optional<problem> data_service::may_begin_now(const acl::user& who, const protocol::bucket& bucket,
+                                                   const key_operation& what) const {
+  auto denied = may_begin(who, bucket, what);
+  auto held_by = what.what == key_operation::kind::get ? resp::pause_mode::all : resp::pause_mode::writes;
+  if (!denied && env_.pause.mode_at(env_.steady_us()) >= held_by)
+    return make_problem("busy", "CLIENT PAUSE is in effect; nothing was done");
+  return denied;
+}
+
 void data_service::one_key(const exchange_ptr& to, const acl::user_ptr& who) {
   const auto* bucket = bucket_of(to);
   if (bucket == nullptr)
@@ -201,7 +210,7 @@ void data_service::one_key(const exchange_ptr& to, const acl::user_ptr& who) {
               : asked.method() == beast_http::verb::delete_ ? kind::remove
                                                             : kind::get;
   what.key = key_in(to->where());
-  if (auto wrong = may_begin(*who, *bucket, what))
+  if (auto wrong = may_begin_now(*who, *bucket, what))
     return to->answer(refuse(asked, *wrong));
   if (!read_parameters(to, *bucket, what))
     return;

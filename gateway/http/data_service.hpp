@@ -40,6 +40,9 @@ private:
   void tell_session(response& r, told_session& session, const protocol::bucket& bucket) const;
   /// Null: there is none, and that is answered.
   const protocol::bucket* bucket_of(const exchange_ptr& to) const;
+  /// As may_begin(), and refuses what CLIENT PAUSE holds back.
+  std::optional<problem> may_begin_now(const acl::user& who, const protocol::bucket& bucket,
+                                       const key_operation& what) const;
   /// Of the path. @returns false, and answers, if something is wrong.
   bool read_parameters(const exchange_ptr& to, const protocol::bucket& bucket, key_operation& what) const;
   response to_response(const request& asked, key_result&& result) const;

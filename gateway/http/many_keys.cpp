@@ -124,7 +124,7 @@ struct data_service::many : std::enable_shared_from_this<many> {
     std::vector<client_request> requests;
     std::vector<size_t> places;
     while (next < operations.size() && requests.size() < at_once_max) {
-      if (auto wrong = may_begin(*who, bucket, operations[next])) {
+      if (auto wrong = service.may_begin_now(*who, bucket, operations[next])) {
         fail(next++, *wrong);
         continue;
       }

@@ -245,6 +245,8 @@ void client_socket::count_input() {
 }
 
 bool client_socket::may_keep() const {
+  if (paused()) // Enough to notice that the client leaves. TCP holds back the rest.
+    return input_.size() - used_ < unfinished_free;
   return (awaited_.out || blocked()) &&
          (closing() || input_.size() - used_ < kept_max); // What comes behind the end is dropped.
 }
@@ -338,7 +340,7 @@ bool client_socket::is_gone() const { return closed_ || has_closed_its_side(sock
 bool client_socket::awaits_outcome() { return pops().awaits_reply() || home_.poller().has(*this); }
 
 void client_socket::close_blocked() {
-  if (is_gone() || home_.poller().is_waiting(*this))
+  if (is_gone() || paused() || home_.poller().is_waiting(*this))
     return close();
   if (!eof_ && !closing())
     return;

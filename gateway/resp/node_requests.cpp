@@ -91,11 +91,14 @@ struct node_visitor {
   }
 
   void operator()(const peer_request& x) const {
-    env.peers.ask(x, [answer = answer](client_findings found) {
-      auto reply = reply_with_text(std::move(found.lines));
-      reply.count = found.count;
-      answer(std::move(reply));
-    });
+    auto ask = [x, &peers = env.peers, answer = answer] {
+      peers.ask(x, [answer](client_findings found) {
+        auto reply = reply_with_text(std::move(found.lines));
+        reply.count = found.count;
+        answer(std::move(reply));
+      });
+    };
+    x.query&& x.query->changes_pause() ? change_pause(env, *x.query, ask) : ask();
   }
 
   void operator()(key_count_request x) const {

@@ -35,6 +35,14 @@ server::server(environment& env, client_backend& backend) : env_(env) {
     for (auto& w : workers_)
       w->unblock_client(id, last);
   };
+  env_.follow_pause = [this](uint64_t spared, const std::function<void()>& then) {
+    auto left = std::make_shared<std::atomic<size_t>>(workers_.size());
+    for (auto& w : workers_)
+      w->follow_pause(spared, [left, then] {
+        if (--*left == 0)
+          then();
+      });
+  };
   env_.tell_listeners = [this](const std::shared_ptr<const published>& x) {
     for (auto& w : workers_)
       w->tell_listeners(x);

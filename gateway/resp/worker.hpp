@@ -79,6 +79,8 @@ public:
   void close_clients(const std::vector<uint64_t>& ids);
   /// As environment::unblock_client, if the connection is its own. Thread-safe.
   void unblock_client(uint64_t id, const commands::reply& last);
+  /// As environment::follow_pause, for its own connections. Thread-safe.
+  void follow_pause(uint64_t spared, std::function<void()> then);
   /// To those of its connections that have said MONITOR. Thread-safe.
   void tell_monitors(const std::shared_ptr<const std::string>& line);
 
@@ -126,6 +128,11 @@ private:
     uint32_t generation = 0;
     uint32_t next_free = 0;
   };
+  /// A CLIENT PAUSE that waits for the writes in flight.
+  struct pause_wait {
+    uint64_t spared = 0, until_us = 0;
+    std::function<void()> then;
+  };
   static constexpr uint32_t no_slot = UINT32_MAX;
 
   void adopt(int socket, client_info info);
@@ -135,6 +142,8 @@ private:
   void flush();
   void begin_drain(std::chrono::milliseconds grace);
   void send_idle_away();
+  void review_paused();
+  void await_writes();
   /// Does it with every connection, and forgets those that are finished then.
   template <class F>
   void for_each_session(F what);
@@ -158,6 +167,8 @@ private:
   timer idle_timer_{clock_, loop_}; // While the node is drained.
   timer reminder_timer_{clock_, loop_};
   std::vector<uint64_t> reminders_; // The ids of the replies that are due then.
+  timer pause_timer_{clock_, loop_}, writes_timer_{clock_, loop_};
+  std::vector<pause_wait> pause_waits_;
   operator_seats seats_{clock_, loop_, [this](client_socket& s) { send_away(s); }};
   std::shared_ptr<inbox> inbox_ = std::make_shared<inbox>(*this);
   blocking_adapter poller_{*this};

@@ -56,6 +56,47 @@ void worker::unblock_client(uint64_t id, const commands::reply& last) {
   });
 }
 
+void worker::follow_pause(uint64_t spared, std::function<void()> then) {
+  constexpr uint64_t patience_us = 1'000'000; // Less than a peer waits for the answer.
+  post([this, spared, then = std::move(then)] {
+    review_paused();
+    pause_waits_.push_back({spared, stats_.now_us + patience_us, then});
+    await_writes();
+  });
+}
+
+/// Offers each paused command again, now and at the end of the pause. The command of a client that has left is dropped.
+void worker::review_paused() {
+  constexpr uint64_t timer_ms_max = 3'600'000;
+  look_at_clock();
+  auto left_us = env_.pause.left_us(stats_.now_us);
+  if (left_us > 0)
+    pause_timer_.start(std::chrono::milliseconds{std::min(left_us / 1000 + 1, timer_ms_max)},
+                       [this] { review_paused(); });
+  for_each_session([](client_socket& s) {
+    if (!s.paused())
+      return;
+    s.client().set_paused(false);
+    s.is_gone() ? s.close() : s.pump();
+  });
+}
+
+void worker::await_writes() {
+  look_at_clock();
+  auto is_paused = env_.pause.mode_at(stats_.now_us) != pause_mode::none;
+  for (auto& wait : std::exchange(pause_waits_, {})) {
+    auto writes = [&wait](const auto& x) {
+      return x.first->info().id != wait.spared && x.first->has_write_in_flight();
+    };
+    if (is_paused && stats_.now_us < wait.until_us && std::any_of(sessions_.begin(), sessions_.end(), writes))
+      pause_waits_.push_back(std::move(wait));
+    else
+      wait.then();
+  }
+  if (!pause_waits_.empty())
+    writes_timer_.start(std::chrono::milliseconds{1}, [this] { await_writes(); });
+}
+
 void worker::tell_monitors(const std::shared_ptr<const std::string>& line) {
   if (!has_monitors_)
     return;
@@ -124,6 +165,8 @@ void worker::end() {
   inbox_->detach();
   grace_timer_.cancel();
   reminder_timer_.cancel();
+  pause_timer_.cancel();
+  writes_timer_.cancel();
   poller_.stop();
   tracking_.stop();
   end_.set_value(); // This object may go now.

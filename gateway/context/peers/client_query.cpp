@@ -49,7 +49,7 @@ client_findings run_query(environment& env, const client_query& query) {
   client_findings found;
   std::vector<uint64_t> ids;
   for (const auto& x : env.clients.all(query.ids)) {
-    if (!query.selects(x.info, now_ms) || (unblocks && x.activity.blocked == 0))
+    if (!query.selects(x.info, now_ms) || (unblocks && (x.activity.blocked == 0 || x.activity.paused != 0)))
       continue;
     ids.push_back(x.info.id);
     if (auto line = query.what == action::list ? client_line(x, env) : "";
@@ -66,6 +66,16 @@ client_findings run_query(environment& env, const client_query& query) {
                                    ? commands::reply::nil_array()
                                    : commands::reply::error("UNBLOCKED client unblocked via CLIENT UNBLOCK"));
   return found;
+}
+
+void change_pause(environment& env, const client_query& query, const std::function<void()>& then) {
+  using action = client_query::action;
+  if (query.what == action::unpause)
+    env.pause.end();
+  else
+    env.pause.begin(query.what == action::pause_all ? pause_mode::all : pause_mode::writes, query.pause_ms,
+                    env.steady_us());
+  env.follow_pause(query.spared, then);
 }
 
 std::string encode_counts(const std::vector<bucket_keys>& counted) {
@@ -98,6 +108,8 @@ void write_query(protocol::byte_writer& out, const client_query& x) {
   }
   out.varint(x.age_min_ms);
   out.varint(x.spared);
+  if (x.changes_pause())
+    out.varint(x.pause_ms);
   if (!x.kills_scripts())
     return;
   out.varint(x.buckets.size());
@@ -116,9 +128,10 @@ client_query read_query(protocol::byte_reader& in) {
       *text = in.bytes();
   x.age_min_ms = in.varint();
   x.spared = in.varint();
+  x.pause_ms = x.changes_pause() ? in.varint() : 0;
   for (auto count = x.kills_scripts() ? in.varint() : 0; count > 0 && in.ok(); --count)
     x.buckets.insert(static_cast<bucket_id>(in.varint()));
-  if (x.what > client_query::action::kill_function || x.of_type > client_query::type::none)
+  if (x.what > client_query::action::unpause || x.of_type > client_query::type::none)
     in.fail();
   return x;
 }

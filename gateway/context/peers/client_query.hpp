@@ -1,11 +1,13 @@
 // CLIENT LIST, KILL and UNBLOCK in the form in which each node applies them to its own clients. INFO uses the same
-// form to ask for the keys of buckets of which the node has no copy, and so do SCRIPT KILL and FUNCTION KILL.
+// form to ask for the keys of buckets of which the node has no copy, and so do SCRIPT KILL, FUNCTION KILL and CLIENT
+// PAUSE.
 #pragma once
 
 #include "base/bytes.hpp"
 #include "base/types.hpp"
 #include "protocol/ring/bucket_keys.hpp"
 
+#include <functional>
 #include <optional>
 #include <set>
 #include <string>
@@ -29,7 +31,10 @@ struct client_query {
     unblock_with_error,
     count_keys,
     kill_script,
-    kill_function
+    kill_function,
+    pause_writes, // This one and the next two: since first_with_client_pauses.
+    pause_all,
+    unpause
   };
   enum class type : uint8_t { any, normal, pubsub, none };
 
@@ -40,9 +45,11 @@ struct client_query {
   uint64_t age_min_ms = 0;
   uint64_t spared = 0; ///< The id of a client that is left out.
   std::set<bucket_id> buckets{}; ///< The buckets whose scripts may be killed.
+  uint64_t pause_ms = 0;
   bool on_sentinel_port = false; ///< The query is about the clients of this node's Sentinel port, and is not sent.
 
   bool kills_scripts() const { return what == action::kill_script || what == action::kill_function; }
+  bool changes_pause() const { return what >= action::pause_writes; }
   bool concerns(node_id node) const;
   bool selects(const client_info& x, uint64_t now_ms) const;
 };
@@ -56,6 +63,9 @@ struct client_findings {
 
 /// Applies the query to the clients or the scripts of this node. Thread-safe.
 client_findings run_query(environment& env, const client_query& query);
+
+/// Applies a query that changes_pause() to this node. Thread-safe. @param then as for environment::follow_pause.
+void change_pause(environment& env, const client_query& query, const std::function<void()>& then);
 
 /// Several such texts can be joined and decoded as one.
 std::string encode_counts(const std::vector<bucket_keys>& counted);

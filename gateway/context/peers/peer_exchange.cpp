@@ -158,10 +158,14 @@ uint16_t peer_exchange::sentinel_port_of(node_id node) const {
 // -- Questions --------------------------------------------------------------------------------------------------------
 
 bool peer_exchange::is_asked(node_id node, const peer_request& x) const {
+  if (x.query && x.query->changes_pause())
+    return env_.facts().all_speak(first_with_client_pauses);
   return !x.query || (x.query->kills_scripts() ? env_.busy.has_heard(node) : x.query->concerns(node));
 }
 
 bool peer_exchange::has_peers_for(const peer_request& x) const {
+  if (x.query && x.query->changes_pause())
+    return true;
   std::lock_guard lock{mutex_};
   auto nodes = streams_.receivers();
   return std::any_of(nodes.begin(), nodes.end(), [&](node_id node) { return is_asked(node, x); });
@@ -181,7 +185,7 @@ void peer_exchange::ask(const peer_request& x, std::function<void(client_finding
       continue;
     if (x.query)
       send_item(node, query_item{id, *x.query});
-    if (!x.query || x.query->what != client_query::action::count_keys)
+    if (!x.query || (x.query->what != client_query::action::count_keys && !x.query->changes_pause()))
       streams_.await(node, wait, now());
     else if (streams_.is_covered(node))
       counts_[{node, id}] = {now() + protocol::note_streams::patience, wait};
@@ -189,6 +193,11 @@ void peer_exchange::ask(const peer_request& x, std::function<void(client_finding
 }
 
 void peer_exchange::answer_query(node_id from, const query_item& x) {
+  if (x.query.changes_pause())
+    return change_pause(env_, x.query, [this, from, id = x.id] {
+      std::lock_guard lock{mutex_};
+      send_item(from, findings_item{id, {}});
+    });
   if (x.query.what != client_query::action::count_keys)
     return send_item(from, findings_item{x.id, run_query(env_, x.query)});
   auto answer = [back = way_back_, from, id = x.id](const std::vector<bucket_keys>& counted) {

@@ -36,7 +36,7 @@ public:
   void share_sentinel_port(uint16_t port);
   /// The last one that the node has told. 0: it has none, or has not told it.
   uint16_t sentinel_port_of(node_id node) const;
-  /// False if the request would find no peer to wait for.
+  /// False if the request has nothing to wait for. A pause also waits for this node.
   bool has_peers_for(const peer_request& x) const;
   /// `answer` gets the sum of what the peers have found. It is called on any thread, and must not call this object.
   void ask(const peer_request& x, std::function<void(client_findings)> answer);
@@ -61,7 +61,7 @@ private:
     std::mutex mutex;
     peer_exchange* exchange = nullptr;
   };
-  /// Counting keys takes time, so its findings come after the acknowledgement of the query.
+  /// Counting keys and pausing take time, so their findings come after the acknowledgement of the query.
   struct awaited_count {
     std::chrono::nanoseconds until{};
     protocol::note_streams::ticket held;
