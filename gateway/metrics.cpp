@@ -72,6 +72,8 @@ std::vector<MetricFamily> collect_metrics(resp::environment& env) {
   add("crema_clients_max", "So many may connect", env.opts().max_clients, MetricType::Gauge);
   add("crema_clients_accepted_total", "RESP connections accepted so far", env.accepted);
   add("crema_clients_rejected_total", "RESP connections beyond max_clients", env.rejected);
+  add("crema_clients_too_slow_total", "Subscribers and other clients that were disconnected for unread messages",
+      env.total(&statistics::slow_clients));
   add("crema_commands_total", "Commands received", env.total(&statistics::commands));
   add("crema_command_errors_total", "Error replies", env.total(&statistics::errors));
   add("crema_key_requests_total", "Requests for one key", env.total(&statistics::requests));

@@ -126,6 +126,7 @@ void info_stats(environment& env, info_text& out) {
   out.field("tracking_total_items", env.tracking.items.load());
   out.field("tracking_total_prefixes", env.tracking.prefixes.load());
   out.field("total_error_replies", env.recent(&statistics::errors));
+  out.field("client_output_buffer_limit_disconnections", env.recent(&statistics::slow_clients));
   out.field("crema_key_requests", env.recent(&statistics::requests));
   out.field("crema_request_batches", env.recent(&statistics::batches));
 }

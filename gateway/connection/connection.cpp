@@ -60,7 +60,7 @@ void connection::tell(const std::function<void(writer& out)>& write) {
   writer out(pipeline_.begin_reply(), client_.info.resp3);
   write(out);
   pipeline_.end_reply();
-  client_.closing = unsent().size() + pipeline_.waiting_bytes() > unasked_bytes_max;
+  drop_if_behind();
 }
 
 void connection::tell_at_once(const std::function<void(writer& out)>& write) {
@@ -69,7 +69,20 @@ void connection::tell_at_once(const std::function<void(writer& out)>& write) {
     return;
   writer out(pipeline_.output(), client_.info.resp3);
   write(out);
-  client_.closing = unsent().size() + pipeline_.waiting_bytes() > unasked_bytes_max;
+  drop_if_behind();
+}
+
+void connection::drop_if_behind() {
+  if (unsent().size() + pipeline_.waiting_bytes() <= unasked_bytes_max)
+    return;
+  client_.closing = true;
+  client_.stats.slow_clients.add(1);
+  log_drop("it reads too slowly: its output buffer exceeds the limit of " + std::to_string(unasked_bytes_max >> 20) +
+           " MiB");
+}
+
+void connection::log_drop(std::string_view why) {
+  env().dropped.note(env().opts().log.get(), info(), why, env().steady_us());
 }
 
 bool connection::is_parked() {

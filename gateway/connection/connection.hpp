@@ -42,6 +42,8 @@ public:
   void tell(const std::function<void(writer& out)>& write);
   /// The same, in front of those replies.
   void tell_at_once(const std::function<void(writer& out)>& write);
+  /// Logs that the connection is closed although messages are due. @param why as for dropped_client_log.
+  void log_drop(std::string_view why);
   /// Adopts changed users and buckets, which may end the connection.
   void follow_view();
   /// Sends an error and closes the connection after it.
@@ -79,6 +81,7 @@ public:
 
 private:
   size_t run_commands(std::string_view input, size_t overdue);
+  void drop_if_behind();
 
   request_parser parser_;
   pipeline pipeline_;

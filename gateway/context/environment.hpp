@@ -13,6 +13,7 @@
 #include "gateway/context/channel_table.hpp"
 #include "gateway/context/client_list.hpp"
 #include "gateway/context/client_pause.hpp"
+#include "gateway/context/dropped_client_log.hpp"
 #include "gateway/context/key_scan.hpp"
 #include "gateway/context/options.hpp"
 #include "gateway/context/peers/peer_exchange.hpp"
@@ -123,6 +124,7 @@ public:
   request_traces traces;
   latency_spikes spikes;
   unsupported_log unsupported;
+  dropped_client_log dropped;
   acl::denials denials;
   acl::password_checker passwords;
   config::job_thread long_reads{"crema-long-read"}; ///< Runs each long_read.

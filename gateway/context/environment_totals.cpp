@@ -61,9 +61,10 @@ error_counts::by_command environment::all_errors() const {
 }
 
 void environment::reset_statistics() {
-  static constexpr counter statistics::*fields[] = {&statistics::commands, &statistics::requests, &statistics::batches,
-                                                    &statistics::errors,   &statistics::found,    &statistics::missing,
-                                                    &statistics::bytes_in, &statistics::bytes_out};
+  static constexpr counter statistics::*fields[] = {
+      &statistics::commands, &statistics::requests,  &statistics::batches,
+      &statistics::errors,   &statistics::found,     &statistics::missing,
+      &statistics::bytes_in, &statistics::bytes_out, &statistics::slow_clients};
   for (auto field : fields)
     (at_reset_.*field).set(total(field));
   expired_at_reset = facts().expired_keys();

@@ -63,6 +63,8 @@ void worker::pass_on(const published& x, const by_subscription<listeners>& to) {
     if (matches)
       tell(one.second, &one.first);
   }
+  for (auto* s : dropped)
+    s->log_drop("one of its patterns takes too long to match");
   told.insert(dropped.begin(), dropped.end());
   for (auto* s : told) {
     s->closing() || dropped.count(s) > 0 ? s->close() : s->pump(); // A subscriber that does not read is not waited for.

@@ -104,6 +104,7 @@ struct alignas(64) statistics {
   counter session_bytes;    ///< and what these had to tell of what was seen.
   counter bytes_in;
   counter bytes_out;
+  counter slow_clients; ///< Disconnected for too many unread messages.
   pace commands_pace, bytes_in_pace, bytes_out_pace;
   std::vector<command_counts> by_command; ///< By command_spec::number.
   bucket_times by_bucket;

@@ -20,7 +20,8 @@ EVERYWHERE = [
     ("HELLO", "02"), ("HELLO", "x"), ("HELLO", "4"),
     *[("CLIENT", *words.split()) for words in (
         "", "ID x", "KILL 127.0.0.1:1", "KILL ID x", "KILL TYPE x", "KILL USER x", "KILL SKIPME x", "LIST TYPE x",
-        "LIST ID 0", "LIST ID 01", "TRACKINGINFO", "UNBLOCK 99999", "UNPAUSE", "NO-EVICT x", "GETREDIR", "CACHING yes", "CACHING",
+        "LIST ID 0", "LIST ID 01", "TRACKINGINFO", "UNBLOCK 99999", "UNPAUSE",
+        "PAUSE 0", "PAUSE -1", "PAUSE x", "PAUSE 0 x", "PAUSE 0 ALL x", "NO-EVICT x", "GETREDIR", "CACHING yes", "CACHING",
         "TRACKING x", "TRACKING ON x", "TRACKING ON PREFIX a", "TRACKING ON BCAST OPTIN", "TRACKING ON OPTIN OPTOUT",
         "TRACKING ON REDIRECT x", "TRACKING OFF")],
     ("PUBSUB", "SHARDNUMSUB", "a"), ("PUBSUB", "SHARDCHANNELS"), ("SPUBLISH", "a", "b"), ("COMMAND", "GETKEYS", "SPUBLISH", "a", "b"),
