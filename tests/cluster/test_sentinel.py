@@ -60,7 +60,7 @@ class Sentinel(ClusterCase):
         self.assertIn(b"role:master", master.ask("INFO"))
         with master.client() as client:
             client.socket.sendall(b"".join(map(resp.encode, [("HELLO", 3), ("SENTINEL", "MASTERS"), ("QUIT",)])))
-            self.assertIn(b"%10\r\n$4\r\nname\r\n$4\r\nshop\r\n", client.reader.read())
+            self.assertIn(b"%20\r\n$4\r\nname\r\n$4\r\nshop\r\n", client.reader.read())
 
     def test_the_master_changes_when_it_is_killed_drained_or_deposed_and_does_not_change_back(self):
         cluster = self.cluster(buckets=STRONG, peers=PATIENT)

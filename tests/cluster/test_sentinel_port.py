@@ -53,7 +53,8 @@ class SentinelPort(ClusterCase):
                 self.assertEqual(part(ours.call(*command)), part(theirs.call(*command)), command)
             self.assertIn(f"master0:name=mymaster,status=ok,address=127.0.0.1:{node.port},slaves=0,sentinels=1".encode(), ours.call("INFO"))
             self.assertIn("client port", ours.call("SHUTDOWN"))
-            self.assertEqual([ours.call("CLIENT", "KILL", "TYPE", "normal"), node.ask("CLIENT", "KILL", "TYPE", "normal")], [0, 0])
+            self.assertEqual(ours.call("CLIENT", "KILL", "TYPE", "normal"), 0)
+            self.assertEqual(node.ask("CLIENT", "KILL", "ID", ours.call("CLIENT", "ID")), 0)
         self.assertIn(b"redis_mode:standalone", node.ask("INFO", "server"))
 
     def test_clients_without_a_password_find_the_other_sentinels_and_hear_only_their_events(self):
@@ -62,9 +63,10 @@ class SentinelPort(ClusterCase):
         def others():
             return sorted(int(x["port"]) for x in instances(ask(ports[0], "SENTINEL", "SENTINELS", "mymaster")))
         wait_until(lambda: others() == sorted(ports[1:]), SOON, "the Sentinel ports are known")
-        with cluster["n1"].client() as application, connect(ports[0]) as listener:
+        with cluster["n1"].client() as application:
             self.assertEqual(application.call("CONFIG", "SET", "requirepass", "word"), "OK")
             self.assertEqual(application.call("AUTH", "word"), "OK")
+            listener = self.enterContext(connect(ports[0]))
             self.assertIn(b"sentinel", listener.call("HELLO", "2"))
             self.assertEqual([line for line in outline(listener.call("INFO")) if line[0] == "#"], ["# Server", "# Sentinel"])
             self.assertEqual([listener.call("CLIENT", "LIST").code, listener.call("ACL", "LIST").code], ["NOAUTH"] * 2)
