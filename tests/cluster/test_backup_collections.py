@@ -178,6 +178,7 @@ class Backups(CollectionCase):
     def test_functions_and_keyspace_events_come_back(self):
         source, target = self.strong_cluster(), self.cluster(1, buckets=ONE_BUCKET)
         directory, node = source.directory / "backups", target["n1"]
+        self.assertEqual(source["n1"].ask("CONFIG", "SET", "cluster-enabled", "no"), "OK")
         self.run_all(source["n1"], 1, [("FUNCTION", "LOAD", LIBRARY % "hello"), ("CONFIG", "SET", "notify-keyspace-events", "Ex"),
                                        ("CONFIG", "SET", "script-cpu-limit", 90_000)])
         self.crema(source, "backup", directory)
@@ -185,6 +186,7 @@ class Backups(CollectionCase):
         self.crema(target, "restore", directory)
         self.assertEqual(node.ask("FCALL", "greet", 0, db=2), b"hello")
         self.assertEqual(node.ask("CONFIG", "GET", "notify-keyspace-events")[1], b"xE")
+        self.assertEqual(node.ask("CONFIG", "GET", "cluster-enabled")[1], b"no")
         self.assertEqual(node.ask("CONFIG", "GET", "script-cpu-limit")[1], b"90000")
         self.run_all(node, 2, [("FUNCTION", "LOAD", "REPLACE", LIBRARY % "newer")])
         for options, greeting in (((), b"newer"), (("--overwrite",), b"hello")):

@@ -7,6 +7,7 @@ import urllib.request
 
 import resp
 from harness import SLOWNESS, ClusterCase, wait_until
+from imports import ImportCase, Redis
 from serve import SECRET, Served
 
 SOON = 20 * SLOWNESS
@@ -59,6 +60,14 @@ class ClusterEnabled(ClusterCase):
         wait_until(lambda: "finish the upgrade" in node.ask("CLIENT", "PAUSE", 0), SOON, "CLIENT PAUSE is refused")
         self.assertIn("finish the upgrade", node.ask("CONFIG", "SET", "cluster-enabled", "yes"))
         self.assertEqual([node.ask("CONFIG", "SET", "cluster-enabled", "no"), node.ask("CLIENT", "UNPAUSE")], ["OK", "OK"])
+
+
+class ImportAdvice(ImportCase):
+    def test_an_import_from_a_single_server_advises_the_setting_until_it_is_made(self):
+        source, node = Redis(self), self.target()
+        self.assertIn("`CONFIG SET cluster-enabled no`", self.run_import(node, source.url, "--scan"))
+        self.assertEqual(node.ask("CONFIG", "SET", "cluster-enabled", "no"), "OK")
+        self.assertNotIn("cluster-enabled", self.run_import(node, source.url, "--scan"))
 
 
 class OneServer(ClusterCase):
