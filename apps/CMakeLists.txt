@@ -24,7 +24,7 @@ add_library(crema_apps STATIC ${unit_tested})
 target_link_libraries(crema_apps PUBLIC crema_gateway)
 
 file(GLOB sources CONFIGURE_DEPENDS *.cpp backup/*.cpp client/*.cpp cluster/*.cpp ctl/*.cpp dump/*.cpp import/*.cpp node/*.cpp serve/*.cpp
-  transfer/*.cpp)
+  serve/redis/*.cpp transfer/*.cpp)
 list(REMOVE_ITEM sources ${CMAKE_CURRENT_SOURCE_DIR}/crema_sim.cpp ${unit_tested})
 crema_program(crema ${sources})
 target_link_libraries(crema PRIVATE crema_apps crema_actors crema_gateway ${ZSTD_LIBRARY})

@@ -33,6 +33,8 @@ inline int misused(const std::string& why) {
 using action = std::function<int()>;
 
 void add_serve_command(CLI::App& app, action& chosen);
+/// Regroups the flags of redis-server if the command is `serve`. @param words the command line without the program.
+std::vector<std::string> with_redis_flags_regrouped(const CLI::App& app, std::vector<std::string> words);
 void add_node_command(CLI::App& app, action& chosen);
 void add_rebuild_command(CLI::App& app, action& chosen);
 void add_detach_command(CLI::App& app, action& chosen);

@@ -68,7 +68,8 @@ int parse_and_run(int argc, char** argv) {
   });
 
   try {
-    app.parse(argc, argv);
+    auto words = with_redis_flags_regrouped(app, {argv + std::min(argc, 1), argv + argc});
+    app.parse(std::vector<std::string>{words.rbegin(), words.rend()}); // CLI11 takes them in reverse order.
   } catch (const CLI::RequiredError& error) {
     return explain_missing(app, error);
   } catch (const CLI::ParseError& error) {

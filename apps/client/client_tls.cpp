@@ -72,6 +72,8 @@ void use_tls_of(const config::cluster_config& config) {
   }
 }
 
+void forget_tls_options() { chosen() = {}; }
+
 bool uses_tls() { return !chosen().authority.empty() || (url_of_cluster() && url_of_cluster()->tls); }
 
 tls::ssl_ptr connection_by_tls(const std::string& host, std::string& why) {

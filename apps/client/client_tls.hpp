@@ -17,6 +17,9 @@ void add_tls_options(CLI::App& command);
 /// Takes the files of a cluster on this machine whose clients must use TLS, unless the command line names others.
 void use_tls_of(const config::cluster_config& config);
 
+/// Ignores CREMA_CACERT and the like, for a process that connects only to itself.
+void forget_tls_options();
+
 bool uses_tls();
 /// @param host must be named in the certificate that is shown there.
 /// @returns null, and says why, if the files cannot be used.

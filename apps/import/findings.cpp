@@ -12,9 +12,18 @@ namespace {
 
 std::string line_eraser() { return ::isatty(STDERR_FILENO) != 0 ? "\r\033[K" : ""; }
 
+std::function<void(const std::string&)>& remark_sink() {
+  static std::function<void(const std::string&)> sink = [](const std::string& line) {
+    std::cerr << line_eraser() + line + "\n";
+  };
+  return sink;
+}
+
 } // namespace
 
-void remark(const std::string& line) { std::cerr << line_eraser() + line + "\n"; }
+void remark(const std::string& line) { remark_sink()(line); }
+
+void send_remarks_to(std::function<void(const std::string&)> sink) { remark_sink() = std::move(sink); }
 
 void announce(const std::string& line) {
   std::cerr << line_eraser();

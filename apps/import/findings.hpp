@@ -2,12 +2,15 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <string>
 
 namespace crema::cli::importer {
 
 /// Prints a line on standard error, in place of the progress line of a terminal. Any thread may call it.
 void remark(const std::string& line);
+/// Replaces the printing of remark(). Call it before the import begins.
+void send_remarks_to(std::function<void(const std::string&)> sink);
 /// Prints a result on standard output at once, because scripts wait for these lines.
 void announce(const std::string& line);
 

@@ -1,9 +1,12 @@
-// The points at which `crema serve` takes part in the life of a node. All are called on the main thread.
+// The points at which `crema serve` takes part in the life of a node. All but load_data() are called on the main
+// thread.
 #pragma once
 
 #include "actors/link/peer_call.hpp"
+#include "apps/client/redis_url.hpp"
 #include "base/result.hpp"
 #include "config/address.hpp"
+#include "gateway/context/options.hpp"
 #include "messages/client.hpp"
 #include "protocol/ring/address_book.hpp"
 #include "protocol/topology/split_guards.hpp"
@@ -41,6 +44,12 @@ public:
   virtual void on_answer(const std::string& member) = 0;
   /// The node is about to start with this ring, unless that fails. @returns further places to look for members.
   virtual result<addresses> on_start(const protocol::ring& ring) = 0;
+  /// Adds the options that the configuration has no fields for.
+  virtual void adjust(gateway::options& clients) const = 0;
+  /// True if load_data() has to run before prepare(). Known after on_start().
+  virtual bool loads_data() const = 0;
+  /// Writes the cluster's first data through this private port of the node. Ends early after cli::interrupt().
+  virtual result<void> load_data(const cli::redis_url& node) = 0;
   /// Called again and again while the node is linked with its peers. Clients can connect once it returns true.
   virtual bool prepare(const protocol::ring& ring, client_backend& node) = 0;
   /// Called several times a second while the node serves. A failure stops the node at once.

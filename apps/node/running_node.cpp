@@ -2,6 +2,8 @@
 
 #include "actors/condition_board.hpp"
 #include "actors/node_setup.hpp"
+#include "apps/node/private_port.hpp"
+#include "apps/transfer/interrupt.hpp"
 #include "config/share_of_cores.hpp"
 #include "protocol/health/node_condition.hpp"
 
@@ -68,6 +70,8 @@ gateway::options running_node::options_of_gateway() {
                     gateway::acl::user_table::recovery_name);
   if (env_->config.limits.gateway_threads == 0)
     options.loops = threads_.for_clients();
+  if (self_.hooks != nullptr)
+    self_.hooks->adjust(options);
   return options;
 }
 
@@ -95,6 +99,11 @@ void running_node::on_left(const std::string& why) {
 
 void running_node::on_ready() {
   ready_ = true;
+  if (!loads_data_)
+    announce_ready();
+}
+
+void running_node::announce_ready() const {
   self_.manager.ready("serving");
   self_.log->info("ready");
 }
@@ -150,6 +159,8 @@ result<int> running_node::serve_with_hooks() {
   constexpr std::chrono::milliseconds start_poll_interval{20}, watch_interval{250};
   auto& hooks = *self_.hooks;
   CREMA_CHECK(listen_for_peers());
+  if (auto signal = loads_data_ ? load_data() : 0; signal != 0)
+    return signal;
   { // Without a majority this can take long, and a supervisor must not restart the node for it.
     gateway::http::waiting_server probes{"waiting for its cluster", self_.tls_for_clients(), self_.log};
     if (auto failure = probes.start(me_.http_host, me_.http_port))
@@ -160,6 +171,8 @@ result<int> running_node::serve_with_hooks() {
   CREMA_CHECK(listen_for_clients());
   if (auto signal = self_.poll_until(start_poll_interval, [this] { return ready_.load(); }))
     return signal;
+  if (loads_data_)
+    announce_ready();
   result<void> watched;
   auto signal = self_.poll_until(watch_interval, [&] {
     auto is_up = [this, up = facts_->members_up()](node_id x) { return up.count(env_->name_of(x)) > 0; };
@@ -168,6 +181,37 @@ result<int> running_node::serve_with_hooks() {
   });
   CREMA_CHECK(watched);
   return signal;
+}
+
+/// Supervisors see a node that is live and not ready meanwhile.
+result<int> running_node::load_data() {
+  constexpr std::chrono::milliseconds poll_interval{20};
+  constexpr std::chrono::seconds report_interval{10};
+  constexpr auto why = "loading the data of Redis";
+  gateway::http::waiting_server probes{why, self_.tls_for_clients(), self_.log};
+  if (auto failure = probes.start(me_.http_host, me_.http_port))
+    return fail("HTTP: " + *failure);
+  if (auto signal = self_.poll_until(poll_interval, [this] { return ready_.load(); }))
+    return signal;
+  private_port port{options_of_gateway(), backend_};
+  port.follow(*ring_.get());
+  CREMA_TRY(auto url, port.open());
+  auto loaded = std::async(std::launch::async, [this, &url] { return self_.hooks->load_data(url); });
+  auto next_report = std::chrono::steady_clock::now() + report_interval;
+  auto signal = self_.poll_until(poll_interval, [&] {
+    port.follow(*ring_.get());
+    if (auto now = std::chrono::steady_clock::now(); now >= next_report) {
+      next_report = now + report_interval;
+      self_.manager.still_starting(why);
+      self_.log->info("still {}", why);
+    }
+    return loaded.wait_for(std::chrono::seconds{0}) == std::future_status::ready;
+  });
+  if (signal != 0) {
+    cli::interrupt();
+    return signal;
+  }
+  return loaded.get().map([] { return 0; });
 }
 
 result<void> running_node::listen_for_clients() {

@@ -45,12 +45,14 @@ private:
   void on_removed(const std::string& why);
   void on_left(const std::string& why);
   void on_ready();
+  void announce_ready() const;
   void on_ring(const protocol::ring_ptr& newest);
   void on_condition(const protocol::node_condition& condition);
 
-  // These two return the signal that has ended them.
+  // These three return the signal that has ended them. load_data() returns 0 if it has finished.
   result<int> serve();
   result<int> serve_with_hooks();
+  result<int> load_data();
   result<void> listen_for_clients();
   result<void> listen_for_peers();
   void note_agreement(const protocol::ring& ring);
@@ -64,6 +66,7 @@ private:
   const env_ptr env_;
   const protocol::ring_ptr first_ring_; // With the addresses that were known at the start.
   shared_value<protocol::ring_ptr> ring_{first_ring_};
+  const bool loads_data_ = self_.hooks != nullptr && self_.hooks->loads_data();
   std::atomic<bool> ready_{false}, stopping_{false};
   // The actors run before the members below them exist. A callback that needs those waits for this.
   std::promise<void> built_;

@@ -18,6 +18,8 @@ public:
   service_manager& operator=(const service_manager&) = delete;
 
   void ready(const std::string& status) const { notify("READY=1\nSTATUS=" + status); }
+  /// Postpones the timeout of the start by a minute.
+  void still_starting(const std::string& status) const { notify("EXTEND_TIMEOUT_USEC=60000000\nSTATUS=" + status); }
   void stopping() const { notify("STOPPING=1"); }
 
 private:

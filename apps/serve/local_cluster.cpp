@@ -4,6 +4,7 @@
 #include "apps/node/stop_signals.hpp"
 #include "apps/serve/serve_directory.hpp"
 #include "apps/serve/serve_network.hpp"
+#include "apps/transfer/options.hpp"
 #include "base/text.hpp"
 #include "storage/identity_file.hpp"
 
@@ -51,6 +52,9 @@ struct child_node {
       words.insert(words.end(), {"--config", options.config_file});
     if (!options.recovery_file.empty())
       words.insert(words.end(), {"--recovery-password-file", options.recovery_file});
+    if (options.skip_unsupported)
+      words.insert(words.end(), {"--skip-unsupported", "yes"});
+    words.insert(words.end(), options.redis.arguments.begin(), options.redis.arguments.end());
     return words;
   }
 };
@@ -161,7 +165,7 @@ result<void> run_children(std::vector<child_node>& nodes, const sigset_t& signal
   while (wait_for_signal(signals, std::chrono::milliseconds{200}) == 0) {
     for (auto& node : nodes)
       if (auto end = reap(node))
-        std::cout << *end << ". To start it again: " << joined(node.command(), " ") << "\n" << std::flush;
+        std::cout << *end << ". To start it again: " << joined(node.command(), " ", shell_word) << "\n" << std::flush;
     if (std::all_of(nodes.begin(), nodes.end(), [](const child_node& x) { return x.pid == 0; }))
       return fail("all nodes have ended");
   }

@@ -1,5 +1,7 @@
-// crema serve: its options, from the command line and from the environment.
+// crema serve: its options, from the command line, the environment and a redis.conf, in this order of precedence.
 #include "apps/commands.hpp"
+#include "apps/serve/redis/arguments.hpp"
+#include "apps/serve/redis/directive_values.hpp"
 #include "apps/serve/serve_network.hpp"
 #include "apps/serve/serve_options.hpp"
 #include "base/text.hpp"
@@ -13,6 +15,7 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <filesystem>
 #include <map>
 #include <memory>
 
@@ -22,11 +25,18 @@ namespace {
 
 constexpr uint16_t local_nodes_max = 16, founders_max = 256;
 
+/// True for the options that are also directives of Redis.
+bool is_shared_with_redis(const std::string& name) {
+  return name == "port" || name == "bind" || name == "dir" || name == "requirepass" || name == "protected-mode" ||
+         name == "cluster-enabled";
+}
+
 /// The text of each option by its name, without the dashes. An empty text counts as not given.
 class given_options {
 public:
   CLI::Option* add(CLI::App& command, const std::string& name, const std::string& description) {
-    return command.add_option("--" + name, texts_[name], description);
+    auto* option = options_[name] = command.add_option("--" + name, texts_[name], description);
+    return is_shared_with_redis(name) ? option->take_last() : option;
   }
 
   /// Fills in CREMA_HTTP_PORT for --http-port, and so on.
@@ -38,13 +48,42 @@ public:
       const char* value = std::getenv(variable.c_str());
       auto is_overruled = !text.empty() || (has_secret && name.rfind("secret", 0) == 0);
       // Kubernetes sets CREMA_PORT=tcp://... in every pod that sees a service named crema.
-      if (value == nullptr || is_overruled || name == "local-nodes" || std::string_view{value}.rfind("tcp://", 0) == 0)
+      if (value == nullptr || *value == '\0' || is_overruled || name == "local-nodes" ||
+          std::string_view{value}.rfind("tcp://", 0) == 0)
         continue;
       text = value;
       variables_[name] = variable;
     }
   }
 
+  /// Takes the directives that are options out of the list. The container image sets CREMA_DIR, so for the directory
+  /// the file counts more than the environment.
+  result<void> take_directives(std::vector<directive>& all) {
+    auto first = std::stable_partition(all.begin(), all.end(), [](auto& x) { return !is_shared_with_redis(x.name); });
+    auto from_environment = variables_;
+    from_environment.erase("dir");
+    for (auto x = first; x != all.end(); ++x) {
+      CREMA_TRY(auto value, x->name == "bind" ? joined(x->values, " ") : text_value(*x));
+      if (x->name == "bind" && value.empty())
+        return x->wrong("needs an address");
+      if (options_.at(x->name)->count() > 0 || from_environment.count(x->name) > 0)
+        continue;
+      texts_[x->name] = std::move(value);
+      variables_[x->name] = x->origin;
+    }
+    all.erase(first, all.end());
+    return {};
+  }
+
+  std::vector<std::string> names() const {
+    std::vector<std::string> all;
+    all.reserve(texts_.size());
+    for (const auto& [name, text] : texts_)
+      all.push_back(name);
+    return all;
+  }
+
+  void replace(const std::string& name, std::string text) { texts_.at(name) = std::move(text); }
   bool has(const std::string& name) const { return !text(name).empty(); }
   const std::string& text(const std::string& name) const { return texts_.at(name); }
 
@@ -88,6 +127,8 @@ public:
   }
 
   bool check_only = false;
+  std::string redis_conf;
+  std::vector<std::string> redis_flags; ///< Each as a line of a redis.conf.
 
 private:
   result<config::address> address_in(const std::string& name, const std::string& word, uint16_t port_if_missing) const {
@@ -100,8 +141,42 @@ private:
   }
 
   std::map<std::string, std::string> texts_;
-  std::map<std::string, std::string> variables_; // The environment variable that an option has come from.
+  std::map<std::string, CLI::Option*> options_;
+  std::map<std::string, std::string> variables_; // The environment variable or the line that an option has come from.
 };
+
+result<redis_settings> read_redis_settings(given_options& given) {
+  CREMA_TRY(auto directives, read_directives(given.redis_conf, given.redis_flags));
+  CREMA_CHECK(given.take_directives(directives));
+  auto dir = given.text(given.has("redis-dir") ? "redis-dir" : "dir");
+  std::error_code error;
+  auto absolute = std::filesystem::absolute(dir.empty() ? "." : dir, error).lexically_normal().string();
+  if (error)
+    return fail("cannot find the working directory: " + error.message());
+  CREMA_TRY(auto x, interpret(directives, absolute, given.names()));
+  x.arguments = {"--redis-dir", absolute};
+  x.has_file = !given.redis_conf.empty();
+  if (x.has_file) {
+    x.arguments.push_back(given.redis_conf);
+    x.files.appendonly = x.files.appendonly.value_or(false);
+  }
+  for (const auto& line : given.redis_flags)
+    x.arguments.insert(x.arguments.end(), {directive_option, line});
+  if (x.users.count("default") > 0 && given.has("requirepass")) {
+    x.warnings.emplace_back("ignored requirepass: the rules of the user default replace it");
+    given.replace("requirepass", "");
+  }
+  // Without another port, the TLS port becomes the port for clients. The nodes of --nodes have got theirs already.
+  auto is_child = given.has("redis-dir");
+  auto tls_port = std::to_string(x.tls_port),
+       port = given.has("port") ? given.text("port") : std::to_string(default_port);
+  if (x.tls_port != 0 && (port == "0" || port == tls_port || is_child)) {
+    given.replace("port", is_child ? port : tls_port);
+    x.config["tls"]["clients"] = "require";
+    x.tls_port = 0;
+  }
+  return x;
+}
 
 result<std::string> read_secret(const given_options& given) {
   if (given.has("secret") && given.has("secret-file"))
@@ -154,6 +229,7 @@ result<void> read_network(const given_options& given, serve_options& x) {
 result<serve_options> read_options(given_options given) {
   given.read_environment();
   serve_options x;
+  CREMA_TRY(x.redis, read_redis_settings(given));
   CREMA_TRY(auto nodes, given.number("nodes", given.has("join") ? founders_max : local_nodes_max));
   CREMA_TRY(auto local_nodes, given.number("local-nodes", local_nodes_max));
   x.local_nodes = local_nodes.value_or(0);
@@ -161,6 +237,8 @@ result<serve_options> read_options(given_options given) {
   for (const auto* name : {"name", "peer-port", "http-port"})
     if (x.nodes > 0 && given.has(name))
       return given.wrong(name, "applies to a single node, so it cannot be combined with --nodes");
+  if (x.nodes > 0 && (x.redis.tls_port != 0 || given.redis_conf == "-"))
+    return given.wrong("nodes", "cannot be combined with standard input, or with both port and tls-port");
   CREMA_CHECK(read_network(given, x));
   if (std::max(x.port, x.advertise ? x.advertise->port : x.port) + x.nodes - 1 > UINT16_MAX)
     return given.wrong("nodes", "the last node would need a port above 65535: choose a lower --port");
@@ -175,6 +253,8 @@ result<serve_options> read_options(given_options given) {
     return given.wrong("name", fmt::format("{} {} (allowed: {})", config::quoted(x.name), why, config::name_allowed));
   CREMA_TRY(x.protected_mode, given.yes_or_no("protected-mode"));
   CREMA_TRY(x.cluster_enabled, given.yes_or_no("cluster-enabled"));
+  CREMA_TRY(auto skips, given.yes_or_no("skip-unsupported"));
+  x.skip_unsupported = skips.value_or(false);
   return x;
 }
 
@@ -197,9 +277,15 @@ void add_serve_command(CLI::App& app, action& chosen) {
   auto add = [&](const char* name, const char* type, const char* description) {
     return given->add(*command, name, description)->type_name(type);
   };
+  command->add_option("REDIS_CONF", given->redis_conf,
+                      "A redis.conf. Any of its directives can also be a flag, as for redis-server");
+  command->add_option(serving::directive_option, given->redis_flags)->allow_extra_args(false)->group("");
   add("port", "PORT", "The port for Redis clients (default: 6379)");
-  add("bind", "ADDRESSES", "The addresses to listen on, separated by commas (default: all IPv4 addresses, and ::1)");
-  add("dir", "DIR", "The directory for the data and the cluster secret (default: ./crema-serve)");
+  add("bind", "ADDRESSES",
+      "The addresses to listen on, separated by commas or spaces (default: all IPv4 addresses, and ::1)");
+  add("dir", "DIR",
+      "The directory for the data and the cluster secret (default: ./crema-serve). The first start loads the files "
+      "that Redis has left there");
   add("requirepass", "PASSWORD", "The password for clients, on all nodes. Without one, only this machine is served");
   add("advertise", "HOST",
       "The HOST or HOST:PORT at which other nodes and clients reach this node (default: this machine's address)");
@@ -225,13 +311,23 @@ void add_serve_command(CLI::App& app, action& chosen) {
   add("recovery-password-file", "FILE",
       "Enable the user crema-recovery here, with all rights and the password in this file");
   command->add_flag("--check", given->check_only, "Only run the checks of a start, and write nothing");
+  add("skip-unsupported", "WORD", "With yes, the first start lists and leaves out Redis' data that crema cannot hold");
+  add("redis-dir", "DIR", "Set by --nodes: the directory that Redis would use")->group("");
   add("local-nodes", "COUNT", "Set by --nodes for the processes that it starts")->group("");
   command->footer("Every option can also be set in the environment: CREMA_PORT, CREMA_SECRET_FILE and so on.\n"
                   "Each db is a strong bucket. Copies rise to three as nodes join, and three nodes survive the loss of "
-                  "one.\nExamples:\n  crema serve\n"
+                  "one.\nExamples:\n  crema serve\n  crema serve /etc/redis/redis.conf --maxclients 500\n"
                   "  crema serve --requirepass PASSWORD --secret SECRET --join a,b,c    # on the machines a, b and c\n"
                   "  crema serve --nodes 3");
   command->callback([given, &chosen] { chosen = [given] { return serving::run_serve(*given); }; });
+}
+
+std::vector<std::string> with_redis_flags_regrouped(const CLI::App& app, std::vector<std::string> words) {
+  if (words.empty() || words.front() != "serve")
+    return words;
+  auto regrouped = serving::regroup_serve_arguments(*app.get_subcommand("serve"), {words.begin() + 1, words.end()});
+  regrouped.insert(regrouped.begin(), "serve");
+  return regrouped;
 }
 
 } // namespace crema::cli

@@ -15,6 +15,7 @@
 #include <algorithm>
 #include <cerrno>
 #include <cstring>
+#include <filesystem>
 
 namespace crema::cli::serving {
 
@@ -32,16 +33,33 @@ result<nlohmann::json> further_settings(const std::string& file) {
     return fail("--config: " + (content.what.ok() ? file + " does not exist" : content.what.error));
   std::vector<config::problem> problems;
   auto tree = config::read_json_file(*content.bytes, problems);
+  if (!tree && std::filesystem::path{file}.extension() == ".conf")
+    return fail(fmt::format("--config: {0} is not JSON. Name a redis.conf without the option: crema serve {0}", file));
   if (!tree)
     return fail_with(file, problems);
   if (!tree->is_object())
-    return fail(file + " is not a JSON object. The settings of redis.conf do not apply to crema");
+    return fail(file + " is not a JSON object");
   if (tree->contains("nodes") || tree->contains("buckets"))
     return fail(file + " names nodes or buckets, which `crema serve` chooses itself. Remove them, or run `crema node "
                        "--config` with this file");
   if (config::field_in(*tree, "peers").contains("secret_file"))
     return fail(file + ": peers.secret_file: pass this file as --secret-file instead");
   return std::move(*tree);
+}
+
+result<void> add_redis_settings(const serve_options& options, nlohmann::json& tree) {
+  const auto& given = options.redis;
+  if (tree.contains("tls") && given.config.contains("tls"))
+    return fail(options.config_file +
+                " has a section tls, and the directives of Redis set TLS too (allowed: one of them)");
+  if (given.has_file)
+    tree.emplace("cluster_enabled", false);
+  // The caches get the same share of maxmemory as they would get of a machine.
+  auto cache_mb = std::max<uint64_t>((std::min(given.maxmemory, config::usable_memory()) >> 20) / 3, 1);
+  if (given.maxmemory > 0 && !config::field_in(tree, "storage").contains("memory_mb"))
+    tree.merge_patch({{"storage", {{"memory_mb", cache_mb}}}});
+  tree.merge_patch(given.config);
+  return {};
 }
 
 /// No other node needs to know the HTTP port, so the default gives way to whatever is there.
@@ -81,6 +99,7 @@ result<config::cluster_config> serve_config(const serve_options& options, const 
                                             const config::address& advertised) {
   CREMA_TRY(auto tree, further_settings(options.config_file));
   CREMA_TRY(auto http_port, choose_http_port(options));
+  CREMA_CHECK(add_redis_settings(options, tree));
   tree.emplace("cluster", "crema-serve");
   if (options.protected_mode || !tree.contains("protected_mode"))
     tree["protected_mode"] = options.protected_mode.value_or(true);

@@ -28,8 +28,10 @@ std::string encode_record(const serve_record& x) {
     tree["join"] = config::to_string(*x.join);
   if (x.password)
     tree["requirepass"] = *x.password;
-  if (!x.cluster_enabled.empty())
-    tree["cluster_enabled"] = x.cluster_enabled;
+  tree["settings"] = x.settings;
+  tree["users"] = x.users;
+  tree["users_hash"] = x.users_hash;
+  tree["has_begun_load"] = x.has_begun_load;
   return json_text(tree, 2) + "\n";
 }
 
@@ -43,7 +45,12 @@ std::optional<serve_record> decode_record(const std::string& text) {
   x.host = config::text_in(*tree, "host");
   x.joins = config::field_in(*tree, "joins").get<bool>();
   x.contact = config::text_in(*tree, "contact");
-  x.cluster_enabled = config::text_in(*tree, "cluster_enabled");
+  const auto& settings = config::field_in(*tree, "settings");
+  for (const auto& setting : settings.items())
+    x.settings[setting.key()] = config::text_in(settings, setting.key().c_str());
+  x.users = config::texts_in(*tree, "users");
+  x.users_hash = config::text_in(*tree, "users_hash");
+  x.has_begun_load = config::field_in(*tree, "has_begun_load") == true;
   if (tree->contains("requirepass"))
     x.password = config::text_in(*tree, "requirepass");
   if (tree->contains("join") && !config::read_address(config::text_in(*tree, "join"), x.join.emplace()).empty())

@@ -9,6 +9,7 @@
 #include "config/address.hpp"
 #include "storage/files.hpp"
 
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -24,7 +25,12 @@ struct serve_record {
   std::string contact;                  ///< The name of the member that has answered there.
   std::vector<config::address> members; ///< The peer addresses of the other members.
   std::optional<std::string> password;  ///< A hash of the last --requirepass, or empty. Absent before the first start.
-  std::string cluster_enabled;          ///< The last --cluster-enabled, or empty.
+  std::map<std::string, std::string> settings; ///< The last options for ring::settings.
+  std::vector<std::string> users;              ///< The names of the users that the options have last defined.
+  std::string users_hash;                      ///< A hash of their rules.
+  bool has_begun_load = false;                 ///< A start has begun to load the files of Redis.
+
+  bool has_served() const { return password.has_value(); }
 };
 
 /// The directory of `crema serve` without --dir: CREMA_DIR, or ./crema-serve.

@@ -12,14 +12,30 @@
 
 namespace crema::cli::serving {
 
+namespace {
+
+cluster_options::texts settings_in(const serve_options& options, const config::cluster_config& config) {
+  auto settings = options.redis.cluster;
+  if (config.cluster_enabled)
+    settings[protocol::setting::cluster_enabled] = *config.cluster_enabled ? "yes" : "no";
+  return settings;
+}
+
+} // namespace
+
 serve_hooks::serve_hooks(const serve_options& options, const config::cluster_config& config, serve_directory& directory,
                          other_cluster& other, bool is_new, std::vector<std::string> warnings)
     : options_(options), config_(config), directory_(directory), other_(other),
       search_(options, config, directory.record), is_new_(is_new), warnings_(std::move(warnings)),
-      password_(options.password, directory.record.password) {}
+      password_(options.password, directory.record.password),
+      cluster_options_(settings_in(options, config), options.redis.users, options.redis.user_rules, directory.record) {}
 
 void serve_hooks::use_log(std::shared_ptr<spdlog::logger> log) {
   log_ = std::move(log);
+  if (options_.redis.config.contains("/logging/file"_json_pointer))
+    fmt::print(stderr, "crema: running in the foreground, with the log in {}\n", config_.logging.file.value_or(""));
+  for (const auto& warning : options_.redis.warnings)
+    log_->warn("{}", warning);
   for (const auto& warning : warnings_)
     log_->warn("{}", warning);
 }
@@ -58,6 +74,7 @@ result<node_hooks::addresses> serve_hooks::on_start(const protocol::ring& ring) 
                             "empty --dir. To keep this data, start without --join",
                             options_.dir));
   started_ = std::chrono::steady_clock::now();
+  CREMA_TRY(loads_data_, load_.plan(ring, is_new_, *log_));
   note_members(ring);
   // A host name still leads to its member after all nodes have got new addresses, as containers do.
   auto is_there = [&record](const protocol::member& m) {
@@ -67,6 +84,21 @@ result<node_hooks::addresses> serve_hooks::on_start(const protocol::ring& ring) 
   if (contact == nullptr || !record.join || std::any_of(ring.members.begin(), ring.members.end(), is_there))
     return addresses{};
   return addresses{{contact->name, {record.join->host, contact->peer_port, contact->resp_port}}};
+}
+
+void serve_hooks::adjust(gateway::options& clients) const {
+  const auto& given = options_.redis;
+  clients.tls_port = given.tls_port;
+  clients.slowlog_slower_than_us = given.slowlog_slower_than_us;
+  clients.slowlog_entries_max = given.slowlog_entries_max;
+  clients.latency_threshold_ms = given.latency_threshold_ms;
+  clients.tracking_keys_max = given.tracking_keys_max;
+}
+
+result<void> serve_hooks::load_data(const cli::redis_url& node) {
+  CREMA_CHECK(load_.run(node, log_));
+  started_ = std::chrono::steady_clock::now();
+  return {};
 }
 
 bool serve_hooks::prepare(const protocol::ring& ring, client_backend& node) {
@@ -88,8 +120,9 @@ bool serve_hooks::prepare(const protocol::ring& ring, client_backend& node) {
       order.users.push_back({protocol::setting::served, "", "on", true});
     if (auto change = password_.change_for(ring))
       order.users.push_back(std::move(*change));
-    if (auto change = cluster_enabled_.change_for(ring))
-      order.users.push_back(std::move(*change));
+    if (agreed_epoch_ == 0) // Else two nodes that start with different options would undo each other's for ever.
+      for (auto& change : cluster_options_.changes_for(ring))
+        order.users.push_back(std::move(change));
     if (!order.users.empty()) {
       auto answer = std::make_shared<std::promise<std::string>>();
       outcome_ = answer->get_future();
@@ -103,13 +136,11 @@ bool serve_hooks::prepare(const protocol::ring& ring, client_backend& node) {
   if (password_.differs_from(ring))
     log_->warn("--requirepass is not the password of the cluster, which stays as it is. `crema ctl password` changes "
                "it on all nodes");
-  if (cluster_enabled_.differs_from(ring))
-    log_->warn(
-        "cluster-enabled is not {0} in the cluster, and stays as it is. `CONFIG SET cluster-enabled {0}` changes "
-        "it on all nodes",
-        cluster_enabled_.value());
+  for (const auto& [name, value] : cluster_options_.differences_from(ring))
+    log_->warn("{0} is not {1} in the cluster, and stays as it is. `CONFIG SET {0}` changes it on all nodes", name,
+               value.empty() ? "at its default" : value);
   directory_.record.password = password_.hash();
-  directory_.record.cluster_enabled = cluster_enabled_.value();
+  cluster_options_.note_in(directory_.record);
   save_record();
   return true;
 }
@@ -173,7 +204,7 @@ void serve_hooks::greet(const node_view& node) const {
     log_->warn("{}", config_.protected_mode.value_or(false)
                          ? "without a password, only clients on this machine are served. Start with --requirepass"
                          : "there is no password and no protected mode, so anybody who reaches this port has all data");
-  if (options_.password.empty() && needs_password(ring))
+  if (options_.password.empty() && options_.redis.users.empty() && needs_password(ring))
     log_->info("clients need the password that is stored in the cluster, although this node has no --requirepass. "
                "`crema ctl password` changes it");
   if (ring.members.size() >= protocol::served_copies)

@@ -3,9 +3,10 @@
 #pragma once
 
 #include "apps/node/node_hooks.hpp"
-#include "apps/serve/cluster_enabled_option.hpp"
 #include "apps/serve/cluster_search.hpp"
 #include "apps/serve/other_cluster.hpp"
+#include "apps/serve/cluster_options.hpp"
+#include "apps/serve/redis/first_load.hpp"
 #include "apps/serve/serve_directory.hpp"
 #include "apps/serve/serve_options.hpp"
 #include "apps/serve/serve_password.hpp"
@@ -25,6 +26,9 @@ public:
   result<std::optional<config::address>> find_member() override;
   void on_answer(const std::string& member) override;
   result<addresses> on_start(const protocol::ring& ring) override;
+  void adjust(gateway::options& clients) const override;
+  bool loads_data() const override { return loads_data_; }
+  result<void> load_data(const cli::redis_url& node) override;
   bool prepare(const protocol::ring& ring, client_backend& node) override;
   result<void> watch(const node_view& node) override;
   void on_stop(const storage::store& store) override;
@@ -45,10 +49,12 @@ private:
   const bool is_new_;
   const std::vector<std::string> warnings_;
   const password_option password_;
-  const cluster_enabled_option cluster_enabled_{config_.cluster_enabled, directory_.record.cluster_enabled, is_new_};
+  const cluster_options cluster_options_;
+  first_load load_{options_, directory_};
+  bool loads_data_ = false;
   std::shared_ptr<spdlog::logger> log_;
 
-  std::chrono::steady_clock::time_point started_; // The call of on_start().
+  std::chrono::steady_clock::time_point started_; // The call of on_start(), or the end of load_data().
   std::future<std::string> outcome_; // The answer to the change that prepare() has asked for, as JSON.
   std::string refusal_;              // The last reason why such a change was not made.
   uint64_t agreed_epoch_ = 0;        // The ring that has that change.

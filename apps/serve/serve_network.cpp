@@ -148,6 +148,9 @@ result<void> check_own_ports(const serve_options& options) {
   if (auto error = bind_error(options.bind, options.port); error != 0)
     return fail(fmt::format("cannot listen on port {}: {}. If Redis or another node runs there, choose another --port",
                             options.port, std::strerror(error)));
+  if (auto port = options.redis.tls_port; port != 0)
+    if (auto error = bind_error(options.bind, port); error != 0)
+      return fail(fmt::format("cannot listen on tls-port {}: {}", port, std::strerror(error)));
   if (auto error = bind_error(options.bind, options.own_peer_port()); error != 0)
     return fail(fmt::format("cannot listen for other nodes on port {}: {}. Choose another --port or --peer-port",
                             options.own_peer_port(), std::strerror(error)));

@@ -1,6 +1,7 @@
 // The options of `crema serve`, after they were checked.
 #pragma once
 
+#include "apps/serve/redis/redis_settings.hpp"
 #include "config/address.hpp"
 
 #include <cstdint>
@@ -41,6 +42,8 @@ struct serve_options {
   bool check_only = false;  ///< Run the checks of a start, and write nothing.
   uint16_t nodes = 0;       ///< Not 0: run a cluster of so many processes.
   uint16_t local_nodes = 0; ///< Not 0: this node is one of such a cluster.
+  redis_settings redis;
+  bool skip_unsupported = false; ///< The first load leaves out what crema cannot represent.
 
   bool founds_together() const { return join.size() > 1 || founders > 0; }
   uint16_t own_peer_port() const { return peer_port.value_or(peer_port_for(port)); }

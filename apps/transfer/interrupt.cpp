@@ -1,14 +1,15 @@
 #include "apps/transfer/interrupt.hpp"
 
+#include <atomic>
 #include <csignal>
 
 namespace crema::cli {
 
 namespace {
 
-volatile std::sig_atomic_t seen = 0;
+std::atomic<bool> seen{false};
 
-void on_signal(int /*number*/) { seen = 1; }
+void on_signal(int /*number*/) { seen = true; }
 
 } // namespace
 
@@ -21,8 +22,10 @@ void watch_for_interrupts() {
   std::signal(SIGPIPE, SIG_IGN);
 }
 
-bool interrupted() { return seen != 0; }
+bool interrupted() { return seen; }
 
-void forget_interrupt() { seen = 0; }
+void interrupt() { seen = true; }
+
+void forget_interrupt() { seen = false; }
 
 } // namespace crema::cli

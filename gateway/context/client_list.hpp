@@ -78,6 +78,7 @@ struct client_info {
   uint64_t connected_at_ms = 0;
   /// The name in the certificate that it has shown; empty: none.
   std::string certificate;
+  bool needs_tls = false; ///< It came through options::tls_port.
   bool late = false;   ///< It came when the node was drained.
   bool beyond = false; ///< It came when there were max_clients, and has no place of a client.
   bool on_sentinel_port = false;

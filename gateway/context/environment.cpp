@@ -24,6 +24,14 @@ environment::environment(options opts)
       at_reset_(every_command().size()) {
   assert(!opts_.cluster_now.buckets.empty() && opts_.threads > 0);
   clients.give_ids_after(to_index(opts_.self) * client_ids_per_node);
+  auto begin_with = [](auto& setting, const std::optional<int64_t>& given) {
+    if (given)
+      setting = static_cast<decltype(setting.load())>(*given);
+  };
+  begin_with(slow.slower_than_us, opts_.slowlog_slower_than_us);
+  begin_with(slow.entries_max, opts_.slowlog_entries_max);
+  begin_with(spikes.threshold_ms, opts_.latency_threshold_ms);
+  begin_with(tracking.keys_max, opts_.tracking_keys_max);
   set_view(opts_.cluster_now);
   protocol::node_condition first;
   first.starting = opts_.starting;

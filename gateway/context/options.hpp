@@ -89,6 +89,7 @@ struct options {
   node_id self{};
   std::string version;
   endpoint resp{"127.0.0.1", 0};
+  uint16_t tls_port = 0; ///< Not 0: a second port for RESP, which accepts only TLS. Needs `tls`.
   endpoint http{"127.0.0.1", 0};
   /// The port that answers as a Sentinel, on the host of `resp`.
   struct {
@@ -110,6 +111,8 @@ struct options {
   uint32_t partitions = 256;          ///< Contexts are bound to a partition.
   cluster_view cluster_now;           ///< At the start.
   bool starting = false;              ///< The condition until the first gateway::set_condition().
+  /// The first values of settings that CONFIG SET changes. Unset: the defaults of Redis.
+  std::optional<int64_t> slowlog_slower_than_us, slowlog_entries_max, latency_threshold_ms, tracking_keys_max;
   /// How long stop() lets commands in flight finish.
   std::chrono::milliseconds stop_grace{2000};
 

@@ -116,7 +116,7 @@ bool client_socket::begin() {
     return shake_hands();
   }
   begun_ = true;
-  if (got == 1 && own.how().clients == tls::use::require)
+  if (got == 1 && (own.how().clients == tls::use::require || info().needs_tls))
     break_off("ERR this node takes clients by TLS only: redis-cli --tls --cacert ca.crt, or rediss:// in place of "
               "redis://");
   return true;

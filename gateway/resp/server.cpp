@@ -95,6 +95,9 @@ std::optional<std::string> server::start() {
   port_ = env_.opts().resp.port;
   if (auto failure = open_doors(port_, false))
     return failure;
+  if (auto port = env_.opts().tls_port; port != 0)
+    if (auto failure = open_doors(port, false))
+      return failure;
   if (auto failure = open_sentinel_port())
     return failure;
   running_ = true;

@@ -94,6 +94,7 @@ void worker::adopt_later(tcp::socket socket, const tcp::endpoint& peer, bool bey
   boost::system::error_code e;
   auto local = socket.local_endpoint(e);
   info.local_address = e ? std::string() : text_of(local);
+  info.needs_tls = local.port() == env_.opts().tls_port && env_.opts().tls_port != 0;
   info.beyond = beyond;
   info.on_sentinel_port = on_sentinel_port;
   socket.non_blocking(true, e); // For TLS, which is not told with each call. Fails if the client has left.

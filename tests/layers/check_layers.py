@@ -28,8 +28,8 @@ PURE_LIBRARIES = re.compile(r"xxhash\.h$|tl/expected\.hpp$|boost/container/")
 # Files -> subfolders that they may not include, and why.
 CLOSED = [
     (re.compile(r"(?!commands/scripting/|actors/|apps/)"), "commands/scripting/", "only actors/ and apps/ may depend on Lua"),
-    *[(re.compile(f"apps/(?!{tool}/)"), f"apps/{tool}/", "what dump, backup and import share belongs in apps/transfer/")
-      for tool in ("dump", "backup", "import")],
+    *[(re.compile(f"apps/(?!(?:{users})/)"), f"apps/{tool}/", "what dump, backup and import share belongs in apps/transfer/")
+      for tool, users in (("dump", "dump"), ("backup", "backup"), ("import", "import|serve/redis"))],
     (re.compile(r"(?!actors/link/fast_path/)"), "actors/link/fast_path/", "a build may leave it out: include actors/link/fast_path.hpp"),
 ]
 # Each folder of the gateway may include those before it. The files in gateway/ itself come last.

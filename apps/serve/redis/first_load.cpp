@@ -1,0 +1,132 @@
+#include "apps/serve/redis/first_load.hpp"
+
+#include "apps/client/client_tls.hpp"
+#include "apps/import/file_import.hpp"
+#include "apps/import/source_files.hpp"
+#include "base/text.hpp"
+#include "protocol/topology/topology_growth.hpp"
+
+#include <fmt/format.h>
+
+#include <filesystem>
+
+namespace crema::cli::serving {
+
+namespace {
+
+/// A node of a Redis Cluster lists all nodes in this file. Its own files hold only the keys of its slots.
+result<void> refuse_one_shard(const std::string& nodes_file, const std::string& source) {
+  auto file = storage::read_file(nodes_file);
+  if (!file.what.ok())
+    return fail(file.what.error);
+  auto text = file.bytes.value_or("");
+  auto lines = split(text, '\n');
+  auto is_master = [](std::string_view line) { return line.find("master") != std::string_view::npos; };
+  if (std::count_if(lines.begin(), lines.end(), is_master) < 2)
+    return {};
+  return fail(fmt::format("{} holds only one shard of the Redis Cluster in {}. Start with another --dir, and give the "
+                          "files of all masters to `crema import`",
+                          source, nodes_file));
+}
+
+/// @returns true if a db has keys.
+result<bool> has_loaded_keys(importer::marked_target& target) {
+  for (const auto& bucket : target.buckets()) {
+    CREMA_TRY(auto replies, target.ask(&bucket, {command_words{"DBSIZE"}}));
+    if (replies.front().integer > 0)
+      return true;
+  }
+  return false;
+}
+
+result<void> delete_loaded_data(importer::marked_target& target) {
+  for (const auto& bucket : target.buckets())
+    CREMA_CHECK(target.ask(&bucket, {command_words{"FLUSHDB"}}));
+  CREMA_CHECK(target.ask(nullptr, {command_words{"FUNCTION", "FLUSH"}}));
+  return {};
+}
+
+} // namespace
+
+/// Without --dir, the node's directory is below Redis' working directory, and both may hold the files.
+result<importer::redis_data> first_load::find_files() const {
+  CREMA_TRY(auto found, importer::find_redis_data(directory_.path(), options_.redis.files));
+  if (found.loaded.empty() && found.ignored.empty())
+    return importer::find_redis_data(options_.redis.dir, options_.redis.files);
+  return found;
+}
+
+result<bool> first_load::plan(const protocol::ring& ring, bool is_new, spdlog::logger& log) {
+  auto& record = directory_.record;
+  auto found = find_files();
+  if (record.joins || protocol::is_served(ring)) {
+    auto file = !found ? "" : found->loaded.empty() ? found->ignored : found->loaded;
+    if (!file.empty() && is_new)
+      log.warn("{} is not loaded, because this node joins a cluster and gets the data from there. If the node that "
+               "has founded the cluster had no copy of the file, load it with `crema import`",
+               file);
+    else if (!file.empty())
+      log.info("{} is not read or updated: only the first start of a cluster loads the files of Redis", file);
+    return false;
+  }
+  if (!found)
+    return unexpected{found.error()};
+  // A dump without append-only files was put there to be loaded, although Redis would then start empty.
+  if (found->loaded.empty() && options_.redis.files.appendonly.value_or(false))
+    std::swap(found->loaded, found->ignored);
+  if (!found->ignored.empty())
+    log.warn("{} is not loaded, as in Redis with `appendonly {}`", found->ignored,
+             options_.redis.files.appendonly.value_or(true) ? "yes" : "no");
+  source_ = found->loaded;
+  is_retry_ = record.has_begun_load && !is_new;
+  if (source_.empty())
+    return is_retry_;
+  CREMA_CHECK(refuse_one_shard(options_.redis.path_of(options_.redis.cluster_config_file), source_));
+  record.has_begun_load = true;
+  CREMA_CHECK(directory_.save());
+  return true;
+}
+
+result<void> first_load::import_into(const config::address& node, spdlog::logger& log) const {
+  importer::import_options how;
+  how.nodes = {node};
+  how.quiet = true;
+  how.spool_dir = directory_.path();
+  how.skip_unsupported = options_.skip_unsupported;
+  importer::marked_target target{how};
+  CREMA_CHECK(target.open());
+  CREMA_TRY(auto has_remains, is_retry_ ? has_loaded_keys(target) : false);
+  if (has_remains && source_.empty())
+    return fail(fmt::format("an earlier start has loaded only a part of the files, and they are gone. Put them back, "
+                            "or delete {} to start without data",
+                            data_dir_in(directory_.path())));
+  if (has_remains)
+    log.warn("an earlier start has not finished its load, which begins again");
+  if (is_retry_)
+    CREMA_CHECK(delete_loaded_data(target));
+  if (source_.empty())
+    return {};
+  log.info("loading {}. Clients can connect when that is done", source_);
+  CREMA_TRY(auto files, importer::open_source_files(source_, how.spool_dir));
+  auto whole_size = files.back().size;
+  CREMA_CHECK(importer::import_files(how, files, target, {}));
+  if (files.back().size != whole_size && !options_.redis.loads_truncated)
+    return fail(files.back().name + " is truncated, and aof-load-truncated is no");
+  log.info("loaded {}, which stays as it is", source_);
+  return {};
+}
+
+result<void> first_load::run(const redis_url& node, const std::shared_ptr<spdlog::logger>& log) const {
+  url_of_cluster() = node;
+  forget_tls_options();
+  importer::send_remarks_to([log](const std::string& line) { log->warn("{}", line); });
+  auto loaded = import_into(node.where, *log);
+  if (loaded)
+    return {};
+  auto& why = loaded.error().text;
+  why.erase(std::min(why.find(". The import "), why.size())); // That advice is about `crema import`.
+  return fail(fmt::format("cannot load {}: {}. The node has served no client, and the next start tries again",
+                          source_.empty() ? "the data of Redis" : source_, why));
+}
+
+} // namespace crema::cli::serving

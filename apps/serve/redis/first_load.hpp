@@ -1,0 +1,36 @@
+// The data that Redis has left in its directory is loaded once, by the node that founds the cluster.
+//
+// Invariant: the load ends before the founder marks the ring as served. Until then no client can connect and no node
+// can join, so an interrupted load can begin again without losing a write. After that, no start loads anything.
+#pragma once
+
+#include "apps/client/redis_url.hpp"
+#include "apps/serve/serve_directory.hpp"
+#include "apps/serve/serve_options.hpp"
+#include "protocol/ring/ring.hpp"
+
+#include <spdlog/logger.h>
+
+namespace crema::cli::serving {
+
+class first_load {
+public:
+  /// Both arguments outlive this object.
+  first_load(const serve_options& options, serve_directory& directory) : options_(options), directory_(directory) {}
+
+  /// Looks for the files, and logs why any of them are not loaded. @returns true if run() has to be called.
+  result<bool> plan(const protocol::ring& ring, bool is_new, spdlog::logger& log);
+  /// Writes the data through a port of this node. Ends early after interrupt().
+  result<void> run(const redis_url& node, const std::shared_ptr<spdlog::logger>& log) const;
+
+private:
+  result<importer::redis_data> find_files() const;
+  result<void> import_into(const config::address& node, spdlog::logger& log) const;
+
+  const serve_options& options_;
+  serve_directory& directory_;
+  std::string source_;    // The file or manifest to load; empty: none.
+  bool is_retry_ = false; // An earlier start has begun a load.
+};
+
+} // namespace crema::cli::serving

@@ -1,0 +1,84 @@
+#include "apps/serve/redis/redis_users.hpp"
+
+#include "apps/serve/redis/directive_values.hpp"
+#include "base/text.hpp"
+#include "config/json_reader.hpp"
+#include "gateway/acl/user.hpp"
+#include "storage/files.hpp"
+
+#include <fmt/format.h>
+
+#include <iterator>
+#include <sstream>
+
+namespace crema::cli::serving {
+
+namespace {
+
+/// An ACL file has no quotes, so a password can contain them.
+std::vector<std::string> words_without_quoting(std::string_view line) {
+  std::istringstream in{std::string{line}};
+  return {std::istream_iterator<std::string>{in}, {}};
+}
+
+result<std::vector<directive>> lines_of_aclfile(const directive& aclfile, const std::string& path) {
+  auto file = storage::read_file(path);
+  if (!file.bytes)
+    return aclfile.wrong(file.what.ok() ? path + " does not exist" : file.what.error);
+  std::vector<directive> lines;
+  size_t number = 0;
+  for (auto line : split(*file.bytes, '\n')) {
+    auto place = fmt::format("{}:{}", path, ++number);
+    auto words = words_without_quoting(line);
+    if (words.empty() || words.front().front() == '#')
+      continue;
+    if (words.front() != "user")
+      return fail(place + ": a line of an ACL file begins with `user`");
+    lines.push_back({"user", {words.begin() + 1, words.end()}, place + ": user"});
+  }
+  return lines;
+}
+
+/// An error does not show the rule, which may be a mistyped password.
+result<std::string> stored_form_of(const directive& line, bool all_channels) {
+  namespace acl = gateway::acl;
+  auto rules = acl::join_parentheses({line.values.begin() + 1, line.values.end()});
+  if (const auto* why = std::get_if<std::string>(&rules))
+    return line.wrong(*why);
+  auto user = acl::from_words(line.values.front(), all_channels ? "allchannels" : "");
+  size_t number = 0;
+  for (const auto& rule : std::get<std::vector<std::string>>(rules)) {
+    ++number;
+    if (auto why = acl::change(user, rule))
+      return line.wrong(fmt::format("rule {} of {}: {}", number, config::quoted(user.name), *why));
+  }
+  auto words = acl::to_words(user);
+  if (acl::to_words(acl::from_words(user.name, words)) != words)
+    return line.wrong("a pattern in a selector must not end with ')'");
+  return words;
+}
+
+} // namespace
+
+result<void> read_redis_users(std::vector<directive> lines, const directive* aclfile, bool all_channels,
+                              redis_settings& out) {
+  CREMA_TRY(auto file, aclfile != nullptr ? text_value(*aclfile) : "");
+  if (aclfile != nullptr && !file.empty()) {
+    if (!lines.empty())
+      return lines.front().wrong("there is also an aclfile (allowed: one of the two)");
+    CREMA_TRY(lines, lines_of_aclfile(*aclfile, out.path_of(file)));
+  }
+  for (auto& line : lines) {
+    if (line.values.size() == 1) // --user "NAME RULES"
+      line.values = words_without_quoting(line.values.front());
+    if (line.values.empty() || words_without_quoting(line.values.front()) != std::vector{line.values.front()})
+      return line.wrong("needs a name without spaces");
+    CREMA_TRY(auto words, stored_form_of(line, all_channels));
+    if (!out.users.emplace(line.values.front(), std::move(words)).second)
+      return line.wrong(config::quoted(line.values.front()) + " is defined twice");
+    out.user_rules += line_with_words(line.values) + (all_channels ? " allchannels\n" : "\n");
+  }
+  return {};
+}
+
+} // namespace crema::cli::serving

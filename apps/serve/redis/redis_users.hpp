@@ -1,0 +1,13 @@
+// The users of a redis.conf: its `user` lines, or those of its `aclfile`.
+#pragma once
+
+#include "apps/serve/redis/redis_settings.hpp"
+
+namespace crema::cli::serving {
+
+/// Sets `users` and `user_rules`. Slow, because it hashes the passwords.
+/// @param aclfile may be null. @param all_channels acl-pubsub-default: each user begins with the right to all channels.
+result<void> read_redis_users(std::vector<directive> lines, const directive* aclfile, bool all_channels,
+                              redis_settings& out);
+
+} // namespace crema::cli::serving
