@@ -48,9 +48,10 @@ std::optional<std::string> joint_founding::on_round(uint64_t own_incarnation, co
   for (const auto& [name, node] : nodes)
     if (node.incarnation != own_incarnation && node.view != view_)
       return name + " has not found the same nodes yet. All need the same --join";
+  auto rank = [](const auto& x) { return std::pair{x.second.state == newcomer::kind::empty, x.second.has_files}; };
   auto founder =
-      std::find_if(nodes.begin(), nodes.end(), [](const auto& x) { return x.second.state == newcomer::kind::empty; });
-  if (founder == nodes.end())
+      std::max_element(nodes.begin(), nodes.end(), [&rank](const auto& a, const auto& b) { return rank(a) < rank(b); });
+  if (founder->second.state != newcomer::kind::empty)
     return "all nodes were joining a cluster that is gone. To found a new one, empty the --dir of one of them";
   if (founder->second.incarnation == own_incarnation)
     for (const auto& [name, node] : nodes)

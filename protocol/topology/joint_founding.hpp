@@ -1,7 +1,7 @@
 // Nodes that share one `--join` list found a cluster only together (docs/internals/membership.md, "One cluster").
 //
 // Invariant: a node founds only if, at one moment, every listed node was without a ring and saw the same nodes. Only
-// the empty node with the least name does it.
+// one empty node does it: that with the least name, among those with files of Redis if there are any.
 #pragma once
 
 #include <cstdint>
@@ -23,6 +23,7 @@ struct newcomer {
   uint64_t incarnation = 0; ///< Random, and new whenever the node has stopped waiting in between.
   kind state = kind::empty;
   std::string view; ///< joint_founding::view().
+  bool has_files = false; ///< It would load files of Redis as the founder. Constant during an incarnation.
 };
 
 /// The result of asking one address. A place may have several addresses, and one answer is enough for it.

@@ -63,7 +63,8 @@ class Directives(ClusterCase):
 
     def test_what_is_wrong_or_would_mislead_is_refused_with_its_place(self):
         cwd = self.directory()
-        for name, text in {"loop": "include loop.conf", "quote": "\nrequirepass 'a", "module": "loadmodule x.so", "port": "port six"}.items():
+        files = {"loop": "include loop.conf", "quote": "\nrequirepass 'a", "module": "loadmodule x.so", "port": "port six"}
+        for name, text in files.items():
             (cwd / f"{name}.conf").write_text(text)
         here = {"CREMA_BIND": "127.0.0.1", "CREMA_HTTP_PORT": str(ports.free_ports(1)[0])}
         for options, said in [
@@ -121,11 +122,6 @@ class Directives(ClusterCase):
 class FirstLoad(ClusterCase):
     TIMEOUT = 300
 
-    def large_dump(self, keys, size):
-        redis = Redis(self, "--enable-debug-command", "yes")
-        redis.run([("DEBUG", "POPULATE", keys, "key", size)])
-        return redis.save()
-
     def test_append_only_files_are_loaded_once_and_stay_untouched(self):
         redis = Redis(self, "--appendonly", "yes", "--appendfsync", "always")
         redis.run([("SET", "deleted", 1), ("SAVE",), ("DEL", "deleted"), *every_type("a "), ("FUNCTION", "LOAD", LIBRARY % ("lib", "lib"))])
@@ -141,8 +137,9 @@ class FirstLoad(ClusterCase):
         self.assertEqual((content(node, (0, 15)), files_in(redis.directory)), ({}, before))
 
     def test_an_interrupted_load_serves_nothing_and_begins_again(self):
-        dump = self.large_dump(30_000, 100)
-        node = Served(self).add("--dir", dump.parent)
+        redis = Redis(self, "--enable-debug-command", "yes")
+        redis.run([("DEBUG", "POPULATE", 100_000)])
+        node = Served(self).add("--dir", redis.save().parent)
         for number, code in (signal.SIGTERM, 0), (signal.SIGKILL, -signal.SIGKILL):
             node.start().wait_log("Clients can connect when that is done")
             self.assertEqual([http_status(node, "/live"), http_status(node, "/ready")], [200, 503])
@@ -150,7 +147,7 @@ class FirstLoad(ClusterCase):
             node.signal(number)
             self.assertEqual(node.wait_exit(), code)
         node.start().wait_log(READY)
-        self.assertEqual(node.ask("DBSIZE"), 30_000)
+        self.assertEqual(node.ask("DBSIZE"), 100_000)
 
     def test_a_part_of_the_data_is_never_served(self):
         node = Served(self).add()
@@ -166,14 +163,14 @@ class FirstLoad(ClusterCase):
         node.options[-1] = "yes"
         self.assertEqual(node.start().wait_log(READY).ask("KEYS", "*"), [b"new"])
 
-    def test_nodes_with_copies_of_the_files_take_those_of_the_founder(self):
+    def test_one_of_the_nodes_with_files_founds_the_cluster_and_loads_them(self):
         nodes = Served(self)
-        first = nodes.add("--secret", SECRET)
-        for _ in range(2):
-            nodes.add("--secret", SECRET, "--join", first.address)
-        for node in nodes:
+        without, founder, other = [nodes.add("--secret", SECRET, "--name", name) for name in "abc"]
+        for node in founder, other:
             (node.cwd / "appendonly.aof").write_bytes(resp.encode(("RPUSH", "loaded by", node.name)))
+        for node in nodes:
+            node.options += ["--join", ",".join(each.address for each in nodes)]
             node.start()
         nodes.wait_safe()
-        self.assertEqual(first.ask("LRANGE", "loaded by", 0, -1), [first.name.encode()])
-        self.assertEqual(["is not loaded, because this node joins" in node.log_text() for node in nodes], [False, True, True])
+        self.assertEqual(without.ask("LRANGE", "loaded by", 0, -1), [founder.name.encode()])
+        self.assertEqual(["is not loaded, because this node joins" in node.log_text() for node in nodes], [False, False, True])

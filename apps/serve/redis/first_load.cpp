@@ -48,17 +48,21 @@ result<void> delete_loaded_data(importer::marked_target& target) {
 
 } // namespace
 
-/// Without --dir, the node's directory is below Redis' working directory, and both may hold the files.
-result<importer::redis_data> first_load::find_files() const {
-  CREMA_TRY(auto found, importer::find_redis_data(directory_.path(), options_.redis.files));
+result<importer::redis_data> files_to_load(const serve_options& options) {
+  const auto& given = options.redis;
+  CREMA_TRY(auto found, importer::find_redis_data(options.dir, given.files));
+  // Without --dir, Redis' directory is the working directory, which the node need not be able to read.
   if (found.loaded.empty() && found.ignored.empty())
-    return importer::find_redis_data(options_.redis.dir, options_.redis.files);
+    found = importer::find_redis_data(given.dir, given.files).value_or(found);
+  // A dump without append-only files was put there to be loaded, although Redis would then start empty.
+  if (found.loaded.empty() && given.files.appendonly.value_or(false))
+    std::swap(found.loaded, found.ignored);
   return found;
 }
 
 result<bool> first_load::plan(const protocol::ring& ring, bool is_new, spdlog::logger& log) {
   auto& record = directory_.record;
-  auto found = find_files();
+  auto found = files_to_load(options_);
   if (record.joins || protocol::is_served(ring)) {
     auto file = !found ? "" : found->loaded.empty() ? found->ignored : found->loaded;
     if (!file.empty() && is_new)
@@ -71,9 +75,6 @@ result<bool> first_load::plan(const protocol::ring& ring, bool is_new, spdlog::l
   }
   if (!found)
     return unexpected{found.error()};
-  // A dump without append-only files was put there to be loaded, although Redis would then start empty.
-  if (found->loaded.empty() && options_.redis.files.appendonly.value_or(false))
-    std::swap(found->loaded, found->ignored);
   if (!found->ignored.empty())
     log.warn("{} is not loaded, as in Redis with `appendonly {}`", found->ignored,
              options_.redis.files.appendonly.value_or(true) ? "yes" : "no");

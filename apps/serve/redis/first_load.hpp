@@ -13,6 +13,9 @@
 
 namespace crema::cli::serving {
 
+/// The files that this node would load as the founder of a cluster.
+result<importer::redis_data> files_to_load(const serve_options& options);
+
 class first_load {
 public:
   /// Both arguments outlive this object.
@@ -24,7 +27,6 @@ public:
   result<void> run(const redis_url& node, const std::shared_ptr<spdlog::logger>& log) const;
 
 private:
-  result<importer::redis_data> find_files() const;
   result<void> import_into(const config::address& node, spdlog::logger& log) const;
 
   const serve_options& options_;

@@ -28,6 +28,14 @@ TEST(JointFounding, OnlyTheLeastNameFounds) {
     EXPECT_EQ(verdict(other, all_new()), "all nodes are new, and a is about to found the cluster");
 }
 
+TEST(JointFounding, ANodeWithFilesOfRedisComesFirst) {
+  auto round = all_new();
+  round[1].node->has_files = round[2].node->has_files = true;
+  EXPECT_EQ(verdict(2, round), "founds");
+  for (uint64_t other : {1, 3})
+    EXPECT_EQ(verdict(other, round), "all nodes are new, and b is about to found the cluster");
+}
+
 TEST(JointFounding, ASilentPlacePreventsItUnlessAnotherOfItsAddressesAnswers) {
   auto round = all_new();
   round.insert(round.begin(), {"c", std::nullopt, "no answer from c"});
