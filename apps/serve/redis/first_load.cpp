@@ -105,7 +105,10 @@ result<void> first_load::import_into(const config::address& node, spdlog::logger
     log.warn("an earlier start has not finished its load, which begins again");
   if (is_retry_)
     CREMA_CHECK(delete_loaded_data(target));
-  if (source_.empty())
+  std::error_code unused;
+  auto is_empty_log = std::filesystem::path{source_}.filename() == options_.redis.files.appendfilename &&
+                      std::filesystem::file_size(source_, unused) == 0; // Redis 6 before its first write.
+  if (source_.empty() || is_empty_log)
     return {};
   log.info("loading {}. Clients can connect when that is done", source_);
   CREMA_TRY(auto files, importer::open_source_files(source_, how.spool_dir));
