@@ -3,7 +3,6 @@
 #include "apps/import/replayer.hpp"
 #include "apps/import/shard_check.hpp"
 #include "apps/import/source_files.hpp"
-#include "apps/import/source_finder.hpp"
 #include "apps/import/survey.hpp"
 #include "apps/transfer/interrupt.hpp"
 #include "apps/transfer/progress.hpp"
@@ -106,13 +105,6 @@ result<void> import_files(const import_options& options, std::vector<byte_file>&
     return unfinished(replayed.error());
   report_left_out(left_out);
   return {};
-}
-
-result<void> import_path(const import_options& options) {
-  CREMA_TRY(auto files, open_source_files(options));
-  marked_target target{options};
-  CREMA_CHECK(target.open());
-  return import_files(options, files, target, {});
 }
 
 } // namespace crema::cli::importer

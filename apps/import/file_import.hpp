@@ -6,10 +6,6 @@
 
 namespace crema::cli::importer {
 
-/// Imports the files that `options.source` stands for, such as redis_data::loaded, into the cluster at `options.nodes`.
-/// Installs no signal handler, so a thread of another command can call it. A repeated call continues an unfinished one.
-result<void> import_path(const import_options& options);
-
 /// @param server empty for files of the user, whose import continues where it was interrupted. Otherwise the name of
 /// the server that was copied into the files; that import begins again.
 result<void> import_files(const import_options& options, std::vector<byte_file>& files, marked_target& target,

@@ -170,6 +170,7 @@ result<int> start_and_run(const serve_options& options) {
   if (options.check_only)
     return check_node(config, hooks);
   start.hooks = &hooks;
+  start.acl_file = options.redis.acl_file;
   if (directory.record.joins)
     start.join.emplace();
   auto code = run_node(config, config.nodes.front().name, start);

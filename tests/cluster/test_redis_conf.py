@@ -102,6 +102,9 @@ class Directives(ClusterCase):
         ops = "user ops on >it's ~* &* +@all"
         self.assertEqual(logins_with(ops, "user shop on >it's (~cart:* +get)"), ["shop", "ops"])
         self.assertEqual(logins_with(ops), ["later", "ops"])
+        with node.start().wait_log(READY).client() as client:
+            replies = client.pipeline([("AUTH", "ops", "it's"), ("ACL", "LOAD"), ("ACL", "USERS")])
+        self.assertEqual(replies, ["OK", "OK", [b"default", b"ops"]])
 
     def test_the_tls_port_takes_a_certificate_of_redis_and_no_plain_text(self):
         tls_port = ports.free_ports(1)[0]

@@ -2,7 +2,7 @@
 
 #include "apps/client/client_tls.hpp"
 #include "apps/import/file_import.hpp"
-#include "apps/import/source_files.hpp"
+#include "apps/import/source_finder.hpp"
 #include "base/text.hpp"
 #include "protocol/topology/topology_growth.hpp"
 
@@ -90,6 +90,7 @@ result<bool> first_load::plan(const protocol::ring& ring, bool is_new, spdlog::l
 
 result<void> first_load::import_into(const config::address& node, spdlog::logger& log) const {
   importer::import_options how;
+  how.source = source_;
   how.nodes = {node};
   how.quiet = true;
   how.spool_dir = directory_.path();
@@ -111,7 +112,7 @@ result<void> first_load::import_into(const config::address& node, spdlog::logger
   if (source_.empty() || is_empty_log)
     return {};
   log.info("loading {}. Clients can connect when that is done", source_);
-  CREMA_TRY(auto files, importer::open_source_files(source_, how.spool_dir));
+  CREMA_TRY(auto files, importer::open_source_files(how));
   auto whole_size = files.back().size;
   CREMA_CHECK(importer::import_files(how, files, target, {}));
   if (files.back().size != whole_size && !options_.redis.loads_truncated)

@@ -29,6 +29,7 @@ struct redis_settings {
   std::map<std::string, std::string> cluster; ///< As in ring::settings. An empty value removes the setting.
   std::map<std::string, std::string> users;   ///< As in ring::users.
   std::string user_rules;                     ///< The text that `users` were made of. Their hashes have random salts.
+  std::string acl_file;                       ///< For ACL LOAD; may be empty.
 
   // The load at the first start.
   importer::redis_file_options files;

@@ -3,7 +3,7 @@
 #include "apps/serve/redis/directive_values.hpp"
 #include "base/text.hpp"
 #include "config/json_reader.hpp"
-#include "gateway/acl/user.hpp"
+#include "gateway/acl/acl_file.hpp"
 #include "storage/files.hpp"
 
 #include <fmt/format.h>
@@ -39,23 +39,14 @@ result<std::vector<directive>> lines_of_aclfile(const directive& aclfile, const 
   return lines;
 }
 
-/// An error does not show the rule, which may be a mistyped password.
 result<std::string> stored_form_of(const directive& line, bool all_channels) {
   namespace acl = gateway::acl;
   auto rules = acl::join_parentheses({line.values.begin() + 1, line.values.end()});
   if (const auto* why = std::get_if<std::string>(&rules))
     return line.wrong(*why);
-  auto user = acl::from_words(line.values.front(), all_channels ? "allchannels" : "");
-  size_t number = 0;
-  for (const auto& rule : std::get<std::vector<std::string>>(rules)) {
-    ++number;
-    if (auto why = acl::change(user, rule))
-      return line.wrong(fmt::format("rule {} of {}: {}", number, config::quoted(user.name), *why));
-  }
-  auto words = acl::to_words(user);
-  if (acl::to_words(acl::from_words(user.name, words)) != words)
-    return line.wrong("a pattern in a selector must not end with ')'");
-  return words;
+  auto words = acl::with_rules(acl::from_words(line.values.front(), all_channels ? "allchannels" : ""),
+                               std::get<std::vector<std::string>>(rules));
+  return words ? words : line.wrong(words.error().text);
 }
 
 } // namespace
@@ -66,12 +57,13 @@ result<void> read_redis_users(std::vector<directive> lines, const directive* acl
   if (aclfile != nullptr && !file.empty()) {
     if (!lines.empty())
       return lines.front().wrong("there is also an aclfile (allowed: one of the two)");
-    CREMA_TRY(lines, lines_of_aclfile(*aclfile, out.path_of(file)));
+    out.acl_file = out.path_of(file);
+    CREMA_TRY(lines, lines_of_aclfile(*aclfile, out.acl_file));
   }
   for (auto& line : lines) {
     if (line.values.size() == 1) // --user "NAME RULES"
       line.values = words_without_quoting(line.values.front());
-    if (line.values.empty() || words_without_quoting(line.values.front()) != std::vector{line.values.front()})
+    if (line.values.empty() || !gateway::acl::is_user_name(line.values.front()))
       return line.wrong("needs a name without spaces");
     CREMA_TRY(auto words, stored_form_of(line, all_channels));
     if (!out.users.emplace(line.values.front(), std::move(words)).second)
