@@ -43,7 +43,7 @@ replayer& follower::begin_stream() {
   in_.emplace(seen_.stream);
   auto& player = player_.emplace(writer_, expiry_);
   player.begin_stream(writer_.state().streams[index_].selected_db, server_.is_before_redis_7());
-  link_.release(generation_, applied_);
+  link_.acknowledge(generation_, applied_);
   return player;
 }
 
@@ -68,7 +68,7 @@ result<bool> follower::apply() {
     CREMA_CHECK(player_->apply(std::move(*command), offset, received_ms));
   }
   CREMA_CHECK(player_->flush());
-  link_.release(generation_, applied_ = offset);
+  link_.acknowledge(generation_, applied_ = offset);
   if (in_->offset() > discarded_ + discard_bytes && seen_.stream.discard_before(in_->offset()))
     discarded_ = in_->offset();
   return true;

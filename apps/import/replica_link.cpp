@@ -74,10 +74,11 @@ replica_link::status replica_link::look() const {
   return status_;
 }
 
-void replica_link::release(uint64_t generation, uint64_t offset) {
+void replica_link::acknowledge(uint64_t generation, uint64_t offset) {
   std::lock_guard lock{mutex_};
   if (generation != status_.generation)
     return;
+  applied_ = offset;
   status_.snapshot.reset();
   if (auto later = arrivals_.upper_bound(offset); later != arrivals_.begin())
     arrivals_.erase(arrivals_.begin(), std::prev(later));
@@ -154,11 +155,15 @@ result<void> replica_link::before_wait(resp_client& client) {
     return {};
   std::unique_lock lock{mutex_};
   status_.received = complete_;
+  auto has_news = applied_ > acknowledged_ + 1;
+  acknowledged_ = has_news ? applied_ - 1 : acknowledged_;
   lock.unlock();
-  if (auto now = std::chrono::steady_clock::now(); now >= next_look_) {
+  auto now = std::chrono::steady_clock::now();
+  if ((has_news || now >= next_look_) &&
+      (!client.queue({"REPLCONF", "ACK", std::to_string(acknowledged_)}) || !client.flush()))
+    return fail(client.error());
+  if (now >= next_look_) {
     next_look_ = now + guard_interval;
-    if (!client.queue({"REPLCONF", "ACK", std::to_string(acknowledged_)}) || !client.flush())
-      return fail(client.error());
     auto source = guard_.look(where(), true);
     leave_at_ = source.objection.empty() ? std::nullopt : std::optional{leave_at_.value_or(source.offset)};
   }
@@ -194,6 +199,7 @@ result<void> replica_link::begin_generation(socket_source& in, const std::string
   lock.lock();
   if (is_new) {
     status_ = next;
+    applied_ = 0;
     arrivals_.clear();
   }
   status_.replication_id = next.replication_id;

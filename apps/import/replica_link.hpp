@@ -1,8 +1,9 @@
 // Follows one master as a replica, on a thread of its own. All that arrives goes into temporary files at once, so the
 // master never has to buffer for a slow cluster. A broken connection is continued with PSYNC.
 //
-// The link never acknowledges the offset that it has reached, so FAILOVER never chooses it and WAIT does not count it.
-// It announces no port, so Sentinel cannot reach it, and Redis Cluster elects only its own nodes.
+// The link acknowledges one byte less than the cluster has. So FAILOVER never finds it level with the master, while
+// WAIT counts it, because WAIT adds a command to the stream. It announces no port, so Sentinel cannot reach it, and
+// Redis Cluster elects only its own nodes.
 #pragma once
 
 #include "apps/import/byte_file.hpp"
@@ -39,8 +40,8 @@ public:
   replica_link& operator=(const replica_link&) = delete;
 
   status look() const;
-  /// Says that the cluster has all up to this offset. The snapshot is released.
-  void release(uint64_t generation, uint64_t offset);
+  /// Says that the cluster has all up to this offset. The master is told so, and the snapshot is released.
+  void acknowledge(uint64_t generation, uint64_t offset);
   /// The time at which the byte at this offset arrived, in milliseconds since 1970.
   uint64_t arrival_ms(uint64_t offset) const;
   /// The next connection goes to this address.
@@ -56,9 +57,10 @@ private:
 
   const source_server& server_;
   const std::string spool_dir_;
-  mutable std::mutex mutex_; ///< Guards the next three members.
+  mutable std::mutex mutex_; ///< Guards the next four members.
   address where_;
   status status_;
+  uint64_t applied_ = 0;
   std::map<uint64_t, uint64_t> arrivals_; ///< The time at which the bytes from each offset on have arrived.
   std::atomic<bool> is_stopping_{false};
   // Only the thread uses these.

@@ -105,14 +105,15 @@ class Replication(ImportCase):
 
 
 class HarmToTheSource(ImportCase):
-    def test_the_import_is_never_promoted_and_confirms_no_write(self):
+    def test_the_import_is_never_promoted_although_it_confirms_writes(self):
         source, node = Redis(self), self.target()
         importer = Importer(self, node, source.url).wait_for("in sync")
         source.run([("FAILOVER",)])  # The offset of the source is still 0.
         importer.wait_for("it was aborted")
         self.catch_up(source, node)
         with source.client() as client:
-            self.assertEqual(client.pipeline([("SET", "a", 1), ("WAIT", 1, 500)]), ["OK", 0])
+            self.assertEqual(client.pipeline([("SET", "a", 1), ("WAIT", 1, 0), ("GET", "a")]), ["OK", 1, b"1"])
+        self.assertEqual(node.ask("GET", "a"), b"1")
         replica = Redis(self, "--replicaof", "127.0.0.1", source.port)
         wait_until(lambda: replica.ask("GET", "a") == b"1", PATIENCE, "the replica follows")
         replica.run([("CLIENT", "PAUSE", 1000, "ALL")])
