@@ -1,3 +1,4 @@
+#include "actors/condition_board.hpp"
 #include "actors/node_state.hpp"
 #include "actors/request/exchange_log.hpp"
 #include "actors/topology/ring_manager.hpp"
@@ -233,7 +234,8 @@ void on_status(node_self self, const status_query& query) {
   if (auto why = blocked_by_absence(st); !why.empty())
     all->status["blocked"] = with_rejections(st, std::move(why));
   if (protocol::is_served(*st.ring))
-    all->status["safety"] = with_rejections(st, protocol::safety_of(*st.ring, who_takes_requests(st)));
+    all->status["safety"] = with_rejections(
+        st, protocol::safety_of(*st.ring, who_takes_requests(st), st.env->condition->get().directories));
   add_disks(st, all->status, all->sums);
   all->answer = query.answer;
   auto children = st.coordinators;

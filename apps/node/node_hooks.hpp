@@ -29,6 +29,7 @@ public:
     protocol::ring_ptr ring;
     uint64_t origin = 0;
     std::function<bool(node_id)> is_up; ///< True for this node too.
+    std::map<node_id, uint64_t> directories;
     protocol::rejections rejecting;
     std::set<peer_call> calls; ///< Since the last view.
   };

@@ -176,7 +176,8 @@ result<int> running_node::serve_with_hooks() {
   result<void> watched;
   auto signal = self_.poll_until(watch_interval, [&] {
     auto is_up = [this, up = facts_->members_up()](node_id x) { return up.count(env_->name_of(x)) > 0; };
-    watched = hooks.watch({ring_.get(), env_->origin, is_up, env_->condition->get().rejecting, links_.take_calls()});
+    auto board = env_->condition->get();
+    watched = hooks.watch({ring_.get(), env_->origin, is_up, board.directories, board.rejecting, links_.take_calls()});
     return !watched;
   });
   CREMA_CHECK(watched);

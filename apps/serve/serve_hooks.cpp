@@ -160,13 +160,15 @@ result<void> serve_hooks::watch(const node_view& node) {
   if (!std::exchange(has_greeted_, true))
     greet(node);
   note_members(ring);
-  auto safety = protocol::with_rejections(protocol::safety_of(ring, node.is_up), ring, node.is_up, node.rejecting);
+  auto safety = protocol::with_rejections(protocol::safety_of(ring, node.is_up, node.directories), ring, node.is_up,
+                                          node.rejecting);
   constexpr std::chrono::seconds links_take{2}; // A link that is just being made is not reported as a failure.
   auto now = std::chrono::steady_clock::now();
   if (std::exchange(safety_seen_, safety) != safety)
     safety_since_ = now;
-  auto is_up = [&node](const protocol::member& m) { return node.is_up(m.id); };
-  auto is_certain = std::all_of(ring.members.begin(), ring.members.end(), is_up) || now - safety_since_ >= links_take;
+  auto is_known = [&node](const protocol::member& m) { return node.is_up(m.id) && node.directories.count(m.id) > 0; };
+  auto is_certain =
+      std::all_of(ring.members.begin(), ring.members.end(), is_known) || now - safety_since_ >= links_take;
   if (is_certain && std::exchange(safety_told_, safety) != safety)
     log_->info("{}", safety);
   return {};

@@ -31,8 +31,12 @@ std::string safety_in_change(const ring& now, size_t voters, const std::function
   return text;
 }
 
-std::string safety_of_three_or_more(const ring& now, const std::function<bool(node_id)>& is_up) {
+std::string safety_of_three_or_more(const ring& now, const std::function<bool(node_id)>& is_up,
+                                    const std::map<node_id, uint64_t>& directories) {
   std::set<node_id> lagging;
+  for (const auto& m : now.members)
+    if (auto known = directories.find(m.id); known == directories.end() || known->second != m.directory)
+      lagging.insert(m.id);
   std::vector<std::string> fragile;
   for (const auto& b : now.buckets) {
     if ((b.has_primaries() ? b.min_in_sync_of(b.n) : std::max(b.r, b.w)) >= b.n)
@@ -70,7 +74,8 @@ or_refused<topology_plan> plan_admission(const ring& now, const new_node& node, 
   return planned;
 }
 
-std::string safety_of(const ring& now, const std::function<bool(node_id)>& is_up) {
+std::string safety_of(const ring& now, const std::function<bool(node_id)>& is_up,
+                      const std::map<node_id, uint64_t>& directories) {
   auto voters = static_cast<size_t>(
       std::count_if(now.members.begin(), now.members.end(), [](const member& m) { return m.votes(); }));
   auto copies = std::min<size_t>(now.buckets.front().n, voters);
@@ -83,7 +88,7 @@ std::string safety_of(const ring& now, const std::function<bool(node_id)>& is_up
     return head + "the data survives a restart, but not the loss of this node";
   if (voters == 2)
     return head + "two nodes do not yet survive the loss of one, because the other has no majority. Add a third node";
-  return head + safety_of_three_or_more(now, is_up);
+  return head + safety_of_three_or_more(now, is_up, directories);
 }
 
 } // namespace crema::protocol

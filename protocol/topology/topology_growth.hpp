@@ -24,6 +24,8 @@ inline bool is_served(const ring& x) { return x.settings.count(setting::served) 
 or_refused<topology_plan> plan_admission(const ring& now, const new_node& node, const planning& given);
 
 /// One sentence about the failures that the cluster survives now.
-std::string safety_of(const ring& now, const std::function<bool(node_id)>& is_up);
+/// @param directories that members run with. A member has lost its copies and its vote unless the ring names that one.
+std::string safety_of(const ring& now, const std::function<bool(node_id)>& is_up,
+                      const std::map<node_id, uint64_t>& directories);
 
 } // namespace crema::protocol

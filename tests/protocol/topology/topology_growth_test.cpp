@@ -39,8 +39,30 @@ ring completed(const ring& before) {
 ring finished(const ring& joint) { return allowed(settle_change(completed(joint))); }
 ring three() { return finished(admitted(admitted(founded(), 11), 12)); }
 
+std::map<node_id, uint64_t> directories_in(const ring& now) {
+  std::map<node_id, uint64_t> directories;
+  for (const auto& m : now.members)
+    directories[m.id] = m.directory;
+  return directories;
+}
+
 std::string safety(const ring& now, const std::string& down = "") {
-  return safety_of(now, [&](node_id id) { return now.find(id)->name != down; });
+  auto is_up = [&](node_id id) { return now.find(id)->name != down; };
+  return safety_of(now, is_up, directories_in(now));
+}
+
+TEST(TopologyGrowth, AMemberWithANewOrUnknownDirectoryIsNotCountedOn) {
+  auto now = three();
+  auto directories = directories_in(now);
+  auto waits = [&] {
+    return safety_of(
+               now, [](node_id) { return true; }, directories)
+        .find("waiting for n0 to catch up");
+  };
+  ++directories.begin()->second;
+  EXPECT_NE(waits(), std::string::npos);
+  directories.erase(directories.begin());
+  EXPECT_NE(waits(), std::string::npos);
 }
 bool says(const std::string& text, const std::string& part) { return text.find(part) != std::string::npos; }
 
