@@ -41,7 +41,7 @@ int check_cluster_file(const config_options& options) {
   if (!options.node.empty()) {
     if (!has_node_or_complain(*config, options.node))
       return exit_usage;
-    problems = check_start(*config, options.node);
+    problems = check_start_and_data(*config, options.node);
     if (problems.empty())
       problems = check_certificate(*config, *config->find_node(options.node));
   } else if (config->tls) {

@@ -130,7 +130,10 @@ std::vector<config::problem> check_host(const config::cluster_config& config, co
   return problems;
 }
 
-std::vector<config::problem> check_start(config::cluster_config file, const std::string& node_name, node_hooks* hooks) {
+namespace {
+
+/// Also puts into `file` what the data directory overrules.
+std::vector<config::problem> check_as_recorded(config::cluster_config& file, const std::string& node_name) {
   auto data_dir = file.find_node(node_name)->data_dir;
   auto shape = kept_shape(data_dir);
   if (shape.shape)
@@ -140,6 +143,18 @@ std::vector<config::problem> check_start(config::cluster_config file, const std:
   if (problems.empty() && !shape.error.empty())
     problems.push_back({config::node_path(file, node_name) + ".data_dir", shape.error,
                         "a readable directory of a node of this cluster"});
+  return problems;
+}
+
+} // namespace
+
+std::vector<config::problem> check_start(config::cluster_config file, const std::string& node_name) {
+  return check_as_recorded(file, node_name);
+}
+
+std::vector<config::problem> check_start_and_data(config::cluster_config file, const std::string& node_name,
+                                                  node_hooks* hooks) {
+  auto problems = check_as_recorded(file, node_name);
   if (auto why = problems.empty() ? check_stored_ring(file, *file.find_node(node_name), hooks) : ""; !why.empty())
     problems.push_back({config::node_path(file, node_name) + ".data_dir", why, "the data of a member, or no data"});
   return problems;

@@ -20,10 +20,12 @@ void take_recorded(config::cluster_config& config, const std::string& data_dir);
 /// Writes nothing. @pre `node_name` is a node of `config`, and `config` is what the cluster began with.
 std::vector<config::problem> check_host(const config::cluster_config& config, const std::string& node_name);
 
-/// The same for a configuration file, which the data directory overrules in part, and the checks of the database and of
-/// the ring in it. @param hooks may be null.
-std::vector<config::problem> check_start(config::cluster_config file, const std::string& node_name,
-                                         node_hooks* hooks = nullptr);
+/// The same for a configuration file, which the data directory overrules in part.
+std::vector<config::problem> check_start(config::cluster_config file, const std::string& node_name);
+
+/// check_start(), and then the checks of the database and of the ring in it. @param hooks may be null.
+std::vector<config::problem> check_start_and_data(config::cluster_config file, const std::string& node_name,
+                                                  node_hooks* hooks = nullptr);
 
 /// The reason why a node that has left cannot start.
 std::string former_member_text(const config::cluster_config& config, const config::node_config& me, uint64_t epoch);

@@ -133,7 +133,7 @@ int check_node(config::cluster_config config, serve_hooks& hooks) {
   config.peers.secret_file.clear(); // The secret has been checked, and only a start writes its file.
   const auto& me = config.nodes.front();
   hooks.use_log(std::make_shared<spdlog::logger>(me.name)); // It has no sink, so the log file stays as it is.
-  auto problems = check_start(config, me.name, &hooks);
+  auto problems = check_start_and_data(config, me.name, &hooks);
   complain(config.file, problems);
   if (problems.empty())
     std::cout << fmt::format("ok: {} can start, with its data in {}\n", me.name, me.data_dir);
