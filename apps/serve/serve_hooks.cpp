@@ -32,7 +32,7 @@ serve_hooks::serve_hooks(const serve_options& options, const config::cluster_con
 
 void serve_hooks::use_log(std::shared_ptr<spdlog::logger> log) {
   log_ = std::move(log);
-  if (options_.redis.config.contains("/logging/file"_json_pointer))
+  if (!options_.check_only && options_.redis.config.contains("/logging/file"_json_pointer))
     fmt::print(stderr, "crema: running in the foreground, with the log in {}\n", config_.logging.file.value_or(""));
   for (const auto& warning : options_.redis.warnings)
     log_->warn("{}", warning);

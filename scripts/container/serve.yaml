@@ -18,19 +18,19 @@ services:
     build:
       context: ../..
       dockerfile: scripts/container/Dockerfile
-    command: serve --advertise n1
+    command: serve --advertise n1 --join n1,n2,n3
     ports: ["127.0.0.1:6379:6379"]
     volumes: ["n1:/var/lib/crema"]
   n2:
     <<: *node
     depends_on: [n1]
-    command: serve --advertise n2 --join n1
+    command: serve --advertise n2 --join n1,n2,n3
     ports: ["127.0.0.1:6380:6379"]
     volumes: ["n2:/var/lib/crema"]
   n3:
     <<: *node
     depends_on: [n1]
-    command: serve --advertise n3 --join n1
+    command: serve --advertise n3 --join n1,n2,n3
     ports: ["127.0.0.1:6381:6379"]
     volumes: ["n3:/var/lib/crema"]
 

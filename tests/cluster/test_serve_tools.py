@@ -83,6 +83,8 @@ class ServeTools(ClusterCase):
         (node.cwd / "settings.json").write_text('{"tls": {"peers": "require"}}')
         self.assertIn("tls.authority", self.crema(node, "config", "check", "settings.json", code=2))
         self.assertIn("tls.certificate", check("settings.json", code=2))
+        (node.cwd / "users.acl").write_text("user default off\n")
+        self.assertIn("nobody could administer", check("--aclfile", node.cwd / "users.acl", code=2))
         check()
         node.start().wait_ready().kill()
         check()
