@@ -1,6 +1,7 @@
 // What a connection asks of its node.
 #pragma once
 
+#include "base/work_meter.hpp"
 #include "gateway/acl/user_table.hpp"
 #include "gateway/client/pipeline.hpp"
 #include "gateway/context/peers/peer_exchange.hpp"
@@ -55,7 +56,8 @@ struct delay_request {};
 /// A command on values that quorums have returned, which takes too long for the client's thread. The reply is encoded
 /// like that of a primary.
 struct long_read {
-  std::function<commands::reply()> run;
+  std::function<commands::reply(work_meter& meter)> run;
+  std::function<void(const std::function<void()>& on_gone)> check_client{}; ///< As in reply_sink. The port sets it.
 };
 /// A command that may block. The reply is encoded like that of a primary.
 struct blocking_request {

@@ -91,7 +91,7 @@ bool dispatcher::must_wait(const command& spec, const argument_views& args) {
     return pipeline_.wait_for_all();
   size_t keys = 0;
   spec.for_each_key(args, [&keys](size_t, unsigned) { ++keys; });
-  if (spec.has(flag::barrier) || (spec.has(flag::runs_script) && keys == 0))
+  if (spec.has(flag::barrier) || args.size() > arguments_locked_max || (spec.has(flag::runs_script) && keys == 0))
     return pipeline_.wait_for_all();
   auto order = via.order_of(spec, client_.multi.open, !explained_args_.empty());
   if (order == route::order::lined_up || (order == route::order::by_key && keys == 0))

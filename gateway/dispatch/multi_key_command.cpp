@@ -4,10 +4,11 @@
 #include "gateway/dispatch/reply_writer.hpp"
 #include "gateway/dispatch/requester.hpp"
 
+#include <boost/unordered/unordered_flat_set.hpp>
+
 #include <algorithm>
 #include <memory>
 #include <unordered_map>
-#include <unordered_set>
 
 namespace crema::gateway::resp {
 
@@ -21,21 +22,23 @@ constexpr uint64_t inline_read_units_max = 20'000'000;
 /// The values that quorums have returned for one command.
 class fetched_keys final : commands::stored_keys {
 public:
-  fetched_keys(const commands::arguments& args, std::vector<std::optional<client_value>> values, uint64_t now_ms)
-      : now_ms_(now_ms) {
-    for (size_t i = 0; i < values.size(); ++i)
-      if (auto& x = values[i]) {
+  fetched_keys(commands::arguments args, std::vector<std::optional<client_value>> values, uint64_t now_ms)
+      : args_(std::move(args)), values_(std::move(values)), now_ms_(now_ms) {}
+
+  /// It can be called again if the meter has thrown.
+  commands::reply run(const commands::handler& command, work_meter& meter) {
+    meter_ = &meter;
+    for (size_t i = 0; i < values_.size(); ++i) {
+      meter.charge_items();
+      if (const auto& x = values_[i]) {
         if (expired(x->expires_at, now_ms_)) // The coordinator has decided that it is alive.
           now_ms_ = x->expires_at - 1;
-        values_.try_emplace(args[i], std::move(*x));
+        by_key_.try_emplace(args_[i], &*x);
       }
-  }
-
-  commands::reply run(const commands::handler& command, const commands::arguments& args, work_meter& meter) {
-    meter_ = &meter;
+    }
     commands::keyspace keys{*this, now_ms_};
     try {
-      return commands::to_reply(command(args, keys));
+      return commands::to_reply(command(args_, keys));
     } catch (commands::request_aborted& x) {
       return commands::reply::error(std::move(x.error));
     }
@@ -43,15 +46,17 @@ public:
 
 private:
   std::optional<commands::entry> read(const std::string& key) override {
-    auto found = values_.find(key);
-    if (found == values_.end())
+    auto found = by_key_.find(key);
+    if (found == by_key_.end())
       return std::nullopt;
-    const auto& x = found->second;
+    const auto& x = *found->second;
     return commands::entry{x.value, x.expires_at, commands::value_type::string, x.size};
   }
   work_meter& meter() override { return *meter_; }
 
-  std::unordered_map<std::string, client_value> values_;
+  commands::arguments args_;
+  std::vector<std::optional<client_value>> values_; // By position in args_.
+  std::unordered_map<std::string_view, const client_value*> by_key_;
   uint64_t now_ms_;
   work_meter* meter_ = nullptr; // Valid during run().
 };
@@ -60,8 +65,9 @@ class multi_key_command {
 public:
   /// @param keys their positions in the arguments.
   multi_key_command(const call& c, client_request each, std::vector<size_t> keys)
-      : args_(c.args.begin(), c.args.end()), keys_(std::move(keys)), each_(std::move(each)),
-        values_(reads() ? args_.size() : 0) {}
+      : args_(c.args.begin(), c.args.end()), keys_(std::move(keys)), each_(std::move(each)) {
+    values_.reserve(reads() ? args_.size() : 0);
+  }
 
   void send_more(requester& requests, uint64_t sequence) {
     auto window = reads() ? std::min(keys_in_flight_max, requests.in_flight().read_window()) : keys_in_flight_max;
@@ -70,6 +76,8 @@ public:
       request.key = args_[keys_[next_]];
       if (request.what == client_request::kind::put)
         request.value = std::move(args_[keys_[next_] + 1]);
+      if (reads())
+        values_.resize(keys_[next_] + 1);
       ++outstanding_;
       requests.send({sequence, static_cast<uint32_t>(next_++)}, std::move(request), keys_.size() == 1);
     }
@@ -91,7 +99,7 @@ public:
       return false;
     done.reply = std::move(failure_); // For KV.TRACE.
     if (done.reply.status == errc::ok && reads() && !done.command.spec->has(flag::returns_values))
-      return run_on_values(done, args_, std::move(values_));
+      return run_on_values(done, std::move(args_), std::move(values_));
     write(done);
     values_ = {};
     return true;
@@ -162,7 +170,7 @@ private:
 
 /// Of several writes to the same key only the last one counts.
 void drop_repeated(std::vector<size_t>& keys, const argument_views& args) {
-  std::unordered_set<std::string_view> seen;
+  boost::unordered_flat_set<std::string_view, std::hash<std::string_view>> seen(keys.size());
   auto kept = std::remove_if(keys.rbegin(), keys.rend(), [&](size_t i) { return !seen.insert(args[i]).second; });
   keys.erase(keys.begin(), kept.base());
 }
@@ -171,6 +179,7 @@ void drop_repeated(std::vector<size_t>& keys, const argument_views& args) {
 
 result<void> run_on_each_key(call& c, client_request each) {
   std::vector<size_t> keys;
+  keys.reserve(c.args.size());
   c.spec.for_each_key(c.args, [&keys](size_t i, unsigned /*use*/) { keys.push_back(i); });
   for (auto i : keys) {
     CREMA_CHECK(check_key(c.args[i]));
@@ -188,23 +197,20 @@ result<void> run_on_each_key(call& c, client_request each) {
   return {};
 }
 
-bool run_on_values(completion& done, const commands::arguments& args, std::vector<std::optional<client_value>> values) {
+bool run_on_values(completion& done, commands::arguments args, std::vector<std::optional<client_value>> values) {
   const auto* command = done.command.spec->run.data;
-  fetched_keys fetched{args, std::move(values), done.client.env.cluster_ms()};
-  auto run_here = [&](work_meter& meter) { write_reply(done.out, fetched.run(*command, args, meter)); };
-  // The reply to an earlier command may repeat a causal read at any time. Such a read has one key, so it is short.
+  auto fetched = std::make_shared<fetched_keys>(std::move(args), std::move(values), done.client.env.cluster_ms());
+  auto run_here = [&](work_meter& meter) { write_reply(done.out, fetched->run(*command, meter)); };
+  // The reply to an earlier command may repeat a causal read at any time, and an explained command has one request.
   auto may_be_repeated = done.client.session.has_reads() && done.sequence != done.requests.in_flight().first();
   if (may_be_repeated || done.command.explained) {
-    work_meter unlimited;
-    run_here(unlimited);
+    if (!within_work_limit(run_here))
+      done.out.error("ERR this command takes too long for KV.EXPLAIN or a pipeline of causal reads: send it by itself");
     return true;
   }
   if (within_work_limit(run_here, inline_read_units_max))
     return true;
-  auto run_elsewhere = [command, args, keys = std::move(fetched)]() mutable {
-    work_meter unlimited;
-    return keys.run(*command, args, unlimited);
-  };
+  auto run_elsewhere = [command, keys = std::move(fetched)](work_meter& meter) { return keys->run(*command, meter); };
   done.requests.send({done.sequence, long_read_part}, long_read{std::move(run_elsewhere)});
   return false;
 }

@@ -15,7 +15,7 @@ result<void> run_on_each_key(call& c, client_request each);
 /// another thread, and the completion must then pass its next reply to write_long_read().
 /// @param values by the position of their key in `args`; nothing if the key does not exist.
 /// @returns true if the reply has been written.
-bool run_on_values(completion& done, const commands::arguments& args, std::vector<std::optional<client_value>> values);
+bool run_on_values(completion& done, commands::arguments args, std::vector<std::optional<client_value>> values);
 /// Writes the reply if it comes from that other thread. @returns whether it does.
 bool write_long_read(completion& done);
 

@@ -67,6 +67,8 @@ void translate_reply(writer& out, protocol::byte_reader& in, int depth) {
 
 void write_encoded_reply(writer& out, std::string_view encoded) {
   auto start = out.out().size();
+  if (constexpr size_t large_bytes = size_t{1} << 20; encoded.size() >= large_bytes)
+    out.out().reserve(start + 3 * encoded.size()); // Growing would copy it. Memory that stays unused costs nothing.
   protocol::byte_reader in{encoded};
   translate_reply(out, in, 0);
   if (in.finished())

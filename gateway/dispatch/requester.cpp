@@ -58,10 +58,11 @@ uint64_t requester::begin_with_keys(call& c, completion_fn complete) {
   auto sequence = begin(c, std::move(complete));
   auto& command = pipeline_.at(sequence);
   auto is_first = true;
-  c.spec.for_each_key(c.args, [&](size_t i, unsigned /*use*/) {
-    (std::exchange(is_first, false) ? command.hash : command.more_hashes.emplace_back()) = client_.hash_of(c.args[i]);
-  });
-  if (is_first) // A command without keys may touch any key.
+  if (c.args.size() <= arguments_locked_max)
+    c.spec.for_each_key(c.args, [&](size_t i, unsigned /*use*/) {
+      (std::exchange(is_first, false) ? command.hash : command.more_hashes.emplace_back()) = client_.hash_of(c.args[i]);
+    });
+  if (is_first) // A command that locks no key may touch any key.
     pipeline_.raise_barrier();
   return sequence;
 }

@@ -6,6 +6,9 @@
 
 namespace crema::gateway::resp {
 
+/// A command with more arguments runs alone on its connection, because locking its keys would hold up the thread.
+constexpr size_t arguments_locked_max = 20'000;
+
 class requester {
 public:
   requester(connection& owner, client_state& client, pipeline& in_flight, request_port& port)

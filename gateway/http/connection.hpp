@@ -42,6 +42,7 @@ public:
   const request& asked() const override { return parser_->get(); }
   const target& where() const override { return where_; }
   const std::string& certificate() const override { return certificate_; }
+  bool has_hung_up() const override { return stream_->has_client_closed(); }
   void answer(response&& r) override;
   void begin_body(response&& head) override;
   void write_body(std::string piece, std::function<void()> then) override;

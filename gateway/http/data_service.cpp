@@ -175,7 +175,7 @@ struct data_service::single : std::enable_shared_from_this<single> {
   void ask(client_request request) {
     request.explain_after_us = service.env_.slow.explain_after_us();
     resp::route_of(bucket).add_session(request, session->seen, service.env_, {1, 0}, true);
-    service.node_.submit({std::move(request)},
+    service.node_.submit(to, {std::move(request)},
                          [self = shared_from_this()](size_t, client_reply&& reply) { self->take(std::move(reply)); });
   }
 

@@ -18,6 +18,8 @@ public:
   virtual const target& where() const = 0;
   /// The name in the certificate that the client has shown; empty: none.
   virtual const std::string& certificate() const = 0;
+  /// True if the client has closed its side of the connection.
+  virtual bool has_hung_up() const = 0;
   virtual void answer(response&& r) = 0;
 
   // Instead of answer(), if nobody knows yet how long the body will be.

@@ -157,7 +157,7 @@ struct data_service::many : std::enable_shared_from_this<many> {
 
   void ask(std::vector<client_request> requests, std::vector<size_t> places) {
     waiting += requests.size();
-    service.node_.submit(std::move(requests),
+    service.node_.submit(to, std::move(requests),
                          [self = shared_from_this(), places = std::move(places)](size_t i, client_reply&& reply) {
                            self->take(places[i], std::move(reply));
                          });

@@ -31,6 +31,16 @@ public:
                       });
   }
 
+  void check_client(uint64_t /*request*/, const std::function<void()>& on_gone) override {
+    std::lock_guard lock(door_->mutex);
+    if (door_->owner != nullptr)
+      boost::asio::post(door_->owner->loop_, [owner = door_->owner, question = question_, on_gone] {
+        auto found = owner->waiting_.find(question);
+        if (found != owner->waiting_.end() && found->second.client && found->second.client->has_hung_up())
+          on_gone();
+      });
+  }
+
 private:
   std::shared_ptr<door> door_;
   uint64_t question_;
@@ -63,10 +73,11 @@ void node_calls::answered(uint64_t question, client_reply&& reply) try {
   throw;
 }
 
-void node_calls::submit(std::vector<client_request> requests, on_reply then) {
+void node_calls::submit(exchange_ptr client, std::vector<client_request> requests, on_reply then) {
   for (size_t i = 0; i < requests.size(); ++i)
     requests[i].id = i;
   auto to = wait_for(requests.size(), std::move(then));
+  waiting_.at(last_).client = std::move(client);
   backend_.submit({std::move(to), std::move(requests)});
 }
 

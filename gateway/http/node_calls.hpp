@@ -1,6 +1,7 @@
 // What the HTTP server asks of the node: the answers come back to its loop, as long as there is one.
 #pragma once
 
+#include "gateway/http/exchange.hpp"
 #include "messages/client.hpp"
 
 #include <boost/asio/io_context.hpp>
@@ -24,8 +25,9 @@ public:
   node_calls& operator=(const node_calls&) = delete;
 
   using on_reply = std::function<void(size_t place, client_reply&& reply)>;
-  /// `then` is called for each request, with its place in `requests`.
-  void submit(std::vector<client_request> requests, on_reply then);
+  /// `then` is called for each request, with its place in `requests`. A request that takes long ends if `client`
+  /// hangs up.
+  void submit(exchange_ptr client, std::vector<client_request> requests, on_reply then);
   /// `then` gets the page as resp::reply_of() makes it.
   void list(key_query query, on_reply then);
   /// `then` gets the JSON text as the only value.
@@ -40,6 +42,7 @@ private:
   struct waiting {
     on_reply then;
     size_t replies; ///< To come.
+    exchange_ptr client{};
   };
   std::shared_ptr<sink> wait_for(size_t replies, on_reply then);
   void answered(uint64_t question, client_reply&& reply);

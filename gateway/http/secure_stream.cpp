@@ -97,6 +97,8 @@ void secure_stream::write_rest(std::string_view from, size_t written, on_done th
   tell(std::move(then), written == from.size() ? error() : e, written);
 }
 
+bool secure_stream::has_client_closed() { return !socket_.is_open() || has_closed_its_side(socket_.native_handle()); }
+
 void secure_stream::say_end() {
   if (!socket_.is_open())
     return;

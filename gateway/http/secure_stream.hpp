@@ -40,6 +40,7 @@ public:
   void write(std::string_view from, on_done then) { write_rest(from, 0, std::move(then)); }
   /// Tells the client that nothing more comes.
   void say_end();
+  bool has_client_closed();
 
 private:
   void shake_hands(on_done then);

@@ -57,6 +57,35 @@ std::vector<bucket_keys> as_listed(std::vector<bucket_keys> counted, const clust
   return counted;
 }
 
+/// Ends a long read with an exception when its client has hung up.
+class client_watch final : public work_meter {
+public:
+  struct gone {};
+  explicit client_watch(const long_read& read) : read_(read) {}
+
+private:
+  void on_step(uint64_t /*units*/) override {
+    constexpr uint64_t units_between_checks = 10'000'000;
+    if (*is_gone_)
+      throw gone{};
+    if (spent() < next_check_ || !read_.check_client)
+      return;
+    next_check_ = spent() + units_between_checks;
+    read_.check_client([flag = is_gone_] { *flag = true; });
+  }
+
+  const long_read& read_;
+  std::shared_ptr<std::atomic<bool>> is_gone_ = std::make_shared<std::atomic<bool>>(false);
+  uint64_t next_check_ = 0;
+};
+
+client_reply run_long_read(const long_read& read) try {
+  client_watch meter{read};
+  return reply_with_text(protocol::strong::encode(read.run(meter)));
+} catch (const client_watch::gone&) {
+  return failed_reply(errc::timeout, "the command was stopped, because its client has closed the connection");
+}
+
 struct node_visitor {
   environment& env;
   client_backend& backend;
@@ -135,7 +164,7 @@ struct node_visitor {
   }
 
   void operator()(long_read& x) const {
-    if (!env.long_reads.later([tell = with_text(), run = std::move(x.run)] { tell(protocol::strong::encode(run())); }))
+    if (!env.long_reads.later([answer = answer, read = std::move(x)] { answer(run_long_read(read)); }))
       answer(failed_reply(errc::busy, "too many long commands are waiting: try again"));
   }
 

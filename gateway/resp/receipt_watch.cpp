@@ -1,11 +1,11 @@
 #include "gateway/resp/receipt_watch.hpp"
 
 #include "gateway/resp/worker.hpp"
+#include "gateway/wire/sockets.hpp"
 
 #include <linux/sockios.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
-#include <poll.h>
 #include <sys/ioctl.h>
 #include <sys/socket.h>
 
@@ -28,11 +28,6 @@ bool is_disconnected(int socket) {
 }
 
 } // namespace
-
-bool has_closed_its_side(int socket) {
-  pollfd x{socket, POLLRDHUP, 0};
-  return ::poll(&x, 1, 0) > 0;
-}
 
 receipt_watch::receipt_watch(worker& home, connection& client, int socket)
     : home_(home), client_(client), socket_(socket), timer_(home.clock(), home.loop()) {}

@@ -12,9 +12,6 @@ namespace crema::gateway::resp {
 
 class worker;
 
-/// True if the client has closed its side. It may still read.
-bool has_closed_its_side(int socket);
-
 class receipt_watch {
 public:
   /// The connection and its socket outlive the watch.

@@ -204,6 +204,8 @@ void worker::ask(reply_address from, node_request request) {
     return remind(id);
   if (auto* blocking = std::get_if<blocking_request>(&request); blocking != nullptr && from.to != nullptr)
     return poller_.run(*static_cast<client_socket*>(from.to), id, std::move(*blocking));
+  if (auto* read = std::get_if<long_read>(&request))
+    read->check_client = [sink = inbox_, id](const auto& on_gone) { sink->check_client(id, on_gone); };
   ask_node(env_, backend_, std::move(request), [sink = inbox_, id](client_reply reply) {
     reply.id = id;
     sink->deliver({std::move(reply)});

@@ -104,6 +104,7 @@ request_parser::result request_parser::next(std::string_view input) {
     }
     r.what = skipping_ ? status::oversized : status::command;
     r.consumed += position_;
+    arguments_.reserve(ranges_.size());
     if (!skipping_)
       for (auto [offset, size] : ranges_)
         arguments_.push_back(in.substr(offset, size));

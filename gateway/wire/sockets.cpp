@@ -6,6 +6,7 @@
 
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <poll.h>
 #include <sys/socket.h>
 
 #include <cerrno>
@@ -85,6 +86,11 @@ size_t moved(ssize_t result, error& e) {
 }
 
 } // namespace
+
+bool has_closed_its_side(int socket) {
+  pollfd x{socket, POLLRDHUP, 0};
+  return ::poll(&x, 1, 0) > 0;
+}
 
 size_t read_some(int socket, tls::socket* tls, char* to, size_t max, error& e) {
   if (tls == nullptr) {

@@ -20,6 +20,9 @@ std::optional<std::string> listen(boost::asio::ip::tcp::acceptor& acceptor, cons
 /// ends it after five minutes without one; Linux alone would take more than two hours.
 void watch_for_life(int socket);
 
+/// True if the client has closed its side. It may still read.
+bool has_closed_its_side(int socket);
+
 /// Of a connection that may be encrypted. Does not wait.
 /// @param tls null: it is not.
 size_t read_some(int socket, tls::socket* tls, char* to, size_t max, boost::system::error_code& e);

@@ -1,6 +1,7 @@
 """Long scripts finish, make their bucket answer BUSY after a threshold, and can be killed from any node."""
 
 import select
+import socket
 
 import resp
 from harness import SLOWNESS, ClusterCase, wait_until
@@ -133,6 +134,16 @@ class LongScripts(ClusterCase):
             leave(client)
             self.wait_until_free()
             self.assertEqual(primary.ask("GET", "k"), b"1")
+
+    def test_a_write_over_http_is_dropped_when_its_client_is_gone(self):
+        node, _ = self.start(1)
+        self.configure("busy-reply-threshold", 0)
+        script = self.send(node, ("EVAL", EIGHT_SECONDS.replace("+ 8", "+ 10"), 0))
+        wait_until(lambda: runs_script(node), SOON, "the script runs")
+        with socket.create_connection(("127.0.0.1", node.entry["http_port"])) as web:
+            web.sendall(b"PUT /buckets/app/keys/left HTTP/1.1\r\nHost: localhost\r\nContent-Length: 1\r\n\r\nv")
+        self.assertEqual(script.read_reply(), 11)
+        self.assertEqual(script.pipeline([("SET", "later", 1), ("GET", "left")]), ["OK", None])
 
     def test_an_orderly_stop_ends_the_scripts_of_its_clients(self):
         primary, others = self.start()
