@@ -1,5 +1,6 @@
 #include "storage/cached_store.hpp"
 
+#include "base/pause_point.hpp"
 #include "protocol/data/object.hpp"
 #include "protocol/data/page.hpp"
 
@@ -96,6 +97,7 @@ public:
   void publish() {
     size_t at = 0;
     for (const auto& c : changes_) {
+      pause_point(c.bytes);
       auto key = std::string_view{noted_}.substr(at, c.key_bytes);
       auto bytes = std::string_view{noted_}.substr(at + c.key_bytes, c.bytes);
       at += c.key_bytes + c.bytes;

@@ -17,7 +17,7 @@ void group_commit::put_number(std::string_view name, uint64_t number) {
 }
 
 storage::status group_commit::write_batch(const answer_fn& answer) {
-  assert(!waiting_);
+  assert(!waiting());
   collect_();
   if (!failed_early_.empty())
     return {failed_early_};
@@ -45,8 +45,8 @@ storage::status group_commit::write_or_wait(const answer_fn& answer) {
 }
 
 bool group_commit::make_room(const answer_fn& answer) {
-  if (waiting_ || !wake_ || !failed_early_.empty())
-    return !waiting_;
+  if (waiting() || !wake_ || !failed_early_.empty())
+    return !waiting();
   collect_();
   auto wrote = batch_.operations() > 0;
   auto written = objects_.try_write();
@@ -61,10 +61,21 @@ bool group_commit::make_room(const answer_fn& answer) {
   return true;
 }
 
+void group_commit::note_unwritten() {
+  unwritten_.clear();
+  if (waiting())
+    for (const auto& [place, d] : objects_.logged())
+      unwritten_[place].add(d);
+}
+
+void group_commit::set_between_slices(bool between) {
+  between_slices_ = between;
+  note_unwritten();
+}
+
 void group_commit::begin_to_wait(const answer_fn& answer) {
   waiting_ = true;
-  for (const auto& [place, d] : objects_.logged())
-    unwritten_[place].add(d);
+  note_unwritten();
   if (planted(bug::waiting_acknowledged))
     answer_writes(answer);
   objects_.write_later(wake_);

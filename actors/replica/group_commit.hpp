@@ -69,7 +69,11 @@ public:
   bool make_room(const answer_fn& answer);
   [[nodiscard]] storage::status on_room(storage::status written, const answer_fn& answer);
   /// While a batch waits, only reads may be handled.
-  bool waiting() const { return waiting_; }
+  bool waiting() const { return waiting_ || between_slices_; }
+  bool may_wait() const { return wake_ != nullptr; }
+  /// The batch also waits between two slices of a long_turn.
+  void set_between_slices(bool between);
+  bool is_between_slices() const { return between_slices_; }
   /// The dots that the waiting batch logs for this place of a vnode; null if there are none.
   const protocol::dot_clock* unwritten(vnode_id place) const;
 
@@ -86,6 +90,7 @@ private:
   storage::status write_batch(const answer_fn& answer);
   storage::status on_written(storage::status written, const answer_fn& answer);
   void answer_writes(const answer_fn& answer);
+  void note_unwritten();
   void begin_to_wait(const answer_fn& answer);
 
   std::shared_ptr<storage::store> store_;
@@ -94,7 +99,7 @@ private:
   std::function<void()> collect_, written_;
   std::function<void(storage::status)> wake_;
   std::string failed_early_;
-  bool waiting_ = false;
+  bool waiting_ = false, between_slices_ = false;
   std::map<vnode_id, protocol::dot_clock> unwritten_;
   std::vector<write_answer> writes_;                 // Sent when the batch is written.
   std::vector<write_answer> synced_;                 // Sent after the next fsync.

@@ -58,6 +58,8 @@ public:
 
   /// True while the shard runs on its lane, whose clients and links wait for it.
   bool on_lane() const;
+  /// True between two slices of a long_turn. Only reads may be answered then.
+  bool is_between_slices() const;
 
   // For modes that keep their partitions themselves.
   bool has_partition(partition_id partition) const; ///< True if the partition belongs to this shard.
@@ -80,6 +82,8 @@ public:
   virtual void on_ring() = 0;
   /// Called just before the batch is written.
   virtual void collect() = 0;
+  /// True if collect() or answer() has so much to do that it needs a long_turn.
+  virtual bool has_long_work() const = 0;
   /// The time of the next flush, if something waits only for time to pass.
   virtual std::optional<protocol::monotonic> flush_due() const = 0;
   virtual bool wants_disk() const = 0;

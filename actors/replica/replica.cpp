@@ -154,9 +154,10 @@ caf::behavior replica(caf::stateful_actor<replica_state, loop_actor>* self, cons
       [self](replica_batch& batch) { on_batch(self, self->current_sender(), batch); },
       [self](flush) { do_flush(self); },
       [self](log_batch& x) { on_log_batch(self, x); }, // CAF tries them in this order.
-      [self](const store_has_synced& x) { on_synced(self, x.error); }, [self](reminder) { on_reminder(self); },
-      [self](background_turn) { on_background_turn(self); }, [self](elsewhere_turn) { on_elsewhere_turn(self); },
-      [self](const store_has_room& x) { on_room(self, x.error); },
+      [self](const store_has_synced& x) { outside_slices(self, [self, x] { on_synced(self, x.error); }); },
+      [self](reminder) { on_reminder(self); }, [self](background_turn) { on_background_turn(self); },
+      [self](elsewhere_turn) { on_elsewhere_turn(self); },
+      [self](const store_has_room& x) { outside_slices(self, [self, x] { on_room(self, x.error); }); },
       [self, store = options.store](tick) { on_tick(self, *store); },
       [self](const clock_request& x) -> caf::result<clock_reply> {
         auto reply = checked<clock_reply>(self, x, read_clock);
@@ -273,12 +274,16 @@ caf::behavior replica(caf::stateful_actor<replica_state, loop_actor>* self, cons
       },
       [self](primary_tick) { on_primary_tick(self); },
       [self](const peer_linked& x) {
-        self->state.links.add(x);
-        self->state.work->on_link(x.node, true);
+        outside_slices(self, [self, x] {
+          self->state.links.add(x);
+          self->state.work->on_link(x.node, true);
+        });
       },
       [self](const peer_unlinked& x) {
-        self->state.links.remove(x.node);
-        self->state.work->on_link(x.node, false);
+        outside_slices(self, [self, node = x.node] {
+          self->state.links.remove(node);
+          self->state.work->on_link(node, false);
+        });
       },
       [self](const own_drain& x) { self->state.leaves = x.drained; },
       [self](const ring_published& x) {

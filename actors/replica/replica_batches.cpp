@@ -143,18 +143,10 @@ void on_log_batch(replica_self self, log_batch& x) {
   auto messages = st.links.receive(x);
   if (!messages)
     return;
-  constexpr size_t large_bytes = size_t{2} << 20;
-  auto is_large = messages->size() >= large_bytes;
-  auto handle = [self, from = x.from, bytes = std::move(*messages)] {
-    protocol::byte_reader in{bytes};
-    protocol::strong::log_message m;
-    for (auto count = in.varint(); count > 0 && read_message(in, m); --count) {
-      if (!is_routine(m))
-        self->state.away_until = self->clock().now() + replica_state::away_for;
-      self->state.work->on_message(from, m, answers(self));
-    }
-    if (!in.finished())
-      self->state.env->log->error("{} sent a log message that does not decode", self->state.env->name_of(from));
+  auto is_large = messages->size() >= 2 * shard::large_bytes();
+  auto handle = [self, from = x.from, bytes = std::move(*messages)]() mutable {
+    if (!self->state.work->on_messages(from, std::move(bytes), answers(self)))
+      self->state.away_until = self->clock().now() + replica_state::away_for;
     want_flush(self);
   };
   if (is_large || !st.elsewhere.empty()) { // Messages keep their order.

@@ -85,7 +85,7 @@ void resume_paused(replica_self self) {
   defer(self, [self] {
     self->state.resumes = false;
     if (!self->state.stops)
-      self->state.work->go_on();
+      self->state.work->go_on(answers(self));
   });
 }
 
@@ -132,7 +132,7 @@ void do_flush(replica_self self) {
   if (st.synced_batches != st.work->batches() || st.work->report_waits())
     want_tick(self);
   want_reminder(self);
-  resume_paused(self);
+  st.work->is_between_slices() ? want_slice(self) : resume_paused(self);
   auto now = self->clock().now();
   if (now >= began + st.flush_max || !routine)
     st.away_until = now + st.away_for;
@@ -159,9 +159,7 @@ void on_room(replica_self self, const std::string& error) {
   auto done = st.work->on_room({error}, answers(self));
   if (!done.ok())
     return fail(self, done);
-  while (!st.held_back.empty() && st.held_back.front()())
-    st.held_back.pop_front();
-  want_flush(self);
+  release_held_back(self);
 }
 
 void stop(replica_self self) {

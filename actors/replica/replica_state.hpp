@@ -47,6 +47,8 @@ struct replica_state {
   bool cleaning = false;                        // There is more that may go by it.
   bool empties = false;                         // A turn of tombstone_gc::empty_expired() is among them.
   std::vector<std::function<void()>> elsewhere; ///< What must not be done on a lane.
+  bool slice_due = false;                       // The next slice of a long_turn is among them.
+  std::deque<std::function<void()>> after_slices; ///< Events that wait for the end of that turn.
   /// So long a flush may take there. If one takes longer the disk is slow, and the replica stays away for a while.
   /// It also does so during a catch-up, because the leases of the node need the lane's connections.
   static constexpr std::chrono::milliseconds flush_max{20};
@@ -94,6 +96,10 @@ void do_elsewhere(replica_self self, std::function<void()> job);
 void on_elsewhere_turn(replica_self self);
 void defer(replica_self self, std::function<void()> job);
 void on_background_turn(replica_self self);
+void release_held_back(replica_self self);
+void want_slice(replica_self self);
+/// Handles an event of the store or the links: at once, or when the shard's long_turn has ended.
+void outside_slices(replica_self self, std::function<void()> event);
 
 /// What a thread of the store calls when it has done something for this replica.
 template <class Message>

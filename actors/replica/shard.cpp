@@ -55,7 +55,20 @@ own_partitions* shard::partitions_of(const protocol::bucket& bucket) const {
   return rules_[static_cast<size_t>(bucket.mode)]->partitions();
 }
 
+/// A turn has nobody to return an error to, so the next flush reports it.
+void shard::keep_failure(const storage::status& what) {
+  if (!what.ok())
+    commit_.fail(what.error);
+}
+
 void shard::handle(size_t source, replica_op op, const answer_fn& answer) {
+  if (op.what != replica_op::kind::run || op.data.size() < large_bytes())
+    return run(source, op, answer);
+  turn_.begin([this, source, large = std::move(op)](const answer_fn& later) mutable { run(source, large, later); },
+              answer);
+}
+
+void shard::run(size_t source, replica_op& op, const answer_fn& answer) {
   auto* rules = rules_of(op.bucket);
   held_vnode* at = nullptr;
   if (rules == nullptr || rules->partitions() == nullptr) {
@@ -68,9 +81,24 @@ void shard::handle(size_t source, replica_op op, const answer_fn& answer) {
           source, op, {op.vnode(), vnodes_.ring().find_bucket(op.bucket)->conflict, vnodes_.self(), {}}, answer);
   }
   rules->handle(source, op, at, answer);
-  if (!waiting() && (rules->is_full() || commit_.batch().bytes() > group_commit::batch_bytes_max()))
-    if (auto written = commit_.write_or_wait(answer); !written.ok())
-      commit_.fail(written.error);
+  if (waiting() || (!rules->is_full() && commit_.batch().bytes() <= group_commit::batch_bytes_max()))
+    return;
+  auto write = [this](const answer_fn& to) { keep_failure(commit_.write_or_wait(to)); };
+  has_long_work() ? turn_.begin(write, answer) : write(answer);
+}
+
+bool shard::make_room(const answer_fn& answer) {
+  if (waiting() || !has_long_work())
+    return commit_.make_room(answer);
+  turn_.begin([this](const answer_fn& later) { commit_.make_room(later); }, answer);
+  return !waiting();
+}
+
+storage::status shard::on_room(storage::status written, const answer_fn& answer) {
+  if (!written.ok() || commit_.batch().bytes() < large_bytes())
+    return commit_.on_room(std::move(written), answer);
+  turn_.begin([this](const answer_fn& later) { keep_failure(commit_.on_room({}, later)); }, answer);
+  return {};
 }
 
 bool shard::reads_first(const replica_op& op) const {
@@ -80,7 +108,7 @@ bool shard::reads_first(const replica_op& op) const {
 
 bool shard::answer_at_once(size_t source, const replica_op& op, const answer_fn& answer) {
   auto* rules = rules_of(op.bucket);
-  return rules != nullptr && rules->answer_at_once(source, op, answer);
+  return rules != nullptr && op.data.size() < large_bytes() && rules->answer_at_once(source, op, answer);
 }
 
 void shard::prefetch(const std::vector<replica_op>& ops) {
@@ -102,6 +130,13 @@ bool shard::may_take_long(const replica_op& op) const {
 }
 
 storage::status shard::flush(const answer_fn& answer) {
+  if (!turn_.may_begin() || !commit_.healthy() || !has_long_work())
+    return write_and_answer(answer);
+  turn_.begin([this](const answer_fn& later) { keep_failure(write_and_answer(later)); }, answer);
+  return is_between_slices() || !commit_.healthy() ? write_and_answer(answer) : storage::status{};
+}
+
+storage::status shard::write_and_answer(const answer_fn& answer) {
   if (planted(bug::read_before_write))
     reads_.answer_reads(answer);
   auto written = commit_.waiting() ? storage::status{} : commit_.write_or_wait(answer);

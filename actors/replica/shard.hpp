@@ -8,9 +8,11 @@
 //   4. Sync once if a bucket requires it, and send the answers that waited for the sync.
 //
 // Invariant: no read returns, and no context claims, a write that is not in the store. If the store stalls the batch of
-// step 1, its answers wait with it, and reads continue on the state before that batch.
+// step 1, its answers wait with it, and reads continue on the state before that batch. They do so too during a
+// long_turn.
 #pragma once
 
+#include "actors/replica/long_turn.hpp"
 #include "actors/replica/partition_rules.hpp"
 #include "actors/replica/refill.hpp"
 #include "actors/replica/scrub_reader.hpp"
@@ -37,6 +39,8 @@ public:
         const std::vector<std::pair<vnode_id, protocol::dot_clock>>& clocks, uint64_t directory = 0);
 
   using answer_fn = crema::answer_fn;
+  /// Requests, log messages and batches of this size are handled in a long_turn.
+  static constexpr protocol::tunable<size_t> large_bytes{size_t{1} << 20, 200, 2000};
 
   /// Adopts the ring: creates the vnodes that this node gains, and makes those that it loses temporary. Requests from
   /// before a partition's last change are then refused.
@@ -51,11 +55,14 @@ public:
   void wait_with(std::function<void(storage::status)> wake) { commit_.wait_with(std::move(wake)); }
   /// True while a batch is stalled. Only reads may be handled meanwhile, and flush() answers them.
   bool waiting() const { return commit_.waiting(); }
+  /// True during a long_turn. The shard is waiting(), and on_room(), on_synced() and on_link() have to wait as well.
+  bool is_between_slices() const { return commit_.is_between_slices(); }
+  void next_slice(const answer_fn& answer) { turn_.go_on(answer); }
   /// True if more may be collected without a write first.
   bool batch_has_room() { return !waiting() && commit_.batch().bytes() <= group_commit::batch_bytes_max(); }
   /// Writes the collected batch, so that the next operation need not wait for the store. @returns false if this batch
   /// or an earlier one is stalled.
-  bool make_room(const answer_fn& answer) { return commit_.make_room(answer); }
+  bool make_room(const answer_fn& answer);
   /// True if the operation reads its key, so that the collected batch must be written first.
   bool reads_first(const replica_op& op) const;
   /// Tries to answer an operation that would otherwise wait for the store. @returns true if it was a read and is
@@ -66,9 +73,7 @@ public:
   bool may_take_long(const replica_op& op) const;
   /// Set before handle(). See shard_context::on_lane().
   void set_on_lane(bool on) { parts_.on_lane = on; }
-  [[nodiscard]] storage::status on_room(storage::status written, const answer_fn& answer) {
-    return commit_.on_room(std::move(written), answer);
-  }
+  [[nodiscard]] storage::status on_room(storage::status written, const answer_fn& answer);
   /// True if step 4 is due. False during a sync, and while a batch is stalled, because a sync would not cover it.
   bool needs_sync() const;
   /// Starts step 4 in the background. `done` is called from any thread, and the caller must then call on_synced().
@@ -77,13 +82,15 @@ public:
   bool syncing() const { return commit_.syncing(); }
   // Strong partitions, whose replicas exchange log messages.
   void on_message(node_id from, const protocol::strong::log_message& m, const answer_fn& answer);
+  /// Handles an encoded batch of messages. @returns true if it was small, and all of them were routine.
+  bool on_messages(node_id from, std::string bytes, const answer_fn& answer);
   void on_link(node_id node, bool linked);
   protocol::roles_by_vnode on_time(bool leaves, const answer_fn& answer);
   log_outbox& outgoing() { return parts_.outgoing; }
   bool owes_answers() const;
   /// See own_partitions for these two.
   bool has_paused() const;
-  void go_on();
+  void go_on(const answer_fn& answer);
   /// The earliest own_partitions::flush_due, on the clock of node_env::own_time.
   std::optional<protocol::monotonic> flush_due() const;
   bool has_primaries() const { return !vnodes_.ring().roles.empty(); }
@@ -134,6 +141,10 @@ private:
   own_partitions* partitions_of(const protocol::bucket& bucket) const;
   void tell_partitions(const std::function<void(own_partitions&)>& tell) const;
   void collect();
+  bool has_long_work() const;
+  void run(size_t source, replica_op& op, const answer_fn& answer);
+  storage::status write_and_answer(const answer_fn& answer);
+  void keep_failure(const storage::status& what);
   void adopt_ring(protocol::ring_ptr ring);
 
   env_ptr env_;
@@ -153,6 +164,7 @@ private:
   };
   std::optional<waiting_report> report_;
   bool probes_disk_ = false; // A sync is due only to measure the disk.
+  long_turn turn_{commit_, env_->own_time}; // Last, because a paused turn refers to all the rest.
 };
 
 } // namespace crema

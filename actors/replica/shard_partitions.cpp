@@ -46,8 +46,33 @@ bool shard::has_paused() const {
   return paused;
 }
 
-void shard::go_on() {
-  tell_partitions([](own_partitions& x) { x.go_on(); });
+bool shard::has_long_work() const {
+  auto has = false;
+  tell_partitions([&has](const own_partitions& x) { has = has || x.has_long_work(); });
+  return has;
+}
+
+void shard::go_on(const answer_fn& answer) {
+  turn_.begin([this](const answer_fn& /*later*/) { tell_partitions([](own_partitions& x) { x.go_on(); }); }, answer);
+}
+
+bool shard::on_messages(node_id from, std::string bytes, const answer_fn& answer) {
+  auto handle_all = [this, from](std::string_view all, const answer_fn& to) {
+    protocol::byte_reader in{all};
+    protocol::strong::log_message m;
+    auto routine = true;
+    for (auto count = in.varint(); count > 0 && read_message(in, m); --count) {
+      routine = routine && is_routine(m);
+      on_message(from, m, to);
+    }
+    if (!in.finished())
+      env_->log->error("{} sent a log message that does not decode", env_->name_of(from));
+    return routine;
+  };
+  if (bytes.size() < 2 * large_bytes())
+    return handle_all(bytes, answer);
+  turn_.begin([handle_all, all = std::move(bytes)](const answer_fn& later) { handle_all(all, later); }, answer);
+  return false;
 }
 
 void shard::on_message(node_id from, const protocol::strong::log_message& m, const answer_fn& answer) {

@@ -45,8 +45,10 @@ public:
 private:
   void add_string(std::string_view text) {
     size_t bytes = 0;
-    for (unsigned char c : text)
-      bytes += c < ' ' || c == 0x7F ? 6 : c == '"' || c == '\\' || c == '/' ? 2 : 1;
+    run_unpaused(text.size(), [&text, &bytes] {
+      for (unsigned char c : text)
+        bytes += c < ' ' || c == 0x7F ? 6 : c == '"' || c == '\\' || c == '/' ? 2 : 1;
+    });
     bytes_ += static_cast<double>(bytes);
   }
 
@@ -83,12 +85,14 @@ void collect_garbage_for(lua_State* lua, size_t bytes) {
 
 /// Calls the guarded function of cjson so that it always gets to free its buffers.
 /// @param text what it parses, if anything. A stopped script's interpreter is discarded, so it may be overwritten.
-int call_cjson(lua_State* lua, std::string_view text) {
+/// @param encoded_bytes what it writes, at most. Encoding allocates nothing from Lua, so it cannot be paused.
+int call_cjson(lua_State* lua, std::string_view text, size_t encoded_bytes) {
   auto& script = script_context::of(lua);
   lua_pushvalue(lua, lua_upvalueindex(2));
   lua_pushvalue(lua, 1);
   script.begin_library_call(const_cast<char*>(text.data()), text.size());
-  auto status = lua_pcall(lua, 1, 1, 0);
+  auto status = 0;
+  run_unpaused(encoded_bytes, [lua, &status] { status = lua_pcall(lua, 1, 1, 0); });
   script.end_library_call();
   if (!script.has_time())
     return script.raise(lua);
@@ -111,7 +115,7 @@ int encode_json(lua_State* lua) {
   }
   script.worn = script.worn || text.bytes() > buffer_bytes_max;
   collect_garbage_for(lua, text.bytes());
-  return call_cjson(lua, {});
+  return call_cjson(lua, {}, text.bytes());
 }
 
 int decode_json(lua_State* lua) {
@@ -119,7 +123,7 @@ int decode_json(lua_State* lua) {
   if (lua_gettop(lua) != 1 || lua_type(lua, 1) != LUA_TSTRING)
     return guarded(lua);
   collect_garbage_for(lua, lua_objlen(lua, 1) * usual_growth);
-  return call_cjson(lua, {lua_tostring(lua, 1), lua_objlen(lua, 1)});
+  return call_cjson(lua, {lua_tostring(lua, 1), lua_objlen(lua, 1)}, 0);
 }
 
 int set_json_option(lua_State* lua) {

@@ -1,6 +1,7 @@
 #include "commands/scripting/script_libraries.hpp"
 
 #include "commands/scripting/script_watch.hpp"
+#include "commands/scripting/sliced_thread.hpp"
 
 namespace crema {
 
@@ -103,6 +104,11 @@ std::string_view checked_text(lua_State* lua, int index) {
 void check_time(lua_State* lua) {
   if (auto& script = script_watch::of(lua); !script.has_time())
     script.raise(lua);
+}
+
+void run_unpaused(size_t bytes, const std::function<void()>& work) {
+  constexpr size_t many_bytes = size_t{1} << 20;
+  bytes < many_bytes ? work() : sliced_thread::run_aside(work);
 }
 
 void guard_functions(lua_State* lua, std::initializer_list<const char*> names, lua_CFunction guard) {

@@ -4,6 +4,7 @@
 #include <lua5.1/lua.hpp>
 
 #include <cstddef>
+#include <functional>
 #include <initializer_list>
 #include <string_view>
 
@@ -32,6 +33,8 @@ void add_redis_library(lua_State* lua);
 std::string_view checked_text(lua_State* lua, int index);
 /// Ends the script if its time is up. For C functions, which count no instructions.
 void check_time(lua_State* lua);
+/// Runs a library function that cannot be paused, beside the shard if it works on many bytes. It must raise no error.
+void run_unpaused(size_t bytes, const std::function<void()>& work);
 /// For loops: calls check_time() at every thousandth step.
 inline void check_time_at(lua_State* lua, size_t step) {
   if (step % 1000 == 999)

@@ -103,7 +103,9 @@ int redis_sha1hex(lua_State* lua) {
     return raise_script_error(lua, "ERR wrong number of arguments");
   size_t size = 0;
   const auto* text = lua_tolstring(lua, 1, &size);
-  lua_pushstring(lua, sha1_of({text, size}).data());
+  decltype(sha1_of({})) digest{};
+  run_unpaused(size, [&] { digest = sha1_of({text, size}); });
+  lua_pushstring(lua, digest.data());
   check_time(lua);
   return 1;
 }

@@ -60,23 +60,39 @@ void sliced_thread::take_turns(bool job_runs) {
 
 bool sliced_thread::start(std::function<void()> job) {
   job_ = std::move(job);
-  cancelled_ = false;
+  cancelled_ = runs_to_end_ = false;
   return resume();
 }
 
 bool sliced_thread::resume() {
-  slice_end_ = now_() + slice;
-  take_turns(true);
+  run_slices();
   if (failure_)
     std::rethrow_exception(std::exchange(failure_, nullptr));
   return !job_;
 }
 
 void sliced_thread::cancel() {
-  cancelled_ = true;
+  cancelled_ = runs_to_end_ = true;
   if (job_)
-    take_turns(true);
+    run_slices();
   failure_ = nullptr; // Nobody wants its result.
+}
+
+void sliced_thread::run_slices() {
+  for (;; pause_if_due(true)) {
+    if (is_back()) {
+      slice_end_ = now_() + slice;
+      take_turns(true);
+    }
+    if (!job_ || !runs_to_end_)
+      return;
+  }
+}
+
+/// False while the job runs aside. It waits for a millisecond, so that the owner does not spin.
+bool sliced_thread::is_back() {
+  std::unique_lock lock{mutex_};
+  return turn_changed_.wait_for(lock, std::chrono::milliseconds{1}, [this] { return !is_aside_; });
 }
 
 void sliced_thread::pause() {
@@ -86,7 +102,7 @@ void sliced_thread::pause() {
 
 bool sliced_thread::pause_if_due(bool is_over) {
   auto* self = this_sliced_thread;
-  if (self == nullptr || self->cancelled_ || (!is_over && self->now_() < self->slice_end_))
+  if (self == nullptr || (!is_over && self->now_() < self->slice_end_))
     return false;
   self->pause();
   return true;
@@ -106,5 +122,34 @@ void sliced_thread::wait_for(const std::shared_future<void>& event) {
 }
 
 bool sliced_thread::is_cancelled() { return this_sliced_thread != nullptr && this_sliced_thread->cancelled_; }
+
+void sliced_thread::run_to_end() {
+  if (this_sliced_thread != nullptr)
+    this_sliced_thread->runs_to_end_ = true;
+}
+
+void sliced_thread::run_aside(const std::function<void()>& work) {
+  auto* self = std::exchange(this_sliced_thread, nullptr); // Without it, nothing in `work` pauses.
+  if (self == nullptr)
+    return work();
+  self->cpu_time_ = cpu_time_of_thread() - self->cpu_before_;
+  std::unique_lock lock{self->mutex_};
+  self->is_aside_ = true;
+  self->job_runs_ = false;
+  self->turn_changed_.notify_one();
+  lock.unlock();
+  work();
+  lock.lock();
+  self->is_aside_ = false;
+  self->turn_changed_.notify_one();
+  self->turn_changed_.wait(lock, [self] { return self->job_runs_; });
+  this_sliced_thread = self;
+}
+
+void sliced_thread::meter::on_step(uint64_t units) {
+  slice_units_ += units;
+  if (pause_if_due(slice_units_ >= slice_units_max()))
+    slice_units_ = 0;
+}
 
 } // namespace crema

@@ -3,6 +3,7 @@
 tests/commands/metering_test.cpp checks what each command is charged.
 """
 
+import hashlib
 from concurrent.futures import ThreadPoolExecutor
 
 from harness import SLOWNESS, ClusterCase, wait_until
@@ -97,6 +98,17 @@ class StrongBucket(MeteredCase):
         self.assertEqual(self.beside_reads([("SADD", "set", *(f"member-{i}" for i in range(MILLION)))], reads_min=10), MILLION)
         dumped = self.beside_reads([("DUMP", "set")])
         self.assertEqual(self.beside_reads([("RESTORE", "copy", 0, dumped), ("SCARD", "copy")], reads_min=10), MILLION)
+
+    def test_half_a_million_keys_are_logged_by_the_primary_and_its_backups(self):
+        pairs = [x for i in range(MILLION // 2) for x in (f"key-{i}", i)]
+        self.assertEqual(self.beside_reads([("MSET", *pairs), ("GET", "key-499999")], reads_min=10), b"499999")
+        wait_in_sync(self.nodes)
+        self.primary.kill()
+        answers(self.backup, [b"0", b"499999"], "MGET", "key-0", "key-499999")
+
+    def test_library_functions_on_a_large_string(self):
+        script = "local text = string.rep('a', 2 ^ 25) return {redis.sha1hex(text), #cjson.encode({text})}"
+        self.assertEqual(self.beside_reads([("EVAL", script, 0)]), [hashlib.sha1(b"a" * 2 ** 25).hexdigest().encode(), 2 ** 25 + 4])
 
 
 class LeaderlessBuckets(MeteredCase):

@@ -5,6 +5,7 @@
 #include "actors/link/open_connection.hpp"
 #include "actors/link/wide_scribe.hpp"
 #include "actors/loop/client_sockets.hpp"
+#include "protocol/link/basp_gate.hpp"
 
 #include <boost/unordered/unordered_flat_map.hpp>
 

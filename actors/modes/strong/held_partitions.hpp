@@ -44,6 +44,7 @@ struct held_partitions {
   std::vector<held_partition*> busy; ///< These have collected something, or await something.
   std::map<bucket_id, protocol::strong::request_origins> origins;
   protocol::strong::round_pace pace;
+  uint64_t unsealed_units = 0; ///< The work of the requests whose changes are in open entries.
 };
 
 inline protocol::strong::wall_time wall_time_of(const node_env& env) {

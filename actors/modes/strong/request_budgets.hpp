@@ -27,30 +27,31 @@ private:
   strong_store& store_;
 };
 
-/// For a job of a sliced_thread. Pauses it at the end of each slice, and while it waits for the disk.
+/// For a job of a sliced_thread. Pauses it at the end of each slice, and while it waits for the disk. Once the
+/// request begins to take effect, its shard answers only reads between the slices (long_turn.hpp).
 class sliced_budget final : public protocol::strong::request_budget {
 public:
-  /// A slice normally ends by the clock. The simulator's clock stands still meanwhile, so it ends them by their work.
-  static constexpr protocol::tunable<uint64_t> slice_units_max{20'000'000, 1000, 10'000};
-
   sliced_budget(strong_store& store, const node_env& env)
-      : request_budget(slice_units_max()), store_(store), env_(env), began_(env.own_time()) {}
+      : request_budget(sliced_thread::slice_units_max()), store_(store), env_(env), began_(env.own_time()) {}
   std::chrono::nanoseconds duration() const override { return env_.own_time() - began_; }
   void before_read() override { store_.on_next_read(strong_store::if_cold::pause); }
 
 private:
   void on_work(uint64_t units) override {
-    slice_units_ += units;
-    if (sliced_thread::pause_if_due(slice_units_ >= slice_units_max()))
-      slice_units_ = 0;
+    slices_.charge(units);
     if (sliced_thread::is_cancelled())
       throw sliced_thread::cancelled{};
+  }
+  void on_close() override {
+    sliced_thread::run_to_end();
+    pauses_.emplace(slices_);
   }
 
   strong_store& store_;
   const node_env& env_;
   protocol::monotonic began_;
-  uint64_t slice_units_ = 0;
+  sliced_thread::meter slices_;
+  std::optional<pause_scope> pauses_;
 };
 
 } // namespace crema

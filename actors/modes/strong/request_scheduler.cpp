@@ -154,8 +154,9 @@ void request_scheduler::wait(waiting_request request, wait_reason reason) {
 
 bool request_scheduler::has_time(monotonic now) {
   constexpr std::chrono::milliseconds turn_max{20};
-  turn_began_ = turn_began_.value_or(now);
-  return now < *turn_began_ + turn_max;
+  auto& began = turn_began();
+  began = began.value_or(now);
+  return now < *began + turn_max;
 }
 
 /// A script that arrives off the lane is known to be slow (may_take_long), and is not tried inline.
@@ -214,8 +215,10 @@ sliced_requests::outcome request_scheduler::try_run(const client_command& comman
   auto writes = primary.writes();
   auto reason = primary.try_run(command, wall_time_of(context_.env()), now, budget);
   auto changed = primary.writes() != writes;
-  if (changed)
+  if (changed) {
     held_.pace.on_write();
+    held_.unsealed_units += budget.spent();
+  }
   ran_ += reason ? 0 : 1;
   // Idle blocked clients must not attract the primary. They poll for ever, and each move makes them register again.
   if (!reason && (changed || !protocol::strong::decode_wait_order(command.what)))
@@ -404,7 +407,7 @@ void request_scheduler::answer_with(const waiting_request& x, const protocol::st
 }
 
 void request_scheduler::on_flush(const answer_fn& answer) {
-  turn_began_.reset();
+  turn_began().reset();
   for (auto& [source, a] : std::exchange(answers_, {}))
     answer(source, std::move(a));
 }

@@ -84,6 +84,7 @@ private:
   bool may_run_line(const held_partition& x, bool on_lane, monotonic now) const;
   /// False when the requests since the last flush have taken so long that the others have to wait for the next one.
   bool has_time(monotonic now);
+  std::optional<monotonic>& turn_began() { return context_.is_between_slices() ? reads_began_ : turn_began_; }
 
   /// Ends the request if it is killed, over its limit or given up. @returns false if it has ended.
   bool review(running& x, monotonic now);
@@ -108,7 +109,7 @@ private:
   std::deque<load> loads_; // In the order in which the store loads their records.
   std::vector<std::pair<size_t, replica_answer>> answers_;
   script_runner scripts_;
-  std::optional<monotonic> turn_began_;
+  std::optional<monotonic> turn_began_, reads_began_; // Reads between the slices of a long_turn have their own time.
   std::optional<monotonic> inline_since_; // Set while a request runs inline.
   vnode_id last_line_{}, last_slice_{};   // Partitions take turns.
   uint64_t ran_ = 0, follower_reads_ = 0;

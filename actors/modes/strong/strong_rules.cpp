@@ -1,6 +1,7 @@
 #include "actors/modes/strong/strong_rules.hpp"
 
 #include "actors/awaited_replies.hpp"
+#include "base/pause_point.hpp"
 #include "base/prefetch.hpp"
 
 #include <algorithm>
@@ -185,14 +186,14 @@ bool strong_rules::round_is_under_way() const {
 /// request costs.
 void strong_rules::collect() {
   if (held_.busy.empty())
-    request_bytes_ = 0;
+    request_bytes_ = held_.unsealed_units = 0;
   if (held_.busy.empty() || (!is_full() && round_is_under_way()))
     return;
   auto now = context_.env().own_time();
   held_.pace.on_ended(now);
   if (!is_full() && now < held_.pace.waits_until().value_or(now))
     return;
-  request_bytes_ = 0;
+  request_bytes_ = held_.unsealed_units = 0;
   round_ = now;
   auto any = false;
   for (auto* x : held_.busy) {
@@ -202,6 +203,16 @@ void strong_rules::collect() {
   rounds_ += any ? 1 : 0;
   if (any || held_.pace.waits_until()) // A primary that is one no more has dropped its writes.
     held_.pace.on_begun(now);
+}
+
+bool strong_rules::has_long_work() const {
+  constexpr protocol::tunable<uint64_t> many_units{10'000'000, 1000, 20'000};
+  constexpr size_t many_events = 5000;
+  auto has_many_events = [](const held_partition* x) {
+    return x->primary() != nullptr && x->primary()->untaken_events() >= many_events;
+  };
+  return held_.unsealed_units >= many_units() ||
+         (options_.events != 0 && std::any_of(held_.busy.begin(), held_.busy.end(), has_many_events));
 }
 
 void strong_rules::on_written() {
@@ -291,6 +302,8 @@ protocol::roles_by_vnode strong_rules::on_time(bool leaves) {
 
 void strong_rules::answer(const answer_fn& answer) {
   requests_.on_flush(answer);
+  if (context_.is_between_slices())
+    return;
   announcer_.on_flush(held_, answer);
   if (held_.busy.empty())
     return;
@@ -327,11 +340,13 @@ void strong_rules::answer(const answer_fn& answer) {
 
 void strong_rules::publish_events(vnode_id id, protocol::strong::primary& primary) {
   auto* gateway = context_.env().gateway->load();
-  for (const auto& event : primary.take_events())
+  for (const auto& event : primary.take_events()) {
+    pause_point();
     for (auto& [channel, text] :
          commands::event_messages(event, options_.events, context_.ring().find_bucket(id.bucket)->db))
       if (gateway != nullptr)
         gateway->publish(std::move(channel), std::move(text));
+  }
 }
 
 bool strong_rules::owes_answers() const {

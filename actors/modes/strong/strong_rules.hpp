@@ -29,6 +29,7 @@ public:
   void load(vnode_id id, const protocol::vnode_record& record, const protocol::dot_clock& logged) override;
   void on_ring() override;
   void collect() override;
+  bool has_long_work() const override;
   std::optional<protocol::monotonic> flush_due() const override;
   bool wants_disk() const override;
   void on_sync() override;

@@ -1,5 +1,6 @@
 #include "protocol/modes/strong/change_reports.hpp"
 
+#include "base/pause_point.hpp"
 #include "protocol/modes/strong/internal_commands.hpp"
 
 #include <algorithm>
@@ -18,13 +19,17 @@ bool is_flush(const arguments& args) {
 /// As in Redis, clients hear of the keys in the order in which the request names them.
 std::vector<std::string> in_order_of(const request& x, const key_changes& changes) {
   std::set<std::string_view> left;
-  for (const auto& change : changes)
+  for (const auto& change : changes) {
+    pause_point();
     left.insert(left.end(), change.first);
+  }
   std::vector<std::string> keys;
   for (const auto& args : x.commands)
-    for (size_t i = 1; i < args.size() && left.size() > 1; ++i)
+    for (size_t i = 1; i < args.size() && left.size() > 1; ++i) {
+      pause_point();
       if (left.erase(args[i]) > 0)
         keys.push_back(args[i]);
+    }
   keys.insert(keys.end(), left.begin(), left.end());
   return keys;
 }

@@ -13,6 +13,7 @@ class commit_queue {
 public:
   void add(position at, T x) { waiting_.emplace_back(at, std::move(x)); }
   bool empty() const { return waiting_.empty(); }
+  size_t size() const { return waiting_.size(); }
   void clear() { waiting_.clear(); }
 
   /// Appends what is committed to `out`, in the order in which it was added.

@@ -1,5 +1,6 @@
 #include "protocol/modes/strong/log_copy.hpp"
 
+#include "base/pause_point.hpp"
 #include "protocol/data/object.hpp"
 #include "protocol/planted.hpp"
 
@@ -98,6 +99,7 @@ log_copy::summary log_copy::sum_up(key_range& range, uint64_t keys_max, uint64_t
 }
 
 void log_copy::put(const key_state& x) {
+  pause_point(x.object.size());
   store_.put(x);
   auto object = decode_lww(x.object);
   if (!object || object->expires_at == 0)

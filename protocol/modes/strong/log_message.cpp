@@ -6,6 +6,7 @@
 #include "protocol/modes/strong/log_message.hpp"
 
 #include "base/bytes.hpp"
+#include "base/pause_point.hpp"
 
 namespace crema::protocol::strong {
 
@@ -19,6 +20,7 @@ void write(byte_writer& out, position x) {
 }
 void write(byte_writer& out, const std::string& x) { out.bytes(x); }
 void write(byte_writer& out, const key_state& x) {
+  pause_point(x.object.size());
   out.bytes(x.key);
   out.bytes(x.object);
 }
@@ -53,6 +55,7 @@ void read(byte_reader& in, std::string& x) { x = in.bytes(); }
 void read(byte_reader& in, key_state& x) {
   x.key = in.bytes();
   x.object = in.bytes();
+  pause_point(x.object.size());
 }
 void read(byte_reader& in, given_reply& x) {
   x.client = in.u64();
@@ -149,8 +152,10 @@ std::string encode_record(const log_entry& x) {
   bytes.reserve(usual_bytes * x.states.size());
   byte_writer out{bytes};
   out.varint(x.states.size());
-  for (const auto& state : x.states)
+  for (const auto& state : x.states) {
+    pause_point();
     write(out, state.key);
+  }
   write(out, x.replies);
   return bytes;
 }

@@ -1,5 +1,6 @@
 #include "protocol/modes/strong/open_entry.hpp"
 
+#include "base/pause_point.hpp"
 #include "protocol/data/object.hpp"
 
 #include <utility>
@@ -32,6 +33,7 @@ std::optional<log_entry> open_entry::take() {
     key_state state{std::move(one.key()), {}};
     if (x.holds)
       state.object = encode_entry(*x.holds, x.time, {sealed.at.term, sealed.at.index});
+    pause_point(state.object.size());
     sealed.states.push_back(std::move(state));
   }
   pages_.collect(sealed);

@@ -1,5 +1,6 @@
 #include "protocol/modes/strong/page_round.hpp"
 
+#include "base/pause_point.hpp"
 #include "protocol/planted.hpp"
 
 #include <xxhash.h>
@@ -82,6 +83,7 @@ void page_round::collect(log_entry& entry) {
     return;
   free_garbage();
   for (auto& [name, change] : changes_.take_changes()) {
+    pause_point(change.bytes.size());
     key_state state{full_page_name(name), {}};
     auto stored = change.what == page_kind::changed ? store_.read(state.key) : "";
     auto base = decode_page(stored);

@@ -62,6 +62,7 @@ public:
   std::vector<answer> take_answers(monotonic now);
   /// The keyspace notifications of committed changes, in the order of the log.
   std::vector<commands::key_event> take_events();
+  size_t untaken_events() const { return keys_.events.size(); }
   /// See change_reports.
   std::vector<key_change> take_changes() { return keys_.reports.take(leader_.committed()); }
   std::optional<key_change> unreported_change() const { return keys_.reports.unreported(); }

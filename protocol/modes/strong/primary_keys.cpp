@@ -1,5 +1,6 @@
 #include "protocol/modes/strong/primary_keys.hpp"
 
+#include "base/pause_point.hpp"
 #include "protocol/data/object.hpp"
 
 #include <xxhash.h>
@@ -18,9 +19,12 @@ void primary_keys::apply(const request& x, key_changes changes, keyspace& keys) 
   replica.time = next_time(keys.now_ms());
   reports.on_request(x, changes);
   open.pages().changes().absorb(keys.pages());
-  for (auto& event : keys.take_events())
+  for (auto& event : keys.take_events()) {
+    pause_point();
     events.add(open.at(), std::move(event));
+  }
   while (!changes.empty()) {
+    pause_point();
     auto change = changes.extract(changes.begin());
     auto& holds = change.mapped();
     if (holds && expired(holds->expires_at, keys.now_ms()))

@@ -6,6 +6,7 @@
 #include "protocol/modes/strong/request.hpp"
 
 #include "base/bytes.hpp"
+#include "base/pause_point.hpp"
 #include "protocol/modes/strong/internal_commands.hpp"
 
 #include <algorithm>
@@ -20,6 +21,7 @@ bool has_number(reply::kind x) { return x == reply::kind::integer || x == reply:
 bool has_text(reply::kind x) { return x != reply::kind::nil && x != reply::kind::nil_array; }
 
 void write(byte_writer& out, const reply& x) {
+  pause_point(x.text.size());
   out.u8(static_cast<uint8_t>(x.what));
   if (has_number(x.what)) {
     out.varint((static_cast<uint64_t>(x.number) << 1) ^ static_cast<uint64_t>(x.number >> 63));
@@ -146,7 +148,7 @@ std::optional<request> decode_request(std::string_view bytes) {
     auto size = in.varint();
     command.reserve(std::min<uint64_t>(size, in.left()));
     for (uint64_t j = 0; j < size && in.ok(); ++j)
-      command.emplace_back(in.bytes());
+      pause_point(command.emplace_back(in.bytes()).size());
     if (command.empty())
       in.fail();
   }

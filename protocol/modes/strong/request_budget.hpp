@@ -18,10 +18,14 @@ public:
   /// The time since the request began, if it may have been paused.
   virtual std::chrono::nanoseconds duration() const { return {}; }
   /// The request begins to take effect, so on_work() is not called again.
-  void close() { is_closed_ = true; }
+  void close() {
+    is_closed_ = true;
+    on_close();
+  }
 
 protected:
   virtual void on_work(uint64_t /*units*/) {}
+  virtual void on_close() {}
 
 private:
   void on_step(uint64_t units) final {
