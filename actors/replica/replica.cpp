@@ -153,7 +153,9 @@ caf::behavior replica(caf::stateful_actor<replica_state, loop_actor>* self, cons
   return behavior_of<replica_messages>(
       [self](replica_batch& batch) { on_batch(self, self->current_sender(), batch); },
       [self](flush) { do_flush(self); },
-      [self](log_batch& x) { on_log_batch(self, x); }, // CAF tries them in this order.
+      [self](log_batch& x) { // CAF tries them in this order.
+        self->state.links.take_receipt(*self, *self->state.env, x) ? want_flush(self) : on_log_batch(self, x);
+      },
       [self](const store_has_synced& x) { outside_slices(self, [self, x] { on_synced(self, x.error); }); },
       [self](reminder) { on_reminder(self); }, [self](background_turn) { on_background_turn(self); },
       [self](elsewhere_turn) { on_elsewhere_turn(self); },
@@ -275,7 +277,7 @@ caf::behavior replica(caf::stateful_actor<replica_state, loop_actor>* self, cons
       [self](primary_tick) { on_primary_tick(self); },
       [self](const peer_linked& x) {
         outside_slices(self, [self, x] {
-          self->state.links.add(x);
+          self->state.links.add(*self->state.env, x);
           self->state.work->on_link(x.node, true);
         });
       },

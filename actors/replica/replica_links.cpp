@@ -4,22 +4,35 @@
 
 namespace crema {
 
+void replica_links::add(const node_env& env, const peer_linked& x) {
+  protocol::piece_queue queue{x.version >= first_with_pieces ? env.pages.piece_bytes : SIZE_MAX,
+                              x.version >= first_with_progress};
+  peers_.insert_or_assign(
+      x.node, peer{x.handles.replicas, x.version, std::vector<together>(x.handles.replicas.size()), std::move(queue)});
+}
+
+bool replica_links::take_receipt(loop_actor& self, const node_env& env, const log_batch& x) {
+  if (protocol::is_piece(x.messages) && x.version >= first_with_progress && env.speaks.include(x.version))
+    send_batch(self, caf::actor_cast<caf::actor>(self.current_sender()),
+               log_batch{x.version, x.epoch, env.self, protocol::piece_receipt});
+  if (x.messages != protocol::piece_receipt)
+    return false;
+  if (auto found = peers_.find(x.from); found != peers_.end())
+    found->second.queue.on_receipt();
+  return true;
+}
+
 bool replica_links::send(loop_actor& self, const node_env& env, uint64_t epoch, log_outbox& messages) {
   constexpr size_t alone_bytes = size_t{64} << 10, together_bytes = size_t{512} << 10;
-  auto send_bytes = [&](const peer& p, size_t shard, std::string bytes) {
-    auto bytes_max = p.version >= first_with_pieces ? env.pages.piece_bytes : SIZE_MAX;
-    for (auto& piece : protocol::cut_into_pieces(std::move(bytes), bytes_max))
-      send_batch(self, p.replicas[shard], log_batch{p.version, epoch, env.self, std::move(piece)});
-  };
-  auto send_collected = [&](peer& p, size_t shard) {
+  auto queue_collected = [&](peer& p, size_t shard) {
     auto all = std::exchange(p.collected[shard], {});
     if (all.count == 0)
       return;
     std::string count;
     protocol::byte_writer{count}.varint(all.count);
-    send_bytes(p, shard, count + std::move(all.bytes));
+    p.queue.add({shard, count + std::move(all.bytes)});
   };
-  if (messages.empty())
+  if (messages.empty() && !std::exchange(has_queued_, false))
     return true;
   auto routine = true;
   for (auto& x : messages) {
@@ -34,16 +47,21 @@ bool replica_links::send(loop_actor& self, const node_env& env, uint64_t epoch, 
       ++all.count;
       all.bytes.append(std::string_view{x.batch}.substr(1));
       if (all.bytes.size() >= together_bytes)
-        send_collected(p, shard);
+        queue_collected(p, shard);
     } else {
-      send_collected(p, shard);
-      send_bytes(p, shard, std::move(x.batch));
+      queue_collected(p, shard);
+      p.queue.add({shard, std::move(x.batch)});
     }
   }
   messages.clear();
-  for (auto& [node, p] : peers_)
+  auto now = env.own_time();
+  for (auto& [node, p] : peers_) {
     for (size_t shard = 0; shard < p.collected.size(); ++shard)
-      send_collected(p, shard);
+      queue_collected(p, shard);
+    while (auto next = p.queue.take(now))
+      send_batch(self, p.replicas[next->receiver], log_batch{p.version, epoch, env.self, std::move(next->bytes)});
+    has_queued_ = has_queued_ || !p.queue.empty();
+  }
   return routine;
 }
 

@@ -23,9 +23,7 @@ public:
   static constexpr protocol::tunable<size_t> waiting_bytes_max{size_t{64} << 20, 100, 2000,
                                                                protocol::limit_kind::overload};
 
-  void add(const peer_linked& x) {
-    peers_[x.node] = {x.handles.replicas, x.version, std::vector<together>(x.handles.replicas.size())};
-  }
+  void add(const node_env& env, const peer_linked& x);
   void remove(node_id node) {
     peers_.erase(node);
     coming_.erase(node);
@@ -34,6 +32,8 @@ public:
   /// Joins small messages for one replica, and cuts large ones into pieces. Those for nodes without a link are lost.
   /// @returns whether all that were sent are routine.
   bool send(loop_actor& self, const node_env& env, uint64_t epoch, log_outbox& messages);
+  /// Sends a receipt if the current message is a piece. @returns true if it is a receipt itself.
+  bool take_receipt(loop_actor& self, const node_env& env, const log_batch& x);
   /// @returns the messages, unless more of them is to come.
   std::optional<std::string> receive(log_batch& x) { return coming_[x.from].add(std::move(x.messages)); }
 
@@ -51,11 +51,13 @@ private:
     std::vector<caf::actor> replicas; // By shard.
     uint16_t version = 0;
     std::vector<together> collected; // By shard, during send().
+    protocol::piece_queue queue;
   };
   std::map<node_id, peer> peers_;
   std::map<node_id, protocol::joined_pieces> coming_;
   std::deque<log_batch> waiting_;
   size_t bytes_ = 0;
+  bool has_queued_ = false; // Some peer may have messages that wait for a receipt.
 };
 
 } // namespace crema

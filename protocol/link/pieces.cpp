@@ -9,22 +9,48 @@
 
 namespace crema::protocol {
 
-std::vector<std::string> cut_into_pieces(std::string bytes, size_t bytes_max) {
-  std::vector<std::string> pieces;
-  if (bytes.size() <= bytes_max) {
-    pieces.push_back(std::move(bytes));
-    return pieces;
+void piece_queue::add(message x) {
+  queued_bytes_ += x.bytes.size();
+  queued_.push_back(std::move(x));
+}
+
+std::optional<piece_queue::message> piece_queue::take(monotonic now) {
+  if (queued_.empty())
+    return std::nullopt;
+  auto& first = queued_.front();
+  auto size = first.bytes.size();
+  message next{first.receiver, {}};
+  if (size <= piece_bytes_) {
+    next.bytes = std::move(first.bytes);
+  } else {
+    if (now >= last_piece_ + receipt_wait_max)
+      unconfirmed_ = 0;
+    if (has_receipts_ && unconfirmed_ >= window_pieces() && queued_bytes_ <= queued_bytes_max())
+      return std::nullopt;
+    ++unconfirmed_;
+    last_piece_ = now;
+    next.bytes = next_piece(first.bytes);
+    if (offset_ < size)
+      return next;
   }
-  auto hash = XXH3_64bits(bytes.data(), bytes.size());
-  for (size_t at = 0; at < bytes.size(); at += bytes_max) {
-    byte_writer out{pieces.emplace_back()};
-    out.u8(0);
-    out.u64(hash);
-    out.varint(bytes.size());
-    out.varint(at);
-    out.raw(std::string_view{bytes}.substr(at, bytes_max));
-  }
-  return pieces;
+  offset_ = 0;
+  queued_bytes_ -= size;
+  queued_.pop_front();
+  return next;
+}
+
+std::string piece_queue::next_piece(const std::string& all) {
+  if (offset_ == 0)
+    hash_ = XXH3_64bits(all.data(), all.size());
+  std::string piece;
+  byte_writer out{piece};
+  out.u8(0);
+  out.u64(hash_);
+  out.varint(all.size());
+  out.varint(offset_);
+  out.raw(std::string_view{all}.substr(offset_, piece_bytes_));
+  offset_ += piece_bytes_;
+  return piece;
 }
 
 std::optional<std::string> joined_pieces::add(std::string piece) {

@@ -2,9 +2,14 @@
 //
 //   all of them   as they are
 //   a piece       u8 0 | u64 hash of all | varint size of all | varint offset | its bytes
+//   a receipt     u8 0
 #pragma once
 
+#include "base/tunable.hpp"
+
+#include <chrono>
 #include <cstdint>
+#include <deque>
 #include <map>
 #include <optional>
 #include <string>
@@ -12,8 +17,47 @@
 
 namespace crema::protocol {
 
-/// To be sent in this order. @pre there is a first byte, and it is not 0.
-std::vector<std::string> cut_into_pieces(std::string bytes, size_t bytes_max);
+/// The answer to each piece.
+inline const std::string piece_receipt(1, '\0');
+inline bool is_piece(const std::string& bytes) { return bytes.size() > 1 && bytes.front() == '\0'; }
+
+/// The messages for one link, in their order. Only a few pieces are on their way at a time, because leases and
+/// heartbeats on the same link have to wait for them.
+class piece_queue {
+public:
+  using monotonic = std::chrono::nanoseconds;
+  static constexpr tunable<size_t> window_pieces{2, 2, 8};
+  /// Pieces and receipts can be lost, so the next pieces leave after this time.
+  static constexpr std::chrono::milliseconds receipt_wait_max{250};
+  /// Above this, the pieces leave without waiting.
+  static constexpr tunable<size_t> queued_bytes_max{size_t{256} << 20, 2000, 20'000};
+
+  struct message {
+    size_t receiver = 0;
+    std::string bytes;
+  };
+
+  /// @param has_receipts false for a peer that sends none.
+  piece_queue(size_t piece_bytes, bool has_receipts) : piece_bytes_(piece_bytes), has_receipts_(has_receipts) {}
+
+  /// @pre there is a first byte, and it is not 0.
+  void add(message x);
+  /// The next message or piece that may leave.
+  std::optional<message> take(monotonic now);
+  void on_receipt() { unconfirmed_ -= unconfirmed_ > 0 ? 1 : 0; }
+  bool empty() const { return queued_.empty(); }
+
+private:
+  std::string next_piece(const std::string& all);
+
+  size_t piece_bytes_;
+  bool has_receipts_;
+  std::deque<message> queued_;
+  size_t queued_bytes_ = 0, unconfirmed_ = 0;
+  size_t offset_ = 0; // In the first message.
+  uint64_t hash_ = 0; // Of the first message, once a piece of it has left.
+  monotonic last_piece_{};
+};
 
 /// What has come over one link. Pieces of several senders may take turns. If one is lost, so is its whole.
 class joined_pieces {

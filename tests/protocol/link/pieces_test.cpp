@@ -5,6 +5,51 @@
 namespace crema::protocol::pieces_test {
 namespace {
 
+using std::chrono::milliseconds;
+
+std::vector<std::string> take_all(piece_queue& queue, milliseconds now = {}) {
+  std::vector<std::string> all;
+  while (auto next = queue.take(now))
+    all.push_back(std::move(next->bytes));
+  return all;
+}
+
+std::vector<std::string> cut_into_pieces(std::string bytes, size_t piece_bytes) {
+  piece_queue queue{piece_bytes, false};
+  queue.add({0, std::move(bytes)});
+  return take_all(queue);
+}
+
+TEST(Pieces, LeaveOnePerReceiptAndAreNotOvertaken) {
+  piece_queue queue{4, true};
+  queue.add({0, "0123456789abcdef"});
+  queue.add({1, "next"});
+  auto all = take_all(queue);
+  ASSERT_EQ(all.size(), 2U);
+  queue.on_receipt();
+  all.push_back(queue.take({})->bytes);
+  EXPECT_FALSE(queue.take({}));
+  queue.on_receipt();
+  all.push_back(queue.take({})->bytes);
+  EXPECT_EQ(queue.take({})->receiver, 1U);
+  EXPECT_TRUE(queue.empty());
+  joined_pieces link;
+  std::optional<std::string> whole;
+  for (auto& piece : all) {
+    EXPECT_TRUE(is_piece(piece));
+    whole = link.add(piece);
+  }
+  EXPECT_EQ(whole, "0123456789abcdef");
+}
+
+TEST(Pieces, GoOnWhenTheirReceiptsAreLost) {
+  piece_queue queue{4, true};
+  queue.add({0, "0123456789abcdef"});
+  EXPECT_EQ(take_all(queue).size(), 2U);
+  EXPECT_EQ(take_all(queue, piece_queue::receipt_wait_max - milliseconds{1}).size(), 0U);
+  EXPECT_EQ(take_all(queue, piece_queue::receipt_wait_max).size(), 2U);
+}
+
 TEST(Pieces, AreJoinedWhileThoseOfAnotherSenderComeBetween) {
   joined_pieces link;
   for (std::string a = "a", b = "b"; a.size() < 14; a += '\0', b += 'b') {
