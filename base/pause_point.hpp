@@ -1,5 +1,8 @@
 // Marks the loops over a large request that cannot be given up half-way: those that decode it, apply it and log it. A
 // thread that runs in slices may be paused there. On any other thread a pause point does nothing.
+//
+// The shard answers reads during a pause. So a caller of these loops, such as the encoders and decoders of requests,
+// replies and log messages, must not hold a reference to anything that answering a read changes.
 #pragma once
 
 #include "base/work_meter.hpp"

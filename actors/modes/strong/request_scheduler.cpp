@@ -400,10 +400,11 @@ void request_scheduler::refuse(const waiting_request& x, errc why, std::string_v
 }
 
 void request_scheduler::answer_with(const waiting_request& x, const protocol::strong::reply& told) {
+  auto encoded = protocol::strong::encode(told); // It may pause, and a flush then takes answers_.
   auto& a = answers_.emplace_back(x.command.from.source, replica_answer{}).second;
   a.request = x.command.from.request;
   a.what = replica_answer::kind::ran;
-  a.data = protocol::strong::encode(told);
+  a.data = std::move(encoded);
 }
 
 void request_scheduler::on_flush(const answer_fn& answer) {
