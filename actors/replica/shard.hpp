@@ -81,8 +81,7 @@ public:
   void on_synced(const answer_fn& answer);
   bool syncing() const { return commit_.syncing(); }
   // Strong partitions, whose replicas exchange log messages.
-  void on_message(node_id from, const protocol::strong::log_message& m, const answer_fn& answer);
-  /// Handles an encoded batch of messages. @returns true if it was small, and all of them were routine.
+  /// Handles an encoded batch of messages. @returns false if it has needed a long_turn.
   bool on_messages(node_id from, std::string bytes, const answer_fn& answer);
   void on_link(node_id node, bool linked);
   protocol::roles_by_vnode on_time(bool leaves, const answer_fn& answer);
@@ -143,6 +142,8 @@ private:
   void collect();
   bool has_long_work() const;
   void run(size_t source, replica_op& op, const answer_fn& answer);
+  bool handle_messages(node_id from, std::string_view bytes, uint64_t& count, size_t& left, const answer_fn& answer,
+                       bool is_in_turn = false);
   storage::status write_and_answer(const answer_fn& answer);
   void keep_failure(const storage::status& what);
   void adopt_ring(protocol::ring_ptr ring);

@@ -57,29 +57,35 @@ void shard::go_on(const answer_fn& answer) {
 }
 
 bool shard::on_messages(node_id from, std::string bytes, const answer_fn& answer) {
-  auto handle_all = [this, from](std::string_view all, const answer_fn& to) {
-    protocol::byte_reader in{all};
-    protocol::strong::log_message m;
-    auto routine = true;
-    for (auto count = in.varint(); count > 0 && read_message(in, m); --count) {
-      routine = routine && is_routine(m);
-      on_message(from, m, to);
-    }
-    if (!in.finished())
-      env_->log->error("{} sent a log message that does not decode", env_->name_of(from));
-    return routine;
-  };
-  if (bytes.size() < 2 * large_bytes())
-    return handle_all(bytes, answer);
-  turn_.begin([handle_all, all = std::move(bytes)](const answer_fn& later) { handle_all(all, later); }, answer);
+  protocol::byte_reader in{bytes};
+  auto count = in.varint();
+  auto left = in.left();
+  auto is_large = bytes.size() >= 2 * large_bytes();
+  if (!is_large && handle_messages(from, bytes, count, left, answer))
+    return true;
+  turn_.begin([this, from, all = std::move(bytes), count,
+               left](const answer_fn& later) mutable { handle_messages(from, all, count, left, later, true); },
+              answer);
   return false;
 }
 
-void shard::on_message(node_id from, const protocol::strong::log_message& m, const answer_fn& answer) {
-  const auto* bucket = vnodes_.ring().find_bucket(m.vnode.bucket);
-  auto* own = bucket != nullptr ? partitions_of(*bucket) : nullptr;
-  if (own != nullptr)
+/// Handles the `count` messages in the last `left` bytes, and counts both down.
+/// @returns false if it has stopped before a message that needs a long turn.
+bool shard::handle_messages(node_id from, std::string_view bytes, uint64_t& count, size_t& left,
+                            const answer_fn& answer, bool is_in_turn) {
+  protocol::byte_reader in{bytes.substr(bytes.size() - left)};
+  for (protocol::strong::log_message m; count > 0 && read_message(in, m); --count, left = in.left()) {
+    const auto* bucket = vnodes_.ring().find_bucket(m.vnode.bucket);
+    auto* own = bucket != nullptr ? partitions_of(*bucket) : nullptr;
+    if (own == nullptr)
+      continue;
+    if (!is_in_turn && own->is_long(from, m))
+      return false;
     own->on_message(from, m, answer);
+  }
+  if (!in.finished())
+    env_->log->error("{} sent a log message that does not decode", env_->name_of(from));
+  return true;
 }
 
 void shard::on_link(node_id node, bool linked) {

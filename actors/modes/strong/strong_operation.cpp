@@ -50,8 +50,9 @@ void strong_operation::start() {
 
 /// @returns whether this node may, and was asked.
 bool strong_operation::read_here() {
+  constexpr size_t bytes_max = size_t{256} << 10; // Only a primary can decode a request in slices.
   auto may = permits_.find({bucket->id, partition});
-  if (may == permits_.end())
+  if (may == permits_.end() || request.value.size() > bytes_max)
     return false;
   if (context_.env->own_time() >= may->second.until) {
     permits_.erase(may);

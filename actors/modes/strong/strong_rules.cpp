@@ -1,6 +1,7 @@
 #include "actors/modes/strong/strong_rules.hpp"
 
 #include "actors/awaited_replies.hpp"
+#include "actors/replica/log_outbox.hpp"
 #include "base/pause_point.hpp"
 #include "base/prefetch.hpp"
 
@@ -249,6 +250,13 @@ void strong_rules::on_disk() {
       x->on_disk = true;
       x->partition->on_disk(now, sender(*x));
     }
+}
+
+bool strong_rules::is_long(node_id from, const log_message& m) const {
+  if (m.what != log_message::kind::taken)
+    return !is_routine(m);
+  const auto* x = held_.find(m.vnode);
+  return x != nullptr && x->primary() != nullptr && x->primary()->leader().is_copying_to(from);
 }
 
 void strong_rules::on_message(node_id from, const log_message& m, const answer_fn& answer) {

@@ -34,6 +34,7 @@ public:
   bool wants_disk() const override;
   void on_sync() override;
   void on_disk() override;
+  bool is_long(node_id from, const protocol::strong::log_message& m) const override;
   void on_message(node_id from, const protocol::strong::log_message& m, const answer_fn& answer) override;
   void on_link(node_id node, bool linked) override;
   protocol::roles_by_vnode on_time(bool leaves) override;

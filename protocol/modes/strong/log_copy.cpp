@@ -188,8 +188,10 @@ log_message log_copy::place_in(const log_message& lead) {
     std::set<std::string> keys;
     if (!planted(bug::tail_kept))
       scan_log(*common, [&keys](position, std::string_view record) {
-        if (auto x = decode_log_record(record))
-          keys.insert(x->keys.begin(), x->keys.end());
+        for (auto& key : decode_log_record(record).value_or(log_record{}).keys) {
+          pause_point();
+          keys.insert(std::move(key));
+        }
         return true;
       });
     place.keys = {keys.begin(), keys.end()};

@@ -1,5 +1,6 @@
 #include "protocol/modes/strong/log_leader.hpp"
 
+#include "base/pause_point.hpp"
 #include "protocol/modes/strong/slow_owners.hpp"
 #include "protocol/planted.hpp"
 
@@ -265,6 +266,7 @@ void log_leader::send_states(node_id to, follower& x, const std::vector<std::str
     if (!known.insert(key).second)
       return;
     m.states.push_back({key, store_.read(key)});
+    pause_point(m.states.back().object.size());
     bytes += key.size() + m.states.back().object.size();
   };
   for (const auto& key : keys)

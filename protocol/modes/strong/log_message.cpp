@@ -51,7 +51,10 @@ void read(byte_reader& in, position& x) {
   x.term = in.varint();
   x.index = in.varint();
 }
-void read(byte_reader& in, std::string& x) { x = in.bytes(); }
+void read(byte_reader& in, std::string& x) {
+  pause_point();
+  x = in.bytes();
+}
 void read(byte_reader& in, key_state& x) {
   x.key = in.bytes();
   x.object = in.bytes();
