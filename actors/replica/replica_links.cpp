@@ -24,13 +24,16 @@ bool replica_links::take_receipt(loop_actor& self, const node_env& env, const lo
 
 bool replica_links::send(loop_actor& self, const node_env& env, uint64_t epoch, log_outbox& messages) {
   constexpr size_t alone_bytes = size_t{64} << 10, together_bytes = size_t{512} << 10;
-  auto queue_collected = [&](peer& p, size_t shard) {
+  auto send_bytes = [&](const peer& p, size_t shard, std::string bytes) {
+    send_batch(self, p.replicas[shard], log_batch{p.version, epoch, env.self, std::move(bytes)});
+  };
+  auto send_collected = [&](peer& p, size_t shard) {
     auto all = std::exchange(p.collected[shard], {});
     if (all.count == 0)
       return;
     std::string count;
     protocol::byte_writer{count}.varint(all.count);
-    p.queue.add({shard, count + std::move(all.bytes)});
+    send_bytes(p, shard, count + std::move(all.bytes));
   };
   if (messages.empty() && !std::exchange(has_queued_, false))
     return true;
@@ -43,23 +46,25 @@ bool replica_links::send(loop_actor& self, const node_env& env, uint64_t epoch, 
     auto& p = found->second;
     auto shard = x.partition % p.replicas.size();
     auto& all = p.collected[shard];
-    if (x.batch.size() < alone_bytes) {
+    if (p.queue.is_needed_for(x.partition, x.batch.size())) {
+      p.queue.add({x.partition, std::move(x.batch)});
+    } else if (x.batch.size() < alone_bytes) {
       ++all.count;
       all.bytes.append(std::string_view{x.batch}.substr(1));
       if (all.bytes.size() >= together_bytes)
-        queue_collected(p, shard);
+        send_collected(p, shard);
     } else {
-      queue_collected(p, shard);
-      p.queue.add({shard, std::move(x.batch)});
+      send_collected(p, shard);
+      send_bytes(p, shard, std::move(x.batch));
     }
   }
   messages.clear();
   auto now = env.own_time();
   for (auto& [node, p] : peers_) {
     for (size_t shard = 0; shard < p.collected.size(); ++shard)
-      queue_collected(p, shard);
+      send_collected(p, shard);
     while (auto next = p.queue.take(now))
-      send_batch(self, p.replicas[next->receiver], log_batch{p.version, epoch, env.self, std::move(next->bytes)});
+      send_bytes(p, next->partition % p.replicas.size(), std::move(next->bytes));
     has_queued_ = has_queued_ || !p.queue.empty();
   }
   return routine;

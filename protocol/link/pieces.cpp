@@ -11,6 +11,7 @@ namespace crema::protocol {
 
 void piece_queue::add(message x) {
   queued_bytes_ += x.bytes.size();
+  ++by_partition_[x.partition];
   queued_.push_back(std::move(x));
 }
 
@@ -19,7 +20,7 @@ std::optional<piece_queue::message> piece_queue::take(monotonic now) {
     return std::nullopt;
   auto& first = queued_.front();
   auto size = first.bytes.size();
-  message next{first.receiver, {}};
+  message next{first.partition, {}};
   if (size <= piece_bytes_) {
     next.bytes = std::move(first.bytes);
   } else {
@@ -35,6 +36,8 @@ std::optional<piece_queue::message> piece_queue::take(monotonic now) {
   }
   offset_ = 0;
   queued_bytes_ -= size;
+  if (--by_partition_[next.partition] == 0)
+    by_partition_.erase(next.partition);
   queued_.pop_front();
   return next;
 }

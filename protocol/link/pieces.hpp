@@ -21,19 +21,19 @@ namespace crema::protocol {
 inline const std::string piece_receipt(1, '\0');
 inline bool is_piece(const std::string& bytes) { return bytes.size() > 1 && bytes.front() == '\0'; }
 
-/// The messages for one link, in their order. Only a few pieces are on their way at a time, because leases and
-/// heartbeats on the same link have to wait for them.
+/// The large messages for one link, and those that must not overtake them. Only a few pieces are on their way at a
+/// time, because leases and heartbeats on the same link have to wait for them.
 class piece_queue {
 public:
   using monotonic = std::chrono::nanoseconds;
   static constexpr tunable<size_t> window_pieces{2, 2, 8};
   /// Pieces and receipts can be lost, so the next pieces leave after this time.
-  static constexpr std::chrono::milliseconds receipt_wait_max{250};
+  static constexpr std::chrono::seconds receipt_wait_max{2};
   /// Above this, the pieces leave without waiting.
   static constexpr tunable<size_t> queued_bytes_max{size_t{256} << 20, 2000, 20'000};
 
   struct message {
-    size_t receiver = 0;
+    uint32_t partition = 0;
     std::string bytes;
   };
 
@@ -46,6 +46,10 @@ public:
   std::optional<message> take(monotonic now);
   void on_receipt() { unconfirmed_ -= unconfirmed_ > 0 ? 1 : 0; }
   bool empty() const { return queued_.empty(); }
+  /// False if a message of this size and partition can be sent without the queue.
+  bool is_needed_for(uint32_t partition, size_t bytes) const {
+    return bytes > piece_bytes_ || by_partition_.count(partition) > 0;
+  }
 
 private:
   std::string next_piece(const std::string& all);
@@ -53,6 +57,7 @@ private:
   size_t piece_bytes_;
   bool has_receipts_;
   std::deque<message> queued_;
+  std::map<uint32_t, size_t> by_partition_; // How many of them each partition has.
   size_t queued_bytes_ = 0, unconfirmed_ = 0;
   size_t offset_ = 0; // In the first message.
   uint64_t hash_ = 0; // Of the first message, once a piece of it has left.

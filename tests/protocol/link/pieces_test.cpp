@@ -23,7 +23,9 @@ std::vector<std::string> cut_into_pieces(std::string bytes, size_t piece_bytes) 
 TEST(Pieces, LeaveOnePerReceiptAndAreNotOvertaken) {
   piece_queue queue{4, true};
   queue.add({0, "0123456789abcdef"});
-  queue.add({1, "next"});
+  EXPECT_FALSE(queue.is_needed_for(1, 4));
+  ASSERT_TRUE(queue.is_needed_for(0, 4));
+  queue.add({0, "next"});
   auto all = take_all(queue);
   ASSERT_EQ(all.size(), 2U);
   queue.on_receipt();
@@ -31,8 +33,8 @@ TEST(Pieces, LeaveOnePerReceiptAndAreNotOvertaken) {
   EXPECT_FALSE(queue.take({}));
   queue.on_receipt();
   all.push_back(queue.take({})->bytes);
-  EXPECT_EQ(queue.take({})->receiver, 1U);
-  EXPECT_TRUE(queue.empty());
+  EXPECT_EQ(queue.take({})->bytes, "next");
+  EXPECT_FALSE(queue.is_needed_for(0, 4));
   joined_pieces link;
   std::optional<std::string> whole;
   for (auto& piece : all) {
