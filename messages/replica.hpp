@@ -118,7 +118,7 @@ struct replica_answer {
   uint64_t request = 0;
   kind what = kind::refused;
   errc status = errc::ok; ///< refused.
-  bool durable = false;   ///< given.
+  bool durable = false;   ///< given. progress: the request has run, and its entry is on its way to the disks.
   replica_id dot_replica = 0;
   uint64_t dot_counter = 0;
   timestamp time =

@@ -44,7 +44,7 @@ constexpr uint8_t flag_remove = 0x10;   // put
 constexpr uint8_t flag_context = 0x20;  // put, get, digest, outline
 constexpr uint8_t flag_any_time = 0x40; // put, apply
 constexpr uint8_t flag_fallback = 0x80; // every operation
-constexpr uint8_t flag_durable = 0x80;  // given
+constexpr uint8_t flag_durable = 0x80;  // given, progress
 constexpr uint8_t flag_fresh = 0x40;    // object, outline; given and written since version 19
 constexpr uint8_t flag_by_clock = 0x40; // get, digest, outline
 constexpr uint8_t flag_not_run = 0x10;  // refused, since version 25
@@ -71,7 +71,7 @@ constexpr uint8_t flags_of(replica_answer::kind what, uint16_t version) {
          : what == kind::object || what == kind::outline ? flag_fresh | flag_clock
          : what == kind::digest                          ? flag_clock
          : what == kind::refused                         ? of_refusals
-         : what == kind::progress                        ? flag_long
+         : what == kind::progress                        ? flag_long | flag_durable
                                                          : 0;
 }
 

@@ -109,7 +109,7 @@ void request_scheduler::handle(size_t source, replica_op& op, const answer_fn& a
                            answer);
   protocol::prefetch_whole(*x->primary());
   if (op.what == replica_op::kind::probe)
-    return on_probe(op, *x, now);
+    return on_probe(source, op, *x, now, answer);
   if (op.what != replica_op::kind::run)
     return context_.refuse(source, op, errc::unknown_version, "strong buckets know no such operation", answer);
   if (op.settled_below != 0)
@@ -362,7 +362,15 @@ bool request_scheduler::makes_progress(const waiting_request& x, monotonic now) 
          std::any_of(sliced_.all().begin(), sliced_.all().end(), [&](const auto& y) { return works(*y.second); });
 }
 
-void request_scheduler::on_probe(const replica_op& op, held_partition& x, monotonic now) {
+void request_scheduler::on_probe(size_t source, const replica_op& op, held_partition& x, monotonic now,
+                                 const answer_fn& answer) {
+  if (x.primary()->is_committing(op.request_id())) {
+    replica_answer a;
+    a.request = op.request;
+    a.what = replica_answer::kind::progress;
+    a.durable = x.primary()->may_begin(now);
+    return answer(source, std::move(a));
+  }
   auto* paused = sliced_.find(x.id);
   auto* request = paused != nullptr && paused->request.command.id == op.request_id() ? &paused->request
                                                                                      : waiting_.find(op.request_id());

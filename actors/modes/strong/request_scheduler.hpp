@@ -90,7 +90,7 @@ private:
   bool review(running& x, monotonic now);
   bool may_resume(const running& x, monotonic now) const;
   bool is_given_up(const running& x, monotonic now) const;
-  void on_probe(const replica_op& op, held_partition& x, monotonic now);
+  void on_probe(size_t source, const replica_op& op, held_partition& x, monotonic now, const answer_fn& answer);
   void report_progress(waiting_request& x, monotonic probed_at = {});
   bool makes_progress(const waiting_request& x, monotonic now) const;
   void refuse(const waiting_request& x, errc why, std::string_view text);

@@ -183,6 +183,10 @@ void strong_operation::on_progress(const replica_answer& answer) {
   if (answer.is_long)
     long_at_ = nodes_.front();
   deadline_ = std::max<protocol::monotonic>(deadline_, answer.probed_at() + primary_timeout(context_.env->config));
+  constexpr std::chrono::minutes commit_max{1};
+  if (answer.durable)
+    commits_until_ =
+        std::min<protocol::monotonic>(context_.now + primary_timeout(context_.env->config), deadline_ + commit_max);
   if (!std::exchange(probes_, true))
     context_.hedge_later(*this, context_.now, false);
 }
@@ -234,7 +238,7 @@ void strong_operation::give_up(const std::string& why) {
 }
 
 void strong_operation::on_deadline() {
-  if (context_.now < deadline_)
+  if (context_.now < deadline_ || (unanswered_ && context_.now < commits_until_))
     return;
   deadline_ = context_.now + primary_timeout(context_.env->config);
   if (request.needs_outcome && may_have_run() && !protocol::planted(protocol::bug::pop_given_up))

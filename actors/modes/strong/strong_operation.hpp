@@ -6,7 +6,9 @@
 //
 // The primary reports progress on a long request, and on those that wait behind it. The operation then probes while its
 // client is connected, and each answer moves its deadline. If a primary falls silent during a long request, the request
-// may be the cause, so the next primary is only asked whether it has taken effect.
+// may be the cause, so the next primary is only asked whether it has taken effect. While the request is being
+// committed, the operation waits for up to a minute beyond its deadline, but sends no copy, because the reply may be
+// forgotten by then.
 //
 // The primary may let this node look at the partition by itself for a while
 // (protocol/modes/strong/committed_reads.hpp).
@@ -63,6 +65,7 @@ private:
   strong_requests::permits& permits_;
   uint64_t number_;
   protocol::monotonic deadline_;
+  protocol::monotonic commits_until_{}; // The answer is awaited until then, even after the deadline.
   protocol::monotonic asked_at_{}; // The last time.
   uint8_t round_ = 0;
   uint64_t asked_ = 0;         // So often.

@@ -38,6 +38,10 @@ public:
   /// @pre may_begin()
   bool answer_from_log(const client_command& x);
   bool has_run(request_id id) const { return retention_.find(id) != nullptr; }
+  bool is_committing(request_id id) const {
+    const auto* kept = retention_.find(id);
+    return kept != nullptr && leader_.committed() < kept->at;
+  }
   /// The requests that need not wait for an older client any more.
   std::vector<request_id> take_released() { return keys_.waits.take_released(); }
   /// The number of requests that have changed something.

@@ -148,6 +148,24 @@ TEST_F(StrongOperation, OutlastsItsDeadlineOnlyWhileProbesAreAnswered) {
   EXPECT_TRUE(port.replies.front().outcome_unknown);
 }
 
+TEST_F(StrongOperation, WaitsForALongCommitButSendsNoCopyAfterItsDeadline) {
+  ask(false);
+  replica_answer commits;
+  commits.what = replica_answer::kind::progress;
+  commits.durable = true;
+  for (auto second = 0; second < 30; ++second) {
+    answer(commits);
+    table->on_time(now += std::chrono::seconds{1});
+  }
+  EXPECT_TRUE(port.replies.empty());
+  auto sent = port.sent.size();
+  fail_over({});
+  table->on_time(now += std::chrono::seconds{10});
+  EXPECT_EQ(port.sent.size(), sent);
+  ASSERT_EQ(port.replies.size(), 1U);
+  EXPECT_TRUE(port.replies.front().outcome_unknown);
+}
+
 TEST_F(StrongOperation, ThatSilencedItsPrimaryIsNotSentToTheNext) {
   ask(false);
   report_progress(true);
