@@ -194,6 +194,39 @@ result<void> sentinel_config(call& c) {
 
 void sentinel_pending_scripts(call& c) { c.reply.array(0); }
 
+/// A node votes for no other Sentinel, so the leader is always "*".
+result<void> sentinel_is_master_down(call& c) {
+  CREMA_TRY(auto port, commands::parse_integer(c.args[3]));
+  CREMA_CHECK(commands::parse_integer(c.args[4]));
+  sentinel_topology all{c.env};
+  auto is_down = [&](const auto& x) { return x.host == c.args[2] && x.resp_port == port && !all.serves(x); };
+  c.reply.array(3);
+  c.reply.integer(std::any_of(all.view.nodes.begin(), all.view.nodes.end(), is_down) ? 1 : 0);
+  c.reply.bulk("*");
+  c.reply.integer(0);
+  return {};
+}
+
+/// Nodes do not poll each other with INFO, so each instance looks like one that has not answered yet.
+void sentinel_info_cache(call& c) {
+  sentinel_topology all{c.env};
+  auto names = listed_master_names(c.env, all);
+  auto is_left_out = [&c](const auto& name) {
+    return c.args.size() > 2 && std::find(c.args.begin() + 2, c.args.end(), name) == c.args.end();
+  };
+  names.erase(std::remove_if(names.begin(), names.end(), is_left_out), names.end());
+  c.reply.array(2 * names.size());
+  for (const auto& name : names) {
+    c.reply.bulk(name);
+    c.reply.array(all.view.nodes.size());
+    for (size_t i = 0; i < all.view.nodes.size(); ++i) {
+      c.reply.array(2);
+      c.reply.integer(0);
+      c.reply.null();
+    }
+  }
+}
+
 void write_sentinel_role(call& c, const sentinel_topology& all) {
   auto names = listed_master_names(c.env, all);
   c.reply.array(2);
@@ -246,6 +279,9 @@ void add_sentinel_commands(command_table& table) {
     {"sentinel|get-master-addr-by-name", 3, no_auth, {}, sentinel_master_address, "2.8.4",
      "Get the host and port of the master"},
     {"sentinel|help", 2, no_auth, {}, run_help, "6.2.0", "List the subcommands"},
+    {"sentinel|info-cache", -2, admin, {}, sentinel_info_cache, "3.2.0", "List the members, each without a cached INFO"},
+    {"sentinel|is-master-down-by-addr", 6, admin, {}, sentinel_is_master_down, "2.8.4",
+     "Tell whether the member at an address is down: host port epoch runid"},
     {"sentinel|master", 3, no_auth, {}, sentinel_master, "2.8.4", "Describe the master"},
     {"sentinel|masters", 2, no_auth, {}, sentinel_masters, "2.8.4", "Describe the master under each known name"},
     {"sentinel|monitor", -3, admin | barrier, {}, sentinel_monitor, "2.8.4",

@@ -45,10 +45,12 @@ class SentinelPort(ClusterCase):
         with connect(port) as ours, connect(self.start_real_sentinel(node)) as theirs:
             for line in ("PING", "GET a", "SET a 1", "SELECT 0", "MULTI", "CONFIG GET port", "CLUSTER NODES", "KV.STATUS", "PUBLISH a b",
                          "INFO replication", "INFO keyspace", "COMMAND INFO get", "SENTINEL GET-MASTER-ADDR-BY-NAME mymaster",
-                         "SENTINEL SENTINELS mymaster", "SENTINEL PENDING-SCRIPTS", "SENTINEL CONFIG GET sentinel-user"):
+                         "SENTINEL SENTINELS mymaster", "SENTINEL PENDING-SCRIPTS", "SENTINEL CONFIG GET sentinel-user",
+                         "SENTINEL IS-MASTER-DOWN-BY-ADDR 127.0.0.1 1 0 *", "SENTINEL INFO-CACHE unknown"):
                 self.assertEqual(ours.call(*line.split()), theirs.call(*line.split()), line)
             for command, part in [(["INFO"], outline), (["INFO", "all"], outline), (["HELLO"], lambda x: x[::2] + x[9:]),
                                   (["ROLE"], lambda x: [x[0], x[1][0]]), (["SENTINEL", "MASTER", "mymaster"], lambda x: x[::2]),
+                                  (["SENTINEL", "INFO-CACHE", "mymaster"], lambda x: [x[0], [len(one) for one in x[1]]]),
                                   (["COMMAND"], lambda x: {one[0] for one in x} - {b"quit"})]:
                 self.assertEqual(part(ours.call(*command)), part(theirs.call(*command)), command)
             self.assertIn(f"master0:name=mymaster,status=ok,address=127.0.0.1:{node.port},slaves=0,sentinels=1".encode(), ours.call("INFO"))
