@@ -1,7 +1,10 @@
 // MEMORY: what the process uses, and what a key takes.
 #include "gateway/admin/shared.hpp"
 #include "gateway/dispatch/kv_commands.hpp"
+#include "gateway/dispatch/primary_route.hpp"
 #include "gateway/dispatch/requester.hpp"
+#include "gateway/dispatch/transactions.hpp"
+#include "protocol/modes/strong/internal_commands.hpp"
 
 #include <fmt/format.h>
 
@@ -21,7 +24,16 @@ uint64_t bytes_of_clients(const environment& env) {
   return sum;
 }
 
+/// EXEC turns the description of the key into the reply.
+result<void> queue_memory_usage(call& c) {
+  if (auto checked = commands::check_memory_samples(c.args); !checked)
+    return queue_locally(c, checked.error().text);
+  return send_to_primary(c, {protocol::strong::internal::name::describe, c.args[2]}, {});
+}
+
 result<void> memory_usage(call& c) {
+  if (c.client.multi.open)
+    return queue_memory_usage(c);
   CREMA_CHECK(commands::check_memory_samples(c.args));
   return read_key(c, c.args[2], true, [key_bytes = c.args[2].size()](writer& out, const key_result& found) {
     auto bytes = key_bytes;
@@ -74,7 +86,7 @@ void add_memory_commands(command_table& table) {
     {"memory|doctor", 2, for_operators, {}, memory_doctor, "4.0.0", "Summarize memory use", tip::report_by_shard},
     {"memory|help", 2, any_time | for_operators, {}, run_help, "4.0.0", "List the subcommands"},
     {"memory|stats", 2, for_operators, {}, memory_stats, "4.0.0", "Get figures on memory use", tip::report_by_shard},
-    {"memory|usage", -3, readonly, key(2, read_only), memory_usage, "4.0.0",
+    {"memory|usage", -3, readonly | queues_itself, key(2, read_only), memory_usage, "4.0.0",
      "Get the size of a key and its value in bytes"},
   });
   // clang-format on

@@ -2,6 +2,7 @@
 
 #include "commands/script_call.hpp"
 #include "gateway/context/function_store.hpp"
+#include "protocol/modes/strong/internal_commands.hpp"
 
 #include <algorithm>
 
@@ -34,7 +35,7 @@ bool counts_as_write(const command& spec) {
 }
 
 bool is_queued_write(const commands::arguments& args) {
-  if (args.empty()) // The place of an error.
+  if (args.empty() || args.front() == protocol::strong::internal::name::describe) // An error, or MEMORY USAGE.
     return false;
   if (auto script = commands::script_call_of(args.front()))
     return !script->read_only && !declares_no_writes(args[1]);

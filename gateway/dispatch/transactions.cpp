@@ -38,12 +38,19 @@ result<void> queue_command(call& c) {
 /// other nodes, the rest waits for their answers.
 class exec_reply {
 public:
-  explicit exec_reply(local_commands local) : local_(std::move(local)) {}
+  exec_reply(local_commands local, const std::vector<commands::arguments>& for_primary) : local_(std::move(local)) {
+    for (size_t i = 0; i < for_primary.size(); ++i)
+      if (for_primary[i].front() == protocol::strong::internal::name::describe)
+        measured_keys_.emplace_back(i, for_primary[i][1].size());
+  }
 
   /// These two return false if the reply waits for question(). Nothing is written to `out` then.
   bool begin(client_state& client, requester& requests, writer& out, std::vector<commands::reply> of_primary) {
     auto start = out.out().size();
     of_primary_ = std::move(of_primary);
+    for (auto [i, key_bytes] : measured_keys_)
+      if (i < of_primary_.size() && !of_primary_[i].items.empty())
+        of_primary_[i] = commands::reply::integer(static_cast<int64_t>(key_bytes) + of_primary_[i].items.back().number);
     out.array(of_primary_.size() + local_.size());
     return write_rest(client, requests, out, start);
   }
@@ -88,6 +95,7 @@ private:
   }
 
   local_commands local_;
+  std::vector<std::pair<size_t, size_t>> measured_keys_; // For each MEMORY USAGE: its place, and the size of its key.
   std::vector<commands::reply> of_primary_;
   size_t next_local_ = 0, next_of_primary_ = 0;
   std::string text_; // The part before the command that waits.
@@ -151,7 +159,7 @@ result<void> run_exec(call& c) {
     c.reply.null_array();
     return {};
   }
-  exec_reply reply{std::move(multi.own)};
+  exec_reply reply{std::move(multi.own), multi.commands};
   if (multi.commands.empty() && multi.watched.empty()) {
     if (!reply.begin(c.client, c.requests, c.reply, {})) {
       auto question = reply.question();

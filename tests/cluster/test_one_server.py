@@ -84,7 +84,10 @@ class OneServer(ClusterCase):
             self.assertIn("cannot SELECT another db", script("SELECT", 0))
             self.assertEqual(client.call("RPUSH", "list", "one", "two"), 2)
             for arguments in ["a"], ["list", "SAMPLES", 0], ["missing"], ["a", "SAMPLES", -1]:
-                self.assertEqual(script("MEMORY", "USAGE", *arguments), client.call("MEMORY", "USAGE", *arguments), arguments)
+                usage = ["MEMORY", "USAGE", *arguments]
+                alone = client.call(*usage)
+                self.assertEqual(script(*usage), alone, arguments)
+                self.assertEqual(client.pipeline([["MULTI"], ["PING"], usage, ["GET", "a"], ["EXEC"]])[-1], ["PONG", alone, b"2"])
             self.assertRegex(script("INFO", "server"), rb"^# Server\r\nredis_version:[^#]*$")
             wait_until(lambda: b"db3:keys=2," in script("INFO"), SOON, "the script sees the counts of keys")
 
