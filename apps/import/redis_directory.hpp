@@ -11,7 +11,7 @@ namespace crema::cli::importer {
 /// The options of redis-server with the same names.
 struct redis_file_options {
   std::string dbfilename = "dump.rdb", appenddirname = "appendonlydir", appendfilename = "appendonly.aof";
-  std::optional<bool> appendonly{}; ///< Nothing: unknown, so append-only files count if there are any.
+  std::optional<bool> appendonly{}; ///< Nothing: unknown, so append-only files count unless the dump is later.
 };
 
 struct redis_data {

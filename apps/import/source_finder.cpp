@@ -163,7 +163,8 @@ private:
     if (by_kind.count(".manifest") > 0)
       return by_kind[".manifest"];
     // A dump beside append-only files with other names may be older than they are.
-    if (!usual.loaded.empty() && (kind_by_name(usual.loaded) != ".rdb" || by_kind.count(".aof") == 0)) {
+    auto may_be_stale = kind_by_name(usual.loaded) == ".rdb" && usual.ignored.empty() && by_kind.count(".aof") > 0;
+    if (!usual.loaded.empty() && !may_be_stale) {
       for (const auto& [kind, paths] : by_kind)
         for (const auto& path : paths)
           if (path != usual.loaded)

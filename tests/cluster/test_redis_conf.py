@@ -1,5 +1,6 @@
 """`crema serve` in the place of redis-server: its redis.conf, its flags, and the files in its directory."""
 
+import os
 import signal
 import socket
 import ssl
@@ -138,6 +139,23 @@ class FirstLoad(ClusterCase):
         node.kill()
         node.start().wait_log("is not read or updated").wait_log(READY)
         self.assertEqual((content(node, (0, 15)), files_in(redis.directory)), ({}, before))
+
+    def test_append_only_files_that_redis_has_stopped_writing_give_way_to_its_dump(self):
+        redis = Redis(self, "--appendonly", "yes", "--appendfsync", "always")
+        redis.run([("SET", "a", "old"), ("CONFIG", "SET", "appendonly", "no"), ("SET", "a", "new"), ("SAVE",)])
+        redis.kill()
+        for path in redis.directory.glob("appendonlydir/*"):
+            os.utime(path, (1, 1))
+        node = Served(self).add("--dir", redis.directory).start().wait_log("as in Redis with `appendonly no`").wait_log(READY)
+        self.assertEqual(node.ask("GET", "a"), b"new")
+
+    def test_one_shard_of_a_redis_cluster_is_refused_and_an_empty_log_is_no_data(self):
+        node = Served(self).add("--appendonly", "yes")
+        (node.cwd / "nodes.conf").write_text("a :1@2 myself,master - 0 0 1 connected 0-99\nb :3@4 master - 0 0 2 connected 100-16383\n")
+        (node.cwd / "appendonly.aof").write_bytes(resp.encode(("SET", "a", 1)))
+        self.assertEqual(node.start().wait_log("holds only one shard").wait_exit(), 2)
+        (node.cwd / "appendonly.aof").write_bytes(b"")
+        self.assertEqual(node.start().wait_log(READY).ask("DBSIZE"), 0)
 
     def test_an_interrupted_load_serves_nothing_and_begins_again(self):
         redis = Redis(self, "--enable-debug-command", "yes")

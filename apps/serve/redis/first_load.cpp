@@ -75,9 +75,10 @@ result<bool> first_load::plan(const protocol::ring& ring, bool is_new, spdlog::l
   }
   if (!found)
     return unexpected{found.error()};
-  if (!found->ignored.empty())
-    log.warn("{} is not loaded, as in Redis with `appendonly {}`", found->ignored,
-             options_.redis.files.appendonly.value_or(true) ? "yes" : "no");
+  if (!found->ignored.empty()) {
+    auto is_dump = std::filesystem::path{found->ignored}.filename() == options_.redis.files.dbfilename;
+    log.warn("{} is not loaded, as in Redis with `appendonly {}`", found->ignored, is_dump ? "yes" : "no");
+  }
   source_ = found->loaded;
   is_retry_ = record.has_begun_load && !is_new;
   if (source_.empty())
@@ -106,10 +107,7 @@ result<void> first_load::import_into(const config::address& node, spdlog::logger
     log.warn("an earlier start has not finished its load, which begins again");
   if (is_retry_)
     CREMA_CHECK(delete_loaded_data(target));
-  std::error_code unused;
-  auto is_empty_log = std::filesystem::path{source_}.filename() == options_.redis.files.appendfilename &&
-                      std::filesystem::file_size(source_, unused) == 0; // Redis 6 before its first write.
-  if (source_.empty() || is_empty_log)
+  if (source_.empty())
     return {};
   log.info("loading {}. Clients can connect when that is done", source_);
   CREMA_TRY(auto files, importer::open_source_files(how));
@@ -130,6 +128,10 @@ result<void> first_load::run(const redis_url& node, const std::shared_ptr<spdlog
     return {};
   auto& why = loaded.error().text;
   why.erase(std::min(why.find(". The import "), why.size())); // That advice is about `crema import`.
+  if (auto advice = why.find(" (--skip-unsupported"); advice != std::string::npos)
+    why.replace(advice, std::string::npos,
+                " (`--skip-unsupported yes` loads the rest; a db above 15 can then be created, and filled with "
+                "`crema import FILE --db N`)");
   return fail(fmt::format("cannot load {}: {}. The node has served no client, and the next start tries again",
                           source_.empty() ? "the data of Redis" : source_, why));
 }

@@ -51,6 +51,14 @@ result<void> set_databases(const directive& x, conf_draft& s) {
   return {};
 }
 
+/// Redis too lowers a number that it cannot serve.
+result<void> set_maxclients(const directive& x, conf_draft& s) {
+  constexpr int64_t clients_max = 1'000'000;
+  CREMA_TRY(auto count, number_value(x, 1, UINT32_MAX));
+  s.config["limits"]["max_clients"] = std::min(count, clients_max);
+  return {};
+}
+
 result<void> set_maxmemory(const directive& x, conf_draft& s) {
   CREMA_TRY(s.maxmemory, bytes_value(x));
   if (s.maxmemory > 0)
@@ -109,7 +117,7 @@ const std::map<std::string, directive_handler>& directive_handlers() {
           {{"legacy", "text"}, {"logfmt", "text"}, {"json", "json"}})); }},
     {"logfile", set_log_file},
     {"databases", set_databases},
-    {"maxclients", [](auto& x, auto& s) { return assign_value(s.config["limits"]["max_clients"], number_value(x, 1, 1'000'000)); }},
+    {"maxclients", set_maxclients},
     {"maxmemory", set_maxmemory},
     {"slowlog-log-slower-than", [](auto& x, auto& s) { return assign_value(s.slowlog_slower_than_us, number_value(x, -1)); }},
     {"slowlog-max-len", [](auto& x, auto& s) { return assign_value(s.slowlog_entries_max, number_value(x, 0)); }},
