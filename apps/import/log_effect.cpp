@@ -1,18 +1,17 @@
 #include "apps/import/log_effect.hpp"
 
 #include "apps/import/key_parts.hpp"
+#include "apps/import/log_arguments.hpp"
 #include "commands/table.hpp"
 #include "config/json_reader.hpp"
 #include "gateway/dispatch/function_dump.hpp"
 
-#include <set>
 #include <unordered_map>
 
 namespace crema::cli::importer {
 
 namespace {
 
-using commands::argument_reader;
 using effect_kind = log_effect::kind;
 
 constexpr const char* lacking_option = "an option that crema lacks";
@@ -35,9 +34,9 @@ log_effect ignoring(const char* note) {
 }
 
 /// Each function handles one family of commands. A failure means that the arguments are invalid.
-class translator {
+class translator : log_arguments {
 public:
-  translator(command_words& words, const log_context& context) : words_(words), in_(words, 1), context_(context) {}
+  translator(command_words& words, const log_context& context) : log_arguments(words, context) {}
 
   result<log_effect> nothing() { return log_effect{}; }
   result<log_effect> flushdb() { return flush(effect_kind::flush_db); }
@@ -289,121 +288,15 @@ public:
   }
 
 private:
-  static constexpr std::string_view comparisons = "ifeq ifne ifdeq ifdne";
-
-  /// "KEYWORD count items...", and the options before and after it.
-  struct listing {
-    command_words items;
-    std::set<std::string> options;
-    uint64_t expires_at = 0;
-  };
-
   result<log_effect> at_end(log_effect x) const {
     if (in_.more())
       return commands::syntax_error();
     return x;
   }
 
-  /// @param names in lower case, with spaces between them. @returns the one that came next, or "".
-  std::string take_one_of(std::string_view names) {
-    for (auto name : split(names))
-      if (in_.take(name))
-        return std::string{name};
-    return {};
-  }
-
   result<log_effect> flush(effect_kind what) {
     take_one_of("sync async");
     return at_end({what});
-  }
-
-  result<std::string> next() {
-    if (!in_.more())
-      return commands::syntax_error();
-    return std::string{in_.next()};
-  }
-
-  result<uint64_t> next_db() {
-    CREMA_TRY(auto text, next());
-    CREMA_TRY(auto number, commands::parse_in_range(text, 0, INT32_MAX));
-    return static_cast<uint64_t>(number);
-  }
-
-  int64_t unit_of_command() const { return to_lower(words_[0][0]) == 'p' || to_lower(words_[0][1]) == 'p' ? 1 : 1000; }
-
-  result<uint64_t> time_of(std::string_view number, int64_t unit_ms, bool is_relative) const {
-    CREMA_TRY(auto at, commands::parse_integer(number));
-    if (__builtin_mul_overflow(at, unit_ms, &at) ||
-        __builtin_add_overflow(at, static_cast<int64_t>(is_relative ? context_.now_ms : 0), &at))
-      return commands::invalid_expiry(words_[0]);
-    return static_cast<uint64_t>(std::max<int64_t>(at, 1));
-  }
-
-  /// Reads the time of EXPIRE, HPEXPIREAT and their like.
-  result<uint64_t> time_of_command() {
-    CREMA_TRY(auto number, next());
-    return time_of(number, unit_of_command(), to_lower(words_[0].back()) != 't');
-  }
-
-  result<uint64_t> stored(const result<uint64_t>& time) const {
-    if (!time || *time == 0)
-      return time;
-    if (is_held(*time))
-      return fail(reserved_time);
-    return context_.stored(*time);
-  }
-
-  /// @returns 0 unless EX, PX, EXAT or PXAT comes next.
-  result<uint64_t> expiry_option() {
-    for (std::string_view name : {"ex", "px", "exat", "pxat"})
-      if (in_.take_with_value(name))
-        return time_of(in_.next(), name[0] == 'p' ? 1 : 1000, name.size() == 2);
-    return 0;
-  }
-
-  result<command_words> set_options(bool keeps_condition = true) {
-    command_words options;
-    while (in_.more()) {
-      if (!take_one_of(comparisons).empty()) {
-        CREMA_CHECK(next());
-        continue;
-      }
-      CREMA_TRY(auto at, stored(expiry_option()));
-      if (at > 0) {
-        options.insert(options.end(), {"PXAT", std::to_string(at)});
-        continue;
-      }
-      auto option = to_lower(in_.next());
-      auto is_condition = option == "nx" || option == "xx";
-      if (option == "keepttl" || (is_condition && keeps_condition))
-        options.push_back(option);
-      else if (option != "get" && !is_condition)
-        return commands::syntax_error();
-    }
-    return options;
-  }
-
-  /// Reads all remaining arguments. @param options see take_one_of(). @param width the words of each item.
-  result<listing> listing_of(std::string_view keyword, std::string_view options, size_t width = 1) {
-    listing x;
-    while (in_.more()) {
-      if (x.items.empty() && in_.take(keyword)) {
-        CREMA_TRY(auto count, next_db());
-        if (count == 0 || in_.left() < count * width)
-          return commands::syntax_error();
-        while (x.items.size() < count * width)
-          x.items.emplace_back(in_.next());
-      } else if (auto option = take_one_of(options); !option.empty()) {
-        x.options.insert(option);
-      } else {
-        CREMA_TRY(x.expires_at, expiry_option());
-        if (x.expires_at == 0)
-          return commands::syntax_error();
-      }
-    }
-    if (x.items.empty())
-      return commands::syntax_error();
-    return x;
   }
 
   static result<log_effect> on_items(const char* name, const std::string& key, listing& x) {
@@ -422,10 +315,6 @@ private:
       command.push_back(std::move(words_[i]));
     return writing(std::move(command));
   }
-
-  command_words& words_;
-  argument_reader in_;
-  const log_context& context_;
 };
 
 using translation = result<log_effect> (translator::*)();
