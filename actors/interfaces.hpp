@@ -161,6 +161,7 @@ struct ring_manager_options {
   std::vector<caf::actor> replicas;
   caf::actor gossiper;
   std::vector<caf::actor> listeners; ///< All that want to know the ring; the gossiper among them.
+  bool will_admit = false;           ///< As in node_options.
 };
 caf::actor spawn_ring_manager(caf::actor_system& system, ring_manager_options options);
 
@@ -219,6 +220,7 @@ struct node_options {
   replica_id id = 0;
   size_t shards = 1;
   size_t coordinators = 1;
+  bool will_admit = false; ///< The cluster is about to admit nodes without a plan, as that of `crema serve` does.
   /// Where they run: the first of each on the first, and so on (actors/loop/lanes.hpp). Empty: in the scheduler.
   std::vector<caf::execution_unit*> lanes;
   std::shared_ptr<const std::vector<std::pair<vnode_id, protocol::dot_clock>>> clocks;

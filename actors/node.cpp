@@ -63,6 +63,7 @@ void spawn_children(node_self self) {
   ring.root = caf::actor_cast<caf::actor>(self);
   ring.replicas = st.replicas;
   ring.gossiper = st.gossiper;
+  ring.will_admit = o.will_admit;
   ring.listeners = st.listeners();
   ring.listeners.push_back(caf::actor_cast<caf::actor>(self));
   st.ring_manager = watched(spawn_ring_manager(system, std::move(ring)));

@@ -254,6 +254,7 @@ caf::behavior ring_manager(ring_manager_self self, const ring_manager_options& o
   st.listeners = options.listeners;
   st.gossiper = options.gossiper;
   st.root = options.root;
+  st.will_admit = options.will_admit;
   drop_unexpected(self, st.env);
   st.newest = st.env->first_ring;
   st.agreed = std::make_unique<agreement>(st.env->self, options.directory, st.values, options.record, options.random,

@@ -65,6 +65,7 @@ struct ring_manager_state : protocol::agreement_outbox {
   std::vector<caf::actor> replicas, listeners;
   caf::actor gossiper; // One of the listeners.
   caf::actor root;
+  bool will_admit = false; // As in node_options.
   std::map<caf::actor_addr, uint64_t> taken;
   struct peer {
     caf::actor ring_manager;

@@ -306,7 +306,7 @@ caf::result<join_answer> on_join(ring_manager_self self, const join_request& x) 
     candidate = {std::move(node), x.disk_free, st.now(), x.version};
     if (!fresh)
       return candidate.asked = self->make_response_promise<join_answer>();
-    if (protocol::is_served(ring))
+    if (protocol::is_served(ring) || st.will_admit)
       st.env->log->info("{} at {}:{} asks to join", x.node, x.host, x.peer_port);
     else
       st.env->log->info("{} at {}:{} waits to become a member: crema ctl plan join {}, then crema ctl commit", x.node,

@@ -36,6 +36,7 @@ node_options running_node::options_of_actors(vnode_clocks clocks) {
   options.id = directory_.replica();
   options.shards = env_->config.storage.shards;
   options.coordinators = env_->config.limits.coordinators;
+  options.will_admit = self_.hooks != nullptr && self_.hooks->loads_data();
   options.lanes = threads_.for_actors();
   options.clocks = std::make_shared<const vnode_clocks>(std::move(clocks));
   options.spawned = [this](const node_children& all) { coordinators_.set_value(all.coordinators); };

@@ -194,4 +194,5 @@ class FirstLoad(ClusterCase):
             node.start()
         nodes.wait_safe()
         self.assertEqual(without.ask("LRANGE", "loaded by", 0, -1), [founder.name.encode()])
+        self.assertNotIn("crema ctl plan", founder.log_text())
         self.assertEqual(["is not loaded, because this node joins" in node.log_text() for node in nodes], [False, False, True])
