@@ -20,9 +20,13 @@ namespace crema::cli::serving {
 namespace {
 
 /// True if clients have stored users, buckets or functions.
-bool has_definitions(const protocol::ring& ring) {
+bool has_definitions(const protocol::ring& ring, const serve_options& options) {
+  auto is_of_client = [&options](const auto& x) {
+    return x.first != "default" && options.redis.users.count(x.first) == 0;
+  };
   auto is_library = [](const auto& x) { return x.first.rfind(protocol::setting::library_prefix, 0) == 0; };
-  return ring.users.size() > ring.users.count("default") || ring.buckets.size() > protocol::served_dbs ||
+  return std::any_of(ring.users.begin(), ring.users.end(), is_of_client) ||
+         ring.buckets.size() > protocol::served_dbs ||
          std::any_of(ring.settings.begin(), ring.settings.end(), is_library);
 }
 
@@ -121,7 +125,7 @@ result<void> other_cluster::check_calls(const node_hooks::node_view& node) {
     if (auto noted = note(*reply.ring); !noted)
       return fail(why + ". " + noted.error().text);
     is_found_ = true;
-    holds_data_ = has_definitions(own);
+    holds_data_ = has_definitions(own, options_);
     return fail(why);
   }
   return {};

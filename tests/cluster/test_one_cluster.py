@@ -153,6 +153,7 @@ class FirstNodeWithoutJoin(ClusterCase):
 
     def test_an_empty_second_cluster_is_given_up(self):
         first_id = cluster_id(self.first)
+        self.first.options += ["--user", "shop", "on", ">pw"]  # A user of the configuration is not data.
         self.found_second_cluster()
         self.assertNotEqual(cluster_id(self.first), first_id)
         self.assertEqual([self.first.ask("SET", "gone", 1), self.first.ask("DEL", "gone")], ["OK", 1])
