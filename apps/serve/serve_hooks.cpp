@@ -59,20 +59,26 @@ void serve_hooks::on_answer(const std::string& member) {
   save_record();
 }
 
-/// @pre this node is the only member of its cluster.
-bool serve_hooks::finds_another_cluster() const {
+/// True if this node has run alone, and --join leads to a cluster.
+bool serve_hooks::finds_another_cluster(const protocol::ring& ring) const {
+  if (is_new_ || directory_.record.joins || ring.members.size() > 1)
+    return false;
   if (!options_.founds_together())
     return !options_.join.empty();
   auto replies = ask_places(options_, config_, listed_places(options_, options_.join, {me().host, me().resp_port}));
   return std::any_of(replies.begin(), replies.end(), std::mem_fn(&peer_reply::is_of_cluster));
 }
 
+unexpected serve_hooks::refuse_merge() const {
+  return fail(fmt::format("--join: {} holds a cluster of its own, and two clusters cannot be merged. To join, use an "
+                          "empty --dir. To keep this data, start without --join",
+                          options_.dir));
+}
+
 result<node_hooks::addresses> serve_hooks::on_start(const protocol::ring& ring) {
   const auto& record = directory_.record;
-  if (!is_new_ && !record.joins && ring.members.size() == 1 && finds_another_cluster())
-    return fail(fmt::format("--join: {} holds a cluster of its own, and two clusters cannot be merged. To join, use an "
-                            "empty --dir. To keep this data, start without --join",
-                            options_.dir));
+  if (finds_another_cluster(ring))
+    return refuse_merge();
   started_ = std::chrono::steady_clock::now();
   CREMA_TRY(loads_data_, load_.plan(ring, is_new_, *log_));
   note_members(ring);
@@ -157,8 +163,14 @@ bool serve_hooks::waits_for_members(const protocol::ring& ring) const {
 result<void> serve_hooks::watch(const node_view& node) {
   const auto& ring = *node.ring;
   CREMA_CHECK(other_.check_calls(node));
-  if (!std::exchange(has_greeted_, true))
+  // Nodes that start at once miss each other in on_start(), so each asks again now that it answers. The result counts
+  // at the next call, whose ring shows whether the answer came from a node that has joined meanwhile.
+  if (std::exchange(has_found_another_, false) && ring.members.size() == 1)
+    return refuse_merge();
+  if (!std::exchange(has_greeted_, true)) {
     greet(node);
+    has_found_another_ = finds_another_cluster(ring);
+  }
   note_members(ring);
   auto safety = protocol::with_rejections(protocol::safety_of(ring, node.is_up, node.directories), ring, node.is_up,
                                           node.rejecting);

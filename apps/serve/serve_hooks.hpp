@@ -35,7 +35,8 @@ public:
 
 private:
   const config::node_config& me() const { return config_.nodes.front(); }
-  bool finds_another_cluster() const;
+  bool finds_another_cluster(const protocol::ring& ring) const;
+  unexpected refuse_merge() const;
   bool waits_for_members(const protocol::ring& ring) const;
   void note_members(const protocol::ring& ring);
   void save_record();
@@ -60,6 +61,7 @@ private:
   uint64_t agreed_epoch_ = 0;        // The ring that has that change.
   uint64_t prepared_epoch_ = 0;      // A ring that needs no change.
   bool has_greeted_ = false;
+  bool has_found_another_ = false; // At the last call of watch().
   std::string safety_seen_, safety_told_;
   std::chrono::steady_clock::time_point safety_since_;
 };

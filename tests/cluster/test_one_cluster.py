@@ -92,6 +92,23 @@ class OneCommandLine(ClusterCase):
         c.start()
         self.assertEqual({cluster_id(node) for node in nodes}, {first_id})
 
+    def test_nodes_that_have_run_alone_do_not_stay_apart_under_one_list(self):
+        nodes = self.three()
+        for node in nodes:
+            listed = node.environment.pop("CREMA_JOIN")
+            node.start().wait_ready().kill()
+            node.environment["CREMA_JOIN"] = listed
+        for node in nodes:
+            node.start()
+
+        def refused():
+            return [node for node in nodes if "two clusters cannot be merged" in node.log_text()]
+        wait_until(lambda: len(refused()) >= 2, GROWS_WITHIN, "at most one node goes on")
+        for node in refused():
+            self.assertNotEqual(node.wait_exit(), 0)
+        for node in nodes.running():
+            node.kill()
+
 
 class ByName(ClusterCase):
     TIMEOUT = 300
