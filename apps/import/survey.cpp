@@ -67,6 +67,13 @@ uint64_t survey::keys() const {
   return sum;
 }
 
+uint64_t survey::unsupported(uint64_t dbs) const {
+  auto sum = server_.flaw_count;
+  for (const auto& [db, x] : dbs_)
+    sum += db < dbs ? x.flaw_count : std::min<uint64_t>(x.keys + x.writes + x.flaw_count, 1);
+  return sum;
+}
+
 std::map<uint64_t, uint64_t> survey::final_dbs() const {
   std::map<uint64_t, uint64_t> moved;
   for (const auto& [db, x] : dbs_)

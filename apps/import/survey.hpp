@@ -21,6 +21,8 @@ public:
   result<void> prepare(batch_writer& writer, findings& left_out, bool is_live) const;
 
   uint64_t keys() const;
+  /// How much prepare() reports for a cluster with so many dbs of `crema serve`, apart from the size of libraries.
+  uint64_t unsupported(uint64_t dbs) const;
   uint64_t commands() const { return commands_; }
   const std::map<std::string, std::string>& libraries() const { return libraries_; }
   /// Maps each db that SWAPDB has moved to the number that its content has at the end.

@@ -72,11 +72,13 @@ int check_settings_file(const std::string& file) {
   return exit_ok;
 }
 
-/// A file that is empty or missing counts as JSON, whose parser says so.
+/// A file that is empty or missing counts as JSON, whose parser says so, unless its name is that of a redis.conf.
 bool is_json_file(const std::string& file) {
   auto text = storage::read_file(file).bytes.value_or("");
   auto first = text.find_first_not_of(" \t\r\n\xef\xbb\xbf");
-  return first == std::string::npos || std::string_view{"{[/"}.find(text[first]) != std::string_view::npos;
+  if (first == std::string::npos)
+    return std::filesystem::path{file}.extension() != ".conf";
+  return std::string_view{"{[/"}.find(text[first]) != std::string_view::npos;
 }
 
 /// @param words the file, if there is one, and options of `crema serve`.

@@ -130,15 +130,18 @@ bool is_member_as(const serve_options& options, const config::cluster_config& co
   return std::any_of(replies.begin(), replies.end(), [](const peer_reply& x) { return x.ring.has_value(); });
 }
 
-int check_node(config::cluster_config config, serve_hooks& hooks) {
+result<int> check_node(const serve_options& options, config::cluster_config config, bool is_new, serve_hooks& hooks) {
   config.peers.secret_file.clear(); // The secret has been checked, and only a start writes its file.
   const auto& me = config.nodes.front();
   hooks.use_log(std::make_shared<spdlog::logger>(me.name)); // It has no sink, so the log file stays as it is.
   auto problems = check_start_and_data(config, me.name, &hooks);
   complain(config.file, problems);
-  if (problems.empty())
-    std::cout << fmt::format("ok: {} can start, with its data in {}\n", me.name, me.data_dir);
-  return problems.empty() ? exit_ok : exit_usage;
+  if (!problems.empty())
+    return int{exit_usage};
+  if (hooks.loads_data() || (is_new && options.founds_together()))
+    CREMA_CHECK(check_files_to_load(options));
+  std::cout << fmt::format("ok: {} can start, with its data in {}\n", me.name, me.data_dir);
+  return int{exit_ok};
 }
 
 result<int> start_and_run(const serve_options& options) {
@@ -173,7 +176,7 @@ result<int> start_and_run(const serve_options& options) {
 
   serve_hooks hooks{options, config, directory, other, is_new, std::move(warnings)};
   if (options.check_only)
-    return check_node(config, hooks);
+    return check_node(options, config, is_new, hooks);
   start.hooks = &hooks;
   start.acl_file = options.redis.acl_file;
   if (directory.record.joins)

@@ -85,6 +85,13 @@ class ServeTools(ClusterCase):
         self.assertIn("tls.certificate", check("settings.json", code=2))
         (node.cwd / "users.acl").write_text("user default off\n")
         self.assertIn("nobody could administer", check("--aclfile", node.cwd / "users.acl", code=2))
+        (node.cwd / "redis.conf").write_text("")
+        (node.cwd / "dump.rdb").write_bytes(b"REDIS0009\xfe\x00\x00\x05ke")
+        self.assertIn("truncated", check("redis.conf", code=2))
+        (node.cwd / "dump.rdb").write_bytes(b"REDIS0009\xfe\x10\x00\x01k\x01v\xff" + bytes(8))  # A key in db 16.
+        self.assertIn("cannot hold", check("redis.conf", code=2))
+        check("redis.conf", "--skip-unsupported", "yes")
+        (node.cwd / "dump.rdb").unlink()
         check()
         node.start().wait_ready().kill()
         check()

@@ -3,6 +3,8 @@
 #include "apps/client/client_tls.hpp"
 #include "apps/import/file_import.hpp"
 #include "apps/import/source_finder.hpp"
+#include "apps/import/survey.hpp"
+#include "base/counted_noun.hpp"
 #include "base/text.hpp"
 #include "protocol/topology/topology_growth.hpp"
 
@@ -46,6 +48,12 @@ result<void> delete_loaded_data(importer::marked_target& target) {
   return {};
 }
 
+result<void> check_length(const serve_options& options, const importer::byte_file& last, uint64_t whole_size) {
+  if (last.size != whole_size && !options.redis.loads_truncated)
+    return fail(last.name + " is truncated, and aof-load-truncated is no");
+  return {};
+}
+
 } // namespace
 
 result<importer::redis_data> files_to_load(const serve_options& options) {
@@ -58,6 +66,23 @@ result<importer::redis_data> files_to_load(const serve_options& options) {
   if (found.loaded.empty() && given.files.appendonly.value_or(false))
     std::swap(found.loaded, found.ignored);
   return found;
+}
+
+result<void> check_files_to_load(const serve_options& options) {
+  CREMA_TRY(auto found, files_to_load(options));
+  if (found.loaded.empty())
+    return {};
+  CREMA_CHECK(refuse_one_shard(options.redis.path_of(options.redis.cluster_config_file), found.loaded));
+  importer::import_options how;
+  how.source = found.loaded;
+  CREMA_TRY(auto files, importer::open_source_files(how));
+  auto whole_size = files.back().size;
+  CREMA_TRY(auto content, importer::survey::of(files, true));
+  if (auto count = content.unsupported(protocol::served_dbs); count > 0 && !options.skip_unsupported)
+    return fail(
+        fmt::format("{} has {} that crema cannot hold. A start lists them, and --skip-unsupported yes loads the rest",
+                    found.loaded, protocol::number(count, "item")));
+  return check_length(options, files.back(), whole_size);
 }
 
 result<bool> first_load::plan(const protocol::ring& ring, bool is_new, spdlog::logger& log) {
@@ -113,8 +138,7 @@ result<void> first_load::import_into(const config::address& node, spdlog::logger
   CREMA_TRY(auto files, importer::open_source_files(how));
   auto whole_size = files.back().size;
   CREMA_CHECK(importer::import_files(how, files, target, {}));
-  if (files.back().size != whole_size && !options_.redis.loads_truncated)
-    return fail(files.back().name + " is truncated, and aof-load-truncated is no");
+  CREMA_CHECK(check_length(options_, files.back(), whole_size));
   log.info("loaded {}, which stays as it is", source_);
   return {};
 }
