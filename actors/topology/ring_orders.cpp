@@ -292,8 +292,13 @@ caf::result<join_answer> on_join(ring_manager_self self, const join_request& x) 
   answer.member = st.env->name;
   const auto* member = ring.find(x.node);
   if (member == nullptr) {
-    if (x.directory == 0)
+    if (x.directory == 0) {
+      // A member of `crema serve` that has moved and then lost its disk learns its name from the ring.
+      auto is_there = [&x](const protocol::member& m) { return m.host == x.host && m.peer_port == x.peer_port; };
+      if (protocol::is_served(ring) && std::any_of(ring.members.begin(), ring.members.end(), is_there))
+        answer.ring = protocol::encode_ring(ring);
       return answer;
+    }
     protocol::new_node node{x.node, x.host, x.peer_port, x.resp_port, x.zone, x.weight, x.directory, x.group};
     if (protocol::is_served(ring)) { // No operator will make a plan and read why it is refused.
       auto drafted = protocol::draft_topology(ring, {protocol::join_node{node}});

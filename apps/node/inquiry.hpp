@@ -25,7 +25,7 @@ struct peer_reply {
   std::string why;                    ///< Unless a member has answered.
   protocol::newcomer newcomer;        ///< Only for that kind.
   std::string member, shape;          ///< As in join_answer.
-  std::optional<protocol::ring> ring; ///< Set if the asking node is a member, under its name and address.
+  std::optional<protocol::ring> ring; ///< Set if a member has the asking node's address.
 
   bool is_of_cluster() const { return what == kind::refusal || what == kind::member; }
 };

@@ -50,8 +50,11 @@ std::optional<running_cluster> find_running_cluster(const config::cluster_config
     if (other.name == me.name)
       continue;
     // A member that refuses this node says so again when they link.
-    if (auto reply = asking.ask({other.host, other.peer_port}); reply.what == peer_reply::kind::member)
+    if (auto reply = asking.ask({other.host, other.peer_port}); reply.what == peer_reply::kind::member) {
+      if (reply.ring && reply.ring->find(me.name) == nullptr)
+        reply.ring.reset();
       return running_cluster{reply.from, std::move(reply.shape), std::move(reply.ring)};
+    }
   }
   return std::nullopt;
 }

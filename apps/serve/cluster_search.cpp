@@ -82,6 +82,7 @@ result<std::optional<config::address>> cluster_search::look_once() {
                                [&rank](const auto& a, const auto& b) { return rank(a) < rank(b); });
   if (best != replies.end() && rank(*best) > rank({})) {
     is_found_at_join_ = asked[static_cast<size_t>(best - replies.begin())].what == join_place::kind::listed;
+    ring_ = best->ring;
     return best->from;
   }
   update_self();

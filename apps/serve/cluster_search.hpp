@@ -18,6 +18,8 @@ public:
 
   /// True if the member was found at --join.
   bool is_found_at_join() const { return is_found_at_join_; }
+  /// The ring of that member, if it has this node's address.
+  const std::optional<protocol::ring>& ring() const { return ring_; }
   /// The number of nodes that were found new together; 0: this node joins a cluster that it has not seen founded.
   size_t founders() const { return founders_; }
 
@@ -36,6 +38,7 @@ private:
   protocol::newcomer self_;
   std::optional<waiting_port> port_;
   std::map<peer_call, clock::time_point> calls_; // The recent ones.
+  std::optional<protocol::ring> ring_;
   bool is_found_at_join_ = false;
   size_t founders_ = 0;
 };

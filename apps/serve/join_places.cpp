@@ -1,6 +1,7 @@
 #include "apps/serve/join_places.hpp"
 
 #include "apps/cluster/local_node.hpp"
+#include "apps/serve/named_node.hpp"
 #include "apps/serve/serve_network.hpp"
 #include "base/whole_number.hpp"
 #include "config/listen.hpp"
@@ -123,6 +124,14 @@ std::string own_host_in_list(const serve_options& options) {
       if (is_own_endpoint(options, host, entry.port) && !is_unreachable(options, entry.host))
         return entry.host;
   return {};
+}
+
+std::string name_in(const protocol::ring& ring, const serve_options& options, const config::node_config& me) {
+  if (ring.find(me.name) == nullptr && options.name.empty() && me.name == name_for({me.host, me.resp_port}))
+    for (const auto& m : ring.members)
+      if (m.state != protocol::member_state::gone && m.host == me.host && m.peer_port == me.peer_port)
+        return m.name;
+  return me.name;
 }
 
 std::vector<peer_reply> ask_places(const serve_options& options, const config::cluster_config& config,

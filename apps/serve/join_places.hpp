@@ -28,6 +28,10 @@ std::vector<join_place> places_of_callers(const serve_options& options, const st
 /// The host under which a list of --join names this node, if other machines can use it; else empty.
 std::string own_host_in_list(const serve_options& options);
 
+/// The name under which `ring` may know this node. A member keeps its name when it moves, so a node whose name is only
+/// made of its address is the member at that address.
+std::string name_in(const protocol::ring& ring, const serve_options& options, const config::node_config& me);
+
 /// Asks all places at once, as the node of `config`. @returns a reply for each; silence for the node's own.
 std::vector<peer_reply> ask_places(const serve_options& options, const config::cluster_config& config,
                                    const std::vector<join_place>& places);

@@ -44,6 +44,8 @@ bool has_keys(const storage::store& store) {
   });
 }
 
+} // namespace
+
 unexpected start_program_again() {
   std::vector<std::string> words;
   std::ifstream command_line{"/proc/self/cmdline"};
@@ -56,8 +58,6 @@ unexpected start_program_again() {
   ::execv("/proc/self/exe", arguments.data()); // The file was replaced or deleted.
   return fail(fmt::format("cannot start again: {}. Start this node with the same command line", std::strerror(errno)));
 }
-
-} // namespace
 
 std::string other_cluster::advice() const {
   return fmt::format("this node is a member of another cluster too, and keeps the data that it has in {0}. To rejoin "
@@ -95,8 +95,9 @@ result<void> other_cluster::check_start(bool is_new) {
 result<void> other_cluster::note(const protocol::ring& other) const {
   const auto& me = config_.nodes.front();
   auto text = config::to_string({me.host, me.peer_port});
+  auto name = name_in(other, options_, me);
   for (const auto& m : other.members)
-    if (m.name != me.name && !m.host.empty())
+    if (m.name != name && !m.host.empty())
       text += "," + config::to_string({m.host, m.peer_port});
   if (auto written = storage::write_file_atomically(file(), text + "\n"); !written.ok())
     return fail(written.error);
@@ -117,7 +118,8 @@ result<void> other_cluster::check_calls(const node_hooks::node_view& node) {
   auto own = *node.ring;
   own.origin = node.origin;
   for (const auto& reply : ask_places(options_, config_, places_of_callers(options_, calls))) {
-    if (!reply.ring || !protocol::must_yield(own, *reply.ring, config_.nodes.front().name, reply.member, node.is_up))
+    if (!reply.ring || !protocol::must_yield(own, *reply.ring, name_in(*reply.ring, options_, config_.nodes.front()),
+                                             reply.member, node.is_up))
       continue;
     auto why =
         fmt::format("{} shows that this node is a member of cluster {}, so it stops serving cluster {}", reply.member,

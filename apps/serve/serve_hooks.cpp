@@ -5,6 +5,7 @@
 #include "config/listen.hpp"
 #include "config/loose_json.hpp"
 #include "protocol/topology/topology_growth.hpp"
+#include "storage/identity_file.hpp"
 
 #include <fmt/format.h>
 
@@ -44,12 +45,28 @@ result<std::optional<config::address>> serve_hooks::find_member() {
   if (options_.local_nodes > 0 && !options_.join.empty()) // --nodes passes the peer address.
     return options_.join.front();
   CREMA_TRY(auto member, search_.look(log_));
+  if (const auto& ring = search_.ring(); member && ring)
+    CREMA_CHECK(take_name_in(*ring));
   if (!member) {
     directory_.record.joins = false;
     CREMA_CHECK(directory_.save());
     log_->info("all {} nodes are new, so this one founds the cluster", search_.founders());
   }
   return member;
+}
+
+/// The name is a part of the node's configuration, so a node that takes another one starts again.
+result<void> serve_hooks::take_name_in(const protocol::ring& ring) {
+  auto& record = directory_.record;
+  auto name = name_in(ring, options_, me());
+  if (name == me().name || storage::read_identity(me().data_dir).record)
+    return {};
+  record.name = name;
+  note_members(ring); // A node that remembers members keeps its name.
+  CREMA_CHECK(directory_.save());
+  log_->info("the member at this address is called {}, so this node starts again under that name", name);
+  log_->flush();
+  return start_program_again();
 }
 
 void serve_hooks::on_answer(const std::string& member) {
@@ -194,7 +211,7 @@ void serve_hooks::on_stop(const storage::store& store) {
 void serve_hooks::note_members(const protocol::ring& ring) {
   std::vector<config::address> others;
   for (const auto& m : ring.members)
-    if (m.name != me().name && !m.host.empty())
+    if (m.name != directory_.record.name && !m.host.empty())
       others.push_back({m.host, m.peer_port});
   if (std::exchange(directory_.record.members, others) != others)
     save_record();

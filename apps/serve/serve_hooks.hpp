@@ -37,6 +37,7 @@ private:
   const config::node_config& me() const { return config_.nodes.front(); }
   bool finds_another_cluster(const protocol::ring& ring) const;
   unexpected refuse_merge() const;
+  result<void> take_name_in(const protocol::ring& ring);
   bool waits_for_members(const protocol::ring& ring) const;
   void note_members(const protocol::ring& ring);
   void save_record();

@@ -127,7 +127,9 @@ result<config::cluster_config> config_at(const serve_options& options, const std
 bool is_member_as(const serve_options& options, const config::cluster_config& config) {
   const auto& me = config.nodes.front();
   auto replies = ask_places(options, config, listed_places(options, options.join, {me.host, me.resp_port}));
-  return std::any_of(replies.begin(), replies.end(), [](const peer_reply& x) { return x.ring.has_value(); });
+  return std::any_of(replies.begin(), replies.end(), [&](const peer_reply& x) {
+    return x.ring && x.ring->find(name_in(*x.ring, options, me)) != nullptr;
+  });
 }
 
 result<int> check_node(const serve_options& options, config::cluster_config config, bool is_new, serve_hooks& hooks) {

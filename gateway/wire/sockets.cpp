@@ -4,6 +4,7 @@
 
 #include <boost/asio/buffer.hpp>
 
+#include <fcntl.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <poll.h>
@@ -39,6 +40,8 @@ std::optional<std::string> listen(tcp::acceptor& acceptor, const std::string& ho
     at = tcp::endpoint(address, port);
   }
   acceptor.open(at.protocol(), e);
+  if (!e) // A node that starts its program again must find the port free.
+    ::fcntl(acceptor.native_handle(), F_SETFD, FD_CLOEXEC);
   if (!e)
     acceptor.set_option(tcp::acceptor::reuse_address(true), e);
   if (!e)

@@ -7,7 +7,7 @@ import subprocess
 import resp
 from harness import BINARY, ClusterCase, long, wait_until
 from network import Network
-from serve import GROWS_WITHIN, SECRET, Served
+from serve import GROWS_WITHIN, SECRET, Served, free_serve_port
 from test_serve import Writer, answer_of
 
 NEW_SECRET = "the-next-secret-of-the-cluster"
@@ -178,6 +178,22 @@ class FirstNodeWithoutJoin(ClusterCase):
             node.start()
         self.nodes.wait_safe()
         self.assertEqual([cluster_id(self.first), answer_of(self.first, "GET", "k")], [first_id, b"old"])
+
+    def test_a_member_that_has_moved_gets_its_old_name_back(self):
+        first = self.first
+        name, first_id = first.status()["node"], cluster_id(first)
+        first.kill()
+        first.port = free_serve_port()
+        first.options += ["--port", str(first.port)]
+        first.start()
+        self.nodes.wait_safe()
+        for lose_disk in lambda: wipe(first), self.found_second_cluster:
+            lose_disk()
+            for node in self.nodes:
+                if not node.process:
+                    node.start()
+            self.nodes.wait_safe()
+            self.assertEqual([first.status()["node"], cluster_id(first), answer_of(first, "GET", "k")], [name, first_id, b"old"])
 
     def test_a_second_cluster_with_data_stops_and_keeps_it(self):
         first, backups = self.first, self.nodes.directory / "backups"
