@@ -127,6 +127,7 @@ nlohmann::json status_json(node_self self) {
   const auto& storage = st.env->config.storage;
   return {{"cluster", st.env->config.cluster},
           {"cluster_id", protocol::cluster_id_of(st.env->origin)},
+          {"founding_id", *st.env->founding != 0 ? protocol::cluster_id_of(*st.env->founding) : ""},
           {"node", st.env->name},
           {"epoch", ring.epoch},
           {"partitions", ring.partitions()},

@@ -22,13 +22,14 @@ namespace {
 /// After so many backups of what has changed one is whole again: to restore it takes no longer, however many there are.
 constexpr size_t chain_max = 200;
 
-/// A node of an older release does not tell the id, but an upgraded member does.
-std::string id_of_cluster(const nlohmann::json& status) {
-  auto id = text_in(status, "cluster_id");
+/// A node of an older release tells no id, and one that has joined later may not know the founding. Another member
+/// does.
+std::string id_in_cluster(const nlohmann::json& status, const char* field) {
+  auto id = text_in(status, field);
   std::string unanswered;
   for (const auto& m : members_in(status))
     if (auto told = id.empty() ? ask_at({m.where}, {"KV.STATUS"}, unanswered, std::chrono::seconds{2}) : std::nullopt)
-      id = text_in(told->tree, "cluster_id");
+      id = text_in(told->tree, field);
   return id;
 }
 
@@ -74,18 +75,21 @@ bool backup_run::look() {
   point_.number = archive_.next_number();
   point_.begun_ms = ms_since_1970();
   point_.cluster = text_in(*status, "cluster");
-  point_.cluster_id = id_of_cluster(*status);
+  point_.cluster_id = id_in_cluster(*status, "cluster_id");
+  point_.founding_id = id_in_cluster(*status, "founding_id");
   point_.nodes = config::size_in(*status, "members");
   point_.partitions = number_in(*status, "partitions");
   const auto& saved = archive_.points();
   auto is_foreign = [this](const backup_point& x) {
-    return x.cluster != point_.cluster || (!x.cluster_id.empty() && x.cluster_id != point_.cluster_id);
+    return x.cluster != point_.cluster || (!x.cluster_id.empty() && x.cluster_id != point_.cluster_id) ||
+           (!x.founding_id.empty() && !point_.founding_id.empty() && x.founding_id != point_.founding_id);
   };
   if (auto other = std::find_if(saved.begin(), saved.end(), is_foreign); other != saved.end()) {
     auto show_ids = other->cluster == point_.cluster;
     auto in_words = [show_ids](const backup_point& x) {
       return !show_ids ? x.cluster
-                       : x.cluster + (x.cluster_id.empty() ? " of an older release" : " with the id " + x.cluster_id);
+                       : x.cluster + (x.cluster_id.empty() ? " of an older release" : " with the id " + x.cluster_id) +
+                             (x.founding_id.empty() ? "" : "-" + x.founding_id);
     };
     why_ = fmt::format("{} has backups of the cluster {}, and this is {} (allowed: a directory for each cluster)",
                        o_.directory, in_words(*other), in_words(point_));

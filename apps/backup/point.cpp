@@ -97,10 +97,11 @@ std::string to_text(const backup_point& x) {
                        {"missing", b.missing},
                        {"parts", std::move(parts)}});
   }
-  json tree{{"format", format_of_backups}, {"number", x.number},     {"cluster", x.cluster},
-            {"cluster_id", x.cluster_id},  {"nodes", x.nodes},       {"partitions", x.partitions},
-            {"begun_ms", x.begun_ms},      {"ended_ms", x.ended_ms}, {"complete", x.complete},
-            {"buckets", buckets},          {"users", x.users},       {"users_missing", x.users_missing}};
+  json tree{{"format", format_of_backups},     {"number", x.number},           {"cluster", x.cluster},
+            {"cluster_id", x.cluster_id},      {"founding_id", x.founding_id}, {"nodes", x.nodes},
+            {"partitions", x.partitions},      {"begun_ms", x.begun_ms},       {"ended_ms", x.ended_ms},
+            {"complete", x.complete},          {"buckets", buckets},           {"users", x.users},
+            {"users_missing", x.users_missing}};
   for (const auto& code : x.settings.libraries) {
     nlohmann::ordered_json library;
     gateway::http::put_bytes(library, "code", code);
@@ -126,6 +127,7 @@ std::optional<backup_point> point_in(std::string_view text) {
   x.number = number_in(tree, "number");
   x.cluster = text_in(tree, "cluster");
   x.cluster_id = text_in(tree, "cluster_id");
+  x.founding_id = text_in(tree, "founding_id");
   x.nodes = number_in(tree, "nodes");
   x.partitions = number_in(tree, "partitions");
   x.begun_ms = number_in(tree, "begun_ms");

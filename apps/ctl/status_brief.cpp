@@ -38,7 +38,7 @@ void shorten_status(json& status) {
   if (!status.is_object())
     return;
   for (const char* name :
-       {"clock_ahead_ms", "cluster_id", "counters", "incarnation", "lane_links", "lanes", "transport"})
+       {"clock_ahead_ms", "cluster_id", "counters", "founding_id", "incarnation", "lane_links", "lanes", "transport"})
     status.erase(name);
   if (auto members = status.find("members"); members != status.end() && members->is_array() && !members->empty()) {
     for (auto& m : *members)

@@ -3,6 +3,7 @@
 import fcntl
 import json
 import os
+import shutil
 import signal
 import subprocess
 import time
@@ -225,6 +226,18 @@ class Refused(BackupCase):
                     self.assertIn(str(file.relative_to(directory)), self.crema(cluster, *words, code=1)[1])
                 file.write_bytes(whole)
         self.assertIsNone(cluster["n1"].ask("RANDOMKEY"))
+
+    def test_a_cluster_that_is_founded_again_needs_another_directory(self):
+        cluster = self.cluster(1, buckets=ONE_BUCKET)
+        node, directory = cluster["n1"], cluster.directory / "backups"
+        for is_wiped, code in ((False, 0), (False, 0), (True, 1)):
+            node.kill()
+            if is_wiped:
+                shutil.rmtree(node.entry["data_dir"])
+            node.start()
+            wait_until(lambda: node.status()["founding_id"], 30 * SLOWNESS, "the node knows its founding")
+            told = self.crema(cluster, "backup", directory, code=code)[1]
+        self.assertIn("a directory for each cluster", told)
 
     def test_db_numbers_and_the_password_come_back(self):
         source = self.cluster(1, buckets=[{"name": name} for name in ("app", "sessions", "cache")])
