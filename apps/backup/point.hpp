@@ -39,14 +39,14 @@ struct saved_bucket {
 struct backup_point {
   uint64_t number = 0; ///< From 1 on, without gaps.
   std::string cluster;
-  std::string cluster_id; ///< Empty: an older release has made the backup, or ran on all nodes.
+  std::string cluster_id;  ///< Empty: an older release has made the backup, or ran on all nodes.
   std::string founding_id; ///< Distinguishes clusters that were founded from one file. Empty: no member knew it.
   uint64_t nodes = 0, partitions = 0;
   uint64_t begun_ms = 0, ended_ms = 0; ///< Since 1970.
   bool complete = false;               ///< Else it was interrupted, and only helps the next one.
   std::vector<saved_bucket> buckets;
-  std::vector<std::string> users;     ///< As ACL LIST tells them.
-  std::string users_missing;          ///< Why they are not there.
+  std::vector<std::string> users; ///< As ACL LIST tells them.
+  std::string users_missing;      ///< Why they are not there.
   cluster_settings settings;
 
   const saved_bucket* find_bucket(const std::string& name) const;

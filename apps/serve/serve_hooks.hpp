@@ -3,9 +3,9 @@
 #pragma once
 
 #include "apps/node/node_hooks.hpp"
+#include "apps/serve/cluster_options.hpp"
 #include "apps/serve/cluster_search.hpp"
 #include "apps/serve/other_cluster.hpp"
-#include "apps/serve/cluster_options.hpp"
 #include "apps/serve/redis/first_load.hpp"
 #include "apps/serve/serve_directory.hpp"
 #include "apps/serve/serve_options.hpp"
@@ -57,10 +57,10 @@ private:
   std::shared_ptr<spdlog::logger> log_;
 
   std::chrono::steady_clock::time_point started_; // The call of on_start(), or the end of load_data().
-  std::future<std::string> outcome_; // The answer to the change that prepare() has asked for, as JSON.
-  std::string refusal_;              // The last reason why such a change was not made.
-  uint64_t agreed_epoch_ = 0;        // The ring that has that change.
-  uint64_t prepared_epoch_ = 0;      // A ring that needs no change.
+  std::future<std::string> outcome_;              // The answer to the change that prepare() has asked for, as JSON.
+  std::string refusal_;                           // The last reason why such a change was not made.
+  uint64_t agreed_epoch_ = 0;                     // The ring that has that change.
+  uint64_t prepared_epoch_ = 0;                   // A ring that needs no change.
   bool has_greeted_ = false;
   bool has_found_another_ = false; // At the last call of watch().
   std::string safety_seen_, safety_told_;

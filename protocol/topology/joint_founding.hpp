@@ -22,7 +22,7 @@ struct newcomer {
   std::string name;
   uint64_t incarnation = 0; ///< Random, and new whenever the node has stopped waiting in between.
   kind state = kind::empty;
-  std::string view; ///< joint_founding::view().
+  std::string view;       ///< joint_founding::view().
   bool has_files = false; ///< It would load files of Redis as the founder. Constant during an incarnation.
 };
 
