@@ -122,6 +122,8 @@ void in_turn(replica_self self, Act act) {
       act();
     return room;
   });
+  if (st.work->is_between_slices()) // make_room() may have begun a long turn.
+    want_slice(self);
 }
 
 } // namespace crema
