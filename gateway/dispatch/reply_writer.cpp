@@ -2,6 +2,10 @@
 
 #include "protocol/modes/strong/request.hpp"
 
+#include <algorithm>
+#include <array>
+#include <utility>
+
 namespace crema::gateway::resp {
 
 namespace {
@@ -14,6 +18,33 @@ void write_error_reply(writer& out, std::string_view text) {
   if (text.substr(0, unknown.size()) != unknown || text.back() != '\'')
     return out.error(text);
   out.error(commands::unfinished_upgrade(text.substr(unknown.size(), text.size() - unknown.size() - 1)).value().text);
+}
+
+/// Writes the strings of less than 100 bytes that come next, at most `count`. A reply can have millions of them, and
+/// other clients of the thread wait meanwhile. @returns how many it has written.
+uint64_t translate_short_strings(writer& out, protocol::byte_reader& in, uint64_t count) {
+  constexpr size_t size_max = 99, written_max = size_max + 7;
+  std::array<char, 4096> buffer{};
+  auto rest = protocol::byte_reader{in}.rest();
+  size_t read = 0, used = 0;
+  uint64_t done = 0;
+  for (; done < count && read + 2 <= rest.size() && rest[read] == static_cast<char>(reply_kind::bulk); ++done) {
+    size_t size = static_cast<uint8_t>(rest[read + 1]);
+    if (size > size_max || read + 2 + size > rest.size())
+      break;
+    if (used + written_max > buffer.size())
+      out.raw({buffer.data(), std::exchange(used, 0)});
+    auto* at = buffer.data() + used;
+    *at++ = '$';
+    at = std::to_chars(at, at + 2, size).ptr;
+    at = std::copy_n("\r\n", 2, at);
+    at = std::copy_n(rest.data() + read + 2, size, at);
+    used = static_cast<size_t>(std::copy_n("\r\n", 2, at) - buffer.data());
+    read += 2 + size;
+  }
+  out.raw({buffer.data(), used});
+  in.raw(read);
+  return done;
 }
 
 void translate_reply(writer& out, protocol::byte_reader& in, int depth) {
@@ -56,7 +87,10 @@ void translate_reply(writer& out, protocol::byte_reader& in, int depth) {
   case reply_kind::entries:
     nests_pairs ? out.array(x.items / 2) : out.map(x.items / 2);
   }
+  constexpr uint64_t many_items = 64;
   for (uint64_t i = 0; i < x.items && in.ok(); ++i) {
+    if (!nests_pairs && i % many_items == 0 && x.items - i >= many_items)
+      i += translate_short_strings(out, in, x.items - i - 1);
     if (nests_pairs && i % 2 == 0)
       out.array(2);
     translate_reply(out, in, depth + 1);

@@ -106,6 +106,11 @@ class StrongBucket(MeteredCase):
         self.primary.kill()
         answers(self.backup, [b"0", b"499999"], "MGET", "key-0", "key-499999")
 
+    def test_a_long_reply_with_strings_of_all_lengths(self):
+        items = [b"x" * (i % 130 if i % 1000 < 300 else 1) for i in range(100_000)]
+        self.assertEqual(self.client.call("RPUSH", "list", *items), len(items))
+        self.assertEqual(self.beside_reads([("LRANGE", "list", 0, -1)]), items)
+
     def test_library_functions_on_a_large_string(self):
         script = "local text = string.rep('a', 2 ^ 25) return {redis.sha1hex(text), #cjson.encode({text})}"
         self.assertEqual(self.beside_reads([("EVAL", script, 0)]), [hashlib.sha1(b"a" * 2 ** 25).hexdigest().encode(), 2 ** 25 + 4])
