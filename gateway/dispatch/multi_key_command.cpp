@@ -61,21 +61,53 @@ private:
   work_meter* meter_ = nullptr; // Valid during run().
 };
 
+using key_set = boost::unordered_flat_set<std::string_view, std::hash<std::string_view>>;
+
+/// A copy of a command's arguments in one buffer, which is quick to make even for a million of them.
+class packed_arguments {
+public:
+  explicit packed_arguments(const call& c) {
+    bytes_.reserve(c.text.size());
+    bounds_.reserve(c.args.size() + 1);
+    for (auto x : c.args)
+      bounds_.push_back(static_cast<uint32_t>(bytes_.append(x).size()));
+  }
+  size_t size() const { return bounds_.size() - 1; }
+  std::string_view operator[](size_t i) const { return {bytes_.data() + bounds_[i], bounds_[i + 1] - bounds_[i]}; }
+  commands::arguments unpack() const {
+    commands::arguments all;
+    all.reserve(size());
+    for (size_t i = 0; i < size(); ++i)
+      all.emplace_back((*this)[i]);
+    return all;
+  }
+
+private:
+  std::string bytes_;
+  std::vector<uint32_t> bounds_{0};
+};
+
 class multi_key_command {
 public:
   /// @param keys their positions in the arguments.
   multi_key_command(const call& c, client_request each, std::vector<size_t> keys)
-      : args_(c.args.begin(), c.args.end()), keys_(std::move(keys)), each_(std::move(each)) {
+      : args_(c), keys_(std::move(keys)), each_(std::move(each)) {
     values_.reserve(reads() ? args_.size() : 0);
+    if (!reads())
+      drop_repeated();
   }
 
   void send_more(requester& requests, uint64_t sequence) {
     auto window = reads() ? std::min(keys_in_flight_max, requests.in_flight().read_window()) : keys_in_flight_max;
     while (next_ < keys_.size() && outstanding_ < window && failure_.status == errc::ok) {
+      if (sent_ && !sent_->insert(args_[keys_[next_]]).second) {
+        ++next_;
+        continue;
+      }
       auto request = each_;
       request.key = args_[keys_[next_]];
       if (request.what == client_request::kind::put)
-        request.value = std::move(args_[keys_[next_] + 1]);
+        request.value = args_[keys_[next_] + 1];
       if (reads())
         values_.resize(keys_[next_] + 1);
       ++outstanding_;
@@ -99,7 +131,7 @@ public:
       return false;
     done.reply = std::move(failure_); // For KV.TRACE.
     if (done.reply.status == errc::ok && reads() && !done.command.spec->has(flag::returns_values))
-      return run_on_values(done, std::move(args_), std::move(values_));
+      return run_on_values(done, args_.unpack(), std::move(values_));
     write(done);
     values_ = {};
     return true;
@@ -107,6 +139,19 @@ public:
 
 private:
   bool reads() const { return each_.what == client_request::kind::get; }
+
+  /// Of several writes to the same key only the last one counts. Very many keys are sent from the last to the first, so
+  /// that the repeated ones can be found on the way.
+  void drop_repeated() {
+    key_set seen(keys_.size());
+    if (args_.size() > arguments_locked_max) {
+      std::reverse(keys_.begin(), keys_.end());
+      sent_ = std::move(seen);
+      return;
+    }
+    auto kept = std::remove_if(keys_.rbegin(), keys_.rend(), [&](size_t i) { return !seen.insert(args_[i]).second; });
+    keys_.erase(keys_.begin(), kept.base());
+  }
 
   /// The client is told of the first key, in its own order, that failed.
   void note_failure(size_t part, failure what) {
@@ -158,8 +203,9 @@ private:
       values_[i] ? out.bulk(values_[i]->value) : out.null();
   }
 
-  commands::arguments args_; // A copy, because the connection's input buffer moves on.
+  packed_arguments args_; // A copy, because the connection's input buffer moves on.
   std::vector<size_t> keys_;
+  std::optional<key_set> sent_; // Set while keys_ may have repeated keys.
   client_request each_;
   std::vector<std::optional<client_value>> values_; // By position in args_.
   size_t next_ = 0, outstanding_ = 0, succeeded_ = 0, value_bytes_ = 0;
@@ -167,13 +213,6 @@ private:
   size_t failed_part_ = SIZE_MAX;
   client_reply failure_; // Also holds the explanation of a request that failed, or else of one that was slow.
 };
-
-/// Of several writes to the same key only the last one counts.
-void drop_repeated(std::vector<size_t>& keys, const argument_views& args) {
-  boost::unordered_flat_set<std::string_view, std::hash<std::string_view>> seen(keys.size());
-  auto kept = std::remove_if(keys.rbegin(), keys.rend(), [&](size_t i) { return !seen.insert(args[i]).second; });
-  keys.erase(keys.begin(), kept.base());
-}
 
 } // namespace
 
@@ -186,8 +225,6 @@ result<void> run_on_each_key(call& c, client_request each) {
     if (each.what == client_request::kind::put)
       CREMA_CHECK(check_value(c.args[i + 1]));
   }
-  if (each.what != client_request::kind::get)
-    drop_repeated(keys, c.args);
   auto state = std::make_shared<multi_key_command>(c, std::move(each), std::move(keys));
   auto sequence = c.requests.begin_with_keys(c, [state](completion& done) { return state->on_reply(done); });
   auto& command = c.requests.in_flight().at(sequence);

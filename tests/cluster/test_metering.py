@@ -123,6 +123,13 @@ class LeaderlessBuckets(MeteredCase):
             self.assertEqual(self.client.call("MSET", "a", "xy" * 2000, "b", "yx" * 2000), "OK")
             self.assertEqual(self.client.pipeline([("LCS", "a", "b", "LEN"), ("STRLEN", "a")] * 3), [3999, 4000] * 3)
 
+    def test_the_last_of_very_many_writes_to_a_key_counts(self):
+        self.assertEqual(self.client.call("SELECT", PLAIN), "OK")
+        keys = [f"key-{i % 1000}" for i in range(30_000)]
+        self.assertEqual(self.client.call("MSET", *(x for i, key in enumerate(keys) for x in (key, i))), "OK")
+        self.assertEqual(self.client.call("MGET", *keys), [b"%d" % i for i in range(29_000, 30_000)] * 30)
+        self.assertEqual(self.client.pipeline([("EXISTS", *keys), ("DEL", *keys), ("EXISTS", *keys)]), [30_000, 1000, 0])
+
     def test_keys_are_matched_in_steps_and_an_absurd_pattern_is_refused(self):
         keys = [b"%04d" % i + b"a" * 20_000 + b"b" * (i % 2) for i in range(200)]
         for db in (PLAIN, CAUSAL):
