@@ -36,7 +36,7 @@ struct node_config {
   std::string listen_host{}; ///< The next three: what the node binds, if that is not what others dial.
   uint16_t listen_peer_port = 0, listen_resp_port = 0;
   uint16_t sentinel_port = 0;        ///< 0: the node has none.
-  uint16_t listen_sentinel_port = 0; ///< What the node binds, if that is not what others dial.
+  uint16_t listen_sentinel_port = 0; ///< The port to bind, if it differs from sentinel_port.
   bool sentinel_is_optional = false; ///< Nobody has asked for that port, so the node also starts without it.
 
   /// The same node with the host and ports that it binds.

@@ -70,7 +70,7 @@ private:
 /// Compares the hashes of those keys that belong to this pass.
 result<void> find_shared_key(const std::vector<byte_file>& files, const import_options& options, uint64_t pass,
                              uint64_t passes) {
-  std::vector<uint64_t> hashes; // Those of the earlier shards come first, and are sorted.
+  std::vector<uint64_t> hashes; // Key hashes. The first `earlier` are from earlier shards, and are sorted.
   ptrdiff_t earlier = 0;
   std::string shared;
   auto on_key = [&](uint64_t db, const std::string& key) {

@@ -45,7 +45,7 @@ int check_cluster_file(const config_options& options) {
     if (problems.empty())
       problems = check_certificate(*config, *config->find_node(options.node));
   } else if (config->tls) {
-    for (const auto& node : config->nodes) // Of other machines' nodes the files are not here.
+    for (const auto& node : config->nodes) // Certificates of remote nodes are not on this machine.
       if (is_this_machine(node.host))
         for (auto& p : check_certificate(*config, node))
           problems.push_back(std::move(p));

@@ -94,7 +94,7 @@ struct options {
   /// The port that answers as a Sentinel, on the host of `resp`.
   struct {
     uint16_t port = 0;        ///< 0: there is none.
-    uint16_t advertised = 0;  ///< What clients dial.
+    uint16_t advertised = 0;  ///< The port that is announced to clients.
     bool is_optional = false; ///< The gateway also starts if it cannot listen there.
   } sentinel_port;
   std::chrono::milliseconds suspect_after{2000}; ///< As in the configuration.
@@ -126,7 +126,7 @@ struct options {
   std::shared_ptr<prometheus::Registry> metrics;     ///< Shown by GET /metrics besides the gateway's own; may be null.
 };
 
-/// What the configuration says about the gateway of node `self`; facts, version and metrics stay unset.
+/// Builds the gateway options of node `self` from the configuration. Facts, version and metrics stay unset.
 options make_options(const config::cluster_config& cluster, const config::node_config& self);
 
 } // namespace crema::gateway

@@ -140,8 +140,8 @@ public:
 private:
   bool reads() const { return each_.what == client_request::kind::get; }
 
-  /// Of several writes to the same key only the last one counts. Very many keys are sent from the last to the first, so
-  /// that the repeated ones can be found on the way.
+  /// Keeps only the last write to each key. A very large command is sent in reverse order instead, and send_more()
+  /// skips the keys that it has already sent.
   void drop_repeated() {
     key_set seen(keys_.size());
     if (args_.size() > arguments_locked_max) {

@@ -151,7 +151,7 @@ result<void> first_load::run(const redis_url& node, const std::shared_ptr<spdlog
   if (loaded)
     return {};
   auto& why = loaded.error().text;
-  why.erase(std::min(why.find(". The import "), why.size())); // That advice is about `crema import`.
+  why.erase(std::min(why.find(". The import "), why.size())); // Removes advice meant for `crema import`.
   if (auto advice = why.find(" (--skip-unsupported"); advice != std::string::npos)
     why.replace(advice, std::string::npos,
                 " (`--skip-unsupported yes` loads the rest; a db above 15 can then be created, and filled with "

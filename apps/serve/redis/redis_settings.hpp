@@ -1,4 +1,4 @@
-// What the directives of a redis.conf and the flags of redis-server ask of `crema serve`.
+// The settings of `crema serve` that come from a redis.conf or from the flags of redis-server.
 #pragma once
 
 #include "apps/import/redis_directory.hpp"
