@@ -27,8 +27,10 @@ namespace crema {
 ///   25  a node's condition, disk level and awaited replies in heartbeats; replica_answer::not_run; errc::no_space
 ///   26  replica_op::probe, replica_answer::progress, and errc::busy for a `run`
 ///   27  the setting cluster-enabled, CLIENT PAUSE, and the right of scripts to call INFO
+///   28  one proposer of roles, subscribed channels, windows of copies, ranges in listings, counts and flushes in the
+///       log, and the sizes of partitions
 constexpr uint16_t message_version_oldest = 12;
-constexpr uint16_t message_version_newest = 27;
+constexpr uint16_t message_version_newest = 28;
 /// A node that speaks an older one cannot be in a cluster with other than eventual buckets.
 constexpr uint16_t first_with_modes = 15;
 /// Who speaks an older one cannot read what EXPIRE writes in an eventual bucket.
@@ -45,8 +47,10 @@ constexpr uint16_t first_with_excerpts = 22, first_with_whole_groups = 22, first
 constexpr uint16_t first_with_collections = 23, first_with_client_notes = 23;
 constexpr uint16_t first_with_lease_lengths = 24;
 constexpr uint16_t first_with_conditions = 25, first_with_disk_levels = 25, first_with_awaited_replies = 25;
-constexpr uint16_t first_with_progress = 26;
+constexpr uint16_t first_with_progress = 26, first_with_piece_receipts = 26;
 constexpr uint16_t first_with_single_server = 27, first_with_client_pauses = 27, first_with_script_info = 27;
+constexpr uint16_t first_with_one_proposer = 28, first_with_subscriptions = 28, first_with_copy_windows = 28,
+                   first_with_listed_ranges = 28, first_with_counts = 28, first_with_sizes = 28;
 
 struct spoken_versions {
   uint16_t oldest = message_version_oldest;
