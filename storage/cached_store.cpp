@@ -75,6 +75,10 @@ public:
     keys_.drop(vnode);
     inner->drop_vnode(vnode);
   }
+  void drop_objects(vnode_id vnode) override {
+    keys_.drop(vnode);
+    inner->drop_objects(vnode);
+  }
   void save_record(vnode_id vnode, std::string_view record) override { inner->save_record(vnode, record); }
   void save_clock(vnode_id vnode, const protocol::dot_clock& clock) override { inner->save_clock(vnode, clock); }
   void put_meta(std::string_view name, std::string_view value) override { inner->put_meta(name, value); }

@@ -49,9 +49,11 @@ void erase_vnode(Sorted& entries, typename Sorted::iterator first, vnode_id vnod
 void apply_to(memory_image& image, const drop_vnode_effect& x) {
   auto of_entry = [](const auto& entry) { return entry.first.first; };
   erase_vnode(image.data, image.data.lower_bound({x.vnode, {}}), x.vnode, of_entry);
-  erase_vnode(image.log, image.log.lower_bound({x.vnode, {}}), x.vnode, of_entry);
   erase_vnode(image.due_entries, image.due_entries.lower_bound({x.vnode, 0, {}}), x.vnode,
               [](const auto& due_entry) { return std::get<0>(due_entry); });
+  if (x.keeps_log)
+    return;
+  erase_vnode(image.log, image.log.lower_bound({x.vnode, {}}), x.vnode, of_entry);
   image.clocks.erase(x.vnode);
 }
 void apply_to(memory_image& image, const save_record_effect& x) { image.records[x.vnode] = x.record; }

@@ -49,6 +49,7 @@ struct remove_due_effect {
 };
 struct drop_vnode_effect {
   vnode_id vnode;
+  bool keeps_log = false; ///< The clock stays too.
 };
 struct save_record_effect {
   vnode_id vnode;

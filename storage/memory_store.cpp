@@ -38,6 +38,7 @@ public:
     add(remove_due_effect{vnode, due, std::string{key}}, key.size());
   }
   void drop_vnode(vnode_id vnode) override { add(drop_vnode_effect{vnode}, 0); }
+  void drop_objects(vnode_id vnode) override { add(drop_vnode_effect{vnode, true}, 0); }
   void save_record(vnode_id vnode, std::string_view record) override {
     add(save_record_effect{vnode, std::string{record}}, record.size());
   }

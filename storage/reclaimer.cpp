@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <memory>
+#include <numeric>
 #include <string>
 #include <utility>
 #include <vector>
@@ -14,10 +15,18 @@ namespace crema::storage {
 namespace {
 
 constexpr uint64_t worth_bytes = uint64_t{16} << 20; // Less is not worth reading all files of a small database.
+constexpr uint64_t many_removed = 10'000;            // A scan takes milliseconds to step over so many keys.
 constexpr uint64_t near_bytes = uint64_t{64} << 20;  // About a file.
 
 /// [first, second)
 using span = std::pair<std::string, std::string>;
+
+uint64_t entries_in_memtable(database& db, column_family which) {
+  uint64_t entries = 0;
+  return db.db->GetIntProperty(db.families[which], rocksdb::DB::Properties::kNumEntriesActiveMemTable, &entries)
+             ? entries
+             : 0;
+}
 
 } // namespace
 
@@ -41,7 +50,8 @@ bool has_shrunk(database& db, vnode_id vnode, uint64_t erased, const std::atomic
   return !it->Valid();
 }
 
-rocksdb::Status reclaim(database& db, const std::set<vnode_id>& vnodes, std::atomic<bool>& stop) {
+rocksdb::Status reclaim(database& db, const std::set<vnode_id>& vnodes, std::atomic<bool>& stop,
+                        bool has_many_removed) {
   if (vnodes.empty())
     return {};
   uint64_t in_memory = 0; // As much is in the write-ahead log, until all column families are flushed.
@@ -49,10 +59,10 @@ rocksdb::Status reclaim(database& db, const std::set<vnode_id>& vnodes, std::ato
   auto in_files = blob_bytes(db); // RocksDB does not tell to which keys they belong.
   for (auto vnode : vnodes)
     in_files += file_bytes_in(db, cf_data, vnode_prefix(vnode), vnode_end(vnode));
-  if (in_memory + in_files >= worth_bytes)
+  if (has_many_removed || in_memory + in_files >= worth_bytes)
     if (auto s = db.db->Flush({}, db.families); !s.ok())
       return s;
-  for (auto which : {cf_data, cf_log}) {
+  for (auto which : {cf_data, cf_log, cf_due}) {
     auto all = which == cf_data ? blob_bytes(db) : 0;
     std::vector<span> spans;
     for (auto vnode : vnodes) { // In the order of their keys.
@@ -66,7 +76,7 @@ rocksdb::Status reclaim(database& db, const std::set<vnode_id>& vnodes, std::ato
       else
         spans.emplace_back(std::move(begin), std::move(end));
     }
-    if (all < worth_bytes)
+    if (all < worth_bytes && !(has_many_removed && which == cf_data))
       continue;
     auto options = manual_compaction(stop);
     for (const auto& [first, last] : spans) {
@@ -80,12 +90,7 @@ rocksdb::Status reclaim(database& db, const std::set<vnode_id>& vnodes, std::ato
 }
 
 rocksdb::Status reclaim_all(database& db, const protocol::disk_state& disk, std::atomic<bool>& stop) {
-  auto has_unflushed = [&db](column_family which) {
-    uint64_t entries = 0;
-    return db.db->GetIntProperty(db.families[which], rocksdb::DB::Properties::kNumEntriesActiveMemTable, &entries) &&
-           entries > 0;
-  };
-  if (has_unflushed(cf_data) || has_unflushed(cf_log))
+  if (entries_in_memtable(db, cf_data) > 0 || entries_in_memtable(db, cf_log) > 0)
     if (auto s = db.db->Flush({}, db.families); !s.ok())
       return s;
   auto options = manual_compaction(stop);
@@ -102,7 +107,7 @@ reclaimer::~reclaimer() {
     std::lock_guard<std::mutex> lock{mutex_};
     stopping_ = true;
   }
-  stopped_.notify_one();
+  woken_.notify_one();
   thread_.join();
 }
 
@@ -111,6 +116,10 @@ void reclaimer::note(const std::vector<vnode_id>& dropped, const std::vector<vno
   if (dropped_.empty() && erased_.empty())
     first_ = std::chrono::steady_clock::now();
   dropped_.insert(dropped.begin(), dropped.end());
+  if (!dropped.empty() && entries_in_memtable(db_, cf_data) >= many_removed) {
+    wants_flush_ = true;
+    woken_.notify_one();
+  }
   for (auto vnode : erased)
     ++erased_[vnode];
   last_ = std::chrono::steady_clock::now();
@@ -120,9 +129,14 @@ void reclaimer::note(const std::vector<vnode_id>& dropped, const std::vector<vno
 void reclaimer::run() {
   std::unique_lock<std::mutex> lock{mutex_};
   auto is_low = false;
-  auto stops = [this] { return stopping_.load(); };
-  for (uint64_t blobs_before = 0; !stopped_.wait_for(lock, is_low ? interval_if_low : interval, stops);) {
+  for (uint64_t blobs_before = 0;;) {
+    woken_.wait_for(lock, is_low ? interval_if_low : interval, [this] { return stopping_ || wants_flush_; });
+    if (stopping_)
+      return;
+    auto flushes = std::exchange(wants_flush_, false);
     lock.unlock();
+    if (flushes) // A scan jumps over dropped keys in files, but steps over each one in the memtable.
+      static_cast<void>(db_.db->Flush({}, db_.families[cf_data]).ok());
     is_low = relieve_disk();
     lock.lock();
     if (is_low) // The usual steps could need more room than there is.
@@ -131,7 +145,9 @@ void reclaimer::run() {
     auto dropped = is_due ? std::exchange(dropped_, {}) : decltype(dropped_){};
     auto erased = is_due ? std::exchange(erased_, {}) : decltype(erased_){};
     lock.unlock();
-    static_cast<void>(reclaim(db_, with_shrunk(std::move(dropped), erased), stopping_).ok());
+    auto removed = std::accumulate(erased.begin(), erased.end(), uint64_t{0},
+                                   [](uint64_t sum, const auto& x) { return sum + x.second; });
+    static_cast<void>(reclaim(db_, with_shrunk(std::move(dropped), erased), stopping_, removed >= many_removed).ok());
     static_cast<void>(collect_blob_garbage(db_, blob_bytes(db_) <= blobs_before, stopping_).ok());
     blobs_before = blob_bytes(db_);
     lock.lock();

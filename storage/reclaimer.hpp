@@ -25,7 +25,9 @@ bool has_shrunk(database& db, vnode_id vnode, uint64_t erased, const std::atomic
 
 /// Compacts what is left of these vnodes; of what lies between them as well, where that is less than a file. Does
 /// nothing if it is not worth it. @param stop ends it early if it becomes true.
-rocksdb::Status reclaim(database& db, const std::set<vnode_id>& vnodes, std::atomic<bool>& stop);
+/// @param has_many_removed it is worth it for the speed of scans, even if it frees little.
+rocksdb::Status reclaim(database& db, const std::set<vnode_id>& vnodes, std::atomic<bool>& stop,
+                        bool has_many_removed = false);
 
 /// Frees all space that can be freed, for a disk that is short of it: write-ahead logs, hidden keys and blob garbage.
 /// A second call costs little unless something was written in between.
@@ -68,7 +70,8 @@ private:
   std::chrono::steady_clock::time_point relieved_;
   std::chrono::steady_clock::duration relief_took_{};
   std::mutex mutex_;
-  std::condition_variable stopped_;
+  std::condition_variable woken_;
+  bool wants_flush_ = false;
   std::set<vnode_id> dropped_;
   std::map<vnode_id, uint64_t> erased_;
   std::chrono::steady_clock::time_point first_, last_; ///< When the first and last pending removals came.

@@ -54,11 +54,13 @@ public:
     check(batch_.Delete(family(cf_due), key_));
   }
   void drop_vnode(vnode_id vnode) override {
-    auto begin = vnode_prefix(vnode);
-    auto end = vnode_end(vnode);
-    for (auto which : {cf_data, cf_log, cf_due})
-      check(batch_.DeleteRange(family(which), begin, end));
+    drop_objects(vnode);
+    check(batch_.DeleteRange(family(cf_log), vnode_prefix(vnode), vnode_end(vnode)));
     check(batch_.Delete(family(cf_meta), clock_key(vnode)));
+  }
+  void drop_objects(vnode_id vnode) override {
+    for (auto which : {cf_data, cf_due})
+      check(batch_.DeleteRange(family(which), vnode_prefix(vnode), vnode_end(vnode)));
     dropped_.push_back(vnode);
   }
   void save_record(vnode_id vnode, std::string_view record) override {

@@ -42,6 +42,8 @@ public:
   /// Removes the vnode's objects, log, due entries and saved clock: nothing survives it but the record. What the batch
   /// adds after this stays.
   virtual void drop_vnode(vnode_id vnode) = 0;
+  /// Like drop_vnode, but keeps the log and the clock.
+  virtual void drop_objects(vnode_id vnode) = 0;
   /// What must be known of the vnode at start (protocol::vnode_record), under the vnode's own name also while its data
   /// is in its second place; not touched by drop_vnode.
   virtual void save_record(vnode_id vnode, std::string_view record) = 0;

@@ -40,6 +40,7 @@ public:
   void erase(vnode_id vnode, std::string_view key) override { inner->erase(vnode, key); }
   void remove_due(vnode_id vnode, timestamp due, std::string_view key) override { inner->remove_due(vnode, due, key); }
   void drop_vnode(vnode_id vnode) override { inner->drop_vnode(vnode); }
+  void drop_objects(vnode_id vnode) override { inner->drop_objects(vnode); }
   void save_record(vnode_id vnode, std::string_view record) override { inner->save_record(vnode, record); }
   void save_clock(vnode_id vnode, const protocol::dot_clock& clock) override { inner->save_clock(vnode, clock); }
   void put_meta(std::string_view key, std::string_view value) override {
