@@ -101,6 +101,7 @@ struct node_env {
   std::shared_ptr<lease_table> leases = std::make_shared<lease_table>();
   std::shared_ptr<settled_table> settled = std::make_shared<settled_table>();
   std::shared_ptr<collection_gate> collections = std::make_shared<collection_gate>();
+  std::shared_ptr<collection_gate> flushes = std::make_shared<collection_gate>(); ///< The same for flushes in one step.
   /// The oldest message version that this node speaks with a member that is up.
   std::shared_ptr<std::atomic<uint16_t>> oldest_version =
       std::make_shared<std::atomic<uint16_t>>(message_version_newest);

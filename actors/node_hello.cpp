@@ -77,7 +77,7 @@ caf::result<welcome> on_hello(node_self self, const hello& x) {
     why =
         fmt::format("{} speaks messages of version {}, and the {} buckets of this cluster need version {}: upgrade it",
                     x.node, x.version, protocol::word_of(newer->mode), first_with_modes);
-  if (why.empty() && !st.ring->settings.empty() && x.version < first_with_collections)
+  if (why.empty() && !st.ring->is_readable_by(x.version))
     why = fmt::format(
         "{} runs an older release, which cannot read the collections or settings of this cluster: upgrade it", x.node);
   if (why.empty() && member != members.end()) {

@@ -63,7 +63,7 @@ const std::optional<entry>& keyspace::at(const std::string& key) {
       read_.insert(std::move(last));
       read_bytes_ = 0;
     }
-    found = read_.emplace(key, stored_.read(key)).first;
+    found = read_.emplace(key, is_flushed_ ? std::nullopt : stored_.read(key)).first;
     read_bytes_ += value_bytes_of(found->second);
     work.charge(stored_read_units + value_bytes_of(found->second) / 4);
   }
@@ -151,7 +151,35 @@ void keyspace::notify(unsigned event_class, std::string_view name, const std::st
   metered_push(meter(), events_, {std::string{name}, key});
 }
 
+/// A read may remove an expired key, so the stored keys are counted last.
+std::optional<uint64_t> keyspace::count() {
+  uint64_t added = 0, replaced = 0;
+  for (const auto& change : changed_) {
+    auto old = is_flushed_ ? std::nullopt : stored_.read(change.first);
+    meter().charge(stored_read_units + value_bytes_of(old) / 4);
+    replaced += old ? 1 : 0;
+    added += find(change.first) != nullptr ? 1 : 0;
+  }
+  auto stored = is_flushed_ ? 0 : stored_.count();
+  return stored ? std::optional{*stored + added - replaced} : std::nullopt;
+}
+
+/// Changed keys stay as removals, because a client may watch them.
+void keyspace::flush() {
+  is_flushed_ = true;
+  for (auto& change : changed_) {
+    meter().charge_items();
+    change.second.reset();
+  }
+  read_.clear();
+  read_bytes_ = changed_bytes_ = 0;
+  pages_.take_changes();
+  pages_.take_garbage();
+}
+
 void keyspace::absorb(keyspace& upper) {
+  if (upper.is_flushed_)
+    flush();
   // A key that has come and gone is stored too, because a client may watch it.
   for (auto changes = upper.take(); !changes.empty(); changes.erase(changes.begin()))
     store(changes.begin()->first, std::move(changes.begin()->second));
@@ -161,7 +189,7 @@ void keyspace::absorb(keyspace& upper) {
 }
 
 std::optional<key_names> keyspace::names() {
-  auto all = stored_.names(now_ms_);
+  auto all = is_flushed_ ? key_names{} : stored_.names(now_ms_);
   if (!all)
     return all;
   meter().charge_items(2 * all->size());

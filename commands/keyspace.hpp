@@ -50,6 +50,10 @@ public:
   virtual std::optional<entry> read(const std::string& /*key*/) { return std::nullopt; }
   /// Of all keys of the bucket that live at that time. Nothing: they are not all here, or too many.
   virtual std::optional<key_names> names(uint64_t /*now_ms*/) { return std::nullopt; }
+  /// The number of keys in the bucket. Nothing: it is not known without a listing.
+  virtual std::optional<uint64_t> count() { return std::nullopt; }
+  /// False if a flush of the bucket has to remove the keys one by one.
+  virtual bool may_flush() { return false; }
   /// False if the key certainly has no pages. It can then be overwritten without being read.
   virtual bool may_have_pages(const std::string& /*key*/) { return false; }
 };
@@ -80,6 +84,7 @@ struct keyspace_options {
   bool for_tracker = false;    ///< The client tracks keys, so a script tells it if it has read none.
   free_space space = free_space::enough;
   uint16_t db = 0; ///< The number of the bucket.
+  collection_support flushes = collection_support::enabled; ///< The same stages, for a flush in one step.
 };
 
 /// The report of a blocking command that has found nothing to return.
@@ -113,6 +118,14 @@ public:
   bool may_have_pages(const std::string& key) { return changed_.count(key) > 0 || stored_.may_have_pages(key); }
   /// As stored_keys::names.
   std::optional<key_names> names();
+
+  /// As stored_keys::count.
+  std::optional<uint64_t> count();
+  bool may_flush() { return is_flushed_ || stored_.may_flush(); }
+  /// Removes all keys without reading them. @pre may_flush()
+  void flush();
+  /// True if the stored keys are void, and the changes are all that is left.
+  bool is_flushed() const { return is_flushed_; }
 
   // These replace whatever the key holds, and free its pages.
   void put(const std::string& key, entry x);
@@ -160,6 +173,7 @@ private:
   std::vector<key_event> events_;
   std::vector<entry> assembled_; // The last two paged strings that find_string() has returned.
   size_t assembled_count_ = 0;
+  bool is_flushed_ = false;
 };
 
 /// Adds the pages of a key that is being removed to the garbage.

@@ -62,6 +62,12 @@ reply matches(const key_names& all, const listing_options& options, keyspace& ke
 result<reply> run_listing(std::string_view command, const listing_options& options, keyspace& keys) {
   if (options.group || options.reachable)
     return syntax_error();
+  if (auto count = options.what == listing_kind::count ? keys.count() : std::nullopt)
+    return reply::count(*count);
+  if (options.what == listing_kind::flush && keys.may_flush()) {
+    keys.flush();
+    return reply::ok();
+  }
   auto all = keys.names();
   if (!all)
     return fail("ERR " + to_lower(command) +

@@ -273,7 +273,7 @@ caf::behavior ring_manager(ring_manager_self self, const ring_manager_options& o
         if (std::exchange(s.ring_wanted_times, 0) > 1)
           ask_for_ring(s);
         s.agreed->on_tick(s.now(), s);
-        offer_collections(s);
+        offer_formats(s);
         publish_oldest_version(s);
         settle(self);
         admit_candidates(self); // First, so that nodes that join together are copied to together.

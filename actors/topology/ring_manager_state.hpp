@@ -72,7 +72,7 @@ struct ring_manager_state : protocol::agreement_outbox {
     uint16_t version = message_version_newest;
   };
   std::map<node_id, peer> peers; // Linked ones.
-  std::set<node_id> upgraded;    // Members that knew collections when they were last linked. Persisted.
+  std::map<uint16_t, std::set<node_id>> upgraded; // By version: the members that spoke it when last linked. Persisted.
   std::map<node_id, uint64_t> peer_epochs;
   protocol::topology_state state;
   std::map<node_id, protocol::node_usage> usage; // Of this node and of linked ones.
@@ -149,12 +149,12 @@ void propose_users(ring_manager_self self);
 /// Members that would not understand the ring, in words; empty: none.
 std::string too_old_for(const ring_manager_state& st, const protocol::ring& after);
 // ring_settings.cpp
-std::set<node_id> load_upgraded(const storage::store& store);
+std::map<uint16_t, std::set<node_id>> load_upgraded(const storage::store& store);
 void note_version(ring_manager_state& st, node_id node, uint16_t version);
 /// Why the ring must not get its first setting, in words; empty: it may.
 std::string too_old_for_settings(const ring_manager_state& st);
-/// Tells the shards whether collections are possible, and proposes them if a shard wants that. Called at every tick.
-void offer_collections(ring_manager_state& st);
+/// Tells the shards which new formats are possible, and proposes one if a shard wants it. Called at every tick.
+void offer_formats(ring_manager_state& st);
 /// Sets node_env::oldest_version. Called at every tick.
 void publish_oldest_version(const ring_manager_state& st);
 

@@ -83,6 +83,8 @@ std::string too_old_for(const ring_manager_state& st, const protocol::ring& afte
   if (st.ring().settings.empty() && !after.settings.empty())
     return too_old_for_settings(st);
   std::vector<std::pair<uint16_t, std::string>> features; // Each with the first version that knows it.
+  if (after.logs_flushes())
+    features.emplace_back(first_with_counts, "flushes in one step");
   if (!after.users.empty())
     features.emplace_back(first_with_modes, "users");
   for (const auto& b : after.buckets) {
@@ -272,7 +274,7 @@ caf::result<join_answer> on_join(ring_manager_self self, const join_request& x) 
   if (!st.env->speaks.include(x.version))
     return refuse(errc::unknown_version, fmt::format("it speaks messages of version {}, {} those of {}", x.version,
                                                      st.env->name, to_words(st.env->speaks)));
-  if (!ring.settings.empty() && x.version < first_with_collections)
+  if (!ring.is_readable_by(x.version))
     return refuse(
         errc::unknown_version,
         fmt::format(

@@ -62,6 +62,8 @@ std::string describe_change(const protocol::ring& before, const protocol::ring& 
     return fmt::format("users or their rights have changed, there are {}", now.users.size());
   if (before.stores_collections() != now.stores_collections())
     return "the cluster stores collections from now on, so no member can go back to an older release";
+  if (before.logs_flushes() != now.logs_flushes())
+    return "the cluster flushes buckets in one step from now on, so no member can go back to an older release";
   if (before.settings != now.settings)
     return "functions or keyspace notifications have changed";
   if (now.roles.empty() || !protocol::same_topology(before, now))

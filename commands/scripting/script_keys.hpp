@@ -45,6 +45,8 @@ private:
   std::optional<commands::key_names> names(uint64_t /*now_ms*/) override { return all_.names(); }
   std::string read_page(const std::string& name) override { return all_.pages().read_page(name); }
   std::string new_tree_id() override { return all_.pages().new_tree_id(); }
+  std::optional<uint64_t> count() override { return all_.count(); }
+  bool may_flush() override { return all_.may_flush(); }
   bool may_have_pages(const std::string& key) override { return all_.may_have_pages(key); }
   result<void> check_permission(const commands::data_command& command, const commands::arguments& args);
   commands::reply run_without_keys(const commands::arguments& args);

@@ -1,5 +1,7 @@
 #include "protocol/ring/ring.hpp"
 
+#include "protocol/message_version.hpp"
+
 #define XXH_INLINE_ALL // Short inputs: the call would cost more than the hash.
 #include <xxhash.h>
 
@@ -129,6 +131,10 @@ bool operator==(const ring& a, const ring& b) {
                     x.next, x.former, x.since, x.job, x.roles, x.users, x.settings);
   };
   return fields(a) == fields(b);
+}
+
+bool ring::is_readable_by(uint16_t version) const {
+  return settings.empty() || version >= (logs_flushes() ? first_with_counts : first_with_collections);
 }
 
 } // namespace crema::protocol

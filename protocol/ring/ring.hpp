@@ -107,6 +107,7 @@ size_t moved(const ring_table& from, const ring_table& to);
 namespace setting {
 constexpr const char* cluster_enabled = "cluster-enabled"; ///< "yes" or "no". Absent: the configuration decides.
 constexpr const char* collections = "collections"; ///< Set before the first collection is stored, and never removed.
+constexpr const char* flushes = "flushes";         ///< The same for the first flush that is logged as one step.
 constexpr const char* events = "notify-keyspace-events";
 constexpr const char* library_prefix = "library/"; ///< Before the name of a library of FUNCTION LOAD.
 } // namespace setting
@@ -140,6 +141,9 @@ struct ring {
   /// Values that hold for the whole cluster. A ring that has any can be read only by nodes of message version 23.
   std::map<std::string, std::string> settings;
 
+  bool logs_flushes() const { return settings.count(setting::flushes) > 0; }
+  /// False if a node with this message version could not read the settings, or the data that they allow.
+  bool is_readable_by(uint16_t version) const;
   bool stores_collections() const { return settings.count(setting::collections) > 0; }
   uint32_t partitions() const { return static_cast<uint32_t>(owners.size()); }
   const member* find(node_id id) const;

@@ -26,6 +26,7 @@ struct held_partition {
   bool busy = false;        ///< It is in held_partitions::busy.
   bool in_round = false;    ///< It has written in the last round.
   bool has_waiters = false; ///< It is counted as a partition with blocked clients.
+  bool has_chores = false;  ///< It waits for a step of its chores.
   bool on_disk = false;     ///< Its record has been synced at least once.
 };
 

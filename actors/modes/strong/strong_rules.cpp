@@ -12,6 +12,9 @@ namespace crema {
 
 namespace {
 
+/// The changes of this much work are sealed in slices.
+constexpr protocol::tunable<uint64_t> many_units{10'000'000, 1000, 20'000};
+
 std::set<node_id> holders_of(const protocol::ring& ring, vnode_id id) {
   std::set<node_id> holders;
   for (auto node : ring.holders_of(id.partition, *ring.find_bucket(id.bucket)))
@@ -138,6 +141,7 @@ void strong_rules::follow_settings() {
   options_.collections = ring.stores_collections()
                              ? collection_support::enabled
                              : std::min(context_.env().collections->support.load(), collection_support::ready);
+  options_.flushes = ring.logs_flushes() ? collection_support::enabled : context_.env().flushes->support.load();
   auto letters = ring.settings.find(protocol::setting::events);
   auto classes = letters != ring.settings.end() ? commands::parse_event_classes(letters->second).value_or(0) : 0;
   options_.events = (classes & (commands::event_class::by_key | commands::event_class::by_event)) != 0 ? classes : 0;
@@ -207,13 +211,33 @@ void strong_rules::collect() {
 }
 
 bool strong_rules::has_long_work() const {
-  constexpr protocol::tunable<uint64_t> many_units{10'000'000, 1000, 20'000};
   constexpr size_t many_events = 5000;
   auto has_many_events = [](const held_partition* x) {
     return x->primary() != nullptr && x->primary()->untaken_events() >= many_events;
   };
   return held_.unsealed_units >= many_units() ||
          (options_.events != 0 && std::any_of(held_.busy.begin(), held_.busy.end(), has_many_events));
+}
+
+/// A purge goes first, because requests wait for it.
+void strong_rules::note_chores(held_partition& x) {
+  if (x.partition->has_chores() && !requests_.is_paused(x.id) && !std::exchange(x.has_chores, true))
+    x.partition->copy().has_flush_mark() ? chores_.push_front(x.id) : chores_.push_back(x.id);
+}
+
+void strong_rules::go_on() {
+  constexpr size_t steps_max = 8;
+  for (size_t steps = 0; steps < steps_max && !chores_.empty(); ++steps, chores_.pop_front()) {
+    auto* x = held_.find(chores_.front());
+    if (x == nullptr)
+      continue;
+    x->has_chores = false;
+    if (x->partition->has_chores() && !requests_.is_paused(x->id) && !x->store.has_unwritten())
+      x->partition->do_chores(wall_time_of(context_.env()));
+    held_.unsealed_units += x->primary() != nullptr && x->primary()->open().is_large() ? many_units() : 0;
+    held_.wake(*x);
+  }
+  requests_.go_on();
 }
 
 void strong_rules::on_written() {
@@ -302,7 +326,7 @@ protocol::roles_by_vnode strong_rules::on_time(bool leaves) {
     auto clients_at = is_paused && !leaves ? env.self : held_.origins[id.bucket].most_by(now);
     if (auto roles = x->partition->proposed_roles(leaves, clients_at, now))
       wanted.emplace(id, std::move(*roles));
-    if (x->partition->is_busy() || x->has_waiters != x->has_blocked_clients())
+    if (x->partition->is_busy() || x->partition->has_chores() || x->has_waiters != x->has_blocked_clients())
       held_.wake(*x);
   }
   return wanted;
@@ -333,6 +357,9 @@ void strong_rules::answer(const answer_fn& answer) {
     lease_waits_ += counted.lease_waits;
     if (counted.wants_collections)
       context_.env().collections->wanted = true;
+    if (counted.wants_flushes)
+      context_.env().flushes->wanted = true;
+    note_chores(*x);
     if (counted.leaks > 0)
       context_.env().log->error(
           "partition {} of bucket {} has a damaged page, so the space of a deleted collection cannot be freed",

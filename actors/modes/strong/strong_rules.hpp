@@ -40,8 +40,8 @@ public:
   protocol::roles_by_vnode on_time(bool leaves) override;
   void answer(const answer_fn& answer) override;
   bool owes_answers() const override;
-  bool has_paused() const override { return requests_.has_ready(); }
-  void go_on() override { requests_.go_on(); }
+  bool has_paused() const override { return !chores_.empty() || requests_.has_ready(); }
+  void go_on() override;
   void compare(vnode_id id, const std::string& after, const std::function<void(partition_compared)>& done) override;
 
 private:
@@ -50,6 +50,7 @@ private:
   static constexpr protocol::tunable<size_t> round_bytes_max{size_t{512} << 10, 100, 2000};
   bool round_is_under_way() const;
   void follow_settings();
+  void note_chores(held_partition& x);
   void publish_events(vnode_id id, protocol::strong::primary& primary);
   held_partition& add(vnode_id id, std::string_view saved, bool has_all, const protocol::dot_clock& logged);
   void place_new_disks();
@@ -62,6 +63,7 @@ private:
   size_t request_bytes_ = 0;           // Since the last round.
   protocol::strong::catch_up_window catch_ups_;
   held_partitions held_;
+  std::deque<vnode_id> chores_; // The partitions that wait for a step of their chores, each once.
   change_announcer announcer_{context_};
   protocol::strong::lease_view::monotonic round_{}; // When something was collected last.
   bool named_ = false;                              // The ring means this node with the disk that it has.

@@ -48,6 +48,31 @@ std::string strong_store::read(const std::string& key) {
   return std::move(found->object).value_or("");
 }
 
+/// A record whose load has ended is read in any case, because it may be too large for the caches.
+std::optional<std::string> strong_store::read_if_loaded(const std::string& name) {
+  constexpr size_t loads_max = 16, neighbours = 256;
+  auto has_ended = [](const auto& x) { return x.second.wait_for(std::chrono::seconds{}) == std::future_status::ready; };
+  if (auto load = loading_.find(name); load != loading_.end()) {
+    if (!has_ended(*load))
+      return std::nullopt;
+    loading_.erase(load);
+    return read(name);
+  }
+  auto [place, key] = locate(name);
+  if (auto found = context_.store().try_get(place, key)) {
+    check(found->what);
+    return std::move(found->object).value_or("");
+  }
+  if (loading_.size() == loads_max) {
+    auto ended = std::find_if(loading_.begin(), loading_.end(), has_ended);
+    if (ended == loading_.end())
+      return std::nullopt;
+    loading_.erase(ended);
+  }
+  loading_.emplace(name, context_.store().preload(place, std::string{key}, neighbours));
+  return std::nullopt;
+}
+
 void strong_store::scan_pages(const std::string& after,
                               const std::function<bool(std::string_view, std::string_view)>& visit) {
   check(context_.store().scan(storage::place_of_pages(id_), locate(after).key, [&visit](auto name, auto record) {
@@ -116,9 +141,15 @@ void strong_store::add_due(uint64_t due_ms, const std::string& key) { batch().ad
 
 void strong_store::remove_due(uint64_t due_ms, const std::string& key) { batch().remove_due(id_, due_ms, key); }
 
-void strong_store::scan_due(uint64_t now_ms, const std::function<bool(uint64_t, const std::string&)>& visit) {
-  check(context_.store().scan_due_entries(
-      id_, now_ms, [&visit](timestamp due, std::string_view key) { return visit(due, std::string{key}); }));
+void strong_store::scan_due(const due_key& first, const std::function<bool(uint64_t, const std::string&)>& visit) {
+  check(context_.store().scan_due_entries_from(
+      id_, {first.first, first.second}, UINT64_MAX,
+      [&visit](timestamp due, std::string_view key) { return visit(due, std::string{key}); }));
+}
+
+void strong_store::purge() {
+  batch().drop_objects(id_);
+  batch().drop_objects(storage::place_of_pages(id_));
 }
 
 void strong_store::clear() {

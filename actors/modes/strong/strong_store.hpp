@@ -22,6 +22,7 @@ public:
   strong_store(shard_context context, vnode_id id) : context_(context), id_(id), writer_(context.self()) {}
 
   std::string read(const std::string& key) override;
+  std::optional<std::string> read_if_loaded(const std::string& name) override;
   void scan(const std::string& after,
             const std::function<bool(std::string_view key, std::string_view object)>& visit) override;
   void scan_pages(const std::string& after,
@@ -34,7 +35,9 @@ public:
   void remove_log(uint64_t term, uint64_t first, uint64_t last) override;
   void add_due(uint64_t due_ms, const std::string& key) override;
   void remove_due(uint64_t due_ms, const std::string& key) override;
-  void scan_due(uint64_t now_ms, const std::function<bool(uint64_t due_ms, const std::string& key)>& visit) override;
+  void scan_due(const due_key& first,
+                const std::function<bool(uint64_t due_ms, const std::string& key)>& visit) override;
+  void purge() override;
   void clear() override;
   void save(const std::string& state) override;
   void trust() override { writer_ = context_.self(); }
@@ -59,6 +62,7 @@ private:
   shard_context context_;
   vnode_id id_;
   replica_id writer_;
+  std::map<std::string, std::shared_future<void>> loading_; // For read_if_loaded().
   if_cold next_read_ = if_cold::wait;
   bool failed_ = false, unwritten_ = false, reads_pages_ = false, is_primary_ = false;
 };

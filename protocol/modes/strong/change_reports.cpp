@@ -1,6 +1,7 @@
 #include "protocol/modes/strong/change_reports.hpp"
 
 #include "base/pause_point.hpp"
+#include "protocol/modes/strong/flush_entries.hpp"
 #include "protocol/modes/strong/internal_commands.hpp"
 
 #include <algorithm>
@@ -63,14 +64,21 @@ void change_reports::on_expired(const std::string& key) {
     changes_.add(open_.at(), key_change{0, 0, false, {key}});
 }
 
+void change_reports::on_flush() {
+  if (is_wanted())
+    changes_.add(open_.at(), key_change::of_everything());
+}
+
 std::optional<key_change> change_reports::unreported() const {
+  if (open_.is_flushing())
+    return key_change::of_everything();
   const auto& copy = replica_.copy;
   key_change open;
   auto reached = reported_;
   if (copy.trimmed() <= reported_ && reported_ < copy.last())
     copy.scan_log(reported_, [&](position at, std::string_view bytes) {
       auto record = decode_log_record(bytes);
-      if (!record)
+      if (!record || is_purge(bytes))
         return false;
       for (auto& key : record->keys)
         if (!is_page_name(key))
@@ -78,7 +86,7 @@ std::optional<key_change> change_reports::unreported() const {
       reached = at;
       return true;
     });
-  if (reached < copy.last()) // The store has not written the last entry yet.
+  if (reached < copy.last()) // An entry is a purge, or the store has not written the last one yet.
     return key_change::of_everything();
   for (const auto& change : open_.keys())
     open.keys.push_back(change.first);

@@ -16,9 +16,10 @@ public:
   change_reports(const replica_parts& replica, const open_entry& open)
       : replica_(replica), open_(open), reported_(replica.copy.last()) {}
 
-  /// These two are called before the open entry has the change.
+  /// These three are called before the open entry has the change.
   void on_request(const request& x, const key_changes& changes);
   void on_expired(const std::string& key);
+  void on_flush();
 
   bool empty() const { return changes_.empty(); }
   std::vector<key_change> take(position committed);

@@ -52,6 +52,8 @@ private:
 
 std::optional<reply> read_at(replica_parts& replica, const request& x, position committed, wall_time wall,
                              request_budget& budget) {
+  if (replica.copy.has_flush_mark() || committed < replica.copy.last_purge())
+    return std::nullopt;
   committed_keys stored{replica.store, committed, replica.copy.last_removal(), wall, budget};
   keyspace keys{stored, wall.ms, replica.next_options()};
   commands::reply_items replies{keys.meter()};

@@ -2,6 +2,7 @@
 
 #include "commands/table.hpp"
 #include "protocol/data/object.hpp"
+#include "protocol/modes/strong/expiry_sweep.hpp"
 #include "protocol/modes/strong/internal_commands.hpp"
 #include "protocol/modes/strong/key_listing.hpp"
 
@@ -30,13 +31,15 @@ execution::outcome execution::run(const request& x, const full_owners& full, boo
     return {reply::error(std::move(aborted.error))};
   }
   auto changes = keys.take();
-  auto refusal = refusal_of(changes);
+  auto refusal = refusal_of(changes, keys.is_flushed());
   if (!refusal)
     return {reply::error(std::move(refusal.error().text))};
   if (!refusal->empty())
     return {{}, false, std::move(*refusal)};
+  auto replaced = keys.is_flushed() ? partition_counts{} : replaced_by(changes);
   budget_.close();
-  outcome done{std::move(told), !changes.empty(), {}, std::move(keys.blocked)};
+  all_.open.counts().unsealed() -= replaced;
+  outcome done{std::move(told), keys.is_flushed() || !changes.empty(), {}, std::move(keys.blocked)};
   all_.apply(x, std::move(changes), keys);
   return done;
 }
@@ -68,7 +71,7 @@ reply execution::run_command(const arguments& args, keyspace& keys) {
 
 /// The reason why the changes cannot be taken now, if any. Fails with the reply if they are invalid: nobody has checked
 /// what a script writes.
-result<std::string> execution::refusal_of(const key_changes& changes) {
+result<std::string> execution::refusal_of(const key_changes& changes, bool flushes) {
   auto has_heads = false;
   for (const auto& [key, holds] : changes) {
     budget_.charge_items();
@@ -90,7 +93,55 @@ result<std::string> execution::refusal_of(const key_changes& changes) {
     return "the first collection needs a majority of the members, and every member must have been seen with "
            "this release: start the members that are down, or remove them";
   }
-  return changes.empty() ? std::string{} : lack_of_copies(all_.replica.place);
+  if (flushes && all_.replica.options().flushes != commands::collection_support::enabled) {
+    all_.replica.tally.wants_flushes = true;
+    return "the first flush of a large bucket needs a majority of the members";
+  }
+  return changes.empty() && !flushes ? std::string{} : lack_of_copies(all_.replica.place);
+}
+
+/// The counts of the values that the changes overwrite or remove.
+partition_counts execution::replaced_by(const key_changes& changes) {
+  partition_counts sum;
+  for (const auto& change : changes) {
+    const auto& key = change.first;
+    if (auto open = all_.open.keys().find(key); open != all_.open.keys().end()) {
+      sum += partition_counts::of_key(key, open->second.holds);
+    } else if (auto known = large_reads_.find(key); known != large_reads_.end()) {
+      sum += known->second;
+    } else {
+      budget_.before_read();
+      auto record = all_.replica.store.read(key);
+      sum += partition_counts::of_record(key, record);
+      budget_.charge_bytes(record.size());
+    }
+    budget_.charge(commands::stored_read_units);
+  }
+  return sum;
+}
+
+std::optional<partition_counts> execution::counts() {
+  constexpr size_t swept_max = 100; // So the count of a small bucket does not depend on when the last sweep ran.
+  auto before = all_.open.keys().size();
+  if (!std::exchange(has_swept_, true))
+    sweep_expired(all_.replica, &all_, wall_, swept_max);
+  budget_.charge((all_.open.keys().size() - before) * commands::stored_read_units);
+  return all_.open.counts().total();
+}
+
+std::optional<uint64_t> execution::count() {
+  auto all = all_.replica.settings.is_whole_bucket() ? counts() : std::nullopt;
+  return all ? std::optional{all->keys} : std::nullopt;
+}
+
+/// Range deletes slow down reads while they are in the memtable, and test suites flush a few keys all the time.
+bool execution::flushes_at_once() const {
+  constexpr tunable<uint64_t> few_in_bucket{1000, 0, 3}, few_in_partition{50, 0, 3};
+  constexpr uint64_t few_bytes = uint64_t{1} << 20;
+  auto all = all_.open.counts().total();
+  auto few_keys = all_.replica.settings.is_whole_bucket() ? few_in_bucket() : few_in_partition();
+  return all_.replica.options().flushes != commands::collection_support::refused &&
+         (!all || all->keys > few_keys || all->bytes > few_bytes);
 }
 
 void execution::note_key(const std::string& key) {
@@ -116,6 +167,9 @@ std::optional<entry> execution::read(const std::string& key) {
   auto x = all_.open.read(key);
   if (x && has_expired(key, x->expires_at))
     x.reset();
+  constexpr size_t large_bytes = 4096, remembered_max = 1000;
+  if (x && x->value.size() >= large_bytes && large_reads_.size() < remembered_max)
+    large_reads_.emplace(key, partition_counts::of_key(key, x));
   return x;
 }
 

@@ -35,6 +35,10 @@ public:
   std::string version_of(const std::string& key);
   /// As version_of(), but a missing key has a version too.
   std::string watch(const std::string& key);
+  /// Removes some expired keys first. Nothing: the partition is still being counted.
+  std::optional<partition_counts> counts();
+  /// False if the partition has few keys, or a member runs an older release. A flush then removes them one by one.
+  bool flushes_at_once() const;
 
 private:
   std::optional<entry> read(const std::string& key) override;
@@ -43,15 +47,20 @@ private:
   work_meter& meter() override { return budget_; }
   std::string new_tree_id() override { return all_.open.pages().changes().new_tree_id(); }
   bool may_have_pages(const std::string& key) override;
+  std::optional<uint64_t> count() override;
+  bool may_flush() override { return all_.replica.settings.is_whole_bucket() && flushes_at_once(); }
 
   reply run_commands(const request& x, keyspace& keys);
   reply run_command(const arguments& args, keyspace& keys);
-  result<std::string> refusal_of(const key_changes& changes);
+  result<std::string> refusal_of(const key_changes& changes, bool flushes);
+  partition_counts replaced_by(const key_changes& changes);
   void note_key(const std::string& key);
 
   primary_keys& all_;
   wall_time wall_;
   request_budget& budget_;
+  std::map<std::string, partition_counts> large_reads_; // So that replaced_by() need not copy these values again.
+  bool has_swept_ = false;
   bool strayed_ = false;    // The request has named a key of another partition.
   bool needs_time_ = false; // The request has met or set an expiry.
 };

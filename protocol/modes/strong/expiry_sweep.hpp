@@ -6,7 +6,7 @@
 
 namespace crema::protocol::strong {
 
-/// Does one bounded step. @param keys null on a backup.
-void sweep_expired(replica_parts& replica, primary_keys* keys, wall_time wall);
+/// Does one bounded step. @param keys null on a backup. @returns true if a further step has work to do.
+bool sweep_expired(replica_parts& replica, primary_keys* keys, wall_time wall, size_t keys_max);
 
 } // namespace crema::protocol::strong

@@ -26,7 +26,18 @@ reply run_page(const arguments& args, execution& attempt, keyspace& /*keys*/) {
   return reply::array(std::move(items));
 }
 
+reply run_counts(const arguments& /*args*/, execution& attempt, keyspace& /*keys*/) {
+  auto x = attempt.counts();
+  return x ? reply::array({reply::count(x->keys), reply::count(x->expiring), reply::count(x->bytes),
+                           reply::count(x->mean_deadline_ms())})
+           : reply{};
+}
+
 reply run_clear(const arguments& /*args*/, execution& attempt, keyspace& keys) {
+  if (attempt.flushes_at_once()) {
+    keys.flush();
+    return reply::integer(0);
+  }
   auto found = list_keys(attempt, {}, keys_at_once(attempt));
   auto more = found.ended.has_value();
   constexpr uint64_t overhead = 64, copies = 3; // A removal is written to the log, to the data and to a compaction.
@@ -76,6 +87,7 @@ constexpr row rows[] = {
     {name::page, 2, takes_long, run_page},
     {name::clear, 1, takes_long | flushes, run_clear},
     {name::snapshot, 1, takes_long, run_snapshot},
+    {name::counts, 1, 0, run_counts},
     {name::copies, 1, 0, run_copies},
     {name::describe, 2, 0, run_describe},
     {name::stamp, 1, 0, run_stamp},

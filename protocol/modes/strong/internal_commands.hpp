@@ -14,7 +14,7 @@ namespace name {
 constexpr const char *page = "kv.page", *clear = "kv.clear", *copies = "kv.copies", *describe = "kv.describe";
 constexpr const char *stamp = "kv.stamp", *versions = "kv.versions", *watch = "kv.watch", *snapshot = "kv.snapshot";
 constexpr const char *block = "kv.block", *await = "kv.await", *unblock = "kv.unblock"; ///< See wait_orders.hpp.
-constexpr const char *outcome = "kv.outcome", *put_back = "kv.putback";
+constexpr const char *outcome = "kv.outcome", *put_back = "kv.putback", *counts = "kv.counts";
 } // namespace name
 
 enum flag : uint8_t {
@@ -46,7 +46,9 @@ inline arguments page(const std::string& after, const std::string& size = {}, co
       args.push_back(*optional);
   return args;
 }
-/// Removes as many keys as a page of all keys has. -> 1 if there are more.
+/// -> [keys, expiring keys, bytes, mean deadline], or nil while the partition is being counted.
+inline arguments counts() { return {name::counts}; }
+/// Removes all keys, or during an upgrade as many as a page of all keys has. -> 1 if there are more.
 inline arguments clear() { return {name::clear}; }
 /// -> The number of owners that have every acknowledged write.
 inline arguments copies() { return {name::copies}; }

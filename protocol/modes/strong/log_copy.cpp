@@ -2,6 +2,7 @@
 
 #include "base/pause_point.hpp"
 #include "protocol/data/object.hpp"
+#include "protocol/modes/strong/flush_entries.hpp"
 #include "protocol/planted.hpp"
 
 #include <xxhash.h>
@@ -35,6 +36,19 @@ log_copy::log_copy(log_store& store, std::string_view saved, bool has_all, const
       runs_.extend(at);
   sizes_.resize(entries_upto(last()));
   last_removal_ = last();
+  counts_ = counts_in_record(last_record());
+  has_flush_mark_ = !store_.read(std::string{flush_mark_name}).empty();
+}
+
+/// Empty if the log has no entries.
+std::string log_copy::last_record() const {
+  std::string found;
+  if (auto at = last(); trimmed_ < at)
+    store_.scan_log({{at.term, at.index, at.index}}, [&found](position, std::string_view record) {
+      found = record;
+      return false;
+    });
+  return found;
 }
 
 void log_copy::save() {
@@ -59,6 +73,11 @@ log_message log_copy::extent() const {
 }
 
 void log_copy::take_as_whole() {
+  if (auto x = decode_log_record(last_record()); x && counts_in(x->replies)) { // They are those of a complete copy.
+    x->replies.pop_back();
+    store_.log(last(), encode_record(*x));
+  }
+  counts_.reset();
   stage_ = stage::whole;
   save();
 }
@@ -101,14 +120,24 @@ log_copy::summary log_copy::sum_up(key_range& range, uint64_t keys_max, uint64_t
 void log_copy::put(const key_state& x) {
   pause_point(x.object.size());
   store_.put(x);
+  if (x.key == flush_mark_name)
+    has_flush_mark_ = !x.object.empty();
   auto object = decode_lww(x.object);
   if (!object || object->expires_at == 0)
     return;
   store_.add_due(object->expires_at, x.key);
-  next_due_ms_ = std::min(next_due_ms_, object->expires_at);
+  deadlines_.on_added(object->expires_at);
+}
+
+void log_copy::purge(position at) {
+  store_.purge();
+  last_purge_ = at;
 }
 
 void log_copy::append(const log_entry& x) {
+  if (is_purge(x))
+    purge(x.at);
+  counts_ = counts_in(x.replies);
   for (const auto& state : x.states) {
     put(state);
     if (state.object.empty() && !is_page_name(state.key))
@@ -152,9 +181,12 @@ void log_copy::drop_replies(position upto, size_t bytes_max) {
   size_t bytes = 0;
   scan_log(bare(), [&](position at, std::string_view record) {
     auto x = decode_log_record(record);
-    if (x && !x->replies.empty())
-      changed.push_back({at, encode_record(log_record{std::move(x->keys), {}})});
-    set_size(at, x && !x->replies.empty() ? changed.back().record.size() : record.size());
+    auto has_replies = x && !x->replies.empty() && !is_counts_note(x->replies.front());
+    if (has_replies) {
+      x->replies.erase(x->replies.begin(), std::find_if(x->replies.begin(), x->replies.end(), is_counts_note));
+      changed.push_back({at, encode_record(*x)});
+    }
+    set_size(at, has_replies ? changed.back().record.size() : record.size());
     reached = at;
     return at < upto && (bytes += record.size()) <= bytes_max;
   });
@@ -173,6 +205,21 @@ void log_copy::trim(position upto) {
   save();
 }
 
+/// Nothing: the entries hold a whole flush, which cannot be undone. The primary has then lost committed entries.
+std::optional<std::vector<std::string>> log_copy::keys_to_roll_back(position after) const {
+  std::set<std::string> keys;
+  auto has_flush = false;
+  scan_log(after, [&](position, std::string_view record) {
+    has_flush = is_purge(record) && keys.count(std::string{flush_mark_name}) > 0;
+    for (auto& key : decode_log_record(record).value_or(log_record{}).keys) {
+      pause_point();
+      keys.insert(std::move(key));
+    }
+    return !has_flush;
+  });
+  return has_flush ? std::nullopt : std::optional{std::vector<std::string>{keys.begin(), keys.end()}};
+}
+
 log_message log_copy::place_in(const log_message& lead) {
   log_message place;
   place.what = log_message::kind::place;
@@ -184,17 +231,10 @@ log_message log_copy::place_in(const log_message& lead) {
     auto common = runs_.common(lead.runs);
     if (!common || *common < theirs_from || *common < trimmed_)
       return place;
-    place.at = common;
-    std::set<std::string> keys;
-    if (!planted(bug::tail_kept))
-      scan_log(*common, [&keys](position, std::string_view record) {
-        for (auto& key : decode_log_record(record).value_or(log_record{}).keys) {
-          pause_point();
-          keys.insert(std::move(key));
-        }
-        return true;
-      });
-    place.keys = {keys.begin(), keys.end()};
+    if (auto keys = keys_to_roll_back(planted(bug::tail_kept) ? last() : *common)) {
+      place.at = common;
+      place.keys = std::move(*keys);
+    }
   } else if (stage_ != stage::empty && lead.runs.contains(until_) && theirs_from <= last()) {
     place.at = last();
     if (stage_ == stage::filling)
@@ -257,6 +297,8 @@ bool log_copy::take_states(const log_message& m) {
     return false;
   if (m.range && m.at && first) { // A whole copy begins.
     store_.clear();
+    has_flush_mark_ = false;
+    counts_.reset();
     runs_ = m.runs;
     trimmed_ = last();
     sizes_.clear();
@@ -269,6 +311,9 @@ bool log_copy::take_states(const log_message& m) {
                            !(m.after == last() || (first && runs_.contains(m.after)))) {
     return false;
   }
+  for (const auto& x : m.records) // This page or a later one has every record that has been written since.
+    if (is_purge(x.record) && !planted(bug::catch_up_skips_purge))
+      purge(x.at);
   for (const auto& x : m.states)
     put(x);
   until_ = first ? m.until : std::max(until_, m.until); // A page of removals can arrive again after a later one.
@@ -282,6 +327,7 @@ bool log_copy::take_states(const log_message& m) {
     bare_ = std::min(bare_, m.after);
     for (const auto& x : m.records)
       log(x.at, x.record);
+    counts_ = counts_in_record(m.records.empty() ? last_record() : m.records.back().record);
     stage_ = last() == until_ ? stage::whole : stage::behind;
   }
   last_removal_ = last();

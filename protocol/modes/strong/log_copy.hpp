@@ -7,7 +7,8 @@
 // forgets them.
 #pragma once
 
-#include "protocol/modes/strong/log_store.hpp"
+#include "protocol/modes/strong/due_queue.hpp"
+#include "protocol/modes/strong/partition_counts.hpp"
 
 #include <deque>
 #include <optional>
@@ -51,9 +52,13 @@ public:
   /// Visits the log after `after`, until `visit` returns false. @pre it is not trimmed there.
   void scan_log(position after, const std::function<bool(position at, std::string_view record)>& visit) const;
 
-  /// When the next key expires, as far as is known; 0: it has to be looked for.
-  uint64_t next_due_ms() const { return next_due_ms_; }
-  void set_next_due(uint64_t ms) { next_due_ms_ = ms; }
+  due_queue& deadlines() { return deadlines_; }
+  /// The counts in the last entry, if it has any.
+  const std::optional<partition_counts>& counts() const { return counts_; }
+  /// True between the two entries of a flush (flush_entries.hpp).
+  bool has_flush_mark() const { return has_flush_mark_; }
+  /// No later entry is a purge.
+  position last_purge() const { return last_purge_; }
 
   /// The answer to log_message::ask.
   log_message extent() const;
@@ -90,6 +95,9 @@ private:
     empty = 3,   ///< Nothing is known.
   };
   void put(const key_state& x);
+  void purge(position at);
+  std::string last_record() const;
+  std::optional<std::vector<std::string>> keys_to_roll_back(position after) const;
   void log(position at, const std::string& record);
   bool has_gap(const log_message& states) const;
   void remove_log(position after, position upto);
@@ -98,10 +106,12 @@ private:
 
   log_store& store_;
   log_runs runs_;
-  position trimmed_, last_removal_, bare_;
+  position trimmed_, last_removal_, last_purge_, bare_;
   std::deque<uint32_t> sizes_; // The size in bytes of each log entry after `trimmed_`.
   uint64_t bytes_ = 0, bare_bytes_ = 0;
-  uint64_t next_due_ms_ = 0;
+  due_queue deadlines_;
+  std::optional<partition_counts> counts_;
+  bool has_flush_mark_ = false;
   stage stage_ = stage::empty;
   bool doubted_ = false;
   position until_;

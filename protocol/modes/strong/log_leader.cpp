@@ -221,7 +221,7 @@ void log_leader::start_if_room(node_id to, follower& x, monotonic now, const sen
 }
 
 void log_leader::on_place(node_id from, follower& x, const log_message& m, monotonic now, const send_fn& send) {
-  if (!m.at || !copy_.runs().contains(*m.at)) {
+  if (std::exchange(x.drops_copy, false) || !m.at || !copy_.runs().contains(*m.at)) {
     x.broken = roles_.in_sync.count(from) > 0; // It holds what may be the only copy: nothing here may replace it.
     if (x.broken) {
       x.asked = now;

@@ -117,6 +117,7 @@ private:
     position sifted;                    // It has been sent the removals up to here while its disk was full,
     size_t withheld_bytes = 0;          // and lacks this much other data.
     bool filling = false;
+    bool drops_copy = false;  // It has missed a flush while its disk was full.
     bool left_behind = false; // The log is not kept for it until it reports its position.
     bool broken = false;      // The ring lists it as in sync, but its log is not.
     bool follows = false; // It has confirmed in this round that its log has no entry that this one lacks.

@@ -2,6 +2,8 @@
 // what gives it room. Its log does not advance, so the catch-up that follows sends those keys again.
 #include "protocol/modes/strong/log_leader.hpp"
 
+#include "protocol/modes/strong/flush_entries.hpp"
+
 #include <algorithm>
 
 namespace crema::protocol::strong {
@@ -28,8 +30,10 @@ void log_leader::send_removals(node_id to, follower& x, const std::vector<std::s
     m.states.push_back({key, store_.read(key)});
   std::set<std::string> known{keys.begin(), keys.end()};
   size_t bytes = 0;
+  auto misses_purge = false;
   auto bytes_max = next_page_bytes(x);
   copy_.scan_log(std::max(x.sifted, x.has), [&](position at, std::string_view record) {
+    misses_purge = misses_purge || is_purge(record);
     for (const auto& key : decode_log_record(record).value_or(log_record{}).keys) {
       if (!known.insert(key).second)
         continue;
@@ -42,6 +46,10 @@ void log_leader::send_removals(node_id to, follower& x, const std::vector<std::s
     x.sifted = at;
     return (bytes += record.size()) <= bytes_max;
   });
+  if (misses_purge && !(x.filling && x.filled_to.empty())) { // A full copy begins by dropping all that the owner has.
+    x.drops_copy = true;
+    return lead(to, x, now, send);
+  }
   x.what = follower::stage::copying;
   x.heard.reset(); // The log is kept for it no longer than for an absent owner.
   x.asked = m.states.empty() ? std::nullopt : std::optional{now};

@@ -13,7 +13,8 @@ log_retention::log_retention(replica_parts& replica, log_leader& leader, open_en
     replica_.copy.load_log([&](position at, std::string_view record) {
       if (auto x = decode_log_record(record))
         for (auto& r : x->replies)
-          replies_.add(std::move(r), at, now);
+          if (!is_counts_note(r))
+            replies_.add(std::move(r), at, now);
       replies_.leave_to_log(at);
     });
 }
@@ -72,8 +73,13 @@ void log_retention::on_time(bool serves, monotonic now, const log_leader::send_f
   };
   auto unasked = std::min(committed, replies_.needed_after().value_or(committed));
   auto bytes_before = copy.bytes();
-  if (auto upto = std::min(unasked, leader_.needed_after(now)); is_worth_it(copy.trimmed(), upto))
+  if (auto upto = std::min(unasked, leader_.needed_after(now)); counted_ < upto && is_worth_it(copy.trimmed(), upto)) {
     copy.trim(upto);
+    if (copy.entries() == 0 && open_.counts().is_known()) {
+      counted_ = open_.empty() ? open_.at() : counted_;
+      open_.log_counts();
+    }
+  }
   if (is_worth_it(copy.bare(), unasked))
     replica_.unasked_upto = unasked;
   replica_.drop_replies();

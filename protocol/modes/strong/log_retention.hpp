@@ -37,6 +37,7 @@ private:
   log_leader& leader_;
   open_entry& open_;
   kept_replies replies_;
+  position counted_; // This entry was written only to keep the counts, so it is not worth a trim.
   position renewed_; // The entry with the last replies that were written again.
 };
 

@@ -19,6 +19,8 @@ public:
 
   /// The record of a key or page; empty: nothing. Like all reads it sees everything that was written before.
   virtual std::string read(const std::string& key) = 0;
+  /// Like read(), but returns nothing instead of waiting for the disk. The record and its neighbours are then loaded.
+  virtual std::optional<std::string> read_if_loaded(const std::string& name) { return read(name); }
   /// Visits the keys after `after` in their order, until `visit` returns false.
   virtual void scan(const std::string& after,
                     const std::function<bool(std::string_view key, std::string_view object)>& visit) = 0;
@@ -49,8 +51,12 @@ public:
   /// Remembers that the key expires at `due_ms`, until it is said that it is gone.
   virtual void add_due(uint64_t due_ms, const std::string& key) = 0;
   virtual void remove_due(uint64_t due_ms, const std::string& key) = 0;
-  /// Visits the entries that are due, the earliest first.
-  virtual void scan_due(uint64_t now_ms, const std::function<bool(uint64_t due_ms, const std::string& key)>& visit) = 0;
+  using due_key = std::pair<uint64_t, std::string>;
+  /// Visits the due entries from `first` on, the earliest first.
+  virtual void scan_due(const due_key& first,
+                        const std::function<bool(uint64_t due_ms, const std::string& key)>& visit) = 0;
+  /// Removes all keys, pages and due entries. The cost does not depend on their number.
+  virtual void purge() = 0;
   /// Removes all keys and pages, and the log.
   virtual void clear() = 0;
   /// Replaces what log_copy has to know at the next start.

@@ -2,10 +2,18 @@
 
 #include "base/pause_point.hpp"
 #include "protocol/data/object.hpp"
+#include "protocol/modes/strong/flush_entries.hpp"
 
 #include <utility>
 
 namespace crema::protocol::strong {
+
+open_entry::open_entry(replica_parts& replica)
+    : replica_(replica), counts_(replica.copy.counts()),
+      pages_(replica.store, replica.place.roles.term, replica.tree_ids, counts_.unsealed()) {
+  if (!counts_.is_known() && replica.copy.last() == position{} && !is_flushing()) // It is nearly always empty.
+    counts_.count_some(replica.store, 1);
+}
 
 position open_entry::at() const {
   auto term = replica_.place.roles.term;
@@ -21,11 +29,31 @@ std::optional<entry> open_entry::read(const std::string& key) const {
   return x ? std::optional{entry_of(*x)} : std::nullopt;
 }
 
+void open_entry::set(std::string key, change x) {
+  counts_.unsealed() += partition_counts::of_key(key, x.holds);
+  keys_.insert_or_assign(std::move(key), std::move(x));
+}
+
+void open_entry::flush() {
+  flushes_ = true;
+  keys_.clear();
+  pages_.flush();
+  counts_ = running_counts{partition_counts{}};
+}
+
+void open_entry::purge() { purge_ = purge_states(replica_.store); }
+
+bool open_entry::is_large() const {
+  constexpr size_t many_keys = 10'000, purge_without_survivors = 2;
+  return keys_.size() >= many_keys || purge_.size() > purge_without_survivors;
+}
+
 std::optional<log_entry> open_entry::take() {
   if (empty())
     return std::nullopt;
   log_entry sealed;
   sealed.at = at();
+  sealed.states = std::exchange(purge_, {});
   sealed.states.reserve(keys_.size());
   while (!keys_.empty()) {
     auto one = keys_.extract(keys_.begin());
@@ -38,9 +66,14 @@ std::optional<log_entry> open_entry::take() {
   }
   pages_.collect(sealed);
   replica_.tally.leaks += pages_.take_leaks();
-  if (sealed.states.empty() && replies_.empty())
+  if (std::exchange(flushes_, false))
+    sealed.states.push_back(flush_mark_for(sealed));
+  if (!std::exchange(logs_counts_, false) && sealed.states.empty() && replies_.empty())
     return std::nullopt;
   sealed.replies = std::exchange(replies_, {});
+  counts_.on_sealed();
+  if (auto total = counts_.total())
+    sealed.replies.push_back(counts_note(*total));
   return sealed;
 }
 

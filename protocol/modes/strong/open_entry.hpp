@@ -3,6 +3,7 @@
 
 #include "protocol/modes/strong/page_round.hpp"
 #include "protocol/modes/strong/replica_parts.hpp"
+#include "protocol/modes/strong/running_counts.hpp"
 
 #include <map>
 
@@ -15,21 +16,38 @@ public:
     timestamp time = 0;
   };
 
-  explicit open_entry(replica_parts& replica)
-      : replica_(replica), pages_(replica.store, replica.place.roles.term, replica.tree_ids) {}
+  explicit open_entry(replica_parts& replica);
 
   /// The position that this entry will have.
   position at() const;
   /// The entry that has to be committed before anything that is known now may be told.
-  position newest() const { return keys_.empty() ? replica_.copy.last() : at(); }
-  bool empty() const { return keys_.empty() && !pages_.has_work() && replies_.empty(); }
+  position newest() const { return keys_.empty() && !flushes_ ? replica_.copy.last() : at(); }
+  bool empty() const {
+    return keys_.empty() && !pages_.has_work() && replies_.empty() && !flushes_ && purge_.empty() && !logs_counts_;
+  }
 
   const std::map<std::string, change>& keys() const { return keys_; }
   /// What the key holds after this entry, even if it has expired.
   std::optional<entry> read(const std::string& key) const;
   page_round& pages() { return pages_; }
 
-  void set(std::string key, change x) { keys_.insert_or_assign(std::move(key), std::move(x)); }
+  running_counts& counts() { return counts_; }
+  const running_counts& counts() const { return counts_; }
+  /// Makes sure that the entry is written, with the counts, even if it changes nothing.
+  void log_counts() { logs_counts_ = true; }
+
+  /// The first entry of a flush (flush_entries.hpp). Later changes in this entry survive it.
+  void flush();
+  /// True until the purge is sealed. Nobody may read the keys meanwhile.
+  bool is_flushing() const { return flushes_ || replica_.copy.has_flush_mark(); }
+  bool lacks_purge() const { return replica_.copy.has_flush_mark() && purge_.empty(); }
+  /// @pre lacks_purge(), and the mark is committed.
+  void purge();
+  /// True if the sealing of a purge or of many removals should run in slices.
+  bool is_large() const;
+
+  /// The caller subtracts from counts() what the key held before.
+  void set(std::string key, change x);
   void add_reply(given_reply x) { replies_.push_back(std::move(x)); }
   /// Ends this entry and opens the next. Nothing: it would be empty.
   std::optional<log_entry> take();
@@ -38,7 +56,10 @@ private:
   replica_parts& replica_;
   std::map<std::string, change> keys_;
   std::vector<given_reply> replies_;
+  running_counts counts_;
   page_round pages_;
+  std::vector<key_state> purge_;
+  bool flushes_ = false, logs_counts_ = false;
 };
 
 } // namespace crema::protocol::strong

@@ -14,6 +14,8 @@ public:
 
   page_audit run() {
     page_audit found;
+    for (const auto& [name, record] : records_)
+      found.counts += partition_counts::of_record(name, record);
     try {
       for (const auto& [name, record] : records_)
         if (auto x = decode_lww(record); x && x->head_type)

@@ -12,6 +12,7 @@
 #include "base/tunable.hpp"
 #include "commands/collections/head.hpp"
 #include "protocol/modes/strong/log_store.hpp"
+#include "protocol/modes/strong/partition_counts.hpp"
 
 namespace crema::protocol::strong {
 
@@ -26,7 +27,9 @@ public:
   static constexpr tunable<size_t> freed_at_once{256, 1, 3}, freed_per_tick{2000, 1, 20};
 
   /// @param term of the primary. @param trees counts the trees that this replica has created.
-  page_round(log_store& store, uint64_t term, uint64_t& trees) : store_(store), term_(term), trees_(trees) {}
+  /// @param counts gets the bytes that collect() adds and frees.
+  page_round(log_store& store, uint64_t term, uint64_t& trees, partition_counts& counts)
+      : store_(store), term_(term), trees_(trees), counts_(counts) {}
 
   /// The stored pages under the changes of this round.
   commands::page_overlay& changes() { return changes_; }
@@ -34,9 +37,11 @@ public:
   /// The key's new head may have pages.
   void note_pages_of(const std::string& key);
 
+  /// Forgets all changes. The stored pages are void until the end of the next collect().
+  void flush();
   /// Lets the next collect() work on the garbage list.
   void on_tick() { sweeps_ = has_list_; }
-  bool has_work() const { return sweeps_ || !changes_.empty(); }
+  bool has_work() const { return sweeps_ || is_flushed_ || !changes_.empty(); }
   /// Adds the records of all changed pages to the entry.
   void collect(log_entry& entry);
   /// The number of times that garbage could not be freed because a page was damaged.
@@ -45,18 +50,22 @@ public:
 private:
   std::string read_page(const std::string& name) override;
   std::string new_tree_id() override;
+  std::string stored(const std::string& name) { return is_flushed_ ? "" : store_.read(full_page_name(name)); }
   std::string& filter();
   void free_garbage();
-  size_t free_children(const commands::garbage& x, std::vector<commands::garbage>& more);
+  size_t free_children(const commands::garbage& x, std::vector<commands::garbage>& more, size_t budget = SIZE_MAX);
   void sweep(std::vector<commands::garbage> pending, size_t budget);
 
   log_store& store_;
   commands::page_overlay changes_{*this, false};
   uint64_t term_, leaks_ = 0;
   uint64_t& trees_;
+  partition_counts& counts_;
+  std::vector<std::string> freed_; // Stored pages that this round frees. They have been subtracted from the counts.
+  std::vector<commands::garbage> cold_; // Garbage that waits for the disk until a later round.
   std::optional<std::string> filter_; // Read when it is first needed.
   bool has_list_ = true;              // False if the garbage list is known to be empty.
-  bool sweeps_ = false;
+  bool sweeps_ = false, is_flushed_ = false;
 };
 
 } // namespace crema::protocol::strong

@@ -39,7 +39,7 @@ void partition::on_ring(const partition_place& place, monotonic now) {
     return step_down();
   owed_.reset();
   if (!primary_ || primary_->leader().term() != roles().term) { // Another node may have led meanwhile.
-    own.set_next_due(0); // A new primary removes at once what the last one left to expire.
+    own.deadlines().look_at_ms = 0; // A new primary removes at once what the last one left to expire.
     primary_ = std::make_unique<primary>(parts_, has_inherited_term(), others_read_, now);
     wants_disk_ = true; // The primary has to know that its whole log is on disk.
   }
@@ -165,10 +165,37 @@ void partition::on_time(monotonic now, const send_fn& send) {
   primary_->on_time(now, send);
 }
 
-void partition::clean(wall_time wall) { primary_ ? primary_->clean(wall) : sweep_expired(parts_, nullptr, wall); }
+void partition::clean(wall_time wall) {
+  if (primary_)
+    primary_->free_garbage();
+  if (!has_chores())
+    do_chores(wall, parts_.step_records());
+}
+
+/// A step covers twice the deadlines that were set since the last one, so that writers cannot outrun the sweep.
+void partition::do_chores(wall_time wall) {
+  constexpr size_t earned_max = 200'000;
+  do_chores(wall, parts_.step_records() + std::min(2 * parts_.copy.deadlines().added, earned_max));
+}
+
+void partition::do_chores(wall_time wall, size_t expired_max) {
+  if (primary_)
+    primary_->do_chores(wall, expired_max);
+  else
+    has_due_entries_ = sweep_expired(parts_, nullptr, wall, expired_max);
+}
+
+std::optional<partition_counts> partition::counts() const {
+  if (primary_)
+    return primary_->open().counts().total();
+  if (!copy().whole())
+    return std::nullopt;
+  return copy().last() == position{} ? partition_counts{} : copy().counts();
+}
 
 void partition::compare(const std::string& after, monotonic now, const send_fn& send, const compared_fn& done) {
-  auto may_ask = primary_ && !primary_->has_unsent_entry() && !comparison_ && primary_->serves();
+  auto may_ask =
+      primary_ && !primary_->has_unsent_entry() && !comparison_ && primary_->serves() && !copy().has_flush_mark();
   auto others = may_ask ? primary_->leader().up_to_date() : std::nullopt;
   if (!others) {
     comparison found;

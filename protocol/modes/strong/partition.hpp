@@ -62,8 +62,14 @@ public:
   bool reads_for(node_id from, const log_message& m) const;
   void on_link(node_id node, bool linked, monotonic now);
   void on_time(monotonic now, const send_fn& send);
-  /// See expiry_sweep.hpp. On a primary it may change keys.
+  /// Called at each tick. Begins the chores, and on a primary frees garbage.
   void clean(wall_time wall);
+  /// See primary::do_chores. A backup only drops due entries. A step may take long.
+  bool has_chores() const { return primary_ ? primary_->has_chores() : has_due_entries_; }
+  /// @pre has_chores(), and the store has written everything.
+  void do_chores(wall_time wall);
+  /// Nothing: the primary has not counted the partition yet, or this copy is incomplete.
+  std::optional<partition_counts> counts() const;
   /// Since it was last asked.
   partition_tally take_tally() { return std::exchange(parts_.tally, {}); }
   /// Compares some keys after `after` with those of the other owners. @pre the store has written everything.
@@ -73,6 +79,7 @@ private:
   using owed_answer = std::unique_ptr<std::pair<node_id, log_message>>;
 
   void step_down();
+  void do_chores(wall_time wall, size_t expired_max);
   void follow(node_id from, const log_message& m, const send_fn& send);
   void end_comparison(const send_fn& send);
   std::optional<partition_roles> pass_on(monotonic now) const;
@@ -85,7 +92,7 @@ private:
   bool loaded_;                      // The replica was here before this process.
   std::optional<uint64_t> term_of_start_;
   monotonic others_read_{}; // Time until which backups may use read permits from before the restart.
-  bool wants_disk_ = false, syncs_ = false;
+  bool wants_disk_ = false, syncs_ = false, has_due_entries_ = false;
   owed_answer owed_, owed_at_disk_; // A backup's newest answer to its primary. It leaves when what it says is on disk.
   std::unique_ptr<replica_comparison> comparison_;
   uint64_t comparisons_ = 0;

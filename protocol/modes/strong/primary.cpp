@@ -19,7 +19,7 @@ primary::primary(replica_parts& replica, bool is_inherited, monotonic others_rea
 std::optional<wait_reason> primary::try_run(const client_command& x, wall_time wall, monotonic now,
                                             request_budget& budget) {
   if (!may_begin(now)) {
-    replica_.tally.lease_waits += serves() ? 1 : 0;
+    replica_.tally.lease_waits += serves() && !keys_.open.is_flushing() ? 1 : 0;
     return wait_reason::lease;
   }
   if (answer_from_log(x))
@@ -93,7 +93,7 @@ void primary::conclude(const client_command& x, execution::outcome done, wall_ti
 
 /// @returns whether the writer's answer is held.
 bool primary::make_offers(answer* writer, wall_time wall, monotonic now) {
-  if (keys_.waits.empty())
+  if (keys_.waits.empty() || keys_.open.is_flushing())
     return false;
   offer_budget budget;
   execution trial{keys_, wall, budget};
@@ -125,11 +125,32 @@ void primary::on_written(monotonic now, const log_leader::send_fn& send) {
   sealed_.reset();
 }
 
-void primary::clean(wall_time wall) {
+void primary::free_garbage() {
+  if (serves() && !keys_.open.is_flushing())
+    keys_.open.pages().on_tick();
+}
+
+bool primary::has_chores() const {
   if (!serves())
+    return false;
+  if (keys_.open.is_flushing())
+    return keys_.open.lacks_purge() && replica_.copy.last() <= leader_.committed();
+  return !keys_.open.counts().is_known() || (sweeps_after_ && *sweeps_after_ <= leader_.committed());
+}
+
+void primary::do_chores(wall_time wall, size_t expired_max) {
+  auto& open = keys_.open;
+  if (open.is_flushing() && has_chores())
+    open.purge();
+  if (!serves() || open.is_flushing())
     return;
-  keys_.open.pages().on_tick();
-  sweep_expired(replica_, &keys_, wall);
+  if (!open.counts().is_known()) {
+    open.counts().count_some(replica_.store, replica_.step_records());
+    if (open.counts().is_known())
+      open.log_counts();
+  }
+  if (!sweeps_after_ || *sweeps_after_ <= leader_.committed())
+    sweeps_after_ = sweep_expired(replica_, &keys_, wall, expired_max) ? std::optional{open.newest()} : std::nullopt;
 }
 
 void primary::serve_waiters(wall_time wall, monotonic now, bool may_change_keys) {

@@ -23,10 +23,12 @@ public:
   log_leader& leader() { return leader_; }
   const log_leader& leader() const { return leader_; }
   bool serves() const { return leader_.ready() && !is_inherited_; }
-  /// True if it serves, and all in-sync owners are held by leases.
-  bool may_begin(monotonic now) const { return serves() && leader_.may_read(now); }
+  /// True if it serves, all in-sync owners are held by leases, and no flush is under way.
+  bool may_begin(monotonic now) const { return serves() && leader_.may_read(now) && !keys_.open.is_flushing(); }
   /// The reason why may_begin() is false, for the client.
   const char* why_requests_wait() const {
+    if (serves() && keys_.open.is_flushing())
+      return "it waits until all owners that are in sync have stored a flush";
     return serves() ? "it does not reach all owners that are in sync"
                     : "its role has just changed, and it waits for its disk or for the other owners";
   }
@@ -56,8 +58,13 @@ public:
   bool has_unsent_entry() const { return sealed_.has_value(); }
   void on_written(monotonic now, const log_leader::send_fn& send);
 
-  /// Removes expired keys, and frees garbage.
-  void clean(wall_time wall);
+  /// Lets the next entry free garbage.
+  void free_garbage();
+  /// One step of the work that no client asks for: the purge of a flush, expiry, and the first count.
+  void do_chores(wall_time wall, size_t expired_max);
+  /// True if the next step should not wait for a tick. It does wait until the last one is committed.
+  bool has_chores() const;
+  const open_entry& open() const { return keys_.open; }
   /// Ends the polls and offers that are overdue. @param may_change_keys further offers are made too.
   void serve_waiters(wall_time wall, monotonic now, bool may_change_keys = true);
   void on_time(monotonic now, const log_leader::send_fn& send);
@@ -100,6 +107,7 @@ private:
   commit_queue<answer> writes_, reads_;
   std::vector<answer> at_once_; // These wait for no commit.
   uint64_t writes_count_ = 0;
+  std::optional<position> sweeps_after_; // More keys have expired than this entry removes.
   bool waits_for_lease_ = false, has_unknown_changes_;
 };
 

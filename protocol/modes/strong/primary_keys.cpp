@@ -17,7 +17,13 @@ uint64_t hash_of_key(const std::string& key) { return XXH3_64bits(key.data(), ke
 
 void primary_keys::apply(const request& x, key_changes changes, keyspace& keys) {
   replica.time = next_time(keys.now_ms());
-  reports.on_request(x, changes);
+  if (keys.is_flushed()) {
+    reports.on_flush();
+    waits.on_flushed();
+    open.flush();
+  } else {
+    reports.on_request(x, changes);
+  }
   open.pages().changes().absorb(keys.pages());
   for (auto& event : keys.take_events()) {
     pause_point();
@@ -39,11 +45,13 @@ void primary_keys::apply(const request& x, key_changes changes, keyspace& keys) 
 }
 
 void primary_keys::remove_expired(const std::string& key) {
-  if (auto old = open.pages().may_have_pages(key) ? open.read(key) : std::nullopt)
+  auto old = open.read(key);
+  if (old && open.pages().may_have_pages(key))
     discard_pages(*old, open.pages().changes());
+  if (!planted(bug::expiry_not_counted))
+    open.counts().unsealed() -= partition_counts::of_key(key, old);
   reports.on_expired(key);
-  auto known = open.keys().find(key); // A listing may meet the key again before its removal is written.
-  replica.tally.expired += known == open.keys().end() || known->second.holds ? 1 : 0;
+  replica.tally.expired += old ? 1 : 0; // A listing may meet the key again before its removal is written.
   open.set(key, {});
   waits.on_changed(key);
   if ((replica.options().events & commands::event_class::expired) != 0)

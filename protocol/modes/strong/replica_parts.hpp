@@ -61,6 +61,7 @@ struct partition_tally {
   uint64_t expired = 0;           ///< Keys that were removed because they had expired.
   uint64_t lease_waits = 0;       ///< How often reads had to wait until all in-sync owners were held by leases.
   uint64_t leaks = 0;             ///< See page_round::take_leaks.
+  bool wants_flushes = false;     ///< A request waits until the cluster logs flushes.
   bool wants_collections = false; ///< A request waits until the cluster stores collections.
 };
 
@@ -77,6 +78,11 @@ struct replica_parts {
     next.seed = (next.seed + ++seeds) * 0xD1342543DE82EF95;
     next.db = settings.db;
     return next;
+  }
+  /// The number of records for one step of the work that no request waits for.
+  size_t step_records() const {
+    constexpr tunable<size_t> of_partition{200, 1, 2}, of_bucket{2000, 1, 2};
+    return settings.is_whole_bucket() ? of_bucket() : of_partition();
   }
   disk_rule disks() const { return {settings.disks, place.min_in_sync, place.members_change}; }
   /// Removes some of the replies that nobody asks for from the log.

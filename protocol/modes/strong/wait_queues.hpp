@@ -66,6 +66,10 @@ public:
       changed_.insert(key);
     }
   }
+  void on_flushed() {
+    for (const auto& queue : queues_)
+      on_changed(queue.first);
+  }
   /// Makes the offers that changes allow, as far as the budget of `scratch` goes. The next call makes the others.
   /// @param writer if not null, the answer to the request that has made the
   /// changes. It is held until the offers are claimed, so that the writer's next command sees what it would in Redis.

@@ -31,7 +31,12 @@ public:
     x.on_written(now, {});
     x.on_sync();
     x.on_disk(now, {});
-    return x.leading()->take_answers(now);
+    auto answers = x.leading()->take_answers(now);
+    if (does_chores && x.has_chores()) {
+      x.do_chores(now_ms);
+      commit();
+    }
+    return answers;
   }
 
   reply run(const request& what) {
@@ -54,6 +59,7 @@ public:
   static constexpr node_id self{0};
   std::chrono::nanoseconds now{std::chrono::seconds{1}};
   uint64_t now_ms = 1'000'000;
+  bool does_chores = true;
   request_runner requests;
   memory_log_store store;
   node_leases leases{self, lease_times{}, 1, now};

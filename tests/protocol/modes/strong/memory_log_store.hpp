@@ -15,11 +15,15 @@ namespace crema::protocol::strong {
 class memory_log_store final : public log_store {
 public:
   int pages_read = 0;
+  bool is_cold = false; ///< read_if_loaded() finds nothing in memory.
 
   std::string read(const std::string& key) override {
     pages_read += is_page_name(key) ? 1 : 0;
     auto found = now_.keys.find(key);
     return found != now_.keys.end() ? found->second : "";
+  }
+  std::optional<std::string> read_if_loaded(const std::string& name) override {
+    return is_cold ? std::nullopt : std::optional{read(name)};
   }
   void scan(const std::string& after, const std::function<bool(std::string_view, std::string_view)>& visit) override {
     for (auto x = now_.keys.upper_bound(after); x != now_.keys.end(); ++x)
@@ -41,8 +45,9 @@ public:
   }
   snapshot take_snapshot() override {
     return [keys = now_.keys](const std::string& first, const auto& visit) {
-      for (auto x = keys.lower_bound(first); x != keys.end() && visit(x->first, x->second); ++x)
-        ;
+      for (auto x = keys.lower_bound(first); x != keys.end(); ++x)
+        if (is_page_name(x->first) == is_page_name(first) && !visit(x->first, x->second))
+          return;
     };
   }
   void put(const key_state& x) override {
@@ -57,14 +62,17 @@ public:
   }
   void add_due(uint64_t due_ms, const std::string& key) override { now_.due.insert({due_ms, key}); }
   void remove_due(uint64_t due_ms, const std::string& key) override { now_.due.erase({due_ms, key}); }
-  void scan_due(uint64_t now_ms, const std::function<bool(uint64_t, const std::string&)>& visit) override {
-    for (const auto& [due_ms, key] : now_.due)
-      if (due_ms > now_ms || !visit(due_ms, key))
+  void scan_due(const due_key& first, const std::function<bool(uint64_t, const std::string&)>& visit) override {
+    for (auto x = now_.due.lower_bound(first); x != now_.due.end(); ++x)
+      if (!visit(x->first, x->second))
         return;
   }
-  void clear() override {
+  void purge() override {
     now_.due.clear();
     now_.keys.clear();
+  }
+  void clear() override {
+    purge();
     now_.log.clear();
   }
   void save(const std::string& state) override { now_.saved = state; }
@@ -75,6 +83,8 @@ public:
     on_disk_ = now_;
   }
   const std::map<std::string, std::string>& keys() const { return now_.keys; }
+
+  size_t due_entries() const { return now_.due.size(); }
 
   void sync() { on_disk_ = now_; }
   void lose_unsynced() { now_ = on_disk_; }

@@ -8,6 +8,8 @@
 namespace crema::protocol::strong::partition_log_test {
 namespace {
 
+constexpr size_t counts_bytes = 18; // A trimmed log keeps one entry with the counts of the partition.
+
 using namespace std::chrono_literals;
 
 class StrongLog : public testing::Test, protected three_replicas {
@@ -85,7 +87,7 @@ TEST_F(StrongLog, ASettledReplyLeavesEveryLogAlthoughNothingElseIsWritten) {
   pass_jobs(3);
   wait(30s);
   for (auto id : {a, b, c})
-    EXPECT_EQ(log_bytes(id), 0U);
+    EXPECT_LE(log_bytes(id), counts_bytes);
 }
 
 TEST_F(StrongLog, AwaitedRepliesAreKeptHoweverManyAndRenewedInSteps) {
@@ -132,9 +134,9 @@ TEST_F(StrongLog, NoLogIsKeptThatIsLargerThanThePartition) {
   write_keys(8);
   EXPECT_GT(log_bytes(a), 8000U) << "a catch-up is still cheaper than a copy";
   write_keys(20);
-  EXPECT_EQ(log_bytes(a) + log_bytes(b), 0U);
+  EXPECT_LE(log_bytes(a) + log_bytes(b), 2 * counts_bytes);
   write_keys(8);
-  EXPECT_EQ(log_bytes(a), 0U) << "the owner needs a copy anyway";
+  EXPECT_LE(log_bytes(a), counts_bytes) << "the owner needs a copy anyway";
   bring_c_back();
   EXPECT_EQ(full_copies, 1U);
 }

@@ -108,6 +108,8 @@ private:
   }
   void flush(node_id id) {
     auto& x = (*this)[id];
+    if (x.has_chores())
+      x.do_chores(wall);
     x.seal_entry();
     x.on_written(now_, sender(id));
     x.on_sync();

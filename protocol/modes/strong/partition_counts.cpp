@@ -1,0 +1,66 @@
+#include "protocol/modes/strong/partition_counts.hpp"
+
+#include "base/bytes.hpp"
+#include "protocol/modes/strong/page_round.hpp"
+
+namespace crema::protocol::strong {
+
+namespace {
+
+partition_counts counts_of_value(size_t bytes, expiry_ms expires_at) {
+  constexpr size_t header_bytes = 32;
+  return {1, expires_at != 0 ? 1U : 0U, header_bytes + bytes, expires_at};
+}
+
+} // namespace
+
+partition_counts partition_counts::of_key(std::string_view key, const std::optional<commands::entry>& holds) {
+  return holds ? counts_of_value(key.size() + holds->value.size(), holds->expires_at) : partition_counts{};
+}
+
+partition_counts partition_counts::of_record(std::string_view name, std::string_view record) {
+  if (is_page_name(name)) {
+    auto page = decode_page(record);
+    return page ? of_page(name, page->body.size()) : partition_counts{};
+  }
+  auto x = decode_lww(record);
+  return x ? counts_of_value(name.size() + x->value.size(), x->expires_at) : partition_counts{};
+}
+
+/// The filter outlives the last key, and an empty partition is to have no bytes.
+partition_counts partition_counts::of_page(std::string_view full_name, size_t body_bytes) {
+  return {0, 0, full_name.substr(page_prefix.size()) == page_filter_name ? 0 : full_name.size() + body_bytes};
+}
+
+partition_counts& partition_counts::operator+=(const partition_counts& x) {
+  return *this = {keys + x.keys, expiring + x.expiring, bytes + x.bytes, deadlines_ms + x.deadlines_ms};
+}
+
+partition_counts& partition_counts::operator-=(const partition_counts& x) {
+  return *this = {keys - x.keys, expiring - x.expiring, bytes - x.bytes, deadlines_ms - x.deadlines_ms};
+}
+
+given_reply counts_note(const partition_counts& x) {
+  given_reply note;
+  byte_writer out{note.reply};
+  for (auto number : {x.keys, x.expiring, x.bytes, static_cast<uint64_t>(x.deadlines_ms >> 64U),
+                      static_cast<uint64_t>(x.deadlines_ms)})
+    out.varint(number);
+  return note;
+}
+
+std::optional<partition_counts> counts_in(const std::vector<given_reply>& replies) {
+  if (replies.empty() || !is_counts_note(replies.back()))
+    return std::nullopt;
+  byte_reader in{replies.back().reply};
+  partition_counts x{in.varint(), in.varint(), in.varint(), in.varint()};
+  x.deadlines_ms = x.deadlines_ms << 64U | in.varint();
+  return in.finished() ? std::optional{x} : std::nullopt;
+}
+
+std::optional<partition_counts> counts_in_record(std::string_view record) {
+  auto x = decode_log_record(record);
+  return x ? counts_in(x->replies) : std::nullopt;
+}
+
+} // namespace crema::protocol::strong
