@@ -1,6 +1,7 @@
 #include "apps/simulation/run_settings.hpp"
 
 #include "apps/simulation/faults/faults.hpp"
+#include "apps/simulation/workloads/strong_calls.hpp"
 #include "apps/simulation/world/random.hpp"
 
 #include <fmt/format.h>
@@ -50,7 +51,8 @@ std::vector<config::bucket_config> default_buckets(size_t nodes, size_t widest =
           strong_bucket("ordered", 5, three, false),
           strong_bucket("at_once", 6, three, true),
           causal_bucket("threads", 7, conflict_rule::lww, durability::interval, three),
-          causal_bucket("talks", 8, conflict_rule::siblings, durability::fsync, three)};
+          causal_bucket("talks", 8, conflict_rule::siblings, durability::fsync, three),
+          strong_bucket("flushed", flushed_bucket, three, true)};
 }
 
 bool is_named(const run_options& o, const config::bucket_config& b) {

@@ -44,6 +44,19 @@ replica_records keys_and_pages_in(const storage::store& store, vnode_id vnode) {
   return found;
 }
 
+/// The counts in the last entry of the log. A partition that has never been written has neither.
+std::optional<protocol::strong::partition_counts> logged_counts(const storage::store& store, vnode_id vnode) {
+  std::optional counts{protocol::strong::partition_counts{}};
+  auto read = [&counts](const dot& /*at*/, std::string_view record) {
+    counts = protocol::strong::counts_in_record(record);
+    return true;
+  };
+  for (const auto& [id, log] : store.load_clocks().clocks)
+    if (id == vnode && !store.scan_log(vnode, log.ranges(), read).ok())
+      return std::nullopt;
+  return counts;
+}
+
 std::optional<violation> find_fault_of_replica(const world& w, size_t node, vnode_id vnode) {
   const auto& ring = w.newest_ring();
   const auto& name = w.cluster().nodes[node].name;
@@ -65,6 +78,9 @@ std::optional<violation> find_fault_of_replica(const world& w, size_t node, vnod
     return broken("nothing left over", fmt::format("{} pages of garbage", audit.garbage_pages));
   if (records != keys_and_pages_in(*w.store(w.index_of(roles->second.primary)), vnode))
     return broken("convergence", "the keys or pages differ from those of the primary");
+  if (!(logged_counts(*w.store(node), vnode) == audit.counts))
+    return broken("counts are exact",
+                  fmt::format("the log does not say {} keys and {} bytes", audit.counts.keys, audit.counts.bytes));
   return std::nullopt;
 }
 

@@ -1,7 +1,8 @@
-// The part of a run that uses collections: its two kinds of clients, and the checks of their histories and pages.
+// The part of a run that uses collections: its three kinds of clients, and the checks of their histories and pages.
 #pragma once
 
 #include "apps/simulation/workloads/collection_clients.hpp"
+#include "apps/simulation/workloads/flush_clients.hpp"
 #include "apps/simulation/workloads/queue_clients.hpp"
 
 namespace crema::simulation {
@@ -25,6 +26,7 @@ private:
   random_stream random_;
   collection_clients collections_;
   queue_clients queues_;
+  flush_clients flushes_;
 };
 
 } // namespace crema::simulation

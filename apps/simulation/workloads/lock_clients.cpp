@@ -1,6 +1,7 @@
 #include "apps/simulation/workloads/lock_clients.hpp"
 
 #include "apps/simulation/checkers/history.hpp"
+#include "apps/simulation/workloads/strong_calls.hpp"
 #include "protocol/modes/strong/internal_commands.hpp"
 
 #include <fmt/format.h>
@@ -22,7 +23,7 @@ constexpr milliseconds clocks_apart{12'000}; // Two confirmed times may be 5 s o
 
 lock_clients::lock_clients(world& w, random_stream random, hooks h) : w_(w), random_(random), hooks_(std::move(h)) {
   for (const auto& b : w.cluster().buckets)
-    if (b.has_primaries() && b.durability == durability::fsync)
+    if (b.has_primaries() && b.id != flushed_bucket && b.durability == durability::fsync)
       clients_.push_back({b.id});
 }
 

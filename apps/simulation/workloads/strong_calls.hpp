@@ -7,7 +7,9 @@
 
 namespace crema::simulation {
 
-/// The strong buckets that the world begins with. No fault drops them.
+constexpr bucket_id flushed_bucket = 9; ///< Only flush_clients use it.
+
+/// The other strong buckets that the world begins with. No fault drops them.
 std::vector<bucket_id> strong_buckets(const world& w);
 
 /// A node that runs, or the first node if none does.
