@@ -218,7 +218,9 @@ struct heartbeat {
   /// own clock: what a message takes there and back is missing. 0: it has heard nothing.
   int64_t heard = 0;
   uint64_t wall = 0, agreed = 0; ///< protocol::told_time.
-  std::vector<node_id> reaches;  ///< The peers that the sender can relay requests to. Since version 22.
+  /// The peers that the sender can relay requests to. Since version 22; later as protocol::to_id_ranges().
+  std::vector<node_id> reaches;
+  static constexpr uint16_t first_with_id_ranges = 28;
   static constexpr uint16_t first_with_sentinel = 23; ///< The version of the following fields.
   protocol::master_note master{};
   protocol::sentinel_usage sentinel{};

@@ -51,9 +51,9 @@ constexpr uint16_t any_time_since = 14; // Speakers of older versions refuse wri
 
 protocol::monotonic now(gossiper_self self) { return self->clock().now().time_since_epoch(); }
 
-void beat(gossiper_self self, const gossiper_state::peer& peer) {
+/// The fields that are the same for all peers.
+heartbeat own_heartbeat(gossiper_self self) {
   heartbeat h;
-  h.version = peer.version;
   h.from = self->state.env->self;
   const auto& st = self->state;
   h.epoch = st.epoch;
@@ -68,7 +68,7 @@ void beat(gossiper_self self, const gossiper_state::peer& peer) {
   h.drained = st.drained;
   h.unfit = st.env->condition->fault().why;
   h.release = st.env->release;
-  h.reaches = st.relays->reaches();
+  h.reaches = protocol::to_id_ranges(st.relays->reaches());
   h.expired_keys = st.env->expired->own;
   auto awaited = st.env->awaited->locked()->note(st.drained, st.env->own_time());
   std::tie(h.awaiting_client, h.settled_below, h.stops, h.needs_peers) =
@@ -78,19 +78,29 @@ void beat(gossiper_self self, const gossiper_state::peer& peer) {
     h.master = known.choice.note();
     h.sentinel = std::move(known.usage);
   }
-  if (peer.time_heard != 0)
-    h.heard = peer.time_heard + h.time - peer.heard_at;
   if (st.env->clock) {
     auto told = st.env->clock->look().told;
     h.wall = told.wall;
     h.agreed = told.agreed;
   }
-  self->send<caf::message_priority::high>(peer.gossiper, h);
+  return h;
 }
 
+void send_heartbeat(gossiper_self self, const gossiper_state::peer& peer, heartbeat h) {
+  h.version = peer.version;
+  if (peer.version < heartbeat::first_with_id_ranges)
+    h.reaches = protocol::from_id_ranges(h.reaches);
+  if (peer.time_heard != 0)
+    h.heard = peer.time_heard + h.time - peer.heard_at;
+  self->send<caf::message_priority::high>(peer.gossiper, std::move(h));
+}
+
+void beat(gossiper_self self, const gossiper_state::peer& peer) { send_heartbeat(self, peer, own_heartbeat(self)); }
+
 void beat_all(gossiper_self self) {
+  auto h = own_heartbeat(self);
   for (const auto& [node, peer] : self->state.peers)
-    beat(self, peer);
+    send_heartbeat(self, peer, h);
 }
 
 void publish(gossiper_self self, const std::vector<protocol::failure_detector::change>& changes) {
@@ -115,7 +125,9 @@ void compare_clocks(gossiper_self self, gossiper_state::peer& p, const heartbeat
   const auto& clock = self->state.env->clock;
   if (clock && (h.wall == 0 || h.heard != 0)) {
     clock->heard(h.from, {h.wall, h.agreed}, static_cast<uint64_t>(std::max<int64_t>(at - h.heard, 0)) / 1000);
-    clock->look();
+    auto difference = std::chrono::microseconds{static_cast<int64_t>(h.agreed - clock->now())};
+    if (!clock->is_agreed() || std::chrono::abs(difference) > clock_difference_max)
+      clock->look(); // Otherwise the next tick does, because it sorts the clocks of all members.
   }
   p.heard_at = at;
   if (std::exchange(p.time_heard, h.time) == 0)

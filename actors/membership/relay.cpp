@@ -25,16 +25,25 @@ void relay::on_unlinked(node_id node) {
 }
 
 void relay::on_liveness(node_id node, bool up) {
-  if (auto found = peers_.find(node); found != peers_.end())
+  if (auto found = peers_.find(node); found != peers_.end()) {
     found->second.is_down = !up;
+    found->second.reaches.clear();
+  }
   routes_.on_liveness(node, up);
   update_routes();
 }
 
 void relay::on_heartbeat(const heartbeat& h) {
-  peers_.at(h.from).time = h.time;
-  routes_.on_reached(h.from, h.reaches);
-  update_routes();
+  auto& from = peers_.at(h.from);
+  from.time = h.time;
+  if (from.reaches != h.reaches) {
+    from.reaches = h.reaches;
+    auto nodes = h.version >= heartbeat::first_with_id_ranges ? protocol::from_id_ranges(h.reaches) : h.reaches;
+    routes_.on_reached(h.from, std::move(nodes));
+    update_routes();
+  } else if (reachable_.empty()) { // The gateway starts after the links.
+    tell_gateway();
+  }
 }
 
 void relay::on_tick() {

@@ -25,7 +25,7 @@ public:
   void on_liveness(node_id node, bool up);
   void on_heartbeat(const heartbeat& h);
   void on_tick();
-  /// heartbeat::reaches
+  /// The peers to which this node can relay, in ascending order.
   std::vector<node_id> reaches() const;
 
   /// Sends the message of a client of this node to all peers, directly or by their routes.
@@ -47,6 +47,7 @@ private:
     uint16_t version = 0;
     int64_t time = 0;     // Its newest heartbeat::time.
     bool is_down = false; // Unlike a peer that has just linked, and has not been heard yet.
+    std::vector<node_id> reaches{}; // As in its last heartbeat; empty while it is down.
   };
   /// Coordinators number their requests independently, so operations get new numbers here.
   struct forwarded_batch {

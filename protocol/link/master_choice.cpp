@@ -1,6 +1,7 @@
 #include "protocol/link/master_choice.hpp"
 
 #include <algorithm>
+#include <utility>
 
 namespace crema::protocol {
 
@@ -16,7 +17,9 @@ void master_choice::set_standing(node_standing standing) {
 }
 
 void master_choice::hear(node_id peer, const master_note& note) {
-  peers_[peer] = note;
+  auto [known, is_new] = peers_.try_emplace(peer);
+  if (std::exchange(known->second, note) == note && !is_new)
+    return;
   own_.floor = std::max(own_.floor, note.floor);
   update();
 }

@@ -7,9 +7,16 @@
 #include <chrono>
 #include <map>
 #include <optional>
+#include <set>
 #include <vector>
 
 namespace crema::protocol {
+
+/// The first and the last id of each run of consecutive ids, so that a heartbeat does not grow with the cluster.
+/// @pre `nodes` is ascending.
+std::vector<node_id> to_id_ranges(const std::vector<node_id>& nodes);
+/// Returns at most 65,536 ids.
+std::vector<node_id> from_id_ranges(const std::vector<node_id>& ranges);
 
 class relay_routes {
 public:
@@ -27,6 +34,7 @@ public:
   /// Ignored unless the peer is up.
   void on_reached(node_id peer, std::vector<node_id> nodes);
   /// To be called after these, and at intervals. A route stays the same for as long as it works.
+  /// Looks only at the nodes that need a route and can have one.
   std::vector<change> update(monotonic now);
 
   bool is_up(node_id peer) const { return reached_by_.count(peer) > 0; }
@@ -34,10 +42,15 @@ public:
   const std::map<node_id, node_id>& routes() const { return routes_; }
 
 private:
+  struct detour {
+    std::set<node_id> relays;
+    std::optional<monotonic> possible_since;
+  };
+
   node_id self_;
   monotonic delay_;
-  std::map<node_id, std::vector<node_id>> reached_by_; // For each peer that is up.
-  std::map<node_id, monotonic> possible_since_;
+  std::map<node_id, std::vector<node_id>> reached_by_; // For each peer that is up; ascending.
+  std::map<node_id, detour> detours_;                  // For each node that is down here and that a peer reaches.
   std::map<node_id, node_id> routes_;
 };
 

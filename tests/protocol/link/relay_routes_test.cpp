@@ -41,5 +41,20 @@ TEST_F(RelayRoutes, KeepTheirRelayUntilItFails) {
   EXPECT_TRUE(x.update(9s).empty());
 }
 
+TEST_F(RelayRoutes, UseAnEarlierReportWhenALinkBreaks) {
+  x.on_liveness(first, false);
+  x.update(1s);
+  x.update(2s);
+  EXPECT_EQ(x.routes(), (routes{{first, second}, {target, second}}));
+}
+
+TEST(IdRanges, HoldEachRunInTwoIds) {
+  std::vector<node_id> nodes{self, first, second, node_id{7}};
+  EXPECT_EQ(to_id_ranges(nodes), (std::vector{self, second, node_id{7}, node_id{7}}));
+  EXPECT_EQ(from_id_ranges(to_id_ranges(nodes)), nodes);
+  EXPECT_TRUE(from_id_ranges({second, first, target}).empty());
+  EXPECT_EQ(from_id_ranges({self, node_id{UINT32_MAX}}).size(), 65'536U);
+}
+
 } // namespace
 } // namespace crema::protocol::relay_routes_test
