@@ -37,8 +37,10 @@ void actor_backend::topology(topology_order order, std::function<void(std::strin
   caf::anon_send(node_, topology_query{std::move(order), std::move(answer)});
 }
 
-void actor_backend::publish(std::string channel, std::string text, bool sharded) {
-  caf::anon_send(node_, publication{message_version_newest, {}, std::move(channel), std::move(text), sharded});
+void actor_backend::publish(std::string channel, std::string text, bool sharded, std::vector<node_id> unsubscribed) {
+  caf::anon_send(
+      node_,
+      publication{message_version_newest, {}, std::move(channel), std::move(text), sharded, std::move(unsubscribed)});
 }
 
 void actor_backend::send_note(node_id to, std::string note) {

@@ -20,7 +20,7 @@ public:
   void sync_point(uint64_t id, std::function<void(std::string json)> answer) override;
   void repair(repair_order order, std::function<void(std::string json)> answer) override;
   void topology(topology_order order, std::function<void(std::string json)> answer) override;
-  void publish(std::string channel, std::string text, bool sharded) override;
+  void publish(std::string channel, std::string text, bool sharded, std::vector<node_id> unsubscribed) override;
   void send_note(node_id to, std::string note) override;
   void share_script(script_news news, std::function<void()> done) override;
   void count_keys(bucket_id bucket,

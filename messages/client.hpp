@@ -235,7 +235,8 @@ public:
   /// Lists every key that exists during the whole listing, and none that was deleted before it began.
   virtual void list_keys(key_query query, std::function<void(key_page)> answer) = 0;
   /// Sends a message to the subscribers of all other nodes. An unreachable node misses it.
-  virtual void publish(std::string channel, std::string text, bool sharded) = 0;
+  /// @param unsubscribed the peers that have told of no subscriber for it, in ascending order.
+  virtual void publish(std::string channel, std::string text, bool sharded, std::vector<node_id> unsubscribed) = 0;
   /// Sends a note to client_exchange::on_note() of another node. It may be lost.
   virtual void send_note(node_id to, std::string note) = 0;
   /// Calls `done` when all linked nodes have the news, or after a second. Other nodes get it when they link.

@@ -157,6 +157,7 @@ struct publication {
   node_id from{};
   std::string channel, text;
   bool sharded = false; ///< Since version 23. Such a message is not sent to older nodes.
+  std::vector<node_id> unsubscribed{}; ///< As in client_backend::publish(). Not on the wire.
 
   template <class Inspector>
   friend typename Inspector::result_type inspect(Inspector& f, publication& x) {

@@ -3,6 +3,7 @@
 #include "actors/errors.hpp"
 #include "messages/register.hpp"
 
+#include <algorithm>
 #include <iterator>
 #include <utility>
 
@@ -15,7 +16,8 @@ relay::relay(caf::event_based_actor& self, env_ptr env, std::vector<caf::actor> 
 // -- Routes of this node ----------------------------------------------------------------------------------------------
 
 void relay::on_linked(const peer_linked& x) {
-  peers_[x.node] = {x.handles, x.version};
+  peers_.insert_or_assign(x.node,
+                          peer{x.handles, x.version, protocol::steady_contact{env_->config.peers.suspect_after / 2}});
   tell_gateway();
 }
 
@@ -28,6 +30,7 @@ void relay::on_liveness(node_id node, bool up) {
   if (auto found = peers_.find(node); found != peers_.end()) {
     found->second.is_down = !up;
     found->second.reaches.clear();
+    found->second.reaches_self = false;
   }
   routes_.on_liveness(node, up);
   update_routes();
@@ -39,11 +42,13 @@ void relay::on_heartbeat(const heartbeat& h) {
   if (from.reaches != h.reaches) {
     from.reaches = h.reaches;
     auto nodes = h.version >= heartbeat::first_with_id_ranges ? protocol::from_id_ranges(h.reaches) : h.reaches;
+    from.reaches_self = std::binary_search(nodes.begin(), nodes.end(), env_->self);
     routes_.on_reached(h.from, std::move(nodes));
     update_routes();
   } else if (reachable_.empty()) { // The gateway starts after the links.
     tell_gateway();
   }
+  from.contact.on_heartbeat(protocol::monotonic{h.heard}, from.reaches_self, now());
 }
 
 void relay::on_tick() {
@@ -100,8 +105,12 @@ std::vector<node_id> relay::reaches() const {
 
 void relay::publish(const publication& x) {
   auto oldest = x.sharded ? first_with_client_notes : first_with_modes;
+  auto is_spared = [&x, at = now()](node_id node, const peer& to) {
+    return to.version >= first_with_subscriptions && to.contact.holds(at) &&
+           std::binary_search(x.unsubscribed.begin(), x.unsubscribed.end(), node);
+  };
   for (const auto& [node, to] : peers_)
-    if (to.version >= oldest && routes_.routes().count(node) == 0)
+    if (to.version >= oldest && routes_.routes().count(node) == 0 && !is_spared(node, to))
       self_.send(to.handles.gossiper, publication{to.version, x.from, x.channel, x.text, x.sharded});
   for (const auto& [node, via] : routes_.routes())
     if (const auto& by = peers_.at(via); by.version >= oldest)

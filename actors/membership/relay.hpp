@@ -5,6 +5,7 @@
 #include "actors/node_env.hpp"
 #include "messages/local.hpp"
 #include "messages/relayed.hpp"
+#include "protocol/clients/steady_contact.hpp"
 #include "protocol/link/relay_routes.hpp"
 
 #include <caf/event_based_actor.hpp>
@@ -28,7 +29,7 @@ public:
   /// The peers to which this node can relay, in ascending order.
   std::vector<node_id> reaches() const;
 
-  /// Sends the message of a client of this node to all peers, directly or by their routes.
+  /// Sends the message of a client of this node to all peers that may have a subscriber, directly or by their routes.
   void publish(const publication& x);
   /// Takes a note one step towards the gateway that it is for.
   void pass_on(client_note& x);
@@ -45,9 +46,11 @@ private:
   struct peer {
     peer_handles handles;
     uint16_t version = 0;
+    protocol::steady_contact contact;
     int64_t time = 0;     // Its newest heartbeat::time.
     bool is_down = false; // Unlike a peer that has just linked, and has not been heard yet.
     std::vector<node_id> reaches{}; // As in its last heartbeat; empty while it is down.
+    bool reaches_self = false;
   };
   /// Coordinators number their requests independently, so operations get new numbers here.
   struct forwarded_batch {

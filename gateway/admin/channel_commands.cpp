@@ -1,5 +1,5 @@
-// PUBLISH, SUBSCRIBE and their relatives. Messages go to the subscribers at all nodes, and are not stored. Every node
-// knows the subscriptions of the others, so counting them needs no request.
+// PUBLISH, SUBSCRIBE and their relatives. Messages go to the nodes that have a subscriber, and are not stored. Every
+// node knows the subscriptions of the others, so counting them needs no request.
 #include "gateway/acl/rights.hpp"
 #include "gateway/dispatch/peer_step.hpp"
 

@@ -4,6 +4,7 @@
 #include "base/text.hpp"
 #include "base/work_limit.hpp"
 
+#include <algorithm>
 #include <utility>
 
 namespace crema::gateway::resp {
@@ -29,6 +30,12 @@ void channel_table::set_at_peer(node_id peer, subscription kind, const std::stri
   set(at_peers_[peer], kind, name, subscribers);
 }
 
+void channel_table::set_complete(node_id peer) {
+  std::lock_guard lock{mutex_};
+  at_peers_.try_emplace(peer);
+  complete_.insert(peer);
+}
+
 void channel_table::forget(node_id peer) {
   std::lock_guard lock{mutex_};
   auto& known = at_peers_[peer];
@@ -36,6 +43,7 @@ void channel_table::forget(node_id peer) {
     while (!known[kind].empty())
       set(known, kind, std::string{known[kind].begin()->first}, 0);
   at_peers_.erase(peer);
+  complete_.erase(peer);
 }
 
 channel_table::counts channel_table::own() const {
@@ -71,6 +79,26 @@ commands::reply channel_table::receivers(std::string_view channel, bool sharded)
   if (!within_work_limit(add_patterns))
     return commands::reply::error("TOOBIG the subscribed patterns take too long to match: use a shorter channel name");
   return commands::reply::count(count);
+}
+
+std::vector<node_id> channel_table::unsubscribed_peers(std::string_view channel, bool sharded) const {
+  constexpr uint64_t units_max = 5'000'000; // Shards call this for keyspace notifications.
+  std::lock_guard lock{mutex_};
+  std::vector<node_id> peers;
+  for (auto peer : complete_) {
+    const auto& known = at_peers_.at(peer);
+    if (known[sharded ? subscription::shard : subscription::channel].count(channel) > 0)
+      continue;
+    const auto& patterns = known[subscription::pattern];
+    auto matches = false;
+    auto match = [&](work_meter& meter) {
+      matches = std::any_of(patterns.begin(), patterns.end(),
+                            [&](const auto& x) { return protocol::glob_matches(x.first, channel, meter); });
+    };
+    if (sharded || (within_work_limit(match, units_max / complete_.size()) && !matches))
+      peers.push_back(peer);
+  }
+  return peers;
 }
 
 commands::reply channel_table::describe(const commands::argument_views& args) const {

@@ -8,8 +8,10 @@
 #include <array>
 #include <map>
 #include <mutex>
+#include <set>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace crema::gateway::resp {
 
@@ -34,6 +36,8 @@ public:
   /// A client of this node subscribes or unsubscribes. @returns the number of its subscribers now.
   size_t count_own(subscription kind, const std::string& name, bool on);
   void set_at_peer(node_id peer, subscription kind, const std::string& name, size_t subscribers);
+  /// The peer has told all its subscriptions. This holds until forget().
+  void set_complete(node_id peer);
   void forget(node_id peer);
 
   counts own() const;
@@ -44,6 +48,9 @@ public:
   /// The subscriptions in the cluster that get what is published on this channel.
   /// The reply is an error if matching the patterns exceeds within_work_limit().
   commands::reply receivers(std::string_view channel, bool sharded) const;
+  /// The peers that are known to have no subscriber for this channel, in ascending order. A peer whose patterns take
+  /// too long to match is not among them.
+  std::vector<node_id> unsubscribed_peers(std::string_view channel, bool sharded) const;
   /// The reply to a subcommand of PUBSUB, for the cluster. @pre The arguments name one that counts or lists.
   commands::reply describe(const commands::argument_views& args) const;
 
@@ -54,6 +61,7 @@ private:
   mutable std::mutex mutex_;
   counts own_, total_;
   std::map<node_id, counts> at_peers_;
+  std::set<node_id> complete_;
 };
 
 } // namespace crema::gateway::resp

@@ -15,7 +15,9 @@ public:
   std::string status_json = R"({"node":"n1"})"; // To be set before anyone asks.
   std::string topology_json = R"({"epoch":1})";
 
-  void publish(std::string channel, std::string text, bool) override { published = channel + " " + text; }
+  void publish(std::string channel, std::string text, bool, std::vector<node_id>) override {
+    published = channel + " " + text;
+  }
   void send_note(node_id, std::string) override {}
   void share_script(script_news, std::function<void()> done) override { done(); }
   std::string published; // The newest.

@@ -70,6 +70,7 @@ std::vector<std::string> peer_exchange::snapshot() {
     for (const auto& [name, count] : own[kind])
       append_item(contents.back().size() < subscriber_note_bytes ? contents.back() : contents.emplace_back(),
                   subscribers_item{kind, name, count});
+  append_item(contents.back(), findings_item{findings_item::snapshot_end_id, {}});
   return contents;
 }
 
@@ -100,7 +101,8 @@ void peer_exchange::on_published(const std::string& channel, const std::string& 
 
 void peer_exchange::publish(std::string channel, std::string text) {
   on_published(channel, text, false);
-  backend_->publish(std::move(channel), std::move(text), false);
+  auto unsubscribed = env_.channels.unsubscribed_peers(channel, false);
+  backend_->publish(std::move(channel), std::move(text), false, std::move(unsubscribed));
 }
 
 // -- Scripts ----------------------------------------------------------------------------------------------------------
@@ -310,6 +312,8 @@ void peer_exchange::apply(node_id from, std::string_view content) {
       env_.busy.set(from, decode_busy(told.found.lines, env_.steady_us()));
     } else if (told.id == findings_item::sentinel_port_id) {
       sentinel_ports_[from] = static_cast<uint16_t>(told.found.count);
+    } else if (told.id == findings_item::snapshot_end_id) {
+      env_.channels.set_complete(from);
     } else if (findings_.count(told.id) > 0) {
       findings_[told.id].count += told.found.count;
       findings_[told.id].lines += told.found.lines;

@@ -26,6 +26,8 @@ struct findings_item {
   static constexpr uint64_t busy_scripts_id = 0;
   /// Likewise. The count is the sender's Sentinel port, or 0.
   static constexpr uint64_t sentinel_port_id = UINT64_MAX;
+  /// Follows the last subscription of a snapshot. Older releases neither send nor heed it.
+  static constexpr uint64_t snapshot_end_id = UINT64_MAX - 1;
 
   uint64_t id = 0; ///< As in the query_item.
   client_findings found;
