@@ -131,7 +131,7 @@ struct lease_note {
   enum class kind : uint8_t {
     lease_request = 0, ///< Who answers it is counted on for a while after `sent`.
     answer = 1,        ///< To the lease request that was sent then.
-    fencing_vote = 2,  ///< The sender answers `against` no more, until a newer epoch.
+    fencing_vote = 2,  ///< The sender answers `against` no more, until a newer epoch. Only older releases send it.
   };
   uint16_t version = message_version_newest;
   node_id from{};

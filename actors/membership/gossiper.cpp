@@ -183,8 +183,11 @@ void on_peers_changed(gossiper_self self) {
 void tell_progress(gossiper_self self, gossiper_state::peer& p, const heartbeat& h) {
   auto& st = self->state;
   if (st.ring_manager)
-    self->send(st.ring_manager,
-               peer_progress{h.from, h.epoch, {h.epoch_taken, h.to_get, h.got, h.former}, {h.stored, h.disk_free}});
+    self->send(st.ring_manager, peer_progress{h.from,
+                                              h.epoch,
+                                              {h.epoch_taken, h.to_get, h.got, h.former},
+                                              {h.stored, h.disk_free},
+                                              st.relays->reached_by(h.from)});
   if (std::tie(p.drained, p.release, p.unfit) != std::tie(h.drained, h.release, h.unfit)) {
     st.env->leases->set_leaving(h.from, h.drained || !h.unfit.empty());
     st.env->condition->change([&h](auto& x) { x.unfit_peers[h.from] = h.unfit; });

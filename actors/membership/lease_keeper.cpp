@@ -3,8 +3,6 @@
 #include "actors/condition_board.hpp"
 
 #include <algorithm>
-#include <iterator>
-#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -76,14 +74,15 @@ bool lease_keeper::on_time() {
   for (const auto& m : ring_->members)
     members.push_back(m.id);
   auto taken = env_->leases->taken();
-  auto [due, silent, epoch] = env_->leases->with([&](node_leases& x) {
+  auto due = env_->leases->with([&](node_leases& x) {
     x.on_tick(now);
     if (taken < x.epoch())
       x.on_adopting(now);
     for (auto node : members)
       if (listened_to_.insert(node).second)
         x.listen_to(node, now);
-    return std::tuple{x.lease_request_is_due(now), x.cast_fencing_votes(members, now), x.epoch()};
+    x.cast_fencing_votes(members, now);
+    return x.lease_request_is_due(now);
   });
   lease_note note;
   if (due) {
@@ -94,32 +93,25 @@ bool lease_keeper::on_time() {
     note.sync_held = disk.held.count();
     tell_all(note);
   }
-  note.what = lease_note::kind::fencing_vote;
-  note.epoch = epoch;
-  for (auto node : silent) {
-    note.against = node;
-    tell_all(note);
-  }
   for (auto node : members)
     take_over(node, now);
   return true;
 }
 
+/// Each voter is offered for all partitions that it can lead, and the proposer chooses. Only older releases announce
+/// their votes, so the voter is usually this node.
 void lease_keeper::take_over(node_id silent, monotonic now) {
-  auto agreed = env_->leases->with([=](const node_leases& x) { return x.agree_against(silent, now); });
-  auto roles = agreed.empty() ? protocol::roles_by_vnode{} : protocol::roles_without(*ring_, silent, agreed);
-  if (roles.empty()) {
-    silent_.erase(silent);
-    return;
+  auto voters = env_->leases->with([&](const node_leases& x) {
+    return x.epoch() == ring_->epoch ? x.agree_against(silent, now) : std::set<node_id>{};
+  });
+  for (auto voter : voters) {
+    auto roles = protocol::roles_without(*ring_, silent, {voter});
+    if (roles.empty())
+      continue;
+    if (std::exchange(told_in_[silent], ring_->epoch) != ring_->epoch)
+      env_->log->info("{} is silent: others are to take over its partitions of strong buckets", env_->name_of(silent));
+    out_.propose({ring_->epoch, std::move(roles)});
   }
-  auto before_this_one = std::distance(agreed.begin(), agreed.lower_bound(env_->self));
-  if (now < silent_.emplace(silent, now).first->second + before_this_one * turn)
-    return;
-  if (std::exchange(told_in_[silent], ring_->epoch) != ring_->epoch)
-    env_->log->info("{}: others are to take over {} partitions of strong buckets",
-                    silent == env_->self ? "this node is not heard" : env_->name_of(silent) + " is silent",
-                    roles.size());
-  out_.propose({ring_->epoch, std::move(roles)});
 }
 
 } // namespace crema

@@ -17,7 +17,6 @@ namespace crema {
 class lease_keeper {
 public:
   using monotonic = protocol::strong::lease_view::monotonic;
-  static constexpr std::chrono::milliseconds turn{300}; ///< Who would take over waits for those before it.
 
   struct port {
     std::function<void(node_id to, lease_note note)> send; ///< If it is linked.
@@ -45,7 +44,6 @@ private:
   protocol::ring_ptr ring_;
   bool runs_ = false, disk_hangs_ = false, disk_is_slow_ = false, steps_aside_ = false;
   std::set<node_id> listened_to_;
-  std::map<node_id, monotonic> silent_; // Since when it could be taken over from.
   std::map<node_id, uint64_t> told_in_; // The epoch in which the log said so last: a minority proposes for ever.
 };
 

@@ -30,6 +30,7 @@ void relay::on_liveness(node_id node, bool up) {
   if (auto found = peers_.find(node); found != peers_.end()) {
     found->second.is_down = !up;
     found->second.reaches.clear();
+    found->second.reached = 0;
     found->second.reaches_self = false;
   }
   routes_.on_liveness(node, up);
@@ -42,6 +43,7 @@ void relay::on_heartbeat(const heartbeat& h) {
   if (from.reaches != h.reaches) {
     from.reaches = h.reaches;
     auto nodes = h.version >= heartbeat::first_with_id_ranges ? protocol::from_id_ranges(h.reaches) : h.reaches;
+    from.reached = nodes.size();
     from.reaches_self = std::binary_search(nodes.begin(), nodes.end(), env_->self);
     routes_.on_reached(h.from, std::move(nodes));
     update_routes();

@@ -28,6 +28,8 @@ public:
   void on_tick();
   /// The peers to which this node can relay, in ascending order.
   std::vector<node_id> reaches() const;
+  /// The number of nodes to which a linked peer can relay.
+  size_t reached_by(node_id node) const { return peers_.at(node).reached; }
 
   /// Sends the message of a client of this node to all peers that may have a subscriber, directly or by their routes.
   void publish(const publication& x);
@@ -50,6 +52,7 @@ private:
     int64_t time = 0;     // Its newest heartbeat::time.
     bool is_down = false; // Unlike a peer that has just linked, and has not been heard yet.
     std::vector<node_id> reaches{}; // As in its last heartbeat; empty while it is down.
+    size_t reached = 0;             // The number of nodes in `reaches`.
     bool reaches_self = false;
   };
   /// Coordinators number their requests independently, so operations get new numbers here.

@@ -87,7 +87,8 @@ void ring_manager_state::decided(uint64_t /*number*/, const std::string& value) 
   auto before = std::exchange(newest, std::make_shared<const protocol::ring>(*protocol::decode_ring(value)));
   env->log->info("epoch {}: {}", newest->epoch, describe_change(*before, *newest));
   plans.on_epoch(*before, ring());
-  roles.clear(); // They were for this epoch.
+  roles->on_ring(newest, now());
+  proposers->on_epoch();
   news = true;
 }
 
@@ -158,7 +159,7 @@ void settle(ring_manager_self self) {
   }
   publish_if_taken(self);
   propose_users(self);
-  propose_roles(self);
+  propose_first_roles(self);
   if (st.news) // A node alone has decided at once.
     settle(self);
 }
@@ -259,6 +260,7 @@ caf::behavior ring_manager(ring_manager_self self, const ring_manager_options& o
   st.newest = st.env->first_ring;
   st.agreed = std::make_unique<agreement>(st.env->self, options.directory, st.values, options.record, options.random,
                                           agreement::options{});
+  prepare_role_requests(st);
   st.directory = options.directory;
   st.sealed = load_sealed(*st.store, st.directory);
   st.upgraded = load_upgraded(*st.store);
@@ -275,6 +277,7 @@ caf::behavior ring_manager(ring_manager_self self, const ring_manager_options& o
         s.agreed->on_tick(s.now(), s);
         offer_formats(s);
         publish_oldest_version(s);
+        propose_requested_roles(self);
         settle(self);
         admit_candidates(self); // First, so that nodes that join together are copied to together.
         settle(self);
@@ -292,9 +295,15 @@ caf::behavior ring_manager(ring_manager_self self, const ring_manager_options& o
       },
       [self](const ring_message& x) {
         auto& s = self->state;
-        if (s.env->speaks.include(x.version) && x.what == ring_manager_state::clean_copy_note)
+        if (!s.env->speaks.include(x.version))
+          return;
+        if (x.what == ring_manager_state::clean_copy_note)
           s.clean_copies[x.from] = x.directory;
-        auto m = s.env->speaks.include(x.version) ? from_wire(x) : std::nullopt;
+        if (x.what == ring_manager_state::roles_note || x.what == ring_manager_state::final_roles_note) {
+          on_roles_note(self, x);
+          return settle(self);
+        }
+        auto m = from_wire(x);
         if (!m)
           return;
         if (s.peers.count(x.from) == 0)
@@ -308,10 +317,7 @@ caf::behavior ring_manager(ring_manager_self self, const ring_manager_options& o
         settle(self);
       },
       [self](const roles_wanted& x) {
-        if (x.epoch != self->state.ring().epoch)
-          return;
-        for (const auto& [vnode, roles] : x.roles)
-          self->state.roles[vnode] = roles;
+        request_roles(self, x);
         settle(self);
       },
       [self](ring_wanted) {
@@ -333,6 +339,10 @@ caf::behavior ring_manager(ring_manager_self self, const ring_manager_options& o
         s.state.progress[x.node] = x.what;
         s.usage[x.node] = x.usage;
         s.peer_epochs[x.node] = x.epoch;
+        if (auto peer = s.peers.find(x.node); peer != s.peers.end()) {
+          auto collects = peer->second.version >= first_with_one_proposer && !s.env->leases->leaves(x.node);
+          s.proposers->on_heartbeat(x.node, {collects, x.reached, s.now()});
+        }
         s.agreed->heard_number(x.node, x.epoch, s.now(), s);
         settle(self);
       },
@@ -344,6 +354,7 @@ caf::behavior ring_manager(ring_manager_self self, const ring_manager_options& o
       },
       [self](const peer_unlinked& x) {
         self->state.peers.erase(x.node);
+        self->state.proposers->on_unlinked(x.node);
         self->state.peer_epochs.erase(x.node);
         self->state.usage.erase(x.node);
       },

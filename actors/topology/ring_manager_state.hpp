@@ -6,6 +6,8 @@
 #include "actors/topology/ring_manager.hpp"
 #include "protocol/ring/ring_encoding.hpp"
 #include "protocol/topology/pending_plans.hpp"
+#include "protocol/topology/proposer_choice.hpp"
+#include "protocol/topology/role_requests.hpp"
 #include "protocol/topology/topology_force.hpp"
 
 #include <deque>
@@ -108,7 +110,11 @@ struct ring_manager_state : protocol::agreement_outbox {
   std::deque<user_order> user_orders; // That wait for their turn.
   static constexpr std::chrono::seconds users_try_for{5};
   static constexpr std::chrono::milliseconds users_try_every{200}; // While votes are missing.
-  protocol::roles_by_vnode roles;                                  // That the next epoch is to have.
+  /// ring_message::what for role requests, since version 28: `number` is the sender's epoch, and `value` is from
+  /// protocol::encode_roles(). The receiver does not pass a final one on.
+  static constexpr uint8_t roles_note = 101, final_roles_note = 102;
+  std::unique_ptr<protocol::proposer_choice> proposers;
+  std::unique_ptr<protocol::role_requests> roles; // Collected by this node as the proposer.
   static constexpr std::chrono::milliseconds roles_again{500};
   uint64_t ring_wanted_times = 0;             // Since the last tick.
   monotonic_time roles_due{};                 // When it is looked again whether some are missing.
@@ -142,8 +148,17 @@ void propose(ring_manager_self self, protocol::ring next, ring_manager_state::wa
 /// For how long this node leaves it to others to propose. So that nobody is in anybody's way the lowest of those that
 /// are up begins; who comes after it waits, in case that it cannot.
 std::chrono::milliseconds turn(const ring_manager_state& st);
-/// Has the next epoch name primaries, as they and others want it, or those that partitions lack.
-void propose_roles(ring_manager_self self);
+// ring_roles.cpp
+void prepare_role_requests(ring_manager_state& st);
+/// Takes this node's requests to the proposer.
+void request_roles(ring_manager_self self, const roles_wanted& x);
+/// Collects a peer's requests, or passes them on.
+void on_roles_note(ring_manager_self self, const ring_message& x);
+/// Proposes the collected requests, unless more are expected. Called at every tick.
+void propose_requested_roles(ring_manager_self self);
+/// Proposes primaries for the partitions that have none.
+void propose_first_roles(ring_manager_self self);
+
 /// Has the next epoch change users, if somebody wants that.
 void propose_users(ring_manager_self self);
 /// Members that would not understand the ring, in words; empty: none.

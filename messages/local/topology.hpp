@@ -53,6 +53,7 @@ struct peer_progress {
   uint64_t epoch = 0;
   protocol::node_progress what;
   protocol::node_usage usage;
+  size_t reached = 0; ///< The number of its peers that it hears.
 };
 
 /// Ring manager -> gossiper: of this node's disk.

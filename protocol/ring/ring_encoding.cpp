@@ -133,13 +133,13 @@ void read_nodes(byte_reader& in, std::set<node_id>& nodes) {
 }
 
 /// Fails if a partition is none of a bucket with primaries, or nobody is in sync.
-void read_roles(byte_reader& in, ring& ring) {
+void read_roles(byte_reader& in, const ring& ring, std::map<vnode_id, strong::partition_roles>& roles) {
   auto count = in.varint();
   for (uint64_t i = 0; i < count && in.ok(); ++i) {
     vnode_id vnode;
     vnode.bucket = in.be16();
     vnode.partition = in.be16();
-    auto& x = ring.roles[vnode];
+    auto& x = roles[vnode];
     x.since = in.varint();
     x.term = in.varint();
     x.primary = static_cast<node_id>(in.varint());
@@ -279,7 +279,7 @@ bool read_rest(byte_reader& in, uint8_t its_format, ring& x) {
     return false;
   x.next_bucket = in.be16();
   if (its_format >= format_roles)
-    read_roles(in, x);
+    read_roles(in, x, x.roles);
   if (its_format >= format_users)
     read_texts(in, x.users);
   if (its_format >= format_settings)
@@ -363,6 +363,20 @@ std::optional<ring> decode_ring(std::string_view bytes) {
   if (!in.finished())
     return {};
   return x;
+}
+
+std::string encode_roles(const std::map<vnode_id, strong::partition_roles>& roles) {
+  std::string bytes;
+  byte_writer out{bytes};
+  write_roles(out, roles);
+  return bytes;
+}
+
+std::optional<std::map<vnode_id, strong::partition_roles>> decode_roles(std::string_view bytes, const ring& known) {
+  byte_reader in{bytes};
+  std::map<vnode_id, strong::partition_roles> roles;
+  read_roles(in, known, roles);
+  return in.finished() ? std::optional{std::move(roles)} : std::nullopt;
 }
 
 } // namespace crema::protocol

@@ -85,7 +85,7 @@ public:
   std::chrono::milliseconds lease() const override { return times_.lease; }
 
   // Leases that this node holds.
-  /// True once per lease_times::lease_request(). The caller then sends the time and its epoch to all members.
+  /// True once per lease_times::lease_request(). The caller then sends the time and its epoch to its partners.
   bool lease_request_is_due(monotonic now);
   /// @param sent the time in the lease request that is answered.
   void on_answer(node_id from, monotonic sent, monotonic now);
@@ -108,7 +108,7 @@ public:
   /// Starts counting the node's silence. Until now it had no reason to send requests, or this node was not listening.
   void listen_to(node_id node, monotonic now) { of(node).spoke = now; }
   /// Votes against the members that have been silent for too long.
-  /// @returns all nodes against which a vote stands. The caller announces these repeatedly.
+  /// @returns all nodes against which a vote stands.
   std::vector<node_id> cast_fencing_votes(const std::vector<node_id>& members, monotonic now);
   /// @param epoch the epoch that `from` knew when it voted.
   void on_fencing_vote(node_id from, node_id against, uint64_t epoch, monotonic now);

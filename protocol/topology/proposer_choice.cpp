@@ -1,0 +1,64 @@
+#include "protocol/topology/proposer_choice.hpp"
+
+#include <algorithm>
+
+namespace crema::protocol {
+
+namespace {
+
+size_t majority_of_voters(const ring& known) {
+  auto voters = std::count_if(known.members.begin(), known.members.end(), [](const member& m) { return m.votes(); });
+  return static_cast<size_t>(voters) / 2 + 1;
+}
+
+} // namespace
+
+std::optional<proposer_choice::choice> proposer_choice::for_own(const ring& known, const std::set<node_id>& suspects,
+                                                                monotonic now) {
+  constexpr size_t growth_max = 4;
+  auto voters_heard = std::count_if(known.members.begin(), known.members.end(), [&](const member& m) {
+    return m.votes() && (m.id == self_ || heard(m.id, now) != nullptr);
+  });
+  if (static_cast<size_t>(voters_heard) < majority_of_voters(known))
+    return std::nullopt;
+  if (!turn_ || now > turn_->asked + times_.turn) {
+    turn_ = {now, now};
+    if (now > passed_over_until_)
+      passed_over_.clear();
+  }
+  turn_->asked = now;
+  if (now > turn_->began + times_.turn * static_cast<int>(std::min(passed_over_.size() + 1, growth_max))) {
+    turn_->began = now;
+    passed_over_until_ = now + passed_over_for;
+    if (auto failed = first_candidate(known, suspects, now))
+      passed_over_.insert(*failed);
+    else
+      passed_over_.clear();
+  }
+  return choice{first_candidate(known, suspects, now).value_or(self_), !passed_over_.empty()};
+}
+
+node_id proposer_choice::for_peer(const ring& known, const std::set<node_id>& suspects, monotonic now) const {
+  return std::min(self_, first_candidate(known, suspects, now).value_or(self_));
+}
+
+const proposer_choice::peer_report* proposer_choice::heard(node_id peer, monotonic now) const {
+  auto found = peers_.find(peer);
+  return found != peers_.end() && now <= found->second.heard + times_.silence_max ? &found->second : nullptr;
+}
+
+std::optional<node_id> proposer_choice::first_candidate(const ring& known, const std::set<node_id>& suspects,
+                                                        monotonic now) const {
+  auto majority = majority_of_voters(known);
+  for (const auto& m : known.members) {
+    if (!m.votes() || passed_over_.count(m.id) > 0)
+      continue;
+    const auto* peer = heard(m.id, now);
+    if (m.id == self_ ||
+        (peer != nullptr && peer->collects && peer->reached + 1 >= majority && suspects.count(m.id) == 0))
+      return m.id;
+  }
+  return std::nullopt;
+}
+
+} // namespace crema::protocol
