@@ -89,6 +89,7 @@ void ring_manager_state::decided(uint64_t /*number*/, const std::string& value) 
   plans.on_epoch(*before, ring());
   roles->on_ring(newest, now());
   proposers->on_epoch();
+  gossip.on_epoch(now());
   news = true;
 }
 
@@ -137,8 +138,9 @@ void settle(ring_manager_self self) {
     answer_candidates(st);
     for (const auto& replica : st.replicas)
       self->send(replica, ring_published{st.newest});
-    for (const auto& [node, peer] : st.peers) // At once, not when they hear of it.
-      st.agreed->heard_number(node, st.peer_epochs[node], st.now(), st);
+    if (!st.ended.empty()) // The proposer also tells the peers that have no vote.
+      for (const auto& [node, peer] : st.peers)
+        st.agreed->heard_number(node, st.peer_epochs[node], st.now(), st);
   }
   for (auto& [request, outcome] : std::exchange(st.ended, {})) {
     auto order = st.orders.find(request);
@@ -213,10 +215,13 @@ agreement_message want_newer(const ring_manager_state& st) {
   return {agreement_message::kind::want, st.agreed->number(), {}, {}, {}, 0};
 }
 
-/// Somebody has it.
+/// Some peer has a newer ring. The peers are asked in turn.
 void ask_for_ring(ring_manager_state& st) {
-  for (const auto& [node, peer] : st.peers)
-    st.send(node, want_newer(st));
+  for (size_t i = 0; i < std::min<size_t>(st.peers.size(), protocol::ring_gossip::asked_max()); ++i) {
+    auto next = st.peers.upper_bound(st.asked_last);
+    st.asked_last = (next != st.peers.end() ? next : st.peers.begin())->first;
+    st.send(st.asked_last, want_newer(st));
+  }
 }
 
 /// Who went while it was away, and whose name another node has, is linked under that, and hears nothing.
@@ -274,6 +279,7 @@ caf::behavior ring_manager(ring_manager_self self, const ring_manager_options& o
         auto& s = self->state;
         if (std::exchange(s.ring_wanted_times, 0) > 1)
           ask_for_ring(s);
+        s.gossip.on_tick();
         s.agreed->on_tick(s.now(), s);
         offer_formats(s);
         publish_oldest_version(s);
@@ -343,7 +349,8 @@ caf::behavior ring_manager(ring_manager_self self, const ring_manager_options& o
           auto collects = peer->second.version >= first_with_one_proposer && !s.env->leases->leaves(x.node);
           s.proposers->on_heartbeat(x.node, {collects, x.reached, s.now()});
         }
-        s.agreed->heard_number(x.node, x.epoch, s.now(), s);
+        if (s.gossip.reacts_to(x.epoch, s.agreed->number(), s.now()))
+          s.agreed->heard_number(x.node, x.epoch, s.now(), s);
         settle(self);
       },
       [self](const peer_linked& x) {

@@ -7,6 +7,7 @@
 #include "protocol/ring/ring_encoding.hpp"
 #include "protocol/topology/pending_plans.hpp"
 #include "protocol/topology/proposer_choice.hpp"
+#include "protocol/topology/ring_gossip.hpp"
 #include "protocol/topology/role_requests.hpp"
 #include "protocol/topology/topology_force.hpp"
 
@@ -76,6 +77,8 @@ struct ring_manager_state : protocol::agreement_outbox {
   std::map<node_id, peer> peers; // Linked ones.
   std::map<uint16_t, std::set<node_id>> upgraded; // By version: the members that spoke it when last linked. Persisted.
   std::map<node_id, uint64_t> peer_epochs;
+  protocol::ring_gossip gossip;
+  node_id asked_last{}; // For a ring that a request has shown to exist.
   protocol::topology_state state;
   std::map<node_id, protocol::node_usage> usage; // Of this node and of linked ones.
   protocol::move_pace pace;
