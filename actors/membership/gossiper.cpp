@@ -315,7 +315,7 @@ caf::behavior gossiper(gossiper_self self, const env_ptr& env, std::vector<caf::
         auto& peer = s.peers[x.node] = {};
         peer.gossiper = x.handles.gossiper;
         peer.version = x.version;
-        s.leases->on_link(x.node, true);
+        s.leases->on_linked(x.node, x.version);
         s.relays->on_linked(x);
         s.scripts->on_linked(x);
         on_peers_changed(self);
@@ -328,7 +328,7 @@ caf::behavior gossiper(gossiper_self self, const env_ptr& env, std::vector<caf::
         self->state.env->disks->set_peer(x.node, protocol::disk_level::ample);
         on_peers_changed(self);
         publish(self, self->state.detector->unlinked(x.node, x.why, x.loss, now(self)));
-        self->state.leases->on_link(x.node, false);
+        self->state.leases->on_unlinked(x.node);
         self->state.relays->on_unlinked(x.node);
         self->state.scripts->on_unlinked(x.node);
       },

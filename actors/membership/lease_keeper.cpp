@@ -2,9 +2,8 @@
 
 #include "actors/condition_board.hpp"
 
-#include <algorithm>
+#include <iterator>
 #include <utility>
-#include <vector>
 
 namespace crema {
 
@@ -12,24 +11,60 @@ using protocol::strong::node_leases;
 
 bool lease_keeper::on_ring(protocol::ring_ptr ring) {
   ring_ = std::move(ring);
+  auto before = std::exchange(partners_, protocol::lease_partners_of(*ring_, env_->self));
+  for (auto node : before.all)
+    if (partners_.all.count(node) == 0)
+      listened_to_.erase(node);
   if (ring_->roles.empty())
     return false;
   env_->leases->with([this](node_leases& x) { x.on_epoch(ring_->epoch); });
+  if (takes_part() && partners_.all != before.all)
+    request_leases(partners_.all);
   return !std::exchange(runs_, true);
 }
 
-void lease_keeper::tell_all(const lease_note& note) {
-  for (const auto& m : ring_->members)
-    if (m.id != env_->self)
-      out_.send(m.id, note);
+std::set<node_id> lease_keeper::peers_to_ask() const {
+  auto peers = partners_.all;
+  peers.insert(older_peers_.begin(), older_peers_.end());
+  for (const auto& [node, x] : callers_)
+    if (x.epoch > ring_->epoch) // Its ring may make it a partner, which needs signs of life until this node has it too.
+      peers.insert(node);
+  if (disk_is_slow_) // The status of every member names a slow disk.
+    for (const auto& m : ring_->members)
+      peers.insert(m.id);
+  peers.erase(env_->self);
+  return peers;
+}
+
+void lease_keeper::request_leases(const std::set<node_id>& peers) {
+  auto disk = env_->leases->sync_times_of(env_->self);
+  lease_note note;
+  note.epoch = env_->leases->taken();
+  note.lease_ms = static_cast<uint16_t>(env_->leases->lease().count());
+  note.sent = env_->own_time().count();
+  note.sync_recent = disk.recent.count();
+  note.sync_held = disk.held.count();
+  for (auto node : peers)
+    out_.send(node, note);
+}
+
+void lease_keeper::forget_callers(monotonic now) {
+  for (auto x = callers_.begin(); x != callers_.end();) {
+    auto stays = partners_.all.count(x->first) > 0 || now < x->second.heard + protocol::strong::lease_times::lease_max;
+    if (!stays)
+      env_->leases->set_sync_times(x->first, {});
+    x = stays ? std::next(x) : callers_.erase(x);
+  }
 }
 
 void lease_keeper::on_note(const lease_note& note) {
   if (!takes_part())
     return;
   auto now = env_->own_time();
-  if (note.what == lease_note::kind::lease_request)
+  if (note.what == lease_note::kind::lease_request) {
+    callers_[note.from] = {note.epoch, now};
     env_->leases->set_sync_times(note.from, {monotonic{note.sync_recent}, monotonic{note.sync_held}});
+  }
   auto response = env_->leases->with([&](node_leases& x) {
     x.on_epoch(note.epoch);
     if (note.what == lease_note::kind::lease_request)
@@ -49,8 +84,15 @@ void lease_keeper::on_note(const lease_note& note) {
   out_.send(note.from, answer);
 }
 
-void lease_keeper::on_link(node_id node, bool linked) {
-  env_->leases->with([=](node_leases& x) { x.on_link(node, linked); });
+void lease_keeper::on_linked(node_id node, uint16_t version) {
+  if (version < first_with_one_proposer)
+    older_peers_.insert(node);
+  env_->leases->with([=](node_leases& x) { x.on_link(node, true); });
+}
+
+void lease_keeper::on_unlinked(node_id node) {
+  older_peers_.erase(node);
+  env_->leases->with([=](node_leases& x) { x.on_link(node, false); });
 }
 
 bool lease_keeper::on_time() {
@@ -70,30 +112,21 @@ bool lease_keeper::on_time() {
     listened_to_.clear();
     return runs_;
   }
-  std::vector<node_id> members;
-  for (const auto& m : ring_->members)
-    members.push_back(m.id);
+  forget_callers(now);
   auto taken = env_->leases->taken();
   auto due = env_->leases->with([&](node_leases& x) {
     x.on_tick(now);
     if (taken < x.epoch())
       x.on_adopting(now);
-    for (auto node : members)
+    for (auto node : partners_.all)
       if (listened_to_.insert(node).second)
         x.listen_to(node, now);
-    x.cast_fencing_votes(members, now);
+    x.cast_fencing_votes(partners_.primaries, now);
     return x.lease_request_is_due(now);
   });
-  lease_note note;
-  if (due) {
-    note.epoch = taken;
-    note.lease_ms = static_cast<uint16_t>(env_->leases->lease().count());
-    note.sent = now.count();
-    note.sync_recent = disk.recent.count();
-    note.sync_held = disk.held.count();
-    tell_all(note);
-  }
-  for (auto node : members)
+  if (due)
+    request_leases(peers_to_ask());
+  for (auto node : partners_.primaries)
     take_over(node, now);
   return true;
 }

@@ -5,6 +5,7 @@
 #include "actors/node_env.hpp"
 #include "messages/local.hpp"
 #include "messages/peer.hpp"
+#include "protocol/topology/lease_partners.hpp"
 
 #include <chrono>
 #include <functional>
@@ -27,7 +28,8 @@ public:
   /// @returns whether on_time() is to be called from now on, every interval(), until it returns false.
   bool on_ring(protocol::ring_ptr ring);
   void on_note(const lease_note& note);
-  void on_link(node_id node, bool linked);
+  void on_linked(node_id node, uint16_t version);
+  void on_unlinked(node_id node);
   /// Half the time between two lease requests.
   std::chrono::microseconds interval() const { return std::chrono::microseconds{env_->leases->lease()} / 8; }
   bool on_time();
@@ -36,14 +38,23 @@ private:
   bool takes_part() const {
     return runs_ && !disk_hangs_ && !steps_aside_ && env_->leases->is_named(*ring_, env_->self);
   }
-  void tell_all(const lease_note& note);
+  std::set<node_id> peers_to_ask() const;
+  void request_leases(const std::set<node_id>& peers);
+  void forget_callers(monotonic now);
   void take_over(node_id silent, monotonic now);
 
   env_ptr env_;
   port out_;
   protocol::ring_ptr ring_;
   bool runs_ = false, disk_hangs_ = false, disk_is_slow_ = false, steps_aside_ = false;
-  std::set<node_id> listened_to_;
+  protocol::lease_partners partners_;
+  std::set<node_id> listened_to_; // The partners whose silence is being counted.
+  std::set<node_id> older_peers_; // Their releases vote against every member that sends no requests.
+  struct last_request {
+    uint64_t epoch = 0;
+    monotonic heard{};
+  };
+  std::map<node_id, last_request> callers_; // The partners, and other peers that have asked for a lease lately.
   std::map<node_id, uint64_t> told_in_; // The epoch in which the log said so last: a minority proposes for ever.
 };
 
