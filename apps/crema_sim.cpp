@@ -3,6 +3,7 @@
 #include "apps/simulation/checkers/history.hpp"
 #include "apps/simulation/faults/faults.hpp"
 #include "apps/simulation/many.hpp"
+#include "apps/simulation/measured_cluster.hpp"
 #include "base/text.hpp"
 #include "protocol/planted.hpp"
 
@@ -28,6 +29,8 @@ struct sim_options {
   size_t nodes = 5, clients = 8, jobs = 1, shrink_attempts = 60;
   uint64_t minutes = 10, operations = 0, fault_events = 0;
   std::string faults = "all", buckets = "all", trace, bug;
+  std::vector<size_t> measure;
+  unsigned round_trip_ms = 1;
   bool shrink = false, fail_fast = false, quiet = false;
 };
 
@@ -132,6 +135,10 @@ int simulate(const sim_options& o) {
                                fmt::join(protocol::bug_names.begin() + 1, protocol::bug_names.end(), ", ")));
   if (!o.trace.empty() && !std::ofstream{o.trace})
     return misused(fmt::format("cannot write the trace {}: {}", o.trace, std::strerror(errno)));
+  if (!o.measure.empty()) {
+    auto failure = print_scaling(o.measure, std::chrono::milliseconds{o.round_trip_ms}, o.seed);
+    return failure ? failed(failure->checker + ": " + failure->what) : exit_ok;
+  }
   if (o.seeds.empty())
     return one_seed(o);
   many_options many;
@@ -183,10 +190,21 @@ int parse_and_run(int argc, char** argv) {
   app.add_flag("--fail-fast", o.fail_fast, "Stop at the first seed that fails");
   app.add_flag("--quiet", o.quiet, "No progress on standard error");
   app.add_option("--bug", o.bug, "Plant a known bug to test the checkers (needs a build with planted bugs)");
+  auto* measure =
+      app.add_option("--measure", o.measure,
+                     "Print the costs of idling, failovers and a join for these cluster sizes, separated by commas")
+          ->delimiter(',')
+          ->check(CLI::Range(3, 300))
+          ->excludes("--seeds", "--nodes", "--minutes", "--clients", "--faults", "--buckets", "--trace", "--shrink");
+  app.add_option("--round-trip-ms", o.round_trip_ms, "Distance between the nodes for --measure")
+      ->capture_default_str()
+      ->check(CLI::Range(1, 300))
+      ->needs(measure);
   app.footer("Examples:\n"
              "  crema sim --seed 42\n"
              "  crema sim --seeds 1..1000 --jobs 2\n"
              "  crema sim --seed 42 --nodes 3 --minutes 2 --faults partition,crash --trace trace.txt\n"
+             "  crema sim --measure 3,30,100\n"
              "A seed that fails is printed with the command that repeats it; exit code 1.");
   try {
     app.parse(argc, argv);

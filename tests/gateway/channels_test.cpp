@@ -1,3 +1,4 @@
+#include "gateway/context/channel_table.hpp"
 #include "gateway/gateway.hpp"
 
 #include "dialogue.hpp"
@@ -71,6 +72,23 @@ TEST(Channels, MessagesReachEverybodyWhoListens) {
   g.exchange().on_published("news", "hi", false); // At another node.
   EXPECT_EQ(a.receive(message.size()), message);
   EXPECT_EQ(backend.published, "news hi");
+}
+
+TEST(ChannelTable, LeavesOutOnlyPeersThatAreKnownToHaveNoSubscriber) {
+  using resp::subscription;
+  constexpr node_id plain{1}, by_pattern{2}, sharded{3}, idle{4};
+  resp::channel_table table;
+  table.set_at_peer(plain, subscription::channel, "news", 1);
+  table.set_at_peer(by_pattern, subscription::pattern, "n*", 1);
+  table.set_at_peer(sharded, subscription::shard, "news", 1);
+  EXPECT_TRUE(table.unsubscribed_peers("other", false).empty()) << "their snapshots have not ended";
+  for (auto peer : {plain, by_pattern, sharded, idle})
+    table.set_complete(peer);
+  EXPECT_EQ(table.unsubscribed_peers("news", false), (std::vector{sharded, idle}));
+  EXPECT_EQ(table.unsubscribed_peers("news", true), (std::vector{plain, by_pattern, idle}));
+  table.forget(idle);
+  table.set_at_peer(plain, subscription::channel, "news", 0);
+  EXPECT_EQ(table.unsubscribed_peers("news", false), (std::vector{plain, sharded}));
 }
 
 } // namespace

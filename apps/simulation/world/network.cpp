@@ -256,6 +256,7 @@ std::optional<caf::message> network::as_received(size_t from, size_t to, const c
   std::vector<char> bytes;
   caf::binary_serializer out{system_, bytes};
   auto error = out(sent);
+  sent_bytes_ += bytes.size();
   caf::message received;
   if (!error) {
     caf::binary_deserializer in{system_, bytes};

@@ -84,6 +84,7 @@ public:
   void route(size_t from, size_t to, uint64_t connection, const caf::strong_actor_ptr& real,
              caf::mailbox_element_ptr element);
   uint64_t delivered() const { return delivered_; }
+  uint64_t sent_bytes() const { return sent_bytes_; }
 
 private:
   struct in_flight {
@@ -136,7 +137,7 @@ private:
   std::vector<pair_state> pairs_;
   std::map<std::tuple<size_t, size_t, caf::actor_id>, std::pair<uint64_t, caf::strong_actor_ptr>> proxies_;
   uint64_t next_connection_ = 1;
-  uint64_t delivered_ = 0;
+  uint64_t delivered_ = 0, sent_bytes_ = 0;
 };
 
 } // namespace crema::simulation

@@ -197,6 +197,8 @@ void world::impl::start(size_t n) {
     random_stream dice{(opts.seed * 1000 + n) * 1000 + x.life};
     env->speaks.newest = static_cast<uint16_t>(dice.between(env->speaks.oldest, message_version_newest));
   }
+  if (opts.adjust)
+    opts.adjust(n, *env);
   x.speaks = env->speaks;
   auto steady = [this] {
     return static_cast<uint64_t>(std::chrono::duration_cast<std::chrono::microseconds>(now()).count());

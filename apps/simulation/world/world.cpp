@@ -501,6 +501,7 @@ random_stream& world::random() { return impl_->random; }
 void world::trace(const std::string& line) { impl_->note(line); }
 uint64_t world::trace_hash() const { return impl_->traced.hash(); }
 uint64_t world::messages() const { return impl_->net.delivered(); }
+uint64_t world::bytes() const { return impl_->net.sent_bytes(); }
 uint64_t world::steps() const { return impl_->loop.steps(); }
 
 } // namespace crema::simulation

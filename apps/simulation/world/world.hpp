@@ -68,6 +68,8 @@ public:
     protocol::trim_limits trims;
     protocol::log_limits logs;
     std::string trace_file; ///< Empty: only the hash of the trace is kept.
+    /// Overrides the settings that were drawn for a node, at each of its starts. May be empty.
+    std::function<void(size_t node, node_env&)> adjust;
   };
 
   explicit world(options opts);
@@ -276,6 +278,7 @@ public:
   void trace(const std::string& line);
   uint64_t trace_hash() const;
   uint64_t messages() const; ///< Delivered over the simulated network.
+  uint64_t bytes() const;    ///< Sent over it, without the headers of CAF and TCP.
   uint64_t steps() const;    ///< Actor messages handled.
 
 private:
