@@ -32,6 +32,7 @@ using coordinator_messages =
             count_query,   // -> its callback, after count_request to replicas.
             list_query,    // -> its callback, after scrub_request to replicas; also to itself, to try again.
             stats_request, // -> stats
+            sizes_request, // -> sizes_reply
             flush, tick, reminder,
             stop_request>; // It quits when nothing is in flight any more.
 
@@ -59,6 +60,7 @@ using replica_messages =
             peer_linked, peer_unlinked, own_drain,
             ring_published, // ring_taken to the sender.
             stats_request,  // -> stats
+            sizes_request,  // -> sizes_reply
             partition_check, // -> partition_compared                       (scrub of a partition with a primary)
             store_has_room, store_has_synced, flush, tick, primary_tick, background_turn, elsewhere_turn,
             stop_request>;  // It saves the clocks, syncs, and quits.
@@ -93,7 +95,9 @@ using ring_manager_messages =
             join_request,   // -> join_answer, to processes that want to become members.
             address_notes,  // From peers' roots; passed on to the root.
             peer_linked, peer_unlinked,
-            stats_request,  // -> stats
+            stats_request,  // -> stats, with the sizes of the whole cluster.
+            sizes_request,  // -> sizes_reply, about this node.
+            sizes_reply,    // From the size_sampler.
             tick, stop_request>;
 
 /// Sync: what this node's vnodes and those of its peers have, and who has to catch up, be refilled or may forget.
@@ -151,6 +155,9 @@ caf::actor spawn_replica(caf::actor_system& system, env_ptr env, replica_options
 caf::actor spawn_gossiper(caf::actor_system& system, env_ptr env, std::vector<caf::actor> listeners,
                           std::vector<caf::actor> time_users);
 
+/// Measures some vnodes of each of the buckets, and passes their sizes to the callback, on any thread.
+using size_sampler = std::function<void(std::set<bucket_id>, std::function<void(std::vector<protocol::vnode_size>)>)>;
+
 struct ring_manager_options {
   env_ptr env;
   std::shared_ptr<storage::store> store;
@@ -158,7 +165,8 @@ struct ring_manager_options {
   caf::actor root;        ///< Is told where members are.
   protocol::agreement_record record;
   std::function<uint64_t()> random;
-  std::vector<caf::actor> replicas;
+  std::vector<caf::actor> replicas, coordinators;
+  size_sampler sample_sizes; ///< May be empty.
   caf::actor gossiper;
   std::vector<caf::actor> listeners; ///< All that want to know the ring; the gossiper among them.
   bool will_admit = false;           ///< As in node_options.
@@ -214,6 +222,7 @@ struct node_options {
   std::function<void(const protocol::node_condition&)> condition;
   /// Starts a write and a sync. `done` gets the error or an empty text, on any thread. May be empty.
   std::function<void(std::function<void(std::string error)> done)> probe_disk;
+  size_sampler sample_sizes; ///< May be empty.
   /// Which members are up, this node among them. Told when that changes. May be empty.
   std::function<void(std::set<std::string> names)> up;
   std::shared_ptr<storage::store> store;

@@ -62,6 +62,8 @@ void spawn_children(node_self self) {
   ring.random = [random = std::mt19937_64{st.env->incarnation}]() mutable { return random(); };
   ring.root = caf::actor_cast<caf::actor>(self);
   ring.replicas = st.replicas;
+  ring.coordinators = st.coordinators;
+  ring.sample_sizes = o.sample_sizes;
   ring.gossiper = st.gossiper;
   ring.will_admit = o.will_admit;
   ring.listeners = st.listeners();

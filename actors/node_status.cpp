@@ -5,12 +5,15 @@
 #include "base/text.hpp"
 #include "config/json_text.hpp"
 #include "protocol/partition_ranges.hpp"
+#include "protocol/sizes/cluster_sizes.hpp"
 #include "protocol/topology/split_guards.hpp"
 #include "protocol/topology/topology_copies.hpp"
 #include "protocol/topology/topology_growth.hpp"
 #include "protocol/topology/topology_roles.hpp"
 
 #include <nlohmann/json.hpp>
+
+#include <cmath>
 
 namespace crema {
 
@@ -85,15 +88,55 @@ nlohmann::json strong_json(const node_state& st, std::map<std::string, uint64_t>
   return list;
 }
 
+/// The settings of a bucket, and the number of its partitions that each member is the primary of.
+nlohmann::json bucket_json(const node_state& st, const protocol::bucket& b) {
+  const auto& ring = *st.ring;
+  auto entry = to_json(b, ring.joint());
+  std::map<std::string, size_t> primaries;
+  for (auto x = ring.roles.lower_bound({b.id, 0}); x != ring.roles.end() && x->first.bucket == b.id; ++x)
+    ++primaries[st.env->name_of(x->second.primary)];
+  if (b.has_primaries())
+    entry["primaries"] = primaries;
+  if (primaries.size() == 1)
+    entry["primary"] = primaries.begin()->first;
+  if (b.in_one_partition)
+    entry["partition"] = b.partition_of({}, ring.partitions());
+  return entry;
+}
+
+/// @param ring the ring from which `status` was made.
+void add_cluster_sizes(nlohmann::json& status, const protocol::ring& ring, const protocol::cluster_sizes& sizes) {
+  for (size_t i = 0; i < ring.buckets.size(); ++i) {
+    const auto& b = ring.buckets[i];
+    auto& entry = status["buckets"][i];
+    auto rate = sizes.requests_per_second.find(b.id);
+    entry["requests_per_second"] = rate != sizes.requests_per_second.end() ? std::round(rate->second * 10) / 10 : 0;
+    if (auto size = sizes.buckets.find(b.id); size != sizes.buckets.end())
+      entry.update({{"keys", size->second.keys}, {"bytes", size->second.bytes}, {"exact", size->second.is_exact}});
+    if (protocol::is_unused_db(b, sizes))
+      entry["unused"] = true;
+  }
+  auto owned = protocol::bytes_owned(ring, sizes.bytes);
+  for (size_t i = 0; i < ring.members.size() && !owned.empty(); ++i)
+    status["members"][i]["bytes"] = owned[ring.members[i].id];
+}
+
 nlohmann::json status_json(node_self self) {
   const auto& st = self->state;
   const auto& ring = *st.ring;
   nlohmann::json members = nlohmann::json::array();
   std::map<node_id, size_t> owned, first;
-  for (const auto& owners : protocol::owners_in_use(ring)) {
-    for (auto o : owners)
+  auto used = protocol::partitions_in_use(ring);
+  auto owners = protocol::owners_in_use(ring);
+  for (auto p : used) {
+    for (auto o : owners[p])
       ++owned[o];
-    ++first[owners.front()];
+    ++first[owners[p].front()];
+  }
+  if (std::all_of(ring.buckets.begin(), ring.buckets.end(), [](const auto& b) { return b.has_primaries(); })) {
+    first.clear();
+    for (const auto& [vnode, roles] : ring.roles)
+      ++first[roles.primary];
   }
   protocol::monotonic now = self->clock().now().time_since_epoch();
   for (const auto& m : ring.members) {
@@ -123,7 +166,7 @@ nlohmann::json status_json(node_self self) {
   }
   nlohmann::json buckets = nlohmann::json::array();
   for (const auto& b : ring.buckets)
-    buckets.push_back(to_json(b, ring.joint()));
+    buckets.push_back(bucket_json(st, b));
   const auto& storage = st.env->config.storage;
   return {{"cluster", st.env->config.cluster},
           {"cluster_id", protocol::cluster_id_of(st.env->origin)},
@@ -131,6 +174,7 @@ nlohmann::json status_json(node_self self) {
           {"node", st.env->name},
           {"epoch", ring.epoch},
           {"partitions", ring.partitions()},
+          {"partitions_in_use", used.size()},
           {"incarnation", fmt::format("{:016x}", st.env->incarnation)},
           {"uptime_ms", in_ms(now - st.started)},
           {"clock_ahead_ms", st.env->clock ? st.env->clock->look().host_ahead / 1000 : 0},
@@ -247,9 +291,11 @@ void on_status(node_self self, const status_query& query) {
   for (const auto& child : children)
     self->request(child, node_state::status_timeout, stats_request{})
         .then(
-            [self, all](const stats& s) {
+            [self, all, ring = st.ring](const stats& s) {
               for (const auto& [name, value] : s.counters)
                 all->sums[name] += value;
+              if (s.sizes)
+                add_cluster_sizes(all->status, *ring, *s.sizes);
               if (!s.peers.empty())
                 add_sync(all->status, *self->state.env, *self->state.ring, s);
               all->done();

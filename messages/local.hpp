@@ -35,6 +35,7 @@ struct stats {
   };
   std::vector<peer> peers;
   std::optional<protocol::unsettled_view> unsettled{};
+  std::shared_ptr<const protocol::cluster_sizes> sizes{}; ///< Ring manager only.
 };
 
 /// Backend -> node / coordinator.

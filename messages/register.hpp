@@ -7,6 +7,7 @@
 #include "messages/peer.hpp"
 #include "messages/relayed.hpp"
 #include "messages/replica.hpp"
+#include "messages/sizes.hpp"
 #include "messages/sync.hpp"
 
 #include <caf/all.hpp>
@@ -59,7 +60,9 @@
   each(relayed_listing) \
   each(relayed_count) \
   each(script_note) \
-  each(client_note)
+  each(client_note) \
+  each(sizes_request) \
+  each(sizes_reply)
 // clang-format on
 
 #define CREMA_ADD(type) CAF_ADD_TYPE_ID(crema, (crema::type))

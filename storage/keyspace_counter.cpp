@@ -15,6 +15,7 @@ namespace {
 
 constexpr uint64_t keys_to_go_by = 10'000;   // The estimate is right within some per cent then.
 constexpr uint64_t objects_per_look = 1'000; // ... at the clock.
+constexpr size_t slow_object_bytes = 4096;   // The clock is read after each larger one.
 /// For all buckets. Of a partition that takes longer, with some 100,000 keys, the rest is estimated by its bytes.
 constexpr std::chrono::milliseconds counting_time_max{300};
 /// What was found is told again for so many times as long as it took: counting costs 2 % of a core at most.
@@ -61,14 +62,33 @@ keyspace_counter::~keyspace_counter() {
 }
 
 void keyspace_counter::ask(bucket_keys_answer answer) {
+  enqueue([this, tell = std::move(answer)] {
+    std::vector<bucket_keys> totals;
+    for (const auto& x : count([](bucket_id) { return true; }))
+      totals.push_back(x.total);
+    tell(totals);
+  });
+}
+
+void keyspace_counter::sample(std::set<bucket_id> buckets,
+                              std::function<void(std::vector<protocol::vnode_size>)> answer) {
+  if (buckets.empty())
+    return answer({});
+  enqueue([this, wanted = std::move(buckets), tell = std::move(answer)] {
+    std::vector<protocol::vnode_size> sizes;
+    for (const auto& x : count([&wanted](bucket_id id) { return wanted.count(id) > 0; }))
+      sizes.insert(sizes.end(), x.vnodes.begin(), x.vnodes.end());
+    tell(std::move(sizes));
+  });
+}
+
+void keyspace_counter::enqueue(std::function<void()> job) {
   std::lock_guard lock(mutex_);
-  waiting_.push_back(std::move(answer));
+  waiting_.push_back(std::move(job));
   changed_.notify_all();
 }
 
 void keyspace_counter::run() {
-  std::vector<bucket_keys> last;
-  clock::time_point good_until{}; // `last`.
   std::unique_lock lock(mutex_);
   for (;;) {
     changed_.wait(lock, [this] { return !waiting_.empty() || stopping_; });
@@ -76,60 +96,77 @@ void keyspace_counter::run() {
       return;
     auto waiting = std::exchange(waiting_, {});
     lock.unlock();
-    if (auto begun = clock::now(); begun >= good_until) {
-      last = count();
-      auto ended = clock::now();
-      good_until = ended + told_again_for * (ended - begun);
-    }
-    for (const auto& answer : waiting)
-      answer(last);
+    for (const auto& job : waiting)
+      job();
     lock.lock();
   }
 }
 
-std::vector<bucket_keys> keyspace_counter::count() const {
-  std::vector<bucket_keys> result;
+std::vector<keyspace_counter::bucket_sample> keyspace_counter::count(const std::function<bool(bucket_id)>& is_wanted) {
+  auto begun = clock::now();
+  for (auto x = samples_.begin(); x != samples_.end();)
+    x = begun >= x->second.good_until ? samples_.erase(x) : std::next(x);
   auto buckets = places_to_count(*store_);
-  auto until = clock::now();
-  auto share = clock::duration{counting_time_max} / std::max(1, static_cast<int>(buckets.size()));
-  for (const auto& [bucket, places] : buckets) // Each has its share of the time, so that something is known of all.
-    if (auto found = estimate(bucket, places, until += share))
-      result.push_back(*found);
+  std::vector<bucket_id> outdated;
+  for (const auto& [bucket, places] : buckets)
+    if (is_wanted(bucket) && samples_.count(bucket) == 0)
+      outdated.push_back(bucket);
+  auto until = begun;
+  auto share = clock::duration{counting_time_max} / std::max(1, static_cast<int>(outdated.size()));
+  for (auto bucket : outdated) // Each has its share of the time, so that something is known of all.
+    if (auto found = estimate(bucket, buckets[bucket], until += share))
+      samples_[bucket] = std::move(*found);
+  auto ended = clock::now();
+  std::vector<bucket_sample> result;
+  for (auto& [bucket, x] : samples_) {
+    if (x.good_until == clock::time_point{})
+      x.good_until = ended + told_again_for * (ended - begun);
+    if (is_wanted(bucket))
+      result.push_back(x);
+  }
   return result;
 }
 
-std::optional<bucket_keys> keyspace_counter::estimate(bucket_id bucket, const std::vector<vnode_id>& places,
-                                                      clock::time_point until) const {
+std::optional<keyspace_counter::bucket_sample>
+keyspace_counter::estimate(bucket_id bucket, const std::vector<vnode_id>& places, clock::time_point until) const {
   auto now_ms = now_ms_();
   uint64_t seen = 0, keys = 0, expiring = 0;
   double counted = 0; // Partitions.
   double left_ms = 0; // Of all that expire, together.
   auto in_time = true;
+  bucket_sample found;
   for (auto place : places) {
     if (keys >= keys_to_go_by || !in_time)
       break;
-    double share = 0;
+    double share = 0, keys_here = 0, bytes_here = 0;
     auto scanned = store_->scan(place, {}, [&](std::string_view key, std::string_view object) {
       if (auto end = end_of_key(object, now_ms)) {
         ++keys;
+        ++keys_here;
+        bytes_here += static_cast<double>(key.size() + object.size());
         expiring += *end == 0 ? 0 : 1;
         left_ms += *end == 0 ? 0 : static_cast<double>(*end - now_ms);
       }
-      in_time = ++seen % objects_per_look != 0 || clock::now() < until;
+      in_time = (++seen % objects_per_look != 0 && object.size() <= slow_object_bytes) || clock::now() < until;
       share = in_time ? 0 : store_->share_before(place, key);
       return in_time;
     });
     if (!scanned.ok())
       return std::nullopt;
-    counted += share > 0 ? share : 1;
+    share = share > 0 ? share : 1;
+    counted += share;
+    if (in_time || found.vnodes.empty()) // Whole vnodes are the better sample.
+      found.vnodes.push_back({place.partition < second_place ? place : other_place(place),
+                              static_cast<uint64_t>(keys_here / share), static_cast<uint64_t>(bytes_here / share)});
   }
   if (counted == 0)
     return std::nullopt;
   auto in_all = [&](uint64_t count) {
     return static_cast<uint64_t>(static_cast<double>(count * partitions_) / counted);
   };
-  return bucket_keys{bucket, in_all(keys), in_all(expiring),
-                     expiring == 0 ? 0 : static_cast<uint64_t>(left_ms / static_cast<double>(expiring))};
+  found.total = {bucket, in_all(keys), in_all(expiring),
+                 expiring == 0 ? 0 : static_cast<uint64_t>(left_ms / static_cast<double>(expiring))};
+  return found;
 }
 
 } // namespace crema::storage

@@ -1,4 +1,5 @@
-// About how many keys each bucket has, for INFO: monitoring asks every few seconds, so nobody looks at all of them.
+// About how many keys each bucket has, for INFO and the status: monitoring asks every few seconds, so nobody looks at
+// all of them.
 //
 // Vnodes are counted whole, one after the other, until there are enough keys to go by. Keys are spread over partitions
 // by their hash, so the other vnodes hold as many each. A few keys on a node that owns every partition are counted
@@ -6,6 +7,7 @@
 #pragma once
 
 #include "protocol/ring/bucket_keys.hpp"
+#include "protocol/sizes/size_report.hpp"
 #include "storage/store.hpp"
 
 #include <chrono>
@@ -14,6 +16,7 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <set>
 #include <thread>
 #include <vector>
 
@@ -32,23 +35,34 @@ public:
 
   /// Answers on the counter's thread, within half a second unless the disk hangs. Thread-safe.
   void ask(bucket_keys_answer answer);
+  /// Like ask(), but answers with the sizes of the vnodes of these buckets that it has looked at.
+  void sample(std::set<bucket_id> buckets, std::function<void(std::vector<protocol::vnode_size>)> answer);
 
 private:
   using clock = std::chrono::steady_clock;
 
+  struct bucket_sample {
+    bucket_keys total;
+    std::vector<protocol::vnode_size> vnodes;
+    clock::time_point good_until{};
+  };
+
+  void enqueue(std::function<void()> job);
   void run();
-  std::vector<bucket_keys> count() const;
+  /// Renews the outdated samples of the wanted buckets, and returns all of theirs.
+  std::vector<bucket_sample> count(const std::function<bool(bucket_id)>& is_wanted);
   /// Nothing: the store cannot be read.
-  std::optional<bucket_keys> estimate(bucket_id bucket, const std::vector<vnode_id>& places,
-                                      clock::time_point until) const;
+  std::optional<bucket_sample> estimate(bucket_id bucket, const std::vector<vnode_id>& places,
+                                        clock::time_point until) const;
 
   const std::shared_ptr<const store> store_;
   const uint32_t partitions_;
   const std::function<uint64_t()> now_ms_;
+  std::map<bucket_id, bucket_sample> samples_; // Used only by the thread.
 
   std::mutex mutex_; // Of what follows.
   std::condition_variable changed_;
-  std::vector<bucket_keys_answer> waiting_;
+  std::vector<std::function<void()>> waiting_;
   bool stopping_ = false;
   std::thread thread_; // The last member: it uses all others.
 };

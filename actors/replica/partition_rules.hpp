@@ -99,6 +99,7 @@ public:
   /// Sends the answers that are ready.
   virtual void answer(const answer_fn& answer) = 0;
   virtual bool owes_answers() const = 0;
+  virtual void add_sizes(protocol::size_report& report) const = 0;
   /// True if waiting or paused requests can continue. go_on() runs some of them, off the lane, and may write.
   virtual bool has_paused() const = 0;
   virtual void go_on() = 0;

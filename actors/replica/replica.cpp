@@ -295,6 +295,9 @@ caf::behavior replica(caf::stateful_actor<replica_state, loop_actor>* self, cons
         // With thousands of partitions this takes so long that the leases on the lane's connections would end.
         do_elsewhere(self, [self, adopt] { in_turn(self, adopt); });
       },
+      [self](const sizes_request& x) {
+        return sizes_reply{x.version, self->state.work->sizes()};
+      },
       [self](stats_request) {
         auto counters = self->state.work->counters();
         counters["refused_late"] = self->state.refused_late;

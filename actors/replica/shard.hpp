@@ -132,6 +132,8 @@ public:
     return epoch < vnodes_.ring().since_of(partition) && !protocol::planted(protocol::bug::stale_epoch_served);
   }
   std::map<std::string, uint64_t> counters() const;
+  /// The sizes of the partitions that keep counts.
+  protocol::size_report sizes() const;
 
 private:
   /// Null if there is no such bucket.

@@ -40,6 +40,12 @@ bool shard::owes_answers() const {
   return owes;
 }
 
+protocol::size_report shard::sizes() const {
+  protocol::size_report report;
+  tell_partitions([&report](const own_partitions& x) { x.add_sizes(report); });
+  return report;
+}
+
 bool shard::has_paused() const {
   auto paused = false;
   tell_partitions([&paused](const own_partitions& x) { paused = paused || x.has_paused(); });

@@ -402,6 +402,10 @@ caf::behavior coordinator(coordinator_self self, const env_ptr& env, std::vector
       },
       [self](const count_query& x) { count_keys(self, x); },
       [self](list_query& x) { list_keys(self->state, std::move(x)); },
+      [self](const sizes_request& x) {
+        return sizes_reply{x.version,
+                           {{}, self->state.table->rates().per_second(self->clock().now().time_since_epoch())}};
+      },
       [self](stats_request) {
         return stats{self->state.table->counters(), {}, {}};
       },

@@ -12,6 +12,7 @@
 #include "actors/request/operation.hpp"
 #include "base/latency_tail.hpp"
 #include "base/tunable.hpp"
+#include "protocol/sizes/request_rates.hpp"
 
 #include <boost/unordered/unordered_flat_map.hpp>
 
@@ -68,6 +69,7 @@ public:
   /// The time of the next reminder. The caller must call on_time() then, in addition to its regular ticks.
   std::optional<protocol::monotonic> next_reminder();
   std::map<std::string, uint64_t> counters() const;
+  const protocol::request_rates& rates() const { return rates_; }
 
 private:
   struct due {
@@ -122,6 +124,7 @@ private:
   /// The expected result size of each bucket's next read. It rises at once with a large result, and falls slowly.
   std::map<bucket_id, size_t> read_bytes_expected_;
   foreground_load load_;
+  protocol::request_rates rates_;
   explain_pace explains_;
   // Ids in the order of their deadlines: each kind has one timeout, so its queue is sorted as it grows.
   std::deque<due> read_deadlines_, write_deadlines_, primary_deadlines_, hedges_, late_hedges_, reminders_;

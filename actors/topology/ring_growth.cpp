@@ -12,6 +12,8 @@ void admit_candidates(ring_manager_self self) {
   for (const auto& [name, c] : st.candidates) {
     if (c.admitted || st.now() - c.heard > heard_within)
       continue;
+    if (st.ring().members.size() >= protocol::served_copies && !st.sizes->ensure_recent())
+      return; // From the fourth member on, the sizes decide which dbs move.
     auto planned = protocol::plan_admission(st.ring(), c.node, given_to_force(st).plan);
     auto* plan = std::get_if<protocol::topology_plan>(&planned);
     if (plan == nullptr) // An earlier change has to settle first. on_join() has refused what can never be planned.

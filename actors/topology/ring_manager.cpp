@@ -251,6 +251,13 @@ protocol::node_progress with_pops(ring_manager_self self, protocol::node_progres
   return own;
 }
 
+/// True for a plan, and for the progress of a change unless its sizes are known.
+bool needs_survey(ring_manager_state& st, const topology_order& x) {
+  using kind = topology_order::kind;
+  return x.what == kind::plan || (x.what == kind::force && !x.confirmed) ||
+         (x.what == kind::show && st.ring().joint() && !st.sizes->ensure_recent());
+}
+
 caf::behavior ring_manager(ring_manager_self self, const ring_manager_options& options) {
   auto& st = self->state;
   st.self = self;
@@ -260,6 +267,7 @@ caf::behavior ring_manager(ring_manager_self self, const ring_manager_options& o
   st.listeners = options.listeners;
   st.gossiper = options.gossiper;
   st.root = options.root;
+  st.sizes.emplace(st, options);
   st.will_admit = options.will_admit;
   drop_unexpected(self, st.env);
   st.newest = st.env->first_ring;
@@ -281,6 +289,7 @@ caf::behavior ring_manager(ring_manager_self self, const ring_manager_options& o
           ask_for_ring(s);
         s.gossip.on_tick();
         s.agreed->on_tick(s.now(), s);
+        s.sizes->advance();
         offer_formats(s);
         publish_oldest_version(s);
         propose_requested_roles(self);
@@ -368,12 +377,28 @@ caf::behavior ring_manager(ring_manager_self self, const ring_manager_options& o
       [self](const join_request& x) { return on_join(self, x); },
       [self](const address_notes& x) { self->send(self->state.root, x); },
       [self](topology_query& x) {
-        on_order(self, x);
-        settle(self);
+        auto waits = needs_survey(self->state, x.order);
+        auto carry_out = [self, query = std::move(x)]() mutable {
+          on_order(self, query);
+          settle(self);
+        };
+        return waits ? self->state.sizes->survey(std::move(carry_out)) : carry_out();
       },
-      [self](stats_request) {
-        return stats{counters_of(self->state), {}, {}};
+      [self](stats_request) -> caf::result<stats> {
+        auto promise = self->make_response_promise<stats>();
+        self->state.sizes->survey([self, promise]() mutable {
+          promise.deliver(stats{counters_of(self->state), {}, {}, {}, self->state.sizes->known()});
+        });
+        return promise;
       },
+      [self](const sizes_request& x) -> caf::result<sizes_reply> {
+        auto promise = self->make_response_promise<sizes_reply>();
+        self->state.sizes->measure([promise, x](const protocol::size_report& own) mutable {
+          promise.deliver(sizes_reply{x.version, own});
+        });
+        return promise;
+      },
+      [self](sizes_reply& x) { self->state.sizes->on_sample(std::move(x.report)); },
       [self](stop_request) { self->quit(caf::exit_reason::user_shutdown); });
 }
 

@@ -25,10 +25,10 @@ nlohmann::json error_json(const std::string& why);
 /// @param joint owners change.
 nlohmann::json to_json(const protocol::bucket& bucket, bool joint);
 /// The topology and how far its change is: docs/reference/kv-commands.md.
-/// @param usage,pace as far as it is known.
+/// @param usage,bytes,pace as far as it is known.
 nlohmann::json to_json(const protocol::ring& ring, const protocol::topology_state& state,
                        const config::cluster_config& config, const std::map<node_id, protocol::node_usage>& usage,
-                       const protocol::move_pace& pace);
+                       const protocol::bytes_by_vnode& bytes, const protocol::move_pace& pace);
 /// @param bytes_per_second that a node may take.
 nlohmann::json to_json(const protocol::topology_plan& plan, const protocol::ring& now,
                        const std::map<node_id, protocol::node_usage>& usage, uint64_t bytes_per_second);

@@ -4,6 +4,7 @@
 #pragma once
 
 #include "actors/topology/ring_manager.hpp"
+#include "actors/topology/size_survey.hpp"
 #include "protocol/ring/ring_encoding.hpp"
 #include "protocol/topology/pending_plans.hpp"
 #include "protocol/topology/proposer_choice.hpp"
@@ -81,6 +82,7 @@ struct ring_manager_state : protocol::agreement_outbox {
   node_id asked_last{}; // For a ring that a request has shown to exist.
   protocol::topology_state state;
   std::map<node_id, protocol::node_usage> usage; // Of this node and of linked ones.
+  std::optional<size_survey> sizes;
   protocol::move_pace pace;
   static constexpr std::chrono::seconds look_every{1};
   monotonic_time looked{};
@@ -143,6 +145,8 @@ using ring_manager_self = caf::stateful_actor<ring_manager_state>*;
 
 /// The data directories of all members that were ever met.
 std::map<node_id, uint64_t> known_directories(const ring_manager_state& st);
+/// The sizes from the last survey, completed with estimates.
+protocol::bytes_by_vnode known_bytes(const ring_manager_state& st);
 protocol::force_given given_to_force(const ring_manager_state& st);
 /// Lets members vote again after most of them have moved to copies of their data directories. Called every second.
 void recover_from_copies(ring_manager_self self);

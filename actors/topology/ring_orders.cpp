@@ -24,7 +24,7 @@ protocol::planning given(const ring_manager_state& st) {
   result.origin = st.env->origin;
   result.directories = known_directories(st);
   result.state = st.state;
-  result.bytes = protocol::bytes_per_partition(st.ring(), st.usage);
+  result.bytes = known_bytes(st);
   return result;
 }
 
@@ -223,6 +223,10 @@ void pass_on_join(ring_manager_self self, join_request x) {
 
 } // namespace
 
+protocol::bytes_by_vnode known_bytes(const ring_manager_state& st) {
+  return protocol::with_estimates(st.sizes->known()->bytes, st.ring(), st.usage);
+}
+
 std::map<node_id, uint64_t> known_directories(const ring_manager_state& st) {
   auto directories = st.first_met;
   for (const auto& [node, directory] : st.state.directories)
@@ -359,7 +363,8 @@ void on_order(ring_manager_self self, topology_query& x) {
   using kind = topology_order::kind;
   switch (x.order.what) {
   case kind::show: {
-    auto shown = to_json(st.env->addresses->in(st.ring()), st.state, st.env->config, st.usage, st.pace);
+    auto bytes = st.ring().joint() ? known_bytes(st) : protocol::bytes_by_vnode{};
+    auto shown = to_json(st.env->addresses->in(st.ring()), st.state, st.env->config, st.usage, bytes, st.pace);
     shown["node"] = st.env->name;
     shown["waiting"] = nlohmann::json::array();
     for (const auto& [name, c] : st.candidates)

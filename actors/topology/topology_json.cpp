@@ -44,10 +44,10 @@ nlohmann::json table_json(const protocol::ring& ring, const protocol::ring_table
 }
 
 nlohmann::json job_json(const protocol::ring& ring, const protocol::topology_state& state,
-                        const std::map<node_id, protocol::node_usage>& usage, const protocol::move_pace& pace) {
+                        const protocol::bytes_by_vnode& bytes, const protocol::move_pace& pace) {
   if (!ring.job)
     return nullptr;
-  auto all = protocol::progress_of(ring, state, usage);
+  auto all = protocol::progress_of(ring, state, bytes);
   auto left = pace.time_left();
   return {{"id", ring.job->id},
           {"changes", ring.job->changes},
@@ -104,14 +104,14 @@ std::string describe(const protocol::ring& ring) {
 
 nlohmann::json to_json(const protocol::ring& ring, const protocol::topology_state& state,
                        const config::cluster_config& config, const std::map<node_id, protocol::node_usage>& usage,
-                       const protocol::move_pace& pace) {
+                       const protocol::bytes_by_vnode& bytes, const protocol::move_pace& pace) {
   auto members = nlohmann::json::array();
   std::map<node_id, size_t> owns, is_to_own;
   auto owners = protocol::owners_in_use(ring), next = protocol::next_in_use(ring);
-  for (const auto& row : owners)
+  for (const auto& row : protocol::rows_in_use(ring, owners))
     for (auto o : row)
       ++owns[o];
-  for (const auto& row : next)
+  for (const auto& row : protocol::rows_in_use(ring, next))
     for (auto o : row)
       ++is_to_own[o];
   auto epoch_of = [&state](node_id node) {
@@ -151,7 +151,8 @@ nlohmann::json to_json(const protocol::ring& ring, const protocol::topology_stat
           {"groups", std::move(groups)},
           {"owners", table_json(ring, owners)},
           {"next", table_json(ring, next)},
-          {"job", job_json(ring, state, usage, pace)},
+          {"partitions_in_use", protocol::partitions_in_use(ring)},
+          {"job", job_json(ring, state, bytes, pace)},
           {"buckets", std::move(buckets)}};
 }
 

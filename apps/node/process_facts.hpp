@@ -25,6 +25,7 @@ public:
       : env_(env), own_tls_(std::move(own_tls)),
         keys_(std::move(store), env->config.partitions, [env] { return env->wall_ms(); }) {}
 
+  storage::keyspace_counter& keys() { return keys_; }
   void set_members_up(std::set<std::string> names) { up_.set(std::move(names)); }
 
   bool set_log_level(const std::string& level) override { return crema::set_log_level(*env_->log, level); }

@@ -47,6 +47,9 @@ node_options running_node::options_of_actors(vnode_clocks clocks) {
   options.condition = [this](const protocol::node_condition& x) { on_condition(x); };
   options.up = [this](std::set<std::string> names) { facts_->set_members_up(std::move(names)); };
   options.probe_disk = [this](std::function<void(std::string)> done) { probe_.start(std::move(done)); };
+  options.sample_sizes = [this](auto buckets, auto done) {
+    facts_->keys().sample(std::move(buckets), std::move(done));
+  };
   options.peer_said_hello = [this](node_id peer) { links_.nudge(peer); };
   options.dial = [this](node_id peer, const protocol::address& at) { links_.move(peer, at.host, at.peer_port); };
   return options;

@@ -42,6 +42,7 @@ void primary_line::send(batch::iterator first, batch::iterator end, requester& r
   client_request request;
   request.what = client_request::kind::run;
   request.bucket = first->bucket;
+  request.pipelined = static_cast<uint16_t>(end - first);
   request.read_only = std::all_of(first, end, [](const batched_command& x) { return x.follower_read; });
   request.needs_outcome = std::any_of(first, end, [](const batched_command& x) { return x.pops; });
   for (auto x = first; x != end; ++x)

@@ -4,6 +4,7 @@
 #pragma once
 
 #include "protocol/ring/ring.hpp"
+#include "protocol/sizes/size_report.hpp"
 
 #include <cstddef>
 #include <cstdint>
@@ -14,6 +15,10 @@ namespace crema::protocol {
 /// How many places of a row hold a bucket, and how many are to.
 struct bucket_places {
   uint32_t now = 0, then = 0;
+  bucket_id bucket = 0;
+  std::optional<partition_id> only{}; ///< Set if the bucket has one partition.
+
+  bool has(size_t partition) const { return !only || *only == partition; }
 };
 /// Of the buckets that there are and will be.
 /// @param drafted with the numbers that are to be.
@@ -27,7 +32,9 @@ uint32_t widest(const std::vector<bucket_places>& places);
 struct partition_copy {
   size_t partition = 0;
   node_id to{};
-  uint32_t buckets = 0; ///< Of so many buckets.
+  std::vector<bucket_id> buckets;
+
+  uint64_t bytes(const bytes_by_vnode& sizes) const;
 };
 /// By partition.
 std::vector<partition_copy> copies_to_make(const ring_table& from, const ring_table& to,
@@ -39,6 +46,11 @@ ring_table in_use(ring_table table, uint32_t width);
 /// The nodes that hold some bucket of each partition, and those that are to. A group may have more nodes than that.
 ring_table owners_in_use(const ring& x);
 ring_table next_in_use(const ring& x);
+/// The partitions that the bucket has, or that any bucket has, in ascending order. A db of `crema serve` has one.
+std::vector<partition_id> partitions_in_use(const ring& x, const bucket& b);
+std::vector<partition_id> partitions_in_use(const ring& x);
+/// Empties the rows of all other partitions.
+ring_table rows_in_use(const ring& x, ring_table table);
 /// Does the change that is under way make the node an owner of further partitions?
 bool gains_partitions(const ring& x, node_id node);
 

@@ -1,5 +1,6 @@
 #include "protocol/topology/topology_costs.hpp"
 
+#include "protocol/sizes/cluster_sizes.hpp"
 #include "protocol/topology/topology_copies.hpp"
 
 #include <algorithm>
@@ -10,15 +11,6 @@ namespace crema::protocol {
 
 namespace {
 
-std::map<node_id, uint64_t> vnodes_of(const ring& now) {
-  std::map<node_id, uint64_t> count;
-  for (const auto& b : now.buckets)
-    for (uint32_t p = 0; p < now.partitions(); ++p)
-      for (auto owner : now.owners_of(static_cast<partition_id>(p), b.n))
-        ++count[owner];
-  return count;
-}
-
 std::map<node_id, uint64_t> bytes_to(const std::vector<transfer>& transfers) {
   std::map<node_id, uint64_t> bytes;
   for (const auto& t : transfers)
@@ -27,33 +19,33 @@ std::map<node_id, uint64_t> bytes_to(const std::vector<transfer>& transfers) {
 }
 
 /// Of the bytes that each node is to get.
-std::map<node_id, uint64_t> bytes_gained(const ring& now, const std::vector<uint64_t>& bytes) {
+std::map<node_id, uint64_t> bytes_gained(const ring& now, const bytes_by_vnode& bytes) {
   std::map<node_id, uint64_t> gained;
   for (const auto& copy : copies_to_make(now.owners, now.next, places_of(now)))
-    if (copy.partition < bytes.size())
-      gained[copy.to] += bytes[copy.partition] * copy.buckets / now.buckets.size();
+    gained[copy.to] += copy.bytes(bytes);
   return gained;
 }
 
 } // namespace
 
-std::vector<uint64_t> bytes_per_partition(const ring& now, const std::map<node_id, node_usage>& usage) {
-  auto count = vnodes_of(now);
-  std::vector<uint64_t> bytes;
-  auto known = false;
-  for (const auto& row : now.owners) {
-    uint64_t sum = 0, told = 0;
-    for (auto owner : row) {
-      auto found = usage.find(owner);
-      if (found == usage.end() || found->second.stored == 0 || count[owner] == 0)
-        continue;
-      sum += found->second.stored * now.buckets.size() / count[owner];
-      ++told;
-    }
-    known = known || told > 0;
-    bytes.push_back(told > 0 ? sum / told : 0);
+bytes_by_vnode with_estimates(bytes_by_vnode measured, const ring& now, const std::map<node_id, node_usage>& usage) {
+  auto explained = bytes_owned(now, measured);
+  std::map<vnode_id, std::vector<node_id>> missing; // With the owners that have told their usage.
+  std::map<node_id, uint64_t> count;
+  for (const auto& b : now.buckets)
+    for (auto p : partitions_in_use(now, b))
+      for (auto owner : now.owners_of(p, b.n))
+        if (measured.count({b.id, p}) == 0 && usage.count(owner) > 0 && usage.at(owner).stored > explained[owner]) {
+          missing[{b.id, p}].push_back(owner);
+          ++count[owner];
+        }
+  for (const auto& [vnode, owners] : missing) {
+    uint64_t sum = 0;
+    for (auto owner : owners)
+      sum += (usage.at(owner).stored - explained[owner]) / count[owner];
+    measured[vnode] = sum / owners.size();
   }
-  return known ? bytes : std::vector<uint64_t>{};
+  return measured;
 }
 
 std::optional<std::chrono::seconds> time_to_copy(const std::vector<transfer>& transfers, uint64_t bytes_per_second) {
@@ -79,11 +71,11 @@ std::vector<std::string> warn_of_room(const topology_plan& plan, const std::map<
   return result;
 }
 
-change_progress progress_of(const ring& now, const topology_state& state, const std::map<node_id, node_usage>& usage) {
+change_progress progress_of(const ring& now, const topology_state& state, const bytes_by_vnode& bytes) {
   change_progress all;
   std::map<node_id, uint64_t> gained;
-  if (now.joint()) // An idle node asks every second, and the estimate looks at every partition of every bucket.
-    gained = bytes_gained(now, bytes_per_partition(now, usage));
+  if (!bytes.empty()) // A node asks every second, and the estimate looks at every partition of every bucket.
+    gained = bytes_gained(now, bytes);
   for (const auto& m : now.members) {
     auto found = state.progress.find(m.id);
     all.bytes_to_get += gained[m.id];

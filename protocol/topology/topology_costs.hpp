@@ -1,4 +1,4 @@
-// What a change of the members costs, by what nodes tell of their disks: bytes, time, room. All of it is estimated.
+// The cost of a change of the members in bytes, time and disk space.
 #pragma once
 
 #include "protocol/ring/ring.hpp"
@@ -21,9 +21,9 @@ struct node_usage {
   uint64_t disk_free = 0; ///< Bytes.
 };
 
-/// Of one copy of each partition, with all buckets: a node's vnodes count as equally large, and of the owners that tell
-/// the mean is taken. Empty: nobody tells.
-std::vector<uint64_t> bytes_per_partition(const ring& now, const std::map<node_id, node_usage>& usage);
+/// Adds the vnodes that nobody has measured, such as those on older releases. The bytes that an owner stores beyond its
+/// measured vnodes are divided equally among its others, and the mean over the owners is taken.
+bytes_by_vnode with_estimates(bytes_by_vnode measured, const ring& now, const std::map<node_id, node_usage>& usage);
 
 /// Every node takes its part at the same time, and each so many bytes a second at most, which is not all: clients go
 /// first. Nothing: it is not known how much there is.
@@ -38,7 +38,7 @@ struct change_progress {
   uint64_t former = 0;
   uint64_t bytes_to_get = 0, bytes_got = 0; ///< 0: not known.
 };
-change_progress progress_of(const ring& now, const topology_state& state, const std::map<node_id, node_usage>& usage);
+change_progress progress_of(const ring& now, const topology_state& state, const bytes_by_vnode& bytes);
 
 /// "512 B", "1.5 KiB", "20.0 GiB"
 std::string bytes_in_words(uint64_t bytes);

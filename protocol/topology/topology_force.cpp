@@ -40,8 +40,8 @@ public:
                               "by `crema ctl plan rebalance` and `crema ctl commit`");
     else
       add_moves(base, wanted, plan);
-    plan.nodes =
-        shares(owners_in_use(now_), in_use(settles ? base.owners : wanted, widest(places_of(base))), now_.members);
+    plan.nodes = shares(now_, owners_in_use(now_), in_use(settles ? base.owners : wanted, widest(places_of(base))),
+                        now_.members);
     base.job = job_of(base, settles);
     if (!settles && wanted != base.owners)
       base.next = std::move(wanted);
@@ -60,7 +60,7 @@ private:
     auto base = now_;
     name_directories(base);
     plan.after = numbered(std::move(base));
-    plan.nodes = shares(owners_in_use(now_), owners_in_use(now_), now_.members);
+    plan.nodes = shares(now_, owners_in_use(now_), owners_in_use(now_), now_.members);
     plan.at_risk = now_.partitions();
     plan.warnings.emplace_back("members vote again with the data directories that they have now. Writes, users and "
                                "changes of the members that came after those directories were copied are lost, unless "

@@ -46,7 +46,7 @@ std::map<node_id, claim_bounds> quotas(const topology_draft& draft, uint32_t par
 
 std::vector<transfer> transfers(const ring_table& from, const std::vector<partition_copy>& made,
                                 const std::vector<bucket_places>& places, const std::vector<member>& members,
-                                const std::vector<uint64_t>& bytes) {
+                                const bytes_by_vnode& bytes) {
   auto owners = in_use(from, widest(places));
   std::map<std::pair<node_id, node_id>, transfer> result;
   std::map<node_id, uint32_t> given;
@@ -60,7 +60,7 @@ std::vector<transfer> transfers(const ring_table& from, const std::vector<partit
     ++given[*source];
     auto& t = result.try_emplace({*source, copy.to}, transfer{*source, copy.to}).first->second;
     ++t.partitions;
-    t.bytes += copy.partition < bytes.size() ? bytes[copy.partition] * copy.buckets / places.size() : 0;
+    t.bytes += copy.bytes(bytes);
   }
   std::vector<transfer> sorted;
   sorted.reserve(result.size());
@@ -74,7 +74,8 @@ uint32_t lost_partitions(const ring_table& owners, const std::vector<bucket_plac
   return static_cast<uint32_t>(std::count_if(owners.begin(), owners.end(), [&](const auto& row) {
     return std::any_of(places.begin(), places.end(), [&](const bucket_places& b) {
       auto end = row.begin() + static_cast<std::ptrdiff_t>(std::min<size_t>(b.now, row.size()));
-      return std::all_of(row.begin(), end, [&](node_id x) { return is_gone(members, x); });
+      return b.has(static_cast<size_t>(&row - owners.data())) &&
+             std::all_of(row.begin(), end, [&](node_id x) { return is_gone(members, x); });
     });
   }));
 }
@@ -96,8 +97,9 @@ size_t moves_at_least(const ring_table& had, const std::vector<bucket_places>& p
   return std::max(pairs - std::min(pairs, kept), lacking);
 }
 
-std::vector<node_share> shares(const ring_table& before, const ring_table& after, const std::vector<member>& members) {
-  auto had = counted(before), has = counted(after);
+std::vector<node_share> shares(const ring& now, const ring_table& before, const ring_table& after,
+                               const std::vector<member>& members) {
+  auto had = counted(rows_in_use(now, before)), has = counted(rows_in_use(now, after));
   std::vector<node_share> result;
   result.reserve(members.size());
   for (const auto& m : members)

@@ -15,10 +15,9 @@ namespace crema::protocol {
 /// A new owner copies from an owner that is not gone; sources are chosen so that all give about as much.
 /// @param made copies_to_make(from, ..., places).
 /// @param members with their states.
-/// @param bytes of a partition with all buckets.
 std::vector<transfer> transfers(const ring_table& from, const std::vector<partition_copy>& made,
                                 const std::vector<bucket_places>& places, const std::vector<member>& members,
-                                const std::vector<uint64_t>& bytes);
+                                const bytes_by_vnode& bytes);
 
 /// Partitions of which nobody has a copy of some bucket any more.
 uint32_t lost_partitions(const ring_table& owners, const std::vector<bucket_places>& places,
@@ -30,8 +29,9 @@ uint32_t lost_partitions(const ring_table& owners, const std::vector<bucket_plac
 /// @param places of the buckets that get more copies.
 size_t moves_at_least(const ring_table& had, const std::vector<bucket_places>& places, const topology_draft& draft);
 
-/// All members of `now` and of `draft`.
-std::vector<node_share> shares(const ring_table& before, const ring_table& after, const std::vector<member>& members);
+/// Counts the partitions that `now` uses.
+std::vector<node_share> shares(const ring& now, const ring_table& before, const ring_table& after,
+                               const std::vector<member>& members);
 
 /// Of what an operator should think before committing to `next`. None of it is an error.
 std::vector<std::string> warnings(const ring& now, const topology_draft& draft, const ring_table& next);

@@ -2,6 +2,7 @@
 
 #include "protocol/planted.hpp"
 #include "protocol/ring/claim_groups.hpp"
+#include "protocol/sizes/byte_balance.hpp"
 #include "protocol/topology/topology_draft.hpp"
 #include "protocol/topology/topology_epoch.hpp"
 #include "protocol/topology/topology_moves.hpp"
@@ -51,6 +52,19 @@ size_t beyond(const std::vector<partition_copy>& made, const ring& now) {
   return static_cast<size_t>(std::count_if(made.begin(), made.end(), [&under_way](const partition_copy& copy) {
     return under_way.count({copy.partition, copy.to}) == 0;
   }));
+}
+
+/// The copies that the rows in use lack among the members that stay.
+size_t refills_needed(const ring_table& rows, const topology_draft& draft) {
+  std::set<node_id> staying;
+  for (const auto& m : draft.staying())
+    staying.insert(m.id);
+  size_t count = 0, width = std::min<size_t>(draft.owners_per_partition, staying.size());
+  for (const auto& row : rows) {
+    auto kept = std::count_if(row.begin(), row.end(), [&staying](node_id x) { return staying.count(x) > 0; });
+    count += row.empty() ? 0 : width - std::min(width, static_cast<size_t>(kept));
+  }
+  return count;
 }
 
 topology_job job_of(const ring& now, const std::vector<topology_change>& changes) {
@@ -107,7 +121,7 @@ std::optional<topology_plan> give_up_leaving(const ring& now, const std::vector<
     if (plan.after.job)
       plan.after.job->changes.push_back(to_words(change));
   }
-  plan.nodes = shares(owners_in_use(now), owners_in_use(now), plan.after.members);
+  plan.nodes = shares(now, owners_in_use(now), owners_in_use(now), plan.after.members);
   plan.after = as_next_epoch(now, std::move(plan.after));
   return plan;
 }
@@ -135,7 +149,7 @@ std::optional<topology_plan> change_buckets_only(const ring& now, const std::vec
   learn_directories(plan.after.members, given.directories);
   if (plan.after.origin == 0)
     plan.after.origin = given.origin;
-  plan.nodes = shares(owners_in_use(now), owners_in_use(now), plan.after.members);
+  plan.nodes = shares(now, owners_in_use(now), owners_in_use(now), plan.after.members);
   plan.warnings = bucket_warnings(now, plan.after);
   plan.after = as_next_epoch(now, std::move(plan.after));
   return plan;
@@ -184,6 +198,8 @@ or_refused<topology_plan> plan_topology(const ring& now, const std::vector<topol
   auto owners = now.groups.empty() ? in_use(now.owners, widest(places)) : now.owners;
   const auto& running = now.joint() ? now.next : owners;
   auto next = deal(now, owners, with_replacements(running, draft.replaced), draft);
+  if (!draft.only_replaced && !(draft.only_buckets && next == running))
+    next = balance_bytes(now, std::move(next), draft, given.bytes);
   auto buckets = on_their_way(settled(now), draft.buckets);
   if (next == running && draft.members == now.members && draft.groups == now.groups && buckets == now.buckets)
     return refused{"this would change nothing (allowed: at least one change that does)"};
@@ -194,6 +210,8 @@ or_refused<topology_plan> plan_topology(const ring& now, const std::vector<topol
   plan.moved = made.size();
   plan.added = now.joint() ? beyond(made, now) : plan.moved;
   auto least = now.joint() ? moves_at_least(held(owners, now.next), {}, draft) : moves_at_least(owners, places, draft);
+  if (partitions_in_use(now).size() < now.partitions()) // Unused partitions can even out the numbers for free.
+    least = refills_needed(rows_in_use(now, running), draft);
   plan.added_at_least = draft.only_replaced ? plan.added : std::min(plan.added, least);
   plan.lost = lost_partitions(now.owners, places, draft.members);
   plan.warnings = warnings(now, draft, next);
@@ -222,8 +240,8 @@ or_refused<topology_plan> plan_topology(const ring& now, const std::vector<topol
     after.next = std::move(next);
     after.job = job_of(now, changes);
   }
-  plan.nodes = shares(in_use(now.owners, widest(places)), after.joint() ? next_in_use(after) : owners_in_use(after),
-                      draft.members);
+  plan.nodes = shares(now, in_use(now.owners, widest(places)),
+                      after.joint() ? next_in_use(after) : owners_in_use(after), draft.members);
   for (auto& text : bucket_warnings(now, after))
     plan.warnings.push_back(std::move(text));
   plan.after = as_next_epoch(now, std::move(after));

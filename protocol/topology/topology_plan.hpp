@@ -10,6 +10,7 @@
 #pragma once
 
 #include "protocol/ring/ring.hpp"
+#include "protocol/sizes/size_report.hpp"
 #include "protocol/topology/topology_change.hpp"
 #include "protocol/topology/topology_progress.hpp"
 
@@ -23,7 +24,7 @@ namespace crema::protocol {
 /// What the ring does not tell.
 struct planning {
   uint64_t origin = 0;                     ///< The ring's, if it is of epoch 1 and does not have one yet.
-  std::vector<uint64_t> bytes;             ///< By partition: one owner's. Empty: not known.
+  bytes_by_vnode bytes;                    ///< Empty: not known.
   std::map<node_id, uint64_t> directories; ///< Of members of whom the ring does not know it, as far as known.
   topology_state state{};                  ///< Who knows the present epoch.
 };

@@ -33,6 +33,19 @@ protected:
   caf::actor_system system_{config_};
 };
 
+TEST_F(Messages, CarryTheSizesOfANode) {
+  EXPECT_EQ(round_trip(system_, sizes_request{first_with_sizes}).version, first_with_sizes);
+  sizes_reply x;
+  x.report.vnodes.push_back({{1024, 255}, 3, uint64_t{1} << 40});
+  x.report.requests_per_second[7] = 2.5;
+  auto back = round_trip(system_, x).report;
+  ASSERT_EQ(back.vnodes.size(), 1U);
+  EXPECT_EQ(back.vnodes[0].vnode, (vnode_id{1024, 255}));
+  EXPECT_EQ(back.vnodes[0].keys, 3U);
+  EXPECT_EQ(back.vnodes[0].bytes, uint64_t{1} << 40);
+  EXPECT_EQ(back.requests_per_second, x.report.requests_per_second);
+}
+
 auto fields(const replica_op& x) {
   return std::tie(x.request, x.what, x.remove, x.has_context, x.any_time, x.fallback, x.bucket, x.partition, x.key,
                   x.data, x.context, x.ttl_ms, x.dot_replica, x.dot_counter, x.time, x.expires_at, x.by_clock);

@@ -36,6 +36,14 @@ inline set_bucket copies_of(uint32_t n) {
   return x;
 }
 
+/// Partitions of one size in the bucket "default".
+inline bytes_by_vnode equal_sizes(uint32_t partitions, uint64_t bytes) {
+  bytes_by_vnode sizes;
+  for (uint32_t p = 0; p < partitions; ++p)
+    sizes[{0, static_cast<partition_id>(p)}] = bytes;
+  return sizes;
+}
+
 /// The ring of epoch 1.
 inline ring first_ring(std::vector<member> all, uint32_t n, uint32_t partitions = 64) {
   ring r;

@@ -70,6 +70,22 @@ TEST_F(KeyspaceCounter, TakesOtherPartitionsForAsLargeAsItsOwn) {
   EXPECT_EQ(found[0].expiring, 8U);
 }
 
+TEST_F(KeyspaceCounter, SamplesTheVnodesOfTheWantedBuckets) {
+  for (vnode_id vnode : {vnode_id{0, 0}, vnode_id{1, 0}, vnode_id{1, 1}})
+    add_vnode(vnode);
+  put({1, 1}, std::string(1000, 'k'));
+  put({1, 1}, std::string(1000, 'd'), 0, true);
+  std::promise<std::vector<protocol::vnode_size>> answer;
+  keyspace_counter counter(store_, 2, [] { return now_ms; });
+  counter.sample({1}, [&answer](auto sizes) { answer.set_value(std::move(sizes)); });
+  auto found = answer.get_future().get();
+  ASSERT_EQ(found.size(), 2U);
+  EXPECT_EQ(found[0].bytes, 0U);
+  EXPECT_EQ(found[1].vnode, (vnode_id{1, 1}));
+  EXPECT_EQ(found[1].keys, 1U);
+  EXPECT_EQ(found[1].bytes / 100, 10U);
+}
+
 TEST_F(KeyspaceCounter, DoesNotWaitForWhoStillAsksWhenItEnds) {
   keyspace_counter counter(store_, 1, [] { return now_ms; });
   counter.ask([](const std::vector<bucket_keys>&) {});

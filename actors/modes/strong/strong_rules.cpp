@@ -410,6 +410,12 @@ void strong_rules::compare(vnode_id id, const std::string& after, const std::fun
   found->second->partition->compare(after, context_.env().own_time(), sender(*found->second), tell);
 }
 
+void strong_rules::add_sizes(protocol::size_report& report) const {
+  for (const auto& [id, x] : held_.all)
+    if (auto counts = x->partition->counts())
+      report.vnodes.push_back({id, counts->keys, counts->bytes});
+}
+
 void strong_rules::count(std::map<std::string, uint64_t>& counters) const {
   if (held_.all.empty())
     return;

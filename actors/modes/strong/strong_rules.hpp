@@ -40,6 +40,7 @@ public:
   protocol::roles_by_vnode on_time(bool leaves) override;
   void answer(const answer_fn& answer) override;
   bool owes_answers() const override;
+  void add_sizes(protocol::size_report& report) const override;
   bool has_paused() const override { return !chores_.empty() || requests_.has_ready(); }
   void go_on() override;
   void compare(vnode_id id, const std::string& after, const std::function<void(partition_compared)>& done) override;

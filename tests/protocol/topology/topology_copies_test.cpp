@@ -14,7 +14,7 @@ using namespace crema::protocol;
 namespace {
 
 constexpr uint32_t partitions = 64;
-const planning given{1, std::vector<uint64_t>(partitions, 10), {}};
+const planning given{1, equal_sizes(partitions, 10), {}};
 
 /// Five nodes and a bucket of three copies.
 ring five_nodes() {

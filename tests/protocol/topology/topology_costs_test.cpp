@@ -26,18 +26,25 @@ protected:
 };
 
 TEST_F(Costs, APartitionIsAsLargeAsItsOwnersSay) {
-  EXPECT_EQ(bytes_per_partition(life.now, usage), std::vector<uint64_t>(64, mib));
+  EXPECT_EQ(with_estimates({}, life.now, usage), equal_sizes(64, mib));
   usage[node_id{0}].stored = 96 * mib;
-  auto bytes = bytes_per_partition(life.now, usage);
-  for (size_t p = 0; p < bytes.size(); ++p)
-    EXPECT_EQ(bytes[p], life.now.owns(node_id{0}, static_cast<partition_id>(p), 3) ? 4 * mib / 3 : mib);
+  auto bytes = with_estimates({}, life.now, usage);
+  for (const auto& [vnode, size] : bytes)
+    EXPECT_EQ(size, life.now.owns(node_id{0}, vnode.partition, 3) ? 4 * mib / 3 : mib);
   usage.erase(node_id{1}); // It is down: the others tell.
-  EXPECT_EQ(bytes_per_partition(life.now, usage).size(), 64U);
-  EXPECT_TRUE(bytes_per_partition(life.now, {}).empty());
+  EXPECT_EQ(with_estimates({}, life.now, usage).size(), 64U);
+  EXPECT_TRUE(with_estimates({}, life.now, {}).empty());
+}
+
+TEST_F(Costs, EstimatesOnlyTheBytesThatNoMeasurementExplains) {
+  auto measured = equal_sizes(64, mib / 2);
+  EXPECT_EQ(with_estimates(measured, life.now, usage), measured);
+  measured.erase({0, 7});
+  EXPECT_EQ(with_estimates(measured, life.now, usage).at({0, 7}), 48 * mib - 47 * mib / 2);
 }
 
 TEST_F(Costs, APlanTellsBytesAndTheTimeThatTheBusiestNodeNeeds) {
-  life.given.bytes = bytes_per_partition(life.now, usage);
+  life.given.bytes = with_estimates({}, life.now, usage);
   auto plan = allowed(plan_topology(life.now, {leave_node{"n3"}}, life.given));
   std::map<node_id, uint64_t> gets;
   uint64_t all = 0, most = 0;
@@ -53,7 +60,7 @@ TEST_F(Costs, APlanTellsBytesAndTheTimeThatTheBusiestNodeNeeds) {
 }
 
 TEST_F(Costs, WarnsOfNodesThatHaveNoRoom) {
-  life.given.bytes = bytes_per_partition(life.now, usage);
+  life.given.bytes = with_estimates({}, life.now, usage);
   auto plan = allowed(plan_topology(life.now, {leave_node{"n3"}}, life.given));
   EXPECT_TRUE(warn_of_room(plan, usage).empty());
   usage[node_id{1}].disk_free = 10 * mib;
@@ -69,7 +76,7 @@ TEST_F(Costs, ProgressIsWhatAllTellOfThisEpoch) {
   state.progress[node_id{0}] = {life.now.epoch, 16, 4, 0};
   state.progress[node_id{1}] = {life.now.epoch, 16, 16, 1};
   state.progress[node_id{2}] = {life.now.epoch - 1, 99, 99, 9}; // Of before.
-  auto x = progress_of(life.now, state, usage);
+  auto x = progress_of(life.now, state, equal_sizes(64, mib));
   EXPECT_EQ(std::make_tuple(x.to_get, x.got, x.former), std::make_tuple(32U, 20U, 1U));
   EXPECT_EQ(x.bytes_to_get, 48 * mib);
   EXPECT_EQ(x.bytes_got, 4 * mib + 16 * mib);

@@ -203,7 +203,7 @@ TEST(TopologyPlan, SettlesAtOnceWhatMovesNothing) {
 TEST(TopologyPlan, TakesTheSourcesOfCopiesEvenly) {
   auto first = first_ring(members(9), 3, 256);
   topology_life life(first, 3);
-  auto given = planning{1, std::vector<uint64_t>(256, 10), {}};
+  auto given = planning{1, equal_sizes(256, 10), {}};
   auto plan = allowed(plan_topology(life.now, {join_node{node_named(9)}, remove_node{"n0"}}, given));
   std::map<node_id, uint32_t> from;
   uint64_t bytes = 0;
