@@ -1,5 +1,6 @@
 // What /metrics tells of the node behind the gateway, out of its status.
 #include "config/json_text.hpp"
+#include "config/loose_json.hpp"
 #include "gateway/metrics.hpp"
 
 #include <nlohmann/json.hpp>
@@ -87,6 +88,39 @@ void add_sync_metrics(const nlohmann::json& status, std::vector<MetricFamily>& a
   }
 }
 
+/// These describe the whole cluster, so every node reports about the same values.
+void add_size_metrics(const nlohmann::json& status, std::vector<MetricFamily>& all) {
+  using config::field_in, config::text_in;
+  using labels = std::vector<prometheus::ClientMetric::Label>;
+  MetricFamily keys{"crema_bucket_keys", "Keys in the bucket", MetricType::Gauge, {}};
+  MetricFamily bytes{"crema_bucket_bytes", "One copy of the bucket, before compression", MetricType::Gauge, {}};
+  MetricFamily rate{"crema_bucket_requests_per_second", "Recent requests at all nodes", MetricType::Gauge, {}};
+  MetricFamily led{"crema_bucket_primary_partitions", "Partitions that have this primary", MetricType::Gauge, {}};
+  MetricFamily owned{"crema_member_bytes", "The copies that the member owns", MetricType::Gauge, {}};
+  auto add = [](MetricFamily& family, const labels& names, const nlohmann::json& value) {
+    if (!value.is_number())
+      return;
+    auto& metric = family.metric.emplace_back();
+    metric.label = names;
+    metric.gauge.value = value.get<double>();
+  };
+  for (const auto& b : config::list_in(status, "buckets")) {
+    if (b.contains("unused"))
+      continue;
+    labels names{{"bucket", text_in(b, "name")}, {"db", text_in(b, "db")}};
+    add(keys, names, field_in(b, "keys"));
+    add(bytes, names, field_in(b, "bytes"));
+    add(rate, names, field_in(b, "requests_per_second"));
+    for (const auto& [node, partitions] : field_in(b, "primaries").items())
+      add(led, {names[0], names[1], {"primary", node}}, partitions);
+  }
+  for (const auto& m : config::list_in(status, "members"))
+    add(owned, {{"member", text_in(m, "name")}}, field_in(m, "bytes"));
+  for (auto* family : {&keys, &bytes, &rate, &led, &owned})
+    if (!family->metric.empty())
+      all.push_back(std::move(*family));
+}
+
 } // namespace
 
 std::vector<MetricFamily> node_metrics(const std::string& status_json) {
@@ -103,6 +137,7 @@ std::vector<MetricFamily> node_metrics(const std::string& status_json) {
   }
   add_member_metrics(status, all);
   add_sync_metrics(status, all);
+  add_size_metrics(status, all);
   return all;
 }
 

@@ -43,6 +43,7 @@ int status(const ctl_options& options) {
   if (topology)
     add_topology(found->tree, topology->tree);
   drop_unused_settings(found->tree);
+  show_sizes(found->tree);
   if (!options.details)
     shorten_status(found->tree);
   std::cout << format_status(found->tree);

@@ -1,8 +1,13 @@
 #include "apps/ctl/status_brief.hpp"
 
 #include "apps/ctl/ctl_client.hpp"
+#include "protocol/partition_ranges.hpp"
+#include "protocol/topology/topology_costs.hpp"
+
+#include <fmt/format.h>
 
 #include <algorithm>
+#include <set>
 
 namespace crema::cli {
 
@@ -24,7 +29,70 @@ void leave_out_equal_columns(json& members) {
 
 bool lags(const json& peer) { return number_in(peer, "it_lacks") > 0 || number_in(peer, "we_lack") > 0; }
 
+json with_sizes_in_words(json bucket) {
+  if (bucket.contains("keys")) {
+    std::string about = text_in(bucket, "exact") == "true" ? "" : "~";
+    bucket["keys"] = about + text_in(bucket, "keys");
+    bucket["bytes"] = about + protocol::bytes_in_words(number_in(bucket, "bytes"));
+  }
+  if (auto told = field_in(bucket, "requests_per_second"); told.is_number()) {
+    auto rate = told.get<double>();
+    bucket["requests/s"] = fmt::format("{:.{}f}", rate, rate > 0 && rate < 10 ? 1 : 0);
+  }
+  if (auto nodes = field_in(bucket, "primaries").size(); nodes > 1)
+    bucket["primary"] = fmt::format("{} nodes", nodes);
+  for (const char* name : {"exact", "requests_per_second", "primaries"})
+    bucket.erase(name);
+  return bucket;
+}
+
+/// Replaces the rows of unused dbs by one line. A row stays if the db would refuse requests.
+void fold_unused_dbs(json& status) {
+  std::set<std::string> names;
+  std::vector<uint32_t> dbs;
+  auto buckets = json::array(), strong = json::array();
+  for (auto& b : list_in(status, "buckets")) {
+    if (b.contains("unused")) {
+      names.insert(text_in(b, "name"));
+      dbs.push_back(static_cast<uint32_t>(number_in(b, "db")));
+      continue;
+    }
+    for (const char* name : {"partition", "read_repair"})
+      b.erase(name);
+    buckets.push_back(std::move(b));
+  }
+  for (auto& x : list_in(status, "strong"))
+    if (names.count(text_in(x, "bucket")) == 0 || !text_in(x, "without_quorum").empty() ||
+        !text_in(x, "read_only").empty())
+      strong.push_back(std::move(x));
+  status["buckets"] = std::move(buckets);
+  status["strong"] = std::move(strong);
+  std::sort(dbs.begin(), dbs.end());
+  if (!dbs.empty())
+    status["unused dbs"] = protocol::ranges(dbs);
+}
+
 } // namespace
+
+void show_sizes(json& status) {
+  if (!status.contains("partitions_in_use")) // The node is of an older release.
+    return;
+  status["partitions"] = number_in(status, "partitions_in_use");
+  status.erase("partitions_in_use");
+  auto buckets = list_in(status, "buckets"), members = list_in(status, "members");
+  std::transform(buckets.begin(), buckets.end(), buckets.begin(), with_sizes_in_words);
+  uint64_t total = 0;
+  for (const auto& m : members)
+    total += number_in(m, "bytes");
+  for (auto& m : members) {
+    if (total > 0)
+      m["share"] = fmt::format("{} %", (100 * number_in(m, "bytes") + total / 2) / total);
+    if (m.contains("bytes"))
+      m["bytes"] = protocol::bytes_in_words(number_in(m, "bytes"));
+  }
+  status["buckets"] = buckets;
+  status["members"] = members;
+}
 
 void drop_unused_settings(json& status) {
   if (auto buckets = status.find("buckets"); buckets != status.end() && buckets->is_array())
@@ -47,6 +115,7 @@ void shorten_status(json& status) {
           m.erase(name);
     leave_out_equal_columns(*members);
   }
+  fold_unused_dbs(status);
   auto behind = json::array();
   for (auto& peer : list_in(status, "sync"))
     if (lags(peer))

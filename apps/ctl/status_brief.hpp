@@ -5,6 +5,8 @@
 
 namespace crema::cli {
 
+/// Puts the sizes, rates and primaries into words.
+void show_sizes(nlohmann::json& status);
 void shorten_status(nlohmann::json& status);
 /// Leaves out the quorum settings of strong buckets, which have no effect there.
 void drop_unused_settings(nlohmann::json& status);

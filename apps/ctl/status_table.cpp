@@ -32,8 +32,9 @@ std::string format_list(const json& list) {
       for (const auto& [name, value] : element.items())
         if (std::find(names.begin(), names.end(), name) == names.end())
           names.push_back(name);
-  names = ordered_names(names, {"name", "state", "db", "mode", "n", "r", "w", "host", "peer_port", "resp_port", "zone",
-                                "weight", "bucket", "partitions", "primaries", "peer"});
+  names = ordered_names(names, {"name",       "state",   "db",     "mode",   "keys",       "bytes",     "share",
+                                "requests/s", "primary", "n",      "r",      "w",          "host",      "peer_port",
+                                "resp_port",  "zone",    "weight", "bucket", "partitions", "primaries", "peer"});
   std::vector<row> rows{names};
   for (const auto& element : list) {
     auto& cells = rows.emplace_back();

@@ -57,7 +57,7 @@ std::string waiting_of(const json& job) {
   return why.empty() || why == "paused" ? "" : "waiting: " + why; // That it is paused is said elsewhere.
 }
 
-/// Names of owners, by partition; what is not as it should be is left empty.
+/// Names of owners, by partition. A row is empty if it is malformed, or if no bucket has that partition.
 std::vector<row> table_in(const json& topology, const char* name) {
   std::vector<row> table;
   auto found = topology.find(name);
@@ -70,6 +70,10 @@ std::vector<row> table_in(const json& topology, const char* name) {
     for (const auto& owner : owners)
       names.push_back(owner.is_string() ? owner.get<std::string>() : "?");
   }
+  if (const auto& used = field_in(topology, "partitions_in_use"); used.is_array() && used.size() < table.size())
+    for (size_t p = 0; p < table.size(); ++p)
+      if (std::find(used.begin(), used.end(), p) == used.end())
+        table[p].clear();
   return table;
 }
 
@@ -176,8 +180,9 @@ std::string format_ring(const json& topology) {
   uint64_t most = 1;
   for (const auto& [name, s] : shares)
     most = std::max(most, s.kept + s.gained + s.given);
+  const auto* listed = topology.contains("partitions_in_use") ? "partitions_in_use" : "owners";
   auto text = fmt::format("epoch {}, {}: {}\n", number_in(topology, "epoch"), phase_of(topology),
-                          protocol::number(field_in(topology, "owners").size(), "partition"));
+                          protocol::number(field_in(topology, listed).size(), "partition"));
   auto& job = job_of(topology);
   add_list(text, "changes", texts_in(job, "changes"));
   std::map<std::string, std::string> groups;
@@ -214,8 +219,9 @@ std::string format_partitions(const json& topology) {
     auto end = p + 1;
     while (end < owners.size() && owners[end] == owners[p] && then(end) == then(p))
       ++end;
-    rows.push_back({end == p + 1 ? std::to_string(p) : fmt::format("{}-{}", p, end - 1),
-                    joined(owners[p], " ") + (then(p) != owners[p] ? " -> " + joined(then(p), " ") : "")});
+    if (!owners[p].empty())
+      rows.push_back({end == p + 1 ? std::to_string(p) : fmt::format("{}-{}", p, end - 1),
+                      joined(owners[p], " ") + (then(p) != owners[p] ? " -> " + joined(then(p), " ") : "")});
     p = end;
   }
   return format_table(rows);
