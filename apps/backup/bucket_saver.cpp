@@ -105,7 +105,7 @@ bool bucket_saver::save_partition(uint32_t partition) {
 }
 
 bool bucket_saver::read_from_snapshot(const open_snapshot& from) {
-  const command_words command{"KV.SNAPSHOT", from.partition, "READ", from.id};
+  const command_words command{"KV.SNAPSHOT", from.partition, "FETCH", from.id};
   std::vector<looked_at*> changed;
   for (auto& x : page_)
     if (x.changed)
@@ -113,7 +113,12 @@ bool bucket_saver::read_from_snapshot(const open_snapshot& from) {
   for (auto next = changed.begin(); next != changed.end();) {
     auto words = command;
     std::transform(next, changed.end(), std::back_inserter(words), [](const looked_at* x) { return x->key; });
-    auto values = ask_snapshot(words);
+    auto values = goes_on() ? nodes_.ask(words) : std::nullopt;
+    if (!values)
+      return lost_nodes();
+    words[2] = "READ";
+    if (values->is_error()) // The primary is of an older release, or one of the collections is damaged.
+      values = ask_snapshot(words);
     if (!values)
       return false;
     if (values->elements.empty() || values->elements.size() > words.size() - command.size())
@@ -128,7 +133,7 @@ bool bucket_saver::read_from_snapshot(const open_snapshot& from) {
   return goes_on();
 }
 
-bool bucket_saver::save_collection(const open_snapshot& from, const looked_at& x, const resp_reply& read) {
+bool bucket_saver::save_collection(const open_snapshot& from, const looked_at& x, resp_reply& read) {
   write_gone(static_cast<size_t>(&x - page_.data()));
   collection_export parts{nodes_, from, x.key, read};
   for (auto more = true; more;) {

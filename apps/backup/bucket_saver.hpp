@@ -48,7 +48,7 @@ private:
   bool save_key_by_key();
   bool save_partition(uint32_t partition);
   bool read_from_snapshot(const open_snapshot& from);
-  bool save_collection(const open_snapshot& from, const looked_at& x, const resp_reply& read);
+  bool save_collection(const open_snapshot& from, const looked_at& x, resp_reply& read);
   std::optional<resp_reply> ask_snapshot(const std::vector<std::string>& words);
   bool compare(const std::vector<resp_reply>& listed);
   bool ask_versions();

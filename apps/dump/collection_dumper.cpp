@@ -1,10 +1,48 @@
 #include "apps/dump/collection_dumper.hpp"
 
+#include "apps/transfer/interrupt.hpp"
 #include "protocol/ring/slot.hpp"
 
+#include <map>
 #include <utility>
 
 namespace crema::cli {
+
+std::string collection_dumper::partition_of(const std::string& key) const {
+  return std::to_string(bucket_.one_partition ? 0 : protocol::partition_of(key, nodes_.partitions()));
+}
+
+result<std::vector<std::string>> collection_dumper::dump_small(const std::vector<std::string>& keys) {
+  std::map<std::string, std::vector<std::string>> left; // By partition.
+  for (const auto& key : keys)
+    left[partition_of(key)].push_back(key);
+  std::vector<std::string> others;
+  while (!left.empty()) {
+    auto sent = true;
+    for (auto& [partition, some] : left) {
+      command_words words{"KV.SNAPSHOT", partition, "FETCH", "*"};
+      words.insert(words.end(), some.begin(), some.end());
+      auto answered = [this, asked = &some, &others](auto& replies) { take_fetched(replies.front(), *asked, others); };
+      sent = sent && nodes_.send({{std::move(words)}, answered});
+    }
+    if (!sent || !nodes_.finish() || interrupted())
+      return fail(errc::shutting_down, nodes_.why());
+    for (auto x = left.begin(); x != left.end();)
+      x = x->second.empty() ? left.erase(x) : std::next(x);
+  }
+  return others;
+}
+
+void collection_dumper::take_fetched(resp_reply& fetched, std::vector<std::string>& keys,
+                                     std::vector<std::string>& others) {
+  auto& items = fetched.elements;
+  if (items.empty() || items.size() > keys.size()) // The primary is of an older release, or a collection is damaged.
+    items.assign(keys.size(), {});
+  for (size_t i = 0; i < items.size(); ++i)
+    if (!collection_export::is_whole(items[i]) || !write_parts(keys[i], {nodes_, {}, keys[i], items[i]}))
+      others.push_back(keys[i]);
+  keys.erase(keys.begin(), keys.begin() + static_cast<std::ptrdiff_t>(items.size()));
+}
 
 result<void> collection_dumper::dump(const std::string& key) {
   constexpr int tries_max = 5;
@@ -25,7 +63,7 @@ result<void> collection_dumper::close() {
 }
 
 result<void> collection_dumper::open_for(const std::string& key) {
-  auto partition = std::to_string(bucket_.one_partition ? 0 : protocol::partition_of(key, nodes_.partitions()));
+  auto partition = partition_of(key);
   if (snapshot_ && snapshot_->partition == partition)
     return {};
   CREMA_CHECK(close());

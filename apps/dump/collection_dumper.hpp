@@ -16,12 +16,17 @@ public:
   collection_dumper(pipeline& nodes, bucket_facts bucket, std::function<bool(record&&)> write)
       : nodes_(nodes), bucket_(std::move(bucket)), write_(std::move(write)) {}
 
+  /// Writes the small collections, many per round trip. @returns the keys that need dump().
+  result<std::vector<std::string>> dump_small(const std::vector<std::string>& keys);
   /// Begins the key again if the primary changes. Fails like ask_for_snapshot().
   result<void> dump(const std::string& key);
   /// Closes the snapshot, which otherwise serves the next key of the same partition.
   result<void> close();
 
 private:
+  std::string partition_of(const std::string& key) const;
+  /// Handles a reply to FETCH, and removes the keys that it covers.
+  void take_fetched(resp_reply& fetched, std::vector<std::string>& keys, std::vector<std::string>& others);
   result<void> try_key(const std::string& key);
   result<void> open_for(const std::string& key);
   result<void> write_parts(const std::string& key, collection_export parts);

@@ -185,7 +185,10 @@ private:
 
   bool dump_collections(const std::vector<std::string>& keys) {
     collection_dumper dumper{nodes_, bucket_, [this](record&& x) { return write(std::move(x)); }};
-    for (const auto& key : keys) {
+    auto large = dumper.dump_small(keys);
+    if (!large)
+      return false;
+    for (const auto& key : *large) {
       auto done = dumper.dump(key);
       if (!out_.error().empty() || (!done && is_cluster_lost(done.error())))
         return false;

@@ -21,19 +21,32 @@ bool is_cluster_lost(const failure& x) { return x.why == errc::shutting_down; }
 
 bool has_snapshot_ended(const failure& x) { return x.text.rfind("NOSNAPSHOT", 0) == 0; }
 
-/// [version, type, [expiry]]
+/// [version, type, [expiry]], and from FETCH also the first part.
 bool collection_export::applies_to(const resp_reply& read) {
   const auto& fields = read.elements;
-  return fields.size() == 3 && fields[1].what == resp_reply::kind::text && fields[2].elements.size() == 1;
+  return fields.size() >= 3 && fields[1].what == resp_reply::kind::text && fields[2].elements.size() == 1;
 }
 
-collection_export::collection_export(pipeline& nodes, open_snapshot from, std::string key, const resp_reply& read)
+bool collection_export::is_whole(const resp_reply& read) {
+  return applies_to(read) && read.elements.size() > 3 && read.elements[3].elements.size() == 2 &&
+         read.elements[3].elements[0].integer == 0;
+}
+
+collection_export::collection_export(pipeline& nodes, open_snapshot from, std::string key, resp_reply& read)
     : nodes_(nodes), from_(std::move(from)), key_(std::move(key)), type_(read.elements[1].text),
-      expires_at_(static_cast<uint64_t>(std::max<int64_t>(read.elements[2].elements[0].integer, 0))) {}
+      expires_at_(static_cast<uint64_t>(std::max<int64_t>(read.elements[2].elements[0].integer, 0))) {
+  if (read.elements.size() > 3)
+    first_part_ = std::move(read.elements[3]);
+}
 
 result<collection_part> collection_export::next() {
   constexpr const char* unreadable = "the reply to KV.SNAPSHOT cannot be read: the node is of another release";
-  CREMA_TRY(auto told, ask_for_snapshot(nodes_, from_.partition, {"EXPORT", from_.id, key_, std::to_string(cursor_)}));
+  resp_reply told;
+  if (parts_ == 0 && first_part_) {
+    told = std::move(*first_part_);
+  } else {
+    CREMA_TRY(told, ask_for_snapshot(nodes_, from_.partition, {"EXPORT", from_.id, key_, std::to_string(cursor_)}));
+  }
   if (told.elements.size() != 2 || told.elements[0].what != resp_reply::kind::integer)
     return fail(unreadable);
   cursor_ = told.elements[0].integer;

@@ -20,11 +20,13 @@ bool has_snapshot_ended(const failure& x);
 
 class collection_export {
 public:
-  /// True if this item of a reply to KV.SNAPSHOT READ describes a collection.
+  /// True if this item of a reply to KV.SNAPSHOT READ or FETCH describes a collection.
   static bool applies_to(const resp_reply& read);
+  /// True if the item has all parts of its collection, so that next() sends no request.
+  static bool is_whole(const resp_reply& read);
 
-  /// @pre applies_to(read)
-  collection_export(pipeline& nodes, open_snapshot from, std::string key, const resp_reply& read);
+  /// Takes the first part out of `read`, if it is there. @pre applies_to(read)
+  collection_export(pipeline& nodes, open_snapshot from, std::string key, resp_reply& read);
 
   /// Fails like ask_for_snapshot(). @pre The part before was not the last one.
   result<collection_part> next();
@@ -36,6 +38,7 @@ private:
   open_snapshot from_;
   std::string key_, type_;
   uint64_t expires_at_;
+  std::optional<resp_reply> first_part_;
   uint64_t parts_ = 0;
   int64_t cursor_ = 0;
 };

@@ -64,6 +64,9 @@ reply snapshots::run(const arguments& args, log_store& store, uint64_t term, uin
   }
   if (args.size() < 3)
     return commands::to_reply(commands::syntax_error());
+  auto fetches = iequals(args[1], "fetch");
+  if (fetches && args[2] == "*")
+    return read({{}, store.take_snapshot(), now_ms}, args, true);
   auto x = std::find_if(open_.begin(), open_.end(), [&args](const held& one) { return one.id == args[2]; });
   if (args.size() == 3 && iequals(args[1], "close")) {
     open_.erase(x, x == open_.end() ? x : x + 1);
@@ -76,7 +79,7 @@ reply snapshots::run(const arguments& args, log_store& store, uint64_t term, uin
     return list(*x, args[3], static_cast<size_t>(std::min<int64_t>(*count, 1000)));
   if (auto cursor = args.size() == 5 && iequals(args[1], "export") ? to_integer(args[4]) : std::nullopt; cursor >= 0)
     return export_key(*x, args[3], static_cast<uint64_t>(*cursor));
-  return iequals(args[1], "read") ? read(*x, args) : commands::to_reply(commands::syntax_error());
+  return fetches || iequals(args[1], "read") ? read(*x, args, fetches) : commands::to_reply(commands::syntax_error());
 }
 
 reply snapshots::list(const held& x, const std::string& after, size_t count) {
@@ -102,7 +105,7 @@ reply snapshots::list(const held& x, const std::string& after, size_t count) {
       {more ? reply::bulk(last) : reply{}, reply::array(std::move(keys)), reply::array(std::move(versions))});
 }
 
-reply snapshots::read(const held& x, const arguments& args) {
+reply snapshots::read(const held& x, const arguments& args, bool with_parts) {
   auto all = reply::array({});
   size_t bytes = 0;
   // Keys are asked for in their order, so one scan mostly finds the next one as well.
@@ -118,6 +121,9 @@ reply snapshots::read(const held& x, const arguments& args) {
                         reply::array(
                             {reply::integer(found->expires_at == 0 ? -1 : static_cast<int64_t>(found->expires_at))})}))
                    .bytes();
+      constexpr size_t export_weight = 4; // Small elements cost more time per byte than strings.
+      if (with_parts && type_of(*found) != commands::value_type::string)
+        bytes += export_weight * all.items.back().items.emplace_back(export_key(x, *wanted, 0)).bytes();
       return ++wanted != args.end() && bytes <= reply_bytes_max;
     });
     if (wanted == first) {

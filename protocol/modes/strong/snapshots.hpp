@@ -30,6 +30,8 @@ public:
   ///   list ID AFTER COUNT -> [where it ended or nil, [key ...], [version ...]]
   ///   read ID KEY ...     -> [[version, [value], [expiry]] or nil ...], for as many of the keys as fit into a reply.
   ///                          A collection has its type in place of [value].
+  ///   fetch ID KEY ...    -> as read, with the first part of a collection as a fourth element. The ID * stands for a
+  ///                          snapshot that lasts only for this command.
   ///   export ID KEY CURSOR -> a part of a collection (commands/export.hpp)
   ///   close ID
   /// @param now_ms keys that have expired by then are left out of a new snapshot; 0: none are.
@@ -46,7 +48,7 @@ private:
   };
 
   static reply list(const held& x, const std::string& after, size_t count);
-  static reply read(const held& x, const arguments& args);
+  static reply read(const held& x, const arguments& args, bool with_parts);
   static reply export_key(const held& x, const std::string& key, uint64_t cursor);
 
   std::vector<held> open_; ///< Oldest first.
