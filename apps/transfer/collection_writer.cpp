@@ -33,6 +33,29 @@ bool is_sure_to_succeed(const collection_part& part) {
   return keys.find(key) != nullptr;
 }
 
+/// Runs the commands in ARGV, each of which follows its number of words. Like a transaction, it runs none of them if
+/// the user lacks a right or the disk is full.
+constexpr const char* commands_script = R"(#!lua
+for _, run in ipairs{redis.acl_check_cmd, redis.pcall} do
+  local i = 1
+  while i < #ARGV do
+    local reply = run(unpack(ARGV, i + 1, i + ARGV[i]))
+    if not reply then return {err = 'NOPERM the user may not run ' .. ARGV[i + 1]} end
+    if type(reply) == 'table' and reply.err then return reply end
+    i = i + ARGV[i] + 1
+  end
+end)";
+constexpr size_t script_words_max = 4000; // Lua's unpack() fails at twice as many.
+
+command_words as_script(const std::string& key, const std::vector<command_words>& commands) {
+  command_words words{"EVAL", commands_script, "1", key};
+  for (const auto& command : commands) {
+    words.push_back(std::to_string(command.size()));
+    words.insert(words.end(), command.begin(), command.end());
+  }
+  return words;
+}
+
 } // namespace
 
 bool collection_writer::write(const std::string& bucket, const std::string& key, collection_part&& part,
@@ -63,16 +86,28 @@ bool collection_writer::take(collection_part&& part) {
                                                                    : stage(std::move(part));
 }
 
-/// The transaction begins with DEL, so the pipeline may repeat it.
+/// Prefers a script, because pipelined scripts share a commit, while each EXEC waits for the one before it. The
+/// commands begin with DEL, so the pipeline may repeat them.
 bool collection_writer::send_whole(collection_part&& part) {
   const auto& key = current_->key;
+  if (!may_run_script_.has_value()) {
+    auto tried = nodes_.ask(as_script(key, {command_words{"EXISTS", key}}));
+    if (!tried)
+      return false;
+    may_run_script_ = !tried->is_error();
+  }
   pipeline::request request;
-  request.commands = {command_words{"MULTI"}, command_words{"DEL", key}};
+  request.commands = {command_words{"DEL", key}};
   for (auto& command : part.commands)
     request.commands.push_back(with_key(std::move(command), key));
   if (part.expires_at > 0)
     request.commands.push_back(expiry_command(key, part.expires_at));
-  request.commands.push_back({"EXEC"});
+  if (auto script = as_script(key, request.commands); *may_run_script_ && script.size() <= script_words_max) {
+    request.commands.assign(1, script);
+  } else {
+    request.commands.insert(request.commands.begin(), command_words{"MULTI"});
+    request.commands.push_back({"EXEC"});
+  }
   request.answered = [report = current_->report](const auto& replies) { report(check_transaction(replies)); };
   return nodes_.send(std::move(request));
 }

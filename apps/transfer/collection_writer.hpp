@@ -1,5 +1,5 @@
 // Writes the collections of a backup or dump into the cluster. A key gets a collection as a whole or stays as it is: a
-// small one in one transaction, a large one by way of a temporary key (staged_collection.hpp).
+// small one in one atomic request, a large one by way of a temporary key (staged_collection.hpp).
 #pragma once
 
 #include "apps/transfer/collection_part.hpp"
@@ -45,6 +45,7 @@ private:
 
   pipeline& nodes_;
   std::optional<unfinished> current_;
+  std::optional<bool> may_run_script_; // Found out with the first small collection.
   uint64_t expired_ = 0;
 };
 
