@@ -6,6 +6,21 @@
 
 namespace crema::commands {
 
+namespace {
+
+/// As reply::bytes(). Charges for the bytes, and `units` for each item.
+size_t metered_bytes(work_meter& meter, const reply& x, uint64_t units) {
+  auto sum = reply{}.bytes() + x.text.size();
+  meter.charge(sum / 2);
+  for (const auto& item : x.items) {
+    meter.charge(units);
+    sum += metered_bytes(meter, item, 0);
+  }
+  return sum;
+}
+
+} // namespace
+
 void discard_reply(work_meter& meter, reply& x) {
   for (; !x.items.empty(); x.items.pop_back()) {
     meter.charge(move_units<reply>);
@@ -24,12 +39,12 @@ void reply_items::reserve(uint64_t count) {
 }
 
 void reply_items::add(reply x) {
-  auto bytes = x.bytes();
-  meter_.charge((x.what == reply::kind::real ? 200 : 30) + 100 * x.items.size() + bytes / 2);
-  bytes_ += bytes;
+  meter_.charge(x.what == reply::kind::real ? 200 : 30);
+  bytes_ += metered_bytes(meter_, x, 100);
   if (bytes_ > exchange_bytes_max) {
     auto all = take();
     discard_reply(meter_, all);
+    discard_reply(meter_, x);
     throw request_aborted{too_large_a_reply().value().text};
   }
   metered_push(meter_, items_, std::move(x));

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "gateway/client/recent_peak.hpp"
+#include "gateway/client/reply_steps.hpp"
 #include "gateway/stats/command_head.hpp"
 #include "gateway/wire/command_table.hpp"
 
@@ -9,6 +10,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -29,7 +31,7 @@ struct pending_command {
   bool write = false;
   bool explained = false; ///< The reply is a pair: the command's own reply and the explanation.
   bool locked = false;
-  bool done = false;        ///< `text` is the whole reply.
+  bool done = false;        ///< `text` and `rest` are the whole reply.
   bool counted = false;     ///< The statistics include the command.
   bool muted = false;       ///< The client does not want the reply.
   bool sizes_reads = false; ///< `complete` itself tells the pipeline how large the values are.
@@ -38,6 +40,9 @@ struct pending_command {
   uint64_t hash = 0;        ///< The hash of the first key.
   std::vector<uint64_t> more_hashes{};
   std::string text;
+  std::unique_ptr<reply_steps> rest{}; ///< Follows `text`. Null unless the reply is longer than one step.
+
+  size_t rest_bytes() const { return rest ? rest->bytes() : 0; }
 };
 
 /// A ring of pending commands by sequence number, which counts from 1 and is never reused.

@@ -85,27 +85,43 @@ void pipeline::finish(uint64_t sequence, size_t bytes) {
   reads_in_flight_ -= command.write ? 0 : 1;
   if (!command.write && !command.sizes_reads)
     note_read_size(bytes);
-  if (sequence != queue_.head()) {
+  bytes_ready_ += command.rest_bytes();
+  if (sequence == queue_.head())
+    pop_answered();
+  else
     bytes_ready_ += command.text.size();
-    return;
-  }
-  for (pop_answered(); !empty() && queue_.front().done; pop_answered()) {
+}
+
+void pipeline::pop_answered() {
+  while (!queue_.front().rest) {
+    if (!pops_.empty())
+      pops_.on_output(queue_.head(), sent_in_all_ + unsent().size());
+    queue_.pop();
+    if (!after_reply_.empty())
+      out_ += std::exchange(after_reply_, {});
+    if (empty() || !queue_.front().done)
+      break;
     bytes_ready_ -= queue_.front().text.size();
     out_ += queue_.front().text;
   }
   barrier_ = barrier_ && !empty();
 }
 
-void pipeline::pop_answered() {
-  if (!pops_.empty())
-    pops_.on_output(queue_.head(), sent_in_all_ + unsent().size());
-  queue_.pop();
+void pipeline::write_next_step() {
+  auto& command = queue_.front();
+  out_.clear();
+  if (!command.rest->write_next(out_))
+    return;
+  bytes_ready_ -= command.rest_bytes();
+  command.rest.reset();
+  pop_answered();
 }
 
 void pipeline::reopen(uint64_t sequence) {
   auto& command = at(sequence);
-  bytes_ready_ -= command.text.size();
+  bytes_ready_ -= command.text.size() + command.rest_bytes();
   command.text.clear();
+  command.rest.reset();
   command.done = false;
   account(command);
   lock(command);
@@ -153,7 +169,9 @@ void pipeline::sent(size_t size) {
     return;
   }
   sent_ = 0;
-  if (out_.capacity() > output_bytes_kept)
+  if (is_amid_reply())
+    write_next_step();
+  else if (out_.capacity() > output_bytes_kept)
     std::string().swap(out_);
   else
     out_.clear();

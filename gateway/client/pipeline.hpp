@@ -69,9 +69,10 @@ public:
   void add_errors(std::string_view error, size_t times);
 
   // Output.
-  /// Text that is appended here leaves before the replies of all commands in flight.
-  std::string& output() { return out_; }
+  /// Text that is appended here leaves before all replies that have not begun to leave.
+  std::string& output() { return is_amid_reply() ? after_reply_ : out_; }
   std::string_view unsent() const { return std::string_view(out_).substr(sent_); }
+  /// When everything has been sent, unsent() becomes the next step of a long reply.
   void sent(size_t size);
   /// The client is taken to have all that the socket has taken, except for the last `unreceived` bytes.
   void confirm_sent(size_t unreceived) { pops_.on_sent(sent_in_all_ - std::min<uint64_t>(unreceived, sent_in_all_)); }
@@ -79,12 +80,14 @@ public:
   bool has_written_pop() const { return pops_.has_reply_before(sent_in_all_); }
   size_t output_memory() const { return out_.capacity(); }
   /// Replies that wait for an earlier one.
-  size_t waiting_bytes() const { return bytes_ready_; }
+  size_t waiting_bytes() const { return bytes_ready_ + after_reply_.size(); }
 
 private:
   void account(const pending_command& command);
-  /// The reply of the first command has been appended to the output.
+  bool is_amid_reply() { return !empty() && queue_.front().rest != nullptr; }
+  /// Removes the first command, whose text is in the output, and the finished ones behind it. Stops at a long reply.
   void pop_answered();
+  void write_next_step();
 
   command_queue queue_;
   key_locks locks_;
@@ -97,7 +100,7 @@ private:
   bool blocked_write_ = false;
   uint64_t blocked_hash_ = 0;
 
-  std::string out_, scratch_;
+  std::string out_, scratch_, after_reply_;
   size_t sent_ = 0; // Bytes at the front of out_.
   uint64_t sent_in_all_ = 0;
   unsent_pops pops_;

@@ -53,6 +53,13 @@ size_t connection::run_commands(std::string_view input, size_t overdue) {
   return client_.closing ? input.size() : used;
 }
 
+void connection::sent(size_t size) {
+  auto first = pipeline_.first();
+  pipeline_.sent(size);
+  if (pipeline_.first() != first && client_.session.has_reads())
+    client_.session.given_before(pipeline_.first());
+}
+
 void connection::tell(const std::function<void(writer& out)>& write) {
   follow_view();
   if (client_.closing)

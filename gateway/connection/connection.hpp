@@ -33,7 +33,7 @@ public:
 
   std::string_view unsent() const { return pipeline_.unsent(); }
   /// The socket has taken `size` bytes of unsent().
-  void sent(size_t size) { pipeline_.sent(size); }
+  void sent(size_t size);
   void confirm_sent(size_t unreceived) { pipeline_.confirm_sent(unreceived); }
   bool has_written_pop() const { return pipeline_.has_written_pop(); }
   unsent_pops& pops() { return pipeline_.pops(); }

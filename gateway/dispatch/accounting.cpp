@@ -8,22 +8,23 @@ namespace crema::gateway::resp {
 
 namespace {
 
-/// Counts the hits and misses in a reply that consists of values.
-void count_values(std::string_view reply, statistics& stats) {
+/// Counts the hits and misses in a reply that consists of values, or in one step of it.
+/// @param at where the first line begins. @returns the same for the next step.
+size_t count_values(std::string_view reply, size_t at, statistics& stats) {
   uint64_t found = 0, missing = 0;
-  if (reply.front() == '*')
-    reply.remove_prefix(reply.find('\n') + 1);
-  while (!reply.empty()) {
-    auto line = reply.find('\n') + 1;
+  while (at < reply.size()) {
+    auto end = std::min(reply.find('\n', at), reply.size() - 1) + 1;
     size_t length = 0;
-    auto is_value = reply.front() == '$' && reply[1] != '-';
+    auto is_value = reply[at] == '$' && reply[at + 1] != '-';
     if (is_value)
-      std::from_chars(reply.data() + 1, reply.data() + line, length);
-    ++(is_value ? found : missing);
-    reply.remove_prefix(std::min(reply.size(), line + (is_value ? length + 2 : 0)));
+      std::from_chars(reply.data() + at + 1, reply.data() + end, length);
+    if (reply[at] != '*')
+      ++(is_value ? found : missing);
+    at = end + (is_value ? length + 2 : 0);
   }
   stats.found.add(found);
   stats.missing.add(missing);
+  return at - reply.size();
 }
 
 /// @param bucket its place in bucket_times. @param arguments returns them for SLOWLOG.
@@ -96,8 +97,11 @@ void count_completed(completion& done, std::string_view reply, const command_hea
   auto micros = std::max(stats.now_us, command.began_us) - command.began_us;
   count_call(done.client, *command.spec, command.timed_as, micros, failed, [&head] { return head.arguments(); });
   keep_trace(done, micros, reply, head);
-  if (command.spec->has(flag::returns_values) && !failed && !command.explained)
-    count_values(reply, stats);
+  if (!command.spec->has(flag::returns_values) || failed || command.explained)
+    return;
+  auto at = count_values(reply, 0, stats);
+  if (command.rest)
+    command.rest->observe([at, &stats](std::string_view step) mutable { at = count_values(step, at, stats); });
 }
 
 void count_queued(statistics& stats, std::string_view name) {

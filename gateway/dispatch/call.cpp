@@ -34,6 +34,20 @@ result<void> run_handler(call& c) {
 
 } // namespace
 
+void completion::write_steps(reply_steps steps) {
+  if (!steps.write_next(out.out()))
+    command.rest = std::make_unique<reply_steps>(std::move(steps));
+}
+
+void completion::write_encoded() {
+  if (text().size() <= reply_steps::step_bytes / 4) // Small items grow in translation.
+    return write_encoded_reply(out, text());
+  auto encoded = std::make_shared<const std::string>(std::move(reply.values.front().value));
+  reply_steps steps;
+  add_encoded_replies(steps, out.resp3(), encoded, *encoded);
+  write_steps(std::move(steps));
+}
+
 void execute(call& c) {
   if (auto done = run_handler(c); !done)
     c.reply.error(done.error().text);

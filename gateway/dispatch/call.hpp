@@ -50,6 +50,10 @@ struct completion {
     return error_line(reply.to_failure());
   }
   void write_failure() { out.error(failure_line(command.write)); }
+  /// Ends the reply with these steps. The first is written now.
+  void write_steps(reply_steps steps);
+  /// Writes text(), which is the reply of a primary, and may take it out of `reply`.
+  void write_encoded();
 };
 
 /// The completion of a single request: `write(completion&)` if it succeeded, and the error otherwise. It allocates

@@ -4,6 +4,7 @@
 #include "gateway/dispatch/reply_writer.hpp"
 #include "gateway/dispatch/requester.hpp"
 
+#include <boost/container/static_vector.hpp>
 #include <boost/unordered/unordered_flat_set.hpp>
 
 #include <algorithm>
@@ -61,6 +62,7 @@ private:
   work_meter* meter_ = nullptr; // Valid during run().
 };
 
+using part_list = boost::container::static_vector<uint32_t, keys_in_flight_max>;
 using key_set = boost::unordered_flat_set<std::string_view, std::hash<std::string_view>>;
 
 /// A copy of a command's arguments in one buffer, which is quick to make even for a million of them.
@@ -91,27 +93,23 @@ class multi_key_command {
 public:
   /// @param keys their positions in the arguments.
   multi_key_command(const call& c, client_request each, std::vector<size_t> keys)
-      : args_(c), keys_(std::move(keys)), each_(std::move(each)) {
+      : args_(c), keys_(std::move(keys)), each_(std::move(each)), written_(reads() ? 0 : keys_.size()) {
     values_.reserve(reads() ? args_.size() : 0);
-    if (!reads())
-      drop_repeated();
   }
 
   void send_more(requester& requests, uint64_t sequence) {
     auto window = reads() ? std::min(keys_in_flight_max, requests.in_flight().read_window()) : keys_in_flight_max;
-    while (next_ < keys_.size() && outstanding_ < window && failure_.status == errc::ok) {
-      if (sent_ && !sent_->insert(args_[keys_[next_]]).second) {
-        ++next_;
-        continue;
-      }
+    if (outstanding_ >= window || failure_.status != errc::ok)
+      return;
+    for (auto part : take_parts(window - outstanding_)) {
       auto request = each_;
-      request.key = args_[keys_[next_]];
+      request.key = args_[keys_[part]];
       if (request.what == client_request::kind::put)
-        request.value = args_[keys_[next_] + 1];
+        request.value = args_[keys_[part] + 1];
       if (reads())
-        values_.resize(keys_[next_] + 1);
+        values_.resize(keys_[part] + 1);
       ++outstanding_;
-      requests.send({sequence, static_cast<uint32_t>(next_++)}, std::move(request), keys_.size() == 1);
+      requests.send({sequence, part}, std::move(request), key_count() == 1);
     }
   }
 
@@ -131,26 +129,42 @@ public:
       return false;
     done.reply = std::move(failure_); // For KV.TRACE.
     if (done.reply.status == errc::ok && reads() && !done.command.spec->has(flag::returns_values))
-      return run_on_values(done, args_.unpack(), std::move(values_));
+      return run_command(done);
     write(done);
-    values_ = {};
     return true;
   }
 
 private:
   bool reads() const { return each_.what == client_request::kind::get; }
 
-  /// Keeps only the last write to each key. A very large command is sent in reverse order instead, and send_more()
-  /// skips the keys that it has already sent.
-  void drop_repeated() {
-    key_set seen(keys_.size());
-    if (args_.size() > arguments_locked_max) {
-      std::reverse(keys_.begin(), keys_.end());
-      sent_ = std::move(seen);
-      return;
+  size_t key_count() const { return keys_.size() - repeated_; }
+
+  /// The positions in keys_ to send next, ascending. Only the last write to a key counts, so writes are taken from the
+  /// end, and a key that has been taken before is dropped.
+  part_list take_parts(size_t count) {
+    part_list parts;
+    for (; taken_ < keys_.size() && parts.size() < count; ++taken_) {
+      auto part = reads() ? taken_ : keys_.size() - 1 - taken_;
+      if (reads() || written_.insert(args_[keys_[part]]).second)
+        parts.push_back(static_cast<uint32_t>(part));
+      else
+        ++repeated_;
     }
-    auto kept = std::remove_if(keys_.rbegin(), keys_.rend(), [&](size_t i) { return !seen.insert(args_[i]).second; });
-    keys_.erase(keys_.begin(), kept.base());
+    if (!reads())
+      std::reverse(parts.begin(), parts.end());
+    return parts;
+  }
+
+  /// As run_on_values(). With very many arguments, even unpacking them is left to the other thread.
+  bool run_command(completion& done) {
+    if (args_.size() <= arguments_locked_max)
+      return run_on_values(done, args_.unpack(), std::move(values_));
+    auto run = [command = done.command.spec->run.data, args = std::move(args_), values = std::move(values_),
+                now_ms = done.client.env.cluster_ms()](work_meter& meter) mutable {
+      return fetched_keys{args.unpack(), std::move(values), now_ms}.run(*command, meter);
+    };
+    done.requests.send({done.sequence, long_read_part}, long_read{std::move(run)});
+    return false;
   }
 
   /// The client is told of the first key, in its own order, that failed.
@@ -192,23 +206,36 @@ private:
     auto& out = done.out;
     if (done.reply.status != errc::ok) {
       auto text = done.failure_line(!reads());
-      if (!reads() && keys_.size() > 1)
-        text += "; done for " + std::to_string(succeeded_) + " of " + std::to_string(keys_.size()) + " keys";
+      if (!reads() && key_count() > 1)
+        text += "; done for " + std::to_string(succeeded_) + " of " + std::to_string(key_count()) + " keys";
       return out.error(text);
     }
     if (!reads())
       return each_.what == client_request::kind::put ? out.ok() : out.integer(existed_);
     out.array(keys_.size());
-    for (auto i : keys_)
-      values_[i] ? out.bulk(values_[i]->value) : out.null();
+    reply_steps steps;
+    auto step = [this, resp3 = out.resp3()](std::string& text, size_t until) {
+      return write_values(writer(text, resp3), until);
+    };
+    steps.add(step, value_bytes_ + keys_.size()); // The pending command owns both this object and the steps.
+    done.write_steps(std::move(steps));
+  }
+
+  /// As reply_steps::part.
+  bool write_values(writer out, size_t until) {
+    for (; answered_ < keys_.size() && out.out().size() < until; ++answered_) {
+      auto x = std::exchange(values_[keys_[answered_]], std::nullopt);
+      x ? out.bulk(x->value) : out.null();
+    }
+    return answered_ == keys_.size();
   }
 
   packed_arguments args_; // A copy, because the connection's input buffer moves on.
   std::vector<size_t> keys_;
-  std::optional<key_set> sent_; // Set while keys_ may have repeated keys.
   client_request each_;
+  key_set written_;
   std::vector<std::optional<client_value>> values_; // By position in args_.
-  size_t next_ = 0, outstanding_ = 0, succeeded_ = 0, value_bytes_ = 0;
+  size_t taken_ = 0, repeated_ = 0, answered_ = 0, outstanding_ = 0, succeeded_ = 0, value_bytes_ = 0;
   int64_t existed_ = 0;
   size_t failed_part_ = SIZE_MAX;
   client_reply failure_; // Also holds the explanation of a request that failed, or else of one that was slow.
@@ -255,7 +282,7 @@ bool run_on_values(completion& done, commands::arguments args, std::vector<std::
 bool write_long_read(completion& done) {
   if (done.part != long_read_part)
     return false;
-  done.reply.status == errc::ok ? write_encoded_reply(done.out, done.text()) : done.write_failure();
+  done.reply.status == errc::ok ? done.write_encoded() : done.write_failure();
   return true;
 }
 

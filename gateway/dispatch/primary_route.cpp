@@ -89,7 +89,7 @@ result<void> run_blocking(call& c) {
   c.requests.ask(c, blocking_request{where, {c.args.begin(), c.args.end()}}, [](completion& done) {
     if (done.client.set_blocked(false))
       done.command.began_us = done.client.stats.now_us;
-    done.reply.status == errc::ok ? write_encoded_reply(done.out, done.text()) : done.write_failure();
+    done.reply.status == errc::ok ? done.write_encoded() : done.write_failure();
     return true;
   });
   expect_pop(c, key);
@@ -269,7 +269,7 @@ commands::reply primary_reply(const client_reply& reply) {
 }
 
 completion_fn write_primary_reply() {
-  return on_success([](completion& done) { write_encoded_reply(done.out, done.text()); });
+  return on_success([](completion& done) { done.write_encoded(); });
 }
 
 void publish_for_script(completion& done, const commands::reply& answer, const acl::user& by) {

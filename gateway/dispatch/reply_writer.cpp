@@ -2,8 +2,10 @@
 
 #include "protocol/modes/strong/request.hpp"
 
+#include <boost/container/small_vector.hpp>
+
 #include <algorithm>
-#include <array>
+#include <stdexcept>
 #include <utility>
 
 namespace crema::gateway::resp {
@@ -20,36 +22,9 @@ void write_error_reply(writer& out, std::string_view text) {
   out.error(commands::unfinished_upgrade(text.substr(unknown.size(), text.size() - unknown.size() - 1)).value().text);
 }
 
-/// Writes the strings of less than 100 bytes that come next, at most `count`. A reply can have millions of them, and
-/// other clients of the thread wait meanwhile. @returns how many it has written.
-uint64_t translate_short_strings(writer& out, protocol::byte_reader& in, uint64_t count) {
-  constexpr size_t size_max = 99, written_max = size_max + 7;
-  std::array<char, 4096> buffer{};
-  auto rest = protocol::byte_reader{in}.rest();
-  size_t read = 0, used = 0;
-  uint64_t done = 0;
-  for (; done < count && read + 2 <= rest.size() && rest[read] == static_cast<char>(reply_kind::bulk); ++done) {
-    size_t size = static_cast<uint8_t>(rest[read + 1]);
-    if (size > size_max || read + 2 + size > rest.size())
-      break;
-    if (used + written_max > buffer.size())
-      out.raw({buffer.data(), std::exchange(used, 0)});
-    auto* at = buffer.data() + used;
-    *at++ = '$';
-    at = std::to_chars(at, at + 2, size).ptr;
-    at = std::copy_n("\r\n", 2, at);
-    at = std::copy_n(rest.data() + read + 2, size, at);
-    used = static_cast<size_t>(std::copy_n("\r\n", 2, at) - buffer.data());
-    read += 2 + size;
-  }
-  out.raw({buffer.data(), used});
-  in.raw(read);
-  return done;
-}
+bool nests_pairs(reply_kind what, bool resp3) { return what == (resp3 ? reply_kind::pairs : reply_kind::entries); }
 
-void translate_reply(writer& out, protocol::byte_reader& in, int depth) {
-  auto x = protocol::strong::read_reply_head(in, depth);
-  auto nests_pairs = x.what == (out.resp3() ? reply_kind::pairs : reply_kind::entries);
+void write_reply_head(writer& out, const protocol::strong::reply_head& x) {
   switch (x.what) {
   case reply_kind::nil:
     return out.null();
@@ -71,44 +46,96 @@ void translate_reply(writer& out, protocol::byte_reader& in, int depth) {
     return out.big_number(x.text);
   case reply_kind::verbatim:
     return out.verbatim(x.text.substr(std::min<size_t>(4, x.text.size())), x.text.substr(0, 3));
-  case reply_kind::published: // Only the script's own reply is for the client.
-    translate_reply(out, in, depth + 1);
-    for (uint64_t i = 1; i < x.items && in.ok(); ++i)
-      protocol::strong::read_reply_head(in, depth + 1);
+  case reply_kind::published:
     return;
   case reply_kind::set:
-    out.set(x.items);
-    break;
+    return out.set(x.items);
   case reply_kind::array:
   case reply_kind::pairs:
-    out.array(nests_pairs ? x.items / 2 : x.items);
-    break;
+    return out.array(nests_pairs(x.what, out.resp3()) ? x.items / 2 : x.items);
   case reply_kind::map:
   case reply_kind::entries:
-    nests_pairs ? out.array(x.items / 2) : out.map(x.items / 2);
-  }
-  constexpr uint64_t many_items = 64;
-  for (uint64_t i = 0; i < x.items && in.ok(); ++i) {
-    if (!nests_pairs && i % many_items == 0 && x.items - i >= many_items)
-      i += translate_short_strings(out, in, x.items - i - 1);
-    if (nests_pairs && i % 2 == 0)
-      out.array(2);
-    translate_reply(out, in, depth + 1);
+    nests_pairs(x.what, out.resp3()) ? out.array(x.items / 2) : out.map(x.items / 2);
   }
 }
+
+/// Translates encoded replies into RESP. It can stop between any two items, and inside a long string.
+class reply_translator {
+public:
+  reply_translator(std::string_view encoded, size_t count) : in_(encoded), open_{{reply_kind::array, count, 0}} {}
+
+  /// Writes until the output has `until` bytes. @returns true if the input has ended, or is malformed.
+  bool write(writer& out, size_t until) {
+    while (in_.ok() && (!open_.empty() || !content_.empty())) {
+      if (out.out().size() >= until)
+        return false;
+      content_.empty() ? write_item(out) : write_content(out, until - out.out().size());
+    }
+    return true;
+  }
+  bool is_well_formed() const { return in_.finished(); }
+
+private:
+  struct open_list {
+    reply_kind what;
+    uint64_t items, begun;
+  };
+
+  void write_item(writer& out) {
+    auto& list = open_.back();
+    auto x = protocol::strong::read_reply_head(in_, static_cast<int>(open_.size()) - 1);
+    auto index = list.begun++;
+    if (index % 2 == 0 && nests_pairs(list.what, out.resp3()))
+      out.array(2);
+    if (list.what != reply_kind::published || index == 0) // Only the script's own reply is for the client.
+      begin_item(out, x);
+    while (!open_.empty() && open_.back().begun == open_.back().items)
+      open_.pop_back();
+  }
+
+  void begin_item(writer& out, const protocol::strong::reply_head& x) {
+    if (x.items > 0)
+      open_.push_back({x.what, x.items, 0});
+    if (x.what != reply_kind::bulk || x.text.size() <= reply_steps::step_bytes)
+      return write_reply_head(out, x);
+    out.begin_bulk(x.text.size());
+    content_ = x.text;
+  }
+
+  void write_content(writer& out, size_t bytes_max) {
+    out.raw(content_.substr(0, bytes_max));
+    content_.remove_prefix(std::min(bytes_max, content_.size()));
+    if (content_.empty())
+      out.raw("\r\n");
+  }
+
+  protocol::byte_reader in_;
+  boost::container::small_vector<open_list, 4> open_;
+  std::string_view content_; // The unwritten part of a long string.
+};
 
 } // namespace
 
 void write_encoded_reply(writer& out, std::string_view encoded) {
   auto start = out.out().size();
-  if (constexpr size_t large_bytes = size_t{1} << 20; encoded.size() >= large_bytes)
-    out.out().reserve(start + 3 * encoded.size()); // Growing would copy it. Memory that stays unused costs nothing.
-  protocol::byte_reader in{encoded};
-  translate_reply(out, in, 0);
-  if (in.finished())
+  reply_translator translator{encoded, 1};
+  if (translator.write(out, SIZE_MAX) && translator.is_well_formed())
     return;
   out.out().resize(start);
   out.error(undecodable_reply);
+}
+
+void add_encoded_replies(reply_steps& steps, bool resp3, std::shared_ptr<const std::string> owner,
+                         std::string_view encoded, size_t count) {
+  auto step = [resp3, kept = std::move(owner), translator = reply_translator{encoded, count}](std::string& text,
+                                                                                              size_t until) mutable {
+    writer out(text, resp3);
+    auto has_ended = translator.write(out, until);
+    if (has_ended && !translator.is_well_formed())
+      throw std::runtime_error{std::string{undecodable_reply}};
+    return has_ended;
+  };
+  steps.add(std::move(step), encoded.size());
 }
 
 void write_reply(writer& out, const commands::reply& x) { write_encoded_reply(out, protocol::strong::encode(x)); }

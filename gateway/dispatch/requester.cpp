@@ -135,12 +135,18 @@ void requester::complete(place at, client_reply& reply) {
     done.out.array(2);
   if (!command.complete(done))
     return;
-  if (command.explained)
-    write_explanation(done.out, reply);
+  if (command.explained) {
+    std::string text;
+    writer out(text, command.resp3);
+    write_explanation(out, reply);
+    command.rest ? command.rest->add(std::move(text)) : done.out.raw(text);
+  }
   count_completed(done, std::string_view(buffer).substr(start), pipeline_.head_of(at.sequence));
-  auto bytes = buffer.size() - start;
-  if (command.muted)
+  auto bytes = buffer.size() - start + command.rest_bytes();
+  if (command.muted) {
     buffer.resize(start);
+    command.rest.reset();
+  }
   pipeline_.finish(at.sequence, bytes);
   if (at.sequence < pipeline_.first() && client_.session.has_reads())
     client_.session.given_before(pipeline_.first());

@@ -79,10 +79,10 @@ result<void> send_script(call& c, const std::string_view* script, const callable
   return send_to_primary(c, args,
                          on_success([user, bucket = c.client.bucket().id, reads = track_script(c)](completion& done) {
                            done.client.env.busy.note_reply(bucket, done.client.stats.now_us);
-                           auto answer = primary_reply(done.reply);
+                           auto answer = protocol::strong::decode_published(done.text());
                            end_script_reads(done, answer, reads);
                            publish_for_script(done, answer, *user);
-                           write_reply(done.out, answer);
+                           done.write_encoded();
                          }));
 }
 

@@ -44,86 +44,118 @@ public:
         measured_keys_.emplace_back(i, for_primary[i][1].size());
   }
 
-  /// These two return false if the reply waits for question(). Nothing is written to `out` then.
-  bool begin(client_state& client, requester& requests, writer& out, std::vector<commands::reply> of_primary) {
-    auto start = out.out().size();
+  /// These two return false if the reply waits for question(). Otherwise take_steps() has it.
+  /// @param of_primary the encoded replies, which follow each other in `encoded`.
+  bool begin(client_state& client, requester& requests, bool resp3, std::shared_ptr<const std::string> encoded = {},
+             std::vector<std::string_view> of_primary = {}) {
+    resp3_ = resp3;
+    encoded_ = std::move(encoded);
     of_primary_ = std::move(of_primary);
-    for (auto [i, key_bytes] : measured_keys_)
-      if (i < of_primary_.size() && !of_primary_[i].items.empty())
-        of_primary_[i] = commands::reply::integer(static_cast<int64_t>(key_bytes) + of_primary_[i].items.back().number);
-    out.array(of_primary_.size() + local_.size());
-    return write_rest(client, requests, out, start);
+    add_written([this](writer& out) { out.array(of_primary_.size() + local_.size()); });
+    return add_rest(client, requests);
   }
   bool resume(completion& done) {
-    auto start = done.out.out().size();
-    done.out.raw(text_);
-    std::exchange(step_.reply, nullptr)(done.out, findings_in(done));
-    return write_rest(done.client, done.requests, done.out, start);
+    add_written([&](writer& out) { std::exchange(step_.reply, nullptr)(out, findings_in(done)); });
+    return add_rest(done.client, done.requests);
   }
+  reply_steps take_steps() { return std::exchange(steps_, {}); }
   bool waits() const { return step_.reply != nullptr; }
   const peer_request& question() const { return step_.request; }
 
 private:
-  bool write_rest(client_state& client, requester& requests, writer& out, size_t start) {
-    auto write_up_to = [&](size_t count) {
-      while (next_of_primary_ < std::min(count, of_primary_.size()))
-        write_reply(out, of_primary_[next_of_primary_++]);
-    };
+  template <class Write>
+  void add_written(const Write& write) {
+    std::string text;
+    writer out(text, resp3_);
+    write(out);
+    steps_.add(std::move(text));
+  }
+
+  bool add_rest(client_state& client, requester& requests) {
     while (next_local_ < local_.size()) {
       const auto& x = local_[next_local_++];
-      write_up_to(x.behind);
-      if (!x.error.empty()) {
-        out.error(x.error);
-        continue;
-      }
-      argument_views args{x.args.begin(), x.args.end()};
-      const auto* spec = find_command(args);
-      assert(spec != nullptr); // Only known commands are queued.
-      call c{client, requests, client.env, *spec, args, out};
-      c.in_exec = true;
-      c.postponed = &step_;
-      count_queued(client.stats, args.front());
-      execute(c);
-      if (waits()) {
-        text_ = out.out().substr(start);
-        out.out().resize(start);
+      add_of_primary(std::min(x.behind, of_primary_.size()));
+      add_written([&](writer& out) {
+        if (!x.error.empty())
+          return out.error(x.error);
+        argument_views args{x.args.begin(), x.args.end()};
+        const auto* spec = find_command(args);
+        assert(spec != nullptr); // Only known commands are queued.
+        call c{client, requests, client.env, *spec, args, out};
+        c.in_exec = true;
+        c.postponed = &step_;
+        count_queued(client.stats, args.front());
+        execute(c);
+      });
+      if (waits())
         return false;
-      }
     }
-    write_up_to(SIZE_MAX);
+    add_of_primary(of_primary_.size());
     return true;
+  }
+
+  /// Adds the primary's replies before `end`. A key's description becomes the number that MEMORY USAGE returns.
+  void add_of_primary(size_t end) {
+    for (; next_measured_ < measured_keys_.size() && measured_keys_[next_measured_].first < end; ++next_measured_) {
+      auto [i, key_bytes] = measured_keys_[next_measured_];
+      auto described = protocol::strong::decode_reply(of_primary_[i]);
+      if (!described || described->items.empty())
+        continue;
+      add_unchanged(i);
+      auto bytes = static_cast<int64_t>(key_bytes) + described->items.back().number;
+      add_written([bytes](writer& out) { out.integer(bytes); });
+      ++next_of_primary_;
+    }
+    add_unchanged(end);
+  }
+
+  void add_unchanged(size_t end) {
+    if (next_of_primary_ >= end)
+      return;
+    auto first = of_primary_[next_of_primary_], last = of_primary_[end - 1];
+    std::string_view all{first.data(), static_cast<size_t>(last.data() - first.data()) + last.size()};
+    add_encoded_replies(steps_, resp3_, encoded_, all, end - std::exchange(next_of_primary_, end));
   }
 
   local_commands local_;
   std::vector<std::pair<size_t, size_t>> measured_keys_; // For each MEMORY USAGE: its place, and the size of its key.
-  std::vector<commands::reply> of_primary_;
-  size_t next_local_ = 0, next_of_primary_ = 0;
-  std::string text_; // The part before the command that waits.
+  std::shared_ptr<const std::string> encoded_;
+  std::vector<std::string_view> of_primary_;
+  size_t next_local_ = 0, next_of_primary_ = 0, next_measured_ = 0;
+  bool resp3_ = false;
+  reply_steps steps_;
   peer_step step_;
 };
 
 /// @returns false if the reply is not complete yet.
 bool take_primary_reply(completion& done, exec_reply& reply, const acl::user& by) {
-  auto answer = primary_reply(done.reply);
+  protocol::byte_reader in{done.text()};
+  auto head = protocol::strong::read_reply_head(in, 0);
   if (done.reply.status != errc::ok) {
     done.write_failure();
-  } else if (answer.what == commands::reply::kind::nil) { // A watched key has changed.
+  } else if (in.ok() && head.what == commands::reply::kind::nil) { // A watched key has changed.
     done.out.null_array();
-  } else if (answer.what != commands::reply::kind::array) {
-    write_reply(done.out, answer);
+  } else if (!in.ok() || head.what != commands::reply::kind::array) {
+    done.write_encoded();
   } else {
     done.client.env.busy.note_reply(done.client.bucket().id, done.client.stats.now_us);
-    for (const auto& x : answer.items)
-      publish_for_script(done, x, by);
-    return reply.begin(done.client, done.requests, done.out, std::move(answer.items));
+    auto encoded = std::make_shared<const std::string>(std::move(done.reply.values.front().value));
+    auto items = protocol::strong::items_of_array(*encoded);
+    for (auto x : items)
+      publish_for_script(done, protocol::strong::decode_published(x), by);
+    if (items.size() == head.items)
+      return reply.begin(done.client, done.requests, done.out.resp3(), std::move(encoded), std::move(items));
+    done.out.error(undecodable_reply);
   }
   return true;
 }
 
 completion_fn complete_exec(exec_reply reply, acl::user_ptr by) {
   return [reply = std::move(reply), by = std::move(by)](completion& done) mutable {
-    if (reply.waits() ? reply.resume(done) : take_primary_reply(done, reply, *by))
+    if (reply.waits() ? reply.resume(done) : take_primary_reply(done, reply, *by)) {
+      done.write_steps(reply.take_steps());
       return true;
+    }
     done.requests.send({done.sequence, 0}, reply.question());
     return false;
   };
@@ -161,7 +193,10 @@ result<void> run_exec(call& c) {
   }
   exec_reply reply{std::move(multi.own), multi.commands};
   if (multi.commands.empty() && multi.watched.empty()) {
-    if (!reply.begin(c.client, c.requests, c.reply, {})) {
+    if (reply.begin(c.client, c.requests, c.reply.resp3())) {
+      for (auto steps = reply.take_steps(); !steps.write_next(c.reply.out());) {
+      }
+    } else {
       auto question = reply.question();
       c.requests.ask(c, std::move(question), complete_exec(std::move(reply), c.client.user()));
     }

@@ -89,13 +89,22 @@ void blocking_adapter::lost(vnode_id where, const std::string& why) {
 void blocking_adapter::blocked(uint64_t client) { by_id_.at(client)->on_blocked(); }
 
 void blocking_adapter::end(uint64_t client, result<commands::reply> outcome) {
-  ids_.erase(by_id_.extract(client).mapped());
-  client_reply reply;
-  reply.id = client;
   if (outcome)
-    reply.values.push_back({protocol::strong::encode(*outcome)});
-  else
-    reply.set_failure(std::move(outcome.error()));
+    return end_encoded(client, protocol::strong::encode(*outcome));
+  client_reply reply;
+  reply.set_failure(std::move(outcome.error()));
+  deliver(client, std::move(reply));
+}
+
+void blocking_adapter::end_encoded(uint64_t client, std::string_view encoded) {
+  client_reply reply;
+  reply.values.push_back({std::string{encoded}});
+  deliver(client, std::move(reply));
+}
+
+void blocking_adapter::deliver(uint64_t client, client_reply reply) {
+  ids_.erase(by_id_.extract(client).mapped());
+  reply.id = client;
   home_.deliver(std::move(reply));
 }
 

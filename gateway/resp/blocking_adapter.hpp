@@ -39,6 +39,8 @@ private:
   bool has_left(uint64_t client) override;
   void blocked(uint64_t client) override;
   void end(uint64_t client, result<commands::reply> outcome) override;
+  void end_encoded(uint64_t client, std::string_view encoded) override;
+  void deliver(uint64_t client, client_reply reply);
   void lost(vnode_id where, const std::string& why) override;
   std::chrono::nanoseconds now() const;
   void set_timer();

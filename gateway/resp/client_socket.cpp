@@ -286,7 +286,9 @@ void client_socket::write() {
     receipts_ = std::make_unique<receipt_watch>(home_, *this, socket_);
   // A host acknowledges the end of a connection at once, and with it the reply that travels in the same segment.
   auto ends_next = has_pops && receipts_->before_write() && nothing_in_flight();
-  while (!closed_ && !unsent().empty()) {
+  for (size_t written = 0; !closed_ && !unsent().empty();) {
+    if (written >= reply_steps::step_bytes && !last) // The other clients have their turn, even if this one reads fast.
+      return await({awaited_.in, true});
     error e;
     auto rest = unsent();
     // The end of the connection travels with the reply: a client that looks before it asks again sends nothing in vain.
@@ -299,6 +301,7 @@ void client_socket::write() {
     if (e)
       return close();
     home_.stats().bytes_out.add(size);
+    written += size;
     sent(size);
     if (receipts_)
       receipts_->on_written(size);

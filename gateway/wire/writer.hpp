@@ -20,10 +20,12 @@ public:
   void error(std::string_view text) { line('-', text); }
   void integer(int64_t x) { number(':', x); }
   void bulk(std::string_view bytes) {
-    number('$', static_cast<int64_t>(bytes.size()));
+    begin_bulk(bytes.size());
     out_->append(bytes);
     out_->append("\r\n");
   }
+  /// The content and a line break must follow.
+  void begin_bulk(size_t size) { number('$', static_cast<int64_t>(size)); }
   /// No value.
   void null() { out_->append(resp3_ ? "_\r\n" : "$-1\r\n"); }
   /// No array.

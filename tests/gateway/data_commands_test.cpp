@@ -5,6 +5,8 @@
 
 #include <gtest/gtest.h>
 
+#include <map>
+
 namespace crema::gateway::resp::data_commands_test {
 namespace {
 
@@ -289,15 +291,16 @@ TEST(DataCommands, ManyKeysAreAskedForAFewAtATime) {
     args.push_back("k" + std::to_string(i));
     args.emplace_back("v");
   }
+  args.insert(args.end(), {"k0", "last"});
   d.send(args);
-  size_t asked = 0;
+  std::map<std::string, std::string> written;
   while (!d.port.open.empty()) {
     EXPECT_LE(d.port.open.size(), keys_in_flight_max);
-    EXPECT_EQ(d.port.open[0].request.key, "k" + std::to_string(asked));
+    EXPECT_TRUE(written.emplace(d.port.open[0].request.key, d.port.open[0].request.value).second);
     d.answer(0, {});
-    ++asked;
   }
-  EXPECT_EQ(asked, 1000U);
+  EXPECT_EQ(written.size(), 1000U);
+  EXPECT_EQ(written["k0"], "last");
   EXPECT_EQ(d.heard(), "+OK\r\n");
 }
 

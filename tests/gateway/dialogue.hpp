@@ -148,8 +148,9 @@ public:
   }
   /// What the client has been told since the last call.
   std::string heard() {
-    std::string text(talk.unsent());
-    talk.sent(text.size());
+    std::string text;
+    for (; !talk.unsent().empty(); talk.sent(talk.unsent().size()))
+      text += talk.unsent();
     go_on();
     return text;
   }

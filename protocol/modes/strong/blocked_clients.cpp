@@ -21,6 +21,10 @@ bool may_pass(const failure& x) { return x.why == errc::no_quorum || x.why == er
 
 } // namespace
 
+void blocked_clients::outbox::end_encoded(uint64_t client, std::string_view encoded) {
+  end(client, decoded(std::string{encoded}));
+}
+
 void blocked_clients::run(uint64_t client, vnode_id where, arguments command, monotonic now) {
   clients_.emplace(client, blocked_client{where, std::move(command), now});
   auto& x = clients_.at(client);
@@ -58,14 +62,29 @@ void blocked_clients::attempt(uint64_t client) {
   send({wait_kind::attempt, {x.order, id_, client}}, x.where, x.command);
 }
 
-void blocked_clients::end(uint64_t client, result<reply> outcome, bool is_registered) {
+vnode_id blocked_clients::forget(uint64_t client) {
   auto x = std::move(clients_.extract(client).mapped());
   if (x.deadline)
     deadlines_.erase({*x.deadline, client});
   if (auto found = lines_.find(x.where); found != lines_.end())
     found->second.clients.erase(client);
+  return x.where;
+}
+
+bool blocked_clients::pass_on(uint64_t client, std::string_view encoded) {
+  byte_reader in{encoded};
+  auto head = read_reply_head(in, 0);
+  if (head.what != reply::kind::array || head.items != 1 || out_.has_left(client))
+    return false;
+  forget(client);
+  out_.end_encoded(client, in.rest());
+  return true;
+}
+
+void blocked_clients::end(uint64_t client, result<reply> outcome, bool is_registered) {
+  auto where = forget(client);
   if (is_registered)
-    send({wait_kind::cancel, {0, id_, client}}, x.where);
+    send({wait_kind::cancel, {0, id_, client}}, where);
   out_.end(client, std::move(outcome));
 }
 
@@ -89,7 +108,7 @@ void blocked_clients::on_reply(uint32_t request, const result<std::string>& enco
     send_put_backs(now);
   } else if (x.what == wait_kind::poll) {
     on_poll(x.where, decoded(encoded), now);
-  } else if (clients_.count(x.client) > 0) {
+  } else if (clients_.count(x.client) > 0 && !(encoded && pass_on(x.client, *encoded))) {
     on_attempt(x.client, decoded(encoded), now);
   }
 }

@@ -46,6 +46,8 @@ public:
     virtual void blocked(uint64_t client) = 0;
     /// Called once for each client. A failure is that of a request.
     virtual void end(uint64_t client, result<reply> outcome) = 0;
+    /// Takes the place of end() for a client that is served. The reply may have millions of items.
+    virtual void end_encoded(uint64_t client, std::string_view encoded);
     /// Popped elements could not be pushed back, for example because their bucket was dropped.
     virtual void lost(vnode_id where, const std::string& why) = 0;
   };
@@ -99,6 +101,10 @@ private:
   void send_put_backs(monotonic now);
   void attempt(uint64_t client);
   void end(uint64_t client, result<reply> outcome, bool is_registered);
+  /// @returns the client's partition.
+  vnode_id forget(uint64_t client);
+  /// Passes the reply on without decoding it, if the attempt has served a client that is still there.
+  bool pass_on(uint64_t client, std::string_view encoded);
   void on_attempt(uint64_t client, result<reply> told, monotonic now);
   void on_registered(uint64_t client, wait_registration told, monotonic now);
   void on_poll(vnode_id where, const result<reply>& told, monotonic now);

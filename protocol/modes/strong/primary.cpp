@@ -78,7 +78,7 @@ std::optional<wait_reason> primary::run_wait_order(const wait_order& order, cons
 void primary::conclude(const client_command& x, execution::outcome done, wall_time wall, monotonic now) {
   if (!done.refusal.empty())
     return at_once_.push_back({x.from, std::move(done.refusal), true});
-  answer told{x.from, encode(done.told)};
+  answer told{x.from, encode_and_free(std::move(done.told))};
   if (!done.changed) {
     reads_.add(keys_.open.newest(), std::move(told));
     make_offers(nullptr, wall, now);

@@ -20,6 +20,15 @@ constexpr int nested_max = reply::nested_max + 2; // In a transaction, and besid
 bool has_number(reply::kind x) { return x == reply::kind::integer || x == reply::kind::boolean; }
 bool has_text(reply::kind x) { return x != reply::kind::nil && x != reply::kind::nil_array; }
 
+/// As reply::bytes().
+size_t bytes_with_pauses(const reply& x) {
+  pause_point();
+  auto sum = reply{}.bytes() + x.text.size();
+  for (const auto& item : x.items)
+    sum += bytes_with_pauses(item);
+  return sum;
+}
+
 void write(byte_writer& out, const reply& x) {
   pause_point(x.text.size());
   out.u8(static_cast<uint8_t>(x.what));
@@ -190,10 +199,29 @@ bool may_take_long(std::string_view request, const std::function<bool(std::strin
 
 std::string encode(const reply& x) {
   std::string bytes;
-  bytes.reserve(x.bytes());
+  bytes.reserve(bytes_with_pauses(x));
   byte_writer out{bytes};
   write(out, x);
   return bytes;
+}
+
+std::string encode_and_free(reply x) {
+  auto bytes = encode(x);
+  if (auto* meter = pause_scope::current)
+    commands::discard_reply(*meter, x);
+  return bytes;
+}
+
+reply decode_published(std::string_view bytes) {
+  byte_reader in{bytes};
+  auto head = read_reply_head(in, 0);
+  if (head.what != reply::kind::published)
+    return {};
+  skip_reply(in, 1);
+  reply x{head.what, 0, {}, std::vector<reply>(1)};
+  while (x.items.size() < head.items && in.ok())
+    x.items.push_back(read(in, 1));
+  return in.finished() ? std::move(x) : reply{};
 }
 
 std::vector<std::string_view> items_of_array(std::string_view bytes) {
