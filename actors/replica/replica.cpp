@@ -293,7 +293,10 @@ caf::behavior replica(caf::stateful_actor<replica_state, loop_actor>* self, cons
           adopt_ring(self, ring, from);
         };
         // With thousands of partitions this takes so long that the leases on the lane's connections would end.
-        do_elsewhere(self, [self, adopt] { in_turn(self, adopt); });
+        do_elsewhere(self, [self, adopt, ring = x.ring] {
+          in_turn(self, [self, ring] { self->state.work->cancel_for(ring, answers(self)); });
+          in_turn(self, adopt);
+        });
       },
       [self](const sizes_request& x) {
         return sizes_reply{x.version, self->state.work->sizes()};

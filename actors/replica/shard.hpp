@@ -42,6 +42,8 @@ public:
   /// Requests, log messages and batches of this size are handled in a long_turn.
   static constexpr protocol::tunable<size_t> large_bytes{size_t{1} << 20, 200, 2000};
 
+  /// Gives up the long requests that cannot go on under this ring, in a long_turn. Call it before on_ring().
+  void cancel_for(const protocol::ring_ptr& next, const answer_fn& answer);
   /// Adopts the ring: creates the vnodes that this node gains, and makes those that it loses temporary. Requests from
   /// before a partition's last change are then refused.
   void on_ring(protocol::ring_ptr ring, const answer_fn& answer);

@@ -58,6 +58,13 @@ bool shard::has_long_work() const {
   return has;
 }
 
+void shard::cancel_for(const protocol::ring_ptr& next, const answer_fn& answer) {
+  tell_partitions([&](own_partitions& x) {
+    if (next->epoch >= epoch() && x.has_sliced())
+      turn_.begin([&x, next](const answer_fn& /*later*/) { x.cancel_for(*next); }, answer);
+  });
+}
+
 void shard::go_on(const answer_fn& answer) {
   turn_.begin([this](const answer_fn& /*later*/) { tell_partitions([](own_partitions& x) { x.go_on(); }); }, answer);
 }

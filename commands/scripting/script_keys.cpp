@@ -1,5 +1,7 @@
 #include "commands/scripting/script_keys.hpp"
 
+#include "commands/scripting/sliced_thread.hpp"
+
 #include <algorithm>
 #include <string_view>
 #include <utility>
@@ -38,6 +40,14 @@ script_keys::script_keys(commands::keyspace& all, bool read_only, const script_n
                          const script_node_commands& ask_node)
     : all_(all), changes_(*this, all.now_ms(), options_of_script(all)), read_only_(read_only),
       is_client_command_(is_client_command), ask_node_(ask_node) {}
+
+/// A script that is given up may have changed a million keys.
+script_keys::~script_keys() {
+  constexpr size_t frees_between_looks = 4096;
+  for (auto changes = changes_.take(); !changes.empty(); changes.erase(changes.begin()))
+    if (changes.size() % frees_between_looks == 0)
+      sliced_thread::pause_if_due();
+}
 
 reply script_keys::run(const arguments& args) {
   const auto* command = commands::data_commands().find_for(args);

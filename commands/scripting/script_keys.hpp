@@ -18,6 +18,7 @@ public:
   /// @param all, is_client_command, ask_node outlive it.
   script_keys(commands::keyspace& all, bool read_only, const script_name_check& is_client_command,
               const script_node_commands& ask_node);
+  ~script_keys() override;
 
   /// All other keys are refused.
   void allow_only(std::set<std::string> keys) { allowed_ = std::move(keys); }

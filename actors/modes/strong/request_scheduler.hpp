@@ -49,6 +49,7 @@ public:
   std::optional<protocol::monotonic> poll_due() const;
   /// True while a request of the partition is between two slices. Nothing else may change its keys then.
   bool is_paused(vnode_id id) const { return sliced_.find(id) != nullptr; }
+  bool has_sliced() const { return !sliced_.empty(); }
   /// Lets the blocked clients' attempts go on that the primary has released. @pre x.primary() is not null.
   void release_attempts(held_partition& x);
   /// Gives up all requests of the partitions whose terms end. Their coordinators send them again.

@@ -71,6 +71,14 @@ void strong_rules::load(vnode_id id, const protocol::vnode_record& record, const
   }
 }
 
+void strong_rules::cancel_for(const protocol::ring& next) {
+  auto is_named = context_.env().leases->is_named(next, context_.env().self);
+  requests_.cancel_if([&](vnode_id id) {
+    auto roles = next.roles.find(id);
+    return !is_named || roles == next.roles.end() || !held_.find(id)->partition->keeps_primary(roles->second);
+  });
+}
+
 void strong_rules::on_ring() {
   const auto& ring = context_.ring();
   const auto& env = context_.env();
@@ -81,10 +89,7 @@ void strong_rules::on_ring() {
   env.leases->with([&](protocol::strong::node_leases& x) { x.on_epoch(ring.epoch); });
   named_ = env.leases->is_named(ring, env.self);
   announcer_.before_ring(held_);
-  requests_.cancel_if([&](vnode_id id) {
-    auto roles = ring.roles.find(id);
-    return !named_ || roles == ring.roles.end() || !held_.find(id)->partition->keeps_primary(roles->second);
-  });
+  cancel_for(ring);
   auto drop = [this](auto x) {
     held_.busy.erase(std::remove(held_.busy.begin(), held_.busy.end(), x->second.get()), held_.busy.end());
     with_waiters_ -= x->second->has_waiters ? 1 : 0;

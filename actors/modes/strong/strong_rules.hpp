@@ -27,6 +27,8 @@ public:
   own_partitions* partitions() override { return this; }
 
   void load(vnode_id id, const protocol::vnode_record& record, const protocol::dot_clock& logged) override;
+  bool has_sliced() const override { return requests_.has_sliced(); }
+  void cancel_for(const protocol::ring& next) override;
   void on_ring() override;
   void collect() override;
   bool has_long_work() const override;

@@ -61,6 +61,19 @@ TEST_F(LongTurn, LastsUntilARequestThatTakesEffectHasEnded) {
   EXPECT_EQ(pauses, 3);
 }
 
+TEST_F(LongTurn, PausesWhileACancelledRequestCleansUp) {
+  sliced_thread request{standing_clock};
+  ASSERT_FALSE(request.start([] {
+    for (int i = 0; i < 3; ++i)
+      sliced_thread::pause_if_due(true);
+  }));
+  turn.begin([&](const answer_fn& /*later*/) { request.cancel(); }, answer);
+  int pauses = 0;
+  for (; commit.is_between_slices(); ++pauses)
+    turn.go_on(answer);
+  EXPECT_EQ(pauses, 2);
+}
+
 TEST_F(LongTurn, RunsAtOnceIfNobodyWouldResumeIt) {
   commit.wait_with(nullptr);
   turn.begin(
