@@ -43,7 +43,8 @@ struct reply {
   std::string text;   ///< error: with its code, "ERR syntax error". verbatim: behind its format, "txt:"
   /// array, set. map, pairs, entries: keys and values in turns.
   /// published: the script's own reply, then channels and texts in turns. A sharded channel is a status. A last pair
-  /// of nils says that the script has read no key (keyspace_options::for_tracker).
+  /// of nils says that the script has read no key (keyspace_options::for_tracker). A first pair of nil and a
+  /// text has the record of script_pops.
   std::vector<reply> items;
 
   static bool has_pairs(kind x) { return x == kind::map || x == kind::pairs || x == kind::entries; }

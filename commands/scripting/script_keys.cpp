@@ -64,8 +64,10 @@ reply script_keys::run(const arguments& args) {
     return refuse_to_write();
   has_read_ = has_read_ || command->has(commands::flag::readonly);
   auto answer = commands::run(*command, args, changes_);
-  if (writes) // As in Redis. So a worker's script can take a job and record that it has.
-    allow_oom();
+  if (writes) {
+    allow_oom(); // As in Redis. So a worker's script can take a job and record that it has.
+    pops_.on_write(*command, args, answer, meter());
+  }
   return answer;
 }
 
@@ -163,6 +165,7 @@ reply script_keys::publish(const arguments& args) {
   auto receivers = ask_node_ ? ask_node_(args) : reply::integer(0);
   if (receivers.what == reply::kind::error)
     return receivers;
+  pops_.on_other_effect();
   published_.push_back(is_sharded ? reply::status(args[1]) : reply::bulk(args[1]));
   published_.push_back(reply::bulk(args[2]));
   published_bytes_ += message_overhead_bytes + args[1].size() + args[2].size();
@@ -171,6 +174,8 @@ reply script_keys::publish(const arguments& args) {
 
 reply script_keys::keep(reply result) {
   all_.absorb(changes_);
+  if (auto record = pops_.take_record(result); !record.empty())
+    published_ = reply::array_of(reply{}, reply::bulk(std::move(record))).items;
   if (all_.options().for_tracker && !has_read_)
     published_.resize(published_.size() + 2);
   if (published_.empty())

@@ -1,6 +1,7 @@
 // The keys as a script sees them. What it changes stays here until keep(), so that a script can be given up.
 #pragma once
 
+#include "commands/script_pops.hpp"
 #include "commands/scripting/script_settings.hpp"
 #include "commands/table.hpp"
 
@@ -69,6 +70,7 @@ private:
   std::vector<std::string> denied_;
   std::vector<commands::reply> published_; // Channel and text in turns.
   size_t published_bytes_ = 0;
+  commands::script_pops pops_;
 };
 
 } // namespace crema

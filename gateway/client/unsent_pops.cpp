@@ -1,6 +1,7 @@
 #include "gateway/client/unsent_pops.hpp"
 
 #include "commands/pops.hpp"
+#include "commands/script_pops.hpp"
 #include "protocol/modes/strong/request.hpp"
 
 #include <algorithm>
@@ -33,6 +34,8 @@ std::vector<std::pair<vnode_id, commands::arguments>> unsent_pops::take_put_back
     auto told = protocol::strong::decode_reply(x.reply.value_or("")).value_or(commands::reply{});
     auto replies = x.what.is_transaction ? std::move(told) : commands::reply::array_of(std::move(told));
     for (size_t i = 0; i < std::min(replies.items.size(), x.what.commands.size()); ++i) {
+      for (auto& of_script : commands::put_backs_of_script(replies.items[i]))
+        put_backs.emplace_back(x.what.where, std::move(of_script));
       const auto& command = x.what.commands[i];
       auto back = command.empty() ? commands::arguments{} : commands::put_back_command(command, replies.items[i]);
       if (!back.empty())

@@ -14,7 +14,8 @@ class unsent_pops {
 public:
   struct pop {
     vnode_id where;
-    /// A transaction has one for each of its commands, which is empty unless the command pops.
+    /// A transaction has one for each of its commands, which is empty unless the command is a pop. A script's
+    /// reply has the record of its pops.
     std::vector<commands::arguments> commands;
     bool is_transaction = false;
     std::shared_ptr<void> hold; ///< From options::hold_for_pops.

@@ -1,6 +1,7 @@
 #include "gateway/dispatch/primary_route.hpp"
 
 #include "base/error_words.hpp"
+#include "commands/script_pops.hpp"
 #include "gateway/acl/rights.hpp"
 #include "gateway/client/route.hpp"
 #include "gateway/dispatch/requester.hpp"
@@ -57,11 +58,17 @@ vnode_id place_of(const call& c, std::string_view key) {
   return {bucket.id, bucket.partition_of(key.empty() ? any_key : key, c.env.opts().partitions)};
 }
 
-/// Call it after the command has begun.
+/// @param args as the primary gets them.
+template <class Arguments>
+bool is_popping_script(const Arguments& args) {
+  auto script = commands::script_call_of(args.front());
+  return script && !script->read_only && commands::names_pop(args[1]);
+}
+
+/// Call it after a command that pops has begun.
 void expect_pop(call& c, std::string_view key) {
-  if (c.spec.has(flag::pops))
-    c.requests.in_flight().expect_pop(
-        {place_of(c, key), {commands::arguments(c.args.begin(), c.args.end())}, false, c.env.facts().hold_for_pops()});
+  auto command = c.spec.has(flag::pops) ? commands::arguments(c.args.begin(), c.args.end()) : commands::arguments{};
+  c.requests.in_flight().expect_pop({place_of(c, key), {std::move(command)}, false, c.env.facts().hold_for_pops()});
 }
 
 /// Nothing if no command of the transaction pops.
@@ -69,12 +76,13 @@ std::optional<unsent_pops::pop> pops_of(const call& c, const protocol::strong::r
   std::optional<unsent_pops::pop> found;
   for (size_t i = 0; i < what.commands.size(); ++i) {
     const auto* command = commands::data_commands().find_for(what.commands[i]);
-    if (command == nullptr || !command->has(flag::pops))
+    if (command != nullptr ? !command->has(flag::pops) : !is_popping_script(what.commands[i]))
       continue;
     if (!found)
       found = {place_of(c, key), std::vector<commands::arguments>(what.commands.size()), what.transaction,
                c.env.facts().hold_for_pops()};
-    found->commands[i] = what.commands[i];
+    if (command != nullptr)
+      found->commands[i] = what.commands[i];
   }
   return found;
 }
@@ -92,7 +100,8 @@ result<void> run_blocking(call& c) {
     done.reply.status == errc::ok ? done.write_encoded() : done.write_failure();
     return true;
   });
-  expect_pop(c, key);
+  if (c.spec.has(flag::pops))
+    expect_pop(c, key);
   return {};
 }
 
@@ -240,15 +249,17 @@ result<void> send_to_primary(call& c, const argument_views& args, completion_fn 
   key = key.empty() ? any_key : key;
   note_write(c, key, follower_read);
   auto encoded = protocol::strong::encode_command(args);
+  auto pops = c.spec.has(flag::pops) || (c.spec.has(flag::runs_script) && is_popping_script(args));
   if (c.explained) {
     auto request = primary_request(bucket, key, std::move(encoded), follower_read);
-    request.needs_outcome = c.spec.has(flag::pops);
+    request.needs_outcome = pops;
     c.requests.ask(c, std::move(request), std::move(complete));
   } else {
     c.requests.line().add({c.requests.begin_with_keys(c, std::move(complete)), bucket.id, std::string{key},
-                           std::move(encoded), follower_read, bucket.in_one_partition, c.spec.has(flag::pops)});
+                           std::move(encoded), follower_read, bucket.in_one_partition, pops});
   }
-  expect_pop(c, key);
+  if (pops)
+    expect_pop(c, key);
   return {};
 }
 

@@ -16,6 +16,7 @@ from test_collections import wait_in_sync
 from test_strong_recovery import RECOVERS
 
 BUCKETS = [{"name": "app", "db": 0, "mode": "strong", "transactions": "bucket"}]
+TAKE_TWO = "return {redis.call('lpop', KEYS[1]), redis.call(\"ZPOPMAX\", KEYS[2])}"
 LONGER_THAN_A_DEADLINE = 6.5
 
 
@@ -71,7 +72,8 @@ class PopCase(ClusterCase):
         """-> the clients, and how many replies each is owed."""
         pipelines = [[("LPOP", "list")], [("BRPOP", "list", 0)], [("SPOP", "set", 2)], [("BZPOPMIN", "sorted", 0)],
                      [("ZMPOP", 1, "sorted", "MAX", "COUNT", 2)], [("RPOP", "list", 2), ("PING",), ("ZPOPMIN", "sorted")],
-                     [("MULTI",), ("LPOP", "list"), ("INCR", "taken"), ("SPOP", "set"), ("EXEC",)]]
+                     [("MULTI",), ("LPOP", "list"), ("INCR", "taken"), ("SPOP", "set"), ("EXEC",)],
+                     [("EVAL", TAKE_TWO, 2, "list", "sorted")], [("MULTI",), ("EVAL", TAKE_TWO, 2, "list", "sorted"), ("EXEC",)]]
         return [(self.send(node, *commands), len(commands)) for commands in pipelines]
 
     def received_by(self, clients):
@@ -170,6 +172,18 @@ class PoppedElements(PopCase):
         self.wait_for_push_backs(node)
         wait_until(lambda: node.ask("LRANGE", "list", 0, -1) == jobs[:10], RECOVERS, "the list is as before")
 
+    def test_a_script_that_stores_or_discards_its_job_is_not_undone(self):
+        node = self.start(1)["n1"]
+        jobs = self.fill(node)
+        self.hold.touch()
+        scripts = ["local job = redis.call('LPOP', KEYS[1]); redis.call('SADD', KEYS[2], job); return job", "redis.call('LPOP', KEYS[1])",
+                   "return cjson.encode{redis.call('LPOP', KEYS[1]), redis.call('LPOP', KEYS[1], 2)}"]
+        self.send(node, *[("EVAL", script, 2, "list", "active") for script in scripts]).close()
+        self.hold.unlink()
+        self.wait_for_push_backs(node)
+        wait_until(lambda: node.ask("LRANGE", "list", 0, -1) == jobs[2:10], RECOVERS, "only the last script is undone")
+        self.assertEqual(node.ask("SMEMBERS", "active"), jobs[:1])
+
     def test_a_client_that_only_stops_sending_keeps_what_it_pops(self):
         node = self.start(1)["n1"]
         jobs = self.fill(node)
@@ -225,7 +239,7 @@ class PoppedElements(PopCase):
         time.sleep(LONGER_THAN_A_DEADLINE)
         self.hold.unlink()
         received = self.received_by(clients)
-        self.assertEqual(len(received), 12)
+        self.assertEqual(len(received), 16)
         self.assert_accounted_for(node, jobs, received)
 
     def test_an_outage_of_the_other_nodes_swallows_no_job(self):
