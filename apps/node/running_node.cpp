@@ -246,10 +246,15 @@ void running_node::send_clients_away() {
 
 void running_node::stop(bool has_served) {
   self_.manager.stopping();
-  watch_stop(self_.signals, self_.log, [env = env_] {
-    auto awaited = env->awaited->locked();
-    return awaited->is_busy(env->own_time()) || awaited->is_needed_by_peer();
-  });
+  watch_stop(self_.signals, self_.log,
+             [env = env_, peers_until = env_->own_time() + std::chrono::minutes{1}]() mutable {
+               auto awaited = env->awaited->locked();
+               auto now = env->own_time();
+               if (!awaited->is_busy(now)) // A peer keeps asking until this node is back, so it loses nothing.
+                 return awaited->is_needed_by_peer() && now < peers_until;
+               peers_until = now + std::chrono::minutes{1};
+               return true;
+             });
   env_->awaited->locked()->begin_stop();
   if (has_served)
     send_clients_away();

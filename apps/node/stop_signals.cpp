@@ -32,19 +32,16 @@ int wait_for_signal(const sigset_t& signals, std::chrono::nanoseconds limit) {
 
 void watch_stop(sigset_t signals, std::shared_ptr<spdlog::logger> log, std::function<bool()> awaits_pops) {
   std::thread([signals, log = std::move(log), awaits_pops = std::move(awaits_pops)] {
-    constexpr std::chrono::milliseconds stop_limit{4500}, pops_limit{60'000}, step{100};
+    constexpr std::chrono::milliseconds stop_limit{4500}, warning_interval{30'000}, step{100};
     auto got = 0;
     auto left = stop_limit; // An orderly stop that takes longer has failed.
-    for (std::chrono::milliseconds passed{}; got == 0 && left.count() > 0 && passed < pops_limit; passed += step) {
+    for (std::chrono::milliseconds passed{}; got == 0 && left.count() > 0; passed += step) {
       got = wait_for_signal(signals, step);
       left = awaits_pops() ? stop_limit : left - step;
-      if (passed == stop_limit && awaits_pops())
+      if (passed % warning_interval == stop_limit && awaits_pops())
         log->warn("the stop waits for pops whose outcome is not known yet; a second signal may lose their elements");
     }
-    log->critical("{}", got > 0 ? "second signal: exit at once"
-                        : left.count() > 0
-                            ? "pops have had no outcome for a minute, and their elements may be lost: exit at once"
-                            : "the orderly stop hangs: exit at once");
+    log->critical("{}", got > 0 ? "second signal: exit at once" : "the orderly stop hangs: exit at once");
     log->flush();
     std::_Exit(EXIT_FAILURE);
   }).detach();

@@ -17,7 +17,7 @@ sigset_t block_signals();
 int wait_for_signal(const sigset_t& signals, std::chrono::nanoseconds limit);
 
 /// Ends the process if an orderly stop hangs, or at the second signal.
-/// @param awaits_pops the stop may take up to a minute while this is true. Called from another thread.
+/// @param awaits_pops the stop has no time limit while this is true. Called from another thread.
 void watch_stop(sigset_t signals, std::shared_ptr<spdlog::logger> log, std::function<bool()> awaits_pops);
 
 } // namespace crema

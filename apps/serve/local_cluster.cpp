@@ -172,8 +172,8 @@ result<void> run_children(std::vector<child_node>& nodes, const sigset_t& signal
   return {};
 }
 
+/// A node ends itself if its stop hangs, unless it waits for pops. A second signal kills all nodes.
 void stop_children(std::vector<child_node>& nodes, const sigset_t& signals) {
-  constexpr std::chrono::seconds patience{70}; // A node ends itself earlier, also if it waits for pops.
   auto signal_all = [&nodes](int number) {
     for (const auto& node : nodes)
       if (node.pid != 0)
@@ -181,10 +181,9 @@ void stop_children(std::vector<child_node>& nodes, const sigset_t& signals) {
   };
   signal_all(SIGTERM);
   signal_all(SIGCONT); // A node may have been paused to try a failover.
-  auto end = std::chrono::steady_clock::now() + patience;
   for (auto& node : nodes)
     while (node.pid != 0 && !reap(node))
-      if (wait_for_signal(signals, std::chrono::milliseconds{20}) != 0 || std::chrono::steady_clock::now() > end)
+      if (wait_for_signal(signals, std::chrono::milliseconds{20}) != 0)
         signal_all(SIGKILL);
 }
 

@@ -14,7 +14,7 @@ services:
     image: crema
     pull_policy: never
     restart: unless-stopped
-    stop_grace_period: 75s # A stop waits up to a minute for pops.
+    stop_grace_period: 75s # A stop waits for open pops.
     healthcheck: {test: 'crema ctl ready --address "$$(hostname):6401"', interval: 5s, timeout: 6s, start_period: 1m}
     depends_on:
       secret: {condition: service_completed_successfully}

@@ -48,7 +48,7 @@ spec:
       labels: {app: crema}
     spec:
       enableServiceLinks: false # Kubernetes would set variables such as CREMA_PORT.
-      terminationGracePeriodSeconds: 75 # A stop waits up to a minute for pops.
+      terminationGracePeriodSeconds: 75 # A stop waits for open pops.
       securityContext: {runAsNonRoot: true, runAsUser: 999, runAsGroup: 999, fsGroup: 999, fsGroupChangePolicy: OnRootMismatch}
       affinity:
         podAntiAffinity:

@@ -6,7 +6,7 @@ x-node: &node
   image: crema
   pull_policy: never
   restart: unless-stopped
-  stop_grace_period: 75s # A stop waits up to a minute for pops.
+  stop_grace_period: 75s # A stop waits for open pops.
   healthcheck: {test: [CMD, crema, ctl, ready], interval: 5s, timeout: 6s, start_period: 1m}
   environment:
     CREMA_REQUIREPASS: ${CREMA_REQUIREPASS:?the password for clients}

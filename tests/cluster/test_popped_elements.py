@@ -10,7 +10,7 @@ import time
 import unittest
 
 import resp
-from harness import SANITIZED, SLOWNESS, ClusterCase, wait_until
+from harness import SANITIZED, SLOWNESS, ClusterCase, long, wait_until
 from test_blocking import blocked
 from test_collections import wait_in_sync
 from test_strong_recovery import RECOVERS
@@ -104,14 +104,14 @@ class PopCase(ClusterCase):
 
 
 class PoppedElements(PopCase):
-    def end_node_amid_pops(self, end):
+    def end_node_amid_pops(self, end, stall=LONGER_THAN_A_DEADLINE):
         cluster = self.start()
         primary, node, _ = wait_in_sync(cluster)
         jobs = self.fill(primary)
         self.hold.touch()
         clients = self.pop_in_every_way(node)
         end(node)
-        time.sleep(LONGER_THAN_A_DEADLINE)
+        time.sleep(stall)
         self.hold.unlink()
         received = self.received_by(clients)
         self.assertEqual(node.process.wait(RECOVERS), 0)
@@ -120,6 +120,10 @@ class PoppedElements(PopCase):
 
     def test_sigterm_waits_for_pops_in_flight(self):
         self.end_node_amid_pops(lambda node: node.process.terminate())
+
+    @long(covered_by="test_sigterm_waits_for_pops_in_flight")
+    def test_a_stop_outlasts_a_stall_of_more_than_a_minute(self):
+        self.end_node_amid_pops(lambda node: node.process.terminate(), stall=70)
 
     def test_shutdown_waits_for_pops_in_flight(self):
         def shut_down(node):

@@ -325,7 +325,7 @@ void world::impl::dismiss_clients(size_t n, uint64_t life, std::optional<sim_tim
       since && now() < *since + std::chrono::seconds{30} && nodes[n].awaited->locked()->is_needed_by_peer();
   if (dismiss(n) && since && !is_needed)
     return stop_actors(n);
-  if (since && now() > *since + std::chrono::minutes{1})
+  if (since && now() > *since + std::chrono::minutes{1}) // Its supervisor kills it.
     return die(n);
   after(std::chrono::milliseconds{since ? 20 : 1000}, [this, n, life, since] { dismiss_clients(n, life, since); });
 }
