@@ -4,6 +4,7 @@
 #include "apps/simulation/checkers/history.hpp"
 #include "apps/simulation/checkers/strong_watch.hpp"
 #include "apps/simulation/workloads/strong_calls.hpp"
+#include "commands/pops.hpp"
 
 #include <fmt/format.h>
 
@@ -41,6 +42,12 @@ void queue_clients::start() {
   for (auto bucket : buckets_)
     keep_one_blocked(group_of(bucket, "idle"), 0);
   burst();
+}
+
+void queue_clients::stop() {
+  stopped_ = true;
+  for (auto& poller : pollers_)
+    poller.end_lingering();
 }
 
 /// Nothing is pushed to this group before the end, so its consumer has to stay registered through every failover.
@@ -129,11 +136,10 @@ uint64_t queue_clients::block(consumer x, size_t node) {
   x.began = w_.now();
   auto client = consumers_.size() + 1;
   auto bucket = x.queues->bucket;
-  auto partition = find_bucket(w_.cluster(), bucket)->partition_of(x.keys[0], w_.cluster().partitions);
+  x.where = {bucket, find_bucket(w_.cluster(), bucket)->partition_of(x.keys[0], w_.cluster().partitions)};
   blocked_.insert(client);
   const auto& added = consumers_.emplace(client, std::move(x)).first->second;
-  added.blocks() ? poller->run(client, {bucket, partition}, added.command)
-                 : poller->pop(client, {bucket, partition}, added.command);
+  added.blocks() ? poller->run(client, added.where, added.command) : poller->pop(client, added.where, added.command);
   return client;
 }
 
@@ -195,6 +201,12 @@ void queue_clients::ended(uint64_t client, const result<commands::reply>& outcom
     w_.report({"no element is lost", describe_consumer(client, x) + " is told: " + outcome.error().text, w_.now()});
   if (!outcome)
     return;
+  // The push-back of a reply that is never received comes seconds after its pop, so it can meet an outage.
+  if (auto back = commands::put_back_command(x.command, *outcome);
+      !back.empty() && !x.left && !stopped_ && random_.one_in(3)) {
+    w_.trace(describe_consumer(client, x) + " does not receive that reply");
+    return x.poller->linger(x.where, std::move(back), std::chrono::milliseconds{random_.below(10'000)});
+  }
   for (const auto& name : elements_in(*outcome))
     if (!x.pops())
       ++x.queues->ledger.elements[name].moved;

@@ -21,7 +21,7 @@ public:
   queue_clients(world& w, random_stream random, sim_time pause_max);
   void start();
   /// Consumers without a timeout stay blocked.
-  void stop() { stopped_ = true; }
+  void stop();
   /// Checks, once the faults have healed, that no consumer is blocked beside an element: first as the queues are, and
   /// then after a push for each consumer. Runs the simulation, and ends all consumers. @returns false on a violation.
   bool serve_blocked();
@@ -44,6 +44,7 @@ private:
     simulated_poller* poller = nullptr;
     sim_time began{};
     bool left = false;
+    vnode_id where{};
 
     bool pops() const { return command.front().find("POP") != std::string::npos; }
     bool blocks() const { return command.front() != "LPOP"; }

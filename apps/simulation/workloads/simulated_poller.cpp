@@ -64,6 +64,18 @@ void simulated_poller::pop(uint64_t client, vnode_id where, commands::arguments 
          });
 }
 
+void simulated_poller::linger(vnode_id where, commands::arguments put_back, sim_time time) {
+  lingering_.emplace_back(where, std::move(put_back));
+  hold_ = w_.hold_for_pops(node_);
+  w_.after(time, [this] { end_lingering(); });
+}
+
+void simulated_poller::end_lingering() {
+  if (check_process())
+    for (auto& [where, command] : std::exchange(lingering_, {}))
+      poller_.put_back(where, std::move(command), w_.now());
+}
+
 void simulated_poller::begin_pop(uint64_t client) {
   popping_.insert(client);
   out_.begins_pop(client);
@@ -105,6 +117,8 @@ void simulated_poller::submit(protocol::strong::blocked_clients::outgoing what, 
       if (!check_process())
         return;
       done(told);
+      if (lingering_.empty() && !poller_.has_put_backs())
+        hold_.reset();
       set_timer();
     });
   };

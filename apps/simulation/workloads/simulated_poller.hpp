@@ -9,7 +9,7 @@ namespace crema::simulation {
 
 class simulated_poller final : protocol::strong::blocked_clients::outbox {
 public:
-  /// None of these may call the poller.
+  /// None of these may call the poller, except for linger().
   class observer {
   public:
     virtual ~observer() = default;
@@ -31,8 +31,12 @@ public:
   /// Runs a pop that does not block, and pushes back what it takes for a client that has left.
   void pop(uint64_t client, vnode_id where, commands::arguments command);
   void unblock(uint64_t client);
+  /// A reply does not reach its client. The connection ends after `time`, and then `put_back` is sent.
+  void linger(vnode_id where, commands::arguments put_back, sim_time time);
+  /// Ends all such connections now.
+  void end_lingering();
   bool is_waiting(uint64_t client) const { return poller_.is_waiting(client); }
-  bool is_settled() const { return poller_.is_settled() && plain_pops_ == 0; }
+  bool is_settled() const { return poller_.is_settled() && plain_pops_ == 0 && lingering_.empty(); }
   bool has_crashed() const { return w_.has_crashed(node_, life_); }
 
 private:
@@ -55,6 +59,8 @@ private:
   std::set<uint64_t> clients_;
   std::set<uint64_t> popping_; // The clients with a pop in flight.
   size_t plain_pops_ = 0;
+  std::vector<std::pair<vnode_id, commands::arguments>> lingering_;
+  std::shared_ptr<void> hold_; // Set while something has to be pushed back.
   std::set<sim_time> timers_;
   bool closed_ = false;
 };

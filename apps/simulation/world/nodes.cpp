@@ -345,6 +345,8 @@ bool world::sends_clients_away(size_t node) const { return impl_->nodes[node].dr
 void world::on_dismissal(std::function<bool(size_t)> dismiss) { impl_->dismiss = std::move(dismiss); }
 void world::at_next_pop(std::function<void(size_t)> what) { impl_->at_next_pop = std::move(what); }
 
+std::shared_ptr<void> world::hold_for_pops(size_t node) const { return impl_->nodes[node].awaited->locked()->hold(); }
+
 bool world::has_crashed(size_t node, uint64_t life) const {
   const auto& x = impl_->nodes[node];
   return x.life != life && x.lives_ended_cleanly.count(life) == 0;

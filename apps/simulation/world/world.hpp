@@ -125,6 +125,8 @@ public:
   void on_dismissal(std::function<bool(size_t node)> dismiss);
   /// Runs `what` just after the next pop has been handed to a node.
   void at_next_pop(std::function<void(size_t node)> what);
+  /// As awaited_notes::hold(). @pre the node runs.
+  std::shared_ptr<void> hold_for_pops(size_t node) const;
   /// True if that life of the node has ended, and not in an orderly stop.
   bool has_crashed(size_t node, uint64_t life) const;
   /// The machine dies: of the batches that were not synced only the first `kept` survive, and an unclean start after a
