@@ -14,6 +14,13 @@
 
 namespace crema {
 
+/// The tombstones, expired keys and causal dependencies of a vnode that wait for an absent member.
+struct overdue_entries {
+  storage::store::due_entry next{1, {}}; ///< The first that is not counted. Entries due at 0 wait for nobody.
+  uint64_t bytes = 0;
+  bool is_at_limit = false;
+};
+
 struct held_vnode {
   held_vnode(vnode_id i, protocol::vnode x) : id(i), node(std::move(x)) {}
 
@@ -45,6 +52,7 @@ struct held_vnode {
   // Of who makes a copy of it: until that many reports its log stays, and what is stable waits.
   uint64_t copied_until = 0;
   protocol::dot_clock trim_later;
+  overdue_entries overdue;
 
   bool whole() const { return protocol::is_whole(state); }
   void count_held(std::string_view key, size_t object_bytes) {

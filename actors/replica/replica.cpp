@@ -47,15 +47,16 @@ void clean_up(replica_self self) {
   });
 }
 
-void empty_expired(replica_self self) {
+void limit_overdue(replica_self self) {
   auto& st = self->state;
-  if (st.empties || !st.work->tombstones().empty_expired(answers(self)))
+  auto& gc = st.work->tombstones();
+  if (st.empties || !(gc.measure_overdue() || gc.empty_expired(answers(self))))
     return;
   st.empties = true;
   defer(self, [self] {
     self->state.empties = false;
     if (!self->state.stops)
-      empty_expired(self);
+      limit_overdue(self);
   });
 }
 
@@ -252,7 +253,7 @@ caf::behavior replica(caf::stateful_actor<replica_state, loop_actor>* self, cons
         in_turn(self, [self, x, from = self->current_sender()] {
           self->state.report_to = from;
           self->state.work->begin_report(x, answers(self));
-          empty_expired(self);
+          limit_overdue(self);
           want_flush(self);
         });
       },

@@ -23,7 +23,8 @@ bool tombstone_gc::settle(const settlement& what, const answer_fn& answer) {
       continue;
     if (task.by_all && vnodes_.ring().find_bucket(task.vnode.bucket)->has_sessions())
       found->everywhere.join(task.stable);
-    trim(*found, task.stable);
+    if (!task.stable.empty())
+      trim(*found, task.stable);
     // Not beside a copy: it may hold what lost to a tombstone that would go here.
     auto& pasts_due = found->pasts_due;
     pasts_due -= pasts_due > 1 ? 1 : 0;
@@ -71,6 +72,44 @@ bool tombstone_gc::empty_expired(const answer_fn& answer) {
   }
   commit_.write_now(answer);
   return !has_time();
+}
+
+bool tombstone_gc::measure_overdue() {
+  constexpr protocol::tunable<size_t> entries_max{16'384, 1, 4};
+  constexpr size_t entry_overhead_bytes = 64; // The key is stored twice: in the queue, and with its tombstone.
+  if (!has_absent_member_ && overdue_bytes_ == 0)
+    return false;
+  auto left = entries_max();
+  uint64_t bytes = 0;
+  for (auto& [id, at] : vnodes_.all()) {
+    auto& overdue = at.overdue;
+    auto add = [&](timestamp due, std::string_view key) {
+      overdue.bytes += entry_overhead_bytes + 2 * key.size();
+      overdue.next = {due, std::string{key} + '\0'};
+      return --left > 0;
+    };
+    if (!has_absent_member_ || at.role != vnode_role::owner || (!at.has_due_entries && at.pasts_due == 0)) {
+      overdue = {};
+    } else if (left > 0) {
+      auto first = overdue.next;
+      auto scanned = commit_.store().scan_due_entries_from(at.node.id(), first, from_micros(env_->wall_micros()), add);
+      if (!scanned.ok())
+        commit_.fail(scanned.error);
+    }
+    bytes += overdue.bytes;
+  }
+  apply_limit(bytes);
+  return left == 0;
+}
+
+void tombstone_gc::apply_limit(uint64_t overdue_bytes) {
+  constexpr protocol::tunable<uint64_t> simulated_max{UINT64_MAX, 100, 5000, protocol::limit_kind::overload};
+  auto limit = std::min(simulated_max(), (uint64_t{env_->config.sync.tombstones_mb_max} << 20) / vnodes_.shards());
+  if (std::exchange(overdue_bytes_, overdue_bytes) <= limit / 2 && overdue_bytes > limit / 2)
+    env_->log->warn("the tombstones that are kept for an absent member have reached half of sync.tombstones_mb_max, "
+                    "at which writes are refused: start that member, or remove it");
+  for (auto& [id, at] : vnodes_.all())
+    at.overdue.is_at_limit = overdue_bytes > limit && at.overdue.bytes > 0;
 }
 
 void tombstone_gc::trim(held_vnode& at, const dot_clock& stable) {

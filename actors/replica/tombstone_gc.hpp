@@ -21,6 +21,11 @@ public:
   /// Expired values are removed only when all members agree. On a disk that is low, their bytes go before that.
   /// @returns true if there are more, in which case it is to be called again.
   bool empty_expired(const answer_fn& answer);
+  /// An absent member holds up the removal of tombstones (docs/internals/eventual.md, "Deletes").
+  void note_absence(bool has_absent_member) { has_absent_member_ = has_absent_member; }
+  /// Adds up their size meanwhile, and marks the vnodes that may get no more of them.
+  /// @returns true if there are more, in which case it is to be called again.
+  bool measure_overdue();
   void trim(held_vnode& at, const protocol::dot_clock& stable);
   /// Stops waiting for writes that were lost with the only disks that had them.
   void close_gaps(const protocol::closing_task& task, const answer_fn& answer);
@@ -32,6 +37,7 @@ public:
   }
 
 private:
+  void apply_limit(uint64_t overdue_bytes);
   /// @returns how many entries of the queue it looked at.
   size_t clean(held_vnode& at, timestamp horizon, const settlement& all, size_t due_entries_max,
                const answer_fn& answer);
@@ -39,6 +45,8 @@ private:
   env_ptr env_;
   group_commit& commit_;
   vnode_table& vnodes_;
+  bool has_absent_member_ = false;
+  uint64_t overdue_bytes_ = 0;
   size_t settlements_ = 0;
   uint64_t trimmed_ = 0, cleaned_ = 0, emptied_ = 0, due_entries_removed_ = 0, closed_ = 0;
 };

@@ -42,6 +42,7 @@ public:
   const protocol::ring& ring() const { return *ring_; }
   replica_id self() const { return self_; }
   size_t index() const { return index_; }
+  size_t shards() const { return count_; }
   bool has_partition(partition_id partition) const { return partition % count_ == index_; }
 
   std::unordered_map<vnode_id, held_vnode>& all() { return vnodes_; }

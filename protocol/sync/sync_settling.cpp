@@ -70,10 +70,19 @@ dot_clock sync_planner::known_anywhere(const own_vnode& v) const {
   return result;
 }
 
+bool sync_planner::has_absent_member() const {
+  return std::any_of(ring_->members.begin(), ring_->members.end(),
+                     [this](const auto& m) { return m.id != self_ && !is_linked(m.id); });
+}
+
 void sync_planner::plan_settling(own_vnode& v, const std::optional<times>& all, sync_plan& out) const {
   // An owner that is away for so long is given up on: it will be refilled when it is back.
   if (auto rest = v.facts.log_full ? known_to_all_that_are_up(v) : std::nullopt)
     out.settles.push_back({v.note.id, std::move(*rest), v.horizon, false});
+  // The clock remembers which siblings were deleted, so their tombstones wait for nobody.
+  if (v.facts.has_due_entries && v.note.complete() &&
+      ring_->find_bucket(v.note.id.bucket)->conflict == conflict_rule::siblings && has_absent_member())
+    out.settles.push_back({v.note.id, {}, v.horizon, false});
   auto now_stable = v.note.complete() ? stable(v) : std::nullopt;
   if (!now_stable)
     return;

@@ -278,6 +278,38 @@ class Repair(ClusterCase):
         except AssertionError as error:
             raise AssertionError(f"{error}: {left}") from None
 
+    def test_tombstones_of_siblings_wait_for_nobody(self):
+        cluster = self.cluster()
+        self.fill(cluster["n1"], range(100), "key-", db="carts")
+        wait_until(lambda: self.copies(cluster["n3"], range(100), "key-", "carts") == 100, LEVEL_SEEN, "n3 has them")
+        cluster["n3"].kill()
+        with cluster["n1"].client(timeout=30, db="carts") as client:
+            self.assertEqual(client.pipeline([("DEL", f"key-{key}") for key in range(100)]), [1] * 100)
+        for name in ("n1", "n2"):
+            wait_until(lambda: self.counter(cluster[name], "keys_cleaned") >= 100, LEVEL_SEEN, f"{name} has cleaned up")
+        cluster["n3"].start()
+        cluster.wait_ready()
+        for node in cluster:
+            wait_until(lambda: self.copies(node, range(100), "key-", "carts") == 0, LEVEL_SEEN, f"{node.name} has no deleted key")
+
+    def test_tombstones_for_an_absent_node_are_bounded(self):
+        cluster = self.cluster(sync={"tombstones_mb_max": 1})
+        node = cluster["n1"]
+        self.fill(node, range(2), "{t}")
+        wait_until(lambda: self.copies(cluster["n3"], range(2), "{t}") == 2, LEVEL_SEEN, "n3 has them")
+        cluster["n3"].kill()
+        with node.client(timeout=30) as client:
+            keys = [f"{{t}}{key:01000}" for key in range(600)]
+            client.pipeline([("SET", key, "v") for key in keys] + [("DEL", key) for key in keys])
+        wait_until(lambda: node.ask("SET", "{t}new", "v") != "OK", LEVEL_SEEN, "writes are refused")
+        self.assert_error(node.ask("SET", "{t}refused", "v"), "BUSY", "sync.tombstones_mb_max")
+        self.assertEqual([node.ask("DEL", "{t}0"), node.ask("GET", "{t}1")], [1, b"{t}1"])
+        self.fill(node, range(10), "{t}", db="carts")
+        cluster["n3"].start()
+        cluster.wait_ready()
+        wait_until(lambda: node.ask("SET", "{t}new", "v") == "OK", LEVEL_SEEN, "writes resume")
+        self.assertEqual(cluster["n3"].ask("MGET", "{t}0", "{t}1", "{t}refused"), [None, b"{t}1", None])
+
     def test_tombstones_wait_for_a_node_that_is_away(self):
         cluster = self.cluster()
         self.fill(cluster["n1"], range(100), "key-")

@@ -24,6 +24,12 @@ void eventual_rules::handle(size_t source, replica_op& op, held_vnode* vnode, co
     return context_.refuse(source, op, errc::incomplete, fmt::format("{} is being filled", name), answer);
   if (lacks_room_for(op, at))
     return context_.refuse(source, op, errc::no_space, fmt::format("the disk of {} is full", name), answer);
+  if (at.overdue.is_at_limit && op.gives() && !removes_value(op, at))
+    return context_.refuse(source, op, errc::busy,
+                           fmt::format("{} keeps too many tombstones for an absent member (sync.tombstones_mb_max): "
+                                       "start that member, or remove it",
+                                       name),
+                           answer);
   switch (op.what) {
   case replica_op::kind::put:
     return put(source, op, at, answer);
@@ -56,6 +62,16 @@ bool eventual_rules::lacks_room_for(const replica_op& op, const held_vnode& at) 
     return !op.remove;
   return op.what == replica_op::kind::apply && level == protocol::disk_level::exhausted &&
          !at.node.clock().contains({op.dot_replica, op.dot_counter}) && protocol::adds_value(op.data);
+}
+
+/// Such a tombstone takes the place of a value, so the data that exists bounds their number.
+bool eventual_rules::removes_value(const replica_op& op, const held_vnode& at) const {
+  if (!op.remove)
+    return false;
+  auto stored = context_.objects().get(at.node.id(), op.key);
+  if (!stored.what.ok())
+    context_.fail(stored.what.error);
+  return stored.object && at.node.sibling_count(*stored.object) > 0;
 }
 
 bool eventual_rules::reads_first(const replica_op& op) const {

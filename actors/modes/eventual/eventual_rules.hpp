@@ -37,6 +37,7 @@ private:
   void apply(size_t source, replica_op& op, held_vnode& at, const answer_fn& answer);
   /// @returns whether the key takes one more sibling; if not, the write is refused.
   bool takes_sibling(size_t source, const replica_op& op, const held_vnode& at, const answer_fn& answer);
+  bool removes_value(const replica_op& op, const held_vnode& at) const;
   bool lacks_room_for(const replica_op& op, const held_vnode& at) const;
   void answer_when_durable(size_t source, replica_answer a, const protocol::bucket& bucket);
 
