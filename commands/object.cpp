@@ -16,12 +16,7 @@ std::string_view encoding_of(keyspace& keys, const std::string& key, const entry
     return x.type == value_type::list ? "quicklist" : "stream";
   collection members{keys, key, x};
   auto is_set = x.type == value_type::set, is_zset = x.type == value_type::zset;
-  auto is_compact = members.size() <= (is_zset ? 128 : ordered_size_max);
-  members.elements().visit(0, is_compact ? members.size() : 0, [&](std::string_view stored, std::string_view value) {
-    auto member = member_of(stored);
-    return is_compact = is_set ? to_integer(member).has_value() : member.size() <= 64 && value.size() <= 65;
-  });
-  if (is_compact)
+  if (is_compact_in_redis(members))
     return is_set ? "intset" : "listpack";
   return is_zset ? "skiplist" : "hashtable";
 }

@@ -1,6 +1,8 @@
 #include "commands/collections/members.hpp"
 
 #include "base/glob.hpp"
+#include "commands/collections/hash_fields.hpp"
+#include "commands/numbers.hpp"
 
 #include <xxhash.h>
 
@@ -98,6 +100,18 @@ void member_batch::flush() {
   bytes_ = 0;
 }
 
+bool is_compact_in_redis(collection& members) {
+  constexpr size_t zset_size_max = 128, element_bytes_max = 64;
+  auto type = members.type();
+  auto is_compact = members.size() <= (type == value_type::zset ? zset_size_max : ordered_size_max);
+  members.elements().visit(0, is_compact ? members.size() : 0, [&](std::string_view stored, std::string_view value) {
+    auto member = member_of(stored);
+    auto longest = std::max(member.size(), type == value_type::hash ? field_value(value).size() : 0);
+    return is_compact = type == value_type::set ? to_integer(member).has_value() : longest <= element_bytes_max;
+  });
+  return is_compact;
+}
+
 result<member_page> scan_members(const arguments& args, keyspace& keys, value_type type) {
   CREMA_TRY(auto cursor, parse_cursor(args[2]));
   CREMA_TRY(auto all, collection::open(keys, args[1], type));
@@ -119,7 +133,7 @@ result<member_page> scan_members(const arguments& args, keyspace& keys, value_ty
   }
   if (cursor > UINT32_MAX)
     return page;
-  if (cursor == 0 && all.size() <= ordered_size_max)
+  if (cursor == 0 && is_compact_in_redis(all))
     wanted = ordered_size_max;
   uint64_t last_hash = 0;
   size_t bytes = 0;

@@ -30,8 +30,10 @@ struct member_item {
   std::string member, value;
 };
 
-/// Redis keeps collections up to this size in an order on which applications rely, and scans them in one step.
+/// Redis keeps collections up to this size in an order on which applications rely.
 constexpr uint64_t ordered_size_max = 512;
+/// True if Redis 7.0 would keep the collection as a listpack or intset, which it scans in one step.
+bool is_compact_in_redis(collection& members);
 
 struct member_page {
   uint64_t cursor = 0;

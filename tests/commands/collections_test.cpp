@@ -149,6 +149,20 @@ TEST_F(Collection, IsScannedCompletelyWhileItChanges) {
     EXPECT_EQ(seen.count(std::to_string(i)), 1U) << i;
 }
 
+TEST_F(Collection, IsScannedInOneStepOnlyIfRedisKeepsItCompact) {
+  auto is_paged = [this](const char* scan, const char* key) { return run({scan, key, "0"}).items.at(0).text != "0"; };
+  for (int i = 0; i < 300; ++i) {
+    run({"hset", "h", std::to_string(i), std::string(64, 'v')});
+    run({"sadd", "s", std::to_string(i)});
+    run({"zadd", "z", "1", std::to_string(i % 128)});
+  }
+  EXPECT_FALSE(is_paged("hscan", "h") || is_paged("sscan", "s") || is_paged("zscan", "z"));
+  run({"hset", "h", "0", std::string(65, 'v')});
+  run({"sadd", "s", "text"});
+  run({"zadd", "z", "1", "128"});
+  EXPECT_TRUE(is_paged("hscan", "h") && is_paged("sscan", "s") && is_paged("zscan", "z"));
+}
+
 TEST_F(Collection, YieldsRandomMembersUniformly) {
   fill("sadd", "s", 600);
   std::map<std::string, int> drawn;
