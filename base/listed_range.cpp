@@ -1,0 +1,33 @@
+#include "base/listed_range.hpp"
+
+namespace crema {
+
+std::string behind_prefix(std::string_view prefix) { return std::string{prefix}.append(16, '\xFF'); }
+
+std::string just_before(std::string_view key) {
+  if (key.empty())
+    return {};
+  std::string head{key.substr(0, key.size() - 1)};
+  return key.back() == '\0' ? head : behind_prefix(head + static_cast<char>(key.back() - 1));
+}
+
+listed_range range_of_pattern(std::string_view pattern) {
+  constexpr size_t prefix_bytes_max = 1024; // The range is sent to every partition.
+  std::string prefix;
+  size_t at = 0;
+  for (; at < pattern.size() && prefix.size() < prefix_bytes_max; ++at) {
+    if (pattern[at] == '*' || pattern[at] == '?' || pattern[at] == '[')
+      break;
+    at += pattern[at] == '\\' && at + 1 < pattern.size() ? 1 : 0;
+    prefix += pattern[at];
+  }
+  listed_range range{just_before(prefix), prefix};
+  if (at == pattern.size())
+    return range;
+  range.until.erase(prefix.find_last_not_of('\xFF') + 1);
+  if (!range.until.empty())
+    range.until.back() = static_cast<char>(range.until.back() + 1);
+  return range;
+}
+
+} // namespace crema
