@@ -1,5 +1,6 @@
 #include "storage/keyspace_counter.hpp"
 
+#include "base/key_sample.hpp"
 #include "config/start_thread.hpp"
 #include "protocol/data/object.hpp"
 #include "protocol/data/vnode_record.hpp"
@@ -14,9 +15,10 @@ namespace crema::storage {
 namespace {
 
 constexpr uint64_t keys_to_go_by = 10'000;   // The estimate is right within some per cent then.
+constexpr uint64_t objects_max = 100'000;    // The rest of a larger partition is estimated from samples.
 constexpr uint64_t objects_per_look = 1'000; // ... at the clock.
 constexpr size_t slow_object_bytes = 4096;   // The clock is read after each larger one.
-/// For all buckets. Of a partition that takes longer, with some 100,000 keys, the rest is estimated by its bytes.
+/// For all buckets. The rest of a partition that takes longer is estimated too.
 constexpr std::chrono::milliseconds counting_time_max{300};
 /// What was found is told again for so many times as long as it took: counting costs 2 % of a core at most.
 constexpr int told_again_for = 50;
@@ -31,6 +33,25 @@ std::optional<protocol::expiry_ms> end_of_key(std::string_view object, uint64_t 
       if (!protocol::expired(s.expires_at, now_ms))
         last = !last ? s.expires_at : *last == 0 || s.expires_at == 0 ? 0 : std::max(*last, s.expires_at);
   return last;
+}
+
+/// An estimate of the live keys after `first`. Nothing: the store cannot be read.
+std::optional<double> keys_after(const store& from, vnode_id place, const std::string& first, uint64_t now_ms) {
+  constexpr uint64_t samples_max = 16;
+  auto until = std::chrono::steady_clock::now() + counting_time_max / 10;
+  auto is_readable = true;
+  auto scan = [&](const std::string& after, const sampled_key_visitor& visit) {
+    auto scanned = from.scan(place, std::max(after, first), [&](std::string_view key, std::string_view object) {
+      return visit(key, end_of_key(object, now_ms).has_value(), object.size());
+    });
+    is_readable = is_readable && scanned.ok();
+  };
+  double sum = 0;
+  uint64_t samples = 0;
+  do
+    sum += sample_keys(scan, ++samples).live_keys;
+  while (samples < samples_max && std::chrono::steady_clock::now() < until);
+  return is_readable ? std::optional{sum / static_cast<double>(samples)} : std::nullopt;
 }
 
 /// Where the vnodes are that this node owns and has complete, by bucket.
@@ -132,13 +153,15 @@ keyspace_counter::estimate(bucket_id bucket, const std::vector<vnode_id>& places
   auto now_ms = now_ms_();
   uint64_t seen = 0, keys = 0, expiring = 0;
   double counted = 0; // Partitions.
+  double unseen = 0;  // Keys in the rest of the last one.
   double left_ms = 0; // Of all that expire, together.
   auto in_time = true;
   bucket_sample found;
   for (auto place : places) {
     if (keys >= keys_to_go_by || !in_time)
       break;
-    double share = 0, keys_here = 0, bytes_here = 0;
+    std::string last;
+    double keys_here = 0, bytes_here = 0;
     auto scanned = store_->scan(place, {}, [&](std::string_view key, std::string_view object) {
       if (auto end = end_of_key(object, now_ms)) {
         ++keys;
@@ -147,24 +170,27 @@ keyspace_counter::estimate(bucket_id bucket, const std::vector<vnode_id>& places
         expiring += *end == 0 ? 0 : 1;
         left_ms += *end == 0 ? 0 : static_cast<double>(*end - now_ms);
       }
-      in_time = (++seen % objects_per_look != 0 && object.size() <= slow_object_bytes) || clock::now() < until;
-      share = in_time ? 0 : store_->share_before(place, key);
+      in_time = (++seen % objects_per_look != 0 && object.size() <= slow_object_bytes) ||
+                (seen < objects_max && clock::now() < until);
+      if (!in_time)
+        last = key;
       return in_time;
     });
-    if (!scanned.ok())
+    auto rest = in_time ? 0 : keys_after(*store_, place, last, now_ms);
+    if (!scanned.ok() || !rest)
       return std::nullopt;
-    share = share > 0 ? share : 1;
-    counted += share;
+    unseen = *rest;
+    ++counted;
     if (in_time || found.vnodes.empty()) // Whole vnodes are the better sample.
       found.vnodes.push_back({place.partition < second_place ? place : other_place(place),
-                              static_cast<uint64_t>(keys_here / share), static_cast<uint64_t>(bytes_here / share)});
+                              static_cast<uint64_t>(keys_here + unseen),
+                              static_cast<uint64_t>(bytes_here + unseen * bytes_here / std::max(keys_here, 1.0))});
   }
   if (counted == 0)
     return std::nullopt;
-  auto in_all = [&](uint64_t count) {
-    return static_cast<uint64_t>(static_cast<double>(count * partitions_) / counted);
-  };
-  found.total = {bucket, in_all(keys), in_all(expiring),
+  auto in_all = (static_cast<double>(keys) + unseen) * partitions_ / counted;
+  auto expiring_in_all = keys == 0 ? 0 : in_all * static_cast<double>(expiring) / static_cast<double>(keys);
+  found.total = {bucket, static_cast<uint64_t>(in_all), static_cast<uint64_t>(expiring_in_all),
                  expiring == 0 ? 0 : static_cast<uint64_t>(left_ms / static_cast<double>(expiring))};
   return found;
 }

@@ -164,12 +164,6 @@ public:
     return std::make_unique<vnode_snapshot>(*this, vnode);
   }
 
-  double share_before(vnode_id vnode, std::string_view key) const override {
-    auto all = file_bytes_in(*database_, cf_data, vnode_prefix(vnode), vnode_end(vnode));
-    auto before = file_bytes_in(*database_, cf_data, vnode_prefix(vnode), data_key(vnode, key));
-    return all == 0 ? 0 : static_cast<double>(before) / static_cast<double>(all);
-  }
-
   status scan_log(vnode_id vnode, const std::vector<protocol::dot_range>& ranges,
                   const std::function<bool(const dot&, std::string_view)>& visit) const override {
     // One iterator for all: to make one costs as much as to walk over some thirty entries, and there may be a range for

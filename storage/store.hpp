@@ -129,8 +129,6 @@ public:
 
   /// By default a copy in memory.
   virtual std::unique_ptr<snapshot> take_snapshot(vnode_id vnode) const;
-  /// About which part of the vnode's bytes lies before this key. Cheap. 0: not known.
-  virtual double share_before(vnode_id /*vnode*/, std::string_view /*key*/) const { return 0; }
 
   /// Visits the logged dots of one vnode within `ranges` in order, until `visit` returns false. @pre the ranges are in
   /// order and disjoint, as those of a clock are; one that ends before it begins is empty.

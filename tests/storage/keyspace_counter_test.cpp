@@ -43,6 +43,13 @@ protected:
   uint64_t writes_ = 0;
 };
 
+TEST_F(KeyspaceCounter, EstimatesTheRestOfALargePartitionThatIsInNoFile) {
+  add_vnode({3, 0});
+  for (int i = 0; i < 140'000; ++i)
+    put({3, 0}, "session:" + std::to_string(i));
+  EXPECT_NEAR(static_cast<double>(count(1).at(0).keys), 140'000, 30'000);
+}
+
 TEST_F(KeyspaceCounter, CountsFewKeysExactlyAndOnlyThoseThatReadersFind) {
   add_vnode({3, 0});
   add_vnode({3, 1});
