@@ -4,6 +4,7 @@
 #include "commands/collections/paged_string.hpp"
 #include "commands/metered.hpp"
 
+#include <algorithm>
 #include <utility>
 
 namespace crema::commands {
@@ -188,17 +189,24 @@ void keyspace::absorb(keyspace& upper) {
     metered_push(meter(), events_, std::move(x));
 }
 
-std::optional<key_names> keyspace::names() {
-  auto all = is_flushed_ ? key_names{} : stored_.names(now_ms_);
-  if (!all)
-    return all;
-  meter().charge_items(2 * all->size());
-  for (const auto& [key, holds] : changed_)
-    if (find(key) != nullptr)
-      all->insert(key);
-    else
-      all->erase(key);
-  return all;
+listed_page keyspace::list(const listed_range& range, size_t count) {
+  auto page = is_flushed_ ? listed_page{} : stored_.list(range, count);
+  auto& keys = page.keys;
+  meter().charge_items(keys.size());
+  keys.erase(std::remove_if(keys.begin(), keys.end(), [this](const auto& key) { return changed_.count(key) > 0; }),
+             keys.end());
+  auto unchanged = keys.size();
+  listed_range covered{range.after, page.ended.value_or(range.until)};
+  for (auto x = changed_.upper_bound(range.after);
+       x != changed_.end() && !covered.ends_before(x->first) && keys.size() - unchanged <= count; ++x)
+    if (find(x->first) != nullptr)
+      keys.push_back(x->first);
+  std::inplace_merge(keys.begin(), keys.begin() + static_cast<ptrdiff_t>(unchanged), keys.end());
+  if (keys.size() > count) {
+    keys.resize(count);
+    page.ended = keys.back();
+  }
+  return page;
 }
 
 std::map<std::string, std::optional<entry>> keyspace::take() {

@@ -3,6 +3,7 @@
 // applied as a whole or not at all. What is replicated are the changes, never the commands.
 #pragma once
 
+#include "base/listed_range.hpp"
 #include "base/result.hpp"
 #include "base/tunable.hpp"
 #include "commands/collections/pages.hpp"
@@ -39,17 +40,25 @@ struct entry {
   }
 };
 
-using key_names = std::set<std::string>;
+struct listed_page {
+  std::vector<std::string> keys;
+  std::optional<std::string> ended; ///< The last key that was examined. Nothing: the range has no more.
+  size_t examined = 0;
+};
 
 /// By itself it has no keys.
 class stored_keys : public page_source {
 public:
-  static constexpr size_t names_max = 100'000, name_bytes_max = size_t{16} << 20;
-
   /// Nothing: there is no such key. What has expired may still be there.
   virtual std::optional<entry> read(const std::string& /*key*/) { return std::nullopt; }
-  /// Of all keys of the bucket that live at that time. Nothing: they are not all here, or too many.
-  virtual std::optional<key_names> names(uint64_t /*now_ms*/) { return std::nullopt; }
+  /// The live ones among about `count` keys at the beginning of the range.
+  virtual listed_page list(const listed_range& /*range*/, size_t /*count*/) { return {}; }
+  /// False if the bucket has keys that list() does not find.
+  virtual bool is_whole_bucket() { return false; }
+  /// The cursor with which SCAN goes on after this key. 0: there are no cursors.
+  virtual uint64_t cursor_after(const std::string& /*key*/) { return 0; }
+  /// The reverse. Empty: the scan goes on at the first key.
+  virtual std::string key_of_cursor(uint64_t /*cursor*/) { return {}; }
   /// The number of keys in the bucket. Nothing: it is not known without a listing.
   virtual std::optional<uint64_t> count() { return std::nullopt; }
   /// False if a flush of the bucket has to remove the keys one by one.
@@ -116,8 +125,11 @@ public:
   /// As find_as(), and the entry has the whole value even if the string is paged. Charges for one copy of the value.
   result<const entry*> find_string(const std::string& key);
   bool may_have_pages(const std::string& key) { return changed_.count(key) > 0 || stored_.may_have_pages(key); }
-  /// As stored_keys::names.
-  std::optional<key_names> names();
+  // These are as in stored_keys. A page has at most `count` keys.
+  listed_page list(const listed_range& range, size_t count);
+  bool is_whole_bucket() { return stored_.is_whole_bucket(); }
+  uint64_t cursor_after(const std::string& key) { return stored_.cursor_after(key); }
+  std::string key_of_cursor(uint64_t cursor) { return stored_.key_of_cursor(cursor); }
 
   /// As stored_keys::count.
   std::optional<uint64_t> count();

@@ -1,9 +1,10 @@
 // Commands on all keys of a bucket. Inside a transaction or script they run here, in one step. Otherwise the gateway
 // carries out the parsed options page by page.
 #include "base/glob.hpp"
+#include "base/key_sample.hpp"
 #include "commands/table.hpp"
 
-#include <iterator>
+#include <algorithm>
 
 namespace crema::commands {
 
@@ -45,16 +46,53 @@ result<listing_options> scan(argument_reader in) {
   return options;
 }
 
-reply matches(const key_names& all, const listing_options& options, keyspace& keys) {
-  reply_items found{keys.meter()};
-  for (const auto& key : all) {
-    if (!protocol::glob_matches(options.pattern, key, keys.meter()))
-      continue;
-    const auto* typed = options.type ? keys.find(key) : nullptr;
-    if (!options.type || (typed != nullptr && iequals(*options.type, type_name(typed->type))))
-      found.add(key);
+using listed_key_visitor = std::function<bool(const std::string& key)>;
+
+/// Visits the live keys of the range until `visit` returns false. @param expected the size of the first page, which
+/// then doubles. @returns the last visited key, if more may follow.
+std::optional<std::string> walk_keys(keyspace& keys, listed_range range, size_t expected,
+                                     const listed_key_visitor& visit) {
+  constexpr size_t page_keys_max = 1000;
+  for (auto count = std::min(expected, page_keys_max);; count = std::min(2 * count, page_keys_max)) {
+    auto page = keys.list(range, count);
+    for (const auto& key : page.keys)
+      if (!visit(key) && (page.ended || &key != &page.keys.back()))
+        return key;
+    if (!page.ended)
+      return std::nullopt;
+    range.after = std::move(*page.ended);
   }
-  return found.take();
+}
+
+/// KEYS and SCAN.
+reply list_matches(const listing_options& options, keyspace& keys) {
+  auto is_scan = options.what == listing_kind::scan;
+  auto range = range_of_pattern(options.pattern);
+  range.after = std::max(range.after, keys.key_of_cursor(options.cursor));
+  reply_items found{keys.meter()};
+  uint64_t cursor = 0;
+  for (auto left = is_scan ? options.count : SIZE_MAX; cursor == 0; left = SIZE_MAX) {
+    auto last = walk_keys(keys, range, left, [&](const std::string& key) {
+      auto matches = protocol::glob_matches(options.pattern, key, keys.meter());
+      const auto* typed = matches && options.type ? keys.find(key) : nullptr;
+      if (typed != nullptr ? iequals(*options.type, type_name(typed->type)) : matches && !options.type)
+        found.add(key);
+      return --left > 0;
+    });
+    if (!last)
+      break;
+    cursor = keys.cursor_after(*last); // Without a cursor the rest is returned at once.
+    range.after = std::move(*last);
+  }
+  return is_scan ? reply::array_of(reply::bulk(std::to_string(cursor)), found.take()) : found.take();
+}
+
+reply draw_key(keyspace& keys) {
+  auto walk = [&keys](const std::string& after, const sampled_key_visitor& visit) {
+    walk_keys(keys, {after}, 2, [&visit](const std::string& key) { return visit(key, true, 0); });
+  };
+  auto key = sample_keys(walk, keys.random_below(UINT64_MAX)).key;
+  return key.empty() ? reply{} : reply::bulk(std::move(key));
 }
 
 } // namespace
@@ -68,28 +106,22 @@ result<reply> run_listing(std::string_view command, const listing_options& optio
     keys.flush();
     return reply::ok();
   }
-  auto all = keys.names();
-  if (!all)
-    return fail("ERR " + to_lower(command) +
-                " in a transaction or script needs a bucket in one partition with at most " +
-                std::to_string(stored_keys::names_max) + " keys");
-  switch (options.what) {
-  case listing_kind::scan: // Everything at once, whatever the cursor: COUNT is a hint, and a key may come twice.
-    return reply::array_of(reply::bulk("0"), matches(*all, options, keys));
-  case listing_kind::keys:
-    return matches(*all, options, keys);
-  case listing_kind::count:
-    return reply::integer(static_cast<int64_t>(all->size()));
-  case listing_kind::random: {
-    auto random = keys.now_ms() * 0x9E3779B97F4A7C15U >> 32;
-    return all->empty() ? reply{} : reply::bulk(*std::next(all->begin(), static_cast<ptrdiff_t>(random % all->size())));
-  }
-  case listing_kind::flush:
-    break;
-  }
-  for (const auto& key : *all)
-    keys.change(key, std::nullopt); // As in Redis, a flush reports no events.
-  return reply::ok();
+  if (!keys.is_whole_bucket())
+    return fail("ERR " + to_lower(command) + " in a transaction or script needs a bucket in one partition");
+  if (options.what == listing_kind::scan || options.what == listing_kind::keys)
+    return list_matches(options, keys);
+  if (options.what == listing_kind::random)
+    return draw_key(keys);
+  size_t counted = 0;
+  walk_keys(keys, {}, SIZE_MAX, [&](const std::string& key) {
+    ++counted;
+    if (options.what == listing_kind::flush) {
+      keys.change(key, std::nullopt); // As in Redis, a flush reports no events.
+      check_request_bytes(keys.held_bytes() - keys.bytes());
+    }
+    return true;
+  });
+  return options.what == listing_kind::flush ? reply::ok() : reply::count(counted);
 }
 
 void add_listing_commands(data_table& table) {

@@ -184,14 +184,24 @@ struct listing_scope {
 
 /// A request for one page of a partition's keys, for SCAN and similar commands.
 struct key_query {
+  enum class kind : uint8_t {
+    list,
+    remove, ///< Deletes the keys instead of returning them.
+    count,  ///< Returns only the primary's counts. Without them the page is empty, and not the last one.
+    sample, ///< The page starts at a random key. If it is empty and not the last one, the next starts after `until`.
+  };
+
   bucket_id bucket = 0;
   partition_id partition = 0;
   std::string after;            ///< The page starts after this key. Empty: at the first key.
   uint32_t keys_max = 0;        ///< The approximate number of keys to examine. 0: a full page.
-  bool remove = false;          ///< Deletes the keys instead of returning them.
+  kind what = kind::list;
   client_request::session seen; ///< In a causal bucket. `of_key` covers all keys of the partition.
   listing_scope scope{};
   std::string type{}; ///< Not empty: only keys of this type, in lower case.
+  std::string until{};    ///< Not empty: later keys are not wanted. An older primary returns them all the same.
+  uint32_t bytes_max = 0; ///< The approximate size of the keys. 0: a full page.
+  uint64_t seed = 0;      ///< For a sample; not 0.
 };
 struct key_page {
   errc status = errc::ok;
@@ -210,6 +220,11 @@ struct key_page {
     bool there = false;
   };
   std::vector<version> versions; ///< The versions of the listed keys and of deleted ones.
+  uint64_t examined = 0;         ///< Includes deleted keys and those of other types.
+  struct totals {
+    uint64_t keys = 0, expiring = 0, mean_deadline_ms = 0;
+  };
+  std::optional<totals> counts{};
 };
 
 /// The node's services for the gateway. All calls are thread-safe and return at once.

@@ -94,7 +94,8 @@ status check_empty(const std::string& path) {
   auto entry = fs::directory_iterator{path, code};
   for (; !code && entry != fs::directory_iterator{}; entry.increment(code)) {
     auto name = entry->path().filename().string();
-    if (name == "LOCK" || name == "lost+found" || name == "damaged" || unfinished)
+    if (name == "LOCK" || name == "lost+found" || name == "damaged" || name == "cursors" || name == "cursors.old" ||
+        unfinished)
       continue;
     if (name == "db")
       return identity_lost(path);

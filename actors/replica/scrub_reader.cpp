@@ -1,5 +1,6 @@
 #include "actors/replica/scrub_reader.hpp"
 
+#include "base/key_sample.hpp"
 #include "protocol/sync/scrub.hpp"
 
 #include <algorithm>
@@ -11,6 +12,8 @@ using protocol::dot_clock;
 result<scrub_found> scrub_reader::hash_range(const scrub_request& request, const answer_fn& answer) {
   CREMA_TRY(auto* at, vnodes_.complete_owner(request.vnode()));
   CREMA_CHECK(commit_.write_first(answer));
+  if (request.seed != 0)
+    return random_key(*at, request);
   auto keys_max = std::min<size_t>(request.keys_max, vnode_table::page_keys_max());
   auto bytes_max = std::min<size_t>(request.bytes_max, scrub_bytes_max());
   protocol::range_hash range;
@@ -35,6 +38,21 @@ result<scrub_found> scrub_reader::hash_range(const scrub_request& request, const
   found.hash = range.value();
   if (request.list)
     found.clock = at->node.clock().encode();
+  return found;
+}
+
+result<scrub_found> scrub_reader::random_key(const held_vnode& at, const scrub_request& request) const {
+  storage::status scanned;
+  auto scan = [&](const std::string& after, const sampled_key_visitor& visit) {
+    if (scanned.ok())
+      scanned = commit_.store().scan(at.node.id(), after, [&](std::string_view key, std::string_view object) {
+        return visit(key, protocol::hash_content(at.node.rule(), object, request.expires_ms).visible != 0,
+                     object.size());
+      });
+  };
+  scrub_found found;
+  found.until = sample_keys(scan, request.seed).key;
+  CREMA_CHECK(to_result(scanned));
   return found;
 }
 

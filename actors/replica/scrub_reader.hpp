@@ -28,6 +28,7 @@ private:
   using key_set = std::set<std::string>;
   result<std::optional<key_set>> keys_since(const held_vnode& at, const protocol::dot_clock& then) const;
   /// @returns false if the key has changed since it was read, or cannot take the object.
+  result<scrub_found> random_key(const held_vnode& at, const scrub_request& request) const;
   result<bool> repair_key(held_vnode& at, const key_repair& x);
 
   env_ptr env_;

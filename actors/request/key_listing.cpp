@@ -1,6 +1,7 @@
 #include "actors/request/key_listing.hpp"
 
 #include "actors/request/exchange_log.hpp"
+#include "base/listed_range.hpp"
 #include "protocol/modes/causal/session.hpp"
 #include "protocol/modes/strong/internal_commands.hpp"
 #include "protocol/modes/strong/request.hpp"
@@ -33,7 +34,7 @@ public:
     if (!query_.what.type.empty() && query_.what.type != "string" && !has_types())
       return leave_out({}); // There is nothing to list.
     if (bucket_.has_primaries())
-      return ask_primary();
+      return ask_primary(!port_.nodes().older_than(first_with_listed_ranges));
     const auto& nodes = port_.nodes();
     for (auto node : nodes.owners_of(query_.what.partition, bucket_.n))
       if (nodes.reachable(node))
@@ -43,8 +44,7 @@ public:
     needed_ = protocol::planted(protocol::bug::listed_by_one) ? 1 : bucket_.r;
     if (owners_.size() < needed_)
       return fail(errc::no_quorum, fmt::format("needed {} owners to list keys, reachable {}", needed_, owners_.size()));
-    while (asked_ < needed_)
-      ask_next();
+    is(kind::sample) ? ask_for_random_key() : ask_owners();
   }
 
   /// Of what was read, or deleted. Called by the coordinator itself.
@@ -56,13 +56,14 @@ public:
         page_.outcome_unknown = r.outcome_unknown;
         page_.error = std::move(r.error);
       } else if (bucket_.has_primaries()) {
-        take_from_primary(r);
+        if (!take_from_primary(r))
+          return ask_primary(false);
       } else {
         for (const auto* past : {&r.past, &r.shown})
           learned_.take(r.latest, *past);
         if (learns())
           page_.versions.push_back({read_[r.id], r.mark.written, !r.values.empty()});
-        if (!query_.what.remove && !r.values.empty())
+        if (!is(kind::remove) && !r.values.empty())
           page_.keys.push_back(std::move(read_[r.id]));
       }
     }
@@ -74,14 +75,17 @@ public:
     page_.past = learned_.encoded_past();
     std::sort(page_.keys.begin(), page_.keys.end());
     std::sort(page_.versions.begin(), page_.versions.end(), [](const auto& a, const auto& b) { return a.key < b.key; });
-    query_.answer(std::move(page_));
+    answer();
   }
 
 private:
+  using kind = key_query::kind;
+
+  bool is(kind x) const { return query_.what.what == x; }
   vnode_id vnode() const { return {bucket_.id, query_.what.partition}; }
   bool has_types() const { return bucket_.has_primaries() && !port_.nodes().older_than(first_with_collections); }
   /// A session has to learn what it sees here, also that a key is gone: no other owner may contradict it later.
-  bool learns() const { return bucket_.has_sessions() && !query_.what.remove; }
+  bool learns() const { return bucket_.has_sessions() && !is(kind::remove); }
 
   /// Empty: the partition is in the scope, as far as that is known without asking anybody.
   std::string why_out_of_scope() const {
@@ -101,6 +105,14 @@ private:
     return {};
   }
 
+  void answer() {
+    if (!random_key_.empty() && page_.keys.empty()) { // The key is gone, and those before it have not been listed.
+      page_.until.clear();
+      page_.end = false;
+    }
+    query_.answer(std::move(page_));
+  }
+
   void leave_out(std::string why) {
     key_page page;
     page.end = true;
@@ -110,14 +122,36 @@ private:
 
   // -- Owners that sync ----------------------------------------------------------------------------------------------
 
-  void ask_next() {
+  scrub_request request_to_owner() const {
     scrub_request look;
     look.bucket = bucket_.id;
     look.partition = query_.what.partition;
-    look.after = query_.what.after;
+    look.after = random_key_.empty() ? query_.what.after : just_before(random_key_);
+    look.until = query_.what.until;
+    look.keys_max = query_.what.keys_max != 0 ? query_.what.keys_max : UINT32_MAX; // Owners have limits of their own.
+    look.bytes_max = query_.what.bytes_max != 0 ? query_.what.bytes_max : UINT32_MAX;
+    return look;
+  }
+
+  /// One owner proposes a key, and the listing from there checks it. If that owner fails, the first key is listed.
+  void ask_for_random_key() {
+    auto look = request_to_owner();
+    look.seed = query_.what.seed;
+    port_.look(owners_.front(), std::move(look),
+               [self = shared_from_this()](const scrub_found* found, const std::string& /*why*/) {
+                 self->random_key_ = found != nullptr ? found->until : "";
+                 self->ask_owners();
+               });
+  }
+
+  void ask_owners() {
+    while (asked_ < needed_)
+      ask_next();
+  }
+
+  void ask_next() {
+    auto look = request_to_owner();
     look.list = true;
-    look.keys_max = query_.what.keys_max != 0 ? query_.what.keys_max : UINT32_MAX; // They have a limit of their own.
-    look.bytes_max = UINT32_MAX;
     port_.look(
         owners_[asked_++], std::move(look),
         [self = shared_from_this()](const scrub_found* found, const std::string& why) { self->on_found(found, why); });
@@ -134,6 +168,7 @@ private:
       if (learns()) // The read of the key waits for these writes, unless they are overwritten.
         unknown_.subtract(seen_.exactly_of_key(vnode(), x.key));
     }
+    page_.examined = std::max(page_.examined, found->keys);
     pages_.push_back(std::move(page));
     unknown_.subtract(protocol::dot_clock::decode(found->clock).value_or(protocol::dot_clock{}));
     if (pages_.size() < needed_)
@@ -158,19 +193,19 @@ private:
     page_.until = std::move(all.until);
     page_.end = all.end;
     read_ = std::move(all.unsure);
-    auto& sure = query_.what.remove || bucket_.has_sessions() ? read_ : page_.keys;
+    auto& sure = is(kind::remove) || bucket_.has_sessions() ? read_ : page_.keys;
     std::move(all.there.begin(), all.there.end(), std::back_inserter(sure));
     if (read_.empty())
-      return query_.answer(std::move(page_));
+      return answer();
     std::vector<client_request> requests(read_.size());
     for (size_t i = 0; i < requests.size(); ++i) {
       auto& r = requests[i];
       r.id = i;
       r.bucket = bucket_.id;
       r.key = read_[i];
-      r.what = query_.what.remove ? client_request::kind::remove : client_request::kind::get;
-      r.read_first = query_.what.remove && bucket_.conflict == conflict_rule::siblings;
-      r.sizes_only = !query_.what.remove;
+      r.what = is(kind::remove) ? client_request::kind::remove : client_request::kind::get;
+      r.read_first = is(kind::remove) && bucket_.conflict == conflict_rule::siblings;
+      r.sizes_only = !is(kind::remove);
       r.seen = {query_.what.seen.latest, seen_.excerpt(vnode(), r.key).encode(), query_.what.seen.past};
     }
     waiting_ = requests.size();
@@ -179,40 +214,65 @@ private:
 
   // -- A primary -----------------------------------------------------------------------------------------------------
 
-  void ask_primary() {
-    // Older primaries take any size for "all".
-    auto size = query_.what.keys_max == 0                         ? "all"
-                : port_.nodes().older_than(first_with_page_sizes) ? ""
-                                                                  : std::to_string(query_.what.keys_max);
-    auto command = query_.what.remove
-                       ? strong::internal::clear()
-                       : strong::internal::page(query_.what.after, size, has_types() ? query_.what.type : "");
+  strong::arguments command_for_primary() const {
+    const auto& x = query_.what;
+    if (is(kind::remove))
+      return strong::internal::clear();
+    if (is(kind::count))
+      return strong::internal::counts();
+    if (uses_ranges_)
+      return is(kind::sample) ? strong::internal::sample(x.seed)
+                              : strong::internal::range({x.after, x.until}, x.keys_max, x.bytes_max, x.type);
+    // The oldest primaries take any size for "all".
+    auto size = x.keys_max == 0                                                       ? "all"
+                : is(kind::sample) || port_.nodes().older_than(first_with_page_sizes) ? ""
+                                                                                      : std::to_string(x.keys_max);
+    return strong::internal::page(x.after, size, has_types() ? x.type : "");
+  }
+
+  void ask_primary(bool uses_ranges) {
+    uses_ranges_ = uses_ranges && (is(kind::list) || is(kind::sample));
     client_request r;
     r.what = client_request::kind::run;
     r.bucket = bucket_.id;
     r.key = "-"; // It is about none.
     r.partition = query_.what.partition;
-    r.value = strong::encode({{std::move(command)}, false, {}});
+    r.value = strong::encode({{command_for_primary()}, false, {}});
     waiting_ = 1;
     port_.submit(shared_from_this(), {std::move(r)});
   }
 
-  void take_from_primary(const client_reply& r) {
-    auto told = r.values.empty() ? std::nullopt : strong::decode_reply(r.values.front().value);
-    auto wanted = query_.what.remove ? strong::reply::kind::integer : strong::reply::kind::array;
-    if (!told || told->what != wanted || (!query_.what.remove && told->items.empty())) {
+  /// @returns false if the primary turns out to be too old for the command.
+  bool take_from_primary(const client_reply& r) {
+    using reply = strong::reply;
+    auto told = (r.values.empty() ? std::nullopt : strong::decode_reply(r.values.front().value)).value_or(reply{});
+    if (uses_ranges_ && told.what == reply::kind::error)
+      return false;
+    if (is(kind::count)) {
+      auto number = [&told](size_t i) { return static_cast<uint64_t>(told.items[i].number); };
+      page_.end = told.items.size() >= 4;
+      if (page_.end)
+        page_.counts = {number(0), number(1), number(3)};
+    } else if (is(kind::remove) && told.what == reply::kind::integer) {
+      page_.end = told.number == 0;
+    } else if (!is(kind::remove) && told.items.size() >= (uses_ranges_ ? 2U : 1U)) {
+      take_keys(told.items);
+    } else {
       page_.status = errc::storage_failure;
       page_.error = "the primary's reply cannot be decoded: see its log";
-      return;
     }
-    if (query_.what.remove) {
-      page_.end = told->number == 0; // So many were deleted this time.
-      return;
-    }
-    page_.end = told->items.front().what == strong::reply::kind::nil;
-    page_.until = std::move(told->items.front().text);
-    for (auto key = told->items.begin() + 1; key != told->items.end(); ++key)
-      page_.keys.push_back(std::move(key->text));
+    return true;
+  }
+
+  void take_keys(std::vector<strong::reply>& items) {
+    page_.end = items.front().what == strong::reply::kind::nil;
+    page_.until = std::move(items.front().text);
+    page_.examined = uses_ranges_ ? static_cast<uint64_t>(items[1].number) : items.size() - 1;
+    size_t first = uses_ranges_ ? 2 : 1;
+    if (is(kind::sample) && items.size() > first) // The primary may have sent its first page.
+      first += query_.what.seed % (items.size() - first);
+    for (auto i = first; i < items.size(); ++i)
+      page_.keys.push_back(std::move(items[i].text));
   }
 
   void fail(errc why, std::string text) {
@@ -235,6 +295,8 @@ private:
   std::vector<node_id> owners_; // That can be asked, in this order.
   size_t asked_ = 0, needed_ = 0;
   bool ended_ = false;
+  bool uses_ranges_ = false; // The primary was sent a command that older releases lack.
+  std::string random_key_;
   std::vector<protocol::owners_page> pages_;
   protocol::past seen_;               // By the session, of this partition.
   protocol::dot_clock unknown_;       // The writes in it that no answer has accounted for yet.

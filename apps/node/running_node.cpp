@@ -67,6 +67,7 @@ gateway::options running_node::options_of_gateway() {
   options.sentinel = env_->sentinel;
   options.log = self_.log;
   options.tls = self_.tls_for_clients();
+  options.cursor_file = me_.data_dir + "/cursors";
   options.acl_file = self_.acl_file;
   options.recovery_password = self_.recovery_password;
   if (!options.recovery_password.empty())

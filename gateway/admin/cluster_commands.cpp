@@ -74,10 +74,9 @@ result<uint32_t> parse_slot(std::string_view text) {
 void walk_slot(call& c, uint32_t slot, key_scan::kind what, size_t enough) {
   const auto& bucket = c.client.bucket();
   auto partitions = c.env.opts().partitions;
-  auto x = walk_of(bucket, partitions, what);
+  key_scan x{bucket, partitions, what};
   if (!bucket.in_one_partition)
-    x.next = protocol::partition_of_slot(static_cast<uint16_t>(slot), partitions);
-  x.left = 1;
+    x.unfinished = {x.unfinished[protocol::partition_of_slot(static_cast<uint16_t>(slot), partitions)]};
   x.slot = static_cast<int32_t>(slot);
   x.enough = enough;
   run_scan(c, std::move(x));

@@ -148,7 +148,7 @@ void tell_seen(key_query& query, causal_session& session, const environment& env
   auto& seen = session.seen().seen();
   env.settle(seen);
   query.seen.latest = session.seen().latest();
-  if (query.remove)
+  if (query.what == key_query::kind::remove)
     query.seen.past = session.seen().encoded_past();
   query.seen.of_key = seen.excerpt({query.bucket, query.partition}).encode();
 }

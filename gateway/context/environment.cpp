@@ -20,7 +20,7 @@ uint64_t wall_clock_ms(const options& opts) {
 } // namespace
 
 environment::environment(options opts)
-    : unsupported(opts.log), started_ms(wall_clock_ms(opts)), opts_(std::move(opts)),
+    : cursors(opts), unsupported(opts.log), started_ms(wall_clock_ms(opts)), opts_(std::move(opts)),
       at_reset_(every_command().size()) {
   assert(!opts_.cluster_now.buckets.empty() && opts_.threads > 0);
   clients.give_ids_after(to_index(opts_.self) * client_ids_per_node);

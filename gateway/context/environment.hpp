@@ -14,9 +14,10 @@
 #include "gateway/context/client_list.hpp"
 #include "gateway/context/client_pause.hpp"
 #include "gateway/context/dropped_client_log.hpp"
-#include "gateway/context/key_scan.hpp"
+#include "gateway/context/key_census.hpp"
 #include "gateway/context/options.hpp"
 #include "gateway/context/peers/peer_exchange.hpp"
+#include "gateway/context/scan_cursors.hpp"
 #include "gateway/context/script_cache.hpp"
 #include "gateway/context/unsupported_log.hpp"
 #include "gateway/context/view_news.hpp"
@@ -117,6 +118,7 @@ public:
 
   client_list clients;
   scan_cursors cursors;
+  const std::shared_ptr<key_census> census = std::make_shared<key_census>();
   script_cache scripts;
   busy_scripts busy;
   std::atomic<uint64_t> tokens{0}, token_bytes{0}; ///< The number and total size of session tokens issued.

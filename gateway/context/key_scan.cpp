@@ -4,49 +4,31 @@
 #include "base/work_limit.hpp"
 #include "protocol/ring/slot.hpp"
 
-#include <xxhash.h>
-
 #include <algorithm>
+#include <random>
 #include <utility>
 
 namespace crema::gateway::resp {
 
 namespace {
 
-constexpr int key_bits = 39;
-/// After so much matching the rest of a page is requested again, so that the thread serves other clients in between.
+/// After so much matching the rest of a round is requested again, so that the thread serves other clients in between.
 constexpr uint64_t matching_units_max = 10'000'000;
 
-uint64_t cursor_of(const scan_cursors::place& x) {
-  auto cursor = uint64_t{x.next} << key_bits;
-  if (x.after.empty())
-    return cursor;
-  auto hash = XXH3_64bits_withSeed(x.after.data(), x.after.size(), uint64_t{x.bucket} << 16 | x.next);
-  return cursor | std::max<uint64_t>(hash >> (64 - key_bits), 1);
+/// Without a primary a key can take a request of its own: always in a session or flush, and otherwise if owners differ.
+size_t keys_per_round(const protocol::bucket& bucket, key_scan::kind what) {
+  return bucket.has_primaries() ? 32'768 : bucket.has_sessions() || what == key_scan::kind::flush ? 4096 : 16'384;
 }
 
 } // namespace
 
-bool key_scan::done() const {
-  return is_too_costly || left == 0 || (found.size() >= enough && !(whole && !after.empty())) ||
-         (what == kind::random && !found.empty());
-}
-
-key_query key_scan::query() const {
-  constexpr size_t least = 100; // Patterns leave out some, and others are gone.
-  key_query query;
-  query.bucket = bucket;
-  query.partition = next;
-  query.after = after;
-  query.scope = scope;
-  query.type = type;
-  if (what == kind::scan && !whole)
-    query.keys_max = static_cast<uint32_t>(
-        std::clamp<size_t>(enough, begun || pattern != "*" || !type.empty() ? least : 1, 1'000'000));
-  else if (what == kind::random)
-    query.keys_max = 10 * least;
-  query.remove = what == kind::flush;
-  return query;
+std::vector<vnode_id> vnodes_of(const protocol::bucket& bucket, uint32_t partitions) {
+  if (bucket.in_one_partition)
+    return {{bucket.id, bucket.partition_of({}, partitions)}};
+  std::vector<vnode_id> all(partitions);
+  for (uint32_t i = 0; i < partitions; ++i)
+    all[i] = {bucket.id, static_cast<partition_id>(i)};
+  return all;
 }
 
 client_reply reply_of(key_page&& page) {
@@ -55,6 +37,7 @@ client_reply reply_of(key_page&& page) {
   reply.outcome_unknown = page.outcome_unknown;
   reply.error = std::move(page.status == errc::ok ? page.left_out : page.error);
   reply.existed = !page.end;
+  reply.count = page.counts ? page.counts->keys : page.examined;
   reply.latest = page.latest;
   reply.past = std::move(page.past);
   reply.values.push_back({std::move(page.until), 0, 0});
@@ -67,6 +50,153 @@ client_reply reply_of(key_page&& page) {
   return reply;
 }
 
+key_scan::key_scan(const protocol::bucket& bucket, uint32_t partitions, kind of_kind)
+    : what(of_kind), round_keys_max_(keys_per_round(bucket, of_kind)) {
+  add(bucket, partitions);
+}
+
+void key_scan::add(const protocol::bucket& bucket, uint32_t partitions) {
+  for (auto where : vnodes_of(bucket, partitions))
+    unfinished.push_back({where});
+}
+
+bool key_scan::skip_to(uint64_t partition) {
+  while (!unfinished.empty() && unfinished.front().where.partition != partition)
+    unfinished.pop_front();
+  return !unfinished.empty();
+}
+
+void key_scan::shuffle(uint64_t seed) {
+  std::mt19937_64 random{seed};
+  std::shuffle(unfinished.begin(), unfinished.end(), random);
+  seed_ = std::max<uint64_t>(random(), 1);
+  enough = 1;
+}
+
+bool key_scan::done() const {
+  return failed || is_too_costly || unfinished.empty() || found.size() >= enough || examined_ >= examined_max;
+}
+
+/// The number doubles while the examined keys turn out to be deleted or unwanted.
+size_t key_scan::keys_to_examine() const {
+  constexpr size_t filtered_min = 100;
+  auto is_filtered = pattern != "*" || !type.empty() || slot >= 0;
+  auto wanted =
+      std::max({enough - found.size(), examined_ - std::min(examined_, found.size()), is_filtered ? filtered_min : 1});
+  return std::min({wanted, examined_max - examined_, round_keys_max_});
+}
+
+/// A scan that may end early asks as many partitions as it is likely to need, judging by those that it has finished.
+size_t key_scan::width() const {
+  constexpr size_t growth = 8, counts_max = 1024;
+  auto most = query_kind(unfinished.front()) == key_query::kind::count ? counts_max : round_pages_max;
+  most = std::min(most, unfinished.size());
+  if (!may_end_early())
+    return most;
+  if (unfinished.front().has_answered)
+    return 1;
+  auto likely = examined_ == 0 ? most : keys_to_examine() * finished_.size() / examined_ + 1;
+  return std::clamp<size_t>(std::min(likely, growth * finished_.size()), 1, most);
+}
+
+key_query::kind key_scan::query_kind(const part& x) const {
+  if (what == kind::flush)
+    return key_query::kind::remove;
+  if (what == kind::count && slot < 0 && !x.has_answered)
+    return key_query::kind::count;
+  return what == kind::random && !x.has_answered ? key_query::kind::sample : key_query::kind::list;
+}
+
+std::vector<key_query> key_scan::begin_round() {
+  constexpr size_t margin = 4; // A partition may have so many times its expected share of the keys.
+  range_ = range_of_pattern(pattern);
+  awaited_ = width();
+  pages_.resize(awaited_);
+  auto keys = std::min({keys_to_examine(), margin * (keys_to_examine() / awaited_ + 1), round_keys_max_ / awaited_});
+  if (awaited_ == 1 && !may_end_early() &&
+      what != kind::scan) // A bucket in one partition is then listed at one moment.
+    keys = 0;
+  std::vector<key_query> queries(awaited_);
+  for (size_t i = 0; i < queries.size(); ++i) {
+    auto& query = queries[i];
+    query.what = query_kind(unfinished[i]);
+    query.bucket = unfinished[i].where.bucket;
+    query.partition = unfinished[i].where.partition;
+    query.after = std::max(unfinished[i].after, range_.after);
+    query.until = range_.until;
+    query.scope = scope;
+    query.type = type;
+    query.keys_max = query.what == key_query::kind::sample ? 1 : static_cast<uint32_t>(keys);
+    query.bytes_max = static_cast<uint32_t>(round_bytes_max / awaited_);
+    query.seed = seed_;
+  }
+  return queries;
+}
+
+bool key_scan::take(size_t index, client_reply&& page) {
+  has_succeeded = has_succeeded || page.status == errc::ok;
+  pages_.at(index) = std::move(page);
+  if (--awaited_ == 0)
+    end_round();
+  return awaited_ == 0;
+}
+
+void key_scan::end_round() {
+  auto pages = std::exchange(pages_, {});
+  uint64_t matching_units = 0;
+  auto x = unfinished.begin();
+  for (auto page = pages.begin(); page != pages.end() && !done() && matching_units <= matching_units_max; ++page) {
+    if (page->status != errc::ok) {
+      auto unsure = std::find_if(page, pages.end(), [](const auto& other) { return other.outcome_unknown; });
+      failed = (unsure != pages.end() ? unsure : page)->to_failure();
+    } else if (take_page(*x, *page, matching_units)) {
+      finished_.push_back(x->where);
+      x = unfinished.erase(x);
+    } else if (may_end_early()) {
+      break;
+    } else {
+      ++x;
+    }
+  }
+  if (matching_units > matching_units_max) // Smaller rounds drop fewer keys.
+    round_keys_max_ = std::max(round_keys_max_ / 2, round_pages_max);
+  if (!unfinished.empty() || !versions)
+    return;
+  if (versions->end_pass())
+    found = versions->keys();
+  else
+    for (auto where : std::exchange(finished_, {}))
+      unfinished.push_back({where});
+}
+
+/// @returns true if the partition is finished.
+bool key_scan::take_page(part& x, client_reply& page, uint64_t& matching_units) {
+  (query_kind(x) == key_query::kind::count ? counted : examined_) += page.count;
+  x.has_answered = true;
+  auto matches = [&](const std::string& key) {
+    auto does = false;
+    is_too_costly = !within_work_limit([&](work_meter& meter) {
+      does = protocol::glob_matches(pattern, key, meter);
+      matching_units += meter.spent();
+    });
+    return does;
+  };
+  for (auto key = page.values.begin() + 1; key != page.values.end(); ++key) {
+    if (found.size() >= enough || matching_units > matching_units_max)
+      return false;
+    auto is_wanted = (slot < 0 || protocol::slot_of(key->value) == slot) && (pattern == "*" || matches(key->value));
+    if (is_too_costly)
+      return false;
+    x.after = key->value;
+    if (is_wanted)
+      keep(std::move(*key));
+  }
+  if (!page.error.empty())
+    left_out.emplace_back(x.where.partition, std::move(page.error));
+  x.after = std::move(page.values.front().value);
+  return !page.existed || range_.ends_before(x.after);
+}
+
 void key_scan::keep(client_value&& key) {
   auto there = key.expires_at == 0;
   if (versions)
@@ -75,98 +205,6 @@ void key_scan::keep(client_value&& key) {
     ++counted;
   else if (there)
     found.push_back(std::move(key.value));
-}
-
-void key_scan::take(client_reply&& page) {
-  begun = true;
-  uint64_t spent = 0;
-  auto matches = [&](const std::string& key) {
-    auto does = false;
-    is_too_costly = !within_work_limit([&](work_meter& meter) {
-      does = protocol::glob_matches(pattern, key, meter);
-      spent += meter.spent();
-    });
-    return does;
-  };
-  for (auto key = page.values.begin() + 1; key != page.values.end(); ++key) {
-    if (what == kind::scan && !whole && found.size() == enough) {
-      after = found.back();
-      return;
-    }
-    auto is_wanted = (slot < 0 || protocol::slot_of(key->value) == slot) && (pattern == "*" || matches(key->value));
-    if (is_too_costly)
-      return;
-    if (spent > matching_units_max) {
-      after = key->value;
-      return is_wanted ? keep(std::move(*key)) : void();
-    }
-    if (is_wanted)
-      keep(std::move(*key));
-  }
-  if (!page.error.empty())
-    left_out.emplace_back(next, std::move(page.error));
-  after = std::move(page.values.front().value);
-  if (page.existed)
-    return;
-  after.clear();
-  next = static_cast<partition_id>((next + 1U) % partitions);
-  if (--left > 0 || !versions)
-    return;
-  if (versions->end_pass())
-    found = versions->keys();
-  else
-    left = partitions;
-}
-
-uint64_t scan_cursors::keep(place x) {
-  auto cursor = cursor_of(x);
-  if (x.after.empty())
-    return cursor;
-  std::lock_guard lock{mutex_};
-  auto size = x.after.size();
-  if (!places_.emplace(cursor, std::move(x)).second)
-    return cursor;
-  oldest_.push_back(cursor);
-  bytes_ += size;
-  while (oldest_.size() > kept_max || bytes_ > bytes_max) {
-    auto oldest = places_.find(oldest_.front());
-    bytes_ -= oldest->second.after.size();
-    places_.erase(oldest);
-    oldest_.pop_front();
-  }
-  return cursor;
-}
-
-std::optional<scan_cursors::place> scan_cursors::find(uint64_t cursor, bucket_id bucket, uint32_t partitions) const {
-  auto next = cursor >> key_bits;
-  if (next >= partitions)
-    return std::nullopt;
-  place begin{bucket, static_cast<partition_id>(next), {}, true};
-  begin.whole = cursor != next << key_bits;
-  std::lock_guard lock{mutex_};
-  auto found = places_.find(cursor);
-  return found != places_.end() && found->second.bucket == bucket ? found->second : begin;
-}
-
-key_scan walk_of(const protocol::bucket& bucket, uint32_t partitions, key_scan::kind what) {
-  key_scan x;
-  x.what = what;
-  x.bucket = bucket.id;
-  x.partitions = partitions;
-  x.next = bucket.in_one_partition ? bucket.partition_of({}, partitions) : 0;
-  x.left = bucket.in_one_partition ? 1 : partitions;
-  return x;
-}
-
-bool go_on_at(key_scan& walk, const protocol::bucket& bucket, const scan_cursors& cursors, uint64_t cursor) {
-  auto place = cursors.find(cursor, walk.bucket, walk.partitions);
-  if (!place || (bucket.in_one_partition && place->next != walk.next))
-    return false;
-  walk.left = bucket.in_one_partition ? 1 : walk.partitions - place->next;
-  walk.next = place->next;
-  walk.after = std::move(place->after);
-  walk.whole = place->whole;
-  return true;
 }
 
 } // namespace crema::gateway::resp

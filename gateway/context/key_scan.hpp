@@ -1,7 +1,10 @@
-// A command that looks at all keys of a bucket (SCAN, KEYS, RANDOMKEY, FLUSHDB): one partition after the other, a page
-// at a time.
+// A command on all keys of a bucket (SCAN, KEYS, DBSIZE, RANDOMKEY, FLUSHDB). It proceeds in rounds, each of which asks
+// several partitions side by side for one page. The pages of a round share a budget of keys and bytes.
+//
+// Invariant: all keys before the place of the first unfinished partition have been examined, so a cursor is that place.
 #pragma once
 
+#include "base/listed_range.hpp"
 #include "commands/table.hpp"
 #include "messages/client.hpp"
 #include "protocol/modes/causal/listed_keys.hpp"
@@ -9,82 +12,82 @@
 
 #include <cstdint>
 #include <deque>
-#include <mutex>
 #include <optional>
 #include <string>
-#include <unordered_map>
 #include <utility>
 #include <vector>
 
 namespace crema::gateway::resp {
 
-struct key_scan {
+class key_scan {
+public:
   using kind = commands::listing_options::kind;
-  kind what = kind::keys;
-  bucket_id bucket = 0;
-  uint32_t partitions = 0; ///< Of the cluster; behind the last one comes the first.
-  partition_id next = 0;
-  uint32_t left = 0; ///< So many are still to be looked at, `next` included.
-  std::string after; ///< In `next`.
+  /// A page may exceed its share of the bytes by one key.
+  static constexpr size_t round_bytes_max = size_t{16} << 20, round_pages_max = 64;
+
+  struct part {
+    vnode_id where;
+    std::string after{};
+    bool has_answered = false;
+  };
+
+  key_scan(const protocol::bucket& bucket, uint32_t partitions, kind of_kind);
+  /// Adds the partitions of another bucket of the same mode.
+  void add(const protocol::bucket& bucket, uint32_t partitions);
+  /// Drops the partitions before this one. @returns false if the bucket has no such partition.
+  bool skip_to(uint64_t partition);
+  /// For RANDOMKEY: visits the partitions in a random order, each from a random key.
+  void shuffle(uint64_t seed);
+
+  /// @pre !done(), and no round is open.
+  std::vector<key_query> begin_round();
+  /// Takes the answer to the query with this index, as reply_of() makes it. @returns true if it has ended the round.
+  bool take(size_t index, client_reply&& page);
+  bool done() const;
+
+  // The question.
+  kind what;
   std::string pattern = "*";
-  int32_t slot = -1;        ///< Not negative: only keys of this slot of Redis Cluster.
-  std::string type;         ///< SCAN … TYPE, in lower case; empty: any.
-  size_t enough = SIZE_MAX; ///< So many keys end it, or the page of a SCAN.
-  bool whole = false;       ///< SCAN: but not before the end of a partition.
-  bool begun = false;       ///< A page has come.
-  bool is_too_costly = false; ///< Matching one key has exceeded within_work_limit(), which ends the scan as a failure.
-  uint64_t random = 0;      ///< RANDOMKEY.
+  int32_t slot = -1; ///< Not negative: only keys of this slot of Redis Cluster.
+  std::string type;  ///< In lower case; empty: any.
   listing_scope scope;
-  std::vector<std::pair<partition_id, std::string>> left_out; ///< With the reasons.
-  std::vector<std::string> found;
-  size_t counted = 0; ///< By `count`, which finds none.
-  /// KEYS in a bucket with sessions: all partitions are looked at again until the result fits together.
+  size_t enough = SIZE_MAX;       ///< The scan ends when `found` has so many keys,
+  size_t examined_max = SIZE_MAX; ///< or when it has examined so many.
+  /// KEYS in a bucket with sessions: all partitions are listed again until the result fits together.
   std::optional<protocol::causal::listed_keys> versions;
 
-  bool done() const;
-  key_query query() const;
-  /// The next page, as worker::list_keys hands it over.
-  void take(client_reply&& page);
+  // The result so far.
+  std::deque<part> unfinished;
+  std::vector<std::string> found;
+  size_t counted = 0;                                         ///< By `count`, which finds none.
+  std::vector<std::pair<partition_id, std::string>> left_out; ///< With the reasons.
+  std::optional<failure> failed;
+  bool is_too_costly = false; ///< Matching one key has exceeded within_work_limit(), which ends the scan as a failure.
+  bool has_succeeded = false; ///< At least one page has.
 
 private:
+  /// A scan that may end early takes no page behind an unfinished partition, because its cursor could not tell.
+  bool may_end_early() const { return enough != SIZE_MAX; }
+  size_t keys_to_examine() const;
+  size_t width() const;
+  key_query::kind query_kind(const part& x) const;
+  void end_round();
+  bool take_page(part& x, client_reply& page, uint64_t& matching_units);
   void keep(client_value&& key);
+
+  size_t round_keys_max_;
+  listed_range range_;
+  uint64_t seed_ = 0;
+  std::vector<client_reply> pages_; // The answers of the open round, for the first unfinished partitions.
+  size_t awaited_ = 0, examined_ = 0;
+  std::vector<vnode_id> finished_;
 };
 
-/// In a reply: whether there is more, where it begins, then the keys; those that are gone have expired. The error
-/// text of a page that has not failed says why its partition was left out.
+std::vector<vnode_id> vnodes_of(const protocol::bucket& bucket, uint32_t partitions);
+
+/// In a reply: whether there is more, where it begins, then the keys; those that are gone have expired. The count is
+/// that of the examined or counted keys. The error text of a page that has not failed says why its partition was left
+/// out.
 client_reply reply_of(key_page&& page);
-
-/// Where SCANs have got to, by the cursors that clients know. Thread-safe.
-///
-/// A cursor says in which partition to go on, and has a hash of the key to go on behind. Any node can go on with it:
-/// one that does not know the key begins the partition anew, and returns all of it at once. So a SCAN ends, whichever
-/// nodes it asks, and misses no key. Cursors are below 2^53, because some clients keep them as floating point numbers.
-class scan_cursors {
-public:
-  static constexpr size_t kept_max = 10'000; ///< The oldest is forgotten.
-  static constexpr size_t bytes_max = size_t{16} << 20;
-
-  struct place {
-    bucket_id bucket = 0;
-    partition_id next = 0;
-    std::string after;
-    bool whole = false; ///< All of the partition has to be returned.
-  };
-  /// @pre the place is not the beginning: of the first partition, the first key.
-  uint64_t keep(place x);
-  /// @returns nothing if it is no cursor. @param partitions that there are.
-  std::optional<place> find(uint64_t cursor, bucket_id bucket, uint32_t partitions) const;
-
-private:
-  mutable std::mutex mutex_;
-  std::unordered_map<uint64_t, place> places_;
-  std::deque<uint64_t> oldest_;
-  size_t bytes_ = 0;
-};
-
-/// From the beginning.
-key_scan walk_of(const protocol::bucket& bucket, uint32_t partitions, key_scan::kind what);
-/// @returns false if it is no cursor of this bucket.
-bool go_on_at(key_scan& walk, const protocol::bucket& bucket, const scan_cursors& cursors, uint64_t cursor);
 
 } // namespace crema::gateway::resp

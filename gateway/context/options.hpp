@@ -105,6 +105,7 @@ struct options {
   uint32_t backlog_ms = 0;            ///< The limit of resp/backlog.hpp.
   std::optional<bool> protected_mode; ///< While nobody needs a password, only clients on this machine are let in.
   std::string acl_file;               ///< The file of ACL LOAD; may be empty.
+  std::string cursor_file;            ///< The file of the cursor_journal; may be empty.
   std::string recovery_password;      ///< Not empty: of acl::user_table::recovery_name.
   bool cluster_enabled = true;        ///< Counts while the ring lacks that setting.
   bool slots_by_owner = false;        ///< As in the configuration.

@@ -23,7 +23,7 @@ void write_left_out(writer& out, const key_scan& x) {
   }
 }
 
-void write_scan(writer& out, key_scan& x, scan_cursors& cursors) {
+void write_scan(writer& out, const key_scan& x, environment& env) {
   if (x.is_too_costly)
     return out.error(protocol::costly_pattern);
   auto write_keys = [&] {
@@ -35,48 +35,61 @@ void write_scan(writer& out, key_scan& x, scan_cursors& cursors) {
   case key_scan::kind::flush:
     return out.ok();
   case key_scan::kind::random:
-    return x.found.empty() ? out.null() : out.bulk(x.found[x.random % x.found.size()]);
+    return x.found.empty() ? out.null() : out.bulk(x.found.front());
   case key_scan::kind::count:
     return out.integer(static_cast<int64_t>(x.counted));
   case key_scan::kind::keys:
-    x.found.resize(std::min(x.found.size(), x.enough));
     return write_keys();
   case key_scan::kind::scan:
     out.array(x.scope.is_limited() ? 3 : 2);
-    out.bulk(std::to_string(x.left == 0 ? 0 : cursors.keep({x.bucket, x.next, x.after, false})));
+    out.bulk(std::to_string(issue_cursor(env, x)));
     write_keys();
     if (x.scope.is_limited())
       write_left_out(out, x);
   }
 }
 
-void ask_for_page(requester& requests, client_state& client, uint64_t sequence, const key_scan& scan) {
-  auto query = scan.query();
+void ask_for_pages(requester& requests, client_state& client, uint64_t sequence, key_scan& scan) {
   const auto& via = *requests.in_flight().at(sequence).via;
-  if (via.has_sessions())
-    tell_seen(query, client.session, client.env);
-  if (via.is_atomic() && query.remove)
-    client.replicas.note_write({query.bucket, query.partition}, scan.partitions);
-  requests.send({sequence, 0}, std::move(query));
+  uint32_t index = 0;
+  for (auto& query : scan.begin_round()) {
+    if (via.has_sessions())
+      tell_seen(query, client.session, client.env);
+    if (via.is_atomic() && query.what == key_query::kind::remove)
+      client.replicas.note_write({query.bucket, query.partition}, client.env.opts().partitions);
+    requests.send({sequence, index++}, std::move(query));
+  }
+}
+
+/// Takes a page, and begins the next round when one has ended. @returns true if the scan is done.
+bool advance_scan(completion& done, key_scan& scan) {
+  if (!scan.take(done.part, std::exchange(done.reply, {})))
+    return false;
+  if (scan.failed)
+    done.reply.set_failure(*scan.failed);
+  if (!scan.done())
+    ask_for_pages(done.requests, done.client, done.sequence, scan);
+  return scan.done();
 }
 
 result<void> apply_scan_options(const call& c, const commands::listing_options& options, key_scan& scan) {
+  constexpr size_t examined_min = 100; // So many cost less than another round trip.
   scan.enough = options.count;
+  scan.examined_max = std::max(options.count, examined_min);
   if (options.type)
     scan.type = options.type->empty() ? "none" : to_lower(options.type->substr(0, 16));
   scan.scope = {std::string{options.group.value_or("")}, options.reachable};
   if (auto why = options.group ? c.client.view().check_group(*options.group) : ""; !why.empty())
     return fail("ERR " + why);
-  if (options.cursor != 0 && !go_on_at(scan, c.client.bucket(), c.env.cursors, options.cursor))
+  if (options.cursor != 0 && !scan.skip_to(scan_cursors::partition_of(options.cursor)))
     return fail("ERR invalid cursor");
   return {};
 }
 
 bool is_db_of_redis(const protocol::bucket& b) { return b.db < protocol::served_dbs && b.has_primaries(); }
 
-result<std::vector<key_scan>> other_dbs_to_flush(call& c) {
+result<void> add_other_dbs(call& c, key_scan& flush) {
   const argument_views flushall{"flushall"};
-  std::vector<key_scan> scans;
   for (const auto& b : c.client.view().buckets) {
     if (!is_db_of_redis(b) || b.id == c.client.bucket().id)
       continue;
@@ -85,41 +98,37 @@ result<std::vector<key_scan>> other_dbs_to_flush(call& c) {
       c.client.note_denied("bucket", b.name, c.client.user()->name);
       return fail(acl::in_words(verdict));
     }
-    scans.push_back(walk_of(b, c.env.opts().partitions, key_scan::kind::flush));
+    flush.add(b, c.env.opts().partitions);
   }
-  return scans;
+  return {};
 }
 
 /// Holds back the primary's reply to EXEC until the other dbs are empty. A failure becomes the reply to FLUSHALL.
 struct flush_after_exec {
-  std::vector<key_scan> scans;
+  key_scan flush;
   size_t position; ///< The place of FLUSHALL among the replies.
   completion_fn complete;
   std::optional<commands::reply> held{};
 
   bool operator()(completion& done) {
     using kind = commands::reply::kind;
-    if (scans.empty())
+    if (flush.done())
       return complete(done);
     if (!held) {
       held = primary_reply(done.reply);
       if (done.reply.status != errc::ok || held->what != kind::array || position >= held->items.size() ||
           held->items[position].what == kind::error) {
-        scans.clear();
+        flush.unfinished.clear();
         return complete(done);
       }
-    } else if (done.reply.status != errc::ok) {
-      held->items[position] = commands::reply::error(done.failure_line(true));
-      scans.clear();
-    } else {
-      scans.back().take(std::exchange(done.reply, {}));
-      if (scans.back().done())
-        scans.pop_back();
-    }
-    if (!scans.empty()) {
-      ask_for_page(done.requests, done.client, done.sequence, scans.back());
+      ask_for_pages(done.requests, done.client, done.sequence, flush);
       return false;
     }
+    if (!advance_scan(done, flush))
+      return false;
+    if (flush.failed)
+      held->items[position] = commands::reply::error(done.failure_line(true));
+    done.part = 0;
     done.reply = {};
     done.reply.values.push_back({protocol::strong::encode(*held), 0, 0});
     return complete(done);
@@ -136,10 +145,11 @@ result<completion_fn> with_flushall(call& c, const std::vector<commands::argumen
   auto found = std::find_if(queued.begin(), queued.end(), [](const auto& x) { return iequals(x.front(), "flushall"); });
   if (found == queued.end() || !is_in_served_db(c))
     return complete;
-  auto scans = other_dbs_to_flush(c);
-  if (!scans)
-    return fail("EXECABORT Transaction discarded because of: " + scans.error().text);
-  return flush_after_exec{std::move(*scans), static_cast<size_t>(found - queued.begin()), std::move(complete)};
+  key_scan flush{c.client.bucket(), c.env.opts().partitions, key_scan::kind::flush};
+  flush.unfinished.clear(); // The transaction itself empties the selected db.
+  if (auto added = add_other_dbs(c, flush); !added)
+    return fail("EXECABORT Transaction discarded because of: " + added.error().text);
+  return flush_after_exec{std::move(flush), static_cast<size_t>(found - queued.begin()), std::move(complete)};
 }
 
 result<void> list_keys(call& c) {
@@ -150,47 +160,57 @@ result<void> list_keys(call& c) {
                    on_success([](completion& done) { done.out.integer(static_cast<int64_t>(done.reply.count)); }));
     return {};
   }
-  auto scan = walk_of(c.client.bucket(), c.env.opts().partitions, options.what);
+  key_scan scan{c.client.bucket(), c.env.opts().partitions, options.what};
   scan.pattern = options.pattern;
   if (options.what == key_scan::kind::scan)
     CREMA_CHECK(apply_scan_options(c, options, scan));
   if (options.what == key_scan::kind::keys && via.has_sessions())
     scan.versions.emplace();
-  if (options.what == key_scan::kind::random) {
-    scan.random = c.env.total(&statistics::commands) * 0x9E3779B97F4A7C15U + c.client.info.id;
-    if (scan.left > 1) // The scan starts at a random partition and wraps around.
-      scan.next = static_cast<partition_id>((scan.random >> 32) % scan.partitions);
-  }
-  std::vector<key_scan> further;
-  if (c.spec.name == "flushall" && is_in_served_db(c)) {
-    CREMA_TRY(further, other_dbs_to_flush(c));
-  }
-  run_scan(c, std::move(scan), std::move(further));
+  if (options.what == key_scan::kind::random)
+    scan.shuffle(c.env.total(&statistics::commands) * 0x9E3779B97F4A7C15U + c.client.info.id + c.began_us);
+  if (c.spec.name == "flushall" && is_in_served_db(c))
+    CREMA_CHECK(add_other_dbs(c, scan));
+  run_scan(c, std::move(scan), options.cursor);
   return {};
 }
 
-void run_scan(call& c, key_scan scan, std::vector<key_scan> further) {
+void run_scan(call& c, key_scan scan, uint64_t cursor) {
+  if (scan.done())
+    return write_scan(c.reply, scan, c.env);
   auto state = std::make_shared<key_scan>(std::move(scan));
-  auto sequence =
-      c.requests.begin(c, [state, further = std::move(further), has_removed = false](completion& done) mutable {
-        if (done.reply.status != errc::ok) {
-          done.out.error(done.failure_line(done.command.write) +
-                         (has_removed ? "; earlier steps of the flush may have removed keys" : ""));
-          return true;
-        }
-        has_removed = state->what == key_scan::kind::flush;
-        state->take(std::exchange(done.reply, {}));
-        if (state->done() && !further.empty()) {
-          *state = std::move(further.back());
-          further.pop_back();
-        }
-        if (state->done())
-          write_scan(done.out, *state, done.client.env.cursors);
-        else
-          ask_for_page(done.requests, done.client, done.sequence, *state);
-        return state->done();
-      });
-  ask_for_page(c.requests, c.client, sequence, *state);
+  auto start = [state, cursor](requester& requests, client_state& client, uint64_t sequence) {
+    auto& first = state->unfinished.front();
+    first.after = client.env.cursors.key_of(cursor, first.where.bucket);
+    ask_for_pages(requests, client, sequence, *state);
+  };
+  auto asks_peers = c.env.cursors.lacks(cursor);
+  auto sequence = c.requests.begin(c, [state, start, asks_peers](completion& done) mutable {
+    if (std::exchange(asks_peers, false)) {
+      start(done.requests, done.client, done.sequence);
+      return false;
+    }
+    if (!advance_scan(done, *state))
+      return false;
+    auto has_removed = state->what == key_scan::kind::flush && state->has_succeeded;
+    if (state->failed)
+      done.out.error(done.failure_line(done.command.write) +
+                     (has_removed ? "; earlier steps of the flush may have removed keys" : ""));
+    else
+      write_scan(done.out, *state, done.client.env);
+    return true;
+  });
+  if (asks_peers)
+    c.requests.send({sequence, 0}, peer_request{std::nullopt, cursor});
+  else
+    start(c.requests, c.client, sequence);
+}
+
+uint64_t issue_cursor(environment& env, const key_scan& scan) {
+  if (scan.unfinished.empty())
+    return 0;
+  auto cursor = env.cursors.issue(scan.unfinished.front().where, scan.unfinished.front().after);
+  env.peers.share_cursors();
+  return cursor;
 }
 
 } // namespace crema::gateway::resp

@@ -1,14 +1,17 @@
 // Commands that go through all keys of a bucket, one page at a time.
 #pragma once
 
+#include "gateway/context/key_scan.hpp"
 #include "gateway/dispatch/call.hpp"
 
 namespace crema::gateway::resp {
 
 /// Runs a data command whose handler is a listing parser.
 result<void> list_keys(call& c);
-/// @param further scans of other buckets of the same mode, which run afterwards. Only the last scan writes a reply.
-void run_scan(call& c, key_scan scan, std::vector<key_scan> further = {});
+/// @param cursor the place in the first partition of the scan.
+void run_scan(call& c, key_scan scan, uint64_t cursor = 0);
+/// The cursor with which the scan goes on at any node. 0: it is at the end, or at the very beginning.
+uint64_t issue_cursor(environment& env, const key_scan& scan);
 
 /// True if one of the 16 dbs of `crema serve` is selected. FLUSHALL then empties all of them, and otherwise one bucket.
 bool is_in_served_db(const call& c);

@@ -1,5 +1,6 @@
 // GET /buckets/{bucket}/keys: the keys in pieces, as they are found. What goes wrong on the way is told at the end,
 // with the cursor to go on from.
+#include "gateway/dispatch/listing.hpp"
 #include "config/json_text.hpp"
 #include "gateway/http/body_text.hpp"
 #include "gateway/http/collection_page.hpp"
@@ -36,40 +37,54 @@ struct data_service::listing : std::enable_shared_from_this<listing> {
   protocol::bucket bucket;
   std::shared_ptr<told_session> session;
   resp::key_scan walk;
-  uint64_t left; // Keys that the client still wants.
   bool begun = false, first = true;
 
-  listing(data_service& s, exchange_ptr x, protocol::bucket b, std::shared_ptr<told_session> seen, resp::key_scan w,
-          uint64_t limit)
-      : service(s), to(std::move(x)), bucket(std::move(b)), session(std::move(seen)), walk(std::move(w)), left(limit) {}
+  listing(data_service& s, exchange_ptr x, protocol::bucket b, std::shared_ptr<told_session> seen, resp::key_scan w)
+      : service(s), to(std::move(x)), bucket(std::move(b)), session(std::move(seen)), walk(std::move(w)) {}
 
-  void ask() {
-    walk.enough = left;
-    auto query = walk.query();
-    if (resp::route_of(bucket).has_sessions())
-      resp::tell_seen(query, session->seen, service.env_);
-    service.node_.list(std::move(query),
-                       [self = shared_from_this()](size_t, client_reply&& page) { self->take(std::move(page)); });
+  void start(uint64_t at) {
+    auto go_on = [self = shared_from_this(), at](auto&&...) {
+      self->walk.unfinished.front().after = self->service.env_.cursors.key_of(at, self->bucket.id);
+      self->ask();
+    };
+    if (!service.env_.cursors.lacks(at))
+      return go_on();
+    service.env_.peers.ask({std::nullopt, at}, [tell = service.node_.text_for(go_on)](const auto&) { tell({}); });
   }
 
-  void take(client_reply&& page) {
-    if (page.status != errc::ok)
-      return fail(problem_of({page.status, page.error, page.outcome_unknown}, false));
-    session->seen.take({1, 0}, page);
-    walk.take(std::move(page));
+  void ask() {
+    size_t count = 0;
+    for (auto& query : walk.begin_round()) {
+      if (resp::route_of(bucket).has_sessions())
+        resp::tell_seen(query, session->seen, service.env_);
+      service.node_.list(std::move(query), [self = shared_from_this(), index = count++](size_t, client_reply&& page) {
+        self->session->seen.take({1, 0}, page);
+        if (self->walk.take(index, std::move(page)))
+          self->write_round();
+      });
+    }
+  }
+
+  std::optional<problem> fault() const {
     if (walk.is_too_costly)
-      return fail(problem_of({errc::too_big, "the pattern takes too long to match", false}, false));
+      return problem_of({errc::too_big, "the pattern takes too long to match", false}, false);
+    return walk.failed ? std::optional{problem_of(*walk.failed, false)} : std::nullopt;
+  }
+
+  void write_round() {
+    auto error = fault();
+    if (error && !begun && walk.found.empty())
+      return to->answer(refuse(to->asked(), *error));
     std::string piece = begun ? "" : R"({"keys":[)";
     begin();
-    for (const auto& key : std::exchange(walk.found, {})) {
+    for (const auto& key : walk.found) {
       piece += std::exchange(first, false) ? "\n" : ",\n";
       piece += key_text(key);
-      left -= left > 0 ? 1 : 0;
     }
-    if (walk.left == 0)
-      return to->end_body(piece + end(nullptr, nullptr));
-    if (left == 0 && !(walk.whole && !walk.after.empty()))
-      return to->end_body(piece + end(cursor(), nullptr));
+    if (walk.done())
+      return to->end_body(piece + (error ? end(cursor(), to_json(*error)) : end(cursor(), nullptr)));
+    walk.enough -= walk.enough != SIZE_MAX ? walk.found.size() : 0;
+    walk.found.clear();
     if (piece.empty())
       return ask();
     to->write_body(std::move(piece), [self = shared_from_this()] { self->ask(); });
@@ -80,16 +95,10 @@ struct data_service::listing : std::enable_shared_from_this<listing> {
       to->begin_body(make_response(to->asked(), status::ok, "application/json", ""));
   }
 
-  void fail(const problem& x) {
-    if (!begun)
-      return to->answer(refuse(to->asked(), x));
-    to->end_body(end(cursor(), to_json(x)));
-  }
-
   nlohmann::ordered_json cursor() const {
-    if (walk.next == 0 && walk.after.empty())
-      return nullptr;
-    return std::to_string(service.env_.cursors.keep({bucket.id, walk.next, walk.after, false}));
+    if (auto next = resp::issue_cursor(service.env_, walk); next != 0)
+      return std::to_string(next);
+    return nullptr;
   }
 
   std::string end(const nlohmann::ordered_json& next, const nlohmann::ordered_json& error) {
@@ -116,7 +125,7 @@ void data_service::list_keys(const exchange_ptr& to, const acl::user& who) {
   if (auto denied = may_use(who, *bucket, std::nullopt, {}))
     return to->answer(refuse(asked, *denied));
   auto wrong = [&](std::string why) { to->answer(refuse(asked, make_problem("bad_parameter", std::move(why)))); };
-  auto walk = resp::walk_of(*bucket, env_.opts().partitions, resp::key_scan::kind::scan);
+  resp::key_scan walk{*bucket, env_.opts().partitions, resp::key_scan::kind::scan};
   uint64_t limit = UINT64_MAX, cursor = 0;
   for (const auto& [name, value] : to->where().parameters) {
     if (name == "match")
@@ -135,7 +144,8 @@ void data_service::list_keys(const exchange_ptr& to, const acl::user& who) {
       walk.scope.reachable = value == "true";
     else if (name == "limit" && !read_number(value, limit))
       return wrong("limit=" + value.substr(0, 64) + " (allowed: a number from 1 up)");
-    else if (name == "cursor" && !(read_number(value, cursor) && resp::go_on_at(walk, *bucket, env_.cursors, cursor)))
+    else if (name == "cursor" &&
+             !(read_number(value, cursor) && walk.skip_to(resp::scan_cursors::partition_of(cursor))))
       return wrong("the cursor is none that a listing of this bucket has told");
     else if (name != "limit" && name != "cursor")
       return wrong("unknown parameter '" + name.substr(0, 64) +
@@ -149,9 +159,9 @@ void data_service::list_keys(const exchange_ptr& to, const acl::user& who) {
     r.erase(field::content_length); // It would take the whole listing to know it.
     return to->answer(std::move(r));
   }
-  std::make_shared<listing>(*this, to, *bucket, std::get<std::shared_ptr<told_session>>(session), std::move(walk),
-                            limit)
-      ->ask();
+  walk.enough = limit;
+  std::make_shared<listing>(*this, to, *bucket, std::get<std::shared_ptr<told_session>>(session), std::move(walk))
+      ->start(cursor);
 }
 
 } // namespace crema::gateway::http

@@ -2,6 +2,7 @@
 
 #include "config/json_text.hpp"
 #include "gateway/admin/shared.hpp"
+#include "gateway/context/key_scan.hpp"
 #include "protocol/modes/strong/request.hpp"
 #include "protocol/topology/topology_growth.hpp"
 
@@ -43,18 +44,21 @@ client_reply topology_reply(std::string text) {
   return reply_with_text(std::move(text));
 }
 
-/// @param omits_empty as Redis does, which lists only the dbs that have keys.
-std::vector<bucket_keys> as_listed(std::vector<bucket_keys> counted, const cluster_view& view, uint32_t partitions,
-                                   bool omits_empty) {
-  if (omits_empty)
-    counted.erase(std::remove_if(counted.begin(), counted.end(), [](const auto& one) { return one.keys == 0; }),
-                  counted.end());
-  for (auto& one : counted) // The estimates assume that every partition holds as much as those that were counted.
+/// The first entry for a bucket counts. @param omits_empty as Redis does, which lists only the dbs that have keys.
+std::vector<bucket_keys> as_listed(std::vector<bucket_keys> exact, const std::vector<bucket_keys>& estimated,
+                                   const cluster_view& view, uint32_t partitions, bool omits_empty) {
+  auto all = std::move(exact);
+  for (auto one : estimated) { // The estimates assume that every partition holds as much as those that were counted.
     if (const auto* bucket = view.find_bucket(one.bucket); bucket != nullptr && bucket->in_one_partition) {
       one.keys /= partitions;
       one.expiring /= partitions;
     }
-  return counted;
+    if (std::none_of(all.begin(), all.end(), [&one](const auto& x) { return x.bucket == one.bucket; }))
+      all.push_back(one);
+  }
+  if (omits_empty)
+    all.erase(std::remove_if(all.begin(), all.end(), [](const auto& one) { return one.keys == 0; }), all.end());
+  return all;
 }
 
 /// Ends a long read with an exception when its client has hung up.
@@ -142,25 +146,28 @@ struct node_visitor {
     });
   }
 
-  /// A db of `crema serve` has three copies, so in a larger cluster other nodes count the dbs that this one lacks.
+  /// Buckets without exact counts are estimated. A db of `crema serve` has three copies, so during the upgrade of a
+  /// larger cluster other nodes estimate the dbs that this one lacks.
   void operator()(keyspace_request& x) const {
     auto is_served = !env.setting(protocol::setting::served).empty();
-    auto count = [facts = env.opts().facts, view = std::make_shared<const cluster_view>(env.view()), tell = with_text(),
-                  info = std::move(x.info), partitions = env.opts().partitions,
-                  is_served](const client_findings& of_peers) {
-      auto finish = [=](std::vector<bucket_keys> counted) {
-        for (const auto& one : decode_counts(of_peers.lines))
-          if (std::none_of(counted.begin(), counted.end(), [&one](const auto& y) { return y.bucket == one.bucket; }))
-            counted.push_back(one);
-        tell(with_keyspace(info, *view, as_listed(std::move(counted), *view, partitions, is_served)));
+    auto view = std::make_shared<const cluster_view>(env.view());
+    auto complete = [facts = env.opts().facts, view, tell = with_text(), info = std::move(x.info),
+                     partitions = env.opts().partitions,
+                     is_served](const std::vector<bucket_keys>& exact, const std::vector<bucket_keys>& of_peers) {
+      auto finish = [=](std::vector<bucket_keys> estimated) {
+        estimated.insert(estimated.end(), of_peers.begin(), of_peers.end());
+        tell(with_keyspace(info, *view, as_listed(exact, estimated, *view, partitions, is_served)));
       };
-      if (!facts->count_keys(finish))
+      if (exact.size() == view->buckets.size() || !facts->count_keys(finish))
         finish({});
     };
-    if (is_served && env.view().nodes.size() > protocol::served_copies)
-      env.peers.ask({client_query{client_query::action::count_keys}}, std::move(count));
-    else
-      count({});
+    if (is_served && view->nodes.size() > protocol::served_copies && !env.facts().all_speak(first_with_counts))
+      return env.peers.ask({client_query{client_query::action::count_keys}},
+                           [complete](const client_findings& found) { complete({}, decode_counts(found.lines)); });
+    env.census->ask(
+        view->buckets, env.opts().partitions, {env.steady_us(), env.cluster_ms()},
+        [this](const key_query& query, auto then) { backend.list_keys(query, std::move(then)); },
+        [complete](const std::vector<bucket_keys>& exact) { complete(exact, {}); });
   }
 
   void operator()(long_read& x) const {
@@ -208,7 +215,7 @@ std::string info_for_script(environment& env, const argument_views& args) {
     return info;
   const auto& view = env.view();
   auto is_served = !env.setting(protocol::setting::served).empty();
-  return with_keyspace(std::move(info), view, as_listed(counts.get(), view, env.opts().partitions, is_served));
+  return with_keyspace(std::move(info), view, as_listed({}, counts.get(), view, env.opts().partitions, is_served));
 }
 
 void ask_node(environment& env, client_backend& backend, node_request request,

@@ -302,11 +302,17 @@ public:
     auto found = keys_.find(key);
     return found != keys_.end() ? std::optional{found->second} : std::nullopt;
   }
-  std::optional<key_names> names(uint64_t /*now_ms*/) override {
-    key_names all;
-    for (auto x = keys_.begin(); x != keys_.end() && all.size() < names_max; ++x)
-      all.insert(all.end(), x->first);
-    return all;
+  bool is_whole_bucket() override { return true; }
+  listed_page list(const listed_range& range, size_t count) override {
+    listed_page page;
+    for (auto x = keys_.upper_bound(range.after); x != keys_.end() && !range.ends_before(x->first) && !page.ended;
+         ++x) {
+      meter().charge_items();
+      page.keys.push_back(x->first);
+      if (page.keys.size() == count)
+        page.ended = x->first;
+    }
+    return page;
   }
   bool may_have_pages(const std::string& /*key*/) override { return true; }
   std::string read_page(const std::string& name) override { return pages_.at(name); }

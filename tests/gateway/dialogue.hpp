@@ -45,6 +45,7 @@ public:
     connection* from;
     uint64_t sequence;
     node_request request;
+    uint32_t part = 0;
 
     template <class Request>
     const Request& as() const {
@@ -57,7 +58,7 @@ public:
   }
   void ask(reply_address from, node_request request) override {
     if (from.to != nullptr)
-      questions.push_back({from.to, from.sequence, std::move(request)});
+      questions.push_back({from.to, from.sequence, std::move(request), from.part});
   }
   void send_to_channel(std::string name, std::string text, bool) override { messages.push_back(name + " " + text); }
 

@@ -7,88 +7,136 @@
 namespace crema::gateway::resp::key_walk_test {
 namespace {
 
-constexpr uint32_t partitions = 16;
+using kind = key_scan::kind;
 
-TEST(ScanCursors, GoOnBehindTheKey) {
-  scan_cursors cursors;
-  auto cursor = cursors.keep({1, 3, "k7", false});
-  auto place = cursors.find(cursor, 1, partitions);
-  ASSERT_TRUE(place);
-  EXPECT_EQ(place->next, 3);
-  EXPECT_EQ(place->after, "k7");
-  EXPECT_FALSE(place->whole);
+/// A bucket of 64 partitions that answers the rounds of a scan in reverse order.
+class KeyScan : public ::testing::Test {
+protected:
+  static constexpr uint32_t partitions = 64;
+
+  void fill(const std::string& prefix, size_t count) {
+    for (size_t i = 0; i < count; ++i)
+      keys_[i * 37 % partitions].insert(prefix + std::to_string(i));
+  }
+  key_scan scan_of(kind what, const std::string& pattern = "*") const {
+    key_scan scan{{}, partitions, what};
+    scan.pattern = pattern;
+    return scan;
+  }
+  key_page page_for(const key_query& query) {
+    const auto& all = keys_[query.partition];
+    key_page page;
+    if (query.what == key_query::kind::count) {
+      page.end = query.partition != uncounted_;
+      if (page.end)
+        page.counts = {all.size(), 0, 0};
+      return page;
+    }
+    auto key = all.upper_bound(query.after), end = query.until.empty() ? all.end() : all.upper_bound(query.until);
+    for (; key != end && (query.keys_max == 0 || page.keys.size() < query.keys_max); ++key)
+      page.keys.push_back(page.until = *key);
+    page.end = key == end;
+    examined_ += page.examined = page.keys.size();
+    return page;
+  }
+  void run(key_scan& scan) {
+    for (rounds_ = examined_ = 0; !scan.done(); ++rounds_) {
+      auto queries = scan.begin_round();
+      EXPECT_LE(queries.size() * queries.front().bytes_max, key_scan::round_bytes_max);
+      for (auto i = queries.size(); i-- > 0;)
+        EXPECT_EQ(scan.take(i, reply_of(page_for(queries[i]))), i == 0);
+    }
+  }
+
+  std::map<size_t, std::set<std::string>> keys_;
+  size_t rounds_ = 0, examined_ = 0, uncounted_ = SIZE_MAX;
+};
+
+TEST_F(KeyScan, ReadsOnlyTheRangeOfAPrefixInOneRound) {
+  for (const auto* prefix : {"a:", "b:", "c:"})
+    fill(prefix, 1000);
+  auto scan = scan_of(kind::keys, "b:*");
+  run(scan);
+  EXPECT_EQ(scan.found.size(), 1000U);
+  EXPECT_EQ(examined_, 1000U);
+  EXPECT_EQ(rounds_, 1U);
 }
 
-TEST(ScanCursors, AreUnderstoodByOtherNodes) {
-  scan_cursors here, there;
-  auto place = there.find(here.keep({1, 3, "k7", false}), 1, partitions);
-  ASSERT_TRUE(place);
-  EXPECT_EQ(place->next, 3);
-  EXPECT_EQ(place->after, "") << "the partition anew";
-  EXPECT_TRUE(place->whole) << "and to its end, or the scan might never come further";
-  auto begin = there.find(here.keep({1, 4, "", false}), 1, partitions);
-  ASSERT_TRUE(begin);
-  EXPECT_EQ(begin->next, 4);
-  EXPECT_FALSE(begin->whole);
+TEST_F(KeyScan, FindsEachKeyOnceWithLittleWorkPerCall) {
+  for (size_t total : {3U, 200U, 10'000U}) {
+    fill("k", total);
+    for (std::string pattern : {"*", "*00"}) {
+      std::multiset<std::string> seen;
+      for (auto rest = scan_of(kind::scan).unfinished; !rest.empty();) {
+        auto scan = scan_of(kind::scan, pattern);
+        scan.enough = 10;
+        scan.examined_max = 100;
+        ASSERT_TRUE(scan.skip_to(rest.front().where.partition));
+        scan.unfinished.front().after = rest.front().after;
+        run(scan);
+        EXPECT_LE(scan.found.size(), 10U);
+        EXPECT_LE(examined_, 600U);
+        EXPECT_LE(rounds_, 5U);
+        seen.insert(scan.found.begin(), scan.found.end());
+        rest = scan.unfinished;
+      }
+      EXPECT_EQ(seen.size(), pattern == "*" ? total : (total - 1) / 100);
+      EXPECT_EQ(std::adjacent_find(seen.begin(), seen.end()), seen.end());
+    }
+  }
 }
 
-TEST(ScanCursors, AreNumbersThatJavaScriptKeepsExactly) {
-  scan_cursors cursors;
-  EXPECT_LT(cursors.keep({1023, 16383, "z", false}), uint64_t{1} << 53);
+TEST_F(KeyScan, ListsOnlyThePartitionsThatHaveNoCounts) {
+  fill("k", 6400);
+  uncounted_ = 7;
+  auto scan = scan_of(kind::count);
+  run(scan);
+  EXPECT_EQ(scan.counted, 6400U);
+  EXPECT_EQ(examined_, 100U);
 }
 
-TEST(ScanCursors, OfNoPartitionAreNone) {
-  scan_cursors cursors;
-  EXPECT_FALSE(cursors.find(UINT64_MAX, 0, partitions));
-  EXPECT_FALSE(cursors.find(uint64_t{partitions} << 39, 0, partitions));
+TEST_F(KeyScan, DrawsFromEveryPartitionThatHasKeys) {
+  keys_ = {{1, {"a"}}, {2, {"b"}}};
+  std::map<std::string, int> drawn;
+  for (uint64_t seed = 0; seed < 100; ++seed) {
+    auto scan = scan_of(kind::random);
+    scan.shuffle(seed);
+    run(scan);
+    ++drawn[scan.found.at(0)];
+  }
+  EXPECT_NEAR(drawn["b"], 50, 20);
 }
 
-TEST(ScanCursors, ForgetTheOldestFirst) {
-  scan_cursors cursors;
-  auto first = cursors.keep({0, 1, "first", false});
-  for (size_t i = 0; i < scan_cursors::kept_max; ++i)
-    cursors.keep({0, 2, std::to_string(i), false});
-  EXPECT_EQ(cursors.find(first, 0, partitions)->after, "");
-  EXPECT_EQ(cursors.find(cursors.keep({0, 2, "9", false}), 0, partitions)->after, "9");
-}
-
-client_reply page(std::vector<std::string> keys, bool end) {
-  key_page told;
-  told.until = keys.empty() ? "" : keys.back();
-  told.keys = std::move(keys);
-  told.end = end;
-  return reply_of(std::move(told));
-}
-
-TEST(Scan, ReturnsEnoughKeysAndGoesOnThere) {
+TEST(Scan, AsksItsPeersForAnUnknownCursor) {
   dialogue d;
-  d.send({"SCAN", "0", "COUNT", "2", "MATCH", "k*"});
-  auto answer = [&d](client_reply reply) {
-    auto x = d.port.take_question();
-    x.from->on_reply(x.sequence, 0, std::move(reply));
-    return x.as<key_query>();
-  };
-  EXPECT_EQ(answer(page({"a", "k1"}, true)).partition, 0);
-  EXPECT_EQ(answer(page({"k2", "z"}, false)).partition, 1);
-  auto heard = d.heard();
-  EXPECT_NE(heard.find("*2\r\n$2\r\nk1\r\n$2\r\nk2\r\n"), std::string::npos) << heard;
-  auto cursor = heard.substr(heard.find('\n', 5) + 1);
-  d.send({"SCAN", cursor.substr(0, cursor.find('\r'))});
-  auto asked = answer(page({}, true));
-  EXPECT_EQ(asked.partition, 1);
-  EXPECT_EQ(asked.after, "k2") << "the page ended when it had COUNT keys";
+  constexpr uint64_t cursor = uint64_t{3} << 39 | 77;
+  for (std::string known : {"", "k7"}) {
+    d.send({"SCAN", std::to_string(cursor)});
+    auto lookup = d.port.take_question();
+    EXPECT_EQ(lookup.as<peer_request>().cursor, cursor);
+    if (!known.empty())
+      d.env.cursors.learn({cursor, 0, known});
+    lookup.from->on_reply(lookup.sequence, 0, {});
+    auto page = d.port.take_question();
+    EXPECT_EQ(page.as<key_query>().partition, 3);
+    EXPECT_EQ(page.as<key_query>().after, known);
+    EXPECT_EQ(page.as<key_query>().keys_max, 10U);
+    page.from->on_reply(page.sequence, 0, error_reply(errc::no_quorum, "no owner"));
+    EXPECT_EQ(d.heard(), "-NOQUORUM no owner\r\n");
+  }
 }
 
-TEST(Scan, TellsWhyThereIsNoPage) {
+TEST(Scan, TellsWhyThereIsNoPageWhenTheRoundHasEnded) {
   dialogue d;
   d.send({"KEYS", "*"});
-  key_page none;
-  none.status = errc::no_quorum;
-  none.error = "needed 2 owners to list keys, reachable 1";
-  auto x = d.port.questions.back();
-  x.from->on_reply(x.sequence, 0, reply_of(std::move(none)));
-  EXPECT_EQ(d.heard(), "-NOQUORUM needed 2 owners to list keys, reachable 1\r\n");
+  ASSERT_EQ(d.port.questions.size(), 16U);
+  for (const auto& x : std::exchange(d.port.questions, {})) {
+    EXPECT_EQ(d.heard(), "");
+    x.from->on_reply(x.sequence, x.part, x.part == 5 ? error_reply(errc::no_quorum, "no owner") : reply_of({}));
+  }
+  EXPECT_EQ(d.heard(), "-NOQUORUM no owner\r\n");
   EXPECT_EQ(d.call({"SCAN", "x"}), "-ERR invalid cursor\r\n");
+  EXPECT_EQ(d.call({"SCAN", std::to_string(uint64_t{16} << 39)}), "-ERR invalid cursor\r\n");
 }
 
 } // namespace

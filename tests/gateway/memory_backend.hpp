@@ -72,9 +72,9 @@ public:
         break;
       page.until = key->first.second;
       page.keys.push_back(page.until);
-      key = query.remove ? data_.erase(key) : std::next(key);
+      key = query.what == key_query::kind::remove ? data_.erase(key) : std::next(key);
     }
-    if (query.remove)
+    if (query.what == key_query::kind::remove)
       page.keys.clear();
     answer(std::move(page));
   }

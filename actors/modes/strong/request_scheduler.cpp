@@ -219,9 +219,11 @@ sliced_requests::outcome request_scheduler::try_run(const client_command& comman
     held_.pace.on_write();
     held_.unsealed_units += budget.spent();
   }
-  ran_ += reason ? 0 : 1;
+  // Monitoring asks every db for its counts, which must not make the db look used.
+  auto only_counts = protocol::strong::internal::begins_with(command.what, protocol::strong::internal::name::counts);
+  ran_ += reason || only_counts ? 0 : 1;
   // Idle blocked clients must not attract the primary. They poll for ever, and each move makes them register again.
-  if (!reason && (changed || !protocol::strong::decode_wait_order(command.what)))
+  if (!reason && !only_counts && (changed || !protocol::strong::decode_wait_order(command.what)))
     held_.origins[x.id.bucket].count(command.from.node, now);
   release_attempts(x);
   held_.wake(x);

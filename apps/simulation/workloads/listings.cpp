@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "protocol/modes/strong/records.hpp"
+
 namespace crema::simulation {
 
 void listings::start() {
@@ -16,9 +18,30 @@ void listings::start() {
       query.bucket = bucket.id;
       query.partition = static_cast<partition_id>(random_.below(w_.cluster().partitions));
       query.keys_max = random_.one_in(2) ? 0 : 3;
+      query.bytes_max = random_.one_in(2) ? 0 : 50;
+      if (random_.one_in(3) && !pages_.empty())
+        query.until = pages_[random_.below(pages_.size())].told.until;
       ask(node, std::move(query), false);
     }
+    if (w_.running(node) && random_.one_in(2))
+      sample(node, bucket);
     start();
+  });
+}
+
+void listings::sample(size_t node, const protocol::bucket& bucket) {
+  key_query query;
+  query.what = key_query::kind::sample;
+  query.bucket = bucket.id;
+  query.partition = bucket.partition_of(std::to_string(random_.below(1000)), w_.cluster().partitions);
+  query.keys_max = 1;
+  query.seed = random_.between(1, 1'000'000);
+  if (!bucket.has_primaries())
+    return ask(node, std::move(query), false);
+  w_.list(node, query, [this](const key_page& told) {
+    for (const auto& key : told.keys)
+      if (protocol::strong::is_page_name(key) || !(told.end || key <= told.until))
+        w_.report({"nothing invented", "a random key is not among the keys of its page", w_.now()});
   });
 }
 
@@ -35,7 +58,7 @@ void listings::ask(size_t node, key_query query, bool must_succeed) {
     page.wall_completed = w_.time_ms(page.node);
     auto next = page.asked;
     next.after = page.told.until;
-    auto goes_on = page.told.status == errc::ok && !page.told.end;
+    auto goes_on = page.told.status == errc::ok && !page.told.end && next.what == key_query::kind::list;
     pages_.push_back(std::move(page));
     if (goes_on)
       ask(pages_.back().node, std::move(next), pages_.back().must_succeed);

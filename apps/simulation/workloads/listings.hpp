@@ -20,7 +20,11 @@ struct listed_page {
   uint64_t wall_invoked = 0, wall_completed = 0;
 
   /// Is the key in the part of the partition that the page is about?
-  bool is_about(const std::string& key) const { return key > asked.after && (told.end || key <= told.until); }
+  bool is_about(const std::string& key) const {
+    if (asked.what == key_query::kind::sample && !told.keys.empty())
+      return key >= told.keys.front() && key <= told.keys.back();
+    return key > asked.after && (told.end ? asked.until.empty() || key <= asked.until : key <= told.until);
+  }
 };
 
 class listings {
@@ -35,6 +39,7 @@ public:
   const std::vector<listed_page>& pages() const { return pages_; }
 
 private:
+  void sample(size_t node, const protocol::bucket& bucket);
   void ask(size_t node, key_query query, bool must_succeed);
 
   world& w_;

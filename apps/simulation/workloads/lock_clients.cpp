@@ -64,7 +64,9 @@ void lock_clients::read(client& c) {
 
 /// A page that covers the key and does not name it shows that the lock is gone.
 void lock_clients::list(client& c) {
-  send(c, strong::internal::page(random_.one_in(2) ? "" : "loc"), [this, &c](const strong::reply& r) {
+  auto command = random_.one_in(2) ? strong::internal::page(random_.one_in(2) ? "" : "loc")
+                                   : strong::internal::range(range_of_pattern("loc*"), 3, 0);
+  send(c, command, [this, &c](const strong::reply& r) {
     auto covers = r.items.at(0).what == strong::reply::kind::nil || r.items[0].text >= key;
     if (covers && std::none_of(r.items.begin() + 1, r.items.end(), [](const auto& x) { return x.text == key; }))
       saw(c, "");

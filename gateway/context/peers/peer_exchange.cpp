@@ -157,6 +157,31 @@ uint16_t peer_exchange::sentinel_port_of(node_id node) const {
   return found != sentinel_ports_.end() ? found->second : 0;
 }
 
+// -- Cursors ----------------------------------------------------------------------------------------------------------
+
+/// A script may issue thousands of cursors, so the next tick shares only those that are still unused.
+uint64_t peer_exchange::cursor_after(vnode_id where, const std::string& key) { return env_.cursors.issue(where, key); }
+
+std::string peer_exchange::key_of_cursor(bucket_id bucket, uint64_t cursor) {
+  return env_.cursors.key_of(cursor, bucket);
+}
+
+void peer_exchange::share_cursors() {
+  for (const auto& x : env_.cursors.take_unshared()) {
+    std::lock_guard lock{mutex_};
+    for (auto node : scan_cursors::holders(x.cursor, env_.view()))
+      send_item(node, findings_item{findings_item::cursors_id, {0, encode_place(x)}});
+  }
+}
+
+void peer_exchange::on_cursors(node_id from, const client_findings& told) {
+  std::string_view places = told.lines;
+  for (const auto& x : take_places(places))
+    env_.cursors.learn(x);
+  if (auto wanted = env_.cursors.find(told.count))
+    send_item(from, findings_item{findings_item::cursors_id, {0, encode_place(*wanted)}});
+}
+
 // -- Questions --------------------------------------------------------------------------------------------------------
 
 bool peer_exchange::is_asked(node_id node, const peer_request& x) const {
@@ -182,9 +207,12 @@ void peer_exchange::ask(const peer_request& x, std::function<void(client_finding
                                         answer(std::move(*found));
                                         findings_.erase(id);
                                       }};
+  auto holders = x.cursor != 0 ? scan_cursors::holders(x.cursor, env_.view()) : std::vector<node_id>{};
   for (auto node : streams_.receivers()) {
-    if (!is_asked(node, x))
+    if (x.cursor != 0 ? std::count(holders.begin(), holders.end(), node) == 0 : !is_asked(node, x))
       continue;
+    if (x.cursor != 0)
+      send_item(node, findings_item{findings_item::cursors_id, {x.cursor, {}}});
     if (x.query)
       send_item(node, query_item{id, *x.query});
     if (!x.query || (x.query->what != client_query::action::count_keys && !x.query->changes_pause()))
@@ -284,6 +312,8 @@ void peer_exchange::on_note(node_id from, std::string_view note) {
 }
 
 void peer_exchange::on_tick() {
+  env_.census->on_tick(env_.steady_us());
+  share_cursors();
   std::lock_guard lock{mutex_};
   streams_.on_tick(now());
   for (auto x = counts_.begin(); x != counts_.end();)
@@ -314,6 +344,8 @@ void peer_exchange::apply(node_id from, std::string_view content) {
       sentinel_ports_[from] = static_cast<uint16_t>(told.found.count);
     } else if (told.id == findings_item::snapshot_end_id) {
       env_.channels.set_complete(from);
+    } else if (told.id == findings_item::cursors_id) {
+      on_cursors(from, told.found);
     } else if (findings_.count(told.id) > 0) {
       findings_[told.id].count += told.found.count;
       findings_[told.id].lines += told.found.lines;

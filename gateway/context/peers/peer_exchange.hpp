@@ -16,6 +16,7 @@ namespace crema::gateway::resp {
 /// Answered when the peers know all that this node has told them. Peers that are down or too slow are left out.
 struct peer_request {
   std::optional<client_query> query{}; ///< The peers apply it to their clients.
+  uint64_t cursor = 0;                 ///< Not 0: only its holders are asked, and this node learns it from them.
 };
 
 /// Thread-safe.
@@ -33,6 +34,8 @@ public:
   void count_tracker(bool on);
   /// Tells this node and its peers which of these scripts are busy, if that has changed.
   void share_busy_scripts(std::vector<long_scripts::script_ptr> running);
+  /// Tells the other holders of the cursors that this node has just issued.
+  void share_cursors();
   void share_sentinel_port(uint16_t port);
   /// The last one that the node has told. 0: it has none, or has not told it.
   uint16_t sentinel_port_of(node_id node) const;
@@ -54,6 +57,8 @@ public:
   commands::reply answer_script(const commands::arguments& command) const override;
   void publish(std::string channel, std::string text) override;
   bool is_client_command(std::string_view name, bool is_called) override;
+  uint64_t cursor_after(vnode_id where, const std::string& key) override;
+  std::string key_of_cursor(bucket_id bucket, uint64_t cursor) override;
 
 private:
   /// Leads the thread that counts keys back to the exchange, which that thread can outlive.
@@ -79,6 +84,7 @@ private:
   findings_item busy_scripts_item() const;
   bool is_asked(node_id node, const peer_request& x) const;
   void answer_query(node_id from, const query_item& x);
+  void on_cursors(node_id from, const client_findings& told);
   void deliver(invalidation x);
   void tell_threads(tracking_news news) const;
   void update_interest();

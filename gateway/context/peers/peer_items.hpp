@@ -28,6 +28,8 @@ struct findings_item {
   static constexpr uint64_t sentinel_port_id = UINT64_MAX;
   /// Follows the last subscription of a snapshot. Older releases neither send nor heed it.
   static constexpr uint64_t snapshot_end_id = UINT64_MAX - 1;
+  /// The count is a cursor that the sender asks for, or 0. The lines are from encode_place(). Older releases ignore it.
+  static constexpr uint64_t cursors_id = UINT64_MAX - 2;
 
   uint64_t id = 0; ///< As in the query_item.
   client_findings found;

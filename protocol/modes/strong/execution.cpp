@@ -173,8 +173,16 @@ std::optional<entry> execution::read(const std::string& key) {
   return x;
 }
 
-std::optional<key_names> execution::names(uint64_t /*now_ms*/) {
-  return all_.replica.settings.is_whole_bucket() ? list_all_keys(*this) : std::nullopt;
+listed_page execution::list(const listed_range& range, size_t count) { return list_keys(*this, range, count); }
+
+uint64_t execution::cursor_after(const std::string& key) {
+  const auto& issue = all_.replica.settings.cursor_after;
+  return issue ? issue(key) : 0;
+}
+
+std::string execution::key_of_cursor(uint64_t cursor) {
+  const auto& find = all_.replica.settings.key_of_cursor;
+  return find ? find(cursor) : "";
 }
 
 std::string execution::read_page(const std::string& name) {

@@ -42,7 +42,10 @@ public:
 
 private:
   std::optional<entry> read(const std::string& key) override;
-  std::optional<key_names> names(uint64_t now_ms) override;
+  listed_page list(const listed_range& range, size_t count) override;
+  bool is_whole_bucket() override { return all_.replica.settings.is_whole_bucket(); }
+  uint64_t cursor_after(const std::string& key) override;
+  std::string key_of_cursor(uint64_t cursor) override;
   std::string read_page(const std::string& name) override;
   work_meter& meter() override { return budget_; }
   std::string new_tree_id() override { return all_.open.pages().changes().new_tree_id(); }

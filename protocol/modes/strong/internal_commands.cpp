@@ -12,18 +12,37 @@ namespace {
 
 /// A bucket in one partition is listed and flushed at one moment, unless it is large.
 size_t keys_at_once(const execution& attempt) {
-  return attempt.all().replica.settings.is_whole_bucket() ? stored_keys::names_max : listed_keys_max();
+  return attempt.all().replica.settings.is_whole_bucket() ? all_keys_max : listed_keys_max();
+}
+
+reply with_keys(std::vector<reply> items, listed_page& found) {
+  for (auto& key : found.keys)
+    items.push_back(reply::bulk(std::move(key)));
+  return reply::array(std::move(items));
 }
 
 reply run_page(const arguments& args, execution& attempt, keyspace& /*keys*/) {
   auto count = args.size() > 2 && args[2] == "all" ? keys_at_once(attempt) : listed_keys_max();
   if (auto wanted = args.size() > 2 ? to_integer(args[2]) : std::nullopt; wanted > 0)
     count = std::min(count, static_cast<size_t>(*wanted));
-  auto found = list_keys(attempt, args[1], count, args.size() > 3 ? std::string_view{args[3]} : "");
-  std::vector<reply> items{reply::bulk_or_nil(std::move(found.ended))};
-  for (auto& key : found.keys)
-    items.push_back(reply::bulk(std::move(key)));
-  return reply::array(std::move(items));
+  auto found = list_keys(attempt, {args[1]}, count, args.size() > 3 ? std::string_view{args[3]} : "");
+  return with_keys({reply::bulk_or_nil(found.ended)}, found);
+}
+
+reply range_reply(listed_page found) {
+  return with_keys({reply::bulk_or_nil(found.ended), reply::count(found.examined)}, found);
+}
+
+reply run_range(const arguments& args, execution& attempt, keyspace& /*keys*/) {
+  auto count = static_cast<size_t>(to_integer(args[3]).value_or(0));
+  auto bytes = static_cast<size_t>(to_integer(args[4]).value_or(0));
+  return range_reply(list_keys(attempt, {args[1], args[2]},
+                               count == 0 ? keys_at_once(attempt) : std::min(count, listed_keys_max()), args[5],
+                               bytes == 0 ? all_key_bytes_max : std::min(bytes, all_key_bytes_max)));
+}
+
+reply run_sample(const arguments& args, execution& attempt, keyspace& /*keys*/) {
+  return range_reply(list_random_key(attempt, static_cast<uint64_t>(to_integer(args[1]).value_or(0))));
 }
 
 reply run_counts(const arguments& /*args*/, execution& attempt, keyspace& /*keys*/) {
@@ -85,6 +104,8 @@ reply run_nothing(const arguments& /*args*/, execution& /*attempt*/, keyspace& /
 
 constexpr row rows[] = {
     {name::page, 2, takes_long, run_page},
+    {name::range, 6, takes_long, run_range},
+    {name::sample, 2, takes_long, run_sample},
     {name::clear, 1, takes_long | flushes, run_clear},
     {name::snapshot, 1, takes_long, run_snapshot},
     {name::counts, 1, 0, run_counts},

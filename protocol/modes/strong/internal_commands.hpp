@@ -15,6 +15,7 @@ constexpr const char *page = "kv.page", *clear = "kv.clear", *copies = "kv.copie
 constexpr const char *stamp = "kv.stamp", *versions = "kv.versions", *watch = "kv.watch", *snapshot = "kv.snapshot";
 constexpr const char *block = "kv.block", *await = "kv.await", *unblock = "kv.unblock"; ///< See wait_orders.hpp.
 constexpr const char *outcome = "kv.outcome", *put_back = "kv.putback", *counts = "kv.counts";
+constexpr const char *range = "kv.range", *sample = "kv.sample"; ///< Since first_with_listed_ranges.
 } // namespace name
 
 enum flag : uint8_t {
@@ -46,6 +47,12 @@ inline arguments page(const std::string& after, const std::string& size = {}, co
       args.push_back(*optional);
   return args;
 }
+/// -> [where it ended or nil, number of examined keys, key ...]. A limit of 0 asks for a page of all keys.
+inline arguments range(const listed_range& keys, size_t keys_max, size_t bytes_max, const std::string& type = {}) {
+  return {name::range, keys.after, keys.until, std::to_string(keys_max), std::to_string(bytes_max), type};
+}
+/// -> As range(), from a random key on. An attempt that has waited for the disk reads the same keys again.
+inline arguments sample(uint64_t seed) { return {name::sample, std::to_string(seed >> 1)}; }
 /// -> [keys, expiring keys, bytes, mean deadline], or nil while the partition is being counted.
 inline arguments counts() { return {name::counts}; }
 /// Removes all keys, or during an upgrade as many as a page of all keys has. -> 1 if there are more.

@@ -14,7 +14,7 @@
 
 namespace crema::protocol::strong {
 
-using commands::arguments, commands::entry, commands::key_names, commands::keyspace, commands::stored_keys;
+using commands::arguments, commands::entry, commands::listed_page, commands::keyspace, commands::stored_keys;
 using commands::exchange_bytes_max, commands::reply, commands::script_call_of;
 
 /// WATCH: a transaction does nothing if the key has changed since.

@@ -1,0 +1,94 @@
+#include "gateway/context/scan_cursors.hpp"
+
+#include <xxhash.h>
+
+#include <algorithm>
+
+namespace crema::gateway::resp {
+
+scan_cursors::scan_cursors(const options& opts) : self_(opts.self), journal_(opts.cursor_file, opts.log) {
+  for (auto& x : journal_.load())
+    put(unused_, std::move(x));
+}
+
+std::vector<node_id> scan_cursors::holders(uint64_t cursor, const cluster_view& view) {
+  constexpr size_t copies = 3;
+  std::set<std::pair<uint64_t, node_id>> by_distance;
+  for (const auto& node : view.nodes)
+    by_distance.emplace((to_index(node.id) - (cursor >> hash_bits)) % issuers, node.id);
+  std::vector<node_id> nearest;
+  for (const auto& [distance, node] : by_distance)
+    if (distance == 0 || nearest.size() < copies)
+      nearest.push_back(node);
+  return nearest;
+}
+
+uint64_t scan_cursors::issue(vnode_id where, const std::string& after) {
+  constexpr size_t unshared_max = 32;
+  auto beginning = uint64_t{where.partition} << name_bits;
+  if (after.empty())
+    return beginning;
+  cursor_place x{0, where.bucket, after};
+  std::lock_guard lock{mutex_};
+  for (auto hash = XXH3_64bits_withSeed(after.data(), after.size(), where.bucket);; ++hash) {
+    x.cursor = beginning | (to_index(self_) % issuers) << hash_bits | static_cast<uint32_t>(hash);
+    auto taken = positions_.find(x.cursor);
+    if (taken == positions_.end() ? names_key(x.cursor)
+                                  : taken->second.at->bucket == x.bucket && taken->second.at->after == after)
+      break;
+  }
+  journal_.add(x);
+  if (unshared_.size() == unshared_max)
+    unshared_.pop_front();
+  unshared_.push_back(x.cursor);
+  put(unused_, std::move(x));
+  return unshared_.back();
+}
+
+void scan_cursors::learn(const cursor_place& x) {
+  std::lock_guard lock{mutex_};
+  put(others_, x);
+}
+
+std::optional<cursor_place> scan_cursors::find(uint64_t cursor) {
+  std::lock_guard lock{mutex_};
+  auto found = positions_.find(cursor);
+  if (found == positions_.end())
+    return std::nullopt;
+  put(others_, *found->second.at);
+  return others_.places.back();
+}
+
+std::string scan_cursors::key_of(uint64_t cursor, bucket_id bucket) {
+  auto place = find(cursor);
+  return place && place->bucket == bucket ? std::move(place->after) : "";
+}
+
+std::vector<cursor_place> scan_cursors::take_unshared() {
+  std::lock_guard lock{mutex_};
+  std::vector<cursor_place> all;
+  for (auto cursor : unshared_)
+    if (auto found = positions_.find(cursor); found != positions_.end() && found->second.in == &unused_)
+      all.push_back(*found->second.at);
+  unshared_.clear();
+  return all;
+}
+
+void scan_cursors::put(line& to, cursor_place x) {
+  erase(x.cursor);
+  while (to.places.size() >= kept_max || to.bytes > bytes_max)
+    erase(to.places.front().cursor);
+  to.bytes += x.after.size();
+  auto at = to.places.insert(to.places.end(), std::move(x));
+  positions_.emplace(at->cursor, position{&to, at});
+}
+
+void scan_cursors::erase(uint64_t cursor) {
+  if (auto found = positions_.extract(cursor)) {
+    auto [in, at] = found.mapped();
+    in->bytes -= at->after.size();
+    in->places.erase(at);
+  }
+}
+
+} // namespace crema::gateway::resp

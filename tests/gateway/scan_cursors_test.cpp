@@ -1,0 +1,65 @@
+#include "gateway/context/scan_cursors.hpp"
+
+#include <gtest/gtest.h>
+
+#include <filesystem>
+
+#include <unistd.h>
+
+namespace crema::gateway::resp::scan_cursors_test {
+namespace {
+
+TEST(ScanCursors, NameTheirKeyInNumbersThatJavaScriptKeepsExactly) {
+  scan_cursors cursors{options{}};
+  auto cursor = cursors.issue({1, 16383}, "k7");
+  EXPECT_LT(cursor, uint64_t{1} << 53);
+  EXPECT_EQ(scan_cursors::partition_of(cursor), 16383U);
+  EXPECT_EQ(cursors.key_of(cursor, 1), "k7");
+  EXPECT_EQ(cursors.key_of(cursor, 2), "");
+  EXPECT_FALSE(cursors.lacks(cursors.issue({1, 4}, "")));
+  cursors.learn({cursor, 1, "a key with the same hash"});
+  EXPECT_NE(cursors.issue({1, 16383}, "k7"), cursor);
+}
+
+TEST(ScanCursors, AreHeldByTheIssuerAndTheNextMembers) {
+  options opts;
+  opts.self = node_id{4};
+  for (auto id : {node_id{0}, node_id{1}, node_id{4}, node_id{9}})
+    opts.cluster_now.nodes.push_back({"", "", 0, id});
+  EXPECT_EQ(scan_cursors::holders(scan_cursors{opts}.issue({0, 3}, "k"), opts.cluster_now),
+            (std::vector{node_id{4}, node_id{9}, node_id{0}}));
+}
+
+TEST(ScanCursors, OutliveAFastScanButNotTooManyOpenOnes) {
+  scan_cursors cursors{options{}};
+  auto slow = cursors.issue({0, 1}, "slow"), abandoned = cursors.issue({0, 1}, "abandoned");
+  for (size_t i = 0; i < 2 * scan_cursors::kept_max; ++i)
+    ASSERT_TRUE(cursors.find(cursors.issue({0, 1}, std::to_string(i))));
+  EXPECT_TRUE(cursors.take_unshared().empty());
+  EXPECT_FALSE(cursors.lacks(slow));
+  for (size_t i = 0; i < scan_cursors::kept_max; ++i)
+    cursors.issue({0, 2}, std::to_string(i));
+  EXPECT_TRUE(cursors.lacks(abandoned));
+}
+
+TEST(ScanCursors, SurviveRestartsInBoundedFilesWithATornEnd) {
+  namespace fs = std::filesystem;
+  options opts;
+  opts.cursor_file = ::testing::TempDir() + "cursors-" + std::to_string(::getpid());
+  auto issue_and_stop = [&opts](const std::string& key) { return scan_cursors{opts}.issue({0, 1}, key); };
+  auto oldest = issue_and_stop("oldest");
+  for (char c : {'a', 'b', 'c'})
+    issue_and_stop(std::string(cursor_journal::file_bytes_max / 2, c));
+  auto before = issue_and_stop("before");
+  issue_and_stop(std::string(cursor_journal::file_bytes_max / 2, 'd'));
+  auto torn = issue_and_stop("torn");
+  fs::resize_file(opts.cursor_file, fs::file_size(opts.cursor_file) - 1);
+  auto after = issue_and_stop("after");
+  scan_cursors cursors{opts};
+  EXPECT_TRUE(cursors.lacks(oldest) && cursors.lacks(torn));
+  EXPECT_EQ(cursors.key_of(before, 0) + cursors.key_of(after, 0), "beforeafter");
+  EXPECT_TRUE(fs::remove(opts.cursor_file) && fs::remove(opts.cursor_file + ".old"));
+}
+
+} // namespace
+} // namespace crema::gateway::resp::scan_cursors_test
