@@ -143,16 +143,14 @@ void on_log_batch(replica_self self, log_batch& x) {
   auto messages = st.links.receive(x);
   if (!messages)
     return;
-  auto is_large = messages->size() >= 2 * shard::large_bytes();
+  auto is_large = shard::is_large_batch(*messages);
   auto handle = [self, from = x.from, bytes = std::move(*messages)]() mutable {
     if (!self->state.work->on_messages(from, std::move(bytes), answers(self)))
       self->state.away_until = self->clock().now() + replica_state::away_for;
     want_flush(self);
   };
-  if (is_large || !st.elsewhere.empty()) { // Messages keep their order.
-    auto job = [self, later = std::move(handle)]() mutable { in_turn(self, std::move(later)); };
-    return st.elsewhere.empty() ? do_elsewhere(self, std::move(job)) : st.elsewhere.push_back(std::move(job));
-  }
+  if ((is_large && self->on_loop()) || !st.elsewhere.empty()) // Messages keep their order.
+    return add_elsewhere(self, [self, later = std::move(handle)]() mutable { in_turn(self, std::move(later)); });
   if (st.held_back.empty() && st.work->batch_has_room()) // The entries of all primaries share one write of the store.
     return handle();
   in_turn(self, std::move(handle));

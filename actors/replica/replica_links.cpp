@@ -6,13 +6,13 @@ namespace crema {
 
 void replica_links::add(const node_env& env, const peer_linked& x) {
   protocol::piece_queue queue{x.version >= first_with_pieces ? env.pages.piece_bytes : SIZE_MAX,
-                              x.version >= first_with_progress};
+                              x.version >= first_with_piece_receipts};
   peers_.insert_or_assign(
       x.node, peer{x.handles.replicas, x.version, std::vector<together>(x.handles.replicas.size()), std::move(queue)});
 }
 
 bool replica_links::take_receipt(loop_actor& self, const node_env& env, const log_batch& x) {
-  if (protocol::is_piece(x.messages) && x.version >= first_with_progress && env.speaks.include(x.version))
+  if (protocol::is_piece(x.messages) && x.version >= first_with_piece_receipts && env.speaks.include(x.version))
     send_batch(self, caf::actor_cast<caf::actor>(self.current_sender()),
                log_batch{x.version, x.epoch, env.self, protocol::piece_receipt});
   if (x.messages != protocol::piece_receipt)

@@ -93,6 +93,8 @@ void stop(replica_self self);
 
 // replica_turns.cpp: work that requests must not wait for.
 void do_elsewhere(replica_self self, std::function<void()> job);
+/// Runs the job off the lane, after the jobs that wait for that already.
+void add_elsewhere(replica_self self, std::function<void()> job);
 void on_elsewhere_turn(replica_self self);
 void defer(replica_self self, std::function<void()> job);
 void on_background_turn(replica_self self);

@@ -13,14 +13,14 @@ void want_background(replica_self self) {
   self->send(self, background_turn{});
 }
 
+} // namespace
+
 void add_elsewhere(replica_self self, std::function<void()> job) {
   self->state.elsewhere.push_back(std::move(job));
   if (self->state.elsewhere.size() == 1)
     self->send(self, elsewhere_turn{});
   self->stay_away(true);
 }
-
-} // namespace
 
 /// At once, unless others on the lane wait for what is done here.
 void do_elsewhere(replica_self self, std::function<void()> job) {

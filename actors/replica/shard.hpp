@@ -83,6 +83,8 @@ public:
   void on_synced(const answer_fn& answer);
   bool syncing() const { return commit_.syncing(); }
   // Strong partitions, whose replicas exchange log messages.
+  /// True if even decoding this batch of messages needs a long_turn.
+  static bool is_large_batch(std::string_view bytes) { return bytes.size() >= 2 * large_bytes(); }
   /// Handles an encoded batch of messages. @returns false if it has needed a long_turn.
   bool on_messages(node_id from, std::string bytes, const answer_fn& answer);
   void on_link(node_id node, bool linked);

@@ -73,8 +73,7 @@ bool shard::on_messages(node_id from, std::string bytes, const answer_fn& answer
   protocol::byte_reader in{bytes};
   auto count = in.varint();
   auto left = in.left();
-  auto is_large = bytes.size() >= 2 * large_bytes();
-  if (!is_large && handle_messages(from, bytes, count, left, answer))
+  if (!is_large_batch(bytes) && handle_messages(from, bytes, count, left, answer))
     return true;
   turn_.begin([this, from, all = std::move(bytes), count,
                left](const answer_fn& later) mutable { handle_messages(from, all, count, left, later, true); },
