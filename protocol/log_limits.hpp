@@ -20,10 +20,10 @@ struct log_limits {
   std::chrono::seconds catch_up_silence_max{60};
   /// Awaited replies whose nodes are away are written to the log again, in entries of about this size at most.
   size_t renewed_bytes_max = size_t{64} << 20;
-  /// The size of a message to an owner that is not in sync. Under heavy writes it grows, up to the second value.
+  /// The size of a page on a fast link. Heavy writes enlarge it up to the second value, which also bounds the window.
   size_t page_bytes = size_t{128} << 10, page_bytes_max = size_t{32} << 20;
-  /// No further catch-up of an owner starts while more than this is on its way to it (catch_up_window.hpp).
-  size_t window_bytes = size_t{512} << 10;
+  /// The first and smallest window of the pages to one node (link/copy_window.hpp).
+  size_t window_bytes = size_t{16} << 10;
 };
 
 } // namespace crema::protocol

@@ -94,8 +94,6 @@ public:
   /// Everything that is written now is on disk at the next on_disk().
   virtual void on_sync() = 0;
   virtual void on_disk() = 0;
-  /// True if the message belongs to a catch-up or a scrub, so that it may make the partition read or write much.
-  virtual bool is_long(node_id from, const protocol::strong::log_message& m) const = 0;
   virtual void on_message(node_id from, const protocol::strong::log_message& m, const answer_fn& answer) = 0;
   virtual void on_link(node_id node, bool linked) = 0;
   /// Called on every tick. @param leaves this node is about to stop. @returns the roles to propose.
@@ -104,7 +102,7 @@ public:
   virtual void answer(const answer_fn& answer) = 0;
   virtual bool owes_answers() const = 0;
   virtual void add_sizes(protocol::size_report& report) const = 0;
-  /// True if waiting or paused requests can continue. go_on() runs some of them, off the lane, and may write.
+  /// True if catch-ups or waiting requests can continue. go_on() runs some of them, off the lane, and may write.
   virtual bool has_paused() const = 0;
   virtual void go_on() = 0;
   /// @pre the batch is written.

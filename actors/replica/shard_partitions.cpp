@@ -91,7 +91,7 @@ bool shard::handle_messages(node_id from, std::string_view bytes, uint64_t& coun
     auto* own = bucket != nullptr ? partitions_of(*bucket) : nullptr;
     if (own == nullptr)
       continue;
-    if (!is_in_turn && own->is_long(from, m))
+    if (!is_in_turn && !is_routine(m))
       return false;
     own->on_message(from, m, answer);
   }

@@ -119,7 +119,7 @@ world::options world_options(const run_options& o) {
     w.logs.page_bytes = dice.between(1, 2000);
     w.logs.page_bytes_max = w.logs.page_bytes * dice.between(1, 8);
     w.logs.catch_up_silence_max = std::chrono::seconds{dice.between(0, 10)};
-    w.logs.window_bytes = w.logs.page_bytes * dice.between(0, 4);
+    w.logs.window_bytes = w.logs.page_bytes * dice.between(0, 8);
   }
   w.seed = o.seed;
   w.cluster = cluster_of(o);

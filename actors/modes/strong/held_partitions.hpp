@@ -19,6 +19,12 @@ struct held_partition {
   /// Null unless this node leads the partition.
   protocol::strong::primary* primary() const { return partition->leading(); }
   bool has_blocked_clients() const { return primary() != nullptr && primary()->has_waiters(); }
+  protocol::strong::log_leader::send_fn sender(shard_context context) const {
+    return [context, this](node_id to, const protocol::strong::log_message& m) {
+      if (!store.has_failed())
+        context.send(to, id, m);
+    };
+  }
 
   vnode_id id;
   strong_store store;

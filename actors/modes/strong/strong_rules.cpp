@@ -1,7 +1,6 @@
 #include "actors/modes/strong/strong_rules.hpp"
 
 #include "actors/awaited_replies.hpp"
-#include "actors/replica/log_outbox.hpp"
 #include "base/pause_point.hpp"
 #include "base/prefetch.hpp"
 
@@ -42,7 +41,6 @@ held_partition& strong_rules::add(vnode_id id, std::string_view saved, bool has_
   const auto& config = context_.env().config;
   auto& settings = x.partition->settings();
   settings.limits = context_.env().logs;
-  settings.window = catch_ups_;
   settings.disks = context_.env().disks.get();
   settings.options = &options_;
   settings.db = context_.ring().find_bucket(id.bucket)->db;
@@ -169,13 +167,6 @@ void strong_rules::place_new_disks() {
   }
 }
 
-protocol::strong::log_leader::send_fn strong_rules::sender(const held_partition& x) const {
-  return [context = context_, &x](node_id to, const log_message& m) {
-    if (!x.store.has_failed())
-      context.send(to, x.id, m);
-  };
-}
-
 /// A new partition always does: if a crash took its record, the node would take it for new and empty once more.
 bool strong_rules::needs_fsync(const held_partition& x) const {
   return !x.on_disk || context_.ring().find_bucket(x.id.bucket)->durability == durability::fsync;
@@ -239,6 +230,7 @@ void strong_rules::note_chores(held_partition& x) {
 }
 
 void strong_rules::go_on() {
+  catch_ups_.go_on();
   constexpr size_t steps_max = 8;
   for (size_t steps = 0; steps < steps_max && !chores_.empty(); ++steps, chores_.pop_front()) {
     auto* x = held_.find(chores_.front());
@@ -289,22 +281,16 @@ void strong_rules::on_disk() {
     }
 }
 
-bool strong_rules::is_long(node_id from, const log_message& m) const {
-  if (m.what != log_message::kind::taken)
-    return !is_routine(m);
-  const auto* x = held_.find(m.vnode);
-  return x != nullptr && x->primary() != nullptr && x->primary()->leader().is_copying_to(from);
-}
-
 void strong_rules::on_message(node_id from, const log_message& m, const answer_fn& answer) {
   auto found = held_.by_id.find(m.vnode);
   if (found == held_.by_id.end() || !named_)
     return;
   protocol::prefetch_whole(*found->second);
   // Only for this partition's sake: to write for each of thousands would take the square of their number.
-  if (found->second->store.has_unwritten() && found->second->partition->reads_for(from, m))
+  if (found->second->store.has_unwritten() && protocol::strong::partition::reads_for(m))
     context_.write_now(answer);
   found->second->partition->on_message(from, m, context_.env().own_time(), sender(*found->second));
+  catch_ups_.look_at(*found->second);
   held_.wake(*found->second);
 }
 
@@ -334,6 +320,7 @@ protocol::roles_by_vnode strong_rules::on_time(bool leaves) {
       requests_.release_attempts(*x);
     }
     x->partition->on_time(now, sender(*x));
+    catch_ups_.look_at(*x);
     announcer_.look_at(*x);
     // A primary does not move for speed alone while it runs a long request.
     auto clients_at = is_paused && !leaves ? env.self : held_.origins[id.bucket].most_by(now);

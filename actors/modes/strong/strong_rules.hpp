@@ -2,6 +2,7 @@
 // what they have to say goes out with the next flush.
 #pragma once
 
+#include "actors/modes/strong/catch_up_sender.hpp"
 #include "actors/modes/strong/change_announcer.hpp"
 #include "actors/modes/strong/request_scheduler.hpp"
 
@@ -36,14 +37,13 @@ public:
   bool wants_disk() const override;
   void on_sync() override;
   void on_disk() override;
-  bool is_long(node_id from, const protocol::strong::log_message& m) const override;
   void on_message(node_id from, const protocol::strong::log_message& m, const answer_fn& answer) override;
   void on_link(node_id node, bool linked) override;
   protocol::roles_by_vnode on_time(bool leaves) override;
   void answer(const answer_fn& answer) override;
   bool owes_answers() const override;
   void add_sizes(protocol::size_report& report) const override;
-  bool has_paused() const override { return !chores_.empty() || requests_.has_ready(); }
+  bool has_paused() const override { return catch_ups_.is_due() || !chores_.empty() || requests_.has_ready(); }
   void go_on() override;
   void compare(vnode_id id, const std::string& after, const std::function<void(partition_compared)>& done) override;
 
@@ -57,15 +57,15 @@ private:
   void publish_events(vnode_id id, protocol::strong::primary& primary);
   held_partition& add(vnode_id id, std::string_view saved, bool has_all, const protocol::dot_clock& logged);
   void place_new_disks();
-  protocol::strong::log_leader::send_fn sender(const held_partition& x) const;
+  protocol::strong::log_leader::send_fn sender(const held_partition& x) const { return x.sender(context_); }
   bool needs_fsync(const held_partition& x) const;
 
   shard_context context_;
   commands::keyspace_options options_; // Settings that all partitions of the shard share.
   size_t with_waiters_ = 0;            // Partitions that have blocked clients.
   size_t request_bytes_ = 0;           // Since the last round.
-  protocol::strong::catch_up_window catch_ups_;
   held_partitions held_;
+  catch_up_sender catch_ups_{context_, held_};
   std::deque<vnode_id> chores_; // The partitions that wait for a step of their chores, each once.
   change_announcer announcer_{context_};
   protocol::strong::lease_view::monotonic round_{}; // When something was collected last.

@@ -66,7 +66,7 @@ log_message log_copy::extent() const {
   log_message told;
   told.what = log_message::kind::told;
   if (stage_ != stage::empty)
-    told.at = last();
+    told.at = stage_ == stage::filling ? trimmed_ : last(); // A long log does not make up for missing keys.
   if (stage_ != stage::whole)
     told.range.emplace();
   return told;
@@ -224,6 +224,8 @@ log_message log_copy::place_in(const log_message& lead) {
   log_message place;
   place.what = log_message::kind::place;
   place.round = round_ = lead.round;
+  place.takes_numbered_pages = true;
+  page_ = 0;
   may_cut_ = true;
   primary_runs_ = lead.runs;
   auto theirs_from = lead.at.value_or(position{});
@@ -293,7 +295,7 @@ bool log_copy::has_gap(const log_message& states) const {
 
 bool log_copy::take_states(const log_message& m) {
   auto first = std::exchange(may_cut_, false);
-  if (m.round != round_)
+  if (m.round != round_ || (m.page != 0 && m.page != page_ + 1))
     return false;
   if (m.range && m.at && first) { // A whole copy begins.
     store_.clear();
@@ -307,7 +309,7 @@ bool log_copy::take_states(const log_message& m) {
     stage_ = stage::filling;
     filled_to_.clear();
   } else if (m.range ? stage_ != stage::filling || m.range->after != filled_to_
-                     : stage_ == stage::empty || stage_ == stage::filling || has_gap(m) ||
+                     : stage_ == stage::empty || (stage_ == stage::filling && m.page == 0) || has_gap(m) ||
                            !(m.after == last() || (first && runs_.contains(m.after)))) {
     return false;
   }
@@ -328,8 +330,11 @@ bool log_copy::take_states(const log_message& m) {
     for (const auto& x : m.records)
       log(x.at, x.record);
     counts_ = counts_in_record(m.records.empty() ? last_record() : m.records.back().record);
-    stage_ = last() == until_ ? stage::whole : stage::behind;
+    if (stage_ != stage::filling)
+      stage_ = last() == until_ ? stage::whole : stage::behind;
+    trim(m.at.value_or(position{}));
   }
+  page_ = m.page;
   last_removal_ = last();
   save();
   if (whole())

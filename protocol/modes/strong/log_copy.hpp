@@ -86,6 +86,8 @@ public:
   /// @returns false: it does not follow on what is here.
   bool take_entries(const log_message& m);
   bool take_states(const log_message& m);
+  /// The number of the last page that was applied in this round.
+  uint64_t last_page(uint64_t round) const { return round == round_ ? page_ : 0; }
 
 private:
   enum class stage : uint8_t {
@@ -119,6 +121,7 @@ private:
   log_runs primary_runs_; // As the primary last described its log.
   uint64_t round_ = 0;    // Of the last answer that said where this log is,
   bool may_cut_ = false;  // and nothing has come for it yet.
+  uint64_t page_ = 0;
 };
 
 } // namespace crema::protocol::strong

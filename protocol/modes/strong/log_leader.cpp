@@ -1,6 +1,5 @@
 #include "protocol/modes/strong/log_leader.hpp"
 
-#include "base/pause_point.hpp"
 #include "protocol/modes/strong/slow_owners.hpp"
 #include "protocol/planted.hpp"
 
@@ -10,7 +9,6 @@
 namespace crema::protocol::strong {
 
 using kind = log_message::kind;
-using source = catch_up_window::source;
 
 namespace {
 
@@ -34,9 +32,9 @@ size_t catch_up_bytes(const log_entry& x) {
 } // namespace
 
 log_leader::log_leader(node_id self, const lease_view& leases, log_copy& copy, log_store& store, monotonic now,
-                       monotonic others_read, const log_limits& limits, catch_up_window window)
-    : self_(self), leases_(leases), copy_(copy), store_(store), limits_(limits), window_(std::move(window)),
-      began_(now), found_(copy.last()), last_sent_(copy.last()), others_read_(others_read) {}
+                       monotonic others_read, const log_limits& limits)
+    : self_(self), leases_(leases), copy_(copy), store_(store), limits_(limits), began_(now), found_(copy.last()),
+      last_sent_(copy.last()), others_read_(others_read) {}
 
 void log_leader::on_ring(const partition_roles& roles, std::set<node_id> owners, monotonic now) {
   if (roles_.since != roles.since)
@@ -63,7 +61,7 @@ void log_leader::on_ring(const partition_roles& roles, std::set<node_id> owners,
 void log_leader::update(monotonic now) {
   auto all_have = own_;
   for (const auto& [node, x] : followers_)
-    if (x.counts && !planted(bug::backups_not_awaited))
+    if ((x.counts || x.joins.holds_commits(now)) && !planted(bug::backups_not_awaited))
       all_have = std::min(all_have, x.has);
   had_ = std::max(had_, all_have);
   if (now < others_read_ || is_read_without(reading_, now, [this](node_id node) { return counts(node); }))
@@ -103,10 +101,7 @@ bool log_leader::let_read(node_id node, monotonic now) {
 void log_leader::lead(node_id to, follower& x, monotonic now, const send_fn& send) {
   x.what = follower::stage::unknown;
   x.follows = false;
-  x.place.reset();
-  x.page.reset();
-  x.sifted = {};
-  x.withheld_bytes = 0;
+  x.pages.reset();
   x.asked = now;
   x.round = std::max(x.round + 1, static_cast<uint64_t>(now.count())); // Another one than before a restart.
   log_message m;
@@ -119,14 +114,8 @@ void log_leader::lead(node_id to, follower& x, monotonic now, const send_fn& sen
 
 void log_leader::on_time(monotonic now, const send_fn& send) {
   for (auto& [node, x] : followers_) {
-    if (x.place) {
-      start_if_room(node, x, now, send);
-      continue;
-    }
-    if (x.what == follower::stage::copying && !x.asked) { // Its disk was full.
-      send_page(node, x, {}, now, send);
-      continue;
-    }
+    if (x.what == follower::stage::copying && !std::exchange(x.pages->rests, false) && !x.asked)
+      x.heard = now; // The log is kept for an owner that waits for its turn.
     if (x.what == follower::stage::streaming && !x.counts && full_disks(now).is_left_out(node)) {
       lead(node, x, now, send); // It gets no more entries.
       continue;
@@ -146,7 +135,7 @@ void log_leader::on_link(node_id node, bool linked, monotonic now) {
     return;
   found->second.what = follower::stage::unknown;
   found->second.asked.reset();
-  found->second.place.reset();
+  found->second.pages.reset();
   found->second.unlinked = linked ? std::nullopt : std::optional{now};
 }
 
@@ -180,7 +169,7 @@ void log_leader::send_entry(log_entry x, monotonic now, const send_fn& send) {
       m.round = f.round;
       send(node, m);
     } else if (f.what == follower::stage::copying) {
-      f.written_bytes += catch_up_bytes(m.entries.front());
+      f.pages->written_bytes += catch_up_bytes(m.entries.front());
     }
 }
 
@@ -189,154 +178,20 @@ void log_leader::on_message(node_id from, const log_message& m, monotonic now, c
   if (found == followers_.end())
     return;
   auto& x = found->second;
-  if (m.what == kind::lost)
+  auto is_unknown = x.what == follower::stage::unknown;
+  if (m.what == kind::lost && !(is_unknown && x.asked)) // Each page behind a lost one is refused too.
     return lead(from, x, now, send);
-  if (m.what == kind::place && x.what == follower::stage::unknown && m.round == x.round) {
-    x.place = std::make_unique<log_message>(m);
-    return start_if_room(from, x, now, send);
-  }
+  if (m.what == kind::place && is_unknown && m.round == x.round)
+    return on_place(from, x, m, now, send);
   if (m.what != kind::taken || m.round != x.round || !m.at || !copy_.runs().contains(*m.at))
     return;
   x.heard = now;
   x.unanswered = 0;
-  x.page.reset();
-  if (x.what == follower::stage::copying && x.asked) {
-    x.has = *m.at;
-    return send_page(from, x, {}, now, send);
-  }
-  if (x.what != follower::stage::streaming)
+  if (is_unknown || (x.pages && !take_confirmation(x, m.page, *m.at, now)))
     return;
   x.follows = true;
   x.has = std::max(x.has, *m.at);
   x.asked = x.has == copy_.last() ? std::nullopt : std::optional{now};
-}
-
-/// An owner that entries wait for needs no room. The log is kept for one that waits for room, as if it were heard.
-void log_leader::start_if_room(node_id to, follower& x, monotonic now, const send_fn& send) {
-  x.heard = now;
-  x.left_behind = false;
-  auto from = x.place->at && !x.place->range ? source::log : source::full_copy;
-  if (x.counts || window_.bytes(to, from) <= limits_.window_bytes)
-    on_place(to, x, *std::exchange(x.place, nullptr), now, send);
-}
-
-void log_leader::on_place(node_id from, follower& x, const log_message& m, monotonic now, const send_fn& send) {
-  if (std::exchange(x.drops_copy, false) || !m.at || !copy_.runs().contains(*m.at)) {
-    x.broken = roles_.in_sync.count(from) > 0; // It holds what may be the only copy: nothing here may replace it.
-    if (x.broken) {
-      x.asked = now;
-      return;
-    }
-    return send_range(from, x, true, now, send);
-  }
-  x.has = *m.at;
-  x.filling = m.range.has_value();
-  if (x.filling)
-    x.filled_to = m.range->after;
-  send_page(from, x, m.keys, now, send);
-}
-
-/// Continues a catch-up or a full copy, or restarts it if the log has been trimmed beyond what the owner has.
-void log_leader::send_page(node_id to, follower& x, const std::vector<std::string>& keys, monotonic now,
-                           const send_fn& send) {
-  if (x.has < copy_.trimmed() && !planted(bug::log_gap_accepted))
-    return lead(to, x, now, send);
-  if (lacks_room(to, x, now))
-    return send_removals(to, x, keys, now, send);
-  x.filling ? send_range(to, x, false, now, send) : send_states(to, x, keys, now, send);
-}
-
-/// A page covers more than was written since the last one, so that the owner gains on the writers.
-size_t log_leader::next_page_bytes(follower& x) const {
-  return std::min(limits_.page_bytes + 2 * std::exchange(x.written_bytes, 0), limits_.page_bytes_max);
-}
-
-/// The rest of the log, or a part of it. An owner that is in sync gets all at once: it may be the next primary, and
-/// must not hold half of it then.
-void log_leader::send_states(node_id to, follower& x, const std::vector<std::string>& keys, monotonic now,
-                             const send_fn& send) {
-  log_message m;
-  m.what = kind::states;
-  m.round = x.round;
-  m.after = x.has;
-  m.until = copy_.last();
-  std::set<std::string> known;
-  size_t bytes = 0, read_bytes = 0;
-  auto add = [&](const std::string& key) {
-    if (!known.insert(key).second)
-      return;
-    m.states.push_back({key, store_.read(key)});
-    pause_point(m.states.back().object.size());
-    bytes += key.size() + m.states.back().object.size();
-  };
-  for (const auto& key : keys)
-    add(key);
-  auto upto = x.has;
-  auto bytes_max = next_page_bytes(x);
-  copy_.scan_log(x.has, [&](position at, std::string_view record) {
-    if ((bytes > bytes_max || read_bytes > limits_.page_bytes_max) && !x.counts)
-      return false;
-    auto decoded = decode_log_record(record);
-    if (decoded)
-      for (const auto& key : decoded->keys)
-        add(key);
-    m.records.push_back({at, record_to_send(record, std::move(decoded))});
-    bytes += m.records.back().record.size();
-    read_bytes += record.size();
-    upto = at;
-    return true;
-  });
-  x.what = upto == copy_.last() ? follower::stage::streaming : follower::stage::copying;
-  x.page = window_.take(to, source::log, bytes);
-  x.asked = now;
-  send(to, m);
-}
-
-/// The ids of the requests stay, so that a late copy of one does not run again.
-std::string log_leader::record_to_send(std::string_view record, std::optional<log_record> decoded) const {
-  if (!decoded || !is_settled_)
-    return std::string{record};
-  for (auto& x : decoded->replies)
-    if (is_settled_(x.client, x.number))
-      x.reply.clear();
-  return encode_record(*decoded);
-}
-
-/// A part of a whole copy.
-void log_leader::send_range(node_id to, follower& x, bool first, monotonic now, const send_fn& send) {
-  log_message m;
-  m.what = kind::states;
-  m.round = x.round;
-  m.until = copy_.last();
-  if (first) {
-    x.has = copy_.trimmed();
-    x.filled_to.clear();
-    x.filling = true;
-    m.at = x.has;
-    m.runs = copy_.runs();
-    m.runs.cut(x.has);
-  }
-  auto& range = m.range.emplace();
-  range.after = range.to = x.filled_to;
-  range.last = true;
-  size_t bytes = 0;
-  auto has_room = !lacks_room(to, x, now); // If not, the first page only makes it drop its stale copy.
-  store_.scan_all(x.filled_to, [&](std::string_view key, std::string_view object) {
-    range.last = has_room && bytes <= limits_.page_bytes;
-    if (!range.last)
-      return false;
-    m.states.push_back({std::string{key}, std::string{object}});
-    bytes += key.size() + object.size();
-    range.to = key;
-    return true;
-  });
-  x.filled_to = range.to;
-  x.filling = !range.last;
-  x.written_bytes = 0;
-  x.what = follower::stage::copying;
-  x.page = window_.take(to, source::full_copy, bytes);
-  x.asked = now;
-  send(to, m);
 }
 
 std::optional<std::set<node_id>> log_leader::up_to_date() const {
@@ -347,11 +202,6 @@ std::optional<std::set<node_id>> log_leader::up_to_date() const {
     if (x.what == follower::stage::streaming && roles_.in_sync.count(node) > 0)
       nodes.insert(node);
   return nodes;
-}
-
-bool log_leader::is_copying_to(node_id node) const {
-  auto x = followers_.find(node);
-  return x != followers_.end() && x->second.what == follower::stage::copying;
 }
 
 bool log_leader::has_all(node_id node) const {
@@ -377,9 +227,15 @@ std::optional<partition_roles> log_leader::proposed_roles(node_id preferred, boo
   auto full = full_disks(now);
   slow_owners slow{leases_, full.with_room(), keep, now};
   auto is_to_be_dropped = [&](node_id node) { return slow.is_to_be_dropped(node) || full.is_left_out(node); };
-  auto up_to_date = [&](node_id node) {
-    return has_all(node) && leases_.may_count_on(node, now) && !slow.stays_out(node) && !full.is_left_out(node);
+  auto is_fit = [&](node_id node) {
+    return leases_.may_count_on(node, now) && !slow.stays_out(node) && !full.is_left_out(node);
   };
+  auto up_to_date = [&](node_id node) { return has_all(node) && is_fit(node); };
+  for (auto& [node, x] : followers_)
+    if (!x.counts && x.what == follower::stage::streaming && x.follows && is_fit(node))
+      x.joins.on_time(had_, x.has, now);
+    else
+      x.joins = {};
   owner_facts facts;
   facts.ready = begun_;
   facts.lapsed = [&](node_id node) {

@@ -10,7 +10,9 @@
 
 #include "base/tunable.hpp"
 #include "protocol/log_limits.hpp"
-#include "protocol/modes/strong/catch_up_window.hpp"
+#include "protocol/modes/strong/admission.hpp"
+#include "protocol/modes/strong/catch_up_reader.hpp"
+#include "protocol/modes/strong/catch_up_turns.hpp"
 #include "protocol/modes/strong/copy_gauge.hpp"
 #include "protocol/modes/strong/full_owners.hpp"
 #include "protocol/modes/strong/leases.hpp"
@@ -47,7 +49,7 @@ public:
 
   /// @param others_read the time until which backups may use read permits from an earlier primary on this node.
   log_leader(node_id self, const lease_view& leases, log_copy& copy, log_store& store, monotonic now,
-             monotonic others_read = {}, const log_limits& limits = {}, catch_up_window window = {});
+             monotonic others_read = {}, const log_limits& limits = {});
 
   /// Adopts the roles of a newer ring, which decides all earlier proposals.
   void on_ring(const partition_roles& roles, std::set<node_id> owners, monotonic now);
@@ -61,15 +63,16 @@ public:
   void on_message(node_id from, const log_message& m, monotonic now, const send_fn& send);
   /// Called when a link opens or closes. Messages in flight on it count as lost.
   void on_link(node_id node, bool linked, monotonic now);
-  /// May start a catch-up, which reads the store. All entries must have been written.
   void on_time(monotonic now, const send_fn& send);
   /// The in-sync backups that have been sent the whole log. Empty optional: the primary is not ready, or has unsent
   /// entries.
   std::optional<std::set<node_id>> up_to_date() const;
   size_t owners() const { return owners_.size(); }
   bool is_for(node_id owner) const { return owners_.count(owner) > 0; }
-  /// True while the node is catching up, so its next message can make the primary read a page from the store.
-  bool is_copying_to(node_id node) const;
+  /// Queues this partition for each owner that can be sent a page of its catch-up.
+  void ask_for_turns(catch_up_turns& turns, vnode_id partition) const;
+  /// Uses such a turn. @pre all entries have been written. @returns the bytes that count against the rate of copies.
+  size_t send_page(node_id to, copy_window& window, monotonic now, const send_fn& send);
 
   /// Advances the commit position. Call it after each event that may commit an entry.
   void update(monotonic now);
@@ -96,11 +99,23 @@ public:
   /// entry.
   void send_trim(const send_fn& send) const;
   /// A catch-up omits the text of each reply for which `is_settled(client, number)` is true.
-  void omit_replies_if(std::function<bool(uint64_t, uint64_t)> is_settled) { is_settled_ = std::move(is_settled); }
+  void omit_replies_if(catch_up_reader::settled_fn is_settled) { is_settled_ = std::move(is_settled); }
 
 private:
   static constexpr int unanswered_max = 4;
+  struct catch_up {
+    catch_up(catch_up_reader source, bool numbered) : reader(std::move(source)), is_numbered(numbered) {}
+
+    catch_up_reader reader;
+    bool is_numbered;   // Otherwise each page waits for the confirmation of the last.
+    bool rests = false; // The owner's disk is full, and no removals are due before the next tick.
+    uint64_t last_number = 0;
+    size_t written_bytes = 0; // Clients have written this much that no page has made up for.
+    std::deque<copy_window::page> in_flight;
+  };
   struct follower {
+    bool wants_page() const;
+
     enum class stage : uint8_t { unknown, copying, streaming };
     stage what = stage::unknown;
     bool counts = false;               // Commits wait for this backup: it is in sync, or proposed as in sync.
@@ -108,31 +123,24 @@ private:
     std::optional<monotonic> asked;    // When the unanswered message was sent.
     std::optional<monotonic> unlinked; // When the link closed.
     std::optional<monotonic> heard;    // When it last reported its position.
-    size_t written_bytes = 0;          // Bytes that clients have written since its last page.
     uint64_t round = 0;
     int unanswered = 0;                 // Each retry voids the previous answer, so the timeout doubles with this count.
-    std::unique_ptr<log_message> place; // The owner's answer, which is kept until the window has room.
-    catch_up_window::claim page;        // The last page's share of the window, until the owner confirms the page.
-    std::string filled_to;              // The last key that a full copy has sent to this owner.
-    position sifted;                    // It has been sent the removals up to here while its disk was full,
-    size_t withheld_bytes = 0;          // and lacks this much other data.
-    bool filling = false;
+    std::unique_ptr<catch_up> pages;    // Exists from the owner's answer until it has confirmed the last page.
+    admission joins;
     bool drops_copy = false;  // It has missed a flush while its disk was full.
     bool left_behind = false; // The log is not kept for it until it reports its position.
     bool broken = false;      // The ring lists it as in sync, but its log is not.
     bool follows = false; // It has confirmed in this round that its log has no entry that this one lacks.
   };
   void lead(node_id to, follower& x, monotonic now, const send_fn& send);
-  void start_if_room(node_id to, follower& x, monotonic now, const send_fn& send);
-  void on_place(node_id from, follower& x, const log_message& m, monotonic now, const send_fn& send);
-  void send_page(node_id to, follower& x, const std::vector<std::string>& keys, monotonic now, const send_fn& send);
-  void send_states(node_id to, follower& x, const std::vector<std::string>& keys, monotonic now, const send_fn& send);
-  void send_range(node_id to, follower& x, bool first, monotonic now, const send_fn& send);
-  log_message entries_message() const;
-  std::string record_to_send(std::string_view record, std::optional<log_record> decoded) const;
-  size_t next_page_bytes(follower& x) const;
+  void on_place(node_id from, follower& x, log_message place, monotonic now, const send_fn& send);
+  bool restart_if_trimmed(node_id to, follower& x, monotonic now, const send_fn& send);
+  static void post(node_id to, follower& x, catch_up_reader::page page, monotonic now, const send_fn& send);
+  /// @returns true if the catch-up has ended.
+  static bool take_confirmation(follower& x, uint64_t page, position at, monotonic now);
   bool lacks_room(node_id node, const follower& x, monotonic now) const;
-  void send_removals(node_id to, follower& x, const std::vector<std::string>& keys, monotonic now, const send_fn& send);
+  std::optional<catch_up_reader::page> next_removals(node_id to, follower& x, monotonic now, const send_fn& send);
+  log_message entries_message() const;
   bool has_all(node_id node) const;
   bool may_read_until(monotonic then) const;
   bool needs_an_epoch(monotonic now) const;
@@ -146,9 +154,8 @@ private:
   log_copy& copy_;
   log_store& store_;
   log_limits limits_;
-  catch_up_window window_;
   copy_gauge gauge_;
-  std::function<bool(uint64_t, uint64_t)> is_settled_;
+  catch_up_reader::settled_fn is_settled_;
   disk_rule disk_rule_;
   monotonic began_;
   position found_; // The end of the log when the term began.

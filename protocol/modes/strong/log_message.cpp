@@ -2,6 +2,7 @@
 //
 //   message   u8 kind | be16 bucket | be16 partition | varint round | u8 what follows | position at | runs
 //             | strings keys | position after | position until | entries | records | states | range | u64 digest
+//             | varint page
 //   record    strings keys | varint count | per reply: u64 client | varint number | bytes reply
 #include "protocol/modes/strong/log_message.hpp"
 
@@ -12,7 +13,7 @@ namespace crema::protocol::strong {
 
 namespace {
 
-constexpr uint8_t has_at = 1, has_range = 2, has_runs = 4, has_digest = 8;
+constexpr uint8_t has_at = 1, has_range = 2, has_runs = 4, has_digest = 8, has_page = 16, numbers_flag = 32;
 
 void write(byte_writer& out, position x) {
   out.varint(x.term);
@@ -92,7 +93,7 @@ void write(byte_writer& out, vnode_id vnode, const log_message& x) {
   out.varint(x.round);
   auto with_runs = !(x.runs == log_runs{});
   out.u8((x.at ? has_at : 0) | (x.range ? has_range : 0) | (with_runs ? has_runs : 0) |
-         (x.digest != 0 ? has_digest : 0));
+         (x.digest != 0 ? has_digest : 0) | (x.page != 0 ? has_page : 0) | (x.takes_numbered_pages ? numbers_flag : 0));
   if (x.at)
     write(out, *x.at);
   if (with_runs)
@@ -110,6 +111,8 @@ void write(byte_writer& out, vnode_id vnode, const log_message& x) {
   }
   if (x.digest != 0)
     out.u64(x.digest);
+  if (x.page != 0)
+    out.varint(x.page);
 }
 
 void read(byte_reader& in, log_message& x) {
@@ -145,6 +148,8 @@ void read(byte_reader& in, log_message& x) {
     range.last = in.u8() != 0;
   }
   x.digest = (parts & has_digest) != 0 ? in.u64() : 0;
+  x.page = (parts & has_page) != 0 ? in.varint() : 0;
+  x.takes_numbered_pages = (parts & numbers_flag) != 0;
 }
 
 } // namespace

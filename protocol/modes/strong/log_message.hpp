@@ -82,7 +82,7 @@ struct log_message {
     lead = 0,    ///< I am the primary, and this is my log: `runs`, from `at` on.
     place = 1,   ///< We agree up to `at`, and these `keys` have changed here since. Without `at`: I need a whole copy.
     entries = 2, ///< To follow `after`. The log is not needed up to `until`, nor its replies up to `at`.
-    states = 3,  ///< What keys hold, as of `until`.
+    states = 3,  ///< What keys hold, as of `until`. Without `range`, the log is not needed up to `at`.
     taken = 4,   ///< On disk up to `at`.
     lost = 5,    ///< What came does not follow on what is here.
     /// What do you hold in `range`? It is sent behind the entry `until`.
@@ -111,6 +111,12 @@ struct log_message {
   /// states of a whole copy; place: so far is one that was begun; compare.
   std::optional<key_range> range;
   uint64_t digest = 0;
+  /// place: the backup checks the order of numbered pages, and takes log pages during a full copy. Older releases
+  /// neither set nor read this flag.
+  bool takes_numbered_pages = false;
+  /// states: the number of the page in its round, from 1. taken: the last page that was applied. 0: pages have no
+  /// numbers.
+  uint64_t page = 0;
 };
 
 /// The count 1 as one byte, and the message as one about `vnode`.

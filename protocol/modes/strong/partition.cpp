@@ -132,6 +132,7 @@ void partition::follow(node_id from, const log_message& m, const send_fn& send) 
   } else if (m.what != kind::damaged && (m.what == kind::entries ? own.take_entries(m) : own.take_states(m))) {
     answer.what = kind::taken;
     answer.at = own.last();
+    answer.page = own.last_page(m.round);
   } else {
     answer.what = kind::lost;
   }
@@ -144,9 +145,8 @@ void partition::follow(node_id from, const log_message& m, const send_fn& send) 
   wants_disk_ = true;
 }
 
-bool partition::reads_for(node_id from, const log_message& m) const {
-  return m.what == kind::taken ? primary_ && primary_->leader().is_copying_to(from)
-                               : m.what != kind::entries && m.what != kind::compared;
+bool partition::reads_for(const log_message& m) {
+  return m.what != kind::entries && m.what != kind::taken && m.what != kind::compared;
 }
 
 void partition::on_link(node_id node, bool linked, monotonic now) {

@@ -59,7 +59,7 @@ public:
 
   void on_message(node_id from, const log_message& m, monotonic now, const send_fn& send);
   /// True if on_message() reads the store, which must then have written everything.
-  bool reads_for(node_id from, const log_message& m) const;
+  static bool reads_for(const log_message& m);
   void on_link(node_id node, bool linked, monotonic now);
   void on_time(monotonic now, const send_fn& send);
   /// Called at each tick. Begins the chores, and on a primary frees garbage.

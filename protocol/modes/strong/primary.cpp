@@ -11,8 +11,7 @@ namespace crema::protocol::strong {
 
 primary::primary(replica_parts& replica, bool is_inherited, monotonic others_read, monotonic now)
     : replica_(replica), is_inherited_(is_inherited),
-      leader_(replica.self, replica.leases, replica.copy, replica.store, now, others_read, replica.settings.limits,
-              replica.settings.window),
+      leader_(replica.self, replica.leases, replica.copy, replica.store, now, others_read, replica.settings.limits),
       keys_(replica), retention_(replica, leader_, keys_.open, now),
       has_unknown_changes_(!replica.place.roles.deposed.empty()) {}
 

@@ -37,7 +37,6 @@ struct wall_time {
 /// What the shard decides for a partition. The pointers outlive the partition.
 struct partition_settings {
   log_limits limits;
-  catch_up_window window;           ///< Shared by the partitions of a shard.
   const disk_view* disks = nullptr; ///< Null: every disk has room.
   /// May change at any time. Null: collections are enabled.
   const commands::keyspace_options* options = nullptr;

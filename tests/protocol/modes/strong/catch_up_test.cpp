@@ -8,27 +8,32 @@ namespace {
 
 using kind = log_message::kind;
 
-/// c has no copy, and gets one page per step. A step is a second with ten writes, so 30 steps outlast kept replies.
+/// c has no copy, and gets one window of pages per step. A step is a second with ten writes, so 30 steps outlast kept
+/// replies.
 class StrongCatchUp : public testing::Test, protected three_replicas {
 protected:
   StrongCatchUp() : three_replicas({c}) {}
 
-  void begin(uint64_t catch_up_bytes_max) {
+  void begin(uint64_t catch_up_bytes_max, int keys = 60) {
     log_limits limits;
     limits.entries_max = 20;
     limits.trim_entries_min = 1;
     limits.catch_up_bytes_max = catch_up_bytes_max;
     limits.page_bytes = 1;
+    limits.window_bytes = limits.page_bytes_max = 1000;
     (*this)[a].settings().limits = limits;
     down = {c};
     name(a, {a, b});
-    for (int i = 0; i < 60; ++i)
+    for (int i = 0; i < keys; ++i)
       ASSERT_EQ(ask({"SET", "key" + std::to_string(i), "old"}), "OK");
     down.clear();
     holds_back = [](const message& x) { return x.to == c; };
     loses = [this](const message& x) {
       copies_begun += x.what.what == kind::states && x.what.range && x.what.at ? 1 : 0;
-      return false;
+      keys_sent += x.what.states.size();
+      if (x.what.what == kind::states)
+        pages.push_back(x.what);
+      return x.what.what == kind::states && pages.size() == lost_page;
     };
   }
   /// @returns whether c has been taken in within so many steps.
@@ -45,16 +50,21 @@ protected:
   }
 
   int copies_begun = 0;
+  size_t keys_sent = 0, lost_page = 0;
+  std::vector<log_message> pages;
 };
 
-TEST_F(StrongCatchUp, ACopyEndsUnderSteadyWritesBecauseTheLogIsKeptForIt) {
+TEST_F(StrongCatchUp, TheLogIsKeptForTheCopyOfAnOlderRelease) {
+  old_releases = {c};
   begin(UINT64_MAX);
   ASSERT_TRUE(copy(300, true));
   EXPECT_EQ(copies_begun, 1);
+  EXPECT_EQ(pages.back().page, 0U);
   EXPECT_EQ(keys_of(c), keys_of(a));
 }
 
-TEST_F(StrongCatchUp, ACopyStartsAgainIfTheLogHasOutgrownItsLimit) {
+TEST_F(StrongCatchUp, AnOlderReleaseStartsAgainIfTheLogHasOutgrownItsLimit) {
+  old_releases = {c};
   begin(100);
   EXPECT_FALSE(copy(100, true));
   EXPECT_GT(copies_begun, 1);
@@ -71,72 +81,83 @@ TEST_F(StrongCatchUp, TheLogIsNotKeptForAnOwnerThatHasFallenSilent) {
   EXPECT_LT((*this)[a].copy().entries(), 300U);
 }
 
-/// Two partitions of one shard, whose primary is a. Their window has room for one page, and pages to c are held back.
-class StrongCatchUpWindow : public testing::Test {
-protected:
-  static constexpr node_id a{0}, b{1}, c{2};
+TEST_F(StrongCatchUp, ACopyOutlastsTheLogAndBothLogsAreTrimmedMeanwhile) {
+  begin(100, 1000);
+  ASSERT_FALSE(copy(60, true));
+  EXPECT_LT((*this)[c].copy().entries(), 300U);
+  auto begun = copies_begun;
+  ASSERT_TRUE(copy(300, true));
+  EXPECT_EQ(copies_begun, begun);
+  EXPECT_EQ(keys_of(c), keys_of(a));
+}
 
-  StrongCatchUpWindow() { limits.window_bytes = 0; }
+TEST_F(StrongCatchUp, ManyPagesAreInFlightAndTheLogDoesNotRepeatTheirKeys) {
+  begin(UINT64_MAX);
+  copy(1, false);
+  EXPECT_GT(pages.size(), 10U);
+  ASSERT_TRUE(copy(20, false));
+  EXPECT_LE(keys_sent, keys_of(a).size() + 2);
+}
 
-  /// c is absent while a key is written, and then returns.
-  void begin(three_replicas& x) {
-    x[a].settings().limits = limits;
-    x[a].settings().window = window;
-    x.down = {c};
-    x.name(a, {a, b});
-    ASSERT_EQ(x.ask({"SET", "key", "value"}), "OK");
-    x.down.clear();
-    x.holds_back = [this](const three_replicas::message& m) {
-      auto is_page = m.to == c && m.what.what == kind::states;
-      pages += is_page ? 1 : 0;
-      return is_page;
-    };
-    x.pass(std::chrono::seconds{1});
+TEST_F(StrongCatchUp, ThePagesBehindALostOneAreRefusedAndTheCopyResumes) {
+  lost_page = 90;
+  begin(UINT64_MAX);
+  ASSERT_TRUE(copy(100, true));
+  ASSERT_GT(pages.size(), lost_page);
+  EXPECT_EQ(copies_begun, 1);
+  EXPECT_EQ(keys_of(c), keys_of(a));
+}
+
+TEST_F(StrongCatchUp, AnOwnerIsNotProposedBeforeItHasConfirmedTheLastPage) {
+  begin(UINT64_MAX, 5);
+  holds_back = [is_behind = false](const message& x) mutable {
+    is_behind = is_behind || (x.what.range && x.what.range->last);
+    return is_behind && x.to == c;
+  };
+  pass(std::chrono::seconds{1});
+  ASSERT_EQ((*this)[c].copy().last(), (*this)[a].copy().last());
+  EXPECT_EQ(wanted_in_sync().count(c), 0U);
+  release();
+  EXPECT_EQ(wanted_in_sync().count(c), 1U);
+}
+
+TEST_F(StrongCatchUp, ADistantOwnerIsTakenInAlthoughAnEntryIsAlwaysOnItsWay) {
+  begin(UINT64_MAX, 1);
+  for (int step = 0; step < 20 && wanted_in_sync().count(c) == 0; ++step) {
+    pass(std::chrono::milliseconds{100});
+    release();
+    ask({"INCR", "counter"});
   }
-
-  log_limits limits;
-  catch_up_window window;
-  three_replicas first{{c}};
-  int pages = 0;
-};
-
-TEST_F(StrongCatchUpWindow, ACopyWaitsUntilAnotherHasEnded) {
-  three_replicas second{{c}};
-  begin(first);
-  begin(second);
-  second.pass(std::chrono::seconds{10});
-  EXPECT_EQ(pages, 1);
-  for (auto* x : {&first, &second}) {
-    x->pass(std::chrono::milliseconds{100});
-    x->release(); // The keys.
-    x->release(); // The log.
-    EXPECT_EQ(x->wanted_in_sync().count(c), 1U);
-    EXPECT_EQ(x->keys_of(c), x->keys_of(a));
-  }
+  EXPECT_EQ(wanted_in_sync().count(c), 1U);
 }
 
-TEST_F(StrongCatchUpWindow, ACatchUpFromTheLogDoesNotWaitForAFullCopy) {
-  three_replicas second;
-  begin(first);
-  begin(second);
-  EXPECT_EQ(pages, 2);
+TEST(StrongAdmission, HoldsCommitsOnlyWhileTheBackupKeepsUp) {
+  constexpr std::chrono::milliseconds step = admission::lag_max;
+  admission x;
+  x.on_time({1, 10}, {1, 5}, step);
+  x.on_time({1, 20}, {1, 10}, 3 * step);
+  EXPECT_FALSE(x.holds_commits(3 * step));
+  x.on_time({1, 30}, {1, 20}, 3 * step + step / 2);
+  EXPECT_TRUE(x.holds_commits(4 * step));
+  EXPECT_FALSE(x.holds_commits(5 * step));
 }
 
-TEST_F(StrongCatchUpWindow, AnOwnerThatIsInSyncDoesNotWait) {
-  three_replicas behind, other;
-  begin(behind);
-  ASSERT_GT(window.bytes(c, catch_up_window::source::log), 0U);
-  other[a].settings().limits = limits;
-  other[a].settings().window = window;
-  other.name(a, {a, b, c});
-  EXPECT_EQ(other.ask({"SET", "key", "value"}), "OK");
-}
-
-TEST_F(StrongCatchUpWindow, APrimaryThatIsReplacedGivesItsRoomBack) {
-  begin(first);
-  ASSERT_GT(window.bytes(c, catch_up_window::source::full_copy), 0U);
-  first.name(b, {a, b});
-  EXPECT_EQ(window.bytes(c, catch_up_window::source::full_copy), 0U);
+TEST(StrongCatchUpTurns, KeepTheRateAndGiveEverySecondTurnToTheLog) {
+  constexpr node_id to{1};
+  catch_up_turns turns{{}};
+  turns.set_rate(to, 600'000);
+  for (partition_id p = 0; p < 4; ++p)
+    turns.add(to, {0, p}, p > 0);
+  std::array<int, 4> pages{};
+  for (std::chrono::milliseconds now{}; now.count() <= 10'000; now += std::chrono::milliseconds{100})
+    while (turns.is_due(now))
+      turns.run(now, [&](node_id node, vnode_id id, copy_window&) {
+        ++pages.at(id.partition);
+        turns.add(node, id, id.partition > 0);
+        return size_t{10'000};
+      });
+  for (partition_id p = 0; p < 4; ++p)
+    EXPECT_NEAR(pages.at(p), p == 0 ? 300 : 100, 1);
 }
 
 /// Offers an empty backup these entries of a log that has three entries of term 1 and two of term 4.

@@ -32,6 +32,7 @@ protected:
       place.round = m.round;
       place.at = position{};
       x.on_message(to, place, now, [](node_id, const log_message&) {});
+      x.send_page(to, *std::make_shared<copy_window>(1, 1), now, [](node_id, const log_message&) {});
       auto taken = place;
       taken.what = log_message::kind::taken;
       x.on_message(to, taken, now, {});

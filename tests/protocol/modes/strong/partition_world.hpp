@@ -33,7 +33,7 @@ public:
       limits_.trim_entries_min = 1 + random_() % 4;
       limits_.catch_up_bytes_max = random_() % 4000;
       limits_.page_bytes = random_() % 400;
-      limits_.window_bytes = limits_.page_bytes / 2;
+      limits_.window_bytes = limits_.page_bytes * 2;
     }
     for (uint32_t i = 0; i < nodes; ++i) {
       nodes_.push_back(std::make_unique<node>(node_id{i}, std::vector<double>{.9, 1, 1.1}[random_() % 3]));
@@ -156,14 +156,12 @@ private:
     n.requests.assign(partitions, {});
     n.may_look.clear();
     n.leases = std::make_unique<node_leases>(n.id, lease_times{}, n.epoch, clock(n));
-    catch_up_window window;
     for (size_t p = 0; p < partitions; ++p) {
       n.replicas.push_back(
           std::make_unique<partition>(n.id, *n.leases, n.stores[p], n.stores[p].saved(), fresh, n.stores[p].logged()));
       auto& settings = n.replicas.back()->settings();
       settings.replies_kept = (patience + late + waiting_requests::wait_max()) * 5 / 4;
       settings.limits = limits_;
-      settings.window = window;
       take_roles(n, p);
     }
   }
@@ -178,6 +176,7 @@ private:
     auto& x = *n.replicas[p];
     x.seal_entry();
     x.on_written(clock(n), sender(n, p));
+    send_pages(x, turns_.try_emplace({n.id, p}, limits_).first->second, clock(n), sender(n, p));
     n.unsynced[p] = n.unsynced[p] || x.wants_disk();
     answer(n, p);
   }
@@ -497,6 +496,7 @@ private:
 
   std::mt19937 random_;
   log_limits limits_;
+  std::map<std::pair<node_id, size_t>, catch_up_turns> turns_;
   monotonic now_{std::chrono::seconds{100}};
   bool calm_ = false, damaged_ = false;
   std::optional<node_id> clients_at_; // Most of them.

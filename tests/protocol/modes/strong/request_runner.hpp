@@ -35,4 +35,13 @@ private:
   waiting_requests waiting_;
 };
 
+/// Sends the pages of catch-ups that the window has room for, as a shard does.
+inline void send_pages(partition& x, catch_up_turns& turns, partition::monotonic now, const partition::send_fn& send) {
+  if (x.leading() == nullptr)
+    return;
+  auto& leader = x.leading()->leader();
+  for (leader.ask_for_turns(turns, {}); turns.is_due(now); leader.ask_for_turns(turns, {}))
+    turns.run(now, [&](node_id to, vnode_id, copy_window& window) { return leader.send_page(to, window, now, send); });
+}
+
 } // namespace crema::protocol::strong

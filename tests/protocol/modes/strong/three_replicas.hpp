@@ -33,6 +33,10 @@ public:
 
   partition& operator[](node_id id) { return *at(id).replica; }
   const std::map<std::string, std::string>& keys_of(node_id id) { return at(id).store.keys(); }
+  catch_up_turns& turns_of(node_id id) {
+    auto& turns = at(id).turns;
+    return turns ? *turns : turns.emplace((*this)[id].settings().limits);
+  }
 
   /// Tells all replicas that are up of a new epoch. The term changes with the primary.
   void name(node_id primary, std::set<node_id> in_sync) {
@@ -79,7 +83,7 @@ public:
     return told ? told.mapped() : "no answer";
   }
 
-  std::set<node_id> down;
+  std::set<node_id> down, old_releases;
   message_filter loses = [](const message&) { return false; };
   message_filter holds_back = loses;
   size_t min_in_sync = 1;
@@ -96,12 +100,14 @@ private:
     memory_log_store store;
     std::optional<partition> replica;
     request_runner requests;
+    std::optional<catch_up_turns> turns;
   };
 
   node& at(node_id id) { return nodes_.at(to_index(id)); }
   log_leader::send_fn sender(node_id from) {
     return [this, from](node_id to, const log_message& what) {
       message x{from, to, what};
+      x.what.takes_numbered_pages = what.takes_numbered_pages && old_releases.count(from) == 0;
       if (!loses(x))
         (holds_back(x) ? held_back_ : in_flight_).push_back(std::move(x));
     };
@@ -112,6 +118,7 @@ private:
       x.do_chores(wall);
     x.seal_entry();
     x.on_written(now_, sender(id));
+    send_pages(x, turns_of(id), now_, sender(id));
     x.on_sync();
     x.on_disk(now_, sender(id));
     if (x.leading() == nullptr)
