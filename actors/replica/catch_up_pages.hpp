@@ -13,7 +13,7 @@ namespace crema {
 class catch_up_pages {
 public:
   /// The number of catch-ups whose progress is remembered between two pages.
-  static constexpr protocol::tunable<size_t> ahead_max{32, 1, 2};
+  static constexpr protocol::tunable<size_t> ahead_max{64, 1, 2};
   /// An owner that lacks more dots than this is caught up as a whole, not key by key.
   static constexpr protocol::tunable<uint64_t> repair_dots_max{1000, 1, 8, protocol::limit_kind::overload};
 

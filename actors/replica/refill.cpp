@@ -80,6 +80,7 @@ result<fill_page> refill::make_fill_page(const fill_request& request, const answ
       return fail(errc::behind, "the log does not reach back far enough");
     std::set<std::string, std::less<>> seen;
     std::string failed;
+    auto dots_max = vnode_table::page_dots_max() * std::max(request.bytes_max / env_->pages.bytes_max, 1U);
     auto news = at->node.clock().missing_from(*clock);
     scanned = commit_.store().scan_log(at->node.id(), news, [&](const dot& d, std::string_view key) {
       if (!key.empty() && seen.find(key) == seen.end()) {
@@ -92,7 +93,7 @@ result<fill_page> refill::make_fill_page(const fill_request& request, const answ
       }
       page.dots.push_back({d.replica, d.counter, std::string{key}});
       clock->add(d);
-      page.done = page.dots.size() < vnode_table::page_dots_max();
+      page.done = page.dots.size() < dots_max;
       return page.done;
     });
     if (!failed.empty())

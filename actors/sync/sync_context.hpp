@@ -16,7 +16,6 @@ namespace crema {
 
 struct sync_context {
   using time_point = caf::actor_clock::time_point;
-  static constexpr uint32_t page_bytes_first = 32 * 1024;
   /// How long a replica may take for a page before it is asked whether the page was lost.
   static constexpr std::chrono::seconds page_timeout{5};
 
@@ -29,7 +28,6 @@ struct sync_context {
     uint64_t asked_before = 0; // as it was when the present round began,
     uint64_t answers = 0;      // and the last one that ended.
     bool resent = false;       // It has been told everything again since the last round.
-    uint32_t page_bytes = page_bytes_first;
     std::optional<time_point> stuck;                  // When a page of it was last waited for for long.
     uint32_t bearable = protocol::sync_budget::whole; // What its clients bear of background work.
     std::optional<time_point> moved;                  // When it last said that it does some.

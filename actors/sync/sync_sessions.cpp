@@ -1,5 +1,7 @@
 #include "actors/sync/sync_sessions.hpp"
 
+#include "protocol/sync/page_sizes.hpp"
+
 #include <algorithm>
 
 namespace crema {
@@ -10,13 +12,18 @@ struct sync_session {
   uint64_t requests = 0; // So far.
   bool waiting = false;  // For `from` to answer the last one,
   bool stuck = false;    // for long.
+  protocol::page_demand demand;
+  size_t asked_bytes = 0;
+  std::optional<protocol::copy_window::page> in_flight;
   // Refill only:
+  protocol::final_pages ending;
   copy_progress copy;
   bool filling = false; // The copy has been begun, and is not whole.
   size_t tries = 0;     // Of this part.
 };
 
 void sync_sessions::finish(const session_ptr& s, const std::string& error) {
+  leave_window(*s);
   sessions_.erase(s->vnode);
   refilling_.erase(s->vnode);
   resting_.insert(s->vnode);
@@ -43,6 +50,7 @@ bool sync_sessions::may_still_give(const sync_session& s) {
 void sync_sessions::give_up_or_wait(const session_ptr& s, const std::string& why) {
   if (!s->filling || s->tries >= fill_tries_max() || !may_still_give(*s))
     return finish(s, why);
+  leave_window(*s);
   ++s->tries;
   ctx_.after(fill_retry_after, [this, s] { fetch_part(s); });
 }
@@ -50,9 +58,6 @@ void sync_sessions::give_up_or_wait(const session_ptr& s, const std::string& why
 void sync_sessions::no_answer(const session_ptr& s, const std::string& why) {
   ++s->requests; // Should it come after all.
   s->waiting = s->stuck = false;
-  auto from = ctx_.peers.find(s->from);
-  if (from != ctx_.peers.end()) // It may have been too much for the link.
-    from->second.page_bytes = std::max(from->second.page_bytes / 2, page_bytes_min);
   give_up_or_wait(s, why);
 }
 
@@ -62,7 +67,7 @@ void sync_sessions::ask_again(const session_ptr& s) {
   const auto* source = ctx_.replica_of(s->from, s->vnode.partition);
   if (source == nullptr)
     return;
-  if (auto from = ctx_.peers.find(s->from); from != ctx_.peers.end())
+  if (auto from = ctx_.peers.find(s->from); s->stuck && from != ctx_.peers.end())
     from->second.stuck = ctx_.now();
   auto question = fill_request{}.about(ctx_.ring->epoch, s->vnode);
   question.version = ctx_.spoken_with(s->from);
@@ -83,6 +88,7 @@ void sync_sessions::ask_again(const session_ptr& s) {
 /// for until something comes that was sent later. Others need not wait with it.
 void sync_sessions::wait_on(const session_ptr& s) {
   s->stuck = true;
+  leave_window(*s);
   ask_again(s);
   start_sessions();
 }
@@ -127,23 +133,51 @@ void sync_sessions::step(const session_ptr& s, node_id to, Request request, Next
           });
 }
 
-/// Pages are as large as the link carries quickly: twice the size after a quick one, half after a slow one.
-void sync_sessions::adapt_page_size(node_id from, sync_context::time_point sent_at) {
-  auto found = ctx_.peers.find(from);
-  if (found == ctx_.peers.end())
-    return;
-  auto took = ctx_.now() - sent_at;
-  auto& size = found->second.page_bytes;
-  if (took < std::chrono::milliseconds{50})
-    size = std::min(size * 2, ctx_.env->pages.bytes_max);
-  else if (took > std::chrono::milliseconds{500})
-    size = std::max(size / 2, page_bytes_min);
+sync_sessions::page_source& sync_sessions::source_of(node_id node) {
+  auto& x = sources_[node];
+  if (size_t usual = ctx_.env->pages.bytes_max; !x.window)
+    x.window = std::make_shared<protocol::copy_window>(usual / 2, usual * 512);
+  return x;
 }
 
-uint32_t sync_sessions::page_bytes(node_id from) {
-  auto found = ctx_.peers.find(from);
-  auto bytes = found == ctx_.peers.end() ? sync_context::page_bytes_first : found->second.page_bytes;
-  return std::min(bytes, ctx_.env->pages.bytes_max);
+void sync_sessions::ask_in_turn(const session_ptr& s, size_t usual_bytes, ask_fn ask) {
+  s->demand.usual_bytes = usual_bytes;
+  source_of(s->from).queued.emplace_back(s, std::move(ask));
+  ask_queued(s->from);
+}
+
+void sync_sessions::ask_queued(node_id from) {
+  auto& source = source_of(from);
+  auto& window = *source.window;
+  auto now = ctx_.now().time_since_epoch();
+  window.set_wall_offset(std::chrono::microseconds{ctx_.env->wall_micros()} - now);
+  while (!source.queued.empty() && window.has_room()) {
+    auto [s, ask] = std::move(source.queued.front());
+    source.queued.pop_front();
+    auto& demand = s->demand;
+    demand.bytes_max = size_t{16} * ctx_.env->pages.bytes_max;
+    demand.bytes_per_s = ctx_.pace();
+    demand.sessions = static_cast<size_t>(
+        std::count_if(sessions_.begin(), sessions_.end(), [from](const auto& x) { return x.second->from == from; }));
+    s->asked_bytes = std::clamp(s->ending.bytes_min(), page_size(window, demand), 8 * demand.bytes_max);
+    s->in_flight.emplace(window, std::max(s->asked_bytes, source.oversize), now);
+    ask(static_cast<uint32_t>(s->asked_bytes));
+  }
+}
+
+void sync_sessions::confirm_page(sync_session& s, size_t bytes) {
+  auto& oversize = source_of(s.from).oversize;
+  oversize = std::max(bytes > 2 * s.asked_bytes ? bytes : 0, oversize * 3 / 4);
+  s.demand.has_more = 2 * bytes >= s.asked_bytes;
+  if (s.in_flight)
+    s.in_flight->confirm(ctx_.now().time_since_epoch(), bytes);
+  leave_window(s);
+}
+
+void sync_sessions::leave_window(sync_session& s) {
+  s.in_flight.reset();
+  if (!source_of(s.from).queued.empty())
+    ctx_.soon([this, from = s.from] { ask_queued(from); });
 }
 
 /// Sessions may wait for what it lacks.
@@ -154,7 +188,7 @@ bool sync_sessions::is_awaited(vnode_id vnode) {
 
 /// @param clock what a page costs beside its keys: it goes with the request and comes back.
 uint32_t sync_sessions::catch_up_bytes(const sync_session& s, const std::string& clock) {
-  uint64_t most = page_bytes(s.from) / page_bytes_part;
+  uint64_t most = ctx_.env->pages.bytes_max / page_bytes_part;
   const auto* bucket = ctx_.ring->find_bucket(s.vnode.bucket);
   if (bucket == nullptr || bucket->durability == durability::fsync) // One fsync for each page.
     return static_cast<uint32_t>(most);
@@ -168,26 +202,28 @@ void sync_sessions::fetch_page(const session_ptr& s, const std::string& clock) {
   auto mine = protocol::dot_clock::decode(clock);
   if (!mine || !ctx_.planner->has_news_for(s->from, s->vnode, *mine))
     return finish(s, {});
-  auto request = page_request{}.about(ctx_.ring->epoch, s->vnode);
-  request.clock = clock;
-  request.bytes_max = catch_up_bytes(*s, clock);
-  auto sent_at = ctx_.now();
-  step<page_message>(s, s->from, std::move(request), [this, s, sent_at](const page_message& page) {
-    adapt_page_size(s->from, sent_at);
-    if (page.keys.empty())
-      return finish(s, {}); // What was announced is known by now.
-    auto bytes = page.bytes();
-    const auto* source = ctx_.planner->mirrored(s->from, s->vnode);
-    auto stood_in = source != nullptr && source->role == protocol::vnode_role::temporary;
-    (stood_in ? bytes_handed_over_ : bytes_caught_up_) += bytes;
-    auto sent = page;
-    sent.heard = ctx_.now().time_since_epoch().count();
-    step<page_applied>(s, ctx_.env->self, std::move(sent), [this, s, bytes](const page_applied& applied) {
-      if (applied.dots_new == 0)
-        return finish(s, {}); // They have come another way meanwhile.
-      auto at_once = is_awaited(s->vnode) && ctx_.budget.take_advance(bytes);
-      ctx_.pay(at_once ? 0 : bytes, [this, s, clock = applied.clock] { fetch_page(s, clock); });
-    });
+  ask_in_turn(s, catch_up_bytes(*s, clock), [this, s, clock](uint32_t bytes_max) {
+    auto request = page_request{}.about(ctx_.ring->epoch, s->vnode);
+    request.clock = clock;
+    request.bytes_max = bytes_max;
+    step<page_message>(s, s->from, std::move(request), [this, s](const page_message& page) { store_page(s, page); });
+  });
+}
+
+void sync_sessions::store_page(const session_ptr& s, page_message page) {
+  auto bytes = page.bytes();
+  confirm_page(*s, bytes);
+  if (page.keys.empty())
+    return finish(s, {}); // What was announced is known by now.
+  const auto* source = ctx_.planner->mirrored(s->from, s->vnode);
+  auto stood_in = source != nullptr && source->role == protocol::vnode_role::temporary;
+  (stood_in ? bytes_handed_over_ : bytes_caught_up_) += bytes;
+  page.heard = ctx_.now().time_since_epoch().count();
+  step<page_applied>(s, ctx_.env->self, std::move(page), [this, s, bytes](const page_applied& applied) {
+    if (applied.dots_new == 0)
+      return finish(s, {}); // They have come another way meanwhile.
+    auto at_once = is_awaited(s->vnode) && ctx_.budget.take_advance(bytes);
+    ctx_.pay(at_once ? 0 : bytes, [this, s, clock = applied.clock] { fetch_page(s, clock); });
   });
 }
 
@@ -206,18 +242,33 @@ void sync_sessions::after_part(const session_ptr& s, const fill_page& page) {
 }
 
 void sync_sessions::fetch_part(const session_ptr& s) {
-  auto request = s->copy.next.about(ctx_.ring->epoch, s->vnode);
-  request.bytes_max = page_bytes(s->from);
-  auto sent_at = ctx_.now();
-  step<fill_page>(s, s->from, std::move(request), [this, s, sent_at](const fill_page& page) {
-    adapt_page_size(s->from, sent_at);
-    if (!s->copy.expects(page))
-      return finish(s, "an answer to another question");
-    bytes_refilled_ += page.bytes();
-    step<page_applied>(s, ctx_.env->self, page, [this, s, page](const page_applied&) {
-      ctx_.pay(page.bytes(), [this, s, page] { after_part(s, page); });
-    });
+  ask_in_turn(s, ctx_.env->pages.bytes_max, [this, s](uint32_t bytes_max) {
+    auto request = s->copy.next.about(ctx_.ring->epoch, s->vnode);
+    request.bytes_max = bytes_max;
+    step<fill_page>(s, s->from, std::move(request), [this, s](const fill_page& page) { store_part(s, page); });
   });
+}
+
+void sync_sessions::store_part(const session_ptr& s, const fill_page& page) {
+  confirm_page(*s, page.bytes());
+  if (!s->copy.expects(page))
+    return finish(s, "an answer to another question");
+  bytes_refilled_ += page.bytes();
+  step<page_applied>(s, ctx_.env->self, page, [this, s, page](const page_applied&) {
+    if (s->ending.bytes_min() > 0)
+      return after_part(s, page);
+    ctx_.pay(page.bytes(), [this, s, page] { after_part(s, page); });
+  });
+}
+
+void sync_sessions::begin_round() {
+  resting_.clear();
+  for (const auto& [vnode, s] : sessions_) {
+    const auto* source = s->copy.next.stage == fill_stage::rest ? ctx_.planner->mirrored(s->from, vnode) : nullptr;
+    if (auto copied = source != nullptr ? protocol::dot_clock::decode(s->copy.next.clock) : std::nullopt)
+      s->ending.on_round(protocol::count(source->clock.missing_from(*copied)), s->asked_bytes,
+                         source_of(s->from).window->is_congested());
+  }
 }
 
 /// Is it enough to ask `from` for one page at a time? All that is under way makes others wait.
@@ -280,6 +331,10 @@ void sync_sessions::probe_stuck() {
   for (const auto& [vnode, s] : sessions_)
     if (s->stuck)
       ask_again(s);
+  for (const auto& [node, source] : sources_)
+    for (const auto& [s, ask] : source.queued)
+      if (s->filling) // Its source must keep the log.
+        ask_again(s);
 }
 
 void sync_sessions::stop_waiting_for(node_id peer) {
@@ -308,7 +363,10 @@ void sync_sessions::start_sessions() {
       return !x.second->stuck && (!only_refills || refilling_.count(x.first) > 0);
     }));
   };
-  auto has_room = [&] { return moving(false) < sessions_max; };
+  size_t factor = 1;
+  for (const auto& [vnode, s] : sessions_)
+    factor = std::max(factor, distance_factor(*source_of(s->from).window));
+  auto has_room = [&] { return moving(false) < factor * sessions_max; };
   auto start_due = [this](auto& due, auto may_start, auto start) {
     while (may_start()) {
       auto first = std::find_if(due.begin(), due.end(), [&](const auto& t) { return !is_busy(t.from); });
@@ -320,7 +378,7 @@ void sync_sessions::start_sessions() {
     }
   };
   start_due(
-      refills_due_, [&] { return moving(true) < refills_max() && has_room(); }, &sync_sessions::start_refill);
+      refills_due_, [&] { return moving(true) < factor * refills_max() && has_room(); }, &sync_sessions::start_refill);
   start_due(catch_ups_due_, has_room, &sync_sessions::start_catch_up);
 }
 
