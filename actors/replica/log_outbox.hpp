@@ -18,6 +18,7 @@ struct outgoing_log_message {
   node_id to;
   partition_id partition;
   bool routine;
+  bool is_background; ///< A page for an owner that no commit waits for.
   std::string batch; ///< Encoded as a batch of one, so that a large message need not be copied into another.
 };
 using log_outbox = std::vector<outgoing_log_message>;

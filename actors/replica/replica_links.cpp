@@ -17,8 +17,11 @@ bool replica_links::take_receipt(loop_actor& self, const node_env& env, const lo
                log_batch{x.version, x.epoch, env.self, protocol::piece_receipt});
   if (x.messages != protocol::piece_receipt)
     return false;
-  if (auto found = peers_.find(x.from); found != peers_.end())
-    found->second.queue.on_receipt();
+  if (auto found = peers_.find(x.from); found != peers_.end()) {
+    auto now = env.own_time();
+    found->second.queue.window().set_wall_offset(std::chrono::microseconds{env.wall_micros()} - now);
+    found->second.queue.on_receipt(now);
+  }
   return true;
 }
 
@@ -46,8 +49,8 @@ bool replica_links::send(loop_actor& self, const node_env& env, uint64_t epoch, 
     auto& p = found->second;
     auto shard = x.partition % p.replicas.size();
     auto& all = p.collected[shard];
-    if (p.queue.is_needed_for(x.partition, x.batch.size())) {
-      p.queue.add({x.partition, std::move(x.batch)});
+    if (p.queue.is_needed_for(x.partition, x.batch.size(), x.is_background)) {
+      p.queue.add({x.partition, std::move(x.batch), x.is_background});
     } else if (x.batch.size() < alone_bytes) {
       ++all.count;
       all.bytes.append(std::string_view{x.batch}.substr(1));

@@ -9,6 +9,20 @@
 
 namespace crema::protocol {
 
+piece_queue::piece_queue(size_t piece_bytes, bool has_receipts)
+    : piece_bytes_(piece_bytes), has_receipts_(has_receipts) {
+  constexpr size_t window_bytes_min = size_t{32} << 10, window_bytes_max = size_t{32} << 20;
+  window_ = std::make_shared<copy_window>(std::min(piece_bytes, window_bytes_min), window_bytes_max);
+}
+
+void piece_queue::on_receipt(monotonic now) {
+  if (unconfirmed_.empty())
+    return;
+  if (unconfirmed_.front())
+    unconfirmed_.front()->confirm(now);
+  unconfirmed_.pop_front();
+}
+
 void piece_queue::add(message x) {
   queued_bytes_ += x.bytes.size();
   ++by_partition_[x.partition];
@@ -21,16 +35,20 @@ std::optional<piece_queue::message> piece_queue::take(monotonic now) {
   auto& first = queued_.front();
   auto size = first.bytes.size();
   message next{first.partition, {}};
-  if (size <= piece_bytes_) {
+  if (size <= whole_bytes_max(first.is_background)) {
     next.bytes = std::move(first.bytes);
   } else {
     if (now >= last_piece_ + receipt_wait_max)
-      unconfirmed_ = 0;
-    if (has_receipts_ && unconfirmed_ >= window_pieces() && queued_bytes_ <= queued_bytes_max())
+      unconfirmed_.clear();
+    auto waits = has_receipts_ && queued_bytes_ <= queued_bytes_max();
+    auto adapts = waits && first.is_background;
+    if (adapts ? !window_->has_room() : waits && unconfirmed_.size() >= window_pieces())
       return std::nullopt;
-    ++unconfirmed_;
     last_piece_ = now;
-    next.bytes = next_piece(first.bytes);
+    next.bytes =
+        next_piece(first.bytes, adapts ? std::min(window_->size() / 8, whole_bytes_max(true)) + 1 : piece_bytes_);
+    if (has_receipts_)
+      unconfirmed_.push_back(adapts ? std::make_shared<copy_window::page>(*window_, next.bytes.size(), now) : nullptr);
     if (offset_ < size)
       return next;
   }
@@ -42,7 +60,7 @@ std::optional<piece_queue::message> piece_queue::take(monotonic now) {
   return next;
 }
 
-std::string piece_queue::next_piece(const std::string& all) {
+std::string piece_queue::next_piece(const std::string& all, size_t bytes) {
   if (offset_ == 0)
     hash_ = XXH3_64bits(all.data(), all.size());
   std::string piece;
@@ -51,8 +69,8 @@ std::string piece_queue::next_piece(const std::string& all) {
   out.u64(hash_);
   out.varint(all.size());
   out.varint(offset_);
-  out.raw(std::string_view{all}.substr(offset_, piece_bytes_));
-  offset_ += piece_bytes_;
+  out.raw(std::string_view{all}.substr(offset_, bytes));
+  offset_ += bytes;
   return piece;
 }
 

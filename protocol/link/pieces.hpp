@@ -6,6 +6,7 @@
 #pragma once
 
 #include "base/tunable.hpp"
+#include "protocol/link/copy_window.hpp"
 
 #include <chrono>
 #include <cstdint>
@@ -22,7 +23,8 @@ inline const std::string piece_receipt(1, '\0');
 inline bool is_piece(const std::string& bytes) { return bytes.size() > 1 && bytes.front() == '\0'; }
 
 /// The large messages for one link, and those that must not overtake them. Only a few pieces are on their way at a
-/// time, because leases and heartbeats on the same link have to wait for them.
+/// time, because leases and heartbeats on the same link have to wait for them. The pieces of a copy also adapt their
+/// size and number to the link.
 class piece_queue {
 public:
   using monotonic = std::chrono::nanoseconds;
@@ -35,30 +37,35 @@ public:
   struct message {
     uint32_t partition = 0;
     std::string bytes;
+    bool is_background = false; ///< No client waits for it.
   };
 
   /// @param has_receipts false for a peer that sends none.
-  piece_queue(size_t piece_bytes, bool has_receipts) : piece_bytes_(piece_bytes), has_receipts_(has_receipts) {}
+  piece_queue(size_t piece_bytes, bool has_receipts);
 
   /// @pre there is a first byte, and it is not 0.
   void add(message x);
   /// The next message or piece that may leave.
   std::optional<message> take(monotonic now);
-  void on_receipt() { unconfirmed_ -= unconfirmed_ > 0 ? 1 : 0; }
+  void on_receipt(monotonic now);
+  copy_window& window() { return *window_; }
   bool empty() const { return queued_.empty(); }
   /// False if a message of this size and partition can be sent without the queue.
-  bool is_needed_for(uint32_t partition, size_t bytes) const {
-    return bytes > piece_bytes_ || by_partition_.count(partition) > 0;
+  bool is_needed_for(uint32_t partition, size_t bytes, bool is_background = false) const {
+    return bytes > whole_bytes_max(is_background) || by_partition_.count(partition) > 0;
   }
 
 private:
-  std::string next_piece(const std::string& all);
+  size_t whole_bytes_max(bool is_background) const { return is_background ? piece_bytes_ / 5 : piece_bytes_; }
+  std::string next_piece(const std::string& all, size_t bytes);
 
   size_t piece_bytes_;
   bool has_receipts_;
   std::deque<message> queued_;
   std::map<uint32_t, size_t> by_partition_; // How many of them each partition has.
-  size_t queued_bytes_ = 0, unconfirmed_ = 0;
+  std::shared_ptr<copy_window> window_;
+  std::deque<std::shared_ptr<copy_window::page>> unconfirmed_; // Null unless the piece is in the window.
+  size_t queued_bytes_ = 0;
   size_t offset_ = 0; // In the first message.
   uint64_t hash_ = 0; // Of the first message, once a piece of it has left.
   monotonic last_piece_{};

@@ -122,6 +122,7 @@ void log_leader::on_time(monotonic now, const send_fn& send) {
     }
     auto unknown = x.what == follower::stage::unknown;
     auto patience = std::max<monotonic>(ask_again() * (1 << x.unanswered), unknown ? monotonic{} : stuck_after());
+    patience += x.pages ? x.pages->travel_time : monotonic{};
     if (x.asked ? now < *x.asked + patience : !unknown)
       continue;
     x.unanswered = x.asked ? std::min(x.unanswered + 1, unanswered_max) : 0;

@@ -110,6 +110,7 @@ private:
     bool is_numbered;   // Otherwise each page waits for the confirmation of the last.
     bool rests = false; // The owner's disk is full, and no removals are due before the next tick.
     uint64_t last_number = 0;
+    monotonic travel_time{};  // The time that its largest page may take on a narrow link.
     size_t written_bytes = 0; // Clients have written this much that no page has made up for.
     std::deque<copy_window::page> in_flight;
   };

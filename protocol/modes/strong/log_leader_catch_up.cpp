@@ -52,7 +52,7 @@ void log_leader::ask_for_turns(catch_up_turns& turns, vnode_id partition) const 
 /// be sent that too. So the owner gains on the writers however small the window or the rate is, unless the link is
 /// full.
 size_t log_leader::send_page(node_id to, copy_window& window, monotonic now, const send_fn& send) {
-  constexpr size_t pages_per_window = 8, header_bytes = 32;
+  constexpr size_t pages_per_window = 8, header_bytes = 32, slowest_bytes_per_ms = 256;
   auto found = followers_.find(to);
   if (found == followers_.end() || !found->second.wants_page() || restart_if_trimmed(to, found->second, now, send))
     return 0;
@@ -77,6 +77,8 @@ size_t log_leader::send_page(node_id to, copy_window& window, monotonic now, con
   if (!page)
     return 0;
   auto bytes = header_bytes + page->bytes - std::min(extra, page->bytes);
+  pages.travel_time =
+      std::max<monotonic>(pages.travel_time, std::chrono::milliseconds{page->bytes / slowest_bytes_per_ms});
   pages.in_flight.emplace_back(window, bytes, now);
   post(to, x, std::move(*page), now, send);
   return is_paced ? bytes : 0;

@@ -28,10 +28,10 @@ TEST(Pieces, LeaveOnePerReceiptAndAreNotOvertaken) {
   queue.add({0, "next"});
   auto all = take_all(queue);
   ASSERT_EQ(all.size(), 2U);
-  queue.on_receipt();
+  queue.on_receipt({});
   all.push_back(queue.take({})->bytes);
   EXPECT_FALSE(queue.take({}));
-  queue.on_receipt();
+  queue.on_receipt({});
   all.push_back(queue.take({})->bytes);
   EXPECT_EQ(queue.take({})->bytes, "next");
   EXPECT_FALSE(queue.is_needed_for(0, 4));
@@ -42,6 +42,25 @@ TEST(Pieces, LeaveOnePerReceiptAndAreNotOvertaken) {
     whole = link.add(piece);
   }
   EXPECT_EQ(whole, "0123456789abcdef");
+}
+
+TEST(Pieces, OfACopyStartSmallAndGrowOnAFastLink) {
+  piece_queue queue{1 << 20, true};
+  std::string page(1 << 20, 'x');
+  ASSERT_TRUE(queue.is_needed_for(0, page.size(), true));
+  queue.add({0, page, true});
+  joined_pieces link;
+  std::optional<std::string> whole;
+  for (int trip = 0; trip < 6; ++trip) {
+    size_t bytes = 0;
+    for (auto& piece : take_all(queue, milliseconds{100 * trip})) {
+      bytes += piece.size();
+      whole = link.add(piece);
+      queue.on_receipt(milliseconds{100 * (trip + 1)});
+    }
+    EXPECT_LT(bytes, size_t{40'000} << trip);
+  }
+  EXPECT_TRUE(whole == page);
 }
 
 TEST(Pieces, GoOnWhenTheirReceiptsAreLost) {
