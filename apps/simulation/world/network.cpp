@@ -239,7 +239,7 @@ void network::route(size_t from, size_t to, uint64_t connection, const caf::stro
   m->receiver = real;
   m->sender = element->sender;
   m->id = element->mid;
-  auto received = as_received(from, to, element->move_content_to_message());
+  auto received = as_received(from, to, element->move_content_to_message(), m->bytes);
   if (!received)
     return;
   m->content = std::move(*received);
@@ -252,11 +252,12 @@ void network::route(size_t from, size_t to, uint64_t connection, const caf::stro
   send(from, to, std::move(m));
 }
 
-std::optional<caf::message> network::as_received(size_t from, size_t to, const caf::message& sent) {
+std::optional<caf::message> network::as_received(size_t from, size_t to, const caf::message& sent, size_t& size) {
   std::vector<char> bytes;
   caf::binary_serializer out{system_, bytes};
   auto error = out(sent);
   sent_bytes_ += bytes.size();
+  size = bytes.size();
   caf::message received;
   if (!error) {
     caf::binary_deserializer in{system_, bytes};
@@ -277,7 +278,10 @@ void network::send(size_t from, size_t to, std::shared_ptr<in_flight> m) {
   auto& by = d.ways[way_of(m->sender, m->content)];
   if (host_.now() < by.lost_until)
     return;
-  auto at = host_.now() + delay() + d.extra;
+  d.busy_until = std::max(d.busy_until, host_.now());
+  if (profile_.bytes_per_s > 0)
+    d.busy_until += sim_time{m->bytes * std::nano::den / profile_.bytes_per_s};
+  auto at = d.busy_until + delay() + d.extra;
   if (!profile_.reorder)
     at = std::max(at, by.last_delivery);
   by.last_delivery = std::max(at, by.last_delivery);

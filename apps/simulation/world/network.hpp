@@ -93,6 +93,7 @@ private:
     caf::message content;
     uint64_t connection;
     uint64_t stream; // Of its direction.
+    size_t bytes = 0;
   };
   /// One connection of TCP.
   struct way {
@@ -102,6 +103,7 @@ private:
   struct direction {
     bool cut = false;
     sim_time extra{};
+    sim_time busy_until{};                           // With what has been sent, if the bandwidth is limited.
     uint64_t stream = 0;                             // What is on its way in an older one is lost.
     std::array<way, 3> ways;                         // Of the node, and of two lanes.
     std::vector<std::shared_ptr<in_flight>> waiting; // Cut: held back until healed or the connection breaks.
@@ -124,7 +126,7 @@ private:
   void watch(size_t a, size_t b);
   sim_time delay();
   void send(size_t from, size_t to, std::shared_ptr<in_flight> m);
-  std::optional<caf::message> as_received(size_t from, size_t to, const caf::message& sent);
+  std::optional<caf::message> as_received(size_t from, size_t to, const caf::message& sent, size_t& size);
   void deliver(size_t from, size_t to, const std::shared_ptr<in_flight>& m);
 
   network_host& host_;

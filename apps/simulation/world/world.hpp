@@ -50,6 +50,7 @@ struct network_profile {
   uint32_t loss_per_10000 = 0;       ///< Beyond what TCP does: single messages vanish.
   uint32_t duplicates_per_10000 = 0; ///< Batches with puts or with strong requests are never duplicated.
   bool reorder = false;              ///< Beyond what TCP does.
+  uint64_t bytes_per_s = 0;          ///< The bandwidth of each link and direction. 0: unlimited.
 };
 
 /// The bucket of this id that there is, or was; null: there never was one.

@@ -1,0 +1,166 @@
+// Copies and catch-ups over long and narrow links, in virtual time.
+#include "tests/simulation/small_worlds.hpp"
+
+#include <algorithm>
+
+namespace crema::simulation::distance_test {
+namespace {
+
+using std::chrono::milliseconds;
+using std::chrono::seconds;
+constexpr size_t megabyte = size_t{1} << 20;
+
+/// Three nodes. `far` falls behind, and `near` takes the writes and leads the strong partition, if there is one.
+struct distant_world : small_world {
+  distant_world(options o, uint32_t mb_per_s_max = 32) : small_world(with_rate(std::move(o), mb_per_s_max)) {
+    run(seconds{6});
+    near = is_strong() ? index_of(roles().primary) : 0;
+    far = (near + 1) % 3;
+  }
+  static options with_rate(options o, uint32_t mb_per_s_max) {
+    o.cluster.sync.mb_per_s_max = mb_per_s_max;
+    return o;
+  }
+  bool is_strong() const { return !newest_ring().roles.empty(); }
+  const protocol::strong::partition_roles& roles() const { return newest_ring().roles.begin()->second; }
+
+  void connect(milliseconds round_trip, uint64_t bytes_per_s) {
+    network_profile links;
+    links.slow_per_10000 = 0;
+    links.bytes_per_s = bytes_per_s;
+    set_network(links);
+    for (auto other : {near, 3 - near - far}) {
+      slow_link(far, other, round_trip / 2);
+      slow_link(other, far, round_trip / 2);
+    }
+  }
+  void write(size_t bytes) {
+    client_request r;
+    r.what = is_strong() ? client_request::kind::run : client_request::kind::put;
+    r.key = tag + std::to_string(keys++ * 7919 % 100'003);
+    r.write = write_level;
+    r.value.assign(bytes, 'v');
+    if (is_strong())
+      r.value = protocol::strong::encode_command({"SET", r.key, r.value});
+    auto done = [this, sent = now()](const client_reply& x) {
+      EXPECT_EQ(x.status, errc::ok) << x.error;
+      slowest_write = std::max(slowest_write, now() - sent);
+    };
+    EXPECT_TRUE(submit(near, r, done, [] {}));
+  }
+  void write_without_far(size_t megabytes, bool loses_disk, size_t value_bytes = 16 << 10) {
+    loses_disk ? lose_disk(far) : crash_process(far);
+    run(seconds{3});
+    for (size_t bytes = 0; bytes < megabytes * megabyte; bytes += value_bytes)
+      write(value_bytes);
+    run(seconds{3});
+  }
+  bool is_level(size_t keys_before) {
+    if (is_strong())
+      return roles().in_sync.size() == 3;
+    auto all = counters(far);
+    return all["vnodes_incomplete"] == 0 && (all["vnodes_refilled"] > 0 || keys_of(*this, far) >= keys_before);
+  }
+  /// Starts `far`, and writes at this rate until it is level. @returns the seconds that this took.
+  double catch_up(size_t written_per_s = 0) {
+    constexpr size_t writes_per_s = 50;
+    auto began = now();
+    auto keys_before = keys;
+    std::function<void()> writer = [&] {
+      if (written_per_s == 0)
+        return;
+      write(written_per_s / writes_per_s);
+      after(milliseconds{1000 / writes_per_s}, writer);
+    };
+    slowest_write = {};
+    start(far);
+    run(seconds{1});
+    writer();
+    do
+      run(milliseconds{250});
+    while (now() < began + seconds{60} && !is_level(keys_before));
+    std::chrono::duration<double> took = now() - began;
+    written_per_s = 0;
+    run(seconds{1});
+    printf("TOOK %.2f slowest %ld epoch %lu\n", took.count(), slowest_write / milliseconds{1}, newest_ring().epoch);
+    return took.count();
+  }
+
+  size_t near = 0, far = 0, keys = 0;
+  std::string tag;
+  protocol::quorum_level write_level;
+  sim_time slowest_write{};
+};
+
+TEST(Distance, AStrongCopyOrCatchUpFillsALongLink) {
+  for (auto loses_disk : {true, false}) {
+    distant_world w{strong_world::with_one_partition()};
+    w.write_without_far(32, loses_disk);
+    w.connect(milliseconds{100}, 100 * megabyte);
+    EXPECT_LT(w.catch_up(), 6) << "one page per round trip takes 25 s";
+    EXPECT_EQ(keys_of(w, w.far), w.keys);
+  }
+}
+
+TEST(Distance, AllPrimariesTogetherKeepTheRate) {
+  auto o = strong_world::with_one_partition();
+  o.cluster.buckets.front().in_one_partition = false;
+  distant_world w{o, 2};
+  w.write_without_far(16, true);
+  w.start(w.far);
+  w.run(seconds{6});
+  EXPECT_LT(keys_of(w, w.far), w.keys * 13 / 16);
+  w.run(seconds{6});
+  EXPECT_EQ(keys_of(w, w.far), w.keys);
+}
+
+TEST(Distance, AStrongCopyEndsUnderWritesThatExceedItsRate) {
+  distant_world w{strong_world::with_one_partition(), 1};
+  w.write_without_far(4, true);
+  w.connect(milliseconds{60}, 4 * megabyte);
+  EXPECT_LT(w.catch_up(3 * megabyte), 20);
+  EXPECT_LT(w.slowest_write / milliseconds{1}, 300);
+  EXPECT_EQ(keys_of(w, w.far), w.keys);
+}
+
+TEST(Distance, AStrongCopyFillsANarrowLinkAndNobodyIsSuspected) {
+  for (auto value_bytes : {size_t{4} << 10, megabyte / 2, 4 * megabyte}) {
+    SCOPED_TRACE(value_bytes);
+    distant_world w{strong_world::with_one_partition()};
+    w.write_without_far(4, false, value_bytes);
+    w.connect(milliseconds{20}, megabyte / 2);
+    auto epoch = w.newest_ring().epoch;
+    EXPECT_LT(w.catch_up(1000), 11);
+    EXPECT_EQ(w.newest_ring().epoch, epoch + 1);
+    EXPECT_LT(w.slowest_write / milliseconds{1}, 200);
+  }
+}
+
+TEST(Distance, ALeaderlessRefillOrCatchUpFillsALongLink) {
+  for (auto loses_disk : {true, false}) {
+    distant_world w{three_nodes(conflict_rule::lww)};
+    w.write_without_far(48, loses_disk);
+    w.connect(milliseconds{100}, 100 * megabyte);
+    EXPECT_LT(w.catch_up(), 9);
+  }
+}
+
+TEST(Distance, ALeaderlessRefillFillsANarrowLinkAndLetsWritesPass) {
+  distant_world w{three_nodes(conflict_rule::lww)};
+  w.write_without_far(8, true, 4 << 10);
+  w.connect(milliseconds{20}, megabyte / 2);
+  w.write_level = {protocol::quorum_level::kind::all};
+  EXPECT_LT(w.catch_up(1000), 22);
+  EXPECT_LT(w.slowest_write / milliseconds{1}, 250);
+}
+
+TEST(Distance, ALeaderlessRefillEndsUnderWritesThatExceedItsRate) {
+  distant_world w{three_nodes(conflict_rule::lww), 1};
+  w.tag = "{one partition}";
+  w.write_without_far(1, true);
+  w.connect(milliseconds{100}, 20 * megabyte);
+  EXPECT_LT(w.catch_up(2 * megabyte), 30);
+}
+
+} // namespace
+} // namespace crema::simulation::distance_test
