@@ -44,6 +44,7 @@ struct replica_op {
     /// To a primary that has reported `progress`: the coordinator still waits for this `run`. Answered with `progress`
     /// while the primary has the request. Since version 26.
     probe = 10,
+    piece = 11, ///< `data` is a piece of a large batch, or a receipt (actors/link/batch_pieces.hpp). Since version 28.
   };
   uint64_t request = 0; ///< Chosen by the coordinator, and returned in the answer.
   kind what = kind::get;
@@ -57,6 +58,7 @@ struct replica_op {
   /// get, outline: also report the vnode's clock. digest: report it instead, if the object is not in memory
   /// (protocol/modes/eventual/clock_witnesses.hpp). Since version 18.
   bool by_clock = false;
+  bool takes_pieces = false; ///< run: no relay is in between, so a large answer may come in pieces. Since version 28.
   bucket_id bucket = 0;
   partition_id partition = 0;
   std::string key;
@@ -114,6 +116,7 @@ struct replica_answer {
     ran = 6, ///< run, follower_read: `data` is the reply to the commands.
     /// run, probe: the request is long, or waits behind a long one, and its answer follows. Since version 26.
     progress = 7,
+    piece = 8, ///< As replica_op::kind::piece.
   };
   uint64_t request = 0;
   kind what = kind::refused;

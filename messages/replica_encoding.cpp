@@ -13,6 +13,7 @@
 //             follower_read  bytes request | varint term | varint index, since version 15
 //             pause  varint milliseconds, since version 17
 //             probe  u64 client | varint number | varint time, since version 26
+//             piece  bytes data, since version 28
 //   answer    kind | varint request, and then
 //             given   u64 replica id | varint counter | u64 time | bytes delta
 //             written varint time
@@ -21,6 +22,7 @@
 //             refused status | u64 time | bytes reason
 //             ran     varint time | unless it is 0, varint term and varint index | bytes reply
 //             progress  varint time, since version 26
+//             piece   bytes data, since version 28
 //
 // The kind's byte holds the flags as well. bytes: varint size, then so many.
 #include "messages/replica.hpp"
@@ -49,6 +51,7 @@ constexpr uint8_t flag_fresh = 0x40;    // object, outline; given and written si
 constexpr uint8_t flag_by_clock = 0x40; // get, digest, outline
 constexpr uint8_t flag_not_run = 0x10;  // refused, since version 25
 constexpr uint8_t flag_long = 0x10;     // progress
+constexpr uint8_t flag_pieces = 0x40;   // run, since version 28
 constexpr uint8_t flag_clock = 0x20;    // object, outline, digest
 
 constexpr bool reads(replica_op::kind what) {
@@ -60,6 +63,7 @@ constexpr uint8_t flags_of(replica_op::kind what) {
   return flag_fallback | (what == kind::put                            ? flag_remove | flag_context | flag_any_time
                           : what == kind::apply || what == kind::amend ? flag_any_time
                           : reads(what)                                ? flag_context | flag_by_clock
+                          : what == kind::run                          ? flag_pieces
                                                                        : 0);
 }
 constexpr uint8_t flags_of(replica_answer::kind what, uint16_t version) {
@@ -95,12 +99,15 @@ errc status_for(uint16_t version, const replica_answer& x) {
 
 void write(byte_writer& out, const replica_op& x, uint16_t version) {
   using kind = replica_op::kind;
-  const auto& [request, what, remove, has_context, any_time, fallback, by_clock, bucket, partition, key, data, context,
-               ttl_ms, dot_replica, dot_counter, time, expires_at, past, from, link, after, settled_below] = x;
+  const auto& [request, what, remove, has_context, any_time, fallback, by_clock, takes_pieces, bucket, partition, key,
+               data, context, ttl_ms, dot_replica, dot_counter, time, expires_at, past, from, link, after,
+               settled_below] = x;
   const auto with_context = has_context && !planted(bug::context_not_sent);
   const auto with_clock = by_clock && version >= first_with_witnesses;
   auto flags = (remove ? flag_remove : 0) | (with_context ? flag_context : 0) | (fallback ? flag_fallback : 0) |
                (reads(what) ? (with_clock ? flag_by_clock : 0) : (any_time ? flag_any_time : 0));
+  if (what == kind::run)
+    flags = (flags & flag_fallback) | (takes_pieces && version >= first_with_copy_windows ? flag_pieces : 0);
   const auto sent_as = what == kind::outline && version < first_with_outline ? kind::get : what;
   out.u8(static_cast<uint8_t>(static_cast<uint8_t>(sent_as) | (flags & flags_of(what))));
   out.varint(request);
@@ -140,7 +147,7 @@ void write(byte_writer& out, const replica_op& x, uint16_t version) {
     out.varint(time);
   } else if (what == kind::pause) {
     out.varint(ttl_ms);
-  } else if (what == kind::everywhere) {
+  } else if (what == kind::everywhere || what == kind::piece) {
     out.bytes(data);
   } else if (with_context) {
     out.bytes(context);
@@ -182,6 +189,9 @@ void write(byte_writer& out, const replica_answer& x, uint16_t version) {
     out.u64(time);
     out.bytes(data);
     break;
+  case kind::piece:
+    out.bytes(data);
+    break;
   case kind::ran:
     out.varint(time);
     if (time != 0) {
@@ -215,14 +225,16 @@ bool read(byte_reader& in, replica_op& x, uint16_t version) {
   auto head = in.u8();
   auto what = head & kind_mask;
   if (what > newest_of(version, kind::digest, kind::follower_read,
-                       version < first_with_pauses     ? kind::amend
-                       : version < first_with_progress ? kind::pause
-                                                       : kind::probe))
+                       version < first_with_pauses         ? kind::amend
+                       : version < first_with_progress     ? kind::pause
+                       : version < first_with_copy_windows ? kind::probe
+                                                           : kind::piece))
     return false;
   x.what = static_cast<kind>(what);
   if ((head & ~kind_mask & ~flags_of(x.what)) != 0)
     return false;
-  x.any_time = !reads(x.what) && (head & flag_any_time) != 0;
+  x.takes_pieces = x.what == kind::run && (head & flag_pieces) != 0;
+  x.any_time = !reads(x.what) && x.what != kind::run && (head & flag_any_time) != 0;
   x.remove = (head & flag_remove) != 0;
   x.by_clock = reads(x.what) && (head & flag_by_clock) != 0;
   x.has_context = (head & flag_context) != 0;
@@ -262,7 +274,7 @@ bool read(byte_reader& in, replica_op& x, uint16_t version) {
     x.time = in.varint();
   } else if (x.what == kind::pause) {
     x.ttl_ms = in.varint();
-  } else if (x.what == kind::everywhere) {
+  } else if (x.what == kind::everywhere || x.what == kind::piece) {
     x.data = in.bytes();
   } else if (x.has_context) {
     x.context = in.bytes();
@@ -276,7 +288,10 @@ bool read(byte_reader& in, replica_answer& x, uint16_t version) {
   using kind = replica_answer::kind;
   auto head = in.u8();
   auto what = head & kind_mask;
-  if (what > newest_of(version, kind::refused, kind::ran, version < first_with_progress ? kind::ran : kind::progress))
+  if (what > newest_of(version, kind::refused, kind::ran,
+                       version < first_with_progress       ? kind::ran
+                       : version < first_with_copy_windows ? kind::progress
+                                                           : kind::piece))
     return false;
   x.what = static_cast<kind>(what);
   if ((head & ~kind_mask & ~flags_of(x.what, version)) != 0)
@@ -309,6 +324,9 @@ bool read(byte_reader& in, replica_answer& x, uint16_t version) {
   case kind::refused:
     x.status = static_cast<errc>(in.u8());
     x.time = in.u64();
+    x.data = in.bytes();
+    break;
+  case kind::piece:
     x.data = in.bytes();
     break;
   case kind::ran:

@@ -74,7 +74,7 @@ result<clock_reply> read_clock(shard& work, const clock_request& x) {
   return reply;
 }
 
-result<count_reply> count_keys(shard& work, const count_request& x) {
+result<count_reply> read_count(shard& work, const count_request& x) {
   count_reply reply;
   for (auto partition : x.partitions) {
     CREMA_TRY(auto keys, work.count_keys({x.bucket, partition}));
@@ -152,7 +152,10 @@ caf::behavior replica(caf::stateful_actor<replica_state, loop_actor>* self, cons
                                     options.directory);
   st.work->wait_with(told_by<store_has_room>(self));
   return behavior_of<replica_messages>(
-      [self](replica_batch& batch) { on_batch(self, self->current_sender(), batch); },
+      [self](replica_batch& batch) {
+        auto is_whole = self->state.pieces.receive(*self, *self->state.env, batch);
+        is_whole ? on_batch(self, self->current_sender(), batch) : want_flush(self);
+      },
       [self](flush) { do_flush(self); },
       [self](log_batch& x) { // CAF tries them in this order.
         self->state.links.take_receipt(*self, *self->state.env, x) ? want_flush(self) : on_log_batch(self, x);
@@ -260,7 +263,7 @@ caf::behavior replica(caf::stateful_actor<replica_state, loop_actor>* self, cons
       [self](const count_request& x) -> caf::result<count_reply> {
         auto promise = self->make_response_promise<count_reply>();
         do_elsewhere(self, [self, x, promise]() mutable {
-          if (auto reply = checked<count_reply>(self, x, count_keys))
+          if (auto reply = checked<count_reply>(self, x, read_count))
             promise.deliver(*reply);
           else
             promise.deliver(to_error(reply.error()));
@@ -283,6 +286,7 @@ caf::behavior replica(caf::stateful_actor<replica_state, loop_actor>* self, cons
         });
       },
       [self](const peer_unlinked& x) {
+        self->state.pieces.on_unlinked(x.node);
         outside_slices(self, [self, node = x.node] {
           self->state.links.remove(node);
           self->state.work->on_link(node, false);

@@ -62,6 +62,7 @@ bool take(replica_self self, const caf::strong_actor_ptr& from, replica_batch& b
   std::vector<replica_op> later, paused;
   auto source = source_of(self, from);
   st.senders[source].version = batch.version;
+  st.senders[source].node = batch.from;
   st.senders[source].expected += batch.ops.size();
   auto late = is_late(self, batch.heard);
   st.work->set_on_lane(self->on_loop());
@@ -82,6 +83,7 @@ bool take(replica_self self, const caf::strong_actor_ptr& from, replica_batch& b
              (st.work->reads_first(op) && !st.work->make_room(answers(self)));
     };
     op.from = batch.from;
+    st.senders[source].takes_pieces |= op.takes_pieces;
     if (status == errc::ok && op.writes() && waits()) {
       if (!st.work->answer_at_once(source, op, answers(self)))
         later.push_back(std::move(op));

@@ -1,6 +1,5 @@
 // When a replica writes what it has collected, has it synced, and sends its answers.
 #include "actors/errors.hpp"
-#include "actors/link/fast_path.hpp"
 #include "actors/replica/replica_state.hpp"
 
 #include <algorithm>
@@ -16,7 +15,8 @@ void send_answers(replica_self self, replica_state::sender& s) {
   s.out.version = s.version;
   s.out.epoch = self->state.work->epoch();
   s.out.from = self->state.env->self;
-  send_batch(*self, caf::actor_cast<caf::actor>(s.to), std::move(s.out));
+  self->state.pieces.send(*self, *self->state.env, caf::actor_cast<caf::actor>(s.to), s.node, std::move(s.out),
+                          s.takes_pieces ? s.bytes : 0);
   s.out = {};
   s.bytes = 0;
 }
@@ -37,6 +37,7 @@ void answer(replica_self self, size_t source, replica_answer a) {
 void send_all(replica_self self) {
   for (auto& s : self->state.senders)
     send_answers(self, s);
+  self->state.pieces.flush(*self, *self->state.env);
 }
 
 /// The store cannot be trusted any more: the node goes down and says why.

@@ -17,11 +17,8 @@ bool replica_links::take_receipt(loop_actor& self, const node_env& env, const lo
                log_batch{x.version, x.epoch, env.self, protocol::piece_receipt});
   if (x.messages != protocol::piece_receipt)
     return false;
-  if (auto found = peers_.find(x.from); found != peers_.end()) {
-    auto now = env.own_time();
-    found->second.queue.window().set_wall_offset(std::chrono::microseconds{env.wall_micros()} - now);
-    found->second.queue.on_receipt(now);
-  }
+  if (auto found = peers_.find(x.from); found != peers_.end())
+    found->second.queue.on_receipt(env.own_time(), std::chrono::microseconds{env.wall_micros()});
   return true;
 }
 

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "actors/interfaces.hpp"
+#include "actors/link/batch_pieces.hpp"
 #include "actors/loop/loop_actor.hpp"
 #include "actors/replica/paused_keys.hpp"
 #include "actors/replica/replica_links.hpp"
@@ -24,12 +25,15 @@ struct replica_state {
     caf::strong_actor_ptr to;
     answer_batch out;
     uint16_t version = message_version_newest; // Of its last batch.
+    node_id node{};
+    bool takes_pieces = false;
     size_t bytes = 0;
     size_t expected = 0; // Operations of its batches that are not answered yet, about.
   };
   env_ptr env;
   std::unique_ptr<shard> work;
   std::vector<sender> senders; // Of the operations collected since the last flush.
+  answer_pieces pieces;
   bool flush_pending = false, reminder_pending = false;
   using time_point = caf::actor_clock::time_point;
   std::optional<time_point> next_tick; // Interval durability: a sync is due then.

@@ -1,6 +1,6 @@
 #include "actors/errors.hpp"
 #include "actors/interfaces.hpp"
-#include "actors/link/fast_path.hpp"
+#include "actors/link/batch_pieces.hpp"
 #include "actors/loop/loop_actor.hpp"
 #include "actors/request/everywhere_notes.hpp"
 #include "actors/request/key_listing.hpp"
@@ -58,6 +58,8 @@ struct coordinator_state : request_port, listing_port {
     out.bytes += op.key.size() + op.data.size() + op.context.size() + op.past.size() + 64;
     if (out.ops.empty())
       out.ops.reserve(out.expected);
+    op.takes_pieces =
+        op.what == replica_op::kind::run && to != env->self && !p.route.via && p.version >= first_with_copy_windows;
     out.ops.push_back(std::move(op));
     if (out.ops.size() >= ops_per_message_max() || out.bytes >= bytes_per_message_max())
       p.route.via ? send_relayed(p) : send_out(p, shard);
@@ -159,8 +161,9 @@ struct coordinator_state : request_port, listing_port {
     batch.from = env->self;
     batch.heard = &p == &peers[to_index(env->self)] ? now().count() : p.time;
     batch.ops = std::move(out.ops);
+    auto bytes = batch.ops.back().takes_pieces ? out.bytes : 0; // A large operation ends its batch.
     out = {{}, 0, batch.ops.size()};
-    send_batch(*self, p.replicas[shard], std::move(batch));
+    pieces.send(*self, *env, p.replicas[shard], static_cast<node_id>(&p - peers.data()), std::move(batch), bytes);
   }
   void send_relayed(peer& p) {
     if (p.relayed.ops.empty())
@@ -185,6 +188,7 @@ struct coordinator_state : request_port, listing_port {
         *ring, at, [this](node_id node) { return peers[to_index(node)].replicas.size(); },
         [this](node_id to, replica_op op) { send(to, std::move(op)); });
     send_all();
+    pieces.flush(*self, *env);
     for (auto& [sink, batch] : replies)
       sink->deliver(std::move(batch));
     replies.clear();
@@ -234,6 +238,7 @@ struct coordinator_state : request_port, listing_port {
   std::vector<peer> peers; // By node index.
   std::vector<std::pair<std::shared_ptr<reply_sink>, std::vector<client_reply>>> replies;
   everywhere_notes everywhere;
+  request_pieces pieces;
   protocol::monotonic load_due{}; // When handoff is told next how long requests take.
   bool flush_pending = false;
   bool tick_pending = false;
@@ -251,6 +256,7 @@ void set_link(coordinator_state& st, node_id node, bool linked, std::vector<caf:
   p.version = version;
   p.replicas = std::move(replicas);
   p.out.clear(); // Drops the batches for the old link. The request table learns of the loss.
+  st.pieces.on_unlinked(node);
   p.out.resize(p.replicas.size());
   p.why = std::move(why);
   p.loss = loss;
@@ -340,6 +346,8 @@ caf::behavior coordinator(coordinator_self self, const env_ptr& env, std::vector
         auto& s = self->state;
         if (!s.env->speaks.include(batch.version) || to_index(batch.from) >= s.peers.size())
           return;
+        if (!s.pieces.receive(*self, *s.env, batch))
+          return s.want_flush();
         auto now = s.now();
         s.table->on_time(now); // After a standstill: what is over does not go on.
         s.table->begin_answers();

@@ -31,6 +31,7 @@ const char* word_for(replica_answer::kind what) {
   case replica_answer::kind::ran:
     return "ran";
   case replica_answer::kind::progress:
+  case replica_answer::kind::piece:
     return "in progress";
   }
   return "?";

@@ -30,6 +30,8 @@ const char* name_of(replica_op::kind what) {
     return "look";
   case replica_op::kind::probe:
     return "probe";
+  case replica_op::kind::piece:
+    return "piece";
   case replica_op::kind::amend:
     return "amend";
   }
@@ -140,6 +142,7 @@ void exchange_log::answered(const std::string& node, const replica_answer& a, pr
     out.emplace_back("answer", "ran");
     break;
   case kind::progress:
+  case kind::piece:
     out.emplace_back("answer", "in progress");
     break;
   case kind::refused:

@@ -11,15 +11,20 @@ namespace crema::protocol {
 
 piece_queue::piece_queue(size_t piece_bytes, bool has_receipts)
     : piece_bytes_(piece_bytes), has_receipts_(has_receipts) {
-  constexpr size_t window_bytes_min = size_t{32} << 10, window_bytes_max = size_t{32} << 20;
-  window_ = std::make_shared<copy_window>(std::min(piece_bytes, window_bytes_min), window_bytes_max);
+  auto window_of = [piece_bytes](size_t bytes_min) {
+    constexpr size_t bytes_max = size_t{32} << 20;
+    return std::make_shared<copy_window>(2 * std::min(piece_bytes, bytes_min / 2), bytes_max);
+  };
+  foreground_ = window_of(size_t{512} << 10);
+  background_ = window_of(size_t{32} << 10);
 }
 
-void piece_queue::on_receipt(monotonic now) {
+void piece_queue::on_receipt(monotonic now, std::chrono::microseconds wall_time) {
   if (unconfirmed_.empty())
     return;
-  if (unconfirmed_.front())
-    unconfirmed_.front()->confirm(now);
+  foreground_->set_wall_offset(wall_time - now);
+  background_->set_wall_offset(wall_time - now);
+  unconfirmed_.front()->confirm(now);
   unconfirmed_.pop_front();
 }
 
@@ -41,14 +46,16 @@ std::optional<piece_queue::message> piece_queue::take(monotonic now) {
     if (now >= last_piece_ + receipt_wait_max)
       unconfirmed_.clear();
     auto waits = has_receipts_ && queued_bytes_ <= queued_bytes_max();
-    auto adapts = waits && first.is_background;
-    if (adapts ? !window_->has_room() : waits && unconfirmed_.size() >= window_pieces())
+    auto& window = first.is_background ? *background_ : *foreground_;
+    if (waits && !window.has_room())
       return std::nullopt;
+    constexpr size_t bytes_min = size_t{4} << 10, pieces_per_window = 8;
+    auto bytes =
+        std::min({piece_bytes_, size - offset_, waits ? std::max(window.size() / pieces_per_window, bytes_min) : size});
     last_piece_ = now;
-    next.bytes =
-        next_piece(first.bytes, adapts ? std::min(window_->size() / 8, whole_bytes_max(true)) + 1 : piece_bytes_);
+    next.bytes = next_piece(first.bytes, bytes);
     if (has_receipts_)
-      unconfirmed_.push_back(adapts ? std::make_shared<copy_window::page>(*window_, next.bytes.size(), now) : nullptr);
+      unconfirmed_.push_back(std::make_shared<copy_window::page>(window, bytes, now));
     if (offset_ < size)
       return next;
   }

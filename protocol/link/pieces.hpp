@@ -22,13 +22,11 @@ namespace crema::protocol {
 inline const std::string piece_receipt(1, '\0');
 inline bool is_piece(const std::string& bytes) { return bytes.size() > 1 && bytes.front() == '\0'; }
 
-/// The large messages for one link, and those that must not overtake them. Only a few pieces are on their way at a
-/// time, because leases and heartbeats on the same link have to wait for them. The pieces of a copy also adapt their
-/// size and number to the link.
+/// The large messages for one link, and those that must not overtake them. A window limits the pieces on their
+/// way, because leases and heartbeats on the same link have to wait for them. It starts larger if clients wait.
 class piece_queue {
 public:
   using monotonic = std::chrono::nanoseconds;
-  static constexpr tunable<size_t> window_pieces{2, 2, 8};
   /// Pieces and receipts can be lost, so the next pieces leave after this time.
   static constexpr std::chrono::seconds receipt_wait_max{2};
   /// Above this, the pieces leave without waiting.
@@ -47,8 +45,7 @@ public:
   void add(message x);
   /// The next message or piece that may leave.
   std::optional<message> take(monotonic now);
-  void on_receipt(monotonic now);
-  copy_window& window() { return *window_; }
+  void on_receipt(monotonic now, std::chrono::microseconds wall_time = {});
   bool empty() const { return queued_.empty(); }
   /// False if a message of this size and partition can be sent without the queue.
   bool is_needed_for(uint32_t partition, size_t bytes, bool is_background = false) const {
@@ -63,8 +60,8 @@ private:
   bool has_receipts_;
   std::deque<message> queued_;
   std::map<uint32_t, size_t> by_partition_; // How many of them each partition has.
-  std::shared_ptr<copy_window> window_;
-  std::deque<std::shared_ptr<copy_window::page>> unconfirmed_; // Null unless the piece is in the window.
+  std::shared_ptr<copy_window> foreground_, background_;
+  std::deque<std::shared_ptr<copy_window::page>> unconfirmed_;
   size_t queued_bytes_ = 0;
   size_t offset_ = 0; // In the first message.
   uint64_t hash_ = 0; // Of the first message, once a piece of it has left.

@@ -193,6 +193,15 @@ TEST_F(Messages, CarryProbesAndProgress) {
   EXPECT_EQ(told.probed_at(), std::chrono::seconds{9});
 }
 
+TEST_F(Messages, OfferPiecesOnlyToNodesThatKnowThem) {
+  replica_batch x;
+  x.ops.emplace_back().what = replica_op::kind::run;
+  x.ops[0].takes_pieces = true;
+  EXPECT_TRUE(round_trip(system_, x).ops.at(0).takes_pieces);
+  x.version = first_with_copy_windows - 1;
+  EXPECT_FALSE(round_trip(system_, x).ops.at(0).takes_pieces);
+}
+
 TEST_F(Messages, LetOlderCoordinatorsRepeatWhatABusyScriptRefuses) {
   answer_batch x;
   x.answers.emplace_back().status = errc::busy;

@@ -136,6 +136,24 @@ TEST(Distance, AStrongCopyFillsANarrowLinkAndNobodyIsSuspected) {
   }
 }
 
+TEST(Distance, ALargeRequestOrReplyOnANarrowLinkCausesNoTakeover) {
+  strong_world w;
+  network_profile links;
+  links.slow_per_10000 = 0;
+  links.bytes_per_s = 2 * megabyte;
+  w.set_network(links);
+  auto epoch = w.newest_ring().epoch;
+  auto other = (w.index_of(w.newest_ring().roles.begin()->second.primary) + 1) % 3;
+  std::string value(4 * megabyte, 'v');
+  auto written = w.ask(other, {"SET", "k", value});
+  w.run(seconds{6});
+  EXPECT_EQ(*written, "OK");
+  auto read = w.ask(other, {"GET", "k"});
+  w.run(seconds{3});
+  EXPECT_TRUE(*read == value);
+  EXPECT_EQ(w.newest_ring().epoch, epoch);
+}
+
 TEST(Distance, ALeaderlessRefillOrCatchUpFillsALongLink) {
   for (auto loses_disk : {true, false}) {
     distant_world w{three_nodes(conflict_rule::lww)};

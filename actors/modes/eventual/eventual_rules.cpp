@@ -46,6 +46,7 @@ void eventual_rules::handle(size_t source, replica_op& op, held_vnode* vnode, co
   case replica_op::kind::pause:
   case replica_op::kind::follower_read:
   case replica_op::kind::probe:
+  case replica_op::kind::piece:
     break;
   }
   context_.refuse(source, op, errc::unknown_version, "unknown operation", answer);

@@ -20,7 +20,7 @@ std::vector<std::string> cut_into_pieces(std::string bytes, size_t piece_bytes) 
   return take_all(queue);
 }
 
-TEST(Pieces, LeaveOnePerReceiptAndAreNotOvertaken) {
+TEST(Pieces, WaitForReceiptsAndAreNotOvertaken) {
   piece_queue queue{4, true};
   queue.add({0, "0123456789abcdef"});
   EXPECT_FALSE(queue.is_needed_for(1, 4));
@@ -30,7 +30,6 @@ TEST(Pieces, LeaveOnePerReceiptAndAreNotOvertaken) {
   ASSERT_EQ(all.size(), 2U);
   queue.on_receipt({});
   all.push_back(queue.take({})->bytes);
-  EXPECT_FALSE(queue.take({}));
   queue.on_receipt({});
   all.push_back(queue.take({})->bytes);
   EXPECT_EQ(queue.take({})->bytes, "next");

@@ -1,0 +1,112 @@
+#include "actors/link/batch_pieces.hpp"
+
+#include "actors/link/fast_path.hpp"
+
+#include <algorithm>
+
+namespace crema {
+
+namespace {
+
+auto& batch_items(replica_batch& x) { return x.ops; }
+auto& batch_items(answer_batch& x) { return x.answers; }
+
+template <class Batch>
+std::string pack_batch(Batch& x) {
+  std::string head;
+  protocol::byte_writer out{head};
+  out.u8(1);
+  out.varint(x.epoch);
+  if constexpr (std::is_same_v<Batch, replica_batch>)
+    out.u64(static_cast<uint64_t>(x.heard));
+  return head + encode(batch_items(x), x.version);
+}
+
+template <class Batch>
+bool unpack_batch(std::string_view bytes, Batch& x) {
+  protocol::byte_reader in{bytes};
+  in.u8();
+  x.epoch = in.varint();
+  if constexpr (std::is_same_v<Batch, replica_batch>)
+    x.heard = static_cast<int64_t>(in.u64());
+  return in.ok() && decode(in.rest(), batch_items(x), x.version);
+}
+
+} // namespace
+
+template <class Out, class In>
+void batch_pieces<Out, In>::send(loop_actor& self, const node_env& env, const caf::actor& to, node_id node, Out batch,
+                                 size_t bytes) {
+  const auto* known = find(to);
+  if (bytes <= env.pages.piece_bytes && (known == nullptr || known->outgoing.empty()))
+    return send_batch(self, to, std::move(batch));
+  open(env, to, node, batch.version).outgoing.add({0, pack_batch(batch)});
+}
+
+template <class Out, class In>
+void batch_pieces<Out, In>::flush(loop_actor& self, const node_env& env) {
+  constexpr std::chrono::seconds unused_max{30}; // Its requests have timed out by then.
+  if (channels_.empty())
+    return;
+  auto now = env.own_time();
+  channels_.remove_if([&](const channel& x) { return now > x.used + unused_max; });
+  for (auto& x : channels_)
+    while (auto next = x.outgoing.take(now))
+      send_piece(self, env, x, std::move(next->bytes));
+}
+
+template <class Out, class In>
+bool batch_pieces<Out, In>::receive(loop_actor& self, const node_env& env, In& batch) {
+  auto& items = batch_items(batch);
+  if (items.empty() || items.front().what != decltype(items.front().what)::piece || !env.speaks.include(batch.version))
+    return true;
+  auto& from = open(env, caf::actor_cast<caf::actor>(self.current_sender()), batch.from, batch.version);
+  auto& bytes = items.front().data;
+  if (bytes == protocol::piece_receipt) {
+    from.outgoing.on_receipt(from.used, std::chrono::microseconds{env.wall_micros()});
+    return false;
+  }
+  if (protocol::is_piece(bytes))
+    send_piece(self, env, from, protocol::piece_receipt);
+  auto whole = from.incoming.add(std::move(bytes));
+  if (!whole)
+    return false;
+  auto decodes = unpack_batch(*whole, batch);
+  if (!decodes)
+    env.log->error("{} sent pieces of a batch that does not decode", env.name_of(batch.from));
+  return decodes;
+}
+
+template <class Out, class In>
+auto batch_pieces<Out, In>::find(const caf::actor& peer) -> channel* {
+  auto found = std::find_if(channels_.begin(), channels_.end(), [&peer](const channel& x) { return x.peer == peer; });
+  return found != channels_.end() ? &*found : nullptr;
+}
+
+template <class Out, class In>
+auto batch_pieces<Out, In>::open(const node_env& env, const caf::actor& peer, node_id node, uint16_t version)
+    -> channel& {
+  auto* x = find(peer);
+  if (x == nullptr)
+    x = &channels_.emplace_back(channel{peer, node, version, {env.pages.piece_bytes, true}});
+  x->peer = peer; // An equal handle of an earlier connection leads nowhere.
+  x->used = env.own_time();
+  return *x;
+}
+
+template <class Out, class In>
+void batch_pieces<Out, In>::send_piece(loop_actor& self, const node_env& env, const channel& to, std::string bytes) {
+  Out carrier;
+  carrier.version = to.version;
+  carrier.from = env.self;
+  auto& item = batch_items(carrier).emplace_back();
+  item.what = decltype(item.what)::piece;
+  std::string& data = item.data;
+  data = std::move(bytes);
+  send_batch(self, to.peer, std::move(carrier));
+}
+
+template class batch_pieces<replica_batch, answer_batch>;
+template class batch_pieces<answer_batch, replica_batch>;
+
+} // namespace crema

@@ -1,0 +1,52 @@
+// Sends large batches between a coordinator and a replica of another node in pieces (protocol/link/pieces.hpp), so that
+// leases on the same link do not wait for all of one. Later batches to the same actor wait behind it.
+//
+// Each piece and each receipt is a batch with one item of the kind `piece`. Joined, the pieces are:
+//
+//   u8 1 | varint epoch | u64 heard, for requests | the encoded items
+#pragma once
+
+#include "actors/loop/loop_actor.hpp"
+#include "actors/node_env.hpp"
+#include "messages/replica.hpp"
+#include "protocol/link/pieces.hpp"
+
+#include <list>
+
+namespace crema {
+
+/// @tparam Out,In the batches that the actor sends and receives.
+template <class Out, class In>
+class batch_pieces {
+public:
+  /// @param bytes about the size of the batch, or 0 if the receiver may not be sent pieces.
+  void send(loop_actor& self, const node_env& env, const caf::actor& to, node_id node, Out batch, size_t bytes);
+  /// Sends the pieces that may leave. Call it at each flush.
+  void flush(loop_actor& self, const node_env& env);
+  /// Takes the current message. The last piece of a batch is replaced by that batch.
+  /// @returns false for other pieces and for receipts, which need only a flush.
+  bool receive(loop_actor& self, const node_env& env, In& batch);
+  void on_unlinked(node_id node) {
+    channels_.remove_if([node](const channel& x) { return x.node == node; });
+  }
+
+private:
+  struct channel {
+    caf::actor peer;
+    node_id node;
+    uint16_t version;
+    protocol::piece_queue outgoing;
+    protocol::joined_pieces incoming{};
+    protocol::monotonic used{};
+  };
+  channel* find(const caf::actor& peer);
+  channel& open(const node_env& env, const caf::actor& peer, node_id node, uint16_t version);
+  static void send_piece(loop_actor& self, const node_env& env, const channel& to, std::string bytes);
+
+  std::list<channel> channels_; // Only those that were used lately.
+};
+
+using request_pieces = batch_pieces<replica_batch, answer_batch>;
+using answer_pieces = batch_pieces<answer_batch, replica_batch>;
+
+} // namespace crema
