@@ -57,7 +57,7 @@ causal_session::read_again causal_session::again(read& x) {
   return {x.at, x.request};
 }
 
-std::vector<causal_session::read>::iterator causal_session::first_from(place at) {
+causal_session::read_list::iterator causal_session::first_from(place at) {
   return std::partition_point(reads_.begin(), reads_.end(), [&at](const read& x) {
     return std::tie(x.at.sequence, x.at.part) < std::tie(at.sequence, at.part);
   });
@@ -118,17 +118,33 @@ std::vector<causal_session::read_again> causal_session::take(place at, const cli
   return result;
 }
 
-std::optional<std::vector<causal_session::read_again>> causal_session::compare(uint64_t sequence) {
+std::optional<std::vector<causal_session::read_again>> causal_session::compare(uint64_t sequence, size_t reads_max) {
   constexpr uint32_t rounds_per_step = 4; // The first ones without a pause; then it doubles until it is long enough.
   auto pause_ms = (1U << std::min(rounds_ / rounds_per_step, 8U)) / 2;
-  auto seen = std::exchange(in_round_, {});
+  if (round_.next_part == 0)
+    round_ = {std::exchange(in_round_, {}), 0, false, true};
   std::vector<read_again> result;
-  for (auto x = first_from({sequence, 0}); x != reads_.end() && x->at.sequence == sequence; ++x)
-    if (seen.outdates(x->mark) || lacks_something(*x)) {
+  for (auto x = first_from({sequence, round_.next_part}); x != reads_.end() && x->at.sequence == sequence; ++x) {
+    if (reads_max-- == 0) {
+      round_.next_part = x->at.part;
+      return result;
+    }
+    if (round_.seen.outdates(x->mark) || lacks_something(*x)) {
       x->request.seen.pause_ms = pause_ms;
       result.push_back(again(*x));
+      round_.has_repeats = true;
     }
-  return result.empty() || ++rounds_ < rounds_max ? std::optional{std::move(result)} : std::nullopt;
+  }
+  round_.next_part = 0;
+  round_.is_open = round_.has_repeats;
+  return !round_.has_repeats || ++rounds_ < rounds_max ? std::optional{std::move(result)} : std::nullopt;
+}
+
+bool causal_session::forget_some(uint64_t sequence, size_t count) {
+  if (reads_.size() <= count || reads_.front().at.sequence != sequence || reads_[count].at.sequence != sequence)
+    return false;
+  reads_.erase(reads_.begin(), reads_.begin() + static_cast<std::ptrdiff_t>(count));
+  return true;
 }
 
 client_reply causal_session::restless_keys() {
@@ -141,6 +157,7 @@ client_reply causal_session::restless_keys() {
 void causal_session::given_before(uint64_t sequence) {
   reads_.erase(reads_.begin(), first_from({sequence, 0}));
   in_round_ = {};
+  round_ = {};
   rounds_ = 0;
 }
 

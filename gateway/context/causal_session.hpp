@@ -7,6 +7,8 @@
 #include "messages/client.hpp"
 #include "protocol/modes/causal/session.hpp"
 
+#include <boost/container/deque.hpp>
+
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -37,7 +39,12 @@ public:
   std::vector<read_again> take(place at, const client_reply& reply);
   /// All reads of this command on several keys are answered. @returns those that are to be asked again, since another
   /// one has shown something new; nothing: that has happened `rounds_max` times.
-  std::optional<std::vector<read_again>> compare(uint64_t sequence);
+  /// @param reads_max the next call goes on behind so many reads.
+  std::optional<std::vector<read_again>> compare(uint64_t sequence, size_t reads_max = SIZE_MAX);
+  /// True if compare() has to be called again, even if it has returned no reads.
+  bool is_comparing() const { return round_.is_open; }
+  /// Frees `count` reads of a finished command, if more than that are left. @returns whether it has.
+  bool forget_some(uint64_t sequence, size_t count);
   static constexpr uint32_t rounds_max = 64;
   /// What the client is told then.
   static client_reply restless_keys();
@@ -58,15 +65,25 @@ private:
     protocol::read_mark mark;         ///< Of its last answer.
     protocol::seen_meanwhile earlier; ///< By earlier commands, since it was asked.
   };
+  /// A vector would move a million reads in one piece when it grows.
+  using read_list =
+      boost::container::deque<read, void, boost::container::deque_options_t<boost::container::block_size<16>>>;
+  /// One pass of compare() over the reads of a command.
+  struct comparison {
+    protocol::seen_meanwhile seen;
+    uint32_t next_part = 0;
+    bool has_repeats = false, is_open = false;
+  };
   read_again again(read& x);
-  std::vector<read>::iterator first_from(place at);
+  read_list::iterator first_from(place at);
   bool lacks_something(const read& x) const;
   std::vector<vnode_id> learn(const client_reply& reply, read* own);
   std::string past_for(uint64_t sequence, bool alone);
 
   protocol::causal::session seen_;
-  std::vector<read> reads_;           // Whose answers may turn out to be wrong, in their order.
+  read_list reads_;                   // Whose answers may turn out to be wrong, in their order.
   protocol::seen_meanwhile in_round_; // By the first command of them, since compare().
+  comparison round_;
   uint32_t rounds_ = 0;
   std::pair<uint64_t, std::string> shared_past_; // The last command that wrote several keys, and the past of them all.
 };

@@ -17,7 +17,9 @@ namespace {
 
 constexpr size_t collected_bytes_max = size_t{64} << 20;
 
-constexpr uint32_t long_read_part = UINT32_MAX;
+constexpr uint32_t long_read_part = UINT32_MAX, next_step_part = UINT32_MAX - 1;
+/// A command with more keys than this runs alone, so its session does not change between the steps.
+constexpr size_t session_reads_per_step = arguments_locked_max;
 constexpr uint64_t inline_read_units_max = 20'000'000;
 
 /// The values that quorums have returned for one command.
@@ -117,14 +119,10 @@ public:
     if (write_long_read(done))
       return true;
     --outstanding_;
-    if (reads())
-      done.requests.in_flight().note_read_size(done.text().size());
-    if (done.reply.explained && (done.reply.status != errc::ok || !failure_.explained))
-      failure_.explained = done.reply.explained;
-    collect(done.part, done.reply);
-    send_more(done.requests, done.sequence);
-    if (outstanding_ == 0 && failure_.status == errc::ok && done.client.session.has_reads())
-      repeat_inconsistent_reads(done);
+    if (done.part != next_step_part)
+      take_reply(done);
+    if (outstanding_ == 0 && reads() && done.client.session.has_reads())
+      review_session(done);
     if (outstanding_ > 0)
       return false;
     done.reply = std::move(failure_); // For KV.TRACE.
@@ -176,6 +174,15 @@ private:
     values_ = {};
   }
 
+  void take_reply(completion& done) {
+    if (reads())
+      done.requests.in_flight().note_read_size(done.text().size());
+    if (done.reply.explained && (done.reply.status != errc::ok || !failure_.explained))
+      failure_.explained = done.reply.explained;
+    collect(done.part, done.reply);
+    send_more(done.requests, done.sequence);
+  }
+
   void collect(size_t part, client_reply& reply) {
     if (reply.status != errc::ok)
       return note_failure(part, reply.to_failure());
@@ -192,11 +199,23 @@ private:
                           "the values are longer than " + std::to_string(collected_bytes_max) + " bytes together"});
   }
 
+  /// One step of comparing the reads of a causal session, or of freeing them afterwards.
+  void review_session(completion& done) {
+    auto is_decided = [this] { return is_consistent_ || failure_.status != errc::ok; };
+    if (!is_decided())
+      repeat_inconsistent_reads(done);
+    if (outstanding_ > 0 || (is_decided() && !done.client.session.forget_some(done.sequence, session_reads_per_step)))
+      return;
+    ++outstanding_;
+    done.requests.send({done.sequence, next_step_part}, delay_request{});
+  }
+
   /// In a causal bucket the values of all keys must be consistent with each other.
   void repeat_inconsistent_reads(completion& done) {
-    auto again = done.client.session.compare(done.sequence);
+    auto again = done.client.session.compare(done.sequence, session_reads_per_step);
     if (!again)
       return note_failure(0, causal_session::restless_keys().to_failure());
+    is_consistent_ = !done.client.session.is_comparing();
     outstanding_ += again->size();
     for (auto& x : *again)
       done.requests.send_as_is(x.at, std::move(x.request));
@@ -236,6 +255,7 @@ private:
   key_set written_;
   std::vector<std::optional<client_value>> values_; // By position in args_.
   size_t taken_ = 0, repeated_ = 0, answered_ = 0, outstanding_ = 0, succeeded_ = 0, value_bytes_ = 0;
+  bool is_consistent_ = false;
   int64_t existed_ = 0;
   size_t failed_part_ = SIZE_MAX;
   client_reply failure_; // Also holds the explanation of a request that failed, or else of one that was slow.

@@ -162,6 +162,27 @@ TEST_F(Sessions, ReadEachOfManyKeysTwiceAtMostIfAllShowOnePartitionsWrites) {
   EXPECT_LE(reads, 2 * keys);
 }
 
+TEST_F(Sessions, CompareVeryManyReadsInSteps) {
+  std::vector<std::string> command(arguments_locked_max + 1, "other");
+  command.front() = "MGET";
+  command.insert(command.end(), {"question", "answer"});
+  d.send(command);
+  size_t steps = 0;
+  while (!d.talk.nothing_in_flight() && steps < 10) {
+    if (d.port.open.empty()) {
+      auto pause = d.port.take_question();
+      d.talk.on_reply(pause.sequence, pause.part, {});
+      ++steps;
+    } else if (const auto& asked = d.port.open[0].request; asked.key == "question") {
+      d.answer(0, wants(asked, 7) ? reply("why?", 40) : reply("an older one", 3));
+    } else {
+      d.answer(0, asked.key == "answer" ? reply("42", 50, past_with("question", 7)) : client_reply{});
+    }
+  }
+  EXPECT_EQ(steps, 3U) << "one in each of two rounds, and one while the reads are freed";
+  EXPECT_NE(d.heard().find("$-1\r\n$4\r\nwhy?\r\n$2\r\n42\r\n"), std::string::npos);
+}
+
 TEST_F(Sessions, WriteAllKeysOfOneCommandWithThePastBeforeIt) {
   std::string command = "MSET";
   for (size_t i = 0; i <= keys_in_flight_max; ++i)
