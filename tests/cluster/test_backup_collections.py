@@ -1,6 +1,7 @@
 """Backups and dumps of hashes, lists, sets, sorted sets and streams: each one comes back exactly, or not at all."""
 
 import json
+import re
 import select
 import signal
 import socket
@@ -279,6 +280,34 @@ class Dumps(CollectionCase):
         for db in (1, 2):  # Redis has no command that restores the pending entry of a trimmed entry.
             self.run_all(node, db, [("XACK", "trimmed", "g", "1-0")])
         self.assert_same(self.states(redis), self.states(node.port))
+
+    def test_small_collections_share_requests_and_commits(self):
+        cluster = self.strong_cluster()
+        node = cluster["n1"]
+        for db in (1, 2):  # The last hashes do not fit into one reply.
+            self.run_all(node, db, [("HSET", i, "field", "x" * (1 if i < 493 else 200_000)) for i in range(500)])
+        expected = self.states(node.port)
+        self.crema(cluster, "dump", "--output", "dump")
+        self.crema(cluster, "backup", "backups")
+        self.assertLess(int(re.search(rb"kv.snapshot:calls=(\d+)", node.ask("INFO", "commandstats"))[1]), 100)
+        for words in ("load", "dump"), ("restore", "backups"):
+            for db in (1, 2):
+                self.run_all(node, db, [("FLUSHDB",)])
+            commits = node.status()["counters"]["strong_rounds"]
+            self.crema(cluster, *words)
+            self.assertLess(node.status()["counters"]["strong_rounds"] - commits, 500)
+            self.assert_same(self.states(node.port), expected)
+
+    def test_a_user_who_lacks_a_right_loads_all_of_a_collection_or_nothing(self):
+        cluster = self.strong_cluster()
+        node = cluster["n1"]
+        self.run_all(node, 2, [("HSET", "k", "field", "dumped")])
+        dump = self.crema(cluster, "dump")[0]
+        self.run_all(node, 2, [("HSET", "k", "field", "kept")])
+        for right, code, value in ("-hset", 1, b"kept"), ("-eval", 0, b"dumped"):
+            self.run_all(node, 2, [("ACL", "SETUSER", "default", "+@all", right)])
+            self.crema(cluster, "load", "-", given=dump, code=code)
+            self.assertEqual(node.ask("HGET", "k", "field", db=2), value)
 
     def test_a_bucket_that_is_not_strong_is_refused_before_anything_is_written(self):
         cluster = self.strong_cluster()

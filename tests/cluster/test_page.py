@@ -2,6 +2,8 @@
 
 import browser
 from harness import SLOWNESS, ClusterCase, wait_until
+from serve import Served
+from test_sizes import fill_megabyte, http_address
 
 VALUE = '<img src=x onerror="document.title = 1">'
 
@@ -9,12 +11,12 @@ VALUE = '<img src=x onerror="document.title = 1">'
 class Page(ClusterCase):
     TIMEOUT = 180
 
-    def open(self, node):
+    def open(self, node, address=None):
         if browser.DRIVER is None:
             self.skipTest("no chromedriver on this machine")
         opened = browser.Browser(self.directory())
         self.addCleanup(opened.stop)
-        opened.open(f"http://127.0.0.1:{node.entry['http_port']}/")
+        opened.open(address or f"http://127.0.0.1:{node.entry['http_port']}/")
         return opened
 
     def test_shows_members_and_keys_and_notices_a_killed_node(self):
@@ -84,6 +86,17 @@ class Page(ClusterCase):
         page.wait_text("#found", "x … (5 kB)")
         page.show_as(375, dark=False)
         self.assertEqual(page.run("return document.documentElement.scrollWidth"), 375, "nothing sticks out")
+        self.assertEqual(page.console(), [])
+
+    def test_shows_the_sizes_of_dbs_and_folds_unused_ones(self):
+        node = Served(self).add().start().wait_ready()
+        fill_megabyte(node, 7)
+        page = self.open(node, http_address(node))
+        page.wait_text("#buckets", "7\tdb7\tstrong\t10\t1 MB")
+        page.wait_text("#buckets-hint", "14 unused dbs")
+        self.assertIn(node.status()["node"], page.text("#buckets"))
+        self.assertNotIn("db8", page.text("#buckets"))
+        self.assertIn("16 partitions", page.run("return circle.textContent"))
         self.assertEqual(page.console(), [])
 
     def test_shows_how_far_a_change_is(self):
