@@ -48,7 +48,7 @@ bool replica_links::send(loop_actor& self, const node_env& env, uint64_t epoch, 
     auto& all = p.collected[shard];
     if (p.queue.is_needed_for(x.partition, x.batch.size(), x.is_background)) {
       p.queue.add({x.partition, std::move(x.batch), x.is_background});
-    } else if (x.batch.size() < alone_bytes) {
+    } else if (x.batch.size() < alone_bytes && !x.is_background) { // Joined pages would all seem to have met a queue.
       ++all.count;
       all.bytes.append(std::string_view{x.batch}.substr(1));
       if (all.bytes.size() >= together_bytes)

@@ -1,5 +1,6 @@
 #include "actors/sync/sync_sessions.hpp"
 
+#include "protocol/data/object.hpp"
 #include "protocol/sync/page_sizes.hpp"
 
 #include <algorithm>
@@ -16,7 +17,8 @@ struct sync_session {
   size_t asked_bytes = 0;
   std::optional<protocol::copy_window::page> in_flight;
   // Refill only:
-  protocol::final_pages ending;
+  protocol::refill_boost boost;
+  timestamp began = 0;
   copy_progress copy;
   bool filling = false; // The copy has been begun, and is not whole.
   size_t tries = 0;     // Of this part.
@@ -159,7 +161,7 @@ void sync_sessions::ask_queued(node_id from) {
     demand.bytes_per_s = ctx_.pace();
     demand.sessions = static_cast<size_t>(
         std::count_if(sessions_.begin(), sessions_.end(), [from](const auto& x) { return x.second->from == from; }));
-    s->asked_bytes = std::clamp(s->ending.bytes_min(), page_size(window, demand), 8 * demand.bytes_max);
+    s->asked_bytes = std::clamp(s->boost.bytes_min(), page_size(window, demand), 8 * demand.bytes_max);
     s->in_flight.emplace(window, std::max(s->asked_bytes, source.oversize), now);
     ask(static_cast<uint32_t>(s->asked_bytes));
   }
@@ -254,8 +256,11 @@ void sync_sessions::store_part(const session_ptr& s, const fill_page& page) {
   if (!s->copy.expects(page))
     return finish(s, "an answer to another question");
   bytes_refilled_ += page.bytes();
+  for (const auto& k : page.keys)
+    s->boost.on_object(k.key.size() + k.object.size(),
+                       page.stage == fill_stage::rest || protocol::newest_time(k.object) > s->began);
   step<page_applied>(s, ctx_.env->self, page, [this, s, page](const page_applied&) {
-    if (s->ending.bytes_min() > 0)
+    if (s->boost.bytes_min() > 0)
       return after_part(s, page);
     ctx_.pay(page.bytes(), [this, s, page] { after_part(s, page); });
   });
@@ -263,12 +268,8 @@ void sync_sessions::store_part(const session_ptr& s, const fill_page& page) {
 
 void sync_sessions::begin_round() {
   resting_.clear();
-  for (const auto& [vnode, s] : sessions_) {
-    const auto* source = s->copy.next.stage == fill_stage::rest ? ctx_.planner->mirrored(s->from, vnode) : nullptr;
-    if (auto copied = source != nullptr ? protocol::dot_clock::decode(s->copy.next.clock) : std::nullopt)
-      s->ending.on_round(protocol::count(source->clock.missing_from(*copied)), s->asked_bytes,
-                         source_of(s->from).window->is_congested());
-  }
+  for (const auto& [vnode, s] : sessions_)
+    s->boost.on_round(s->asked_bytes, source_of(s->from).window->is_congested());
 }
 
 /// Is it enough to ask `from` for one page at a time? All that is under way makes others wait.
@@ -311,6 +312,7 @@ void sync_sessions::start_refill(const protocol::refill_task& task) {
   if (!s)
     return;
   ++refills_;
+  s->began = from_micros(ctx_.env->wall_micros());
   refilling_.insert(task.vnode);
   s->filling = task.behind; // If there is no answer: what the vnode needs in any case, the next one goes on with.
   step<fill_begun>(s, ctx_.env->self, fill_begin{task}, [this, s](const fill_begun& begun) {

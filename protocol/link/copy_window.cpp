@@ -14,7 +14,8 @@ double time_ratio(std::chrono::duration<double> a, copy_window::monotonic b) {
 } // namespace
 
 copy_window::page::page(copy_window& window, size_t bytes, monotonic now)
-    : window_(window.shared_from_this()), bytes_(bytes), delivered_before_(window.delivered_), sent_(now) {
+    : window_(window.shared_from_this()), bytes_(bytes), delivered_before_(window.delivered_), sent_(now),
+      is_alone_(4 * window.in_flight_ <= bytes) {
   window.on_sent(bytes, now);
 }
 
@@ -23,6 +24,7 @@ void copy_window::on_sent(size_t bytes, monotonic now) {
     size_ = bytes_min_;
     measure_again(now);
     drains_ = false;
+    nearest_ = {};
   }
   last_used_ = now;
   in_flight_ += bytes;
@@ -37,6 +39,10 @@ void copy_window::on_confirmed(const page& x, size_t bytes, monotonic now) {
   if (x.sent_ < measured_from_)
     return;
   auto took = now - x.sent_;
+  if (x.is_alone_ && bytes > size_ + size_ / 4) {
+    lone_took_ = took;
+    lone_bytes_ = bytes;
+  }
   note_round_trip(took, bytes, now);
   drains_ = drains_ && now < measured_from_ + measured_for() / 40;
   if (drains_)
@@ -52,19 +58,27 @@ void copy_window::on_confirmed(const page& x, size_t bytes, monotonic now) {
     resize(static_cast<double>(size_) + gain * static_cast<double>(std::min(bytes, size_)));
 }
 
+/// The time that the link needs for a page with a large value. Taken for a queue, it would keep the window at one page.
+copy_window::monotonic copy_window::own_time(size_t bytes) const {
+  auto lone = std::clamp<monotonic>(lone_took_ - shortest_, {}, std::chrono::milliseconds{100});
+  return lone * static_cast<int64_t>(std::min(bytes, lone_bytes_)) / static_cast<int64_t>(lone_bytes_);
+}
+
 /// A queue shrinks gradually, so a sudden drop of the round trip is jitter. The window tolerates half of it as further
 /// delay.
 void copy_window::note_round_trip(monotonic took, size_t bytes, monotonic now) {
   constexpr std::chrono::milliseconds jitter_max{25}, jitter_fades_in{1000};
   if (!std::exchange(is_measured_, true))
     recent_.fill(shortest_ = took);
+  shortest_ = std::min(shortest_, took);
+  nearest_ = nearest_ == monotonic{} ? took : std::min(nearest_, took);
+  took = std::max(shortest_, took - own_time(bytes));
   auto faded = std::min(time_ratio(now - std::exchange(last_confirmed_, now), jitter_fades_in), 1.0);
   jitter_ -= std::chrono::duration_cast<monotonic>(jitter_ * faded);
   if (!drains_)
     jitter_ = std::clamp<monotonic>((recent_.back() - took) / 2, jitter_, jitter_max);
   auto places = static_cast<ptrdiff_t>(std::clamp<size_t>(2 * recent_.size() * bytes / size_, 1, recent_.size()));
   std::fill(std::copy(recent_.begin() + places, recent_.end(), recent_.begin()), recent_.end(), took);
-  shortest_ = std::min(shortest_, took);
 }
 
 /// Delay that has another cause, such as a busy receiver, does not shrink the window below the harmless size.

@@ -43,6 +43,7 @@ public:
     size_t bytes_;
     uint64_t delivered_before_;
     monotonic sent_;
+    bool is_alone_; // Next to nothing was ahead of it.
   };
 
   /// @pre 0 < bytes_min <= bytes_max
@@ -53,8 +54,8 @@ public:
   size_t size() const { return size_; }
   size_t in_flight() const { return in_flight_; }
   bool has_room() const { return in_flight_ < (drains_ && size_ == bytes_min_ ? 1 : size_); }
-  /// The shortest recent round trip, or zero before the first one.
-  monotonic round_trip() const { return shortest_; }
+  /// The shortest round trip since the window was idle, or zero. Busy nodes do not look distant by it.
+  monotonic round_trip() const { return nearest_; }
   /// True while the queue is far longer than the target, or is being drained. Nothing should then be sent beyond the
   /// window.
   bool is_congested() const { return drains_ || delay() > 4 * target() + jitter_; }
@@ -62,6 +63,7 @@ public:
 private:
   void on_sent(size_t bytes, monotonic now);
   void on_confirmed(const page& x, size_t bytes, monotonic now);
+  monotonic own_time(size_t bytes) const;
   void note_round_trip(monotonic took, size_t bytes, monotonic now);
   void resize(double bytes);
   void measure_again(monotonic now);
@@ -73,11 +75,13 @@ private:
   double harmless_bytes_ = 0; // The link has carried this much within the target delay.
   uint64_t delivered_ = 0;
   bool doubles_ = true, drains_ = false;
-  monotonic shortest_{}, wall_offset_{};
+  monotonic shortest_{}, nearest_{}, wall_offset_{};
   monotonic measured_from_{}; // Pages that were sent earlier are ignored.
   bool is_measured_ = false;
   std::array<monotonic, 4> recent_{}; // The round trips of the last pages, which make at most half a window.
   monotonic jitter_{}, last_confirmed_{};
+  monotonic lone_took_{}; // The last page that was larger than the window and met no queue of it.
+  size_t lone_bytes_ = 1;
   monotonic last_used_{}, last_half_full_{};
 };
 

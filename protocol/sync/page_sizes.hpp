@@ -6,7 +6,6 @@
 #include "protocol/link/copy_window.hpp"
 
 #include <algorithm>
-#include <utility>
 
 namespace crema::protocol {
 
@@ -34,24 +33,21 @@ inline size_t page_size(const copy_window& window, const page_demand& x) {
   return std::clamp<size_t>(std::min(bytes, share), 1, x.bytes_max);
 }
 
-/// A refill ends with a page that holds all writes since the previous one. While it does not gain on the writers, its
-/// pages double and are not paced, as far as the link carries them.
-class final_pages {
+/// A refill that copies mostly what was written after its start may never reach the writers. Its pages then double with
+/// each sync interval and are not paced, as far as the link carries them.
+class refill_boost {
 public:
-  /// Called once per sync interval. @param lag the writes that the copy lacks. @param bytes the size of its last page.
-  void on_round(uint64_t lag, size_t bytes, bool is_congested) {
-    auto gains = lag < std::exchange(lag_, lag);
-    if (is_congested)
-      bytes_min_ /= 2;
-    else if (!gains)
-      bytes_min_ = 2 * bytes;
+  void on_object(size_t bytes, bool is_new) { (is_new ? new_bytes_ : old_bytes_) += bytes; }
+  /// @param page_bytes the size of the last request.
+  void on_round(size_t page_bytes, bool is_congested) {
+    bytes_min_ = new_bytes_ <= old_bytes_ ? 0 : is_congested ? page_bytes / 2 : 2 * page_bytes;
+    new_bytes_ = old_bytes_ = 0;
   }
   /// 0 while the usual pages are enough.
   size_t bytes_min() const { return bytes_min_; }
 
 private:
-  uint64_t lag_ = UINT64_MAX;
-  size_t bytes_min_ = 0;
+  size_t new_bytes_ = 0, old_bytes_ = 0, bytes_min_ = 0;
 };
 
 } // namespace crema::protocol

@@ -78,11 +78,10 @@ struct distant_world : small_world {
     writer();
     do
       run(milliseconds{250});
-    while (now() < began + seconds{60} && !is_level(keys_before));
+    while (now() < began + seconds{30} && !is_level(keys_before));
     std::chrono::duration<double> took = now() - began;
     written_per_s = 0;
     run(seconds{1});
-    printf("TOOK %.2f slowest %ld epoch %lu\n", took.count(), slowest_write / milliseconds{1}, newest_ring().epoch);
     return took.count();
   }
 
@@ -115,12 +114,15 @@ TEST(Distance, AllPrimariesTogetherKeepTheRate) {
 }
 
 TEST(Distance, AStrongCopyEndsUnderWritesThatExceedItsRate) {
-  distant_world w{strong_world::with_one_partition(), 1};
-  w.write_without_far(4, true);
-  w.connect(milliseconds{60}, 4 * megabyte);
-  EXPECT_LT(w.catch_up(3 * megabyte), 20);
-  EXPECT_LT(w.slowest_write / milliseconds{1}, 300);
-  EXPECT_EQ(keys_of(w, w.far), w.keys);
+  for (auto round_trip_ms : {2, 60, 200}) {
+    SCOPED_TRACE(round_trip_ms);
+    distant_world w{strong_world::with_one_partition(), 1};
+    w.write_without_far(2, true);
+    w.connect(milliseconds{round_trip_ms}, 4 * megabyte);
+    EXPECT_LT(w.catch_up(3 * megabyte), 25);
+    EXPECT_LT(w.slowest_write / milliseconds{1}, 2 * round_trip_ms + 200);
+    EXPECT_EQ(keys_of(w, w.far), w.keys);
+  }
 }
 
 TEST(Distance, AStrongCopyFillsANarrowLinkAndNobodyIsSuspected) {
@@ -177,7 +179,7 @@ TEST(Distance, ALeaderlessRefillEndsUnderWritesThatExceedItsRate) {
   w.tag = "{one partition}";
   w.write_without_far(1, true);
   w.connect(milliseconds{100}, 20 * megabyte);
-  EXPECT_LT(w.catch_up(2 * megabyte), 30);
+  EXPECT_LT(w.catch_up(2 * megabyte), 15);
 }
 
 } // namespace

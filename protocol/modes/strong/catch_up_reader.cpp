@@ -23,7 +23,7 @@ catch_up_reader::catch_up_reader(const log_copy& copy, log_store& store, const l
 
 /// The old part of the log goes first, while nearly all of its keys can be left out.
 bool catch_up_reader::log_is_next() const {
-  return !filled_to_ || (alternates_ && !starts_over_ && sent_ < (range_was_last_ ? copy_.last() : began_));
+  return !filled_to_ || (alternates_ && !starts_over_ && sent_ < std::max(log_due_, began_));
 }
 
 bool catch_up_reader::needs_little() const {
@@ -61,13 +61,14 @@ catch_up_reader::page catch_up_reader::read_range(size_t bytes_max) {
     range.last = x.bytes <= bytes_max;
     if (!range.last)
       return false;
+    pause_point(object.size());
     x.message.states.push_back({std::string{key}, std::string{object}});
     x.bytes += key.size() + object.size();
     range.to = key;
     return true;
   });
   filled_to_ = range.last ? std::nullopt : std::optional{range.to};
-  range_was_last_ = true;
+  log_due_ = copy_.last();
   return x;
 }
 
@@ -97,7 +98,6 @@ catch_up_reader::page catch_up_reader::read_log(size_t bytes_max) {
     return x.bytes <= bytes_max && read_bytes <= std::max(bytes_max, limits_.page_bytes_max);
   });
   x.is_last = !filled_to_ && sent_ == copy_.last();
-  range_was_last_ = false;
   return x;
 }
 

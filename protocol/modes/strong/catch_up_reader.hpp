@@ -59,12 +59,12 @@ private:
   log_store& store_;
   const log_limits& limits_;
   const settled_fn& is_settled_;
-  bool alternates_;  // The owner takes log pages during a full copy.
-  bool starts_over_; // The next page makes the owner drop its copy.
-  bool range_was_last_ = false;
+  bool alternates_;                      // The owner takes log pages during a full copy.
+  bool starts_over_;                     // The next page makes the owner drop its copy.
   std::vector<std::string> rolled_back_; // The keys of entries that only the owner has. The first page carries them.
   std::optional<std::string> filled_to_; // The last key that a full copy has sent.
   position began_, sent_;
+  position log_due_; // The end of the log at the last range page. The next one waits until that has been sent.
   std::set<std::string> fresh_keys_; // These were sent as of `fresh_upto_` or later, so older entries omit them.
   size_t fresh_bytes_ = 0;
   position fresh_upto_;

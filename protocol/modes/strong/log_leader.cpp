@@ -170,7 +170,9 @@ void log_leader::send_entry(log_entry x, monotonic now, const send_fn& send) {
       m.round = f.round;
       send(node, m);
     } else if (f.what == follower::stage::copying) {
-      f.pages->written_bytes += catch_up_bytes(m.entries.front());
+      auto bytes = catch_up_bytes(m.entries.front());
+      f.pages->written_bytes += bytes;
+      f.pages->unpaced_bytes += bytes;
     }
 }
 

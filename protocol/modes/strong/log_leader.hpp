@@ -111,7 +111,8 @@ private:
     bool rests = false; // The owner's disk is full, and no removals are due before the next tick.
     uint64_t last_number = 0;
     monotonic travel_time{};  // The time that its largest page may take on a narrow link.
-    size_t written_bytes = 0; // Clients have written this much that no page has made up for.
+    size_t written_bytes = 0; // Clients have written this much more than pages have carried.
+    size_t unpaced_bytes = 0; // Their writes also let this much pass beyond the rate.
     std::deque<copy_window::page> in_flight;
   };
   struct follower {

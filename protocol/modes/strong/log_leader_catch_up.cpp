@@ -48,9 +48,8 @@ void log_leader::ask_for_turns(catch_up_turns& turns, vnode_id partition) const 
       turns.add(node, partition, x.pages->reader.has_ranges_left());
 }
 
-/// Beyond its share of the window, a log page carries as much as clients have written meanwhile. An in-sync owner would
-/// be sent that too. So the owner gains on the writers however small the window or the rate is, unless the link is
-/// full.
+/// Beyond the rate, pages carry as much as clients write meanwhile, which an in-sync owner is sent too. So the owner
+/// gains on the writers, even if they add keys ahead of a full copy, unless the link is full.
 size_t log_leader::send_page(node_id to, copy_window& window, monotonic now, const send_fn& send) {
   constexpr size_t pages_per_window = 8, header_bytes = 32, slowest_bytes_per_ms = 256;
   auto found = followers_.find(to);
@@ -60,28 +59,25 @@ size_t log_leader::send_page(node_id to, copy_window& window, monotonic now, con
   auto& pages = *x.pages;
   auto& reader = pages.reader;
   auto share = std::min(limits_.page_bytes, pages.is_numbered ? window.size() / pages_per_window : SIZE_MAX);
-  size_t extra = 0;
-  auto is_paced = true;
-  std::optional<catch_up_reader::page> page;
-  if (lacks_room(to, x, now)) {
-    page = next_removals(to, x, now, send);
-  } else if (reader.log_is_next()) {
-    auto extra_max = !pages.is_numbered ? SIZE_MAX : window.is_congested() ? 0 : 4 * window.size();
-    extra = std::min({pages.written_bytes, extra_max, limits_.page_bytes_max});
-    is_paced = !reader.has_only_new_entries_left();
-    page = reader.read_log(x.counts ? SIZE_MAX : share + extra);
-    pages.written_bytes = reader.sent() == copy_.last() ? 0 : pages.written_bytes - extra;
-  } else {
-    page = reader.read_range(share);
-  }
+  auto is_log = reader.log_is_next();
+  // The window to a node nearby may be small only because that node is busy. A page then outgrows the writes by itself.
+  if (pages.is_numbered ? window.round_trip() < std::chrono::milliseconds{25} : is_log)
+    share = std::min(share + pages.written_bytes, limits_.page_bytes_max);
+  auto is_paced = !is_log || !reader.has_only_new_entries_left();
+  auto page = lacks_room(to, x, now) ? next_removals(to, x, now, send)
+              : is_log               ? reader.read_log(x.counts ? SIZE_MAX : share)
+                                     : reader.read_range(share);
   if (!page)
     return 0;
-  auto bytes = header_bytes + page->bytes - std::min(extra, page->bytes);
+  auto bytes = page->bytes;
+  auto unpaced = std::min(pages.unpaced_bytes, bytes);
+  pages.written_bytes -= std::min(pages.written_bytes, pages.is_numbered ? bytes : SIZE_MAX);
+  pages.unpaced_bytes -= unpaced;
   pages.travel_time =
       std::max<monotonic>(pages.travel_time, std::chrono::milliseconds{page->bytes / slowest_bytes_per_ms});
-  pages.in_flight.emplace_back(window, bytes, now);
+  pages.in_flight.emplace_back(window, header_bytes + bytes, now);
   post(to, x, std::move(*page), now, send);
-  return is_paced ? bytes : 0;
+  return is_paced ? bytes - unpaced : 0;
 }
 
 void log_leader::post(node_id to, follower& x, catch_up_reader::page page, monotonic now, const send_fn& send) {
@@ -118,6 +114,7 @@ bool log_leader::lacks_room(node_id node, const follower& x, monotonic now) cons
 std::optional<catch_up_reader::page> log_leader::next_removals(node_id to, follower& x, monotonic now,
                                                                const send_fn& send) {
   auto written = std::exchange(x.pages->written_bytes, 0);
+  x.pages->unpaced_bytes = 0;
   auto page = x.pages->reader.read_removals(std::min(limits_.page_bytes + 2 * written, limits_.page_bytes_max));
   if (!page) { // A full copy begins by dropping all that the owner has.
     x.drops_copy = true;

@@ -14,13 +14,13 @@ class StrongCatchUp : public testing::Test, protected three_replicas {
 protected:
   StrongCatchUp() : three_replicas({c}) {}
 
-  void begin(uint64_t catch_up_bytes_max, int keys = 60) {
+  void begin(uint64_t catch_up_bytes_max, int keys = 60, size_t window_bytes = 1000) {
     log_limits limits;
     limits.entries_max = 20;
     limits.trim_entries_min = 1;
     limits.catch_up_bytes_max = catch_up_bytes_max;
     limits.page_bytes = 1;
-    limits.window_bytes = limits.page_bytes_max = 1000;
+    limits.window_bytes = limits.page_bytes_max = window_bytes;
     (*this)[a].settings().limits = limits;
     down = {c};
     name(a, {a, b});
@@ -82,7 +82,7 @@ TEST_F(StrongCatchUp, TheLogIsNotKeptForAnOwnerThatHasFallenSilent) {
 }
 
 TEST_F(StrongCatchUp, ACopyOutlastsTheLogAndBothLogsAreTrimmedMeanwhile) {
-  begin(100, 1000);
+  begin(100, 2000, 2000);
   ASSERT_FALSE(copy(60, true));
   EXPECT_LT((*this)[c].copy().entries(), 300U);
   auto begun = copies_begun;
@@ -100,7 +100,7 @@ TEST_F(StrongCatchUp, ManyPagesAreInFlightAndTheLogDoesNotRepeatTheirKeys) {
 }
 
 TEST_F(StrongCatchUp, ThePagesBehindALostOneAreRefusedAndTheCopyResumes) {
-  lost_page = 90;
+  lost_page = 70;
   begin(UINT64_MAX);
   ASSERT_TRUE(copy(100, true));
   ASSERT_GT(pages.size(), lost_page);
