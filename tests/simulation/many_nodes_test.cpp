@@ -37,6 +37,14 @@ TEST(ManyNodes, FailOverInThreeEpochsAndAsQuicklyAsThree) {
     }
 }
 
+TEST(ManyNodes, SpreadThePartitionsOfANodeThatStops) {
+  measured_cluster w{strong_nodes(3), 10ms};
+  EXPECT_LE(w.failover([&] { w.stop(0); }).epochs, 3U);
+  EXPECT_EQ(w.primaries().size(), 2U);
+  for (const auto& [node, led] : w.primaries())
+    EXPECT_LE(led, 34U);
+}
+
 TEST(ManyNodes, GoOnWithoutAProposerWhoseDiskHangs) {
   measured_cluster w{strong_nodes(), 10ms};
   EXPECT_LE(w.failover([&] { w.hang_disk(0, 1h); }).epochs, 3U);

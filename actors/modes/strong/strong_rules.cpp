@@ -22,6 +22,17 @@ std::set<node_id> holders_of(const protocol::ring& ring, vnode_id id) {
   return holders;
 }
 
+/// The backups take turns as successors of a primary that leaves, so that no node gets all its partitions.
+node_id successor_of(const protocol::strong::partition_roles& roles, std::map<node_id, size_t>& gained) {
+  std::vector<node_id> backups;
+  std::remove_copy(roles.in_sync.begin(), roles.in_sync.end(), std::back_inserter(backups), roles.primary);
+  if (backups.empty())
+    return roles.primary;
+  auto least = *std::min_element(backups.begin(), backups.end(), [&](auto a, auto b) { return gained[a] < gained[b]; });
+  ++gained[least];
+  return least;
+}
+
 /// Only writes that wait for a sync are slowed down. A change of members ends only when all owners are in sync.
 bool drops_slow_disks(const protocol::ring& ring, vnode_id id) {
   return ring.find_bucket(id.bucket)->durability == durability::fsync && !ring.joint();
@@ -304,6 +315,7 @@ void strong_rules::on_link(node_id node, bool linked) {
 
 protocol::roles_by_vnode strong_rules::on_time(bool leaves) {
   protocol::roles_by_vnode wanted;
+  std::map<node_id, size_t> gained;
   const auto& env = context_.env();
   auto now = env.own_time();
   requests_.on_time(now);
@@ -324,6 +336,8 @@ protocol::roles_by_vnode strong_rules::on_time(bool leaves) {
     announcer_.look_at(*x);
     // A primary does not move for speed alone while it runs a long request.
     auto clients_at = is_paused && !leaves ? env.self : held_.origins[id.bucket].most_by(now);
+    if (leaves && x->primary() != nullptr)
+      clients_at = successor_of(x->partition->roles(), gained);
     if (auto roles = x->partition->proposed_roles(leaves, clients_at, now))
       wanted.emplace(id, std::move(*roles));
     if (x->partition->is_busy() || x->partition->has_chores() || x->has_waiters != x->has_blocked_clients())

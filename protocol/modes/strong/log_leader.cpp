@@ -253,8 +253,10 @@ std::optional<partition_roles> log_leader::proposed_roles(node_id preferred, boo
     next->primary = to;
   };
   if (leaves || (!next && is_to_be_dropped(self_))) {
-    auto other = std::find_if(roles_.in_sync.begin(), roles_.in_sync.end(),
-                              [&](node_id node) { return up_to_date(node) && !leases_.leaves(node); });
+    auto can_lead = [&](node_id node) { return up_to_date(node) && !leases_.leaves(node); };
+    auto other = roles_.in_sync.find(preferred);
+    if (other == roles_.in_sync.end() || !can_lead(preferred))
+      other = std::find_if(roles_.in_sync.begin(), roles_.in_sync.end(), can_lead);
     if (other != roles_.in_sync.end()) {
       hand_over(*other);
       next->in_sync.erase(self_);
