@@ -2,9 +2,12 @@
 
 import json
 import re
+import subprocess
+import threading
 
 import resp
 from harness import SLOWNESS, ClusterCase, wait_until
+from network import require
 
 SOON = 20 * SLOWNESS
 PATIENT = {"suspect_after_ms": 20_000}  # The clients of a node that seems down on a loaded machine would be left out.
@@ -15,7 +18,39 @@ def names(listed):
     return sorted(re.findall(r" name=(\S+)", listed.decode()))
 
 
+def bytes_between(cluster):
+    """The bytes that the open connections between the nodes have carried."""
+    ports = " or ".join(f"sport = :{node.entry['peer_port']}" for node in cluster)
+    listed = subprocess.run(["ss", "-Htin", "state", "established", f"( {ports} )"], check=True, capture_output=True, text=True).stdout
+    return sum(map(int, re.findall(r"bytes_(?:acked|received):(\d+)", listed)))
+
+
 class Channels(ClusterCase):
+    def test_messages_go_only_to_nodes_with_a_subscriber(self):
+        require(self, "ss")
+        n1, n2, n3 = cluster = self.cluster(3, peers=PATIENT)
+        text = b"x" * 500_000
+        with n1.client() as publisher, n2.client() as subscriber:
+            def copies(command):
+                before = bytes_between(cluster)
+                publisher.call(command, "news", text)
+                self.assertEqual(subscriber.read_reply()[-1], text)
+                publisher.call("CLIENT", "LIST")  # Its notes follow the message on each link.
+                return (bytes_between(cluster) - before) // len(text)
+
+            for prefix, name, command in (("", "news", "PUBLISH"), ("P", "n*", "PUBLISH"), ("S", "news", "SPUBLISH")):
+                subscriber.call(prefix + "SUBSCRIBE", name)
+                wait_until(lambda: copies(command) == 1, SOON, "n3 is left out", every=0.2)
+                subscriber.call(prefix + "UNSUBSCRIBE")
+
+            n1.pause()
+            subscriber.call("SUBSCRIBE", "late")  # Answered without n1.
+            resume = threading.Timer(0.2, n1.resume)
+            resume.start()
+            publisher.call("PUBLISH", "late", "arrives")
+            resume.join()
+            self.assertEqual(subscriber.read_reply(), [b"message", b"late", b"arrives"])
+
     def test_messages_reach_all_nodes_in_their_order(self):
         n1, n2, n3 = self.cluster(3, peers=PATIENT)
         count = 500
