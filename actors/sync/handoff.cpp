@@ -28,6 +28,7 @@ struct handoff_state : sync_context {
   foreground_load load;                           // Since the last round.
   std::set<std::pair<vnode_id, uint64_t>> opened; // The vnodes that were to open, with the epoch.
   std::set<vnode_id> begun_vnodes;                // Bootstrapped since the start.
+  size_t begun_vnodes_logged = 0;
   protocol::restored_data all_restored;
 };
 using handoff_self = caf::stateful_actor<handoff_state>*;
@@ -84,12 +85,10 @@ std::chrono::nanoseconds lost_after(const config::cluster_config& config) {
                                                 std::chrono::seconds{10});
 }
 
-/// Into the log, each once: it is named until it has been done.
-void tell_bootstraps(handoff_self self, const std::vector<protocol::bootstrap_task>& bootstraps) {
+/// Once per tick, because the vnodes of a large cluster begin one by one as their owners report.
+void tell_bootstraps(handoff_self self) {
   auto& st = self->state;
-  auto is_first = [&st](const auto& bootstrap) { return st.begun_vnodes.insert(bootstrap.vnode).second; };
-  auto count = std::count_if(bootstraps.begin(), bootstraps.end(), is_first);
-  if (count > 0)
+  if (auto count = st.begun_vnodes.size() - std::exchange(st.begun_vnodes_logged, st.begun_vnodes.size()); count > 0)
     st.env->log->info("{} vnodes begin with what their owners have: none that can be reached has them whole", count);
 }
 
@@ -108,7 +107,8 @@ void act(handoff_self self) {
     self->send(mine[shard], std::move(message));
   if (!bootstrapped.empty())
     self->state.rounds.ask_for_reports(); // Others wait for it.
-  tell_bootstraps(self, plan.bootstraps);
+  for (const auto& bootstrap : plan.bootstraps)
+    st.begun_vnodes.insert(bootstrap.vnode);
   std::map<size_t, openings> opened;
   auto some_new = false; // A shard that knows a newer ring refuses, and would again and again.
   for (auto& task : plan.openings) {
@@ -300,6 +300,7 @@ caf::behavior handoff(handoff_self self, const env_ptr& env, std::vector<caf::ac
         s.sessions.probe_stuck();
         s.status.tell_progress();
         s.sessions.tell_refills();
+        tell_bootstraps(self);
         s.status.tell_who_is_missed();
         s.rounds.ask_for_reports(!s.status.all_complete() || s.ring->job.has_value());
         weigh_load(self);
