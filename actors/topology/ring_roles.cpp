@@ -89,7 +89,7 @@ void on_roles_note(ring_manager_self self, const ring_message& x) {
 
 void propose_requested_roles(ring_manager_self self) {
   auto& st = self->state;
-  if (st.agreed->busy())
+  if (st.agreed->busy() || st.proposers->yields(st.now()))
     return;
   if (auto next = protocol::with_roles(st.ring(), st.roles->take(st.now())))
     propose(self, std::move(*next), {nullptr, "roles"});

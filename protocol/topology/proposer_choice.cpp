@@ -13,6 +13,23 @@ size_t majority_of_voters(const ring& known) {
 
 } // namespace
 
+void proposer_choice::on_epoch() {
+  turn_.reset();
+  attempts_.clear();
+}
+
+void proposer_choice::on_attempt(node_id peer, bool is_second_phase, monotonic now) {
+  if (peer < self_)
+    attempts_.try_emplace({peer, is_second_phase}, now);
+}
+
+bool proposer_choice::yields(monotonic now) const {
+  return std::any_of(attempts_.begin(), attempts_.end(), [&](const auto& x) {
+    auto peer = peers_.find(x.first.first);
+    return now < x.second + 2 * times_.turn && peer != peers_.end() && now < peer->second.heard + times_.turn;
+  });
+}
+
 std::optional<proposer_choice::choice> proposer_choice::for_own(const ring& known, const std::set<node_id>& suspects,
                                                                 monotonic now) {
   constexpr size_t growth_max = 4;
@@ -27,7 +44,8 @@ std::optional<proposer_choice::choice> proposer_choice::for_own(const ring& know
       passed_over_.clear();
   }
   turn_->asked = now;
-  if (now > turn_->began + times_.turn * static_cast<int>(std::min(passed_over_.size() + 1, growth_max))) {
+  if (!yields(now) &&
+      now > turn_->began + times_.turn * static_cast<int>(std::min(passed_over_.size() + 1, growth_max))) {
     turn_->began = now;
     passed_over_until_ = now + passed_over_for;
     if (auto failed = first_candidate(known, suspects, now))

@@ -10,6 +10,7 @@
 #include <map>
 #include <optional>
 #include <set>
+#include <utility>
 
 namespace crema::protocol {
 
@@ -36,7 +37,12 @@ public:
 
   void on_heartbeat(node_id peer, const peer_report& report) { peers_[peer] = report; }
   void on_unlinked(node_id peer) { peers_.erase(peer); }
-  void on_epoch() { turn_.reset(); }
+  void on_epoch();
+  /// A peer has asked for this node's vote on the next epoch. Each of its two phases earns it two turns, once per
+  /// epoch.
+  void on_attempt(node_id peer, bool is_second_phase, monotonic now);
+  /// True while a lower node's attempt makes progress. On slow links, competing with it would let neither finish.
+  bool yields(monotonic now) const;
 
   /// The proposer for this node's own requests. Returns nothing while this node hears no majority: it is then the one
   /// that is cut off, and must not have the nodes removed that it misses.
@@ -57,6 +63,7 @@ private:
   times times_;
   std::map<node_id, peer_report> peers_;
   std::optional<running_turn> turn_;
+  std::map<std::pair<node_id, bool>, monotonic> attempts_; // When each phase was first seen.
   std::set<node_id> passed_over_;
   monotonic passed_over_until_{};
 };

@@ -135,6 +135,18 @@ TEST_F(ProposerChoice, GivesEverybodyATurnUntilAnEpochFollows) {
   }
 }
 
+TEST_F(ProposerChoice, YieldsToASlowAttemptForABoundedTime) {
+  for (auto now = 0ms; now < 4s; now += 100ms) {
+    hear_all(now);
+    x.on_attempt(a, now >= 1500ms, now);
+    EXPECT_EQ(x.yields(now), now < 3500ms);
+    EXPECT_EQ(chosen(now), now < 3500ms ? a : b);
+  }
+  x.on_attempt(b, false, 4s);
+  x.on_unlinked(b);
+  EXPECT_FALSE(x.yields(4s));
+}
+
 TEST(LeasePartners, ShareAPartitionAsOwnersNextOwnersOrInSync) {
   auto known = five();
   EXPECT_EQ(lease_partners_of(known, a).all, (std::set{b, c}));
