@@ -1,13 +1,13 @@
 #include "base/key_sample.hpp"
 
 #include "base/listed_range.hpp"
+#include "base/split_mix.hpp"
 #include "base/tunable.hpp"
 
 #include <algorithm>
 #include <cmath>
 #include <deque>
 #include <map>
-#include <random>
 #include <vector>
 
 namespace crema {
@@ -50,7 +50,7 @@ private:
     return static_cast<size_t>(std::mismatch(a.begin(), a.end(), b.begin(), b.end()).first - a.begin());
   }
   bool has_budget() const { return work_ < work_max(); }
-  double fraction() { return std::ldexp(static_cast<double>(random_() >> 11), -53); }
+  double fraction() { return std::ldexp(static_cast<double>(next_split_mix(random_) >> 11), -53); }
 
   void scan(const std::string& after, const sampled_key_visitor& visit) {
     work_ += work_per_seek;
@@ -156,7 +156,8 @@ private:
     std::vector<subtree> chosen;
     chosen.reserve(shapes.size());
     for (const auto& [shape, alike] : shapes)
-      chosen.emplace_back(std::move(*alike[random_() % alike.size()])).weight *= static_cast<double>(alike.size());
+      chosen.emplace_back(std::move(*alike[next_split_mix(random_) % alike.size()])).weight *=
+          static_cast<double>(alike.size());
     return chosen;
   }
 
@@ -177,7 +178,7 @@ private:
   }
 
   const sampled_scan& scan_;
-  std::mt19937_64 random_;
+  uint64_t random_;
   std::deque<subtree> open_;
   key_sample sample_;
   size_t work_ = 0;

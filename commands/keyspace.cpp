@@ -1,5 +1,6 @@
 #include "commands/keyspace.hpp"
 
+#include "base/split_mix.hpp"
 #include "commands/collections/head.hpp"
 #include "commands/collections/paged_string.hpp"
 #include "commands/metered.hpp"
@@ -38,13 +39,8 @@ void discard_pages(const entry& x, page_overlay& pages) {
       pages.discard(std::move(root));
 }
 
-/// SplitMix64. The bias of the remainder is negligible for the sizes of collections.
-uint64_t keyspace::random_below(uint64_t bound) {
-  auto x = options_.seed += 0x9E3779B97F4A7C15;
-  x = (x ^ x >> 30) * 0xBF58476D1CE4E5B9;
-  x = (x ^ x >> 27) * 0x94D049BB133111EB;
-  return (x ^ x >> 31) % bound;
-}
+/// The bias of the remainder is negligible for the sizes of collections.
+uint64_t keyspace::random_below(uint64_t bound) { return next_split_mix(options_.seed) % bound; }
 
 bool keyspace::has_read_too_much() const {
   constexpr size_t read_keys_max = 10'000;

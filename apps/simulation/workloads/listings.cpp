@@ -2,8 +2,6 @@
 
 #include <utility>
 
-#include "protocol/modes/strong/records.hpp"
-
 namespace crema::simulation {
 
 void listings::start() {
@@ -40,7 +38,7 @@ void listings::sample(size_t node, const protocol::bucket& bucket) {
     return ask(node, std::move(query), false);
   w_.list(node, query, [this](const key_page& told) {
     for (const auto& key : told.keys)
-      if (protocol::strong::is_page_name(key) || !(told.end || key <= told.until))
+      if (key.find('\xff') == 0 || !(told.end || key <= told.until)) // Only the names of pages begin with that byte.
         w_.report({"nothing invented", "a random key is not among the keys of its page", w_.now()});
   });
 }
