@@ -2,6 +2,7 @@
 // The ring manager remembers the message version of each member on disk, so a member that is down is no obstacle once
 // it has been seen with this release.
 #include "actors/topology/ring_manager_state.hpp"
+#include "protocol/topology/topology_roles.hpp"
 
 #include <fmt/format.h>
 
@@ -49,12 +50,17 @@ void offer_collections(ring_manager_state& st) {
     gate.wanted = false;
 }
 
-/// A flush waits for no member that has yet to be seen, because it can also remove the keys one by one.
+bool is_linked_to_majority(const ring_manager_state& st) {
+  auto is_up = [&st](node_id node) { return node == st.env->self || st.peers.count(node) > 0; };
+  return protocol::cure_of_minority(st.ring(), is_up).empty();
+}
+
+/// A flush does not wait for absent members, because it can also remove the keys one by one.
 void offer_flushes(ring_manager_state& st) {
   if (st.ring().logs_flushes())
     return;
   auto& gate = *st.env->flushes;
-  auto is_possible = members_behind(st, first_with_counts).empty();
+  auto is_possible = members_behind(st, first_with_counts).empty() && is_linked_to_majority(st);
   gate.support = is_possible ? collection_support::ready : collection_support::refused;
   if (is_possible)
     propose_if_wanted(st, gate, protocol::setting::flushes);

@@ -56,6 +56,15 @@ class FlushAndCounts(ClusterCase):
         self.assertEqual([cluster["n1"].ask(x) for x in ("DBSIZE", "FLUSHDB", "DBSIZE")], [5000, "OK", 0])
         self.assertNotIn(ONE_STEP, cluster["n1"].log_text())
 
+    def test_the_first_flush_needs_no_majority(self):
+        cluster = self.cluster(3, buckets=[{**BUCKETS[0], "n": 1}], partitions=8)
+        self.fill(cluster["n1"], 0, 2000)
+        owner = cluster[cluster["n1"].status()["buckets"][0]["primary"]]
+        for node in cluster:
+            if node is not owner:
+                node.kill()
+        self.assertEqual([owner.ask(x) for x in ("DBSIZE", "FLUSHDB", "DBSIZE")], [2000, "OK", 0])
+
     def test_keys_that_expire_together_are_all_removed(self):
         node = self.cluster(1, buckets=BUCKETS, partitions=8)["n1"]
         self.assertIsNone(node.ask("EVAL", "for i = 1, 100000 do redis.call('SET', i, 'v', 'PX', 100) end", 0, timeout=60 * SLOWNESS))
