@@ -41,7 +41,10 @@ uint64_t scan_cursors::issue(vnode_id where, const std::string& after) {
   if (unshared_.size() == unshared_max)
     unshared_.pop_front();
   unshared_.push_back(x.cursor);
+  auto known = positions_.find(x.cursor);
+  auto waiting = known != positions_.end() ? known->second.waiting_scans : 0;
   put(unused_, std::move(x));
+  positions_.at(unshared_.back()).waiting_scans = waiting + 1;
   return unshared_.back();
 }
 
@@ -55,8 +58,17 @@ std::optional<cursor_place> scan_cursors::find(uint64_t cursor) {
   auto found = positions_.find(cursor);
   if (found == positions_.end())
     return std::nullopt;
+  if (found->second.waiting_scans > 1) {
+    --found->second.waiting_scans;
+    return *found->second.at;
+  }
   put(others_, *found->second.at);
   return others_.places.back();
+}
+
+bool scan_cursors::lacks(uint64_t cursor) {
+  std::lock_guard lock{mutex_};
+  return names_key(cursor) && positions_.count(cursor) == 0;
 }
 
 std::string scan_cursors::key_of(uint64_t cursor, bucket_id bucket) {
@@ -85,9 +97,9 @@ void scan_cursors::put(line& to, cursor_place x) {
 
 void scan_cursors::erase(uint64_t cursor) {
   if (auto found = positions_.extract(cursor)) {
-    auto [in, at] = found.mapped();
-    in->bytes -= at->after.size();
-    in->places.erase(at);
+    const auto& x = found.mapped();
+    x.in->bytes -= x.at->after.size();
+    x.in->places.erase(x.at);
   }
 }
 

@@ -37,7 +37,7 @@ public:
   void learn(const cursor_place& x);
   /// Marks the cursor as used.
   std::optional<cursor_place> find(uint64_t cursor);
-  bool lacks(uint64_t cursor) { return names_key(cursor) && !find(cursor); }
+  bool lacks(uint64_t cursor);
   /// The key after which the scan goes on. Empty: it begins the partition.
   std::string key_of(uint64_t cursor, bucket_id bucket);
   /// The newest unused cursors among those issued since the last call, for the other holders.
@@ -54,6 +54,7 @@ private:
   struct position {
     line* in;
     std::list<cursor_place>::iterator at;
+    size_t waiting_scans = 0; ///< Scans that reach the same key share its cursor, which is unused until all go on.
   };
 
   void put(line& to, cursor_place x);

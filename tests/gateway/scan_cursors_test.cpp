@@ -33,6 +33,7 @@ TEST(ScanCursors, AreHeldByTheIssuerAndTheNextMembers) {
 TEST(ScanCursors, OutliveAFastScanButNotTooManyOpenOnes) {
   scan_cursors cursors{options{}};
   auto slow = cursors.issue({0, 1}, "slow"), abandoned = cursors.issue({0, 1}, "abandoned");
+  EXPECT_EQ(cursors.key_of(cursors.issue({0, 1}, "slow"), 0), "slow"); // The fast scan overtakes the slow one.
   for (size_t i = 0; i < 2 * scan_cursors::kept_max; ++i)
     ASSERT_TRUE(cursors.find(cursors.issue({0, 1}, std::to_string(i))));
   EXPECT_TRUE(cursors.take_unshared().empty());
