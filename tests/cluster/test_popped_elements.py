@@ -208,6 +208,17 @@ class PoppedElements(PopCase):
         self.assertEqual(node.ask("CLIENT", "KILL", "ID", client.id), 1)
         wait_until(lambda: node.ask("LINDEX", "list", 0) == job, RECOVERS, "the job is back")
 
+    def test_neither_a_stop_nor_the_cpu_limit_ends_a_long_push_back(self):
+        node = self.start(1)["n1"]
+        count = 200_000
+        self.assertEqual(node.ask("SADD", "set", *[b"job-%060d" % i for i in range(count)], timeout=RECOVERS + 30), count)
+        client = self.send(node, ("SPOP", "set", count))
+        self.assertEqual(client.socket.recv(1), b"*")
+        self.assertEqual(node.ask("CONFIG", "SET", "script-cpu-limit", 1), "OK")
+        self.stop_all(node.cluster)
+        node.cluster.start()
+        wait_until(lambda: node.ask("SCARD", "set") == count, RECOVERS, "the jobs are back")
+
     def test_a_worker_that_sends_a_pop_for_each_reply_loses_none_when_the_node_closes(self):
         node = self.start(1)["n1"]
         jobs, received = [b"job-%d-" % i + bytes(50_000) for i in range(150)], []

@@ -5,6 +5,7 @@
 #include "base/error_words.hpp"
 #include "base/prefetch.hpp"
 #include "protocol/modes/strong/internal_commands.hpp"
+#include "protocol/modes/strong/put_backs.hpp"
 #include "protocol/ring/script_times.hpp"
 #include "storage/cached_store.hpp"
 
@@ -310,7 +311,7 @@ bool request_scheduler::review(running& x, monotonic now) {
   if (script && script->is_killed) {
     answer_with(sliced_.cancel(partition), reply::error(fmt::format("ERR Script killed by user with {} KILL...",
                                                                     script->is_function ? "FUNCTION" : "SCRIPT")));
-  } else if (x.thread->cpu_time() > limits.cpu_limit) {
+  } else if (x.thread->cpu_time() > limits.cpu_limit && !is_put_back(x.request.command.what)) {
     answer_with(sliced_.cancel(partition),
                 reply::error(fmt::format("ERR the {} used more than {} ms of CPU time (script-cpu-limit) and was "
                                          "stopped; nothing was changed",

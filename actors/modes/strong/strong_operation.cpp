@@ -1,8 +1,9 @@
 #include "actors/modes/strong/strong_operation.hpp"
 
 #include "actors/awaited_replies.hpp"
+#include "base/bytes.hpp"
 #include "base/error_words.hpp"
-#include "protocol/modes/strong/put_backs.hpp"
+#include "protocol/modes/strong/internal_commands.hpp"
 #include "protocol/planted.hpp"
 #include "protocol/topology/topology_roles.hpp"
 
@@ -12,9 +13,11 @@ namespace crema {
 
 namespace {
 
+/// Reads only the name of the first command, because a push-back may have millions of elements.
 bool pushes_back(const client_request& x) {
-  auto decoded = protocol::strong::decode_request(x.value);
-  return decoded && is_put_back(*decoded);
+  protocol::byte_reader in{x.value};
+  in.u8();
+  return in.varint() > 0 && in.varint() > 0 && in.bytes() == protocol::strong::internal::name::put_back;
 }
 
 } // namespace
@@ -161,7 +164,8 @@ void strong_operation::hedge(bool /*soon*/) {
 }
 
 void strong_operation::probe() {
-  if (not_sent_again_ == nullptr && context_.env->awaited->locked()->note(false, context_.env->own_time()).stops)
+  auto stops = context_.env->awaited->locked()->note(false, context_.env->own_time()).stops;
+  if (stops && not_sent_again_ == nullptr && !pushes_back(request)) // The stop waits for push-backs.
     return abandon("this node is stopping");
   if (!has_left_)
     has_left_ = std::make_shared<std::atomic<bool>>(false);
