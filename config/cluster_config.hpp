@@ -108,7 +108,7 @@ struct cluster_config {
     uint32_t mb_per_s_max = 32;               ///< Sync reads and writes at most so much per second on each node.
     uint32_t log_entries_max =
         200'000;             ///< Per vnode: an owner that is away and lacks more is refilled when it is back.
-    uint32_t tombstones_mb_max = 8192; ///< Per node: beyond it, writes are refused while a member is absent.
+    uint32_t tombstones_mb_max = 0; ///< Per node: beyond it, writes are refused while a member is absent. 0: none.
     uint32_t scrub_days = 7; ///< Owners compare all that they hold so often; 0: only when asked.
   } sync;
   struct {

@@ -104,7 +104,8 @@ bool tombstone_gc::measure_overdue() {
 
 void tombstone_gc::apply_limit(uint64_t overdue_bytes) {
   constexpr protocol::tunable<uint64_t> simulated_max{UINT64_MAX, 100, 5000, protocol::limit_kind::overload};
-  auto limit = std::min(simulated_max(), (uint64_t{env_->config.sync.tombstones_mb_max} << 20) / vnodes_.shards());
+  auto configured = uint64_t{env_->config.sync.tombstones_mb_max} << 20;
+  auto limit = configured != 0 ? configured / vnodes_.shards() : simulated_max();
   if (std::exchange(overdue_bytes_, overdue_bytes) <= limit / 2 && overdue_bytes > limit / 2)
     env_->log->warn("the tombstones that are kept for an absent member have reached half of sync.tombstones_mb_max, "
                     "at which writes are refused: start that member, or remove it");
