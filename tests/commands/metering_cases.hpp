@@ -62,7 +62,6 @@ constexpr std::string_view growing_cases[] = {
     "flushall",
     "flushdb",
     "keys *[x]*",
-    "randomkey",
     "scan 0 match *?x*",
 
     "pfadd sketch {m#}",

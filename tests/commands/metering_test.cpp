@@ -57,6 +57,7 @@ TEST(Metering, HasACaseForEveryCommand) {
   };
   std::for_each(std::begin(growing_cases), std::end(growing_cases), cover);
   std::for_each(std::begin(flat_cases), std::end(flat_cases), cover);
+  cover("randomkey"); // It has a test of its own.
   for (const auto& row : data_commands().rows())
     EXPECT_EQ(covered.count(row.name), 1U) << row.name << " needs a line in metering_cases.hpp";
 }
@@ -72,6 +73,14 @@ TEST(Metering, ChargesInSmallSlicesWhatGrowsWithTheWork) {
 TEST(Metering, ChargesLittleForSmallWorkOnLargeKeys) {
   for (auto line : flat_cases)
     EXPECT_LT(cost_of(large_store(), line), 300'000U) << line;
+}
+
+TEST(Metering, ChargesARandomKeyForItsSampleAlone) {
+  auto small = cost_of(small_store(), "randomkey");
+  EXPECT_LT(cost_of(large_store(), "randomkey"), 2 * small);
+  slice_meter meter;
+  meter.units_max = small / 2;
+  EXPECT_THROW(small_store().attempt({small_store().expand("randomkey")}, meter), interrupted);
 }
 
 TEST(Metering, CanEndEveryCommandHalfway) {
