@@ -39,7 +39,11 @@ TEST(ManyNodes, FailOverInThreeEpochsAndAsQuicklyAsThree) {
 
 TEST(ManyNodes, SpreadThePartitionsOfANodeThatStops) {
   measured_cluster w{strong_nodes(3), 10ms};
-  EXPECT_LE(w.failover([&] { w.stop(0); }).epochs, 3U);
+  auto hand_over = w.rings().size();
+  // While the node drains, each new primary readmits it as a backup. The last epoch drops it.
+  EXPECT_LE(w.failover([&] { w.stop(0); }).epochs, 4U);
+  for (const auto& [vnode, roles] : w.rings().at(hand_over).ring->roles)
+    EXPECT_NE(w.index_of(roles.primary), 0U);
   EXPECT_EQ(w.primaries().size(), 2U);
   for (const auto& [node, led] : w.primaries())
     EXPECT_LE(led, 34U);
