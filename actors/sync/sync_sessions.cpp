@@ -216,7 +216,7 @@ void sync_sessions::store_page(const session_ptr& s, page_message page) {
   auto bytes = page.bytes();
   confirm_page(*s, bytes);
   if (page.keys.empty())
-    return finish(s, {}); // What was announced is known by now.
+    return finish(s, {}); // The announced writes have arrived meanwhile.
   const auto* source = ctx_.planner->mirrored(s->from, s->vnode);
   auto stood_in = source != nullptr && source->role == protocol::vnode_role::temporary;
   (stood_in ? bytes_handed_over_ : bytes_caught_up_) += bytes;

@@ -82,7 +82,7 @@ struct log_message {
     lead = 0,    ///< I am the primary, and this is my log: `runs`, from `at` on.
     place = 1,   ///< We agree up to `at`, and these `keys` have changed here since. Without `at`: I need a whole copy.
     entries = 2, ///< To follow `after`. The log is not needed up to `until`, nor its replies up to `at`.
-    states = 3,  ///< What keys hold, as of `until`. Without `range`, the log is not needed up to `at`.
+    states = 3,  ///< The records of keys, as of `until`. Without `range`, the log is not needed up to `at`.
     taken = 4,   ///< On disk up to `at`.
     lost = 5,    ///< What came does not follow on what is here.
     /// What do you hold in `range`? It is sent behind the entry `until`.
