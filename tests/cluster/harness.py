@@ -43,6 +43,12 @@ DEFAULT_BUCKETS = [
 _libc = ctypes.CDLL(None, use_errno=True)
 
 
+def newer_server(name):
+    """The program of "redis74", "redis8" or "valkey", or None if scripts/deps has not installed it."""
+    path = pathlib.Path(os.environ.get("CREMA_PEERS", pathlib.Path(__file__).parents[2] / "build/peers"), name, "bin/redis-server")
+    return os.path.abspath(path) if path.exists() else None
+
+
 def wait_until(condition, seconds, what, every=0.02):
     """Asks until `condition` is true and returns its value; an OSError or ValueError in it counts as "not yet"."""
     deadline = time.monotonic() + seconds
@@ -321,10 +327,10 @@ class ClusterCase(unittest.TestCase):
         self.directories.append(path)
         return path
 
-    def redis_server(self):
+    def redis_server(self, binary="redis-server"):
         """Starts one that keeps nothing. -> its process, its port"""
         port = ports.free_ports(1)[0]
-        server = subprocess.Popen(["redis-server", "--port", str(port), "--save", "", "--appendonly", "no"],
+        server = subprocess.Popen([binary, "--port", str(port), "--save", "", "--appendonly", "no"],
                                   cwd=self.directory(), stdout=subprocess.DEVNULL, preexec_fn=child_setup())
         self.addCleanup(server.wait)
         self.addCleanup(server.kill)

@@ -9,6 +9,7 @@
 #include <chrono>
 #include <cstdlib>
 #include <filesystem>
+#include <optional>
 #include <string>
 #include <thread>
 
@@ -26,9 +27,17 @@ inline void PrintTo(const reply& x, std::ostream* out) {
        << testing::PrintToString(x.items);
 }
 
+/// The program of "redis74", "redis8" or "valkey", if scripts/deps has installed it.
+inline std::optional<std::string> newer_server(const std::string& name) {
+  const auto* folder = std::getenv("CREMA_PEERS");
+  auto path =
+      std::string{folder != nullptr ? folder : CREMA_SOURCE_DIR "/build/peers"} + "/" + name + "/bin/redis-server";
+  return std::filesystem::exists(path) ? std::optional{path} : std::nullopt;
+}
+
 class redis_process {
 public:
-  redis_process() {
+  explicit redis_process(const std::string& program = "redis-server") {
     char name[] = "/tmp/crema-redis-XXXXXX";
     folder_ = mkdtemp(name);
     auto path = folder_ + "/socket";
@@ -36,7 +45,7 @@ public:
     if (process_ == 0) {
       auto log = folder_ + "/log";
       auto longest = std::to_string(value_bytes_max);
-      execlp("redis-server", "redis-server", "--port", "0", "--unixsocket", path.c_str(), "--save", "", "--dir",
+      execlp(program.c_str(), "redis-server", "--port", "0", "--unixsocket", path.c_str(), "--save", "", "--dir",
              folder_.c_str(), "--logfile", log.c_str(), "--proto-max-bulk-len", longest.c_str(), nullptr);
       _exit(127);
     }
