@@ -2,6 +2,7 @@
 #pragma once
 
 #include "base/types.hpp"
+#include "protocol/ring/memory_budget.hpp"
 #include "protocol/ring/quorum_level.hpp"
 #include "protocol/ring/slot.hpp"
 
@@ -71,7 +72,11 @@ struct bucket {
   bool in_one_partition = false;
   /// Strong: writes are refused while fewer owners are in sync. 0: usual_min_in_sync.
   uint32_t min_in_sync = 0;
+  /// Strong: the limit for the bytes of one copy, before compression. 0: none.
+  uint64_t maxmemory = 0;
+  eviction_policy maxmemory_policy = eviction_policy::noeviction;
 
+  bool has_eviction_settings() const { return maxmemory != 0 || maxmemory_policy != eviction_policy::noeviction; }
   uint32_t min_in_sync_of(size_t owners) const { return min_in_sync != 0 ? min_in_sync : usual_min_in_sync(owners); }
   /// The usual value is not stored: it then follows n, and older releases can read the ring.
   void set_min_in_sync(uint32_t x) { min_in_sync = x == usual_min_in_sync(n) ? 0 : x; }
@@ -99,9 +104,9 @@ struct bucket {
 
   friend bool operator==(const bucket& a, const bucket& b) {
     return std::tie(a.name, a.id, a.db, a.mode, a.n, a.r, a.w, a.conflict, a.sloppy, a.durability, a.read_repair,
-                    a.other, a.created, a.in_one_partition, a.min_in_sync) ==
+                    a.other, a.created, a.in_one_partition, a.min_in_sync, a.maxmemory, a.maxmemory_policy) ==
            std::tie(b.name, b.id, b.db, b.mode, b.n, b.r, b.w, b.conflict, b.sloppy, b.durability, b.read_repair,
-                    b.other, b.created, b.in_one_partition, b.min_in_sync);
+                    b.other, b.created, b.in_one_partition, b.min_in_sync, b.maxmemory, b.maxmemory_policy);
   }
   friend bool operator!=(const bucket& a, const bucket& b) { return !(a == b); }
 };

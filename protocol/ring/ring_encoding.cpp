@@ -15,10 +15,13 @@ constexpr uint8_t format_roles = 4;       // With strong buckets. Message versio
 constexpr uint8_t format_users = 5;       // With users, and all that 4 has.
 constexpr uint8_t format_min_in_sync = 6; // With that setting of buckets, and all that 5 has. Message version 21.
 constexpr uint8_t format_settings = 7;    // With settings, and all that 6 has. Message version 23.
+constexpr uint8_t format_budgets = 8;     // With the budgets of buckets, and all that 7 has. Message version 29.
 
 /// The oldest format that can hold the ring, so that older releases read it for as long as possible.
 uint8_t format_of(const ring& x) {
   auto any_bucket = [&x](auto has) { return std::any_of(x.buckets.begin(), x.buckets.end(), has); };
+  if (any_bucket([](const bucket& b) { return b.has_eviction_settings(); }))
+    return format_budgets;
   if (!x.settings.empty())
     return format_settings;
   if (any_bucket([](const bucket& b) { return b.min_in_sync != 0; }))
@@ -89,6 +92,10 @@ void write_buckets(byte_writer& out, const std::vector<bucket>& buckets, uint8_t
       out.u8(b.in_one_partition ? 1 : 0);
     if (its_format >= format_min_in_sync)
       out.u8(static_cast<uint8_t>(b.min_in_sync));
+    if (its_format >= format_budgets) {
+      out.varint(b.maxmemory);
+      out.u8(static_cast<uint8_t>(b.maxmemory_policy));
+    }
   }
 }
 
@@ -252,6 +259,9 @@ bool read_buckets(byte_reader& in, uint8_t its_format, std::vector<bucket>& buck
     b.created = in.varint();
     b.in_one_partition = its_format >= format_roles && in.u8() != 0;
     b.min_in_sync = its_format >= format_min_in_sync ? in.u8() : 0;
+    b.maxmemory = its_format >= format_budgets ? in.varint() : 0;
+    if (its_format >= format_budgets && !read_enum(in, eviction_policy::volatile_ttl, b.maxmemory_policy))
+      return false;
     if (!buckets.empty() && buckets.back().id >= b.id)
       return false;
     buckets.push_back(std::move(b));
@@ -346,7 +356,7 @@ std::optional<ring> decode_ring(std::string_view bytes) {
   byte_reader in{bytes};
   ring x;
   auto its_format = in.u8();
-  if (its_format != format_first && (its_format < format || its_format > format_settings))
+  if (its_format != format_first && (its_format < format || its_format > format_budgets))
     return {};
   x.epoch = in.varint();
   if (!read_members(in, its_format, x.members) || x.members.empty())

@@ -38,6 +38,13 @@ bool drops_slow_disks(const protocol::ring& ring, vnode_id id) {
   return ring.find_bucket(id.bucket)->durability == durability::fsync && !ring.joint();
 }
 
+protocol::partition_budget equal_share(const protocol::ring& ring, vnode_id id) {
+  const auto& b = *ring.find_bucket(id.bucket);
+  uint64_t parts = b.in_one_partition ? 1 : ring.partitions();
+  auto bytes = (b.maxmemory + parts - 1) / parts;
+  return {bytes, bytes, b.maxmemory_policy};
+}
+
 } // namespace
 
 using protocol::strong::log_message;
@@ -134,6 +141,7 @@ void strong_rules::on_ring() {
       auto is_new = in_sync && ring.find(env.self)->named <= roles.term;
       auto& x = found != held_.all.end() ? *found->second : add(id, {}, is_new, {});
       x.store.set_primary(roles.primary == env.self);
+      x.partition->settings().budget = equal_share(ring, id);
       if (x.primary() != nullptr &&
           roles.primary != env.self) // Else it would hand over again whenever the role returns.
         held_.origins.erase(id.bucket);

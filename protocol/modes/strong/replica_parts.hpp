@@ -5,6 +5,7 @@
 #include "protocol/modes/strong/log_leader.hpp"
 #include "protocol/modes/strong/request.hpp"
 #include "protocol/planted.hpp"
+#include "protocol/ring/memory_budget.hpp"
 
 #include <functional>
 #include <set>
@@ -41,6 +42,7 @@ struct partition_settings {
   /// May change at any time. Null: collections are enabled.
   const commands::keyspace_options* options = nullptr;
   uint16_t db = 0; ///< The number of the bucket.
+  partition_budget budget{}; ///< May change between any two calls.
   /// Longer than a copy of a request can arrive after the request has run.
   std::chrono::nanoseconds replies_kept{std::chrono::seconds{20}};
   /// Runs EVAL and FCALL.
@@ -61,6 +63,7 @@ struct partition_settings {
 struct partition_tally {
   uint64_t changes = 0;           ///< Requests that changed something.
   uint64_t expired = 0;           ///< Keys that were removed because they had expired.
+  uint64_t evicted = 0;           ///< Keys that were removed to stay within the budget.
   uint64_t lease_waits = 0;       ///< How often reads had to wait until all in-sync owners were held by leases.
   uint64_t leaks = 0;             ///< See page_round::take_leaks.
   bool wants_flushes = false;     ///< A request waits until the cluster logs flushes.

@@ -1,0 +1,45 @@
+// The size limit of a cache, and the choice of the keys that make room (docs/guide/cache.md).
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace crema::protocol {
+
+/// Redis' values of maxmemory-policy. The numbers are stored in the ring.
+enum class eviction_policy : uint8_t {
+  noeviction = 0,
+  allkeys_lru = 1,
+  allkeys_lfu = 2,
+  allkeys_random = 3,
+  volatile_lru = 4,
+  volatile_lfu = 5,
+  volatile_random = 6,
+  volatile_ttl = 7,
+};
+
+/// True if only keys with an expiry are evicted.
+constexpr bool is_volatile(eviction_policy x) { return x >= eviction_policy::volatile_lru; }
+constexpr bool is_lfu(eviction_policy x) {
+  return x == eviction_policy::allkeys_lfu || x == eviction_policy::volatile_lfu;
+}
+
+/// "allkeys-lru"
+const char* word_of(eviction_policy policy);
+/// Ignores case.
+std::optional<eviction_policy> policy_named(std::string_view word);
+/// All names, separated by commas.
+std::string policy_names();
+
+/// One partition's share of a budget, in the unit of partition_counts::bytes.
+struct partition_budget {
+  uint64_t bytes = 0; ///< The primary evicts while the partition is larger. 0: there is no budget.
+  /// With nothing to evict, writes get OOM while the partition is larger than this. It exceeds `bytes` while other
+  /// partitions can make room.
+  uint64_t refusal_bytes = 0;
+  eviction_policy policy = eviction_policy::noeviction; ///< Also set without a budget, for OBJECT FREQ.
+};
+
+} // namespace crema::protocol
