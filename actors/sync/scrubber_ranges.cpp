@@ -2,6 +2,7 @@
 #include "actors/sync/scrubber.hpp"
 
 #include <algorithm>
+#include <set>
 
 namespace crema {
 
@@ -11,6 +12,7 @@ struct scrubber::vnode_scrub {
   std::optional<protocol::scrub_comparison> comparison; // Nothing in a strong bucket, where the primary compares.
   uint64_t expires_ms = 0;
   bool partial = false;
+  std::set<node_id> logged; // Each repaired owner is logged once, however many of its ranges differ.
 };
 
 namespace {
@@ -290,9 +292,9 @@ void scrubber::end_range(const scrub_ptr& x, const protocol::range_outcome& outc
     ctx_.env->log->debug("scrub of {}: {} keys are being written, and wait for the next one", place(x->vnode),
                          outcome.busy);
   for (const auto& [node, keys] : outcome.repaired)
-    if (keys > 0)
-      ctx_.env->log->warn("scrub of {}: {} keys of {} were not what they should be, and are repaired", place(x->vnode),
-                          keys, ctx_.env->name_of(node));
+    if (keys > 0 && x->logged.insert(node).second)
+      ctx_.env->log->warn("scrub of {}: keys of {} were not what they should be, and are repaired", place(x->vnode),
+                          ctx_.env->name_of(node));
   auto next = [this, x, after = outcome.next_after] {
     go_on(x, [this, x, after] {
       if (after.empty())
