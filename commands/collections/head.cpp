@@ -30,6 +30,19 @@ std::optional<collection_head> collection_head::decode(std::string_view bytes) {
   return in.finished() ? std::optional{std::move(x)} : std::nullopt;
 }
 
+collection_head::outline collection_head::outline_of(std::string_view bytes) {
+  protocol::byte_reader in{bytes};
+  in.bytes();
+  in.varint();
+  outline x{in.bytes()};
+  for (auto& count : x.counts) {
+    in.u8();
+    count = in.varint();
+    in.bytes();
+  }
+  return in.finished() ? x : outline{};
+}
+
 std::string collection_head::encode() const {
   std::string bytes;
   bytes.reserve(32 + meta.size() + roots[0].node.size() + roots[1].node.size());

@@ -19,6 +19,12 @@ struct collection_head {
   static std::optional<collection_head> decode(std::string_view bytes);
   std::string encode() const;
 
+  struct outline {
+    std::string_view meta;
+    std::array<uint64_t, 2> counts{};
+  };
+  /// Reads parts of an encoded head without copying it. They are empty if the head is damaged.
+  static outline outline_of(std::string_view bytes);
   /// A quick test of an encoded head: has the collection ever had a page?
   static bool may_have_pages(std::string_view bytes) { return !protocol::byte_reader{bytes}.bytes().empty(); }
   bool has_pages() const { return roots[0].height > 0 || roots[1].height > 0; }
