@@ -1,6 +1,7 @@
 #include "commands/spec.hpp"
 
 #include "base/text.hpp"
+#include "commands/value_condition.hpp"
 
 namespace crema::commands {
 
@@ -60,8 +61,15 @@ std::string command_spec::help_line() const {
 unsigned actual_use(unsigned use, const std::vector<std::string_view>& args) {
   if ((use & key_use::variable) == 0)
     return use;
-  auto gets = std::any_of(args.begin() + 3, args.end(), [](auto option) { return iequals(option, "get"); });
-  return gets ? key_use::modify : key_use::replace_value;
+  if ((use & key_use::deletes) != 0)
+    return args.size() > 2 ? key_use::delete_from : key_use::remove_key;
+  auto compares = false;
+  for (size_t i = 3; i < args.size(); ++i) {
+    if (iequals(args[i], "get"))
+      return key_use::modify;
+    compares = compares || value_condition::named(args[i]);
+  }
+  return compares ? key_use::modify_blindly : key_use::replace_value;
 }
 
 std::vector<std::string_view> key_flag_names(unsigned use) {

@@ -44,7 +44,7 @@ enum : uint64_t {
   strong_only = 1ULL << 16,    ///< Derived for a data command that writes and has no form that a quorum can serve.
   quorum_only = 1ULL << 17,    ///< Needs an eventual or causal bucket.
   returns_values = 1ULL << 18, ///< The reply is the stored value of each key.
-  puts_pairs = 1ULL << 19,     ///< The arguments are keys and the values to store.
+  puts_pairs = 1ULL << 19,     ///< The arguments are keys and the values to store. Options follow counted keys.
   removes = 1ULL << 20,        ///< Removes its keys and counts those that existed.
   expiry_only = 1ULL << 21,    ///< Changes only the expiry of its key, which last-write-wins buckets can do.
   metadata_only = 1ULL << 22,  ///< Needs only the type, length and expiry of its keys.
@@ -102,7 +102,7 @@ enum : uint16_t {
   updates = 1 << 5,
   inserts = 1 << 6,
   deletes = 1 << 7,
-  variable = 1 << 8, ///< Without the option GET the key is only overwritten.
+  variable = 1 << 8, ///< Without GET or a comparison, the key is only overwritten or removed.
   not_key = 1 << 9,  ///< A sharded channel, which cluster clients route like a key.
 
   read_value = read_only | accesses,
@@ -148,7 +148,7 @@ inline key_specs key_range(int first, int last, unsigned use) { return {{key_spe
 inline key_specs key(int at, unsigned use) { return key_range(at, at, use); }
 inline key_specs keys_from(int first, unsigned use, int step = 1) { return {{key_spec{first, -1, step, use}}}; }
 inline key_specs keys_but_last(int first, unsigned use) { return {{key_spec{first, -2, 1, use}}}; }
-inline key_specs counted_keys(int at, unsigned use) { return {{key_spec{at, 0, 1, use, true}}}; }
+inline key_specs counted_keys(int at, unsigned use, int step = 1) { return {{key_spec{at, 0, step, use, true}}}; }
 inline key_specs found_keys(int from, key_finder f, unsigned use) { return {{key_spec{from, 0, 1, use, false, f}}}; }
 
 /// Redis' command tips for cluster clients.
@@ -205,16 +205,16 @@ struct command_spec {
     if (!takes_keys())
       return;
     for (const auto& run : keys) {
-      auto first = static_cast<size_t>(run.first);
+      auto first = static_cast<size_t>(run.first), step = static_cast<size_t>(run.step);
       auto end = run.last < 0 ? args.size() - static_cast<size_t>(-1 - run.last)
                               : std::min(args.size(), first + static_cast<size_t>(run.last) + 1);
       if (run.finder != nullptr)
         std::tie(first, end) = run.finder({args, first});
       if (run.counted) {
         auto count = static_cast<uint64_t>(protocol::to_integer(args[first++]).value_or(0));
-        end = first + (count <= args.size() - first ? count : 0);
+        end = first + (count <= (args.size() - first) / step ? count * step : 0);
       }
-      for (auto i = first; i < end; i += static_cast<size_t>(run.step))
+      for (auto i = first; i < end; i += step)
         visit(i, run.use);
     }
   }

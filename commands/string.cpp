@@ -36,22 +36,53 @@ result<reply> mget(const arguments& args, keyspace& keys) {
   return reply::array(std::move(values));
 }
 
-result<put_options> set(argument_reader in, uint64_t now_ms) {
-  put_options options{in.next(), {}};
+/// @param has_one_key allows the options that return or compare the old value.
+result<put_options> parse_put_options(argument_reader in, std::string_view value, uint64_t now_ms, bool has_one_key) {
+  put_options options{value, {}};
   expiry_option expiry;
   while (in.more()) {
-    if (!options.if_present && in.take("nx"))
+    if (in.take("nx")) {
       options.if_absent = true;
-    else if (!options.if_absent && in.take("xx"))
+    } else if (in.take("xx")) {
       options.if_present = true;
-    else if (in.take("get"))
+    } else if (has_one_key && in.take("get")) {
       options.returns_old = true;
-    else if (!expiry.take_from(in, "keepttl"))
-      return syntax_error();
+    } else if (!expiry.take_from(in, "keepttl")) {
+      auto word = in.next();
+      auto condition = has_one_key && in.more() ? value_condition::named(word, in.next()) : std::nullopt;
+      if (!condition || (options.if_value && options.if_value->name != condition->name))
+        return syntax_error();
+      options.if_value = condition;
+    }
   }
+  if (options.if_value ? options.if_absent || options.if_present : options.if_absent && options.if_present)
+    return syntax_error();
   options.keeps_expiry = expiry.is_word();
   CREMA_TRY(options.lives, expiry.to_lifetime(in.command(), now_ms));
   return options;
+}
+
+result<put_options> set(argument_reader in, uint64_t now_ms) {
+  auto value = in.next();
+  return parse_put_options(in, value, now_ms, true);
+}
+
+/// A missing key differs from every value.
+result<bool> meets_condition(const std::string& key, const put_options& options, keyspace& keys) {
+  if (!options.if_value)
+    return keys.find(key) != nullptr ? !options.if_absent : !options.if_present;
+  CREMA_TRY(const auto* old, keys.find_string(key));
+  return old != nullptr ? options.if_value->holds_for(old->value) : !options.if_value->wants_equal;
+}
+
+void put_with_expiry(const std::string& key, std::string_view value, const put_options& options, keyspace& keys) {
+  const auto* old = options.keeps_expiry ? keys.find(key) : nullptr;
+  auto deadline = options.lives.deadline_ms(keys.now_ms());
+  set_string(keys, key, {std::string{value}, old != nullptr ? old->expires_at : deadline});
+  if (deadline != 0)
+    keys.notify(event_class::generic, "expire", key);
+  if (expired(deadline, keys.now_ms())) // The value is never stored, so no sweep will find it.
+    keys.notify(event_class::expired, "expired", key);
 }
 
 result<put_options> set_with_expiry(argument_reader in, uint64_t now_ms, expiry_option::kind unit) {
@@ -89,6 +120,42 @@ result<reply> msetnx(const arguments& args, keyspace& keys) {
       return reply::integer(0);
   CREMA_CHECK(mset(args, keys));
   return reply::integer(1);
+}
+
+result<reply> msetex(const arguments& args, keyspace& keys) {
+  CREMA_TRY(auto options, parse_counted_pairs({args, 1}, keys.now_ms()));
+  auto end = 2 + 2 * static_cast<size_t>(to_integer(args[1]).value());
+  for (size_t i = 2; i < end && (options.if_absent || options.if_present); i += 2)
+    if ((keys.find(args[i]) != nullptr) == options.if_absent)
+      return reply::integer(0);
+  for (size_t i = 2; i < end; i += 2)
+    put_with_expiry(args[i], args[i + 1], options, keys);
+  return reply::integer(1);
+}
+
+result<reply> delex(const arguments& args, keyspace& keys) {
+  if (args.size() != 2 && args.size() != 4)
+    return wrong_arity(args[0]);
+  if (args.size() == 2 || keys.find(args[1]) == nullptr)
+    return reply::integer(keys.erase(args[1]) ? 1 : 0);
+  auto found = keys.find_string(args[1]);
+  if (!found)
+    return fail("ERR Key should be of string type if conditions are specified");
+  auto condition = value_condition::named(args[2], args[3]);
+  if (!condition)
+    return fail("ERR Invalid condition. Use IFEQ, IFNE, IFDEQ, or IFDNE");
+  CREMA_TRY(auto is_met, condition->holds_for((*found)->value));
+  return reply::integer(is_met && keys.erase(args[1]) ? 1 : 0);
+}
+
+result<reply> delifeq(const arguments& args, keyspace& keys) {
+  CREMA_TRY(const auto* found, keys.find_string(args[1]));
+  return reply::integer(found != nullptr && found->value == args[2] && keys.erase(args[1]) ? 1 : 0);
+}
+
+result<reply> string_digest(const arguments& args, keyspace& keys) {
+  CREMA_TRY(const auto* found, keys.find_string(args[1]));
+  return found != nullptr ? reply::bulk(value_digest(found->value)) : reply{};
 }
 
 result<reply> getset(const arguments& args, keyspace& keys) {
@@ -307,22 +374,25 @@ result<reply> incrbyfloat(const arguments& args, keyspace& keys) {
 
 } // namespace
 
+result<put_options> parse_counted_pairs(argument_reader in, uint64_t now_ms) {
+  CREMA_TRY(auto count, parse_in_range(in.next(), 1, INT32_MAX, "invalid numkeys value"));
+  if (static_cast<size_t>(count) > in.left() / 2)
+    return fail("ERR wrong number of key-value pairs");
+  in.skip(2 * static_cast<size_t>(count));
+  return parse_put_options(in, {}, now_ms, false);
+}
+
 result<reply> run_put(const std::string& key, const put_options& options, keyspace& keys) {
-  auto expires_at = options.lives.deadline_ms(keys.now_ms());
   auto answer = reply::ok();
   if (!options.conditional_option().empty()) { // Otherwise nothing has to be read.
-    const auto* old = keys.find(key);
     if (options.returns_old) {
       CREMA_TRY(answer, keys.find_string(key).map(value_or_nil));
     }
-    if (old != nullptr ? options.if_absent : options.if_present)
+    CREMA_TRY(auto is_met, meets_condition(key, options, keys));
+    if (!is_met)
       return options.returns_old ? answer : reply{};
-    if (options.keeps_expiry && old != nullptr)
-      expires_at = old->expires_at;
   }
-  set_string(keys, key, {std::string{options.value}, expires_at});
-  if (expires_at != 0 && !options.keeps_expiry)
-    keys.notify(event_class::generic, "expire", key);
+  put_with_expiry(key, options.value, options, keys);
   return answer;
 }
 
@@ -350,10 +420,10 @@ void add_string_commands(data_table& table) {
     {"mset", -3, write | denyoom | puts_pairs, keys_from(1, replace_value, 2), mset, "1.0.1",
      "Set several keys", "request_policy:multi_shard response_policy:all_succeeded"},
     {"msetnx", -3, write | denyoom, keys_from(1, overwrite | inserts, 2), msetnx, "1.0.1",
-     "Set several keys if none of them exists", "request_policy:multi_shard response_policy:agg_min"},
+     "Set several keys if none of them exists"},
     {"psetex", 4, write | denyoom, key(1, replace_value), psetex, "2.6.0", "Set value and expiry in milliseconds"},
     {"set", -3, write | denyoom | explainable, key(1, modify | variable), set, "1.0.0",
-     "Set the value of a key [NX|XX] [GET] [EX s|PX ms|EXAT s|PXAT ms|KEEPTTL]"},
+     "Set the value of a key [NX|XX|IFEQ v|IFNE v|IFDEQ d|IFDNE d] [GET] [EX s|PX ms|EXAT s|PXAT ms|KEEPTTL]"},
     {"setex", 4, write | denyoom, key(1, replace_value), setex, "2.0.0", "Set value and expiry in seconds"},
     {"setnx", 3, write | denyoom | fast, key(1, overwrite | inserts), setnx, "1.0.0",
      "Set a value if the key does not exist"},
@@ -361,6 +431,16 @@ void add_string_commands(data_table& table) {
     {"strlen", 2, readonly | fast | metadata_only, key(1, read_only), string_length, "2.2.0",
      "Get the length of a value"},
     {"substr", 4, readonly, key(1, read_value), getrange, "1.0.0", "Get a part of a value"},
+  });
+  table.add("string", "string", needs_upgrade, {
+    {"delex", -2, write | fast | removes, key(1, delete_from | variable), delex, "8.4.0",
+     "Delete a key [IFEQ v|IFNE v|IFDEQ d|IFDNE d]"},
+    {"delifeq", 3, write | fast, key(1, remove_key), delifeq, "9.0.0", "Delete a key if it has the given value"},
+    {"digest", 2, readonly | fast, key(1, read_value), string_digest, "8.4.0",
+     "Get the hash of a value, for IFDEQ and IFDNE"},
+    {"msetex", -4, write | denyoom | puts_pairs, counted_keys(1, replace_value, 2), msetex, "8.4.0",
+     "Set several keys: numkeys key value ... [NX|XX] [EX s|PX ms|EXAT s|PXAT ms|KEEPTTL]",
+     "request_policy:multi_shard response_policy:all_succeeded"},
   });
   table.add("kv", "keyspace", {
     {"kv.cas", 4, write | denyoom, key(1, modify), kv_cas, "0.2.0", "Set a value if it is as expected: key expected new"},

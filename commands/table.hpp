@@ -6,6 +6,7 @@
 #include "commands/keyspace.hpp"
 #include "commands/reply.hpp"
 #include "commands/row_table.hpp"
+#include "commands/value_condition.hpp"
 
 #include <string_view>
 
@@ -16,9 +17,12 @@ struct put_options {
   std::string_view value;
   lifetime lives;
   bool if_absent = false, if_present = false, returns_old = false, keeps_expiry = false;
+  std::optional<value_condition> if_value{};
 
   /// An option that needs the old value, in capitals; empty if there is none.
   std::string_view conditional_option() const {
+    if (if_value)
+      return if_value->name;
     return if_absent ? "NX" : if_present ? "XX" : returns_old ? "GET" : keeps_expiry ? "KEEPTTL" : "";
   }
 };
@@ -101,6 +105,8 @@ bool sorts_by_pattern(const argument_views& args);
 reply describe_key(const std::string& key, keyspace& keys);
 /// Checks the option of MEMORY USAGE, which has no effect: estimates always use the same number of samples.
 result<void> check_memory_samples(const argument_views& args);
+/// Checks the arguments of MSETEX, and returns the options that apply to each of its pairs. `in` is behind the name.
+result<put_options> parse_counted_pairs(argument_reader in, uint64_t now_ms);
 result<reply> run_put(const std::string& key, const put_options& options, keyspace& keys);
 result<reply> run_listing(std::string_view command, const listing_options& options, keyspace& keys);
 

@@ -40,7 +40,7 @@ void write_keys(writer& out, const commands::key_spec& x) {
   }
   write_place(out, "begin_search", "index", {{"index", x.first}});
   if (x.counted)
-    write_place(out, "find_keys", "keynum", {{"keynumidx", 0}, {"firstkey", 1}, {"keystep", 1}});
+    write_place(out, "find_keys", "keynum", {{"keynumidx", 0}, {"firstkey", 1}, {"keystep", x.step}});
   else
     write_place(out, "find_keys", "range", {{"lastkey", x.last}, {"keystep", x.step}, {"limit", 0}});
 }

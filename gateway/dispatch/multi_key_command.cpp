@@ -229,8 +229,10 @@ private:
         text += "; done for " + std::to_string(succeeded_) + " of " + std::to_string(key_count()) + " keys";
       return out.error(text);
     }
+    if (each_.what == client_request::kind::put) // Counted pairs can have a condition, so the reply says that it held.
+      return done.command.spec->keys.begin()->counted ? out.integer(1) : out.ok();
     if (!reads())
-      return each_.what == client_request::kind::put ? out.ok() : out.integer(existed_);
+      return out.integer(existed_);
     out.array(keys_.size());
     reply_steps steps;
     auto step = [this, resp3 = out.resp3()](std::string& text, size_t until) {

@@ -1,6 +1,7 @@
 #include "gateway/dispatch/primary_route.hpp"
 
 #include "base/error_words.hpp"
+#include "commands/redis_version.hpp"
 #include "commands/script_pops.hpp"
 #include "gateway/acl/rights.hpp"
 #include "gateway/client/route.hpp"
@@ -149,6 +150,8 @@ public:
   }
 
   result<void> run(call& c) const override {
+    if (!c.env.facts().all_speak(first_with_redis_7_4))
+      CREMA_CHECK(commands::check_known_to_redis_7_0(c.spec, c.args));
     if (c.spec.name != "restore") // Its payload holds many values, which the command checks.
       for (auto argument : c.args)
         CREMA_CHECK(check_value(argument));

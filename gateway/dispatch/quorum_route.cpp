@@ -64,10 +64,15 @@ result<void> quorum_read(call& c) {
   return {};
 }
 
-result<void> quorum_put(call& c) {
-  CREMA_TRY(auto options, c.spec.run.data->as_put({c.args, 2}, c.args.size() > 3 ? c.env.now_ms() : 0));
+result<void> check_unconditional(const call& c, const commands::put_options& options) {
   if (auto option = options.conditional_option(); !option.empty())
     return needs_strong_bucket(to_upper(c.spec.name) + " with " + std::string{option});
+  return {};
+}
+
+result<void> quorum_put(call& c) {
+  CREMA_TRY(auto options, c.spec.run.data->as_put({c.args, 2}, c.args.size() > 3 ? c.env.now_ms() : 0));
+  CREMA_CHECK(check_unconditional(c, options));
   CREMA_CHECK(check_key(c.args[1]));
   CREMA_CHECK(check_value(options.value));
   auto request = quorum_request(request_kind::put, c.client.bucket(), c.args[1]);
@@ -78,7 +83,22 @@ result<void> quorum_put(call& c) {
   return {};
 }
 
+result<void> quorum_put_pairs(call& c) {
+  auto each = quorum_request(request_kind::put, c.client.bucket());
+  if (c.spec.keys.begin()->counted) {
+    CREMA_TRY(auto options, commands::parse_counted_pairs({c.args, 1}, c.env.now_ms()));
+    CREMA_CHECK(check_unconditional(c, options));
+    each.ttl_ms = options.lives.ttl_ms;
+    each.expires_at = options.lives.expires_at;
+  } else if (c.args.size() % 2 == 0) {
+    return wrong_arity(c.spec.name);
+  }
+  return run_on_each_key(c, std::move(each));
+}
+
 result<void> quorum_remove(call& c) {
+  if (c.args.size() > 2 && c.spec.takes_one_key())
+    return needs_strong_bucket(to_upper(c.spec.name) + " with a condition");
   auto request = quorum_request(request_kind::remove, c.client.bucket());
   request.read_first = true; // The reply tells whether the key existed.
   if (c.args.size() > 2)
@@ -193,9 +213,7 @@ public:
       return update_expiry(c);
     if (c.spec.has(flag::checks_absence))
       return put_after_lookup(c);
-    if (c.args.size() % 2 == 0) // Only flag::puts_pairs is left.
-      return wrong_arity(c.spec.name);
-    return run_on_each_key(c, quorum_request(request_kind::put, c.client.bucket()));
+    return quorum_put_pairs(c); // Only flag::puts_pairs is left.
   }
 
   result<client_request> request_for(const protocol::bucket& bucket, uint32_t partitions,
