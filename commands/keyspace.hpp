@@ -90,7 +90,7 @@ struct keyspace_options {
   uint64_t seed = 0;
   bool in_script = false;
   bool for_subscriber = false; ///< The client speaks RESP2 and has subscriptions, so it expects only messages.
-  bool for_tracker = false;    ///< The client tracks keys, so a script tells it if it has read none.
+  bool for_tracker = false;    ///< The client tracks keys, so a script reports those that it has read.
   free_space space = free_space::enough;
   uint16_t db = 0; ///< The number of the bucket.
   collection_support flushes = collection_support::enabled; ///< The same stages, for a flush in one step.

@@ -262,15 +262,15 @@ void add_list_commands(data_table& table) {
   const auto moved = key(1, take_from) + key(2, insert_into);
   // clang-format off
   table.add("list", "list", on_collections, {
-    {"blmove", 6, write | pops | denyoom | noscript | blocking, moved, lmove<true>, "6.2.0",
+    {"blmove", 6, write | pops | denyoom | blocking, moved, lmove<true>, "6.2.0",
      "Move an element to another list, or wait for one"},
     {"blmpop", -5, write | pops | blocking, counted_keys(2, take_from), lmpop<true>, "7.0.0",
      "Pop elements from the first list that has any, or wait for one"},
-    {"blpop", -3, write | pops | noscript | blocking, keys_but_last(1, take_from), blocking_list_pop<left>, "2.0.0",
+    {"blpop", -3, write | pops | blocking, keys_but_last(1, take_from), blocking_list_pop<left>, "2.0.0",
      "Pop the first element, or wait for one"},
-    {"brpop", -3, write | pops | noscript | blocking, keys_but_last(1, take_from), blocking_list_pop<right>, "2.0.0",
+    {"brpop", -3, write | pops | blocking, keys_but_last(1, take_from), blocking_list_pop<right>, "2.0.0",
      "Pop the last element, or wait for one"},
-    {"brpoplpush", 4, write | pops | denyoom | noscript | blocking, moved, rpoplpush<true>, "2.2.0",
+    {"brpoplpush", 4, write | pops | denyoom | blocking, moved, rpoplpush<true>, "2.2.0",
      "Move the last element to the front of another list, or wait for one"},
     {"lindex", 3, readonly, key(1, read_value), lindex, "1.0.0", "Get an element by its index"},
     {"linsert", 5, write | denyoom, key(1, insert_into), linsert, "2.2.0", "Insert an element BEFORE or AFTER another"},

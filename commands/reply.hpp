@@ -42,9 +42,8 @@ struct reply {
   int64_t number = 0; ///< integer, boolean
   std::string text;   ///< error: with its code, "ERR syntax error". verbatim: behind its format, "txt:"
   /// array, set. map, pairs, entries: keys and values in turns.
-  /// published: the script's own reply, then channels and texts in turns. A sharded channel is a status. A last pair
-  /// of nils says that the script has read no key (keyspace_options::for_tracker). A first pair of nil and a
-  /// text has the record of script_pops.
+  /// published: the script's own reply, then channels and texts in turns. A sharded channel is a status. A first pair
+  /// of nil and a text has the record of script_pops. The last pair can be the report of script_reads.
   std::vector<reply> items;
 
   static bool has_pairs(kind x) { return x == kind::map || x == kind::pairs || x == kind::entries; }

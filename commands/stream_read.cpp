@@ -135,8 +135,6 @@ std::optional<reply> read_stream(stream& x, std::optional<stream_id> after, cons
 
 result<reply> xread(const arguments& args, keyspace& keys) {
   CREMA_TRY(auto options, xread_options::parse({args, 1}, keys.now_ms()));
-  if (options.timeout_ms && keys.options().in_script)
-    return fail("ERR " + args[0] + " command is not allowed with BLOCK option from scripts");
   if (keys.was_blocked && options.count == UINT64_MAX)
     options.count = 1000; // As in Redis.
   auto first_key = args.begin() + static_cast<ptrdiff_t>(options.first_key);

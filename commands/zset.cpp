@@ -192,9 +192,9 @@ void add_zset_commands(data_table& table) {
   table.add("sorted-set", "sortedset", on_collections, {
     {"bzmpop", -5, write | pops | blocking, counted_keys(2, take_from), zmpop<true>, "7.0.0",
      "Pop members from the first sorted set that has any, or wait for one"},
-    {"bzpopmax", -3, write | pops | noscript | blocking | fast, keys_but_last(1, take_from), bzpop<true>, "5.0.0",
+    {"bzpopmax", -3, write | pops | blocking | fast, keys_but_last(1, take_from), bzpop<true>, "5.0.0",
      "Pop the member with the highest score, or wait for one"},
-    {"bzpopmin", -3, write | pops | noscript | blocking | fast, keys_but_last(1, take_from), bzpop<false>, "5.0.0",
+    {"bzpopmin", -3, write | pops | blocking | fast, keys_but_last(1, take_from), bzpop<false>, "5.0.0",
      "Pop the member with the lowest score, or wait for one"},
     {"zadd", -4, write | denyoom | fast, key(1, modify_blindly), zadd<false>, "1.2.0",
      "Add members or change their scores [NX|XX] [GT|LT] [CH] [INCR]"},

@@ -1,5 +1,6 @@
 #include "commands/scripting/script_keys.hpp"
 
+#include "commands/pops.hpp"
 #include "commands/scripting/sliced_thread.hpp"
 
 #include <algorithm>
@@ -26,6 +27,8 @@ commands::keyspace_options options_of_script(commands::keyspace& all) {
 }
 
 bool is_publish(const arguments& args) { return iequals(args.front(), "publish") || iequals(args.front(), "spublish"); }
+
+bool is_wait(const arguments& args) { return iequals(args.front(), "wait") || iequals(args.front(), "waitaof"); }
 
 bool is_memory_usage(const arguments& args) {
   return args.size() > 1 && iequals(args[0], "memory") && iequals(args[1], "usage");
@@ -55,14 +58,13 @@ reply script_keys::run(const arguments& args) {
     return run_without_keys(args);
   if (!command->accepts(args.size()))
     return wrong_arity_in_script();
-  if (command->has(commands::flag::noscript))
-    return reply::error("ERR This Redis command is not allowed from script");
   if (auto permitted = check_permission(*command, args); !permitted)
     return reply::error(std::move(permitted.error().text));
   auto writes = command->has(commands::flag::write);
   if (writes && read_only_)
     return refuse_to_write();
-  has_read_ = has_read_ || command->has(commands::flag::readonly);
+  if (all_.options().for_tracker && command->has(commands::flag::readonly))
+    command->for_each_key(args, [&](size_t i, unsigned /*use*/) { reads_.add(args[i]); });
   auto answer = commands::run(*command, args, changes_);
   if (writes) {
     allow_oom(); // As in Redis. So a worker's script can take a job and record that it has.
@@ -109,7 +111,7 @@ std::optional<bool> script_keys::permits(const arguments& args) {
     return true;
   if (ask_node_ && iequals(args.front(), "pubsub"))
     return check_pubsub(args).has_value();
-  if (iequals(args.front(), "select") || (ask_node_ && iequals(args.front(), "info")))
+  if (iequals(args.front(), "select") || is_wait(args) || (ask_node_ && iequals(args.front(), "info")))
     return check_not_denied(to_lower(args.front())).has_value();
   if (is_memory_usage(args))
     return args.size() > 2 && check_memory_usage(args);
@@ -127,6 +129,8 @@ reply script_keys::run_without_keys(const arguments& args) {
     return args.size() == 2 ? commands::to_reply(select(args)) : wrong_arity_in_script();
   if (is_memory_usage(args))
     return args.size() > 2 ? commands::to_reply(memory_usage(args)) : wrong_arity_in_script();
+  if (is_wait(args))
+    return commands::to_reply(wait(args));
   if (is_client_command_ && is_client_command_(args.front(), true))
     return reply::error("ERR This Redis command is not allowed from script");
   return reply::error("ERR Unknown Redis command called from script: '" + args.front().substr(0, 128) + "'");
@@ -140,6 +144,19 @@ result<reply> script_keys::select(const arguments& args) const {
   return reply::status("OK");
 }
 
+/// A script cannot block, and its writes reach no replica or disk before it ends.
+result<reply> script_keys::wait(const arguments& args) const {
+  auto counts_disks = iequals(args.front(), "waitaof");
+  if (args.size() != (counts_disks ? 4U : 3U))
+    return wrong_arity_in_script();
+  CREMA_CHECK(check_not_denied(to_lower(args.front())));
+  if (counts_disks)
+    CREMA_CHECK(commands::parse_in_range(args[1], 0, 1));
+  CREMA_CHECK(commands::parse_integer(args[args.size() - 2]));
+  CREMA_CHECK(commands::parse_timeout_ms(args.back(), all_.now_ms()));
+  return counts_disks ? reply::array_of(reply::integer(0), reply::integer(0)) : reply::integer(0);
+}
+
 result<void> script_keys::check_memory_usage(const arguments& args) const {
   CREMA_CHECK(check_not_denied("memory|usage"));
   return is_allowed(args[2]) ? result<void>{} : fail(std::string{denied});
@@ -148,7 +165,8 @@ result<void> script_keys::check_memory_usage(const arguments& args) const {
 result<reply> script_keys::memory_usage(const arguments& args) {
   CREMA_CHECK(check_memory_usage(args));
   CREMA_CHECK(commands::check_memory_samples({args.begin(), args.end()}));
-  has_read_ = true;
+  if (all_.options().for_tracker)
+    reads_.add(args[2]);
   auto described = commands::describe_key(args[2], changes_);
   if (described.items.empty())
     return described;
@@ -176,8 +194,8 @@ reply script_keys::keep(reply result) {
   all_.absorb(changes_);
   if (auto record = pops_.take_record(result); !record.empty())
     published_ = reply::array_of(reply{}, reply::bulk(std::move(record))).items;
-  if (all_.options().for_tracker && !has_read_)
-    published_.resize(published_.size() + 2);
+  if (all_.options().for_tracker)
+    reads_.append_report(published_);
   if (published_.empty())
     return result;
   published_.insert(published_.begin(), std::move(result));

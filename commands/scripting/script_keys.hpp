@@ -2,6 +2,7 @@
 #pragma once
 
 #include "commands/script_pops.hpp"
+#include "commands/script_reads.hpp"
 #include "commands/scripting/script_settings.hpp"
 #include "commands/table.hpp"
 
@@ -57,6 +58,7 @@ private:
   commands::reply run_without_keys(const commands::arguments& args);
   commands::reply publish(const commands::arguments& args);
   result<commands::reply> select(const commands::arguments& args) const;
+  result<commands::reply> wait(const commands::arguments& args) const;
   result<commands::reply> memory_usage(const commands::arguments& args);
   result<void> check_memory_usage(const commands::arguments& args) const;
   result<void> check_pubsub(const commands::arguments& args) const;
@@ -68,12 +70,13 @@ private:
   bool read_only_;
   const script_name_check& is_client_command_;
   const script_node_commands& ask_node_;
-  bool all_refused_ = false, all_wanted_ = false, has_read_ = false;
+  bool all_refused_ = false, all_wanted_ = false;
   std::optional<std::set<std::string>> allowed_;
   std::vector<std::string> denied_;
   std::vector<commands::reply> published_; // Channel and text in turns.
   size_t published_bytes_ = 0;
   commands::script_pops pops_;
+  commands::script_reads reads_; // Only for a client that tracks keys.
 };
 
 } // namespace crema

@@ -53,6 +53,8 @@ void open_script_libraries(lua_State* lua) {
     protect_table(lua);
     lua_setfield(lua, -2, name);
   }
+  lua_getfield(lua, -1, "redis");
+  lua_setfield(lua, -2, "server");
   protect_strings(lua);
 
   refuse_unknown_fields(lua);

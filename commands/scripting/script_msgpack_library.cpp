@@ -1,4 +1,4 @@
-// cmsgpack: MessagePack without its binary and extension types, as in Redis 7.0.
+// cmsgpack: MessagePack without its binary and extension types, as in Redis.
 #include "commands/scripting/script_bytes.hpp"
 #include "commands/scripting/script_libraries.hpp"
 

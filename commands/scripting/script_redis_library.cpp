@@ -1,4 +1,5 @@
-// The table `redis` of scripts, as in Redis 7.0.
+// The table `redis` of scripts, which Valkey calls `server`.
+#include "commands/redis_version.hpp"
 #include "commands/scripting/script_context.hpp"
 #include "commands/scripting/script_libraries.hpp"
 #include "commands/scripting/script_values.hpp"
@@ -187,13 +188,18 @@ void add_redis_library(lua_State* lua) {
   lua_newtable(lua);
   luaL_register(lua, nullptr, functions);
   constexpr std::pair<const char*, int> numbers[] = {
-      {"LOG_DEBUG", 0}, {"LOG_VERBOSE", 1}, {"LOG_NOTICE", 2},   {"LOG_WARNING", 3}, {"REPL_NONE", 0},
-      {"REPL_AOF", 1},  {"REPL_SLAVE", 2},  {"REPL_REPLICA", 2}, {"REPL_ALL", 3},    {"REDIS_VERSION_NUM", 0x070000}};
+      {"LOG_DEBUG", 0},  {"LOG_VERBOSE", 1},
+      {"LOG_NOTICE", 2}, {"LOG_WARNING", 3},
+      {"REPL_NONE", 0},  {"REPL_AOF", 1},
+      {"REPL_SLAVE", 2}, {"REPL_REPLICA", 2},
+      {"REPL_ALL", 3},   {"REDIS_VERSION_NUM", commands::redis_version_number}};
   for (const auto& [name, number] : numbers) {
     lua_pushinteger(lua, number);
     lua_setfield(lua, -2, name);
   }
-  lua_pushliteral(lua, "7.0.0");
+  lua_pushliteral(lua, "crema");
+  lua_setfield(lua, -2, "SERVER_NAME");
+  lua_pushstring(lua, commands::redis_version);
   lua_setfield(lua, -2, "REDIS_VERSION");
   lua_setfield(lua, -2, "redis");
 }

@@ -110,8 +110,8 @@ void push_library_globals(lua_State* lua) {
   lua_newtable(lua);
   lua_newtable(lua);
   lua_getglobal(lua, "redis");
-  for (const auto* name :
-       {"log", "LOG_DEBUG", "LOG_VERBOSE", "LOG_NOTICE", "LOG_WARNING", "REDIS_VERSION", "REDIS_VERSION_NUM"}) {
+  for (const auto* name : {"log", "LOG_DEBUG", "LOG_VERBOSE", "LOG_NOTICE", "LOG_WARNING", "REDIS_VERSION",
+                           "REDIS_VERSION_NUM", "SERVER_NAME"}) {
     lua_getfield(lua, -1, name);
     lua_setfield(lua, -3, name);
   }
@@ -120,6 +120,8 @@ void push_library_globals(lua_State* lua) {
   lua_setfield(lua, -2, "register_function");
   refuse_unknown_fields(lua);
   protect_table(lua);
+  lua_pushvalue(lua, -1);
+  lua_setfield(lua, -3, "server");
   lua_setfield(lua, -2, "redis");
   refuse_unknown_fields(lua);
   protect_table(lua);

@@ -1,4 +1,4 @@
-// struct: values in the binary layout that a format such as ">I2c0" describes, as in Redis 7.0.
+// struct: values in the binary layout that a format such as ">I2c0" describes, as in Redis.
 #include "commands/scripting/script_bytes.hpp"
 #include "commands/scripting/script_libraries.hpp"
 

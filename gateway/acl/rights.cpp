@@ -139,7 +139,7 @@ commands::script_call rights_of_script(const user& who, const command& spec, con
     if (c.run.data != nullptr)
       return c.takes_keys();
     return (c.has(flag::pubsub) && c.is_subcommand()) || c.name == "info" || c.name == "memory|usage" ||
-           c.name == "select";
+           c.name == "select" || c.name == "wait" || c.name == "waitaof";
   });
   static const auto listings =
       commands_that([](const command& c) { return c.run.data != nullptr && c.run.data->as_listing != nullptr; });

@@ -30,7 +30,6 @@ public:
   causal_session session;     ///< Covers all causal buckets.
   replica_wait replicas;      ///< Covers all strong buckets.
   tracking_options tracking;  ///< Only `caching` may be changed without track().
-  uint64_t tracked_reads = 0; ///< Counts the commands whose keys were noted.
   reply_mode replies = reply_mode::on;
   bool closing = false;       ///< The connection is closed when all replies are written.
   bool token_due = false;     ///< The client has brought a session and will ask for its token.

@@ -86,8 +86,12 @@ public:
   virtual void send_to_channel(std::string name, std::string text, bool sharded) = 0;
   /// The tracking options of the connection have changed.
   virtual void follow_tracking(connection& /*who*/) {}
-  /// Notes that a tracking client may have cached a key, or that it has not. @returns true if the key was added.
-  virtual bool track_key(uint64_t /*client*/, std::string_view /*key*/, bool /*on*/) { return false; }
+  /// Notes that a tracking client is about to read a key.
+  virtual void track_key(uint64_t /*client*/, std::string_view /*key*/) {}
+  /// The present position among the announced changes of keys.
+  virtual uint64_t mark_changes() { return 0; }
+  /// Notes the keys, or invalidates those that may have changed meanwhile. @pre The reply is not complete yet.
+  virtual void track_finished(uint64_t /*client*/, const finished_reads& /*reads*/) {}
   /// How many commands one connection may have in flight: the busier the thread, the fewer. Work that the node cannot
   /// start yet stays with its client, so that no deadline passes in a queue.
   virtual size_t window() const { return commands_in_flight_max; }

@@ -22,6 +22,13 @@ struct tracking_options {
   bool remembers_reads() const { return on && !broadcast && (opt_in ? caching : !caching); }
 };
 
+/// Reads whose keys were not known when their request was sent.
+struct finished_reads {
+  uint64_t sent_at = 0; ///< From request_port::mark_changes().
+  std::vector<std::string_view> keys{};
+  bool is_complete = true; ///< False: there were too many keys to list.
+};
+
 /// A message about the cache of one client.
 struct invalidation {
   /// The numbers travel between nodes.

@@ -80,7 +80,7 @@ result<void> send_script(call& c, const std::string_view* script, const callable
                          on_success([user, bucket = c.client.bucket().id, reads = track_script(c)](completion& done) {
                            done.client.env.busy.note_reply(bucket, done.client.stats.now_us);
                            auto answer = protocol::strong::decode_published(done.text());
-                           end_script_reads(done, answer, reads);
+                           end_script_reads(done, reads, 0, answer);
                            publish_for_script(done, answer, *user);
                            done.write_encoded();
                          }));

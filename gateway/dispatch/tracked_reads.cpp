@@ -1,56 +1,65 @@
 #include "gateway/dispatch/tracked_reads.hpp"
 
+#include "commands/script_reads.hpp"
+
 namespace crema::gateway::resp {
 
 namespace {
 
-/// Calls `added(key)` for each key that the client did not track yet.
-template <class Arguments, class Added>
-void track_keys(const call& c, const command& spec, const Arguments& args, Added added) {
-  if (!c.client.tracking.remembers_reads() || !spec.has(flag::readonly | flag::runs_script) ||
-      !spec.accepts(args.size()))
-    return;
-  ++c.client.tracked_reads;
-  spec.for_each_key(args, [&](size_t i, unsigned /*use*/) {
-    if (c.requests.port().track_key(c.client.info.id, args[i], true))
-      added(args[i]);
-  });
+void track_keys(const call& c, const command& spec, const argument_views& args) {
+  if (spec.has(flag::readonly) && spec.accepts(args.size()))
+    spec.for_each_key(args,
+                      [&](size_t i, unsigned /*use*/) { c.requests.port().track_key(c.client.info.id, args[i]); });
+}
+
+void add_tracked_script(const call& c, tracked_scripts& scripts, size_t position, const argument_views& args) {
+  scripts.sent_at = c.requests.port().mark_changes();
+  auto& keys = scripts.declared[position];
+  find_command("eval")->for_each_key(args, [&](size_t i, unsigned /*use*/) { keys.emplace_back(args[i]); });
 }
 
 } // namespace
 
 void track_command(const call& c) {
-  if (c.asked && !c.spec.has(flag::runs_script))
-    track_keys(c, c.spec, c.args, [](auto) {});
+  if (c.asked && !c.spec.has(flag::runs_script) && c.client.tracking.remembers_reads())
+    track_keys(c, c.spec, c.args);
   if (!c.client.multi.open && c.spec.name.rfind("client|", 0) != 0)
     c.client.tracking.caching = false;
 }
 
-void track_transaction(const call& c, const std::vector<commands::arguments>& queued) {
-  if (!c.client.tracking.remembers_reads())
-    return;
-  for (const auto& x : queued) {
-    argument_views args{x.begin(), x.end()};
-    if (const auto* spec = commands::script_call_of(args.front()) ? find_command("eval") : find_command(args))
-      track_keys(c, *spec, args, [](auto) {});
+tracked_scripts track_transaction(const call& c, const std::vector<commands::arguments>& queued) {
+  tracked_scripts scripts;
+  for (size_t i = 0; c.client.tracking.remembers_reads() && i < queued.size(); ++i) {
+    argument_views args{queued[i].begin(), queued[i].end()};
+    if (commands::script_call_of(args.front()))
+      add_tracked_script(c, scripts, i, args);
+    else if (const auto* spec = find_command(args))
+      track_keys(c, *spec, args);
   }
+  return scripts;
 }
 
-script_reads track_script(const call& c) {
-  script_reads noted;
-  if (!c.client.multi.open)
-    track_keys(c, c.spec, c.args, [&noted](auto key) { noted.added.emplace_back(key); });
-  noted.reads = c.client.tracked_reads;
-  return noted;
+tracked_scripts track_script(const call& c) {
+  tracked_scripts scripts;
+  if (!c.client.multi.open && c.client.tracking.remembers_reads())
+    add_tracked_script(c, scripts, 0, c.args);
+  return scripts;
 }
 
-void end_script_reads(const completion& done, const commands::reply& answer, const script_reads& noted) {
-  using kind = commands::reply::kind;
-  // A later command may have read the same keys.
-  if (answer.what == kind::published && answer.items.size() > 1 && answer.items.back().what == kind::nil &&
-      noted.reads == done.client.tracked_reads)
-    for (const auto& key : noted.added)
-      done.requests.port().track_key(done.client.info.id, key, false);
+void end_script_reads(const completion& done, const tracked_scripts& scripts, size_t position,
+                      const commands::reply& answer) {
+  auto declared = scripts.declared.find(position);
+  if (declared == scripts.declared.end())
+    return;
+  finished_reads reads{scripts.sent_at};
+  if (const auto* report = commands::script_reads::report_in(answer)) {
+    reads.is_complete = commands::script_reads::is_complete(*report);
+    for (const auto& key : report->items)
+      reads.keys.emplace_back(key.text);
+  } else {
+    reads.keys.assign(declared->second.begin(), declared->second.end());
+  }
+  done.requests.port().track_finished(done.client.info.id, reads);
 }
 
 } // namespace crema::gateway::resp

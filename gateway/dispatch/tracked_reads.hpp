@@ -1,23 +1,26 @@
-// Notes the keys that a tracking client reads. They are noted before the request leaves the thread, so a change that
-// races with the read is announced to the client in any case.
+// Notes the keys that a tracking client reads. Those of a command are noted before the request leaves the thread, so a
+// change that races with the read is announced to the client in any case. Those of a script come with its reply.
 #pragma once
 
 #include "gateway/dispatch/requester.hpp"
 
+#include <map>
+
 namespace crema::gateway::resp {
 
-/// The keys that a script has added to those of its client.
-struct script_reads {
-  std::vector<std::string> added;
-  uint64_t reads = 0; ///< client_state::tracked_reads after them.
+/// The scripts of one request whose reads are tracked.
+struct tracked_scripts {
+  uint64_t sent_at = 0; ///< From request_port::mark_changes().
+  /// By position in the request. The declared keys count as read if the primary does not report the reads.
+  std::map<size_t, std::vector<std::string>> declared;
 };
 
 /// Call it after each command of a client that tracks keys.
 void track_command(const call& c);
-void track_transaction(const call& c, const std::vector<commands::arguments>& queued);
-/// As in Redis, a script that reads anything counts as a read of the keys that it declares.
-script_reads track_script(const call& c);
-/// Takes the keys back if the answer of the script says that it has read nothing.
-void end_script_reads(const completion& done, const commands::reply& answer, const script_reads& noted);
+tracked_scripts track_transaction(const call& c, const std::vector<commands::arguments>& queued);
+tracked_scripts track_script(const call& c);
+/// Takes the answer to the command at this position of the request.
+void end_script_reads(const completion& done, const tracked_scripts& scripts, size_t position,
+                      const commands::reply& answer);
 
 } // namespace crema::gateway::resp

@@ -128,7 +128,7 @@ private:
 };
 
 /// @returns false if the reply is not complete yet.
-bool take_primary_reply(completion& done, exec_reply& reply, const acl::user& by) {
+bool take_primary_reply(completion& done, exec_reply& reply, const acl::user& by, const tracked_scripts& scripts) {
   protocol::byte_reader in{done.text()};
   auto head = protocol::strong::read_reply_head(in, 0);
   if (done.reply.status != errc::ok) {
@@ -141,8 +141,11 @@ bool take_primary_reply(completion& done, exec_reply& reply, const acl::user& by
     done.client.env.busy.note_reply(done.client.bucket().id, done.client.stats.now_us);
     auto encoded = std::make_shared<const std::string>(std::move(done.reply.values.front().value));
     auto items = protocol::strong::items_of_array(*encoded);
-    for (auto x : items)
-      publish_for_script(done, protocol::strong::decode_published(x), by);
+    for (size_t i = 0; i < items.size(); ++i) {
+      auto answer = protocol::strong::decode_published(items[i]);
+      end_script_reads(done, scripts, i, answer);
+      publish_for_script(done, answer, by);
+    }
     if (items.size() == head.items)
       return reply.begin(done.client, done.requests, done.out.resp3(), std::move(encoded), std::move(items));
     done.out.error(undecodable_reply);
@@ -150,9 +153,9 @@ bool take_primary_reply(completion& done, exec_reply& reply, const acl::user& by
   return true;
 }
 
-completion_fn complete_exec(exec_reply reply, acl::user_ptr by) {
-  return [reply = std::move(reply), by = std::move(by)](completion& done) mutable {
-    if (reply.waits() ? reply.resume(done) : take_primary_reply(done, reply, *by)) {
+completion_fn complete_exec(exec_reply reply, acl::user_ptr by, tracked_scripts scripts = {}) {
+  return [reply = std::move(reply), by = std::move(by), scripts = std::move(scripts)](completion& done) mutable {
+    if (reply.waits() ? reply.resume(done) : take_primary_reply(done, reply, *by, scripts)) {
       done.write_steps(reply.take_steps());
       return true;
     }
@@ -202,10 +205,10 @@ result<void> run_exec(call& c) {
     }
     return {};
   }
-  CREMA_TRY(auto complete, with_flushall(c, multi.commands, complete_exec(std::move(reply), c.client.user())));
+  auto finish = complete_exec(std::move(reply), c.client.user(), track_transaction(c, multi.commands));
+  CREMA_TRY(auto complete, with_flushall(c, multi.commands, std::move(finish)));
   for (const auto& args : multi.commands)
     count_queued(c.client.stats, args.front());
-  track_transaction(c, multi.commands);
   ask_primary(c, {std::move(multi.commands), true, std::move(multi.watched)}, multi.first_key, std::move(complete));
   return {};
 }

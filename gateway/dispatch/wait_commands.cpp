@@ -70,9 +70,9 @@ void add_wait_commands(command_table& table) {
   using namespace commands::row_terms;
   // clang-format off
   table.add("generic", "connection", {
-    {"wait", 3, noscript | strong_only | barrier, {}, run_wait, "3.0.0",
+    {"wait", 3, strong_only | barrier, {}, run_wait, "3.0.0",
      "Count the replicas that have this connection's writes", "request_policy:all_shards response_policy:agg_min"},
-    {"waitaof", 4, noscript | strong_only | barrier, {}, run_waitaof, "7.2.0",
+    {"waitaof", 4, strong_only | barrier, {}, run_waitaof, "7.2.0",
      "Count the disks that have this connection's writes", "request_policy:all_shards response_policy:agg_min"},
   });
   // clang-format on

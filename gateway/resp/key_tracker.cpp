@@ -74,19 +74,29 @@ void key_tracker::follow_options(client_socket& s) {
   want_tick();
 }
 
-bool key_tracker::track_key(uint64_t client, std::string_view key, bool on) {
+void key_tracker::track_key(uint64_t client, std::string_view key) {
   auto found = trackers_.find(client);
   if (found == trackers_.end())
-    return false;
-  auto is_new = on && table_.add(client, key);
-  if (on)
-    found->second.is_empty = false;
-  else
-    table_.remove(client, key);
-  if (is_new)
+    return;
+  found->second.is_empty = false;
+  if (table_.add(client, key))
     want_turn(); // The table may be above its limit now.
   show_totals();
-  return is_new;
+}
+
+void key_tracker::track_finished(uint64_t client, const finished_reads& reads) {
+  auto found = trackers_.find(client);
+  if (found == trackers_.end())
+    return;
+  auto& s = *found->second.socket;
+  const auto& options = s.client().tracking;
+  if (!reads.is_complete)
+    send(s, {invalidation::kind::everything, client, options.redirect});
+  for (auto key : reads.keys)
+    if (recent_.may_have_changed(key, reads.sent_at, options.no_loop ? client : 0))
+      send(s, {invalidation::kind::keys, client, options.redirect, {std::string{key}}});
+    else
+      track_key(client, key);
 }
 
 void key_tracker::show_totals() {
@@ -137,8 +147,10 @@ void key_tracker::on_changes(const std::vector<protocol::key_change>& changes) {
     // With NOLOOP the writer stays in the table: it may have read the key again since it wrote it.
     auto writer = trackers_.find(x.writer);
     auto spared = writer != trackers_.end() && writer->second.socket->client().tracking.no_loop ? x.writer : 0;
-    for (const auto& key : x.keys)
+    for (const auto& key : x.keys) {
+      recent_.add(key, x.writer);
       invalidate_key(key, spared);
+    }
   }
   for (auto id = broadcast_.begin(); !changes.empty() && id != broadcast_.end(); ++id)
     broadcast(*trackers_.at(*id).socket, changes);
@@ -175,6 +187,7 @@ void key_tracker::invalidate_key(const std::string& key, uint64_t spared) {
 
 void key_tracker::invalidate_everything() {
   table_ = {};
+  recent_.add_everything();
   for (auto& [id, x] : trackers_)
     if (const auto& options = x.socket->client().tracking; !std::exchange(x.is_empty, true) || options.broadcast)
       send(*x.socket, {invalidation::kind::everything, id, options.redirect});

@@ -7,6 +7,7 @@
 
 #include "gateway/context/tracking.hpp"
 #include "gateway/resp/timer.hpp"
+#include "protocol/clients/recent_changes.hpp"
 #include "protocol/clients/tracking_table.hpp"
 
 #include <array>
@@ -31,8 +32,10 @@ public:
   void remove(client_socket& s);
   /// The tracking options of the client have changed.
   void follow_options(client_socket& s);
-  /// As request_port::track_key.
-  bool track_key(uint64_t client, std::string_view key, bool on);
+  // These three are as in request_port.
+  void track_key(uint64_t client, std::string_view key);
+  uint64_t mark_changes() { return recent_.mark(); }
+  void track_finished(uint64_t client, const finished_reads& reads);
   /// Call it between reading commands and running them. A command that was sent after a write had been acknowledged is
   /// then answered after the invalidations of that write.
   void catch_up() {
@@ -93,6 +96,7 @@ private:
   std::map<uint64_t, backlog> held_;
   std::map<uint64_t, bool> touched_; // They are written to in the next turn; true: and then closed.
   protocol::tracking_table table_;
+  protocol::recent_changes recent_;
   size_t prefixes_ = 0;
   std::array<size_t, 3> shown_{}; // This thread's part of the node's keys, items and prefixes.
 };

@@ -114,8 +114,10 @@ public:
   void listen(connection& who, subscription kind, const std::string& name, bool on) override;
   void send_to_channel(std::string channel, std::string text, bool sharded) override;
   void follow_tracking(connection& who) override;
-  bool track_key(uint64_t client, std::string_view key, bool on) override {
-    return tracking_.track_key(client, key, on);
+  void track_key(uint64_t client, std::string_view key) override { tracking_.track_key(client, key); }
+  uint64_t mark_changes() override { return tracking_.mark_changes(); }
+  void track_finished(uint64_t client, const finished_reads& reads) override {
+    tracking_.track_finished(client, reads);
   }
   size_t window() const override { return window_of(in_flight_ - poller_.size(), refusing); }
 
