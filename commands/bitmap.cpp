@@ -122,12 +122,13 @@ result<reply> getbit(const arguments& args, keyspace& keys) {
 }
 
 result<reply> bitcount(const arguments& args, keyspace& keys) {
-  CREMA_TRY(const auto* found, keys.find_string(args[1]));
-  if (found == nullptr || ((args.size() == 4 || args.size() == 5) && ends_before_it_begins(args[2], args[3])))
-    return reply::integer(0);
   if (args.size() == 3)
     return syntax_error();
-  CREMA_TRY(auto range, parse_bit_range(args, 2, found->value.size(), false));
+  auto string = keys.find_string(args[1]); // A wrong argument is reported before a wrong type.
+  CREMA_TRY(auto range, parse_bit_range(args, 2, string_size(string.value_or(nullptr)), false));
+  CREMA_TRY(const auto* found, string);
+  if (found == nullptr || (args.size() > 3 && ends_before_it_begins(args[2], args[3])))
+    return reply::integer(0);
   return reply::integer(bit_walk{found->value, range, keys.meter()}.count());
 }
 
@@ -135,10 +136,11 @@ result<reply> bitpos(const arguments& args, keyspace& keys) {
   CREMA_TRY(auto bit, parse_integer(args[2]));
   if (bit != 0 && bit != 1)
     return fail("ERR The bit argument must be 1 or 0.");
-  CREMA_TRY(const auto* found, keys.find_string(args[1]));
+  auto string = keys.find_string(args[1]);
+  CREMA_TRY(auto range, parse_bit_range(args, 3, string_size(string.value_or(nullptr)), true));
+  CREMA_TRY(const auto* found, string);
   if (found == nullptr)
     return reply::integer(bit == 1 ? -1 : 0);
-  CREMA_TRY(auto range, parse_bit_range(args, 3, found->value.size(), true));
   auto position = bit_walk{found->value, range, keys.meter()}.find(bit == 1);
   // Zeros follow the value, unless the client gave an end.
   auto ends_open = position < 0 && bit == 0 && args.size() < 5 && !range.empty();

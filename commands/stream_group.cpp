@@ -77,9 +77,9 @@ result<reply> xgroup_destroy(const arguments& args, keyspace& keys) {
 result<reply> xgroup_createconsumer(const arguments& args, keyspace& keys) {
   CREMA_TRY(auto x, open_for_xgroup(args, keys));
   CREMA_TRY(auto group, consumer_group::require_in_existing(x, args[3]));
-  if (group.last_seen(args[4]))
+  if (group.find_consumer(args[4]))
     return reply::integer(0);
-  group.touch(args[4]);
+  group.touch(args[4], false);
   x.commit({});
   return reply::integer(1);
 }
@@ -88,7 +88,7 @@ result<reply> xgroup_delconsumer(const arguments& args, keyspace& keys) {
   CREMA_TRY(auto x, open_for_xgroup(args, keys));
   CREMA_TRY(auto group, consumer_group::require_in_existing(x, args[3]));
   auto pending = group.pending_count(&args[4]);
-  if (group.last_seen(args[4])) {
+  if (group.find_consumer(args[4])) {
     group.remove_consumer(args[4]);
     x.commit("xgroup-delconsumer");
   }
@@ -133,8 +133,8 @@ struct entry_claims {
 
   void commit(stream& x, consumer_group& group) const {
     if (claimed.size() > 0)
-      group.touch(consumer);
-    if (claimed.size() + deleted.size() > 0)
+      group.touch(consumer, true);
+    if (claimed.size() > 0 || group.touch_if_stale(consumer) || deleted.size() > 0)
       x.commit({});
   }
 };
@@ -229,7 +229,7 @@ result<reply> kv_xpending(const arguments& args, keyspace& keys) {
   CREMA_TRY(auto id, stream_id::parse(args[4]));
   CREMA_TRY(auto delivered_ms, parse_positive(args[5]));
   CREMA_TRY(auto deliveries, parse_positive(args[6]));
-  group.touch(args[3]);
+  group.touch(args[3], true);
   group.put_pending({id, args[3], static_cast<uint64_t>(delivered_ms), static_cast<uint64_t>(deliveries)});
   x.commit({});
   return reply::ok();

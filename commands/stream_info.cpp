@@ -96,6 +96,7 @@ result<reply> xinfo_consumers(const arguments& args, keyspace& keys) {
     fields.add("name", reply::bulk(one.name));
     fields.add("pending", reply::count(group.pending_count(&one.name)));
     fields.add("idle", reply::count(elapsed_ms(one.seen_ms, keys)));
+    fields.add("inactive", one.active_ms != 0 ? reply::count(elapsed_ms(one.active_ms, keys)) : reply::integer(-1));
     consumers.add(fields.take(reply::kind::map));
   }
   return consumers.take();
@@ -123,6 +124,7 @@ reply full_group(const consumer_group& group, uint64_t count, work_meter& meter)
     reply_items own{meter};
     own.add("name", reply::bulk(x.name));
     own.add("seen-time", reply::count(x.seen_ms));
+    own.add("active-time", x.active_ms != 0 ? reply::count(x.active_ms) : reply::integer(-1));
     add_pending(own, group, &x.name, count);
     consumers.add(own.take(reply::kind::map));
   }

@@ -20,7 +20,8 @@ struct xread_options {
     while (!in.take_with_value("streams"))
       CREMA_CHECK(options.take_from(in, now_ms));
     if (in.left() % 2 != 0)
-      return fail("ERR Unbalanced XREAD list of streams: for each stream key an ID or '$' must be specified.");
+      return fail("ERR Unbalanced '" + to_lower(in.command()) + "' list of streams: for each stream key an ID or '" +
+                  (iequals(in.command(), "xread") ? '$' : '>') + "' must be specified.");
     if (!options.group && iequals(in.command(), "xreadgroup"))
       return fail("ERR Missing GROUP option for XREADGROUP");
     options.first_key = in.position();
@@ -59,9 +60,12 @@ reply deliver_new(stream& x, consumer_group& group, const xread_options& options
   auto first = group.last_id.next();
   auto ranks = first ? x.ranks_of(*first, stream_id::max()) : rank_range{};
   auto entries = x.entries(ranks, options.count);
-  if (entries.items.empty())
+  if (entries.items.empty()) {
+    if (!x.keys().was_blocked && group.touch_if_stale(options.consumer))
+      x.commit({});
     return entries;
-  group.touch(options.consumer);
+  }
+  group.touch(options.consumer, !options.no_ack);
   for (const auto& one : entries.items) {
     x.meter().charge_items();
     group.advance_to(stream_id::parse(one.items.front().text).value());
@@ -74,7 +78,6 @@ reply deliver_new(stream& x, consumer_group& group, const xread_options& options
 }
 
 reply deliver_again(stream& x, consumer_group& group, stream_id after, const xread_options& options) {
-  constexpr uint64_t seen_every_ms = 1000; // A consumer that polls an empty history causes no write each time.
   std::vector<pending_entry> delivered;
   reply_items entries{x.meter()};
   if (auto first = after.next())
@@ -85,10 +88,10 @@ reply deliver_again(stream& x, consumer_group& group, stream_id after, const xre
       entries.add(found ? std::move(*found) : reply::array_of(one.id.to_reply(), reply::nil_array()));
       return entries.size() < options.count;
     });
-  auto seen_ms = group.last_seen(options.consumer);
-  if (delivered.empty() && seen_ms && *seen_ms + seen_every_ms > x.keys().now_ms())
+  if (!delivered.empty())
+    group.touch(options.consumer, false);
+  else if (!group.touch_if_stale(options.consumer))
     return entries.take();
-  group.touch(options.consumer);
   for (const auto& one : delivered)
     group.put_pending(one);
   x.commit({});
@@ -99,18 +102,16 @@ reply deliver_again(stream& x, consumer_group& group, stream_id after, const xre
 result<std::optional<stream_id>> parse_position(keyspace& keys, const std::string& key, const std::string& id,
                                                 const xread_options& options) {
   auto x = stream::open(keys, key);
-  if (keys.was_blocked && options.group && (!x || !x->exists()))
-    return fail("UNBLOCKED the stream key no longer exists");
-  if (!x && !keys.was_blocked)
+  if (!x && (options.group || !keys.was_blocked))
     return wrong_type();
   if (options.group && !consumer_group::find(*x, *options.group))
-    return fail(keys.was_blocked ? "NOGROUP the consumer group this client was blocked on no longer exists"
-                                 : "NOGROUP No such key '" + key + "' or consumer group '" + *options.group +
-                                       "' in XREADGROUP with GROUP option");
-  if (id == "$" && options.group)
-    return fail("ERR The $ ID is meaningless in the context of XREADGROUP: you want to read the history of this "
-                "consumer by specifying a proper ID, or use the > ID to get new messages. The $ ID would just return "
-                "an empty result set.");
+    return fail("NOGROUP No such key '" + key + "' or consumer group '" + *options.group +
+                "' in XREADGROUP with GROUP option");
+  if ((id == "$" || id == "+") && options.group)
+    return fail("ERR The " + id +
+                " ID is meaningless in the context of XREADGROUP: you want to read the history of this "
+                "consumer by specifying a proper ID, or use the > ID to get new messages. The " +
+                id + " ID would just return an empty result set.");
   if (id == ">" && !options.group)
     return fail(
         "ERR The > ID can be specified only when calling XREADGROUP using the GROUP <group> <consumer> option.");
@@ -118,6 +119,8 @@ result<std::optional<stream_id>> parse_position(keyspace& keys, const std::strin
     return std::nullopt;
   if (id == "$")
     return x ? x->last_id : stream_id{};
+  if (id == "+")
+    return x && x->size() > 1 ? x->id_at(x->size() - 2) : stream_id{};
   CREMA_TRY(auto after, stream_id::parse(id));
   return after;
 }
@@ -136,7 +139,7 @@ std::optional<reply> read_stream(stream& x, std::optional<stream_id> after, cons
 result<reply> xread(const arguments& args, keyspace& keys) {
   CREMA_TRY(auto options, xread_options::parse({args, 1}, keys.now_ms()));
   if (keys.was_blocked && options.count == UINT64_MAX)
-    options.count = 1000; // As in Redis.
+    options.count = 1000; // As in Redis 7.0.
   auto first_key = args.begin() + static_cast<ptrdiff_t>(options.first_key);
   blocked_on wait{{first_key, first_key + static_cast<ptrdiff_t>(options.key_count)}};
   std::vector<std::optional<stream_id>> positions;
@@ -146,7 +149,7 @@ result<reply> xread(const arguments& args, keyspace& keys) {
     CREMA_TRY(auto after, parse_position(keys, wait.keys[i], id, options));
     positions.push_back(after);
     if (after)
-      id = after->text(); // "$" means the last id at the first attempt.
+      id = after->text(); // "$" and "+" keep the meaning that they had at the first attempt.
   }
   reply_items streams{keys.meter()};
   for (size_t i = 0; i < options.key_count; ++i)

@@ -108,12 +108,18 @@ result<reply> zscore(const arguments& args, keyspace& keys) {
 
 template <bool Backwards>
 result<reply> zrank(const arguments& args, keyspace& keys) {
+  if (args.size() > 4)
+    return wrong_arity(args[0]);
+  auto with_score = args.size() == 4;
+  if (with_score && !iequals(args[3], "withscore"))
+    return syntax_error();
   CREMA_TRY(auto zset, sorted_set::open(keys, args[1]));
   auto score = zset.score_of(args[2]);
   if (!score)
-    return reply{};
-  auto rank = zset.rank_of(*score, args[2]);
-  return reply::count(Backwards ? zset.size() - 1 - rank : rank);
+    return with_score ? reply::nil_array() : reply{};
+  auto before = zset.rank_of(*score, args[2]);
+  auto rank = reply::count(Backwards ? zset.size() - 1 - before : before);
+  return with_score ? reply::array_of(rank, double_reply(*score)) : rank;
 }
 
 result<reply> zrandmember(const arguments& args, keyspace& keys) {
@@ -208,9 +214,9 @@ void add_zset_commands(data_table& table) {
     {"zpopmin", -2, write | pops | fast, key(1, take_from), zpop<false>, "5.0.0",
      "Pop the members with the lowest scores"},
     {"zrandmember", -2, readonly, key(1, read_value), zrandmember, "6.2.0", "Get random members", tip::varies},
-    {"zrank", 3, readonly | fast, key(1, read_value), zrank<false>, "2.0.0", "Get the rank of a member"},
+    {"zrank", -3, readonly | fast, key(1, read_value), zrank<false>, "2.0.0", "Get the rank of a member [WITHSCORE]"},
     {"zrem", -3, write | fast, key(1, delete_from), zrem, "1.2.0", "Remove members"},
-    {"zrevrank", 3, readonly | fast, key(1, read_value), zrank<true>, "2.0.0",
+    {"zrevrank", -3, readonly | fast, key(1, read_value), zrank<true>, "2.0.0",
      "Get the rank of a member, counted from the highest score"},
     {"zscan", -3, readonly, key(1, read_value), zscan, "2.8.0", "Iterate over the members and scores", tip::varies},
     {"zscore", 3, readonly | fast, key(1, read_value), zscore, "1.2.0", "Get the score of a member"},

@@ -30,6 +30,12 @@ pending_entry decode_pending(stream_id id, std::string_view stored) {
   return {id, std::string{in.bytes()}, in.varint(), in.varint()};
 }
 
+stream_consumer decode_consumer(std::string_view name, std::string_view stored) {
+  protocol::byte_reader in{stored};
+  auto seen_ms = in.varint();
+  return {std::string{name}, seen_ms, in.left() > 0 ? in.varint() : seen_ms};
+}
+
 } // namespace
 
 std::string consumer_group::prefix(char kind) const {
@@ -138,7 +144,7 @@ std::vector<stream_consumer> consumer_group::consumers() const {
   std::vector<stream_consumer> all;
   work_bytes held{stream_->meter()};
   visit_with_prefix(stream_->index(), prefix('c'), {}, [&](std::string_view name, std::string_view stored) {
-    held.push(all, {std::string{name}, protocol::byte_reader{stored}.varint()}, name.size());
+    held.push(all, decode_consumer(name, stored), name.size());
     return true;
   });
   return all;
@@ -146,19 +152,32 @@ std::vector<stream_consumer> consumer_group::consumers() const {
 
 uint64_t consumer_group::consumer_count() const { return ranks_with_prefix(stream_->index(), prefix('c')).size(); }
 
-std::optional<uint64_t> consumer_group::last_seen(const std::string& consumer) const {
+std::optional<stream_consumer> consumer_group::find_consumer(const std::string& consumer) const {
   auto stored = stream_->index().find(prefix('c') + consumer);
-  return stored ? std::optional{protocol::byte_reader{*stored}.varint()} : std::nullopt;
+  return stored ? std::optional{decode_consumer(consumer, *stored)} : std::nullopt;
 }
 
-void consumer_group::touch(const std::string& consumer) {
-  if (put_consumer({consumer, stream_->keys().now_ms()}))
+void consumer_group::touch(const std::string& consumer, bool is_active) {
+  auto now_ms = stream_->keys().now_ms();
+  auto active_ms = is_active ? now_ms : find_consumer(consumer).value_or(stream_consumer{}).active_ms;
+  if (put_consumer({consumer, now_ms, active_ms}))
     stream_->keys().notify(event_class::stream, "xgroup-createconsumer", stream_->key());
+}
+
+bool consumer_group::touch_if_stale(const std::string& consumer) {
+  constexpr protocol::tunable<uint64_t> stale_ms{100, 1, 1000};
+  auto old = find_consumer(consumer);
+  if (old && old->seen_ms + stale_ms() > stream_->keys().now_ms())
+    return false;
+  touch(consumer, false);
+  return true;
 }
 
 bool consumer_group::put_consumer(const stream_consumer& x) {
   std::string stored;
   protocol::byte_writer{stored}.varint(x.seen_ms);
+  if (x.active_ms != x.seen_ms) // Older releases read only the first number.
+    protocol::byte_writer{stored}.varint(x.active_ms);
   return stream_->index().put(prefix('c') + x.name, stored);
 }
 

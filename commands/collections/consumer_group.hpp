@@ -1,7 +1,7 @@
 // A consumer group, stored in the second tree of its stream:
 //
 //   'a' group                              -> varints: last delivered id, entries read + 1 or 0 if unknown
-//   'c' bytes group | consumer             -> varint the time when it was last seen
+//   'c' bytes group | consumer             -> varint seen time | varint active time, left out if it is the same
 //   'p' bytes group | id                   -> bytes consumer | varint delivery time | varint delivery count
 //   'q' bytes group | bytes consumer | id  -> empty; the pending entries by consumer
 //
@@ -21,7 +21,8 @@ struct pending_entry {
 
 struct stream_consumer {
   std::string name;
-  uint64_t seen_ms = 0;
+  uint64_t seen_ms = 0;         ///< Its last attempt to read or claim.
+  uint64_t active_ms = seen_ms; ///< When it last got a pending entry; 0: never.
 };
 
 class consumer_group {
@@ -48,9 +49,12 @@ public:
 
   std::vector<stream_consumer> consumers() const;
   uint64_t consumer_count() const;
-  std::optional<uint64_t> last_seen(const std::string& consumer) const;
+  std::optional<stream_consumer> find_consumer(const std::string& consumer) const;
   /// Creates the consumer if it is new, and notes that it was seen now.
-  void touch(const std::string& consumer);
+  void touch(const std::string& consumer, bool is_active);
+  /// As touch(), after an attempt that changed nothing else. A consumer that polls causes few writes, because a recent
+  /// time is left alone. @returns true if the stream has to be committed.
+  bool touch_if_stale(const std::string& consumer);
   /// As touch(), with a given time and without an event. @returns true if the consumer is new.
   bool put_consumer(const stream_consumer& x);
   /// Also drops its pending entries.

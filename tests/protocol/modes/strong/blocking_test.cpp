@@ -210,7 +210,7 @@ TEST_F(BlockedClients, OfStreamsResolveTheirIdOnceAndShareAGroup) {
   EXPECT_EQ(a.ended.at(1), "s 2-1 f new");
   EXPECT_EQ(a.ended.size() + b.ended.size(), 2U);
   write({"del", "s"});
-  EXPECT_EQ(a.ended.at(2), "UNBLOCKED the stream key no longer exists");
+  EXPECT_EQ(a.ended.at(2), "NOGROUP No such key 's' or consumer group 'g' in XREADGROUP with GROUP option");
 }
 
 TEST_F(BlockedClients, IgnoreAKeyThatGetsAnotherType) {
