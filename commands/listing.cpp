@@ -131,10 +131,10 @@ void add_listing_commands(data_table& table) {
     {"keys", 2, readonly | dangerous, {}, matching_keys, "1.0.0",
      "Find the keys that match a pattern", "request_policy:all_shards nondeterministic_output_order"},
     {"randomkey", 1, readonly, {}, randomkey, "1.0.0",
-     "Get a random key", "request_policy:all_shards nondeterministic_output"},
+     "Get a random key", "request_policy:all_shards response_policy:special nondeterministic_output"},
     {"scan", -2, readonly, {}, scan, "2.8.0",
      "Iterate over the keys [MATCH p] [COUNT n] [TYPE t] [GROUP g] [REACHABLE]",
-     "nondeterministic_output request_policy:special"},
+     "nondeterministic_output request_policy:special response_policy:special"},
   });
   table.add("server", "keyspace", {
     {"dbsize", 1, readonly | fast, {}, dbsize, "1.0.0",

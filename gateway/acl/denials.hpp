@@ -18,6 +18,7 @@ struct denied {
   bool in_transaction = false;
   uint64_t at_ms = 0;
   uint64_t count = 1;
+  uint64_t id = 0, first_ms = at_ms; ///< They stay when the denial is repeated.
 };
 
 /// Thread-safe.
@@ -35,9 +36,13 @@ public:
           old->in_transaction != x.in_transaction)
         continue;
       x.count = old->count + 1;
+      x.id = old->id;
+      x.first_ms = old->first_ms;
       entries_.erase(old);
       break;
     }
+    if (x.count == 1)
+      x.id = next_id_++;
     entries_.push_front(std::move(x));
     if (entries_.size() > entries_max)
       entries_.pop_back();
@@ -54,6 +59,7 @@ public:
 private:
   mutable std::mutex mutex_;
   std::deque<denied> entries_;
+  uint64_t next_id_ = 0;
 };
 
 } // namespace crema::gateway::acl

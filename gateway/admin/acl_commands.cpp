@@ -259,7 +259,7 @@ result<void> acl_log(call& c) {
   auto now = c.env.now_ms();
   c.reply.array(entries.size());
   for (const auto& x : entries) {
-    c.reply.map(7);
+    c.reply.map(10);
     c.reply.bulk("count");
     c.reply.integer(static_cast<int64_t>(x.count));
     const std::pair<std::string_view, std::string> fields[] = {
@@ -272,6 +272,12 @@ result<void> acl_log(call& c) {
     for (const auto& [name, value] : fields) {
       c.reply.bulk(name);
       c.reply.bulk(value);
+    }
+    const std::pair<std::string_view, uint64_t> numbers[] = {
+        {"entry-id", x.id}, {"timestamp-created", x.first_ms}, {"timestamp-last-updated", x.at_ms}};
+    for (auto [name, number] : numbers) {
+      c.reply.bulk(name);
+      c.reply.integer(static_cast<int64_t>(number));
     }
   }
   return {};
@@ -317,7 +323,7 @@ void add_acl_commands(command_table& table) {
     {"acl|cat", -2, noscript | any_time | for_operators, {}, acl_cat, "6.0.0",
      "List the categories, or the commands of one"},
     {"acl|deluser", -3, admin | noscript | any_time | for_operators, {}, acl_deluser, "6.0.0",
-     "Delete users, on all nodes"},
+     "Delete users, on all nodes", tip::on_all_nodes},
     {"acl|dryrun", -4, admin | noscript | any_time | for_operators, {}, acl_dryrun, "7.0.0",
      "Check whether a user may run a command"},
     {"acl|genpass", -2, noscript | any_time | for_operators, {}, acl_genpass, "6.0.0",
@@ -330,9 +336,9 @@ void add_acl_commands(command_table& table) {
     {"acl|log", -2, admin | noscript | any_time | for_operators, {}, acl_log, "6.0.0",
      "List what this node has denied [count|RESET]"},
     {"acl|save", 2, admin | noscript | any_time | for_operators, {}, acl_save, "6.0.0",
-     "Has no effect: every change is saved at once. Fails with --aclfile"},
+     "Has no effect: every change is saved at once. Fails with --aclfile", tip::on_all_nodes},
     {"acl|setuser", -3, admin | noscript | any_time | has_secrets | for_operators, {}, acl_setuser, "6.0.0",
-     "Create or change a user, on all nodes: user rule [rule ...]"},
+     "Create or change a user, on all nodes: user rule [rule ...]", tip::on_all_nodes},
     {"acl|users", 2, admin | noscript | any_time | for_operators, {}, acl_users, "6.0.0",
      "List the names of all users"},
     {"acl|whoami", 2, noscript | any_time | for_operators, {}, acl_whoami, "6.0.0",

@@ -119,6 +119,15 @@ void cluster_keyslot(call& c) { c.reply.integer(protocol::slot_of(c.args[2])); }
 
 void cluster_myid(call& c) { c.reply.bulk(id_of_node(c.env.opts().cluster, c.env.opts().node)); }
 
+/// A shard is named after its first slot, so its ID survives a failover. Replicas belong to the shard of slot 0.
+void cluster_myshardid(call& c) {
+  const auto& opts = c.env.opts();
+  auto all = find_served_slots(c.env);
+  auto own = std::find_if(all.ranges.begin(), all.ranges.end(),
+                          [&](const auto& x) { return all.view.nodes[x.node].name == opts.node; });
+  c.reply.bulk(id_of_node(opts.cluster, "shard " + std::to_string(own != all.ranges.end() ? own->first : 0)));
+}
+
 void cluster_slots(call& c) {
   const auto& env = c.env;
   auto all = find_served_slots(env);
@@ -246,10 +255,14 @@ void add_cluster_commands(command_table& table) {
     {"cluster|info", 2, 0, {}, if_enabled<cluster_info>, "3.0.0", "Count the slots and nodes", tip::varies},
     {"cluster|keyslot", 3, 0, {}, if_enabled<cluster_keyslot>, "3.0.0", "Return the slot of a key"},
     {"cluster|myid", 2, 0, {}, if_enabled<cluster_myid>, "3.0.0", "Return the ID of this node"},
+    {"cluster|myshardid", 2, 0, {}, if_enabled<cluster_myshardid>, "7.2.0", "Return the ID of this node's shard",
+     tip::varies},
     {"cluster|nodes", 2, 0, {}, if_enabled<cluster_nodes>, "3.0.0", "List the nodes with their slots, as text",
      tip::varies},
-    {"cluster|shards", 2, 0, {}, if_enabled<cluster_shards>, "7.0.0", "List the nodes with their slots", tip::varies},
-    {"cluster|slots", 2, 0, {}, if_enabled<cluster_slots>, "3.0.0", "List the slots with their nodes", tip::varies},
+    {"cluster|shards", 2, loading, {}, if_enabled<cluster_shards>, "7.0.0", "List the nodes with their slots",
+     tip::varies},
+    {"cluster|slots", 2, loading, {}, if_enabled<cluster_slots>, "3.0.0", "List the slots with their nodes",
+     tip::varies},
   });
   constexpr auto accept = if_enabled<run_without_effect>;
   table.add("cluster", "connection", fast | at_exec, {

@@ -175,6 +175,8 @@ result<void> command_getkeys(call& c) {
     return fail("ERR Invalid number of arguments specified for command");
   std::vector<std::pair<size_t, unsigned>> found;
   spec->for_each_key(args, [&found](size_t i, unsigned use) { found.emplace_back(i, use); });
+  if (found.empty() && !spec->has(flag::no_mandatory_keys))
+    return fail("ERR Invalid arguments specified for command");
   c.reply.array(found.size());
   for (auto [i, use] : found) {
     if (WithFlags)
@@ -196,8 +198,8 @@ void add_command_commands(command_table& table) {
     {"command|count", 2, any_time | at_exec, {}, command_count, "2.8.13", "Count the commands"},
     {"command|docs", -2, any_time | at_exec, {}, command_docs, "7.0.0",
      "Get the documentation of commands [name ...]", tip::any_order},
-    {"command|getkeys", -4, any_time | at_exec, {}, command_getkeys<false>, "2.8.13", "Find the keys in a command"},
-    {"command|getkeysandflags", -4, any_time | at_exec, {}, command_getkeys<true>, "7.0.0",
+    {"command|getkeys", -3, any_time | at_exec, {}, command_getkeys<false>, "2.8.13", "Find the keys in a command"},
+    {"command|getkeysandflags", -3, any_time | at_exec, {}, command_getkeys<true>, "7.0.0",
      "Find the keys in a command, with their access flags"},
     {"command|help", 2, any_time | at_exec, {}, run_help, "5.0.0", "List the subcommands"},
     {"command|info", -2, any_time | at_exec, {}, command_info, "2.8.13",

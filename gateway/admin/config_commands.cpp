@@ -310,9 +310,9 @@ void add_config_commands(command_table& table) {
      "Get the settings that match patterns"},
     {"config|help", 2, any_time | at_exec | for_operators, {}, run_help, "5.0.0", "List the subcommands"},
     {"config|resetstat", 2, admin | noscript | any_time | at_exec | for_operators, {}, config_resetstat, "2.0.0",
-     "Reset the counters of INFO"},
+     "Reset the counters of INFO", tip::on_all_nodes},
     {"config|rewrite", 2, admin | noscript | any_time | at_exec | for_operators, {}, config_rewrite, "2.8.0",
-     "Always fails: edit the configuration file instead"},
+     "Always fails: edit the configuration file instead", tip::on_all_nodes},
     {"config|set", -4, admin | noscript | any_time | has_secrets | at_exec | for_operators, {}, config_set, "2.0.0",
      "Change settings until the node stops: name value [name value ...]", tip::on_all_nodes},
   });

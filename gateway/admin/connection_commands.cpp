@@ -1,5 +1,6 @@
 // Commands about the connection itself.
 #include "base/whole_number.hpp"
+#include "commands/redis_version.hpp"
 #include "gateway/acl/passwords.hpp"
 #include "gateway/acl/rights.hpp"
 #include "gateway/admin/shared.hpp"
@@ -77,7 +78,7 @@ void say_hello(client_state& client, writer& out, bool resp3) {
   out.bulk("server");
   out.bulk("crema");
   out.bulk("version");
-  out.bulk(client.env.opts().version);
+  out.bulk(commands::redis_version); // Clients choose their commands by it.
   out.bulk("proto");
   out.integer(resp3 ? 3 : 2);
   out.bulk("id");

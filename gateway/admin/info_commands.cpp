@@ -1,4 +1,5 @@
-// INFO, in the sections and fields of Redis 7.0 that have a meaning here.
+// INFO, in the sections and fields of Redis that have a meaning here.
+#include "commands/redis_version.hpp"
 #include "gateway/admin/shared.hpp"
 #include "gateway/dispatch/requester.hpp"
 #include "gateway/sentinel/topology.hpp"
@@ -35,7 +36,7 @@ void info_server(environment& env, info_text& out) {
   const auto& opts = env.opts();
   auto uptime = (std::max(env.now_ms(), env.started_ms) - env.started_ms) / 1000;
   out.section("Server");
-  out.field("redis_version", "7.0.0"); // The version whose replies clients may expect.
+  out.field("redis_version", commands::redis_version);
   out.field("redis_mode", out.reader->on_sentinel_port ? "sentinel" : "standalone");
   utsname os{};
   if (uname(&os) == 0)
@@ -58,6 +59,11 @@ void info_clients(environment& env, info_text& out) {
   out.field("maxclients", env.opts().max_clients);
   out.field("blocked_clients", env.blocked.load());
   out.field("tracking_clients", env.tracking.clients.load());
+  auto counted = env.clients.count();
+  out.field("pubsub_clients", counted.subscribers);
+  out.field("watching_clients", counted.watchers);
+  out.field("total_blocking_keys", counted.awaited_keys);
+  out.field("total_blocking_keys_on_nokey", counted.awaited_removals);
 }
 
 /// As Redis: 1.50M
@@ -145,6 +151,7 @@ void info_replication(environment& env, info_text& out) {
     out.field("slave_read_only", 0);
   }
   out.field("connected_slaves", 0);
+  out.field("master_repl_offset", 0); // As in a Redis that has never had a replica.
 }
 
 void info_cpu(environment&, info_text& out) {

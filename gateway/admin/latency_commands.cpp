@@ -163,7 +163,7 @@ void add_latency_commands(command_table& table) {
     {"latency|latest", 2, admin | noscript | any_time | for_operators, {}, latency_latest, "2.8.13",
      "Get the latest and the worst spikes", tip::report_by_node},
     {"latency|reset", -2, admin | noscript | any_time | for_operators, {}, latency_reset, "2.8.13",
-     "Delete the recorded spikes [event ...]", tip::on_all_nodes},
+     "Delete the recorded spikes [event ...]", "request_policy:all_nodes response_policy:agg_sum"},
     {"slowlog", -2, for_operators | container, {}, {}, "2.2.12", "Inspect slow commands"},
     {"slowlog|get", -2, admin | any_time | for_operators, {}, slowlog_get, "2.2.12",
      "Get the newest 10 or [count] entries; -1 gets all", "request_policy:all_nodes nondeterministic_output"},

@@ -154,6 +154,7 @@ client_activity client_state::activity() const {
   client_activity x;
   x.blocked = blocked_ ? 1 : 0;
   x.paused = paused_ ? 1 : 0;
+  x.watched = multi.watched.size();
   x.last = last_command_;
   x.last_us = last_us_;
   x.input_bytes = input_waiting_;
@@ -169,5 +170,4 @@ void client_state::show_activity(size_t waiting) {
   board_.show(activity());
 }
 
-/// The fields of Redis 7.0 in its order, and those of the library. Buffers that crema does not have are shown as 0.
 } // namespace crema::gateway::resp

@@ -84,6 +84,7 @@ public:
   client_activity activity() const;
   /// Call it once per batch of commands. @param waiting bytes that were read and not consumed.
   void show_activity(size_t waiting = 0);
+  void show_awaited(awaited_keys keys) { board_.show(std::move(keys)); }
   bool killed() const { return board_.killed; }
 
 private:

@@ -25,8 +25,8 @@ std::string client_line(const client_list::client& x, const environment& env) {
                           info.descriptor, info.name);
   line += fmt::format(" age={} idle={} flags={} db={}", since(info.connected_at_ms, env.now_ms(), 1000),
                       since(now.last_us, env.steady_us(), 1'000'000), flags_of(x), info.db);
-  line += fmt::format(" sub={} psub={} ssub={} multi={} qbuf={} qbuf-free=0 argv-mem=0 multi-mem=0", info.channels,
-                      info.patterns, info.shard_channels, queued, now.input_bytes);
+  line += fmt::format(" sub={} psub={} ssub={} multi={} watch={} qbuf={} qbuf-free=0 argv-mem=0 multi-mem=0",
+                      info.channels, info.patterns, info.shard_channels, queued, now.watched, now.input_bytes);
   line +=
       fmt::format(" rbs={0} rbp={0} obl={1} oll=0 omem={2} tot-mem={3} events={4}", now.output_memory, now.output_bytes,
                   now.waiting_bytes, info.fixed_bytes + now.memory(), now.output_bytes > 0 ? "rw" : "r");

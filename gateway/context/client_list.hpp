@@ -25,10 +25,18 @@ struct client_activity {
   uint64_t queued = not_queuing; ///< Commands since MULTI, in a strong bucket.
   uint64_t blocked = 0;          ///< 1 while a blocking command waits, or the client is paused.
   uint64_t paused = 0;
+  uint64_t watched = 0; ///< The number of keys.
 
   uint64_t memory() const { return input_bytes + output_memory + waiting_bytes; }
 
   static constexpr uint64_t not_queuing = UINT64_MAX;
+};
+
+/// The keys of a client's last blocking command.
+struct awaited_keys {
+  static constexpr size_t counted_max = 32; ///< INFO leaves out further keys.
+  std::vector<uint64_t> hashes{};
+  bool ends_on_removal = false;
 };
 
 /// Where the thread of a connection shows it, at the price of some stores without a lock.
@@ -48,15 +56,26 @@ public:
     return x;
   }
 
+  void show(awaited_keys keys) {
+    std::lock_guard lock{mutex_};
+    awaited_ = std::move(keys);
+  }
+  awaited_keys awaited() const {
+    std::lock_guard lock{mutex_};
+    return awaited_;
+  }
+
   std::atomic<bool> killed{false}; ///< By client_list::kill().
 
 private:
   static constexpr uint64_t client_activity::*fields[] = {
       &client_activity::last_us,       &client_activity::input_bytes,   &client_activity::output_bytes,
       &client_activity::output_memory, &client_activity::waiting_bytes, &client_activity::queued,
-      &client_activity::blocked,       &client_activity::paused};
+      &client_activity::blocked,       &client_activity::paused,        &client_activity::watched};
   std::atomic<const command*> last_{nullptr};
   std::atomic<uint64_t> values_[std::size(fields)]{};
+  mutable std::mutex mutex_; // For awaited_.
+  awaited_keys awaited_;
 };
 
 /// What CLIENT LIST shows of a connection.
@@ -93,6 +112,9 @@ public:
     client_info info;
     client_activity activity;
   };
+  struct counts {
+    size_t subscribers = 0, watchers = 0, awaited_keys = 0, awaited_removals = 0;
+  };
 
   void give_ids_after(uint64_t id) { next_id_ = id + 1; }
   uint64_t next_id() { return next_id_.fetch_add(1, std::memory_order_relaxed); }
@@ -104,6 +126,7 @@ public:
   /// @param ids if not empty, other clients are left out.
   std::vector<client> all(const std::set<uint64_t>& ids = {}) const;
   bool has(uint64_t id) const;
+  counts count() const;
 
 private:
   struct entry {

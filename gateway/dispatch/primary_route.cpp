@@ -88,11 +88,22 @@ std::optional<unsent_pops::pop> pops_of(const call& c, const protocol::strong::r
   return found;
 }
 
+/// A blocking write that pops nothing reads for a consumer group, which goes with its stream.
+awaited_keys keys_awaited_by(const call& c) {
+  awaited_keys keys{{}, c.spec.has(flag::write) && !c.spec.has(flag::pops)};
+  c.spec.for_each_key(c.args, [&](size_t i, unsigned use) {
+    if ((use & commands::key_use::inserts) == 0 && keys.hashes.size() < awaited_keys::counted_max)
+      keys.hashes.push_back(c.client.hash_of(c.args[i]));
+  });
+  return keys;
+}
+
 /// The time for which the client is blocked does not count as the command's.
 result<void> run_blocking(call& c) {
   CREMA_TRY(auto key, check_keys(c, {}));
   CREMA_CHECK(check_request_size(c.args));
   auto where = place_of(c, key);
+  c.client.show_awaited(keys_awaited_by(c));
   if (c.spec.may_write())
     c.client.replicas.note_write(where, c.env.opts().partitions);
   c.requests.ask(c, blocking_request{where, {c.args.begin(), c.args.end()}}, [](completion& done) {
