@@ -2,6 +2,7 @@
 // output. Immutable and shared; production and simulation differ in how they fill it.
 #pragma once
 
+#include "actors/format_gate.hpp"
 #include "actors/membership/addresses.hpp"
 #include "actors/membership/disk_levels.hpp"
 #include "actors/membership/lease_table.hpp"
@@ -58,12 +59,6 @@ private:
 /// No replica gives a time beyond a bound that is on disk, which is so far above what it has given.
 constexpr uint64_t time_reserve_micros = 1'000'000;
 
-/// Connects the shards with the ring manager until the cluster stores collections (topology/ring_settings.cpp).
-struct collection_gate {
-  std::atomic<commands::collection_support> support{commands::collection_support::on_request};
-  std::atomic<bool> wanted{false}; ///< A request waits to write the first collection.
-};
-
 /// Keys that have expired. Each is counted by one node: the primary or the first owner of its partition.
 struct expiry_counts {
   std::atomic<uint64_t> own{0}, of_peers{0};
@@ -100,8 +95,7 @@ struct node_env {
   std::function<std::chrono::nanoseconds()> own_time;
   std::shared_ptr<lease_table> leases = std::make_shared<lease_table>();
   std::shared_ptr<settled_table> settled = std::make_shared<settled_table>();
-  std::shared_ptr<collection_gate> collections = std::make_shared<collection_gate>();
-  std::shared_ptr<collection_gate> flushes = std::make_shared<collection_gate>(); ///< The same for flushes in one step.
+  std::shared_ptr<protocol::by_format<format_gate>> formats = std::make_shared<protocol::by_format<format_gate>>();
   /// The oldest message version that this node speaks with a member that is up.
   std::shared_ptr<std::atomic<uint16_t>> oldest_version =
       std::make_shared<std::atomic<uint16_t>>(message_version_newest);

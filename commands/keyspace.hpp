@@ -67,10 +67,10 @@ public:
   virtual bool may_have_pages(const std::string& /*key*/) { return false; }
 };
 
-/// How far the cluster is from storing collections, which released versions cannot read.
+/// How far the cluster is from storing collections, or another format that older releases cannot read.
 enum class collection_support : uint8_t {
   refused,    ///< A member runs an older release.
-  on_request, ///< The first collection waits until the members have agreed on the new format.
+  on_request, ///< The first use waits until the members have agreed on the new format.
   ready,      ///< The same, and all members are up, so they agree at once.
   enabled,
 };
@@ -93,7 +93,6 @@ struct keyspace_options {
   bool for_tracker = false;    ///< The client tracks keys, so a script reports those that it has read.
   free_space space = free_space::enough;
   uint16_t db = 0; ///< The number of the bucket.
-  collection_support flushes = collection_support::enabled; ///< The same stages, for a flush in one step.
 };
 
 /// The report of a blocking command that has found nothing to return.

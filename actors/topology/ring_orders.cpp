@@ -81,10 +81,12 @@ std::string fill_in(const ring_manager_state& st, std::vector<protocol::topology
 
 std::string too_old_for(const ring_manager_state& st, const protocol::ring& after) {
   if (st.ring().settings.empty() && !after.settings.empty())
-    return too_old_for_settings(st);
+    if (auto why = too_old_for_settings(st); !why.empty())
+      return why;
   std::vector<std::pair<uint16_t, std::string>> features; // Each with the first version that knows it.
-  if (after.logs_flushes())
-    features.emplace_back(first_with_counts, "flushes in one step");
+  for (const auto& format : protocol::stored_formats)
+    if (after.stores(format))
+      features.emplace_back(format.first_version, format.words);
   if (!after.users.empty())
     features.emplace_back(first_with_modes, "users");
   for (const auto& b : after.buckets) {

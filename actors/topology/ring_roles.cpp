@@ -114,10 +114,10 @@ std::string describe_change(const protocol::ring& before, const protocol::ring& 
     return "nodes that have the cluster secret can join from now on";
   if (before.users != now.users)
     return fmt::format("users or their rights have changed, there are {}", now.users.size());
-  if (before.stores_collections() != now.stores_collections())
-    return "the cluster stores collections from now on, so no member can go back to an older release";
-  if (before.logs_flushes() != now.logs_flushes())
-    return "the cluster flushes buckets in one step from now on, so no member can go back to an older release";
+  for (const auto& format : protocol::stored_formats)
+    if (before.stores(format) != now.stores(format))
+      return fmt::format("the cluster stores {} from now on, so no member can go back to an older release",
+                         format.words);
   if (before.settings != now.settings)
     return "functions or keyspace notifications have changed";
   if (now.roles.empty() || !protocol::same_topology(before, now))

@@ -36,7 +36,7 @@ public:
 
   std::set<std::string> members_up() const override { return up_.get(); }
   bool has_older_members() const override {
-    return env_->collections->support == commands::collection_support::refused;
+    return env_->formats->at(protocol::stored_format::collections).support() == commands::collection_support::refused;
   }
   bool all_speak(uint16_t version) const override { return *env_->oldest_version >= version; }
   std::optional<uint64_t> cluster_ms() const override { return env_->wall_ms(); }

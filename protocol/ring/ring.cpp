@@ -134,7 +134,9 @@ bool operator==(const ring& a, const ring& b) {
 }
 
 bool ring::is_readable_by(uint16_t version) const {
-  return settings.empty() || version >= (logs_flushes() ? first_with_counts : first_with_collections);
+  auto is_too_new = [&](const format_row& format) { return stores(format) && version < format.first_version; };
+  return (settings.empty() || version >= first_with_collections) &&
+         std::none_of(stored_formats.begin(), stored_formats.end(), is_too_new);
 }
 
 } // namespace crema::protocol

@@ -5,6 +5,7 @@
 #include "base/types.hpp"
 #include "protocol/modes/strong/roles.hpp"
 #include "protocol/ring/bucket.hpp"
+#include "protocol/ring/stored_format.hpp"
 
 #include <map>
 #include <memory>
@@ -103,11 +104,9 @@ ring_table claim(const ring_table& old, const std::vector<member>& members, uint
 /// The number of (partition, owner) pairs of `to` that are not in `from`.
 size_t moved(const ring_table& from, const ring_table& to);
 
-/// The names in ring::settings.
+/// The names in ring::settings, beside those of stored_formats.
 namespace setting {
 constexpr const char* cluster_enabled = "cluster-enabled"; ///< "yes" or "no". Absent: the configuration decides.
-constexpr const char* collections = "collections"; ///< Set before the first collection is stored, and never removed.
-constexpr const char* flushes = "flushes";         ///< The same for the first flush that is logged as one step.
 constexpr const char* events = "notify-keyspace-events";
 constexpr const char* library_prefix = "library/"; ///< Before the name of a library of FUNCTION LOAD.
 } // namespace setting
@@ -141,10 +140,9 @@ struct ring {
   /// Values that hold for the whole cluster. A ring that has any can be read only by nodes of message version 23.
   std::map<std::string, std::string> settings;
 
-  bool logs_flushes() const { return settings.count(setting::flushes) > 0; }
+  bool stores(const format_row& format) const { return settings.count(format.setting) > 0; }
   /// False if a node with this message version could not read the settings, or the data that they allow.
   bool is_readable_by(uint16_t version) const;
-  bool stores_collections() const { return settings.count(setting::collections) > 0; }
   uint32_t partitions() const { return static_cast<uint32_t>(owners.size()); }
   const member* find(node_id id) const;
   const member* find(std::string_view name) const;

@@ -6,7 +6,7 @@ from harness import SLOWNESS, ClusterCase, wait_until
 
 BUCKETS = [{"name": "whole", "db": 0, "mode": "strong", "transactions": "bucket"},
            {"name": "sharded", "db": 1, "mode": "strong", "transactions": "slot"}]
-ONE_STEP = "flushes buckets in one step"
+ONE_STEP = "stores flushes in one step"
 
 
 class FlushAndCounts(ClusterCase):

@@ -336,10 +336,12 @@ TEST_F(Collection, WaitsUntilTheClusterCanStoreIt) {
   x.settings().options = &options;
   EXPECT_NE(run({"hset", "h", "f", "v"}).text.find("finish the upgrade"), std::string::npos);
   EXPECT_EQ(run({"setrange", "s", "1000000", "x"}), reply::integer(1'000'001));
-  options.collections = collection_support::on_request;
+  protocol::by_format<protocol::format_state> formats;
+  x.settings().formats = &formats;
+  options.collections = formats[protocol::stored_format::collections].support = collection_support::on_request;
   send({{{"hset", "h", "f", "v"}}, false, {}});
   EXPECT_TRUE(commit().at(0).refused);
-  EXPECT_TRUE(x.take_tally().wants_collections);
+  EXPECT_TRUE(x.take_tally().wants_format[protocol::stored_format::collections]);
   EXPECT_EQ(run({"append", "s", "y"}), reply::integer(1'000'002));
   ASSERT_EQ(store.keys().size(), 1U);
   EXPECT_FALSE(protocol::decode_lww(store.keys().at("s"))->head_type) << "released versions can read all of it";

@@ -61,6 +61,7 @@ held_partition& strong_rules::add(vnode_id id, std::string_view saved, bool has_
   settings.limits = context_.env().logs;
   settings.disks = context_.env().disks.get();
   settings.options = &options_;
+  settings.formats = &formats_;
   settings.db = context_.ring().find_bucket(id.bucket)->db;
   settings.replies_kept =
       (primary_timeout(config) + late_after(config) + protocol::strong::waiting_requests::wait_max()) * 5 / 4;
@@ -166,12 +167,13 @@ void strong_rules::on_ring() {
 
 void strong_rules::follow_settings() {
   const auto& ring = context_.ring();
-  using commands::collection_support;
-  // The shard's own ring decides, because its backups get the same ring before the first entry that has a collection.
-  options_.collections = ring.stores_collections()
-                             ? collection_support::enabled
-                             : std::min(context_.env().collections->support.load(), collection_support::ready);
-  options_.flushes = ring.logs_flushes() ? collection_support::enabled : context_.env().flushes->support.load();
+  // The shard's own ring decides, because its backups get the same ring before the first entry in a new format.
+  for (const auto& format : protocol::stored_formats) {
+    auto& state = formats_[format.id] = context_.env().formats->at(format.id).state();
+    state.support = ring.stores(format) ? commands::collection_support::enabled
+                                        : std::min(state.support, commands::collection_support::ready);
+  }
+  options_.collections = formats_[protocol::stored_format::collections].support;
   auto letters = ring.settings.find(protocol::setting::events);
   auto classes = letters != ring.settings.end() ? commands::parse_event_classes(letters->second).value_or(0) : 0;
   options_.events = (classes & (commands::event_class::by_key | commands::event_class::by_event)) != 0 ? classes : 0;
@@ -377,10 +379,9 @@ void strong_rules::answer(const answer_fn& answer) {
     if (counted.expired > 0)
       context_.env().expired->own += counted.expired;
     lease_waits_ += counted.lease_waits;
-    if (counted.wants_collections)
-      context_.env().collections->wanted = true;
-    if (counted.wants_flushes)
-      context_.env().flushes->wanted = true;
+    for (const auto& format : protocol::stored_formats)
+      if (counted.wants_format[format.id])
+        context_.env().formats->at(format.id).wanted = true;
     note_chores(*x);
     if (counted.leaks > 0)
       context_.env().log->error(

@@ -62,6 +62,7 @@ private:
 
   shard_context context_;
   commands::keyspace_options options_; // Settings that all partitions of the shard share.
+  protocol::by_format<protocol::format_state> formats_;
   size_t with_waiters_ = 0;            // Partitions that have blocked clients.
   size_t request_bytes_ = 0;           // Since the last round.
   held_partitions held_;

@@ -10,6 +10,29 @@
 
 namespace crema::protocol::strong {
 
+namespace {
+
+/// Asks the cluster to agree on the formats that a request writes. The result is that of execution::refusal_of().
+result<std::string> ask_for_formats(replica_parts& replica, const by_format<bool>& writes) {
+  std::string refusal;
+  for (const auto& format : stored_formats) {
+    if (!writes[format.id] || replica.support_of(format.id) == commands::collection_support::enabled)
+      continue;
+    const auto& [support, behind] = replica.settings.formats->at(format.id);
+    if (support == commands::collection_support::refused && !format.has_fallback)
+      return fail("ERR " + std::string{format.words} + " are not available while " + behind +
+                  " runs an older release: finish the upgrade");
+    replica.tally.wants_format[format.id] = true;
+    refusal = "the first use of " + std::string{format.words} + " needs a majority of the members";
+    if (!behind.empty())
+      refusal += ", and " + behind + " must have been seen with this release";
+    refusal += ": start the members that are down, or remove them";
+  }
+  return refusal;
+}
+
+} // namespace
+
 execution::outcome execution::run(const request& x, const full_owners& full, bool was_blocked) {
   auto options = all_.replica.next_options();
   options.for_tracker = x.tracking_client != 0;
@@ -72,12 +95,17 @@ reply execution::run_command(const arguments& args, keyspace& keys) {
 /// The reason why the changes cannot be taken now, if any. Fails with the reply if they are invalid: nobody has checked
 /// what a script writes.
 result<std::string> execution::refusal_of(const key_changes& changes, bool flushes) {
-  auto has_heads = false;
+  by_format<bool> writes{};
+  writes[stored_format::flushes] = flushes;
   for (const auto& [key, holds] : changes) {
     budget_.charge_items();
     note_key(key);
-    needs_time_ = needs_time_ || (holds && holds->expires_at != 0);
-    has_heads = has_heads || (holds && holds->is_head());
+    auto deadlines = holds ? deadlines_of(*holds) : commands::key_deadlines{};
+    needs_time_ = needs_time_ || deadlines.changes_at != 0;
+    if (holds && holds->is_head())
+      writes[stored_format::collections] = true;
+    if (deadlines.has_fields)
+      writes[stored_format::field_deadlines] = true;
     if (key.empty() || key.size() > key_bytes_max || (holds && holds->value.size() > value_bytes_max))
       return fail("TOOBIG a script has written an empty key, or a key or value that is too long; nothing was changed");
     if (is_page_name(key))
@@ -88,15 +116,8 @@ result<std::string> execution::refusal_of(const key_changes& changes, bool flush
     return fail("ERR Script attempted to access a non local key in a cluster node; nothing was changed");
   if (needs_time_ && !wall_.confirmed)
     return "the request depends on an expiry, and the clocks of the members that are up disagree: set them (NTP)";
-  if (has_heads && all_.replica.options().collections != commands::collection_support::enabled) {
-    all_.replica.tally.wants_collections = true;
-    return "the first collection needs a majority of the members, and every member must have been seen with "
-           "this release: start the members that are down, or remove them";
-  }
-  if (flushes && all_.replica.options().flushes != commands::collection_support::enabled) {
-    all_.replica.tally.wants_flushes = true;
-    return "the first flush of a large bucket needs a majority of the members";
-  }
+  if (auto refusal = ask_for_formats(all_.replica, writes); !refusal || !refusal->empty())
+    return refusal;
   return changes.empty() && !flushes ? std::string{} : lack_of_copies(all_.replica.place);
 }
 
@@ -140,7 +161,7 @@ bool execution::flushes_at_once() const {
   constexpr uint64_t few_bytes = uint64_t{1} << 20;
   auto all = all_.open.counts().total();
   auto few_keys = all_.replica.settings.is_whole_bucket() ? few_in_bucket() : few_in_partition();
-  return all_.replica.options().flushes != commands::collection_support::refused &&
+  return all_.replica.support_of(stored_format::flushes) != commands::collection_support::refused &&
          (!all || all->keys > few_keys || all->bytes > few_bytes);
 }
 

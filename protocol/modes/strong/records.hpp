@@ -2,7 +2,7 @@
 // name. A page's name begins with a prefix that keys must not have, and the store keeps pages apart from keys.
 #pragma once
 
-#include "commands/keyspace.hpp"
+#include "commands/collections/hash_meta.hpp"
 #include "protocol/data/object.hpp"
 #include "protocol/data/page.hpp"
 
@@ -23,6 +23,10 @@ inline bool name_precedes(std::string_view a, std::string_view b) {
 
 inline commands::value_type type_of(const lww_view& x) {
   return static_cast<commands::value_type>(x.head_type.value_or(0));
+}
+
+inline commands::key_deadlines deadlines_of(const lww_view& x) {
+  return commands::deadlines_of(type_of(x), x.value, x.expires_at);
 }
 
 inline commands::entry entry_of(const lww_view& x) {

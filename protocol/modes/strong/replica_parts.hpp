@@ -5,6 +5,7 @@
 #include "protocol/modes/strong/log_leader.hpp"
 #include "protocol/modes/strong/request.hpp"
 #include "protocol/planted.hpp"
+#include "protocol/ring/format_state.hpp"
 #include "protocol/ring/memory_budget.hpp"
 
 #include <functional>
@@ -41,6 +42,7 @@ struct partition_settings {
   const disk_view* disks = nullptr; ///< Null: every disk has room.
   /// May change at any time. Null: collections are enabled.
   const commands::keyspace_options* options = nullptr;
+  const by_format<format_state>* formats = nullptr; ///< May change at any time. Null: all are enabled.
   uint16_t db = 0; ///< The number of the bucket.
   partition_budget budget{}; ///< May change between any two calls.
   /// Longer than a copy of a request can arrive after the request has run.
@@ -66,8 +68,7 @@ struct partition_tally {
   uint64_t evicted = 0;           ///< Keys that were removed to stay within the budget.
   uint64_t lease_waits = 0;       ///< How often reads had to wait until all in-sync owners were held by leases.
   uint64_t leaks = 0;             ///< See page_round::take_leaks.
-  bool wants_flushes = false;     ///< A request waits until the cluster logs flushes.
-  bool wants_collections = false; ///< A request waits until the cluster stores collections.
+  by_format<bool> wants_format{}; ///< A request waits until the cluster has agreed on the format.
 };
 
 struct replica_parts {
@@ -76,6 +77,9 @@ struct replica_parts {
   commands::keyspace_options options() const {
     return settings.options != nullptr ? *settings.options
                                        : commands::keyspace_options{commands::collection_support::enabled};
+  }
+  commands::collection_support support_of(stored_format::id format) const {
+    return settings.formats != nullptr ? settings.formats->at(format).support : commands::collection_support::enabled;
   }
   /// The options of the next request, whose random choices differ from those of the last.
   commands::keyspace_options next_options() {

@@ -96,10 +96,10 @@ TEST(StrongFlushInTransaction, KeepsWhatIsWrittenAfterIt) {
 }
 
 TEST(StrongFlushInTransaction, RemovesKeysOneByOneDuringAnUpgrade) {
-  commands::keyspace_options options;
-  options.flushes = commands::collection_support::refused;
+  protocol::by_format<protocol::format_state> formats;
+  formats[protocol::stored_format::flushes].support = commands::collection_support::refused;
   lone_primary p;
-  p.x.settings().options = &options;
+  p.x.settings().formats = &formats;
   p.run(with_many({"MSET"}));
   EXPECT_EQ(p.run({"FLUSHDB"}).text, "OK");
   EXPECT_EQ(p.x.copy().last_purge(), position{});
