@@ -17,11 +17,11 @@ result<reply> hset(const arguments& args, keyspace& keys) {
   if (args.size() % 2 != 0)
     return wrong_arity(args[0]);
   CREMA_TRY(auto hash, open_hash(keys, args[1]));
-  auto before = hash.size();
+  size_t added = 0;
   for (size_t i = 2; i < args.size(); i += 2)
-    put_field(hash, args[i], args[i + 1]);
+    added += put_field(hash, args[i], args[i + 1]) ? 1 : 0;
   hash.save("hset");
-  return reply::count(hash.size() - before);
+  return reply::count(added);
 }
 
 result<reply> hmset(const arguments& args, keyspace& keys) {
@@ -31,7 +31,7 @@ result<reply> hmset(const arguments& args, keyspace& keys) {
 
 result<reply> hexists(const arguments& args, keyspace& keys) {
   CREMA_TRY(auto hash, open_hash(keys, args[1]));
-  return reply::integer(hash.elements().contains(member_key(args[2])) ? 1 : 0);
+  return reply::integer(field_length(hash, args[2]) ? 1 : 0);
 }
 
 result<reply> hsetnx(const arguments& args, keyspace& keys) {
@@ -54,24 +54,22 @@ result<reply> hmget(const arguments& args, keyspace& keys) {
 
 result<reply> hstrlen(const arguments& args, keyspace& keys) {
   CREMA_TRY(auto hash, open_hash(keys, args[1]));
-  size_t size = 0;
-  hash.elements().look_up(member_key(args[2]), [&size](std::string_view stored) { size = field_value(stored).size(); });
-  return reply::count(size);
+  return reply::count(field_length(hash, args[2]).value_or(0));
 }
 
 result<reply> hlen(const arguments& args, keyspace& keys) {
   CREMA_TRY(auto hash, open_hash(keys, args[1]));
-  return reply::count(hash.size());
+  return reply::count(field_count(hash));
 }
 
 result<reply> hdel(const arguments& args, keyspace& keys) {
   CREMA_TRY(auto hash, open_hash(keys, args[1]));
-  auto before = hash.size();
+  size_t erased = 0;
   for (size_t i = 2; i < args.size(); ++i)
-    hash.elements().erase(member_key(args[i]));
-  if (hash.size() < before)
+    erased += erase_field(hash, args[i]) ? 1 : 0;
+  if (erased > 0)
     hash.save("hdel");
-  return reply::count(before - hash.size());
+  return reply::count(erased);
 }
 
 result<reply> hincrby(const arguments& args, keyspace& keys) {
@@ -82,7 +80,7 @@ result<reply> hincrby(const arguments& args, keyspace& keys) {
     return fail("ERR hash value is not an integer");
   if (__builtin_add_overflow(*number, increment, &*number))
     return fail("ERR increment or decrement would overflow");
-  put_field(hash, args[2], std::to_string(*number));
+  put_field(hash, args[2], std::to_string(*number), keep_deadline);
   hash.save("hincrby");
   return reply::integer(*number);
 }
@@ -99,7 +97,7 @@ result<reply> hincrbyfloat(const arguments& args, keyspace& keys) {
   if (!std::isfinite(sum))
     return fail("ERR increment would produce NaN or Infinity");
   auto text = to_text(sum);
-  put_field(hash, args[2], text);
+  put_field(hash, args[2], text, keep_deadline);
   hash.save("hincrbyfloat");
   return reply::bulk(std::move(text));
 }
@@ -108,7 +106,8 @@ template <bool Fields, bool Values>
 result<reply> whole_hash(const arguments& args, keyspace& keys) {
   CREMA_TRY(auto hash, open_hash(keys, args[1]));
   reply_items items{keys.meter()};
-  items.reserve(hash.size() * (Fields && Values ? 2 : 1));
+  auto count = field_count(hash);
+  items.reserve(count * (Fields && Values ? 2 : 1));
   auto add = [&items](std::string_view field, std::string_view stored) {
     if (Fields)
       items.add(field);
@@ -117,8 +116,8 @@ result<reply> whole_hash(const arguments& args, keyspace& keys) {
   };
   std::vector<member_item> ordered;
   work_bytes held{keys.meter()};
-  hash.elements().visit_all([&](std::string_view key, std::string_view stored) {
-    if (hash.size() > ordered_size_max) {
+  visit_live_members(hash, [&](std::string_view key, std::string_view stored) {
+    if (count > ordered_size_max) {
       add(member_of(key), stored);
     } else {
       stored.remove_suffix(Values ? 0 : field_value(stored).size());
@@ -146,7 +145,8 @@ result<reply> hscan(const arguments& args, keyspace& keys) {
   reply_items items{keys.meter()};
   for (const auto& x : page.items) {
     items.add(x.member);
-    items.add(field_value(x.value));
+    if (page.with_values)
+      items.add(field_value(x.value));
   }
   return scan_reply(page.cursor, std::move(items));
 }

@@ -1,6 +1,7 @@
 #include "commands/keyspace.hpp"
 
 #include "base/split_mix.hpp"
+#include "commands/collections/hash_meta.hpp"
 #include "commands/collections/head.hpp"
 #include "commands/collections/paged_string.hpp"
 #include "commands/metered.hpp"
@@ -101,7 +102,7 @@ void keyspace::store(const std::string& key, std::optional<entry> x) {
 
 const entry* keyspace::find(const std::string& key) {
   const auto& x = at(key);
-  return x && !expired(x->expires_at, now_ms_) ? &*x : nullptr;
+  return x && !expired(deadlines_of(*x).ends_at, now_ms_) ? &*x : nullptr;
 }
 
 result<const entry*> keyspace::find_as(const std::string& key, value_type type) {

@@ -32,6 +32,8 @@ result<listing_options> scan(argument_reader in) {
       options.type = in.next();
     } else if (in.take_with_value("group")) {
       options.group = in.next();
+    } else if (in.take("novalues")) {
+      return fail("ERR NOVALUES option can only be used in HSCAN");
     } else if (in.take("reachable")) {
       options.reachable = true;
     } else if (in.take_with_value("count")) {

@@ -1,5 +1,5 @@
 // OBJECT, and the description of a key for MEMORY USAGE and HTTP.
-#include "commands/collections/members.hpp"
+#include "commands/collections/hash_fields.hpp"
 #include "commands/collections/paged_string.hpp"
 #include "commands/numbers.hpp"
 #include "commands/table.hpp"
@@ -17,7 +17,7 @@ std::string_view encoding_of(keyspace& keys, const std::string& key, const entry
   collection members{keys, key, x};
   auto is_set = x.type == value_type::set, is_zset = x.type == value_type::zset;
   if (is_compact_in_redis(members))
-    return is_set ? "intset" : "listpack";
+    return is_set ? "intset" : deadlines_of(x).has_fields ? "listpackex" : "listpack";
   return is_zset ? "skiplist" : "hashtable";
 }
 
@@ -59,7 +59,7 @@ reply describe_key(const std::string& key, keyspace& keys) {
   if (found->type == value_type::string)
     return reply::array_of(type, reply::count(string_size(found)), reply::count(string_size(found)));
   collection x{keys, key, *found};
-  return reply::array_of(type, reply::count(x.size()),
+  return reply::array_of(type, reply::count(field_count(x)),
                          reply::count(estimated_bytes(x.elements()) + estimated_bytes(x.index())));
 }
 

@@ -32,12 +32,12 @@ const data_table& data_commands() {
   static const auto table = [] {
     data_table all;
     for (auto add :
-         {add_bitfield_commands,    add_bitmap_commands,  add_dump_commands,         add_expiry_commands,
-          add_geo_commands,         add_hash_commands,    add_hyperloglog_commands,  add_key_commands,
-          add_list_commands,        add_listing_commands, add_object_commands,       add_set_commands,
-          add_sort_commands,        add_stream_commands,  add_stream_group_commands, add_stream_info_commands,
-          add_stream_read_commands, add_string_commands,  add_zset_commands,         add_zset_combine_commands,
-          add_zset_range_commands})
+         {add_bitfield_commands,     add_bitmap_commands,      add_dump_commands,        add_expiry_commands,
+          add_geo_commands,          add_hash_commands,        add_hash_expiry_commands, add_hyperloglog_commands,
+          add_key_commands,          add_list_commands,        add_listing_commands,     add_object_commands,
+          add_set_commands,          add_sort_commands,        add_stream_commands,      add_stream_group_commands,
+          add_stream_info_commands,  add_stream_read_commands, add_string_commands,      add_zset_commands,
+          add_zset_combine_commands, add_zset_range_commands})
       add(all);
     all.seal();
     return all;

@@ -80,6 +80,7 @@ void add_dump_commands(data_table& table);
 void add_expiry_commands(data_table& table);
 void add_geo_commands(data_table& table);
 void add_hash_commands(data_table& table);
+void add_hash_expiry_commands(data_table& table);
 void add_hyperloglog_commands(data_table& table);
 void add_key_commands(data_table& table);
 void add_list_commands(data_table& table);

@@ -24,7 +24,7 @@ void collection::save(std::string_view event) {
   }
   std::optional<entry> saved;
   if (stays)
-    saved = entry{head_.encode(), expires_at_, type_, 0, type_ == value_type::string};
+    saved = to_entry();
   exists_ ? keys_->update(key_, std::move(saved)) : keys_->change(key_, std::move(saved));
   exists_ = stays;
   if (!event.empty())

@@ -24,10 +24,11 @@ public:
   bool exists() const { return exists_; }
   uint64_t size() const { return head_.roots[0].count; }
   tree elements() { return {keys_->pages(), head_.numbers, head_.roots[0]}; }
-  /// The second tree: the order of a sorted set, or the consumer groups of a stream.
+  /// The second tree: the order of a sorted set, the deadlines of a hash, or the consumer groups of a stream.
   tree index() { return {keys_->pages(), head_.numbers, head_.roots[1]}; }
   std::string& meta() { return head_.meta; }
   void set_expiry(expiry_ms at) { expires_at_ = at; }
+  entry to_entry() const { return {head_.encode(), expires_at_, type_, 0, type_ == value_type::string}; }
 
   /// Writes the head, or removes the key if the collection is empty and not a stream.
   /// @param event the keyspace notification; may be empty.

@@ -49,7 +49,7 @@ bool look_up_field(collection& hash, std::string_view field, const std::function
 void summarize_deadlines(collection& hash, expiry_ms horizon) {
   auto behind = deadlines_upto(hash, horizon), count = deadline_count(hash);
   hash_meta meta{varint_in(hash.meta()), deadline_at(hash, behind), count > 0 ? deadline_at(hash, count - 1) : 0,
-                 behind > 0 ? horizon : 0};
+                 behind > 0 ? horizon : 0, behind};
   hash.meta() = meta.encode();
 }
 
@@ -83,7 +83,9 @@ uint64_t hash_time_ms(collection& hash) {
 }
 
 uint64_t field_count(collection& hash) {
-  return hash.size() - (has_expired_fields(hash) ? deadlines_upto(hash, hash_time_ms(hash)) : 0);
+  auto meta = hash.type() == value_type::hash ? hash_meta::decode(hash.meta()) : hash_meta{};
+  auto now_ms = hash.keys().now_ms();
+  return hash.size() - (expired(meta.next, now_ms) ? deadlines_upto(hash, now_ms) : meta.behind);
 }
 
 expiry_ms earliest_field_deadline(collection& hash) { return deadline_at(hash, hash.size() - field_count(hash)); }
@@ -142,10 +144,10 @@ bool erase_field(collection& hash, std::string_view field) {
   if (has_passed(hash, deadline) || !hash.elements().erase(key))
     return false;
   replace_deadline(hash, key, deadline, 0);
-  if (hash.size() == deadline_count(hash) && has_passed(hash, hash_meta::decode(hash.meta()).last)) {
-    // Only expired fields are left. The meta keeps the horizon, so that the time does not go back within the command.
+  if (hash.size() > 0 && field_count(hash) == 0) { // Expired fields must not keep the key alive.
     for (auto all : {hash.elements(), hash.index()})
       all.erase_range(0, all.size());
+    hash.meta().clear();
   }
   return true;
 }
@@ -183,7 +185,7 @@ uint64_t advance_horizon(collection& hash) {
   auto meta = hash_meta::decode(hash.meta());
   if (!expired(meta.next, hash.keys().now_ms()))
     return 0;
-  auto due = deadlines_upto(hash, hash.keys().now_ms()), before = deadlines_upto(hash, meta.horizon);
+  auto due = deadlines_upto(hash, hash.keys().now_ms()), before = std::exchange(meta.behind, due);
   meta.horizon = deadline_at(hash, due - 1);
   meta.next = deadline_at(hash, due);
   hash.meta() = meta.encode();
@@ -192,11 +194,13 @@ uint64_t advance_horizon(collection& hash) {
 
 size_t free_expired_fields(collection& hash, size_t fields_max) {
   constexpr size_t bytes_per_field = 4096;
-  auto horizon = hash_meta::decode(hash.meta()).horizon;
+  auto meta = hash_meta::decode(hash.meta());
+  if (meta.behind == 0)
+    return 0;
   auto index = hash.index();
   std::vector<std::string> keys;
   size_t bytes = 0;
-  index.visit(0, std::min<uint64_t>(deadlines_upto(hash, horizon), fields_max), [&](auto timed, auto /*value*/) {
+  index.visit(0, std::min<uint64_t>(meta.behind, fields_max), [&](auto timed, auto /*value*/) {
     const auto& key = keys.emplace_back(timed.substr(time_prefix_bytes));
     bytes += key.size() + hash.elements().erase(key).value_or("").size();
     return bytes < fields_max * bytes_per_field;
@@ -204,7 +208,7 @@ size_t free_expired_fields(collection& hash, size_t fields_max) {
   index.erase_range(0, keys.size());
   for (const auto& key : keys)
     index.erase(by_field(key));
-  summarize_deadlines(hash, horizon);
+  summarize_deadlines(hash, meta.horizon);
   return keys.size();
 }
 

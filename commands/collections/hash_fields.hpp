@@ -14,6 +14,7 @@ namespace crema::commands {
 
 /// The time by which fields expire: that of the request, unless an earlier primary has seen a later deadline pass.
 uint64_t hash_time_ms(collection& hash);
+/// For any other type of collection, this is its size.
 uint64_t field_count(collection& hash);
 /// The earliest deadline of a field. 0: no field has one.
 expiry_ms earliest_field_deadline(collection& hash);

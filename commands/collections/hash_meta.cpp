@@ -7,7 +7,7 @@ namespace crema::commands {
 hash_meta hash_meta::decode(std::string_view bytes) {
   protocol::byte_reader in{bytes};
   auto serial = in.varint();
-  return in.left() == 0 ? hash_meta{serial} : hash_meta{serial, in.varint(), in.varint(), in.varint()};
+  return in.left() == 0 ? hash_meta{serial} : hash_meta{serial, in.varint(), in.varint(), in.varint(), in.varint()};
 }
 
 std::string hash_meta::encode() const {
@@ -15,8 +15,8 @@ std::string hash_meta::encode() const {
   protocol::byte_writer out{bytes};
   out.varint(next_serial);
   if (last != 0)
-    for (auto at : {next, last, horizon})
-      out.varint(at);
+    for (auto number : {next, last, horizon, behind})
+      out.varint(number);
   return bytes;
 }
 

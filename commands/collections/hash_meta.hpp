@@ -1,6 +1,6 @@
 // The meta of a hash. Its format is persistent (docs/internals/formats.md):
 //
-//   varint next serial number | only if fields have deadlines: varint next | varint last | varint horizon
+//   varint next serial number | with deadlines: varint next | varint last | varint horizon | varint behind
 //
 // It tells the primary when a hash needs attention, without a read of its pages.
 #pragma once
@@ -15,6 +15,7 @@ struct hash_meta {
   expiry_ms last = 0; ///< The latest deadline. 0: no field has one.
   /// Fields with a deadline up to this one have expired, whatever the clock says. 0: all such fields have been freed.
   expiry_ms horizon = 0;
+  uint64_t behind = 0; ///< The number of those fields.
 
   static hash_meta decode(std::string_view bytes);
   std::string encode() const;

@@ -29,7 +29,7 @@ uint64_t hash_in(std::string_view key) {
 void visit_often(collection& from, uint64_t wanted, bool with_values, const tree::visitor& f) {
   std::vector<std::pair<std::string, std::string>> all;
   work_bytes held{from.meter()};
-  from.elements().visit_all([&](std::string_view key, std::string_view stored) {
+  visit_live_members(from, [&](std::string_view key, std::string_view stored) {
     auto value = with_values ? stored : "";
     held.push(all, {std::string{key}, std::string{value}}, key.size() + value.size());
     return true;
@@ -41,27 +41,53 @@ void visit_often(collection& from, uint64_t wanted, bool with_values, const tree
   metered_clear(from.meter(), all);
 }
 
+/// The ranks of the fields that have not expired. Empty if it is cheaper to draw from all fields until enough are live.
+std::vector<uint64_t> live_ranks(collection& from, uint64_t live, uint64_t wanted) {
+  constexpr uint64_t visits_per_draw = 32;
+  std::vector<uint64_t> ranks;
+  if (live == from.size() || live / visits_per_draw > wanted)
+    return ranks;
+  deadline_cursor deadlines{from};
+  uint64_t rank = 0;
+  from.elements().visit_all([&](std::string_view key, std::string_view /*stored*/) {
+    if (deadlines.is_live(key))
+      metered_push(from.meter(), ranks, rank);
+    ++rank;
+    return true;
+  });
+  return ranks;
+}
+
 void visit_random(collection& from, const random_options& options, const tree::visitor& f) {
-  auto size = from.size();
+  auto live = field_count(from);
   auto count = options.count;
-  if (size == 0)
+  if (live == 0)
     return;
-  if (count >= 0 && static_cast<uint64_t>(count) >= size)
-    return from.elements().visit_all(f);
+  if (count >= 0 && static_cast<uint64_t>(count) >= live)
+    return visit_live_members(from, f);
   auto wanted = static_cast<uint64_t>(std::abs(count));
   reply_items::check_count(wanted);
-  if (wanted / 4 >= size)
+  if (wanted / 4 >= live)
     return visit_often(from, wanted, options.with_values, f);
+  auto ranks = live_ranks(from, live, wanted);
+  auto size = ranks.empty() ? from.size() : ranks.size();
+  tree::visitor take_if_live = [&](std::string_view key, std::string_view stored) {
+    if (size > live && !field_deadline(from, member_of(key)))
+      return false;
+    --wanted;
+    return f(key, stored);
+  };
   std::map<uint64_t, uint64_t> moved; // A Fisher-Yates shuffle of the ranks, of which only changes are kept.
   auto rank_at = [&moved](uint64_t i) { return moved.try_emplace(i, i).first->second; };
-  for (uint64_t i = 0; i < wanted; ++i) {
+  for (uint64_t i = 0; wanted > 0; ++i) {
     auto place = count < 0 ? from.keys().random_below(size) : i + from.keys().random_below(size - i);
     auto rank = count < 0 ? place : rank_at(place);
     if (count > 0) {
       moved[place] = rank_at(i);
       moved.erase(i);
     }
-    from.elements().visit(rank, rank + 1, f);
+    rank = ranks.empty() ? rank : ranks[rank];
+    from.elements().visit(rank, rank + 1, take_if_live);
   }
   for (; !moved.empty(); moved.erase(moved.begin()))
     from.meter().charge_items();
@@ -71,6 +97,13 @@ void visit_random(collection& from, const random_options& options, const tree::v
 
 std::string member_key(std::string_view member) {
   return hash_prefix(XXH3_64bits(member.data(), member.size()) >> 32).append(member);
+}
+
+void visit_live_members(collection& members, const tree::visitor& f) {
+  if (field_count(members) == members.size())
+    return members.elements().visit_all(f);
+  deadline_cursor deadlines{members};
+  members.elements().visit_all([&](auto key, auto stored) { return !deadlines.is_live(key) || f(key, stored); });
 }
 
 void member_batch::add(std::string_view member) {
@@ -125,6 +158,10 @@ result<member_page> scan_members(const arguments& args, keyspace& keys, value_ty
       pattern = in.next();
     } else if (in.take_with_value("count")) {
       CREMA_TRY(wanted, parse_integer(in.next()));
+    } else if (in.take("novalues")) {
+      if (type != value_type::hash)
+        return fail("ERR NOVALUES option can only be used in HSCAN");
+      page.with_values = false;
     } else {
       return syntax_error();
     }
@@ -135,6 +172,7 @@ result<member_page> scan_members(const arguments& args, keyspace& keys, value_ty
     return page;
   if (cursor == 0 && is_compact_in_redis(all))
     wanted = ordered_size_max;
+  deadline_cursor deadlines{all};
   uint64_t last_hash = 0;
   size_t bytes = 0;
   all.elements().visit(all.elements().rank_of(hash_prefix(cursor)), all.size(), [&](auto key, auto value) {
@@ -146,7 +184,7 @@ result<member_page> scan_members(const arguments& args, keyspace& keys, value_ty
     last_hash = hash;
     --wanted;
     bytes += key.size() + value.size();
-    if (!pattern || protocol::glob_matches(*pattern, member_of(key), keys.meter()))
+    if (deadlines.is_live(key) && (!pattern || protocol::glob_matches(*pattern, member_of(key), keys.meter())))
       page.items.push_back({std::string{member_of(key)}, std::string{value}});
     return true;
   });

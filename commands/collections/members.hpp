@@ -25,6 +25,9 @@ private:
   size_t bytes_ = 0;
 };
 
+/// Visits all members but the expired fields of a hash.
+void visit_live_members(collection& members, const tree::visitor& f);
+
 /// A member and what the tree holds for it.
 struct member_item {
   std::string member, value;
@@ -39,9 +42,10 @@ struct member_page {
   uint64_t cursor = 0;
   std::vector<member_item> items;
   bool is_everything = false; ///< The page covers the whole collection.
+  bool with_values = true;
 };
 
-/// Runs the arguments KEY CURSOR [MATCH pattern] [COUNT n].
+/// Runs the arguments KEY CURSOR [MATCH pattern] [COUNT n], and [NOVALUES] for a hash.
 result<member_page> scan_members(const arguments& args, keyspace& keys, value_type type);
 reply scan_reply(uint64_t cursor, reply_items items);
 
