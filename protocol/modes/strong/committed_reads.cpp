@@ -20,7 +20,8 @@ public:
       sure_ = sure_ && last_removal_ <= committed_;
       return std::nullopt;
     }
-    sure_ = sure_ && position{x->id.replica, x->id.counter} <= committed_ && !is_near(x->expires_at);
+    auto changes_at = planted(bug::backup_ignores_field_deadlines) ? x->expires_at : deadlines_of(*x).changes_at;
+    sure_ = sure_ && position{x->id.replica, x->id.counter} <= committed_ && !is_near(changes_at);
     return entry_of(*x);
   }
 

@@ -9,7 +9,7 @@ struct due_queue {
   uint64_t look_at_ms = 0; ///< The sweep has nothing to do before this time.
   /// No entry precedes this one. A scan begins here, so that it does not step over the entries that were removed.
   log_store::due_key first{};
-  size_t added = 0; ///< Entries since the last step of the sweep.
+  size_t added = 0; ///< Entries since the last step of the chores.
 
   void on_added(uint64_t due_ms) {
     look_at_ms = std::min(look_at_ms, due_ms);

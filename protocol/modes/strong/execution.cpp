@@ -3,6 +3,7 @@
 #include "commands/table.hpp"
 #include "protocol/data/object.hpp"
 #include "protocol/modes/strong/expiry_sweep.hpp"
+#include "protocol/modes/strong/field_expiry.hpp"
 #include "protocol/modes/strong/internal_commands.hpp"
 #include "protocol/modes/strong/key_listing.hpp"
 
@@ -172,12 +173,30 @@ void execution::note_key(const std::string& key) {
 
 /// A key that a request finds expired is removed in the log before the reply leaves. So the key stays expired for the
 /// next primary, whose clock may be behind.
-bool execution::has_expired(const std::string& key, expiry_ms at) {
+void execution::expire(const std::string& key, std::optional<entry>& x) {
+  auto deadlines = x ? deadlines_of(*x) : commands::key_deadlines{};
+  if (!x || !has_passed(deadlines.changes_at))
+    return;
+  if (has_passed(deadlines.ends_at)) {
+    if (!planted(bug::expiry_not_logged))
+      all_.remove_expired(key, *x);
+    x.reset();
+  } else if (!planted(bug::field_expiry_not_logged)) {
+    expire_due_fields(all_, *this, key, *x, wall_.ms);
+  }
+}
+
+bool execution::has_passed(expiry_ms at) {
   needs_time_ = needs_time_ || at != 0;
-  if (!wall_.confirmed || !expired(at, wall_.ms))
+  return wall_.confirmed && expired(at, wall_.ms);
+}
+
+/// The key is read again, because a listing may meet it once more before its removal is written.
+bool execution::has_expired(const std::string& key, expiry_ms at) {
+  if (!has_passed(at))
     return false;
-  if (!planted(bug::expiry_not_logged))
-    all_.remove_expired(key);
+  if (auto old = all_.open.read(key); old && has_passed(deadlines_of(*old).ends_at))
+    expire(key, old);
   return true;
 }
 
@@ -186,8 +205,7 @@ std::optional<entry> execution::read(const std::string& key) {
   if (all_.open.keys().count(key) == 0)
     budget_.before_read();
   auto x = all_.open.read(key);
-  if (x && has_expired(key, x->expires_at))
-    x.reset();
+  expire(key, x);
   constexpr size_t large_bytes = 4096, remembered_max = 1000;
   if (x && x->value.size() >= large_bytes && large_reads_.size() < remembered_max)
     large_reads_.emplace(key, partition_counts::of_key(key, x));
@@ -220,15 +238,30 @@ bool execution::may_have_pages(const std::string& key) {
 
 std::string execution::version_of(const std::string& key) {
   budget_.charge_items();
-  if (auto found = all_.open.keys().find(key); found != all_.open.keys().end()) {
+  const auto& open = all_.open.keys();
+  std::optional<entry> due;
+  std::string version;
+  if (auto found = open.find(key); found != open.end()) {
     const auto& [holds, time] = found->second;
-    return holds && !has_expired(key, holds->expires_at) ? version_text(all_.replica.place.roles.term, time) : "";
+    version = holds ? version_text(all_.replica.place.roles.term, time) : "";
+    if (holds && has_passed(deadlines_of(*holds).changes_at))
+      due = holds;
+  } else {
+    budget_.before_read();
+    auto object = all_.replica.store.read(key);
+    budget_.charge_bytes(object.size());
+    auto x = decode_lww(object);
+    version = x ? version_text(x->id.replica, x->time) : "";
+    if (x && has_passed(deadlines_of(*x).changes_at))
+      due = entry_of(*x);
   }
-  budget_.before_read();
-  auto object = all_.replica.store.read(key);
-  budget_.charge_bytes(object.size());
-  auto x = decode_lww(object);
-  return x && !has_expired(key, x->expires_at) ? version_text(x->id.replica, x->time) : "";
+  if (!due)
+    return version;
+  expire(key, due);
+  auto changed = open.find(key);
+  return !due                    ? ""
+         : changed != open.end() ? version_text(all_.replica.place.roles.term, changed->second.time)
+                                 : version;
 }
 
 std::string execution::watch(const std::string& key) {

@@ -1,7 +1,7 @@
 // One attempt to run a request on the primary: the keys that it watches, its commands, and whether its changes are
 // taken. Nothing of it outlives the attempt.
 //
-// Invariant: an attempt that throws, or is refused, has changed nothing, except that it may have removed expired keys.
+// Invariant: an attempt that throws, or is refused, has changed nothing, except that keys and fields may expire.
 #pragma once
 
 #include "protocol/modes/strong/primary_keys.hpp"
@@ -29,7 +29,7 @@ public:
   primary_keys& all() const { return all_; }
   wall_time wall() const { return wall_; }
   request_budget& budget() const { return budget_; }
-  /// Removes the key if it has expired.
+  /// Removes the key if it has expired. @param at its key_deadlines::ends_at.
   bool has_expired(const std::string& key, expiry_ms at);
   /// Empty: there is no such key.
   std::string version_of(const std::string& key);
@@ -58,6 +58,9 @@ private:
   result<std::string> refusal_of(const key_changes& changes, bool flushes);
   partition_counts replaced_by(const key_changes& changes);
   void note_key(const std::string& key);
+  bool has_passed(expiry_ms at);
+  /// Logs the expiry of the key or of its fields, if any is due. @param x what the key holds, before and after.
+  void expire(const std::string& key, std::optional<entry>& x);
 
   primary_keys& all_;
   wall_time wall_;

@@ -2,17 +2,42 @@
 
 #include "base/pause_point.hpp"
 #include "protocol/data/object.hpp"
+#include "protocol/modes/strong/field_expiry.hpp"
 
 #include <algorithm>
 
 namespace crema::protocol::strong {
 
+namespace {
+
+/// The primary's work on the keys of one step.
+struct key_sweep {
+  uint64_t now_ms;
+  size_t fields_left;
+  bool has_fields_left = false; ///< Some expired fields were left for the next step.
+
+  void visit(primary_keys& keys, const std::string& key, const lww_view& stored) {
+    constexpr tunable<size_t> fields_of_hash_max{1000, 1, 3};
+    auto open = keys.open.keys().find(key);
+    auto x = open != keys.open.keys().end() ? open->second : open_entry::change{entry_of(stored), stored.time};
+    if (!x.holds || !expired(deadlines_of(*x.holds).due_at, now_ms))
+      return;
+    if (expired(deadlines_of(*x.holds).ends_at, now_ms))
+      return keys.remove_expired(key, *x.holds);
+    auto freed = sweep_fields(keys, key, x, now_ms, std::min(fields_left, fields_of_hash_max()));
+    auto is_damaged = freed == 0 && fields_left > 0;
+    has_fields_left = has_fields_left || (!is_damaged && expired(deadlines_of(*x.holds).due_at, now_ms));
+    fields_left -= freed;
+  }
+};
+
+} // namespace
+
 /// The primary meets each entry twice: it removes the key, and drops the entry once that removal is stored.
-bool sweep_expired(replica_parts& replica, primary_keys* keys, wall_time wall, size_t keys_max) {
+bool sweep_expired(replica_parts& replica, primary_keys* keys, wall_time wall, size_t keys_max, size_t fields_max) {
   constexpr tunable<uint64_t> again_ms{1000, 100, 2000}; // For keys whose removal has not been stored yet.
   constexpr size_t name_bytes_per_key = 512, bytes_per_key = 4096;
   auto& queue = replica.copy.deadlines();
-  queue.added = 0;
   if (!wall.confirmed || wall.ms < queue.look_at_ms)
     return false;
   std::vector<log_store::due_key> due;
@@ -26,6 +51,7 @@ bool sweep_expired(replica_parts& replica, primary_keys* keys, wall_time wall, s
     return takes;
   });
   queue.first = next;
+  key_sweep sweep{wall.ms, fields_max};
   size_t waiting = 0;
   bytes = 0;
   for (const auto& x : due) {
@@ -37,20 +63,24 @@ bool sweep_expired(replica_parts& replica, primary_keys* keys, wall_time wall, s
     auto object = replica.store.read(key);
     bytes += object.size();
     pause_point(object.size());
-    if (auto stored = decode_lww(object); !stored || stored->expires_at != due_ms) {
+    auto stored = decode_lww(object);
+    if (!stored || deadlines_of(*stored).due_at != due_ms) {
       replica.store.remove_due(due_ms, key);
       continue;
     }
     if (waiting++ == 0)
       queue.first = x;
-    if (keys != nullptr && keys->open.keys().count(key) == 0)
-      keys->remove_expired(key);
+    if (keys != nullptr)
+      sweep.visit(*keys, key, *stored);
   }
   queue.first = std::min(queue.first, next);
   queue.look_at_ms = next.first;
   if (waiting > 0)
     queue.look_at_ms = std::min(keys != nullptr ? next.first : UINT64_MAX, wall.ms + again_ms());
-  return queue.look_at_ms <= wall.ms;
+  auto has_keys_left = queue.look_at_ms <= wall.ms;
+  if (sweep.has_fields_left)
+    queue.look_at_ms = std::min(queue.look_at_ms, wall.ms);
+  return has_keys_left || (sweep.has_fields_left && fields_max > 0);
 }
 
 } // namespace crema::protocol::strong

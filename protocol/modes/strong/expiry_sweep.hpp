@@ -1,5 +1,5 @@
-// Removes expired keys that no request reads. Only the primary removes keys, through the log. Every replica drops the
-// due entries of keys that are gone.
+// Removes expired keys and fields that no request reads. Only the primary removes them, through the log. Every replica
+// drops the due entries of keys that are gone.
 #pragma once
 
 #include "protocol/modes/strong/primary_keys.hpp"
@@ -7,6 +7,7 @@
 namespace crema::protocol::strong {
 
 /// Does one bounded step. @param keys null on a backup. @returns true if a further step has work to do.
-bool sweep_expired(replica_parts& replica, primary_keys* keys, wall_time wall, size_t keys_max);
+/// @param fields_max the expired fields to free. It must be 0 while a request runs.
+bool sweep_expired(replica_parts& replica, primary_keys* keys, wall_time wall, size_t keys_max, size_t fields_max = 0);
 
 } // namespace crema::protocol::strong

@@ -51,7 +51,7 @@ listed_page list_keys(execution& run, const listed_range& range, size_t count, s
       scanned += object.size();
       ended = key;
       auto x = decode_lww(object);
-      if (x && changed.count(*ended) == 0 && is_live(*ended, x->expires_at) && is_wanted(type_of(*x)))
+      if (x && changed.count(*ended) == 0 && is_live(*ended, deadlines_of(*x).ends_at) && is_wanted(type_of(*x)))
         page.keys.emplace_back(key);
       return true;
     });
@@ -69,7 +69,7 @@ listed_page list_keys(execution& run, const listed_range& range, size_t count, s
       }
       ++added;
       bytes += x->first.size();
-      if (is_live(x->first, x->second.holds->expires_at) && is_wanted(x->second.holds->type))
+      if (is_live(x->first, deadlines_of(*x->second.holds).ends_at) && is_wanted(x->second.holds->type))
         page.keys.push_back(x->first);
     }
     std::inplace_merge(page.keys.begin(), page.keys.begin() + stored, page.keys.end());
@@ -89,7 +89,7 @@ listed_page list_random_key(execution& run, uint64_t seed) {
     run.all().replica.store.scan(after, [&](std::string_view key, std::string_view object) {
       units += (units_per_key + object.size()) / 4; // Nothing is copied.
       auto x = decode_lww(object);
-      return visit(key, x && !expired(x->expires_at, run.wall().ms), object.size());
+      return visit(key, x && !expired(deadlines_of(*x).ends_at, run.wall().ms), object.size());
     });
     run.budget().charge(units);
   };

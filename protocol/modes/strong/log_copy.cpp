@@ -123,10 +123,11 @@ void log_copy::put(const key_state& x) {
   if (x.key == flush_mark_name)
     has_flush_mark_ = !x.object.empty();
   auto object = decode_lww(x.object);
-  if (!object || object->expires_at == 0)
+  auto due_at = object ? deadlines_of(*object).due_at : 0;
+  if (due_at == 0)
     return;
-  store_.add_due(object->expires_at, x.key);
-  deadlines_.on_added(object->expires_at);
+  store_.add_due(due_at, x.key);
+  deadlines_.on_added(due_at);
 }
 
 void log_copy::purge(position at) {

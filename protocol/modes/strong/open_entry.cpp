@@ -44,8 +44,9 @@ void open_entry::flush() {
 void open_entry::purge() { purge_ = purge_states(replica_.store); }
 
 bool open_entry::is_large() const {
-  constexpr size_t many_keys = 10'000, purge_without_survivors = 2;
-  return keys_.size() >= many_keys || purge_.size() > purge_without_survivors;
+  constexpr size_t many_keys = 10'000, purge_without_survivors = 2, many_page_bytes = size_t{1} << 20;
+  return keys_.size() >= many_keys || purge_.size() > purge_without_survivors ||
+         pages_.changed_bytes() >= many_page_bytes;
 }
 
 std::optional<log_entry> open_entry::take() {

@@ -33,6 +33,7 @@ public:
 
   /// The stored pages under the changes of this round.
   commands::page_overlay& changes() { return changes_; }
+  size_t changed_bytes() const { return changes_.bytes(); }
   bool may_have_pages(const std::string& key);
   /// The key's new head may have pages.
   void note_pages_of(const std::string& key);

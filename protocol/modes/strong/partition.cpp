@@ -165,22 +165,28 @@ void partition::on_time(monotonic now, const send_fn& send) {
   primary_->on_time(now, send);
 }
 
+/// A tick visits all partitions of a shard, so it leaves most expired fields to the chores.
 void partition::clean(wall_time wall) {
+  constexpr tunable<size_t> fields_max{20, 1, 2};
   if (primary_)
     primary_->free_garbage();
   if (!has_chores())
-    do_chores(wall, parts_.step_records());
+    do_chores(wall, parts_.step_records(), fields_max());
+  if (auto& queue = parts_.copy.deadlines(); wall.ms < queue.look_at_ms) // The sweep has caught up.
+    queue.added = 0;
 }
 
 /// A step covers twice the deadlines that were set since the last one, so that writers cannot outrun the sweep.
 void partition::do_chores(wall_time wall) {
   constexpr size_t earned_max = 200'000;
-  do_chores(wall, parts_.step_records() + std::min(2 * parts_.copy.deadlines().added, earned_max));
+  constexpr tunable<size_t> fields_max{1000, 1, 4};
+  auto earned = std::min(2 * std::exchange(parts_.copy.deadlines().added, 0), earned_max);
+  do_chores(wall, parts_.step_records() + earned, fields_max() + earned);
 }
 
-void partition::do_chores(wall_time wall, size_t expired_max) {
+void partition::do_chores(wall_time wall, size_t expired_max, size_t fields_max) {
   if (primary_)
-    primary_->do_chores(wall, expired_max);
+    primary_->do_chores(wall, expired_max, fields_max);
   else
     has_due_entries_ = sweep_expired(parts_, nullptr, wall, expired_max);
 }

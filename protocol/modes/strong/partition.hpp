@@ -79,7 +79,7 @@ private:
   using owed_answer = std::unique_ptr<std::pair<node_id, log_message>>;
 
   void step_down();
-  void do_chores(wall_time wall, size_t expired_max);
+  void do_chores(wall_time wall, size_t expired_max, size_t fields_max);
   void follow(node_id from, const log_message& m, const send_fn& send);
   void end_comparison(const send_fn& send);
   std::optional<partition_roles> pass_on(monotonic now) const;

@@ -14,8 +14,12 @@ partition_counts counts_of_value(size_t bytes, expiry_ms expires_at) {
 
 } // namespace
 
+partition_counts partition_counts::of_key(std::string_view key, const commands::entry& holds) {
+  return counts_of_value(key.size() + holds.value.size(), holds.expires_at);
+}
+
 partition_counts partition_counts::of_key(std::string_view key, const std::optional<commands::entry>& holds) {
-  return holds ? counts_of_value(key.size() + holds->value.size(), holds->expires_at) : partition_counts{};
+  return holds ? of_key(key, *holds) : partition_counts{};
 }
 
 partition_counts partition_counts::of_record(std::string_view name, std::string_view record) {

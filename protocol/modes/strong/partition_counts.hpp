@@ -19,6 +19,7 @@ struct partition_counts {
   uint64_t bytes = 0;    ///< Keys, values and pages, with their headers and before compression.
   wide_sum deadlines_ms = 0;
 
+  static partition_counts of_key(std::string_view key, const commands::entry& holds);
   static partition_counts of_key(std::string_view key, const std::optional<commands::entry>& holds);
   /// Counts a stored key or page. An empty record counts as nothing.
   static partition_counts of_record(std::string_view name, std::string_view record);

@@ -137,7 +137,7 @@ bool primary::has_chores() const {
   return !keys_.open.counts().is_known() || (sweeps_after_ && *sweeps_after_ <= leader_.committed());
 }
 
-void primary::do_chores(wall_time wall, size_t expired_max) {
+void primary::do_chores(wall_time wall, size_t expired_max, size_t fields_max) {
   auto& open = keys_.open;
   if (open.is_flushing() && has_chores())
     open.purge();
@@ -149,7 +149,8 @@ void primary::do_chores(wall_time wall, size_t expired_max) {
       open.log_counts();
   }
   if (!sweeps_after_ || *sweeps_after_ <= leader_.committed())
-    sweeps_after_ = sweep_expired(replica_, &keys_, wall, expired_max) ? std::optional{open.newest()} : std::nullopt;
+    sweeps_after_ =
+        sweep_expired(replica_, &keys_, wall, expired_max, fields_max) ? std::optional{open.newest()} : std::nullopt;
 }
 
 void primary::serve_waiters(wall_time wall, monotonic now, bool may_change_keys) {

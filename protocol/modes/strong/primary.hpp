@@ -61,7 +61,7 @@ public:
   /// Lets the next entry free garbage.
   void free_garbage();
   /// One step of the work that no client asks for: the purge of a flush, expiry, and the first count.
-  void do_chores(wall_time wall, size_t expired_max);
+  void do_chores(wall_time wall, size_t expired_max, size_t fields_max);
   /// True if the next step should not wait for a tick. It does wait until the last one is committed.
   bool has_chores() const;
   const open_entry& open() const { return keys_.open; }

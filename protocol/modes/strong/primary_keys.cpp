@@ -44,18 +44,41 @@ void primary_keys::apply(const request& x, key_changes changes, keyspace& keys) 
   }
 }
 
-void primary_keys::remove_expired(const std::string& key) {
-  auto old = open.read(key);
-  if (old && open.pages().may_have_pages(key))
-    discard_pages(*old, open.pages().changes());
+void primary_keys::remove(const std::string& key, const entry& old) {
+  if (open.pages().may_have_pages(key))
+    discard_pages(old, open.pages().changes());
   if (!planted(bug::expiry_not_counted))
     open.counts().unsealed() -= partition_counts::of_key(key, old);
   reports.on_expired(key);
-  replica.tally.expired += old ? 1 : 0; // A listing may meet the key again before its removal is written.
   open.set(key, {});
   waits.on_changed(key);
-  if ((replica.options().events & commands::event_class::expired) != 0)
-    events.add(open.at(), {"expired", key});
+}
+
+void primary_keys::remove_expired(const std::string& key, const entry& old) {
+  if (deadlines_of(old).ends_at == old.expires_at) {
+    ++replica.tally.expired;
+    notify(commands::event_class::expired, "expired", key);
+  } else {
+    auto hash = commands::collection_head::outline_of(old.value);
+    on_fields_expired(key, hash.counts[0] - commands::hash_meta::decode(hash.meta).behind);
+    notify(commands::event_class::generic, "del", key);
+  }
+  remove(key, old);
+}
+
+void primary_keys::replace_head(const std::string& key, const entry& old, open_entry::change next) {
+  open.counts().unsealed() -= partition_counts::of_key(key, old);
+  open.set(key, std::move(next));
+}
+
+void primary_keys::on_fields_expired(const std::string& key, uint64_t count) {
+  replica.tally.expired_fields += count;
+  notify(commands::event_class::hash, "hexpired", key);
+}
+
+void primary_keys::notify(unsigned event_class, const char* name, const std::string& key) {
+  if ((replica.options().events & event_class) != 0)
+    events.add(open.at(), {name, key});
 }
 
 /// A key that is written and removed again leaves no trace in the store. So a missing one gets a version here, which is

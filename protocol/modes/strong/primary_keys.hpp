@@ -1,5 +1,5 @@
 // The keys of a partition during one term of its primary, with everybody who has to hear of a change: blocked clients,
-// watching clients, tracking clients and subscribers. Every change of a key goes through apply() or remove_expired().
+// watching clients, tracking clients and subscribers. Every change of a key goes through this class.
 #pragma once
 
 #include "protocol/modes/strong/change_reports.hpp"
@@ -24,7 +24,15 @@ public:
   timestamp next_time(uint64_t now_ms) const { return std::max(replica.time + 1, from_micros(now_ms * 1000)); }
   /// Adds the changes of a request to the open entry. @param keys has its pages and events.
   void apply(const request& x, key_changes changes, keyspace& keys);
-  void remove_expired(const std::string& key);
+  // In these, `old` is what the key holds.
+  /// Removes a key without a request, and without an event.
+  void remove(const std::string& key, const entry& old);
+  /// For a key that has expired, and for a hash whose fields all have.
+  void remove_expired(const std::string& key, const entry& old);
+  /// Changes the head of a collection without a request, and tells nobody.
+  void replace_head(const std::string& key, const entry& old, open_entry::change next);
+  void on_fields_expired(const std::string& key, uint64_t count);
+
   /// The version of a key that does not exist, for WATCH.
   timestamp watch_missing(const std::string& key, uint64_t now_ms);
 
@@ -36,6 +44,8 @@ public:
   commit_queue<commands::key_event> events;
 
 private:
+  void notify(unsigned event_class, const char* name, const std::string& key);
+
   std::unordered_map<uint64_t, timestamp> missing_; // By the hashes of the keys.
 };
 

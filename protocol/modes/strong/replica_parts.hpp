@@ -66,6 +66,7 @@ struct partition_tally {
   uint64_t changes = 0;           ///< Requests that changed something.
   uint64_t expired = 0;           ///< Keys that were removed because they had expired.
   uint64_t evicted = 0;           ///< Keys that were removed to stay within the budget.
+  uint64_t expired_fields = 0;    ///< Fields of hashes that have expired.
   uint64_t lease_waits = 0;       ///< How often reads had to wait until all in-sync owners were held by leases.
   uint64_t leaks = 0;             ///< See page_round::take_leaks.
   by_format<bool> wants_format{}; ///< A request waits until the cluster has agreed on the format.

@@ -95,7 +95,7 @@ reply snapshots::list(const held& x, const std::string& after, size_t count) {
     last = key;
     bytes += key.size();
     scanned += object.size();
-    if (auto found = decode_lww(object); found && !expired(found->expires_at, x.taken_ms)) {
+    if (auto found = decode_lww(object); found && !expired(deadlines_of(*found).ends_at, x.taken_ms)) {
       keys.push_back(reply::bulk(last));
       versions.push_back(reply::bulk(version_text(found->id.replica, found->time)));
     }
@@ -113,7 +113,7 @@ reply snapshots::read(const held& x, const arguments& args, bool with_parts) {
     auto first = wanted;
     x.scan(*first, [&](std::string_view key, std::string_view object) {
       auto found = key == *wanted ? decode_lww(object) : std::nullopt;
-      if (!found || expired(found->expires_at, x.taken_ms))
+      if (!found || expired(deadlines_of(*found).ends_at, x.taken_ms))
         return false;
       bytes += all.items
                    .emplace_back(reply::array(
