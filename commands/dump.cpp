@@ -10,6 +10,13 @@ result<reply> dump_key(const arguments& args, keyspace& keys) {
   return keys.find(args[1]) != nullptr ? reply::bulk(rdb::payload_of(keys, args[1])) : reply{};
 }
 
+result<reply> dump_key_for(const arguments& args, keyspace& keys) {
+  if (!iequals(args[2], "redis") && !iequals(args[2], "valkey"))
+    return syntax_error();
+  auto format = iequals(args[2], "redis") ? rdb::dialect::redis_7_4 : rdb::dialect::valkey_9;
+  return keys.find(args[1]) != nullptr ? reply::bulk(rdb::payload_of(keys, args[1], format)) : reply{};
+}
+
 struct restore_options {
   bool replace = false, is_absolute = false;
 };
@@ -56,7 +63,8 @@ result<reply> restore_key(const arguments& args, keyspace& keys) {
     return reply::ok();
   }
   CREMA_CHECK(rdb::store_payload(payload, keys, key, expires_at));
-  keys.notify(event_class::generic, "restore", key);
+  if (keys.find(key) != nullptr) // All fields of a hash may have expired.
+    keys.notify(event_class::generic, "restore", key);
   return reply::ok();
 }
 
@@ -67,6 +75,8 @@ void add_dump_commands(data_table& table) {
   // clang-format off
   table.add("generic", "keyspace", needs_upgrade, {
     {"dump", 2, readonly, key(1, read_value), dump_key, "2.6.0", "Get a value in Redis' serialized form", tip::varies},
+    {"kv.dump", 3, readonly | strong_only, key(1, read_value), dump_key_for, "0.3.0",
+     "Get a value in the serialized form of Redis 7.4 or Valkey 9: key REDIS|VALKEY", tip::varies},
     {"restore", -4, write | denyoom | dangerous | checks_absence, key(1, replace_value), restore_key, "2.6.0",
      "Create a key from the reply of DUMP: key ttl payload [REPLACE] [ABSTTL] [IDLETIME s|FREQ n]"},
   });

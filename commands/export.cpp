@@ -4,6 +4,8 @@
 #include "commands/collections/hash_fields.hpp"
 #include "commands/collections/sorted_set.hpp"
 
+#include <map>
+
 namespace crema::commands {
 
 namespace {
@@ -23,6 +25,8 @@ public:
     if (from_.type() == value_type::stream) {
       end += 1 + from_.index().size();
       export_stream();
+    } else if (from_.type() == value_type::hash) {
+      export_hash();
     } else {
       export_members();
     }
@@ -46,25 +50,53 @@ private:
 
   void export_members() {
     auto type = from_.type();
-    if (type == value_type::hash && from_.size() <= ordered_size_max)
-      return export_ordered_hash();
-    arguments args{type == value_type::list   ? "rpush"
-                   : type == value_type::set  ? "sadd"
-                   : type == value_type::zset ? "zadd"
-                                              : "hset"};
+    arguments args{type == value_type::list ? "rpush" : type == value_type::set ? "sadd" : "zadd"};
     from_.elements().visit(cursor_, from_.size(), [&](std::string_view key, std::string_view value) {
       if (type == value_type::zset)
         args.push_back(double_text(sorted_set::score_in(value)));
       args.emplace_back(type == value_type::list ? value : member_of(key));
-      if (type == value_type::hash)
-        args.emplace_back(field_value(value));
       return advance(key.size() + value.size());
     });
     add(args);
   }
 
-  /// Here the cursor counts fields in their order of insertion.
-  void export_ordered_hash() {
+  void export_hash() {
+    auto is_first = cursor_ == 0;
+    arguments values{"hset"};
+    std::map<expiry_ms, arguments> expiring;
+    visit_fields([&](std::string_view field, std::string_view value, std::optional<expiry_ms> deadline) {
+      if (deadline) {
+        values.emplace_back(field);
+        values.emplace_back(value);
+        if (*deadline != 0)
+          expiring[*deadline].emplace_back(field);
+      }
+      return advance(field.size() + value.size());
+    });
+    auto earliest = is_first && cursor_ < from_.size() ? earliest_field_deadline(from_) : 0;
+    if (earliest != 0 || (is_first && values.size() == 1)) // A first part is never empty.
+      add_deadline(std::max<expiry_ms>(earliest, 1), arguments(1));
+    if (values.size() > 1)
+      add(values);
+    for (auto& [deadline, fields] : expiring)
+      add_deadline(deadline, std::move(fields));
+  }
+
+  void add_deadline(expiry_ms deadline, arguments fields) {
+    fields.insert(fields.begin(), {"hpexpireat", std::to_string(deadline), "fields", std::to_string(fields.size())});
+    add(fields);
+  }
+
+  /// An expired field comes without a deadline. In a small hash the cursor counts fields in their order of insertion.
+  template <class Visit>
+  void visit_fields(const Visit& visit) {
+    if (from_.size() > ordered_size_max) {
+      deadline_cursor deadlines{from_};
+      from_.elements().visit(cursor_, from_.size(), [&](std::string_view key, std::string_view stored) {
+        return visit(member_of(key), field_value(stored), deadlines.deadline_of(key));
+      });
+      return;
+    }
     std::vector<member_item> fields;
     from_.elements().visit_all([&fields](std::string_view key, std::string_view stored) {
       fields.push_back(
@@ -72,13 +104,12 @@ private:
       return true;
     });
     sort_by_insertion(fields);
-    arguments args{"hset"};
+    auto has_deadlines = from_.index().size() > 0;
     for (auto has_room = true; has_room && cursor_ < fields.size();) {
       const auto& field = fields[cursor_].member;
-      args.insert(args.end(), {field, find_field(from_, field).value_or("")});
-      has_room = advance(field.size() + args.back().size());
+      has_room = visit(field, find_field(from_, field).value_or(""),
+                       has_deadlines ? field_deadline(from_, field) : std::optional<expiry_ms>{0});
     }
-    add(args);
   }
 
   void export_stream() {
@@ -118,6 +149,20 @@ private:
 
 reply export_collection(keyspace& keys, const std::string& key, uint64_t cursor) {
   return exporter{collection{keys, key, *keys.find(key)}, cursor}.run();
+}
+
+result<reply> export_deadlines(const arguments& hscan, keyspace& keys) {
+  CREMA_TRY(auto hash, collection::open(keys, hscan[1], value_type::hash));
+  reply_items found{keys.meter()};
+  if (earliest_field_deadline(hash) == 0)
+    return found.take();
+  CREMA_TRY(auto page, scan_members(hscan, keys, value_type::hash));
+  for (const auto& x : page.items)
+    if (auto deadline = field_deadline(hash, x.member).value_or(0); deadline != 0) {
+      found.add(x.member);
+      found.add(reply::count(deadline));
+    }
+  return found.take();
 }
 
 } // namespace crema::commands

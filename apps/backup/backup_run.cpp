@@ -164,7 +164,7 @@ bool backup_run::try_bucket(size_t number, bool by_snapshots, bucket_saver::setb
   auto end_part = [&] {
     auto good = out.finish();
     bucket.parts = out.parts();
-    bucket.has_collections = out.has_collections();
+    bucket.needs = out.needs();
     return good && save_point();
   };
   bucket_saver saver{nodes_, known, out, order, failures_, [&](uint64_t looked_at) {

@@ -29,7 +29,9 @@ bool part_writer::write(const saved_key& x) {
   auto good = (!x.begins_key() || list_unfinished_key()) && open_->values.write(to_line(x)) &&
               (!x.ends_key() || open_->keys.write(to_line({x.key, x.version, {}})));
   unfinished_key_ = x.ends_key() ? "" : x.key;
-  has_collections_ = has_collections_ || x.part;
+  using feature = saved_bucket::feature;
+  if (x.part)
+    needs_ = std::max(needs_, x.part->earliest_deadline() != 0 ? feature::field_deadlines : feature::collections);
   return good || fail(*open_);
 }
 

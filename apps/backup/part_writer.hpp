@@ -24,7 +24,7 @@ public:
   bool finish();
 
   const std::vector<saved_part>& parts() const { return parts_; }
-  bool has_collections() const { return has_collections_; }
+  saved_bucket::feature needs() const { return needs_; }
   /// Of all parts.
   uint64_t bytes() const;
   const std::string& error() const { return error_; }
@@ -42,7 +42,7 @@ private:
   std::unique_ptr<open_part> open_;
   std::vector<saved_part> parts_;
   std::string unfinished_key_; ///< The collection whose last line is still to come; empty: none.
-  bool has_collections_ = false;
+  saved_bucket::feature needs_ = saved_bucket::feature::strings;
 };
 
 } // namespace crema::cli

@@ -22,6 +22,7 @@ constexpr uint64_t format_of_backups = 1;
 /// refuse to restore the bucket, and say that this "is missing". A new format number would not stop them: they pass
 /// over such a backup, and restore an older one.
 constexpr const char* collections_marker = "support for collections in this release";
+constexpr const char* deadlines_marker = "support for expiring hash fields in this release";
 
 json json_of(const file_facts& x) { return {{"name", x.name}, {"bytes", x.bytes}, {"sha256", x.sha256}}; }
 
@@ -43,7 +44,9 @@ saved_bucket bucket_in(const json& tree) {
   x.missing = number_in(tree, "missing");
   for (const auto& part : list_in(tree, "parts"))
     if (file_in(part, "keys").name == collections_marker)
-      x.has_collections = true;
+      x.needs = saved_bucket::feature::collections;
+    else if (file_in(part, "keys").name == deadlines_marker)
+      x.needs = saved_bucket::feature::field_deadlines;
     else
       x.parts.push_back({file_in(part, "keys"), file_in(part, "values")});
   return x;
@@ -87,7 +90,9 @@ std::string to_text(const backup_point& x) {
   auto buckets = json::array();
   for (const auto& b : x.buckets) {
     auto parts = json::array();
-    if (auto marker = json_of({collections_marker, 0, ""}); b.has_collections)
+    auto marker =
+        json_of({b.needs == saved_bucket::feature::collections ? collections_marker : deadlines_marker, 0, ""});
+    if (b.needs != saved_bucket::feature::strings)
       parts.push_back({{"keys", marker}, {"values", marker}});
     for (const auto& part : b.parts)
       parts.push_back({{"keys", json_of(part.keys)}, {"values", json_of(part.values)}});

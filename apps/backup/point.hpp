@@ -28,7 +28,9 @@ struct saved_bucket {
   uint64_t keys = 0;    ///< That there were.
   uint64_t missing = 0; ///< So many of them could not be read: they are as the backup before has them, or not there.
   std::vector<saved_part> parts;
-  bool has_collections = false; ///< In its own parts.
+  /// The newest feature that its own parts use.
+  enum class feature : uint8_t { strings, collections, field_deadlines };
+  feature needs = feature::strings;
 
   std::string name() const;
   bool is_called(const std::string& name_or_db) const;

@@ -36,7 +36,7 @@ std::string join_chain(const archive& backups, const backup_point& point, const 
   if (!all.error().empty() || !out.finish())
     return !all.error().empty() ? all.error() : out.error();
   bucket.parts = out.parts();
-  bucket.has_collections = out.has_collections();
+  bucket.needs = out.needs();
   bucket.whole = true;
   return "";
 }

@@ -19,13 +19,18 @@ result<std::vector<std::string>> collection_dumper::dump_small(const std::vector
   std::vector<std::string> others;
   while (!left.empty()) {
     auto sent = true;
+    size_t written = 0;
     for (auto& [partition, some] : left) {
       command_words words{"KV.SNAPSHOT", partition, "FETCH", "*"};
-      words.insert(words.end(), some.begin(), some.end());
-      auto answered = [this, asked = &some, &others](auto& replies) { take_fetched(replies.front(), *asked, others); };
-      sent = sent && nodes_.send({{std::move(words)}, answered});
+      auto count = std::min<size_t>(some.size(), nodes_.page_keys());
+      words.insert(words.end(), some.begin(), some.begin() + static_cast<std::ptrdiff_t>(count));
+      auto answered = [this, asked = &some, &others, &written](auto& replies) {
+        written += take_fetched(replies.front(), *asked, others);
+      };
+      sent = sent && !interrupted() && nodes_.send({{std::move(words)}, answered}) &&
+             nodes_.pace(std::exchange(written, 0));
     }
-    if (!sent || !nodes_.finish() || interrupted())
+    if (!sent || !nodes_.finish() || !nodes_.pace(written) || interrupted())
       return fail(errc::shutting_down, nodes_.why());
     for (auto x = left.begin(); x != left.end();)
       x = x->second.empty() ? left.erase(x) : std::next(x);
@@ -33,15 +38,20 @@ result<std::vector<std::string>> collection_dumper::dump_small(const std::vector
   return others;
 }
 
-void collection_dumper::take_fetched(resp_reply& fetched, std::vector<std::string>& keys,
-                                     std::vector<std::string>& others) {
+size_t collection_dumper::take_fetched(resp_reply& fetched, std::vector<std::string>& keys,
+                                       std::vector<std::string>& others) {
   auto& items = fetched.elements;
-  if (items.empty() || items.size() > keys.size()) // The primary is of an older release, or a collection is damaged.
+  auto others_before = others.size();
+  // The primary is of an older release, the user may not take snapshots, or a collection is damaged.
+  if (items.empty() || items.size() > keys.size())
     items.assign(keys.size(), {});
   for (size_t i = 0; i < items.size(); ++i)
-    if (!collection_export::is_whole(items[i]) || !write_parts(keys[i], {nodes_, {}, keys[i], items[i]}))
+    if (auto values = values_in_reply(items[i]))
+      write_({bucket_.name, keys[i], std::move(*values)});
+    else if (!collection_export::is_whole(items[i]) || !write_parts(keys[i], {nodes_, {}, keys[i], items[i]}))
       others.push_back(keys[i]);
   keys.erase(keys.begin(), keys.begin() + static_cast<std::ptrdiff_t>(items.size()));
+  return std::max<size_t>(items.size() - (others.size() - others_before), 1) - 1;
 }
 
 result<void> collection_dumper::dump(const std::string& key) {

@@ -1,4 +1,5 @@
-// Reads the collections that `crema dump` meets. Each one comes from a snapshot, so all its parts are of one moment.
+// Reads the keys of a strong bucket for `crema dump`. A collection comes from a snapshot, so its parts are of one
+// moment.
 #pragma once
 
 #include "apps/dump/record.hpp"
@@ -12,11 +13,11 @@ namespace crema::cli {
 
 class collection_dumper {
 public:
-  /// @param write takes each part, or the value of a key that has become a string. False: the dump has to stop.
+  /// @param write takes each part, or the value of a string. False: the dump has to stop.
   collection_dumper(pipeline& nodes, bucket_facts bucket, std::function<bool(record&&)> write)
       : nodes_(nodes), bucket_(std::move(bucket)), write_(std::move(write)) {}
 
-  /// Writes the small collections, many per round trip. @returns the keys that need dump().
+  /// Writes strings and small collections, many per round trip. @returns the other keys.
   result<std::vector<std::string>> dump_small(const std::vector<std::string>& keys);
   /// Begins the key again if the primary changes. Fails like ask_for_snapshot().
   result<void> dump(const std::string& key);
@@ -26,7 +27,8 @@ public:
 private:
   std::string partition_of(const std::string& key) const;
   /// Handles a reply to FETCH, and removes the keys that it covers.
-  void take_fetched(resp_reply& fetched, std::vector<std::string>& keys, std::vector<std::string>& others);
+  /// @returns the written keys that the rate has not counted: all but the first.
+  size_t take_fetched(resp_reply& fetched, std::vector<std::string>& keys, std::vector<std::string>& others);
   result<void> try_key(const std::string& key);
   result<void> open_for(const std::string& key);
   result<void> write_parts(const std::string& key, collection_export parts);

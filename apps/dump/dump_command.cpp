@@ -40,6 +40,7 @@ struct dump_options : transfer_options {
   std::string group;
   bool reachable = false;
 
+  bool is_rdb() const { return format == "rdb" || format == "rdb-valkey"; }
   bool is_limited() const { return reachable || !group.empty(); }
 };
 
@@ -59,7 +60,7 @@ public:
       return failed(out_.error());
     auto on_terminal = o_.output.empty() && ::isatty(STDOUT_FILENO) != 0; // Keys and progress would mix there.
     progress_ = std::make_unique<progress>(o_.quiet || on_terminal, estimate());
-    if (o_.format == "rdb")
+    if (o_.is_rdb())
       begin_rdb();
     auto whole = std::all_of(buckets_.begin(), buckets_.end(), [this](const auto& b) { return dump_bucket(b); });
     if (whole && rdb_)
@@ -108,7 +109,9 @@ private:
     auto libraries = read_libraries(nodes_);
     if (!libraries)
       failures_.add("the file lacks the function libraries: " + libraries.error().text);
-    rdb_.emplace(out_, libraries.value_or(std::vector<std::string>{}));
+    using commands::rdb::dialect;
+    rdb_.emplace(out_, o_.format == "rdb" ? dialect::redis_7_0 : dialect::valkey_9,
+                 libraries.value_or(std::vector<std::string>{}));
   }
 
   bool dump_bucket(const bucket_facts& bucket) {
@@ -164,31 +167,36 @@ private:
                                where.second);
   }
 
-  bool dump_keys(const std::vector<resp_reply>& keys) {
-    std::vector<std::string> collections;
+  /// A strong bucket gives many keys per request. Each remaining key takes a request, and a collection takes several.
+  bool dump_keys(std::vector<resp_reply>& listed) {
+    std::vector<std::string> keys, collections;
+    for (auto& key : listed)
+      if (!rdb_ || rdb_->is_new(key.text, nodes_.partitions()))
+        keys.push_back(std::move(key.text));
+    collection_dumper dumper{nodes_, bucket_, [this](record&& x) { return write(std::move(x)); }};
+    if (bucket_.strong) {
+      auto rest = dumper.dump_small(keys);
+      if (!rest)
+        return false;
+      keys = std::move(*rest);
+    }
     for (const auto& key : keys) {
-      if (rdb_ && !rdb_->is_new(key.text, nodes_.partitions()))
-        continue;
       pipeline::request request;
-      request.commands = {{"KV.VERSION", key.text, "VALUES"}};
+      request.commands = {{"KV.VERSION", key, "VALUES"}};
       request.answered = [this, &key, &collections](std::vector<resp_reply>& replies) {
         if (auto& told = replies.front(); told.is_error() && told.text.rfind("WRONGTYPE", 0) == 0)
-          collections.push_back(key.text);
+          collections.push_back(key);
         else
-          write_values(key.text, told);
+          write_values(key, told);
       };
       if (!nodes_.send(std::move(request)) || !out_.error().empty() || interrupted())
         return false;
     }
-    return nodes_.finish() && dump_collections(collections) && out_.error().empty();
+    return nodes_.finish() && dump_collections(dumper, collections) && out_.error().empty();
   }
 
-  bool dump_collections(const std::vector<std::string>& keys) {
-    collection_dumper dumper{nodes_, bucket_, [this](record&& x) { return write(std::move(x)); }};
-    auto large = dumper.dump_small(keys);
-    if (!large)
-      return false;
-    for (const auto& key : *large) {
+  bool dump_collections(collection_dumper& dumper, const std::vector<std::string>& keys) {
+    for (const auto& key : keys) {
       auto done = dumper.dump(key);
       if (!out_.error().empty() || (!done && is_cluster_lost(done.error())))
         return false;
@@ -302,9 +310,9 @@ private:
 
 int dump_keys_of(const dump_options& options) {
   std::error_code ignored;
-  if (options.format == "rdb" && (options.append || !options.cursor.empty()))
+  if (options.is_rdb() && (options.append || !options.cursor.empty()))
     return failed("an RDB cannot be continued: leave out --append and --cursor"), exit_usage;
-  if (options.format == "rdb" && options.output.empty() && ::isatty(STDOUT_FILENO) != 0)
+  if (options.is_rdb() && options.output.empty() && ::isatty(STDOUT_FILENO) != 0)
     return failed("an RDB is binary: give --output FILE, or redirect the output"), exit_usage;
   if (options.append && options.output.empty())
     return failed("--append needs --output FILE"), exit_usage;
@@ -336,9 +344,10 @@ void add_dump_command(CLI::App& app, action& chosen) {
   command->add_option("--output", options->output, "The file to write (default: standard output)");
   command
       ->add_option("--format", options->format,
-                   "json; resp: commands for redis-cli --pipe; rdb: a file that redis-server starts from")
+                   "json; resp: commands for redis-cli --pipe; rdb: a file that redis-server starts from; rdb-valkey: "
+                   "the same in the format of Valkey 9")
       ->capture_default_str()
-      ->check(CLI::IsMember({"json", "resp", "rdb"}));
+      ->check(CLI::IsMember({"json", "resp", "rdb", "rdb-valkey"}));
   command->add_option("--cursor", options->cursor, "Where to go on, as a dump that ended early has said")
       ->check(check_cursor);
   command->add_flag("--append", options->append, "Add to the file instead of writing it anew");

@@ -82,6 +82,11 @@ bool dump_output::flush() {
   return true;
 }
 
+bool dump_output::overwrite_start(std::string_view bytes) {
+  return flush() &&
+         (::pwrite(fd_, bytes.data(), bytes.size(), 0) == static_cast<ssize_t>(bytes.size()) || fail("write to"));
+}
+
 bool dump_output::end_page() {
   if (!flush())
     return false;

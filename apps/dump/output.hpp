@@ -20,6 +20,9 @@ public:
   /// @returns false, and error() says why; so do the others.
   bool open(const std::string& file, bool append, bool lines);
   bool write(std::string_view bytes);
+  bool can_overwrite() const { return ours_ && regular_; }
+  /// Replaces the first bytes. @pre can_overwrite(), and the file was not opened to append.
+  bool overwrite_start(std::string_view bytes);
   /// What was written so far is to stay.
   bool end_page();
   /// Takes back what has come since the last page, if that is possible.

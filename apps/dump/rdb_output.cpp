@@ -47,14 +47,18 @@ result<void> encode_stream_command(const command_words& words, collection_encode
 }
 
 /// @pre type_built_by(words) is the type of the collection.
-result<void> encode_exported(const command_words& words, collection_encoder& out) {
+result<void> encode_exported(const command_words& words, const std::map<std::string_view, uint64_t>& deadlines,
+                             collection_encoder& out) {
   auto type = out.type();
   if (type == value_type::stream)
     return encode_stream_command(words, out);
+  if (deadline_set_by(words) != 0)
+    return {};
   for (size_t i = 1; i < words.size(); ++i) {
     const auto& word = words[i];
     if (type == value_type::hash) {
-      out.add_field(word, words[++i]);
+      auto deadline = deadlines.find(word);
+      out.add_field(word, words[++i], deadline != deadlines.end() ? deadline->second : 0);
     } else if (type == value_type::zset) {
       CREMA_TRY(auto score, commands::parse_double(word));
       out.add_scored(words[++i], score);
@@ -74,8 +78,9 @@ value_type collection_type_named(std::string_view name) {
 
 } // namespace
 
-rdb_output::rdb_output(dump_output& out, const std::vector<std::string>& libraries) : out_(out) {
-  auto start = commands::rdb::file_header();
+rdb_output::rdb_output(dump_output& out, commands::rdb::dialect format, const std::vector<std::string>& libraries)
+    : out_(out), format_(format) {
+  auto start = commands::rdb::file_header(format);
   for (const auto& code : libraries)
     commands::rdb::append_function(start, code);
   emit(start);
@@ -100,11 +105,11 @@ bool rdb_output::is_new(const std::string& key, uint32_t partitions) {
 }
 
 /// A bucket without keys is not selected, so Redis need not have its db.
-std::string rdb_output::key_record(value_type type, const std::string& key, uint64_t expires_at) {
+std::string rdb_output::key_record(uint8_t encoding, const std::string& key, uint64_t expires_at) {
   std::string bytes;
   if (std::exchange(selected_db_, bucket_.db) != bucket_.db)
     commands::rdb::append_select_db(bytes, bucket_.db);
-  commands::rdb::append_key(bytes, type, key, expires_at);
+  commands::rdb::append_key(bytes, encoding, key, expires_at);
   return bytes;
 }
 
@@ -116,7 +121,7 @@ void rdb_output::write(const record& x) {
   }
   if (x.values.size() > 1 && siblings_[bucket_.name].keys++ == 0)
     siblings_[bucket_.name].first_key = x.key;
-  auto bytes = key_record(value_type::string, x.key, x.values.front().expires_at);
+  auto bytes = key_record(commands::rdb::code::string, x.key, x.values.front().expires_at);
   commands::rdb::append_string(bytes, x.values.front().value);
   emit(bytes);
 }
@@ -124,23 +129,23 @@ void rdb_output::write(const record& x) {
 result<void> rdb_output::write_part(const std::string& key, const collection_part& part) {
   constexpr size_t memory_bytes_max = size_t{4} << 20;
   if (part.number == 1 || part.cancelled) {
-    collection_.emplace(collection_type_named(part.type));
+    collection_.emplace(collection_type_named(part.type), format_, part.earliest_deadline());
     waiting_.discard();
   }
+  auto deadlines = part.field_deadlines();
   for (const auto& words : part.commands) {
-    if (!encode_exported(words, *collection_))
+    if (!encode_exported(words, deadlines, *collection_))
       return fail("the export of key " + config::quoted(key) + " cannot be read: the node is of another release");
     if (words[0] == "xadd" && !std::all_of(words.begin(), words.end(), commands::rdb::listpack_writer::is_portable))
       unportable_key_ = key;
   }
   if (!part.last && collection_->body.size() > memory_bytes_max)
     return waiting_.append(std::exchange(collection_->body, {}));
-  if (!part.last || part.cancelled)
+  if (!part.last || part.cancelled || (collection_->type() == value_type::hash && collection_->count() == 0))
     return {};
   collection_->finish();
-  auto head = key_record(collection_->type(), key, part.expires_at);
-  commands::rdb::append_length(head, collection_->count());
-  emit(head);
+  needs_redis_7_4_ = needs_redis_7_4_ || collection_->format() != format_;
+  emit(key_record(collection_->encoding(), key, part.expires_at) + collection_->head());
   CREMA_CHECK(waiting_.read_all([this](std::string_view piece) {
     emit(piece);
     return out_.error().empty();
@@ -150,16 +155,36 @@ result<void> rdb_output::write_part(const std::string& key, const collection_par
   return {};
 }
 
-void rdb_output::finish() { emit(commands::rdb::file_end(checksum_)); }
+/// The CRC is linear: a change of the file changes it by the CRC of the changed bits, with zeros everywhere else.
+void rdb_output::raise_version() {
+  namespace rdb = commands::rdb;
+  auto header = rdb::file_header(rdb::dialect::redis_7_4);
+  auto change = rdb::checksum(header) ^ rdb::checksum(rdb::file_header(format_));
+  const std::string zeros(size_t{64} << 10, '\0');
+  for (auto at = header.size(); at < out_.bytes(); at += zeros.size())
+    change = rdb::checksum(std::string_view{zeros}.substr(0, out_.bytes() - at), change);
+  if (out_.overwrite_start(header))
+    checksum_ ^= change;
+}
+
+/// On standard output the header stays as it is. Redis reads each type that it knows under any version.
+void rdb_output::finish() {
+  if (needs_redis_7_4_ && out_.can_overwrite())
+    raise_version();
+  emit(commands::rdb::file_end(checksum_));
+}
 
 std::vector<std::string> rdb_output::notes() const {
   constexpr uint64_t default_databases = 16;
   std::vector<std::string> lines;
-  lines.reserve(siblings_.size() + 2);
+  lines.reserve(siblings_.size() + 3);
   for (const auto& [bucket, lost] : siblings_)
     lines.push_back(fmt::format("bucket {} has siblings in {}, such as {}: an RDB holds only the newest value of each, "
                                 "and --format json keeps all",
                                 bucket, protocol::number(lost.keys, "key"), config::quoted(lost.first_key)));
+  if (needs_redis_7_4_)
+    lines.emplace_back(
+        "the file has hash fields that expire, so it needs Redis 7.4 or later: use --format rdb-valkey for Valkey 9");
   if (!unportable_key_.empty())
     lines.push_back("the stream " + config::quoted(unportable_key_) +
                     " has a field or value of 16378 or 2097146 bytes, which Redis from 8.8 and Valkey from 9.1 cannot "

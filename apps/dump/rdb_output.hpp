@@ -16,7 +16,7 @@ namespace crema::cli {
 class rdb_output {
 public:
   /// Writes the header and the source code of the function libraries.
-  rdb_output(dump_output& out, const std::vector<std::string>& libraries);
+  rdb_output(dump_output& out, commands::rdb::dialect format, const std::vector<std::string>& libraries);
 
   void begin_bucket(const bucket_facts& bucket);
   /// Redis refuses a file that has a key twice. SCAN lists a partition in the order of its keys, and begins it again
@@ -35,10 +35,13 @@ private:
   };
 
   void emit(std::string_view bytes);
-  std::string key_record(commands::value_type type, const std::string& key, uint64_t expires_at);
+  std::string key_record(uint8_t encoding, const std::string& key, uint64_t expires_at);
   result<void> write_part(const std::string& key, const collection_part& part);
+  void raise_version();
 
   dump_output& out_;
+  commands::rdb::dialect format_;
+  bool needs_redis_7_4_ = false; // A hash has deadlines, which the version in the header lacks.
   uint64_t checksum_ = 0;
   bucket_facts bucket_;
   std::optional<uint64_t> selected_db_;

@@ -35,6 +35,7 @@ struct checkpoint {
   bool holds_expiry = false;
   uint64_t earliest_expiry = 0; ///< No expiry that is not held is earlier. 0: there is none.
   uint64_t hold_ms = 0;
+  bool has_field_deadlines = false; ///< Sweeps have to read the hashes too.
 
   std::string encode() const;
   static std::optional<checkpoint> decode(const std::string& text);

@@ -37,8 +37,6 @@ result<void> replay_files(const std::vector<byte_file>& files, const survey& fou
   auto has_log = found.commands() > 0;
   held_expiry expiry{writer, has_log ? held_expiry::scope::all : held_expiry::scope::none};
   replayer player{writer, expiry, found.final_dbs()};
-  if (has_log)
-    player.fields().emplace();
   uint64_t all = 0, done = 0;
   for (const auto& file : files)
     all += file.size;
@@ -51,8 +49,6 @@ result<void> replay_files(const std::vector<byte_file>& files, const survey& fou
     if (!flushed.empty())
       player.limit_flushes_to(flushed[file.shard]);
     CREMA_CHECK(read_source_file(file, player, after_record, writer.options().spool_dir));
-    if (&file == &files.back() || std::next(&file)->shard != file.shard)
-      CREMA_CHECK(player.delete_expired_fields());
     done += file.size;
   }
   CREMA_CHECK(finish_import(writer));

@@ -18,7 +18,6 @@ follower::follower(const source_server& server, size_t index, batch_writer& writ
 result<void> follower::load(uint64_t selected_db) {
   writer_.use_stream(index_);
   replayer player{writer_, expiry_};
-  player.fields().emplace();
   const auto& file = *seen_.snapshot;
   progress shown{writer_.options().quiet, file.size};
   auto after_key = [&](uint64_t offset) -> result<void> {
@@ -31,11 +30,11 @@ result<void> follower::load(uint64_t selected_db) {
   writer_.use_stream(index_);
   CREMA_CHECK(writer_.save());
   shown.end("copied", player.keys(), file.size);
-  begin_stream().fields() = std::move(player.fields());
+  begin_stream();
   return {};
 }
 
-replayer& follower::begin_stream() {
+void follower::begin_stream() {
   generation_ = seen_.generation;
   applied_ = seen_.start;
   discarded_ = polled_offset_ = 0;
@@ -44,7 +43,6 @@ replayer& follower::begin_stream() {
   auto& player = player_.emplace(writer_, expiry_);
   player.begin_stream(writer_.state().streams[index_].selected_db, server_.is_before_redis_7());
   link_.acknowledge(generation_, applied_);
-  return player;
 }
 
 result<bool> follower::apply() {
@@ -72,11 +70,6 @@ result<bool> follower::apply() {
   if (in_->offset() > discarded_ + discard_bytes && seen_.stream.discard_before(in_->offset()))
     discarded_ = in_->offset();
   return true;
-}
-
-result<void> follower::finish() {
-  writer_.use_stream(index_);
-  return player_ ? player_->delete_expired_fields() : result<void>{};
 }
 
 uint64_t follower::lag_ms() const {

@@ -20,8 +20,6 @@ public:
   result<void> load(uint64_t selected_db);
   /// Applies received commands for a short time. @returns false if there were none.
   result<bool> apply();
-  /// Deletes the hash fields that have expired. @pre The checkpoint is finishing.
-  result<void> finish();
 
   /// Asks the master for its offset. @returns the masters that it knows, if the source is a cluster and answers.
   result<std::vector<master>> poll();
@@ -37,7 +35,7 @@ public:
   uint64_t last_write() const { return player_ ? player_->last_write() : 0; }
 
 private:
-  replayer& begin_stream();
+  void begin_stream();
 
   const source_server& server_;
   size_t index_;

@@ -64,7 +64,7 @@ public:
   result<void> hash_field(std::string_view field, std::string_view value, uint64_t expires_at_ms) override {
     CREMA_CHECK(add("hset", {field, value}));
     if (expires_at_ms != 0 && !part_.content.cancelled)
-      part_.expiring_fields.emplace_back(field, expires_at_ms);
+      expiring_[expires_at_ms].emplace_back(field);
     return {};
   }
 
@@ -108,9 +108,14 @@ private:
     if (!std::exchange(part_.content.cancelled, true))
       report(part_.db, part_.key, flaw);
     part_.content.commands.clear();
+    expiring_.clear();
   }
 
   result<void> pass_on(key_part&& part) {
+    for (auto& [at, fields] : std::exchange(expiring_, {})) {
+      fields.insert(fields.begin(), {"hpexpireat", std::to_string(at), "fields", std::to_string(fields.size())});
+      part.content.commands.push_back(std::move(fields));
+    }
     CREMA_CHECK(out_.on_part(std::move(part)));
     return after_part_();
   }
@@ -132,7 +137,7 @@ private:
     if (weight_ > 0 && weight_ + weight > part_weight_max) {
       collection_part full{content.type, content.number++,   false,
                            false,        content.expires_at, std::exchange(content.commands, {})};
-      CREMA_CHECK(pass_on({part_.db, part_.key, {}, std::move(full), std::exchange(part_.expiring_fields, {})}));
+      CREMA_CHECK(pass_on({part_.db, part_.key, {}, std::move(full)}));
       weight_ = 0;
     }
     weight_ += weight;
@@ -160,6 +165,7 @@ private:
   std::function<result<void>()> after_part_;
   const key_part* restored_;
   key_part part_;
+  std::map<uint64_t, command_words> expiring_; // The fields of this part, by their deadline.
   size_t weight_ = 0;
   std::string group_, consumer_;
 };
@@ -225,6 +231,11 @@ std::vector<command_words> commands_for_part(key_part&& part, uint64_t expires_a
   if (content.last && expires_at > 0)
     all.push_back(expiry_command(part.key, expires_at));
   return all;
+}
+
+command_words deadlines_question(const std::string& key, command_words fields) {
+  fields.insert(fields.begin(), {"HPEXPIRETIME", key, "FIELDS", std::to_string(fields.size())});
+  return fields;
 }
 
 } // namespace crema::cli::importer

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "apps/transfer/collection_part.hpp"
+#include "commands/held_time.hpp"
 #include "commands/rdb/reader.hpp"
 
 namespace crema::cli::importer {
@@ -11,9 +12,7 @@ constexpr const char* marker_key = "crema:import";
 /// A transaction has room for one command of this weight beside a full batch.
 constexpr size_t command_weight_max = size_t{48} << 20;
 
-/// Held times (held_expiry.hpp) lie 200 million years ahead. A time after the year 4199 needs no holding.
-constexpr uint64_t held_base = uint64_t{0x5A} << 56, held_span = uint64_t{1} << 46;
-constexpr bool is_held(uint64_t time) { return time > held_base && time < held_base + held_span; }
+using commands::held_base, commands::held_span, commands::is_held, commands::real_expiry;
 constexpr const char* reserved_time = "an expiry time that the import reserves";
 
 /// Says why crema cannot store a key with this name, as a noun phrase; empty if it can.
@@ -24,7 +23,6 @@ struct key_part {
   std::string key;
   std::string value;       ///< The value of a string.
   collection_part content; ///< Its type may be "string". A cancelled part ends a key that has been reported.
-  std::vector<std::pair<std::string, uint64_t>> expiring_fields{}; ///< The fields in this part that expire, and when.
 
   bool is_string() const { return content.type == "string"; }
 };
@@ -51,5 +49,8 @@ result<std::string> read_restored(std::string_view payload, const std::string& k
 
 /// The commands that write a part over whatever the key held. @param expires_at replaces that of the part.
 std::vector<command_words> commands_for_part(key_part&& part, uint64_t expires_at);
+
+/// HPEXPIRETIME for these fields.
+command_words deadlines_question(const std::string& key, command_words fields);
 
 } // namespace crema::cli::importer

@@ -44,14 +44,18 @@ std::vector<probe> key_probes::of(key_part&& part) {
     return {{{"GET", part.key}, "the value differs", [value = std::move(part.value)](const resp_reply& x) {
                return is_same_string(value, x.text);
              }}};
-  if (part.content.number == 1)
+  if (part.content.number == 1) {
     elements_ = groups_ = pending_ = 0;
-  for (auto& command : part.content.commands) {
-    if (part.content.type == "stream")
-      add_stream_record(part.key, std::move(command));
-    else
-      add_members(part.key, std::move(command));
+    expiring_.clear();
   }
+  if (part.content.type == "hash")
+    add_fields(part.key, part.content);
+  else if (part.content.type == "stream")
+    for (auto& command : part.content.commands)
+      add_stream_record(part.key, std::move(command));
+  else
+    for (auto& command : part.content.commands)
+      add_members(part.key, std::move(command));
   if (part.content.last)
     add_totals(part.key, part.content.type);
   return std::exchange(probes_, {});
@@ -77,19 +81,52 @@ void key_probes::add_members(const std::string& key, command_words&& command) {
                        }});
     return;
   }
-  auto is_hash = name == "hset";
-  command_words question{is_hash ? "HMGET" : "ZMSCORE", key}, values;
+  command_words question{"ZMSCORE", key}, values;
   for (size_t i = 0; i < command.size(); ++i)
-    ((i % 2 == 0) == is_hash ? question : values).push_back(std::move(command[i]));
-  probes_.push_back({std::move(question), is_hash ? "a field differs" : "a member or its score differs",
-                     [is_hash, values = std::move(values)](const resp_reply& x) {
-                       if (is_hash)
-                         return has_texts(x, values);
+    (i % 2 == 1 ? question : values).push_back(std::move(command[i]));
+  probes_.push_back({std::move(question), "a member or its score differs",
+                     [values = std::move(values)](const resp_reply& x) {
                        return std::equal(x.elements.begin(), x.elements.end(), values.begin(), values.end(),
                                          [](const auto& score, const auto& text) {
                                            return commands::to_double(score.text) == commands::to_double(text);
                                          });
                      }});
+}
+
+void key_probes::add_fields(const std::string& key, const collection_part& part) {
+  constexpr uint64_t comparison_ms_max = uint64_t{6} * 3600 * 1000;
+  auto deadlines = part.field_deadlines();
+  auto now_ms = now_ms_();
+  command_words fields, values;
+  std::vector<uint64_t> times;
+  for (const auto& command : part.commands)
+    for (size_t i = 1; command[0] == "hset" && i < command.size(); i += 2) {
+      auto found = deadlines.find(fields.emplace_back(command[i]));
+      values.push_back(command[i + 1]);
+      if (auto at = times.emplace_back(found != deadlines.end() ? found->second : 0);
+          at != 0 && at < now_ms + comparison_ms_max)
+        ++expiring_[std::max(at, now_ms) / 1000];
+      ++elements_;
+    }
+  auto for_each_field = [this, &times](auto matches) {
+    return [this, times, matches = std::move(matches)](const resp_reply& x) {
+      auto is_same = x.elements.size() == times.size();
+      for (size_t i = 0; is_same && i < times.size(); ++i)
+        is_same = matches(x.elements[i], i, times[i] != 0 && times[i] <= now_ms_());
+      return is_same;
+    };
+  };
+  auto has_value = [values = std::move(values)](const resp_reply& x, size_t i, bool is_over) {
+    return x.what == resp_reply::kind::bulk ? x.text == values[i] : is_over;
+  };
+  auto has_deadline = [times](const resp_reply& x, size_t i, bool is_over) {
+    return x.integer == -2 ? is_over : real_expiry(static_cast<uint64_t>(std::max<int64_t>(x.integer, 0))) == times[i];
+  };
+  auto question = deadlines_question(key, fields);
+  fields.insert(fields.begin(), {"HMGET", key});
+  probes_.push_back({std::move(fields), "a field differs", for_each_field(std::move(has_value))});
+  probes_.push_back({std::move(question), "the expiry of a field differs", for_each_field(std::move(has_deadline)),
+                     deadlines.empty()});
 }
 
 /// Redis does not replicate idle consumers, delivery counts and read counters exactly, so they are not compared.
@@ -131,9 +168,13 @@ void key_probes::add_totals(const std::string& key, const std::string& type) {
                          : type == "zset" ? "ZCARD"
                          : type == "hash" ? "HLEN"
                                           : "XLEN";
-  probes_.push_back({{counting, key}, "the number of elements differs", [count = elements_](const resp_reply& x) {
-                       return x.integer == count;
-                     }});
+  auto has_count = [this, count = elements_, expiring = expiring_](const resp_reply& x) {
+    auto least = count;
+    for (auto [second, fields] : expiring)
+      least -= second <= now_ms_() / 1000 ? fields : 0;
+    return least <= x.integer && x.integer <= count;
+  };
+  probes_.push_back({{counting, key}, "the number of elements differs", std::move(has_count)});
   if (type == "stream")
     probes_.push_back({{"XINFO", "GROUPS", key},
                        "the number of consumer groups or pending entries differs",

@@ -29,11 +29,6 @@ void encode_sorted(const key_part& part, uint64_t file_bytes, byte_writer out) {
     for (const auto& word : command)
       out.bytes(word);
   }
-  out.varint(part.expiring_fields.size());
-  for (const auto& [field, at] : part.expiring_fields) {
-    out.bytes(field);
-    out.varint(at);
-  }
 }
 
 std::string_view name_in(std::string_view record) { return byte_reader{record}.bytes(); }
@@ -165,11 +160,6 @@ private:
       command.resize(in.varint());
       for (auto& word : command)
         word = in.bytes();
-    }
-    part.expiring_fields.resize(in.varint());
-    for (auto& [field, at] : part.expiring_fields) {
-      field = in.bytes();
-      at = in.varint();
     }
     CREMA_CHECK(out_.on_part(std::move(part)));
     return report();

@@ -35,7 +35,7 @@ public:
       CREMA_CHECK(expiry_.keep_up());
       CREMA_TRY(auto is_over, judge());
       if (is_over)
-        return finish();
+        return {};
       auto is_stop_new = interrupted();
       if (is_stop_new) {
         forget_interrupt();
@@ -56,13 +56,6 @@ private:
   template <class Predicate>
   bool all(Predicate holds) const {
     return std::all_of(followers_.begin(), followers_.end(), holds);
-  }
-
-  result<void> finish() {
-    writer_.state().is_finishing = true;
-    for (auto& x : followers_)
-      CREMA_CHECK(x.finish());
-    return {};
   }
 
   /// @returns false if there was nothing to do.

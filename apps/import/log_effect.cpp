@@ -191,13 +191,16 @@ public:
     return writing(std::move(words_));
   }
 
+  /// The condition stays, because it need not have held for all fields.
   result<log_effect> hexpire() {
     CREMA_TRY(auto key, next());
     CREMA_TRY(auto at, time_of_command());
     CREMA_TRY(auto x, listing_of("fields", "nx xx gt lt"));
     if (x.options.size() > 1 || x.expires_at > 0)
       return commands::syntax_error();
-    return with_times({}, {key, std::move(x.items), at, x.options.empty() ? "" : *x.options.begin()});
+    auto command = deadline_command(key, at, x.items);
+    command.insert(command.begin() + 3, x.options.begin(), x.options.end());
+    return writing(std::move(command));
   }
 
   result<log_effect> hgetdel() {
@@ -211,18 +214,23 @@ public:
     CREMA_TRY(auto x, listing_of("fields", "persist"));
     if (x.options.empty() && x.expires_at == 0 && iequals(words_[0], "hgetex"))
       return log_effect{};
-    return with_times({}, {key, std::move(x.items), x.expires_at});
+    return writing(deadline_command(key, x.expires_at, x.items));
   }
 
   /// The conditions are about the key or about all fields together, and have held.
   result<log_effect> hsetex() {
     CREMA_TRY(auto key, next());
     CREMA_TRY(auto x, listing_of("fields", "nx xx fnx fxx keepttl", 2));
-    field_times times{key, {}, x.expires_at};
-    for (size_t i = 0; i < x.items.size() && x.options.count("keepttl") == 0; i += 2)
-      times.fields.push_back(x.items[i]);
-    CREMA_TRY(auto rest, on_items("HSET", key, x));
-    return with_times(std::move(rest), std::move(times));
+    command_words fields;
+    for (size_t i = 0; i < x.items.size(); i += 2)
+      fields.push_back(x.items[i]);
+    auto keeps_deadlines = x.options.count("keepttl") > 0;
+    if (keeps_deadlines)
+      x.items.insert(x.items.begin(), {"KEEPTTL", "FIELDS", std::to_string(fields.size())});
+    CREMA_TRY(auto effect, on_items(keeps_deadlines ? "HSETEX" : "HSET", key, x));
+    if (x.expires_at > 0)
+      effect.commands.push_back(deadline_command(key, x.expires_at, fields));
+    return effect;
   }
 
   result<log_effect> xdelex() {
@@ -304,10 +312,13 @@ private:
     return writing(std::move(x.items));
   }
 
-  static log_effect with_times(log_effect x, field_times times) {
-    x.unsupported = times.expires_at > 0 ? "the expiry of hash fields" : "";
-    x.times = std::move(times);
-    return x;
+  /// Only HPEXPIREAT sets deadlines, so that held_expiry::hold_fields() finds them all. @param at 0: never.
+  static command_words deadline_command(const std::string& key, uint64_t at, const command_words& fields) {
+    command_words command{at > 0 ? "HPEXPIREAT" : "HPERSIST", key, "FIELDS", std::to_string(fields.size())};
+    if (at > 0)
+      command.insert(command.begin() + 2, std::to_string(commands::limited_deadline(at)));
+    command.insert(command.end(), fields.begin(), fields.end());
+    return command;
   }
 
   log_effect with_rest(command_words command) {

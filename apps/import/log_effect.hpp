@@ -10,14 +10,6 @@ namespace crema::cli::importer {
 
 constexpr const char* script_cache_note = "the script cache is not imported; clients fill it again by themselves";
 
-/// A change of the expiry of hash fields.
-struct field_times {
-  std::string key;
-  command_words fields{};
-  uint64_t expires_at = 0; ///< 0: never.
-  std::string condition{}; ///< "nx", "xx", "gt" or "lt", which need not have held for all fields; or empty.
-};
-
 struct log_effect {
   enum class kind : uint8_t {
     none,
@@ -43,12 +35,11 @@ struct log_effect {
   /// The part of the command that crema cannot represent. The other fields then describe the rest of it.
   std::string unsupported{};
   uncertainty doubt{}; ///< If it has questions, their answers decide whether `commands` may run.
-  std::optional<field_times> times{};
 };
 
 struct log_context {
   uint64_t now_ms = 0;                        ///< Relative times count from here.
-  std::function<uint64_t(uint64_t)> stored{}; ///< Maps a time to the one that is stored (held_expiry.hpp).
+  std::function<uint64_t(uint64_t)> stored{}; ///< Maps the time of a key to the one that is stored (held_expiry.hpp).
   bool is_before_redis_7 = false;
 };
 

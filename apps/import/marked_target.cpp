@@ -86,9 +86,13 @@ result<std::string> marked_target::read_marker(const bucket_facts& bucket) {
 }
 
 result<void> marked_target::list_keys(const bucket_facts& bucket,
-                                      const std::function<result<bool>(command_words& keys)>& take) {
+                                      const std::function<result<bool>(command_words& keys)>& take,
+                                      const std::string& type) {
   for (std::string cursor = "0"; !interrupted();) {
-    CREMA_TRY(auto replies, ask(&bucket, {{"SCAN", cursor, "COUNT", "2000"}}));
+    command_words scan{"SCAN", cursor, "COUNT", "2000"};
+    if (!type.empty())
+      scan.insert(scan.end(), {"TYPE", type});
+    CREMA_TRY(auto replies, ask(&bucket, {scan}));
     auto& page = replies[0].elements;
     if (page.size() != 2)
       return fail("the reply to SCAN cannot be read");

@@ -42,7 +42,9 @@ public:
   /// Runs commands that may be repeated. An error reply is a failure. @param bucket null: any.
   result<std::vector<resp_reply>> ask(const bucket_facts* bucket, const std::vector<command_words>& commands);
   /// Passes the keys of a bucket except the marker to `take`, a page at a time, until it returns false.
-  result<void> list_keys(const bucket_facts& bucket, const std::function<result<bool>(command_words& keys)>& take);
+  /// @param type empty: any.
+  result<void> list_keys(const bucket_facts& bucket, const std::function<result<bool>(command_words& keys)>& take,
+                         const std::string& type = {});
   /// PEXPIRETIME for each key.
   result<std::vector<resp_reply>> expiry_of(const bucket_facts& bucket, const command_words& keys);
   /// The code of each function library by its name.

@@ -51,11 +51,6 @@ result<void> replayer::flush() {
 }
 
 result<void> replayer::end_record() {
-  if (fields_ && fields_->is_full()) {
-    if (!is_live())
-      return fail("the expiry times of hash fields take more than 1 GiB of memory (allowed: an RDB file)");
-    fields_.reset();
-  }
   writer_.reach(position_, selected_);
   return writer_.is_full(in_multi_) ? commit() : result<void>{};
 }
@@ -78,16 +73,12 @@ result<void> replayer::write_part(const bucket_facts& bucket, key_part&& part) {
                      content.expires_at <= writer_.target().now_ms();
   if (content.last && !content.cancelled)
     ++(has_expired ? expired_keys_ : keys_);
-  if (fields_)
-    fields_->on_part(bucket.db, part);
   if (writer_.has_applied(bucket, position_))
     return {};
-  if (expiry_.held() == held_expiry::scope::none)
-    drop_expired_fields(part, writer_.target().now_ms());
   if (part.is_string() || has_transactions(bucket)) {
     content.cancelled = content.cancelled || has_expired;
     auto expires_at = expiry_.stored(content.expires_at);
-    writer_.add(bucket, position_, commands_for_part(std::move(part), expires_at));
+    writer_.add(bucket, position_, expiry_.hold_fields(commands_for_part(std::move(part), expires_at)));
     return {};
   }
   if (content.last)
@@ -129,9 +120,7 @@ result<void> replayer::perform(log_effect&& x) {
   using kind = log_effect::kind;
   switch (x.what) {
   case kind::none:
-    if (!x.times || !fields_)
-      return {};
-    break;
+    return {};
   case kind::ignored:
     if (notes_.insert(x.note).second)
       remark(x.note);
@@ -171,7 +160,6 @@ result<void> replayer::perform(log_effect&& x) {
   CREMA_TRY(auto may_run, is_certain(*bucket, x.doubt));
   if (!may_run)
     return writer_.refuse(fmt::format("db {}, {}", selected_, x.doubt.reason));
-  CREMA_CHECK(follow_fields(*bucket, x));
   return x.commands.empty() ? result<void>{} : write(*bucket, std::move(x.commands));
 }
 
@@ -187,70 +175,60 @@ result<bool> replayer::is_certain(const bucket_facts& bucket, const uncertainty&
   return replies && doubt.is_certain(*replies);
 }
 
-result<void> replayer::follow_fields(const bucket_facts& bucket, const log_effect& x) {
-  if (!fields_)
-    return {};
-  fields_->on_write(bucket.db, x);
-  if (x.commands.empty() || !fields_->take_doubt(bucket.db, x.commands[0]) || writer_.has_applied(bucket, position_))
-    return {};
-  const auto &key = x.commands[0][1], &field = x.commands[0][2];
-  CREMA_CHECK(flush());
-  CREMA_TRY(auto exists, writer_.target().ask(&bucket, {{"HEXISTS", key, field}}));
-  if (exists[0].integer == 0)
-    fields_->erase_field({bucket.db, key}, field);
-  return {};
-}
-
-result<void> replayer::delete_expired_fields() {
-  if (!fields_)
-    return {};
-  auto by_db = fields_->take_deletions(writer_.target().now_ms());
-  if (!by_db.empty())
-    CREMA_CHECK(flush());
-  for (auto& [db, deletions] : by_db)
-    while (!deletions.empty()) {
-      std::vector<command_words> some;
-      for (size_t weight = 0; !deletions.empty() && weight < transaction_weight_max; deletions.pop_back())
-        weight += weight_of(some.emplace_back(std::move(deletions.back())));
-      CREMA_CHECK(writer_.rewrite(*writer_.target().bucket_with_db(db), std::move(some)));
-    }
-  return {};
-}
-
 void replayer::note_write() {
   ++writes_;
   last_write_ = position_;
   deletions_.clear();
 }
 
+/// @returns nothing unless the source may have sent the command because something has expired.
+command_words replayer::expiry_question(const command_words& command) const {
+  if (command.size() == 2 && (iequals(command[0], "del") || iequals(command[0], "unlink")))
+    return {"PEXPIRETIME", command[1]};
+  if (!iequals(command[0], "hdel") || !writer_.state().has_field_deadlines)
+    return {};
+  return deadlines_question(command[1], {command.begin() + 2, command.end()});
+}
+
 result<void> replayer::write(const bucket_facts& bucket, std::vector<command_words> commands) {
-  auto deletes_one = is_live() && commands.size() == 1 && commands[0].size() == 2 &&
-                     (iequals(commands[0][0], "del") || iequals(commands[0][0], "unlink"));
-  if (deletes_one) {
+  if (auto question = is_live() && commands.size() == 1 ? expiry_question(commands[0]) : command_words{};
+      !question.empty()) {
     ++writes_;
-    deletions_.push_back({&bucket, commands[0][1], position_});
+    // The deletion of a hash can follow the expiry of its last fields.
+    auto follows_fields = question.size() == 2 && !deletions_.empty() && deletions_.back().bucket == &bucket &&
+                          deletions_.back().question[1] == question[1];
+    if (!follows_fields)
+      deletions_.push_back({&bucket, std::move(question), position_});
   } else {
     note_write();
   }
   if (!writer_.has_applied(bucket, position_))
-    writer_.add(bucket, position_, std::move(commands));
+    writer_.add(bucket, position_, expiry_.hold_fields(std::move(commands)));
   return {};
 }
 
-/// A source whose clients have stopped still deletes the keys that expire. Only their expiry tells these apart.
+/// A source whose clients have stopped still deletes the keys and fields that expire. Only their expiry tells these
+/// apart.
 result<void> replayer::judge_deletions() {
   constexpr uint64_t clock_difference_ms = 2000;
-  std::map<const bucket_facts*, std::pair<command_words, std::vector<uint64_t>>> by_bucket;
+  std::map<const bucket_facts*, std::pair<std::vector<command_words>, std::vector<uint64_t>>> by_bucket;
   for (auto& x : std::exchange(deletions_, {})) {
-    by_bucket[x.bucket].first.push_back(std::move(x.key));
+    by_bucket[x.bucket].first.push_back(std::move(x.question));
     by_bucket[x.bucket].second.push_back(x.position);
   }
   for (const auto& [bucket, deleted] : by_bucket) {
     CREMA_CHECK(writer_.settle());
-    CREMA_TRY(auto times, writer_.target().expiry_of(*bucket, deleted.first));
-    auto latest = writer_.target().now_ms() + clock_difference_ms;
-    for (size_t i = 0; i < times.size(); ++i)
-      if (auto at = times[i].integer; at == -1 || (at > 0 && real_expiry(static_cast<uint64_t>(at)) > latest))
+    // An error is no failure here: the writes that make a key a hash may not be committed yet.
+    CREMA_TRY(auto* nodes, writer_.target().nodes_in(*bucket));
+    auto times = nodes->ask_all(deleted.first, true);
+    if (!times)
+      return writer_.target().lost();
+    auto was_alive = [latest = writer_.target().now_ms() + clock_difference_ms](const resp_reply& x) {
+      return x.is_error() || x.integer == -1 ||
+             (x.integer > 0 && real_expiry(static_cast<uint64_t>(x.integer)) > latest);
+    };
+    for (size_t i = 0; i < times->size(); ++i)
+      if (const auto& x = (*times)[i]; was_alive(x) || std::any_of(x.elements.begin(), x.elements.end(), was_alive))
         last_write_ = std::max(last_write_, deleted.second[i]);
   }
   return {};
@@ -260,9 +238,7 @@ result<void> replayer::restore(const bucket_facts& bucket, const log_effect& x) 
   note_write();
   // The payload is checked first, so that a damaged one leaves nothing behind.
   uint64_t parts = 0;
-  auto found = read_restored(x.words[1], x.words[0], 0, [&](key_part&& part) {
-    if (fields_)
-      fields_->on_part(bucket.db, part);
+  auto found = read_restored(x.words[1], x.words[0], 0, [&](key_part&& /*part*/) {
     ++parts;
     return result<void>{};
   });
@@ -276,7 +252,7 @@ result<void> replayer::restore(const bucket_facts& bucket, const log_effect& x) 
   auto expires_at = expiry_.stored(real_expiry(x.expires_at)); // A sweep may have run since it was translated.
   CREMA_CHECK(read_restored(x.words[1], x.words[0], expires_at, [&](key_part&& part) -> result<void> {
     auto is_last = part.content.last;
-    auto commands = commands_for_part(std::move(part), expires_at);
+    auto commands = expiry_.hold_fields(commands_for_part(std::move(part), expires_at));
     if (!is_last)
       return writer_.rewrite(bucket, std::move(commands));
     writer_.add(bucket, position_, std::move(commands));
@@ -292,10 +268,6 @@ result<void> replayer::copy(const bucket_facts* from, const log_effect& x) {
         fmt::format("key {} comes from db {}, which is left out", config::quoted(x.words[0]), selected_));
   if (from == nullptr)
     return {};
-  if (fields_ && to != nullptr)
-    fields_->copy({from->db, x.words[0]}, {to->db, x.words[1]});
-  if (fields_ && to != from && x.what == log_effect::kind::move)
-    fields_->erase({from->db, x.words[0]});
   if (to == from)
     return x.words[0] == x.words[1] ? result<void>{} : write(*to, {{"COPY", x.words[0], x.words[1], "REPLACE"}});
   if (to != nullptr && !writer_.has_applied(*to, position_)) {
@@ -312,8 +284,6 @@ result<void> replayer::copy(const bucket_facts* from, const log_effect& x) {
 
 result<void> replayer::empty(const bucket_facts& bucket) {
   note_write();
-  if (fields_)
-    fields_->erase_db(bucket.db);
   if (writer_.has_applied(bucket, position_))
     return {};
   CREMA_CHECK(flush());

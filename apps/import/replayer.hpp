@@ -2,8 +2,8 @@
 // checkpoint counts as applied are passed over.
 #pragma once
 
-#include "apps/import/field_expiry.hpp"
 #include "apps/import/held_expiry.hpp"
+#include "apps/import/log_effect.hpp"
 #include "apps/import/shard_check.hpp"
 
 namespace crema::cli::importer {
@@ -33,11 +33,6 @@ public:
   result<void> flush();
   /// FLUSHDB and FLUSHALL delete only the keys in these slots, because the others belong to other shards.
   void limit_flushes_to(slot_set slots) { flushed_slots_ = std::move(slots); }
-  /// The times of hash fields. Set it before the first key of a server if a log follows. Nothing: they are not
-  /// followed, which only a running server can make up for, because it sends a deletion for each field that expires.
-  std::optional<field_expiry>& fields() { return fields_; }
-  /// Call it at the end of the log.
-  result<void> delete_expired_fields();
 
   uint64_t keys() const { return keys_; }
   uint64_t expired_keys() const { return expired_keys_; }
@@ -48,7 +43,7 @@ public:
 private:
   struct deletion {
     const bucket_facts* bucket;
-    std::string key;
+    command_words question; ///< Asks for the expiry of the deleted key or fields.
     uint64_t position;
   };
 
@@ -58,7 +53,6 @@ private:
   result<void> write_part(const bucket_facts& bucket, key_part&& part);
   result<void> perform(log_effect&& x);
   result<bool> is_certain(const bucket_facts& bucket, const uncertainty& doubt);
-  result<void> follow_fields(const bucket_facts& bucket, const log_effect& x);
   result<void> write(const bucket_facts& bucket, std::vector<command_words> commands);
   result<void> restore(const bucket_facts& bucket, const log_effect& x);
   result<void> copy(const bucket_facts* from, const log_effect& x);
@@ -68,6 +62,7 @@ private:
   result<void> end_record();
   result<void> commit();
   void note_write();
+  command_words expiry_question(const command_words& command) const;
   result<void> judge_deletions();
 
   batch_writer& writer_;
@@ -75,9 +70,8 @@ private:
   std::map<uint64_t, uint64_t> final_dbs_;
   std::map<uint64_t, const bucket_facts*> routes_; ///< By final db. Null: the db is left out.
   std::set<std::string> notes_;
-  std::optional<field_expiry> fields_;
   slot_set flushed_slots_;          ///< Empty: those of the stream.
-  std::vector<deletion> deletions_; ///< The deletions of single keys since the last other write.
+  std::vector<deletion> deletions_; ///< The deletions of single keys and of fields since the last other write.
   uint64_t position_ = 0, selected_ = 0, last_write_ = 0;
   uint64_t keys_ = 0, expired_keys_ = 0, writes_ = 0;
   bool in_multi_ = false, is_before_redis_7_ = false;

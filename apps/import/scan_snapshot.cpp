@@ -25,7 +25,7 @@ public:
         shown_(options.quiet, 0, "scanned keys") {}
 
   result<byte_file> run() {
-    out_ = rdb::file_header();
+    out_ = rdb::file_header(rdb::dialect::redis_7_0);
     CREMA_CHECK(copy_functions());
     CREMA_TRY(auto dbs, find_dbs());
     for (auto db : dbs) {
@@ -140,7 +140,7 @@ private:
     CREMA_CHECK(copy_bytes(static_cast<uint64_t>(size) - 1 - footer_bytes, out_));
     std::string footer;
     CREMA_CHECK(copy_bytes(footer_bytes + 2, footer)); // With the CRLF of the reply.
-    version_ = std::min<uint64_t>(rdb::little_endian(footer.substr(0, 2)), 999);
+    version_ = std::clamp<uint64_t>(rdb::little_endian(footer.substr(0, 2)), version_, 999);
     shown_.show(++keys_, file_.size, 0);
     return {};
   }
@@ -152,7 +152,7 @@ private:
   socket_source in_;
   progress shown_;
   std::string out_; ///< Not written to the file yet.
-  uint64_t version_ = rdb::written_version, keys_ = 0;
+  uint64_t version_ = static_cast<uint64_t>(rdb::dialect::redis_7_0), keys_ = 0;
 };
 
 } // namespace

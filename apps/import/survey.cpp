@@ -123,7 +123,7 @@ result<void> survey::on_command(command_words&& command) {
   }
   if (!x.unsupported.empty())
     on_unsupported(selected_, x.unsupported);
-  commands_ += (x.what == kind::none && !x.times) || x.what == kind::select ? 0 : 1;
+  commands_ += x.what == kind::none || x.what == kind::select ? 0 : 1;
   if (x.what == kind::select)
     selected_ = x.db;
   if (x.what == kind::write || x.what == kind::restore || x.what == kind::copy || x.what == kind::move)

@@ -1,7 +1,5 @@
 #include "apps/import/verify.hpp"
 
-#include "apps/import/field_expiry.hpp"
-#include "apps/import/held_expiry.hpp"
 #include "apps/import/key_probes.hpp"
 #include "apps/import/source_files.hpp"
 #include "apps/import/survey.hpp"
@@ -43,6 +41,14 @@ private:
   std::vector<bool> bits_;
 };
 
+/// The time by which all fields of the part have expired. 0: never.
+uint64_t last_deadline_in(const collection_part& part) {
+  size_t fields = 0;
+  for (const auto& command : part.commands)
+    fields += command[0] == "hset" ? command.size() / 2 : 0;
+  return fields > 0 && fields == part.field_deadlines().size() ? deadline_set_by(part.commands.back()) : 0;
+}
+
 class comparison final : public source_handler {
 public:
   comparison(const import_options& options, marked_target& target, uint64_t keys, uint64_t tolerance_ms)
@@ -60,9 +66,8 @@ public:
       filter_.add((*bucket)->db, part.key);
       ++keys_;
     }
-    drop_expired_fields(part, target_.now_ms());
-    auto is_empty = !part.is_string() && part.content.commands.empty();
-    expectation x{keys_, part.db, (*bucket)->db, part.key, part.content.expires_at, is_first, is_empty, {}};
+    expectation x{
+        keys_, part.db, (*bucket)->db, part.key, part.content.expires_at, is_first, last_deadline_in(part.content), {}};
     awaited_bytes_ += part.value.size() + part.content.bytes();
     pipeline::request request;
     request.commands.push_back({"PEXPIRETIME", part.key});
@@ -117,7 +122,7 @@ private:
     std::string key;
     uint64_t expires_at;
     bool is_first;
-    bool is_empty; ///< All fields of the part have expired.
+    uint64_t fields_end_at; ///< See last_deadline_in().
     std::vector<probe> probes;
   };
 
@@ -131,11 +136,14 @@ private:
     if (replies[0].is_error())
       return without_code(replies[0].text);
     if (replies[0].integer == -2)
-      return is_over(x.expires_at) || x.is_empty ? "" : "missing in crema";
+      return is_over(x.expires_at) || is_over(x.fields_end_at) ? "" : "missing in crema";
     if ((at == 0) != (x.expires_at == 0) || std::max(at, x.expires_at) - std::min(at, x.expires_at) > tolerance_ms_)
       return fmt::format("the expiry differs: {} at the source and {} in crema (0: none)", x.expires_at, at);
     for (size_t i = 0; i < x.probes.size() && !is_over(x.expires_at); ++i) {
       const auto& reply = replies[i + 1];
+      if (reply.is_error() && x.probes[i].may_be_refused &&
+          (reply.text.rfind("NOPERM", 0) == 0 || reply.text.rfind("ERR", 0) == 0))
+        continue;
       if (reply.is_error())
         return reply.text.rfind("WRONGTYPE", 0) == 0 ? "the type differs" : without_code(reply.text);
       if (!x.probes[i].matches(reply))
@@ -185,7 +193,7 @@ private:
   uint64_t tolerance_ms_;
   pipeline* nodes_ = nullptr;
   key_filter filter_;
-  key_probes probes_;
+  key_probes probes_{[this] { return target_.now_ms() + tolerance_ms_; }};
   findings differences_;
   std::set<uint64_t> missing_dbs_;
   std::map<uint64_t, uint64_t> shared_keys_; ///< The number of keys that both sides have, by the db of the bucket.

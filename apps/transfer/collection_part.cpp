@@ -1,6 +1,8 @@
 #include "apps/transfer/collection_part.hpp"
 
 #include "base/text.hpp"
+#include "base/whole_number.hpp"
+#include "commands/held_time.hpp"
 #include "config/json_reader.hpp"
 #include "config/loose_json.hpp"
 #include "gateway/http/body_text.hpp"
@@ -60,6 +62,31 @@ size_t collection_part::bytes() const {
   return sum;
 }
 
+std::map<std::string_view, uint64_t> collection_part::field_deadlines() const {
+  std::map<std::string_view, uint64_t> all;
+  for (size_t i = 1; i < commands.size(); ++i)
+    if (auto at = deadline_set_by(commands[i]); at != 0)
+      for (auto field = commands[i].begin() + 4; field != commands[i].end(); ++field)
+        all[*field] = at;
+  return all;
+}
+
+uint64_t collection_part::earliest_deadline() const {
+  uint64_t earliest = 0;
+  for (const auto& command : commands)
+    if (auto at = deadline_set_by(command); at != 0 && (earliest == 0 || at < earliest))
+      earliest = at;
+  return earliest;
+}
+
+uint64_t deadline_set_by(const command_words& command) {
+  if (command.size() < 5 || !iequals(command[0], "hpexpireat") || !iequals(command[2], "fields") ||
+      command[3] != std::to_string(command.size() - 4))
+    return 0;
+  auto at = static_cast<uint64_t>(protocol::to_integer(command[1]).value_or(0));
+  return commands::real_expiry(at) < commands::held_span ? at : 0;
+}
+
 size_t weight_of(const command_words& command) {
   constexpr size_t word_overhead_bytes = 40;
   size_t sum = 0;
@@ -94,7 +121,7 @@ result<collection_part> part_in(const nlohmann::json& line) {
   CREMA_TRY(auto more, boolean_field(line, "more"));
   x.last = !more;
   const auto& commands = config::field_in(line, "commands");
-  // A later part of a stream may be empty: not every record of a consumer group needs a command.
+  // A later part may be empty: expired fields and some records of a consumer group need no command.
   if (!commands.is_array() || (commands.empty() && x.number == 1))
     return fail("commands is not a list of commands");
   for (const auto& command : commands) {
@@ -110,6 +137,8 @@ result<collection_part> part_in(const nlohmann::json& line) {
 std::string_view type_built_by(const command_words& command) {
   if (command.size() < 2)
     return {};
+  if (deadline_set_by(command) != 0)
+    return "hash";
   auto name = to_lower(command[0]);
   auto has_pairs = command.size() % 2 == 1;
   auto adds_to_group = name == "xgroup" && (iequals(command[1], "create") || iequals(command[1], "createconsumer"));

@@ -12,6 +12,7 @@
 #include <nlohmann/json_fwd.hpp>
 
 #include <cstdint>
+#include <map>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -29,6 +30,10 @@ struct collection_part {
   std::vector<command_words> commands{};
 
   size_t bytes() const;
+  /// The time of each field that an HPEXPIREAT names after the first HSET. The views point into `commands`.
+  std::map<std::string_view, uint64_t> field_deadlines() const;
+  /// The earliest time of any HPEXPIREAT; 0: there is none.
+  uint64_t earliest_deadline() const;
 };
 
 /// Commands are gathered into transactions of about this weight.
@@ -42,6 +47,8 @@ result<collection_part> part_in(const nlohmann::json& line);
 
 /// The type whose export can contain this command; empty: there is none. @param command without the key.
 std::string_view type_built_by(const command_words& command);
+/// The time in "HPEXPIREAT time FIELDS n field ..."; 0: the command is not of this form.
+uint64_t deadline_set_by(const command_words& command);
 /// The index of the key among the words of a command with this name.
 size_t key_position(std::string_view name);
 /// @pre type_built_by() knows the command.

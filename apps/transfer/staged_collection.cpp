@@ -45,6 +45,8 @@ staged_collection::staged_collection(pipeline& nodes, std::string key)
 
 result<void> staged_collection::add(std::vector<command_words> commands) {
   for (auto& command : commands) {
+    if (deadline_set_by(command) != 0 && !std::exchange(has_placeholder_, true))
+      gathered_.push_back({"HSET", temporary_, temporary_, ""});
     auto words = with_key(std::move(command), temporary_);
     auto weight = weight_of(words);
     if (!gathered_.empty() && gathered_weight_ + weight > transaction_weight_max)
@@ -63,7 +65,10 @@ result<void> staged_collection::run_gathered() {
 
 result<void> staged_collection::attach(uint64_t expires_at) {
   CREMA_CHECK(run_gathered());
-  return run_step({{"RENAME", temporary_, key_}, expiry_command(key_, expires_at)});
+  std::vector<command_words> commands{{"RENAME", temporary_, key_}, expiry_command(key_, expires_at)};
+  if (has_placeholder_)
+    commands.push_back({"HDEL", key_, temporary_});
+  return run_step(std::move(commands));
 }
 
 void staged_collection::clean_up() {

@@ -46,6 +46,8 @@ private:
   size_t gathered_weight_ = 0;
   uint64_t step_ = 0;
   bool lost_cluster_ = false;
+  /// The hash has an extra field, named like the temporary key, so that it stays when all other fields expire.
+  bool has_placeholder_ = false;
 };
 
 } // namespace crema::cli

@@ -16,8 +16,9 @@
 
 namespace crema::commands::rdb {
 
-/// The version of Redis 7.0, which all later releases of Redis and Valkey read.
-constexpr unsigned written_version = 10;
+/// The versions that crema writes. All later releases of Redis and Valkey read the first one, but it has no deadlines
+/// of hash fields. Redis and Valkey do not read each other's format for those.
+enum class dialect : uint8_t { redis_7_0 = 10, redis_7_4 = 12, valkey_9 = 80 };
 /// New versions add codes, and an unknown code fails the read. Valkey 9 counts its versions from 80.
 constexpr unsigned redis_version_max = 17, valkey_version_min = 80, valkey_version_max = 81;
 

@@ -18,19 +18,24 @@ void check_payload_bytes(size_t bytes) {
 void encode_hash(collection& hash, collection_encoder& out) {
   std::vector<member_item> fields;
   size_t bytes = 0;
+  deadline_cursor deadlines{hash};
   hash.elements().visit_all([&](std::string_view key, std::string_view stored) {
+    auto deadline = deadlines.deadline_of(key);
+    if (!deadline)
+      return true;
     if (hash.size() <= ordered_size_max) {
       fields.push_back({std::string{member_of(key)}, std::string{stored}});
       bytes += key.size() + stored.size();
     } else {
-      out.add_field(member_of(key), field_value(stored));
+      out.add_field(member_of(key), field_value(stored), *deadline);
     }
     check_payload_bytes(bytes + out.body.size());
     return true;
   });
   sort_by_insertion(fields);
   for (const auto& x : fields)
-    out.add_field(x.member, field_value(x.value));
+    out.add_field(x.member, field_value(x.value),
+                  out.encoding() == code::hash ? 0 : field_deadline(hash, x.member).value_or(0));
 }
 
 void encode_stream(stream from, collection_encoder& out) {
@@ -188,8 +193,8 @@ public:
       throw request_aborted{"ERR Bad data format"};
     return {};
   }
-  result<void> hash_field(std::string_view field, std::string_view value, uint64_t /*expires_at_ms*/) override {
-    put_field(*plain_, field, value);
+  result<void> hash_field(std::string_view field, std::string_view value, uint64_t expires_at_ms) override {
+    put_field(*plain_, field, value, expires_at_ms);
     return {};
   }
 
@@ -241,17 +246,19 @@ private:
 
 } // namespace
 
-std::string payload_of(keyspace& keys, const std::string& key) {
+std::string payload_of(keyspace& keys, const std::string& key, dialect format) {
   constexpr size_t footer_bytes = 10;
   const auto& found = *keys.find(key);
-  std::string payload(1, static_cast<char>(encoding_for(found.type)));
+  std::string payload(1, static_cast<char>(code::string));
   if (found.type == value_type::string) {
     append_string(payload, (*keys.find_string(key))->value);
   } else {
-    collection_encoder out{found.type};
-    encode_collection({keys, key, found}, out);
+    collection from{keys, key, found};
+    collection_encoder out{found.type, format, found.type == value_type::hash ? earliest_field_deadline(from) : 0};
+    encode_collection(std::move(from), out);
     out.finish();
-    append_length(payload, out.count());
+    format = out.format();
+    payload = static_cast<char>(out.encoding()) + out.head();
     payload.reserve(payload.size() + out.body.size() + footer_bytes);
     for (size_t at = 0; at < out.body.size(); at += metered_piece_bytes) {
       auto piece = std::string_view{out.body}.substr(at, metered_piece_bytes);
@@ -259,7 +266,7 @@ std::string payload_of(keyspace& keys, const std::string& key) {
       payload += piece;
     }
   }
-  seal_payload(payload, keys.meter());
+  seal_payload(payload, keys.meter(), format);
   check_payload_bytes(payload.size() + reply{}.bytes());
   return payload;
 }

@@ -55,7 +55,6 @@ struct unsupported_item {
     module_value,       ///< A key of a module's type. The key is not visited.
     other_value,        ///< A key of a newer built-in type, such as an array. The key is not visited.
     module_data,        ///< Global data of a module, or data that a module has attached to a key.
-    field_expiry,       ///< A hash has fields that expire. Reported once per key; all fields are visited.
     stream_idempotency, ///< A stream remembers the ids of idempotent producers. The rest of it is visited.
     unowned_pending,    ///< A group has pending entries without a consumer (XNACK). The rest of it is visited.
     slot_import,        ///< The server was receiving slots, so it may have only a part of their keys.
@@ -90,7 +89,7 @@ public:
   virtual result<void> set_member(std::string_view /*member*/) { return {}; }
   /// The score is never NaN.
   virtual result<void> zset_member(std::string_view /*member*/, double /*score*/) { return {}; }
-  /// @param expires_at_ms 0: never. Otherwise unsupported() has been called for this key.
+  /// @param expires_at_ms 0: never. It may have passed, and is at most the limit of Redis.
   virtual result<void> hash_field(std::string_view /*field*/, std::string_view /*value*/, uint64_t /*expires_at_ms*/) {
     return {};
   }

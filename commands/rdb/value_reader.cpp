@@ -1,5 +1,6 @@
 #include "commands/rdb/value_reader.hpp"
 
+#include "commands/held_time.hpp"
 #include "commands/metered.hpp"
 #include "commands/numbers.hpp"
 #include "commands/rdb/format.hpp"
@@ -11,7 +12,7 @@ namespace crema::commands::rdb {
 
 result<bool> value_reader::read(uint8_t encoding, const key_header& key) {
   key_ = key;
-  has_begun_ = has_expiring_fields_ = false;
+  has_begun_ = false;
   CREMA_CHECK(read_encoded(encoding));
   if (!names_.finish(in_.meter()))
     return in_.damaged("a member or field occurs twice");
@@ -117,9 +118,7 @@ result<void> value_reader::add(value_type type, std::string_view name, std::stri
     return out_.set_member(name);
   if (expires_at_ms > INT64_MAX)
     return in_.damaged("the expiry of a field is invalid");
-  if (expires_at_ms != 0 && !std::exchange(has_expiring_fields_, true))
-    CREMA_CHECK(report_unsupported(in_, out_, unsupported_item::kind::field_expiry, "a hash with fields that expire"));
-  return out_.hash_field(name, value, expires_at_ms);
+  return out_.hash_field(name, value, limited_deadline(expires_at_ms));
 }
 
 result<void> value_reader::add_scored(std::string_view member, std::optional<double> score) {

@@ -42,7 +42,7 @@ private:
   input& in_;
   visitor& out_;
   key_header key_;
-  bool has_begun_ = false, has_expiring_fields_ = false;
+  bool has_begun_ = false;
   distinct_names names_;
   std::string first_, second_;
   std::map<uint64_t, std::vector<std::string>> templates_; // The field names that hashes share, by id.

@@ -1,6 +1,6 @@
 #include "commands/rdb/writer.hpp"
 
-#include "commands/rdb/format.hpp"
+#include "commands/held_time.hpp"
 
 #include <cstring>
 
@@ -34,12 +34,14 @@ void append_string(std::string& out, std::string_view text) {
   append_little_endian(out, static_cast<uint64_t>(*number), size_t{1} << width);
 }
 
-void seal_payload(std::string& payload, work_meter& meter) {
-  append_little_endian(payload, written_version, 2);
+void seal_payload(std::string& payload, work_meter& meter, dialect format) {
+  append_little_endian(payload, static_cast<uint64_t>(format), 2);
   append_little_endian(payload, checksum(payload, 0, meter), 8);
 }
 
-std::string file_header() { return "REDIS00" + std::to_string(written_version); }
+std::string file_header(dialect format) {
+  return (format == dialect::valkey_9 ? "VALKEY0" : "REDIS00") + std::to_string(static_cast<unsigned>(format));
+}
 
 void append_select_db(std::string& out, uint64_t db) {
   out += static_cast<char>(code::select_db);
@@ -51,12 +53,12 @@ void append_function(std::string& out, std::string_view source_code) {
   append_string(out, source_code);
 }
 
-void append_key(std::string& out, value_type type, std::string_view key, uint64_t expires_at_ms) {
+void append_key(std::string& out, uint8_t encoding, std::string_view key, uint64_t expires_at_ms) {
   if (expires_at_ms != 0) {
     out += static_cast<char>(code::expiry_ms);
     append_little_endian(out, expires_at_ms, 8);
   }
-  out += static_cast<char>(encoding_for(type));
+  out += static_cast<char>(encoding);
   append_string(out, key);
 }
 
@@ -66,9 +68,23 @@ std::string file_end(uint64_t crc) {
   return end;
 }
 
-uint8_t encoding_for(value_type type) {
+collection_encoder::collection_encoder(value_type type, dialect format, uint64_t earliest_deadline)
+    : type_(type), format_(earliest_deadline != 0 ? std::max(format, dialect::redis_7_4) : format),
+      earliest_deadline_(limited_deadline(earliest_deadline)) {}
+
+uint8_t collection_encoder::encoding() const {
+  if (earliest_deadline_ != 0)
+    return format_ == dialect::valkey_9 ? code::valkey_expiring_hash : code::expiring_hash;
   constexpr std::array<uint8_t, 6> codes{code::string, code::list, code::set, code::zset, code::hash, code::stream_2};
-  return codes[static_cast<size_t>(type)];
+  return codes[static_cast<size_t>(type_)];
+}
+
+std::string collection_encoder::head() const {
+  std::string bytes;
+  if (encoding() == code::expiring_hash)
+    append_little_endian(bytes, earliest_deadline_, 8);
+  append_length(bytes, count_);
+  return bytes;
 }
 
 void collection_encoder::add(std::string_view element) {
@@ -76,9 +92,15 @@ void collection_encoder::add(std::string_view element) {
   ++count_;
 }
 
-void collection_encoder::add_field(std::string_view field, std::string_view value) {
+/// Redis refuses a held deadline, so that stays postponed as far as Redis allows.
+void collection_encoder::add_field(std::string_view field, std::string_view value, uint64_t deadline) {
+  deadline = limited_deadline(deadline);
+  if (encoding() == code::expiring_hash)
+    append_length(body, deadline == 0 ? 0 : deadline - earliest_deadline_ + 1);
   add(field);
   append_string(body, value);
+  if (encoding() == code::valkey_expiring_hash)
+    append_little_endian(body, deadline == 0 ? UINT64_MAX : deadline, 8);
 }
 
 void collection_encoder::add_scored(std::string_view member, double score) {

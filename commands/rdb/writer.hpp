@@ -1,8 +1,9 @@
-// Writes Redis' RDB format in the version of Redis 7.0 (format.hpp). Collections get their plain encodings, which a
-// server converts as its settings say when it loads them. Nothing is compressed.
+// Writes Redis' RDB format (format.hpp). Collections get their plain encodings, which a server converts as its settings
+// say when it loads them. Nothing is compressed.
 #pragma once
 
 #include "commands/collections/consumer_group.hpp"
+#include "commands/rdb/format.hpp"
 #include "commands/rdb/packed.hpp"
 #include "commands/rdb/reader.hpp"
 
@@ -13,28 +14,29 @@ namespace crema::commands::rdb {
 void append_length(std::string& out, uint64_t length);
 void append_string(std::string& out, std::string_view text);
 /// Adds the version and the checksum to the body of a payload.
-void seal_payload(std::string& payload, work_meter& meter);
+void seal_payload(std::string& payload, work_meter& meter, dialect format = dialect::redis_7_0);
 
-// The records of a file. A key is followed by its value: append_string(), or the count and body of a
+// The records of a file. A key is followed by its value: append_string(), or the head and body of a
 // collection_encoder.
-std::string file_header();
+std::string file_header(dialect format);
 void append_select_db(std::string& out, uint64_t db);
 void append_function(std::string& out, std::string_view source_code);
 /// @param expires_at_ms 0: never.
-void append_key(std::string& out, value_type type, std::string_view key, uint64_t expires_at_ms);
+void append_key(std::string& out, uint8_t encoding, std::string_view key, uint64_t expires_at_ms);
 /// @param crc the checksum of all bytes before.
 std::string file_end(uint64_t crc);
-
-uint8_t encoding_for(value_type type);
 
 /// Encodes a collection. Its count precedes its body in the RDB, but is known only at the end.
 class collection_encoder {
 public:
-  explicit collection_encoder(value_type type) : type_(type) {}
+  /// @param earliest_deadline no field of the hash expires earlier. 0: none expires; otherwise the format of Redis 7.4
+  /// replaces that of 7.0.
+  collection_encoder(value_type type, dialect format, uint64_t earliest_deadline);
 
   /// Adds to a list or a set.
   void add(std::string_view element);
-  void add_field(std::string_view field, std::string_view value);
+  /// @param deadline 0: never.
+  void add_field(std::string_view field, std::string_view value, uint64_t deadline);
   void add_scored(std::string_view member, double score);
 
   /// @param fields field, value, field, value... @pre The ids increase.
@@ -50,6 +52,10 @@ public:
   void finish();
   value_type type() const { return type_; }
   uint64_t count() const { return count_; }
+  dialect format() const { return format_; }
+  uint8_t encoding() const;
+  /// The bytes that precede the body.
+  std::string head() const;
 
   /// The caller may move the bytes elsewhere and clear it at any time.
   std::string body;
@@ -70,6 +76,8 @@ private:
   void append_id(stream_id id);
 
   value_type type_;
+  dialect format_;
+  uint64_t earliest_deadline_;
   uint64_t count_ = 0; // Elements, or the nodes of a stream.
   stream_counters counters_;
   uint64_t length_ = 0;

@@ -120,7 +120,6 @@ class AppendOnlyFiles(FileCase):
             self.assertIn(f"the last {len(tail)} bytes", self.run_import(node, self.file(log + tail), "--flush"))
             self.assertEqual(content(node, (0, 1)), wanted)
         for tail, text in ((b"garbage\r\n", f"offset {len(log)}"), (log_of(("JSON.SET", "k", "$", 1)), "a command that crema lacks"),
-                           (log_of(("HPEXPIREAT", "k", future, "FIELDS", 1, "f")), "expiry of hash fields"),
                            (log_of(("EVAL", "return 1", 0)), "lua-replicate-commands")):
             self.assertIn(text, self.run_import(node, self.file(log + tail), "--flush", code=1))
         self.assertEqual(content(node, (0, 1)), wanted)
@@ -196,16 +195,17 @@ class ExpiredFields(FileCase):
         node, past, future = self.target(), 1000, 10**13
         dump = rdb_of(b"\x18" + short(b"h") + struct.pack("<q", past) + b"\x03\x00" + short(b"a", b"1") + b"\x01" + short(b"b", b"1")
                       + b"\x01" + short(b"c", b"1") + b"\x18" + short(b"gone") + struct.pack("<q", past) + b"\x01\x01" + short(b"a", b"1"))
-        self.run_import(node, self.file(dump), "--skip-unsupported")
+        self.run_import(node, self.file(dump))
         self.assertEqual(content(node), {(0, b"h"): ({b"a": b"1"}, -1)})
-        self.run_import(node, self.file(dump), "--skip-unsupported", "--verify")
+        self.run_import(node, self.file(dump), "--verify")
         log = log_of(("HPEXPIREAT", "h", future, "FIELDS", 1, "b"), ("HSETEX", "h", "FIELDS", 2, "d", 1, "e", 1, "PXAT", past),
                      ("HSET", "h", "e", 2), ("HPEXPIREAT", "h", past, "NX", "FIELDS", 3, "a", "b", "absent"),
                      ("HINCRBY", "h", "absent", 1), ("HINCRBY", "h", "a", 1), ("RENAME", "h", "new"), ("COPY", "new", "copy", "DB", 1),
                      ("HPERSIST", "new", "FIELDS", 1, "c"))
-        self.run_import(node, self.file(dump + log), "--skip-unsupported", "--flush")
+        self.run_import(node, self.file(dump + log), "--flush")
         living = {b"b": b"1", b"e": b"2", b"absent": b"1"}
         self.assertEqual(content(node, (0, 1)), {(0, b"new"): ({**living, b"c": b"1"}, -1), (1, b"copy"): (living, -1)})
+        self.assertEqual(node.ask("HPEXPIRETIME", "copy", "FIELDS", 2, "b", "e", db=1), [future, -1])
 
 
 class PathsAndShards(FileCase):

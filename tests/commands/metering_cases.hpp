@@ -54,6 +54,7 @@ constexpr std::string_view growing_cases[] = {
     "echo {large}",
     "ping {large}",
     "dump hash",
+    "kv.dump hash valkey",
     "dump stream",
     "dump text",
     "dump widestream",

@@ -87,7 +87,7 @@ inline bool holds_for_file(std::string_view bytes) {
 /// A payload that passes the check can be stored, and the DUMP of that key survives another RESTORE unchanged.
 inline bool holds_for_payload(const std::string& payload) {
   scratch_keys stored;
-  keyspace keys{stored, 1, {collection_support::enabled}};
+  keyspace keys{stored, 0, {collection_support::enabled}}; // No field has expired at this time.
   try {
     if (!rdb::check_payload(payload, keys))
       return keys.take().empty() && keys.pages().empty();

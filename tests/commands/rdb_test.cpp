@@ -89,8 +89,7 @@ const std::vector<std::pair<std::string, std::string>> bodies{
     {bytes_of("11") + listpack_of({"a", "-inf", "b", "70000"}), "0: zset a -inf b 70000 ; "},
     {bytes_of("12 02 01 #'plain' 02") + listpack_of({"a"}), "0: list plain a ; "},
     {bytes_of("14") + listpack_of({"a", "1"}), "0: set a 1 ; "},
-    {bytes_of("18 6400000000000000 02 00 #'f' #'v' 06 #'g' #'w'"),
-     "0: hash f v ! - a hash with fields that expire g w @105 ; "},
+    {bytes_of("18 6400000000000000 02 00 #'f' #'v' 06 #'g' #'w'"), "0: hash f v g w @105 ; "},
     {bytes_of("19 0000000000000000") + listpack_of({"f", "v", "0"}), "0: hash f v ; "},
     {bytes_of("1d 00") + listpack_of({"f"}) + listpack_of({"7", "v"}), "0: hash f v ; "},
     {bytes_of("1f 01 01 #'f' #'v'"), "0: hash f v ; "},
@@ -163,7 +162,25 @@ TEST(Rdb, ReadsTheRecordsOfAFileAndStepsOverWhatCremaLacks) {
   EXPECT_EQ(told_of_file(
                 file_of(bytes_of("f3 #'job' 01 00 05 16 #'h' 02 #'f' #'v' ffffffffffffffff #'g' #'w' 0900000000000000"),
                         "VALKEY080")),
-            "! - an unfinished import of slots 0:h hash f v ! h a hash with fields that expire g w @9 ; ");
+            "! - an unfinished import of slots 0:h hash f v g w @9 ; ");
+}
+
+TEST(Rdb, WritesDeadlinesForRedisAndValkeyAndLeavesExpiredFieldsOut) {
+  scratch_keys stored;
+  keyspace keys{stored, 102, {collection_support::enabled}};
+  auto store = [&keys](std::string_view body) { return rdb::store_payload(sealed(bytes_of(body)), keys, "h", 0); };
+  auto dumped = [&keys](rdb::dialect format) {
+    auto payload = rdb::payload_of(keys, "h", format);
+    return payload.substr(0, payload.size() - sizeof(uint64_t));
+  };
+  ASSERT_TRUE(store("18 6400000000000000 03 00 #'f' #'v' 01 #'over' #'x' 06 #'g' #'w'"));
+  EXPECT_EQ(dumped(rdb::dialect::redis_7_0), bytes_of("18 6900000000000000 02 00 #'f' #'v' 01 #'g' #'w' 0c00"));
+  EXPECT_EQ(dumped(rdb::dialect::valkey_9),
+            bytes_of("16 02 #'f' #'v' ffffffffffffffff #'g' #'w' 6900000000000000 5000"));
+  ASSERT_TRUE(store("18 6400000000000000 02 00 #'f' #'v' 01 #'over' #'x'"));
+  EXPECT_EQ(dumped(rdb::dialect::redis_7_0), bytes_of("04 01 #'f' #'v' 0a00"));
+  ASSERT_TRUE(store("18 6400000000000000 01 01 #'over' #'x'"));
+  EXPECT_EQ(keys.find("h"), nullptr);
 }
 
 TEST(Rdb, NamesTheCauseAndThePlaceOfDamage) {

@@ -32,7 +32,7 @@ protected:
 
 TEST_F(LogEffect, PassesOnAWriteAndDropsWhatChangesNoData) {
   EXPECT_EQ(writes("HSET h f v"), "HSET h f v");
-  for (const auto* line : {"MULTI", "PING", "PFCOUNT h", "GETEX k", "HGETEX h PERSIST FIELDS 1 f"})
+  for (const auto* line : {"MULTI", "PING", "PFCOUNT h", "GETEX k", "HGETEX h FIELDS 1 f"})
     EXPECT_EQ(effect(line).what, kind::none) << line;
   EXPECT_EQ(effect("PUBLISH channel text").what, kind::ignored);
 }
@@ -57,9 +57,15 @@ TEST_F(LogEffect, DropsAComparisonOfTimesBecauseStoredTimesHaveAnotherOrder) {
 TEST_F(LogEffect, SeesOptionsAfterAList) {
   EXPECT_EQ(writes("XDELEX s IDS 1 1-1 KEEPREF"), "XDEL s 1-1");
   EXPECT_NE(effect("XDELEX s IDS 1 1-1 ACKED").unsupported, "");
-  auto x = effect("HSETEX h FIELDS 1 f v PXAT 7");
-  EXPECT_EQ(x.unsupported, R"(command "HSETEX h": the expiry of hash fields)");
-  EXPECT_EQ(x.times.value_or(field_times{}).expires_at, 7U);
+  EXPECT_EQ(writes("HSETEX h FIELDS 1 f v PXAT 7"), "HSET h f v; HPEXPIREAT h 7 FIELDS 1 f");
+}
+
+TEST_F(LogEffect, SetsEveryDeadlineOfAFieldWithOneCommand) {
+  EXPECT_EQ(writes("HEXPIRE h 2 GT FIELDS 2 f g"), "HPEXPIREAT h 1002000 gt FIELDS 2 f g");
+  EXPECT_EQ(writes("HGETEX h EXAT 2 FIELDS 1 f"), "HPEXPIREAT h 2000 FIELDS 1 f");
+  EXPECT_EQ(writes("HGETEX h PERSIST FIELDS 1 f"), "HPERSIST h FIELDS 1 f");
+  EXPECT_EQ(writes("HSETEX h XX FXX KEEPTTL FIELDS 1 f v"), "HSETEX h KEEPTTL FIELDS 1 f v");
+  EXPECT_EQ(writes("HPEXPIREAT h 9000000000000000000 FIELDS 1 f"), "HPEXPIREAT h 70368744177663 FIELDS 1 f");
 }
 
 TEST_F(LogEffect, NeverTrimsEntriesThatTheSourceMayHaveKept) {
