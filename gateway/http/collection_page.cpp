@@ -10,6 +10,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <map>
 #include <utility>
 
 namespace crema::gateway::http {
@@ -64,6 +65,8 @@ read_step request_page(const acl::user& who, const protocol::bucket& bucket, con
                   {"pexpiretime", what.key},
                   protocol::strong::internal::versions(what.key),
                   protocol::strong::internal::describe(what.key)};
+  if (page.type == "hash") // An older primary fails this command, and has no deadlines.
+    all.commands.push_back(protocol::strong::internal::deadlines(all.commands.front()));
   return resp::primary_request(bucket, what.key, protocol::strong::encode(all), false);
 }
 
@@ -113,6 +116,16 @@ ordered_json page_json(const page_query& page, uint64_t count, const commands::r
   return {{"type", page.type}, {"count", count}, {"elements", std::move(elements)}, {"next", std::move(next)}};
 }
 
+/// @param fields field, value ... as in `elements`. @param deadlines field, deadline ...
+void add_deadlines(ordered_json& elements, const commands::reply& fields, const commands::reply& deadlines) {
+  std::map<std::string_view, int64_t> by_field;
+  for (size_t i = 0; i + 1 < deadlines.items.size(); i += 2)
+    by_field[deadlines.items[i].text] = deadlines.items[i + 1].number;
+  for (size_t i = 0; i < elements.size(); ++i)
+    if (auto found = by_field.find(fields.items[2 * i].text); found != by_field.end())
+      elements[i]["expires_at"] = found->second;
+}
+
 read_step restart_read(const protocol::bucket& bucket, uint32_t partitions, key_operation& what) {
   if (++what.page.type_changes > type_changes_max)
     return failed_read(make_problem("busy", "the key keeps changing its type"));
@@ -127,21 +140,24 @@ read_step take_page(const acl::user& who, const protocol::bucket& bucket, uint32
     return failed_read(problem_of(reply.to_failure(), false));
   auto answer = resp::primary_reply(reply);
   auto& page = what.page;
-  if (answer.items.size() == 4) {
+  if (answer.items.size() >= 4) {
     const auto& described = answer.items[3].items;
     if (described.size() != 3 || described[0].text != page.type)
       return restart_read(bucket, partitions, what);
   }
-  const auto& read = answer.items.size() == 4 ? answer.items[0] : answer;
+  const auto& read = answer.items.size() >= 4 ? answer.items[0] : answer;
   auto too_big = read.what == reply_kind::error && read.text.rfind("TOOBIG", 0) == 0;
   if (too_big && page.limit > 1) {
     page.limit = std::max<uint64_t>(page.limit / 8, 1);
     return request_page(who, bucket, what);
   }
-  if (read.what == reply_kind::error || answer.items.size() != 4 || answer.items[2].items.empty())
+  if (read.what == reply_kind::error || answer.items.size() < 4 || answer.items[2].items.empty())
     return failed_read(make_problem(too_big ? "too_big" : "failed", read.text));
   key_result found;
-  found.page = page_json(page, static_cast<uint64_t>(answer.items[3].items[1].number), read);
+  auto body = page_json(page, static_cast<uint64_t>(answer.items[3].items[1].number), read);
+  if (answer.items.size() > 4)
+    add_deadlines(body["elements"], read.items.at(1), answer.items[4]);
+  found.page = std::move(body);
   found.page_bytes = read.bytes();
   found.values.emplace_back().expires_at = static_cast<uint64_t>(std::max<int64_t>(answer.items[1].number, 0));
   found.etag = answer.items[2].items.front().text;

@@ -1,6 +1,8 @@
 #include "protocol/modes/strong/internal_commands.hpp"
 
 #include "base/whole_number.hpp"
+#include "commands/export.hpp"
+#include "commands/table.hpp"
 #include "protocol/modes/strong/execution.hpp"
 #include "protocol/modes/strong/key_listing.hpp"
 
@@ -87,6 +89,10 @@ reply run_describe(const arguments& args, execution& /*attempt*/, keyspace& keys
   return commands::describe_key(args[1], keys);
 }
 
+reply run_deadlines(const arguments& args, execution& /*attempt*/, keyspace& keys) {
+  return commands::to_reply(commands::export_deadlines(args, keys));
+}
+
 reply run_stamp(const arguments& /*args*/, execution& attempt, keyspace& keys) {
   const auto& all = attempt.all();
   return reply::bulk(version_text(all.replica.place.roles.term, all.next_time(keys.now_ms())));
@@ -111,6 +117,7 @@ constexpr row rows[] = {
     {name::counts, 1, 0, run_counts},
     {name::copies, 1, 0, run_copies},
     {name::describe, 2, 0, run_describe},
+    {name::deadlines, 3, 0, run_deadlines},
     {name::stamp, 1, 0, run_stamp},
     {name::versions, 1, 0, run_versions<&execution::version_of>},
     {name::watch, 1, 0, run_versions<&execution::watch>},

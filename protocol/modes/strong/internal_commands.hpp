@@ -16,6 +16,7 @@ constexpr const char *stamp = "kv.stamp", *versions = "kv.versions", *watch = "k
 constexpr const char *block = "kv.block", *await = "kv.await", *unblock = "kv.unblock"; ///< See wait_orders.hpp.
 constexpr const char *outcome = "kv.outcome", *put_back = "kv.putback", *counts = "kv.counts";
 constexpr const char *range = "kv.range", *sample = "kv.sample"; ///< Since first_with_listed_ranges.
+constexpr const char* deadlines = "kv.deadlines";                ///< Since first_with_field_deadlines.
 } // namespace name
 
 enum flag : uint8_t {
@@ -61,6 +62,11 @@ inline arguments clear() { return {name::clear}; }
 inline arguments copies() { return {name::copies}; }
 /// -> As commands::describe_key().
 inline arguments describe(const std::string& key) { return {name::describe, key}; }
+/// -> [field, deadline ...] for the expiring fields among those that this HSCAN returns.
+inline arguments deadlines(arguments hscan) {
+  hscan.front() = name::deadlines;
+  return hscan;
+}
 /// -> The version of all that this request changes.
 inline arguments stamp() { return {name::stamp}; }
 /// -> [version], which is empty for a missing key.
