@@ -1,5 +1,6 @@
 // Commands on the deadlines of hash fields. HGETEX, HSETEX and HGETDEL follow Redis 8, and the others Redis 7.4.
 #include "commands/collections/hash_fields.hpp"
+#include "commands/held_time.hpp"
 #include "commands/table.hpp"
 
 namespace crema::commands {
@@ -35,6 +36,8 @@ result<field_time> parse_field_time(std::string_view command, std::string_view t
   CREMA_TRY(auto number, parse_integer(text));
   if (number < 0)
     return fail("ERR invalid expire time, must be >= 0");
+  if (iequals(command, "hpexpireat") && is_held(static_cast<uint64_t>(number)))
+    return field_time{format, static_cast<uint64_t>(number)};
   if (number > (deadline_max - static_cast<int64_t>(format.is_relative ? now_ms : 0)) / format.unit_ms)
     return invalid_expiry(command);
   return field_time{format, static_cast<uint64_t>(number * format.unit_ms)};
@@ -101,10 +104,12 @@ deadline_condition take_deadline_condition(argument_reader& in) {
     return [](expiry_ms old, expiry_ms /*wanted*/) { return old == 0; };
   if (in.take("xx"))
     return [](expiry_ms old, expiry_ms /*wanted*/) { return old != 0; };
+  if (in.take("held")) // An import releases the deadlines that it has held.
+    return [](expiry_ms old, expiry_ms /*wanted*/) { return is_held(old); };
   if (in.take("gt"))
-    return [](expiry_ms old, expiry_ms wanted) { return old != 0 && wanted > old; };
+    return [](expiry_ms old, expiry_ms wanted) { return old != 0 && real_expiry(wanted) > real_expiry(old); };
   if (in.take("lt"))
-    return [](expiry_ms old, expiry_ms wanted) { return old == 0 || wanted < old; };
+    return [](expiry_ms old, expiry_ms wanted) { return old == 0 || real_expiry(wanted) < real_expiry(old); };
   return [](expiry_ms /*old*/, expiry_ms /*wanted*/) { return true; };
 }
 
