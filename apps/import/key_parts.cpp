@@ -87,7 +87,7 @@ public:
         {"xgroup", "create", group_, last_id.text(), "entriesread", std::to_string(entries_read.value_or(-1))});
   }
 
-  result<void> stream_consumer(std::string_view name, uint64_t /*seen_ms*/) override {
+  result<void> stream_consumer(std::string_view name, uint64_t /*seen_ms*/, uint64_t /*active_ms*/) override {
     consumer_ = name;
     return add_command({"xgroup", "createconsumer", group_, consumer_});
   }

@@ -118,7 +118,9 @@ public:
   result<void> stream_group(std::string_view name, stream_id /*last_id*/, std::optional<int64_t> /*read*/) override {
     return check(name);
   }
-  result<void> stream_consumer(std::string_view name, uint64_t /*seen_ms*/) override { return check(name); }
+  result<void> stream_consumer(std::string_view name, uint64_t /*seen_ms*/, uint64_t /*active_ms*/) override {
+    return check(name);
+  }
 
 private:
   static unexpected too_large(size_t limit) {
@@ -215,9 +217,9 @@ public:
     group_->save();
     return {};
   }
-  result<void> stream_consumer(std::string_view name, uint64_t seen_ms) override {
+  result<void> stream_consumer(std::string_view name, uint64_t seen_ms, uint64_t active_ms) override {
     consumer_ = name;
-    group_->put_consumer({consumer_, seen_ms});
+    group_->put_consumer({consumer_, seen_ms, active_ms});
     return {};
   }
   result<void> stream_pending(stream_id id, uint64_t delivered_ms, uint64_t deliveries) override {

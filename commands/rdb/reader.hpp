@@ -102,8 +102,10 @@ public:
                                     std::optional<int64_t> /*entries_read*/) {
     return {};
   }
-  /// A consumer of the last group.
-  virtual result<void> stream_consumer(std::string_view /*name*/, uint64_t /*seen_ms*/) { return {}; }
+  /// A consumer of the last group. @param active_ms 0: it has never got an entry.
+  virtual result<void> stream_consumer(std::string_view /*name*/, uint64_t /*seen_ms*/, uint64_t /*active_ms*/) {
+    return {};
+  }
   /// A pending entry of the last consumer. The entry itself may have been deleted from the stream.
   virtual result<void> stream_pending(stream_id /*id*/, uint64_t /*delivered_ms*/, uint64_t /*deliveries*/) {
     return {};

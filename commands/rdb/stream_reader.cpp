@@ -193,9 +193,8 @@ private:
     CREMA_CHECK(in_.string(text_));
     consumers_.add(text_);
     CREMA_TRY(auto seen_ms, read_time());
-    if (encoding_ >= code::stream_3)
-      CREMA_CHECK(in_.time_ms()); // The time of its last successful read, which crema does not keep.
-    CREMA_CHECK(out_.stream_consumer(text_, seen_ms));
+    CREMA_TRY(auto active_ms, encoding_ >= code::stream_3 ? read_time() : seen_ms);
+    CREMA_CHECK(out_.stream_consumer(text_, seen_ms, active_ms));
     CREMA_TRY(auto count, in_.length());
     for (; count > 0; --count) {
       CREMA_TRY(auto x, take_delivery());

@@ -75,6 +75,8 @@ collection_encoder::collection_encoder(value_type type, dialect format, uint64_t
 uint8_t collection_encoder::encoding() const {
   if (earliest_deadline_ != 0)
     return format_ == dialect::valkey_9 ? code::valkey_expiring_hash : code::expiring_hash;
+  if (type_ == value_type::stream && format_ != dialect::redis_7_0)
+    return code::stream_3;
   constexpr std::array<uint8_t, 6> codes{code::string, code::list, code::set, code::zset, code::hash, code::stream_2};
   return codes[static_cast<size_t>(type_)];
 }
@@ -157,7 +159,9 @@ void collection_encoder::add_group(const std::string& name, stream_id last_id, s
 }
 
 void collection_encoder::add_consumer(const std::string& group, const stream_consumer& x) {
-  groups_[group].consumers[x.name].seen_ms = x.seen_ms;
+  auto& record = groups_[group].consumers[x.name];
+  record.seen_ms = x.seen_ms;
+  record.active_ms = x.active_ms;
 }
 
 void collection_encoder::add_pending(const std::string& group, const pending_entry& x) {
@@ -195,6 +199,8 @@ void collection_encoder::finish() {
     for (const auto& [consumer_name, consumer] : group.consumers) {
       append_string(body, consumer_name);
       append_little_endian(body, consumer.seen_ms, 8);
+      if (encoding() == code::stream_3)
+        append_little_endian(body, consumer.active_ms == 0 ? UINT64_MAX : consumer.active_ms, 8);
       append_length(body, consumer.pending_ids.size() / sizeof(stream_id));
       body += consumer.pending_ids;
     }

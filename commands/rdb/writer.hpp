@@ -62,7 +62,7 @@ public:
 
 private:
   struct consumer_record {
-    uint64_t seen_ms = 0;
+    uint64_t seen_ms = 0, active_ms = 0;
     std::string pending_ids;
   };
   struct group_record {

@@ -127,6 +127,14 @@ class Redis74(FieldCase):
         for name in ("file", "pipe"):
             self.assert_hashes(self.server("--dir", directory, "--dbfilename", name), wanted)
 
+    def test_a_payload_keeps_the_active_time_of_consumers(self):
+        server, node = self.server(), self.node()
+        server.run([("XADD", "s", "1-1", "f", "v"), ("XGROUP", "CREATE", "s", "g", 0), ("XGROUP", "CREATECONSUMER", "s", "g", "idle"),
+                    ("XREADGROUP", "GROUP", "g", "busy", "STREAMS", "s", ">")])
+        self.assertEqual(node.ask("RESTORE", "s", 0, server.ask("DUMP", "s")), "OK")
+        server.run([("RESTORE", "back", 0, node.ask("KV.DUMP", "s", "VALKEY" if self.SERVER == "valkey" else "REDIS"))])
+        self.assertEqual(server.ask("XINFO", "STREAM", "back", "FULL")[-1], server.ask("XINFO", "STREAM", "s", "FULL")[-1])
+
     def test_a_field_outlives_its_deadline_while_the_source_may_have_extended_it(self):
         source, node = self.server(), self.node()
         source.run([fill("h", 6, 1), expire("h", LATER, 0, 1), ("HEXPIRE", "h", 100, "FIELDS", 1, 2)])

@@ -47,7 +47,7 @@ struct transcript : rdb::visitor {
   result<void> stream_group(std::string_view name, stream_id last, std::optional<int64_t> read) override {
     return note({"group", name, last.text(), std::to_string(read.value_or(-1))});
   }
-  result<void> stream_consumer(std::string_view name, uint64_t seen_ms) override {
+  result<void> stream_consumer(std::string_view name, uint64_t seen_ms, uint64_t /*active_ms*/) override {
     return note({"consumer", name, std::to_string(seen_ms)});
   }
   result<void> stream_pending(stream_id id, uint64_t time_ms, uint64_t count) override {
