@@ -10,7 +10,7 @@ namespace crema::protocol {
 
 struct log_limits {
   /// The log is kept for an owner that is away while it has at most this many entries, and is no larger than the
-  /// partition (copy_gauge.hpp).
+  /// partition.
   uint64_t entries_max = 100'000;
   /// Less is not worth a trim.
   uint64_t trim_entries_min = 256, trim_bytes_min = uint64_t{256} << 10;

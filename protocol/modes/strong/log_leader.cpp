@@ -283,8 +283,9 @@ std::optional<partition_roles> log_leader::proposed_roles(node_id preferred, boo
 
 position log_leader::needed_after(monotonic now) {
   auto fits = copy_.bytes() <= limits_.catch_up_bytes_max;
-  auto is_worth_keeping = fits && copy_.entries() <= limits_.entries_max &&
-                          !gauge_.is_outgrown_by(copy_.bare_bytes(), store_, limits_.page_bytes);
+  const auto& size = copy_.counts();
+  auto is_copy_cheaper = size && copy_.bare_bytes() > std::max<uint64_t>(size->bytes, limits_.page_bytes);
+  auto is_worth_keeping = fits && copy_.entries() <= limits_.entries_max && !is_copy_cheaper;
   auto result = committed_;
   for (auto& [node, x] : followers_) {
     auto catches_up = x.heard && now < *x.heard + limits_.catch_up_silence_max && fits;

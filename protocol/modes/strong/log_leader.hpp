@@ -13,7 +13,6 @@
 #include "protocol/modes/strong/admission.hpp"
 #include "protocol/modes/strong/catch_up_reader.hpp"
 #include "protocol/modes/strong/catch_up_turns.hpp"
-#include "protocol/modes/strong/copy_gauge.hpp"
 #include "protocol/modes/strong/full_owners.hpp"
 #include "protocol/modes/strong/leases.hpp"
 #include "protocol/modes/strong/log_copy.hpp"
@@ -156,7 +155,6 @@ private:
   log_copy& copy_;
   log_store& store_;
   log_limits limits_;
-  copy_gauge gauge_;
   catch_up_reader::settled_fn is_settled_;
   disk_rule disk_rule_;
   monotonic began_;
