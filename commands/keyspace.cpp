@@ -89,6 +89,11 @@ void keyspace::update(const std::string& key, std::optional<entry> x) {
 
 void keyspace::store(const std::string& key, std::optional<entry> x) {
   meter().charge(4 * key_lookup_units + key.size() + value_bytes_of(x) / 4);
+  if (keys_added_) {
+    auto old = changed_.find(key);
+    auto existed = old != changed_.end() ? is_live(old->second) : is_stored(key);
+    *keys_added_ += (is_live(x) ? 1 : 0) - (existed ? 1 : 0);
+  }
   auto count = changed_.size();
   auto read = read_.extract(key);
   if (read)
@@ -149,22 +154,28 @@ void keyspace::notify(unsigned event_class, std::string_view name, const std::st
   metered_push(meter(), events_, {std::string{name}, key});
 }
 
+bool keyspace::is_stored(const std::string& key) {
+  auto old = is_flushed_ ? std::nullopt : stored_.read(key);
+  meter().charge(stored_read_units + value_bytes_of(old) / 4);
+  return old.has_value();
+}
+
 /// A read may remove an expired key, so the stored keys are counted last.
 std::optional<uint64_t> keyspace::count() {
-  uint64_t added = 0, replaced = 0;
-  for (const auto& change : changed_) {
-    auto old = is_flushed_ ? std::nullopt : stored_.read(change.first);
-    meter().charge(stored_read_units + value_bytes_of(old) / 4);
-    replaced += old ? 1 : 0;
-    added += find(change.first) != nullptr ? 1 : 0;
+  if (!keys_added_) {
+    int64_t added = 0;
+    for (const auto& [key, holds] : changed_)
+      added += (is_live(holds) ? 1 : 0) - (is_stored(key) ? 1 : 0);
+    keys_added_ = added;
   }
   auto stored = is_flushed_ ? 0 : stored_.count();
-  return stored ? std::optional{*stored + added - replaced} : std::nullopt;
+  return stored ? std::optional{*stored + static_cast<uint64_t>(*keys_added_)} : std::nullopt;
 }
 
 /// Changed keys stay as removals, because a client may watch them.
 void keyspace::flush() {
   is_flushed_ = true;
+  keys_added_ = 0;
   for (auto& change : changed_) {
     meter().charge_items();
     change.second.reset();
@@ -207,6 +218,7 @@ listed_page keyspace::list(const listed_range& range, size_t count) {
 }
 
 std::map<std::string, std::optional<entry>> keyspace::take() {
+  keys_added_.reset();
   read_.clear();
   read_bytes_ = changed_bytes_ = key_bytes_ = 0;
   return std::exchange(changed_, {});

@@ -172,6 +172,8 @@ private:
   using entries = std::map<std::string, std::optional<entry>>;
   const std::optional<entry>& at(const std::string& key);
   bool has_read_too_much() const;
+  bool is_live(const std::optional<entry>& x) const { return x && !expired(x->expires_at, now_ms_); }
+  bool is_stored(const std::string& key);
   void store(const std::string& key, std::optional<entry> x);
 
   stored_keys& stored_;
@@ -185,6 +187,7 @@ private:
   std::vector<entry> assembled_; // The last two paged strings that find_string() has returned.
   size_t assembled_count_ = 0;
   bool is_flushed_ = false;
+  std::optional<int64_t> keys_added_; // By the changes, less those removed. Kept up to date once count() is called.
 };
 
 /// Adds the pages of a key that is being removed to the garbage.

@@ -59,6 +59,30 @@ TEST_F(ListingAtPrimary, ScansInATransactionWithItsChanges) {
   EXPECT_EQ(joined(told.items.at(4)), "k30 k31 k32 ");
 }
 
+TEST(CountInTransaction, ReadsEachChangedKeyOnce) {
+  struct one_key final : stored_keys {
+    std::optional<entry> read(const std::string& key) override {
+      ++reads;
+      return key == "0" ? std::optional{entry{"x"}} : std::nullopt;
+    }
+    std::optional<uint64_t> count() override { return 1; }
+    int reads = 0;
+  } stored;
+  keyspace keys{stored, 1000};
+  for (uint64_t i = 0; i < 100; ++i) {
+    keys.put(std::to_string(i), {"x"});
+    EXPECT_EQ(keys.count(), i + 1);
+  }
+  EXPECT_EQ(stored.reads, 100);
+  keys.erase("0");
+  keys.set_expiry("1", 1);
+  keys.put("2", {"again"});
+  EXPECT_EQ(keys.count(), 98U);
+  keys.flush();
+  keys.put("0", {"x"});
+  EXPECT_EQ(keys.count(), 1U);
+}
+
 TEST_F(ListingAtPrimary, DrawsFromAllKeys) {
   EXPECT_EQ(run({"randomkey"}), reply{});
   run(mset("a", 1000));
