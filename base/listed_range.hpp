@@ -1,6 +1,8 @@
 // Ranges of keys in the order of their bytes.
 #pragma once
 
+#include "base/tunable.hpp"
+
 #include <string>
 #include <string_view>
 
@@ -12,6 +14,17 @@ struct listed_range {
 
   bool ends_before(std::string_view key) const { return !until.empty() && key > until; }
 };
+
+/// A SCAN may examine so many keys whatever its COUNT, because they cost less than another round trip.
+constexpr size_t scan_keys_min = 100;
+
+/// A store steps over deleted keys until they are compacted. So that a scan can stop among them, it reports a *gap*, a
+/// key with an empty object, after this many hidden entries.
+constexpr size_t gap_entries = 64;
+constexpr size_t gap_units = 50'000; ///< The work for one gap, in the units of work_meter.
+constexpr size_t gaps_per_key = 4;   ///< So many gaps count as one examined key of a SCAN.
+/// A page ends after so many gaps, even if it has no key.
+constexpr protocol::tunable<size_t> page_gaps_max{200, 1, 3};
 
 /// A string above the keys with this prefix, except for those that continue with a long run of 0xFF bytes.
 std::string behind_prefix(std::string_view prefix);

@@ -53,6 +53,8 @@ public:
   virtual std::optional<entry> read(const std::string& /*key*/) { return std::nullopt; }
   /// The live ones among about `count` keys at the beginning of the range.
   virtual listed_page list(const listed_range& /*range*/, size_t /*count*/) { return {}; }
+  /// A random live key. Empty: the caller has to find one with list().
+  virtual std::string sample(uint64_t /*seed*/) { return {}; }
   /// False if the bucket has keys that list() does not find.
   virtual bool is_whole_bucket() { return false; }
   /// The cursor with which SCAN goes on after this key. 0: there are no cursors.
@@ -126,6 +128,7 @@ public:
   bool may_have_pages(const std::string& key) { return changed_.count(key) > 0 || stored_.may_have_pages(key); }
   // These are as in stored_keys. A page has at most `count` keys.
   listed_page list(const listed_range& range, size_t count);
+  std::string sample(uint64_t seed) { return changed_.empty() && !is_flushed_ ? stored_.sample(seed) : ""; }
   bool is_whole_bucket() { return stored_.is_whole_bucket(); }
   uint64_t cursor_after(const std::string& key) { return stored_.cursor_after(key); }
   std::string key_of_cursor(uint64_t cursor) { return stored_.key_of_cursor(cursor); }

@@ -51,17 +51,18 @@ result<listing_options> scan(argument_reader in) {
 using listed_key_visitor = std::function<bool(const std::string& key)>;
 
 /// Visits the live keys of the range until `visit` returns false. @param expected the size of the first page, which
-/// then doubles. @returns the last visited key, if more may follow.
+/// then doubles. @param examined_max also counts deleted keys. @returns the last examined key, if more may follow.
 std::optional<std::string> walk_keys(keyspace& keys, listed_range range, size_t expected,
-                                     const listed_key_visitor& visit) {
+                                     const listed_key_visitor& visit, size_t examined_max = SIZE_MAX) {
   constexpr size_t page_keys_max = 1000;
   for (auto count = std::min(expected, page_keys_max);; count = std::min(2 * count, page_keys_max)) {
     auto page = keys.list(range, count);
     for (const auto& key : page.keys)
       if (!visit(key) && (page.ended || &key != &page.keys.back()))
         return key;
-    if (!page.ended)
-      return std::nullopt;
+    if (!page.ended || page.examined >= examined_max)
+      return page.ended;
+    examined_max -= page.examined;
     range.after = std::move(*page.ended);
   }
 }
@@ -74,13 +75,14 @@ reply list_matches(const listing_options& options, keyspace& keys) {
   reply_items found{keys.meter()};
   uint64_t cursor = 0;
   for (auto left = is_scan ? options.count : SIZE_MAX; cursor == 0; left = SIZE_MAX) {
-    auto last = walk_keys(keys, range, left, [&](const std::string& key) {
+    auto visit = [&](const std::string& key) {
       auto matches = protocol::glob_matches(options.pattern, key, keys.meter());
       const auto* typed = matches && options.type ? keys.find(key) : nullptr;
       if (typed != nullptr ? iequals(*options.type, type_name(typed->type)) : matches && !options.type)
         found.add(key);
       return --left > 0;
-    });
+    };
+    auto last = walk_keys(keys, range, left, visit, std::max(left, scan_keys_min));
     if (!last)
       break;
     cursor = keys.cursor_after(*last); // Without a cursor the rest is returned at once.
@@ -93,7 +95,10 @@ reply draw_key(keyspace& keys) {
   auto walk = [&keys](const std::string& after, const sampled_key_visitor& visit) {
     walk_keys(keys, {after}, 2, [&visit](const std::string& key) { return visit(key, true, 0); });
   };
-  auto key = sample_keys(walk, keys.random_below(UINT64_MAX)).key;
+  auto seed = keys.random_below(UINT64_MAX);
+  auto key = keys.sample(seed);
+  if (key.empty())
+    key = sample_keys(walk, seed).key;
   return key.empty() ? reply{} : reply::bulk(std::move(key));
 }
 

@@ -1,5 +1,6 @@
 #include "storage/rocksdb_store.hpp"
 
+#include "base/listed_range.hpp"
 #include "storage/keys.hpp"
 #include "storage/reclaimer.hpp"
 #include "storage/rocksdb_batch.hpp"
@@ -114,8 +115,10 @@ public:
       size_t bytes = 0;
       get_with({}, vnode, key);
       auto wants_more = [&](auto, auto object) { return --count > 0 && (bytes += object.size()) < bytes_max; };
+      rocksdb::ReadOptions bounded;
+      bounded.max_skippable_internal_keys = gap_entries;
       if (--count > 0) // The read that follows reports any error.
-        static_cast<void>(scan_with({}, vnode, key, wants_more).ok());
+        static_cast<void>(scan_with(bounded, vnode, key, wants_more).ok());
     });
     std::shared_future<void> loaded = load->get_future();
     loader_.add([load] { (*load)(); });
@@ -150,10 +153,16 @@ public:
     return scan_with(scanning(), vnode, after, visit);
   }
 
-  std::optional<status> try_scan(vnode_id vnode, std::string_view after,
-                                 const std::function<bool(std::string_view, std::string_view)>& visit) const override {
+  std::optional<status>
+  scan_with_gaps(vnode_id vnode, std::string_view after, scan_options how,
+                 const std::function<bool(std::string_view, std::string_view)>& visit) const override {
+    auto options = scanning();
+    options.max_skippable_internal_keys = gap_entries;
+    options.fill_cache = how.fills_cache;
+    if (how.may_wait)
+      return scan_with(options, vnode, after, visit);
     read_scope at_once{false};
-    auto scanned = scan(vnode, after, [&visit](std::string_view key, std::string_view object) {
+    auto scanned = scan_with(options, vnode, after, [&visit](std::string_view key, std::string_view object) {
       read_scope of_visitor{true};
       return visit(key, object);
     });
@@ -354,12 +363,13 @@ private:
     return {database_->path + ": malformed " + what + " entry of " + to_string(vnode)};
   }
 
-  /// Visits begin <= key < end within one snapshot.
+  /// Visits begin <= key < end within one snapshot. With `as_of` it also visits gaps.
   template <class Visit>
   status scan_range(column_family which, const std::string& begin, const std::optional<std::string>& end,
                     vnode_id vnode, Visit visit, const rocksdb::Snapshot* as_of = nullptr) const {
     auto options = scanning();
     options.snapshot = as_of;
+    options.max_skippable_internal_keys = as_of != nullptr ? gap_entries : 0;
     auto s = walk(options, which, begin, end, visit);
     return s.ok() ? status{} : cannot_read(vnode, s);
   }
@@ -373,10 +383,22 @@ private:
       options.iterate_upper_bound = &bound;
     }
     std::unique_ptr<rocksdb::Iterator> it{database_->db->NewIterator(options, family(which))};
-    for (it->Seek(begin); it->Valid(); it->Next())
-      if (!visit(it->key().ToStringView(), it->value().ToStringView()))
-        break;
-    return it->status();
+    it->Seek(begin);
+    for (std::string stop, value;; it->Seek(stop + '\0')) {
+      for (; it->Valid(); it->Next())
+        if (!visit(it->key().ToStringView(), it->value().ToStringView()))
+          return {};
+      if (options.max_skippable_internal_keys == 0 || !it->status().IsIncomplete())
+        return it->status();
+      // The key at which the iterator has given up can be alive, under versions that are newer than the snapshot.
+      auto s = it->GetProperty("rocksdb.iterator.internal-key", &stop);
+      if (s.ok())
+        s = database_->db->Get(options, family(which), stop, &value);
+      if (!s.ok() && !s.IsNotFound())
+        return s;
+      if (!visit(std::string_view{stop}, s.ok() ? std::string_view{value} : std::string_view{}))
+        return {};
+    }
   }
 
   status load_saved_clocks(std::map<vnode_id, protocol::dot_clock>& clocks) const {

@@ -1,5 +1,7 @@
 #include "storage/store.hpp"
 
+#include "base/tunable.hpp"
+
 #include <map>
 
 namespace crema::storage {
@@ -25,6 +27,21 @@ std::shared_future<void> store::preload(vnode_id /*vnode*/, const std::string& /
   std::promise<void> loaded;
   loaded.set_value();
   return loaded.get_future();
+}
+
+/// A store without tombstones has no gaps, so the simulator inserts some.
+std::optional<status>
+store::scan_with_gaps(vnode_id vnode, std::string_view after, scan_options /*how*/,
+                      const std::function<bool(std::string_view, std::string_view)>& visit) const {
+  static constexpr protocol::tunable<size_t> keys_per_gap{0, 1, 5};
+  std::string last{after};
+  size_t keys = 0;
+  return scan(vnode, after, [&](std::string_view key, std::string_view object) {
+    auto gap = key.substr(0, key.size() - 1);
+    auto has_gap = keys_per_gap() != 0 && keys++ % keys_per_gap() == 0 && gap > last;
+    last = key;
+    return (!has_gap || visit(gap, {})) && visit(key, object);
+  });
 }
 
 std::unique_ptr<snapshot> store::take_snapshot(vnode_id vnode) const {

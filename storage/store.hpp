@@ -57,11 +57,16 @@ public:
   virtual void clear() = 0;
 };
 
+struct scan_options {
+  bool may_wait = true;     ///< Otherwise the scan stops at the first object that has to come from the disk.
+  bool fills_cache = false; ///< For short scans that return to the same places.
+};
+
 /// The objects of one vnode as they were at one moment. It must not outlive its store.
 class snapshot {
 public:
   virtual ~snapshot() = default;
-  /// Like store::scan, but begins with `first`.
+  /// Like store::scan_with_gaps, but begins with `first`.
   virtual status scan_from(std::string_view first,
                            const std::function<bool(std::string_view key, std::string_view object)>& visit) const = 0;
 };
@@ -121,11 +126,11 @@ public:
   /// `visit` returns false. A consistent snapshot for the time of the call.
   virtual status scan(vnode_id vnode, std::string_view after,
                       const std::function<bool(std::string_view key, std::string_view object)>& visit) const = 0;
-  /// Like scan(), but stops and returns nothing at the first object for which it would have to wait for the disk.
-  virtual std::optional<status> try_scan(vnode_id vnode, std::string_view after,
-                                         const std::function<bool(std::string_view, std::string_view)>& visit) const {
-    return scan(vnode, after, visit);
-  }
+  /// Like scan(), but also visits gaps (base/listed_range.hpp), so the work between two visits is bounded.
+  /// @returns nothing if it has stopped because it may not wait.
+  virtual std::optional<status>
+  scan_with_gaps(vnode_id vnode, std::string_view after, scan_options how,
+                 const std::function<bool(std::string_view, std::string_view)>& visit) const;
 
   /// By default a copy in memory.
   virtual std::unique_ptr<snapshot> take_snapshot(vnode_id vnode) const;

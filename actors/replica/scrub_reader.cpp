@@ -1,6 +1,7 @@
 #include "actors/replica/scrub_reader.hpp"
 
 #include "base/key_sample.hpp"
+#include "base/listed_range.hpp"
 #include "protocol/sync/scrub.hpp"
 
 #include <algorithm>
@@ -19,36 +20,46 @@ result<scrub_found> scrub_reader::hash_range(const scrub_request& request, const
   protocol::range_hash range;
   scrub_found found;
   found.end = true;
-  auto scanned = commit_.store().scan(at->node.id(), request.after, [&](std::string_view key, std::string_view object) {
+  size_t gaps = 0;
+  auto visit = [&](std::string_view key, std::string_view object) {
     if (!request.until.empty() && key > request.until)
       return false;
-    found.end = found.keys == 0 || (found.keys < keys_max && found.bytes < bytes_max); // One is always looked at.
+    auto has_room = found.keys == 0 || (found.keys < keys_max && found.bytes < bytes_max); // One is always looked at.
+    found.end = has_room && gaps < page_gaps_max();
     if (!found.end)
       return false;
+    found.until = key;
+    if (object.empty()) {
+      ++gaps;
+      return true;
+    }
     ++found.keys;
     found.bytes += key.size() + object.size();
-    found.until = key;
     auto hashes = protocol::hash_content(at->node.rule(), object, request.expires_ms);
     range.add(key, hashes.visible);
     if (request.list)
       found.listed.push_back({std::string{key}, hashes.visible, hashes.held});
     return true;
-  });
-  CREMA_CHECK(to_result(scanned));
+  };
+  CREMA_CHECK(to_result(commit_.store().scan_with_gaps(at->node.id(), request.after, {}, visit).value()));
   found.hash = range.value();
-  if (request.list)
+  if (request.list) {
+    found.keys += gaps / gaps_per_key;
     found.clock = at->node.clock().encode();
+  }
   return found;
 }
 
 result<scrub_found> scrub_reader::random_key(const held_vnode& at, const scrub_request& request) const {
   storage::status scanned;
   auto scan = [&](const std::string& after, const sampled_key_visitor& visit) {
+    auto offer = [&](std::string_view key, std::string_view object) {
+      if (object.empty())
+        return visit(key, false, gap_units);
+      return visit(key, protocol::hash_content(at.node.rule(), object, request.expires_ms).visible != 0, object.size());
+    };
     if (scanned.ok())
-      scanned = commit_.store().scan(at.node.id(), after, [&](std::string_view key, std::string_view object) {
-        return visit(key, protocol::hash_content(at.node.rule(), object, request.expires_ms).visible != 0,
-                     object.size());
-      });
+      scanned = commit_.store().scan_with_gaps(at.node.id(), after, {true, true}, offer).value();
   };
   scrub_found found;
   found.until = sample_keys(scan, request.seed).key;

@@ -45,6 +45,7 @@ public:
 
 private:
   std::optional<commands::entry> read(const std::string& key) override;
+  std::string sample(uint64_t seed) override { return all_.sample(seed); }
   bool is_whole_bucket() override { return all_.is_whole_bucket(); }
   commands::listed_page list(const listed_range& range, size_t count) override { return all_.list(range, count); }
   uint64_t cursor_after(const std::string& key) override { return all_.cursor_after(key); }

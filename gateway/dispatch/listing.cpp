@@ -73,9 +73,8 @@ bool advance_scan(completion& done, key_scan& scan) {
 }
 
 result<void> apply_scan_options(const call& c, const commands::listing_options& options, key_scan& scan) {
-  constexpr size_t examined_min = 100; // So many cost less than another round trip.
   scan.enough = options.count;
-  scan.examined_max = std::max(options.count, examined_min);
+  scan.examined_max = std::max(options.count, scan_keys_min);
   if (options.type)
     scan.type = options.type->empty() ? "none" : to_lower(options.type->substr(0, 16));
   scan.scope = {std::string{options.group.value_or("")}, options.reachable};

@@ -78,6 +78,17 @@ class Listings(ClusterCase):
             self.assertAlmostEqual(sum(node.ask("RANDOMKEY", db=db) in last for _ in range(60)), 30, delta=22)
         self.assertNotEqual(node.ask("SCAN", 0, "TYPE", "hash")[0], b"0")
 
+    def test_a_run_of_deleted_keys_hides_no_others(self):
+        node, = self.cluster(1, buckets=[{**BUCKETS[0], "n": 1}])
+        deleted, kept = self.fill(node, 0, "a", 20_000), self.fill(node, 0, "z", 200)
+        self.assertEqual(node.ask("DEL", *deleted), len(deleted))
+        self.assertEqual([self.scan([node], 0), node.ask("KEYS", "*")], [kept, kept])
+        self.assertIn(node.ask("RANDOMKEY"), kept)
+        self.assertIn(node.ask("EVAL", "return redis.call('RANDOMKEY')", 0), kept)
+        node.ask("EVAL", CLEAR, 0, "*[^0]?")
+        self.assertEqual(node.ask("SCAN", 0, "COUNT", 20), [b"0", [key for key in kept if key[-2:-1] == b"0"]])
+        self.assertEqual([node.ask("FLUSHDB"), node.ask("SCAN", 0)], ["OK", [b"0", []]])
+
     def test_scripts_list_a_large_bucket(self):
         node, = self.cluster(1, buckets=[{**BUCKETS[0], "n": 1}])
         keys = self.fill(node, 0, "cache", 1000)

@@ -1,4 +1,5 @@
 // What it costs to read a little of much.
+#include "base/listed_range.hpp"
 #include "storage/keys.hpp"
 #include "storage/rocksdb_open.hpp"
 #include "tests/storage/temporary_directory.hpp"
@@ -8,6 +9,7 @@
 
 #include <gtest/gtest.h>
 
+#include <map>
 #include <random>
 #include <string>
 
@@ -48,6 +50,59 @@ TEST(ScanCost, APageOfAVnodeCostsLittleMoreThanItsBytesHoweverLargeTheFile) {
   scan(key_of(keys / 2));
   EXPECT_LT(rocksdb::get_perf_context()->block_read_byte, 2 * page_keys * value_bytes);
   rocksdb::SetPerfLevel(rocksdb::PerfLevel::kDisable);
+}
+
+class ScanWithGaps : public ::testing::Test {
+protected:
+  static constexpr vnode_id vnode{0, 1};
+  static constexpr size_t keys = 3000;
+
+  /// Writes the keys whose number is not a multiple of `spared`. An empty value erases them.
+  void write(const std::string& value, size_t spared = SIZE_MAX) {
+    auto batch = store_->make_batch();
+    for (size_t i = 1; i <= keys; ++i)
+      if (auto key = std::to_string(keys + i); i % spared != 0)
+        value.empty() ? batch->erase(vnode, key) : batch->replace(vnode, key, value);
+    ASSERT_TRUE(store_->write(*batch).ok());
+  }
+  bool note(std::string_view key, std::string_view object) {
+    auto number = std::stoul(std::string{key});
+    EXPECT_GT(number, last_);
+    EXPECT_LE(number, last_ + gap_entries + 1);
+    last_ = number;
+    ++visits_[std::string{object}];
+    return true;
+  }
+
+  temporary_directory directory_;
+  std::unique_ptr<store> store_ = open_rocksdb(directory_ / "db", {}, true).opened;
+  size_t last_ = keys;
+  std::map<std::string, size_t> visits_;
+};
+
+TEST_F(ScanWithGaps, StopsAmongDeletedKeysAndMissesNoOther) {
+  for (size_t spared : {32U, 33U, 34U, 1000U}) {
+    write("kept");
+    write("", spared);
+    last_ = keys;
+    visits_.clear();
+    EXPECT_TRUE(store_->scan_with_gaps(vnode, "", {}, [this](auto key, auto x) { return note(key, x); }).value().ok());
+    EXPECT_EQ(visits_["kept"], keys / spared);
+  }
+}
+
+TEST_F(ScanWithGaps, FindsTheKeysOfASnapshotUnderNewerVersions) {
+  write("old");
+  write("", 10);
+  auto before = store_->take_snapshot(vnode);
+  for (int round = 0; round < 12; ++round) {
+    write("new");
+    last_ = keys;
+    visits_.clear();
+    EXPECT_TRUE(before->scan_from("", [this](auto key, auto x) { return note(key, x); }).ok());
+    EXPECT_EQ(visits_["old"], keys / 10);
+    EXPECT_EQ(visits_["new"], 0U);
+  }
 }
 
 } // namespace crema::storage::testing::scan_cost_test

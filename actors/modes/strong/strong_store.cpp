@@ -75,18 +75,27 @@ std::optional<std::string> strong_store::read_if_loaded(const std::string& name)
 
 void strong_store::scan_pages(const std::string& after,
                               const std::function<bool(std::string_view, std::string_view)>& visit) {
-  check(context_.store().scan(storage::place_of_pages(id_), locate(after).key, [&visit](auto name, auto record) {
-    return visit(protocol::strong::full_page_name(name), record);
-  }));
+  auto visit_page = [&visit](auto name, auto record) { return visit(protocol::strong::full_page_name(name), record); };
+  check(context_.store().scan_with_gaps(storage::place_of_pages(id_), locate(after).key, {}, visit_page).value());
 }
 
 void strong_store::scan(const std::string& after,
                         const std::function<bool(std::string_view, std::string_view)>& visit) {
+  scan_keys(after, false, visit);
+}
+
+void strong_store::probe(const std::string& after,
+                         const std::function<bool(std::string_view, std::string_view)>& visit) {
+  scan_keys(after, true, visit);
+}
+
+void strong_store::scan_keys(const std::string& after, bool fills_cache,
+                             const std::function<bool(std::string_view, std::string_view)>& visit) {
   constexpr size_t preloaded_keys = 1024; // More than one page of SCAN.
   if (std::exchange(next_read_, if_cold::wait) != if_cold::give_up)
-    return check(context_.store().scan(id_, after, visit));
+    return check(context_.store().scan_with_gaps(id_, after, {true, fills_cache}, visit).value());
   auto reached = after;
-  auto scanned = context_.store().try_scan(id_, after, [&](auto key, auto object) {
+  auto scanned = context_.store().scan_with_gaps(id_, after, {false, fills_cache}, [&](auto key, auto object) {
     reached = key;
     return visit(key, object);
   });

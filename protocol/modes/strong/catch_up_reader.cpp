@@ -54,15 +54,19 @@ void catch_up_reader::add_state(page& x, const std::string& key) {
 }
 
 catch_up_reader::page catch_up_reader::read_range(size_t bytes_max) {
+  auto gaps_left = page_gaps_max() / 8 + 1; // A shard sends many pages in one step if they are small.
   auto x = begin_page();
   auto after = filled_to_.value_or("");
   auto& range = x.message.range.emplace(key_range{after, after, true});
   store_.scan_all(after, [&](std::string_view key, std::string_view object) {
-    range.last = x.bytes <= bytes_max;
+    range.last = x.bytes <= bytes_max && gaps_left > 0;
     if (!range.last)
       return false;
     pause_point(object.size());
-    x.message.states.push_back({std::string{key}, std::string{object}});
+    if (object.empty())
+      --gaps_left;
+    else
+      x.message.states.push_back({std::string{key}, std::string{object}});
     x.bytes += key.size() + object.size();
     range.to = key;
     return true;

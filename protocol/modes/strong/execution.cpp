@@ -212,7 +212,14 @@ std::optional<entry> execution::read(const std::string& key) {
   return x;
 }
 
-listed_page execution::list(const listed_range& range, size_t count) { return list_keys(*this, range, count); }
+listed_page execution::list(const listed_range& range, size_t count) {
+  return list_keys(*this, range, {count, all_key_bytes_max, page_gaps_max()});
+}
+
+std::string execution::sample(uint64_t seed) {
+  auto keys = list_random_key(*this, seed).keys;
+  return keys.empty() ? "" : std::move(keys[seed % keys.size()]);
+}
 
 uint64_t execution::cursor_after(const std::string& key) {
   const auto& issue = all_.replica.settings.cursor_after;

@@ -43,6 +43,7 @@ public:
 private:
   std::optional<entry> read(const std::string& key) override;
   listed_page list(const listed_range& range, size_t count) override;
+  std::string sample(uint64_t seed) override;
   bool is_whole_bucket() override { return all_.replica.settings.is_whole_bucket(); }
   uint64_t cursor_after(const std::string& key) override;
   std::string key_of_cursor(uint64_t cursor) override;

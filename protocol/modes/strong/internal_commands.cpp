@@ -27,7 +27,7 @@ reply run_page(const arguments& args, execution& attempt, keyspace& /*keys*/) {
   auto count = args.size() > 2 && args[2] == "all" ? keys_at_once(attempt) : listed_keys_max();
   if (auto wanted = args.size() > 2 ? to_integer(args[2]) : std::nullopt; wanted > 0)
     count = std::min(count, static_cast<size_t>(*wanted));
-  auto found = list_keys(attempt, {args[1]}, count, args.size() > 3 ? std::string_view{args[3]} : "");
+  auto found = list_keys(attempt, {args[1]}, {count}, args.size() > 3 ? std::string_view{args[3]} : "");
   return with_keys({reply::bulk_or_nil(found.ended)}, found);
 }
 
@@ -38,9 +38,10 @@ reply range_reply(listed_page found) {
 reply run_range(const arguments& args, execution& attempt, keyspace& /*keys*/) {
   auto count = static_cast<size_t>(to_integer(args[3]).value_or(0));
   auto bytes = static_cast<size_t>(to_integer(args[4]).value_or(0));
-  return range_reply(list_keys(attempt, {args[1], args[2]},
-                               count == 0 ? keys_at_once(attempt) : std::min(count, listed_keys_max()), args[5],
-                               bytes == 0 ? all_key_bytes_max : std::min(bytes, all_key_bytes_max)));
+  page_limits most{count == 0 ? keys_at_once(attempt) : std::min(count, listed_keys_max()),
+                   bytes == 0 ? all_key_bytes_max : std::min(bytes, all_key_bytes_max),
+                   count == 0 ? SIZE_MAX : page_gaps_max()};
+  return range_reply(list_keys(attempt, {args[1], args[2]}, most, args[5]));
 }
 
 reply run_sample(const arguments& args, execution& attempt, keyspace& /*keys*/) {
@@ -59,7 +60,7 @@ reply run_clear(const arguments& /*args*/, execution& attempt, keyspace& keys) {
     keys.flush();
     return reply::integer(0);
   }
-  auto found = list_keys(attempt, {}, keys_at_once(attempt));
+  auto found = list_keys(attempt, {}, {keys_at_once(attempt)});
   auto more = found.ended.has_value();
   constexpr uint64_t overhead = 64, copies = 3; // A removal is written to the log, to the data and to a compaction.
   uint64_t bytes = 0;

@@ -15,16 +15,22 @@ constexpr uint64_t units_per_key = 1000, units_per_seek = 5000;
 } // namespace
 
 /// The request may pause between two scans, but not within one: the open entry may be written to the store meanwhile.
-listed_page list_keys(execution& run, const listed_range& range, size_t count, std::string_view type,
-                      size_t bytes_max) {
+listed_page list_keys(execution& run, const listed_range& range, page_limits most, std::string_view type) {
   constexpr tunable<size_t> page_bytes_max{size_t{1} << 20, 1, 40};
-  constexpr size_t scanned_at_once = size_t{4} << 20;
+  constexpr size_t scanned_at_once = size_t{4} << 20, small_db_keys = 100;
+  auto size = run.all().open.counts().total();
+  if (size && size->keys == 0)
+    return {};
+  // Redis' clients expect one SCAN to return all keys of a small db.
+  if (size && size->keys <= std::min(most.keys, small_db_keys) && run.all().replica.settings.is_whole_bucket())
+    most.gaps = SIZE_MAX;
+  auto count = most.keys, bytes_max = most.key_bytes;
   auto scanned_max = 8 * bytes_max; // The values are read too, but not kept.
   const auto& changed = run.all().open.keys();
   auto wall = run.wall();
   listed_page page;
   auto& seen = page.examined;
-  size_t bytes = 0, scanned = 0;
+  size_t bytes = 0, scanned = 0, gaps = 0;
   // A listing may meet millions of expired keys. Beyond some number it leaves those to the sweep that have expired by
   // every confirmed clock.
   auto is_live = [&](const std::string& key, expiry_ms at) {
@@ -34,22 +40,27 @@ listed_page list_keys(execution& run, const listed_range& range, size_t count, s
   auto is_wanted = [type](commands::value_type x) { return type.empty() || type == type_name(x); };
   if (count <= listed_keys_max())
     bytes_max = std::min(bytes_max, page_bytes_max());
-  auto is_full = [&] { return seen >= count || bytes > bytes_max || scanned > scanned_max; };
+  auto is_full = [&] { return seen >= count || bytes > bytes_max || scanned > scanned_max || gaps >= most.gaps; };
+  auto work = [&] { return scanned + gaps * gap_units; };
   auto& ended = page.ended;
   for (auto from = range.after;; from = *ended) {
-    auto seen_before = seen, scanned_before = scanned;
+    auto seen_before = seen, work_before = work();
     auto more = false;
     run.budget().before_read();
     run.all().replica.store.scan(from, [&](std::string_view key, std::string_view object) {
       if (range.ends_before(key))
         return false;
-      more = is_full() || seen - seen_before == listed_keys_max() || scanned - scanned_before > scanned_at_once;
+      more = is_full() || seen - seen_before == listed_keys_max() || work() - work_before > scanned_at_once;
       if (more)
         return false;
+      ended = key;
+      if (object.empty()) {
+        ++gaps;
+        return true;
+      }
       ++seen;
       bytes += key.size();
       scanned += object.size();
-      ended = key;
       auto x = decode_lww(object);
       if (x && changed.count(*ended) == 0 && is_live(*ended, deadlines_of(*x).ends_at) && is_wanted(type_of(*x)))
         page.keys.emplace_back(key);
@@ -76,25 +87,30 @@ listed_page list_keys(execution& run, const listed_range& range, size_t count, s
     if (ended)
       page.keys.erase(std::upper_bound(page.keys.begin(), page.keys.end(), *ended), page.keys.end());
     seen = std::max(seen, seen_before + added);
-    run.budget().charge(units_per_seek + (seen - seen_before) * units_per_key + scanned - scanned_before);
+    run.budget().charge(units_per_seek + (seen - seen_before) * units_per_key + work() - work_before);
     if (!ended || is_full())
-      return page;
+      break;
   }
+  seen += gaps / gaps_per_key;
+  return page;
 }
 
 listed_page list_random_key(execution& run, uint64_t seed) {
+  if (auto size = run.all().open.counts().total(); size && size->keys == 0)
+    return {};
   auto scan = [&run](const std::string& after, const sampled_key_visitor& visit) {
     auto units = units_per_seek;
     run.budget().before_read();
-    run.all().replica.store.scan(after, [&](std::string_view key, std::string_view object) {
-      units += (units_per_key + object.size()) / 4; // Nothing is copied.
+    run.all().replica.store.probe(after, [&](std::string_view key, std::string_view object) {
+      units += object.empty() ? gap_units : (units_per_key + object.size()) / 4; // Nothing is copied.
       auto x = decode_lww(object);
-      return visit(key, x && !expired(deadlines_of(*x).ends_at, run.wall().ms), object.size());
+      return visit(key, x && !expired(deadlines_of(*x).ends_at, run.wall().ms),
+                   object.empty() ? gap_units : object.size());
     });
     run.budget().charge(units);
   };
-  auto page = list_keys(run, {just_before(sample_keys(scan, seed).key)}, 1);
-  return page.keys.empty() ? list_keys(run, {}, listed_keys_max()) : page;
+  auto page = list_keys(run, {just_before(sample_keys(scan, seed).key)}, {1});
+  return page.keys.empty() ? list_keys(run, {}, {listed_keys_max()}) : page;
 }
 
 } // namespace crema::protocol::strong

@@ -99,17 +99,23 @@ log_copy::summary log_copy::sum_up(key_range& range, uint64_t keys_max, uint64_t
   summary sum;
   auto open = keys_max != UINT64_MAX;
   auto last = true;
+  size_t gaps = 0;
   store_.scan_all(range.after, [&](std::string_view key, std::string_view object) {
-    if (open ? sum.keys >= keys_max || sum.bytes >= bytes_max : !range.last && name_precedes(range.to, key)) {
+    if (open ? sum.keys >= keys_max || sum.bytes >= bytes_max || gaps >= page_gaps_max()
+             : !range.last && name_precedes(range.to, key)) {
       last = false;
       return false;
+    }
+    if (open)
+      range.to = key;
+    if (object.empty()) { // Replicas have their gaps at different keys.
+      ++gaps;
+      return true;
     }
     sum.digest = (sum.digest ^ XXH3_64bits(key.data(), key.size())) * odd;
     sum.digest = (sum.digest ^ XXH3_64bits(object.data(), object.size())) * odd;
     ++sum.keys;
     sum.bytes += key.size() + object.size();
-    if (open)
-      range.to = key;
     return true;
   });
   if (open)

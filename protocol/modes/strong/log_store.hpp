@@ -1,6 +1,7 @@
 // Where one replica of a partition keeps its keys and its log.
 #pragma once
 
+#include "base/listed_range.hpp"
 #include "protocol/data/dot_clock.hpp"
 #include "protocol/modes/strong/log_message.hpp"
 #include "protocol/modes/strong/records.hpp"
@@ -21,9 +22,13 @@ public:
   virtual std::string read(const std::string& key) = 0;
   /// Like read(), but returns nothing instead of waiting for the disk. The record and its neighbours are then loaded.
   virtual std::optional<std::string> read_if_loaded(const std::string& name) { return read(name); }
-  /// Visits the keys after `after` in their order, until `visit` returns false.
+  /// Visits the keys and gaps (base/listed_range.hpp) after `after` in their order, until `visit` returns false.
   virtual void scan(const std::string& after,
                     const std::function<bool(std::string_view key, std::string_view object)>& visit) = 0;
+  /// The same for a short scan whose place is likely to be read again.
+  virtual void probe(const std::string& after, const std::function<bool(std::string_view, std::string_view)>& visit) {
+    scan(after, visit);
+  }
   /// The same for pages. @param after a page's name, or empty.
   virtual void scan_pages(const std::string& after,
                           const std::function<bool(std::string_view name, std::string_view object)>& visit) = 0;

@@ -94,7 +94,7 @@ reply snapshots::list(const held& x, const std::string& after, size_t count) {
       return false;
     last = key;
     bytes += key.size();
-    scanned += object.size();
+    scanned += object.empty() ? gap_units : object.size();
     if (auto found = decode_lww(object); found && !expired(deadlines_of(*found).ends_at, x.taken_ms)) {
       keys.push_back(reply::bulk(last));
       versions.push_back(reply::bulk(version_text(found->id.replica, found->time)));

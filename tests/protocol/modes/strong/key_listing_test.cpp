@@ -30,6 +30,20 @@ TEST_F(ListingAtPrimary, ExaminesOnlyItsRangeWithinItsLimits) {
   EXPECT_LT(run(internal::range({}, 0, 20)).items.size(), 2U + 10);
 }
 
+TEST_F(ListingAtPrimary, EndsAPageAmongDeletedKeysUnlessItHasToBeComplete) {
+  run(mset("z", 20));
+  for (size_t i = 0; i < 3 * page_gaps_max(); ++i)
+    store.leading_gaps.insert("a" + std::to_string(i));
+  auto page = run(internal::range({}, 10, 0)).items;
+  ASSERT_EQ(page.size(), 2U);
+  EXPECT_EQ(store.leading_gaps.count(page[0].text), 1U);
+  EXPECT_GT(page[1].number, 0);
+  EXPECT_EQ(run(internal::range({}, 0, 0)).items.size(), 2U + 20);
+  EXPECT_EQ(run(internal::range({}, 30, 0)).items.size(), 2U + 20) << "the db is smaller than the page";
+  EXPECT_EQ(run({"randomkey"}).text.at(0), 'z');
+  EXPECT_EQ(run(internal::clear()), reply::integer(0));
+}
+
 TEST_F(ListingAtPrimary, PagesTheOpenEntryToo) {
   run(mset("z", 1));
   send({{mset("a", 9)}, false, {}});

@@ -15,6 +15,7 @@ namespace crema::protocol::strong {
 class memory_log_store final : public log_store {
 public:
   int pages_read = 0;
+  std::set<std::string> leading_gaps; ///< scan() visits them. They must precede all keys.
   bool is_cold = false; ///< read_if_loaded() finds nothing in memory.
 
   std::string read(const std::string& key) override {
@@ -26,6 +27,9 @@ public:
     return is_cold ? std::nullopt : std::optional{read(name)};
   }
   void scan(const std::string& after, const std::function<bool(std::string_view, std::string_view)>& visit) override {
+    for (auto gap = leading_gaps.upper_bound(after); gap != leading_gaps.end(); ++gap)
+      if (!visit(*gap, {}))
+        return;
     for (auto x = now_.keys.upper_bound(after); x != now_.keys.end(); ++x)
       if (!is_page_name(x->first) && !visit(x->first, x->second))
         return;
