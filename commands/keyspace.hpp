@@ -58,7 +58,7 @@ public:
   /// False if the bucket has keys that list() does not find.
   virtual bool is_whole_bucket() { return false; }
   /// The cursor with which SCAN goes on after this key. 0: there are no cursors.
-  virtual uint64_t cursor_after(const std::string& /*key*/) { return 0; }
+  virtual uint64_t cursor_after(const std::string& /*key*/, uint64_t /*previous*/) { return 0; }
   /// The reverse. Empty: the scan goes on at the first key.
   virtual std::string key_of_cursor(uint64_t /*cursor*/) { return {}; }
   /// The number of keys in the bucket. Nothing: it is not known without a listing.
@@ -130,7 +130,7 @@ public:
   listed_page list(const listed_range& range, size_t count);
   std::string sample(uint64_t seed) { return changed_.empty() && !is_flushed_ ? stored_.sample(seed) : ""; }
   bool is_whole_bucket() { return stored_.is_whole_bucket(); }
-  uint64_t cursor_after(const std::string& key) { return stored_.cursor_after(key); }
+  uint64_t cursor_after(const std::string& key, uint64_t previous) { return stored_.cursor_after(key, previous); }
   std::string key_of_cursor(uint64_t cursor) { return stored_.key_of_cursor(cursor); }
 
   /// As stored_keys::count.

@@ -85,7 +85,7 @@ reply list_matches(const listing_options& options, keyspace& keys) {
     auto last = walk_keys(keys, range, left, visit, std::max(left, scan_keys_min));
     if (!last)
       break;
-    cursor = keys.cursor_after(*last); // Without a cursor the rest is returned at once.
+    cursor = keys.cursor_after(*last, options.cursor); // Without a cursor the rest is returned at once.
     range.after = std::move(*last);
   }
   return is_scan ? reply::array_of(reply::bulk(std::to_string(cursor)), found.take()) : found.take();

@@ -41,7 +41,7 @@ public:
   /// True if clients have a command of this name. @param is_called a script has called it and is refused.
   virtual bool is_client_command(std::string_view name, bool is_called) = 0;
   /// The cursor of a SCAN in a script or transaction that goes on after this key.
-  virtual uint64_t cursor_after(vnode_id where, const std::string& key) = 0;
+  virtual uint64_t cursor_after(vnode_id where, const std::string& key, uint64_t previous) = 0;
   /// The reverse. Empty: this node does not know the cursor.
   virtual std::string key_of_cursor(bucket_id bucket, uint64_t cursor) = 0;
 

@@ -56,6 +56,10 @@ cluster_view view_of(const protocol::ring& ring) {
     view.nodes.push_back({m.name, m.host, m.resp_port, m.id});
   for (const auto& g : ring.groups)
     view.groups.push_back(g.name);
+  for (const auto& b : ring.buckets)
+    if (b.in_one_partition)
+      for (auto node : ring.owners_of(b.partition_of({}, ring.partitions()), b.n))
+        view.whole_owners[b.id].push_back(node);
   const auto& bucket = view.default_bucket();
   view.copies = bucket.n != protocol::whole_group ? bucket.n : 1;
   if (bucket.n == protocol::whole_group)

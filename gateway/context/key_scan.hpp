@@ -47,6 +47,7 @@ public:
 
   // The question.
   kind what;
+  uint64_t cursor = 0; ///< The one that the client has sent.
   std::string pattern = "*";
   int32_t slot = -1; ///< Not negative: only keys of this slot of Redis Cluster.
   std::string type;  ///< In lower case; empty: any.

@@ -58,6 +58,7 @@ struct cluster_view {
   /// Of the default bucket: by partition `copies` places in `nodes`, the one to ask first in front. Empty: not known.
   std::vector<uint16_t> owners;
   uint32_t copies = 0;
+  std::map<bucket_id, std::vector<node_id>> whole_owners; ///< The owners of each bucket that is in one partition.
   uint64_t epoch = 0;
   acl::stored_users stored;
   std::shared_ptr<const acl::user_table> users; ///< What `stored` means. The environment sets it.

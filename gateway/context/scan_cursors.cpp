@@ -7,15 +7,15 @@
 namespace crema::gateway::resp {
 
 scan_cursors::scan_cursors(const options& opts) : self_(opts.self), journal_(opts.cursor_file, opts.log) {
-  for (auto& x : journal_.load())
-    put(unused_, std::move(x));
+  for (const auto& x : journal_.load())
+    put(unused_.at(rank_of(x.cursor)), x);
 }
 
 std::vector<node_id> scan_cursors::holders(uint64_t cursor, const cluster_view& view) {
   constexpr size_t copies = 3;
   std::set<std::pair<uint64_t, node_id>> by_distance;
   for (const auto& node : view.nodes)
-    by_distance.emplace((to_index(node.id) - (cursor >> hash_bits)) % issuers, node.id);
+    by_distance.emplace((to_index(node.id) - (cursor >> issuer_shift)) % issuers, node.id);
   std::vector<node_id> nearest;
   for (const auto& [distance, node] : by_distance)
     if (distance == 0 || nearest.size() < copies)
@@ -23,15 +23,21 @@ std::vector<node_id> scan_cursors::holders(uint64_t cursor, const cluster_view& 
   return nearest;
 }
 
-uint64_t scan_cursors::issue(vnode_id where, const std::string& after) {
+uint64_t scan_cursors::rank_after(uint64_t previous) {
+  return previous == 0 ? 0 : std::min(std::max<uint64_t>(rank_of(previous), 1) + (lacks(previous) ? 1 : 0), ranks - 1);
+}
+
+uint64_t scan_cursors::issue(vnode_id where, const std::string& after, uint64_t previous) {
   constexpr size_t unshared_max = 32;
   auto beginning = uint64_t{where.partition} << name_bits;
   if (after.empty())
     return beginning;
   cursor_place x{0, where.bucket, after};
+  auto rank = rank_after(previous);
   std::lock_guard lock{mutex_};
   for (auto hash = XXH3_64bits_withSeed(after.data(), after.size(), where.bucket);; ++hash) {
-    x.cursor = beginning | (to_index(self_) % issuers) << hash_bits | static_cast<uint32_t>(hash);
+    x.cursor =
+        beginning | (to_index(self_) % issuers) << issuer_shift | rank << hash_bits | hash % (uint64_t{1} << hash_bits);
     auto taken = positions_.find(x.cursor);
     if (taken == positions_.end() ? names_key(x.cursor)
                                   : taken->second.at->bucket == x.bucket && taken->second.at->after == after)
@@ -43,7 +49,7 @@ uint64_t scan_cursors::issue(vnode_id where, const std::string& after) {
   unshared_.push_back(x.cursor);
   auto known = positions_.find(x.cursor);
   auto waiting = known != positions_.end() ? known->second.waiting_scans : 0;
-  put(unused_, std::move(x));
+  put(unused_.at(rank), std::move(x));
   positions_.at(unshared_.back()).waiting_scans = waiting + 1;
   return unshared_.back();
 }
@@ -80,7 +86,7 @@ std::vector<cursor_place> scan_cursors::take_unshared() {
   std::lock_guard lock{mutex_};
   std::vector<cursor_place> all;
   for (auto cursor : unshared_)
-    if (auto found = positions_.find(cursor); found != positions_.end() && found->second.in == &unused_)
+    if (auto found = positions_.find(cursor); found != positions_.end() && found->second.in != &others_)
       all.push_back(*found->second.at);
   unshared_.clear();
   return all;

@@ -73,6 +73,7 @@ bool advance_scan(completion& done, key_scan& scan) {
 }
 
 result<void> apply_scan_options(const call& c, const commands::listing_options& options, key_scan& scan) {
+  scan.cursor = options.cursor;
   scan.enough = options.count;
   scan.examined_max = std::max(options.count, scan_keys_min);
   if (options.type)
@@ -169,13 +170,14 @@ result<void> list_keys(call& c) {
     scan.shuffle(c.env.total(&statistics::commands) * 0x9E3779B97F4A7C15U + c.client.info.id + c.began_us);
   if (c.spec.name == "flushall" && is_in_served_db(c))
     CREMA_CHECK(add_other_dbs(c, scan));
-  run_scan(c, std::move(scan), options.cursor);
+  run_scan(c, std::move(scan));
   return {};
 }
 
-void run_scan(call& c, key_scan scan, uint64_t cursor) {
+void run_scan(call& c, key_scan scan) {
   if (scan.done())
     return write_scan(c.reply, scan, c.env);
+  auto cursor = scan.cursor;
   auto state = std::make_shared<key_scan>(std::move(scan));
   auto start = [state, cursor](requester& requests, client_state& client, uint64_t sequence) {
     auto& first = state->unfinished.front();
@@ -207,7 +209,7 @@ void run_scan(call& c, key_scan scan, uint64_t cursor) {
 uint64_t issue_cursor(environment& env, const key_scan& scan) {
   if (scan.unfinished.empty())
     return 0;
-  auto cursor = env.cursors.issue(scan.unfinished.front().where, scan.unfinished.front().after);
+  auto cursor = env.cursors.issue(scan.unfinished.front().where, scan.unfinished.front().after, scan.cursor);
   env.peers.share_cursors();
   return cursor;
 }

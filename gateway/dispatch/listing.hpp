@@ -8,8 +8,7 @@ namespace crema::gateway::resp {
 
 /// Runs a data command whose handler is a listing parser.
 result<void> list_keys(call& c);
-/// @param cursor the place in the first partition of the scan.
-void run_scan(call& c, key_scan scan, uint64_t cursor = 0);
+void run_scan(call& c, key_scan scan);
 /// The cursor with which the scan goes on at any node. 0: it is at the end, or at the very beginning.
 uint64_t issue_cursor(environment& env, const key_scan& scan);
 

@@ -43,6 +43,7 @@ struct data_service::listing : std::enable_shared_from_this<listing> {
       : service(s), to(std::move(x)), bucket(std::move(b)), session(std::move(seen)), walk(std::move(w)) {}
 
   void start(uint64_t at) {
+    walk.cursor = at;
     auto go_on = [self = shared_from_this(), at](auto&&...) {
       self->walk.unfinished.front().after = self->service.env_.cursors.key_of(at, self->bucket.id);
       self->ask();

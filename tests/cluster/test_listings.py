@@ -59,6 +59,15 @@ class Listings(ClusterCase):
         nodes[2].pause()
         self.assertEqual(keyspace(nodes[3])[1], (301, 1))
 
+    def test_a_script_goes_on_with_the_cursor_of_any_node(self):
+        nodes = list(self.cluster(5, buckets=BUCKETS[:1]))
+        keys = self.fill(nodes[0], 0, "k", 50)
+        for node in nodes:
+            def goes_on(node=node):
+                cursor, first = node.ask("SCAN", 0)
+                return first + node.ask("EVAL", "return redis.call('SCAN', ARGV[1])", 0, cursor)[1] == keys[:20]
+            wait_until(goes_on, SETTLES, "the primary knows the cursor")
+
     def test_a_scan_goes_on_after_a_restart(self):
         node, = self.cluster(1, buckets=[{**bucket, "n": 1} for bucket in BUCKETS])
         keys = [self.fill(node, db, "k", 200) for db in DBS]

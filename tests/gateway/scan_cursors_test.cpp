@@ -43,6 +43,19 @@ TEST(ScanCursors, OutliveAFastScanButNotTooManyOpenOnes) {
   EXPECT_TRUE(cursors.lacks(abandoned));
 }
 
+TEST(ScanCursors, AreLostOnlyOnceAmongManyAbandonedScans) {
+  scan_cursors cursors{options{}};
+  uint64_t slow = 0, others = 0;
+  std::string reached;
+  for (int call = 0; call < 4; ++call) {
+    reached = cursors.key_of(slow, 0) + "k";
+    slow = cursors.issue({0, 1}, reached, slow);
+    for (size_t i = 0; i < scan_cursors::kept_max; ++i, ++others)
+      cursors.issue({0, 2}, std::to_string(others), cursors.issue({0, 1}, std::to_string(others)));
+  }
+  EXPECT_EQ(reached, "kkk");
+}
+
 TEST(ScanCursors, SurviveRestartsInBoundedFilesWithATornEnd) {
   namespace fs = std::filesystem;
   options opts;

@@ -75,9 +75,9 @@ held_partition& strong_rules::add(vnode_id id, std::string_view saved, bool has_
            context_.env().awaited->locked()->is_settled(client, number, known_since);
   };
   settings.wants_changes = [this] { return announcer_.is_wanted(); };
-  settings.cursor_after = [this, id](const std::string& key) {
+  settings.cursor_after = [this, id](const std::string& key, uint64_t previous) {
     auto* gateway = context_.env().gateway->load();
-    return gateway != nullptr ? gateway->cursor_after(id, key) : 0;
+    return gateway != nullptr ? gateway->cursor_after(id, key, previous) : 0;
   };
   settings.key_of_cursor = [this, id](uint64_t cursor) {
     auto* gateway = context_.env().gateway->load();

@@ -160,7 +160,9 @@ uint16_t peer_exchange::sentinel_port_of(node_id node) const {
 // -- Cursors ----------------------------------------------------------------------------------------------------------
 
 /// A script may issue thousands of cursors, so the next tick shares only those that are still unused.
-uint64_t peer_exchange::cursor_after(vnode_id where, const std::string& key) { return env_.cursors.issue(where, key); }
+uint64_t peer_exchange::cursor_after(vnode_id where, const std::string& key, uint64_t previous) {
+  return env_.cursors.issue(where, key, previous);
+}
 
 std::string peer_exchange::key_of_cursor(bucket_id bucket, uint64_t cursor) {
   return env_.cursors.key_of(cursor, bucket);
@@ -168,8 +170,12 @@ std::string peer_exchange::key_of_cursor(bucket_id bucket, uint64_t cursor) {
 
 void peer_exchange::share_cursors() {
   for (const auto& x : env_.cursors.take_unshared()) {
+    const auto& view = env_.view();
+    auto nodes = scan_cursors::holders(x.cursor, view);
+    if (auto owners = view.whole_owners.find(x.bucket); owners != view.whole_owners.end())
+      nodes.insert(nodes.end(), owners->second.begin(), owners->second.end());
     std::lock_guard lock{mutex_};
-    for (auto node : scan_cursors::holders(x.cursor, env_.view()))
+    for (auto node : std::set<node_id>{nodes.begin(), nodes.end()})
       send_item(node, findings_item{findings_item::cursors_id, {0, encode_place(x)}});
   }
 }

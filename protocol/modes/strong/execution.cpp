@@ -221,9 +221,9 @@ std::string execution::sample(uint64_t seed) {
   return keys.empty() ? "" : std::move(keys[seed % keys.size()]);
 }
 
-uint64_t execution::cursor_after(const std::string& key) {
+uint64_t execution::cursor_after(const std::string& key, uint64_t previous) {
   const auto& issue = all_.replica.settings.cursor_after;
-  return issue ? issue(key) : 0;
+  return issue ? issue(key, previous) : 0;
 }
 
 std::string execution::key_of_cursor(uint64_t cursor) {

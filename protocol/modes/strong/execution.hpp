@@ -45,7 +45,7 @@ private:
   listed_page list(const listed_range& range, size_t count) override;
   std::string sample(uint64_t seed) override;
   bool is_whole_bucket() override { return all_.replica.settings.is_whole_bucket(); }
-  uint64_t cursor_after(const std::string& key) override;
+  uint64_t cursor_after(const std::string& key, uint64_t previous) override;
   std::string key_of_cursor(uint64_t cursor) override;
   std::string read_page(const std::string& name) override;
   work_meter& meter() override { return budget_; }

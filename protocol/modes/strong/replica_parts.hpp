@@ -56,7 +56,7 @@ struct partition_settings {
   /// Changed keys are collected for tracking clients only while this returns true.
   std::function<bool()> wants_changes;
   /// As in commands::stored_keys. They may be empty.
-  std::function<uint64_t(const std::string& key)> cursor_after;
+  std::function<uint64_t(const std::string& key, uint64_t previous)> cursor_after;
   std::function<std::string(uint64_t cursor)> key_of_cursor;
 
   bool is_whole_bucket() const { return !has_key; }

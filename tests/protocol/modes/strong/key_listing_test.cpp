@@ -55,7 +55,7 @@ TEST_F(ListingAtPrimary, ScansInATransactionWithItsChanges) {
   run(mset("k", 6));
   EXPECT_EQ(run({"scan", "0", "count", "2"}).items.at(1).items.size(), 6U) << "there are no cursors yet";
   std::vector<std::string> places{""};
-  x.settings().cursor_after = [&places](const std::string& key) {
+  x.settings().cursor_after = [&places](const std::string& key, uint64_t /*previous*/) {
     places.push_back(key);
     return places.size() - 1;
   };
