@@ -36,6 +36,25 @@ void key_census::ask(const std::vector<protocol::bucket>& buckets, uint32_t part
   }
 }
 
+void key_census::refresh(const protocol::bucket& bucket, uint32_t partitions, moment now, const lister& list) {
+  constexpr uint64_t interval_us = 20 * query_interval_us; // Per partition. Most of the queries are left to INFO.
+  std::unique_lock lock{mutex_};
+  auto& due = refresh_due_us_[bucket.id];
+  if (now.steady_us < due)
+    return;
+  due = now.steady_us + partitions * interval_us;
+  lock.unlock();
+  ask({bucket}, partitions, now, list, [](const auto& /*sums*/) {});
+}
+
+std::vector<uint64_t> key_census::keys_by_partition(bucket_id bucket, uint32_t partitions) {
+  std::vector<uint64_t> keys(partitions);
+  std::lock_guard lock{mutex_};
+  for (auto x = known_.lower_bound({bucket, 0}); x != known_.end() && x->first.bucket == bucket; ++x)
+    keys.at(x->first.partition) = x->second.counts.value_or(key_page::totals{}).keys;
+  return keys;
+}
+
 void key_census::on_page(uint64_t id, vnode_id from, uint64_t asked_us, const key_page& page) {
   std::unique_lock lock{mutex_};
   auto& known = known_[from];

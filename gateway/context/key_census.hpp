@@ -1,5 +1,6 @@
-// The keys of strong buckets for INFO, as their primaries count them. Monitoring has to work during a failure and must
-// not load the cluster, so a recent answer stands in for a primary that is unreachable, slow, or asked too often.
+// The keys of strong buckets for INFO and RANDOMKEY, as their primaries count them. Monitoring has to work during a
+// failure and must not load the cluster, so a recent answer stands in for a primary that is unreachable, slow, or asked
+// too often.
 #pragma once
 
 #include "messages/client.hpp"
@@ -27,6 +28,10 @@ public:
   /// Answers on any thread, with those of the strong buckets whose partitions are all known.
   void ask(const std::vector<protocol::bucket>& buckets, uint32_t partitions, moment now, const lister& list,
            bucket_keys_answer answer);
+  /// Counts a bucket in the background, unless that was done recently.
+  void refresh(const protocol::bucket& bucket, uint32_t partitions, moment now, const lister& list);
+  /// The latest number of keys in each partition; 0 if it is not known.
+  std::vector<uint64_t> keys_by_partition(bucket_id bucket, uint32_t partitions);
   /// Answers the questions that have waited too long.
   void on_tick(uint64_t steady_us);
 
@@ -49,6 +54,7 @@ private:
 
   std::mutex mutex_;
   std::map<vnode_id, known_partition> known_;
+  std::map<bucket_id, uint64_t> refresh_due_us_;
   std::map<uint64_t, question> open_;
   uint64_t last_id_ = 0, used_until_us_ = 0;
 };

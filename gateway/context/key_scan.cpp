@@ -66,9 +66,16 @@ bool key_scan::skip_to(uint64_t partition) {
   return !unfinished.empty();
 }
 
-void key_scan::shuffle(uint64_t seed) {
+void key_scan::shuffle(uint64_t seed, const std::vector<uint64_t>& keys) {
   std::mt19937_64 random{seed};
   std::shuffle(unfinished.begin(), unfinished.end(), random);
+  constexpr double weight_min = 0.01; // A count of 0 may be outdated.
+  std::vector<double> weights;
+  weights.reserve(unfinished.size());
+  for (const auto& x : unfinished)
+    weights.push_back(std::max(static_cast<double>(keys.at(x.where.partition)), weight_min));
+  if (auto first = std::discrete_distribution<size_t>{weights.begin(), weights.end()}(random); first != 0)
+    std::swap(unfinished.front(), unfinished[first]);
   seed_ = std::max<uint64_t>(random(), 1);
   enough = 1;
 }

@@ -37,7 +37,8 @@ public:
   /// Drops the partitions before this one. @returns false if the bucket has no such partition.
   bool skip_to(uint64_t partition);
   /// For RANDOMKEY: visits the partitions in a random order, each from a random key.
-  void shuffle(uint64_t seed);
+  /// @param keys by partition. They weight the choice of the first one.
+  void shuffle(uint64_t seed, const std::vector<uint64_t>& keys);
 
   /// @pre !done(), and no round is open.
   std::vector<key_query> begin_round();

@@ -116,6 +116,10 @@ struct node_visitor {
   }
 
   void operator()(key_query& x) const {
+    if (const auto* sampled = x.what == key_query::kind::sample ? env.view().find_bucket(x.bucket) : nullptr;
+        sampled != nullptr && !sampled->in_one_partition) // Later draws weight the partitions by their counts.
+      env.census->refresh(*sampled, env.opts().partitions, {env.steady_us(), env.cluster_ms()},
+                          [this](const key_query& query, auto then) { backend.list_keys(query, std::move(then)); });
     backend.list_keys(std::move(x), [answer = answer](key_page page) { answer(reply_of(std::move(page))); });
   }
 

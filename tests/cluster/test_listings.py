@@ -87,6 +87,13 @@ class Listings(ClusterCase):
             self.assertAlmostEqual(sum(node.ask("RANDOMKEY", db=db) in last for _ in range(60)), 30, delta=22)
         self.assertNotEqual(node.ask("SCAN", 0, "TYPE", "hash")[0], b"0")
 
+    def test_random_keys_follow_the_sizes_of_strong_partitions(self):
+        node, = self.cluster(1, buckets=[{**BUCKETS[1], "db": 0, "n": 1}])
+        crowded = set(self.fill(node, 0, "k", 2000))
+        for i in range(50):
+            node.ask("SET", f"elsewhere:{i}", "x")
+        wait_until(lambda: sum(node.ask("RANDOMKEY") in crowded for _ in range(30)) >= 25, SETTLES, "most draws are crowded")
+
     def test_a_run_of_deleted_keys_hides_no_others(self):
         node, = self.cluster(1, buckets=[{**BUCKETS[0], "n": 1}])
         deleted, kept = self.fill(node, 0, "a", 20_000), self.fill(node, 0, "z", 200)

@@ -100,7 +100,7 @@ TEST_F(KeyScan, DrawsFromEveryPartitionThatHasKeys) {
   std::map<std::string, int> drawn;
   for (uint64_t seed = 0; seed < 100; ++seed) {
     auto scan = scan_of(kind::random);
-    scan.shuffle(seed);
+    scan.shuffle(seed, std::vector<uint64_t>(partitions));
     run(scan);
     ++drawn[scan.found.at(0)];
   }
