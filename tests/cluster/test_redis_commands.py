@@ -1,4 +1,4 @@
-"""What clients read about commands, and how arguments are refused, is the same here and from redis-server 7.0."""
+"""What clients read about commands, and how arguments are refused, is the same here and from redis-server."""
 
 import pathlib
 import re
@@ -7,7 +7,7 @@ import subprocess
 import unittest
 
 import resp
-from harness import ClusterCase
+from harness import ClusterCase, newer_server
 
 APP = [{"name": "default", "db": 0, "mode": "strong", "transactions": "bucket", "n": 1},
        {"name": "eventual", "db": 1, "n": 1}]
@@ -26,7 +26,7 @@ EVERYWHERE = [
         "TRACKING ON REDIRECT x", "TRACKING OFF")],
     ("PUBSUB", "SHARDNUMSUB", "a"), ("PUBSUB", "SHARDCHANNELS"), ("SPUBLISH", "a", "b"), ("COMMAND", "GETKEYS", "SPUBLISH", "a", "b"),
     *[("COMMAND", *words.split()) for words in (
-        "COUNT x", "LIST FILTERBY x", "GETKEYS GET", "GETKEYS PING x", "GETKEYS NOPE x", "GETKEYS GET a b")],
+        "COUNT x", "LIST FILTERBY x", "GETKEYS PING x", "GETKEYS NOPE x", "GETKEYS GET a b")],
     *[("COMMAND", "GETKEYSANDFLAGS", *words.split()) for words in (
         "SET a 1", "SET a 1 GET", "MSET a 1 b 2", "EVAL s 2 a b c", "EVAL s 9 a", "RENAME a b", "BITOP AND a b c",
         "DEL a b", "MEMORY USAGE a", "COPY a b REPLACE", "EVALSHA_RO s 1 a")],
@@ -44,12 +44,17 @@ STRONG = [
     ("EVAL", "return 1", "00"), ("EVAL", "return 1", "+0"), ("SET", "n", "010"), ("INCR", "n"),
 ]
 
+DESCRIBED_DIFFERENTLY_BY_7_0 = b"""acl|deluser acl|save acl|setuser blmove blpop brpop brpoplpush bzpopmax bzpopmin client|setname
+    cluster|shards cluster|slots command|getkeys command|getkeysandflags config|resetstat config|rewrite latency|reset msetnx randomkey
+    scan sinterstore wait zrank zrevrank""".split()
+
 
 @unittest.skipUnless(shutil.which("redis-server"), "no redis-server on this machine")
 class RedisCommands(ClusterCase):
     def setUp(self):
-        self.redis = resp.Client(self.redis_server()[1])
+        self.redis = resp.Client(self.redis_server(newer_server("redis74") or "redis-server")[1])
         self.addCleanup(self.redis.close)
+        self.is_7_0 = b"redis_version:7.0." in self.redis.call("INFO", "server")
         self.node = self.cluster(1, buckets=APP)["n1"]
 
     def compare(self, commands, db):
@@ -62,18 +67,26 @@ class RedisCommands(ClusterCase):
         self.compare(EVERYWHERE, 0)
         self.compare(EVERYWHERE, 1)
         self.compare(STRONG, 0)
+        if not self.is_7_0:
+            self.compare([("COMMAND", "GETKEYS", *words.split()) for words in ("GET", "PING", "ZUNION 9 a")], 0)
 
-    def test_the_manual_lists_the_commands_that_are_missing(self):
+    def test_the_manual_lists_the_commands_that_are_missing_or_added(self):
         def names(client):
             return {name.decode().upper().replace("|", " ") for name in client.call("COMMAND", "LIST")}
 
+        def listed(heading):
+            page = (pathlib.Path(__file__).resolve().parents[2] / "docs/reference/differences.md").read_text()
+            return set(re.findall(r"`([A-Z][A-Z -]+)`", page.split(f"\n## {heading}\n")[1].split("\n## ")[0]))
+
         with self.node.client() as client:
-            missing = names(self.redis) - names(client)
+            ours, theirs = names(client), names(self.redis)
+        missing = theirs - ours
         missing -= {name for name in missing if " " in name and name.split()[0] in missing}  # A command stands for its subcommands.
-        page = (pathlib.Path(__file__).resolve().parents[2] / "docs/reference/differences.md").read_text()
-        listed = set(re.findall(r"`([A-Z][A-Z -]+)`", page.split("\n## Missing\n")[1].split("\n## ")[0]))
         mentioned_but_known = {"DUMP", "MIGRATE", "OBJECT", "RESTORE"}
-        self.assertEqual(listed - mentioned_but_known, missing)
+        self.assertEqual(listed("Missing") - mentioned_but_known, missing)
+        added = {name for name in ours - theirs if not name.startswith(("KV.", "SENTINEL"))}
+        compare = self.assertLessEqual if self.is_7_0 else self.assertEqual
+        compare(listed("From Redis 8 and Valkey 9"), added)
 
     def test_commands_are_described_as_redis_describes_them(self):
         def facts(command):
@@ -88,15 +101,19 @@ class RedisCommands(ClusterCase):
             ours, theirs = client.call("COMMAND", "INFO", *names), self.redis.call("COMMAND", "INFO", *names)
         compared = 0
         # See differences.md.
-        other_key_specs = b"bitfield georadius georadiusbymember migrate sinterstore sort sort_ro xread xreadgroup".split()
+        other_key_specs = b"bitfield georadius georadiusbymember migrate sort sort_ro xread xreadgroup".split()
         for name, here, there in zip(names, ours, theirs):
-            if there is not None:  # Younger than 7.0.
+            if there is not None and not (self.is_7_0 and name in DESCRIBED_DIFFERENTLY_BY_7_0):
+                if name in (b"wait", b"waitaof"):
+                    there[2].remove("blocking")
+                    there[6].remove("@blocking")
                 if name in other_key_specs:
                     for described in (here, there):
                         described[2], described[8] = [flag for flag in described[2] if flag != "movablekeys"], []
-                self.assertEqual(facts(here), facts(there), name)
+                with self.subTest(name):
+                    self.assertEqual(facts(here), facts(there))
                 compared += 1
-        self.assertGreater(compared, len(names) - 5)
+        self.assertGreater(compared, len(names) - (50 if self.is_7_0 else 10))
 
     def test_client_list_has_the_fields_of_redis_in_its_order(self):
         def names(line):
@@ -105,7 +122,8 @@ class RedisCommands(ClusterCase):
         with self.node.client() as client:
             for command in ("INFO", "LIST"):
                 theirs = names(self.redis.call("CLIENT", command).splitlines()[0])
-                self.assertEqual(names(client.call("CLIENT", command).splitlines()[0])[:len(theirs)], theirs)
+                ours = names(client.call("CLIENT", command).splitlines()[0])
+                self.assertEqual([name for name in ours if name in theirs or not self.is_7_0], theirs)
 
     def test_info_has_no_field_that_redis_writes_in_another_way(self):
         def shapes(text):

@@ -3,7 +3,7 @@
 import threading
 
 import resp
-from harness import SLOWNESS, ClusterCase, wait_until
+from harness import SLOWNESS, ClusterCase, newer_server, wait_until
 from network import Network
 from test_gray_failures import primary_of
 
@@ -11,6 +11,7 @@ SOON = 40 * SLOWNESS
 APP = {"name": "app", "db": 0, "mode": "strong", "transactions": "bucket", "durability": "interval"}
 PATIENT = {"suspect_after_ms": 20_000}  # A node that seems down on a loaded machine would empty the caches.
 KEYS = [f"k{i}".encode() for i in range(8)]
+READ = "return redis.call('get', ARGV[1])"
 
 
 class Cache:
@@ -22,6 +23,9 @@ class Cache:
         reply = self.call("CLIENT", "TRACKING", "ON", *options)
         assert reply == "OK", reply
 
+    def fetch(self, key):
+        return self.call("GET", key)
+
     def call(self, *command):
         self.client.socket.sendall(resp.encode(command))
         while isinstance(reply := self.client.read_reply(), resp.Push):
@@ -31,7 +35,7 @@ class Cache:
 
     def get(self, key):
         if key not in self.values:
-            value = self.call("GET", key)
+            value = self.fetch(key)
             if isinstance(value, resp.Error):
                 return value
             self.values[key] = value
@@ -47,6 +51,13 @@ class Cache:
         return key not in self.values
 
 
+class ScriptCache(Cache):
+    """Reads through a script that does not declare its key."""
+
+    def fetch(self, key):
+        return self.call("EVAL", READ, 0, key)
+
+
 class Tracking(ClusterCase):
     def cache(self, node, *options):
         return Cache(self.enterContext(node.client(SOON)), *options)
@@ -60,10 +71,12 @@ class Tracking(ClusterCase):
             [("GET", key)], [("MGET", key, other)], [("TTL", key)], [("INCR", key)], [("DEL", key)], [("MSET", key, 1, other, 2)],
             [("EXPIRE", key, 1000)], [("CLIENT", "CACHING", "yes"), ("GET", key)], [("CLIENT", "CACHING", "no"), ("GET", key)],
             [("CLIENT", "CACHING", "yes"), ("MULTI",), ("PTTL", key), ("GET", key), ("EXEC",)], [("MULTI",), ("INCR", key), ("EXEC",)],
-            [("EVAL", "return redis.call('get', KEYS[1])", 2, key, other)], [("EVAL", "return 1", 1, key)]])
+            [("EVAL", READ, 1, other if newer_server("redis74") else key, key)],  # Redis 7.0 tracks the declared keys.
+            [("EVAL", "return 1", 1, key)]])
 
     def test_clients_hear_what_redis_tells_them(self):
-        node, (_, port) = self.cluster(1, buckets=[{**APP, "n": 1}], limits={"gateway_threads": 2})["n1"], self.redis_server()
+        node = self.cluster(1, buckets=[{**APP, "n": 1}], limits={"gateway_threads": 2})["n1"]
+        _, port = self.redis_server(newer_server("redis74") or "redis-server")
         modes = [(), ("OPTIN",), ("OPTOUT",), ("BCAST",), ("BCAST", "NOLOOP", "PREFIX", "a:", "PREFIX", "b:")]
         pairs = [(self.cache(node, *mode), Cache(self.enterContext(resp.Client(port)), *mode)) for mode in modes]
         history = []
@@ -75,6 +88,21 @@ class Tracking(ClusterCase):
                     cache.call(*command)
             for mode, (ours, theirs) in zip(modes, pairs):
                 self.assertEqual(sorted(ours.news()), sorted(theirs.news()), (mode, history[-8:]))
+
+    def test_the_keys_that_a_script_reads_are_tracked(self):
+        node = self.cluster(1, buckets=[{**APP, "n": 1}])["n1"]
+        cache, script = self.cache(node), ("EVAL", READ, 1, "declared", "read")
+        for commands in ([script], [("MULTI",), ("CLIENT", "ID"), ("INCR", "n"), script, ("EXEC",)]):
+            for command in commands:
+                cache.call(*command)
+            node.ask("MSET", "declared", 1, "read", 1)
+            self.assertEqual(cache.news(), [[b"read"]])
+        for client, news in [(cache, [[b"read"]]), (self.cache(node, "NOLOOP"), [])]:
+            client.call("EVAL", "return {redis.call('get', 'read'), redis.call('incr', 'read')}", 0)
+            self.assertEqual(client.heard, [], "the invalidation follows the reply")
+            self.assertEqual(client.news(), news)
+        cache.call("EVAL", "for i = 1, 200 do redis.call('get', ('k'):rep(10000) .. i) end", 0)
+        self.assertEqual(cache.news(), [None], "too many keys to report")
 
     def test_the_table_is_bounded_and_rights_and_modes_are_checked(self):
         buckets = [{**APP, "n": 1}, {"name": "eventual", "db": 1, "n": 1}]
@@ -164,7 +192,8 @@ class Tracking(ClusterCase):
         self.write(cluster["n1"], "SET", "k", 0)
         primary = primary_of(cluster, cluster["n1"])
         one, other = [node for node in cluster if node is not primary]
-        self.check_caches_under_load([self.cache(one), self.cache(other), self.cache(other, "BCAST")], one, primary.kill)
+        caches = [self.cache(one), self.cache(other), self.cache(other, "BCAST"), ScriptCache(self.enterContext(other.client(SOON)))]
+        self.check_caches_under_load(caches, one, primary.kill)
 
     def test_no_cache_stays_stale_when_the_primary_hands_over(self):
         cluster = self.cluster(3, buckets=[APP])

@@ -1,3 +1,4 @@
+#include "commands/numbers.hpp"
 #include "tests/commands/random_collection_commands.hpp"
 #include "tests/commands/redis_process.hpp"
 #include "tests/protocol/modes/strong/lone_primary.hpp"
@@ -41,8 +42,8 @@ reply comparable(reply x, const arguments& args) {
   for (size_t i = 0; i < x.items.size(); ++i) {
     auto& item = x.items[i] = comparable(std::move(x.items[i]), args);
     auto label = i > 0 ? x.items[i - 1].text : "";
-    auto is_time =
-        item.number > 1'000'000'000 || label == "idle" || (name == "xpending" && x.items.size() == 4 && i == 2);
+    auto is_time = item.number > 1'000'000'000 || label == "idle" || (label == "inactive" && item.number > 0) ||
+                   (name == "xpending" && x.items.size() == 4 && i == 2);
     if (name[0] == 'x' && (is_time || label.rfind("radix", 0) == 0))
       item.number = 0;
   }
@@ -60,37 +61,123 @@ uint64_t system_ms() {
   return static_cast<uint64_t>(std::chrono::duration_cast<std::chrono::milliseconds>(now).count());
 }
 
+void widen_scores(reply& x) {
+  if (auto score = to_double(x.text))
+    x.text = double_text(*score);
+  std::for_each(x.items.begin(), x.items.end(), widen_scores);
+}
+
+/// Each server counts relative times by its own clock.
+void align_times(reply& ours, const reply& theirs) {
+  constexpr int64_t late = 30'000;
+  if (ours.number > late && std::abs(ours.number - theirs.number) < late)
+    ours.number = theirs.number;
+  for (size_t i = 0; i < std::min(ours.items.size(), theirs.items.size()); ++i)
+    align_times(ours.items[i], theirs.items[i]);
+}
+
+/// Removes the field and its value from all maps in the reply.
+void remove_field(reply& x, std::string_view name) {
+  auto label = std::find_if(x.items.begin(), x.items.end(), [name](const reply& y) { return y.text == name; });
+  if (label != x.items.end())
+    x.items.erase(label, label + 2);
+  for (auto& item : x.items)
+    remove_field(item, name);
+}
+
+/// Scores and the progress of groups are kept as in Redis 7.0, and are compared exactly with that release.
+void bridge_to_later_redis(const arguments& args, reply& ours, reply& theirs) {
+  if (args[0][0] == 'z') {
+    widen_scores(ours);
+    widen_scores(theirs);
+  }
+  for (const auto* name : {"lag", "entries-read"}) {
+    remove_field(ours, name);
+    remove_field(theirs, name);
+  }
+  if (ours.text.rfind("ERR The `numfields`", 0) == 0 && theirs.text.rfind("ERR ", 0) == 0) // Redis 8 has other words.
+    ours.text = theirs.text;
+}
+
+/// Redis 7.0 words two errors differently, has no active times, and creates a consumer only when it gets an entry.
+void bridge_to_redis_7_0(redis_process& redis, const arguments& args, reply& ours, const reply& theirs) {
+  remove_field(ours, "inactive");
+  remove_field(ours, "active-time");
+  if (ours.what == kind::error) {
+    if (ours.text.rfind("ERR Unbalanced", 0) == 0 ||
+        (args.size() == 4 && (args[0] == "zrank" || args[0] == "zrevrank")))
+      ours.text = theirs.text;
+    if (args[0] == "bitcount" && args.size() == 3) // It looks at the key before the arguments.
+      ours = theirs;
+  } else if (args[0] == "xreadgroup" || args[0] == "xclaim" || args[0] == "xautoclaim") {
+    redis.ask({"xgroup", "createconsumer", args[args[0] == "xreadgroup" ? args.size() - 2 : 1], args[2], args[3]});
+  }
+}
+
+/// @returns the largest number of pages in use.
+size_t compare_seed(const std::string& server, const std::string& all_forms, int count, uint32_t seed) {
+  SCOPED_TRACE("CREMA_SEED=" + std::to_string(seed));
+  redis_process redis{server};
+  if (!redis.connected())
+    return 0;
+  auto resp3 = seed % 2 == 0, is_7_0 = redis.is_7_0();
+  redis.ask({"hello", resp3 ? "3" : "2"});
+  small_limits limits{seed};
+  lone_primary primary;
+  random_collection_commands random{seed, all_forms};
+  size_t most_pages = 0;
+  for (int i = 0; i < count && !testing::Test::HasFailure(); ++i) {
+    auto args = random.next();
+    if (!is_7_0 && args[0] == "lset" && args[2] == std::to_string(INT64_MAX)) // Redis 7.4 truncates this index to -1.
+      continue;
+    primary.now_ms = system_ms();
+    auto ours = as_read(primary.run(args), resp3), theirs = redis.ask(args);
+    if (is_7_0)
+      bridge_to_redis_7_0(redis, args, ours, theirs);
+    else
+      bridge_to_later_redis(args, ours, theirs);
+    if (args[0].find("ttl") != std::string::npos || args[0].find("expiretime") != std::string::npos)
+      align_times(ours, theirs);
+    EXPECT_EQ(comparable(ours, args), comparable(theirs, args))
+        << "command " << i << ": " << testing::PrintToString(args);
+    if (i % 50 == 0) {
+      primary.tick();
+      auto audit = primary.audit();
+      EXPECT_EQ(audit.fault, "") << "after command " << i;
+      most_pages = std::max(most_pages, audit.live_pages);
+    }
+  }
+  return most_pages;
+}
+
 /// CREMA_SEED and CREMA_SEEDS choose other seeds.
-TEST(Collections, AnswerAsRedisDoes) {
+void compare_with(const std::optional<std::string>& server, const std::string& all_forms, int count, size_t pages_min) {
+  if (!server)
+    GTEST_SKIP() << "the server is not installed (see scripts/deps --help)";
   auto number = [](const char* name, uint32_t usual) {
     const auto* text = std::getenv(name);
     return text != nullptr ? static_cast<uint32_t>(std::stoul(text)) : usual;
   };
   auto first = number("CREMA_SEED", 1);
-  for (auto seed = first; seed < first + number("CREMA_SEEDS", 4) && !HasFailure(); ++seed) {
-    SCOPED_TRACE("CREMA_SEED=" + std::to_string(seed));
-    redis_process redis;
-    ASSERT_TRUE(redis.connected());
-    auto resp3 = seed % 2 == 0;
-    redis.ask({"hello", resp3 ? "3" : "2"});
-    small_limits limits{seed};
-    lone_primary primary;
-    random_collection_commands random{seed};
-    size_t most_pages = 0;
-    for (int i = 0; i < 15'000 && !HasFailure(); ++i) {
-      auto args = random.next();
-      primary.now_ms = system_ms();
-      EXPECT_EQ(comparable(as_read(primary.run(args), resp3), args), comparable(redis.ask(args), args))
-          << "command " << i << ": " << testing::PrintToString(args);
-      if (i % 50 == 0) {
-        primary.tick();
-        auto audit = primary.audit();
-        EXPECT_EQ(audit.fault, "") << "after command " << i;
-        most_pages = std::max(most_pages, audit.live_pages);
-      }
-    }
-    EXPECT_GT(most_pages, 100U) << "the trees must split";
-  }
+  for (auto seed = first; seed < first + number("CREMA_SEEDS", 4) && !testing::Test::HasFailure(); ++seed)
+    EXPECT_GE(compare_seed(*server, all_forms, count, seed), pages_min) << "the trees must split";
+}
+
+TEST(Collections, AnswerAsRedisDoes) { compare_with("redis-server", forms::of_redis_7_0, 15'000, 101); }
+
+TEST(Collections, AnswerAsRedis74Does) {
+  compare_with(newer_server("redis74"), std::string{forms::of_redis_7_0} + forms::of_redis_7_4, 15'000, 101);
+}
+
+TEST(NewerCommands, AnswerAsRedis74Does) { compare_with(newer_server("redis74"), forms::of_field_deadlines, 4000, 10); }
+
+TEST(NewerCommands, AnswerAsRedis8Does) {
+  compare_with(newer_server("redis8"),
+               std::string{forms::of_field_deadlines} + forms::of_redis_8 + forms::of_redis_8_and_valkey, 6000, 10);
+}
+
+TEST(NewerCommands, AnswerAsValkeyDoes) {
+  compare_with(newer_server("valkey"), std::string{forms::of_redis_8_and_valkey} + forms::of_valkey, 2000, 0);
 }
 
 class Collection : public testing::Test, protected lone_primary {

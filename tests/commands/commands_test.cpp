@@ -43,7 +43,7 @@ bool tells_time(const std::string& command) {
 }
 
 TEST(StrongCommands, AnswerAsRedisDoes) {
-  redis_process redis;
+  redis_process redis{newer_server("redis74").value_or("redis-server")};
   if (!redis.connected())
     return;
   constexpr int commands = 20'000;
@@ -54,6 +54,7 @@ TEST(StrongCommands, AnswerAsRedisDoes) {
   memory store;
   random_commands random{seed, now_ms()};
   std::string before;
+  auto is_7_0 = redis.is_7_0();
   for (int i = 0; i < commands && !HasFailure(); ++i) {
     auto args = random.next();
     auto expected = redis.ask(args);
@@ -62,7 +63,10 @@ TEST(StrongCommands, AnswerAsRedisDoes) {
       got.what = reply::kind::array; // As in RESP2.
     auto same_time = tells_time(args.front()) && got.what == expected.what && got.number > 0 &&
                      std::abs(got.number - expected.number) < late;
-    if (!same_time) {
+    // Redis 7.0 does not check a range of bits if there are no bits in it.
+    auto is_stricter = is_7_0 && (args[0] == "bitcount" || args[0] == "bitpos") && got.what == reply::kind::error &&
+                       expected.what == reply::kind::integer && expected.number <= 0;
+    if (!same_time && !is_stricter) {
       EXPECT_EQ(got, expected) << testing::PrintToString(args) << "\nafter" << before;
     }
     before = before.substr(before.size() > 2000 ? before.size() - 2000 : 0) + "\n" + testing::PrintToString(args);

@@ -7,51 +7,86 @@
 
 namespace crema::commands {
 
+/// The forms of commands, each ended by a semicolon. A capital letter is filled in by fill(). A word that ends in "..."
+/// is repeated, together with the rest.
+namespace forms {
+
+constexpr const char* of_redis_7_0 =
+    "lpush L V...;rpush L V...;rpush L V...;lpushx L V;rpushx L V V;lpop L;rpop L;lpop L N;rpop L N;llen L;"
+    "lindex L I;lset L I V;lrange L I I;lrange L 0 -1;ltrim L N -1;ltrim L I I;linsert L before|after|x V V;"
+    "lrem L I V;lpos L V;lpos L V rank I count N;lpos L V maxlen N count 0;lmove L L D D;rpoplpush L L;"
+    "lmpop 2 L L D;lmpop N L D count N;sort L alpha;sort_ro L|S|Z alpha desc limit I I;sort L|S|Z;"
+    "rpush queue V;sort queue|names by nosort asc|desc limit N I get # get *->a;sort L|S|Z alpha store L;"
+    "hset H M... V;hset H M... V;hmset H M V;hsetnx H M V;hget H M;hmget H M M;hdel H M...;hlen H;hexists H M;"
+    "hstrlen H M;hincrby H M I;hincrbyfloat H M F;hgetall H;hkeys H;hvals H;"
+    "sadd S M...;sadd S M...;sadd S I...;srem S M...;scard S;sismember S M;smismember S M M;smembers S;smove S S M;"
+    "sinter S S;sunion S S S;sdiff S S;sinterstore S S S;sunionstore S S S;sdiffstore S S S;"
+    "sintercard 2 S S limit N;"
+    "zadd Z F... M;zadd Z F... M;zadd Z nx|xx|gt|lt ch|incr|gt F M;zincrby Z F M;zrem Z M...;zcard Z;zscore Z M;"
+    "zmscore Z M M;zrank Z M;zrevrank Z M;zcount Z B B;zrange Z I I withscores;zrange Z 0 -1 withscores;"
+    "zrange Z I I rev;zrange Z B B byscore rev|withscores limit I I;zrevrange Z I I withscores;"
+    "zrangebyscore Z B B withscores limit N I;zrevrangebyscore Z B B limit I N;zrangestore Z Z I I;"
+    "zrangestore Z Z B B byscore rev limit N I;zremrangebyrank Z I I;zremrangebyscore Z B B;zpopmin Z;"
+    "zpopmax Z N;zmpop 2 Z Z min|max count N;zunion 2 Z Z|S weights F F aggregate min|max|sum withscores;"
+    "zinter 2 Z|S Z withscores;zdiff 2 Z Z withscores;zunionstore Z 2 Z Z;zinterstore Z 2 Z S aggregate max;"
+    "zdiffstore Z 2 Z Z;zintercard 2 Z Z limit N;"
+    "zadd names 0 M;zadd names 0... M;zrangebylex names W W limit N I;zrevrangebylex names W W;zlexcount names W W;"
+    "zremrangebylex names W W;zrange names W W bylex rev;"
+    "xadd X A M V;xadd X A M V;xadd X A M... V;xadd X maxlen|minid J A M V;xadd X nomkstream A M V;xlen X;"
+    "xrange X E E;xrevrange X E E count I;xrange X - +;xdel X T T;xtrim X maxlen J;xtrim X minid T;"
+    "xread count N streams X X T T;xgroup create X G T|$|0 mkstream;xgroup setid X G T entriesread N;"
+    "xgroup destroy X G;xgroup createconsumer X G C;xgroup delconsumer X G C;"
+    "xreadgroup group G C count N streams X >;xreadgroup group G C count N streams X >;"
+    "xreadgroup group G C noack count 1 streams X >;xreadgroup group G C streams X T|0;xack X G T T T;"
+    "xpending X G;xpending X G E E N;xpending X G - + 100 C;xclaim X G C 0 T T force|justid;"
+    "xclaim X G C 0 T retrycount N lastid T;xautoclaim X G C 0 E count N;xinfo groups X;xinfo consumers X G;"
+    "xinfo stream X;xinfo stream X full count N;"
+    "geoadd places O P M;geoadd places nx|xx|ch O... P M;geopos places M M;geohash places M;geodist places M M km;"
+    "geosearch places fromlonlat O P byradius R km asc withdist withhash;"
+    "geosearch places fromlonlat O P bybox R R km desc withcoord;georadius places O P R mi store Z;"
+    "pfadd counter M...;pfadd other V...;pfcount counter other;pfmerge counter|other counter other;"
+    "set K V;append text V;append text V;setrange text N V;getrange text I I;get text;strlen K;setbit text J 0|1;"
+    "bitcount text;bitfield text overflow wrap|sat|fail incrby U J Y set U J Y get U J;"
+    "del K;type K;rename K K;copy K K replace;expire K 10000;persist K;exists K K;";
+
+constexpr const char* of_redis_7_4 =
+    "zrank|zrevrank Z M withscore;xread count N streams X X + +|T;xreadgroup group G C streams X +;";
+
+/// Deadlines are past or days apart, so no reply depends on the moment at which a server gets the command.
+constexpr const char* of_field_deadlines =
+    "hset H Q V Q V;hset H Q V Q V;hset H M... V;hsetnx H Q V;hdel H Q;hincrby H Q I;hincrbyfloat H Q 1.5;hgetall "
+    "H;hlen H;"
+    "hexpire H 0|500000|900000|-1|x fields 2 Q Q;hpexpire H 0|700000000|9000000000000000 nx|xx fields 1 Q;"
+    "hexpireat H 1|5000000000|6000000000 nx|xx|gt|lt fields 2 Q Q;hexpireat H 7000000000 fields 3 M M M;"
+    "hpexpireat H 1|5000000000000|5500000000000 nx|xx|gt|lt fields 2 Q Q;hpersist H fields 2 Q Q;"
+    "httl|hpttl H fields 3 Q Q M;hexpiretime|hpexpiretime H fields 3 Q Q M;copy H H replace;rename K K;set text V;del "
+    "K;"
+    "hset small Q 1;hscan small 0 match f1 novalues;";
+
+constexpr const char* of_redis_8 =
+    "hgetdel H fields 2 Q Q;hgetex H fields 2 Q Q;hgetex H persist fields 1 Q;hgetex H ex|px 0|300000000 fields 2 Q Q;"
+    "hgetex H exat|pxat 1|5000000000 fields 2 Q Q;hsetex H fields 2 Q V Q V;hsetex H fnx|fxx|keepttl fields 2 Q V Q V;"
+    "hsetex H ex|px 0|300000000 fields 1 Q V;hsetex H fnx|fxx exat|pxat 1|5000000000 fields 2 Q V Q V;"
+    "set Q|K 1|2 ifne 1|2;set Q|K 1|2 ifdeq|ifdne 65cd25028f98f158|65CD25028F98F158|1;digest Q|K;delex Q|K;"
+    "delex Q|K ifeq|ifne|ifdeq|ifdne|if 1|2|65cd25028f98f158;msetex N Q 1 Q 2;";
+
+constexpr const char* of_redis_8_and_valkey =
+    "set Q 1|2;set Q|K 1|2 ifeq 1|2;set Q|K 1|2 get|keepttl|nx|xx ifeq 1|2;set Q 1|2 ifeq 1|2 ex 0|500000;"
+    "msetex 2 Q 1 Q|K 2 nx|xx|keepttl|get;msetex 2 Q 1 Q 2 nx|xx|keepttl ex|px|exat|pxat 0|5000000000;"
+    "mget Q Q K;ttl Q;del Q;rpush L V;";
+
+constexpr const char* of_valkey = "delifeq Q|K 1|2;";
+
+} // namespace forms
+
 class random_collection_commands {
 public:
-  explicit random_collection_commands(uint32_t seed) : random_(seed) {}
+  /// @param all_forms outlives the object.
+  explicit random_collection_commands(uint32_t seed, std::string_view all_forms = forms::of_redis_7_0)
+      : random_(seed), forms_(split(all_forms.substr(0, all_forms.size() - 1), ';')) {}
 
   arguments next() {
-    // A capital letter is filled in by fill(). A word that ends in "..." is repeated, together with the rest.
-    static const std::vector<std::string_view> forms = split(
-        "lpush L V...;rpush L V...;rpush L V...;lpushx L V;rpushx L V V;lpop L;rpop L;lpop L N;rpop L N;llen L;"
-        "lindex L I;lset L I V;lrange L I I;lrange L 0 -1;ltrim L N -1;ltrim L I I;linsert L before|after|x V V;"
-        "lrem L I V;lpos L V;lpos L V rank I count N;lpos L V maxlen N count 0;lmove L L D D;rpoplpush L L;"
-        "lmpop 2 L L D;lmpop N L D count N;sort L alpha;sort_ro L|S|Z alpha desc limit I I;sort L|S|Z;"
-        "rpush queue V;sort queue|names by nosort asc|desc limit N I get # get *->a;sort L|S|Z alpha store L;"
-        "hset H M... V;hset H M... V;hmset H M V;hsetnx H M V;hget H M;hmget H M M;hdel H M...;hlen H;hexists H M;"
-        "hstrlen H M;hincrby H M I;hincrbyfloat H M F;hgetall H;hkeys H;hvals H;"
-        "sadd S M...;sadd S M...;sadd S I...;srem S M...;scard S;sismember S M;smismember S M M;smembers S;smove S S M;"
-        "sinter S S;sunion S S S;sdiff S S;sinterstore S S S;sunionstore S S S;sdiffstore S S S;"
-        "sintercard 2 S S limit N;"
-        "zadd Z F... M;zadd Z F... M;zadd Z nx|xx|gt|lt ch|incr|gt F M;zincrby Z F M;zrem Z M...;zcard Z;zscore Z M;"
-        "zmscore Z M M;zrank Z M;zrevrank Z M;zcount Z B B;zrange Z I I withscores;zrange Z 0 -1 withscores;"
-        "zrange Z I I rev;zrange Z B B byscore rev|withscores limit I I;zrevrange Z I I withscores;"
-        "zrangebyscore Z B B withscores limit N I;zrevrangebyscore Z B B limit I N;zrangestore Z Z I I;"
-        "zrangestore Z Z B B byscore rev limit N I;zremrangebyrank Z I I;zremrangebyscore Z B B;zpopmin Z;"
-        "zpopmax Z N;zmpop 2 Z Z min|max count N;zunion 2 Z Z|S weights F F aggregate min|max|sum withscores;"
-        "zinter 2 Z|S Z withscores;zdiff 2 Z Z withscores;zunionstore Z 2 Z Z;zinterstore Z 2 Z S aggregate max;"
-        "zdiffstore Z 2 Z Z;zintercard 2 Z Z limit N;"
-        "zadd names 0 M;zadd names 0... M;zrangebylex names W W limit N I;zrevrangebylex names W W;zlexcount names W W;"
-        "zremrangebylex names W W;zrange names W W bylex rev;"
-        "xadd X A M V;xadd X A M V;xadd X A M... V;xadd X maxlen|minid J A M V;xadd X nomkstream A M V;xlen X;"
-        "xrange X E E;xrevrange X E E count I;xrange X - +;xdel X T T;xtrim X maxlen J;xtrim X minid T;"
-        "xread count N streams X X T T;xgroup create X G T|$|0 mkstream;xgroup setid X G T entriesread N;"
-        "xgroup destroy X G;xgroup createconsumer X G C;xgroup delconsumer X G C;"
-        "xreadgroup group G C count N streams X >;xreadgroup group G C count N streams X >;"
-        "xreadgroup group G C noack count 1 streams X >;xreadgroup group G C streams X T|0;xack X G T T T;"
-        "xpending X G;xpending X G E E N;xpending X G - + 100 C;xclaim X G C 0 T T force|justid;"
-        "xclaim X G C 0 T retrycount N lastid T;xautoclaim X G C 0 E count N;xinfo groups X;xinfo consumers X G;"
-        "xinfo stream X;xinfo stream X full count N;"
-        "geoadd places O P M;geoadd places nx|xx|ch O... P M;geopos places M M;geohash places M;geodist places M M km;"
-        "geosearch places fromlonlat O P byradius R km asc withdist withhash;"
-        "geosearch places fromlonlat O P bybox R R km desc withcoord;georadius places O P R mi store Z;"
-        "pfadd counter M...;pfadd other V...;pfcount counter other;pfmerge counter|other counter other;"
-        "set K V;append text V;append text V;setrange text N V;getrange text I I;get text;strlen K;setbit text J 0|1;"
-        "bitcount text;bitfield text overflow wrap|sat|fail incrby U J Y set U J Y get U J;"
-        "del K;type K;rename K K;copy K K replace;expire K 10000;persist K;exists K K",
-        ';');
-    auto words = split(forms[random_() % forms.size()]);
+    auto words = split(forms_[random_() % forms_.size()]);
     arguments args;
     for (size_t i = 0; i < words.size(); ++i) {
       auto repeats = words[i].size() > 3 && words[i].substr(words[i].size() - 3) == "...";
@@ -100,6 +135,8 @@ private:
       return key_of("x1 x1 x2");
     case 'M':
       return text(40);
+    case 'Q':
+      return "f" + below(5);
     case 'V':
       return random_() % 3 == 0 ? below(5) : text(5);
     case 'N':
@@ -146,6 +183,7 @@ private:
   }
 
   std::mt19937 random_;
+  std::vector<std::string_view> forms_;
   uint64_t clock_ = 1;
 };
 
