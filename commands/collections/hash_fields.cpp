@@ -186,7 +186,7 @@ uint64_t advance_horizon(collection& hash) {
   if (!expired(meta.next, hash.keys().now_ms()))
     return 0;
   auto due = deadlines_upto(hash, hash.keys().now_ms()), before = std::exchange(meta.behind, due);
-  meta.horizon = deadline_at(hash, due - 1);
+  meta.horizon = hash.keys().now_ms();
   meta.next = deadline_at(hash, due);
   hash.meta() = meta.encode();
   return due - before;
@@ -208,7 +208,8 @@ size_t free_expired_fields(collection& hash, size_t fields_max) {
   index.erase_range(0, keys.size());
   for (const auto& key : keys)
     index.erase(by_field(key));
-  summarize_deadlines(hash, meta.horizon);
+  // A later horizon moves the hash to the back of the due keys, so that they take turns.
+  summarize_deadlines(hash, expired(meta.next, hash_time_ms(hash)) ? meta.horizon : hash_time_ms(hash));
   return keys.size();
 }
 

@@ -12,7 +12,7 @@
 
 namespace crema::commands {
 
-/// The time by which fields expire: that of the request, unless an earlier primary has seen a later deadline pass.
+/// The time by which fields expire: that of the request, unless an earlier primary has logged a later one.
 uint64_t hash_time_ms(collection& hash);
 /// For any other type of collection, this is its size.
 uint64_t field_count(collection& hash);

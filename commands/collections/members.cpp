@@ -71,11 +71,10 @@ void visit_random(collection& from, const random_options& options, const tree::v
     return visit_often(from, wanted, options.with_values, f);
   auto ranks = live_ranks(from, live, wanted);
   auto size = ranks.empty() ? from.size() : ranks.size();
+  auto is_live = true;
   tree::visitor take_if_live = [&](std::string_view key, std::string_view stored) {
-    if (size > live && !field_deadline(from, member_of(key)))
-      return false;
-    --wanted;
-    return f(key, stored);
+    is_live = size == live || field_deadline(from, member_of(key));
+    return is_live && f(key, stored);
   };
   std::map<uint64_t, uint64_t> moved; // A Fisher-Yates shuffle of the ranks, of which only changes are kept.
   auto rank_at = [&moved](uint64_t i) { return moved.try_emplace(i, i).first->second; };
@@ -88,6 +87,7 @@ void visit_random(collection& from, const random_options& options, const tree::v
     }
     rank = ranks.empty() ? rank : ranks[rank];
     from.elements().visit(rank, rank + 1, take_if_live);
+    wanted -= is_live ? 1 : 0;
   }
   for (; !moved.empty(); moved.erase(moved.begin()))
     from.meter().charge_items();

@@ -102,7 +102,7 @@ result<std::string> execution::refusal_of(const key_changes& changes, bool flush
     budget_.charge_items();
     note_key(key);
     auto deadlines = holds ? deadlines_of(*holds) : commands::key_deadlines{};
-    needs_time_ = needs_time_ || deadlines.changes_at != 0;
+    needs_time_ = needs_time_ || deadlines.due_at != 0;
     if (holds && holds->is_head())
       writes[stored_format::collections] = true;
     if (deadlines.has_fields)
