@@ -9,6 +9,7 @@
 #include "apps/simulation/faults/faults.hpp"
 #include "apps/simulation/run_settings.hpp"
 #include "apps/simulation/workloads/collection_load.hpp"
+#include "apps/simulation/workloads/field_clients.hpp"
 #include "apps/simulation/workloads/listings.hpp"
 #include "apps/simulation/workloads/lock_clients.hpp"
 #include "apps/simulation/workloads/strong_clients.hpp"
@@ -45,10 +46,8 @@ public:
                  {o.clients, o.operations_max, [this](size_t node) { faults_.acknowledged(node); }}),
         faults_(world_, seeds_.split(), faults_of(o), o.fault_events_max), damages_(seeds_.split()),
         strong_clients_(world_, faults_.log(), seeds_.split(), std::max<size_t>(o.clients / 2, 1)),
-        listings_(world_, seeds_.split()), locks_(world_, seeds_.split(),
-                                                  {[this] { return times_.look(faults_.log()), times_.is_excused(); },
-                                                   [this] { faults_.found_expired(); }}),
-        collections_(world_, seeds_.split(), o.clients) {}
+        listings_(world_, seeds_.split()), locks_(world_, seeds_.split(), expiry_hooks()),
+        collections_(world_, seeds_.split(), o.clients), fields_(world_, seeds_.split(), expiry_hooks()) {}
 
   void run() {
     // A few quiet moments in between: what goes wrong early is found early, and with its time.
@@ -61,6 +60,7 @@ public:
     strong_clients_.start();
     listings_.start();
     locks_.start();
+    fields_.start(options_.duration);
     collections_.start(options_.duration);
     watch_logs();
     faults_.start();
@@ -80,6 +80,7 @@ public:
     strong_clients_.stop();
     listings_.stop();
     locks_.stop();
+    fields_.stop();
     collections_.stop();
     scrubbing_ = false;
     if (!advance(faults_.end_all()))
@@ -329,6 +330,10 @@ private:
     world_.after(seconds{1}, [this] { watch_times(); });
   }
 
+  lock_clients::hooks expiry_hooks() {
+    return {[this] { return times_.look(faults_.log()), times_.is_excused(); }, [this] { faults_.found_expired(); }};
+  }
+
   /// All clocks are right again. Where most of them were wrong together, that is believed after a while.
   bool times_become_right() {
     auto begun = world_.now();
@@ -529,6 +534,7 @@ private:
   listings listings_;
   lock_clients locks_;
   collection_load collections_;
+  field_clients fields_;
   time_watch times_{world_};
   bool scrubbing_ = false;
 };

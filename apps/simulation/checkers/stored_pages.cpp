@@ -76,6 +76,10 @@ std::optional<violation> find_fault_of_replica(const world& w, size_t node, vnod
     return broken("no page is leaked or shared", audit.fault);
   if (audit.garbage_pages > 0)
     return broken("nothing left over", fmt::format("{} pages of garbage", audit.garbage_pages));
+  for (const auto& [key, record] : records)
+    if (auto x = protocol::decode_lww(record);
+        x && x->expires_at == 0 && expired(protocol::strong::deadlines_of(*x).due_at, w.wall_ms(node)))
+      return broken("nothing left over", key + " has expired fields");
   if (records != keys_and_pages_in(*w.store(w.index_of(roles->second.primary)), vnode))
     return broken("convergence", "the keys or pages differ from those of the primary");
   if (!(logged_counts(*w.store(node), vnode) == audit.counts))
@@ -94,6 +98,12 @@ std::string stored_string(const storage::store& store, vnode_id vnode, const std
     return x ? std::string{x->value} : "";
   const auto& root = head->roots[0];
   return chunks_below(store, storage::place_of_pages(vnode), head->numbers.tree_id, root.node, root.height);
+}
+
+expiry_ms stored_next_deadline(const storage::store& store, vnode_id vnode, const std::string& key) {
+  auto record = store.get(vnode, key).object.value_or("");
+  auto x = protocol::decode_lww(record);
+  return x ? protocol::strong::deadlines_of(*x).changes_at : 0;
 }
 
 std::optional<violation> find_page_fault(const world& w) {

@@ -7,6 +7,8 @@ namespace crema::simulation {
 
 /// The value of a string, whether it is paged or not. It is incomplete if the store lacks some of its pages.
 std::string stored_string(const storage::store& store, vnode_id vnode, const std::string& key);
+/// When the key or the next of its fields expires. 0: never.
+expiry_ms stored_next_deadline(const storage::store& store, vnode_id vnode, const std::string& key);
 
 /// The first rule that the members' disks break, which must be none once the cluster has been calm for a while:
 ///   * Every in-sync replica passes audit_pages(), has no garbage, and holds the same records as the primary.

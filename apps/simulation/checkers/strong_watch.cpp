@@ -100,6 +100,20 @@ void check_copies(world& w, const fault_log& faults, bucket_id bucket, const std
               w.now()});
 }
 
+void check_expiry_is_stored(world& w, bucket_id bucket, const std::string& key, expiry_ms deadline) {
+  const auto& ring = w.newest_ring();
+  vnode_id vnode{bucket, find_bucket(w.cluster(), bucket)->partition_of(key, w.cluster().partitions)};
+  auto still_awaits = [&](node_id id) {
+    auto node = w.index_of(id);
+    return node < w.nodes() && w.running(node) && stored_next_deadline(*w.store(node), vnode, key) == deadline;
+  };
+  const auto& roles = ring.roles.at(vnode);
+  if (!roles.unsure() && !roles.in_sync.empty() &&
+      std::all_of(roles.in_sync.begin(), roles.in_sync.end(), still_awaits))
+    w.report({"expired fields stay expired",
+              fmt::format("a field of {} was seen expired, and no owner has stored that", key), w.now()});
+}
+
 std::optional<sim_time> may_forget_from(const world& w, const fault_log& faults, bucket_id bucket) {
   if (find_bucket(w.cluster(), bucket)->durability == durability::fsync)
     return std::nullopt;

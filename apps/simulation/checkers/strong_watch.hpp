@@ -16,6 +16,9 @@ void check_logs(world& w, const fault_log& faults);
 void check_copies(world& w, const fault_log& faults, bucket_id bucket, const std::string& key,
                   const std::string& element);
 
+/// Reports a deadline that a client has just seen pass, and that is still the key's next one on all owners in sync.
+void check_expiry_is_stored(world& w, bucket_id bucket, const std::string& key, expiry_ms deadline);
+
 /// The time from which an interval bucket may have lost acknowledged writes to crashes of machines; nothing: never.
 std::optional<sim_time> may_forget_from(const world& w, const fault_log& faults, bucket_id bucket);
 

@@ -17,7 +17,6 @@ using std::chrono::milliseconds;
 namespace {
 
 constexpr const char* key = "lock";
-constexpr milliseconds clocks_apart{12'000}; // Two confirmed times may be 5 s off each, and clocks drift.
 
 } // namespace
 

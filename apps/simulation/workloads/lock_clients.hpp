@@ -14,6 +14,9 @@ namespace crema::simulation {
 
 class lock_clients {
 public:
+  /// Two confirmed times may be 5 s off each, and clocks drift.
+  static constexpr std::chrono::milliseconds clocks_apart{12'000};
+
   struct hooks {
     std::function<bool()> most_clocks_were_touched; ///< Then a lock may end early.
     std::function<void()> found_expired;
