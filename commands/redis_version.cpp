@@ -25,11 +25,12 @@ std::string_view newer_option_of(const command_spec& command, const argument_vie
 
 } // namespace
 
-result<void> check_known_to_redis_7_0(const command_spec& command, const argument_views& args) {
+result<void> check_known_to_redis_7_0(const command_spec& command, const argument_views& args,
+                                      const std::string& older_members) {
   if (is_newer_than_redis_7_0(command))
-    return unfinished_upgrade(command.name);
+    return unfinished_upgrade(command.name, older_members);
   if (auto option = newer_option_of(command, args); !option.empty())
-    return unfinished_upgrade(std::string{command.name} + " ... " + to_lower(option));
+    return unfinished_upgrade(std::string{command.name} + " ... " + to_lower(option), older_members);
   return {};
 }
 

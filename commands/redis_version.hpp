@@ -12,6 +12,7 @@ constexpr int redis_version_number = 0x070400;
 inline bool is_newer_than_redis_7_0(const command_spec& command) { return command.since > "7.0.0"; }
 /// Fails, and asks for the upgrade, if such a node lacks the data command or one of the given options.
 /// @pre The arity is right.
-result<void> check_known_to_redis_7_0(const command_spec& command, const argument_views& args);
+result<void> check_known_to_redis_7_0(const command_spec& command, const argument_views& args,
+                                      const std::string& older_members = {});
 
 } // namespace crema::commands

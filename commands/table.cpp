@@ -67,9 +67,9 @@ reply run(const data_command& command, const arguments& args, keyspace& keys) {
   return to_reply(command.run(args, keys));
 }
 
-unexpected unfinished_upgrade(std::string_view command) {
-  return fail("ERR '" + std::string{command} +
-              "' is not available while a member runs an older release: finish the upgrade");
+unexpected unfinished_upgrade(std::string_view command, const std::string& members) {
+  return fail("ERR '" + std::string{command} + "' is not available while " + (members.empty() ? "a member" : members) +
+              " runs an older release: finish the upgrade");
 }
 
 result<reply> refuse_subcommand(const arguments& args, keyspace& /*keys*/) {

@@ -66,7 +66,8 @@ const data_table& data_commands();
 reply run(const arguments& args, keyspace& keys);
 /// @pre The arity is right.
 reply run(const data_command& command, const arguments& args, keyspace& keys);
-unexpected unfinished_upgrade(std::string_view command);
+/// @param members those that run an older release. Empty: they are not known.
+unexpected unfinished_upgrade(std::string_view command, const std::string& members = {});
 reply to_reply(result<reply>&& outcome);
 /// True if a backup of a strong partition may answer the command in place of the primary.
 inline bool allows_follower_read(const command_spec& x) {

@@ -38,6 +38,9 @@ public:
   bool has_older_members() const override {
     return env_->formats->at(protocol::stored_format::collections).support() == commands::collection_support::refused;
   }
+  std::string members_without_field_deadlines() const override {
+    return env_->formats->at(protocol::stored_format::field_deadlines).state().behind;
+  }
   bool all_speak(uint16_t version) const override { return *env_->oldest_version >= version; }
   std::optional<uint64_t> cluster_ms() const override { return env_->wall_ms(); }
   bool count_keys(const bucket_keys_answer& answer) override {

@@ -36,6 +36,8 @@ public:
   virtual std::set<std::string> members_up() const { return {}; }
   /// True while a member runs a release without collections.
   virtual bool has_older_members() const { return false; }
+  /// The names of the members that have not been seen with this format, which came with the commands of Redis 7.4.
+  virtual std::string members_without_field_deadlines() const { return {}; }
   /// True if all members that are up speak this message version.
   virtual bool all_speak(uint16_t /*version*/) const { return true; }
   /// Milliseconds since 1970, as the members agree. Nothing: the wall clock counts.

@@ -162,7 +162,7 @@ public:
 
   result<void> run(call& c) const override {
     if (!c.env.facts().all_speak(first_with_redis_7_4))
-      CREMA_CHECK(commands::check_known_to_redis_7_0(c.spec, c.args));
+      CREMA_CHECK(commands::check_known_to_redis_7_0(c.spec, c.args, c.env.facts().members_without_field_deadlines()));
     if (c.spec.name != "restore") // Its payload holds many values, which the command checks.
       for (auto argument : c.args)
         CREMA_CHECK(check_value(argument));
