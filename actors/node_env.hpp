@@ -2,6 +2,7 @@
 // output. Immutable and shared; production and simulation differ in how they fill it.
 #pragma once
 
+#include "actors/budget_board.hpp"
 #include "actors/format_gate.hpp"
 #include "actors/membership/addresses.hpp"
 #include "actors/membership/disk_levels.hpp"
@@ -59,8 +60,8 @@ private:
 /// No replica gives a time beyond a bound that is on disk, which is so far above what it has given.
 constexpr uint64_t time_reserve_micros = 1'000'000;
 
-/// Keys that have expired. Each is counted by one node: the primary or the first owner of its partition.
-struct expiry_counts {
+/// Expired or evicted keys. Each is counted by one node: the primary or the first owner of its partition.
+struct removal_counts {
   std::atomic<uint64_t> own{0}, of_peers{0};
 };
 
@@ -99,7 +100,9 @@ struct node_env {
   /// The oldest message version that this node speaks with a member that is up.
   std::shared_ptr<std::atomic<uint16_t>> oldest_version =
       std::make_shared<std::atomic<uint16_t>>(message_version_newest);
-  std::shared_ptr<expiry_counts> expired = std::make_shared<expiry_counts>();
+  std::shared_ptr<removal_counts> expired = std::make_shared<removal_counts>();
+  std::shared_ptr<removal_counts> evicted = std::make_shared<removal_counts>();
+  std::shared_ptr<budget_board> budgets = std::make_shared<budget_board>();
   std::shared_ptr<sentinel_board> sentinel; ///< Null: the node has no Redis clients.
   std::shared_ptr<awaited_replies> awaited;
   std::shared_ptr<condition_board> condition;

@@ -3,8 +3,10 @@
 #include "actors/request/exchange_log.hpp"
 #include "actors/topology/ring_manager.hpp"
 #include "base/text.hpp"
+#include "config/bucket_settings.hpp"
 #include "config/json_text.hpp"
 #include "protocol/partition_ranges.hpp"
+#include "protocol/sizes/bucket_budget.hpp"
 #include "protocol/sizes/cluster_sizes.hpp"
 #include "protocol/topology/split_guards.hpp"
 #include "protocol/topology/topology_copies.hpp"
@@ -56,6 +58,7 @@ std::string blocked_by_absence(const node_state& st) {
 nlohmann::json strong_json(const node_state& st, std::map<std::string, uint64_t>& counters) {
   auto& without_quorum = counters["strong_partitions_without_quorum"];
   auto& read_only = counters["strong_partitions_read_only"];
+  counters["strong_keys_evicted"] = st.env->evicted->own;
   counters["time_unconfirmed"] = st.env->time_is_confirmed() ? 0 : 1;
   counters["disk_sync_ms"] = static_cast<uint64_t>(in_ms(st.env->leases->sync_times_of(st.env->self).recent));
   auto is_up = who_takes_requests(st);
@@ -92,6 +95,10 @@ nlohmann::json strong_json(const node_state& st, std::map<std::string, uint64_t>
 nlohmann::json bucket_json(const node_state& st, const protocol::bucket& b) {
   const auto& ring = *st.ring;
   auto entry = to_json(b, ring.joint());
+  if (auto budget = protocol::budget_of(b, ring.settings); budget.is_shared && budget.bytes != 0) {
+    entry.update(config::budget_json(budget.bytes, budget.policy));
+    entry["maxmemory_shared"] = true;
+  }
   std::map<std::string, size_t> primaries;
   for (auto x = ring.roles.lower_bound({b.id, 0}); x != ring.roles.end() && x->first.bucket == b.id; ++x)
     ++primaries[st.env->name_of(x->second.primary)];

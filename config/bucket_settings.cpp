@@ -1,5 +1,6 @@
 #include "config/bucket_settings.hpp"
 
+#include "base/byte_size.hpp"
 #include "config/loose_json.hpp"
 #include "config/rules.hpp"
 
@@ -19,6 +20,25 @@ std::optional<T> choice_in(object_reader& reader, const std::string& name,
   T value{};
   reader.choice(name, value, choices);
   return reader.has(name) ? std::optional{value} : std::nullopt;
+}
+
+std::optional<uint64_t> maxmemory_in(object_reader& reader) {
+  const auto* given = reader.any("maxmemory");
+  auto bytes = given != nullptr ? parse_byte_size(text_of(*given)) : std::nullopt;
+  if (given != nullptr && !bytes)
+    reader.report("maxmemory", config::quoted(text_of(*given)) + " is not a size", byte_size_allowed);
+  return bytes;
+}
+
+/// The field may also have its name in Redis.
+std::optional<protocol::eviction_policy> policy_in(object_reader& reader) {
+  const auto* name =
+      reader.has("maxmemory-policy") && !reader.has("maxmemory_policy") ? "maxmemory-policy" : "maxmemory_policy";
+  const auto* given = reader.any(name);
+  auto policy = given != nullptr ? protocol::policy_named(text_of(*given)) : std::nullopt;
+  if (given != nullptr && !policy)
+    reader.report(name, config::quoted(text_of(*given)) + " is unknown", protocol::policy_names());
+  return policy;
 }
 
 } // namespace
@@ -45,6 +65,8 @@ protocol::bucket_settings read_bucket_settings(object_reader& reader) {
   x.read_repair = choice_in<protocol::read_repair>(
       reader, "read_repair",
       {{"background", protocol::read_repair::background}, {"foreground", protocol::read_repair::foreground}});
+  x.maxmemory = maxmemory_in(reader);
+  x.maxmemory_policy = policy_in(reader);
   return x;
 }
 
@@ -57,11 +79,17 @@ uint32_t copies_of(const nlohmann::json& bucket) {
   return whole ? protocol::whole_group : static_cast<uint32_t>(number_in(bucket, "n"));
 }
 
+nlohmann::json budget_json(uint64_t bytes, protocol::eviction_policy policy) {
+  return {{"maxmemory", bytes}, {"maxmemory_policy", protocol::word_of(policy)}};
+}
+
 nlohmann::json settings_of(const protocol::bucket& bucket) {
   nlohmann::json settings{{"n", copies_json(bucket.n)},
                           {"durability", bucket.durability == durability::fsync ? "fsync" : "interval"}};
   if (bucket.min_in_sync != 0)
     settings["min_in_sync"] = bucket.min_in_sync;
+  if (bucket.has_eviction_settings())
+    settings.update(budget_json(bucket.maxmemory, bucket.maxmemory_policy));
   if (!bucket.has_primaries())
     settings.update(
         {{"r", bucket.r},
@@ -94,10 +122,13 @@ void read_bucket_kind(object_reader& reader, bucket_mode& mode, conflict_rule& c
   for (const auto* name : {"transactions", "min_in_sync"})
     if (!protocol::has_primaries(mode) && reader.any(name) != nullptr)
       reader.report(name, "applies only to strong buckets", "only with \"mode\": \"strong\"");
+  for (const auto* name : {"maxmemory", "maxmemory_policy", "maxmemory-policy"})
+    if (!protocol::has_primaries(mode) && reader.has(name))
+      reader.report(name, protocol::only_strong_buckets_evict, "only with \"mode\": \"strong\"");
   for (const auto* name : {"conflict", "r", "w", "sloppy", "read_repair"})
     if (protocol::has_primaries(mode) && reader.any(name) != nullptr)
       reader.report(name, "has no meaning in a strong bucket: every in-sync replica takes part",
-                    "n, min_in_sync, durability and transactions");
+                    "n, min_in_sync, durability, transactions, maxmemory and maxmemory_policy");
   if (const auto* sloppy = reader.any("sloppy"); sloppy != nullptr && *sloppy == true && protocol::has_sessions(mode))
     reader.report("sloppy", "has no meaning in a causal bucket: one replica is enough", "false");
 }

@@ -13,13 +13,14 @@ namespace crema::config {
 std::string check_bucket_name(const std::string& name);
 inline const char* const bucket_name_allowed = "1 to 64 letters, digits, '.', '_' or '-', not only digits";
 
-/// n, r, w, min_in_sync, sloppy, durability and read_repair, as far as they are there. A value that is wrong is 0 or
-/// absent.
+/// The fields that can be changed later, as far as they are there. A value that is wrong is 0 or absent.
 protocol::bucket_settings read_bucket_settings(object_reader& reader);
 /// A bucket's `n` as JSON: a number, or "group".
 nlohmann::json copies_json(uint32_t n);
 /// The `n` in a JSON object of unchecked origin; 0: it has none.
 uint32_t copies_of(const nlohmann::json& bucket);
+/// The fields maxmemory and maxmemory_policy.
+nlohmann::json budget_json(uint64_t bytes, protocol::eviction_policy policy);
 /// The reverse of read_bucket_settings().
 nlohmann::json settings_of(const protocol::bucket& bucket);
 /// The settings, and the fields that are fixed when the bucket is created.

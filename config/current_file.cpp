@@ -174,6 +174,10 @@ ordered_json configured_bucket(const json& told) {
       bucket["min_in_sync"] = least;
     for (const auto* field : {"transactions", "durability"})
       bucket[field] = text_in(told, field);
+    if (told.contains("maxmemory")) {
+      bucket["maxmemory"] = number_in(told, "maxmemory");
+      bucket["maxmemory_policy"] = text_in(told, "maxmemory_policy");
+    }
     return bucket;
   }
   for (const auto* field : {"r", "w"})

@@ -72,6 +72,7 @@ public:
     created_with("transactions", quoted(transactions_of(bucket)), quoted(transactions_of(*known)));
     created_with("db", std::to_string(bucket.db), std::to_string(known->db));
     auto here = settings_of(bucket), there = settings_of(*known), unsaid = settings_of(by_default());
+    there.update(budget_json(known->maxmemory, known->maxmemory_policy));
     there["min_in_sync"] = known->min_in_sync_of(known->n);
     for (const auto& [field, value] : here.items())
       if (value != there[field] && value != unsaid[field])

@@ -76,6 +76,8 @@ bucket_config parse_bucket(const json& value, size_t index, size_t nodes, std::v
     reader.report("min_in_sync", std::to_string(*settings.min_in_sync) + " is more than n, " + std::to_string(bucket.n),
                   "1 to " + std::to_string(bucket.n));
   bucket.set_min_in_sync(std::min(settings.min_in_sync.value_or(0), bucket.n));
+  bucket.maxmemory = settings.maxmemory.value_or(0);
+  bucket.maxmemory_policy = settings.maxmemory_policy.value_or(bucket.maxmemory_policy);
   bucket.sloppy = settings.sloppy.value_or(!bucket.has_sessions());
   bucket.durability = settings.durability.value_or(bucket.has_primaries() ? durability::fsync : bucket.durability);
   bucket.read_repair = settings.read_repair.value_or(bucket.read_repair);

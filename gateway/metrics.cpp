@@ -76,6 +76,8 @@ std::vector<MetricFamily> collect_metrics(resp::environment& env) {
       env.total(&statistics::slow_clients));
   add("crema_commands_total", "Commands received", env.total(&statistics::commands));
   add("crema_command_errors_total", "Error replies", env.total(&statistics::errors));
+  add("crema_keyspace_hits_total", "Reads that returned something", env.total(&statistics::found));
+  add("crema_keyspace_misses_total", "Reads that returned nothing", env.total(&statistics::missing));
   add("crema_key_requests_total", "Requests for one key", env.total(&statistics::requests));
   add("crema_request_batches_total", "Batches of requests", env.total(&statistics::batches));
   add("crema_session_requests_total", "Requests in causal buckets", env.total(&statistics::session_requests));

@@ -94,6 +94,8 @@ void add_size_metrics(const nlohmann::json& status, std::vector<MetricFamily>& a
   using labels = std::vector<prometheus::ClientMetric::Label>;
   MetricFamily keys{"crema_bucket_keys", "Keys in the bucket", MetricType::Gauge, {}};
   MetricFamily bytes{"crema_bucket_bytes", "One copy of the bucket, before compression", MetricType::Gauge, {}};
+  MetricFamily budget{
+      "crema_bucket_maxmemory_bytes", "The budget that the bucket has or shares", MetricType::Gauge, {}};
   MetricFamily rate{"crema_bucket_requests_per_second", "Recent requests at all nodes", MetricType::Gauge, {}};
   MetricFamily led{"crema_bucket_primary_partitions", "Partitions that have this primary", MetricType::Gauge, {}};
   MetricFamily owned{"crema_member_bytes", "The copies that the member owns", MetricType::Gauge, {}};
@@ -110,13 +112,14 @@ void add_size_metrics(const nlohmann::json& status, std::vector<MetricFamily>& a
     labels names{{"bucket", text_in(b, "name")}, {"db", text_in(b, "db")}};
     add(keys, names, field_in(b, "keys"));
     add(bytes, names, field_in(b, "bytes"));
+    add(budget, names, field_in(b, "maxmemory"));
     add(rate, names, field_in(b, "requests_per_second"));
     for (const auto& [node, partitions] : field_in(b, "primaries").items())
       add(led, {names[0], names[1], {"primary", node}}, partitions);
   }
   for (const auto& m : config::list_in(status, "members"))
     add(owned, {{"member", text_in(m, "name")}}, field_in(m, "bytes"));
-  for (auto* family : {&keys, &bytes, &rate, &led, &owned})
+  for (auto* family : {&keys, &bytes, &budget, &rate, &led, &owned})
     if (!family->metric.empty())
       all.push_back(std::move(*family));
 }

@@ -222,7 +222,7 @@ struct key_page {
   std::vector<version> versions; ///< The versions of the listed keys and of deleted ones.
   uint64_t examined = 0;         ///< Includes deleted keys and those of other types.
   struct totals {
-    uint64_t keys = 0, expiring = 0, mean_deadline_ms = 0;
+    uint64_t keys = 0, expiring = 0, mean_deadline_ms = 0, bytes = 0;
   };
   std::optional<totals> counts{};
 };
@@ -243,7 +243,7 @@ public:
   /// The answer is `{"error": …}` if a scrub already runs, or if there is none to pause.
   virtual void repair(repair_order order, std::function<void(std::string json)> answer) = 0;
   /// Carries out the order, and reports the result as JSON text. A refusal is `{"error": …}`, which also has the field
-  /// "outdated" if a change of users or settings was made from an older ring.
+  /// "outdated" if a change of users or settings was made from an older ring, or "needs_upgrade".
   virtual void topology(topology_order order, std::function<void(std::string json)> answer) = 0;
   /// The number of keys of a bucket in the whole cluster, or an error in words.
   virtual void count_keys(bucket_id bucket,

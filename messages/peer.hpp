@@ -231,6 +231,8 @@ struct heartbeat {
   /// protocol::strong::awaited_note. Since version 25.
   uint64_t awaiting_client = 0, settled_below = 0;
   bool stops = false, needs_peers = false;
+  uint64_t evicted_keys = 0;  ///< Counted by the sender since its start. Since version 29.
+  std::string budget_sizes{}; ///< budget_board::sizes_for_peers(). Since version 29.
 
   template <class Inspector>
   friend typename Inspector::result_type inspect(Inspector& f, heartbeat& x) {
@@ -247,7 +249,8 @@ struct heartbeat {
         since(first_with_awaited_replies, x.version, x.awaiting_client),
         since(first_with_awaited_replies, x.version, x.settled_below),
         since(first_with_awaited_replies, x.version, x.stops),
-        since(first_with_awaited_replies, x.version, x.needs_peers));
+        since(first_with_awaited_replies, x.version, x.needs_peers),
+        since(first_with_eviction, x.version, x.evicted_keys), since(first_with_eviction, x.version, x.budget_sizes));
   }
 };
 

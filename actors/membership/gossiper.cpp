@@ -30,7 +30,7 @@ struct gossiper_state {
   std::vector<caf::actor> time_users; // And of times.
   std::unique_ptr<protocol::failure_detector> detector;
   std::map<node_id, peer> peers;            // Linked ones.
-  std::map<node_id, uint64_t> expired_keys; // As each peer told last, also over an earlier link.
+  std::map<node_id, uint64_t> expired_keys, evicted_keys; // As each peer told last, also over an earlier link.
   uint64_t epoch = 0;
   protocol::node_progress progress; // Of this node; so are these.
   protocol::node_usage usage;
@@ -70,6 +70,8 @@ heartbeat own_heartbeat(gossiper_self self) {
   h.release = st.env->release;
   h.reaches = protocol::to_id_ranges(st.relays->reaches());
   h.expired_keys = st.env->expired->own;
+  h.evicted_keys = st.env->evicted->own;
+  h.budget_sizes = st.env->budgets->sizes_for_peers();
   auto awaited = st.env->awaited->locked()->note(st.drained, st.env->own_time());
   std::tie(h.awaiting_client, h.settled_below, h.stops, h.needs_peers) =
       std::tie(awaited.client, awaited.settled_below, awaited.stops, awaited.needs_peers);
@@ -213,9 +215,9 @@ void hear_sentinel(gossiper_self self, const heartbeat& h) {
     beat_all(self); // Clients wait until the nodes agree.
 }
 
-void count_expired_keys(gossiper_state& st, const heartbeat& h) {
-  auto before = std::exchange(st.expired_keys[h.from], h.expired_keys);
-  st.env->expired->of_peers += h.expired_keys - (before <= h.expired_keys ? before : 0); // Less: it has restarted.
+void count_removals(removal_counts& all, uint64_t& known, uint64_t told) {
+  auto before = std::exchange(known, told);
+  all.of_peers += told - (before <= told ? before : 0); // Less: the peer has restarted.
 }
 
 /// Not each time: it is rarely looked at, and to be a second out does not matter.
@@ -277,7 +279,9 @@ caf::behavior gossiper(gossiper_self self, const env_ptr& env, std::vector<caf::
         tell_time(self, h.from, from->second, h.time);
         tell_progress(self, from->second, h);
         hear_sentinel(self, h);
-        count_expired_keys(s, h);
+        count_removals(*s.env->expired, s.expired_keys[h.from], h.expired_keys);
+        count_removals(*s.env->evicted, s.evicted_keys[h.from], h.evicted_keys);
+        s.env->budgets->hear(h.from, h.budget_sizes);
         protocol::strong::awaited_note awaited{h.awaiting_client, h.settled_below, h.stops, h.needs_peers};
         if (s.env->awaited->locked()->hear(h.from, awaited, s.env->own_time()))
           beat(self, from->second);

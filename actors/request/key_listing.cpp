@@ -252,7 +252,7 @@ private:
       auto number = [&told](size_t i) { return static_cast<uint64_t>(told.items[i].number); };
       page_.end = told.items.size() >= 4;
       if (page_.end)
-        page_.counts = {number(0), number(1), number(3)};
+        page_.counts = {number(0), number(1), number(3), number(2)};
     } else if (is(kind::remove) && told.what == reply::kind::integer) {
       page_.end = told.number == 0;
     } else if (!is(kind::remove) && told.items.size() >= (uses_ranges_ ? 2U : 1U)) {

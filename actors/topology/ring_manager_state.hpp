@@ -173,8 +173,9 @@ std::string too_old_for(const ring_manager_state& st, const protocol::ring& afte
 // ring_settings.cpp
 std::map<uint16_t, std::set<node_id>> load_upgraded(const storage::store& store);
 void note_version(ring_manager_state& st, node_id node, uint16_t version);
-/// Why the ring must not get its first setting, in words; empty: it may.
-std::string too_old_for_settings(const ring_manager_state& st);
+/// Why the ring must not get the first setting of a kind, in words; empty: it may.
+/// @param version one of protocol::stored_formats. @param needed_by "eviction needs"
+std::string too_old_for_settings(const ring_manager_state& st, uint16_t version, std::string_view needed_by);
 /// Tells the shards which new formats are possible, and proposes one if a shard wants it. Called at every tick.
 void offer_formats(ring_manager_state& st);
 /// Sets node_env::oldest_version. Called at every tick.

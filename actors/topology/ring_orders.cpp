@@ -80,8 +80,12 @@ std::string fill_in(const ring_manager_state& st, std::vector<protocol::topology
 } // namespace
 
 std::string too_old_for(const ring_manager_state& st, const protocol::ring& after) {
+  if (!st.ring().uses_eviction() && after.uses_eviction())
+    if (auto why = too_old_for_settings(st, first_with_eviction, "eviction needs"); !why.empty())
+      return why;
   if (st.ring().settings.empty() && !after.settings.empty())
-    if (auto why = too_old_for_settings(st); !why.empty())
+    if (auto why = too_old_for_settings(st, first_with_collections, "functions and keyspace notifications need");
+        !why.empty())
       return why;
   std::vector<std::pair<uint16_t, std::string>> features; // Each with the first version that knows it.
   for (const auto& format : protocol::stored_formats)

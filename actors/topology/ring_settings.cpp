@@ -69,13 +69,13 @@ void note_version(ring_manager_state& st, node_id node, uint16_t version) {
     st.note_write(st.store->write(*batch));
 }
 
-std::string too_old_for_settings(const ring_manager_state& st) {
-  auto names = joined_names(st, members_behind(st, first_with_collections));
+std::string too_old_for_settings(const ring_manager_state& st, uint16_t version, std::string_view needed_by) {
+  auto names = joined_names(st, members_behind(st, version));
   if (names.empty())
     return {};
-  return fmt::format("{} has not been seen with this release, which functions and keyspace notifications need "
+  return fmt::format("{} has not been seen with this release, which {} "
                      "(allowed: after it has been upgraded and started, or removed)",
-                     names);
+                     names, needed_by);
 }
 
 void publish_oldest_version(const ring_manager_state& st) {

@@ -28,19 +28,25 @@ void propose_users(ring_manager_self self) {
     auto result = protocol::with_users(st.ring(), order.changes);
     auto* next = std::get_if<protocol::ring>(&result);
     auto why = next == nullptr ? std::get<protocol::refused>(result).why : too_old_for(st, *next);
+    auto needs_upgrade = next != nullptr && !why.empty();
     if (next != nullptr && why.empty()) { // It may be the first change of all, and these name the members' disks.
       next->origin = next->origin == 0 ? st.env->origin : next->origin;
       protocol::learn_directories(next->members, known_directories(st));
       why = not_proposable(*next, !st.agreed->may_vote());
-      if (!why.empty() && st.now() <= order.until) { // Nodes are ready before they know each other's disks.
-        order.next = st.now() + ring_manager_state::users_try_every;
-        return st.user_orders.push_front(std::move(order));
-      }
+    }
+    // Nodes are ready before they know each other's disks and versions.
+    auto may_pass =
+        needs_upgrade ? next->uses_eviction() && st.peers.size() + 1 < st.ring().members.size() : next != nullptr;
+    if (!why.empty() && may_pass && st.now() <= order.until) {
+      order.next = st.now() + ring_manager_state::users_try_every;
+      return st.user_orders.push_front(std::move(order));
     }
     if (!why.empty()) {
       auto refusal = error_json(why);
       if (next == nullptr && std::get<protocol::refused>(result).is_outdated)
         refusal["outdated"] = true;
+      if (needs_upgrade)
+        refusal["needs_upgrade"] = true;
       order.answer(json_text(refusal));
       continue;
     }

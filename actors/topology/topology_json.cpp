@@ -1,5 +1,6 @@
 #include "actors/topology/ring_manager.hpp"
 #include "config/bucket_settings.hpp"
+#include "protocol/sizes/bucket_budget.hpp"
 #include "protocol/topology/topology_copies.hpp"
 
 #include <fmt/format.h>
@@ -86,6 +87,8 @@ nlohmann::json to_json(const protocol::bucket& b, bool joint) {
     if (auto least = b.min_in_sync_of(joint ? b.beside().n : b.n); least != 0)
       result["min_in_sync"] = least;
   }
+  if (b.has_eviction_settings())
+    result.update(config::budget_json(b.maxmemory, b.maxmemory_policy));
   if (b.other && joint)
     result["next"] = {{"n", config::copies_json(b.other->n)}, {"r", b.other->r}, {"w", b.other->w}};
   return result;
@@ -133,8 +136,11 @@ nlohmann::json to_json(const protocol::ring& ring, const protocol::topology_stat
                        {"epoch", epoch_of(m.id)}});
   }
   auto buckets = nlohmann::json::array();
-  for (const auto& b : ring.buckets)
+  for (const auto& b : ring.buckets) {
     buckets.push_back(to_json(b, ring.joint()));
+    if (auto budget = protocol::budget_of(b, ring.settings); budget.is_shared)
+      buckets.back()["shared_budget"] = config::budget_json(budget.bytes, budget.policy);
+  }
   auto groups = nlohmann::json::array();
   for (const auto& g : ring.groups) {
     auto nodes = nlohmann::json::array();

@@ -10,6 +10,7 @@
 #include "apps/transfer/wall_clock.hpp"
 #include "config/json_reader.hpp"
 #include "config/json_text.hpp"
+#include "config/loose_json.hpp"
 
 #include <fmt/format.h>
 
@@ -45,9 +46,11 @@ int restore_run::run() {
   for (const auto& step : plan_.steps)
     all += step.saved->keys;
   progress_ = std::make_unique<progress>(o_.quiet, all);
-  for (const auto& step : plan_.steps)
-    if (!write_bucket(step))
-      return stop();
+  auto is_complete =
+      std::all_of(plan_.steps.begin(), plan_.steps.end(), [this](const auto& x) { return write_bucket(x); });
+  set_budgets();
+  if (!is_complete)
+    return stop();
   progress_->end("restored", keys_, bytes_);
   expired_ += collections_.expired();
   if (expired_ > 0 && !o_.quiet)
@@ -145,8 +148,25 @@ void restore_run::tell_plan() const {
 bool restore_run::create_buckets() {
   auto changes = nlohmann::json::array();
   for (const auto& step : plan_.steps)
-    if (!step.create.is_null())
+    if (!step.create.is_null()) {
       changes.push_back({{"create-bucket", step.create}});
+      changes.back()["create-bucket"].erase("maxmemory");
+    }
+  return change_buckets(changes);
+}
+
+/// A new bucket gets its budget after its keys. A full one is a little above its budget, and would refuse the last
+/// ones.
+void restore_run::set_budgets() {
+  auto changes = nlohmann::json::array();
+  for (const auto& step : plan_.steps)
+    if (auto bytes = config::number_in(step.create, "maxmemory"); bytes > 0)
+      changes.push_back({{"set-bucket", {{"name", step.into}, {"maxmemory", bytes}}}});
+  if (!change_buckets(changes))
+    failures_.add("maxmemory was not restored: set it with `crema ctl bucket set`");
+}
+
+bool restore_run::change_buckets(const nlohmann::json& changes) const {
   if (changes.empty())
     return true;
   ctl_options at_nodes;

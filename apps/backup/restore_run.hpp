@@ -40,6 +40,8 @@ private:
   bool are_empty();
   void tell_plan() const;
   bool create_buckets();
+  void set_budgets();
+  bool change_buckets(const nlohmann::json& changes) const;
   bool write_bucket(const restore_step& step);
   /// @returns false if the pipeline has given up; so does write_part().
   bool write_values(const restore_step& step, saved_key&& x);

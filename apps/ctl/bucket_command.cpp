@@ -5,6 +5,7 @@
 #include "apps/ctl/topology_table.hpp"
 #include "base/text.hpp"
 #include "config/topology_changes.hpp"
+#include "protocol/topology/topology_costs.hpp"
 
 #include <fmt/format.h>
 
@@ -35,6 +36,11 @@ std::string format_buckets(const nlohmann::json& topology) {
                         quorums ? numbers_of(b) + becomes : harmless(text_in(b, "n")), text_if(quorums, b, "conflict"),
                         text_in(b, "durability"), text_if(quorums, b, "quorum"), text_if(quorums, b, "read_repair"));
   }
+  for (const auto& b : list_in(topology, "buckets"))
+    if (auto bytes = number_in(b, "maxmemory"); bytes > 0)
+      text += harmless(fmt::format("{}: maxmemory {}, {}", text_in(b, "name"), protocol::bytes_in_words(bytes),
+                                   text_in(b, "maxmemory_policy"))) +
+              "\n";
   return text;
 }
 
@@ -135,7 +141,8 @@ void add_bucket_command(const add_ctl_command& add, const std::shared_ptr<ctl_op
   command->add_flag("--yes", options->yes, "Drop without asking for confirmation");
   command->footer(
       "Fields, as in the configuration file: n, r, w, sloppy, durability, read_repair. create also takes db, "
-      "conflict\nand mode (eventual, causal or strong). Strong buckets take n, min_in_sync, durability, transactions.\n"
+      "conflict\nand mode (eventual, causal or strong). Strong buckets take n, min_in_sync, durability, transactions,\n"
+      "maxmemory and maxmemory_policy.\n"
       "set keeps omitted fields. create defaults to n=3 (at most the number of nodes), r and w a majority of n\n(1 in "
       "a causal bucket), and the lowest free db. Default values of r and w follow n. Changing n adds or\nremoves "
       "replicas in a background job (crema ctl jobs); the bucket stays available.\n"
@@ -144,6 +151,7 @@ void add_bucket_command(const add_ctl_command& add, const std::shared_ptr<ctl_op
       "  crema ctl bucket create carts conflict=siblings\n"
       "  crema ctl bucket create feed mode=causal\n"
       "  crema ctl bucket create shop mode=strong transactions=bucket\n"
+      "  crema ctl bucket create cache mode=strong maxmemory=10gb maxmemory_policy=allkeys-lru\n"
       "  crema ctl bucket set carts n=5 w=4 r=2\n"
       "  crema ctl bucket drop carts");
 }

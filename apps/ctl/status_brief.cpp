@@ -35,13 +35,15 @@ json with_sizes_in_words(json bucket) {
     bucket["keys"] = about + text_in(bucket, "keys");
     bucket["bytes"] = about + protocol::bytes_in_words(number_in(bucket, "bytes"));
   }
+  if (auto bytes = number_in(bucket, "maxmemory"); bytes > 0)
+    bucket["maxmemory"] = protocol::bytes_in_words(bytes) + (bucket.contains("maxmemory_shared") ? " (shared)" : "");
   if (auto told = field_in(bucket, "requests_per_second"); told.is_number()) {
     auto rate = told.get<double>();
     bucket["requests/s"] = fmt::format("{:.{}f}", rate, rate > 0 && rate < 10 ? 1 : 0);
   }
   if (auto nodes = field_in(bucket, "primaries").size(); nodes > 1)
     bucket["primary"] = fmt::format("{} nodes", nodes);
-  for (const char* name : {"exact", "requests_per_second", "primaries"})
+  for (const char* name : {"exact", "maxmemory_shared", "requests_per_second", "primaries"})
     bucket.erase(name);
   return bucket;
 }

@@ -48,6 +48,8 @@ public:
     return true;
   }
   uint64_t expired_keys() const override { return env_->expired->own + env_->expired->of_peers; }
+  uint64_t evicted_keys() const override { return env_->evicted->own + env_->evicted->of_peers; }
+  uint64_t used_bytes(bucket_id bucket) const override { return env_->budgets->used_bytes(bucket); }
 
   void settle(protocol::past& seen) const override { env_->settled->settle(seen); }
   std::optional<protocol::restored_data> restored() const override { return env_->settled->get().restored; }

@@ -45,6 +45,10 @@ std::vector<protocol::user_change> cluster_options::changes_for(const protocol::
   return changes;
 }
 
+bool cluster_options::postpone_budget() {
+  return settings_.erase(protocol::setting::maxmemory) + settings_.erase(protocol::setting::maxmemory_policy) > 0;
+}
+
 cluster_options::texts cluster_options::differences_from(const protocol::ring& ring) const {
   texts differing;
   for (const auto& [name, value] : settings_)

@@ -22,6 +22,8 @@ public:
 
   /// The changes that the ring still needs.
   std::vector<protocol::user_change> changes_for(const protocol::ring& ring) const;
+  /// Leaves maxmemory and its policy to a later start. @returns whether they were given.
+  bool postpone_budget();
   /// The given settings that have another value in the ring.
   texts differences_from(const protocol::ring& ring) const;
   /// Notes what the next start compares its options with.

@@ -131,7 +131,10 @@ bool serve_hooks::prepare(const protocol::ring& ring, client_backend& node) {
     auto told = nlohmann::json::parse(outcome_.get(), nullptr, false);
     agreed_epoch_ = config::number_in(told, "epoch");
     auto why = config::text_in(told, "error");
-    if (!why.empty() && std::exchange(refusal_, why) != why)
+    // A rolling upgrade goes on only when this node serves. The last node to be upgraded then stores the budget.
+    if (told.contains("needs_upgrade") && cluster_options_.postpone_budget())
+      log_->warn("maxmemory and its policy have no effect yet: {}", why);
+    else if (!why.empty() && std::exchange(refusal_, why) != why)
       log_->warn("clients have to wait until the cluster has agreed on the options of this node: {}", why);
   }
   if (ring.epoch < agreed_epoch_)

@@ -51,7 +51,7 @@ private:
   const bool is_new_;
   const std::vector<std::string> warnings_;
   const password_option password_;
-  const cluster_options cluster_options_;
+  cluster_options cluster_options_;
   first_load load_{options_, directory_};
   bool loads_data_ = false;
   std::shared_ptr<spdlog::logger> log_;

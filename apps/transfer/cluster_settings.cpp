@@ -1,6 +1,8 @@
 #include "apps/transfer/cluster_settings.hpp"
 
 #include "base/result.hpp"
+#include "config/json_text.hpp"
+#include "config/loose_json.hpp"
 #include "protocol/ring/script_times.hpp"
 
 #include <algorithm>
@@ -20,6 +22,10 @@ result<resp_reply> ask_or_fail(pipeline& nodes, const std::vector<std::string>& 
 
 std::string default_of(const std::string& name) {
   constexpr protocol::script_times usual;
+  if (name == protocol::setting::maxmemory)
+    return "0";
+  if (name == protocol::setting::maxmemory_policy)
+    return protocol::word_of(protocol::eviction_policy::noeviction);
   if (name == protocol::setting::busy_after)
     return std::to_string(usual.busy_after.count());
   return name == protocol::setting::cpu_limit ? std::to_string(usual.cpu_limit.count()) : "";
@@ -77,6 +83,44 @@ result<void> restore_setting(pipeline& nodes, const std::string& name, const std
   return {};
 }
 
+/// The description of a db that shares the budget of `crema serve`; null in other clusters.
+result<nlohmann::json> db_with_shared_budget(pipeline& nodes) {
+  CREMA_TRY(auto told, ask_or_fail(nodes, {"KV.TOPOLOGY", "SHOW"}));
+  for (const auto& b : config::list_in(parse_json(told.text), "buckets"))
+    if (b.contains("shared_budget"))
+      return b;
+  return nlohmann::json();
+}
+
+result<void> save_shared_budget(pipeline& nodes, cluster_settings& saved) {
+  CREMA_TRY(auto db, db_with_shared_budget(nodes));
+  for (auto [name, field] : {std::pair{protocol::setting::maxmemory, "maxmemory"},
+                             std::pair{protocol::setting::maxmemory_policy, "maxmemory_policy"}})
+    if (auto value = config::text_in(config::field_in(db, "shared_budget"), field);
+        !db.is_null() && value != default_of(name))
+      saved.others[name] = std::move(value);
+  return {};
+}
+
+/// The policy comes first, so that a full cache refuses no write in between.
+result<void> restore_shared_budget(pipeline& nodes, const cluster_settings& saved, bool overwrite,
+                                   std::vector<std::string>& notes) {
+  CREMA_TRY(auto db, db_with_shared_budget(nodes));
+  if (!db.is_null() && !nodes.select(config::text_in(db, "name")))
+    return fail(nodes.why());
+  for (const std::string name : {protocol::setting::maxmemory_policy, protocol::setting::maxmemory}) {
+    auto found = saved.others.find(name);
+    if (found == saved.others.end())
+      continue;
+    if (db.is_null())
+      notes.push_back(name + " " + found->second +
+                      " was shared by all dbs; here `crema ctl bucket set` sets it for each bucket");
+    else
+      CREMA_CHECK(restore_setting(nodes, name, found->second, overwrite, notes));
+  }
+  return {};
+}
+
 } // namespace
 
 result<std::vector<std::string>> read_libraries(pipeline& nodes) {
@@ -99,6 +143,8 @@ std::vector<std::string> save_cluster_settings(pipeline& nodes, cluster_settings
     saved.libraries = std::move(*libraries);
   else
     notes.push_back("function libraries are not in this backup: " + libraries.error().text);
+  if (auto done = save_shared_budget(nodes, saved); !done)
+    notes.push_back("maxmemory is not in this backup: " + done.error().text);
   auto events = read_setting(nodes, events_setting);
   if (events)
     saved.keyspace_events = std::move(*events);
@@ -129,6 +175,9 @@ std::vector<std::string> restore_cluster_settings(pipeline& nodes, const cluster
   if (!saved.libraries.empty())
     if (auto done = restore_libraries(nodes, saved, overwrite, notes, failed_ones); !done)
       failed_ones.add("function libraries were not restored: " + done.error().text);
+  if (values.erase(protocol::setting::maxmemory) + values.erase(protocol::setting::maxmemory_policy) > 0)
+    if (auto done = restore_shared_budget(nodes, saved, overwrite, notes); !done)
+      failed_ones.add("maxmemory was not restored: " + done.error().text);
   for (const auto& [name, value] : values)
     if (auto done = restore_setting(nodes, name, value, overwrite, notes); !done)
       failed_ones.add(name + " was not restored: " + done.error().text);

@@ -1,4 +1,5 @@
 // CONFIG: what clients and frameworks ask about the server, and the few settings that change while it runs.
+#include "base/byte_size.hpp"
 #include "base/glob.hpp"
 #include "base/types.hpp"
 #include "base/whole_number.hpp"
@@ -8,20 +9,18 @@
 #include "gateway/dispatch/requester.hpp"
 #include "gateway/dispatch/settings_edit.hpp"
 #include "protocol/ring/script_times.hpp"
+#include "protocol/sizes/bucket_budget.hpp"
 
 #include <spdlog/logger.h>
 
 #include <algorithm>
 #include <functional>
-#include <limits>
 #include <optional>
 #include <set>
 
 namespace crema::gateway::resp {
 
 namespace {
-
-constexpr int64_t largest = std::numeric_limits<int64_t>::max();
 
 struct parameter {
   std::string name;
@@ -43,20 +42,21 @@ std::optional<std::string> set_log_level(const options& opts, std::string_view t
   return "argument(s) must be one of the following: trace, debug, info, warn, error, off";
 }
 
-result<int64_t> parse_number(std::string_view text, int64_t smallest) {
+result<int64_t> parse_number(std::string_view text, int64_t smallest, int64_t largest = INT64_MAX) {
   auto x = protocol::to_integer(text);
   if (!x)
     return fail("argument couldn't be parsed into an integer");
-  if (*x < smallest)
+  if (*x < smallest || *x > largest)
     return fail("argument must be between " + std::to_string(smallest) + " and " + std::to_string(largest) +
                 " inclusive");
   return *x;
 }
 
 template <class Number>
-parameter number(std::string name, std::atomic<Number>& place, int64_t smallest) {
-  return {std::move(name), std::to_string(place.load()), [&place, smallest](auto text) -> std::optional<std::string> {
-            auto x = parse_number(text, smallest);
+parameter number(std::string name, std::atomic<Number>& place, int64_t smallest, int64_t largest = INT64_MAX) {
+  return {std::move(name), std::to_string(place.load()),
+          [&place, smallest, largest](auto text) -> std::optional<std::string> {
+            auto x = parse_number(text, smallest, largest);
             if (!x)
               return x.error().text;
             place = static_cast<Number>(*x);
@@ -121,6 +121,51 @@ parameter cluster_support(const call& c, ring_settings& wanted) {
           }};
 }
 
+result<std::string> canonical_maxmemory(std::string_view text) {
+  if (auto bytes = parse_byte_size(text))
+    return std::to_string(*bytes);
+  return fail("argument must be a memory value");
+}
+
+result<std::string> canonical_policy(std::string_view text) {
+  if (auto policy = protocol::policy_named(text))
+    return protocol::word_of(*policy);
+  return fail("argument(s) must be one of the following: " + protocol::policy_names());
+}
+
+/// maxmemory or its policy: a field of the selected bucket, or a setting that the dbs of `crema serve` share.
+struct budget_field {
+  const char* name;
+  result<std::string> (*canonical)(std::string_view);
+  std::string (*text_of)(protocol::bucket_budget);
+};
+constexpr budget_field maxmemory_field{protocol::setting::maxmemory, canonical_maxmemory,
+                                       [](protocol::bucket_budget x) { return std::to_string(x.bytes); }};
+constexpr budget_field policy_field{protocol::setting::maxmemory_policy, canonical_policy,
+                                    [](protocol::bucket_budget x) { return std::string{protocol::word_of(x.policy)}; }};
+
+parameter budget_parameter(const budget_field& field, const call& c, ring_settings& wanted) {
+  const auto* newest = c.env.view().find_bucket(c.client.bucket().id);
+  auto budget = protocol::budget_of(newest != nullptr ? *newest : c.client.bucket(), *c.env.settings());
+  auto set = [&field, &c, &wanted, budget](std::string_view text) -> std::optional<std::string> {
+    auto value = field.canonical(text);
+    if (!value)
+      return value.error().text;
+    if (*value == field.text_of(budget))
+      return std::nullopt;
+    if (!c.client.bucket().has_primaries())
+      return std::string{protocol::only_strong_buckets_evict} + ": SELECT a strong one first";
+    if (c.in_exec)
+      return not_in_exec;
+    if (budget.is_shared)
+      wanted[field.name] = *value == field.text_of({}) ? "" : *value;
+    else
+      wanted[protocol::bucket_setting(c.client.bucket().id, field.name)] = *value;
+    return std::nullopt;
+  };
+  return {field.name, field.text_of(budget), set};
+}
+
 /// A setting of Redis' persistence. A request for less than the node does anyway is granted, and changes nothing.
 /// @param granted empty: any value.
 parameter persistence(std::string name, std::string value, std::vector<std::string_view> granted) {
@@ -154,8 +199,13 @@ std::vector<parameter> parameters(const call& c, ring_settings& wanted) {
           persistence("appendfsync", syncs_each_write ? "always" : "everysec", {"everysec", "no"}),
           {"replica-read-only", "no"},
           {"slave-read-only", "no"},
-          {"maxmemory", "0"},
-          {"maxmemory-policy", "noeviction"},
+          budget_parameter(maxmemory_field, c, wanted),
+          budget_parameter(policy_field, c, wanted),
+          number("maxmemory-samples", env.eviction_tuning.samples, 1, 64),
+          number("maxmemory-eviction-tenacity", env.eviction_tuning.tenacity, 0, 100),
+          number("lfu-log-factor", env.eviction_tuning.log_factor, 0, INT32_MAX),
+          number("lfu-decay-time", env.eviction_tuning.decay_minutes, 0, INT32_MAX),
+          {"maxmemory-clients", "0"},
           {"maxclients", std::to_string(opts.max_clients)},
           {"databases", std::to_string(last_db + 1)},
           {"loglevel", opts.facts->log_level(), [&opts](auto level) { return set_log_level(opts, level); }},

@@ -3,6 +3,7 @@
 #include "gateway/admin/shared.hpp"
 #include "gateway/dispatch/requester.hpp"
 #include "gateway/sentinel/topology.hpp"
+#include "protocol/sizes/bucket_budget.hpp"
 
 #include <fmt/format.h>
 
@@ -76,21 +77,33 @@ std::string in_units(uint64_t bytes) {
   return unit == 0 ? fmt::format("{}B", bytes) : fmt::format("{:.2f}{}", x, units[unit]);
 }
 
+void add_size(info_text& out, const std::string& name, uint64_t bytes) {
+  out.field(name, bytes);
+  out.field(name + "_human", in_units(bytes));
+}
+
+/// The selected bucket if it is strong, or else null. Its used_memory is stored data, so that it compares with
+/// maxmemory.
+const protocol::bucket* measured_bucket(const environment& env, const client_info& reader) {
+  const auto* bucket = env.view().find_db(reader.db);
+  return bucket != nullptr && bucket->has_primaries() ? bucket : nullptr;
+}
+
 void info_memory(environment& env, info_text& out) {
   out.section("Memory");
-  auto field = [&out](const std::string& name, uint64_t bytes) {
-    out.field(name, bytes);
-    out.field(name + "_human", in_units(bytes));
-  };
+  auto field = [&out](const std::string& name, uint64_t bytes) { add_size(out, name, bytes); };
+  const auto* bucket = measured_bucket(env, *out.reader);
+  auto budget = bucket != nullptr ? protocol::budget_of(*bucket, *env.settings()) : protocol::bucket_budget{};
   auto resident = resident_bytes();
-  field("used_memory", resident);
+  field("used_memory",
+        bucket != nullptr ? std::max(env.facts().used_bytes(bucket->id), protocol::used_memory_min) : resident);
   field("used_memory_rss", resident);
   field("used_memory_peak", std::max(resident, resident_bytes_max()));
   field("total_system_memory",
         static_cast<uint64_t>(sysconf(_SC_PHYS_PAGES)) * static_cast<uint64_t>(sysconf(_SC_PAGESIZE)));
   out.field("number_of_cached_scripts", env.scripts.size());
-  field("maxmemory", 0);
-  out.field("maxmemory_policy", "noeviction");
+  field("maxmemory", budget.bytes);
+  out.field("maxmemory_policy", protocol::word_of(budget.policy));
 }
 
 /// A node logs every write to disk, which is nearest to Redis' append-only file.
@@ -121,7 +134,8 @@ void info_stats(environment& env, info_text& out) {
   out.field("rejected_connections", env.rejected);
   uint64_t expired_before = env.expired_at_reset;
   out.field("expired_keys", env.facts().expired_keys() - expired_before);
-  out.field("evicted_keys", 0);
+  uint64_t evicted_before = env.evicted_at_reset;
+  out.field("evicted_keys", env.facts().evicted_keys() - evicted_before);
   out.field("keyspace_hits", env.recent(&statistics::found));
   out.field("keyspace_misses", env.recent(&statistics::missing));
   out.field("pubsub_channels", env.channels.own_names(subscription::channel));
@@ -268,11 +282,12 @@ void run_info(call& c) {
   if (reader.on_sentinel_port)
     return c.reply.verbatim(c.client.user() != nullptr ? write_sections(c.env, reader, c.args, sentinel_sections)
                                                        : write_sections(c.env, reader, c.args, open_sections));
-  auto text = info_without_keyspace(c.env, reader, c.args);
-  if (!asks_for_section(c.args, "keyspace") || c.in_exec)
-    return c.reply.verbatim(text);
-  c.requests.ask(c, keyspace_request{std::move(text)},
-                 on_success([](completion& done) { done.out.verbatim(done.text()); }));
+  keyspace_request rest{info_without_keyspace(c.env, reader, c.args), asks_for_section(c.args, "keyspace")};
+  if (const auto* bucket = measured_bucket(c.env, reader); bucket != nullptr && asks_for_section(c.args, "memory"))
+    rest.measured = protocol::buckets_in_budget(*bucket, c.env.view().buckets, *c.env.settings());
+  if ((!rest.adds_keyspace && rest.measured.empty()) || c.in_exec)
+    return c.reply.verbatim(rest.info);
+  c.requests.ask(c, std::move(rest), on_success([](completion& done) { done.out.verbatim(done.text()); }));
 }
 
 } // namespace
@@ -286,6 +301,24 @@ bool asks_for_section(const argument_views& args, std::string_view section, bool
 
 std::string info_without_keyspace(environment& env, const client_info& reader, const argument_views& args) {
   return write_sections(env, reader, args, info_sections);
+}
+
+std::string with_used_memory(std::string info, const std::vector<bucket_id>& measured,
+                             const std::vector<bucket_keys>& counted) {
+  uint64_t bytes = 0;
+  for (auto id : measured) {
+    auto x = std::find_if(counted.begin(), counted.end(), [id](const auto& y) { return y.bucket == id; });
+    if (x == counted.end())
+      return info;
+    bytes += x->bytes;
+  }
+  if (!measured.empty()) {
+    info_text lines{"\n"};
+    add_size(lines, "used_memory", std::max(bytes, protocol::used_memory_min));
+    auto begin = info.find("\nused_memory:");
+    info.replace(begin, info.find("used_memory_rss:", begin) - begin, lines.text);
+  }
+  return info;
 }
 
 std::string with_keyspace(std::string info, const cluster_view& view, const std::vector<bucket_keys>& counted) {

@@ -21,6 +21,9 @@ uint64_t resident_bytes_max();
 /// True if these arguments of INFO include the section. @param by_default INFO without arguments has it.
 bool asks_for_section(const argument_views& args, std::string_view section, bool by_default = true);
 std::string info_without_keyspace(environment& env, const client_info& reader, const argument_views& args);
+/// Replaces used_memory by the bytes of these buckets, if all of them were counted.
+std::string with_used_memory(std::string info, const std::vector<bucket_id>& measured,
+                             const std::vector<bucket_keys>& counted);
 /// Appends the last section of INFO, which needs the counts of keys.
 std::string with_keyspace(std::string info, const cluster_view& view, const std::vector<bucket_keys>& counted);
 

@@ -38,9 +38,11 @@ struct sync_point_request {
 struct key_count_request {
   bucket_id bucket = 0;
 };
-/// The reply is this text of INFO followed by the keyspace section.
+/// The reply is this text of INFO, completed with the counts of the primaries.
 struct keyspace_request {
   std::string info;
+  bool adds_keyspace = true;
+  std::vector<bucket_id> measured{}; ///< The buckets whose bytes are used_memory. Empty: the text keeps its value.
 };
 /// The reply has `count` 1 if the password is right.
 struct password_check {

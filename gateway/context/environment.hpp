@@ -150,6 +150,10 @@ public:
   /// Passes changes and invalidations to all threads that serve clients.
   std::function<void(const std::shared_ptr<const tracking_news>&)> tell_trackers = [](const auto&) {};
   tracking_totals tracking;
+  /// Redis' parameters for its sampling of victims. CONFIG keeps them for clients, and they have no effect.
+  struct {
+    std::atomic<int64_t> samples{5}, tenacity{10}, log_factor{10}, decay_minutes{1};
+  } eviction_tuning;
   peer_exchange peers{*this};
   std::atomic<uint32_t> monitors{0};
   std::atomic<uint64_t> connected{0}, blocked{0};
@@ -159,6 +163,7 @@ public:
   std::atomic<uint64_t> accepted{0};
   std::atomic<uint64_t> rejected{0};
   std::atomic<uint64_t> expired_at_reset{0}; ///< node_facts::expired_keys() at the last CONFIG RESETSTAT.
+  std::atomic<uint64_t> evicted_at_reset{0}; ///< The same for evicted_keys().
   std::atomic<bool> cut_off{false};          ///< sentinel_state::sends_clients_away().
   const uint64_t started_ms;
 

@@ -76,7 +76,7 @@ void key_census::on_tick(uint64_t steady_us) {
 
 void key_census::finish(uint64_t id, std::unique_lock<std::mutex>& lock) {
   struct sum {
-    uint64_t keys = 0, expiring = 0;
+    uint64_t keys = 0, expiring = 0, bytes = 0;
     double left_ms = 0; // The time to live of all expiring keys together.
     bool is_complete = true;
   };
@@ -88,6 +88,7 @@ void key_census::finish(uint64_t id, std::unique_lock<std::mutex>& lock) {
     auto left_ms = counts.mean_deadline_ms - std::min(counts.mean_deadline_ms, x.asked.cluster_ms);
     auto& to = sums[where.bucket];
     to.is_complete = to.is_complete && known.counts && x.asked.steady_us < known.asked_us + remembered_us;
+    to.bytes += counts.bytes;
     to.keys += counts.keys;
     to.expiring += counts.expiring;
     to.left_ms += static_cast<double>(counts.expiring) * static_cast<double>(left_ms);
@@ -97,7 +98,8 @@ void key_census::finish(uint64_t id, std::unique_lock<std::mutex>& lock) {
   for (const auto& [bucket, all] : sums)
     if (all.is_complete)
       counted.push_back({bucket, all.keys, all.expiring,
-                         static_cast<uint64_t>(all.left_ms / std::max(1.0, static_cast<double>(all.expiring)))});
+                         static_cast<uint64_t>(all.left_ms / std::max(1.0, static_cast<double>(all.expiring))),
+                         all.bytes});
   x.answer(counted);
   lock.lock();
 }

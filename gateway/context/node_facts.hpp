@@ -46,6 +46,9 @@ public:
   virtual bool count_keys(const bucket_keys_answer& /*answer*/) { return false; }
   /// The number of keys that have expired in the whole cluster.
   virtual uint64_t expired_keys() const { return 0; }
+  virtual uint64_t evicted_keys() const { return 0; }
+  /// The bytes that count against the budget of a strong bucket, as far as this node knows without asking.
+  virtual uint64_t used_bytes(bucket_id /*bucket*/) const { return 0; }
 
   // Causal sessions.
   /// Removes the writes that all owners have from a session's past.

@@ -27,6 +27,20 @@ size_t count_values(std::string_view reply, size_t at, statistics& stats) {
   return at - reply.size();
 }
 
+/// True for reads of keys, including GETEX and GETDEL.
+bool is_lookup(const command& spec) {
+  if (!spec.takes_keys())
+    return false;
+  auto returns_value = (spec.keys.runs[0].use & commands::key_use::accesses) != 0;
+  return spec.has(flag::readonly) || (returns_value && !spec.has(flag::denyoom) && spec.group == "string");
+}
+
+/// True for the replies that reads give for a missing key.
+bool is_miss(std::string_view reply) {
+  constexpr std::string_view empty[] = {"$-1", "*-1", "_", "*0", "%0", "~0", ":0", ":-2", "+none"};
+  return std::find(std::begin(empty), std::end(empty), reply.substr(0, reply.find('\r'))) != std::end(empty);
+}
+
 /// @param bucket its place in bucket_times. @param arguments returns them for SLOWLOG.
 template <class Arguments>
 void count_call(client_state& client, const command& spec, uint16_t bucket, uint64_t micros, bool failed,
@@ -97,8 +111,13 @@ void count_completed(completion& done, std::string_view reply, const command_hea
   auto micros = std::max(stats.now_us, command.began_us) - command.began_us;
   count_call(done.client, *command.spec, command.timed_as, micros, failed, [&head] { return head.arguments(); });
   keep_trace(done, micros, reply, head);
-  if (!command.spec->has(flag::returns_values) || failed || command.explained)
+  if (failed || command.explained)
     return;
+  if (!command.spec->has(flag::returns_values)) {
+    if (is_lookup(*command.spec))
+      (is_miss(reply) ? stats.missing : stats.found).add(1);
+    return;
+  }
   auto at = count_values(reply, 0, stats);
   if (command.rest)
     command.rest->observe([at, &stats](std::string_view step) mutable { at = count_values(step, at, stats); });

@@ -86,8 +86,6 @@ result<void> apply_scan_options(const call& c, const commands::listing_options& 
   return {};
 }
 
-bool is_db_of_redis(const protocol::bucket& b) { return b.db < protocol::served_dbs && b.has_primaries(); }
-
 result<void> add_other_dbs(call& c, key_scan& flush) {
   const argument_views flushall{"flushall"};
   for (const auto& b : c.client.view().buckets) {

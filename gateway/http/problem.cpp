@@ -45,7 +45,8 @@ const std::vector<problem_kind>& all_problems() {
       {"busy", status::service_unavailable, "ask again later, with fewer requests at a time"},
       {"starting", status::service_unavailable, "ask again in a moment, or another node"},
       {"drained", status::service_unavailable, "ask the nodes that the message names"},
-      {"no_space", status::insufficient_storage, "delete keys, or add disk space ('crema ctl status' names the nodes)"},
+      {"no_space", status::insufficient_storage,
+       "delete keys, raise maxmemory, or add disk space ('crema ctl status' names the nodes)"},
       {"timeout", status::gateway_timeout, "retry; a write may have happened, so read the key first"},
       {"failed", status::internal_server_error, "see the node's log"},
   };

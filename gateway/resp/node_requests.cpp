@@ -150,17 +150,36 @@ struct node_visitor {
     });
   }
 
+  void ask_primaries(const std::vector<protocol::bucket>& buckets, bucket_keys_answer then) const {
+    env.census->ask(
+        buckets, env.opts().partitions, {env.steady_us(), env.cluster_ms()},
+        [this](const key_query& query, auto on_page) { backend.list_keys(query, std::move(on_page)); },
+        std::move(then));
+  }
+
+  void measure_used_memory(const keyspace_request& x) const {
+    std::vector<protocol::bucket> buckets;
+    for (auto id : x.measured)
+      if (const auto* bucket = env.view().find_bucket(id))
+        buckets.push_back(*bucket);
+    ask_primaries(buckets,
+                  [x, tell = with_text()](const auto& exact) { tell(with_used_memory(x.info, x.measured, exact)); });
+  }
+
   /// Buckets without exact counts are estimated. A db of `crema serve` has three copies, so during the upgrade of a
   /// larger cluster other nodes estimate the dbs that this one lacks.
   void operator()(keyspace_request& x) const {
+    if (!x.adds_keyspace)
+      return measure_used_memory(x);
     auto is_served = !env.setting(protocol::setting::served).empty();
     auto view = std::make_shared<const cluster_view>(env.view());
-    auto complete = [facts = env.opts().facts, view, tell = with_text(), info = std::move(x.info),
+    auto complete = [facts = env.opts().facts, view, tell = with_text(), asked = std::move(x),
                      partitions = env.opts().partitions,
                      is_served](const std::vector<bucket_keys>& exact, const std::vector<bucket_keys>& of_peers) {
       auto finish = [=](std::vector<bucket_keys> estimated) {
         estimated.insert(estimated.end(), of_peers.begin(), of_peers.end());
-        tell(with_keyspace(info, *view, as_listed(exact, estimated, *view, partitions, is_served)));
+        tell(with_keyspace(with_used_memory(asked.info, asked.measured, exact), *view,
+                           as_listed(exact, estimated, *view, partitions, is_served)));
       };
       if (exact.size() == view->buckets.size() || !facts->count_keys(finish))
         finish({});
@@ -168,10 +187,7 @@ struct node_visitor {
     if (is_served && view->nodes.size() > protocol::served_copies && !env.facts().all_speak(first_with_counts))
       return env.peers.ask({client_query{client_query::action::count_keys}},
                            [complete](const client_findings& found) { complete({}, decode_counts(found.lines)); });
-    env.census->ask(
-        view->buckets, env.opts().partitions, {env.steady_us(), env.cluster_ms()},
-        [this](const key_query& query, auto then) { backend.list_keys(query, std::move(then)); },
-        [complete](const std::vector<bucket_keys>& exact) { complete(exact, {}); });
+    ask_primaries(view->buckets, [complete](const std::vector<bucket_keys>& exact) { complete(exact, {}); });
   }
 
   void operator()(long_read& x) const {

@@ -98,8 +98,8 @@ struct alignas(64) statistics {
   counter requests;         ///< Sent to the backend: one per key.
   counter batches;          ///< ... in so many batches.
   counter errors;           ///< Error replies.
-  counter found;            ///< Values that GET and MGET had to give,
-  counter missing;          ///< and keys that they did not find.
+  counter found;            ///< Reads that returned something,
+  counter missing;          ///< and those that did not. MGET counts each key.
   counter session_requests; ///< In buckets with sessions,
   counter session_bytes;    ///< and what these had to tell of what was seen.
   counter bytes_in;

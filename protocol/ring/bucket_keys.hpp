@@ -14,6 +14,7 @@ struct bucket_keys {
   uint64_t keys = 0;       ///< In the whole cluster.
   uint64_t expiring = 0;   ///< So many of them expire,
   uint64_t ttl_ms_avg = 0; ///< on average after this time.
+  uint64_t bytes = 0;      ///< One copy of a strong bucket, as its primaries count it; otherwise 0.
 };
 
 /// Buckets of which nothing is known are missing.

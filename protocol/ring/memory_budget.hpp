@@ -26,6 +26,9 @@ constexpr bool is_lfu(eviction_policy x) {
   return x == eviction_policy::allkeys_lfu || x == eviction_policy::volatile_lfu;
 }
 
+constexpr const char* only_strong_buckets_evict =
+    "only strong buckets evict keys, because in other modes no node sees all uses of a key";
+
 /// "allkeys-lru"
 const char* word_of(eviction_policy policy);
 /// Ignores case.
@@ -37,9 +40,12 @@ std::string policy_names();
 struct partition_budget {
   uint64_t bytes = 0; ///< The primary evicts while the partition is larger. 0: there is no budget.
   /// With nothing to evict, writes get OOM while the partition is larger than this. It exceeds `bytes` while other
-  /// partitions can make room.
+  /// partitions can make room, and is 0 if they leave none.
   uint64_t refusal_bytes = 0;
   eviction_policy policy = eviction_policy::noeviction; ///< Also set without a budget, for OBJECT FREQ.
+
+  /// True if a partition of this size refuses writes when it has nothing to evict.
+  bool refuses(uint64_t size) const { return bytes != 0 && (refusal_bytes == 0 || size > refusal_bytes); }
 };
 
 } // namespace crema::protocol

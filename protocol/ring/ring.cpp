@@ -133,9 +133,15 @@ bool operator==(const ring& a, const ring& b) {
   return fields(a) == fields(b);
 }
 
+bool ring::uses_eviction() const {
+  return settings.count(setting::maxmemory) > 0 || settings.count(setting::maxmemory_policy) > 0 ||
+         std::any_of(buckets.begin(), buckets.end(), [](const bucket& b) { return b.has_eviction_settings(); });
+}
+
 bool ring::is_readable_by(uint16_t version) const {
   auto is_too_new = [&](const format_row& format) { return stores(format) && version < format.first_version; };
   return (settings.empty() || version >= first_with_collections) &&
+         (!uses_eviction() || version >= first_with_eviction) &&
          std::none_of(stored_formats.begin(), stored_formats.end(), is_too_new);
 }
 

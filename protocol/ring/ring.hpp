@@ -108,6 +108,9 @@ size_t moved(const ring_table& from, const ring_table& to);
 namespace setting {
 constexpr const char* cluster_enabled = "cluster-enabled"; ///< "yes" or "no". Absent: the configuration decides.
 constexpr const char* events = "notify-keyspace-events";
+/// The budget that the dbs of `crema serve` share, in bytes, and its policy. Defaults are not stored.
+constexpr const char* maxmemory = "maxmemory";
+constexpr const char* maxmemory_policy = "maxmemory-policy";
 constexpr const char* library_prefix = "library/"; ///< Before the name of a library of FUNCTION LOAD.
 } // namespace setting
 
@@ -141,6 +144,8 @@ struct ring {
   std::map<std::string, std::string> settings;
 
   bool stores(const format_row& format) const { return settings.count(format.setting) > 0; }
+  /// True if it has a budget or an eviction policy.
+  bool uses_eviction() const;
   /// False if a node with this message version could not read the settings, or the data that they allow.
   bool is_readable_by(uint16_t version) const;
   uint32_t partitions() const { return static_cast<uint32_t>(owners.size()); }

@@ -16,6 +16,10 @@ std::string to_words(const bucket_settings& x) {
   number("r", x.r);
   number("w", x.w);
   number("min_in_sync", x.min_in_sync);
+  if (x.maxmemory)
+    add("maxmemory " + std::to_string(*x.maxmemory));
+  if (x.maxmemory_policy)
+    add(word_of(*x.maxmemory_policy));
   if (x.sloppy)
     add(*x.sloppy ? "sloppy" : "strict");
   if (x.durability)

@@ -216,6 +216,10 @@ private:
     b.durability = to.durability.value_or(b.durability);
     b.read_repair = to.read_repair.value_or(b.read_repair);
     b.set_min_in_sync(to.min_in_sync.value_or(b.min_in_sync));
+    b.maxmemory = to.maxmemory.value_or(b.maxmemory);
+    b.maxmemory_policy = to.maxmemory_policy.value_or(b.maxmemory_policy);
+    if (b.has_eviction_settings() && !b.has_primaries())
+      return what + only_strong_buckets_evict + " (allowed: maxmemory and its policy in a strong bucket)";
     if (to.min_in_sync && !b.has_primaries())
       return what + "min_in_sync has no meaning in a bucket without primaries (allowed: only in a strong bucket)";
     if (b.sloppy && b.has_sessions())

@@ -17,6 +17,7 @@ constexpr uint16_t served_dbs = 16;
 /// Copies rise with the members until there are so many.
 constexpr uint32_t served_copies = 3;
 
+inline bool is_db_of_redis(const bucket& b) { return b.db < served_dbs && b.has_primaries(); }
 inline bool is_served(const ring& x) { return x.settings.count(setting::served) > 0; }
 
 /// The ordinary plan that lets `node` join, and gives it a copy of each bucket that has one on every member.

@@ -1,5 +1,6 @@
 #include "protocol/topology/user_change.hpp"
 
+#include "protocol/sizes/bucket_budget.hpp"
 #include "protocol/topology/topology_epoch.hpp"
 
 #include <utility>
@@ -21,6 +22,11 @@ bool is_too_large(const std::map<std::string, std::string>& texts) {
 or_refused<ring> with_users(const ring& now, const std::vector<user_change>& changes) {
   auto next = now;
   for (const auto& x : changes) {
+    if (x.is_setting && is_bucket_setting(x.name)) {
+      if (!set_bucket_setting(next, x.name, x.after))
+        return refused{"the selected bucket has been dropped"};
+      continue;
+    }
     auto& texts = x.is_setting ? next.settings : next.users;
     auto known = texts.find(x.name);
     if ((known == texts.end() ? "" : known->second) != x.before)

@@ -51,10 +51,11 @@ class Directives(ClusterCase):
         node.start().wait_log(READY)
         self.assertEqual(settings_of(node, "maxclients", "slowlog-max-len", "notify-keyspace-events", "lua-time-limit"),
                          ["77", "5", "xE", "7000"])
+        self.assertEqual(settings_of(node, "maxmemory", "maxmemory-policy"), ["1073741824", "allkeys-lru"])
         self.assert_error(node.ask("CLUSTER", "SLOTS"), "ERR", "cluster support disabled")
         self.assertTrue((node.cwd / "my data/node").is_dir())
-        said = [node.log_text().count(text) for text in ("ignored hz:", "ignored save:", "ignored daemonize:", "never evicts", "timeout")]
-        self.assertEqual(said, [1, 1, 1, 1, 0], node.log_text())
+        said = [node.log_text().count(text) for text in ("ignored hz:", "ignored save:", "ignored daemonize:", "timeout")]
+        self.assertEqual(said, [1, 1, 1, 0], node.log_text())
 
         self.assertEqual(node.ask("CONFIG", "SET", "notify-keyspace-events", "KA"), "OK")
         node.kill()
@@ -79,6 +80,7 @@ class Directives(ClusterCase):
                 (["--unixsocket", "redis.sock"], "only by TCP"),
                 (["--max-memory", "1gb"], "did you mean maxmemory?"),
                 (["--maxmemory", "1.5gb"], "is not a size"),
+                (["--maxmemory-policy", "lru"], "allkeys-lru"),
                 (["--appendonly"], "needs one value"),
                 (["--tls-port", free_serve_port()], "needs tls-cert-file"),
                 (["--aclfile", "absent.acl"], "absent.acl does not exist"),

@@ -19,6 +19,18 @@ struct held_partition {
   /// Null unless this node leads the partition.
   protocol::strong::primary* primary() const { return partition->leading(); }
   bool has_blocked_clients() const { return primary() != nullptr && primary()->has_waiters(); }
+  /// Tells the node the size of the partition, and takes its present share of the budget.
+  void report_size(const node_env& env) {
+    std::optional<budget_board::replica_size> size;
+    if (auto counts = partition->counts())
+      size = budget_board::replica_size{counts->bytes, counts->keys, counts->expiring};
+    partition->settings().budget = env.budgets->report(id, size);
+  }
+  /// The same between ticks, when a partition without a budget pays nothing.
+  void follow_budget(const node_env& env) {
+    if (partition->settings().budget.bytes != 0)
+      report_size(env);
+  }
   protocol::strong::log_leader::send_fn sender(shard_context context) const {
     return [context, this](node_id to, const protocol::strong::log_message& m) {
       if (!store.has_failed())

@@ -214,9 +214,11 @@ sliced_requests::outcome request_scheduler::try_run(const client_command& comman
   auto& primary = *x.primary();
   held_.wake(x); // Even a request that is given up may have removed an expired key.
   auto writes = primary.writes();
+  x.follow_budget(context_.env());
   auto reason = primary.try_run(command, wall_time_of(context_.env()), now, budget);
   auto changed = primary.writes() != writes;
   if (changed) {
+    x.follow_budget(context_.env());
     held_.pace.on_write();
     held_.unsealed_units += budget.spent();
   }

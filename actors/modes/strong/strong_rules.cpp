@@ -38,13 +38,6 @@ bool drops_slow_disks(const protocol::ring& ring, vnode_id id) {
   return ring.find_bucket(id.bucket)->durability == durability::fsync && !ring.joint();
 }
 
-protocol::partition_budget equal_share(const protocol::ring& ring, vnode_id id) {
-  const auto& b = *ring.find_bucket(id.bucket);
-  uint64_t parts = b.in_one_partition ? 1 : ring.partitions();
-  auto bytes = (b.maxmemory + parts - 1) / parts;
-  return {bytes, bytes, b.maxmemory_policy};
-}
-
 } // namespace
 
 using protocol::strong::log_message;
@@ -113,6 +106,7 @@ void strong_rules::on_ring() {
   auto now = env.own_time();
   env.leases->with([&](protocol::strong::node_leases& x) { x.on_epoch(ring.epoch); });
   named_ = env.leases->is_named(ring, env.self);
+  env.budgets->on_ring(ring, env.self);
   announcer_.before_ring(held_);
   cancel_for(ring);
   auto drop = [this](auto x) {
@@ -142,7 +136,7 @@ void strong_rules::on_ring() {
       auto is_new = in_sync && ring.find(env.self)->named <= roles.term;
       auto& x = found != held_.all.end() ? *found->second : add(id, {}, is_new, {});
       x.store.set_primary(roles.primary == env.self);
-      x.partition->settings().budget = equal_share(ring, id);
+      x.report_size(env);
       if (x.primary() != nullptr &&
           roles.primary != env.self) // Else it would hand over again whenever the role returns.
         held_.origins.erase(id.bucket);
@@ -258,8 +252,10 @@ void strong_rules::go_on() {
     if (x == nullptr)
       continue;
     x->has_chores = false;
+    x->follow_budget(context_.env());
     if (x->partition->has_chores() && !requests_.is_paused(x->id) && !x->store.has_unwritten())
       x->partition->do_chores(wall_time_of(context_.env()));
+    x->follow_budget(context_.env());
     held_.unsealed_units += x->primary() != nullptr && x->primary()->open().is_large() ? many_units() : 0;
     held_.wake(*x);
   }
@@ -333,7 +329,9 @@ protocol::roles_by_vnode strong_rules::on_time(bool leaves) {
     return wanted;
   auto wall = wall_time_of(env);
   follow_settings();
+  env.budgets->on_tick();
   for (auto& [id, x] : held_.all) {
+    x->report_size(env);
     auto is_paused = requests_.is_paused(id);
     if (!is_paused)
       x->partition->clean(wall);
@@ -378,6 +376,9 @@ void strong_rules::answer(const answer_fn& answer) {
     changes_ += counted.changes;
     if (counted.expired > 0)
       context_.env().expired->own += counted.expired;
+    if (counted.evicted > 0)
+      context_.env().evicted->own += counted.evicted;
+    x->follow_budget(context_.env());
     lease_waits_ += counted.lease_waits;
     for (const auto& format : protocol::stored_formats)
       if (counted.wants_format[format.id])

@@ -1,5 +1,6 @@
 #include "apps/serve/redis/directive_values.hpp"
 
+#include "base/byte_size.hpp"
 #include "base/text.hpp"
 #include "base/whole_number.hpp"
 #include "config/json_reader.hpp"
@@ -28,17 +29,10 @@ result<int64_t> number_value(const directive& x, int64_t min, int64_t max) {
 }
 
 result<uint64_t> bytes_value(const directive& x) {
-  constexpr std::pair<std::string_view, uint64_t> units[] = {
-      {"", 1},         {"b", 1},           {"k", 1000},         {"kb", 1024},
-      {"m", 1000'000}, {"mb", 1024 << 10}, {"g", 1000'000'000}, {"gb", 1024 << 20}};
   CREMA_TRY(auto text, text_value(x));
-  auto digits = std::min(text.find_first_not_of("0123456789"), text.size());
-  auto count = protocol::parse_whole<uint64_t>(text.substr(0, digits));
-  for (auto [unit, bytes] : units)
-    if (count && iequals(text.substr(digits), unit) && *count <= UINT64_MAX / bytes)
-      return *count * bytes;
-  return x.wrong(config::quoted(text) +
-                 " is not a size (allowed: a whole number, alone or with k, kb, m, mb, g or gb)");
+  if (auto bytes = parse_byte_size(text))
+    return *bytes;
+  return x.wrong(fmt::format("{} is not a size (allowed: {})", config::quoted(text), byte_size_allowed));
 }
 
 result<std::string> choice_value(const directive& x,

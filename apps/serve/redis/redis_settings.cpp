@@ -61,9 +61,17 @@ result<void> set_maxclients(const directive& x, conf_draft& s) {
 
 result<void> set_maxmemory(const directive& x, conf_draft& s) {
   CREMA_TRY(s.maxmemory, bytes_value(x));
-  if (s.maxmemory > 0)
-    s.warnings.push_back(
-        x.origin + ": sizes only the caches. crema does not evict keys: the data is on disk, and can grow beyond it");
+  s.cluster[protocol::setting::maxmemory] = s.maxmemory == 0 ? "" : std::to_string(s.maxmemory);
+  return {};
+}
+
+result<void> set_maxmemory_policy(const directive& x, conf_draft& s) {
+  CREMA_TRY(auto word, text_value(x));
+  auto policy = protocol::policy_named(word);
+  if (!policy)
+    return x.wrong(fmt::format("{} is unknown (allowed: {})", config::quoted(word), protocol::policy_names()));
+  s.cluster[protocol::setting::maxmemory_policy] =
+      *policy == protocol::eviction_policy::noeviction ? "" : protocol::word_of(*policy);
   return {};
 }
 
@@ -124,6 +132,7 @@ const std::map<std::string, directive_handler>& directive_handlers() {
     {"latency-monitor-threshold", [](auto& x, auto& s) { return assign_value(s.latency_threshold_ms, number_value(x, 0)); }},
     {"tracking-table-max-keys", [](auto& x, auto& s) { return assign_value(s.tracking_keys_max, number_value(x, 0)); }},
 
+    {"maxmemory-policy", set_maxmemory_policy},
     {"notify-keyspace-events", set_keyspace_events},
     {"busy-reply-threshold", set_busy_threshold},
     {"lua-time-limit", set_busy_threshold},

@@ -17,8 +17,8 @@ const std::vector<unused_directives>& all_unused_directives() {
       {refused, "unixsocket= rdma-port=0", "clients reach crema only by TCP. Remove it, and point them at the port"},
       {refused, "tls-key-file-pass=", "crema reads only keys without a passphrase. `openssl pkey` removes it"},
 
-      {logged, "maxmemory-policy=noeviction maxmemory-samples maxmemory-eviction-tenacity lfu-*",
-       "crema never evicts keys, so keys without an expiry stay until the disk is full"},
+      {logged, "maxmemory-samples maxmemory-eviction-tenacity lfu-*",
+       "crema ranks all keys for eviction instead of sampling some, and needs no tuning"},
       {logged,
        "save appendfsync=always no-appendfsync-on-rewrite auto-aof-rewrite-* aof-* aof_* rdb-* rdbcompression "
        "rdbchecksum stop-writes-on-bgsave-error shutdown-on-sigint shutdown-on-sigterm",

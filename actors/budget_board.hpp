@@ -1,0 +1,46 @@
+// The sizes of all strong partitions, as this node knows them, and each one's share of its budget. The shards report
+// the partitions that are in sync here. Heartbeats bring the others, if they have a budget. Thread-safe.
+#pragma once
+
+#include "protocol/ring/ring.hpp"
+#include "protocol/sizes/budget_pool.hpp"
+
+#include <map>
+#include <mutex>
+#include <string>
+
+namespace crema {
+
+class budget_board {
+public:
+  struct replica_size {
+    uint64_t bytes = 0, keys = 0, expiring = 0;
+  };
+
+  /// Ignores a ring that is not newer than the last one.
+  void on_ring(const protocol::ring& ring, node_id self);
+  void on_tick();
+  /// Notes the size of a replica on this node, and returns its share. @param size nothing: it is not known yet.
+  protocol::partition_budget report(vnode_id id, std::optional<replica_size> size);
+
+  /// For heartbeats: the partitions that have a budget, this primary, and no replica in sync on some member.
+  std::string sizes_for_peers() const;
+  void hear(node_id from, std::string_view sizes);
+
+  /// The bytes that count against the budget of this bucket. Without a budget, only replicas on this node count.
+  uint64_t used_bytes(bucket_id bucket) const;
+
+private:
+  struct place {
+    size_t pool = 0, index = 0;
+    node_id primary{};
+  };
+
+  mutable std::mutex mutex_;
+  uint64_t epoch_ = 0;
+  std::vector<protocol::budget_pool> pools_;
+  std::map<vnode_id, place> places_;
+  std::vector<vnode_id> told_; // See sizes_for_peers().
+};
+
+} // namespace crema

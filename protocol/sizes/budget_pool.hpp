@@ -1,0 +1,62 @@
+// Shares one budget among the partitions of a bucket, or among the dbs of `crema serve`. A partition may use whatever
+// the others leave. When the budget is exceeded, the largest ones shrink to a common level (max-min fairness).
+//
+// Invariants: no partition evicts or refuses while the sum is within the budget. After rebalance(), the sum is within
+// the budget once every partition is within its share.
+#pragma once
+
+#include "protocol/ring/memory_budget.hpp"
+
+#include <cstddef>
+#include <vector>
+
+namespace crema::protocol {
+
+struct partition_use {
+  uint64_t bytes = 0;
+  uint64_t evictable_bytes = 0; ///< At most `bytes`. An estimate, which is 0 only if the policy can evict nothing.
+
+  static partition_use of(uint64_t bytes, uint64_t keys, uint64_t expiring, eviction_policy policy);
+  uint64_t kept_bytes() const { return bytes - evictable_bytes; }
+};
+
+class budget_pool {
+public:
+  /// @param bytes 0: there is no budget. @param is_hashed the partitions get their keys by a hash, so they grow alike.
+  budget_pool(uint64_t bytes, eviction_policy policy, bool is_hashed);
+
+  /// @param is_local its size is always current, and not as old as a heartbeat. @returns the index of the partition.
+  size_t add(partition_use use, bool is_local);
+  /// Takes constant time, except for a rebalance() whenever a 64th of the budget has changed.
+  void update(size_t index, partition_use use);
+  /// Computes the level again, if anything has changed.
+  void rebalance();
+
+  partition_budget share_of(size_t index) const;
+  partition_use use_of(size_t index) const { return parts_[index].use; }
+  bool is_local(size_t index) const { return parts_[index].is_local; }
+  uint64_t used_bytes() const { return used_; }
+  bool has_budget() const { return bytes_ != 0; }
+  eviction_policy policy() const { return policy_; }
+
+private:
+  struct part {
+    partition_use use;
+    bool is_local = false;
+  };
+
+  void replace(part& x, partition_use use);
+  partition_use least_remote_use() const;
+
+  uint64_t bytes_;
+  eviction_policy policy_;
+  bool is_hashed_;
+  std::vector<part> parts_;
+  uint64_t used_ = 0;
+  uint64_t unevictable_ = 0; // The bytes of the partitions that can evict nothing.
+  uint64_t unreported_ = 0;  // The assumed growth of remote partitions.
+  uint64_t level_ = 0;       // The evictable bytes that any partition may keep.
+  uint64_t changed_ = 0;     // Bytes since the last rebalance().
+};
+
+} // namespace crema::protocol
