@@ -1,4 +1,5 @@
 // DUMP and RESTORE, in the format of Redis (rdb/format.hpp).
+#include "commands/key_uses.hpp"
 #include "commands/rdb/key_payload.hpp"
 #include "commands/table.hpp"
 
@@ -19,26 +20,26 @@ result<reply> dump_key_for(const arguments& args, keyspace& keys) {
 
 struct restore_options {
   bool replace = false, is_absolute = false;
+  std::optional<uint64_t> idle_seconds, frequency;
 };
 
-/// IDLETIME and FREQ are checked and have no effect, as in a Redis that evicts nothing.
 result<restore_options> parse_restore_options(argument_reader in) {
   restore_options options;
-  for (auto has_idle_time = false, has_frequency = false; in.more();) {
+  while (in.more()) {
     if (in.take("replace")) {
       options.replace = true;
     } else if (in.take("absttl")) {
       options.is_absolute = true;
-    } else if (!has_frequency && in.take_with_value("idletime")) {
+    } else if (!options.frequency && in.take_with_value("idletime")) {
       CREMA_TRY(auto seconds, parse_integer(in.next()));
       if (seconds < 0)
         return fail("ERR Invalid IDLETIME value, must be >= 0");
-      has_idle_time = true;
-    } else if (!has_idle_time && in.take_with_value("freq")) {
+      options.idle_seconds = seconds;
+    } else if (!options.idle_seconds && in.take_with_value("freq")) {
       CREMA_TRY(auto frequency, parse_integer(in.next()));
       if (frequency < 0 || frequency > 255)
         return fail("ERR Invalid FREQ value, must be >= 0 and <= 255");
-      has_frequency = true;
+      options.frequency = frequency;
     } else {
       return syntax_error();
     }
@@ -63,6 +64,8 @@ result<reply> restore_key(const arguments& args, keyspace& keys) {
     return reply::ok();
   }
   CREMA_CHECK(rdb::store_payload(payload, keys, key, expires_at));
+  if (auto* uses = keys.options().uses)
+    uses->restore(key, options.idle_seconds.value_or(0), options.frequency);
   if (keys.find(key) != nullptr) // All fields of a hash may have expired.
     keys.notify(event_class::generic, "restore", key);
   return reply::ok();
@@ -77,8 +80,8 @@ void add_dump_commands(data_table& table) {
     {"dump", 2, readonly, key(1, read_value), dump_key, "2.6.0", "Get a value in Redis' serialized form", tip::varies},
     {"kv.dump", 3, readonly | strong_only, key(1, read_value), dump_key_for, "0.3.0",
      "Get a value in the serialized form of Redis 7.4 or Valkey 9: key REDIS|VALKEY", tip::varies},
-    {"restore", -4, write | denyoom | dangerous | checks_absence, key(1, replace_value), restore_key, "2.6.0",
-     "Create a key from the reply of DUMP: key ttl payload [REPLACE] [ABSTTL] [IDLETIME s|FREQ n]"},
+    {"restore", -4, write | denyoom | dangerous | checks_absence | no_touch, key(1, replace_value), restore_key,
+     "2.6.0", "Create a key from the reply of DUMP: key ttl payload [REPLACE] [ABSTTL] [IDLETIME s|FREQ n]"},
   });
   // clang-format on
 }

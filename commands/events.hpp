@@ -19,7 +19,7 @@ enum : unsigned {
   hash = 1 << 4,
   zset = 1 << 5,
   expired = 1 << 6,
-  evicted = 1 << 7, ///< Accepted, although nothing is ever evicted.
+  evicted = 1 << 7,
   stream = 1 << 8,
   module = 1 << 9, ///< Accepted, although there are no modules.
   new_key = 1 << 10,

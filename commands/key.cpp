@@ -15,7 +15,7 @@ result<reply> del(const arguments& args, keyspace& keys) {
   return reply::integer(count);
 }
 
-/// Also TOUCH, because nothing is evicted by its last use. A key that is named twice counts twice.
+/// Also TOUCH, which differs only in its flags. A key that is named twice counts twice.
 result<reply> exists(const arguments& args, keyspace& keys) {
   int64_t count = 0;
   for (size_t i = 1; i < args.size(); ++i)
@@ -102,15 +102,16 @@ void add_key_commands(data_table& table) {
   table.add("generic", "keyspace", {
     {"copy", -3, write | denyoom, key(1, read_value) + key(2, replace_value), copy_key, "6.2.0", "Copy a key"},
     {"del", -2, write | removes | explainable, keys_from(1, remove_key), del, "1.0.0", "Delete keys", tip::sum_by_key},
-    {"exists", -2, readonly | fast | metadata_only, keys_from(1, read_only), exists, "1.0.0",
+    {"exists", -2, readonly | fast | metadata_only | no_touch, keys_from(1, read_only), exists, "1.0.0",
      "Count the keys that exist", tip::sum_by_key},
     {"rename", 3, write, key(1, read_write | accesses | deletes) + key(2, replace_value), rename_key, "1.0.0",
      "Rename a key"},
     {"renamenx", 3, write | fast, key(1, read_write | accesses | deletes) + key(2, overwrite | inserts), renamenx,
      "1.0.0", "Rename a key if the new name is free"},
-    {"touch", -2, readonly | fast | metadata_only, keys_from(1, read_only), exists, "3.2.1",
-     "Count the keys that exist", tip::sum_by_key},
-    {"type", 2, readonly | fast | metadata_only, key(1, read_only), type_of_key, "1.0.0", "Get the type of a key"},
+    {"touch", -2, readonly | fast | metadata_only | touches, keys_from(1, read_only), exists, "3.2.1",
+     "Mark keys as used, and count those that exist", tip::sum_by_key},
+    {"type", 2, readonly | fast | metadata_only | no_touch, key(1, read_only), type_of_key, "1.0.0",
+     "Get the type of a key"},
     {"unlink", -2, write | fast | removes | explainable, keys_from(1, remove_key), del, "4.0.0",
      "Delete keys", tip::sum_by_key},
   });

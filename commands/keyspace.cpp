@@ -110,6 +110,13 @@ const entry* keyspace::find(const std::string& key) {
   return x && !expired(deadlines_of(*x).ends_at, now_ms_) ? &*x : nullptr;
 }
 
+bool keyspace::is_known_missing(const std::string& key) const {
+  for (const auto* known : {&changed_, &read_})
+    if (auto found = known->find(key); found != known->end())
+      return !is_live(found->second);
+  return false;
+}
+
 result<const entry*> keyspace::find_as(const std::string& key, value_type type) {
   const auto* found = find(key);
   if (found != nullptr && found->type != type)

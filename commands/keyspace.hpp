@@ -86,6 +86,9 @@ enum class free_space : uint8_t {
 /// Thrown in place of running such a command.
 struct out_of_space : request_aborted {};
 
+constexpr const char* over_budget_error = "OOM command not allowed when used memory > 'maxmemory'.";
+class key_uses;
+
 struct keyspace_options {
   collection_support collections = collection_support::on_request;
   unsigned events = 0; ///< The event classes to report.
@@ -95,6 +98,8 @@ struct keyspace_options {
   bool for_tracker = false;    ///< The client tracks keys, so a script reports those that it has read.
   free_space space = free_space::enough;
   uint16_t db = 0; ///< The number of the bucket.
+  bool is_over_budget = false; ///< Commands with the flag denyoom are refused, unless keyspace::may_use_reserve is set.
+  key_uses* uses = nullptr;    ///< Null: uses are not recorded.
 };
 
 /// The report of a blocking command that has found nothing to return.
@@ -121,6 +126,8 @@ public:
 
   /// Null: there is no such key, or it has expired. Valid until the key is changed, or two others are asked for.
   const entry* find(const std::string& key);
+  /// True if the key has been looked up or removed, and does not exist. Reads nothing.
+  bool is_known_missing(const std::string& key) const;
   /// As find(), but fails with WRONGTYPE if the key holds another type.
   result<const entry*> find_as(const std::string& key, value_type type);
   /// As find_as(), and the entry has the whole value even if the string is paged. Charges for one copy of the value.

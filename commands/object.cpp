@@ -1,6 +1,7 @@
 // OBJECT, and the description of a key for MEMORY USAGE and HTTP.
 #include "commands/collections/hash_fields.hpp"
 #include "commands/collections/paged_string.hpp"
+#include "commands/key_uses.hpp"
 #include "commands/numbers.hpp"
 #include "commands/table.hpp"
 
@@ -26,15 +27,26 @@ result<reply> object_encoding(const arguments& args, keyspace& keys) {
   return found != nullptr ? reply::bulk(std::string{encoding_of(keys, args[2], *found)}) : reply{};
 }
 
-template <int Number>
-result<reply> object_constant(const arguments& args, keyspace& keys) {
-  return keys.find(args[2]) != nullptr ? reply::integer(Number) : reply{};
+result<reply> object_refcount(const arguments& args, keyspace& keys) {
+  return keys.find(args[2]) != nullptr ? reply::integer(1) : reply{};
 }
 
 result<reply> object_freq(const arguments& args, keyspace& keys) {
   if (keys.find(args[2]) == nullptr)
     return reply{};
-  return fail("ERR An LFU maxmemory policy is not selected, access frequency not tracked.");
+  auto* uses = keys.options().uses;
+  if (uses == nullptr || !uses->counts_frequency())
+    return fail("ERR An LFU maxmemory policy is not selected, access frequency not tracked.");
+  return reply::count(uses->frequency_of(args[2]));
+}
+
+result<reply> object_idletime(const arguments& args, keyspace& keys) {
+  if (keys.find(args[2]) == nullptr)
+    return reply{};
+  auto* uses = keys.options().uses;
+  if (uses != nullptr && uses->counts_frequency())
+    return fail("ERR An LFU maxmemory policy is selected, idle time not tracked.");
+  return reply::count(uses != nullptr ? uses->idle_seconds_of(args[2]) : 0);
 }
 
 /// Extrapolates from the first elements.
@@ -76,15 +88,15 @@ void add_object_commands(data_table& table) {
   using namespace row_terms;
   // clang-format off
   table.add("generic", "", needs_upgrade, {{"object", -2, container, {}, refuse_subcommand, "2.2.3", "Inspect a key"}});
-  table.add("generic", "keyspace", needs_upgrade, {
+  table.add("generic", "keyspace", needs_upgrade | no_touch, {
     {"object|encoding", 3, readonly, key(2, read_only), object_encoding, "2.2.3",
      "Get the encoding that Redis would use for the value", tip::varies},
-    {"object|freq", 3, readonly, key(2, read_only), object_freq, "4.0.0", "Always fails: accesses are not counted",
-     tip::varies},
+    {"object|freq", 3, readonly | reads_time, key(2, read_only), object_freq, "4.0.0",
+     "Get the use counter of a key under an LFU policy", tip::varies},
     {"object|help", 2, any_time, {}, list_subcommands, "6.2.0", "List the subcommands"},
-    {"object|idletime", 3, readonly, key(2, read_only), object_constant<0>, "2.2.3",
-     "Always 0: accesses are not recorded", tip::varies},
-    {"object|refcount", 3, readonly, key(2, read_only), object_constant<1>, "2.2.3", "Always 1", tip::varies},
+    {"object|idletime", 3, readonly | reads_time, key(2, read_only), object_idletime, "2.2.3",
+     "Get the seconds since a key was used; without eviction settings, since any key was", tip::varies},
+    {"object|refcount", 3, readonly, key(2, read_only), object_refcount, "2.2.3", "Always 1", tip::varies},
   });
   // clang-format on
 }

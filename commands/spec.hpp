@@ -48,7 +48,7 @@ enum : uint64_t {
   removes = 1ULL << 20,        ///< Removes its keys and counts those that existed.
   expiry_only = 1ULL << 21,    ///< Changes only the expiry of its key, which last-write-wins buckets can do.
   metadata_only = 1ULL << 22,  ///< Needs only the type, length and expiry of its keys.
-  reads_time = 1ULL << 23,     ///< The reply tells of an expiry, so only the primary may answer.
+  reads_time = 1ULL << 23,     ///< The reply tells of an expiry or of uses, so only the primary may answer.
   may_be_slow = 1ULL << 24,    ///< Runs off the thread that serves other clients.
   uses_bucket = 1ULL << 25,    ///< Reads the bucket although Redis does not flag it as read-only.
   /// Released versions lack the command. A strong bucket refuses it while one of them is a member.
@@ -84,6 +84,10 @@ enum : uint64_t {
   names_patterns = 1ULL << 51,   ///< All arguments are channel patterns.
   reads_any_key = 1ULL << 52,    ///< Returns values of keys that it does not name.
   reads_by_pattern = 1ULL << 53, ///< The options BY and GET read keys that it does not name.
+
+  // Eviction. Any other command counts as a use of its keys.
+  no_touch = 1ULL << 58, ///< Does not count as a use.
+  touches = 1ULL << 59,  ///< Counts even under CLIENT NO-TOUCH.
 
   // More of Redis' flags.
   no_async_loading = 1ULL << 62,

@@ -1,6 +1,7 @@
 #include "commands/table.hpp"
 
 #include "base/error_words.hpp"
+#include "commands/key_uses.hpp"
 
 namespace crema::commands {
 
@@ -61,10 +62,15 @@ reply run(const arguments& args, keyspace& keys) {
 reply run(const data_command& command, const arguments& args, keyspace& keys) {
   if (command.has(flag::needs_upgrade) && keys.options().collections == collection_support::refused)
     return to_reply(unfinished_upgrade(command.name));
+  if (keys.options().is_over_budget && command.has(flag::denyoom) && !keys.may_use_reserve)
+    return reply::error(over_budget_error);
   auto usable = keys.may_use_reserve ? free_space::reserve : free_space::enough;
   if (keys.options().space > usable && command.adds_data())
     throw out_of_space{{"OOM " + std::string{in_words(errc::no_space)}}};
-  return to_reply(command.run(args, keys));
+  auto outcome = command.run(args, keys);
+  if (auto* uses = keys.options().uses)
+    uses->on_command(command, args, keys);
+  return to_reply(std::move(outcome));
 }
 
 unexpected unfinished_upgrade(std::string_view command, const std::string& members) {

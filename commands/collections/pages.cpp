@@ -81,6 +81,8 @@ void page_overlay::change(std::string name, page_change x) {
   auto [at, is_first] = changes_.try_emplace(std::move(name));
   auto& known = at->second;
   bytes_ += x.bytes.size() - known.bytes.size();
+  if ((is_first ? x.what : known.what) == page_change::kind::created)
+    created_bytes_ += x.bytes.size() - known.bytes.size();
   if (is_first || known.what != page_change::kind::created)
     known = std::move(x);
   else if (x.what == page_change::kind::erased)
@@ -100,7 +102,7 @@ void page_overlay::absorb(page_overlay& upper) {
 
 std::map<std::string, page_change> page_overlay::take_changes() {
   large_.clear();
-  bytes_ = created_ = large_bytes_ = 0;
+  bytes_ = created_ = created_bytes_ = large_bytes_ = 0;
   return std::exchange(changes_, {});
 }
 

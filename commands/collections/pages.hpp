@@ -76,6 +76,8 @@ public:
   bool empty() const { return changes_.empty() && garbage_.empty(); }
   size_t bytes() const { return bytes_; }
   size_t created() const { return created_; }
+  size_t created_bytes() const { return created_bytes_; }
+  bool has_garbage() const { return !garbage_.empty(); }
   /// A page that was created and erased again is not among the changes.
   std::map<std::string, page_change> take_changes();
   std::vector<garbage> take_garbage();
@@ -91,7 +93,7 @@ private:
   std::map<std::string, page_change> changes_;
   std::vector<garbage> garbage_;
   std::map<std::string, std::shared_ptr<const std::string>> large_; // Pages as they are below.
-  size_t bytes_ = 0, created_ = 0, large_bytes_ = 0;
+  size_t bytes_ = 0, created_ = 0, created_bytes_ = 0, large_bytes_ = 0;
 };
 
 } // namespace crema::commands

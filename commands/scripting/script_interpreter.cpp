@@ -86,6 +86,8 @@ reply script_interpreter::run(const arguments& args, size_t begin, size_t keys_c
     return reply::error("ERR Function not found");
   if ((*flags & commands::allow_oom_bit) != 0)
     keys.allow_oom();
+  if ((is_function || begin > 0) && keys.is_over_budget())
+    return reply::error(commands::over_budget_error);
   auto first = args.begin() + 3;
   auto middle = first + static_cast<std::ptrdiff_t>(keys_count);
   push_list(lua, first, middle);

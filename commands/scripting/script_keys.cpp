@@ -23,6 +23,8 @@ commands::keyspace_options options_of_script(commands::keyspace& all) {
   commands::keyspace_options options{all.options().collections, all.options().events, all.random_below(UINT64_MAX),
                                      true};
   options.space = all.options().space;
+  options.is_over_budget = all.options().is_over_budget;
+  options.uses = all.options().uses;
   return options;
 }
 
@@ -66,7 +68,7 @@ reply script_keys::run(const arguments& args) {
   if (all_.options().for_tracker && command->has(commands::flag::readonly))
     command->for_each_key(args, [&](size_t i, unsigned /*use*/) { reads_.add(args[i]); });
   auto answer = commands::run(*command, args, changes_);
-  if (writes) {
+  if (writes && !(is_over_budget() && command->has(commands::flag::denyoom))) {
     allow_oom(); // As in Redis. So a worker's script can take a job and record that it has.
     pops_.on_write(*command, args, answer, meter());
   }

@@ -28,8 +28,10 @@ public:
   void deny(std::vector<std::string> commands) { denied_ = std::move(commands); }
   /// KEYS, FLUSHDB and their like are refused.
   void refuse_all_keys() { all_refused_ = true; }
-  /// The script may add data on a disk that is at its reserve.
+  /// The script may add data on a disk that is at its reserve, and above the budget.
   void allow_oom() { changes_.may_use_reserve = true; }
+  /// True if the budget does not let the script add data. One that declares flags and may write is then not begun.
+  bool is_over_budget() const { return changes_.options().is_over_budget && !changes_.may_use_reserve && !read_only_; }
   work_meter& meter() override { return all_.meter(); }
   bool wanted_all_keys() const { return all_wanted_; }
 

@@ -98,11 +98,18 @@ void query_clients(call& c, client_query query, Write write) {
     c.requests.in_flight().raise_barrier();
 }
 
-/// Accepts ON or OFF for a setting that changes nothing here.
+/// Accepts ON or OFF.
 result<void> take_switch(call& c) {
   if (!iequals(c.args[2], "on") && !iequals(c.args[2], "off"))
     return syntax_error();
   c.reply.ok();
+  return {};
+}
+
+result<void> client_no_touch(call& c) {
+  CREMA_CHECK(take_switch(c));
+  c.client.info.no_touch = iequals(c.args[2], "on");
+  c.client.publish();
   return {};
 }
 
@@ -243,8 +250,8 @@ void add_client_commands(command_table& table) {
      "List the clients of all nodes [TYPE type | ID id ...]", tip::varies},
     {"client|no-evict", 3, admin | noscript | any_time | at_exec | for_operators, {}, take_switch, "7.0.0",
      "Has no effect: clients are never evicted"},
-    {"client|no-touch", 3, noscript | any_time | at_exec | for_operators, {}, take_switch, "7.2.0",
-     "Has no effect: reads do not change keys"},
+    {"client|no-touch", 3, noscript | any_time | at_exec | for_operators | barrier, {}, client_no_touch, "7.2.0",
+     "Keep this client's commands, except TOUCH, from counting as uses of keys"},
     {"client|pause", -3, admin | noscript | any_time | at_exec | for_operators | barrier, {}, client_begin_pause,
      "3.0.0", "Hold back the commands of clients at all nodes: milliseconds [WRITE|ALL]"},
     {"client|reply", 3, noscript | any_time | for_operators, {}, client_reply_mode, "3.2.0",

@@ -94,6 +94,7 @@ struct client_info {
   std::string user;      ///< Empty: nobody has logged in.
   bucket_id db = 0;
   bool resp3 = false;
+  bool no_touch = false;
   uint64_t connected_at_ms = 0;
   /// The name in the certificate that it has shown; empty: none.
   std::string certificate;

@@ -81,6 +81,9 @@ void requester::send(place at, client_request&& request, bool alone) {
   request.explain_after_us = client_.env.slow.explain_after_us();
   if (client_.tracking.on && request.what == client_request::kind::run && !client_.env.facts().has_older_members())
     protocol::strong::add_tracking_client(request.value, client_.info.id);
+  if (client_.info.no_touch && request.what == client_request::kind::run &&
+      client_.env.facts().all_speak(first_with_eviction))
+    protocol::strong::add_no_touch(request.value);
   if (pipeline_.at(at.sequence).via->add_session(request, client_.session, client_.env, at, alone)) {
     client_.stats.session_requests.add(1);
     client_.stats.session_bytes.add(request.seen.past.size() + request.seen.of_key.size());

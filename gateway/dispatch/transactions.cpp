@@ -135,6 +135,8 @@ bool take_primary_reply(completion& done, exec_reply& reply, const acl::user& by
     done.write_failure();
   } else if (in.ok() && head.what == commands::reply::kind::nil) { // A watched key has changed.
     done.out.null_array();
+  } else if (head.what == commands::reply::kind::error && head.text == commands::over_budget_error) {
+    done.out.error("EXECABORT Transaction discarded because of: " + std::string{head.text});
   } else if (!in.ok() || head.what != commands::reply::kind::array) {
     done.write_encoded();
   } else {

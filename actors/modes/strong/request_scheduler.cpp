@@ -247,6 +247,8 @@ bool request_scheduler::may_run_line(const held_partition& x, bool on_lane, mono
   if (!waiting_.has_line(x.id) || is_paused(x.id))
     return false;
   const auto& first = waiting_.first(x.id);
+  if (first.reason == wait_reason::eviction && x.primary()->holds_writes())
+    return false;
   return (!first.needs_slices || (!on_lane && sliced_.has_room(has_script(first.command.what)))) &&
          x.primary()->may_begin(now);
 }
@@ -347,14 +349,14 @@ void request_scheduler::on_time(monotonic now) {
   if (const auto* script = sliced_.script_in_the_way())
     for (const auto& x : waiting_.take_if([](const auto& y) { return y.needs_slices && has_script(y.command.what); }))
       refuse(x, errc::busy, long_scripts::busy_text(script->is_function));
-  if (!sliced_.empty())
+  if (!waiting_.empty())
     waiting_.for_each([&](waiting_request& x) {
       if (!x.is_announced && now >= x.heard + last_answer_time && makes_progress(x, now))
         report_progress(x);
     });
 }
 
-/// True if a long request is running, and `x` is that request or waits for it.
+/// True if a long request is running, and `x` is that request or waits for it. The same for eviction.
 bool request_scheduler::makes_progress(const waiting_request& x, monotonic now) const {
   constexpr std::chrono::seconds load_max{1};
   const auto& primary = *held_.find(x.partition)->primary();
@@ -363,6 +365,8 @@ bool request_scheduler::makes_progress(const waiting_request& x, monotonic now) 
   auto works = [&](const running& y) { return now < y.thread->waits_since().value_or(now) + load_max; };
   if (const auto* paused = sliced_.find(x.partition))
     return works(*paused);
+  if (waiting_.has_line(x.partition) && waiting_.first(x.partition).reason == wait_reason::eviction)
+    return true;
   return waiting_.has_line(x.partition) && // Its line waits for a thread.
          std::any_of(sliced_.all().begin(), sliced_.all().end(), [&](const auto& y) { return works(*y.second); });
 }
@@ -400,6 +404,7 @@ void request_scheduler::refuse_overdue(const waiting_request& x, monotonic now) 
   refuse(x, errc::late,
          !primary.may_begin(now)                 ? primary.why_requests_wait()
          : x.reason == wait_reason::record       ? "its disk is slow"
+         : primary.holds_writes()                ? "it is evicting keys"
          : x.reason == wait_reason::older_client ? "older blocked clients are still being served"
                                                  : "it is busy with a slow script or command");
 }

@@ -1,6 +1,7 @@
 #include "protocol/modes/strong/committed_reads.hpp"
 
 #include "protocol/data/object.hpp"
+#include "protocol/modes/strong/request_uses.hpp"
 
 namespace crema::protocol::strong {
 
@@ -56,7 +57,10 @@ std::optional<reply> read_at(replica_parts& replica, const request& x, position 
   if (replica.copy.has_flush_mark() || committed < replica.copy.last_purge())
     return std::nullopt;
   committed_keys stored{replica.store, committed, replica.copy.last_removal(), wall, budget};
-  keyspace keys{stored, wall.ms, replica.next_options()};
+  request_uses uses{replica, x, wall.ms};
+  auto options = replica.next_options();
+  options.uses = &uses;
+  keyspace keys{stored, wall.ms, options};
   commands::reply_items replies{keys.meter()};
   try {
     replies.reserve(x.commands.size());
@@ -67,6 +71,7 @@ std::optional<reply> read_at(replica_parts& replica, const request& x, position 
   }
   if (!stored.sure() || replies.size() == 0)
     return std::nullopt;
+  uses.record();
   auto all = replies.take();
   return std::move(x.transaction ? all : all.items.front());
 }

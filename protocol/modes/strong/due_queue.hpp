@@ -10,12 +10,15 @@ struct due_queue {
   /// No entry precedes this one. A scan begins here, so that it does not step over the entries that were removed.
   log_store::due_key first{};
   size_t added = 0; ///< Entries since the last step of the chores.
+  uint64_t unpruned = 0; ///< Entries since the last pass of due_pruning.hpp began, less those that evictions dropped.
+  std::optional<log_store::due_key> prunes_from{}; ///< Set during such a pass.
 
   void on_added(uint64_t due_ms) {
     look_at_ms = std::min(look_at_ms, due_ms);
     if (due_ms <= first.first)
       first = {due_ms, {}};
     ++added;
+    ++unpruned;
   }
 };
 

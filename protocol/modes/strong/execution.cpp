@@ -6,6 +6,7 @@
 #include "protocol/modes/strong/field_expiry.hpp"
 #include "protocol/modes/strong/internal_commands.hpp"
 #include "protocol/modes/strong/key_listing.hpp"
+#include "protocol/modes/strong/request_uses.hpp"
 
 #include <utility>
 
@@ -34,8 +35,11 @@ result<std::string> ask_for_formats(replica_parts& replica, const by_format<bool
 
 } // namespace
 
-execution::outcome execution::run(const request& x, const full_owners& full, bool was_blocked) {
+execution::outcome execution::run(const request& x, const full_owners& full, bool is_over_budget, bool was_blocked) {
   auto options = all_.replica.next_options();
+  request_uses uses{all_.replica, x, wall_.ms};
+  options.uses = &uses;
+  options.is_over_budget = is_over_budget;
   options.for_tracker = x.tracking_client != 0;
   auto needs_room = !internal::begins_with(x, internal::name::put_back); // A full disk takes popped elements back.
   if (needs_room && !planted(bug::reserve_ignored))
@@ -62,6 +66,9 @@ execution::outcome execution::run(const request& x, const full_owners& full, boo
     return {{}, false, std::move(*refusal)};
   auto replaced = keys.is_flushed() ? partition_counts{} : replaced_by(changes);
   budget_.close();
+  uses.record();
+  if (planted(bug::overwritten_bytes_counted))
+    replaced.bytes = 0;
   all_.open.counts().unsealed() -= replaced;
   outcome done{std::move(told), keys.is_flushed() || !changes.empty(), {}, std::move(keys.blocked)};
   all_.apply(x, std::move(changes), keys);
@@ -75,7 +82,11 @@ reply execution::run_commands(const request& x, keyspace& keys) {
   commands::reply_items replies{keys.meter()};
   replies.reserve(x.commands.size());
   for (const auto& args : x.commands) {
-    replies.add(run_command(args, keys));
+    auto told = run_command(args, keys);
+    if (x.transaction && keys.options().is_over_budget && told.what == reply::kind::error &&
+        told.text == commands::over_budget_error)
+      throw commands::request_aborted{std::move(told.text)};
+    replies.add(std::move(told));
     if (keys.bytes() > changed_bytes_max())
       throw commands::request_aborted{"TOOBIG a transaction that writes more than " +
                                       std::to_string(changed_bytes_max()) + " bytes; nothing was changed"};

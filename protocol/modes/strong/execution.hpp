@@ -22,8 +22,8 @@ public:
 
   execution(primary_keys& all, wall_time wall, request_budget& budget) : all_(all), wall_(wall), budget_(budget) {}
 
-  /// @param was_blocked as keyspace::was_blocked.
-  outcome run(const request& x, const full_owners& full, bool was_blocked = false);
+  /// @param is_over_budget as in keyspace_options. @param was_blocked as keyspace::was_blocked.
+  outcome run(const request& x, const full_owners& full, bool is_over_budget = false, bool was_blocked = false);
 
   // For internal commands.
   primary_keys& all() const { return all_; }

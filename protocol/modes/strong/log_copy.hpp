@@ -53,6 +53,7 @@ public:
   void scan_log(position after, const std::function<bool(position at, std::string_view record)>& visit) const;
 
   due_queue& deadlines() { return deadlines_; }
+  const due_queue& deadlines() const { return deadlines_; }
   /// The counts in the last entry, if it has any.
   const std::optional<partition_counts>& counts() const { return counts_; }
   /// True between the two entries of a flush (flush_entries.hpp).

@@ -91,6 +91,7 @@ struct log_message {
     damaged = 8,  ///< Most others hold something else. Take a whole copy.
     ask = 9,      ///< Where does your log end? `round` is partition_roles::since.
     told = 10,    ///< `at`, if there is anything. With `range`: keys are missing, or as they never were together.
+    uses = 11,    ///< From any owner to the others: see shared_uses.hpp.
   };
   struct logged {
     position at;

@@ -8,6 +8,12 @@
 
 namespace crema::protocol::strong {
 
+victim_pool::candidate candidate_of(const std::string& key, const entry& holds, timestamp written) {
+  auto has_pages = holds.is_head() && commands::collection_head::may_have_pages(holds.value);
+  auto counts = partition_counts::of_value(key.size() + holds.value.size(), holds.expires_at);
+  return {key, to_micros(written) / 1000, holds.expires_at, has_pages ? 0 : static_cast<uint32_t>(counts.bytes)};
+}
+
 open_entry::open_entry(replica_parts& replica)
     : replica_(replica), counts_(replica.copy.counts()),
       pages_(replica.store, replica.place.roles.term, replica.tree_ids, counts_.unsealed()) {
@@ -31,12 +37,16 @@ std::optional<entry> open_entry::read(const std::string& key) const {
 
 void open_entry::set(std::string key, change x) {
   counts_.unsealed() += partition_counts::of_key(key, x.holds);
+  if (victims)
+    x.holds ? victims->offer(candidate_of(key, *x.holds, x.time)) : victims->erase(key);
   keys_.insert_or_assign(std::move(key), std::move(x));
 }
 
 void open_entry::flush() {
   flushes_ = true;
   keys_.clear();
+  dropped_due_.clear();
+  victims.reset();
   pages_.flush();
   counts_ = running_counts{partition_counts{}};
 }
@@ -65,6 +75,10 @@ std::optional<log_entry> open_entry::take() {
     pause_point(state.object.size());
     sealed.states.push_back(std::move(state));
   }
+  auto& unpruned = replica_.copy.deadlines().unpruned;
+  unpruned -= std::min<uint64_t>(unpruned, dropped_due_.size());
+  for (const auto& [due_ms, key] : std::exchange(dropped_due_, {}))
+    replica_.store.remove_due(due_ms, key);
   pages_.collect(sealed);
   replica_.tally.leaks += pages_.take_leaks();
   if (std::exchange(flushes_, false))

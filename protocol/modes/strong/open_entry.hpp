@@ -4,10 +4,13 @@
 #include "protocol/modes/strong/page_round.hpp"
 #include "protocol/modes/strong/replica_parts.hpp"
 #include "protocol/modes/strong/running_counts.hpp"
+#include "protocol/modes/strong/victim_pool.hpp"
 
 #include <map>
 
 namespace crema::protocol::strong {
+
+victim_pool::candidate candidate_of(const std::string& key, const entry& holds, timestamp written);
 
 class open_entry {
 public:
@@ -48,9 +51,14 @@ public:
 
   /// The caller subtracts from counts() what the key held before.
   void set(std::string key, change x);
+  /// Drops the entry of a removed key from this replica's expiry queue, in the same write as the removal.
+  void drop_due(log_store::due_key x) { dropped_due_.push_back(std::move(x)); }
   void add_reply(given_reply x) { replies_.push_back(std::move(x)); }
   /// Ends this entry and opens the next. Nothing: it would be empty.
   std::optional<log_entry> take();
+
+  /// Follows every change of a key. Null unless the partition evicts.
+  std::unique_ptr<victim_pool> victims;
 
 private:
   replica_parts& replica_;
@@ -59,6 +67,7 @@ private:
   running_counts counts_;
   page_round pages_;
   std::vector<key_state> purge_;
+  std::vector<log_store::due_key> dropped_due_;
   bool flushes_ = false, logs_counts_ = false;
 };
 

@@ -82,6 +82,7 @@ void page_round::note_pages_of(const std::string& key) {
 void page_round::flush() {
   changes_.take_changes();
   changes_.take_garbage();
+  freed_.clear();
   filter_.emplace();
   has_list_ = sweeps_ = false;
   is_flushed_ = true;
@@ -108,6 +109,22 @@ void page_round::collect(log_entry& entry) {
     entry.states.push_back(std::move(state));
   }
   is_flushed_ = false;
+}
+
+size_t page_round::free_early(size_t budget, bool may_wait) {
+  if (has_list_ && !sweeps_)
+    sweeps_ = has_list_ = !stored(garbage_list_name).empty();
+  size_t work = 0;
+  auto pending = changes_.take_garbage();
+  while (work < budget && !pending.empty()) {
+    auto x = std::move(pending.back());
+    pending.pop_back();
+    work += free_children(x, pending, may_wait ? SIZE_MAX : budget - work);
+  }
+  for (auto* left : {&pending, &cold_})
+    for (auto& x : std::exchange(*left, {}))
+      changes_.discard(std::move(x));
+  return work;
 }
 
 /// A round frees twice as many pages as it creates, if there is garbage, so that writers cannot outrun the sweep.
@@ -155,7 +172,8 @@ size_t page_round::free_children(const garbage& x, std::vector<garbage>& more, s
       if (changes_.has(name)) {
         changes_.change(std::move(name), {page_kind::erased});
       } else {
-        counts_ -= partition_counts::of_record(full_name, *record);
+        if (!planted(bug::freed_pages_counted))
+          counts_ -= partition_counts::of_record(full_name, *record);
         freed_.push_back(std::move(full_name));
       }
     }

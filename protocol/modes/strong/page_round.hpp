@@ -42,7 +42,12 @@ public:
   void flush();
   /// Lets the next collect() work on the garbage list.
   void on_tick() { sweeps_ = has_list_; }
-  bool has_work() const { return sweeps_ || is_flushed_ || !changes_.empty(); }
+  bool will_sweep() const { return sweeps_; }
+  /// Frees this round's garbage before collect(), so that the counts show it, and lets collect() work on the list.
+  /// @param may_wait for the disk. @returns the work done, in pages.
+  size_t free_early(size_t budget, bool may_wait);
+  bool has_garbage() const { return has_list_ || changes_.has_garbage(); }
+  bool has_work() const { return sweeps_ || is_flushed_ || !changes_.empty() || !freed_.empty(); }
   /// Adds the records of all changed pages to the entry.
   void collect(log_entry& entry);
   /// The number of times that garbage could not be freed because a page was damaged.

@@ -69,7 +69,15 @@ std::optional<reply> partition::follower_read(const request& x, position committ
 bool partition::seal_entry() {
   auto sealed = primary_ && primary_->seal_entry();
   wants_disk_ = wants_disk_ || sealed;
+  if (sealed)
+    forget_uses_if_empty();
   return sealed;
+}
+
+/// The keys that are written after a flush have no history.
+void partition::forget_uses_if_empty() {
+  if (const auto& logged = copy().counts(); logged && logged->keys == 0)
+    parts_.uses.clear();
 }
 
 void partition::on_written(monotonic now, const send_fn& send) {
@@ -88,8 +96,10 @@ void partition::on_sync() {
 
 void partition::on_disk(monotonic now, const send_fn& send) {
   syncs_ = false;
-  if (auto owed = std::exchange(owed_at_disk_, nullptr))
+  if (auto owed = std::exchange(owed_at_disk_, nullptr)) {
+    parts_.uses.send_events(parts_.self, parts_.place.owners, send); // A small cache can turn over between two ticks.
     send(owed->first, owed->second);
+  }
   if (primary_) {
     primary_->leader().on_disk();
     primary_->leader().update(now);
@@ -97,13 +107,18 @@ void partition::on_disk(monotonic now, const send_fn& send) {
 }
 
 void partition::on_message(node_id from, const log_message& m, monotonic now, const send_fn& send) {
-  if (m.what == kind::compared) {
+  if (m.what == kind::uses) {
+    parts_.size_use_table();
+    parts_.uses.on_message(m);
+  } else if (m.what == kind::compared) {
     if (comparison_)
       comparison_->on_answer(from, m);
     if (comparison_ && comparison_->is_complete())
       end_comparison(send);
   } else if (m.what == kind::place || m.what == kind::taken || m.what == kind::lost) {
     if (primary_) {
+      if (m.what == kind::place)
+        parts_.uses.copy_to(from);
       primary_->leader().on_message(from, m, now, send);
       primary_->leader().update(now);
     }
@@ -139,6 +154,7 @@ void partition::follow(node_id from, const log_message& m, const send_fn& send) 
   answer.round = m.round;
   if (answer.what == kind::taken && m.what == kind::entries) {
     own.trim(m.until);
+    forget_uses_if_empty();
     parts_.unasked_upto = m.at.value_or(position{});
   }
   owed_ = std::make_unique<std::pair<node_id, log_message>>(from, std::move(answer));
@@ -146,7 +162,7 @@ void partition::follow(node_id from, const log_message& m, const send_fn& send) 
 }
 
 bool partition::reads_for(const log_message& m) {
-  return m.what != kind::entries && m.what != kind::taken && m.what != kind::compared;
+  return m.what != kind::entries && m.what != kind::taken && m.what != kind::compared && m.what != kind::uses;
 }
 
 void partition::on_link(node_id node, bool linked, monotonic now) {
@@ -155,6 +171,9 @@ void partition::on_link(node_id node, bool linked, monotonic now) {
 }
 
 void partition::on_time(monotonic now, const send_fn& send) {
+  constexpr tunable<size_t> rows_of_bucket{512, 1, 8}, rows_of_partition{4, 1, 3};
+  parts_.uses.send_events(parts_.self, parts_.place.owners, send);
+  parts_.uses.send_rows(parts_.settings.is_whole_bucket() ? rows_of_bucket() : rows_of_partition(), send);
   if (search_)
     search_->on_time(now, send);
   if (!primary_)
@@ -168,6 +187,11 @@ void partition::on_time(monotonic now, const send_fn& send) {
 /// A tick visits all partitions of a shard, so it leaves most expired fields to the chores.
 void partition::clean(wall_time wall) {
   constexpr tunable<size_t> fields_max{20, 1, 2};
+  if (!parts_.records_uses()) {
+    parts_.uses.clear();
+    if (!primary_ || parts_.uses.unrecorded_until_ms == 0) // Only a primary knows when the partition is idle.
+      parts_.uses.unrecorded_until_ms = wall.ms;
+  }
   if (primary_)
     primary_->free_garbage();
   if (!has_chores())
@@ -182,6 +206,8 @@ void partition::do_chores(wall_time wall) {
   constexpr tunable<size_t> fields_max{1000, 1, 4};
   auto earned = std::min(2 * std::exchange(parts_.copy.deadlines().added, 0), earned_max);
   do_chores(wall, parts_.step_records() + earned, fields_max() + earned);
+  if (wants_pruning(parts_))
+    prune_due_entries(parts_);
 }
 
 void partition::do_chores(wall_time wall, size_t expired_max, size_t fields_max) {

@@ -2,6 +2,7 @@
 // takes the entries of the log and acknowledges them when they are on disk. While it leads, it has a `primary`.
 #pragma once
 
+#include "protocol/modes/strong/due_pruning.hpp"
 #include "protocol/modes/strong/log_search.hpp"
 #include "protocol/modes/strong/primary.hpp"
 #include "protocol/modes/strong/replica_comparison.hpp"
@@ -65,7 +66,7 @@ public:
   /// Called at each tick. Begins the chores, and on a primary frees garbage.
   void clean(wall_time wall);
   /// See primary::do_chores. A backup only drops due entries. A step may take long.
-  bool has_chores() const { return primary_ ? primary_->has_chores() : has_due_entries_; }
+  bool has_chores() const { return (primary_ ? primary_->has_chores() : has_due_entries_) || wants_pruning(parts_); }
   /// @pre has_chores(), and the store has written everything.
   void do_chores(wall_time wall);
   /// Nothing: the primary has not counted the partition yet, or this copy is incomplete.
@@ -79,6 +80,7 @@ private:
   using owed_answer = std::unique_ptr<std::pair<node_id, log_message>>;
 
   void step_down();
+  void forget_uses_if_empty();
   void do_chores(wall_time wall, size_t expired_max, size_t fields_max);
   void follow(node_id from, const log_message& m, const send_fn& send);
   void end_comparison(const send_fn& send);

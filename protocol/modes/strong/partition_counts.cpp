@@ -5,17 +5,13 @@
 
 namespace crema::protocol::strong {
 
-namespace {
-
-partition_counts counts_of_value(size_t bytes, expiry_ms expires_at) {
+partition_counts partition_counts::of_value(size_t size, expiry_ms expires_at) {
   constexpr size_t header_bytes = 32;
-  return {1, expires_at != 0 ? 1U : 0U, header_bytes + bytes, expires_at};
+  return {1, expires_at != 0 ? 1U : 0U, header_bytes + size, expires_at};
 }
 
-} // namespace
-
 partition_counts partition_counts::of_key(std::string_view key, const commands::entry& holds) {
-  return counts_of_value(key.size() + holds.value.size(), holds.expires_at);
+  return of_value(key.size() + holds.value.size(), holds.expires_at);
 }
 
 partition_counts partition_counts::of_key(std::string_view key, const std::optional<commands::entry>& holds) {
@@ -28,7 +24,7 @@ partition_counts partition_counts::of_record(std::string_view name, std::string_
     return page ? of_page(name, page->body.size()) : partition_counts{};
   }
   auto x = decode_lww(record);
-  return x ? counts_of_value(name.size() + x->value.size(), x->expires_at) : partition_counts{};
+  return x ? of_value(name.size() + x->value.size(), x->expires_at) : partition_counts{};
 }
 
 /// The filter outlives the last key, and an empty partition is to have no bytes.

@@ -19,6 +19,8 @@ struct partition_counts {
   uint64_t bytes = 0;    ///< Keys, values and pages, with their headers and before compression.
   wide_sum deadlines_ms = 0;
 
+  /// @param size of the key and its value together.
+  static partition_counts of_value(size_t size, expiry_ms expires_at);
   static partition_counts of_key(std::string_view key, const commands::entry& holds);
   static partition_counts of_key(std::string_view key, const std::optional<commands::entry>& holds);
   /// Counts a stored key or page. An empty record counts as nothing.

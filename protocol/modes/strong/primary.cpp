@@ -26,8 +26,12 @@ std::optional<wait_reason> primary::try_run(const client_command& x, wall_time w
   std::optional<wait_reason> reason;
   if (auto order = decode_wait_order(x.what)) {
     reason = run_wait_order(*order, x, wall, now, budget);
+  } else if (auto room = evictor_.make_room_for(x.what, wall); room == room_verdict::wait) {
+    reason = wait_reason::eviction;
+  } else if (room == room_verdict::split) {
+    at_once_.push_back({x.from, encode(reply{})}); // Its gateway then sends the commands one by one.
   } else {
-    auto done = execution{keys_, wall, budget}.run(x.what, leader_.full_disks(now));
+    auto done = execution{keys_, wall, budget}.run(x.what, leader_.full_disks(now), room == room_verdict::refuse);
     now += budget.duration(); // Its reply is kept from its end on.
     conclude(x, std::move(done), wall, now);
   }
@@ -53,7 +57,9 @@ std::optional<wait_reason> primary::run_wait_order(const wait_order& order, cons
     if (waits.has_to_wait(order.ticket, command, x.id))
       return wait_reason::older_client;
     auto was_blocked = order.ticket.order != wait_ticket::newcomer;
-    auto done = execution{keys_, wall, budget}.run({{command}, false, {}}, leader_.full_disks(now), was_blocked);
+    request attempt{{command}, false, {}};
+    auto is_over_budget = !was_blocked && evictor_.make_room_for(attempt, wall) == room_verdict::refuse;
+    auto done = execution{keys_, wall, budget}.run(attempt, leader_.full_disks(now), is_over_budget, was_blocked);
     now += budget.duration();
     done.told = reply::array_of(std::move(done.told));
     if (done.blocked)
@@ -134,7 +140,8 @@ bool primary::has_chores() const {
     return false;
   if (keys_.open.is_flushing())
     return keys_.open.lacks_purge() && replica_.copy.last() <= leader_.committed();
-  return !keys_.open.counts().is_known() || (sweeps_after_ && *sweeps_after_ <= leader_.committed());
+  return !keys_.open.counts().is_known() || (sweeps_after_ && *sweeps_after_ <= leader_.committed()) ||
+         evictor_.has_chores(leader_.committed());
 }
 
 void primary::do_chores(wall_time wall, size_t expired_max, size_t fields_max) {
@@ -148,6 +155,7 @@ void primary::do_chores(wall_time wall, size_t expired_max, size_t fields_max) {
     if (open.counts().is_known())
       open.log_counts();
   }
+  evictor_.do_chores(wall, leader_.committed());
   if (!sweeps_after_ || *sweeps_after_ <= leader_.committed())
     sweeps_after_ =
         sweep_expired(replica_, &keys_, wall, expired_max, fields_max) ? std::optional{open.newest()} : std::nullopt;

@@ -7,6 +7,7 @@
 // Invariant: no reply, event or changed key leaves before the entry that it depends on is committed.
 #pragma once
 
+#include "protocol/modes/strong/evictor.hpp"
 #include "protocol/modes/strong/execution.hpp"
 #include "protocol/modes/strong/log_retention.hpp"
 
@@ -39,6 +40,8 @@ public:
   /// request.
   /// @pre may_begin()
   bool answer_from_log(const client_command& x);
+  /// True while requests that add data have to wait for eviction.
+  bool holds_writes() const { return evictor_.holds_writes(); }
   bool has_run(request_id id) const { return retention_.find(id) != nullptr; }
   bool is_committing(request_id id) const {
     const auto* kept = retention_.find(id);
@@ -60,7 +63,7 @@ public:
 
   /// Lets the next entry free garbage.
   void free_garbage();
-  /// One step of the work that no client asks for: the purge of a flush, expiry, and the first count.
+  /// One step of the work that no client asks for: the purge of a flush, eviction, expiry, and the first count.
   void do_chores(wall_time wall, size_t expired_max, size_t fields_max);
   /// True if the next step should not wait for a tick. It does wait until the last one is committed.
   bool has_chores() const;
@@ -102,6 +105,7 @@ private:
   bool is_inherited_;
   log_leader leader_;
   primary_keys keys_;
+  evictor evictor_{keys_};
   log_retention retention_;
   std::optional<log_entry> sealed_; // It goes to the backups when the store has it.
   commit_queue<answer> writes_, reads_;

@@ -3,17 +3,9 @@
 #include "base/pause_point.hpp"
 #include "protocol/data/object.hpp"
 
-#include <xxhash.h>
-
 #include <utility>
 
 namespace crema::protocol::strong {
-
-namespace {
-
-uint64_t hash_of_key(const std::string& key) { return XXH3_64bits(key.data(), key.size()); }
-
-} // namespace
 
 void primary_keys::apply(const request& x, key_changes changes, keyspace& keys) {
   replica.time = next_time(keys.now_ms());
@@ -49,6 +41,24 @@ void primary_keys::remove(const std::string& key, const entry& old) {
     discard_pages(old, open.pages().changes());
   if (!planted(bug::expiry_not_counted))
     open.counts().unsealed() -= partition_counts::of_key(key, old);
+  erase(key);
+}
+
+void primary_keys::evict(const victim_pool::candidate& victim) {
+  const auto& key = victim.key;
+  if (!victim.has_pages()) {
+    open.counts().unsealed() -= {1, victim.expires_at != 0 ? 1U : 0U, victim.bytes, victim.expires_at};
+    planted(bug::eviction_not_logged) ? replica.store.put({key, {}}) : erase(key);
+  } else if (auto old = open.read(key)) {
+    remove(key, *old);
+  }
+  if (victim.expires_at != 0)
+    open.drop_due({victim.expires_at, key});
+  ++replica.tally.evicted;
+  notify(commands::event_class::evicted, "evicted", key);
+}
+
+void primary_keys::erase(const std::string& key) {
   reports.on_expired(key);
   open.set(key, {});
   waits.on_changed(key);

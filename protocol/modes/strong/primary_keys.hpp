@@ -33,6 +33,7 @@ public:
   void replace_head(const std::string& key, const entry& old, open_entry::change next);
   void on_fields_expired(const std::string& key, uint64_t count);
 
+  void evict(const victim_pool::candidate& victim);
   /// The version of a key that does not exist, for WATCH.
   timestamp watch_missing(const std::string& key, uint64_t now_ms);
 
@@ -44,6 +45,7 @@ public:
   commit_queue<commands::key_event> events;
 
 private:
+  void erase(const std::string& key);
   void notify(unsigned event_class, const char* name, const std::string& key);
 
   std::unordered_map<uint64_t, timestamp> missing_; // By the hashes of the keys.

@@ -4,6 +4,7 @@
 
 #include "protocol/modes/strong/log_leader.hpp"
 #include "protocol/modes/strong/request.hpp"
+#include "protocol/modes/strong/shared_uses.hpp"
 #include "protocol/planted.hpp"
 #include "protocol/ring/format_state.hpp"
 #include "protocol/ring/memory_budget.hpp"
@@ -94,6 +95,21 @@ struct replica_parts {
     constexpr tunable<size_t> of_partition{200, 1, 2}, of_bucket{2000, 1, 2};
     return settings.is_whole_bucket() ? of_bucket() : of_partition();
   }
+  bool records_uses() const {
+    return settings.budget.bytes != 0 || settings.budget.policy != eviction_policy::noeviction;
+  }
+  /// The memory for one of the tables of eviction. It grows slowly with the data, to three times `of_bucket`.
+  size_t memory_allowance(size_t of_bucket) const {
+    constexpr size_t usual_partitions = 256, data_per_byte = 128;
+    auto base = settings.is_whole_bucket() ? of_bucket : of_bucket / usual_partitions;
+    return base + std::min<uint64_t>(copy.counts().value_or(partition_counts{}).bytes / data_per_byte, 2 * base);
+  }
+  void size_use_table() {
+    constexpr size_t table_bytes = size_t{48} << 20;
+    const auto& counts = copy.counts();
+    uses.table().configure(counts ? counts->keys : UINT32_MAX, memory_allowance(table_bytes),
+                           is_lfu(settings.budget.policy));
+  }
   disk_rule disks() const { return {settings.disks, place.min_in_sync, place.members_change}; }
   /// Removes some of the replies that nobody asks for from the log.
   void drop_replies() {
@@ -109,6 +125,7 @@ struct replica_parts {
   partition_settings settings{};
   partition_place place{};
   partition_tally tally{};
+  shared_uses uses{};
   position unasked_upto{}; ///< Nobody asks for the replies of the entries up to this one.
   timestamp time = 0;      ///< The timestamp of the last request.
   /// Counters for ids. They never start again, because a node can lead twice in one term.

@@ -1,7 +1,7 @@
 // On the wire since message version 15; replies also in the log.
 //
 //   request  u8 1: transaction, 2: together | varint count, and per command: varint count | bytes argument ... |
-//            varint count, and per watched key: bytes key | bytes version
+//            varint count, and per watched key: bytes key | bytes version | [varint tracking client] | [u8 0: no touch]
 //   reply    u8 kind | varint number, zigzag | bytes text | varint count | replies
 #include "protocol/modes/strong/request.hpp"
 
@@ -126,6 +126,8 @@ std::string encode(const request& x) {
   }
   if (x.tracking_client != 0)
     add_tracking_client(bytes, x.tracking_client);
+  if (x.no_touch)
+    add_no_touch(bytes);
   return bytes;
 }
 
@@ -186,11 +188,11 @@ std::optional<request> decode_request(std::string_view bytes) {
     key = in.bytes();
     version = in.bytes();
   }
-  if (in.left() > 0) {
+  if (in.left() > 0 && byte_reader{in}.u8() != 0)
     x.tracking_client = in.varint();
-    if (x.tracking_client == 0)
-      in.fail();
-  }
+  x.no_touch = in.left() > 0;
+  if (x.no_touch && in.u8() != 0)
+    in.fail();
   return in.finished() ? std::optional{std::move(x)} : std::nullopt;
 }
 

@@ -31,6 +31,7 @@ struct request {
   std::vector<watched_key> watched;
   bool together = false;        ///< A transaction that no client has asked for: it is refused if it would take long.
   uint64_t tracking_client = 0; ///< The id of the client, if it tracks keys. Since message version 23.
+  bool no_touch = false;        ///< CLIENT NO-TOUCH. Since first_with_eviction.
 };
 
 /// True if a backup may answer it (partition::follower_read).
@@ -43,6 +44,8 @@ std::string encode_command(const std::vector<std::string_view>& args);
 std::string encode_together(const std::vector<std::string_view>& requests);
 /// Sets request::tracking_client in an encoded request that has none.
 void add_tracking_client(std::string& request, uint64_t client);
+/// Sets request::no_touch in an encoded request, after any tracking client.
+inline void add_no_touch(std::string& request) { request.push_back(0); }
 std::optional<request> decode_request(std::string_view bytes);
 
 /// True if the encoded request is large, or has commands about whole partitions or many large values, or scripts that

@@ -24,6 +24,8 @@ public:
         waiting_.release(id, wait_reason::older_client);
       if (!waiting_.has_line({}) || !leader->may_begin(now))
         return;
+      if (waiting_.first({}).reason == wait_reason::eviction && leader->holds_writes())
+        return;
       auto next = waiting_.take_first({});
       request_budget budget;
       if (auto reason = leader->try_run(next.command, wall, now, budget))

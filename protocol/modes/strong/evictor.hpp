@@ -1,0 +1,56 @@
+// Keeps a partition within its budget during one term of its primary. A request that adds data first makes room for
+// itself, in the same log entry. Chores do what takes longer or needs the disk.
+//
+// Invariants:
+//   * An eviction is a logged removal between two requests. Statistics only choose the victim.
+//   * No key is evicted while garbage waits to be freed, or while the expiry sweep is behind.
+//   * A write is refused only if nothing can be freed. It waits while the partition is a twentieth of its budget above
+//     the lowest size since it last fitted. So writes go on while a lowered budget is being reached.
+#pragma once
+
+#include "protocol/modes/strong/primary_keys.hpp"
+#include "protocol/modes/strong/victim_walk.hpp"
+
+namespace crema::protocol::strong {
+
+enum class room_verdict : uint8_t {
+  run,
+  wait,   ///< Until evictor::holds_writes() is false.
+  refuse, ///< The request runs, and its commands that add data get OOM.
+  split,  ///< The budget has to be checked between the commands of this pipeline, so each must come alone.
+};
+
+class evictor {
+public:
+  explicit evictor(primary_keys& keys) : keys_(keys) {}
+
+  room_verdict make_room_for(const request& x, wall_time wall);
+  bool holds_writes() const;
+  /// True if the next step should not wait for a tick.
+  bool has_chores(position committed) const;
+  /// @pre the store has written every sealed entry.
+  void do_chores(wall_time wall, position committed);
+
+private:
+  const partition_budget& budget() const { return keys_.replica.settings.budget; }
+  bool is_enforced() const { return budget().bytes != 0 && keys_.open.counts().is_known(); }
+  uint64_t size() const;
+  uint64_t eligible_keys() const;
+  bool lacks_candidates() const;
+  bool has_victims() const;
+  bool can_free() const { return has_victims() || expiry_lags_ || keys_.open.pages().has_garbage(); }
+  bool wants_walk() const;
+
+  void follow_budget();
+  void shrink_to(uint64_t target, wall_time wall, size_t work_max, bool may_wait);
+  void remove_expired(wall_time wall, size_t keys_max);
+  bool evict_one(uint64_t now_ms, bool may_wait);
+
+  primary_keys& keys_;
+  victim_walk walk_;
+  uint64_t lowest_size_ = UINT64_MAX; // Never below the budget.
+  position swept_in_, shrunk_in_;     // The entries with the last sweep and the last step of the chores.
+  bool expiry_lags_ = false;
+};
+
+} // namespace crema::protocol::strong

@@ -1,0 +1,72 @@
+// When and how often the keys of a partition were used. The table knows keys only by a hash, and also remembers evicted
+// keys, so a key that returns keeps most of its count. A full row forgets its least valuable entry.
+//
+// Counts decay in epochs, each of which needs both repeated uses and evictions. So the table adapts at the pace of the
+// load, and neither a pause nor a scan of new keys makes it forget the hot ones.
+#pragma once
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <optional>
+#include <vector>
+
+namespace crema::protocol::strong {
+
+using use_tag = uint32_t; ///< The low bits of a key's hash.
+
+struct key_usage {
+  /// Times have this unit, so that the uses within a millisecond keep their order.
+  static constexpr uint64_t ticks_per_ms = 64;
+
+  use_tag tag = 0;
+  float count = 1;
+  uint64_t time = 0;
+};
+
+class use_table {
+public:
+  static constexpr size_t ways = 8;
+
+  /// Sets the size that the table grows to, by one row per new entry.
+  void configure(uint64_t keys, size_t bytes_max, bool by_frequency);
+  void note(use_tag tag, uint64_t now_ms);
+  void set(const key_usage& x);
+  void forget(use_tag tag);
+  /// The key loses a part of its count, so among equally used keys the stored ones stay.
+  void on_evicted(use_tag tag);
+  /// True while many repeated uses are of keys that had been evicted, as in a loop over more keys than fit.
+  bool thrashes() const { return returns_share_ > (by_frequency_ ? 0.33F : 0.5F); }
+  std::optional<key_usage> find(use_tag tag) const;
+  void prefetch(use_tag tag) const;
+
+  size_t rows() const { return rows_.size(); }
+  /// Appends the entries of a row.
+  void read_row(size_t index, std::vector<key_usage>& out) const;
+
+private:
+  struct slot {
+    use_tag tag;
+    float count;        // As of `epoch`.
+    uint64_t time : 48; // 0: the slot is free.
+    uint64_t epoch : 15;
+    uint64_t is_evicted : 1;
+  };
+  using row = std::array<slot, ways>;
+
+  size_t row_of(use_tag tag) const;
+  key_usage usage_of(const slot& x) const;
+  slot& slot_for(use_tag tag);
+  void split_row();
+
+  std::deque<row> rows_{1}; // Linear hashing (Litwin 1980), so no step moves the whole table.
+  size_t mask_ = 0;         // The smallest 2^n - 1 that is at least the index of the last row.
+  size_t rows_max_ = 1;
+  uint64_t repeats_ = 0, evictions_ = 0, keys_ = 1, last_time_ = 0;
+  float returns_share_ = 0; // A moving average.
+  uint16_t epoch_ = 0;
+  bool by_frequency_ = false;
+};
+
+} // namespace crema::protocol::strong
