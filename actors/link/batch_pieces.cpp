@@ -1,5 +1,6 @@
 #include "actors/link/batch_pieces.hpp"
 
+#include "actors/awaited_replies.hpp"
 #include "actors/link/fast_path.hpp"
 
 #include <algorithm>
@@ -50,9 +51,14 @@ void batch_pieces<Out, In>::flush(loop_actor& self, const node_env& env) {
     return;
   auto now = env.own_time();
   channels_.remove_if([&](const channel& x) { return now > x.used + unused_max; });
-  for (auto& x : channels_)
+  for (auto& x : channels_) {
     while (auto next = x.outgoing.take(now))
       send_piece(self, env, x, std::move(next->bytes));
+    if (!x.outgoing.is_delivering(now))
+      x.hold.reset();
+    else if (std::is_same_v<Out, answer_batch> && !x.hold)
+      x.hold = env.awaited->locked()->hold_for_answers(x.node);
+  }
 }
 
 template <class Out, class In>

@@ -26,6 +26,11 @@ public:
   /// Takes the current message. The last piece of a batch is replaced by that batch.
   /// @returns false for other pieces and for receipts, which need only a flush.
   bool receive(loop_actor& self, const node_env& env, In& batch);
+  /// Lets the next flush send everything, because the actor stops.
+  void ignore_windows() {
+    for (auto& x : channels_)
+      x.outgoing.ignore_window();
+  }
   void on_unlinked(node_id node) {
     channels_.remove_if([node](const channel& x) { return x.node == node; });
   }
@@ -38,6 +43,7 @@ private:
     protocol::piece_queue outgoing;
     protocol::joined_pieces incoming{};
     protocol::monotonic used{};
+    std::shared_ptr<void> hold{}; // Delays an orderly stop while answers are on their way.
   };
   channel* find(const caf::actor& peer);
   channel& open(const node_env& env, const caf::actor& peer, node_id node, uint16_t version);

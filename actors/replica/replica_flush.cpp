@@ -171,6 +171,8 @@ void stop(replica_self self) {
   st.background.clear();
   st.paused.end();
   do_flush(self);
+  st.pieces.ignore_windows();
+  st.pieces.flush(*self, *st.env);
   st.stops = true; // No more is taken, so syncs come to an end.
   if (st.work->syncing())
     return;

@@ -47,6 +47,12 @@ public:
   std::optional<message> take(monotonic now);
   void on_receipt(monotonic now, std::chrono::microseconds wall_time = {});
   bool empty() const { return queued_.empty(); }
+  /// True while pieces wait to leave, or their receipts may still come.
+  bool is_delivering(monotonic now) const {
+    return !empty() || (!unconfirmed_.empty() && now < last_piece_ + receipt_wait_max);
+  }
+  /// From now on, pieces leave without waiting for receipts.
+  void ignore_window() { has_receipts_ = false; }
   /// False if a message of this size and partition can be sent without the queue.
   bool is_needed_for(uint32_t partition, size_t bytes, bool is_background = false) const {
     return bytes > whole_bytes_max(is_background) || by_partition_.count(partition) > 0;

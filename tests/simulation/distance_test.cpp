@@ -156,6 +156,30 @@ TEST(Distance, ALargeRequestOrReplyOnANarrowLinkCausesNoTakeover) {
   EXPECT_EQ(w.newest_ring().epoch, epoch);
 }
 
+TEST(Distance, AStoppingPrimaryDeliversALargeReply) {
+  auto options = strong_world::with_one_partition();
+  auto& bucket = options.cluster.buckets.front();
+  bucket.n = bucket.r = bucket.w = 1; // Otherwise a successor would be asked again.
+  strong_world w{options};
+  auto primary = w.index_of(w.newest_ring().roles.begin()->second.primary);
+  std::string value(4 * megabyte, 'v');
+  auto written = w.ask(primary, {"SET", "k", value});
+  w.run(seconds{3});
+  ASSERT_EQ(*written, "OK");
+  network_profile links;
+  links.slow_per_10000 = 0;
+  links.bytes_per_s = 3 * megabyte / 2;
+  w.set_network(links);
+  auto read = w.ask((primary + 1) % 3, {"GET", "k"});
+  w.run(milliseconds{100});
+  w.stop(primary);
+  w.run(seconds{2});
+  EXPECT_TRUE(w.running(primary));
+  w.run(seconds{8});
+  EXPECT_TRUE(*read == value);
+  EXPECT_TRUE(w.stopped_cleanly(primary));
+}
+
 TEST(Distance, ALeaderlessRefillOrCatchUpFillsALongLink) {
   for (auto loses_disk : {true, false}) {
     distant_world w{three_nodes(conflict_rule::lww)};

@@ -43,6 +43,7 @@ bool awaited_notes::hear(node_id peer, const awaited_note& note, monotonic now) 
 }
 
 void awaited_notes::lose(node_id peer) {
+  answer_holds_.erase(peer);
   if (auto found = peers_.find(peer); found != peers_.end())
     found->second.note.needs_peers = false;
 }
@@ -62,7 +63,9 @@ bool awaited_notes::has_older_peer() const {
 }
 
 bool awaited_notes::is_needed_by_peer() const {
-  return std::any_of(peers_.begin(), peers_.end(), [](const auto& x) { return x.second.note.needs_peers; });
+  return std::any_of(peers_.begin(), peers_.end(), [](const auto& x) { return x.second.note.needs_peers; }) ||
+         std::any_of(answer_holds_.begin(), answer_holds_.end(),
+                     [](const auto& x) { return x.second.use_count() > 1; });
 }
 
 } // namespace crema::protocol::strong

@@ -72,7 +72,11 @@ public:
   bool is_settled(uint64_t client, uint64_t number, monotonic known_since) const;
   /// An older release forgets replies after a fixed time, so its successor cannot tell that a request has not run.
   bool has_older_peer() const;
-  /// True while a peer may need this node to learn an outcome.
+  /// A replica holds a copy of it while it sends large answers to this peer.
+  std::shared_ptr<void> hold_for_answers(node_id peer) {
+    return answer_holds_.try_emplace(peer, std::make_shared<char>()).first->second;
+  }
+  /// True while a peer may need this node to learn an outcome, or is being sent large answers.
   bool is_needed_by_peer() const;
 
 private:
@@ -89,6 +93,7 @@ private:
   uint64_t opened_before_stop_ = 0; // `next_` when a peer was last heard to begin its stop.
   bool takes_pops_ = true, stops_ = false;
   std::map<node_id, heard_note> peers_;
+  std::map<node_id, std::shared_ptr<void>> answer_holds_;
 };
 
 } // namespace crema::protocol::strong
