@@ -90,6 +90,14 @@ class FullDisk(ClusterCase):
             self.wait_for_write(n3, db)
             self.wait_in_sync(cluster)
 
+    def test_a_pop_whose_reply_would_use_up_the_reserve_is_refused(self):
+        client = self.enterContext(self.cluster_on(60)["n1"].client(SOON))
+        while isinstance(reply := client.call("RPUSH", "jobs", os.urandom(400_000)), int):
+            count = reply
+        for taken in (count - 1, count):
+            self.assert_error(client.call("LPOP", "jobs", taken), "OOM", "fewer elements")
+        self.assertEqual([len(client.call("LPOP", "jobs")) for _ in range(count)], [400_000] * count)
+
     def test_flushdb_of_small_keys_does_not_use_up_the_reserve(self):
         node = self.cluster_on(24)["n1"]
         for db in (STRONG, EVENTUAL):

@@ -91,7 +91,15 @@ reply execution::run_commands(const request& x, keyspace& keys) {
       throw commands::request_aborted{"TOOBIG a transaction that writes more than " +
                                       std::to_string(changed_bytes_max()) + " bytes; nothing was changed"};
   }
+  // The reply to a write is logged. It needs two of the three copies that fits() allows for, since it is soon trimmed.
+  const auto* disks = all_.replica.settings.disks;
+  auto has_room = keys.held_bytes() == 0 || disks == nullptr || disks->fits(replies.bytes() / 3 * 2);
   auto all = replies.take();
+  if (!has_room && !internal::begins_with(x, internal::name::put_back)) {
+    commands::discard_reply(keys.meter(), all);
+    throw commands::request_aborted{
+        "OOM the disk is full: it has no room to log a reply of this size, so take fewer elements at a time"};
+  }
   return x.transaction ? std::move(all) : all.items.empty() ? reply{} : std::move(all.items.back());
 }
 
