@@ -1,12 +1,15 @@
+#include "actors/condition_board.hpp"
 #include "actors/errors.hpp"
 #include "actors/interfaces.hpp"
 #include "actors/link/batch_pieces.hpp"
 #include "actors/loop/loop_actor.hpp"
+#include "actors/request/borrowed_ring.hpp"
 #include "actors/request/everywhere_notes.hpp"
 #include "actors/request/key_listing.hpp"
 #include "actors/request/request_table.hpp"
 #include "base/tunable.hpp"
 #include "protocol/planted.hpp"
+#include "protocol/ring/ring_encoding.hpp"
 
 #include <algorithm>
 #include <fmt/format.h>
@@ -42,6 +45,7 @@ struct coordinator_state : request_port, listing_port {
     uint16_t version = 0;             // Of messages.
     peer_route route;
     outgoing relayed;
+    caf::actor ring_manager; // Null unless it is linked.
 
     bool usable() const { return (linked && up) || route.via; }
     std::string why_not_direct(const node_env& env) const {
@@ -240,6 +244,7 @@ struct coordinator_state : request_port, listing_port {
   everywhere_notes everywhere;
   request_pieces pieces;
   protocol::monotonic load_due{}; // When handoff is told next how long requests take.
+  protocol::monotonic next_borrowing{};
   bool flush_pending = false;
   bool tick_pending = false;
   bool reminder_pending = false;
@@ -322,6 +327,46 @@ void count_keys(coordinator_self self, const count_query& query) {
         [all](const count_reply& r) { all->add(r.keys, {}); }, [all](const caf::error& e) { all->add(0, text_of(e)); });
 }
 
+/// A stored ring may be older than a borrowed one.
+void route_by(coordinator_state& st, const protocol::ring_ptr& ring) {
+  if (ring->epoch < st.ring->epoch)
+    return;
+  st.table->on_time(st.now());
+  st.send_all(); // These batches belong to the previous ring.
+  st.use(ring);
+  st.table->on_ring(ring);
+  st.want_flush();
+}
+
+void borrow_ring_if_unfit(coordinator_state& st) {
+  constexpr std::chrono::milliseconds pause{500};
+  if (st.now() < st.next_borrowing)
+    return;
+  st.next_borrowing = st.now() + pause;
+  if (st.env->condition->fault().why.empty())
+    return;
+  ring_message question;
+  question.from = st.env->self;
+  question.what = borrowed_ring_note;
+  question.number = st.ring->epoch;
+  for (const auto& member : st.ring->members) {
+    const auto& p = st.peer_of(member.id);
+    question.version = p.version;
+    if (p.up && p.ring_manager && st.table->nodes()[member.id].epoch > st.ring->epoch)
+      st.self->send(p.ring_manager, question);
+  }
+}
+
+void on_borrowed_ring(coordinator_state& st, const ring_message& x) {
+  if (!st.env->speaks.include(x.version) || x.what != borrowed_ring_note || x.number <= st.ring->epoch)
+    return;
+  auto ring = protocol::decode_ring(x.value);
+  if (!ring)
+    return st.env->log->error("{} sent a ring that does not decode", st.env->name_of(x.from));
+  st.env->later_names->learn(*ring);
+  route_by(st, std::make_shared<const protocol::ring>(std::move(*ring)));
+}
+
 caf::behavior coordinator(coordinator_self self, const env_ptr& env, std::vector<caf::actor> local_replicas,
                           caf::actor handoff) {
   auto& st = self->state;
@@ -367,6 +412,7 @@ caf::behavior coordinator(coordinator_self self, const env_ptr& env, std::vector
       [self](tick) {
         auto& s = self->state;
         s.tick_pending = false;
+        borrow_ring_if_unfit(s);
         s.table->on_time(s.now());
         s.want_flush();
       },
@@ -377,10 +423,12 @@ caf::behavior coordinator(coordinator_self self, const env_ptr& env, std::vector
         s.want_flush();
       },
       [self](const peer_linked& x) {
+        self->state.peer_of(x.node).ring_manager = x.handles.ring_manager;
         set_link(self->state, x.node, true, x.handles.replicas, x.version, "no heartbeat yet", link_loss::other);
         self->state.want_flush();
       },
       [self](const peer_unlinked& x) {
+        self->state.peer_of(x.node).ring_manager = nullptr;
         set_link(self->state, x.node, false, {}, 0, x.why, x.loss);
         self->state.want_flush();
       },
@@ -402,12 +450,10 @@ caf::behavior coordinator(coordinator_self self, const env_ptr& env, std::vector
       [self](const ring_published& x) {
         auto& s = self->state;
         s.ring_manager = caf::actor_cast<caf::actor>(self->current_sender());
-        s.table->on_time(s.now());
-        s.send_all(); // What goes by the ring so far.
-        s.use(x.ring);
-        s.table->on_ring(x.ring);
-        s.want_flush();
+        s.table->on_epoch(s.env->self, x.ring->epoch);
+        route_by(s, x.ring);
       },
+      [self](const ring_message& x) { on_borrowed_ring(self->state, x); },
       [self](const count_query& x) { count_keys(self, x); },
       [self](list_query& x) { list_keys(self->state, std::move(x)); },
       [self](const sizes_request& x) {

@@ -8,6 +8,7 @@ namespace crema {
 
 request_peers::request_peers(env_ptr env, protocol::monotonic now) : env_(std::move(env)) {
   on_ring(env_->first_ring, now);
+  on_epoch(env_->self, ring_->epoch);
   awaited_.begin(*ring_, env_->self, now);
   at(env_->self).usable = true;
   at(env_->self).why = {};
@@ -28,7 +29,6 @@ void request_peers::on_ring(protocol::ring_ptr ring, protocol::monotonic now) {
   for (const auto& m : ring_->members)
     if (at(m.id).usable) // Its link stands already.
       awaited_.arrived(m.id);
-  at(env_->self).epoch = ring_->epoch;
 }
 
 request_peers::change request_peers::on_node(node_id node, bool usable, std::string why, link_loss loss) {

@@ -8,6 +8,7 @@
 #include "actors/topology/ring_manager_state.hpp"
 
 #include "actors/condition_board.hpp"
+#include "actors/request/borrowed_ring.hpp"
 #include "config/json_text.hpp"
 #include "protocol/planted.hpp"
 
@@ -234,6 +235,18 @@ void tell_former(ring_manager_self self, const ring_message& x) {
                                {agreement_message::kind::decided, st.agreed->number(), {}, st.agreed->value(), {}, 0}));
 }
 
+void lend_ring(ring_manager_self self, const ring_message& x) {
+  const auto& st = self->state;
+  auto coordinator = caf::actor_cast<caf::actor>(self->current_sender());
+  if (!coordinator || x.number >= st.agreed->number() || st.ring().find(x.from) == nullptr)
+    return;
+  auto answer = x;
+  answer.from = st.env->self;
+  answer.number = st.agreed->number();
+  answer.value = st.agreed->value();
+  self->send(coordinator, std::move(answer));
+}
+
 /// A member that leaves is removed when it has nothing left. The open pops of its clients count as something, because a
 /// node that has been removed cannot learn their outcomes.
 protocol::node_progress with_pops(ring_manager_self self, protocol::node_progress own) {
@@ -312,6 +325,8 @@ caf::behavior ring_manager(ring_manager_self self, const ring_manager_options& o
         auto& s = self->state;
         if (!s.env->speaks.include(x.version))
           return;
+        if (x.what == borrowed_ring_note)
+          return lend_ring(self, x);
         if (x.what == ring_manager_state::clean_copy_note)
           s.clean_copies[x.from] = x.directory;
         if (x.what == ring_manager_state::roles_note || x.what == ring_manager_state::final_roles_note) {

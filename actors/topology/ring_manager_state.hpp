@@ -117,7 +117,7 @@ struct ring_manager_state : protocol::agreement_outbox {
   static constexpr std::chrono::milliseconds users_try_every{200}; // While votes are missing.
   /// ring_message::what for role requests, since version 28: `number` is the sender's epoch, and `value` is from
   /// protocol::encode_roles(). The receiver does not pass a final one on.
-  static constexpr uint8_t roles_note = 101, final_roles_note = 102;
+  static constexpr uint8_t roles_note = 101, final_roles_note = 102; // borrowed_ring_note is 103.
   std::unique_ptr<protocol::proposer_choice> proposers;
   std::unique_ptr<protocol::role_requests> roles; // Collected by this node as the proposer.
   static constexpr std::chrono::milliseconds roles_again{500};

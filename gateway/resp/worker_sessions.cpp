@@ -24,10 +24,10 @@ void worker::drained() {
     idle_timer_.cancel();
     if (env_.sends_clients_away())
       send_idle_away();
-    if (env_.condition()->fault.steps_aside) // Commands in flight would only wait for their deadlines.
+    if (env_.condition()->fault.steps_aside) // Only pops are worth waiting for.
       for_each_session([](client_socket& s) {
         if (!s.asked_by_operator())
-          s.close();
+          s.pops().empty() ? s.close() : s.drain();
       });
   });
 }

@@ -80,6 +80,19 @@ class HungDisk(ClusterCase):
         wait_until(lambda: sick.ask("GET", "k") == b"new" and not lagging(master), SOON, "the node serves again")
         self.assertNotIn(HANGS, master.ctl("status").stdout)
 
+    def test_pops_in_flight_are_answered_while_the_disk_of_their_node_still_hangs(self):
+        cluster = self.start()
+        write(cluster["n1"], "RPUSH", "jobs", "a", "b", "c")
+        sick = primary_of(cluster, cluster["n1"])
+        workers = [self.enterContext(sick.client(SOON)) for _ in range(3)]
+        sick.hold.touch()
+        script = "redis.call('INCR', 'taken'); return redis.call('LPOP', 'jobs')"
+        for worker, pop in zip(workers, [("EVAL", script, 0), ("LPOP", "jobs"), ("BLMOVE", "jobs", "active", "LEFT", "LEFT", 0)]):
+            worker.socket.sendall(resp.encode(pop))
+        received = [reply for worker in workers if "nothing was done" not in str(reply := worker.read_reply())]
+        self.assertEqual(sorted(received + without(cluster, sick)[0].ask("LRANGE", "jobs", 0, -1)), [b"a", b"b", b"c"])
+        wait_until(lambda: all(worker.at_end() for worker in workers), SOON, "the connections are closed")
+
     def test_clients_are_sent_away_although_writes_block_the_lanes(self):
         cluster = self.start(peers={}, HOLD_WRITES="1")
         sick = agreed_master(cluster)

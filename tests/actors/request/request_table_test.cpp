@@ -780,7 +780,10 @@ protected:
     r.since.assign(r.owners.size(), epoch);
     return r;
   }
-  void publish(protocol::ring r) { table.on_ring(std::make_shared<protocol::ring>(std::move(r))); }
+  void publish(protocol::ring r) {
+    table.on_epoch(env->self, r.epoch);
+    table.on_ring(std::make_shared<protocol::ring>(std::move(r)));
+  }
   void publish_joint() {
     auto r = next_ring(2);
     r.next.assign(8, {node_id{2}, node_id{0}, node_id{3}});
