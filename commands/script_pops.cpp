@@ -50,19 +50,6 @@ std::string script_pops::take_record(const reply& returned) {
   return fits && may_hold_elements(returned) ? std::exchange(record_, {}) : std::string{};
 }
 
-bool names_pop(std::string_view script) {
-  constexpr size_t name_bytes_max = 10;
-  for (auto quote : {'\'', '"'})
-    for (auto at = script.find(quote); at != std::string_view::npos; at = script.find(quote, at + 1)) {
-      auto next = script.substr(at + 1, name_bytes_max + 1);
-      auto size = next.find(quote);
-      const auto* command = size > 0 && size < next.size() ? data_commands().find(next.substr(0, size)) : nullptr;
-      if (command != nullptr && command->has(flag::pops))
-        return true;
-    }
-  return false;
-}
-
 std::vector<arguments> put_backs_of_script(const reply& told) {
   std::vector<arguments> all;
   if (told.what != reply::kind::published || told.items.size() < 3 || told.items[1].what != reply::kind::nil)

@@ -21,8 +21,6 @@ private:
   bool only_pops_ = true;
 };
 
-/// True if the script has the name of a pop in quotes. Its request then waits for its outcome, like a plain pop.
-bool names_pop(std::string_view script);
 /// The commands that undo the pops recorded in a reply of the kind `published`, in the order of the pops.
 std::vector<arguments> put_backs_of_script(const reply& told);
 

@@ -10,8 +10,16 @@ namespace crema::gateway::resp {
 
 void unsent_pops::on_reply(uint64_t sequence, const client_reply& reply) {
   auto found = all_.find(sequence);
-  if (found != all_.end() && !found->second.reply)
-    found->second.reply = reply.status == errc::ok && !reply.values.empty() ? reply.values.front().value : "";
+  if (found == all_.end() || found->second.reply)
+    return;
+  auto& kept = found->second.reply.emplace();
+  if (reply.status != errc::ok || reply.values.empty())
+    return;
+  const auto& encoded = reply.values.front().value;
+  protocol::byte_reader in{encoded};
+  if (!found->second.what.commands.empty() ||
+      protocol::strong::read_reply_head(in, 0).what == commands::reply::kind::published)
+    kept = encoded;
 }
 
 void unsent_pops::on_output(uint64_t sequence, uint64_t end) {
@@ -28,17 +36,21 @@ bool unsent_pops::awaits_reply() const {
   return std::any_of(all_.begin(), all_.end(), [](const auto& x) { return !x.second.reply; });
 }
 
+bool unsent_pops::has_script() const {
+  return std::any_of(all_.begin(), all_.end(), [](const auto& x) { return x.second.what.has_script; });
+}
+
 std::vector<std::pair<vnode_id, commands::arguments>> unsent_pops::take_put_backs() {
   std::vector<std::pair<vnode_id, commands::arguments>> put_backs;
   for (const auto& [sequence, x] : std::exchange(all_, {})) {
     auto told = protocol::strong::decode_reply(x.reply.value_or("")).value_or(commands::reply{});
     auto replies = x.what.is_transaction ? std::move(told) : commands::reply::array_of(std::move(told));
-    for (size_t i = 0; i < std::min(replies.items.size(), x.what.commands.size()); ++i) {
+    for (size_t i = 0; i < replies.items.size(); ++i) {
       for (auto& of_script : commands::put_backs_of_script(replies.items[i]))
         put_backs.emplace_back(x.what.where, std::move(of_script));
-      const auto& command = x.what.commands[i];
-      auto back = command.empty() ? commands::arguments{} : commands::put_back_command(command, replies.items[i]);
-      if (!back.empty())
+      if (i >= x.what.commands.size() || x.what.commands[i].empty())
+        continue;
+      if (auto back = commands::put_back_command(x.what.commands[i], replies.items[i]); !back.empty())
         put_backs.emplace_back(x.what.where, std::move(back));
     }
   }

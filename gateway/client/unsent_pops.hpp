@@ -5,6 +5,7 @@
 #include "commands/arguments.hpp"
 #include "messages/client.hpp"
 
+#include <chrono>
 #include <map>
 #include <vector>
 
@@ -12,6 +13,9 @@ namespace crema::gateway::resp {
 
 class unsent_pops {
 public:
+  /// A connection that the node ends waits this long for its client to take more of the reply to a script.
+  static constexpr std::chrono::seconds script_patience{30};
+
   struct pop {
     vnode_id where;
     /// A transaction has one for each of its commands, which is empty unless the command is a pop. A script's
@@ -19,6 +23,7 @@ public:
     std::vector<commands::arguments> commands;
     bool is_transaction = false;
     std::shared_ptr<void> hold; ///< From options::hold_for_pops.
+    bool has_script = false;    ///< A push-back may be unable to undo it.
   };
 
   /// Commands are named by their sequence numbers.
@@ -33,13 +38,14 @@ public:
   bool empty() const { return all_.empty(); }
   bool has_reply_before(uint64_t offset) const { return !empty() && all_.begin()->second.end <= offset; }
   bool awaits_reply() const;
+  bool has_script() const;
   /// The commands that undo all pops, the last pop first.
   std::vector<std::pair<vnode_id, commands::arguments>> take_put_backs();
 
 private:
   struct unsent {
     pop what;
-    std::optional<std::string> reply; // Encoded; empty after a failure.
+    std::optional<std::string> reply; // Encoded; empty if it has nothing to push back.
     uint64_t end = UINT64_MAX;
   };
   std::map<uint64_t, unsent> all_;

@@ -2,7 +2,6 @@
 
 #include "base/error_words.hpp"
 #include "commands/redis_version.hpp"
-#include "commands/script_pops.hpp"
 #include "gateway/acl/rights.hpp"
 #include "gateway/client/route.hpp"
 #include "gateway/dispatch/requester.hpp"
@@ -59,17 +58,18 @@ vnode_id place_of(const call& c, std::string_view key) {
   return {bucket.id, bucket.partition_of(key.empty() ? any_key : key, c.env.opts().partitions)};
 }
 
-/// @param args as the primary gets them.
-template <class Arguments>
-bool is_popping_script(const Arguments& args) {
-  auto script = commands::script_call_of(args.front());
-  return script && !script->read_only && commands::names_pop(args[1]);
+/// Any script that may write can take a job, so it counts as a pop. @param name as the primary gets it.
+bool is_writing_script(std::string_view name) {
+  auto script = commands::script_call_of(name);
+  return script && !script->read_only;
 }
 
 /// Call it after a command that pops has begun.
 void expect_pop(call& c, std::string_view key) {
-  auto command = c.spec.has(flag::pops) ? commands::arguments(c.args.begin(), c.args.end()) : commands::arguments{};
-  c.requests.in_flight().expect_pop({place_of(c, key), {std::move(command)}, false, c.env.facts().hold_for_pops()});
+  unsent_pops::pop what{place_of(c, key), {}, false, c.env.facts().hold_for_pops(), c.spec.has(flag::runs_script)};
+  if (!what.has_script)
+    what.commands.emplace_back(c.args.begin(), c.args.end());
+  c.requests.in_flight().expect_pop(std::move(what));
 }
 
 /// Nothing if no command of the transaction pops.
@@ -77,13 +77,15 @@ std::optional<unsent_pops::pop> pops_of(const call& c, const protocol::strong::r
   std::optional<unsent_pops::pop> found;
   for (size_t i = 0; i < what.commands.size(); ++i) {
     const auto* command = commands::data_commands().find_for(what.commands[i]);
-    if (command != nullptr ? !command->has(flag::pops) : !is_popping_script(what.commands[i]))
+    if (command != nullptr ? !command->has(flag::pops) : !is_writing_script(what.commands[i].front()))
       continue;
     if (!found)
       found = {place_of(c, key), std::vector<commands::arguments>(what.commands.size()), what.transaction,
                c.env.facts().hold_for_pops()};
     if (command != nullptr)
       found->commands[i] = what.commands[i];
+    else
+      found->has_script = true;
   }
   return found;
 }
@@ -263,7 +265,7 @@ result<void> send_to_primary(call& c, const argument_views& args, completion_fn 
   key = key.empty() ? any_key : key;
   note_write(c, key, follower_read);
   auto encoded = protocol::strong::encode_command(args);
-  auto pops = c.spec.has(flag::pops) || (c.spec.has(flag::runs_script) && is_popping_script(args));
+  auto pops = c.spec.has(flag::pops) || (c.spec.has(flag::runs_script) && is_writing_script(args.front()));
   if (c.explained) {
     auto request = primary_request(bucket, key, std::move(encoded), follower_read);
     request.needs_outcome = pops;

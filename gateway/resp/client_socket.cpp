@@ -147,6 +147,8 @@ void client_socket::limit_handshake() {
 }
 
 void client_socket::on_readable() try {
+  if (home_.sockets().has_ended(socket_)) // Its commands could not be answered.
+    return close();
   if (!begun_ && !begin())
     return;
   for (int i = 0; i < reads_per_turn && may_read() && read_once(); ++i) {
@@ -302,6 +304,7 @@ void client_socket::write() {
       return close();
     home_.stats().bytes_out.add(size);
     written += size;
+    written_at_us_ = home_.stats().now_us;
     sent(size);
     if (receipts_)
       receipts_->on_written(size);
@@ -328,7 +331,7 @@ void client_socket::leave_if_idle() {
   if (blocked()) // It reconnects elsewhere.
     return close_blocked();
   constexpr int seconds_max = 10; // A client that does not take its elements must not keep a member from leaving.
-  if (!pops().empty() && ++seconds_sent_away_ >= seconds_max && !awaits_outcome())
+  if (!pops().empty() && ++seconds_sent_away_ >= seconds_max && !awaits_outcome() && !owes_script_reply())
     return close();
   if (closed_ || !idle() || !input_.empty() || unread_bytes(socket_) > 0 || asked_by_operator())
     return;
@@ -338,12 +341,22 @@ void client_socket::leave_if_idle() {
 
 bool client_socket::has_hung_up() const { return eof_ || is_gone(); }
 
-bool client_socket::is_gone() const { return closed_ || has_closed_its_side(socket_); }
+bool client_socket::is_gone() const {
+  return closed_ || has_closed_its_side(socket_) || home_.sockets().has_ended(socket_);
+}
 
 bool client_socket::awaits_outcome() { return pops().awaits_reply() || home_.poller().has(*this); }
 
+bool client_socket::owes_script_reply() {
+  if (closed_ || !pops().has_script())
+    return false;
+  if (unsent().empty())
+    return !nothing_in_flight() && !is_parked();
+  return std::chrono::microseconds{env().steady_us() - written_at_us_} < unsent_pops::script_patience;
+}
+
 void client_socket::close_blocked() {
-  if (is_gone() || paused() || home_.poller().is_waiting(*this))
+  if (is_gone() || ((paused() || home_.poller().is_waiting(*this)) && !owes_script_reply()))
     return close();
   if (!eof_ && !closing())
     return;

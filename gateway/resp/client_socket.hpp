@@ -41,6 +41,9 @@ public:
   bool is_gone() const;
   /// True while a request is in flight that may have taken an element for this client.
   bool awaits_outcome();
+  /// True while the reply to a script that may have written is not in the socket yet, unless the client has stopped
+  /// reading.
+  bool owes_script_reply();
   /// True if elements may have to be pushed back for this client, or its socket still delivers some.
   bool holds_pops() { return !pops().empty() || lingers(); }
   /// Closed, and nothing refers to it any more.
@@ -84,6 +87,7 @@ private:
   std::unique_ptr<timer> timer_;     // Limits the handshake, and later repeats check_end().
   std::unique_ptr<receipt_watch> receipts_; // From the first pop on.
   int seconds_sent_away_ = 0;
+  uint64_t written_at_us_ = 0;
   bool begun_;         // It is known whether it is.
   std::string input_;  // Bytes read, but not consumed yet.
   size_t used_ = 0;    // ... of which these, at the front, are consumed.

@@ -1,6 +1,7 @@
 // The sockets of one gateway thread, so that another thread can end the connections while this one is blocked.
 #pragma once
 
+#include <atomic>
 #include <mutex>
 #include <unordered_set>
 
@@ -27,9 +28,18 @@ public:
     for (auto socket : sockets_)
       ::shutdown(socket, SHUT_WR); // Fails only if the client has left.
     sockets_.clear();
+    has_ended_any_ = true;
+  }
+  /// True if end_output() has ended this connection. @pre it has not been removed.
+  bool has_ended(int socket) {
+    if (!has_ended_any_)
+      return false;
+    std::lock_guard lock{mutex_};
+    return sockets_.count(socket) == 0;
   }
 
 private:
+  std::atomic<bool> has_ended_any_{false};
   std::mutex mutex_;
   std::unordered_set<int> sockets_;
 };

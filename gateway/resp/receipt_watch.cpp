@@ -89,7 +89,11 @@ bool receipt_watch::is_over() {
     ++reads;
   auto unreceived = std::max<size_t>(unacknowledged_bytes(socket_), 1) - 1; // The end of the output counts as a byte.
   client_.confirm_sent(unreceived);
-  quiet_looks_ = std::exchange(unreceived_, unreceived) != unreceived || reads > 0 ? 0 : quiet_looks_ + 1;
+  auto owes_script = unreceived > 0 && client_.pops().has_script();
+  auto is_active = std::exchange(unreceived_, unreceived) != unreceived || (reads > 0 && !owes_script);
+  quiet_looks_ = is_active ? 0 : quiet_looks_ + 1;
+  if (owes_script)
+    return is_disconnected(socket_) || quiet_looks_ * look_every >= unsent_pops::script_patience;
   auto quiet_max = unreceived > 0                 ? std::chrono::milliseconds{2000}
                    : has_closed_its_side(socket_) ? std::chrono::milliseconds{0}
                                                   : std::chrono::milliseconds{300};

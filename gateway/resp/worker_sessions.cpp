@@ -147,7 +147,7 @@ void worker::close_after(std::chrono::milliseconds grace) {
   grace_timer_.start(grace, [this, grace] {
     close_after(grace);
     for_each_session([](client_socket& s) {
-      if (!s.awaits_outcome())
+      if (!s.awaits_outcome() && !s.owes_script_reply())
         s.close();
     });
   });

@@ -105,7 +105,7 @@ class SlowScripts(ClusterCase):
             client.socket.sendall(resp.encode(("EVAL", "while true do end", 0)))
             for _ in range(2):
                 wait_until(lambda: next((x for x in cluster.running() if runs_script(x)), None), SOON, "the script runs").kill()
-            self.assert_error(client.read_reply(), "NOQUORUM", "twice", "outcome unknown")
+            self.assert_error(client.read_reply(), "NOQUORUM", "twice", "nothing was done")
 
     def test_each_happens_once_and_as_a_whole_while_the_primary_moves(self):
         cluster = self.cluster(buckets=[STRONG], timeouts={"write_ms": 60_000})

@@ -16,7 +16,8 @@ from test_collections import wait_in_sync
 from test_strong_recovery import RECOVERS
 
 BUCKETS = [{"name": "app", "db": 0, "mode": "strong", "transactions": "bucket"}]
-TAKE_TWO = "return {redis.call('lpop', KEYS[1]), redis.call(\"ZPOPMAX\", KEYS[2])}"
+TAKE_TWO = "return {redis.call('l' .. 'pop', KEYS[1]), redis.call('ZPOP' .. 'MAX', KEYS[2])}"
+TAKE_FOR_GOOD = "local job = redis.call('LINDEX', 'list', 0); redis.call('LTRIM', 'list', 1, -1); return job"
 LONGER_THAN_A_DEADLINE = 6.5
 
 
@@ -187,6 +188,31 @@ class PoppedElements(PopCase):
         self.wait_for_push_backs(node)
         wait_until(lambda: node.ask("LRANGE", "list", 0, -1) == jobs[2:10], RECOVERS, "only the last script is undone")
         self.assertEqual(node.ask("SMEMBERS", "active"), jobs[:1])
+
+    def test_any_script_that_writes_is_answered_after_a_stall_and_a_stop(self):
+        node = self.start(1)["n1"]
+        jobs = self.fill(node)
+        self.hold.touch()
+        fails = "redis.call('INCR', 'k'); return redis.error_reply('MINE no')"
+        clients = [self.send(node, ("EVAL", script, 0)) for script in (TAKE_FOR_GOOD, fails)]
+        node.process.terminate()
+        time.sleep(LONGER_THAN_A_DEADLINE)
+        self.hold.unlink()
+        self.assertEqual([client.read_reply() for client in clients], [jobs[0], "MINE no"])
+        self.assertEqual(node.process.wait(RECOVERS), 0)
+
+    def test_a_stop_waits_for_slow_readers_of_scripts(self):
+        node = self.start(1)["n1"]
+        jobs = [bytes(12 << 20), bytes(1 << 20)]  # Only the second fits into the node's socket.
+        self.assertEqual(node.ask("RPUSH", "list", *jobs), 2)
+        clients = []
+        for _ in jobs:
+            clients.append(self.send(node, ("EVAL", TAKE_FOR_GOOD, 0)))
+            self.assertEqual(clients[-1].socket.recv(1, socket.MSG_PEEK), b"$")
+        node.process.terminate()
+        time.sleep(LONGER_THAN_A_DEADLINE)
+        self.assertTrue([client.read_reply() for client in clients] == jobs)
+        self.assertEqual(node.process.wait(RECOVERS), 0)
 
     def test_a_client_that_only_stops_sending_keeps_what_it_pops(self):
         node = self.start(1)["n1"]

@@ -39,11 +39,5 @@ TEST_F(ScriptPops, StayIfTheScriptOnlyCountsThem) {
   EXPECT_TRUE(put_backs(reply::integer(1)).empty());
 }
 
-TEST_F(ScriptPops, AreExpectedOfAScriptThatQuotesTheirName) {
-  EXPECT_TRUE(names_pop("-- it's due\nreturn redis.call('lpop', KEYS[1])"));
-  EXPECT_TRUE(names_pop("rcall(\"RPOPLPUSH\", a, b)"));
-  EXPECT_FALSE(names_pop("local lpop = redis.call('get', 'popular') .. '' -- 'lpop"));
-}
-
 } // namespace
 } // namespace crema::commands::script_pops_test

@@ -136,6 +136,7 @@ void strong_operation::on_lost(node_id node) {
 }
 
 void strong_operation::inquire() {
+  has_client_left(); // The result is needed with the answer.
   round_ += std::exchange(inquires_, true) ? 0 : 1;
   ask_primary();
 }
@@ -163,16 +164,23 @@ void strong_operation::hedge(bool /*soon*/) {
     give_up(cause_of_delay());
 }
 
+/// Returns the result of the earlier checks, and starts another one.
+bool strong_operation::has_client_left() {
+  if (!has_left_)
+    has_left_ = std::make_shared<std::atomic<bool>>(false);
+  if (*has_left_)
+    return true;
+  if (sink)
+    sink->check_client(request.id, [flag = has_left_] { *flag = true; });
+  return false;
+}
+
 void strong_operation::probe() {
   auto stops = context_.env->awaited->locked()->note(false, context_.env->own_time()).stops;
   if (stops && not_sent_again_ == nullptr && !pushes_back(request)) // The stop waits for push-backs.
     return abandon("this node is stopping");
-  if (!has_left_)
-    has_left_ = std::make_shared<std::atomic<bool>>(false);
-  if (*has_left_)
+  if (has_client_left())
     return;
-  if (sink)
-    sink->check_client(request.id, [flag = has_left_] { *flag = true; });
   replica_op op;
   op.what = replica_op::kind::probe;
   op.key = request.key;
@@ -225,17 +233,22 @@ void strong_operation::finish(std::string encoded) {
 void strong_operation::on_inquiry_answer(std::string encoded) {
   auto has_not_run = encoded == protocol::strong::encode(protocol::strong::internal::not_run_reply());
   auto is_error = !encoded.empty() && encoded.front() == static_cast<char>(commands::reply::kind::error);
-  if (is_error || (has_not_run && context_.env->awaited->locked()->has_older_peer()))
+  // A script can write and then return an error of its own.
+  auto rejects_inquiry = is_error && encoded.find(protocol::strong::internal::name::outcome) != std::string::npos;
+  if (rejects_inquiry || ((is_error || has_not_run) && context_.env->awaited->locked()->has_older_peer()))
     return give_up(fmt::format("the primary of partition {} has not kept the reply", partition));
   if (!has_not_run)
     return finish(std::move(encoded));
   inquires_ = may_have_run_ = false;
-  lost_primaries_ < 2 && not_sent_again_ == nullptr ? ask_primary() : give_up(cause_of_delay());
+  constexpr size_t repeated_bytes_max = size_t{1} << 20; // On a slow link, each copy of a larger script may come late.
+  if (request.value.size() > repeated_bytes_max)
+    return give_up(cause_of_delay());
+  lost_primaries_ < 2 && not_sent_again_ == nullptr && !has_client_left() ? ask_primary() : give_up(cause_of_delay());
 }
 
 void strong_operation::give_up(const std::string& why) {
   if (request.needs_outcome && may_have_run())
-    context_.env->log->error("a pop ends with an unknown outcome, so its elements may be lost: {}", why);
+    context_.env->log->error("a pop or script ends with an unknown outcome, so its elements may be lost: {}", why);
   if (may_have_run() && !request.read_only)
     return context_.reply_failure(*this, with_unknown_outcome({errc::no_quorum, why}));
   context_.refuse(*this, errc::no_quorum, why + "; nothing was done");

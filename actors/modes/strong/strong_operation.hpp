@@ -52,6 +52,7 @@ private:
   bool has_silenced_primary(const protocol::strong::partition_roles& known) const;
   void on_progress(const replica_answer& answer);
   void probe();
+  bool has_client_left();
   void inquire();
   void abandon(const char* why);
   void on_inquiry_answer(std::string encoded);
@@ -77,7 +78,7 @@ private:
   bool probes_ = false;            // A probe is due at the next hedge.
   std::optional<node_id> long_at_; // The primary that runs the request in slices, and has not answered it.
   const char* not_sent_again_ = nullptr;        // If set, the reason why only the outcome is asked for.
-  std::shared_ptr<std::atomic<bool>> has_left_; // The client has hung up. Null before the first probe.
+  std::shared_ptr<std::atomic<bool>> has_left_; // The client has hung up. Null before the first check.
   uint8_t lost_primaries_ = 0; // Primaries that were lost while the request was in flight.
   std::string refusal_;
 };
