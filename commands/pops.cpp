@@ -112,4 +112,19 @@ arguments put_back_command(const arguments& popped_by, const reply& popped) {
   return back;
 }
 
+std::vector<arguments> split_put_back(arguments whole) {
+  constexpr size_t part_bytes = size_t{128} << 10;
+  ptrdiff_t head = whole[0] == "zadd" ? 3 : 2, per_element = head - 1;
+  std::vector<arguments> parts;
+  auto bytes = part_bytes;
+  for (auto first = whole.begin() + head, x = first; x != whole.end(); ++x) {
+    if (bytes >= part_bytes && (x - first) % per_element == 0) {
+      parts.emplace_back(whole.begin(), first);
+      bytes = 0;
+    }
+    bytes += parts.back().emplace_back(std::move(*x)).size() + 1;
+  }
+  return parts;
+}
+
 } // namespace crema::commands

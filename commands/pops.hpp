@@ -36,5 +36,7 @@ result<multi_pop> parse_multi_pop(const arguments& args, value_type type, bool b
 /// The command that returns the elements in a reply which its client has not received. It is empty if nothing was
 /// popped, or if the elements are still stored, as after LMOVE and XREADGROUP.
 arguments put_back_command(const arguments& popped_by, const reply& popped);
+/// Splits such a command into small ones, which have the same effect when they run in their order.
+std::vector<arguments> split_put_back(arguments whole);
 
 } // namespace crema::commands

@@ -36,6 +36,13 @@ bool unsent_pops::awaits_reply() const {
   return std::any_of(all_.begin(), all_.end(), [](const auto& x) { return !x.second.reply; });
 }
 
+size_t unsent_pops::reply_bytes() const {
+  size_t bytes = 0;
+  for (const auto& [sequence, x] : all_)
+    bytes += x.reply ? x.reply->size() : 0;
+  return bytes;
+}
+
 bool unsent_pops::has_script() const {
   return std::any_of(all_.begin(), all_.end(), [](const auto& x) { return x.second.what.has_script; });
 }
@@ -54,8 +61,11 @@ std::vector<std::pair<vnode_id, commands::arguments>> unsent_pops::take_put_back
         put_backs.emplace_back(x.what.where, std::move(back));
     }
   }
-  std::reverse(put_backs.begin(), put_backs.end());
-  return put_backs;
+  decltype(put_backs) parts;
+  for (; !put_backs.empty(); put_backs.pop_back())
+    for (auto& part : commands::split_put_back(std::move(put_backs.back().second)))
+      parts.emplace_back(put_backs.back().first, std::move(part));
+  return parts;
 }
 
 } // namespace crema::gateway::resp

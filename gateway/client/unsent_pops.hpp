@@ -39,7 +39,8 @@ public:
   bool has_reply_before(uint64_t offset) const { return !empty() && all_.begin()->second.end <= offset; }
   bool awaits_reply() const;
   bool has_script() const;
-  /// The commands that undo all pops, the last pop first.
+  size_t reply_bytes() const;
+  /// The commands that undo all pops, the last pop first. A large pop takes several.
   std::vector<std::pair<vnode_id, commands::arguments>> take_put_backs();
 
 private:

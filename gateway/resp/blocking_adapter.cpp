@@ -38,10 +38,26 @@ void blocking_adapter::put_back(client_socket& socket) {
   if (socket.pops().empty())
     return;
   auto hold = home_.env().facts().hold_for_pops();
-  for (auto& [where, command] : socket.pops().take_put_backs())
-    clients_.put_back(where, std::move(command), now());
+  auto pops = std::make_shared<unsent_pops>(std::exchange(socket.pops(), {}));
+  auto decode = [this, pops, hold] {
+    home_.post([this, hold, all = pops->take_put_backs()]() mutable {
+      --decoding_;
+      start_put_backs(std::move(all));
+      home_.end_if_settled();
+    });
+  };
+  if (pops->reply_bytes() > protocol::strong::blocked_clients::decoded_bytes_max && decoder_.later(decode))
+    ++decoding_;
+  else
+    start_put_backs(pops->take_put_backs());
+}
+
+void blocking_adapter::start_put_backs(std::vector<std::pair<vnode_id, commands::arguments>> all) {
+  auto at = now();
+  for (auto& x : all)
+    clients_.put_back(x.first, std::move(x.second), at);
   if (clients_.has_put_backs())
-    hold_ = std::move(hold);
+    hold_ = home_.env().facts().hold_for_pops();
 }
 
 void blocking_adapter::on_reply(client_reply&& reply) {

@@ -2,6 +2,7 @@
 // its timer and its requests.
 #pragma once
 
+#include "config/job_thread.hpp"
 #include "gateway/client/request_port.hpp"
 #include "gateway/resp/timer.hpp"
 #include "protocol/modes/strong/blocked_clients.hpp"
@@ -30,7 +31,7 @@ public:
   bool has(client_socket& socket) const { return ids_.count(&socket) > 0; }
   /// Pushes back what a closed connection has popped and has not been sent.
   void put_back(client_socket& socket);
-  bool is_settled() const { return clients_.is_settled(); }
+  bool is_settled() const { return clients_.is_settled() && decoding_ == 0; }
   size_t size() const { return by_id_.size(); }
   void stop() { timer_.cancel(); }
 
@@ -44,6 +45,7 @@ private:
   void lost(vnode_id where, const std::string& why) override;
   std::chrono::nanoseconds now() const;
   void set_timer();
+  void start_put_backs(std::vector<std::pair<vnode_id, commands::arguments>> all);
 
   worker& home_;
   protocol::strong::blocked_clients clients_;
@@ -52,6 +54,8 @@ private:
   std::shared_ptr<void> hold_; // While there are push-backs.
   timer timer_;
   std::optional<std::chrono::nanoseconds> timer_due_;
+  size_t decoding_ = 0;                           // The jobs of decoder_ whose results have not arrived.
+  config::job_thread decoder_{"crema-push-back"}; // Turns large replies into commands.
 };
 
 } // namespace crema::gateway::resp

@@ -97,6 +97,8 @@ public:
   /// The connection that waits for this request; null: none does.
   client_socket* client_of(uint64_t request) const;
   blocking_adapter& poller() { return poller_; }
+  /// Ends a stopping worker that has nothing left to deliver or push back.
+  void end_if_settled();
   key_tracker& tracking() { return tracking_; }
   /// Adds a request that has its id to the next batch.
   void send(client_request&& request);
@@ -153,7 +155,6 @@ private:
   using listeners = std::map<std::string, std::vector<client_socket*>, std::less<>>;
   void pass_on(const published& x, const by_subscription<listeners>& to);
   void close_after(std::chrono::milliseconds grace);
-  void end_if_settled();
   void end();
 
   environment& env_;

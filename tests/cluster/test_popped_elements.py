@@ -234,6 +234,19 @@ class PoppedElements(PopCase):
         self.assertEqual(node.ask("CLIENT", "KILL", "ID", client.id), 1)
         wait_until(lambda: node.ask("LINDEX", "list", 0) == job, RECOVERS, "the job is back")
 
+    def test_a_push_back_in_several_parts_keeps_order_and_scores(self):
+        node = self.start(1)["n1"]
+        jobs = [b"job-%0999d" % i for i in range(1200)]
+        scored = [word for i, job in enumerate(jobs) for word in (job, b"%d" % i)]
+        self.assertEqual([node.ask("RPUSH", "list", *jobs), node.ask("ZADD", "sorted", *reversed(scored))], [1200] * 2)
+        for pop in (("LPOP", "list", 1100), ("BLMPOP", 0, 1, "list", "RIGHT", "COUNT", 1100), ("ZPOPMIN", "sorted", 1100)):
+            self.hold.touch()
+            self.assertEqual(node.ask("CLIENT", "KILL", "ID", self.send(node, pop).id), 1)
+            self.hold.unlink()
+            self.wait_for_push_backs(node)
+            wait_until(lambda: [node.ask("LRANGE", "list", 0, -1), node.ask("ZRANGE", "sorted", 0, -1, "WITHSCORES")] == [jobs, scored],
+                       RECOVERS, f"{pop} is undone")
+
     def test_neither_a_stop_nor_the_cpu_limit_ends_a_long_push_back(self):
         node = self.start(1)["n1"]
         count = 200_000

@@ -74,7 +74,8 @@ vnode_id blocked_clients::forget(uint64_t client) {
 bool blocked_clients::pass_on(uint64_t client, std::string_view encoded) {
   byte_reader in{encoded};
   auto head = read_reply_head(in, 0);
-  if (head.what != reply::kind::array || head.items != 1 || out_.has_left(client))
+  if (head.what != reply::kind::array || head.items != 1 ||
+      (encoded.size() <= decoded_bytes_max && out_.has_left(client)))
     return false;
   forget(client);
   out_.end_encoded(client, in.rest());

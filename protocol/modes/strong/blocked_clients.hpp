@@ -28,6 +28,9 @@ class blocked_clients {
 public:
   using monotonic = std::chrono::nanoseconds;
 
+  /// A larger reply is passed on even if its client has left. The outbox then has to call put_back().
+  static constexpr size_t decoded_bytes_max = size_t{64} << 10;
+
   /// A request to the primary of a partition.
   struct outgoing {
     vnode_id to;
