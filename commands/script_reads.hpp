@@ -27,12 +27,6 @@ public:
         report.items.push_back(reply::bulk(key));
   }
 
-  /// The second item of the report in a script's answer. Null if there is none, as from an older primary.
-  static const reply* report_in(const reply& answer) {
-    auto has_report = answer.what == reply::kind::published && answer.items.size() > 2 &&
-                      answer.items.back().what != reply::kind::bulk;
-    return has_report ? &answer.items.back() : nullptr;
-  }
   static bool is_complete(const reply& report) { return report.what != reply::kind::integer; }
 
 private:

@@ -61,6 +61,10 @@ struct long_read {
   std::function<commands::reply(work_meter& meter)> run;
   std::function<void(const std::function<void()>& on_gone)> check_client{}; ///< As in reply_sink. The port sets it.
 };
+/// Work on the client's thread, one step per turn, in the order of the requests. Answered when `step` returns true.
+struct stepped_work {
+  std::function<bool()> step;
+};
 /// A command that may block. The reply is encoded like that of a primary.
 struct blocking_request {
   vnode_id where;
@@ -71,7 +75,7 @@ struct blocking_request {
 /// the count and the lines of its client_findings.
 using node_request = std::variant<status_request, sync_point_request, repair_order, topology_order, key_count_request,
                                   key_query, keyspace_request, password_check, user_update, script_news, delay_request,
-                                  blocking_request, peer_request, long_read>;
+                                  blocking_request, peer_request, long_read, stepped_work>;
 
 class request_port {
 public:

@@ -2,7 +2,6 @@
 
 #include "base/error_words.hpp"
 #include "commands/redis_version.hpp"
-#include "gateway/acl/rights.hpp"
 #include "gateway/client/route.hpp"
 #include "gateway/dispatch/requester.hpp"
 #include "protocol/modes/strong/internal_commands.hpp"
@@ -297,20 +296,6 @@ commands::reply primary_reply(const client_reply& reply) {
 
 completion_fn write_primary_reply() {
   return on_success([](completion& done) { done.write_encoded(); });
-}
-
-void publish_for_script(completion& done, const commands::reply& answer, const acl::user& by) {
-  for (size_t i = 1; answer.what == answer_kind::published && i < answer.items.size(); i += 2) {
-    const auto &channel = answer.items[i].text, &message = answer.items[i + 1].text;
-    if (answer.items[i].what == answer_kind::nil)
-      continue;
-    auto is_sharded = answer.items[i].what == answer_kind::status;
-    argument_views args{is_sharded ? "spublish" : "publish", channel, message};
-    if (acl::judge(by, *find_command(args), args, {}).why == acl::denial::none)
-      done.requests.port().send_to_channel(channel, message, is_sharded);
-    else
-      done.client.note_denied("channel", channel, by.name);
-  }
 }
 
 } // namespace crema::gateway::resp

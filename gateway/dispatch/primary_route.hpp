@@ -21,7 +21,5 @@ result<void> check_request_size(const argument_views& args, size_t bytes_before 
 /// Decodes the reply of a primary. The result is an error reply if there is none.
 commands::reply primary_reply(const client_reply& reply);
 completion_fn write_primary_reply();
-/// Publishes the messages that a script returned, with the permissions that its client had when it sent the script.
-void publish_for_script(completion& done, const commands::reply& answer, const acl::user& by);
 
 } // namespace crema::gateway::resp

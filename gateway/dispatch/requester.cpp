@@ -101,6 +101,16 @@ void requester::send(place at, node_request request) {
   port_.ask({&owner_, at.sequence, at.part}, std::move(request));
 }
 
+void requester::run_in_steps(place at, std::function<bool()> step) {
+  ++stepped_;
+  auto counted = [this, next = std::move(step)] {
+    auto has_ended = next();
+    stepped_ -= has_ended ? 1 : 0;
+    return has_ended;
+  };
+  send(at, stepped_work{std::move(counted)});
+}
+
 void requester::on_reply(uint64_t sequence, uint32_t part, client_reply&& reply) {
   --outstanding_;
   if (abandoned_) {

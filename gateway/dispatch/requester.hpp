@@ -30,6 +30,9 @@ public:
   void send(place at, client_request&& request, bool alone);
   void send_as_is(place at, client_request&& request);
   void send(place at, node_request request);
+  /// Sends stepped_work. has_steps() is true until its last step.
+  void run_in_steps(place at, std::function<bool()> step);
+  bool has_steps() const { return stepped_ > 0; }
 
   /// True if the commands in flight are a chain of causal writes that the next write can join. The coordinator then
   /// keeps their order (actors/request/write_chain.hpp).
@@ -59,7 +62,7 @@ private:
   pipeline& pipeline_;
   request_port& port_;
   primary_line line_;
-  size_t outstanding_ = 0, chained_ = 0;
+  size_t outstanding_ = 0, chained_ = 0, stepped_ = 0;
   bool abandoned_ = false;
 };
 

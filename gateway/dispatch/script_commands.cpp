@@ -3,6 +3,7 @@
 #include "gateway/context/function_store.hpp"
 #include "gateway/dispatch/listing.hpp"
 #include "gateway/dispatch/primary_route.hpp"
+#include "gateway/dispatch/reply_scan.hpp"
 #include "gateway/dispatch/requester.hpp"
 #include "gateway/dispatch/script_kill.hpp"
 #include "gateway/dispatch/tracked_reads.hpp"
@@ -58,6 +59,44 @@ result<void> refuse_script(call& c, std::string error) {
   return c.client.multi.open ? queue_locally(c, std::move(error)) : fail(std::move(error));
 }
 
+/// Writes the reply of a script once its messages are published.
+struct script_completion {
+  acl::user_ptr user;
+  bucket_id bucket;
+  tracked_scripts reads;
+  std::shared_ptr<reply_scan> scan{};
+
+  bool operator()(completion& done) {
+    if (scan)
+      return write_scanned(done);
+    if (done.reply.status != errc::ok) {
+      done.write_failure();
+      return true;
+    }
+    done.client.env.busy.note_reply(bucket, done.client.stats.now_us);
+    protocol::byte_reader in{done.text()};
+    if (protocol::strong::read_reply_head(in, 0).what != commands::reply::kind::published) {
+      end_script_reads(done, reads, nullptr);
+      done.write_encoded();
+      return true;
+    }
+    scan = std::make_shared<reply_scan>(done, 0, 1, user);
+    return scan->start(done) && write_scanned(done);
+  }
+
+  bool write_scanned(completion& done) const {
+    if (!scan->is_well_formed()) {
+      done.out.error(undecodable_reply);
+      return true;
+    }
+    end_script_reads(done, reads, scan.get());
+    reply_steps steps;
+    add_encoded_replies(steps, done.out.resp3(), scan->encoded(), *scan->encoded());
+    done.write_steps(std::move(steps));
+    return true;
+  }
+};
+
 /// @param script null if it is not in the cache. @param function set if the script is a library.
 result<void> send_script(call& c, const std::string_view* script, const callable_function& function = {}) {
   if (auto count = commands::script_key_count(c.args[2], c.args.size()); !count)
@@ -76,14 +115,7 @@ result<void> send_script(call& c, const std::string_view* script, const callable
   auto name = commands::name_of(rights);
   args[0] = name;
   args[1] = *script;
-  return send_to_primary(c, args,
-                         on_success([user, bucket = c.client.bucket().id, reads = track_script(c)](completion& done) {
-                           done.client.env.busy.note_reply(bucket, done.client.stats.now_us);
-                           auto answer = protocol::strong::decode_published(done.text());
-                           end_script_reads(done, reads, 0, answer);
-                           publish_for_script(done, answer, *user);
-                           done.write_encoded();
-                         }));
+  return send_to_primary(c, args, script_completion{user, c.client.bucket().id, track_script(c)});
 }
 
 result<void> run_eval(call& c) {

@@ -1,6 +1,7 @@
 #include "gateway/dispatch/tracked_reads.hpp"
 
 #include "commands/script_reads.hpp"
+#include "gateway/dispatch/reply_scan.hpp"
 
 namespace crema::gateway::resp {
 
@@ -46,20 +47,19 @@ tracked_scripts track_script(const call& c) {
   return scripts;
 }
 
-void end_script_reads(const completion& done, const tracked_scripts& scripts, size_t position,
-                      const commands::reply& answer) {
-  auto declared = scripts.declared.find(position);
-  if (declared == scripts.declared.end())
-    return;
-  finished_reads reads{scripts.sent_at};
-  if (const auto* report = commands::script_reads::report_in(answer)) {
-    reads.is_complete = commands::script_reads::is_complete(*report);
-    for (const auto& key : report->items)
-      reads.keys.emplace_back(key.text);
-  } else {
-    reads.keys.assign(declared->second.begin(), declared->second.end());
+void end_script_reads(const completion& done, const tracked_scripts& scripts, const reply_scan* scan) {
+  for (const auto& [position, declared] : scripts.declared) {
+    finished_reads reads{scripts.sent_at};
+    auto report = scan != nullptr ? scan->read_report(position) : std::nullopt;
+    if (report) {
+      reads.is_complete = commands::script_reads::is_complete(*report);
+      for (const auto& key : report->items)
+        reads.keys.emplace_back(key.text);
+    } else {
+      reads.keys.assign(declared.begin(), declared.end());
+    }
+    done.requests.port().track_finished(done.client.info.id, reads);
   }
-  done.requests.port().track_finished(done.client.info.id, reads);
 }
 
 } // namespace crema::gateway::resp

@@ -8,6 +8,8 @@
 
 namespace crema::gateway::resp {
 
+class reply_scan;
+
 /// The scripts of one request whose reads are tracked.
 struct tracked_scripts {
   uint64_t sent_at = 0; ///< From request_port::mark_changes().
@@ -19,8 +21,7 @@ struct tracked_scripts {
 void track_command(const call& c);
 tracked_scripts track_transaction(const call& c, const std::vector<commands::arguments>& queued);
 tracked_scripts track_script(const call& c);
-/// Takes the answer to the command at this position of the request.
-void end_script_reads(const completion& done, const tracked_scripts& scripts, size_t position,
-                      const commands::reply& answer);
+/// Call it before the reply is written. @param scan null if the reply has no reports.
+void end_script_reads(const completion& done, const tracked_scripts& scripts, const reply_scan* scan);
 
 } // namespace crema::gateway::resp

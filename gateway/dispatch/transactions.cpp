@@ -6,6 +6,7 @@
 #include "gateway/dispatch/listing.hpp"
 #include "gateway/dispatch/peer_step.hpp"
 #include "gateway/dispatch/primary_route.hpp"
+#include "gateway/dispatch/reply_scan.hpp"
 #include "gateway/dispatch/tracked_reads.hpp"
 #include "protocol/modes/strong/internal_commands.hpp"
 
@@ -127,8 +128,8 @@ private:
   peer_step step_;
 };
 
-/// @returns false if the reply is not complete yet.
-bool take_primary_reply(completion& done, exec_reply& reply, const acl::user& by, const tracked_scripts& scripts) {
+/// @returns null if the transaction has not run. Its reply has then been written.
+std::shared_ptr<reply_scan> take_primary_reply(completion& done, const acl::user_ptr& by) {
   protocol::byte_reader in{done.text()};
   auto head = protocol::strong::read_reply_head(in, 0);
   if (done.reply.status != errc::ok) {
@@ -141,30 +142,39 @@ bool take_primary_reply(completion& done, exec_reply& reply, const acl::user& by
     done.write_encoded();
   } else {
     done.client.env.busy.note_reply(done.client.bucket().id, done.client.stats.now_us);
-    auto encoded = std::make_shared<const std::string>(std::move(done.reply.values.front().value));
-    auto items = protocol::strong::items_of_array(*encoded);
-    for (size_t i = 0; i < items.size(); ++i) {
-      auto answer = protocol::strong::decode_published(items[i]);
-      end_script_reads(done, scripts, i, answer);
-      publish_for_script(done, answer, by);
-    }
-    if (items.size() == head.items)
-      return reply.begin(done.client, done.requests, done.out.resp3(), std::move(encoded), std::move(items));
-    done.out.error(undecodable_reply);
+    return std::make_shared<reply_scan>(done, done.text().size() - in.left(), head.items, by);
   }
-  return true;
+  return nullptr;
 }
 
-completion_fn complete_exec(exec_reply reply, acl::user_ptr by, tracked_scripts scripts = {}) {
-  return [reply = std::move(reply), by = std::move(by), scripts = std::move(scripts)](completion& done) mutable {
-    if (reply.waits() ? reply.resume(done) : take_primary_reply(done, reply, *by, scripts)) {
-      done.write_steps(reply.take_steps());
+struct exec_completion {
+  exec_reply reply;
+  acl::user_ptr by;
+  tracked_scripts scripts{};
+  std::shared_ptr<reply_scan> scan{};
+
+  bool operator()(completion& done) {
+    if (reply.waits())
+      return write_or_ask(done, reply.resume(done));
+    if (!scan) {
+      scan = take_primary_reply(done, by);
+      if (!scan || !scan->start(done))
+        return !scan;
+    }
+    if (!scan->is_well_formed()) {
+      done.out.error(undecodable_reply);
       return true;
     }
-    done.requests.send({done.sequence, 0}, reply.question());
-    return false;
-  };
-}
+    end_script_reads(done, scripts, scan.get());
+    return write_or_ask(
+        done, reply.begin(done.client, done.requests, done.out.resp3(), scan->encoded(), scan->take_replies()));
+  }
+
+  bool write_or_ask(completion& done, bool is_complete) {
+    is_complete ? done.write_steps(reply.take_steps()) : done.requests.send({done.sequence, 0}, reply.question());
+    return is_complete;
+  }
+};
 
 result<void> run_multi(call& c) {
   auto& multi = c.client.multi;
@@ -203,11 +213,11 @@ result<void> run_exec(call& c) {
       }
     } else {
       auto question = reply.question();
-      c.requests.ask(c, std::move(question), complete_exec(std::move(reply), c.client.user()));
+      c.requests.ask(c, std::move(question), exec_completion{std::move(reply), c.client.user()});
     }
     return {};
   }
-  auto finish = complete_exec(std::move(reply), c.client.user(), track_transaction(c, multi.commands));
+  exec_completion finish{std::move(reply), c.client.user(), track_transaction(c, multi.commands)};
   CREMA_TRY(auto complete, with_flushall(c, multi.commands, std::move(finish)));
   for (const auto& args : multi.commands)
     count_queued(c.client.stats, args.front());

@@ -109,6 +109,7 @@ struct node_visitor {
   void operator()(sync_point_request x) const { backend.sync_point(x.id, with_text()); }
   void operator()(const repair_order& x) const { backend.repair(x, with_text()); }
   void operator()(delay_request) const { assert(!"the worker has the timer"); }
+  void operator()(const stepped_work& /*x*/) const { assert(!"the worker runs the steps"); }
   void operator()(const blocking_request& /*x*/) const { assert(!"the worker has the poller"); }
 
   void operator()(topology_order& x) const {

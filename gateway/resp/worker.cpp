@@ -10,6 +10,9 @@ using boost::asio::ip::tcp;
 
 namespace {
 
+/// Between two steps the thread serves its sockets, and other threads take the messages of the last step.
+constexpr std::chrono::milliseconds step_pause{1};
+
 std::string text_of(const tcp::endpoint& e) {
   auto address = e.address().to_string();
   return (e.address().is_v6() ? "[" + address + "]" : address) + ":" + std::to_string(e.port());
@@ -204,12 +207,32 @@ void worker::ask(reply_address from, node_request request) {
     return remind(id);
   if (auto* blocking = std::get_if<blocking_request>(&request); blocking != nullptr && from.to != nullptr)
     return poller_.run(*static_cast<client_socket*>(from.to), id, std::move(*blocking));
+  if (auto* work = std::get_if<stepped_work>(&request)) {
+    if (stepped_.empty())
+      step_timer_.start(step_pause, [this] { run_step(); });
+    stepped_.emplace_back(id, std::move(*work));
+    return;
+  }
   if (auto* read = std::get_if<long_read>(&request))
     read->check_client = [sink = inbox_, id](const auto& on_gone) { sink->check_client(id, on_gone); };
   ask_node(env_, backend_, std::move(request), [sink = inbox_, id](client_reply reply) {
     reply.id = id;
     sink->deliver({std::move(reply)});
   });
+}
+
+void worker::run_step() {
+  constexpr uint64_t turn_us = 1000;
+  auto until_us = env_.steady_us() + turn_us;
+  for (auto has_time = true; has_time && !stepped_.empty() && stepped_.front().second.step();
+       has_time = env_.steady_us() < until_us) {
+    client_reply reply;
+    reply.id = stepped_.front().first;
+    stepped_.pop_front();
+    deliver(std::move(reply));
+  }
+  if (!stepped_.empty())
+    step_timer_.start(step_pause, [this] { run_step(); });
 }
 
 void worker::remind(uint64_t id) {

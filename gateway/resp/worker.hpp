@@ -17,6 +17,7 @@
 
 #include <array>
 #include <atomic>
+#include <deque>
 #include <future>
 #include <map>
 #include <memory>
@@ -142,6 +143,7 @@ private:
   void adopt(int socket, client_info info);
   uint64_t new_id(reply_address from);
   void remind(uint64_t id);
+  void run_step();
   void pass_reply(client_reply&& reply);
   void flush();
   void begin_drain(std::chrono::milliseconds grace);
@@ -170,6 +172,8 @@ private:
   timer idle_timer_{clock_, loop_}; // While the node is drained.
   timer reminder_timer_{clock_, loop_};
   std::vector<uint64_t> reminders_; // The ids of the replies that are due then.
+  std::deque<std::pair<uint64_t, stepped_work>> stepped_; // With the ids of their replies.
+  timer step_timer_{clock_, loop_};
   timer pause_timer_{clock_, loop_}, writes_timer_{clock_, loop_};
   std::vector<pause_wait> pause_waits_;
   operator_seats seats_{clock_, loop_, [this](client_socket& s) { send_away(s); }};

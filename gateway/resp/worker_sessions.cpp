@@ -155,7 +155,8 @@ void worker::close_after(std::chrono::milliseconds grace) {
 
 void worker::end_if_settled() {
   auto has_pops = [](const auto& session) { return session.first->holds_pops(); };
-  if (draining_ && open_ == 0 && poller_.is_settled() && std::none_of(sessions_.begin(), sessions_.end(), has_pops))
+  if (draining_ && open_ == 0 && poller_.is_settled() && stepped_.empty() &&
+      std::none_of(sessions_.begin(), sessions_.end(), has_pops))
     end();
 }
 

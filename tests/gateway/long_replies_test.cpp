@@ -34,6 +34,23 @@ protected:
     return all;
   }
 
+  /// Runs the work that the connection has asked for. @returns the number of steps.
+  size_t run_steps() {
+    size_t steps = 0;
+    for (auto& x : std::exchange(d.port.questions, {})) {
+      for (++steps; !std::get<stepped_work>(x.request).step();)
+        ++steps;
+      x.from->on_reply(x.sequence, x.part, {});
+    }
+    return steps;
+  }
+  static reply publishing(size_t count, const std::string& text) {
+    reply x{reply::kind::published, 0, {}, {reply::count(count)}};
+    for (size_t i = 0; i < count; ++i)
+      x.items.insert(x.items.end(), {reply::bulk("channel"), reply::bulk(text)});
+    return x;
+  }
+
   dialogue d{with_strong_db()};
   std::vector<std::string> texts = std::vector<std::string>(3000, std::string(1000, 'x'));
   reply list = reply::array({});
@@ -70,6 +87,36 @@ TEST_F(LongReplies, CanComeFromAScriptInATransaction) {
   answer(0, reply::array_of(published, reply::integer(7)));
   EXPECT_TRUE(heard_in_steps() == "*3\r\n" + encoded(texts) + "$-1\r\n:7\r\n");
   EXPECT_EQ(d.port.messages, std::vector<std::string>{"channel text"});
+}
+
+TEST_F(LongReplies, PublishTheMessagesOfScriptsInStepsAndInOrder) {
+  d.send_bytes(encoded({"EVAL", "many", "1", "a"}) + encoded({"EVAL", "one", "1", "a"}));
+  answer(0, reply::array_of(publishing(2000, "first"), publishing(1, "last")));
+  EXPECT_LT(d.port.messages.size(), 500U);
+  EXPECT_GT(run_steps(), 5U);
+  ASSERT_EQ(d.port.messages.size(), 2001U);
+  EXPECT_EQ(d.port.messages.back(), "channel last");
+  EXPECT_EQ(heard_in_steps(), ":2000\r\n:1\r\n");
+}
+
+TEST_F(LongReplies, PublishAllMessagesAlthoughTheClientLeavesMeanwhile) {
+  d.send({"EVAL", "many", "1", "a"});
+  answer(0, publishing(2000, "text"));
+  d.talk.abandon();
+  run_steps();
+  EXPECT_EQ(d.port.messages.size(), 2000U);
+  EXPECT_EQ(d.talk.outstanding(), 0U);
+}
+
+TEST_F(LongReplies, OfATransactionAreScannedInSteps) {
+  d.send_bytes(encoded({"MULTI"}) + encoded({"LRANGE", "a", "0", "-1"}) + encoded({"CLIENT", "GETNAME"}) +
+               encoded({"LLEN", "a"}) + encoded({"EXEC"}));
+  d.heard();
+  texts.assign(250'000, "x");
+  list.items.assign(texts.size(), reply::bulk("x"));
+  answer(0, reply::array_of(list, reply::integer(7)));
+  EXPECT_GT(run_steps(), 0U);
+  EXPECT_TRUE(heard_in_steps() == "*3\r\n" + encoded(texts) + "$-1\r\n:7\r\n");
 }
 
 TEST_F(LongReplies, CanComeFromQuorums) {

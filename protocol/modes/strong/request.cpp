@@ -51,28 +51,9 @@ reply read(byte_reader& in, int depth) {
   return x;
 }
 
-/// Skips at most `count` strings whose length takes one byte. Only these can number millions in a reply of a
-/// collection, and a gateway skips them in one step. @returns how many it has skipped.
-uint64_t skip_short_texts(byte_reader& in, uint64_t count) {
-  auto rest = byte_reader{in}.rest();
-  size_t at = 0;
-  uint64_t skipped = 0;
-  for (; skipped < count && at + 1 < rest.size(); ++skipped) {
-    auto what = static_cast<reply::kind>(rest[at]);
-    size_t size = static_cast<uint8_t>(rest[at + 1]);
-    if ((what != reply::kind::bulk && what != reply::kind::real) || size >= 0x80)
-      break;
-    at += 2 + size;
-  }
-  in.raw(at);
-  return skipped;
-}
-
 void skip_reply(byte_reader& in, int depth) {
-  for (auto items = read_reply_head(in, depth).items; items > 0 && in.ok(); --items) {
-    items -= skip_short_texts(in, items - 1);
+  for (auto items = read_reply_head(in, depth).items; items > 0 && in.ok(); --items)
     skip_reply(in, depth + 1);
-  }
 }
 
 } // namespace
@@ -231,18 +212,6 @@ std::string encode_and_free(reply x) {
   if (auto* meter = pause_scope::current)
     commands::discard_reply(*meter, x);
   return bytes;
-}
-
-reply decode_published(std::string_view bytes) {
-  byte_reader in{bytes};
-  auto head = read_reply_head(in, 0);
-  if (head.what != reply::kind::published)
-    return {};
-  skip_reply(in, 1);
-  reply x{head.what, 0, {}, std::vector<reply>(1)};
-  while (x.items.size() < head.items && in.ok())
-    x.items.push_back(read(in, 1));
-  return in.finished() ? std::move(x) : reply{};
 }
 
 std::vector<std::string_view> items_of_array(std::string_view bytes) {

@@ -55,8 +55,6 @@ std::string encode(const reply& x);
 /// As encode(), and frees the items between pause points.
 std::string encode_and_free(reply x);
 std::optional<reply> decode_reply(std::string_view bytes);
-/// Decodes a reply of the kind `published` with nil in place of the script's own reply. Any other reply gives nil.
-reply decode_published(std::string_view bytes);
 /// The encoded items of an encoded array. Empty if the bytes are anything else.
 std::vector<std::string_view> items_of_array(std::string_view bytes);
 
