@@ -45,7 +45,7 @@ size_t connection::run_commands(std::string_view input, size_t overdue) {
       break;
     case request_parser::status::command:
       if (!dispatcher_.try_run(parser_.arguments(), input.substr(used, next.consumed), used + next.consumed <= overdue))
-        return used;
+        return used + parser_.postpone(next);
       break;
     }
     used += next.consumed;

@@ -25,6 +25,8 @@ public:
   /// be offered again when more has arrived or wants_input() has become true.
   /// @param overdue commands on keys that end within this many bytes are answered BUSY.
   size_t consume(std::string_view input, size_t overdue = 0);
+  /// See requester::input_owner().
+  void set_input_owner(std::shared_ptr<const std::string> x) { requests_.set_input_owner(std::move(x)); }
   void on_reply(uint64_t sequence, uint32_t part, client_reply&& reply) {
     requests_.on_reply(sequence, part, std::move(reply));
   }

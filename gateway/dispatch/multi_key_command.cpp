@@ -67,17 +67,31 @@ private:
 using part_list = boost::container::static_vector<uint32_t, keys_in_flight_max>;
 using key_set = boost::unordered_flat_set<std::string_view, std::hash<std::string_view>>;
 
-/// A copy of a command's arguments in one buffer, which is quick to make even for a million of them.
+/// A command's arguments in one buffer: a copy, or for a large command the input of its connection.
 class packed_arguments {
 public:
   explicit packed_arguments(const call& c) {
-    bytes_.reserve(c.text.size());
-    bounds_.reserve(c.args.size() + 1);
-    for (auto x : c.args)
-      bounds_.push_back(static_cast<uint32_t>(bytes_.append(x).size()));
+    ranges_.reserve(c.args.size());
+    // The words of an inline command are not in the input.
+    auto is_in_input = c.text.size() >= shared_input_bytes_min &&
+                       c.args.back().data() + c.args.back().size() == &c.text[c.text.size() - 2];
+    if (is_in_input && c.requests.input_owner()) {
+      owner_ = c.requests.input_owner();
+      input_ = c.text.data();
+      for (auto x : c.args)
+        ranges_.emplace_back(x.data() - input_, x.size());
+      return;
+    }
+    copy_.reserve(c.text.size());
+    for (auto x : c.args) {
+      ranges_.emplace_back(copy_.size(), x.size());
+      copy_.append(x);
+    }
   }
-  size_t size() const { return bounds_.size() - 1; }
-  std::string_view operator[](size_t i) const { return {bytes_.data() + bounds_[i], bounds_[i + 1] - bounds_[i]}; }
+  size_t size() const { return ranges_.size(); }
+  std::string_view operator[](size_t i) const {
+    return {(owner_ ? input_ : copy_.data()) + ranges_[i].first, ranges_[i].second};
+  }
   commands::arguments unpack() const {
     commands::arguments all;
     all.reserve(size());
@@ -87,14 +101,16 @@ public:
   }
 
 private:
-  std::string bytes_;
-  std::vector<uint32_t> bounds_{0};
+  std::string copy_;
+  std::shared_ptr<const std::string> owner_;
+  const char* input_ = nullptr;
+  std::vector<std::pair<uint32_t, uint32_t>> ranges_; // Offsets and sizes.
 };
 
 class multi_key_command {
 public:
   /// @param keys their positions in the arguments.
-  multi_key_command(const call& c, client_request each, std::vector<size_t> keys)
+  multi_key_command(const call& c, client_request each, std::vector<uint32_t> keys)
       : args_(c), keys_(std::move(keys)), each_(std::move(each)), written_(reads() ? 0 : keys_.size()) {
     values_.reserve(reads() ? args_.size() : 0);
   }
@@ -251,8 +267,8 @@ private:
     return answered_ == keys_.size();
   }
 
-  packed_arguments args_; // A copy, because the connection's input buffer moves on.
-  std::vector<size_t> keys_;
+  packed_arguments args_;
+  std::vector<uint32_t> keys_;
   client_request each_;
   key_set written_;
   std::vector<std::optional<client_value>> values_; // By position in args_.
@@ -266,9 +282,9 @@ private:
 } // namespace
 
 result<void> run_on_each_key(call& c, client_request each) {
-  std::vector<size_t> keys;
+  std::vector<uint32_t> keys;
   keys.reserve(c.args.size());
-  c.spec.for_each_key(c.args, [&keys](size_t i, unsigned /*use*/) { keys.push_back(i); });
+  c.spec.for_each_key(c.args, [&keys](size_t i, unsigned /*use*/) { keys.push_back(static_cast<uint32_t>(i)); });
   for (auto i : keys) {
     CREMA_CHECK(check_key(c.args[i]));
     if (each.what == client_request::kind::put)

@@ -9,6 +9,9 @@ namespace crema::gateway::resp {
 /// A command with more arguments runs alone on its connection, because locking its keys would hold up the thread.
 constexpr size_t arguments_locked_max = 20'000;
 
+/// A command of this size may keep the input buffer instead of copying its arguments.
+constexpr size_t shared_input_bytes_min = size_t{4} << 20;
+
 class requester {
 public:
   requester(connection& owner, client_state& client, pipeline& in_flight, request_port& port)
@@ -46,6 +49,10 @@ public:
   /// Passes a reply to the completion of its command, and finishes the command if that has written its reply.
   void complete(place at, client_reply& reply);
 
+  /// Set while a large input is consumed. A command that keeps this pointer may keep its views of the input.
+  const std::shared_ptr<const std::string>& input_owner() const { return input_owner_; }
+  void set_input_owner(std::shared_ptr<const std::string> x) { input_owner_ = std::move(x); }
+
   pipeline& in_flight() { return pipeline_; }
   request_port& port() const { return port_; }
   size_t outstanding() const { return outstanding_; }
@@ -62,6 +69,7 @@ private:
   pipeline& pipeline_;
   request_port& port_;
   primary_line line_;
+  std::shared_ptr<const std::string> input_owner_;
   size_t outstanding_ = 0, chained_ = 0, stepped_ = 0;
   bool abandoned_ = false;
 };

@@ -182,8 +182,15 @@ bool client_socket::take_in(std::string_view fresh) {
     return consumed > 0;
   }
   input_.append(fresh);
+  auto owner = input_.size() >= shared_input_bytes_min ? std::make_shared<std::string>() : nullptr;
+  set_input_owner(owner);
   auto consumed = run_commands(std::string_view(input_).substr(used_));
   used_ += consumed;
+  set_input_owner(nullptr);
+  if (owner.use_count() > 1) { // The bytes keep their address.
+    owner->swap(input_);
+    input_.assign(*owner, std::exchange(used_, 0));
+  }
   if (used_ == input_.size()) {
     std::string().swap(input_);
     used_ = 0;

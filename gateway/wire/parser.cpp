@@ -67,6 +67,12 @@ char unescape(std::string_view line, size_t& i) {
 } // namespace
 
 request_parser::result request_parser::next(std::string_view input) {
+  if (postponed_) {
+    assert(input.size() >= position_);
+    postponed_ = false;
+    update_views(input);
+    return {status::command, position_};
+  }
   if (finished_)
     reset();
   if (position_ == 0 && left_ == 0) {
@@ -99,18 +105,30 @@ request_parser::result request_parser::next(std::string_view input) {
           r.consumed += position_;
           position_ = 0;
         }
+        update_views(in);
         return r;
       }
     }
     r.what = skipping_ ? status::oversized : status::command;
     r.consumed += position_;
-    arguments_.reserve(ranges_.size());
-    if (!skipping_)
-      for (auto [offset, size] : ranges_)
-        arguments_.push_back(in.substr(offset, size));
+    update_views(in);
     finished_ = true;
     return r;
   }
+}
+
+size_t request_parser::postpone(result last) {
+  postponed_ = ranges_.size() > ranges_kept && position_ > 0; // An inline command leaves no position.
+  return postponed_ ? last.consumed - position_ : 0;
+}
+
+// The views grow as the command arrives, so that its last bytes cost no more than the others.
+void request_parser::update_views(std::string_view in) {
+  auto address = reinterpret_cast<uintptr_t>(in.data());
+  if (std::exchange(viewed_at_, address) != address || skipping_)
+    arguments_.clear();
+  for (auto i = arguments_.size(); i < ranges_.size(); ++i)
+    arguments_.emplace_back(in.data() + ranges_[i].offset, ranges_[i].size);
 }
 
 // The usual case in one pass: a command of short arguments that is all there.

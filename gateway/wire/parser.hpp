@@ -40,6 +40,10 @@ public:
   /// offer the same bytes again: the command is then parsed once more.
   result next(std::string_view input);
 
+  /// Spares a large command from being parsed once more. Call it with the result whose command could not run.
+  /// @returns the bytes before the command that must not be offered again.
+  size_t postpone(result last);
+
   const std::vector<std::string_view>& arguments() const { return arguments_; }
   const std::string& error_text() const { return error_; }
   /// After `oversized`: the length of the longest bulk string.
@@ -56,6 +60,7 @@ private:
   number_status read_number(std::string_view in, int64_t& number);
   bool read_header(std::string_view in, result& r);
   bool read_bulk(std::string_view in, result& r);
+  void update_views(std::string_view in);
   result read_inline(std::string_view in);
   bool split_inline(std::string_view line);
   result fail(std::string text);
@@ -69,6 +74,8 @@ private:
   size_t longest_ = 0;
   bool skipping_ = false; // The command is oversized: consume, keep nothing.
   bool finished_ = false; // The last call returned a command: start anew.
+  bool postponed_ = false;
+  uintptr_t viewed_at_ = 0; // The address that the command had when arguments_ were made.
   std::vector<range> ranges_;
   std::vector<std::string_view> arguments_;
   std::string inline_; // The words of an inline command, unquoted.

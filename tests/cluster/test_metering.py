@@ -59,6 +59,18 @@ class MeteredCase(ClusterCase):
 class StrongBucket(MeteredCase):
     TIMEOUT = 300
 
+    def test_large_commands_keep_their_arguments_while_they_wait_in_a_pipeline(self):
+        values = {b"%d" % i: b"%06000d" % i for i in range(1100)}
+        replies = self.other.pipeline([("SET", "0", "old"), ("MSET", *[word for pair in values.items() for word in pair]),
+                                       ("MGET", *values), ("DEL", *values), ("GET", "0")])
+        self.assertTrue(replies == ["OK", "OK", list(values.values()), len(values), None])
+
+    def test_all_messages_of_a_script_arrive_in_order(self):
+        subscriber = self.enterContext(self.backup.client(PATIENCE))
+        subscriber.call("SUBSCRIBE", "news")
+        self.assertEqual(self.client.call("EVAL", "for i = 1, 3000 do redis.call('PUBLISH', 'news', i) end return 1", 0), 1)
+        self.assertEqual([int(subscriber.read_reply()[2]) for _ in range(3000)], list(range(1, 3001)))
+
     def test_a_long_pattern_on_a_long_member(self):
         self.assertEqual(self.client.call("SADD", "names", "a" * MILLION), 1)
         self.assertEqual(self.beside_reads([("SSCAN", "names", 0, "MATCH", "*" + "a" * 8000 + "b")]), [b"0", []])
