@@ -43,6 +43,11 @@ size_t unsent_pops::reply_bytes() const {
   return bytes;
 }
 
+bool unsent_pops::awaits_script(uint64_t sequence) const {
+  auto found = all_.find(sequence);
+  return found != all_.end() && found->second.what.has_script && !found->second.reply;
+}
+
 bool unsent_pops::has_script() const {
   return std::any_of(all_.begin(), all_.end(), [](const auto& x) { return x.second.what.has_script; });
 }

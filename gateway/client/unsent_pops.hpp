@@ -30,6 +30,8 @@ public:
   void expect(uint64_t sequence, pop what) { all_[sequence].what = std::move(what); }
   /// Only the first reply of a command counts. Does nothing for a command that is not expected.
   void on_reply(uint64_t sequence, const client_reply& reply);
+  /// True if this command has a script, and has not been answered yet.
+  bool awaits_script(uint64_t sequence) const;
   /// The reply is in the output of the connection, and ends at this offset of it.
   void on_output(uint64_t sequence, uint64_t end);
   /// The client has received the output up to this offset.

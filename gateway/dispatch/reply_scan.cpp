@@ -7,17 +7,18 @@
 
 namespace crema::gateway::resp {
 
-reply_scan::reply_scan(completion& done, size_t offset, size_t count, acl::user_ptr by)
-    : client_(done.client), requests_(done.requests), by_(std::move(by)),
-      encoded_(std::make_shared<const std::string>(std::move(done.reply.values.front().value))),
+reply_scan::reply_scan(client_state& client, requester& requests, client_reply& reply, size_t offset, size_t count,
+                       acl::user_ptr by)
+    : client_(client), requests_(requests), by_(std::move(by)),
+      encoded_(std::make_shared<const std::string>(std::move(reply.values.front().value))),
       in_(std::string_view{*encoded_}.substr(offset)), count_(count) {
   replies_.reserve(std::min(count, in_.left()));
 }
 
-bool reply_scan::start(completion& done) {
+bool reply_scan::start(uint64_t sequence) {
   if (!requests_.has_steps() && step()) // Messages must not overtake those of an earlier script.
     return true;
-  requests_.run_in_steps({done.sequence, 0}, [self = shared_from_this()] { return self->step(); });
+  requests_.run_in_steps({sequence, 0}, [self = shared_from_this()] { return self->step(); });
   return false;
 }
 

@@ -12,12 +12,13 @@ namespace crema::gateway::resp {
 
 class reply_scan : public std::enable_shared_from_this<reply_scan> {
 public:
-  /// Takes the text out of `done.reply`. @param offset where the first of `count` replies begins.
+  /// Takes the text out of `reply`. @param offset where the first of `count` replies begins.
   /// @param by the client's user when it sent the command, whose permissions apply to the messages.
-  reply_scan(completion& done, size_t offset, size_t count, acl::user_ptr by);
+  reply_scan(client_state& client, requester& requests, client_reply& reply, size_t offset, size_t count,
+             acl::user_ptr by);
 
-  /// @returns false if the scan goes on. The completion is then called again at its end.
-  bool start(completion& done);
+  /// @returns false if the scan goes on. The completion of this command is then called again at its end.
+  bool start(uint64_t sequence);
 
   // The results.
   bool is_well_formed() const { return in_.finished(); }

@@ -2,6 +2,8 @@
 
 #include "gateway/client/route.hpp"
 #include "gateway/dispatch/accounting.hpp"
+#include "gateway/dispatch/reply_scan.hpp"
+#include "protocol/modes/strong/request.hpp"
 
 #include <utility>
 
@@ -136,8 +138,24 @@ bool requester::repeat_outdated_reads(place at, const client_reply& reply) {
   return is_outdated;
 }
 
+/// The messages of a committed script are published even if its client has left.
+void requester::publish_unanswered(uint64_t sequence, client_reply& reply) {
+  if (reply.status != errc::ok || reply.values.empty() || client_.user() == nullptr)
+    return;
+  const auto& encoded = reply.values.front().value;
+  protocol::byte_reader in{encoded};
+  auto head = protocol::strong::read_reply_head(in, 0);
+  auto is_list = head.what == commands::reply::kind::array; // As from EXEC.
+  auto offset = is_list ? encoded.size() - in.left() : 0;
+  std::make_shared<reply_scan>(client_, *this, reply, offset, is_list ? head.items : 1, client_.user())
+      ->start(sequence);
+}
+
 void requester::complete(place at, client_reply& reply) {
+  auto may_publish = abandoned_ && pipeline_.pops().awaits_script(at.sequence);
   pipeline_.pops().on_reply(at.sequence, reply);
+  if (may_publish)
+    publish_unanswered(at.sequence, reply);
   if (abandoned_)
     return;
   auto& command = pipeline_.at(at.sequence);

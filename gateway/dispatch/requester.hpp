@@ -62,6 +62,7 @@ public:
 private:
   static constexpr size_t chain_max = 16; // Each value is stored with about 15 bytes per write before it.
 
+  void publish_unanswered(uint64_t sequence, client_reply& reply);
   bool repeat_outdated_reads(place at, const client_reply& reply);
 
   connection& owner_;

@@ -80,8 +80,8 @@ struct script_completion {
       done.write_encoded();
       return true;
     }
-    scan = std::make_shared<reply_scan>(done, 0, 1, user);
-    return scan->start(done) && write_scanned(done);
+    scan = std::make_shared<reply_scan>(done.client, done.requests, done.reply, 0, 1, user);
+    return scan->start(done.sequence) && write_scanned(done);
   }
 
   bool write_scanned(completion& done) const {

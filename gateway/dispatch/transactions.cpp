@@ -142,7 +142,8 @@ std::shared_ptr<reply_scan> take_primary_reply(completion& done, const acl::user
     done.write_encoded();
   } else {
     done.client.env.busy.note_reply(done.client.bucket().id, done.client.stats.now_us);
-    return std::make_shared<reply_scan>(done, done.text().size() - in.left(), head.items, by);
+    return std::make_shared<reply_scan>(done.client, done.requests, done.reply, done.text().size() - in.left(),
+                                        head.items, by);
   }
   return nullptr;
 }
@@ -158,7 +159,7 @@ struct exec_completion {
       return write_or_ask(done, reply.resume(done));
     if (!scan) {
       scan = take_primary_reply(done, by);
-      if (!scan || !scan->start(done))
+      if (!scan || !scan->start(done.sequence))
         return !scan;
     }
     if (!scan->is_well_formed()) {

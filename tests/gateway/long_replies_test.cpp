@@ -108,6 +108,14 @@ TEST_F(LongReplies, PublishAllMessagesAlthoughTheClientLeavesMeanwhile) {
   EXPECT_EQ(d.talk.outstanding(), 0U);
 }
 
+TEST_F(LongReplies, PublishAllMessagesAlthoughTheClientHasLeftBefore) {
+  d.send({"EVAL", "many", "1", "a"});
+  d.talk.abandon();
+  answer(0, publishing(2000, "text"));
+  run_steps();
+  EXPECT_EQ(d.port.messages.size(), 2000U);
+}
+
 TEST_F(LongReplies, OfATransactionAreScannedInSteps) {
   d.send_bytes(encoded({"MULTI"}) + encoded({"LRANGE", "a", "0", "-1"}) + encoded({"CLIENT", "GETNAME"}) +
                encoded({"LLEN", "a"}) + encoded({"EXEC"}));
