@@ -63,13 +63,14 @@ std::string text_of_field(lua_State* lua, const char* name) {
 
 } // namespace
 
-script_interpreter::script_interpreter(const script_limits& limits, const script_log& log)
+script_interpreter::script_interpreter(const script_limits& limits, const script_log& log, bool runs_code)
     : limits_(limits), context_(limits, log),
       lua_(lua_newstate(script_watch::allocate, static_cast<script_watch*>(&context_)), lua_close) {
   if (!lua_)
     throw std::bad_alloc{};
   lua_gc(lua_.get(), LUA_GCSETSTEPMUL, 0); // All garbage at once: large strings outgrow a collection in small steps.
-  open_script_libraries(lua_.get());
+  if (runs_code)
+    open_script_libraries(lua_.get());
   lua_settop(lua_.get(), 0);
   lua_pushcfunction(lua_.get(), describe_error); // It stays at index 1.
 }

@@ -15,8 +15,8 @@ namespace crema {
 
 class script_interpreter {
 public:
-  /// @param log outlives it.
-  script_interpreter(const script_limits& limits, const script_log& log);
+  /// @param log outlives it. @param runs_code false: only fault_of() is called, which needs no libraries.
+  script_interpreter(const script_limits& limits, const script_log& log, bool runs_code = true);
 
   /// @param args as EVAL has them: its name, the script, the number of keys, keys ..., arguments ...
   /// @param begin where in the script Lua begins. @param keys_count is checked.

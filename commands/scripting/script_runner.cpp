@@ -81,7 +81,7 @@ std::string fault_in_lua(const std::string& script) {
   script_limits limits;
   limits.time_max = std::chrono::milliseconds{50}; // The caller's thread serves other clients too.
   script_log nobody;
-  script_interpreter compiler{limits, nobody};
+  script_interpreter compiler{limits, nobody, false};
   auto fault = compiler.fault_of(script, header.size, false);
   return compiler.why_stopped() == script_watch::cause::time ? "" : fault; // EVAL has more time to find out.
 }
