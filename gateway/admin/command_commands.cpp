@@ -175,7 +175,9 @@ result<void> command_getkeys(call& c) {
     return fail("ERR Invalid number of arguments specified for command");
   std::vector<std::pair<size_t, unsigned>> found;
   spec->for_each_key(args, [&found](size_t i, unsigned use) { found.emplace_back(i, use); });
-  if (found.empty() && !spec->has(flag::no_mandatory_keys))
+  const auto& last = *(spec->keys.end() - 1);
+  auto lacks_keys = found.empty() || (last.counted && found.back().first < static_cast<size_t>(last.first));
+  if (lacks_keys && !spec->has(flag::no_mandatory_keys))
     return fail("ERR Invalid arguments specified for command");
   c.reply.array(found.size());
   for (auto [i, use] : found) {

@@ -42,6 +42,7 @@ STRONG = [
     ("PEXPIREAT", "n", "+1"), ("GETRANGE", "n", "00", "1"), ("SETRANGE", "n", "01", "x"), ("SETBIT", "n", "01", "1"),
     ("SETBIT", "n", "1", "01"), ("GETBIT", "n", "+1"), ("BITCOUNT", "n", "00", "1"), ("GETEX", "n", "EX", "010"),
     ("EVAL", "return 1", "00"), ("EVAL", "return 1", "+0"), ("SET", "n", "010"), ("INCR", "n"),
+    ("MULTI",), ("SLOWLOG", "RESET"), ("LATENCY", "LATEST"), ("EXEC",),
 ]
 
 DESCRIBED_DIFFERENTLY_BY_7_0 = b"""acl|deluser acl|save acl|setuser blmove blpop brpop brpoplpush bzpopmax bzpopmin client|setname
@@ -68,7 +69,7 @@ class RedisCommands(ClusterCase):
         self.compare(EVERYWHERE, 1)
         self.compare(STRONG, 0)
         if not self.is_7_0:
-            self.compare([("COMMAND", "GETKEYS", *words.split()) for words in ("GET", "PING", "ZUNION 9 a")], 0)
+            self.compare([("COMMAND", "GETKEYS", *words.split()) for words in ("GET", "PING", "ZUNION 9 a", "ZUNIONSTORE a 9 b")], 0)
 
     def test_the_manual_lists_the_commands_that_are_missing_or_added(self):
         def names(client):
