@@ -100,6 +100,7 @@ struct keyspace_options {
   uint16_t db = 0; ///< The number of the bucket.
   bool is_over_budget = false; ///< Commands with the flag denyoom are refused, unless keyspace::may_use_reserve is set.
   key_uses* uses = nullptr;    ///< Null: uses are not recorded.
+  bool has_redis_7_0_member = false; ///< A member lacks the newer commands (redis_version.hpp).
 };
 
 /// The report of a blocking command that has found nothing to return.

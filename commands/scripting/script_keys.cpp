@@ -1,6 +1,7 @@
 #include "commands/scripting/script_keys.hpp"
 
 #include "commands/pops.hpp"
+#include "commands/redis_version.hpp"
 #include "commands/scripting/sliced_thread.hpp"
 
 #include <algorithm>
@@ -92,6 +93,9 @@ result<void> script_keys::check_pubsub(const arguments& args) const {
 
 result<void> script_keys::check_permission(const commands::data_command& command, const arguments& args) {
   CREMA_CHECK(check_not_denied(command.name));
+  // The client's node cannot deny a command that it does not know.
+  if (all_.options().has_redis_7_0_member && commands::is_newer_than_redis_7_0(command))
+    return commands::unfinished_upgrade(command.name);
   if (command.run.as_listing != nullptr) {
     all_wanted_ = true;
     if (all_refused_)

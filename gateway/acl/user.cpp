@@ -253,14 +253,14 @@ std::optional<std::string> change(user& who, const std::string& word) {
   return std::nullopt;
 }
 
-bool is_unknown_to_released_versions(std::string_view word) {
+bool is_unknown_to_released_versions(std::string_view word, bool before_0_3) {
   auto parts = split(word); // A selector has several.
-  return std::any_of(parts.begin(), parts.end(), [](std::string_view part) {
+  return std::any_of(parts.begin(), parts.end(), [before_0_3](std::string_view part) {
     auto sign = part.find_first_not_of('(');
     if (sign == std::string_view::npos || (part[sign] != '+' && part[sign] != '-'))
       return false;
     auto name = to_lower(part.substr(sign + 1, part.find(')') - sign - 1));
-    return is_name_in_redis(name) || names_one_db(name);
+    return name == "kv.dump" || (before_0_3 && (is_name_in_redis(name) || names_one_db(name)));
   });
 }
 

@@ -49,7 +49,8 @@ private:
 /// @returns why it is refused.
 std::optional<std::string> change(user& who, const std::string& word);
 /// True for a rule that released versions cannot read. They would take all rights from its user.
-bool is_unknown_to_released_versions(std::string_view word);
+/// @param before_0_3 false: only release 0.3.0 counts, which knows the names of all of Redis' commands.
+bool is_unknown_to_released_versions(std::string_view word, bool before_0_3 = true);
 /// The words of ACL SETUSER; what stands in parentheses becomes one. @returns why not.
 std::variant<std::vector<std::string>, std::string> join_parentheses(const std::vector<std::string>& words);
 

@@ -87,6 +87,12 @@ void change_user(call& c, std::string name, std::vector<std::string> words) {
       reply_ok());
 }
 
+bool rule_needs_upgrade(const node_facts& facts, std::string_view rule) {
+  auto before_0_3 = facts.has_older_members();
+  return (before_0_3 || !facts.all_speak(first_with_redis_7_4)) &&
+         acl::is_unknown_to_released_versions(rule, before_0_3);
+}
+
 result<void> acl_setuser(call& c) {
   auto joined = acl::join_parentheses({c.args.begin() + 3, c.args.end()});
   if (auto* why = std::get_if<std::string>(&joined))
@@ -94,7 +100,7 @@ result<void> acl_setuser(call& c) {
   if (!acl::is_user_name(c.args[2]))
     return fail("ERR Usernames can't contain spaces or null characters");
   for (auto word = c.args.begin() + 3; word != c.args.end(); ++word)
-    if (c.env.facts().has_older_members() && acl::is_unknown_to_released_versions(*word))
+    if (rule_needs_upgrade(c.env.facts(), *word))
       return commands::unfinished_upgrade(word->substr(0, 128));
   change_user(c, std::string{c.args[2]}, std::get<std::vector<std::string>>(std::move(joined)));
   return {};
@@ -122,12 +128,12 @@ void load_acl_text(call& c, std::string text, bool drops_others) {
       c,
       [now = c.env.view().stored, text = std::move(text),
        how = acl::load_options{drops_others, certificates_log_in(c.env)},
-       has_older = c.env.facts().has_older_members()]() -> users_wanted {
+       facts = c.env.opts().facts]() -> users_wanted {
         auto changes = acl::load_users(now, text, how);
         if (!changes)
           return {{}, changes.error().text};
         for (const auto& x : *changes)
-          if (has_older && x.after != x.before && acl::is_unknown_to_released_versions(x.after))
+          if (x.after != x.before && rule_needs_upgrade(*facts, x.after))
             return {{}, "the rules of the user '" + x.name + "' need all members to be upgraded first"};
         return {std::move(*changes), {}};
       },

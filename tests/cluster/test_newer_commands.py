@@ -89,7 +89,8 @@ class NewerCommands(ClusterCase):
             node.start()
         cluster.wait_ready()
         commands = [line.split() for line in ("MSETEX 1 k v", "SET k v IFEQ v", "DELEX k", "DELIFEQ k v", "DIGEST k", "XREAD STREAMS x +",
-                                              "ZRANK z m WITHSCORE", "HSCAN h 0 NOVALUES", "EVAL redis.call('delex','k') 0")]
+                                              "ZRANK z m WITHSCORE", "HSCAN h 0 NOVALUES", "EVAL redis.call('delex','k') 0",
+                                              "KV.DUMP k REDIS", "ACL SETUSER app -kv.dump")]
         for command in commands:
             wait_until(lambda x=command: "finish the upgrade" in str(new.ask(*x)), SOON, f"{command} is refused")
         self.assertEqual(new.ask("SET", "ifeq", "ifeq", "NX"), "OK")

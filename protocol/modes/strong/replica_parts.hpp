@@ -88,6 +88,7 @@ struct replica_parts {
     auto next = options();
     next.seed = (next.seed + ++seeds) * 0xD1342543DE82EF95;
     next.db = settings.db;
+    next.has_redis_7_0_member = support_of(stored_format::field_deadlines) == commands::collection_support::refused;
     return next;
   }
   /// The number of records for one step of the work that no request waits for.
