@@ -52,7 +52,8 @@ std::string script_pops::take_record(const reply& returned) {
 
 std::vector<arguments> put_backs_of_script(const reply& told) {
   std::vector<arguments> all;
-  if (told.what != reply::kind::published || told.items.size() < 3 || told.items[1].what != reply::kind::nil)
+  if (told.what != reply::kind::published || told.items.size() < 3 || told.items[1].what != reply::kind::nil ||
+      told.items[2].what != reply::kind::bulk)
     return all;
   for (protocol::byte_reader in{told.items[2].text}; in.ok() && in.left() > 0;) {
     arguments args;

@@ -1,9 +1,11 @@
 // The keys that a script has read, on their way from the primary to the node of a client that tracks keys.
 //
 // The report is the last pair of a `published` reply. Its first item is nil, so nodes that do not know it skip it. The
-// second is nil if no key was read, an array of the keys, or an integer if there were too many.
+// second is nil if no key was read, an integer if there were too many, or a status whose text has each key
+// as `bytes`. It has no items, because gateways skip only its head.
 #pragma once
 
+#include "base/bytes.hpp"
 #include "commands/reply.hpp"
 
 #include <set>
@@ -21,10 +23,10 @@ public:
     pairs.emplace_back();
     auto& report = pairs.emplace_back(bytes_ > bytes_max ? reply::integer(0)
                                       : keys_.empty()    ? reply{}
-                                                         : reply::array({}));
-    if (report.what == reply::kind::array)
+                                                         : reply::status({}));
+    if (report.what == reply::kind::status)
       for (const auto& key : keys_)
-        report.items.push_back(reply::bulk(key));
+        protocol::byte_writer{report.text}.bytes(key);
   }
 
   static bool is_complete(const reply& report) { return report.what != reply::kind::integer; }

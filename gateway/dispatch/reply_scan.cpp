@@ -35,7 +35,7 @@ bool reply_scan::step() {
     else
       begin_reply();
     if (is_between_replies())
-      end_reply();
+      replies_.back().remove_suffix(in_.left());
   }
   return true;
 }
@@ -48,15 +48,9 @@ void reply_scan::begin_reply() {
   messages_left_ = has_messages ? head.items / 2 : 0;
 }
 
-void reply_scan::end_reply() {
-  replies_.back().remove_suffix(in_.left());
-  if (auto report = reports_.find(replies_.size() - 1); report != reports_.end())
-    report->second.remove_suffix(in_.left());
-}
-
-std::optional<commands::reply> reply_scan::read_report(size_t position) const {
+const commands::reply* reply_scan::read_report(size_t position) const {
   auto found = reports_.find(position);
-  return found != reports_.end() ? protocol::strong::decode_reply(found->second) : std::nullopt;
+  return found != reports_.end() ? &found->second : nullptr;
 }
 
 /// @returns the work, including that of the delivery to a subscriber.
@@ -65,11 +59,9 @@ size_t reply_scan::publish_next() {
   constexpr size_t work_per_message = 1000, bytes_per_work = 8;
   --messages_left_;
   auto channel = protocol::strong::read_reply_head(in_, 0);
-  auto rest = protocol::byte_reader{in_}.rest();
   auto message = protocol::strong::read_reply_head(in_, 0);
-  items_left_ = message.items;
   if (messages_left_ == 0 && message.what != kind::bulk)
-    reports_[replies_.size() - 1] = rest;
+    reports_[replies_.size() - 1] = {message.what, 0, std::string{message.text}, {}};
   if (!in_.ok() || channel.what == kind::nil)
     return 0;
   auto is_sharded = channel.what == kind::status;

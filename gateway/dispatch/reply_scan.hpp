@@ -25,12 +25,11 @@ public:
   const std::shared_ptr<const std::string>& encoded() const { return encoded_; }
   std::vector<std::string_view> take_replies() { return std::move(replies_); }
   /// The second item of the report of script_reads in this reply. An older primary sends none.
-  std::optional<commands::reply> read_report(size_t position) const;
+  const commands::reply* read_report(size_t position) const;
 
 private:
   bool step();
   void begin_reply();
-  void end_reply();
   size_t publish_next();
   bool is_between_replies() const { return items_left_ == 0 && messages_left_ == 0; }
 
@@ -42,7 +41,7 @@ private:
   size_t count_;
   std::vector<std::string_view> replies_;
   uint64_t items_left_ = 0, messages_left_ = 0; // In the current reply.
-  std::map<size_t, std::string_view> reports_;  // By the position of their reply.
+  std::map<size_t, commands::reply> reports_;   // By the position of their reply.
 };
 
 } // namespace crema::gateway::resp

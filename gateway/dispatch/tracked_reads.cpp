@@ -50,11 +50,11 @@ tracked_scripts track_script(const call& c) {
 void end_script_reads(const completion& done, const tracked_scripts& scripts, const reply_scan* scan) {
   for (const auto& [position, declared] : scripts.declared) {
     finished_reads reads{scripts.sent_at};
-    auto report = scan != nullptr ? scan->read_report(position) : std::nullopt;
-    if (report) {
+    const auto* report = scan != nullptr ? scan->read_report(position) : nullptr;
+    if (report != nullptr) {
       reads.is_complete = commands::script_reads::is_complete(*report);
-      for (const auto& key : report->items)
-        reads.keys.emplace_back(key.text);
+      for (protocol::byte_reader in{report->text}; in.ok() && in.left() > 0;)
+        reads.keys.emplace_back(in.bytes());
     } else {
       reads.keys.assign(declared.begin(), declared.end());
     }
