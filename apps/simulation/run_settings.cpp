@@ -52,7 +52,8 @@ std::vector<config::bucket_config> default_buckets(size_t nodes, size_t widest =
           strong_bucket("at_once", 6, three, true),
           causal_bucket("threads", 7, conflict_rule::lww, durability::interval, three),
           causal_bucket("talks", 8, conflict_rule::siblings, durability::fsync, three),
-          strong_bucket("flushed", flushed_bucket, three, true)};
+          strong_bucket("flushed", flushed_bucket, three, true),
+          strong_bucket("cached", cached_bucket, three, true)};
 }
 
 bool is_named(const run_options& o, const config::bucket_config& b) {
@@ -102,6 +103,13 @@ config::cluster_config cluster_of(const run_options& o) {
       b.durability = durability::interval;
     else if (b.has_primaries() && dice.one_in(4))
       b.set_min_in_sync(1);
+  for (auto& b : cluster.buckets)
+    if (b.id == cached_bucket) {
+      constexpr auto last_policy = static_cast<uint64_t>(protocol::eviction_policy::volatile_ttl);
+      b.maxmemory = dice.between(2000, 4000);
+      b.maxmemory_policy = static_cast<protocol::eviction_policy>(dice.between(0, last_policy));
+      b.in_one_partition = b.durability == durability::interval || dice.one_in(3);
+    }
   return cluster;
 }
 

@@ -91,6 +91,23 @@ TEST_F(ScriptRunner, AddsDataAtTheReserveOnlyAfterAnotherWriteOrWithAllowOom) {
   EXPECT_FALSE(is_refused(free_space::none, {"eval", "redis.call('DEL', 'k')", "0"}));
 }
 
+TEST_F(ScriptRunner, AddsDataAboveTheBudgetOnlyAfterAnotherWriteOrWithAllowOom) {
+  auto gets_oom = [this](const std::string& script) {
+    commands::keyspace_options options;
+    options.is_over_budget = true;
+    keyspace changes{store, now_ms, options};
+    return runner->run({"eval", script, "0"}, changes).text.rfind(commands::over_budget_error, 0) == 0;
+  };
+  std::string set = "redis.call('SET', 'k', 'v')";
+  EXPECT_TRUE(gets_oom(set));
+  EXPECT_TRUE(gets_oom("redis.pcall('SET', 'k', 'v') " + set));
+  EXPECT_TRUE(gets_oom("#!lua\nreturn 1"));
+  EXPECT_FALSE(gets_oom("redis.pcall('SET', 'k', 'v') return 1"));
+  EXPECT_FALSE(gets_oom("redis.call('DEL', 'k') " + set));
+  EXPECT_FALSE(gets_oom("#!lua flags=allow-oom\n" + set));
+  EXPECT_FALSE(gets_oom("#!lua flags=no-writes\nreturn 1"));
+}
+
 /// Between two parts: |
 std::vector<std::string> parts_of(const std::string& text) {
   std::vector<std::string> result;

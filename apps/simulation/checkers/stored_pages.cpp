@@ -88,6 +88,22 @@ std::optional<violation> find_fault_of_replica(const world& w, size_t node, vnod
   return std::nullopt;
 }
 
+std::optional<violation> find_exceeded_budget(const world& w) {
+  const auto& ring = w.newest_ring();
+  std::map<bucket_id, uint64_t> sizes;
+  for (const auto& [vnode, roles] : ring.roles) {
+    const auto& b = *ring.find_bucket(vnode.bucket);
+    if (b.maxmemory == 0 || b.maxmemory_policy == protocol::eviction_policy::noeviction)
+      continue;
+    auto counts = logged_counts(*w.store(w.index_of(roles.primary)), vnode);
+    sizes[b.id] += counts ? counts->bytes : 0;
+    if (sizes[b.id] > b.maxmemory + b.maxmemory / 10)
+      return violation{"the budget holds", fmt::format("{} has {} of {} bytes", b.name, sizes[b.id], b.maxmemory),
+                       w.now()};
+  }
+  return std::nullopt;
+}
+
 } // namespace
 
 std::string stored_string(const storage::store& store, vnode_id vnode, const std::string& key) {
@@ -112,7 +128,7 @@ std::optional<violation> find_page_fault(const world& w) {
       for (uint32_t p = 0; p < w.cluster().partitions && b.has_primaries(); ++p)
         if (auto found = find_fault_of_replica(w, node, {b.id, static_cast<partition_id>(p)}))
           return found;
-  return std::nullopt;
+  return find_exceeded_budget(w);
 }
 
 } // namespace crema::simulation

@@ -12,7 +12,8 @@ sim_time burst_pause_max(size_t clients) { return sim_time{std::chrono::seconds{
 
 collection_load::collection_load(world& w, random_stream random, size_t clients)
     : w_(w), random_(random), collections_(w, random_.split(), burst_pause_max(clients)),
-      queues_(w, random_.split(), burst_pause_max(clients)), flushes_(w, random_.split()) {}
+      queues_(w, random_.split(), burst_pause_max(clients)), flushes_(w, random_.split()), caches_(w, random_.split()) {
+}
 
 void collection_load::start(sim_time duration) {
   auto delay = random_.one_in(2) ? 0 : random_.below(static_cast<uint64_t>(duration.count()) / 2);
@@ -20,6 +21,7 @@ void collection_load::start(sim_time duration) {
     collections_.start();
     queues_.start();
     flushes_.start();
+    caches_.start();
   });
 }
 
@@ -27,6 +29,7 @@ void collection_load::stop() {
   collections_.stop();
   queues_.stop();
   flushes_.stop();
+  caches_.stop();
 }
 
 void collection_load::read_everything(const std::vector<size_t>& nodes) {
@@ -38,6 +41,7 @@ void collection_load::check(const fault_log& faults, std::vector<violation>& out
   collections_.check(faults, out);
   queues_.check(faults, out);
   flushes_.check(faults, out);
+  caches_.check(faults, out);
 }
 
 bool collection_load::pages_settle() {

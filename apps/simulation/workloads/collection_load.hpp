@@ -1,6 +1,7 @@
 // The part of a run that uses collections: its three kinds of clients, and the checks of their histories and pages.
 #pragma once
 
+#include "apps/simulation/workloads/cache_clients.hpp"
 #include "apps/simulation/workloads/collection_clients.hpp"
 #include "apps/simulation/workloads/flush_clients.hpp"
 #include "apps/simulation/workloads/queue_clients.hpp"
@@ -27,6 +28,7 @@ private:
   collection_clients collections_;
   queue_clients queues_;
   flush_clients flushes_;
+  cache_clients caches_;
 };
 
 } // namespace crema::simulation

@@ -22,7 +22,7 @@ constexpr const char* key = "lock";
 
 lock_clients::lock_clients(world& w, random_stream random, hooks h) : w_(w), random_(random), hooks_(std::move(h)) {
   for (const auto& b : w.cluster().buckets)
-    if (b.has_primaries() && b.id != flushed_bucket && b.durability == durability::fsync)
+    if (b.has_primaries() && keeps_its_keys(b.id) && b.durability == durability::fsync)
       clients_.push_back({b.id});
 }
 

@@ -29,7 +29,7 @@ bool was_always_refused(const explanation& x) {
 std::vector<bucket_id> strong_buckets(const world& w) {
   std::vector<bucket_id> ids;
   for (const auto& b : w.rings().front().ring->buckets)
-    if (b.has_primaries() && b.id != flushed_bucket)
+    if (b.has_primaries() && keeps_its_keys(b.id))
       ids.push_back(b.id);
   return ids;
 }

@@ -8,6 +8,8 @@
 namespace crema::simulation {
 
 constexpr bucket_id flushed_bucket = 9; ///< Only flush_clients use it.
+constexpr bucket_id cached_bucket = 10; ///< Only cache_clients use it.
+constexpr bool keeps_its_keys(bucket_id id) { return id != flushed_bucket && id != cached_bucket; }
 
 /// The other strong buckets that the world begins with. No fault drops them.
 std::vector<bucket_id> strong_buckets(const world& w);

@@ -74,7 +74,7 @@ struct strong_clients::impl {
   impl(world& world, const fault_log& log, random_stream r, size_t count)
       : w(world), faults(log), random(r), clients(count) {
     for (const auto& b : w.cluster().buckets)
-      if (b.has_primaries() && b.id != flushed_bucket)
+      if (b.has_primaries() && keeps_its_keys(b.id))
         buckets.push_back(b.id);
     for (size_t i = 0; i < clients.size(); ++i) {
       clients[i].index = 100 + i; // Apart from those of other buckets.
