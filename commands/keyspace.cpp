@@ -105,9 +105,11 @@ void keyspace::store(const std::string& key, std::optional<entry> x) {
   holds = std::move(x);
 }
 
+bool keyspace::is_live(const std::optional<entry>& x) const { return x && !expired(deadlines_of(*x).ends_at, now_ms_); }
+
 const entry* keyspace::find(const std::string& key) {
   const auto& x = at(key);
-  return x && !expired(deadlines_of(*x).ends_at, now_ms_) ? &*x : nullptr;
+  return is_live(x) ? &*x : nullptr;
 }
 
 bool keyspace::is_known_missing(const std::string& key) const {

@@ -183,7 +183,7 @@ private:
   using entries = std::map<std::string, std::optional<entry>>;
   const std::optional<entry>& at(const std::string& key);
   bool has_read_too_much() const;
-  bool is_live(const std::optional<entry>& x) const { return x && !expired(x->expires_at, now_ms_); }
+  bool is_live(const std::optional<entry>& x) const;
   bool is_stored(const std::string& key);
   void store(const std::string& key, std::optional<entry> x);
 
