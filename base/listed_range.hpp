@@ -3,6 +3,7 @@
 
 #include "base/tunable.hpp"
 
+#include <memory>
 #include <string>
 #include <string_view>
 
@@ -25,6 +26,10 @@ constexpr size_t gap_units = 50'000; ///< The work for one gap, in the units of 
 constexpr size_t gaps_per_key = 4;   ///< So many gaps count as one examined key of a SCAN.
 /// A page ends after so many gaps, even if it has no key.
 constexpr protocol::tunable<size_t> page_gaps_max{200, 1, 3};
+
+/// Shared by a series of short scans of one partition. The store keeps its iterator here and caches the blocks that it
+/// reads, so later scans are cheaper, but may miss writes since the first. It must not outlive the store.
+using scan_series = std::shared_ptr<void>;
 
 /// A string above the keys with this prefix, except for those that continue with a long run of 0xFF bytes.
 std::string behind_prefix(std::string_view prefix);

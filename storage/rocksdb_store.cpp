@@ -39,6 +39,22 @@ std::string to_string(vnode_id vnode) {
   return "bucket " + std::to_string(vnode.bucket) + ", partition " + std::to_string(vnode.partition);
 }
 
+/// An iterator refers to its upper bound, so this object stays in place.
+struct bounded_iterator {
+  bounded_iterator(database& db, column_family which, rocksdb::ReadOptions options,
+                   const std::optional<std::string>& until)
+      : end(until.value_or("")), bound(end) {
+    options.iterate_upper_bound = until ? &bound : nullptr;
+    it.reset(db.db->NewIterator(options, db.families[which]));
+  }
+  bounded_iterator(const bounded_iterator&) = delete;
+  bounded_iterator& operator=(const bounded_iterator&) = delete;
+
+  std::string end;
+  rocksdb::Slice bound;
+  std::unique_ptr<rocksdb::Iterator> it;
+};
+
 class rocksdb_store final : public store {
 public:
   rocksdb_store(std::unique_ptr<database> opened, const rocksdb_options& options)
@@ -158,14 +174,15 @@ public:
                  const std::function<bool(std::string_view, std::string_view)>& visit) const override {
     auto options = scanning();
     options.max_skippable_internal_keys = gap_entries;
-    options.fill_cache = how.fills_cache;
+    options.fill_cache = how.series != nullptr;
     if (how.may_wait)
-      return scan_with(options, vnode, after, visit);
+      return scan_with(options, vnode, after, visit, how.series);
     read_scope at_once{false};
-    auto scanned = scan_with(options, vnode, after, [&visit](std::string_view key, std::string_view object) {
+    auto visit_and_wait = [&visit](std::string_view key, std::string_view object) {
       read_scope of_visitor{true};
       return visit(key, object);
-    });
+    };
+    auto scanned = scan_with(options, vnode, after, visit_and_wait, how.series);
     return at_once.gave_up() ? std::nullopt : std::optional{std::move(scanned)};
   }
 
@@ -340,12 +357,14 @@ private:
   }
 
   status scan_with(const rocksdb::ReadOptions& how, vnode_id vnode, std::string_view after,
-                   const std::function<bool(std::string_view, std::string_view)>& visit) const {
+                   const std::function<bool(std::string_view, std::string_view)>& visit,
+                   scan_series* series = nullptr) const {
     auto begin = data_key(vnode, after);
     if (!after.empty())
       begin.push_back('\0'); // The smallest key above `after`.
-    auto s = walk(how, cf_data, begin, prefix_end(vnode_prefix(vnode)),
-                  [&](auto key, auto object) { return visit(key.substr(vnode_prefix_bytes), object); });
+    auto s = walk(
+        how, cf_data, begin, prefix_end(vnode_prefix(vnode)),
+        [&](auto key, auto object) { return visit(key.substr(vnode_prefix_bytes), object); }, series);
     return s.ok() ? status{} : cannot_read(vnode, s);
   }
 
@@ -375,14 +394,13 @@ private:
   }
 
   template <class Visit>
-  rocksdb::Status walk(rocksdb::ReadOptions options, column_family which, const std::string& begin,
-                       const std::optional<std::string>& end, Visit visit) const {
-    rocksdb::Slice bound;
-    if (end) {
-      bound = *end;
-      options.iterate_upper_bound = &bound;
-    }
-    std::unique_ptr<rocksdb::Iterator> it{database_->db->NewIterator(options, family(which))};
+  rocksdb::Status walk(const rocksdb::ReadOptions& options, column_family which, const std::string& begin,
+                       const std::optional<std::string>& end, Visit visit, scan_series* series = nullptr) const {
+    scan_series alone;
+    auto& kept = series != nullptr ? *series : alone;
+    if (!kept)
+      kept = std::make_shared<bounded_iterator>(*database_, which, options, end);
+    const auto& it = static_cast<bounded_iterator*>(kept.get())->it;
     it->Seek(begin);
     for (std::string stop, value;; it->Seek(stop + '\0')) {
       for (; it->Valid(); it->Next())

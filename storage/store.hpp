@@ -6,6 +6,7 @@
 // is made beside the data in use, is a vnode like any other (docs/internals/formats.md, "Keys").
 #pragma once
 
+#include "base/listed_range.hpp"
 #include "base/types.hpp"
 #include "protocol/data/dot_clock.hpp"
 #include "protocol/data/vnode.hpp"
@@ -59,7 +60,7 @@ public:
 
 struct scan_options {
   bool may_wait = true;     ///< Otherwise the scan stops at the first object that has to come from the disk.
-  bool fills_cache = false; ///< For short scans that return to the same places.
+  scan_series* series = nullptr;
 };
 
 /// The objects of one vnode as they were at one moment. It must not outlive its store.

@@ -52,6 +52,7 @@ result<scrub_found> scrub_reader::hash_range(const scrub_request& request, const
 
 result<scrub_found> scrub_reader::random_key(const held_vnode& at, const scrub_request& request) const {
   storage::status scanned;
+  scan_series series;
   auto scan = [&](const std::string& after, const sampled_key_visitor& visit) {
     auto offer = [&](std::string_view key, std::string_view object) {
       if (object.empty())
@@ -59,7 +60,7 @@ result<scrub_found> scrub_reader::random_key(const held_vnode& at, const scrub_r
       return visit(key, protocol::hash_content(at.node.rule(), object, request.expires_ms).visible != 0, object.size());
     };
     if (scanned.ok())
-      scanned = commit_.store().scan_with_gaps(at.node.id(), after, {true, true}, offer).value();
+      scanned = commit_.store().scan_with_gaps(at.node.id(), after, {true, &series}, offer).value();
   };
   scrub_found found;
   found.until = sample_keys(scan, request.seed).key;

@@ -81,21 +81,21 @@ void strong_store::scan_pages(const std::string& after,
 
 void strong_store::scan(const std::string& after,
                         const std::function<bool(std::string_view, std::string_view)>& visit) {
-  scan_keys(after, false, visit);
+  scan_keys(after, nullptr, visit);
 }
 
-void strong_store::probe(const std::string& after,
+void strong_store::probe(const std::string& after, scan_series& series,
                          const std::function<bool(std::string_view, std::string_view)>& visit) {
-  scan_keys(after, true, visit);
+  scan_keys(after, &series, visit);
 }
 
-void strong_store::scan_keys(const std::string& after, bool fills_cache,
+void strong_store::scan_keys(const std::string& after, scan_series* series,
                              const std::function<bool(std::string_view, std::string_view)>& visit) {
   constexpr size_t preloaded_keys = 1024; // More than one page of SCAN.
   if (std::exchange(next_read_, if_cold::wait) != if_cold::give_up)
-    return check(context_.store().scan_with_gaps(id_, after, {true, fills_cache}, visit).value());
+    return check(context_.store().scan_with_gaps(id_, after, {true, series}, visit).value());
   auto reached = after;
-  auto scanned = context_.store().scan_with_gaps(id_, after, {false, fills_cache}, [&](auto key, auto object) {
+  auto scanned = context_.store().scan_with_gaps(id_, after, {false, series}, [&](auto key, auto object) {
     reached = key;
     return visit(key, object);
   });

@@ -25,7 +25,8 @@ public:
   std::optional<std::string> read_if_loaded(const std::string& name) override;
   void scan(const std::string& after,
             const std::function<bool(std::string_view key, std::string_view object)>& visit) override;
-  void probe(const std::string& after, const std::function<bool(std::string_view, std::string_view)>& visit) override;
+  void probe(const std::string& after, scan_series& series,
+             const std::function<bool(std::string_view, std::string_view)>& visit) override;
   void scan_pages(const std::string& after,
                   const std::function<bool(std::string_view name, std::string_view object)>& visit) override;
   void scan_log(const std::vector<protocol::dot_range>& ranges,
@@ -57,7 +58,7 @@ public:
 
 private:
   storage::store::key_ref locate(std::string_view name) const;
-  void scan_keys(const std::string& after, bool fills_cache,
+  void scan_keys(const std::string& after, scan_series* series,
                  const std::function<bool(std::string_view, std::string_view)>& visit);
   storage::write_batch& batch();
   void check(const storage::status& what);

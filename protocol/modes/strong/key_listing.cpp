@@ -98,10 +98,11 @@ listed_page list_keys(execution& run, const listed_range& range, page_limits mos
 listed_page list_random_key(execution& run, uint64_t seed) {
   if (auto size = run.all().open.counts().total(); size && size->keys == 0)
     return {};
-  auto scan = [&run](const std::string& after, const sampled_key_visitor& visit) {
+  scan_series series;
+  auto scan = [&](const std::string& after, const sampled_key_visitor& visit) {
     auto units = units_per_seek;
     run.budget().before_read();
-    run.all().replica.store.probe(after, [&](std::string_view key, std::string_view object) {
+    run.all().replica.store.probe(after, series, [&](std::string_view key, std::string_view object) {
       units += object.empty() ? gap_units : (units_per_key + object.size()) / 4; // Nothing is copied.
       auto x = decode_lww(object);
       return visit(key, x && !expired(deadlines_of(*x).ends_at, run.wall().ms),

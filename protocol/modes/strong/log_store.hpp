@@ -25,8 +25,9 @@ public:
   /// Visits the keys and gaps (base/listed_range.hpp) after `after` in their order, until `visit` returns false.
   virtual void scan(const std::string& after,
                     const std::function<bool(std::string_view key, std::string_view object)>& visit) = 0;
-  /// The same for a short scan whose place is likely to be read again.
-  virtual void probe(const std::string& after, const std::function<bool(std::string_view, std::string_view)>& visit) {
+  /// The same for one of several short scans.
+  virtual void probe(const std::string& after, scan_series& /*series*/,
+                     const std::function<bool(std::string_view, std::string_view)>& visit) {
     scan(after, visit);
   }
   /// The same for pages. @param after a page's name, or empty.
