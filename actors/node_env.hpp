@@ -102,6 +102,7 @@ struct node_env {
       std::make_shared<std::atomic<uint16_t>>(message_version_newest);
   std::shared_ptr<removal_counts> expired = std::make_shared<removal_counts>();
   std::shared_ptr<removal_counts> evicted = std::make_shared<removal_counts>();
+  std::shared_ptr<removal_counts> expired_fields = std::make_shared<removal_counts>();
   std::shared_ptr<budget_board> budgets = std::make_shared<budget_board>();
   std::shared_ptr<sentinel_board> sentinel; ///< Null: the node has no Redis clients.
   std::shared_ptr<awaited_replies> awaited;

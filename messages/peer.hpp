@@ -232,6 +232,7 @@ struct heartbeat {
   uint64_t awaiting_client = 0, settled_below = 0;
   bool stops = false, needs_peers = false;
   uint64_t evicted_keys = 0;  ///< Counted by the sender since its start. Since version 29.
+  uint64_t expired_fields = 0; ///< The same.
   std::string budget_sizes{}; ///< budget_board::sizes_for_peers(). Since version 29.
 
   template <class Inspector>
@@ -250,7 +251,9 @@ struct heartbeat {
         since(first_with_awaited_replies, x.version, x.settled_below),
         since(first_with_awaited_replies, x.version, x.stops),
         since(first_with_awaited_replies, x.version, x.needs_peers),
-        since(first_with_eviction, x.version, x.evicted_keys), since(first_with_eviction, x.version, x.budget_sizes));
+        since(first_with_eviction, x.version, x.evicted_keys),
+        since(first_with_field_deadlines, x.version, x.expired_fields),
+        since(first_with_eviction, x.version, x.budget_sizes));
   }
 };
 

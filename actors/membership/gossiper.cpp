@@ -30,7 +30,8 @@ struct gossiper_state {
   std::vector<caf::actor> time_users; // And of times.
   std::unique_ptr<protocol::failure_detector> detector;
   std::map<node_id, peer> peers;            // Linked ones.
-  std::map<node_id, uint64_t> expired_keys, evicted_keys; // As each peer told last, also over an earlier link.
+  // As each peer told last, also over an earlier link.
+  std::map<node_id, uint64_t> expired_keys, evicted_keys, expired_fields;
   uint64_t epoch = 0;
   protocol::node_progress progress; // Of this node; so are these.
   protocol::node_usage usage;
@@ -71,6 +72,7 @@ heartbeat own_heartbeat(gossiper_self self) {
   h.reaches = protocol::to_id_ranges(st.relays->reaches());
   h.expired_keys = st.env->expired->own;
   h.evicted_keys = st.env->evicted->own;
+  h.expired_fields = st.env->expired_fields->own;
   h.budget_sizes = st.env->budgets->sizes_for_peers();
   auto awaited = st.env->awaited->locked()->note(st.drained, st.env->own_time());
   std::tie(h.awaiting_client, h.settled_below, h.stops, h.needs_peers) =
@@ -281,6 +283,7 @@ caf::behavior gossiper(gossiper_self self, const env_ptr& env, std::vector<caf::
         hear_sentinel(self, h);
         count_removals(*s.env->expired, s.expired_keys[h.from], h.expired_keys);
         count_removals(*s.env->evicted, s.evicted_keys[h.from], h.evicted_keys);
+        count_removals(*s.env->expired_fields, s.expired_fields[h.from], h.expired_fields);
         s.env->budgets->hear(h.from, h.budget_sizes);
         protocol::strong::awaited_note awaited{h.awaiting_client, h.settled_below, h.stops, h.needs_peers};
         if (s.env->awaited->locked()->hear(h.from, awaited, s.env->own_time()))

@@ -49,6 +49,7 @@ public:
   }
   uint64_t expired_keys() const override { return env_->expired->own + env_->expired->of_peers; }
   uint64_t evicted_keys() const override { return env_->evicted->own + env_->evicted->of_peers; }
+  uint64_t expired_fields() const override { return env_->expired_fields->own + env_->expired_fields->of_peers; }
   uint64_t used_bytes(bucket_id bucket) const override { return env_->budgets->used_bytes(bucket); }
 
   void settle(protocol::past& seen) const override { env_->settled->settle(seen); }

@@ -134,6 +134,8 @@ void info_stats(environment& env, info_text& out) {
   out.field("rejected_connections", env.rejected);
   uint64_t expired_before = env.expired_at_reset;
   out.field("expired_keys", env.facts().expired_keys() - expired_before);
+  uint64_t fields_before = env.expired_fields_at_reset;
+  out.field("expired_subkeys", env.facts().expired_fields() - fields_before);
   uint64_t evicted_before = env.evicted_at_reset;
   out.field("evicted_keys", env.facts().evicted_keys() - evicted_before);
   out.field("keyspace_hits", env.recent(&statistics::found));

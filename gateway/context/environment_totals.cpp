@@ -69,6 +69,7 @@ void environment::reset_statistics() {
     (at_reset_.*field).set(total(field));
   expired_at_reset = facts().expired_keys();
   evicted_at_reset = facts().evicted_keys();
+  expired_fields_at_reset = facts().expired_fields();
   for (const auto& x : every_command()) {
     auto sum = total_of(x);
     auto& before = at_reset_.by_command[x.number];

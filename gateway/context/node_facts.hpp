@@ -47,6 +47,7 @@ public:
   /// The number of keys that have expired in the whole cluster.
   virtual uint64_t expired_keys() const { return 0; }
   virtual uint64_t evicted_keys() const { return 0; }
+  virtual uint64_t expired_fields() const { return 0; }
   /// The bytes that count against the budget of a strong bucket, as far as this node knows without asking.
   virtual uint64_t used_bytes(bucket_id /*bucket*/) const { return 0; }
 

@@ -27,6 +27,7 @@ class FieldExpiry(ClusterCase):
             self.assertEqual(tracker.call("HPEXPIRE", "h", 500, "FIELDS", 1, "short"), [1])
             self.assertEqual(subscriber.read_reply()[2], b"h")
             self.assertEqual(tracker.read_reply(), [b"invalidate", [b"h"]])
+        wait_until(lambda: all(b"expired_subkeys:1\r" in x.ask("INFO", "stats") for x in cluster), SOON, "all nodes count the field")
         fill = "for i = 1, 3000 do redis.call('HSETEX', KEYS[1], 'PX', 300, 'FIELDS', 1, i, i) end"
         self.assertEqual(node.ask("HSET", "h", "long", 1, db=1), 1)
         for db in (1, 0):

@@ -378,6 +378,8 @@ void strong_rules::answer(const answer_fn& answer) {
       context_.env().expired->own += counted.expired;
     if (counted.evicted > 0)
       context_.env().evicted->own += counted.evicted;
+    if (counted.expired_fields > 0)
+      context_.env().expired_fields->own += counted.expired_fields;
     x->follow_budget(context_.env());
     lease_waits_ += counted.lease_waits;
     for (const auto& format : protocol::stored_formats)
