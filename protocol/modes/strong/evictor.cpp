@@ -88,11 +88,14 @@ room_verdict evictor::make_room_for(const request& x, wall_time wall) {
   if (incoming == 0)
     return room_verdict::run;
   auto ahead = incoming - std::min(incoming, slack_of(budget())), ahead_max = budget().bytes / 2;
+  // Room that is made ahead comes from the stored keys, although those of the pipeline may be the better victims.
+  if (x.together && has_victims() && ahead > 2 * slack_of(budget()) && size() + incoming > budget().bytes)
+    return room_verdict::split;
   shrink_to(budget().bytes - std::min(ahead, ahead_max), wall,
             std::min<uint64_t>(work_min() + incoming / small_record_bytes, work_max()), false);
   if (holds_writes())
     return room_verdict::wait;
-  if (x.together && (has_victims() ? ahead > ahead_max : budget().refuses(size() + incoming)))
+  if (x.together && !has_victims() && budget().refuses(size() + incoming))
     return room_verdict::split;
   return !has_victims() && budget().refuses(size()) ? room_verdict::refuse : room_verdict::run;
 }
