@@ -49,7 +49,7 @@ void cache_clients::send() {
   auto all = writes ? write_of(key, index) : std::vector<commands::arguments>{};
   all.push_back(std::move(read));
   auto node = any_running_node(w_, random_);
-  run_transaction(w_, node, cached_bucket, name, std::move(all), [this, key, index](const auto& replies) {
+  auto done = [this, key, index](const auto& replies) {
     if (!replies) {
       if (replies.error().text == commands::over_budget_error && policy() != protocol::eviction_policy::noeviction)
         w_.report({"a cache takes writes", fmt::format("a write of the cached key {} gets OOM", key), w_.now()});
@@ -60,7 +60,8 @@ void cache_clients::send() {
     if (replies->back().what == commands::reply::kind::bulk)
       x.holds = std::stoull(replies->back().text);
     w_.trace(fmt::format("step {} of the cached key {} sees '{:.8}'", index, key, replies->back().text));
-  });
+  };
+  run_transaction(w_, node, cached_bucket, name, std::move(all), done, random_.one_in(3));
 }
 
 void cache_clients::check(const fault_log& faults, std::vector<violation>& out) const {

@@ -41,8 +41,8 @@ size_t any_running_node(const world& w, random_stream& random) {
 
 void run_transaction(world& w, size_t node, bucket_id bucket, const std::string& key,
                      std::vector<commands::arguments> all,
-                     const std::function<void(const result<std::vector<commands::reply>>&)>& done) {
-  protocol::strong::request what{std::move(all), true, {}};
+                     const std::function<void(const result<std::vector<commands::reply>>&)>& done, bool together) {
+  protocol::strong::request what{std::move(all), true, {}, together};
   client_request r;
   r.what = client_request::kind::run;
   r.bucket = bucket;

@@ -19,8 +19,10 @@ size_t any_running_node(const world& w, random_stream& random);
 
 /// Runs the commands as one transaction on the partition of `key`. `done` is called exactly once, and never from within
 /// an actor. It gets one reply for each command, or a failure if the outcome is unknown.
+/// @param together as a pipeline, which fails if the primary wants its commands one by one.
 void run_transaction(world& w, size_t node, bucket_id bucket, const std::string& key,
                      std::vector<commands::arguments> all,
-                     const std::function<void(const result<std::vector<commands::reply>>&)>& done);
+                     const std::function<void(const result<std::vector<commands::reply>>&)>& done,
+                     bool together = false);
 
 } // namespace crema::simulation

@@ -28,6 +28,11 @@ uint64_t incoming_bytes(const request& x) {
   return bytes;
 }
 
+size_t inline_work_for(uint64_t incoming) {
+  constexpr tunable<size_t> work_min{64, 1, 3}, work_max{4000, 1, 6};
+  return std::min<uint64_t>(work_min() + incoming / small_record_bytes, work_max());
+}
+
 } // namespace
 
 /// The counts get the pages of an entry only when it is sealed.
@@ -83,21 +88,22 @@ void evictor::follow_budget() {
 }
 
 room_verdict evictor::make_room_for(const request& x, wall_time wall) {
-  constexpr tunable<size_t> work_min{64, 1, 3}, work_max{4000, 1, 6};
   auto incoming = is_enforced() && !is_put_back(x) ? incoming_bytes(x) : 0;
   if (incoming == 0)
     return room_verdict::run;
-  auto ahead = incoming - std::min(incoming, slack_of(budget())), ahead_max = budget().bytes / 2;
-  // Room that is made ahead comes from the stored keys, although those of the pipeline may be the better victims.
-  if (x.together && has_victims() && ahead > 2 * slack_of(budget()) && size() + incoming > budget().bytes)
-    return room_verdict::split;
-  shrink_to(budget().bytes - std::min(ahead, ahead_max), wall,
-            std::min<uint64_t>(work_min() + incoming / small_record_bytes, work_max()), false);
+  auto ahead = x.together ? 0 : incoming - std::min(incoming, slack_of(budget()));
+  shrink_to(budget().bytes - std::min(ahead, budget().bytes / 2), wall, inline_work_for(incoming), false);
   if (holds_writes())
     return room_verdict::wait;
-  if (x.together && !has_victims() && budget().refuses(size() + incoming))
+  if (x.together && (!has_victims() || eligible_keys() < x.commands.size()) && budget().refuses(size() + incoming))
     return room_verdict::split;
   return !has_victims() && budget().refuses(size()) ? room_verdict::refuse : room_verdict::run;
+}
+
+/// As in Redis, the last command may stay above the budget.
+void evictor::on_pipeline(const request& x, wall_time wall) {
+  if (auto incoming = is_enforced() && !keys_.open.is_flushing() ? incoming_bytes(x) : 0; incoming > 0)
+    shrink_to(budget().bytes + incoming / x.commands.size(), wall, inline_work_for(incoming), false);
 }
 
 void evictor::do_chores(wall_time wall, position committed) {

@@ -1,4 +1,4 @@
-// Keeps a partition within its budget during one term of its primary. A request that adds data first makes room for
+// Keeps a partition within its budget during one term of its primary. A request that adds data makes room for
 // itself, in the same log entry. Chores do what takes longer or needs the disk.
 //
 // Invariants:
@@ -25,6 +25,8 @@ public:
   explicit evictor(primary_keys& keys) : keys_(keys) {}
 
   room_verdict make_room_for(const request& x, wall_time wall);
+  /// A pipeline makes its room after it has run, because its own keys may be the best victims.
+  void on_pipeline(const request& x, wall_time wall);
   bool holds_writes() const;
   /// True if the next step should not wait for a tick.
   bool has_chores(position committed) const;

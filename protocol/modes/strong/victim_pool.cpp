@@ -38,6 +38,10 @@ void victim_pool::offer(candidate x) {
   if (is_volatile(policy_) && x.expires_at == 0 && !planted(bug::persistent_key_evicted))
     return erase(x.key);
   x.tag = static_cast<use_tag>(hash_of_key(x.key));
+  if (policy_ == eviction_policy::volatile_ttl && !chosen_.empty() && rank_of(x) < chosen_.front().first) {
+    chosen_.front() = {rank_of(x), x.tag};
+    std::sort(chosen_.rbegin(), chosen_.rend());
+  }
   if (auto known = link_to(x.tag, [&x](const candidate& y) { return y.key == x.key; }); known != none) {
     static_cast<candidate&>(all_[known]) = std::move(x);
     return;

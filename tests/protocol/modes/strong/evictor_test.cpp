@@ -112,8 +112,19 @@ TEST(Evictor, PipelinesAndLargeValuesMakeRoomInTheirOwnEntry) {
     p.send(pipeline_of(i, i + 200));
   p.send({{{"SET", "large", std::string(20'000, 'v')}}, false, {}});
   EXPECT_EQ(p.commit().size(), 11U);
+  EXPECT_EQ(p.on_keys("EXISTS", 1800, 2000), 200);
   EXPECT_NEAR(static_cast<double>(p.size()), 50'000, 2500);
   p.expect_exact_counts();
+}
+
+TEST(Evictor, TheKeysOfAPipelineCanBeItsVictims) {
+  cache p{policy::volatile_ttl, 10'000};
+  p.fill(0, 102, true);
+  auto writes = pipeline_of(200, 250);
+  for (auto& args : writes.commands)
+    args.insert(args.end(), {"EX", "10"});
+  EXPECT_EQ(p.run(writes).items.size(), 50U);
+  EXPECT_EQ(p.on_keys("EXISTS", 0, 102), 100);
 }
 
 TEST(Evictor, WritesWaitForANewPrimaryToFindItsVictims) {
