@@ -15,6 +15,7 @@ void budget_board::on_ring(const protocol::ring& ring, node_id self) {
   auto old_pools = std::exchange(pools_, {});
   auto old_places = std::exchange(places_, {});
   told_.clear();
+  using role = protocol::budget_pool::role;
   std::optional<size_t> shared;
   for (const auto& b : ring.buckets) {
     auto budget = protocol::budget_of(b, ring.settings);
@@ -33,7 +34,11 @@ void budget_board::on_ring(const protocol::ring& ring, node_id self) {
         if (before.policy() != budget.policy) // Until the next report, every key is taken to have an expiry.
           use = protocol::partition_use::of(use.bytes, 1, 1, budget.policy);
       }
-      places_[id] = {at, pools_[at].add(use, is_local), roles.primary};
+      places_[id] = {at,
+                     pools_[at].add(use, roles.primary == self ? role::primary
+                                         : is_local            ? role::backup
+                                                               : role::remote),
+                     roles.primary};
       if (budget.bytes != 0 && roles.primary == self && roles.in_sync.size() < ring.members.size())
         told_.push_back(id);
     }
@@ -55,9 +60,25 @@ protocol::partition_budget budget_board::report(vnode_id id, std::optional<repli
     return {};
   auto& pool = pools_[found->second.pool];
   auto index = found->second.index;
+  if (size && size->offer)
+    pool.set_offer(index, *size->offer);
   if (size && pool.is_local(index))
     pool.update(index, protocol::partition_use::of(size->bytes, size->keys, size->expiring, pool.policy()));
   return pool.share_of(index);
+}
+
+std::vector<vnode_id> budget_board::urgent_partitions(bucket_id bucket) {
+  std::lock_guard lock{mutex_};
+  std::vector<vnode_id> urgent;
+  for (auto x = places_.lower_bound({bucket, 0}); x != places_.end() && x->first.bucket == bucket; ++x) {
+    auto& pool = pools_[x->second.pool];
+    if (!pool.is_urgent())
+      break;
+    pool.rebalance();
+    if (pool.is_coldest(x->second.index))
+      urgent.push_back(x->first);
+  }
+  return urgent;
 }
 
 // On the wire, for each partition: be16 bucket, be16 partition, varint bytes, varint bytes that cannot be evicted.

@@ -15,6 +15,7 @@ class budget_board {
 public:
   struct replica_size {
     uint64_t bytes = 0, keys = 0, expiring = 0;
+    std::optional<protocol::victim_offer> offer{}; ///< Nothing: the last one stands.
   };
 
   /// Ignores a ring that is not newer than the last one.
@@ -22,6 +23,8 @@ public:
   void on_tick();
   /// Notes the size of a replica on this node, and returns its share. @param size nothing: it is not known yet.
   protocol::partition_budget report(vnode_id id, std::optional<replica_size> size);
+  /// The partitions of a ranked bucket that should evict now, without waiting for a write or a tick.
+  std::vector<vnode_id> urgent_partitions(bucket_id bucket);
 
   /// For heartbeats: the partitions that have a budget, this primary, and no replica in sync on some member.
   std::string sizes_for_peers() const;

@@ -5,6 +5,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 
 namespace crema::protocol {
 
@@ -36,6 +37,12 @@ std::optional<eviction_policy> policy_named(std::string_view word);
 /// All names, separated by commas.
 std::string policy_names();
 
+/// A primary's next victims, for comparison with those of the bucket's other partitions.
+struct victim_offer {
+  std::pair<float, uint64_t> rank{}; ///< The lowest goes first.
+  uint64_t bytes = 0;                ///< About an eighth of the keys, and at least one. 0: there is no victim.
+};
+
 /// One partition's share of a budget, in the unit of partition_counts::bytes.
 struct partition_budget {
   uint64_t bytes = 0; ///< The primary evicts while the partition is larger. 0: there is no budget.
@@ -43,6 +50,7 @@ struct partition_budget {
   /// partitions can make room, and is 0 if they leave none.
   uint64_t refusal_bytes = 0;
   eviction_policy policy = eviction_policy::noeviction; ///< Also set without a budget, for OBJECT FREQ.
+  bool is_ranked = false;                               ///< The share depends on the victim_offer.
 
   /// True if a partition of this size refuses writes when it has nothing to evict.
   bool refuses(uint64_t size) const { return bytes != 0 && (refusal_bytes == 0 || size > refusal_bytes); }

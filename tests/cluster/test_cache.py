@@ -163,6 +163,19 @@ class Eviction(CacheCase):
         self.fill(client, "more", 300)
         self.assert_full(client)
 
+    def test_a_sharded_cache_keeps_used_values_that_exceed_the_share_of_a_partition(self):
+        client = self.connect(self.cluster(1, buckets=[cache(transactions="slot", maxmemory=1_000_000)], partitions=256)["n1"])
+        large = 10 * VALUE
+        self.assertEqual(client.call("SET", "hot0", large), "OK")
+        for number in reversed(range(250)):
+            self.assertEqual([client.call("SET", f"large{number}", large), present(client, "hot", 1)], ["OK", 1])
+        self.assertGreater(present(client, "large", 50), 40)
+        for turn in range(150):
+            self.fill(client, f"small{turn}-", 10)
+            self.assertEqual(present(client, "hot", 1), 1)
+        self.assertLess(present(client, "large", 250), 10)
+        self.wait_within(client, 1_000_000)
+
     @long(covered_by="test_every_policy_keeps_the_budget_and_refuses_no_write")
     def test_disk_use_follows_the_budget(self):
         budget = 20_000_000

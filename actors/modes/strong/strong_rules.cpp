@@ -244,6 +244,22 @@ void strong_rules::note_chores(held_partition& x) {
     x.partition->copy().has_flush_mark() ? chores_.push_front(x.id) : chores_.push_back(x.id);
 }
 
+/// These chores go before those of the partitions that have grown, which then keep their new keys.
+void strong_rules::note_urgent_evictions() {
+  std::set<bucket_id> ranked;
+  for (auto* x : held_.busy) {
+    x->follow_budget(context_.env());
+    if (x->partition->settings().budget.is_ranked)
+      ranked.insert(x->id.bucket);
+  }
+  for (auto bucket : ranked)
+    for (auto id : context_.env().budgets->urgent_partitions(bucket))
+      if (auto* x = held_.find(id)) {
+        x->follow_budget(context_.env());
+        note_chores(*x);
+      }
+}
+
 void strong_rules::go_on() {
   catch_ups_.go_on();
   constexpr size_t steps_max = 8;
@@ -364,6 +380,7 @@ void strong_rules::answer(const answer_fn& answer) {
   auto now = context_.env().own_time();
   if (!round_is_under_way())
     held_.pace.on_ended(now);
+  note_urgent_evictions();
   for (auto* x : held_.busy) {
     if (auto* primary = x->primary()) {
       publish_events(x->id, *primary);
@@ -380,7 +397,6 @@ void strong_rules::answer(const answer_fn& answer) {
       context_.env().evicted->own += counted.evicted;
     if (counted.expired_fields > 0)
       context_.env().expired_fields->own += counted.expired_fields;
-    x->follow_budget(context_.env());
     lease_waits_ += counted.lease_waits;
     for (const auto& format : protocol::stored_formats)
       if (counted.wants_format[format.id])

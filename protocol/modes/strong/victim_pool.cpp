@@ -153,6 +153,21 @@ void victim_pool::choose(uint64_t now_ms, uint64_t spared) {
       chosen_.emplace_back(x->order, x->what->tag);
 }
 
+/// Ranks leave out what differs between partitions. Random policies go by the time of the write.
+victim_offer victim_pool::preview(uint64_t keys, uint64_t bytes) const {
+  constexpr uint64_t parts = 8;
+  victim_offer lowest;
+  for (size_t i = 0; i < all_.size() && keys > 0; i += 1 + all_.size() / samples_per_victim) {
+    const auto& x = all_[i];
+    auto use = usage_of(x);
+    rank order{is_lfu(policy_) ? use.count : 0.0F, policy_ == eviction_policy::volatile_ttl ? x.expires_at : use.time};
+    uint64_t one = x.has_pages() ? bytes / keys : x.bytes;
+    if (i == 0 || order < lowest.rank)
+      lowest = {order, std::max(one, std::min(bytes / parts, one * (keys / parts)))};
+  }
+  return lowest;
+}
+
 std::optional<victim_pool::candidate> victim_pool::take(uint64_t now_ms, uint64_t spared) {
   while (!all_.empty()) {
     if (chosen_.empty())

@@ -42,6 +42,8 @@ public:
   /// Removes and returns the next victim. @param spared about this many of the table's hottest keys are no victims.
   /// @returns nothing if the pool is empty, or its sample has only spared keys.
   std::optional<candidate> take(uint64_t now_ms, uint64_t spared = 0);
+  /// Estimates the next victims from a small sample. @param keys, bytes of the partition.
+  victim_offer preview(uint64_t keys, uint64_t bytes) const;
 
 private:
   using rank = std::pair<float, uint64_t>; // The lowest goes first.

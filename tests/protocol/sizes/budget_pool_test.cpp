@@ -7,10 +7,12 @@
 namespace crema::protocol::budget_pool_test {
 namespace {
 
+using role = budget_pool::role;
+
 budget_pool pool_of(eviction_policy policy, const std::vector<partition_use>& uses) {
   budget_pool pool{1000, policy, false};
   for (auto use : uses)
-    pool.add(use, true);
+    pool.add(use, role::primary);
   pool.rebalance();
   return pool;
 }
@@ -45,10 +47,21 @@ TEST(BudgetPool, OneExpiringKeyMakesAPartitionEvictable) {
 TEST(BudgetPool, RemotePartitionsOfAHashedBucketAreTakenToGrowToo) {
   budget_pool pool{6400, eviction_policy::allkeys_lru, true};
   for (size_t i = 0; i < 64; ++i)
-    pool.add({}, i < 32);
+    pool.add({}, i < 32 ? role::backup : role::remote);
   for (size_t i = 0; i < 32; ++i)
     pool.update(i, {150, 150});
   EXPECT_EQ(pool.share_of(0).bytes, 100U);
+}
+
+TEST(BudgetPool, TheColdestPartitionMakesRoomForALargeValueUpToALimit) {
+  budget_pool pool{6400, eviction_policy::allkeys_lru, true};
+  for (uint64_t i = 0; i < 64; ++i)
+    pool.set_offer(pool.add({90, 90}, role::primary), {{0.0F, i}, 10});
+  pool.update(63, {800, 800});
+  EXPECT_GE(pool.share_of(63).bytes, 800U);
+  EXPECT_EQ(pool.share_of(0).bytes, 80U);
+  pool.update(63, {2000, 2000});
+  EXPECT_EQ(pool.share_of(63).bytes, 6600U - 63 * 90);
 }
 
 TEST(BudgetPool, SharesEvictTheExcessAndNoMore) {
