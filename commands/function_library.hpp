@@ -30,8 +30,6 @@ struct function_library {
   static constexpr size_t bytes_max = size_t{1} << 20;
   static constexpr auto too_large =
       "ERR the function libraries would take more than 1 MiB together: delete one, or use EVALSHA";
-  /// Every change of the ring copies the libraries one by one, so their number adds to the time of a failover.
-  static constexpr size_t count_max = 1000;
 
   std::string name;
   std::string code; ///< With its first line, "#!lua name=...".

@@ -70,11 +70,6 @@ std::vector<function_library> stored_libraries(const ring_settings& settings) {
   return all;
 }
 
-size_t count_libraries(const ring_settings& settings) {
-  auto prefix = library_setting(""); // Names are ASCII.
-  return static_cast<size_t>(std::distance(settings.lower_bound(prefix), settings.lower_bound(prefix + '\xff')));
-}
-
 result<void> add_library(ring_settings& settings, const function_library& library) {
   for (const auto& x : library.functions)
     if (!settings.emplace(function_setting(x.name), library.name).second)

@@ -22,7 +22,6 @@ struct callable_function {
 std::optional<callable_function> find_function(const ring_settings& settings, std::string_view name);
 /// Sorted by name.
 std::vector<commands::function_library> stored_libraries(const ring_settings& settings);
-size_t count_libraries(const ring_settings& settings);
 
 /// Fails if another library has one of its functions; the settings are then changed in part.
 /// @pre No library has this name.

@@ -16,15 +16,9 @@ using library_compiler = std::function<result<function_library>(const std::strin
 
 /// @param apply runs on another thread, because compiling is slow.
 void edit_libraries(call& c, std::function<result<std::string>(ring_settings&, const library_compiler&)> apply) {
-  edit_settings(
-      c, [apply = std::move(apply), facts = c.env.opts().facts](ring_settings& settings) -> result<std::string> {
-        auto allowed = std::max(count_libraries(settings), function_library::count_max); // Older releases had no limit.
-        auto answer = apply(settings, [&facts](const std::string& code) { return facts->compile_library(code); });
-        if (answer && count_libraries(settings) > allowed)
-          return fail("ERR the function libraries would be more than " + std::to_string(function_library::count_max) +
-                      ": put several functions into one library");
-        return answer;
-      });
+  edit_settings(c, [apply = std::move(apply), facts = c.env.opts().facts](ring_settings& settings) {
+    return apply(settings, [&facts](const std::string& code) { return facts->compile_library(code); });
+  });
 }
 
 void remove_all_libraries(ring_settings& settings) {

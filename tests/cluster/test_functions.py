@@ -42,13 +42,6 @@ class Functions(ClusterCase):
     def wait_for_count(self, node, count):
         wait_until(lambda: node.ask("FCALL", "add", 1, "k", 0) == count, 30 * SLOWNESS, f"{node.name} calls the function")
 
-    def test_the_number_of_libraries_is_limited(self):
-        codes = [library(f"redis.register_function('f{i}', function() end)", f"l{i}").encode() for i in range(1001)]
-        dump = payload(b"".join(b"\xf5\x40" + bytes([len(code)]) + code for code in codes[:-1]))
-        self.assertEqual(self.client.call("FUNCTION", "RESTORE", dump), "OK")
-        self.assert_error(self.client.call("FUNCTION", "LOAD", codes[-1]), "ERR", "more than 1000")
-        self.assertEqual(self.client.call("FUNCTION", "LOAD", "REPLACE", codes[0] + b" "), b"l0")
-
     def test_a_library_reaches_all_nodes_and_survives_a_failover_and_a_restart(self):
         self.assertEqual(self.nodes["n1"].ask("FUNCTION", "LOAD", COUNTER, db=1), b"counter")
         self.assert_error(self.nodes["n1"].ask("FCALL", "add", 1, "k", 1, db=1), "ERR", "strong bucket")
