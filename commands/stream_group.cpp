@@ -132,9 +132,10 @@ struct entry_claims {
   }
 
   void commit(stream& x, consumer_group& group) const {
-    if (claimed.size() > 0)
-      group.touch(consumer, true);
-    if (claimed.size() > 0 || group.touch_if_stale(consumer) || deleted.size() > 0)
+    auto touches = claimed.size() > 0 || !group.find_consumer(consumer);
+    if (touches)
+      group.touch(consumer, claimed.size() > 0);
+    if (touches || deleted.size() > 0)
       x.commit({});
   }
 };

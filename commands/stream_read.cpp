@@ -61,8 +61,10 @@ reply deliver_new(stream& x, consumer_group& group, const xread_options& options
   auto ranks = first ? x.ranks_of(*first, stream_id::max()) : rank_range{};
   auto entries = x.entries(ranks, options.count);
   if (entries.items.empty()) {
-    if (!x.keys().was_blocked && group.touch_if_stale(options.consumer))
+    if (!x.keys().was_blocked && !group.find_consumer(options.consumer)) {
+      group.touch(options.consumer, false);
       x.commit({});
+    }
     return entries;
   }
   group.touch(options.consumer, !options.no_ack);

@@ -165,7 +165,7 @@ void consumer_group::touch(const std::string& consumer, bool is_active) {
 }
 
 bool consumer_group::touch_if_stale(const std::string& consumer) {
-  constexpr protocol::tunable<uint64_t> stale_ms{100, 1, 1000};
+  constexpr protocol::tunable<uint64_t> stale_ms{1000, 1, 1000};
   auto old = find_consumer(consumer);
   if (old && old->seen_ms + stale_ms() > stream_->keys().now_ms())
     return false;

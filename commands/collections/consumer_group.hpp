@@ -21,7 +21,7 @@ struct pending_entry {
 
 struct stream_consumer {
   std::string name;
-  uint64_t seen_ms = 0;         ///< Its last attempt to read or claim.
+  uint64_t seen_ms = 0;         ///< When it was created, got an entry or read its history.
   uint64_t active_ms = seen_ms; ///< When it last got a pending entry; 0: never.
 };
 

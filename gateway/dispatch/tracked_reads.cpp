@@ -19,6 +19,16 @@ void add_tracked_script(const call& c, tracked_scripts& scripts, size_t position
   find_command("eval")->for_each_key(args, [&](size_t i, unsigned /*use*/) { keys.emplace_back(args[i]); });
 }
 
+/// A script that reads undeclared keys may declare others in their place, because Redis 7.0 tracks only those.
+void add_stand_ins(std::vector<std::string_view>& read, const std::vector<std::string>& declared) {
+  std::set<std::string_view> unread{declared.begin(), declared.end()};
+  size_t read_and_declared = 0;
+  for (auto key : read)
+    read_and_declared += unread.erase(key);
+  if (read_and_declared < read.size())
+    read.insert(read.end(), unread.begin(), unread.end());
+}
+
 } // namespace
 
 void track_command(const call& c) {
@@ -55,6 +65,7 @@ void end_script_reads(const completion& done, const tracked_scripts& scripts, co
       reads.is_complete = commands::script_reads::is_complete(*report);
       for (protocol::byte_reader in{report->text}; in.ok() && in.left() > 0;)
         reads.keys.emplace_back(in.bytes());
+      add_stand_ins(reads.keys, declared);
     } else {
       reads.keys.assign(declared.begin(), declared.end());
     }

@@ -71,7 +71,7 @@ class Tracking(ClusterCase):
             [("GET", key)], [("MGET", key, other)], [("TTL", key)], [("INCR", key)], [("DEL", key)], [("MSET", key, 1, other, 2)],
             [("EXPIRE", key, 1000)], [("CLIENT", "CACHING", "yes"), ("GET", key)], [("CLIENT", "CACHING", "no"), ("GET", key)],
             [("CLIENT", "CACHING", "yes"), ("MULTI",), ("PTTL", key), ("GET", key), ("EXEC",)], [("MULTI",), ("INCR", key), ("EXEC",)],
-            [("EVAL", READ, 1, other if newer_server("redis74") else key, key)],  # Redis 7.0 tracks the declared keys.
+            [("EVAL", READ, 2, key, other if newer_server("redis74") else key, key)],  # Redis 7.0 tracks the declared keys.
             [("EVAL", "return 1", 1, key)]])
 
     def test_clients_hear_what_redis_tells_them(self):
@@ -91,7 +91,10 @@ class Tracking(ClusterCase):
 
     def test_the_keys_that_a_script_reads_are_tracked(self):
         node = self.cluster(1, buckets=[{**APP, "n": 1}])["n1"]
-        cache, script = self.cache(node), ("EVAL", READ, 1, "declared", "read")
+        cache, script = self.cache(node), ("EVAL", READ, 2, "declared", "read", "read")
+        cache.call("EVAL", READ, 1, "stand-in", "undeclared")
+        node.ask("MSET", "stand-in", 1, "undeclared", 1)
+        self.assertEqual(cache.news(), [[b"stand-in"], [b"undeclared"]])
         for commands in ([script], [("MULTI",), ("CLIENT", "ID"), ("INCR", "n"), script, ("EXEC",)]):
             for command in commands:
                 cache.call(*command)
