@@ -28,6 +28,12 @@ uint64_t entries_in_memtable(database& db, column_family which) {
              : 0;
 }
 
+uint64_t data_file_bytes(database& db) {
+  uint64_t tables = 0;
+  auto is_known = db.db->GetIntProperty(db.families[cf_data], rocksdb::DB::Properties::kLiveSstFilesSize, &tables);
+  return blob_bytes(db) + (is_known ? tables : 0);
+}
+
 } // namespace
 
 uint64_t file_bytes_in(database& db, column_family which, const std::string& begin, const std::string& end) {
@@ -129,7 +135,7 @@ void reclaimer::note(const std::vector<vnode_id>& dropped, const std::vector<vno
 void reclaimer::run() {
   std::unique_lock<std::mutex> lock{mutex_};
   auto is_low = false;
-  for (uint64_t blobs_before = 0;;) {
+  for (uint64_t blobs_before = 0, least_bytes = 0;;) {
     woken_.wait_for(lock, is_low ? interval_if_low : interval, [this] { return stopping_ || wants_flush_; });
     if (stopping_)
       return;
@@ -138,10 +144,13 @@ void reclaimer::run() {
     if (flushes) // A scan jumps over dropped keys in files, but steps over each one in the memtable.
       static_cast<void>(db_.db->Flush({}, db_.families[cf_data]).ok());
     is_low = relieve_disk();
+    auto bytes = data_file_bytes(db_);
+    least_bytes = std::min(least_bytes, bytes);
+    auto has_doubled = bytes >= 2 * least_bytes + worth_bytes; // A cache never pauses its removals.
     lock.lock();
     if (is_low) // The usual steps could need more room than there is.
       continue;
-    auto is_due = std::chrono::steady_clock::now() >= std::min(last_ + pause, first_ + delay_max);
+    auto is_due = has_doubled || std::chrono::steady_clock::now() >= std::min(last_ + pause, first_ + delay_max);
     auto dropped = is_due ? std::exchange(dropped_, {}) : decltype(dropped_){};
     auto erased = is_due ? std::exchange(erased_, {}) : decltype(erased_){};
     lock.unlock();
@@ -150,6 +159,8 @@ void reclaimer::run() {
     static_cast<void>(reclaim(db_, with_shrunk(std::move(dropped), erased), stopping_, removed >= many_removed).ok());
     static_cast<void>(collect_blob_garbage(db_, blob_bytes(db_) <= blobs_before, stopping_).ok());
     blobs_before = blob_bytes(db_);
+    if (is_due)
+      least_bytes = data_file_bytes(db_);
     lock.lock();
   }
 }

@@ -33,8 +33,8 @@ rocksdb::Status reclaim(database& db, const std::set<vnode_id>& vnodes, std::ato
 /// A second call costs little unless something was written in between.
 rocksdb::Status reclaim_all(database& db, const protocol::disk_state& disk, std::atomic<bool>& stop);
 
-/// Calls reclaim() in the background, when nothing was removed for a while: a flush or a change of the members removes
-/// much. The same thread collects the garbage in blob files, and calls reclaim_all() while the disk is low or full.
+/// Calls reclaim() in the background, when nothing was removed for a while, or the files have doubled in size.
+/// The same thread collects the garbage in blob files, and calls reclaim_all() while the disk is low or full.
 class reclaimer {
 public:
   static constexpr std::chrono::seconds interval{3}, interval_if_low{1}, pause{9};

@@ -10,6 +10,7 @@
 
 #include <filesystem>
 #include <random>
+#include <thread>
 
 #include <fcntl.h>
 #include <sys/mman.h>
@@ -92,6 +93,18 @@ TEST_F(BlobFiles, GiveBackTheSpaceOfScatteredDeletes) {
   EXPECT_LE(megabytes(), 38U);
   for (uint64_t i = 0; i < keys; ++i)
     EXPECT_TRUE(value(i) == (i % 2 == 0 ? "NotFound: " : large_value(i))) << i;
+}
+
+TEST_F(BlobFiles, GiveBackSpaceWhileRemovalsNeverPause) {
+  reclaimer background{*db};
+  background.note({}, {here});
+  fill(100);
+  change(100, [](auto& batch, auto i) { batch.erase(here, std::to_string(i)); });
+  for (auto end = std::chrono::steady_clock::now() + reclaimer::delay_max / 5; megabytes() > 0;) {
+    ASSERT_TRUE(std::chrono::steady_clock::now() < end);
+    background.note({}, {here});
+    std::this_thread::sleep_for(std::chrono::milliseconds{50});
+  }
 }
 
 TEST_F(BlobFiles, GoWithTheirVnode) {
