@@ -100,6 +100,14 @@ room_verdict evictor::make_room_for(const request& x, wall_time wall) {
   return !has_victims() && budget().refuses(size()) ? room_verdict::refuse : room_verdict::run;
 }
 
+uint64_t evictor::pipeline_bytes_max() const {
+  const auto& pool = keys_.open.victims;
+  if (!is_enforced() || (pool && !is_volatile(pool->policy())))
+    return UINT64_MAX;
+  auto limit = budget().refusal_bytes + (pool ? pool->known_value_bytes() : 0);
+  return limit - std::min(limit, size()) + budget().bytes / 20;
+}
+
 /// As in Redis, the last command may stay above the budget.
 void evictor::on_pipeline(const request& x, wall_time wall) {
   if (auto incoming = is_enforced() && !keys_.open.is_flushing() ? incoming_bytes(x) : 0; incoming > 0)

@@ -27,6 +27,9 @@ public:
   room_verdict make_room_for(const request& x, wall_time wall);
   /// A pipeline makes its room after it has run, because its own keys may be the best victims.
   void on_pipeline(const request& x, wall_time wall);
+  /// The most that a pipeline may write, so that eviction can still restore the budget. Its arguments do not tell how
+  /// much it writes, as with SETRANGE or COPY.
+  uint64_t pipeline_bytes_max() const;
   bool holds_writes() const;
   /// True if the next step should not wait for a tick.
   bool has_chores(position committed) const;

@@ -50,6 +50,8 @@ execution::outcome execution::run(const request& x, const full_owners& full, boo
   reply told;
   try {
     told = run_commands(x, keys);
+    if (x.together && keys.bytes() > pipeline_bytes_max_)
+      return {};
     if (const auto* disks = all_.replica.settings.disks; needs_room && disks != nullptr && !disks->fits(keys.bytes()))
       return {reply::error("OOM the disk is full: it has no room for a write of this size")};
   } catch (commands::out_of_space& refused) {

@@ -20,7 +20,9 @@ public:
     std::optional<commands::blocked_on> blocked{};
   };
 
-  execution(primary_keys& all, wall_time wall, request_budget& budget) : all_(all), wall_(wall), budget_(budget) {}
+  /// @param pipeline_bytes_max a pipeline that writes more is undone, and its gateway sends the commands one by one.
+  execution(primary_keys& all, wall_time wall, request_budget& budget, uint64_t pipeline_bytes_max = UINT64_MAX)
+      : all_(all), wall_(wall), budget_(budget), pipeline_bytes_max_(pipeline_bytes_max) {}
 
   /// @param is_over_budget as in keyspace_options. @param was_blocked as keyspace::was_blocked.
   outcome run(const request& x, const full_owners& full, bool is_over_budget = false, bool was_blocked = false);
@@ -66,6 +68,7 @@ private:
   primary_keys& all_;
   wall_time wall_;
   request_budget& budget_;
+  uint64_t pipeline_bytes_max_;
   std::map<std::string, partition_counts> large_reads_; // So that replaced_by() need not copy these values again.
   bool has_swept_ = false;
   bool strayed_ = false;    // The request has named a key of another partition.

@@ -31,7 +31,8 @@ std::optional<wait_reason> primary::try_run(const client_command& x, wall_time w
   } else if (room == room_verdict::split) {
     at_once_.push_back({x.from, encode(reply{})}); // Its gateway then sends the commands one by one.
   } else {
-    auto done = execution{keys_, wall, budget}.run(x.what, leader_.full_disks(now), room == room_verdict::refuse);
+    auto done = execution{keys_, wall, budget, evictor_.pipeline_bytes_max()}.run(x.what, leader_.full_disks(now),
+                                                                                  room == room_verdict::refuse);
     if (done.changed && x.what.together)
       evictor_.on_pipeline(x.what, wall);
     now += budget.duration(); // Its reply is kept from its end on.

@@ -43,6 +43,7 @@ void victim_pool::offer(candidate x) {
     std::sort(chosen_.rbegin(), chosen_.rend());
   }
   if (auto known = link_to(x.tag, [&x](const candidate& y) { return y.key == x.key; }); known != none) {
+    value_bytes_ = value_bytes_ + x.bytes - all_[known].bytes;
     static_cast<candidate&>(all_[known]) = std::move(x);
     return;
   }
@@ -61,6 +62,7 @@ void victim_pool::erase(std::string_view key) {
 
 void victim_pool::append(candidate x) {
   bytes_ += pooled_bytes(x);
+  value_bytes_ += x.bytes;
   auto unlinked = all_.size();
   all_.push_back({std::move(x)});
   if (all_.size() > chains_.size()) {
@@ -83,6 +85,7 @@ victim_pool::candidate victim_pool::remove_at(size_t index) {
   candidate removed = std::move(all_.back());
   all_.pop_back();
   bytes_ -= pooled_bytes(removed);
+  value_bytes_ -= removed.bytes;
   return removed;
 }
 

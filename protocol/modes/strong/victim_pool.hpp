@@ -33,6 +33,8 @@ public:
 
   eviction_policy policy() const { return policy_; }
   size_t size() const { return all_.size(); }
+  /// The stored size of the candidates without pages.
+  uint64_t known_value_bytes() const { return value_bytes_; }
   void set_bytes_max(size_t bytes) { bytes_max_ = bytes; }
   bool is_full() const { return bytes_ > bytes_max_; }
 
@@ -69,7 +71,7 @@ private:
   std::vector<uint32_t> chains_{none};           // A hash table of indexes into `all_`. Its size is a power of two.
   std::vector<std::pair<rank, use_tag>> chosen_; // The next victims, the lowest rank last.
   size_t bytes_ = 0, bytes_max_ = SIZE_MAX;
-  uint64_t victim_age_ = 0, random_ = 0, salt_ = 0;
+  uint64_t value_bytes_ = 0, victim_age_ = 0, random_ = 0, salt_ = 0;
   bool thrashes_ = false; // As of the last choice.
 };
 

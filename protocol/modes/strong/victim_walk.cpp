@@ -32,6 +32,7 @@ void victim_walk::step(replica_parts& replica, const open_entry& open, victim_po
   auto visit = [&](std::string_view key, std::string_view object) {
     pause_point(object.size());
     last_.second = key;
+    read_bytes_ += object.size();
     if (auto stored = decode_lww(object)) {
       owed_records_ -= std::min<size_t>(owed_records_, 1);
       if (open.keys().count(last_.second) == 0)
@@ -54,7 +55,9 @@ void victim_walk::step(replica_parts& replica, const open_entry& open, victim_po
     });
   }
   ++steps_;
-  has_filled_ = has_filled_ || pool.is_full();
+  // The store reads values with their keys, and a failover must not read a whole cache of large values.
+  constexpr tunable<size_t> loaded_bytes_per_work{32 * bytes_per_work, 1, 1000};
+  has_loaded_enough_ = has_loaded_enough_ || pool.is_full() || read_bytes_ > work_max * loaded_bytes_per_work();
   if (work >= work_max)
     return;
   last_ = {};

@@ -1,5 +1,5 @@
-// Finds the stored keys that a victim pool lacks: all of them in a new term, and a few per eviction if the pool is too
-// small for all. A volatile policy walks the expiry queue, so persistent keys cost nothing.
+// Finds the stored keys that a victim pool lacks: all of them in a new term, or a few per eviction if they are too
+// many or too large for that. A volatile policy walks the expiry queue, so persistent keys cost nothing.
 //
 // All functions are for a pool that lacks some eligible key, except on_complete().
 #pragma once
@@ -26,11 +26,11 @@ public:
   void on_complete();
 
 private:
-  bool is_loading() const { return !has_met_all_ && !has_filled_; }
+  bool is_loading() const { return !has_met_all_ && !has_loaded_enough_; }
 
   log_store::due_key last_{}; // The walk goes on after this key, or this entry of the expiry queue.
-  size_t owed_records_ = 0, steps_ = 0, empty_passes_ = 0;
-  bool has_met_all_ = false, has_filled_ = false;
+  size_t owed_records_ = 0, steps_ = 0, empty_passes_ = 0, read_bytes_ = 0;
+  bool has_met_all_ = false, has_loaded_enough_ = false;
 };
 
 } // namespace crema::protocol::strong

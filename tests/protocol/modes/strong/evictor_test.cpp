@@ -127,6 +127,36 @@ TEST(Evictor, TheKeysOfAPipelineCanBeItsVictims) {
   EXPECT_EQ(p.on_keys("EXISTS", 0, 102), 100);
 }
 
+TEST(Evictor, APipelineIsSplitIfEvictionCouldNotMakeUpForIt) {
+  for (auto how : {policy::noeviction, policy::volatile_lru, policy::allkeys_lru}) {
+    cache p{how, 10'000};
+    p.fill(0, 20, true);
+    auto writes = pipeline_of(20, 30);
+    for (auto& args : writes.commands)
+      args = {"SETRANGE", args[1], "2000", "x"};
+    EXPECT_EQ(p.run(writes).items.size(), how == policy::allkeys_lru ? 10U : 0U);
+    EXPECT_LE(p.size(), 11'000U);
+    p.expect_exact_counts();
+  }
+}
+
+TEST(Evictor, ANewPrimaryReadsOnlySomeOfItsLargeValuesUntilItEvicts) {
+  cache p{policy::allkeys_lru, 41'000'000};
+  p.x.settings().has_key = [](const std::string& /*key*/) { return true; }; // A sharded bucket has smaller steps.
+  auto fill = [&p](int first, int end) {
+    for (auto i = first; i < end; ++i, ++p.now_ms)
+      ASSERT_EQ(p.run({"SET", key(i), std::string(200'000, 'v')}).text, "OK");
+  };
+  fill(0, 200);
+  p.on_keys("TOUCH", 0, 20);
+  p.lead();
+  p.tick();
+  EXPECT_LT(p.x.leading()->open().victims->size(), 150U);
+  fill(200, 300);
+  EXPECT_EQ(p.on_keys("EXISTS", 0, 20) + p.on_keys("EXISTS", 200, 300), 120);
+  EXPECT_LE(p.size(), 43'000'000U);
+}
+
 TEST(Evictor, WritesWaitForANewPrimaryToFindItsVictims) {
   cache p{policy::allkeys_lru, 10'000};
   p.fill(0, 100);
