@@ -1,5 +1,8 @@
 #include "gateway/dispatch/accounting.hpp"
 
+#include "base/bytes.hpp"
+#include "protocol/modes/strong/request.hpp"
+
 #include <algorithm>
 #include <charconv>
 #include <utility>
@@ -39,6 +42,13 @@ bool is_lookup(const command& spec) {
 bool is_miss(std::string_view reply) {
   constexpr std::string_view empty[] = {"$-1", "*-1", "_", "*0", "%0", "~0", ":0", ":-2", "+none"};
   return std::find(std::begin(empty), std::end(empty), reply.substr(0, reply.find('\r'))) != std::end(empty);
+}
+
+bool is_miss(const protocol::strong::reply_head& x) {
+  using kind = commands::reply::kind;
+  if (x.what == kind::integer)
+    return x.number == 0 || x.number == -2;
+  return x.what != kind::bulk && x.items == 0 && (x.text.empty() || x.text == "none");
 }
 
 /// @param bucket its place in bucket_times. @param arguments returns them for SLOWLOG.
@@ -123,9 +133,23 @@ void count_completed(completion& done, std::string_view reply, const command_hea
     command.rest->observe([at, &stats](std::string_view step) mutable { at = count_values(step, at, stats); });
 }
 
-void count_queued(statistics& stats, std::string_view name) {
-  if (const auto* spec = find_command(name))
-    stats.by_command[spec->number].calls.add(1);
+const command* count_queued(statistics& stats, std::string_view name) {
+  const auto* spec = find_command(name);
+  if (spec == nullptr)
+    return nullptr;
+  stats.by_command[spec->number].calls.add(1);
+  return spec->has(flag::returns_values) || is_lookup(*spec) ? spec : nullptr;
+}
+
+void count_lookup(statistics& stats, const command& spec, std::string_view encoded) {
+  protocol::byte_reader in{encoded};
+  for (uint64_t left = 1; left > 0 && in.ok(); --left) {
+    auto head = protocol::strong::read_reply_head(in, 0);
+    if (head.items > 0 && spec.has(flag::returns_values))
+      left += head.items;
+    else if (head.what != commands::reply::kind::error)
+      (is_miss(head) ? stats.missing : stats.found).add(1);
+  }
 }
 
 void count_error(statistics& stats, std::string_view command, std::string_view reply) {

@@ -9,6 +9,7 @@
 #include "gateway/dispatch/reply_scan.hpp"
 #include "gateway/dispatch/tracked_reads.hpp"
 #include "protocol/modes/strong/internal_commands.hpp"
+#include "protocol/sizes/bucket_budget.hpp"
 
 #include <algorithm>
 #include <cassert>
@@ -19,6 +20,18 @@ namespace crema::gateway::resp {
 namespace {
 
 using local_commands = std::vector<transaction::own_command>;
+
+/// True if this node can tell that the primary would answer OOM. It knows the present size only if it has a copy of
+/// every partition, and no earlier command of the client is under way. Otherwise EXEC finds out.
+bool is_out_of_budget(const call& c) {
+  const auto* bucket = c.env.view().find_bucket(c.client.bucket().id);
+  if (bucket == nullptr || bucket->n < c.env.view().nodes.size() || !c.requests.in_flight().empty())
+    return false;
+  auto budget = protocol::budget_of(*bucket, *c.env.settings());
+  return budget.bytes != 0 &&
+         (budget.bytes < protocol::used_memory_min || (budget.policy == protocol::eviction_policy::noeviction &&
+                                                       c.env.facts().used_bytes(bucket->id) > budget.bytes));
+}
 
 result<void> queue_command(call& c) {
   const auto* data = c.spec.run.data;
@@ -32,6 +45,8 @@ result<void> queue_command(call& c) {
   if (data->as_listing != nullptr && !c.client.bucket().in_one_partition)
     return fail("ERR " + std::string(c.spec.name) +
                 " is about all partitions: send it outside MULTI, or use a bucket with \"transactions\": \"bucket\"");
+  if (c.spec.has(flag::denyoom) && is_out_of_budget(c))
+    return fail(std::string{commands::over_budget_error});
   return c.client.via().run(c);
 }
 
@@ -153,6 +168,7 @@ struct exec_completion {
   acl::user_ptr by;
   tracked_scripts scripts{};
   std::shared_ptr<reply_scan> scan{};
+  std::vector<const command*> lookups{}; // For each command of the primary. Null: it is no read of keys.
 
   bool operator()(completion& done) {
     if (reply.waits())
@@ -167,8 +183,12 @@ struct exec_completion {
       return true;
     }
     end_script_reads(done, scripts, scan.get());
-    return write_or_ask(
-        done, reply.begin(done.client, done.requests, done.out.resp3(), scan->encoded(), scan->take_replies()));
+    auto replies = scan->take_replies();
+    for (size_t i = 0; i < std::min(lookups.size(), replies.size()); ++i)
+      if (lookups[i] != nullptr)
+        count_lookup(done.client.stats, *lookups[i], replies[i]);
+    return write_or_ask(done,
+                        reply.begin(done.client, done.requests, done.out.resp3(), scan->encoded(), std::move(replies)));
   }
 
   bool write_or_ask(completion& done, bool is_complete) {
@@ -219,9 +239,10 @@ result<void> run_exec(call& c) {
     return {};
   }
   exec_completion finish{std::move(reply), c.client.user(), track_transaction(c, multi.commands)};
-  CREMA_TRY(auto complete, with_flushall(c, multi.commands, std::move(finish)));
+  finish.lookups.reserve(multi.commands.size());
   for (const auto& args : multi.commands)
-    count_queued(c.client.stats, args.front());
+    finish.lookups.push_back(count_queued(c.client.stats, args.front()));
+  CREMA_TRY(auto complete, with_flushall(c, multi.commands, std::move(finish)));
   ask_primary(c, {std::move(multi.commands), true, std::move(multi.watched)}, multi.first_key, std::move(complete));
   return {};
 }
