@@ -2,6 +2,7 @@
 
 #include "apps/simulation/checkers/strong_watch.hpp"
 #include "apps/simulation/workloads/strong_calls.hpp"
+#include "protocol/sizes/bucket_budget.hpp"
 
 #include <fmt/format.h>
 
@@ -26,6 +27,24 @@ void cache_clients::start() {
   for (auto count = random_.between(1, 20); count > 0; --count)
     w_.after(std::chrono::microseconds{random_.below(50'000)}, [this] { send(); });
   w_.after(std::chrono::milliseconds{random_.below(2000)}, [this] { start(); });
+  if (random_.one_in(12))
+    change_budget();
+}
+
+/// As CONFIG SET does. The new policy spares the same keys as the first one.
+void cache_clients::change_budget() {
+  using protocol::eviction_policy;
+  topology_order order;
+  order.what = topology_order::kind::users;
+  auto set = [&](const char* name, const std::string& value) {
+    order.users.push_back({protocol::bucket_setting(cached_bucket, name), "", value, true});
+    w_.trace(fmt::format("{} of the cache is to be {}", name, value));
+  };
+  set(protocol::setting::maxmemory, std::to_string(random_.one_in(6) ? 0 : random_.between(2000, 6000)));
+  auto next = static_cast<eviction_policy>(random_.between(1, static_cast<uint64_t>(eviction_policy::volatile_ttl)));
+  if (policy() != eviction_policy::noeviction && is_volatile(next) == is_volatile(policy()))
+    set(protocol::setting::maxmemory_policy, word_of(next));
+  w_.order(any_running_node(w_, random_), std::move(order), [](const std::string& /*outcome*/) {});
 }
 
 std::vector<commands::arguments> cache_clients::write_of(size_t key, size_t value) {

@@ -20,6 +20,7 @@ private:
   static constexpr size_t keys = 40, persistent_keys = 4;
 
   void send();
+  void change_budget();
   std::vector<std::vector<std::string>> write_of(size_t key, size_t value);
   protocol::eviction_policy policy() const;
 

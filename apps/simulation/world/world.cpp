@@ -380,7 +380,8 @@ void world::order(size_t node, topology_order what, std::function<void(const std
   for (const auto& change : what.changes)
     words += " " + protocol::to_words(change);
   what.plan = protocol::pending_plans::newest; // The simulated operators share their plans.
-  constexpr std::array<const char*, 7> kinds{"show", "plan", "commit", "cancel", "pause", "resume", "force"};
+  constexpr std::array kinds{"show",   "plan",  "commit", "cancel",  "pause",
+                             "resume", "force", "drain",  "undrain", "users"};
   impl_->note(
       fmt::format("{} is given an order: {}{}", impl_->name(node), kinds[static_cast<size_t>(what.what)], words));
   // Not from within one of its actors.
