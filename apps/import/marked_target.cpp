@@ -1,11 +1,14 @@
 #include "apps/import/marked_target.hpp"
 
 #include "apps/ctl/ctl_client.hpp"
+#include "apps/import/source_server.hpp"
 #include "apps/transfer/interrupt.hpp"
 #include "apps/transfer/wall_clock.hpp"
 #include "base/error_words.hpp"
 #include "base/whole_number.hpp"
+#include "commands/table.hpp"
 #include "config/json_reader.hpp"
+#include "config/loose_json.hpp"
 
 #include <thread>
 
@@ -20,6 +23,18 @@ const resp_reply* first_error_in(const std::vector<resp_reply>& replies) {
   return found != replies.end() ? &*found : nullptr;
 }
 
+/// A generous estimate of what the commands add to used_memory. A sorted set stores its members twice.
+uint64_t added_bytes_of(const std::vector<command_words>& writes) {
+  constexpr uint64_t bytes_per_word = 16;
+  uint64_t bytes = 0;
+  for (const auto& words : writes)
+    if (const auto* row = commands::data_commands().find_for(words);
+        row != nullptr && row->has(commands::flag::denyoom))
+      for (const auto& word : words)
+        bytes += bytes_per_word + (row->group == "string" ? 1 : 2) * word.size();
+  return bytes;
+}
+
 } // namespace
 
 result<void> marked_target::open() {
@@ -29,6 +44,9 @@ result<void> marked_target::open() {
   auto status = node ? cli::ask(*node, {"KV.STATUS"}, why) : std::nullopt;
   if (!status)
     return fail(why);
+  for (const auto& x : config::list_in(status->tree, "buckets"))
+    if (x.value("maxmemory", uint64_t{0}) != 0 && config::text_in(x, "maxmemory_policy") != "noeviction")
+      evicting_buckets_.insert(config::text_in(x, "name"));
   auto addresses = nodes_to_ask(options_.nodes);
   for (const auto& x : members_in(status->tree))
     if (std::find(addresses.begin(), addresses.end(), x.where) == addresses.end())
@@ -157,10 +175,29 @@ result<void> marked_target::write_one_by_one(const bucket_facts& bucket, std::ve
   return {};
 }
 
+/// An import stops before it causes an eviction. The next write to an evicted key would leave a part of a collection,
+/// or a wrong counter.
+result<void> marked_target::check_budget(const bucket_facts& bucket, const std::vector<command_words>& commands) {
+  auto added = evicting_buckets_.count(bucket.name) > 0 ? added_bytes_of(commands) : 0;
+  if (added == 0)
+    return {};
+  CREMA_TRY(auto told, ask(&bucket, {command_words{"INFO", "memory"}}));
+  auto number = [&told](const char* name) {
+    return protocol::parse_whole<uint64_t>(info_field(told[0].text, name)).value_or(0);
+  };
+  if (auto budget = number("maxmemory"); budget != 0 && number("used_memory") + added > budget - budget / 20)
+    return fail("bucket " + bucket.name +
+                " is about to evict keys, which could leave wrong values: send `CONFIG SET maxmemory 0` to db " +
+                std::to_string(bucket.db) + ", repeat this command, and set maxmemory back to " +
+                std::to_string(budget) + " when the import has finished");
+  return {};
+}
+
 result<void> marked_target::begin(const bucket_facts& bucket, std::vector<command_words> commands, std::string marker) {
   auto marking = marker.empty() ? command_words{"DEL", marker_key} : command_words{"SET", marker_key, marker};
   if (!has_transactions(bucket))
     return write_one_by_one(bucket, std::move(commands), std::move(marking));
+  CREMA_CHECK(check_budget(bucket, commands));
   if (!nodes_->pace(commands.size()))
     return lost();
   commands.insert(commands.begin(), command_words{"MULTI"});

@@ -11,6 +11,7 @@
 #include "apps/transfer/options.hpp"
 
 #include <map>
+#include <set>
 
 namespace crema::cli::importer {
 
@@ -63,6 +64,7 @@ private:
     bool has_run = false;
   };
 
+  result<void> check_budget(const bucket_facts& bucket, const std::vector<command_words>& commands);
   result<void> attempt();
   result<void> await_transaction();
   result<void> write_one_by_one(const bucket_facts& bucket, std::vector<command_words> commands, command_words marking);
@@ -73,6 +75,7 @@ private:
   std::optional<collection_writer> collections_;
   int64_t clock_offset_ms_ = 0;
   std::map<uint64_t, std::string> markers_; ///< By db.
+  std::set<std::string> evicting_buckets_;
   std::optional<transaction> open_;
   std::vector<std::string> failures_;
 };

@@ -63,10 +63,10 @@ class CacheCase(ClusterCase):
         wait_until(lambda: used(client) <= budget, SOON, "the excess is evicted", every=0.1)
         self.assert_full(client, budget)
 
-    def tool(self, node, *words):
+    def tool(self, node, *words, exit_code=0):
         done = subprocess.run([BINARY, *map(str, words), "--address", f"{node.host}:{node.port}"], capture_output=True, text=True,
                               timeout=2 * SOON, check=False)
-        self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertEqual(done.returncode, exit_code, done.stderr)
         return done.stderr
 
 
@@ -98,13 +98,24 @@ class Eviction(CacheCase):
             self.assertEqual(present(client, "kept", stored), stored)
             self.assert_error(client.call("EVAL", script.format(""), 1, "k"), "OOM")
             self.assertEqual(client.call("EVAL", script.format(" flags=allow-oom"), 1, "k"), "OK")
+            replies = client.pipeline([("MULTI",), ("SET", "k", 1), ("EXEC",)])
+            self.assert_error(replies[2], "EXECABORT")
+            self.assertIn("OOM", replies[1 + db])  # Only the primary knows that a volatile policy has no victim.
             url = f"http://127.0.0.1:{node.entry['http_port']}/buckets/{db}/keys/k"
             with self.assertRaises(urllib.error.HTTPError) as refused:
                 urllib.request.urlopen(urllib.request.Request(url, b"1", method="PUT"), timeout=SOON)
             with refused.exception as reply:
                 self.assertEqual((reply.code, b"maxmemory" in reply.read()), (507, True))
             self.assertEqual(client.pipeline([("DEL", "kept0"), ("DEL", "kept1")]), [1, 1])
-            self.assertEqual(client.call("SET", "k", 2), "OK")
+            self.assertEqual(client.pipeline([("MULTI",), ("SET", "k", 2), ("EXEC",)])[2], ["OK"])
+
+    def test_a_pipeline_stops_at_the_budget(self):
+        node = self.cluster(1, buckets=[cache("noeviction"), cache("volatile-lru")])["n1"]
+        for db in 0, 1:
+            client = self.connect(node, db)
+            client.pipeline([("SET", number, 1, "EX", 9000) for number in range(200)])
+            self.assert_error(client.pipeline([("SETRANGE", f"kept{number}", 5000, "x") for number in range(80)])[-1], "OOM")
+            self.assert_full(client)
 
     def test_subscribers_trackers_and_watchers_learn_of_an_eviction(self):
         node = self.cluster(1, buckets=[cache("volatile-ttl")])["n1"]
@@ -129,6 +140,8 @@ class Eviction(CacheCase):
             client.call("GET", "key3")
         client.pipeline([("MGET", "key0", "none"), ("HGETALL", "none"), ("STRLEN", "key3")])
         self.assertEqual([info(client, "stats", f"keyspace_{name}") for name in ("hits", "misses")], [52, 2])
+        client.pipeline([("MULTI",), ("MGET", "key0", "none"), ("PING",), ("HGETALL", "none"), ("STRLEN", "key3"), ("EXEC",)])
+        self.assertEqual([info(client, "stats", f"keyspace_{name}") for name in ("hits", "misses")], [54, 4])
         self.assertGreater(client.call("OBJECT", "FREQ", "key3"), client.call("OBJECT", "FREQ", "key1"))
         self.assertEqual(node.status()["counters"]["strong_rounds"], rounds)
         report = subprocess.check_output(["redis-cli", "-h", node.host, "-p", str(node.port), "--hotkeys"], text=True, timeout=SOON)
@@ -249,6 +262,17 @@ class Settings(CacheCase):
         self.tool(target, "restore", backups)
         self.assertEqual([budget_at(target, db) for db in (3, 16)], [["1000000", "allkeys-lru"], ["9000", "noeviction"]])
         self.assertEqual(target.ask("DBSIZE", db=16), 50)
+
+    def test_an_import_stops_before_it_evicts_and_continues_without_the_budget(self):
+        node = self.cluster(1, buckets=[cache(maxmemory=0)])["n1"]
+        client, file = self.connect(node), self.directory() / "dump.rdb"
+        client.pipeline([("HSET", "large", number, 20 * VALUE) for number in range(300)])
+        self.tool(node, "dump", "--output", file, "--format", "rdb")
+        self.assertEqual([client.call("FLUSHDB"), client.call("CONFIG", "SET", "maxmemory", "4m")], ["OK", "OK"])
+        self.assertIn("about to evict", self.tool(node, "import", file, exit_code=1))
+        self.assertEqual(client.call("CONFIG", "SET", "maxmemory", 0), "OK")
+        self.tool(node, "import", file)
+        self.assertEqual(client.call("HLEN", "large"), 300)
 
     def test_a_budget_waits_until_all_members_are_upgraded(self):
         nodes = Served(self)
