@@ -28,8 +28,10 @@ bool unpack_batch(std::string_view bytes, Batch& x) {
   protocol::byte_reader in{bytes};
   in.u8();
   x.epoch = in.varint();
-  if constexpr (std::is_same_v<Batch, replica_batch>)
-    x.heard = static_cast<int64_t>(in.u64());
+  if constexpr (std::is_same_v<Batch, replica_batch>) {
+    auto packed = static_cast<int64_t>(in.u64());
+    x.heard = x.heard > 0 ? x.heard : packed; // The last piece may have renewed it.
+  }
   return in.ok() && decode(in.rest(), batch_items(x), x.version);
 }
 
@@ -37,23 +39,37 @@ bool unpack_batch(std::string_view bytes, Batch& x) {
 
 template <class Out, class In>
 void batch_pieces<Out, In>::send(loop_actor& self, const node_env& env, const caf::actor& to, node_id node, Out batch,
-                                 size_t bytes) {
+                                 size_t bytes, std::optional<uint64_t> renewable) {
   const auto* known = find(to);
   if (bytes <= env.pages.piece_bytes && (known == nullptr || known->outgoing.empty()))
     return send_batch(self, to, std::move(batch));
-  open(env, to, node, batch.version).outgoing.add({0, pack_batch(batch)});
+  auto& x = open(env, to, node, batch.version);
+  if (renewable)
+    x.renewable.emplace(x.added, *renewable);
+  ++x.added;
+  x.outgoing.add({0, pack_batch(batch)});
 }
 
 template <class Out, class In>
-void batch_pieces<Out, In>::flush(loop_actor& self, const node_env& env) {
+void batch_pieces<Out, In>::send_due(loop_actor& self, const node_env& env, channel& x, const renew_fn& renew) {
+  std::map<uint64_t, int64_t> heard; // By the number of the batch.
+  for (auto [number, request] : x.renewable)
+    heard[number] = renew(x.node, request);
+  auto now = env.own_time();
+  for (auto number = x.first_unsent(); auto next = x.outgoing.take(now); number = x.first_unsent())
+    send_piece(self, env, x, std::move(next->bytes), heard[number]);
+  x.renewable.erase(x.renewable.begin(), x.renewable.lower_bound(x.first_unsent()));
+}
+
+template <class Out, class In>
+void batch_pieces<Out, In>::flush(loop_actor& self, const node_env& env, const renew_fn& renew) {
   constexpr std::chrono::seconds unused_max{30}; // Its requests have timed out by then.
   if (channels_.empty())
     return;
   auto now = env.own_time();
   channels_.remove_if([&](const channel& x) { return now > x.used + unused_max; });
   for (auto& x : channels_) {
-    while (auto next = x.outgoing.take(now))
-      send_piece(self, env, x, std::move(next->bytes));
+    send_due(self, env, x, renew);
     if (!x.outgoing.is_delivering(now))
       x.hold.reset();
     else if (std::is_same_v<Out, answer_batch> && !x.hold)
@@ -101,8 +117,11 @@ auto batch_pieces<Out, In>::open(const node_env& env, const caf::actor& peer, no
 }
 
 template <class Out, class In>
-void batch_pieces<Out, In>::send_piece(loop_actor& self, const node_env& env, const channel& to, std::string bytes) {
+void batch_pieces<Out, In>::send_piece(loop_actor& self, const node_env& env, const channel& to, std::string bytes,
+                                       [[maybe_unused]] int64_t heard) {
   Out carrier;
+  if constexpr (std::is_same_v<Out, replica_batch>)
+    carrier.heard = heard;
   carrier.version = to.version;
   carrier.from = env.self;
   auto& item = batch_items(carrier).emplace_back();

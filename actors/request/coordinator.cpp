@@ -53,19 +53,26 @@ struct coordinator_state : request_port, listing_port {
     }
   };
 
+  /// See batch_pieces.hpp.
+  bool is_renewable(const replica_op& op) const {
+    return op.takes_pieces && op.settled_below != 0 && op.data.size() > env->pages.piece_bytes;
+  }
   void send(node_id to, replica_op op) override {
     auto& p = peers[to_index(to)];
     if (p.replicas.empty() && !p.route.via)
       return; // Lost between two events; the request table hears of it next.
     auto shard = p.route.via ? 0 : op.partition % p.replicas.size();
     auto& out = p.route.via ? p.relayed : p.out[shard];
+    op.takes_pieces =
+        op.what == replica_op::kind::run && to != env->self && !p.route.via && p.version >= first_with_copy_windows;
+    auto travels_alone = is_renewable(op);
+    if (travels_alone)
+      send_out(p, shard);
     out.bytes += op.key.size() + op.data.size() + op.context.size() + op.past.size() + 64;
     if (out.ops.empty())
       out.ops.reserve(out.expected);
-    op.takes_pieces =
-        op.what == replica_op::kind::run && to != env->self && !p.route.via && p.version >= first_with_copy_windows;
     out.ops.push_back(std::move(op));
-    if (out.ops.size() >= ops_per_message_max() || out.bytes >= bytes_per_message_max())
+    if (travels_alone || out.ops.size() >= ops_per_message_max() || out.bytes >= bytes_per_message_max())
       p.route.via ? send_relayed(p) : send_out(p, shard);
   }
   void note_everywhere(vnode_id vnode, const dot& write) override { everywhere.add(vnode, write); }
@@ -166,8 +173,10 @@ struct coordinator_state : request_port, listing_port {
     batch.heard = &p == &peers[to_index(env->self)] ? now().count() : p.time;
     batch.ops = std::move(out.ops);
     auto bytes = batch.ops.back().takes_pieces ? out.bytes : 0; // A large operation ends its batch.
+    auto renewable = is_renewable(batch.ops.back()) ? std::optional{batch.ops.back().request} : std::nullopt;
     out = {{}, 0, batch.ops.size()};
-    pieces.send(*self, *env, p.replicas[shard], static_cast<node_id>(&p - peers.data()), std::move(batch), bytes);
+    pieces.send(*self, *env, p.replicas[shard], static_cast<node_id>(&p - peers.data()), std::move(batch), bytes,
+                renewable);
   }
   void send_relayed(peer& p) {
     if (p.relayed.ops.empty())
@@ -192,7 +201,9 @@ struct coordinator_state : request_port, listing_port {
         *ring, at, [this](node_id node) { return peers[to_index(node)].replicas.size(); },
         [this](node_id to, replica_op op) { send(to, std::move(op)); });
     send_all();
-    pieces.flush(*self, *env);
+    pieces.flush(*self, *env, [this](node_id node, uint64_t request) {
+      return table->on_sending(request) ? peers[to_index(node)].time : 0;
+    });
     for (auto& [sink, batch] : replies)
       sink->deliver(std::move(batch));
     replies.clear();

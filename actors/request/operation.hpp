@@ -109,6 +109,8 @@ public:
   /// Called when an answer is late. @param soon true: slightly late; false: so late that the node may be down.
   virtual void hedge(bool /*soon*/) {}
   virtual void on_reminder() {}
+  /// Called while a large replica_op waits for its link. True: it may count as sent just now.
+  virtual bool on_sending() { return false; }
   /// Must reply, and the operation is then destroyed. With has_primary(), it can stay silent to get another deadline.
   virtual void on_deadline() = 0;
   /// Asked when the deadline of a read has passed. True gives the read another timeout in place of on_deadline().

@@ -329,6 +329,11 @@ void request_table::on_answer(node_id from, replica_answer answer, monotonic at)
   start_waiting();
 }
 
+bool request_table::on_sending(uint64_t request) {
+  auto found = pending_.find(request >> 8);
+  return found != pending_.end() && found->second->on_sending();
+}
+
 void request_table::on_repaired(const repair_done& ended, monotonic at) {
   now = at;
   auto found = pending_.find(ended.request);

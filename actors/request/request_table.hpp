@@ -56,6 +56,8 @@ public:
   /// The answers that follow come from one flush of one replica.
   void begin_answers() { moment = new_moment(); }
   void on_answer(node_id from, replica_answer answer, protocol::monotonic now);
+  /// See operation::on_sending(). @param request as in the replica_op.
+  bool on_sending(uint64_t request);
   void on_repaired(const repair_done& ended, protocol::monotonic now);
   /// Runs the deadlines, hedges and reminders that are due.
   void on_time(protocol::monotonic now);

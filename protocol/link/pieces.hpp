@@ -47,6 +47,7 @@ public:
   std::optional<message> take(monotonic now);
   void on_receipt(monotonic now, std::chrono::microseconds wall_time = {});
   bool empty() const { return queued_.empty(); }
+  size_t size() const { return queued_.size(); }
   /// True while pieces wait to leave, or their receipts may still come.
   bool is_delivering(monotonic now) const {
     return !empty() || (!unconfirmed_.empty() && now < last_piece_ + receipt_wait_max);

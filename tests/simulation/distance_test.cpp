@@ -156,6 +156,29 @@ TEST(Distance, ALargeRequestOrReplyOnANarrowLinkCausesNoTakeover) {
   EXPECT_EQ(w.newest_ring().epoch, epoch);
 }
 
+TEST(Distance, AwaitedRequestsRunOnceHoweverLongTheyNeedOnTheirLink) {
+  strong_world w;
+  network_profile links;
+  links.slow_per_10000 = 0;
+  links.bytes_per_s = megabyte;
+  w.set_network(links);
+  auto other = (w.index_of(w.newest_ring().roles.begin()->second.primary) + 1) % 3;
+  client_request r;
+  r.what = client_request::kind::run;
+  r.needs_outcome = true;
+  r.key = "k";
+  r.value = protocol::strong::encode_command({"APPEND", "k", std::string(6 * megabyte, 'v')});
+  std::vector<size_t> lengths;
+  auto done = [&lengths](const client_reply& x) {
+    ASSERT_EQ(x.status, errc::ok) << x.error;
+    lengths.push_back(static_cast<size_t>(protocol::strong::decode_reply(x.values.at(0).value).value().number));
+  };
+  for (int i = 0; i < 2; ++i) // The second one arrives after 12 s, when other writes are refused as late.
+    ASSERT_TRUE(w.submit(other, r, done, [] {}));
+  w.run(seconds{60});
+  EXPECT_EQ(lengths, (std::vector<size_t>{6 * megabyte, 12 * megabyte}));
+}
+
 TEST(Distance, AStoppingPrimaryDeliversALargeReply) {
   auto options = strong_world::with_one_partition();
   auto& bucket = options.cluster.buckets.front();

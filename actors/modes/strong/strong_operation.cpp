@@ -188,6 +188,14 @@ void strong_operation::probe() {
   ask(0, std::move(op), true);
 }
 
+/// Only the first copy gets more time, so a request that is refused again and again still ends.
+bool strong_operation::on_sending() {
+  if (asked_ != 1 || !unanswered_)
+    return false;
+  deadline_ = context_.now + primary_timeout(context_.env->config);
+  return true;
+}
+
 /// The deadline counts from the probe, not from its answer: the request can take effect at any time after the probe.
 void strong_operation::on_progress(const replica_answer& answer) {
   if (!unanswered_)

@@ -35,6 +35,7 @@ public:
   void on_lost(node_id node) override;
   void on_ring() override { ask_primary(); }
   void hedge(bool soon) override;
+  bool on_sending() override;
   void on_deadline() override;
 
   bool writing() const override { return true; }
