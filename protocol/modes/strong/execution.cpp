@@ -138,6 +138,8 @@ result<std::string> execution::refusal_of(const key_changes& changes, bool flush
     return fail("ERR Script attempted to access a non local key in a cluster node; nothing was changed");
   if (needs_time_ && !wall_.confirmed)
     return "the request depends on an expiry, and the clocks of the members that are up disagree: set them (NTP)";
+  if (waits_for_sweep_ && !changes.empty())
+    return "the clock was set back, and the expired fields of a hash are being freed first: try again";
   if (auto refusal = ask_for_formats(all_.replica, writes); !refusal || !refusal->empty())
     return refusal;
   return changes.empty() && !flushes ? std::string{} : lack_of_copies(all_.replica.place);
@@ -227,6 +229,10 @@ std::optional<entry> execution::read(const std::string& key) {
     budget_.before_read();
   auto x = all_.open.read(key);
   expire(key, x);
+  if (x && wall_.confirmed && has_future_horizon(x->type, x->value, wall_.ms)) {
+    waits_for_sweep_ = true;
+    sweep_soon(all_.replica, key, wall_.ms);
+  }
   constexpr size_t large_bytes = 4096, remembered_max = 1000;
   if (x && x->value.size() >= large_bytes && large_reads_.size() < remembered_max)
     large_reads_.emplace(key, partition_counts::of_key(key, x));

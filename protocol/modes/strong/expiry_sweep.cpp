@@ -16,22 +16,33 @@ struct key_sweep {
   size_t fields_left;
   bool has_fields_left = false; ///< Some expired fields were left for the next step.
 
+  bool is_due(const entry& x) const {
+    return expired(deadlines_of(x).due_at, now_ms) || has_future_horizon(x.type, x.value, now_ms);
+  }
+
   void visit(primary_keys& keys, const std::string& key, const lww_view& stored) {
     constexpr tunable<size_t> fields_of_hash_max{1000, 1, 3};
     auto open = keys.open.keys().find(key);
     auto x = open != keys.open.keys().end() ? open->second : open_entry::change{entry_of(stored), stored.time};
-    if (!x.holds || !expired(deadlines_of(*x.holds).due_at, now_ms))
+    if (!x.holds || !is_due(*x.holds))
       return;
     if (expired(deadlines_of(*x.holds).ends_at, now_ms))
       return keys.remove_expired(key, *x.holds);
     auto freed = sweep_fields(keys, key, x, now_ms, std::min(fields_left, fields_of_hash_max()));
     auto is_damaged = freed == 0 && fields_left > 0;
-    has_fields_left = has_fields_left || (!is_damaged && expired(deadlines_of(*x.holds).due_at, now_ms));
+    has_fields_left = has_fields_left || (!is_damaged && is_due(*x.holds));
     fields_left -= freed;
   }
 };
 
 } // namespace
+
+void sweep_soon(replica_parts& replica, const std::string& key, uint64_t now_ms) {
+  constexpr uint64_t shared_ms = 60'000; // The calls within this time make one entry.
+  auto due_ms = now_ms - now_ms % shared_ms;
+  replica.store.add_due(due_ms, key);
+  replica.copy.deadlines().on_added(due_ms);
+}
 
 /// The primary meets each entry twice: it removes the key, and drops the entry once that removal is stored.
 bool sweep_expired(replica_parts& replica, primary_keys* keys, wall_time wall, size_t keys_max, size_t fields_max) {
@@ -64,7 +75,8 @@ bool sweep_expired(replica_parts& replica, primary_keys* keys, wall_time wall, s
     bytes += object.size();
     pause_point(object.size());
     auto stored = decode_lww(object);
-    if (!stored || deadlines_of(*stored).due_at != due_ms) {
+    if (!stored ||
+        (deadlines_of(*stored).due_at != due_ms && !has_future_horizon(type_of(*stored), stored->value, wall.ms))) {
       replica.store.remove_due(due_ms, key);
       continue;
     }

@@ -38,6 +38,12 @@ changed_hash change_hash(keyspace& scratch, const std::string& key, const entry&
 
 } // namespace
 
+bool has_future_horizon(commands::value_type type, std::string_view head, uint64_t now_ms) {
+  constexpr uint64_t lead_ms_max = 2000;
+  return type == commands::value_type::hash &&
+         commands::hash_meta::decode(commands::collection_head::outline_of(head).meta).horizon > now_ms + lead_ms_max;
+}
+
 void expire_due_fields(primary_keys& all, stored_keys& pages, const std::string& key, entry& hash, uint64_t now_ms) {
   keyspace scratch{pages, now_ms};
   auto changed = change_hash(scratch, key, hash, commands::advance_horizon);

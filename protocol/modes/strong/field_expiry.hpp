@@ -9,6 +9,10 @@
 
 namespace crema::protocol::strong {
 
+/// True for a hash whose horizon was set by a clock that was far ahead. New deadlines would be judged by that horizon,
+/// so its expired fields have to be freed first.
+bool has_future_horizon(commands::value_type type, std::string_view head, uint64_t now_ms);
+
 // Both update `hash`, which is what the key holds. They leave a hash with a damaged page as it is, so that it can still
 // be deleted. A command that needs the page reports the damage.
 

@@ -93,6 +93,24 @@ TEST_F(FieldExpiry, AFieldStaysExpiredUnderAPrimaryWhoseClockIsBehind) {
   EXPECT_EQ(ask("hkeys h"), "stays new");
 }
 
+TEST_F(FieldExpiry, NewDeadlinesFollowAClockThatWasCorrected) {
+  constexpr uint64_t day_ms = 86'400'000;
+  fill(100);
+  ask("hset h stays 1");
+  now_ms += day_ms;
+  EXPECT_EQ(ask("hlen h"), "1");
+  now_ms -= day_ms;
+  lead();
+  auto command = "hpexpireat h " + std::to_string(now_ms + 5000) + " fields 1 stays";
+  send({{words_of(command)}, false, {}});
+  EXPECT_TRUE(commit().at(0).refused);
+  tick();
+  EXPECT_EQ(stored_fields(), 1U);
+  EXPECT_EQ(ask(command), "1");
+  EXPECT_EQ(ask("hpttl h fields 2 stays f0"), "5000 -2");
+  expect_clean_audit();
+}
+
 TEST_F(FieldExpiry, TheKeyEndsWithItsLastField) {
   for (const auto* look : {"exists h", "dbsize", "keys *", "randomkey", "type h"}) {
     auto when_missing = ask(look);
