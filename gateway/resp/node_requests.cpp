@@ -167,8 +167,8 @@ struct node_visitor {
                   [x, tell = with_text()](const auto& exact) { tell(with_used_memory(x.info, x.measured, exact)); });
   }
 
-  /// Buckets without exact counts are estimated. A db of `crema serve` has three copies, so during the upgrade of a
-  /// larger cluster other nodes estimate the dbs that this one lacks.
+  /// Buckets without exact counts are estimated. During an upgrade, other nodes estimate the buckets that this one
+  /// lacks.
   void operator()(keyspace_request& x) const {
     if (!x.adds_keyspace)
       return measure_used_memory(x);
@@ -185,7 +185,11 @@ struct node_visitor {
       if (exact.size() == view->buckets.size() || !facts->count_keys(finish))
         finish({});
     };
-    if (is_served && view->nodes.size() > protocol::served_copies && !env.facts().all_speak(first_with_counts))
+    auto is_elsewhere = [this](const auto& bucket) {
+      return std::count(bucket.second.begin(), bucket.second.end(), env.opts().self) == 0;
+    };
+    if (!env.facts().all_speak(first_with_counts) &&
+        std::any_of(view->whole_owners.begin(), view->whole_owners.end(), is_elsewhere))
       return env.peers.ask({client_query{client_query::action::count_keys}},
                            [complete](const client_findings& found) { complete({}, decode_counts(found.lines)); });
     ask_primaries(view->buckets, [complete](const std::vector<bucket_keys>& exact) { complete(exact, {}); });

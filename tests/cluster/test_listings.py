@@ -59,6 +59,13 @@ class Listings(ClusterCase):
         nodes[2].pause()
         self.assertEqual(keyspace(nodes[3])[1], (301, 1))
 
+    def test_info_lists_a_db_on_other_nodes_during_an_upgrade(self):
+        cluster = self.cluster(2, start=False, buckets=[{**BUCKETS[0], "n": 1}], peers={"message_version": 24})
+        cluster.start()
+        cluster.wait_ready()
+        self.fill(cluster["n1"], 0, "k", 50)
+        wait_until(lambda: all(keyspace(node) == {0: (50, 0)} for node in cluster), SETTLES, "both nodes list the db")
+
     def test_a_script_goes_on_with_the_cursor_of_any_node(self):
         nodes = list(self.cluster(5, buckets=BUCKETS[:1]))
         keys = self.fill(nodes[0], 0, "k", 50)
