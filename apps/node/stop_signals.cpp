@@ -39,7 +39,8 @@ void watch_stop(sigset_t signals, std::shared_ptr<spdlog::logger> log, std::func
       got = wait_for_signal(signals, step);
       left = awaits_pops() ? stop_limit : left - step;
       if (passed % warning_interval == stop_limit && awaits_pops())
-        log->warn("the stop waits for pops whose outcome is not known yet; a second signal may lose their elements");
+        log->warn("the stop waits for pops or scripts whose outcome is not known yet; a second signal may lose their "
+                  "elements");
     }
     log->critical("{}", got > 0 ? "second signal: exit at once" : "the orderly stop hangs: exit at once");
     log->flush();
