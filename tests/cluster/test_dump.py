@@ -157,6 +157,10 @@ class Errors(DumpCase):
 class Resuming(DumpCase):
     COUNT = 30_000
 
+    def flush(self, node):
+        """An eventual bucket deletes its keys one by one, which can outlast the usual timeout."""
+        wait_until(lambda: node.ask("FLUSHDB", timeout=100 * SLOWNESS) == "OK", 100 * SLOWNESS, "the bucket is empty")
+
     def go_on(self, cluster, told):
         """Does what the command has said."""
         words = told.split("to go on", 1)[1].split(": crema ", 1)[1].split()
@@ -185,7 +189,7 @@ class Resuming(DumpCase):
         self.go_on(cluster, told)
         self.assertEqual(self.keys_in(file.read_bytes()), {f"key:{i}" for i in range(self.COUNT)})
 
-        cluster["n1"].ask("FLUSHDB")
+        self.flush(cluster["n1"])
         told = self.interrupt(cluster, ("load", file), lambda: cluster["n1"].ask("RANDOMKEY") is not None)
         self.assertGreater(int(told.split("--skip ")[1]), 0)
         self.go_on(cluster, told)
@@ -204,7 +208,7 @@ class Resuming(DumpCase):
         cluster["n1"].start()
         cluster.wait_ready()
 
-        cluster["n1"].ask("FLUSHDB")
+        self.flush(cluster["n1"])
         with subprocess.Popen(self.words(cluster, "load", file), stderr=subprocess.PIPE, text=True) as load:
             wait_until(lambda: cluster["n2"].ask("RANDOMKEY") is not None, 30 * SLOWNESS, "the load has begun", every=0.001)
             cluster["n1"].kill()
