@@ -156,7 +156,7 @@ struct publication {
   uint16_t version = message_version_newest;
   node_id from{};
   std::string channel, text;
-  bool sharded = false; ///< Since version 23. Such a message is not sent to older nodes.
+  bool sharded = false;                ///< Since version 23. Such a message is not sent to older nodes.
   std::vector<node_id> unsubscribed{}; ///< As in client_backend::publish(). Not on the wire.
 
   template <class Inspector>
@@ -231,9 +231,9 @@ struct heartbeat {
   /// protocol::strong::awaited_note. Since version 25.
   uint64_t awaiting_client = 0, settled_below = 0;
   bool stops = false, needs_peers = false;
-  uint64_t evicted_keys = 0;  ///< Counted by the sender since its start. Since version 29.
+  uint64_t evicted_keys = 0;   ///< Counted by the sender since its start. Since version 29.
   uint64_t expired_fields = 0; ///< The same.
-  std::string budget_sizes{}; ///< budget_board::sizes_for_peers(). Since version 29.
+  std::string budget_sizes{};  ///< budget_board::sizes_for_peers(). Since version 29.
 
   template <class Inspector>
   friend typename Inspector::result_type inspect(Inspector& f, heartbeat& x) {

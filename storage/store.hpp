@@ -59,7 +59,7 @@ public:
 };
 
 struct scan_options {
-  bool may_wait = true;     ///< Otherwise the scan stops at the first object that has to come from the disk.
+  bool may_wait = true; ///< Otherwise the scan stops at the first object that has to come from the disk.
   scan_series* series = nullptr;
 };
 

@@ -53,8 +53,8 @@ private:
     protocol::piece_queue outgoing;
     protocol::joined_pieces incoming{};
     protocol::monotonic used{};
-    std::shared_ptr<void> hold{}; // Delays an orderly stop while answers are on their way.
-    uint64_t added = 0;           // The number of batches that were added to `outgoing`.
+    std::shared_ptr<void> hold{};             // Delays an orderly stop while answers are on their way.
+    uint64_t added = 0;                       // The number of batches that were added to `outgoing`.
     std::map<uint64_t, uint64_t> renewable{}; // Requests, by the number of their batch.
 
     uint64_t first_unsent() const { return added - outgoing.size(); }

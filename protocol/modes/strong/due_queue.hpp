@@ -9,7 +9,7 @@ struct due_queue {
   uint64_t look_at_ms = 0; ///< The sweep has nothing to do before this time.
   /// No entry precedes this one. A scan begins here, so that it does not step over the entries that were removed.
   log_store::due_key first{};
-  size_t added = 0; ///< Entries since the last step of the chores.
+  size_t added = 0;      ///< Entries since the last step of the chores.
   uint64_t unpruned = 0; ///< Entries since the last pass of due_pruning.hpp began, less those that evictions dropped.
   std::optional<log_store::due_key> prunes_from{}; ///< Set during such a pass.
 
