@@ -122,11 +122,12 @@ void relay::publish(const publication& x) {
 
 void relay::pass_on(client_note& x) {
   auto* gateway = env_->gateway->load();
-  if (gateway == nullptr || !env_->speaks.include(x.version))
+  auto is_own = x.from == env_->self; // Such a note gets its version only here.
+  if (gateway == nullptr || (!is_own && !env_->speaks.include(x.version)))
     return;
   if (x.to == env_->self)
     return gateway->on_note(x.from, x.bytes);
-  const auto* hop = x.from == env_->self ? first_hop(x.to) : target(x.version, x.to);
+  const auto* hop = is_own ? first_hop(x.to) : target(x.version, x.to);
   if (hop == nullptr || hop->version < first_with_client_notes)
     return; // The gateways notice the gap.
   x.version = hop->version;
