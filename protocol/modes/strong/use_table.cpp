@@ -13,7 +13,7 @@ constexpr uint16_t epoch_mask = 0x7fff;
 constexpr auto decay_by_epochs = [] {
   std::array<float, 256> left{1};
   for (size_t i = 1; i < left.size(); ++i)
-    left[i] = left[i - 1] * 0.875F;
+    left[i] = left[i - 1] * 0.83F;
   return left;
 }();
 
