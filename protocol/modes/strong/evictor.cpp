@@ -53,8 +53,12 @@ bool evictor::has_victims() const {
   return eligible_keys() > 0 && (!walk_.is_exhausted() || !keys_.open.victims || keys_.open.victims->size() > 0);
 }
 
+/// The walk skips the keys of the open entry. If those may be all that an empty pool lacks, it waits for the seal.
 bool evictor::wants_walk() const {
-  return lacks_candidates() && walk_.wants_step(*keys_.open.victims, keys_.replica.step_records());
+  if (!lacks_candidates())
+    return false;
+  auto awaits_seal = walk_.has_met_all() && keys_.open.victims->size() == 0 && !keys_.open.keys().empty();
+  return !awaits_seal && walk_.wants_step(*keys_.open.victims, keys_.replica.step_records());
 }
 
 bool evictor::holds_writes() const {

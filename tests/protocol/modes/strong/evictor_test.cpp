@@ -157,6 +157,16 @@ TEST(Evictor, ANewPrimaryReadsOnlySomeOfItsLargeValuesUntilItEvicts) {
   EXPECT_LE(p.size(), 43'000'000U);
 }
 
+TEST(Evictor, TheSearchForVictimsRestsWhileAllKeysAreInTheOpenEntry) {
+  cache p{policy::allkeys_lru, 0};
+  p.send(pipeline_of(0, 3));
+  p.limit(policy::allkeys_lru, 1000);
+  p.x.do_chores(p.now_ms);
+  EXPECT_FALSE(p.x.has_chores());
+  p.commit();
+  EXPECT_EQ(p.x.leading()->open().victims->size(), 3U);
+}
+
 TEST(Evictor, WritesWaitForANewPrimaryToFindItsVictims) {
   cache p{policy::allkeys_lru, 10'000};
   p.fill(0, 100);
