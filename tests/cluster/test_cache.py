@@ -2,6 +2,7 @@
 
 import json
 import os
+import statistics
 import subprocess
 import urllib.error
 import urllib.request
@@ -188,6 +189,18 @@ class Eviction(CacheCase):
             self.assertEqual(present(client, "hot", 1), 1)
         self.assertLess(present(client, "large", 250), 10)
         self.wait_within(client, 1_000_000)
+
+    def test_many_writers_of_large_values_keep_the_budget_of_a_sharded_cache(self):
+        node = self.cluster(1, buckets=[cache(transactions="slot", maxmemory=10_000_000)], partitions=256)["n1"]
+        watcher, sizes = self.connect(node), []
+        command = f"redis-benchmark -h 127.0.0.1 -p {node.port} -t set -c 50 -d 100000 -r 1000000 -n 2000"
+        load = self.enterContext(subprocess.Popen(command.split(), stdout=subprocess.DEVNULL))
+        self.addCleanup(load.kill)
+        while load.poll() is None:
+            sizes.append(used(watcher))
+        self.assertEqual(load.returncode, 0)
+        sizes = [size for size in sizes if size > 9_000_000]
+        self.assertLess(statistics.median(sizes), 11_000_000)  # INFO adds up the partitions at different moments.
 
     @long(covered_by="test_every_policy_keeps_the_budget_and_refuses_no_write")
     def test_disk_use_follows_the_budget(self):

@@ -7,6 +7,7 @@
 #include "protocol/modes/strong/internal_commands.hpp"
 #include "protocol/modes/strong/put_backs.hpp"
 #include "protocol/ring/script_times.hpp"
+#include "protocol/sizes/large_writes.hpp"
 #include "storage/cached_store.hpp"
 
 #include <fmt/format.h>
@@ -41,6 +42,16 @@ void prefetch_keys(storage::cached_store& objects, vnode_id vnode, const protoco
     if (args.size() > 1)
       keys.push_back({vnode, args[1]});
   objects.prefetch(keys);
+}
+
+bool waits_for_other_partitions(const protocol::strong::waiting_request& request, held_partition& x,
+                                const shard_context& context) {
+  if (!x.partition->settings().budget.is_ranked)
+    return false;
+  const auto* bucket = context.ring().find_bucket(x.id.bucket);
+  return bucket != nullptr && protocol::is_large_write(request.bytes, bucket->maxmemory, context.ring().partitions()) &&
+         protocol::holds_large_writes(context.env().budgets->used_bytes(bucket->id), bucket->maxmemory) &&
+         context.env().own_time() < request.heard + protocol::large_write_wait_max && !read_only(request.command.what);
 }
 
 /// Advances `last` to the next key of a map that is not empty, and starts again after the last one.
@@ -162,6 +173,11 @@ bool request_scheduler::has_time(monotonic now) {
 
 /// A script that arrives off the lane is known to be slow (may_take_long), and is not tried inline.
 void request_scheduler::attempt(waiting_request request, held_partition& x, bool on_lane) {
+  x.follow_budget(context_.env());
+  if (waits_for_other_partitions(request, x, context_)) {
+    held_.wake(x); // The next flush starts their evictions.
+    return wait(std::move(request), wait_reason::eviction);
+  }
   const auto& what = request.command.what;
   if (!request.needs_slices && (on_lane || what.together || !has_script(what))) {
     auto reason = try_inline(request, x);
@@ -214,7 +230,6 @@ sliced_requests::outcome request_scheduler::try_run(const client_command& comman
   auto& primary = *x.primary();
   held_.wake(x); // Even a request that is given up may have removed an expired key.
   auto writes = primary.writes();
-  x.follow_budget(context_.env());
   auto reason = primary.try_run(command, wall_time_of(context_.env()), now, budget);
   auto changed = primary.writes() != writes;
   if (changed) {
@@ -243,11 +258,12 @@ void request_scheduler::release_attempts(held_partition& x) {
     waiting_.release(id, wait_reason::older_client);
 }
 
-bool request_scheduler::may_run_line(const held_partition& x, bool on_lane, monotonic now) const {
+bool request_scheduler::may_run_line(held_partition& x, bool on_lane, monotonic now) const {
   if (!waiting_.has_line(x.id) || is_paused(x.id))
     return false;
   const auto& first = waiting_.first(x.id);
-  if (first.reason == wait_reason::eviction && x.primary()->holds_writes())
+  if (first.reason == wait_reason::eviction &&
+      (x.primary()->holds_writes() || waits_for_other_partitions(first, x, context_)))
     return false;
   return (!first.needs_slices || (!on_lane && sliced_.has_room(has_script(first.command.what)))) &&
          x.primary()->may_begin(now);

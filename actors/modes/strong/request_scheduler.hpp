@@ -82,7 +82,7 @@ private:
                                    protocol::strong::request_budget& budget);
   void on_slice(std::unique_ptr<running> ended);
   void run_line(held_partition& x, bool on_lane);
-  bool may_run_line(const held_partition& x, bool on_lane, monotonic now) const;
+  bool may_run_line(held_partition& x, bool on_lane, monotonic now) const;
   /// False when the requests since the last flush have taken so long that the others have to wait for the next one.
   bool has_time(monotonic now);
   std::optional<monotonic>& turn_began() { return context_.is_between_slices() ? reads_began_ : turn_began_; }
