@@ -394,7 +394,10 @@ TEST_F(Collection, IsRebuiltByTheCommandsOfItsExport) {
                                                    {"zset", {"zrange", key.text, "0", "-1", "withscores"}},
                                                    {"stream", {"xinfo", "stream", key.text, "full", "count", "0"}}};
       if (type != "string") {
-        EXPECT_EQ(copy.run(reads.at(type)), run(reads.at(type))) << key.text;
+        auto copied = copy.run(reads.at(type)), original = run(reads.at(type));
+        for (auto* told : {&copied, &original}) // No command sets the times of a consumer.
+          remove_field(*told, "active-time");
+        EXPECT_EQ(copied, original) << key.text;
       }
     }
   }

@@ -345,7 +345,9 @@ TEST_F(ScriptRunner, RefusesTheCommandsThatWriteToScriptsThatOnlyRead) {
       auto arity = redis.ask({"command", "info", name.text}).items[0].items[1].number;
       arguments args{"eval_ro", "return redis.pcall(unpack(ARGV))", "0", name.text};
       args.resize(static_cast<size_t>(3 + std::abs(arity)), "1");
-      EXPECT_EQ(run(args) == refused, redis.ask(args) == refused) << name.text;
+      auto theirs = redis.ask(args);
+      auto is_blocking_pop = theirs.text.find("not allowed from script") != std::string::npos; // Before Redis 7.2.
+      EXPECT_EQ(run(args) == refused, theirs == refused || is_blocking_pop) << name.text;
     }
 }
 
