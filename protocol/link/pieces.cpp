@@ -15,7 +15,7 @@ piece_queue::piece_queue(size_t piece_bytes, bool has_receipts)
     constexpr size_t bytes_max = size_t{32} << 20;
     return std::make_shared<copy_window>(2 * std::min(piece_bytes, bytes_min / 2), bytes_max);
   };
-  foreground_ = window_of(size_t{512} << 10);
+  foreground_ = window_of(size_t{256} << 10); // Leases survive this queue on a link of 1 MB/s.
   background_ = window_of(size_t{32} << 10);
 }
 

@@ -1,4 +1,5 @@
 // Copies and catch-ups over long and narrow links, in virtual time.
+#include "protocol/modes/strong/put_backs.hpp"
 #include "tests/simulation/small_worlds.hpp"
 
 #include <algorithm>
@@ -158,6 +159,7 @@ TEST(Distance, ALargeRequestOrReplyOnANarrowLinkCausesNoTakeover) {
 
 TEST(Distance, AwaitedRequestsRunOnceHoweverLongTheyNeedOnTheirLink) {
   strong_world w;
+  w.reply_to(0, {"RPUSH", "list", "x"}); // As before any push-back, the cluster has agreed to store collections.
   network_profile links;
   links.slow_per_10000 = 0;
   links.bytes_per_s = megabyte;
@@ -167,16 +169,21 @@ TEST(Distance, AwaitedRequestsRunOnceHoweverLongTheyNeedOnTheirLink) {
   r.what = client_request::kind::run;
   r.needs_outcome = true;
   r.key = "k";
-  r.value = protocol::strong::encode_command({"APPEND", "k", std::string(6 * megabyte, 'v')});
-  std::vector<size_t> lengths;
-  auto done = [&lengths](const client_reply& x) {
-    ASSERT_EQ(x.status, errc::ok) << x.error;
-    lengths.push_back(static_cast<size_t>(protocol::strong::decode_reply(x.values.at(0).value).value().number));
+  r.value = protocol::strong::encode_command({"RPUSH", "k", std::string(12 * megabyte, 'v')});
+  std::vector<int64_t> lengths;
+  size_t unsent = 2; // Each needs 12 s, after which other writes are refused as late.
+  auto done = [&](const client_reply& x) {
+    if (x.status == errc::ok)
+      lengths.push_back(protocol::strong::decode_reply(x.values.at(0).value).value().number);
+    else if (protocol::strong::has_done_nothing(x.to_failure())) // After a role change, a push-back is sent again.
+      ++unsent;
   };
-  for (int i = 0; i < 2; ++i) // The second one arrives after 12 s, when other writes are refused as late.
-    ASSERT_TRUE(w.submit(other, r, done, [] {}));
-  w.run(seconds{60});
-  EXPECT_EQ(lengths, (std::vector<size_t>{6 * megabyte, 12 * megabyte}));
+  for (int second = 0; second < 180 && lengths.size() < 2; ++second) {
+    for (; unsent > 0; --unsent)
+      ASSERT_TRUE(w.submit(other, r, done, [] {}));
+    w.run(seconds{1});
+  }
+  EXPECT_EQ(lengths, (std::vector<int64_t>{1, 2}));
 }
 
 TEST(Distance, AStoppingPrimaryDeliversALargeReply) {
