@@ -151,8 +151,17 @@ private:
             [this](bucket_id b, const std::string& key) { return world_.owners(b, key); },
             [this](bucket_id b, const std::string& key) { return world_.ownerships(b, key); },
             [this](size_t node, bucket_id b, bool there, sim_time from, sim_time to) {
-              return world_.knew_bucket(node, b, there, from, to);
+              return world_.knew_bucket(node, b, there, from, to) && was_agreed(b, there, from, to);
             }};
+  }
+
+  /// True if every ring in force during this time says so. A node that cannot store a newer ring may have borrowed it.
+  bool was_agreed(bucket_id bucket, bool there, sim_time from, sim_time to) const {
+    auto agrees = true;
+    for (const auto& x : world_.rings())
+      if (x.since <= to)
+        agrees = (agrees || x.since <= from) && (x.ring->find_bucket(bucket) != nullptr) == there;
+    return agrees;
   }
 
   /// Runs checkers. @returns false if they found something.
