@@ -393,6 +393,8 @@ private:
 
   /// Owners hold something else than their clocks say, and repair it when asked to.
   void repair_damage() {
+    for (auto n : members()) // A new order would only join a scrub that is left from the faults.
+      world_.repair(n, {repair_order::kind::cancel, {}, {}});
     size_t damaged = 0;
     check([&](const evidence&, const model& m, findings&) { damaged = damage_some(world_, m, damages_); });
     for (size_t n = 0; n < world_.nodes(); ++n)
