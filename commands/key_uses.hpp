@@ -1,4 +1,4 @@
-// What commands tell and ask about the uses of keys. Eviction chooses its victims by them.
+// The interface through which commands record and query the uses of keys. Eviction chooses its victims by them.
 #pragma once
 
 #include "commands/spec.hpp"

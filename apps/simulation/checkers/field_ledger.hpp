@@ -1,4 +1,4 @@
-// What one client knows of the fields of its hash. It sends one request at a time, and never uses a name twice.
+// The expected state of one hash. Its client sends one request at a time, and never uses a field name twice.
 #pragma once
 
 #include "apps/simulation/world/world.hpp"
