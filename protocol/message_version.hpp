@@ -30,8 +30,9 @@ namespace crema {
 ///   28  one proposer of roles, subscribed channels, windows of copies, ranges in listings, counts and flushes in the
 ///       log, and the sizes of partitions
 ///   29  eviction, hash fields that expire, and the other commands and options from after Redis 7.0
+///   30  convergent types, transactions across partitions, and scripts that are sent as their digest
 constexpr uint16_t message_version_oldest = 12;
-constexpr uint16_t message_version_newest = 29;
+constexpr uint16_t message_version_newest = 30;
 /// A node that speaks an older one cannot be in a cluster with other than eventual buckets.
 constexpr uint16_t first_with_modes = 15;
 /// Who speaks an older one cannot read what EXPIRE writes in an eventual bucket.
@@ -53,6 +54,7 @@ constexpr uint16_t first_with_single_server = 27, first_with_client_pauses = 27,
 constexpr uint16_t first_with_one_proposer = 28, first_with_subscriptions = 28, first_with_copy_windows = 28,
                    first_with_listed_ranges = 28, first_with_counts = 28, first_with_sizes = 28;
 constexpr uint16_t first_with_eviction = 29, first_with_field_deadlines = 29, first_with_redis_7_4 = 29;
+constexpr uint16_t first_with_convergent_types = 30, first_with_transactions = 30, first_with_script_digests = 30;
 
 struct spoken_versions {
   uint16_t oldest = message_version_oldest;
