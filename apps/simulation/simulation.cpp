@@ -12,6 +12,7 @@
 #include "apps/simulation/workloads/field_clients.hpp"
 #include "apps/simulation/workloads/listings.hpp"
 #include "apps/simulation/workloads/lock_clients.hpp"
+#include "apps/simulation/workloads/scrubs.hpp"
 #include "apps/simulation/workloads/strong_clients.hpp"
 #include "apps/simulation/workloads/workload.hpp"
 #include "base/tunable.hpp"
@@ -65,8 +66,8 @@ public:
     watch_logs();
     faults_.start();
     protocol::simulated_limits.overload = options_.seed % 5 == 0;
-    scrubbing_ = options_.seed % 2 == 0;
-    scrub_now_and_then();
+    if (options_.seed % 2 == 0)
+      scrubs_.start();
     if (!mixes_versions(options_)) // Those who speak older ones tell nothing of their clocks.
       watch_times();
     auto begin = world_.now();
@@ -82,7 +83,7 @@ public:
     locks_.stop();
     fields_.stop();
     collections_.stop();
-    scrubbing_ = false;
+    scrubs_.stop();
     if (!advance(faults_.end_all()))
       return;
     protocol::simulated_limits.overload = false; // From here on, requests have to succeed.
@@ -257,13 +258,7 @@ private:
            check([](const evidence& e, const model&, findings& out) { check_replies(e, out); });
   }
 
-  std::vector<size_t> members() const {
-    std::vector<size_t> nodes;
-    for (size_t n = 0; n < world_.nodes(); ++n)
-      if (world_.member(n))
-        nodes.push_back(n);
-    return nodes;
-  }
+  std::vector<size_t> members() const { return world_.members(); }
 
   /// Until all members know the newest epoch, and nothing is left to be done in it.
   bool changes_end() {
@@ -379,63 +374,17 @@ private:
     });
   }
 
-  /// Meanwhile clients write and faults strike: none of it may look like damage.
-  void scrub_now_and_then() {
-    constexpr seconds pause{7};
-    world_.after(pause, [this] {
-      if (!scrubbing_)
-        return;
-      for (size_t n = 0; n < world_.nodes(); ++n)
-        world_.begin_scrub(n);
-      scrub_now_and_then();
-    });
-  }
-
-  /// Owners hold something else than their clocks say, and repair it when asked to.
+  /// Damages some keys, and checks that a scrub repairs them.
   void repair_damage() {
-    for (auto n : members()) // A new order would only join a scrub that is left from the faults.
-      world_.repair(n, {repair_order::kind::cancel, {}, {}});
+    scrubs_.cancel();
     size_t damaged = 0;
     check([&](const evidence&, const model& m, findings&) { damaged = damage_some(world_, m, damages_); });
-    for (size_t n = 0; n < world_.nodes(); ++n)
-      world_.begin_scrub(n);
-    constexpr seconds scrub_time{120};
-    auto begun = world_.now();
-    auto epoch = world_.newest_ring().epoch;
-    scrub_tally tally;
-    do {
-      if (!advance(seconds{2}))
-        return;
-      tally = scrubbed();
-    } while (tally.running && world_.now() - begun < scrub_time);
-    check([&](const evidence& e, const model& m, findings& out) {
-      auto primaries_stayed = world_.newest_ring().epoch == epoch; // A node skips a partition that it has handed over.
-      if (tally.running || tally.differences != damaged || tally.busy > 0 || (tally.partial > 0 && primaries_stayed))
-        out.push_back(
-            {"damage is repaired",
-             fmt::format("of {} damaged keys {} were found ({} busy, {} vnodes partial, {})", damaged,
-                         tally.differences, tally.busy, tally.partial, tally.running ? "running" : "finished"),
-             {}});
+    if (!scrubs_.repair(damaged))
+      return;
+    check([this](const evidence& e, const model& m, findings& out) {
       check_convergence(e, m, all_stores(), world_.wall_ms(0), out);
       stores(e, m, out);
     });
-  }
-
-  struct scrub_tally {
-    bool running = false;
-    uint64_t differences = 0, busy = 0, partial = 0;
-  };
-  /// Of each node's last scrub.
-  scrub_tally scrubbed() {
-    scrub_tally sum;
-    for (auto n : members()) {
-      auto json = nlohmann::json::parse(world_.repair(n, {}), nullptr, false);
-      sum.running |= json.value("state", "running") == "running";
-      sum.differences += json.value("differences", uint64_t{0});
-      sum.busy += json.value("busy", uint64_t{0});
-      sum.partial += json.value("partial", uint64_t{0});
-    }
-    return sum;
   }
 
   bool nothing_left() {
@@ -547,7 +496,7 @@ private:
   collection_load collections_;
   field_clients fields_;
   time_watch times_{world_};
-  bool scrubbing_ = false;
+  scrubs scrubs_{world_};
 };
 
 } // namespace

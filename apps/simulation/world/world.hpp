@@ -218,6 +218,9 @@ public:
   bool present(size_t node) const { return member(node) || running(node); }
   /// The indexes of the nodes that satisfy the predicate, in ascending order.
   std::vector<size_t> nodes_where(const std::function<bool(size_t)>& holds) const;
+  std::vector<size_t> members() const {
+    return nodes_where([this](size_t n) { return member(n); });
+  }
   std::vector<size_t> present_nodes() const {
     return nodes_where([this](size_t n) { return present(n); });
   }
