@@ -58,7 +58,7 @@ constexpr timestamp time_unknown = UINT64_MAX;
 constexpr timestamp from_micros(uint64_t micros) { return micros << timestamp_logical_bits; }
 
 /// How concurrent values of a key are resolved. On disk and on the wire.
-enum class conflict_rule : uint8_t { lww = 0, siblings = 1 };
+enum class conflict_rule : uint8_t { lww = 0, siblings = 1, crdt = 2 };
 
 /// When a write is on disk: before its acknowledgement, or at the end of the durability interval.
 enum class durability : uint8_t { interval = 0, fsync = 1 };

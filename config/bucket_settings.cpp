@@ -117,7 +117,8 @@ void read_bucket_kind(object_reader& reader, bucket_mode& mode, conflict_rule& c
   for (auto each : protocol::bucket_modes)
     words.emplace_back(protocol::word_of(each), each);
   reader.choice("mode", mode, words);
-  reader.choice("conflict", conflict, {{"lww", conflict_rule::lww}, {"siblings", conflict_rule::siblings}});
+  reader.choice("conflict", conflict,
+                {{"lww", conflict_rule::lww}, {"siblings", conflict_rule::siblings}, {"crdt", conflict_rule::crdt}});
   reader.choice("transactions", in_one_partition, {{"slot", false}, {"bucket", true}});
   for (const auto* name : {"transactions", "min_in_sync"})
     if (!protocol::has_primaries(mode) && reader.any(name) != nullptr)

@@ -38,7 +38,7 @@ struct client_request {
     put,
     remove,
     explain, ///< Reports the placement of the key, and runs nothing.
-    run,     ///< In a strong bucket: the commands in `value` (protocol/modes/strong/request.hpp).
+    run,     ///< In a strong or crdt bucket: the commands in `value` (protocol/modes/strong/request.hpp).
     /// In an eventual bucket with last-write-wins: the command in `value`, which changes only the key's expiry.
     amend,
   };

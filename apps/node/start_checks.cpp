@@ -47,7 +47,9 @@ void take_recorded(config::cluster_config& config, const std::string& data_dir) 
     bucket.n = b.n;
     bucket.r = bucket.w = protocol::usual_quorum(bucket.mode, b.n); // That of an eventual bucket.
     bucket.mode = protocol::mode_named(b.mode).value_or(bucket.mode);
-    bucket.conflict = b.conflict == "lww" ? conflict_rule::lww : conflict_rule::siblings;
+    for (auto rule : {conflict_rule::lww, conflict_rule::siblings, conflict_rule::crdt})
+      if (b.conflict == protocol::word_of(rule))
+        bucket.conflict = rule;
     recorded.push_back(std::move(bucket));
   }
   auto alone = found->who.members.size() == 1 && !found->members_agreed;

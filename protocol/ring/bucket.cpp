@@ -23,6 +23,8 @@ std::optional<bucket_mode> mode_named(std::string_view word) {
 
 std::string copies_in_words(uint32_t n) { return n == whole_group ? "group" : std::to_string(n); }
 
-const char* word_of(conflict_rule rule) { return rule == conflict_rule::lww ? "lww" : "siblings"; }
+const char* word_of(conflict_rule rule) {
+  return rule == conflict_rule::lww ? "lww" : rule == conflict_rule::siblings ? "siblings" : "crdt";
+}
 
 } // namespace crema::protocol

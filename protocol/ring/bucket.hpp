@@ -84,6 +84,7 @@ struct bucket {
   uint32_t least_copies() const { return n != whole_group ? n : std::max({r, w, min_in_sync}); }
   bool has_primaries() const { return protocol::has_primaries(mode); }
   bool has_sessions() const { return protocol::has_sessions(mode); }
+  bool is_convergent() const { return conflict == conflict_rule::crdt; }
   partition_id partition_of(std::string_view key, uint32_t partitions) const {
     return protocol::partition_of(in_one_partition ? name : key, partitions);
   }

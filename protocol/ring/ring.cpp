@@ -142,6 +142,8 @@ bool ring::is_readable_by(uint16_t version) const {
   auto is_too_new = [&](const format_row& format) { return stores(format) && version < format.first_version; };
   return (settings.empty() || version >= first_with_collections) &&
          (!uses_eviction() || version >= first_with_eviction) &&
+         (version >= first_with_convergent_types ||
+          std::none_of(buckets.begin(), buckets.end(), [](const bucket& b) { return b.is_convergent(); })) &&
          std::none_of(stored_formats.begin(), stored_formats.end(), is_too_new);
 }
 

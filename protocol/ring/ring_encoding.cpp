@@ -248,7 +248,7 @@ bool read_buckets(byte_reader& in, uint8_t its_format, std::vector<bucket>& buck
     if (!read_enum(in, bucket_modes.back(), b.mode))
       return false;
     auto present = read_quorums(in);
-    if (!present || !read_enum(in, conflict_rule::siblings, b.conflict))
+    if (!present || !read_enum(in, conflict_rule::crdt, b.conflict))
       return false;
     b.set(*present);
     b.sloppy = in.u8() != 0;

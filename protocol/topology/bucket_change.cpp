@@ -33,8 +33,8 @@ std::string to_words(const bucket_settings& x) {
 
 std::string to_words(const create_bucket& x) {
   auto settings = to_words(x.settings);
-  if (x.conflict == conflict_rule::siblings)
-    settings = "siblings" + (settings.empty() ? "" : ", " + settings);
+  if (x.conflict != conflict_rule::lww)
+    settings = word_of(x.conflict) + (settings.empty() ? "" : ", " + settings);
   if (x.mode != bucket_mode{})
     settings = word_of(x.mode) + (settings.empty() ? "" : ", " + settings);
   return "create bucket " + x.name + (settings.empty() ? "" : " (" + settings + ")");
