@@ -97,6 +97,11 @@ void blocking_adapter::send(uint32_t request, protocol::strong::blocked_clients:
 
 bool blocking_adapter::has_left(uint64_t client) { return by_id_.at(client)->is_gone(); }
 
+vnode_id blocking_adapter::place_of(vnode_id home, std::string_view key) {
+  const auto* bucket = home_.env().view().find_bucket(home.bucket);
+  return bucket != nullptr ? vnode_id{home.bucket, bucket->partition_of(key, home_.env().opts().partitions)} : home;
+}
+
 void blocking_adapter::lost(vnode_id where, const std::string& why) {
   home_.env().opts().log->error(
       "elements of bucket {} that a closed connection had popped could not be pushed back: {}", where.bucket, why);

@@ -40,7 +40,8 @@ void blocked_clients::send(const wait_order& order, vnode_id where, const argume
 }
 
 void blocked_clients::put_back(vnode_id where, arguments command, monotonic now) {
-  put_backs_.add(where, std::move(command));
+  auto place = out_.place_of(where, command.at(1));
+  put_backs_.add(place, std::move(command));
   send_put_backs(now);
 }
 
@@ -66,8 +67,11 @@ vnode_id blocked_clients::forget(uint64_t client) {
   auto x = std::move(clients_.extract(client).mapped());
   if (x.deadline)
     deadlines_.erase({*x.deadline, client});
-  if (auto found = lines_.find(x.where); found != lines_.end())
-    found->second.clients.erase(client);
+  for (const auto& [place, generation] : x.generations) {
+    lines_.at(place).clients.erase(client);
+    if (place.partition != x.where.partition)
+      send({wait_kind::cancel, {0, id_, client}}, place);
+  }
   return x.where;
 }
 
@@ -119,7 +123,7 @@ void blocked_clients::on_attempt(uint64_t client, result<reply> told, monotonic 
   x.attempting = false;
   auto has_blocked = x.order != wait_ticket::newcomer;
   if (!told && has_blocked && has_done_nothing(told.error())) {
-    x.generation.clear(); // It tries again after the next poll that succeeds.
+    x.generations.at(x.where).clear(); // It tries again after the next poll that succeeds.
     lines_.at(x.where).generation.clear();
     return x.last ? end(client, *x.last, true) : void();
   }
@@ -138,21 +142,27 @@ void blocked_clients::on_attempt(uint64_t client, result<reply> told, monotonic 
 void blocked_clients::on_registered(uint64_t client, wait_registration told, monotonic now) {
   constexpr uint64_t endless_ms = uint64_t{1} << 42; // More than a century, and far from overflowing a deadline.
   auto& x = clients_.at(client);
+  std::map<vnode_id, std::string> places{{x.where, std::move(told.generation)}};
+  for (auto& [partition, generation] : told.elsewhere)
+    places[{x.where.bucket, partition}] = std::move(generation);
+  for (const auto& [place, generation] : places) {
+    x.generations[place] = generation;
+    lines_[place].clients.insert(client);
+  }
   if (x.last)
     return end(client, *x.last, true);
-  auto where = x.where;
   if (std::exchange(x.order, told.order) == wait_ticket::newcomer) {
     if (told.timeout_ms > 0 && told.timeout_ms < endless_ms)
       deadlines_.emplace(x.deadline.emplace(x.began + std::chrono::milliseconds{told.timeout_ms}), client);
-    lines_[where].clients.insert(client);
     out_.blocked(client);
   }
   x.command = std::move(told.command);
-  x.generation = told.generation;
   if (x.offered)
     attempt(client);
-  adopt(where, told.generation);
-  poll(where);
+  for (const auto& [place, generation] : places) {
+    adopt(place, generation);
+    poll(place);
+  }
   on_time(now);
 }
 
@@ -161,9 +171,9 @@ void blocked_clients::adopt(vnode_id where, const std::string& generation) {
   auto& own = lines_.at(where);
   if (std::exchange(own.generation, generation) == generation || planted(bug::waiters_forgotten))
     return;
-  std::map<uint64_t, uint64_t> by_order;
+  std::set<std::pair<uint64_t, uint64_t>> by_order; // Different primaries can give the same order.
   for (auto client : own.clients)
-    if (const auto& x = clients_.at(client); x.generation != generation)
+    if (const auto& x = clients_.at(client); x.generations.at(where) != generation)
       by_order.emplace(x.order, client);
   for (auto [order, client] : by_order)
     attempt(client);

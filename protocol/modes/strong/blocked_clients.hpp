@@ -10,6 +10,8 @@
 // Invariants:
 //   * A client never ends with a timeout while one of its attempts is open, because that attempt may have popped.
 //   * No attempt is begun for a client that has left. What an open attempt pops for such a client is pushed back.
+//   * A client that waits for keys of several partitions is polled for at each of them. All its attempts go to the
+//     partition of its first key, and its end cancels the other registrations.
 //   * A node stops only when its pollers are settled.
 #pragma once
 
@@ -45,6 +47,8 @@ public:
     virtual ~outbox() = default;
     virtual void send(uint32_t request, outgoing what) = 0;
     virtual bool has_left(uint64_t client) = 0;
+    /// The partition of a key in the bucket of `home`. Without this knowledge, push-backs cross partitions.
+    virtual vnode_id place_of(vnode_id home, std::string_view /*key*/) { return home; }
     /// The client's first attempt has found nothing.
     virtual void blocked(uint64_t client) = 0;
     /// Called once for each client. A failure is that of a request.
@@ -84,7 +88,7 @@ private:
     monotonic began;
     std::optional<monotonic> deadline{};
     uint64_t order = wait_ticket::newcomer;
-    std::string generation{}; // In which it is registered.
+    std::map<vnode_id, std::string> generations{}; // Of its registration at each partition.
     bool attempting = false;
     bool offered = false;        // While it was attempting.
     std::optional<reply> last{}; // It ends with this reply if the open attempt finds nothing.
@@ -104,7 +108,7 @@ private:
   void send_put_backs(monotonic now);
   void attempt(uint64_t client);
   void end(uint64_t client, result<reply> outcome, bool is_registered);
-  /// @returns the client's partition.
+  /// Cancels the registrations at other partitions than the client's own, which it returns.
   vnode_id forget(uint64_t client);
   /// Passes the reply on without decoding it, if the attempt has served a client that is still there.
   bool pass_on(uint64_t client, std::string_view encoded);

@@ -33,16 +33,25 @@ reply wait_registration::to_reply() const {
   auto words = reply::array({});
   for (const auto& word : command)
     words.items.push_back(reply::bulk(word));
-  return reply::array_of(reply::count(order), reply::count(timeout_ms), reply::bulk(generation), std::move(words));
+  auto all = reply::array_of(reply::count(order), reply::count(timeout_ms), reply::bulk(generation), std::move(words));
+  if (!elsewhere.empty())
+    all.items.push_back(reply::array({}));
+  for (const auto& [partition, its_generation] : elsewhere)
+    all.items.back().items.push_back(reply::array_of(reply::count(partition), reply::bulk(its_generation)));
+  return all;
 }
 
 std::optional<wait_registration> wait_registration::from_reply(const reply& x) {
-  if (x.items.size() != 4 || x.items[3].items.empty())
+  if (x.items.size() < 4 || x.items[3].items.empty())
     return std::nullopt;
   wait_registration found{
       static_cast<uint64_t>(x.items[0].number), static_cast<uint64_t>(x.items[1].number), x.items[2].text, {}};
   for (const auto& word : x.items[3].items)
     found.command.push_back(word.text);
+  if (x.items.size() > 4)
+    for (const auto& other : x.items[4].items)
+      if (other.items.size() == 2)
+        found.elsewhere.emplace_back(static_cast<partition_id>(other.items[0].number), other.items[1].text);
   return found;
 }
 

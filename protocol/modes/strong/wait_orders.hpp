@@ -6,6 +6,7 @@
 //   kv.unblock POLLER CLIENT                        -> OK
 #pragma once
 
+#include "base/types.hpp"
 #include "protocol/modes/strong/request.hpp"
 
 namespace crema::protocol::strong {
@@ -38,6 +39,8 @@ struct wait_registration {
   uint64_t order = 0, timeout_ms = 0;
   std::string generation;
   arguments command; ///< For the next attempt.
+  /// The other partitions at which the client is registered, each with its generation. A fifth item of the reply.
+  std::vector<std::pair<partition_id, std::string>> elsewhere{};
 
   reply to_reply() const;
   static std::optional<wait_registration> from_reply(const reply& x);
