@@ -56,6 +56,8 @@ held_partition& strong_rules::add(vnode_id id, std::string_view saved, bool has_
   settings.options = &options_;
   settings.formats = &formats_;
   settings.db = context_.ring().find_bucket(id.bucket)->db;
+  settings.partition = id.partition;
+  settings.partitions = context_.ring().partitions();
   settings.replies_kept =
       (primary_timeout(config) + late_after(config) + protocol::strong::waiting_requests::wait_max()) * 5 / 4;
   settings.run_script = [this](const auto& args, auto& keys) { return requests_.run_script(args, keys); };

@@ -25,6 +25,7 @@ enum class wait_reason : uint8_t {
   sliced_request, ///< A long request has the partition, or this one is long and waits for its turn.
   older_client,   ///< An older blocked client has an offer for one of its keys.
   eviction,       ///< It adds data, and the partition is too far above its budget.
+  lock,           ///< A request across partitions has locked one of its keys.
 };
 
 struct answer {

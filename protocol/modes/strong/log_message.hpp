@@ -92,6 +92,8 @@ struct log_message {
     ask = 9,      ///< Where does your log end? `round` is partition_roles::since.
     told = 10,    ///< `at`, if there is anything. With `range`: keys are missing, or as they never were together.
     uses = 11,    ///< From any owner to the others: see shared_uses.hpp.
+    /// Between the primaries of two partitions: see transaction_message.hpp. Since first_with_transactions.
+    transaction = 12,
   };
   struct logged {
     position at;

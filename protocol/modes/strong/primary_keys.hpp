@@ -4,6 +4,7 @@
 
 #include "protocol/modes/strong/change_reports.hpp"
 #include "protocol/modes/strong/snapshots.hpp"
+#include "protocol/modes/strong/transactions/lock_table.hpp"
 #include "protocol/modes/strong/wait_queues.hpp"
 
 #include <unordered_map>
@@ -41,6 +42,7 @@ public:
   open_entry open;
   wait_queues waits;
   snapshots views;
+  lock_table locks;
   change_reports reports{replica, open};
   commit_queue<commands::key_event> events;
 

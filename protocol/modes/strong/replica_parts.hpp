@@ -8,6 +8,7 @@
 #include "protocol/planted.hpp"
 #include "protocol/ring/format_state.hpp"
 #include "protocol/ring/memory_budget.hpp"
+#include "protocol/ring/slot.hpp"
 
 #include <functional>
 #include <set>
@@ -45,6 +46,8 @@ struct partition_settings {
   const commands::keyspace_options* options = nullptr;
   const by_format<format_state>* formats = nullptr; ///< May change at any time. Null: all are enabled.
   uint16_t db = 0; ///< The number of the bucket.
+  partition_id partition = 0;
+  uint32_t partitions = 1; ///< Of a sharded bucket.
   partition_budget budget{}; ///< May change between any two calls.
   /// Longer than a copy of a request can arrive after the request has run.
   std::chrono::nanoseconds replies_kept{std::chrono::seconds{20}};
@@ -61,6 +64,7 @@ struct partition_settings {
   std::function<std::string(uint64_t cursor)> key_of_cursor;
 
   bool is_whole_bucket() const { return !has_key; }
+  partition_id partition_of(std::string_view key) const { return protocol::partition_of(key, partitions); }
 };
 
 struct partition_tally {
@@ -70,6 +74,9 @@ struct partition_tally {
   uint64_t expired_fields = 0;    ///< Fields of hashes that have expired.
   uint64_t lease_waits = 0;       ///< How often reads had to wait until all in-sync owners were held by leases.
   uint64_t leaks = 0;             ///< See page_round::take_leaks.
+  uint64_t transactions = 0;      ///< Requests that began an attempt across partitions.
+  uint64_t restarts = 0;          ///< Further attempts of those requests.
+  uint64_t lock_waits = 0;        ///< How often a request or an attempt had to wait for a lock.
   by_format<bool> wants_format{}; ///< A request waits until the cluster has agreed on the format.
 };
 
@@ -130,7 +137,7 @@ struct replica_parts {
   position unasked_upto{}; ///< Nobody asks for the replies of the entries up to this one.
   timestamp time = 0;      ///< The timestamp of the last request.
   /// Counters for ids. They never start again, because a node can lead twice in one term.
-  uint64_t seeds = 0, tree_ids = 0, ticket_ids = 0, snapshot_ids = 0;
+  uint64_t seeds = 0, tree_ids = 0, ticket_ids = 0, snapshot_ids = 0, attempt_ids = 0, grant_ids = 0;
 };
 
 } // namespace crema::protocol::strong

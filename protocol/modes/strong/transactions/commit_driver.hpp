@@ -1,0 +1,102 @@
+// Home's side of locking and two-phase commit. It knows nothing of commands: queries, records and changes are bytes.
+// Home locks its own keys with the same calls, which stay within the primary.
+//
+// Invariants:
+//   * Each call is answered at most once. The calls of an attempt to one partition are carried out in their order.
+//   * No participant hears of a commit before the commit record is committed.
+//   * The commit record stays until every participant has committed the changes. Without one, an ended attempt has
+//     aborted.
+#pragma once
+
+#include "base/tunable.hpp"
+#include "protocol/modes/strong/transactions/transaction_message.hpp"
+
+#include <chrono>
+#include <list>
+#include <map>
+#include <set>
+
+namespace crema::protocol::strong {
+
+class participant;
+class primary_keys;
+
+class commit_driver {
+public:
+  using monotonic = std::chrono::nanoseconds;
+  static constexpr tunable_time resend_after{std::chrono::milliseconds{300}, 20, 250};
+
+  /// Takes over the commit records in the log.
+  commit_driver(primary_keys& keys, participant& own, transaction_outbox& out);
+
+  attempt_id begin(attempt_age age);
+  /// Begins the next attempt of a request, after the answer `yield` or `restart`. No pause is needed: the calls of the
+  /// new attempt are held back until it has the locks that the old one had to yield. Ends the old attempt.
+  attempt_id begin_again(attempt_id old);
+  // These three are calls. @pre the attempt has not ended.
+  void lock(attempt_id id, partition_id at, lock_set locks, std::string query);
+  void prepare(attempt_id id, partition_id at, std::string changes);
+  void confirm(attempt_id id, partition_id at);
+  /// The answers to calls: granted, vote, refused, yield or restart. The attempt may have ended since.
+  transaction_outbox take_answers() { return std::exchange(answers_, {}); }
+  /// Adds the commit record to the open entry, and ends the attempt. The caller adds home's changes and the reply in
+  /// the same step. @pre every other partition that was passed to lock() has voted on a prepare.
+  /// @returns false, and does nothing, if home's own locks are lost.
+  bool commit(attempt_id id);
+  /// Releases all locks, and aborts what is prepared. Does nothing if the attempt has ended.
+  void end(attempt_id id);
+
+  /// A partition that has not answered a call yet.
+  std::optional<partition_id> awaited_by(attempt_id id) const;
+  /// A partition without an answering primary for which the attempt waits, perhaps through the holder of a lock.
+  /// Nothing: the attempt makes progress.
+  std::optional<partition_id> silent_for(attempt_id id, monotonic now) const;
+
+  /// @pre the primary serves, so no backup has a commit record that this log lacks.
+  void on_message(transaction_message m, monotonic now);
+  void on_committed(position committed);
+  void on_time(monotonic now);
+  /// Removes the commit records that nobody needs any more, with the open entry.
+  void forget_resolved();
+  bool awaits_commit() const { return !unannounced_.empty(); }
+  size_t attempts() const { return attempts_.size(); }
+
+private:
+  struct callee {
+    std::list<transaction_message> calls; // Only the first one is under way.
+    uint64_t sequence = 0;
+    position grant;
+    std::optional<monotonic> sent, heard; // Set at the first tick after a call.
+    std::optional<partition_id> silent;
+    bool is_prepared = false, is_released = false;
+  };
+  struct running_attempt {
+    attempt_age age;
+    std::map<partition_id, callee> callees{};
+    std::optional<partition_id> queues_at{}; // Its first call waits there, and the others are held back.
+    std::optional<std::pair<partition_id, lock_set>> yielded{};
+  };
+  struct decision {
+    std::string record_name;
+    std::set<partition_id> unresolved;
+    bool is_committed = false;
+    std::optional<monotonic> sent{};
+  };
+
+  void call(transaction_message m);
+  void send_first(callee& to);
+  void on_answer(running_attempt& x, transaction_message m);
+  void on_ask(const transaction_message& m, monotonic now);
+  void announce(attempt_id id, const decision& x);
+
+  primary_keys& keys_;
+  participant& own_;
+  transaction_outbox& out_;
+  transaction_outbox answers_;
+  std::map<attempt_id, running_attempt> attempts_;
+  std::map<attempt_id, decision> decisions_;
+  std::list<std::pair<position, attempt_id>> unannounced_;
+  std::vector<std::string> resolved_; // The names of their commit records.
+};
+
+} // namespace crema::protocol::strong

@@ -1,0 +1,104 @@
+// The locks on the keys of one partition, and on the partition as a whole, during one term of its primary.
+//
+// Invariants:
+//   * Conflicting locks have one holder.
+//   * Waiters are served oldest first, so nobody starves.
+//   * An attempt that holds locks waits only for younger or prepared attempts, so there is no deadlock.
+//
+// A request within the partition takes no locks. It may read every key that is not prepared, because the holder cannot
+// have committed yet. If it has to wait, it stands in line like an attempt that holds nothing.
+#pragma once
+
+#include "protocol/modes/strong/transactions/transaction_message.hpp"
+
+#include <map>
+#include <set>
+
+namespace crema::protocol::strong {
+
+/// Thrown by the checks of lock_table. The request or query has had no effect, and runs again when the lock is free.
+struct lock_conflict {
+  lock_set needs;
+};
+
+class lock_table {
+public:
+  /// A request within the partition has no attempt.
+  struct owner {
+    attempt_age age{};
+    attempt_id attempt{};
+
+    bool is_local() const { return attempt.number == 0; }
+    friend bool operator<(const owner& a, const owner& b) {
+      return std::tie(a.age, a.attempt) < std::tie(b.age, b.attempt);
+    }
+  };
+  struct verdict {
+    owner to;
+    bool is_granted; ///< Otherwise the attempt has to yield, and has lost all its locks here.
+  };
+  /// While it exists, the checks pass over the locks of one attempt.
+  class acting_as {
+  public:
+    acting_as(lock_table& table, attempt_id attempt) : table_(table) { table_.acting_ = attempt; }
+    ~acting_as() { table_.acting_ = {}; }
+    acting_as(const acting_as&) = delete;
+    acting_as& operator=(const acting_as&) = delete;
+
+  private:
+    lock_table& table_;
+  };
+
+  bool empty() const { return owners_.empty(); }
+  // These four throw lock_conflict. An expiry is a write.
+  void check_read(const std::string& key) const { empty() ? void() : check(&key, false); }
+  void check_write(const std::string& key) const { empty() ? void() : check(&key, true); }
+  void check_read_all() const { empty() ? void() : check(nullptr, false); }
+  void check_write_all() const { empty() ? void() : check(nullptr, true); }
+  /// True if the key must neither expire nor be evicted. The acting attempt's lock on the partition does not count.
+  bool is_locked(const std::string& key) const { return !empty() && has_holder(key); }
+  /// True if the acting attempt has locked this key by its name.
+  bool is_own(const std::string& key) const;
+
+  /// Puts the owner in line, or adds to what it waits for. @param holds_nothing in any partition.
+  void request(const owner& who, const lock_set& locks, bool holds_nothing);
+  /// Decides on the waiters for whom something has changed. A local request keeps its place until release().
+  std::vector<verdict> take_verdicts();
+  bool has_verdicts() const { return !undecided_.empty(); }
+  /// Marks the locks of the owner as prepared. @returns them.
+  lock_set prepare(const owner& who);
+  /// Takes over the locks of a prepare record.
+  void inherit(const owner& who, const lock_set& locks);
+  void release(const owner& who);
+  /// The holders that a waiter waits for. If there are none, those that the waiter ahead of it waits for.
+  std::vector<attempt_id> blockers_of(const owner& who) const;
+
+private:
+  using modes = std::map<owner, bool>; // True: exclusive.
+  struct lock {
+    modes holders, waiters;
+  };
+  struct claim {
+    std::set<std::string> held, wanted;
+    bool holds_nothing = false, is_prepared = false, has_waited = false;
+  };
+
+  void check(const std::string* key, bool writes) const;
+  bool has_holder(const std::string& key) const;
+  /// Visits the locks that overlap a key, or with null the partition, until `visit` returns true.
+  template <class Visit>
+  bool any_overlapping(const std::string* key, const Visit& visit) const;
+  /// The same for the holders and older waiters that are in a waiter's way.
+  template <class Visit>
+  bool any_blocker(const owner& who, const Visit& visit) const;
+  void grant(const owner& who);
+  void reconsider(const std::string* key);
+
+  std::map<std::string, lock> keys_;
+  lock whole_;
+  std::map<owner, claim> owners_;
+  std::set<owner> undecided_;
+  attempt_id acting_;
+};
+
+} // namespace crema::protocol::strong

@@ -1,0 +1,93 @@
+// The messages between the primaries of a sharded bucket (docs/internals/transactions.md). Each travels in a
+// log_message to the present primary of a partition, and may be lost, repeated or overtaken.
+//
+//   home          lock ──▶            prepare ──▶         commit ──▶
+//   participant          granted ──▶            vote ──▶           resolved ──▶
+//
+// An attempt that changes nothing ends with `confirm` and `vote`. Lock, prepare and confirm are *calls*: home repeats
+// them until they are answered, and a participant carries each out at most once.
+#pragma once
+
+#include "protocol/modes/strong/log_message.hpp"
+
+#include <tuple>
+
+namespace crema::protocol::strong {
+
+struct attempt_id {
+  partition_id home = 0;
+  uint64_t term = 0, number = 0;
+
+  auto tied() const { return std::tie(home, term, number); }
+  friend bool operator<(const attempt_id& a, const attempt_id& b) { return a.tied() < b.tied(); }
+  friend bool operator==(const attempt_id& a, const attempt_id& b) { return a.tied() == b.tied(); }
+  friend bool operator!=(const attempt_id& a, const attempt_id& b) { return !(a == b); }
+};
+
+/// All attempts of a request have the same age. The smaller one is older.
+struct attempt_age {
+  uint64_t arrived_ms = 0;
+  request_id request{};
+
+  friend bool operator<(const attempt_age& a, const attempt_age& b) {
+    return std::tie(a.arrived_ms, a.request) < std::tie(b.arrived_ms, b.request);
+  }
+};
+
+/// Locks in one partition. They are granted together.
+struct lock_set {
+  std::vector<std::string> keys{};
+  bool whole_partition = false;
+  bool shared = false;
+
+  bool empty() const { return keys.empty() && !whole_partition; }
+};
+
+struct transaction_message {
+  /// The numbers are on the wire.
+  enum class kind : uint8_t {
+    // From home to a participant.
+    lock,    ///< Take `locks`, and answer the query in `data`.
+    prepare, ///< Log the locks, and the changes in `data`.
+    confirm, ///< Vote if the locks are still held, and release them.
+    commit,
+    abort,
+    running, ///< The answer to `ask` while the attempt is undecided.
+    // From a participant to home.
+    granted,  ///< `data` answers the query.
+    vote,     ///< Yes.
+    refused,  ///< No, for the reason in `data`.
+    yield,    ///< An older request needs one of the locks.
+    restart,  ///< The attempt's locks are lost.
+    resolved, ///< The changes are applied and committed.
+    ask,      ///< What has become of the attempt? The participant is working on call `sequence`, unless that is 0.
+  };
+
+  kind what = kind::lock;
+  attempt_id attempt{};
+  partition_id participant = 0;
+  uint64_t sequence = 0; ///< Counts the attempt's calls to this participant from 1. An answer repeats it.
+  /// The participant's term and a counter. A call quotes the number of the earlier grants, if there are any.
+  position grant{};
+  attempt_age age{};
+  lock_set locks{};
+  bool holds_nothing = false; ///< lock: the attempt has no other lock or call, so it may wait for an older one.
+  /// ask, running: the sender waits, perhaps through others, for this partition, whose primary does not answer.
+  std::optional<partition_id> silent{};
+  std::string data{};
+
+  bool is_for_home() const { return what >= kind::granted; }
+  partition_id receiver() const { return is_for_home() ? attempt.home : participant; }
+};
+using transaction_outbox = std::vector<transaction_message>;
+
+log_message to_log_message(const transaction_message& m);
+/// Nothing: the log message is of another kind, or malformed.
+std::optional<transaction_message> transaction_in(const log_message& m);
+
+void write_attempt(byte_writer& out, const attempt_id& x);
+attempt_id read_attempt(byte_reader& in);
+void write_locks(byte_writer& out, const lock_set& x);
+lock_set read_locks(byte_reader& in);
+
+} // namespace crema::protocol::strong
