@@ -59,7 +59,7 @@ struct worker {
     record r;
     r.seed = seed;
     r.messages = result.messages;
-    r.operations = result.operations;
+    r.operations = result.operations + result.commands;
     r.lost = result.lost;
     r.simulated_ns = result.simulated.count();
     std::string text;

@@ -133,6 +133,7 @@ world::options world_options(const run_options& o) {
   w.cluster = cluster_of(o);
   w.spares = has_topology(o) ? 2 : 0;
   w.mixed_versions = mixes_versions(o);
+  w.samples_wire = o.seed % 11 != 0;
   w.trace_file = o.trace_file;
   return w;
 }

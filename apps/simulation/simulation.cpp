@@ -32,7 +32,6 @@ namespace {
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
-constexpr seconds answer_time{10};   ///< In which every request under way has its answer.
 constexpr seconds converge_time{10}; ///< In which owners become identical, once nothing disturbs them.
 constexpr seconds clean_time{10};    ///< In which what is of no more use then goes: logs and tombstones.
 constexpr seconds change_time{120};  ///< In which changes of the members end that were begun before.
@@ -87,20 +86,21 @@ public:
     if (!advance(faults_.end_all()))
       return;
     protocol::simulated_limits.overload = false; // From here on, requests have to succeed.
-    if (!changes_end() || !times_become_right() || !partitions_recover() || !undisturbed(converge_time))
+    calm_ = {world_.now(), 0};
+    watch_calm();
+    if (!changes_end() || !times_become_right() || !partitions_recover() || !comes_to_rest())
       return;
     if (until_times_have_passed() == sim_time{} && !converged())
       return;
     if (!collections_.serve_blocked())
       return;
     clients_.write_once_more("s"); // Although some nodes may have seen times that are far ahead.
-    if (!advance(answer_time) || !advance(until_times_have_passed()) || !undisturbed(converge_time) || !converged() ||
-        !verdict_on_memory())
+    if (!world_.await_answers() || !advance(until_times_have_passed()) || !converged() || !verdict_on_memory())
       return;
     if (!newcomers_disturb_nobody())
       return;
     clients_.write_once_more("f");
-    if (!undisturbed(converge_time) || !converged() || !undisturbed(clean_time) || !nothing_left() || !gaps_close())
+    if (!world_.await_answers() || !converged() || !nothing_left() || !gaps_close())
       return;
     clients_.read_everything();
     listings_.list_everything(members());
@@ -108,7 +108,7 @@ public:
     strong_clients_.use_everything(members());
     collections_.read_everything(members());
     ask_every_primary(world_, members().front());
-    if (!advance(answer_time) ||
+    if (!world_.await_answers() ||
         !check([this](const evidence& e, const model& m, findings& out) { verdict(e, m, out); }))
       return;
     if (!collections_.pages_settle())
@@ -126,6 +126,7 @@ public:
     r.messages = world_.messages();
     r.steps = world_.steps();
     r.operations = history_.operations().size();
+    r.commands = world_.commands();
     r.acknowledged = history_.acknowledged();
     r.faults = faults_.log().events;
     r.lost = world_.closed().size();
@@ -165,13 +166,19 @@ private:
     return agrees;
   }
 
-  /// Runs checkers. @returns false if they found something.
   template <class Checkers>
-  bool check(Checkers checkers) {
+  findings findings_of(Checkers checkers) const {
     auto e = evidence_now();
     findings found;
     model m{e, found};
     checkers(e, m, found);
+    return found;
+  }
+
+  /// Runs checkers. @returns false if they found something.
+  template <class Checkers>
+  bool check(Checkers checkers) {
+    auto found = findings_of(checkers);
     // The first that happened is the one to look at; what has no time of its own was found now.
     for (auto& v : found)
       if (v.at == sim_time{})
@@ -198,25 +205,39 @@ private:
     return std::chrono::microseconds{std::max(now, to_micros(newest)) - now};
   }
 
-  /// Until every node has run without a stop for as long as that, and none has taken a write for lost: the others learn
-  /// that from it, like a write.
-  bool undisturbed(sim_time that_long) {
-    // One that stops late may be back before anybody has looked.
-    auto learned = [this] { return world_.closed().size() + world_.newest_ring().epoch + world_.starts_and_deaths(); };
-    calm how{world_.now(), learned()};
-    auto until = world_.now() + rest_time;
-    while (!how.lasts(that_long, world_.now())) {
-      if (world_.now() > until)
-        world_.report({"the cluster comes to rest", "epochs or restarts go on without a fault", world_.now()});
-      if (!advance(milliseconds{500}))
-        return false;
-      bool all_run = true;
-      for (auto n : members())
-        all_run &=
-            world_.running(n) && faults_.log().paused(n, world_.now(), world_.now() + milliseconds{1}) == sim_time{};
-      how.look(world_.now(), learned(), all_run);
+  /// The cluster is calm while all members run, and there is no new epoch, restart or write that is taken for lost.
+  void watch_calm() {
+    bool all_run = true;
+    for (auto n : members())
+      all_run &=
+          world_.running(n) && faults_.log().paused(n, world_.now(), world_.now() + milliseconds{1}) == sim_time{};
+    calm_.look(world_.now(), disturbances(), all_run);
+    world_.after(milliseconds{100}, [this] { watch_calm(); });
+  }
+
+  size_t disturbances() const {
+    return world_.closed().size() + world_.newest_ring().epoch + world_.starts_and_deaths();
+  }
+
+  bool comes_to_rest() {
+    auto rests = [this] { return calm_.lasts(converge_time, world_.now()); };
+    if (world_.run_until(rests, rest_time) && !rests())
+      world_.report({"the cluster comes to rest", "epochs or restarts go on without a fault", world_.now()});
+    return world_.violations().empty();
+  }
+
+  /// Runs until the cluster is at rest and the checkers find nothing. Reports their findings after `time_max` of calm.
+  template <class Checkers>
+  bool eventually(sim_time time_max, Checkers checkers) {
+    auto until = world_.now() + time_max;
+    while (comes_to_rest()) {
+      if (world_.now() >= until && calm_.lasts(time_max, world_.now()))
+        return check(checkers);
+      if (findings_of(checkers).empty())
+        return true;
+      advance(seconds{1});
     }
-    return true;
+    return false;
   }
 
   /// All spares become members at once, one of them perhaps in place of another node. They start a little later, are
@@ -254,7 +275,7 @@ private:
       if (!advance(milliseconds{100}))
         return false;
     }
-    return changes_end() && advance(answer_time) &&
+    return changes_end() && world_.await_answers() &&
            check([](const evidence& e, const model&, findings& out) { check_replies(e, out); });
   }
 
@@ -367,7 +388,7 @@ private:
   }
 
   bool converged() {
-    return check([this](const evidence& e, const model& m, findings& out) {
+    return eventually(converge_time, [this](const evidence& e, const model& m, findings& out) {
       check_convergence(e, m, all_stores(), world_.wall_ms(0), out);
       for (auto n : members())
         check_dropped(e, n, *world_.store(n), world_.newest_ring().buckets, out);
@@ -388,7 +409,7 @@ private:
   }
 
   bool nothing_left() {
-    return check([this](const evidence& e, const model&, findings& out) {
+    return eventually(converge_time + clean_time, [this](const evidence& e, const model&, findings& out) {
       for (auto n : members())
         check_remains(e, n, *world_.store(n), earliest_wall_ms(), out);
     });
@@ -424,11 +445,9 @@ private:
   }
 
   bool verdict_on_memory() {
-    std::map<size_t, std::map<std::string, uint64_t>> counters;
-    for (auto n : members())
-      counters[n] = world_.counters(n);
-    return check([&](const evidence& e, const model&, findings& out) {
-      for (const auto& [n, counted] : counters) {
+    return eventually(converge_time + clean_time, [this](const evidence& e, const model&, findings& out) {
+      for (auto n : members()) {
+        auto counted = world_.counters(n);
         check_settled(e, n, counted, out);
         check_held(e, n, counted, vnodes_of(n), out);
         check_scrubs(e, n, counted, out);
@@ -496,6 +515,7 @@ private:
   collection_load collections_;
   field_clients fields_;
   time_watch times_{world_};
+  calm calm_{{}, 0};
   scrubs scrubs_{world_};
 };
 

@@ -46,7 +46,8 @@ struct run_result {
   uint64_t trace_hash = 0;
   uint64_t messages = 0;
   uint64_t steps = 0;
-  uint64_t operations = 0; ///< Client requests.
+  uint64_t operations = 0; ///< Gets, puts and removes.
+  uint64_t commands = 0;   ///< Requests that carry commands.
   uint64_t acknowledged = 0;
   uint64_t faults = 0; ///< That struck.
   uint64_t lost = 0;   ///< Writes that were on no disk any more, and gaps in clocks for it.

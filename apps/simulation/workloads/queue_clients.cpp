@@ -239,7 +239,7 @@ bool queue_clients::serve_blocked() {
     return true;
   if (!nobody_waits_needlessly())
     return false;
-  auto members = w_.nodes_where([this](size_t n) { return w_.member(n); });
+  auto members = w_.members();
   for (auto bucket : buckets_) { // The first offer in this group is declined, and has to go to the next consumer.
     auto first = block_for_ever(group_of(bucket, "declined"), members.front());
     advance(std::chrono::milliseconds{300});
@@ -249,7 +249,7 @@ bool queue_clients::serve_blocked() {
   }
   for (const auto& [client, x] : still_blocked())
     push(*x.queues, x.keys.back(), 1, members[random_.below(members.size())]);
-  if (!advance(std::chrono::seconds{10}) || !nobody_waits_needlessly())
+  if (!w_.run_until([this] { return still_blocked().empty(); }, std::chrono::seconds{10}) || !nobody_waits_needlessly())
     return false;
   for (auto client : std::set<uint64_t>{blocked_})
     leave(client, true);
@@ -267,7 +267,7 @@ bool queue_clients::nobody_waits_needlessly() {
         w_.report({served_rule, who + " is blocked beside " + flat_text(replies->front()), w_.now()});
     });
   }
-  return advance(std::chrono::seconds{2});
+  return w_.await_answers();
 }
 
 void queue_clients::read_everything(const std::vector<size_t>& nodes) {

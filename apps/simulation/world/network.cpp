@@ -38,6 +38,13 @@ bool must_arrive_once(const caf::message& m) {
   });
 }
 
+/// True for the messages that idle nodes repeat, unless their version leaves out some fields on the wire.
+bool is_routine(const caf::message& m) {
+  if (m.match_elements<lease_note>())
+    return m.get_as<lease_note>(0).version == message_version_newest;
+  return m.match_elements<heartbeat>() && m.get_as<heartbeat>(0).version == message_version_newest;
+}
+
 /// 0: the link of the node. Else that of a lane (actors/link/fast_path/lane_link.cpp); neighbouring actors are on
 /// different ones.
 size_t way_of(const caf::strong_actor_ptr& sender, const caf::message& m) {
@@ -253,6 +260,8 @@ void network::route(size_t from, size_t to, uint64_t connection, const caf::stro
 }
 
 std::optional<caf::message> network::as_received(size_t from, size_t to, const caf::message& sent, size_t& size) {
+  if (samples_wire_ && is_routine(sent) && !random_.one_in(16))
+    return sent;
   std::vector<char> bytes;
   caf::binary_serializer out{system_, bytes};
   auto error = out(sent);

@@ -73,6 +73,8 @@ public:
   /// lost.
   void break_for_one(size_t node, size_t peer);
   void set_profile(const network_profile& profile) { profile_ = profile; }
+  /// See world::options::samples_wire.
+  void sample_wire(bool on) { samples_wire_ = on; }
   /// Every second message of the node is lost, until told otherwise.
   void lose_words(size_t from, bool lost) { loses_words_[from] = lost; }
   void slow_link(size_t from, size_t to, std::chrono::milliseconds extra) { link(from, to).extra = extra; }
@@ -134,6 +136,7 @@ private:
   random_stream random_;
   size_t nodes_;
   network_profile profile_;
+  bool samples_wire_ = false;
   std::vector<direction> directions_;
   std::vector<bool> loses_words_; // By node.
   std::vector<pair_state> pairs_;

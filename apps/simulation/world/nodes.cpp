@@ -290,6 +290,7 @@ void world::impl::die(size_t n) {
   dying.insert(dying.end(), x.children.replicas.begin(), x.children.replicas.end());
   dying.insert(dying.end(), {x.children.gossiper, x.children.handoff, x.children.ring_manager, x.root});
   x.children = {};
+  x.open_listings = 0;
   x.root = nullptr;
   x.store = nullptr;
   loop.kill(n, std::move(dying));

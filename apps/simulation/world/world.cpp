@@ -40,6 +40,7 @@ world::impl::impl(options o)
       nodes(cluster.nodes.size()) {
   for (size_t n = opts.cluster.nodes.size(); n < nodes.size(); ++n)
     nodes[n].member_by_order = true;
+  net.sample_wire(opts.samples_wire);
   note_ring(claim_ring(opts.cluster));
 }
 
@@ -81,6 +82,8 @@ void world::impl::on_delivery(size_t from, size_t to, const caf::strong_actor_pt
   traced.mix(static_cast<uint64_t>(now().count()));
   traced.mix(from << 32 | to);
   traced.mix(receiver->id());
+  ++nodes[from].messages;
+  ++nodes[to].messages;
   auto ended = receiver->get()->getf(caf::abstract_actor::is_terminated_flag); // It was of the node's life before.
   if (auto version = version_of(what); version && !ended && !nodes[to].speaks.include(*version))
     report({"peers are spoken to in a version they know",
@@ -190,6 +193,22 @@ sim_time world::now() const { return impl_->now(); }
 void world::after(sim_time delay, std::function<void()> what) { impl_->after(delay, std::move(what)); }
 bool world::run_until(sim_time until) { return impl_->run_until(until); }
 
+bool world::run_until(const std::function<bool()>& holds, sim_time time_max) {
+  auto until = now() + time_max;
+  while (run_until(now() + std::chrono::milliseconds{100}))
+    if (now() >= until || holds())
+      return true;
+  return false;
+}
+
+bool world::await_answers() {
+  auto answered = [&x = *impl_] {
+    return std::all_of(x.requests.begin(), x.requests.end(), [](const auto& r) { return r.second.is_poll; }) &&
+           std::all_of(x.nodes.begin(), x.nodes.end(), [](const auto& n) { return n.open_listings == 0; });
+  };
+  return run_until(answered, std::chrono::seconds{10});
+}
+
 size_t world::nodes() const { return impl_->nodes.size(); }
 uint64_t world::starts_and_deaths() const {
   uint64_t count = 0;
@@ -219,7 +238,8 @@ bool world::submit_together(size_t node, std::vector<submission> requests) {
       after(std::chrono::microseconds{impl_->random.below(3000)},
             [node, what = std::exchange(impl_->at_next_pop, nullptr)] { what(node); });
     s.done = with_reserve_check(*this, s.request, std::move(s.done));
-    impl_->requests[s.request.id] = {node, std::move(s.done), std::move(s.connection_lost)};
+    impl_->requests[s.request.id] = {node, std::move(s.done), std::move(s.connection_lost), s.request.is_poll};
+    impl_->commands += s.request.what == client_request::kind::run && !s.request.is_poll ? 1 : 0;
     add_to_batch(batch.requests, std::move(s.request));
   }
   caf::anon_send(all[impl_->random.below(all.size())], std::move(batch));
@@ -402,10 +422,13 @@ void world::list(size_t node, key_query what, std::function<void(key_page)> answ
     return;
   auto told = [this, node, life = x.life, answer = std::move(answer)](key_page page) {
     impl_->after({}, [this, node, life, answer, page = std::move(page)]() mutable {
-      if (impl_->nodes[node].life == life)
-        answer(std::move(page));
+      if (impl_->nodes[node].life != life)
+        return;
+      --impl_->nodes[node].open_listings;
+      answer(std::move(page));
     });
   };
+  ++x.open_listings;
   caf::anon_send(x.children.coordinators.front(), list_query{std::move(what), std::move(told)});
 }
 
@@ -502,6 +525,8 @@ random_stream& world::random() { return impl_->random; }
 void world::trace(const std::string& line) { impl_->note(line); }
 uint64_t world::trace_hash() const { return impl_->traced.hash(); }
 uint64_t world::messages() const { return impl_->net.delivered(); }
+uint64_t world::messages_of(size_t node) const { return impl_->nodes[node].messages; }
+uint64_t world::commands() const { return impl_->commands; }
 uint64_t world::bytes() const { return impl_->net.sent_bytes(); }
 uint64_t world::steps() const { return impl_->loop.steps(); }
 

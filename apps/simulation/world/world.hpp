@@ -65,6 +65,8 @@ public:
     bool mixed_versions = false;    ///< Nodes speak different versions of messages, and another one after each start.
     size_t coordinators = 2;        ///< Per node.
     size_t shards = 2;              ///< Per node.
+    /// Only a sample of the heartbeats and lease notes is serialized, which is faster. bytes() is then too low.
+    bool samples_wire = false;
     node_env::page_limits pages;
     protocol::trim_limits trims;
     protocol::log_limits logs;
@@ -84,6 +86,10 @@ public:
   void after(sim_time delay, std::function<void()> what);
   /// Runs everything up to `until`. @returns false as soon as there is a violation.
   bool run_until(sim_time until);
+  /// Runs until `holds`, which is tried every 100 ms, or for `time_max`. @returns false if there is a violation.
+  bool run_until(const std::function<bool()>& holds, sim_time time_max);
+  /// Runs until every request and listing has its answer, except for long polls, or for ten seconds.
+  bool await_answers();
 
   // -- Clients -------------------------------------------------------------------------------------------------------
   size_t nodes() const; ///< Spares included.
@@ -284,6 +290,8 @@ public:
   void trace(const std::string& line);
   uint64_t trace_hash() const;
   uint64_t messages() const; ///< Delivered over the simulated network.
+  uint64_t messages_of(size_t node) const; ///< Those that the node has sent or received.
+  uint64_t commands() const;               ///< Submitted requests of the kind `run`, without long polls.
   uint64_t bytes() const;    ///< Sent over it, without the headers of CAF and TCP.
   uint64_t steps() const;    ///< Actor messages handled.
 

@@ -46,12 +46,15 @@ struct world::impl final : network_host {
     sim_time drift_since{};
     std::chrono::milliseconds sync_time{0};
     sim_time disk_hangs_until{};
+    size_t open_listings = 0;
+    uint64_t messages = 0;
     sim_time room_at{}; // Writes wait until then.
   };
   struct request {
     size_t node;
     reply_fn done;
     lost_fn lost;
+    bool is_poll;
   };
   class sink;
   class watcher;
@@ -117,7 +120,7 @@ struct world::impl final : network_host {
   std::map<uint64_t, std::string> values; // By epoch, as agreed on.
   std::map<node_id, size_t> indexes;
   std::map<uint64_t, request> requests;
-  uint64_t next_request = 1;
+  uint64_t next_request = 1, commands = 0;
   std::map<std::pair<vnode_id, dot>, named_write> writes;
   std::set<std::pair<vnode_id, dot>> closed;
   std::optional<sim_time> all_exhausted_since;
