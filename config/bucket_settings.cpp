@@ -22,6 +22,12 @@ std::optional<T> choice_in(object_reader& reader, const std::string& name,
   return reader.has(name) ? std::optional{value} : std::nullopt;
 }
 
+std::optional<bool> boolean_in(object_reader& reader, const std::string& name) {
+  auto value = true;
+  reader.boolean(name, value);
+  return reader.has(name) ? std::optional{value} : std::nullopt;
+}
+
 std::optional<uint64_t> maxmemory_in(object_reader& reader) {
   const auto* given = reader.any("maxmemory");
   auto bytes = given != nullptr ? parse_byte_size(text_of(*given)) : std::nullopt;
@@ -56,10 +62,7 @@ protocol::bucket_settings read_bucket_settings(object_reader& reader) {
   x.r = copies_in(reader, "r");
   x.w = copies_in(reader, "w");
   x.min_in_sync = copies_in(reader, "min_in_sync");
-  bool sloppy = true;
-  reader.boolean("sloppy", sloppy);
-  if (reader.has("sloppy"))
-    x.sloppy = sloppy;
+  x.sloppy = boolean_in(reader, "sloppy");
   x.durability =
       choice_in<durability>(reader, "durability", {{"interval", durability::interval}, {"fsync", durability::fsync}});
   x.read_repair = choice_in<protocol::read_repair>(
@@ -67,6 +70,7 @@ protocol::bucket_settings read_bucket_settings(object_reader& reader) {
       {{"background", protocol::read_repair::background}, {"foreground", protocol::read_repair::foreground}});
   x.maxmemory = maxmemory_in(reader);
   x.maxmemory_policy = policy_in(reader);
+  x.ordered_pipelines = boolean_in(reader, "ordered_pipelines");
   return x;
 }
 
@@ -88,6 +92,8 @@ nlohmann::json settings_of(const protocol::bucket& bucket) {
                           {"durability", bucket.durability == durability::fsync ? "fsync" : "interval"}};
   if (bucket.min_in_sync != 0)
     settings["min_in_sync"] = bucket.min_in_sync;
+  if (bucket.ordered_pipelines)
+    settings["ordered_pipelines"] = true;
   if (bucket.has_eviction_settings())
     settings.update(budget_json(bucket.maxmemory, bucket.maxmemory_policy));
   if (!bucket.has_primaries())
@@ -126,10 +132,12 @@ void read_bucket_kind(object_reader& reader, bucket_mode& mode, conflict_rule& c
   for (const auto* name : {"maxmemory", "maxmemory_policy", "maxmemory-policy"})
     if (!protocol::has_primaries(mode) && reader.has(name))
       reader.report(name, protocol::only_strong_buckets_evict, "only with \"mode\": \"strong\"");
+  if ((!protocol::has_primaries(mode) || in_one_partition) && reader.has("ordered_pipelines"))
+    reader.report("ordered_pipelines", protocol::only_sharded_buckets_order, "the other fields");
   for (const auto* name : {"conflict", "r", "w", "sloppy", "read_repair"})
     if (protocol::has_primaries(mode) && reader.any(name) != nullptr)
       reader.report(name, "has no meaning in a strong bucket: every in-sync replica takes part",
-                    "n, min_in_sync, durability, transactions, maxmemory and maxmemory_policy");
+                    "n, min_in_sync, durability, transactions, ordered_pipelines, maxmemory and maxmemory_policy");
   if (const auto* sloppy = reader.any("sloppy"); sloppy != nullptr && *sloppy == true && protocol::has_sessions(mode))
     reader.report("sloppy", "has no meaning in a causal bucket: one replica is enough", "false");
 }

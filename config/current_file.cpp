@@ -174,6 +174,8 @@ ordered_json configured_bucket(const json& told) {
       bucket["min_in_sync"] = least;
     for (const auto* field : {"transactions", "durability"})
       bucket[field] = text_in(told, field);
+    if (told.contains("ordered_pipelines"))
+      bucket["ordered_pipelines"] = true;
     if (told.contains("maxmemory")) {
       bucket["maxmemory"] = number_in(told, "maxmemory");
       bucket["maxmemory_policy"] = text_in(told, "maxmemory_policy");

@@ -73,6 +73,7 @@ public:
     created_with("db", std::to_string(bucket.db), std::to_string(known->db));
     auto here = settings_of(bucket), there = settings_of(*known), unsaid = settings_of(by_default());
     there.update(budget_json(known->maxmemory, known->maxmemory_policy));
+    there["ordered_pipelines"] = known->ordered_pipelines;
     there["min_in_sync"] = known->min_in_sync_of(known->n);
     for (const auto& [field, value] : here.items())
       if (value != there[field] && value != unsaid[field])

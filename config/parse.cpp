@@ -78,6 +78,7 @@ bucket_config parse_bucket(const json& value, size_t index, size_t nodes, std::v
   bucket.set_min_in_sync(std::min(settings.min_in_sync.value_or(0), bucket.n));
   bucket.maxmemory = settings.maxmemory.value_or(0);
   bucket.maxmemory_policy = settings.maxmemory_policy.value_or(bucket.maxmemory_policy);
+  bucket.ordered_pipelines = settings.ordered_pipelines.value_or(false);
   bucket.sloppy = settings.sloppy.value_or(!bucket.has_sessions());
   bucket.durability = settings.durability.value_or(bucket.has_primaries() ? durability::fsync : bucket.durability);
   bucket.read_repair = settings.read_repair.value_or(bucket.read_repair);

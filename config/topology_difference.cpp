@@ -124,6 +124,8 @@ private:
       json settings{{"name", b.name}};
       if (b.has_primaries() && now.contains("min_in_sync") && b.min_in_sync_of(b.n) != 0) // Older releases lack it.
         all["min_in_sync"] = b.min_in_sync_of(b.n);
+      if (now.contains("ordered_pipelines"))
+        all["ordered_pipelines"] = b.ordered_pipelines;
       if (now.contains("maxmemory"))
         all.update(budget_json(b.maxmemory, b.maxmemory_policy));
       auto differs = [&](const char* field) { return all.contains(field) && before[field] != all[field]; };
@@ -147,6 +149,7 @@ private:
             {"sloppy", text_in(b, "quorum") == "sloppy"},
             {"durability", text_in(b, "durability")},
             {"read_repair", text_in(b, "read_repair")},
+            {"ordered_pipelines", b.contains("ordered_pipelines")},
             {"maxmemory", number_in(b, "maxmemory")},
             {"maxmemory_policy", text_in(b, "maxmemory_policy")},
             {"min_in_sync", number_in(b, "min_in_sync")}};

@@ -83,6 +83,9 @@ std::string too_old_for(const ring_manager_state& st, const protocol::ring& afte
   if (!st.ring().uses_eviction() && after.uses_eviction())
     if (auto why = too_old_for_settings(st, first_with_eviction, "eviction needs"); !why.empty())
       return why;
+  if (!st.ring().orders_pipelines() && after.orders_pipelines())
+    if (auto why = too_old_for_settings(st, first_with_transactions, "ordered_pipelines needs"); !why.empty())
+      return why;
   if (st.ring().settings.empty() && !after.settings.empty())
     if (auto why = too_old_for_settings(st, first_with_collections, "functions and keyspace notifications need");
         !why.empty())

@@ -87,6 +87,8 @@ nlohmann::json to_json(const protocol::bucket& b, bool joint) {
     if (auto least = b.min_in_sync_of(joint ? b.beside().n : b.n); least != 0)
       result["min_in_sync"] = least;
   }
+  if (b.ordered_pipelines)
+    result["ordered_pipelines"] = true;
   if (b.has_eviction_settings())
     result.update(config::budget_json(b.maxmemory, b.maxmemory_policy));
   if (b.other && joint)

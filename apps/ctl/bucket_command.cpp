@@ -142,7 +142,7 @@ void add_bucket_command(const add_ctl_command& add, const std::shared_ptr<ctl_op
   command->footer(
       "Fields, as in the configuration file: n, r, w, sloppy, durability, read_repair. create also takes db, "
       "conflict\nand mode (eventual, causal or strong). Strong buckets take n, min_in_sync, durability, transactions,\n"
-      "maxmemory and maxmemory_policy.\n"
+      "ordered_pipelines, maxmemory and maxmemory_policy.\n"
       "set keeps omitted fields. create defaults to n=3 (at most the number of nodes), r and w a majority of n\n(1 in "
       "a causal bucket), and the lowest free db. Default values of r and w follow n. Changing n adds or\nremoves "
       "replicas in a background job (crema ctl jobs); the bucket stays available.\n"

@@ -48,6 +48,8 @@ constexpr uint16_t db_max = 1023;
 constexpr const char* quorums_need_a_number =
     "an eventual bucket needs a fixed number of copies, so that its quorums overlap in groups of every size";
 
+constexpr const char* only_sharded_buckets_order = "applies only to strong buckets with \"transactions\": \"slot\"";
+
 /// Copies, and how many of them a read and a write need (Dynamo §4.5).
 struct quorums {
   uint32_t n = 3, r = 2, w = 2;
@@ -68,14 +70,17 @@ struct bucket {
   /// While these change (docs/internals/membership.md). Joint: what is to be; after that, what was before.
   std::optional<quorums> other{};
   uint64_t created = 1; ///< The epoch that created it.
-  /// Strong: transactions may be about any of its keys. Else about those of one slot.
+  /// Strong: all keys share one partition. Otherwise the bucket is sharded by the slots of its keys.
   bool in_one_partition = false;
   /// Strong: writes are refused while fewer owners are in sync. 0: usual_min_in_sync.
   uint32_t min_in_sync = 0;
   /// Strong: the limit for the bytes of one copy, before compression. 0: none.
   uint64_t maxmemory = 0;
   eviction_policy maxmemory_policy = eviction_policy::noeviction;
+  /// Sharded: the commands of a pipeline take effect in their order, also if they have different keys.
+  bool ordered_pipelines = false;
 
+  bool is_sharded() const { return has_primaries() && !in_one_partition; }
   bool has_eviction_settings() const { return maxmemory != 0 || maxmemory_policy != eviction_policy::noeviction; }
   uint32_t min_in_sync_of(size_t owners) const { return min_in_sync != 0 ? min_in_sync : usual_min_in_sync(owners); }
   /// The usual value is not stored: it then follows n, and older releases can read the ring.
@@ -105,9 +110,11 @@ struct bucket {
 
   friend bool operator==(const bucket& a, const bucket& b) {
     return std::tie(a.name, a.id, a.db, a.mode, a.n, a.r, a.w, a.conflict, a.sloppy, a.durability, a.read_repair,
-                    a.other, a.created, a.in_one_partition, a.min_in_sync, a.maxmemory, a.maxmemory_policy) ==
-           std::tie(b.name, b.id, b.db, b.mode, b.n, b.r, b.w, b.conflict, b.sloppy, b.durability, b.read_repair,
-                    b.other, b.created, b.in_one_partition, b.min_in_sync, b.maxmemory, b.maxmemory_policy);
+                    a.other, a.created, a.in_one_partition, a.min_in_sync, a.maxmemory, a.maxmemory_policy,
+                    a.ordered_pipelines) == std::tie(b.name, b.id, b.db, b.mode, b.n, b.r, b.w, b.conflict, b.sloppy,
+                                                     b.durability, b.read_repair, b.other, b.created,
+                                                     b.in_one_partition, b.min_in_sync, b.maxmemory, b.maxmemory_policy,
+                                                     b.ordered_pipelines);
   }
   friend bool operator!=(const bucket& a, const bucket& b) { return !(a == b); }
 };

@@ -138,9 +138,14 @@ bool ring::uses_eviction() const {
          std::any_of(buckets.begin(), buckets.end(), [](const bucket& b) { return b.has_eviction_settings(); });
 }
 
+bool ring::orders_pipelines() const {
+  return std::any_of(buckets.begin(), buckets.end(), [](const bucket& b) { return b.ordered_pipelines; });
+}
+
 bool ring::is_readable_by(uint16_t version) const {
   auto is_too_new = [&](const format_row& format) { return stores(format) && version < format.first_version; };
   return (settings.empty() || version >= first_with_collections) &&
+         (!orders_pipelines() || version >= first_with_transactions) &&
          (!uses_eviction() || version >= first_with_eviction) &&
          (version >= first_with_convergent_types ||
           std::none_of(buckets.begin(), buckets.end(), [](const bucket& b) { return b.is_convergent(); })) &&

@@ -146,6 +146,7 @@ struct ring {
   bool stores(const format_row& format) const { return settings.count(format.setting) > 0; }
   /// True if it has a budget or an eviction policy.
   bool uses_eviction() const;
+  bool orders_pipelines() const;
   /// False if a node with this message version could not read the settings, or the data that they allow.
   bool is_readable_by(uint16_t version) const;
   uint32_t partitions() const { return static_cast<uint32_t>(owners.size()); }

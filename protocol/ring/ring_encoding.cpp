@@ -16,10 +16,13 @@ constexpr uint8_t format_users = 5;       // With users, and all that 4 has.
 constexpr uint8_t format_min_in_sync = 6; // With that setting of buckets, and all that 5 has. Message version 21.
 constexpr uint8_t format_settings = 7;    // With settings, and all that 6 has. Message version 23.
 constexpr uint8_t format_budgets = 8;     // With the budgets of buckets, and all that 7 has. Message version 29.
+constexpr uint8_t format_pipelines = 9;   // With ordered_pipelines, and all that 8 has. Message version 30.
 
 /// The oldest format that can hold the ring, so that older releases read it for as long as possible.
 uint8_t format_of(const ring& x) {
   auto any_bucket = [&x](auto has) { return std::any_of(x.buckets.begin(), x.buckets.end(), has); };
+  if (x.orders_pipelines())
+    return format_pipelines;
   if (any_bucket([](const bucket& b) { return b.has_eviction_settings(); }))
     return format_budgets;
   if (!x.settings.empty())
@@ -96,6 +99,8 @@ void write_buckets(byte_writer& out, const std::vector<bucket>& buckets, uint8_t
       out.varint(b.maxmemory);
       out.u8(static_cast<uint8_t>(b.maxmemory_policy));
     }
+    if (its_format >= format_pipelines)
+      out.u8(b.ordered_pipelines ? 1 : 0);
   }
 }
 
@@ -262,6 +267,7 @@ bool read_buckets(byte_reader& in, uint8_t its_format, std::vector<bucket>& buck
     b.maxmemory = its_format >= format_budgets ? in.varint() : 0;
     if (its_format >= format_budgets && !read_enum(in, eviction_policy::volatile_ttl, b.maxmemory_policy))
       return false;
+    b.ordered_pipelines = its_format >= format_pipelines && in.u8() != 0;
     if (!buckets.empty() && buckets.back().id >= b.id)
       return false;
     buckets.push_back(std::move(b));
@@ -356,7 +362,7 @@ std::optional<ring> decode_ring(std::string_view bytes) {
   byte_reader in{bytes};
   ring x;
   auto its_format = in.u8();
-  if (its_format != format_first && (its_format < format || its_format > format_budgets))
+  if (its_format != format_first && (its_format < format || its_format > format_pipelines))
     return {};
   x.epoch = in.varint();
   if (!read_members(in, its_format, x.members) || x.members.empty())

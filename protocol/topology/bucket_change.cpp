@@ -20,6 +20,8 @@ std::string to_words(const bucket_settings& x) {
     add("maxmemory " + std::to_string(*x.maxmemory));
   if (x.maxmemory_policy)
     add(word_of(*x.maxmemory_policy));
+  if (x.ordered_pipelines)
+    add(*x.ordered_pipelines ? "ordered pipelines" : "pipelines ordered by key");
   if (x.sloppy)
     add(*x.sloppy ? "sloppy" : "strict");
   if (x.durability)

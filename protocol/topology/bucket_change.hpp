@@ -17,6 +17,7 @@ struct bucket_settings {
   std::optional<uint32_t> min_in_sync{};
   std::optional<uint64_t> maxmemory{};
   std::optional<eviction_policy> maxmemory_policy{};
+  std::optional<bool> ordered_pipelines{};
 };
 
 /// Defaults: n = 3, or as many as there are nodes; r and w a majority of n, or 1 in a causal bucket; the lowest free

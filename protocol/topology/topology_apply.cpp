@@ -218,6 +218,9 @@ private:
     b.set_min_in_sync(to.min_in_sync.value_or(b.min_in_sync));
     b.maxmemory = to.maxmemory.value_or(b.maxmemory);
     b.maxmemory_policy = to.maxmemory_policy.value_or(b.maxmemory_policy);
+    b.ordered_pipelines = to.ordered_pipelines.value_or(b.ordered_pipelines);
+    if (to.ordered_pipelines && !b.is_sharded())
+      return what + "ordered_pipelines " + only_sharded_buckets_order + " (allowed: the other fields)";
     if (b.has_eviction_settings() && !b.has_primaries())
       return what + only_strong_buckets_evict + " (allowed: maxmemory and its policy in a strong bucket)";
     if (to.min_in_sync && !b.has_primaries())
