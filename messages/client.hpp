@@ -62,6 +62,7 @@ struct client_request {
   bool read_first = false;
   bool sizes_only = false; ///< get: return the sizes of the values without their bytes.
   bool read_only = false;  ///< run: a backup may answer with a follower read.
+  bool crosses = false;    ///< run: its keys may be in several partitions, which rules out a follower read.
   bool is_poll = false;    ///< run: a long poll, whose latency is no sign of load.
   /// run: the request pops elements or pushes them back, so it does not end at its deadline while it may have run.
   bool needs_outcome = false;

@@ -135,6 +135,8 @@ void settle(ring_manager_self self) {
   auto& st = self->state;
   if (std::exchange(st.news, false)) {
     st.env->later_names->learn(*st.newest);
+    if (auto format = protocol::stored_format::transactions; st.ring().stores(protocol::stored_formats[format]))
+      st.env->formats->at(format).set({}); // Listings have to take locks from now on, and cannot wait for the tick.
     st.no_majority.reset();
     answer_candidates(st);
     for (const auto& replica : st.replicas)

@@ -42,6 +42,8 @@ public:
     return env_->formats->at(protocol::stored_format::field_deadlines).state().behind;
   }
   bool all_speak(uint16_t version) const override { return *env_->oldest_version >= version; }
+  bool may_cross_partitions() const override { return transactions() != commands::collection_support::refused; }
+  bool has_crossed_partitions() const override { return transactions() == commands::collection_support::enabled; }
   std::optional<uint64_t> cluster_ms() const override { return env_->wall_ms(); }
   bool count_keys(const bucket_keys_answer& answer) override {
     keys_.ask(answer);
@@ -62,6 +64,10 @@ public:
   }
 
 private:
+  commands::collection_support transactions() const {
+    return env_->formats->at(protocol::stored_format::transactions).support();
+  }
+
   env_ptr env_;
   std::shared_ptr<tls::credentials> own_tls_;
   shared_value<std::set<std::string>> up_;

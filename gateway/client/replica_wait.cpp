@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <utility>
 
 namespace crema::gateway::resp {
 
@@ -23,6 +24,8 @@ const protocol::bucket* replica_wait::unsynced_bucket(const cluster_view& view) 
 }
 
 void replica_wait::begin(goal wanted, const cluster_view& view, const protocol::bucket& selected, uint32_t partitions) {
+  for (auto bucket : std::exchange(written_anywhere_, {}))
+    copies_[bucket].assign(partitions, not_asked);
   for (auto x = copies_.begin(); x != copies_.end();)
     x = view.find_bucket(x->first) != nullptr ? std::next(x) : copies_.erase(x);
   // One primary is always asked, so that the reply shows an owner that has failed since the last WAIT.

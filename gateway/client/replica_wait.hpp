@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -21,6 +22,8 @@ public:
   };
 
   void note_write(vnode_id where, uint32_t partitions);
+  /// Notes a script, which can write to any partition of its bucket.
+  void note_write_anywhere(bucket_id bucket) { written_anywhere_.insert(bucket); }
   /// A bucket that was written to and acknowledges writes before they are on disk; null: there is none.
   const protocol::bucket* unsynced_bucket(const cluster_view& view) const;
 
@@ -42,6 +45,7 @@ private:
 
   std::map<bucket_id, std::vector<uint8_t>> copies_; // By partition: the owners that are known to have its writes.
   std::optional<vnode_id> last_written_;
+  std::set<bucket_id> written_anywhere_;
 
   // The command that waits.
   goal goal_;

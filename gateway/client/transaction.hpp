@@ -25,6 +25,7 @@ struct transaction {
   std::vector<protocol::strong::arguments> commands; ///< For the primary.
   std::vector<own_command> own;
   std::string first_key; ///< Says which primary.
+  bool crosses = false;  ///< Its keys are in several partitions.
   std::vector<protocol::strong::watched_key> watched;
   size_t bytes = 0; ///< Of all that is queued and watched.
 

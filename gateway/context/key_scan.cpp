@@ -2,6 +2,7 @@
 
 #include "base/glob.hpp"
 #include "base/work_limit.hpp"
+#include "protocol/modes/strong/request.hpp"
 #include "protocol/ring/slot.hpp"
 
 #include <algorithm>
@@ -58,6 +59,8 @@ key_scan::key_scan(const protocol::bucket& bucket, uint32_t partitions, kind of_
 void key_scan::add(const protocol::bucket& bucket, uint32_t partitions) {
   for (auto where : vnodes_of(bucket, partitions))
     unfinished.push_back({where});
+  if (bucket.is_sharded() && (what == kind::keys || what == kind::count || what == kind::flush))
+    at_once.push_back(bucket.id);
 }
 
 bool key_scan::skip_to(uint64_t partition) {
@@ -81,7 +84,8 @@ void key_scan::shuffle(uint64_t seed, const std::vector<uint64_t>& keys) {
 }
 
 bool key_scan::done() const {
-  return failed || is_too_costly || unfinished.empty() || found.size() >= enough || examined_ >= examined_max;
+  return !runs_at_once_ &&
+         (failed || is_too_costly || unfinished.empty() || found.size() >= enough || examined_ >= examined_max);
 }
 
 /// The number doubles while the examined keys turn out to be deleted or unwanted.
@@ -144,8 +148,36 @@ bool key_scan::take(size_t index, client_reply&& page) {
   has_succeeded = has_succeeded || page.status == errc::ok;
   pages_.at(index) = std::move(page);
   if (--awaited_ == 0)
-    end_round();
+    std::exchange(runs_at_once_, false) ? end_at_once() : end_round();
   return awaited_ == 0;
+}
+
+commands::arguments key_scan::begin_at_once() {
+  runs_at_once_ = true;
+  awaited_ = at_once.size();
+  pages_.resize(awaited_);
+  if (what == kind::keys)
+    return {"keys", pattern};
+  return {what == kind::count ? "dbsize" : "flushdb"};
+}
+
+void key_scan::end_at_once() {
+  auto buckets = std::exchange(at_once, {});
+  auto replies = std::exchange(pages_, {});
+  for (size_t i = 0; i < buckets.size(); ++i) {
+    const auto& x = replies[i];
+    if (x.status != errc::ok && x.status != errc::no_space && (!failed || x.outcome_unknown))
+      failed = x.to_failure();
+    auto told = x.values.empty() ? std::nullopt : protocol::strong::decode_reply(x.values.front().value);
+    if (!told || told->what == commands::reply::kind::error)
+      continue;
+    auto is_served = [&](const part& p) { return p.where.bucket == buckets[i]; };
+    unfinished.erase(std::remove_if(unfinished.begin(), unfinished.end(), is_served), unfinished.end());
+    counted = static_cast<size_t>(told->number);
+    found.clear();
+    for (auto& key : told->items)
+      found.push_back(std::move(key.text));
+  }
 }
 
 void key_scan::end_round() {

@@ -46,6 +46,10 @@ public:
   bool take(size_t index, client_reply&& page);
   bool done() const;
 
+  /// Begins a round that runs the returned command in each bucket of `at_once`. take() gets the primaries' replies. A
+  /// bucket that refuses the command, as for its size, is left to pages.
+  commands::arguments begin_at_once();
+
   // The question.
   kind what;
   uint64_t cursor = 0; ///< The one that the client has sent.
@@ -55,6 +59,8 @@ public:
   listing_scope scope;
   size_t enough = SIZE_MAX;       ///< The scan ends when `found` has so many keys,
   size_t examined_max = SIZE_MAX; ///< or when it has examined so many.
+  /// Sharded strong buckets that one transaction may serve in place of pages, so that no other one shows in part.
+  std::vector<bucket_id> at_once;
   /// KEYS in a bucket with sessions: all partitions are listed again until the result fits together.
   std::optional<protocol::causal::listed_keys> versions;
 
@@ -74,12 +80,14 @@ private:
   size_t width() const;
   key_query::kind query_kind(const part& x) const;
   void end_round();
+  void end_at_once();
   bool take_page(part& x, client_reply& page, uint64_t& matching_units);
   void keep(client_value&& key);
 
   size_t round_keys_max_;
   listed_range range_;
   uint64_t seed_ = 0;
+  bool runs_at_once_ = false;
   std::vector<client_reply> pages_; // The answers of the open round, for the first unfinished partitions.
   size_t awaited_ = 0, examined_ = 0;
   std::vector<vnode_id> finished_;

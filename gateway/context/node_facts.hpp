@@ -40,6 +40,10 @@ public:
   virtual std::string members_without_field_deadlines() const { return {}; }
   /// True if all members that are up speak this message version.
   virtual bool all_speak(uint16_t /*version*/) const { return true; }
+  /// False while a member is known to run a release without transactions across partitions.
+  virtual bool may_cross_partitions() const { return true; }
+  /// True once the members have agreed to store such transactions, which they do for the first one.
+  virtual bool has_crossed_partitions() const { return false; }
   /// Milliseconds since 1970, as the members agree. Nothing: the wall clock counts.
   virtual std::optional<uint64_t> cluster_ms() const { return std::nullopt; }
   /// Counts the keys of this node, and answers soon on another thread. @returns false if it cannot, and never answers.

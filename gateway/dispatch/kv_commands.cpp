@@ -152,6 +152,8 @@ result<void> run_kv_snapshot(call& c) {
   CREMA_CHECK(check_request_size(c.args));
   if (number < 0 || number >= (bucket.in_one_partition ? 1 : partitions))
     return fail("ERR there is no such partition");
+  if (iequals(c.args[2], "cut"))
+    CREMA_CHECK(check_crossing(c));
   argument_views args{c.args.begin() + 1, c.args.end()};
   args.front() = c.spec.name;
   auto request = primary_request(bucket, {}, protocol::strong::encode_command(args), false);
@@ -216,7 +218,7 @@ void add_kv_commands(command_table& table) {
     {"kv.put", -3, write | quorum_only | explainable, key(1, modify), run_kv_put, "0.1.0",
      "Put a value [CONTEXT c] [W n] [PW n] [PX ms|PXAT ms]"},
     {"kv.snapshot", -3, readonly | strong_only | barrier | reads_any_key, {}, run_kv_snapshot, "0.3.0",
-     "Read a snapshot of a partition: partition OPEN | LIST id after count | READ id key ... | FETCH id key ... | "
+     "Read a snapshot of a partition: partition OPEN | CUT | LIST id after count | READ id key ... | FETCH id key ... | "
      "EXPORT id key cursor | CLOSE id"},
     {"kv.version", -2, readonly, key(1, read_value), run_kv_version, "0.2.0",
      "Get a version string that changes on every write [VALUES]"},

@@ -49,7 +49,34 @@ void write_scan(writer& out, const key_scan& x, environment& env) {
   }
 }
 
+/// Locking all partitions is worth its cost only in a cluster that uses transactions across them.
+bool is_due_at_once(const key_scan& scan, const client_state& client) {
+  return !scan.at_once.empty() && scan.slot < 0 && !scan.failed && client.env.facts().has_crossed_partitions();
+}
+
+void ask_at_once(requester& requests, client_state& client, uint64_t sequence, key_scan& scan) {
+  auto encoded = protocol::strong::encode(protocol::strong::request{{scan.begin_at_once()}, false, {}});
+  uint32_t index = 0;
+  for (auto bucket : scan.at_once) {
+    client_request request;
+    request.what = client_request::kind::run;
+    request.bucket = bucket;
+    request.partition = static_cast<partition_id>(client.info.id % client.env.opts().partitions);
+    request.key = "-";
+    request.value = encoded;
+    request.read_only = scan.what != key_scan::kind::flush;
+    request.crosses = true;
+    if (!request.read_only) {
+      client.replicas.note_write({bucket, *request.partition}, client.env.opts().partitions);
+      client.replicas.note_write_anywhere(bucket);
+    }
+    requests.send({sequence, index++}, std::move(request), false);
+  }
+}
+
 void ask_for_pages(requester& requests, client_state& client, uint64_t sequence, key_scan& scan) {
+  if (is_due_at_once(scan, client))
+    return ask_at_once(requests, client, sequence, scan);
   const auto& via = *requests.in_flight().at(sequence).via;
   uint32_t index = 0;
   for (auto& query : scan.begin_round()) {
@@ -67,7 +94,7 @@ bool advance_scan(completion& done, key_scan& scan) {
     return false;
   if (scan.failed)
     done.reply.set_failure(*scan.failed);
-  if (!scan.done())
+  if (!scan.done() || is_due_at_once(scan, done.client)) // The first transaction may have run between the pages.
     ask_for_pages(done.requests, done.client, done.sequence, scan);
   return scan.done();
 }
@@ -145,6 +172,7 @@ result<completion_fn> with_flushall(call& c, const std::vector<commands::argumen
     return complete;
   key_scan flush{c.client.bucket(), c.env.opts().partitions, key_scan::kind::flush};
   flush.unfinished.clear(); // The transaction itself empties the selected db.
+  flush.at_once.clear();
   if (auto added = add_other_dbs(c, flush); !added)
     return fail("EXECABORT Transaction discarded because of: " + added.error().text);
   return flush_after_exec{std::move(flush), static_cast<size_t>(found - queued.begin()), std::move(complete)};

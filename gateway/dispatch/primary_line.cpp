@@ -20,15 +20,15 @@ constexpr std::ptrdiff_t batch_commands_max = 256;
 void primary_line::send_ready(requester& requests) {
   auto& sent = requests.in_flight();
   auto may_leave = [&sent](const batched_command& x) {
-    return x.in_one_partition ? !sent.has_locks() : !sent.conflicts(sent.at(x.sequence));
+    return x.within != batched_command::scope::slot ? !sent.has_locks() : !sent.conflicts(sent.at(x.sequence));
   };
   auto first = waiting_.begin();
   while (first != waiting_.end() && may_leave(*first)) {
     auto bytes = first->request.size();
     auto joins = [&](const batched_command& x) {
       return !first->alone && !x.alone && x.bucket == first->bucket &&
-             (x.in_one_partition || protocol::slot_of(x.key) == protocol::slot_of(first->key)) && may_leave(x) &&
-             (bytes += x.request.size()) <= batch_bytes_max;
+             (x.within != batched_command::scope::slot || protocol::slot_of(x.key) == protocol::slot_of(first->key)) &&
+             may_leave(x) && (bytes += x.request.size()) <= batch_bytes_max;
     };
     auto end = std::find_if_not(first + 1, first + std::min(waiting_.end() - first, batch_commands_max), joins);
     send(first, end, requests);
@@ -45,6 +45,10 @@ void primary_line::send(batch::iterator first, batch::iterator end, requester& r
   request.pipelined = static_cast<uint16_t>(end - first);
   request.read_only = std::all_of(first, end, [](const batched_command& x) { return x.follower_read; });
   request.needs_outcome = std::any_of(first, end, [](const batched_command& x) { return x.pops; });
+  request.crosses = first->crosses || std::any_of(first + 1, end, [first](const batched_command& x) {
+                      return x.crosses || (x.within == batched_command::scope::bucket &&
+                                           protocol::slot_of(x.key) != protocol::slot_of(first->key));
+                    });
   for (auto x = first; x != end; ++x)
     requests.in_flight().lock(requests.in_flight().at(x->sequence));
   if (end - first == 1) {

@@ -1,8 +1,9 @@
 // The commands of one connection that wait to be sent to the primaries of strong buckets.
 //
 // Commands leave in their order. One leaves when no earlier one that conflicts with it is in flight; in a bucket with
-// one partition, when none is in flight at all. The commands behind it that go to the same primary leave with it, as
-// one transaction. So they take effect in their order whichever primary receives them, and they share one commit.
+// one partition or ordered pipelines, when none is in flight at all. The commands behind it within its scope leave with
+// it, as one transaction. So they take effect in their order whichever primary receives them, and they share one
+// commit.
 #pragma once
 
 #include "messages/client.hpp"
@@ -16,13 +17,21 @@ namespace crema::gateway::resp {
 class requester;
 
 struct batched_command {
+  /// The commands that can share a batch, and that keep their order.
+  enum class scope : uint8_t {
+    slot,      ///< A batch has one slot, and order holds per key.
+    partition, ///< The whole bucket, which has one partition.
+    bucket,    ///< The whole bucket, across its partitions.
+  };
+
   uint64_t sequence = 0;
   bucket_id bucket = 0;
   std::string key;     ///< The first key, which selects the primary.
   std::string request; ///< From strong::encode_command().
   bool follower_read = false;
-  bool in_one_partition = false; ///< True if the bucket is.
+  scope within = scope::slot;
   bool pops = false;
+  bool crosses = false;          ///< Its keys are in several partitions.
   bool alone = false;            ///< A batch with this command was refused as a whole.
 };
 

@@ -27,34 +27,54 @@ size_t bytes_of(const argument_views& args) {
   return bytes;
 }
 
-/// One primary can run only what concerns its own partition.
-/// @param first the first key of the transaction so far, if any. @returns the first key, if there is one now.
-result<std::string_view> check_keys(const call& c, std::string_view first) {
+vnode_id place_of(const call& c, std::string_view key) {
+  const auto& bucket = c.client.bucket();
+  return {bucket.id, bucket.partition_of(key.empty() ? any_key : key, c.env.opts().partitions)};
+}
+
+struct declared_keys {
+  std::string_view first{}; ///< It selects the primary. Empty: there is no key.
+  bool crosses = false;     ///< Another key is in another partition.
+};
+
+/// Adds the keys of the command to those that its transaction has so far.
+result<declared_keys> check_keys(const call& c, declared_keys keys = {}) {
   result<void> checked;
   c.spec.for_each_key(c.args, [&](size_t i, unsigned /*use*/) {
     auto key = c.args[i];
     if (checked)
       checked = check_key(key);
-    if (first.empty())
-      first = key;
-    else if (checked && !c.client.bucket().in_one_partition && protocol::slot_of(key) != protocol::slot_of(first))
-      checked = fail("CROSSSLOT Keys in request don't hash to the same slot (give them one {tag}, or use a bucket with "
-                     "\"transactions\": \"bucket\")");
+    if (keys.first.empty()) {
+      keys.first = key;
+    } else if (checked && !keys.crosses && !c.client.bucket().in_one_partition &&
+               protocol::slot_of(key) != protocol::slot_of(keys.first)) {
+      checked = check_crossing(c);
+      keys.crosses = place_of(c, key).partition != place_of(c, keys.first).partition;
+    }
   });
-  return checked.map([first] { return first; });
+  return checked.map([keys] { return keys; });
 }
 
 /// For a later WAIT.
 void note_write(call& c, std::string_view key, bool read_only) {
-  if (!c.spec.may_write() || read_only || c.spec.has(flag::watches))
-    return;
-  auto partitions = c.env.opts().partitions;
-  c.client.replicas.note_write({c.client.bucket().id, c.client.bucket().partition_of(key, partitions)}, partitions);
+  if (c.spec.may_write() && !read_only && !c.spec.has(flag::watches))
+    c.client.replicas.note_write(place_of(c, key), c.env.opts().partitions);
 }
 
-vnode_id place_of(const call& c, std::string_view key) {
-  const auto& bucket = c.client.bucket();
-  return {bucket.id, bucket.partition_of(key.empty() ? any_key : key, c.env.opts().partitions)};
+/// The same for the partitions beyond that of the first key.
+void note_other_writes(call& c, const declared_keys& keys) {
+  if (c.client.bucket().in_one_partition || !c.spec.may_write())
+    return;
+  if (c.spec.has(flag::runs_script) || (c.spec.has(flag::write) && !c.spec.takes_keys()))
+    c.client.replicas.note_write_anywhere(c.client.bucket().id);
+  else if (keys.crosses)
+    c.spec.for_each_key(c.args, [&c](size_t i, unsigned /*use*/) { note_write(c, c.args[i], false); });
+}
+
+batched_command::scope batch_scope_of(const protocol::bucket& bucket) {
+  if (bucket.in_one_partition)
+    return batched_command::scope::partition;
+  return bucket.ordered_pipelines ? batched_command::scope::bucket : batched_command::scope::slot;
 }
 
 /// Any script that may write can take a job, so it counts as a pop. @param name as the primary gets it.
@@ -101,12 +121,12 @@ awaited_keys keys_awaited_by(const call& c) {
 
 /// The time for which the client is blocked does not count as the command's.
 result<void> run_blocking(call& c) {
-  CREMA_TRY(auto key, check_keys(c, {}));
+  CREMA_TRY(auto keys, check_keys(c));
   CREMA_CHECK(check_request_size(c.args));
-  auto where = place_of(c, key);
+  auto where = place_of(c, keys.first);
   c.client.show_awaited(keys_awaited_by(c));
-  if (c.spec.may_write())
-    c.client.replicas.note_write(where, c.env.opts().partitions);
+  note_write(c, keys.first, false);
+  note_other_writes(c, keys);
   c.requests.ask(c, blocking_request{where, {c.args.begin(), c.args.end()}}, [](completion& done) {
     if (done.client.set_blocked(false))
       done.command.began_us = done.client.stats.now_us;
@@ -114,7 +134,7 @@ result<void> run_blocking(call& c) {
     return true;
   });
   if (c.spec.has(flag::pops))
-    expect_pop(c, key);
+    expect_pop(c, keys.first);
   return {};
 }
 
@@ -233,6 +253,13 @@ const route& strong_route() {
   return instance;
 }
 
+result<void> check_crossing(const call& c) {
+  if (c.env.facts().may_cross_partitions())
+    return {};
+  return fail("CROSSSLOT Keys in request don't hash to the same slot (give them one {tag}, or use a bucket with "
+              "\"transactions\": \"bucket\")");
+}
+
 result<void> check_request_size(const argument_views& args, size_t bytes_before) {
   if (bytes_before + bytes_of(args) > commands::exchange_bytes_max)
     return fail("TOOBIG a command or transaction of more than " + std::to_string(commands::exchange_bytes_max) +
@@ -242,11 +269,13 @@ result<void> check_request_size(const argument_views& args, size_t bytes_before)
 
 result<void> add_to_transaction(call& c, const argument_views& args) {
   auto& multi = c.client.multi;
-  CREMA_TRY(auto first, check_keys(c, multi.first_key));
+  CREMA_TRY(auto keys, check_keys(c, {multi.first_key, multi.crosses}));
   CREMA_CHECK(check_request_size(args, multi.bytes));
   multi.bytes += bytes_of(args);
   if (multi.first_key.empty())
-    multi.first_key = first;
+    multi.first_key = keys.first;
+  multi.crosses = keys.crosses;
+  note_other_writes(c, keys);
   return {};
 }
 
@@ -257,33 +286,37 @@ result<void> send_to_primary(call& c, const argument_views& args, completion_fn 
     c.reply.simple("QUEUED");
     return {};
   }
-  CREMA_TRY(auto key, check_keys(c, {}));
+  CREMA_TRY(auto keys, check_keys(c));
   CREMA_CHECK(check_request_size(args));
   const auto& bucket = c.client.bucket();
   auto follower_read = c.spec.run.data != nullptr && commands::allows_follower_read(c.spec);
-  key = key.empty() ? any_key : key;
+  auto key = keys.first.empty() ? any_key : keys.first;
   note_write(c, key, follower_read);
+  note_other_writes(c, keys);
   auto encoded = protocol::strong::encode_command(args);
   auto pops = c.spec.has(flag::pops) || (c.spec.has(flag::runs_script) && is_writing_script(args.front()));
   if (c.explained) {
     auto request = primary_request(bucket, key, std::move(encoded), follower_read);
     request.needs_outcome = pops;
+    request.crosses = keys.crosses;
     c.requests.ask(c, std::move(request), std::move(complete));
   } else {
     c.requests.line().add({c.requests.begin_with_keys(c, std::move(complete)), bucket.id, std::string{key},
-                           std::move(encoded), follower_read, bucket.in_one_partition, pops});
+                           std::move(encoded), follower_read, batch_scope_of(bucket), pops, keys.crosses});
   }
   if (pops)
     expect_pop(c, key);
   return {};
 }
 
-void ask_primary(call& c, const protocol::strong::request& what, std::string_view key, completion_fn complete) {
+void ask_primary(call& c, const protocol::strong::request& what, std::string_view key, completion_fn complete,
+                 bool crosses) {
   auto request =
       primary_request(c.client.bucket(), key, protocol::strong::encode(what), protocol::strong::read_only(what));
   note_write(c, request.key, request.read_only);
   auto pops = pops_of(c, what, key);
   request.needs_outcome = pops.has_value();
+  request.crosses = crosses;
   c.requests.ask(c, std::move(request), std::move(complete));
   if (pops)
     c.requests.in_flight().expect_pop(std::move(*pops));

@@ -13,9 +13,13 @@ client_request primary_request(const protocol::bucket& bucket, std::string_view 
 /// @param args what the primary runs, which for a script differs from what the client sent.
 result<void> send_to_primary(call& c, const argument_views& args, completion_fn complete);
 /// Sends a request at once. @param key selects the primary; empty: any will do.
-void ask_primary(call& c, const protocol::strong::request& what, std::string_view key, completion_fn complete);
-/// Adds the size and the keys of the command to the transaction. Fails if one primary cannot take all of it.
+/// @param crosses as in client_request.
+void ask_primary(call& c, const protocol::strong::request& what, std::string_view key, completion_fn complete,
+                 bool crosses = false);
+/// Adds the size and the keys of the command to the transaction. Fails if it cannot run as one request.
 result<void> add_to_transaction(call& c, const argument_views& args);
+/// Fails during an upgrade, while requests cannot cross partitions.
+result<void> check_crossing(const call& c);
 result<void> check_request_size(const argument_views& args, size_t bytes_before = 0);
 
 /// Decodes the reply of a primary. The result is an error reply if there is none.

@@ -42,7 +42,7 @@ result<void> queue_command(call& c) {
   if (data == nullptr)
     return fail("ERR " + to_upper(c.spec.name) +
                 " cannot be a part of a transaction: send it before MULTI or after EXEC");
-  if (data->as_listing != nullptr && !c.client.bucket().in_one_partition)
+  if (data->as_listing != nullptr && !c.client.bucket().in_one_partition && !c.env.facts().may_cross_partitions())
     return fail("ERR " + std::string(c.spec.name) +
                 " is about all partitions: send it outside MULTI, or use a bucket with \"transactions\": \"bucket\"");
   if (c.spec.has(flag::denyoom) && is_out_of_budget(c))
@@ -243,7 +243,8 @@ result<void> run_exec(call& c) {
   for (const auto& args : multi.commands)
     finish.lookups.push_back(count_queued(c.client.stats, args.front()));
   CREMA_TRY(auto complete, with_flushall(c, multi.commands, std::move(finish)));
-  ask_primary(c, {std::move(multi.commands), true, std::move(multi.watched)}, multi.first_key, std::move(complete));
+  ask_primary(c, {std::move(multi.commands), true, std::move(multi.watched)}, multi.first_key, std::move(complete),
+              multi.crosses);
   return {};
 }
 

@@ -47,7 +47,7 @@ void strong_operation::start() {
     client_ = awaited->client();
     number_ = awaited->open({request.bucket, partition});
   }
-  if (!request.read_only || !read_here())
+  if (!request.read_only || request.crosses || !read_here())
     ask_primary();
 }
 
