@@ -52,6 +52,8 @@ struct child_node {
       words.insert(words.end(), {"--config", options.config_file});
     if (!options.recovery_file.empty())
       words.insert(words.end(), {"--recovery-password-file", options.recovery_file});
+    if (options.sharded)
+      words.emplace_back("--sharded");
     if (options.skip_unsupported)
       words.insert(words.end(), {"--skip-unsupported", "yes"});
     words.insert(words.end(), options.redis.arguments.begin(), options.redis.arguments.end());

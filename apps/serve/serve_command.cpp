@@ -39,6 +39,12 @@ public:
     return is_shared_with_redis(name) ? option->take_last() : option;
   }
 
+  /// An option that needs no value. In the environment it is yes or no.
+  void add_switch(CLI::App& command, const std::string& name, const std::string& description) {
+    options_[name] = command.add_flag_callback(
+        "--" + name, [&text = texts_[name]] { text = "yes"; }, description);
+  }
+
   /// Fills in CREMA_HTTP_PORT for --http-port, and so on.
   void read_environment() {
     auto has_secret = has("secret") || has("secret-file");
@@ -253,6 +259,8 @@ result<serve_options> read_options(given_options given) {
     return given.wrong("name", fmt::format("{} {} (allowed: {})", config::quoted(x.name), why, config::name_allowed));
   CREMA_TRY(x.protected_mode, given.yes_or_no("protected-mode"));
   CREMA_TRY(x.cluster_enabled, given.yes_or_no("cluster-enabled"));
+  CREMA_TRY(auto sharded, given.yes_or_no("sharded"));
+  x.sharded = sharded.value_or(false);
   CREMA_TRY(auto skips, given.yes_or_no("skip-unsupported"));
   x.skip_unsupported = skips.value_or(false);
   return x;
@@ -300,6 +308,9 @@ void add_serve_command(CLI::App& app, action& chosen) {
       "Run a cluster of so many processes on this machine, on --port and the ports after it. With --join: the number "
       "of "
       "nodes behind its names");
+  given->add_switch(
+      *command, "sharded",
+      "Found a cluster that spreads each db over all nodes, so that each further node adds disk and throughput");
   add("name", "NAME", "The name of this node, read at its first start (default: HOST-PORT as advertised)");
   add("peer-port", "PORT", "The port for other nodes (default: --port plus 10111, so 16490)");
   add("sentinel-port", "PORT", "The port for Sentinel clients, or 0 (default: --port plus 20000, if that is free)");

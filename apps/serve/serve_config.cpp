@@ -78,11 +78,14 @@ result<uint16_t> choose_http_port(const serve_options& options) {
   return port;
 }
 
-nlohmann::json dbs_of_redis() {
+nlohmann::json dbs_of_redis(bool sharded) {
   auto buckets = nlohmann::json::array();
   for (uint16_t db = 0; db < protocol::served_dbs; ++db)
     buckets.push_back(
         {{"name", db == 0 ? "default" : fmt::format("db{}", db)}, {"mode", "strong"}, {"transactions", "bucket"}});
+  if (sharded)
+    for (auto& x : buckets)
+      x.update({{"transactions", "slot"}, {"ordered_pipelines", true}});
   return buckets;
 }
 
@@ -105,7 +108,11 @@ result<config::cluster_config> serve_config(const serve_options& options, const 
     tree["protected_mode"] = options.protected_mode.value_or(true);
   if (options.cluster_enabled)
     tree["cluster_enabled"] = *options.cluster_enabled;
-  tree["buckets"] = dbs_of_redis();
+  // Every partition of every db has a log, and a flush or backup locks all partitions of its db.
+  constexpr int sharded_partitions = 32;
+  if (directory.record.sharded)
+    tree.emplace("partitions", sharded_partitions);
+  tree["buckets"] = dbs_of_redis(directory.record.sharded);
   tree["nodes"] = nlohmann::json::array({{{"name", directory.record.name}, {"host", advertised.host}}});
   if (auto& peers = tree["peers"]; peers.is_null() || peers.is_object())
     peers["secret_file"] = directory.secret_file();

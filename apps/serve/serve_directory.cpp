@@ -32,6 +32,7 @@ std::string encode_record(const serve_record& x) {
   tree["users"] = x.users;
   tree["users_hash"] = x.users_hash;
   tree["has_begun_load"] = x.has_begun_load;
+  tree["sharded"] = x.sharded;
   return json_text(tree, 2) + "\n";
 }
 
@@ -51,6 +52,7 @@ std::optional<serve_record> decode_record(const std::string& text) {
   x.users = config::texts_in(*tree, "users");
   x.users_hash = config::text_in(*tree, "users_hash");
   x.has_begun_load = config::field_in(*tree, "has_begun_load") == true;
+  x.sharded = config::field_in(*tree, "sharded") == true;
   if (tree->contains("requirepass"))
     x.password = config::text_in(*tree, "requirepass");
   if (tree->contains("join") && !config::read_address(config::text_in(*tree, "join"), x.join.emplace()).empty())

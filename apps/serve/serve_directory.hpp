@@ -29,6 +29,7 @@ struct serve_record {
   std::vector<std::string> users;              ///< The names of the users that the options have last defined.
   std::string users_hash;                      ///< A hash of their rules.
   bool has_begun_load = false;                 ///< A start has begun to load the files of Redis.
+  bool sharded = false;                        ///< The first start had --sharded.
 
   bool has_served() const { return password.has_value(); }
 };

@@ -96,6 +96,14 @@ result<node_hooks::addresses> serve_hooks::on_start(const protocol::ring& ring) 
   const auto& record = directory_.record;
   if (finds_another_cluster(ring))
     return refuse_merge();
+  if (options_.sharded &&
+      std::none_of(ring.buckets.begin(), ring.buckets.end(), std::mem_fn(&protocol::bucket::is_sharded))) {
+    constexpr const char* why = "--sharded: this cluster was founded without it, and its dbs cannot be split. Leave "
+                                "the option out, or restore a backup into a new cluster";
+    if (!record.joins)
+      return fail(why);
+    log_->warn("{}", why); // The node is a member by now, and the cluster counts on it.
+  }
   started_ = std::chrono::steady_clock::now();
   CREMA_TRY(loads_data_, load_.plan(ring, is_new_, *log_));
   note_members(ring);

@@ -156,6 +156,8 @@ result<int> start_and_run(const serve_options& options) {
     return fail(identity.what.error);
   auto is_new = !identity.record;
   auto stored_name = is_new ? "" : identity.record->who.node;
+  if (is_new || !directory.record.has_served())
+    directory.record.sharded = options.sharded;
 
   // The name in a list of --join still leads to the node when its address has changed.
   auto detected = options.advertise ? "" : own_host(options, directory.record.host);

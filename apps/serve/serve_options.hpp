@@ -39,6 +39,7 @@ struct serve_options {
   std::string config_file;
   std::optional<bool> protected_mode, cluster_enabled;
   std::string recovery_file;
+  bool sharded = false;     ///< A new cluster spreads each db over all nodes.
   bool check_only = false;  ///< Run the checks of a start, and write nothing.
   uint16_t nodes = 0;       ///< Not 0: run a cluster of so many processes.
   uint16_t local_nodes = 0; ///< Not 0: this node is one of such a cluster.

@@ -64,8 +64,9 @@ std::map<node_id, uint64_t> bytes_owned(const ring& now, const bytes_by_vnode& b
 bool is_unused_db(const bucket& b, const cluster_sizes& sizes) {
   auto size = sizes.buckets.find(b.id);
   auto rate = sizes.requests_per_second.find(b.id);
-  return b.in_one_partition && b.db != 0 && b.name == "db" + std::to_string(b.db) && size != sizes.buckets.end() &&
-         size->second.keys == 0 && (rate == sizes.requests_per_second.end() || rate->second < 1);
+  return (b.in_one_partition || b.ordered_pipelines) && b.db != 0 && b.name == "db" + std::to_string(b.db) &&
+         size != sizes.buckets.end() && size->second.keys == 0 &&
+         (rate == sizes.requests_per_second.end() || rate->second < 1);
 }
 
 } // namespace crema::protocol

@@ -36,6 +36,10 @@ std::vector<std::string> regroup_serve_arguments(const CLI::App& command, const 
       words.push_back(*next++); // Even a password that begins with dashes.
     while ((own == nullptr || name == "--bind") && next != arguments.end() && !is_long_flag(*next))
       words.push_back(*next++);
+    if (name == "--sharded" && words.size() == 1 && next != arguments.end() && (*next == "yes" || *next == "no"))
+      words.push_back(*next++);
+    if (name == "--sharded" && words.size() == 2)
+      words = {joined(words, "=")};
     if (own == nullptr) {
       words.front().erase(0, 2);
       words = {directive_option, line_with_words(words)};
