@@ -50,6 +50,8 @@ bool bucket_saver::save(const std::string& bucket, bool by_snapshots) {
     return lost_nodes();
   if (!by_snapshots && !save_key_by_key())
     return false;
+  if (by_snapshots && !order_.one_partition && !open_cut())
+    return false;
   for (uint32_t partition = 0; by_snapshots && partition < (order_.one_partition ? 1 : order_.partitions); ++partition)
     if (!save_partition(partition))
       return false;
@@ -65,23 +67,63 @@ std::optional<resp_reply> bucket_saver::ask_snapshot(const std::vector<std::stri
   auto told = goes_on() ? nodes_.ask(words) : std::nullopt;
   if (!told)
     return lost_nodes(), std::nullopt;
-  if (!told->is_error())
-    return told;
-  if (told->text.rfind("NOSNAPSHOT", 0) == 0)
+  return check_snapshot_reply(*told) ? std::move(told) : std::nullopt;
+}
+
+bool bucket_saver::check_snapshot_reply(const resp_reply& told) {
+  if (!told.is_error())
+    return true;
+  if (told.text.rfind("NOSNAPSHOT", 0) == 0)
     setback_ = setback::snapshot_ended;
-  else if (told->text.rfind("NOPERM", 0) == 0 || told->text.find("unknown command") != std::string::npos)
+  else if (told.text.rfind("NOPERM", 0) == 0 || told.text.find("unknown command") != std::string::npos)
     setback_ = setback::no_snapshots;
-  return fail(without_code(told->text)), std::nullopt;
+  return fail(without_code(told.text));
+}
+
+/// A cluster with an older member has no cuts, but no transactions across partitions either.
+bool bucket_saver::open_cut() {
+  auto told = nodes_.ask({"KV.SNAPSHOT", "0", "CUT"});
+  if (!told)
+    return lost_nodes();
+  if (told->is_error())
+    return told->text == "ERR syntax error" || told->text.rfind("CROSSSLOT", 0) == 0 || check_snapshot_reply(*told);
+  if (told->elements.size() != order_.partitions)
+    return fail("the reply to KV.SNAPSHOT cannot be read");
+  for (auto& id : told->elements)
+    cut_.push_back({std::to_string(cut_.size()), std::move(id.text)});
+  cut_used_at_ = std::chrono::steady_clock::now();
+  return true;
+}
+
+/// A primary ends a snapshot that is not used for a minute.
+bool bucket_saver::keep_cut_open() {
+  constexpr std::chrono::seconds idle_max{20};
+  auto now = std::chrono::steady_clock::now();
+  if (cut_.empty() || now - cut_used_at_ < idle_max)
+    return true;
+  cut_used_at_ = now;
+  std::vector<command_words> reads; // They count as one request for --rate.
+  reads.reserve(cut_.size());
+  for (const auto& x : cut_)
+    reads.push_back({"KV.SNAPSHOT", x.partition, "READ", x.id});
+  auto replies = nodes_.ask_all(std::move(reads), true);
+  if (!replies)
+    return lost_nodes();
+  return std::all_of(replies->begin(), replies->end(), [this](const resp_reply& x) { return check_snapshot_reply(x); });
 }
 
 bool bucket_saver::save_partition(uint32_t partition) {
   auto number = std::to_string(partition);
-  auto opened = ask_snapshot({"KV.SNAPSHOT", number, "OPEN"});
-  if (!opened)
-    return false;
+  if (cut_.empty()) {
+    auto opened = ask_snapshot({"KV.SNAPSHOT", number, "OPEN"});
+    if (!opened)
+      return false;
+    cut_.push_back({number, std::move(opened->text)});
+  }
+  auto id = std::move(cut_.front().id);
+  cut_.pop_front();
   for (std::optional<std::string> after{""}; after;) {
-    auto listed =
-        ask_snapshot({"KV.SNAPSHOT", number, "LIST", opened->text, *after, std::to_string(nodes_.page_keys())});
+    auto listed = ask_snapshot({"KV.SNAPSHOT", number, "LIST", id, *after, std::to_string(nodes_.page_keys())});
     if (!listed)
       return false;
     auto& parts = listed->elements;
@@ -95,13 +137,13 @@ bool bucket_saver::save_partition(uint32_t partition) {
         x.changed = version++->text != x.before;
         ++keys_;
       }
-    if (!read_from_snapshot({number, opened->text}) || !after_page_(parts[1].elements.size()))
+    if (!read_from_snapshot({number, id}) || !keep_cut_open() || !after_page_(parts[1].elements.size()))
       return fail(out_.error());
     if (!nodes_.pace(parts[1].elements.size()))
       return lost_nodes();
     after = parts[0].what == reply_kind::nil ? std::nullopt : std::optional{parts[0].text};
   }
-  return ask_snapshot({"KV.SNAPSHOT", number, "CLOSE", opened->text}).has_value();
+  return ask_snapshot({"KV.SNAPSHOT", number, "CLOSE", id}).has_value();
 }
 
 bool bucket_saver::read_from_snapshot(const open_snapshot& from) {
@@ -147,7 +189,8 @@ bool bucket_saver::save_collection(const open_snapshot& from, const looked_at& x
       return true;
     }
     more = !part->last;
-    if (!out_.write({x.key, read.elements[0].text, {}, std::move(*part)}) || (more && !after_page_(0)))
+    if (!out_.write({x.key, read.elements[0].text, {}, std::move(*part)}) || !keep_cut_open() ||
+        (more && !after_page_(0)))
       return fail(out_.error());
   }
   ++changed_;

@@ -1,5 +1,6 @@
 // Saves what has changed in one bucket since the backup before: compares the versions of all keys with those that are
-// saved already, and reads only the values of others. A strong bucket is read from a snapshot of each partition.
+// saved already, and reads only the values of others. A strong bucket is read from a snapshot of each partition, and
+// these are opened at one moment.
 #pragma once
 
 #include "apps/backup/merged_keys.hpp"
@@ -8,6 +9,8 @@
 #include "apps/transfer/failures.hpp"
 #include "apps/transfer/pipeline.hpp"
 
+#include <chrono>
+#include <deque>
 #include <functional>
 #include <optional>
 #include <string>
@@ -46,10 +49,13 @@ private:
   bool fail(std::string why);
   bool lost_nodes();
   bool save_key_by_key();
+  bool open_cut();
+  bool keep_cut_open();
   bool save_partition(uint32_t partition);
   bool read_from_snapshot(const open_snapshot& from);
   bool save_collection(const open_snapshot& from, const looked_at& x, resp_reply& read);
   std::optional<resp_reply> ask_snapshot(const std::vector<std::string>& words);
+  bool check_snapshot_reply(const resp_reply& told);
   bool compare(const std::vector<resp_reply>& listed);
   bool ask_versions();
   bool read_changed();
@@ -67,6 +73,8 @@ private:
   std::function<bool(uint64_t)> after_page_;
 
   std::string bucket_;
+  std::deque<open_snapshot> cut_; ///< The snapshots of the partitions that have not been begun.
+  std::chrono::steady_clock::time_point cut_used_at_;
   std::optional<saved_key> next_known_;
   std::vector<looked_at> page_;
   size_t written_ = 0; ///< So many of the page are done with.

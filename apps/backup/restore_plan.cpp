@@ -84,7 +84,8 @@ public:
       return create(saved, db ? "db" + into : into, db);
     }
     auto name = there->name();
-    if (there->kind() == saved.kind())
+    auto are_strong = text_in(there->settings, "mode") == "strong" && text_in(saved.settings, "mode") == "strong";
+    if (are_strong || there->kind() == saved.kind())
       return result.steps.push_back({&saved, name, nullptr, differences(saved.settings, there->settings)});
     result.refusals.push_back(fmt::format(
         "bucket {0} is of another kind here: {1}; in the backup: {2} (allowed: --bucket {3} --into NAME, which makes a "

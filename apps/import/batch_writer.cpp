@@ -131,7 +131,7 @@ void batch_writer::add(const bucket_facts& bucket, uint64_t position, std::vecto
   ++count_;
   weight_ += commands.empty() ? least_weight : 0;
   auto is_plain_set = commands.size() == 1 && commands[0].size() == 3 && iequals(commands[0][0], "set");
-  auto joins = is_plain_set && has_transactions(bucket) && options_.rate == 0;
+  auto joins = is_plain_set && target_.has_transactions(bucket) && options_.rate == 0;
   for (auto& command : commands) {
     weight_ += weight_of(command);
     if (joins && !x.commands.empty() && x.commands.back()[0] == "MSET" && x.commands.back().size() < mset_words_max) {

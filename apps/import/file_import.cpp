@@ -27,7 +27,7 @@ result<void> begin_anew(batch_writer& writer, bool has_tombstone) {
 result<void> delete_staged_keys(batch_writer& writer) {
   auto is_staged = [](const std::string& key) { return key.rfind("crema:partial:{", 0) == 0; };
   for (const auto* bucket : writer.claimed())
-    if (bucket->strong && !has_transactions(*bucket) && !writer.options().merge)
+    if (bucket->strong && !writer.target().has_transactions(*bucket) && !writer.options().merge)
       CREMA_CHECK(writer.delete_keys(*bucket, is_staged));
   return {};
 }
@@ -80,6 +80,8 @@ result<void> import_files(const import_options& options, std::vector<byte_file>&
   CREMA_TRY(auto found, survey::of(files, options.quiet));
   if (options.merge && found.commands() > 0)
     return fail("the commands of an append-only file need dbs of their own, so --merge is not possible");
+  if (found.commands() == 0)
+    target.allow_repeated_writes();
   std::vector<slot_set> flushed;
   if (files.back().shard > 0 && !options.merge) {
     CREMA_TRY(flushed, check_shards(files, options));

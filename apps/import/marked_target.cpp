@@ -9,6 +9,7 @@
 #include "commands/table.hpp"
 #include "config/json_reader.hpp"
 #include "config/loose_json.hpp"
+#include "protocol/message_version.hpp"
 
 #include <thread>
 
@@ -47,6 +48,9 @@ result<void> marked_target::open() {
   for (const auto& x : config::list_in(status->tree, "buckets"))
     if (x.value("maxmemory", uint64_t{0}) != 0 && config::text_in(x, "maxmemory_policy") != "noeviction")
       evicting_buckets_.insert(config::text_in(x, "name"));
+  for (const auto& x : config::list_in(status->tree, "members"))
+    if (auto version = config::number_in(x, "message_version"); version != 0 && version < first_with_transactions)
+      crosses_partitions_ = false;
   auto addresses = nodes_to_ask(options_.nodes);
   for (const auto& x : members_in(status->tree))
     if (std::find(addresses.begin(), addresses.end(), x.where) == addresses.end())

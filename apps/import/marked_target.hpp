@@ -1,4 +1,4 @@
-// The cluster that an import writes to. In a strong bucket with one partition, each transaction takes effect once:
+// The cluster that an import writes to. In a strong bucket, each transaction takes effect once:
 //
 //   WATCH marker, GET marker; if it still has the old value: MULTI, the writes, SET marker new, EXEC
 //
@@ -15,8 +15,6 @@
 
 namespace crema::cli::importer {
 
-inline bool has_transactions(const bucket_facts& bucket) { return bucket.strong && bucket.one_partition; }
-
 class marked_target {
 public:
   explicit marked_target(const transfer_options& options) : options_(options) {}
@@ -27,6 +25,11 @@ public:
   const bucket_facts* find_bucket(const std::string& name) const { return nodes_->find_bucket(name); }
   const bucket_facts* bucket_with_db(uint64_t db) const;
   uint64_t now_ms() const;
+  bool has_transactions(const bucket_facts& bucket) const {
+    return bucket.strong && (bucket.one_partition || crosses_partitions_);
+  }
+  /// Spares sharded buckets the cost of transactions. Call it before the first write, if all writes may be repeated.
+  void allow_repeated_writes() { crosses_partitions_ = false; }
 
   /// Sends the writes and the new marker without waiting. An empty marker is deleted. Call end() before anything else.
   /// @pre read_marker() was called for the bucket.
@@ -74,6 +77,7 @@ private:
   std::optional<pipeline> nodes_;
   std::optional<collection_writer> collections_;
   int64_t clock_offset_ms_ = 0;
+  bool crosses_partitions_ = true;
   std::map<uint64_t, std::string> markers_; ///< By db.
   std::set<std::string> evicting_buckets_;
   std::optional<transaction> open_;

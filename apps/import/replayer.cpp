@@ -62,7 +62,7 @@ result<void> replayer::on_part(key_part&& part) {
   CREMA_TRY(const auto* bucket, bucket_of(part.db));
   if (bucket == nullptr || (!part.is_string() && !bucket->strong))
     return end_record();
-  auto can_resume_after = part.content.last || has_transactions(*bucket);
+  auto can_resume_after = part.content.last || writer_.target().has_transactions(*bucket);
   CREMA_CHECK(write_part(*bucket, std::move(part)));
   return can_resume_after ? end_record() : result<void>{};
 }
@@ -75,7 +75,7 @@ result<void> replayer::write_part(const bucket_facts& bucket, key_part&& part) {
     ++(has_expired ? expired_keys_ : keys_);
   if (writer_.has_applied(bucket, position_))
     return {};
-  if (part.is_string() || has_transactions(bucket)) {
+  if (part.is_string() || writer_.target().has_transactions(bucket)) {
     content.cancelled = content.cancelled || has_expired;
     auto expires_at = expiry_.stored(content.expires_at);
     writer_.add(bucket, position_, expiry_.hold_fields(commands_for_part(std::move(part), expires_at)));

@@ -23,12 +23,12 @@ result<const bucket_facts*> route_db(const import_options& options, const marked
                 fmt::format("db {0}: the cluster has no bucket {1} ('crema ctl bucket create NAME db={0} "
                             "mode=strong transactions=bucket' makes one, --db {0}:BUCKET names another)",
                             db, *name));
-  if (bucket != nullptr && for_log && !has_transactions(*bucket))
-    return fail(
-        fmt::format("db {0}: replication and append-only files need a strong bucket with \"transactions\": "
-                    "\"bucket\" to apply each command once, and bucket {1} is not one (allowed: --db {0}:BUCKET "
-                    "with such a bucket, an RDB file, or --scan)",
-                    db, bucket->name));
+  if (bucket != nullptr && for_log && !target.has_transactions(*bucket))
+    return fail(fmt::format("db {0}: replication and append-only files need a strong bucket "
+                            "to apply each command once, and bucket {1} {2} (allowed: --db {0}:BUCKET "
+                            "with such a bucket, an RDB file, or --scan)",
+                            db, bucket->name,
+                            bucket->strong ? "cannot do that until all members are upgraded" : "is not one"));
   return bucket;
 }
 

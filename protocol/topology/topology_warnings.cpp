@@ -86,15 +86,21 @@ uint32_t warn_of_writes_at_risk(const ring& now, const std::set<node_id>& gone, 
   std::set<uint32_t> all;
   for (const auto& b : now.buckets) {
     std::vector<uint32_t> some;
+    auto loses_any = false;
     for (uint32_t p = 0; p < now.partitions(); ++p) {
       auto owners = now.owners_of(static_cast<partition_id>(p), b.n);
       auto roles = now.roles.find({b.id, static_cast<partition_id>(p)});
       auto at_risk = b.has_primaries()
                          ? roles != now.roles.end() && count_gone(roles->second.in_sync) == roles->second.in_sync.size()
                          : count_gone(owners) >= b.w;
+      loses_any = loses_any || at_risk;
       if (at_risk && count_gone(owners) < owners.size())
         some.push_back(p);
     }
+    if (loses_any && b.is_sharded() && now.stores(stored_formats[stored_format::transactions]))
+      warnings.push_back("bucket " + b.name +
+                         ": transactions across partitions may remain in part: prepared transactions that a lost "
+                         "partition had decided are aborted, even if other partitions have applied them");
     if (some.empty())
       continue;
     all.insert(some.begin(), some.end());
