@@ -396,11 +396,12 @@ private:
   template <class Visit>
   rocksdb::Status walk(const rocksdb::ReadOptions& options, column_family which, const std::string& begin,
                        const std::optional<std::string>& end, Visit visit, scan_series* series = nullptr) const {
-    scan_series alone;
-    auto& kept = series != nullptr ? *series : alone;
-    if (!kept)
-      kept = std::make_shared<bounded_iterator>(*database_, which, options, end);
-    const auto& it = static_cast<bounded_iterator*>(kept.get())->it;
+    std::optional<bounded_iterator> alone;
+    if (series == nullptr)
+      alone.emplace(*database_, which, options, end);
+    else if (!*series)
+      *series = std::make_shared<bounded_iterator>(*database_, which, options, end);
+    const auto& it = series != nullptr ? static_cast<bounded_iterator*>(series->get())->it : alone->it;
     it->Seek(begin);
     for (std::string stop, value;; it->Seek(stop + '\0')) {
       for (; it->Valid(); it->Next())
