@@ -24,6 +24,9 @@ struct partition_use {
   uint64_t kept_bytes() const { return bytes - evictable_bytes; }
 };
 
+/// Some partition of a ranked pool is certain to evict above this size.
+constexpr uint64_t ranked_limit(uint64_t budget) { return budget + budget / 32; }
+
 class budget_pool {
 public:
   /// @param bytes 0: there is no budget. @param is_hashed the partitions get their keys by a hash, so they grow alike.
@@ -61,7 +64,7 @@ private:
   void replace(part& x, partition_use use);
   partition_use least_remote_use() const;
   bool is_outsized(const part& x) const;
-  uint64_t limit() const { return bytes_ + (is_ranked_ ? bytes_ / 32 : 0); }
+  uint64_t limit() const { return is_ranked_ ? ranked_limit(bytes_) : bytes_; }
   uint64_t excess() const;
   void choose_cutoff();
 

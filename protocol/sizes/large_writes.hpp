@@ -2,6 +2,8 @@
 // evict for it afterwards, so without a wait every client could add one such value beyond the budget.
 #pragma once
 
+#include "protocol/sizes/budget_pool.hpp"
+
 #include <chrono>
 #include <cstdint>
 
@@ -14,7 +16,6 @@ constexpr bool is_large_write(uint64_t bytes, uint64_t budget, uint32_t partitio
   return bytes > budget / partitions / 4;
 }
 
-/// Some partition is certain to evict above this size, which is the limit of a ranked budget_pool.
-constexpr bool holds_large_writes(uint64_t used, uint64_t budget) { return used > budget + budget / 32; }
+constexpr bool holds_large_writes(uint64_t used, uint64_t budget) { return used > ranked_limit(budget); }
 
 } // namespace crema::protocol
