@@ -152,7 +152,7 @@ private:
   std::optional<vote_reply> why_not_voting() const;
   void on_answer(node_id from, const agreement_message& m, monotonic now, agreement_outbox& out);
   bool counts(node_id from, const agreement_message& m);
-  void on_decided(monotonic now, agreement_outbox& out);
+  void on_decided(const std::string& value, monotonic now, agreement_outbox& out);
   void handle(node_id from, const agreement_message& m, monotonic now, agreement_outbox& out);
 
   bool names_voters(const std::string& value) const;

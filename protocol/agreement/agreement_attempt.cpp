@@ -36,8 +36,14 @@ void agreement::start(std::optional<uint64_t> request, std::string value, monoto
 void agreement::begin(monotonic now, agreement_outbox& out) {
   auto next = state_;
   next.round = std::max({state_.round, state_.cast.promised.round, attempt_->outbid_by}) + 1;
+  // The only voter is its own majority, so one write holds its ballot, its promise and its vote.
+  auto decides_alone = voters_.size() == 1 && may_vote() && !half_done();
+  if (decides_alone)
+    next.cast = {attempt_->number, {next.round, directory_}, {next.round, directory_}, attempt_->wanted};
   if (next.round > agreement_number_max || !keep(std::move(next), out))
     return end(attempt_result::disk_failed, out);
+  if (decides_alone)
+    return on_decided(attempt_->wanted, now, out);
   std::vector<node_id> nodes;
   for (const auto& x : voters_)
     nodes.push_back(x.node);
@@ -78,7 +84,7 @@ void agreement::on_answer(node_id from, const agreement_message& m, monotonic no
     attempt_->pause = options_.resend;
     return ask(now, out);
   case phase::decided:
-    return on_decided(now, out);
+    return on_decided(attempt_->running->value(), now, out);
   case phase::lost:
     return back_off(now);
   }
@@ -106,9 +112,9 @@ bool agreement::counts(node_id from, const agreement_message& m) {
   return what == m.answer.what;
 }
 
-void agreement::on_decided(monotonic now, agreement_outbox& out) {
+/// @param value may belong to the attempt, which ends here.
+void agreement::on_decided(const std::string& value, monotonic now, agreement_outbox& out) {
   auto tell_to = voters_;
-  auto value = attempt_->running->value();
   if (!learn(attempt_->number, value, out))
     return end(attempt_result::disk_failed, out);
   tell_to.insert(tell_to.end(), voters_.begin(), voters_.end());

@@ -81,6 +81,7 @@ struct bench : agreement_outbox {
     if (disk_fails)
       return false;
     disk = record;
+    ++writes;
     return true;
   }
   void decided(uint64_t number, const std::string&) override { told.push_back(number); }
@@ -103,6 +104,7 @@ struct bench : agreement_outbox {
   agreement machine;
   std::vector<std::pair<node_id, agreement_message>> sent;
   std::string disk;
+  size_t writes = 0;
   bool disk_fails = false;
   std::vector<uint64_t> told;
   std::vector<agreement_outcome> outcomes;
@@ -127,6 +129,16 @@ TEST(Agreement, OneAloneDecidesAtOnce) {
   EXPECT_EQ(x.told, std::vector<uint64_t>{2});
   ASSERT_EQ(x.sent.size(), 1U) << "the new voter is told";
   EXPECT_EQ(x.sent[0].first, b);
+}
+
+TEST(Agreement, TheOnlyVoterWritesTwiceAndKeepsAnEarlierVote) {
+  bench x{"0@100 |0|0|"};
+  x.machine.propose(1, second, x.now, x);
+  EXPECT_EQ(x.writes, 2U);
+  bench y{"0@100 |0|0|"};
+  ASSERT_EQ(y.answers(b, propose(2, {1, 9}, second)), vote_reply::yes);
+  y.machine.propose(1, "0@100 |0|5|", y.now, y);
+  EXPECT_EQ(y.machine.value(), second);
 }
 
 TEST(Agreement, SaysNothingThatItsDiskDoesNotHave) {
