@@ -62,7 +62,17 @@ std::optional<agreement_message> from_wire(const ring_message& x) {
 }
 
 constexpr const char* record_name = "agreement";
+constexpr const char* record_base_name = "agreement-base";
 constexpr const char* sealed_name = "sealed"; // On disk, since this is persisted: u64 directory.
+
+storage::status sync_record(storage::store& store, std::string_view record, std::optional<std::string_view> new_base) {
+  auto batch = store.make_batch();
+  batch->put_meta(record_name, record);
+  if (new_base)
+    batch->put_meta(record_base_name, *new_base);
+  auto written = store.write(*batch);
+  return written.ok() ? store.sync() : written;
+}
 
 } // namespace
 
@@ -75,7 +85,13 @@ bool ring_manager_state::persist(const std::string& record) {
   if (protocol::planted(protocol::bug::vote_unsaved) &&
       protocol::decode_agreement_record(record)->number == newest->epoch)
     return true;
-  return note_write(save_ring_record(*store, record));
+  if (!ring().stores(protocol::stored_formats[protocol::stored_format::ring_patches]))
+    return note_write(save_ring_record(*store, record));
+  auto [patched, new_base] = patcher.patch(*protocol::decode_agreement_record(record));
+  auto written = sync_record(*store, patched, new_base);
+  if (!written.ok())
+    patcher = {};
+  return note_write(written);
 }
 
 bool ring_manager_state::note_write(const storage::status& written) {
@@ -437,10 +453,7 @@ caf::actor spawn_ring_manager(caf::actor_system& system, ring_manager_options op
 }
 
 storage::status save_ring_record(storage::store& store, const std::string& record) {
-  auto batch = store.make_batch();
-  batch->put_meta(record_name, record);
-  auto written = store.write(*batch);
-  return written.ok() ? store.sync() : written;
+  return sync_record(store, record, std::nullopt);
 }
 
 ring_record_result load_ring_record(const storage::store& store) {
@@ -450,6 +463,12 @@ ring_record_result load_ring_record(const storage::store& store) {
   if (!stored.object)
     return {};
   auto record = protocol::decode_agreement_record(*stored.object);
+  if (protocol::is_patched_record(*stored.object)) {
+    auto base = store.get_meta(record_base_name);
+    if (!base.what.ok())
+      return {std::nullopt, base.what.error};
+    record = protocol::expand_record(*stored.object, base.object.value_or(""));
+  }
   if (!record || !protocol::decode_ring(record->value))
     return {std::nullopt, "the stored agreement on the ring does not decode"};
   return {std::move(record), {}};

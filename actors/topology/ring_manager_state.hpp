@@ -5,6 +5,7 @@
 
 #include "actors/topology/ring_manager.hpp"
 #include "actors/topology/size_survey.hpp"
+#include "protocol/agreement/patched_record.hpp"
 #include "protocol/ring/ring_encoding.hpp"
 #include "protocol/topology/pending_plans.hpp"
 #include "protocol/topology/proposer_choice.hpp"
@@ -61,6 +62,7 @@ struct ring_manager_state : protocol::agreement_outbox {
   caf::stateful_actor<ring_manager_state>* self = nullptr;
   env_ptr env;
   std::shared_ptr<storage::store> store;
+  protocol::record_patcher patcher;
   ring_values values;
   std::unique_ptr<protocol::agreement> agreed;
   protocol::ring_ptr newest;    // On disk.

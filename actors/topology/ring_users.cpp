@@ -2,6 +2,7 @@
 #include "actors/errors.hpp"
 #include "actors/topology/ring_manager.hpp"
 #include "actors/topology/ring_manager_state.hpp"
+#include "base/tunable.hpp"
 #include "config/json_text.hpp"
 #include "protocol/topology/topology_plan.hpp"
 #include "protocol/topology/user_change.hpp"
@@ -11,6 +12,9 @@ namespace crema {
 namespace {
 
 using attempt_result = protocol::agreement_outcome::result;
+
+/// Growth beyond this many settings enables patched records. Smaller rings stay readable by older releases.
+constexpr protocol::tunable<size_t> unpatched_settings_max{1000, 0, 1};
 
 /// Another epoch may come first at any time, above all with strong buckets. And members that have just been started
 /// cannot vote yet.
@@ -50,6 +54,8 @@ void propose_users(ring_manager_self self) {
       order.answer(json_text(refusal));
       continue;
     }
+    if (next->settings.size() > std::max(unpatched_settings_max(), st.ring().settings.size()))
+      st.env->formats->at(protocol::stored_format::ring_patches).wanted = true;
     auto again = [&st, order](const protocol::agreement_outcome& x) {
       if (!may_be_tried_again(x) || st.now() > order.until)
         return false;

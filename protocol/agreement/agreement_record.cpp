@@ -5,7 +5,7 @@
 namespace crema::protocol {
 
 namespace {
-constexpr uint8_t format = 1;
+constexpr uint8_t whole_record_format = 1;
 
 void write(byte_writer& out, const ballot& x) {
   out.varint(x.round);
@@ -23,9 +23,11 @@ ballot read_ballot(byte_reader& in) {
 } // namespace
 
 std::string encode(const agreement_record& x) {
+  constexpr size_t numbers_bytes_max = 80;
   std::string bytes;
+  bytes.reserve(x.value.size() + x.cast.value.size() + numbers_bytes_max);
   byte_writer out{bytes};
-  out.u8(format);
+  out.u8(whole_record_format);
   out.varint(x.number);
   out.bytes(x.value);
   write(out, x.cast.promised);
@@ -47,7 +49,7 @@ std::optional<agreement_record> decode_agreement_record(std::string_view bytes) 
   x.cast.accepted = read_ballot(in);
   x.cast.value = text();
   x.round = canonical_varint(in);
-  if (!in.finished() || version != format || x.number == 0 || x.number > agreement_number_max ||
+  if (!in.finished() || version != whole_record_format || x.number == 0 || x.number > agreement_number_max ||
       x.round > agreement_number_max || x.value.size() > agreed_value_bytes_max ||
       x.cast.value.size() > agreed_value_bytes_max || x.cast.promised < x.cast.accepted ||
       (x.cast.accepted.round == 0 && !x.cast.value.empty()))

@@ -112,3 +112,18 @@ class Functions(ClusterCase):
         self.assertEqual(self.client.call("FUNCTION", "LOAD", COUNTER + padding), b"counter")
         self.assert_error(self.client.call("FUNCTION", "LOAD", READER + padding), "ERR", "1 MiB")
         self.assertEqual(self.client.call("FCALL", "add", 1, "k", 1), 1)
+
+    def test_many_functions_are_stored_as_patches_and_survive_a_crash(self):
+        for name in range(10):
+            many = library(f"for i = 1, 101 do redis.register_function('f{name}_' .. i, function() return i end) end", name)
+            self.assertEqual(self.client.call("FUNCTION", "LOAD", many), b"%d" % name)
+        wait_until(lambda: "stores ring patches" in self.nodes["n1"].log_text(), 20 * SLOWNESS, "the format is enabled")
+        self.assertEqual(self.client.call("FUNCTION", "DELETE", 3), "OK")
+        self.assertEqual(self.client.call("FUNCTION", "LOAD", COUNTER), b"counter")
+        libraries = self.client.call("FUNCTION", "DUMP")
+        for node in self.nodes:
+            node.kill()
+        self.nodes.start()
+        for node in self.nodes:
+            self.wait_for_count(node, 0)
+            self.assertEqual(node.ask("FUNCTION", "DUMP"), libraries)

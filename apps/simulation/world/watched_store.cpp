@@ -1,5 +1,7 @@
 #include "apps/simulation/world/watched_store.hpp"
 
+#include "protocol/agreement/patched_record.hpp"
+
 namespace crema::simulation {
 
 namespace {
@@ -89,7 +91,7 @@ public:
     for (const auto& [d, vnode] : mine.closed)
       watcher_->closed(d, vnode);
     if (mine.agreement)
-      watcher_->agreed(*mine.agreement);
+      watcher_->agreed(expanded(*mine.agreement));
     return written;
   }
   std::optional<status> try_write(storage::write_batch& batch) override {
@@ -139,6 +141,11 @@ public:
   read_result get_meta(std::string_view name) const override { return inner_->get_meta(name); }
 
 private:
+  std::string expanded(const std::string& record) const {
+    auto whole = protocol::expand_record(record, inner_->get_meta("agreement-base").object.value_or(""));
+    return whole ? encode(*whole) : record;
+  }
+
   status end_sync() {
     if (!watcher_->alive())
       return {"the process is dead"};
