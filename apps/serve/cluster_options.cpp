@@ -29,7 +29,7 @@ cluster_options::cluster_options(texts settings, texts users, const std::string&
 std::vector<protocol::user_change> cluster_options::changes_for(const protocol::ring& ring) const {
   std::vector<protocol::user_change> changes;
   auto want = [&](const std::string& name, const std::string& value, bool is_setting, bool has_changed) {
-    auto stored = entry_of(is_setting ? ring.settings : ring.users, name);
+    auto stored = is_setting ? std::string{ring.settings.text_of(name)} : entry_of(ring.users, name);
     if (stored != value && (before_.has_served() ? has_changed : stored.empty()))
       changes.push_back({name, stored, value, is_setting});
   };
@@ -52,7 +52,7 @@ bool cluster_options::postpone_budget() {
 cluster_options::texts cluster_options::differences_from(const protocol::ring& ring) const {
   texts differing;
   for (const auto& [name, value] : settings_)
-    if (entry_of(ring.settings, name) != value)
+    if (ring.settings.text_of(name) != value)
       differing[name] = value;
   return differing;
 }

@@ -85,7 +85,7 @@ bool is_always_accepted(std::string_view setting, int64_t ms) {
 }
 
 /// @param wanted receives the new value if it differs.
-parameter cluster_time(const script_time& x, const call& c, ring_settings& wanted) {
+parameter cluster_time(const script_time& x, const call& c, protocol::setting_changes& wanted) {
   auto stored = c.env.setting(x.setting);
   return {x.name, stored.empty() ? std::to_string(x.usual.count()) : stored,
           [&x, &c, &wanted, stored](std::string_view text) -> std::optional<std::string> {
@@ -102,7 +102,7 @@ parameter cluster_time(const script_time& x, const call& c, ring_settings& wante
           }};
 }
 
-parameter cluster_support(const call& c, ring_settings& wanted) {
+parameter cluster_support(const call& c, protocol::setting_changes& wanted) {
   constexpr auto name = protocol::setting::cluster_enabled;
   std::string present = c.env.cluster_enabled() ? "yes" : "no";
   return {name, present, [&c, &wanted, present](std::string_view text) -> std::optional<std::string> {
@@ -144,7 +144,7 @@ constexpr budget_field maxmemory_field{protocol::setting::maxmemory, canonical_m
 constexpr budget_field policy_field{protocol::setting::maxmemory_policy, canonical_policy,
                                     [](protocol::bucket_budget x) { return std::string{protocol::word_of(x.policy)}; }};
 
-parameter budget_parameter(const budget_field& field, const call& c, ring_settings& wanted) {
+parameter budget_parameter(const budget_field& field, const call& c, protocol::setting_changes& wanted) {
   const auto* newest = c.env.view().find_bucket(c.client.bucket().id);
   auto budget = protocol::budget_of(newest != nullptr ? *newest : c.client.bucket(), *c.env.settings());
   auto set = [&field, &c, &wanted, budget](std::string_view text) -> std::optional<std::string> {
@@ -187,7 +187,7 @@ std::string password_shown(const environment& env) {
 
 // The names are those of Redis. A setting that has no meaning here has the nearest value.
 // Changes of the cluster's settings are collected in `wanted`, where an empty value removes a setting.
-std::vector<parameter> parameters(const call& c, ring_settings& wanted) {
+std::vector<parameter> parameters(const call& c, protocol::setting_changes& wanted) {
   auto& env = c.env;
   const auto& opts = env.opts();
   uint16_t last_db = 0;
@@ -235,7 +235,7 @@ unexpected cannot_set(std::string_view name, const std::string& why) {
 }
 
 void config_get(call& c) {
-  ring_settings unchanged;
+  protocol::setting_changes unchanged;
   auto all = parameters(c, unchanged);
   auto select = [&](work_meter& meter) {
     auto is_left_out = [&](const auto& x) {
@@ -253,7 +253,7 @@ void config_get(call& c) {
   }
 }
 
-result<void> set_events(const call& c, std::string_view letters, ring_settings& wanted) {
+result<void> set_events(const call& c, std::string_view letters, protocol::setting_changes& wanted) {
   constexpr auto name = protocol::setting::events;
   auto classes = commands::parse_event_classes(letters);
   if (!classes)
@@ -270,7 +270,7 @@ result<void> set_events(const call& c, std::string_view letters, ring_settings& 
 }
 
 /// True if CONFIG SET succeeds even if the ring refuses it: older members may be the cause, or no script can run.
-bool may_go_unstored(const environment& env, const ring_settings& wanted) {
+bool may_go_unstored(const environment& env, const protocol::setting_changes& wanted) {
   const auto& [name, value] = *wanted.begin();
   const auto& buckets = env.view().buckets;
   auto runs_scripts = std::any_of(buckets.begin(), buckets.end(), [](const auto& x) { return x.has_primaries(); });
@@ -284,13 +284,9 @@ void warn_of_unstored(completion& done) {
   done.out.ok();
 }
 
-void store_in_ring(call& c, const ring_settings& wanted) {
-  auto apply = [wanted](ring_settings& settings) -> result<std::string> {
-    for (const auto& [name, value] : wanted)
-      if (value.empty())
-        settings.erase(name);
-      else
-        settings[name] = value;
+void store_in_ring(call& c, const protocol::setting_changes& wanted) {
+  auto apply = [wanted](settings_draft& settings) -> result<std::string> {
+    settings.changes = wanted;
     return "";
   };
   edit_settings(c, apply, may_go_unstored(c.env, wanted) ? warn_of_unstored : nullptr);
@@ -305,7 +301,7 @@ result<void> config_set(call& c) {
     require_password(c, std::string{c.args[3]});
     return {};
   }
-  ring_settings wanted;
+  protocol::setting_changes wanted;
   auto all = parameters(c, wanted);
   std::set<std::string_view> given;
   std::vector<std::pair<const parameter*, std::string_view>> changes;

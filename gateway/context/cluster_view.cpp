@@ -67,7 +67,7 @@ cluster_view view_of(const protocol::ring& ring) {
       view.copies = std::max(view.copies, static_cast<uint32_t>(row.size()));
   view.epoch = ring.epoch;
   view.stored = ring.users;
-  view.settings = std::make_shared<const std::map<std::string, std::string>>(ring.settings);
+  view.settings = std::make_shared<const protocol::ring_settings>(ring.settings);
   for (uint32_t p = 0; p < ring.partitions(); ++p) {
     auto partition =
         bucket.in_one_partition ? bucket.partition_of({}, ring.partitions()) : static_cast<partition_id>(p);

@@ -61,11 +61,7 @@ void environment::set_view(cluster_view view) {
   news->heard(epoch);
 }
 
-std::string environment::setting(const std::string& name) const {
-  auto all = settings();
-  auto found = all->find(name);
-  return found != all->end() ? found->second : "";
-}
+std::string environment::setting(const std::string& name) const { return std::string{settings()->text_of(name)}; }
 
 bool environment::cluster_enabled() const {
   auto stored = setting(protocol::setting::cluster_enabled);

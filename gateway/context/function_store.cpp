@@ -45,12 +45,11 @@ std::string_view read_library(std::string_view encoded, Visit visit) {
 } // namespace
 
 std::optional<callable_function> find_function(const ring_settings& settings, std::string_view name) {
-  auto owner = settings.find(function_setting(name));
-  auto library = owner != settings.end() ? settings.find(library_setting(owner->second)) : owner;
-  if (library == settings.end())
+  auto library = settings.text_of(library_setting(settings.text_of(function_setting(name))));
+  if (library.empty())
     return std::nullopt;
   callable_function found;
-  found.code = read_library(library->second, [&, wanted = to_lower(name)](auto own_name, auto flags, auto) {
+  found.code = read_library(library, [&, wanted = to_lower(name)](auto own_name, auto flags, auto) {
     if (iequals(own_name, wanted))
       found = {own_name, {}, library_function{{}, {}, flags}.writes()};
   });
@@ -60,7 +59,7 @@ std::optional<callable_function> find_function(const ring_settings& settings, st
 std::vector<function_library> stored_libraries(const ring_settings& settings) {
   std::vector<function_library> all;
   auto prefix = library_setting("");
-  for (auto x = settings.lower_bound(prefix); x != settings.end() && x->first.rfind(prefix, 0) == 0; ++x) {
+  for (const auto* x = settings.lower_bound(prefix); x != settings.end() && x->first.rfind(prefix, 0) == 0; ++x) {
     auto& library = all.emplace_back();
     library.name = x->first.substr(prefix.size());
     library.code = read_library(x->second, [&](auto name, auto flags, auto description) {
@@ -70,19 +69,24 @@ std::vector<function_library> stored_libraries(const ring_settings& settings) {
   return all;
 }
 
-result<void> add_library(ring_settings& settings, const function_library& library) {
-  for (const auto& x : library.functions)
-    if (!settings.emplace(function_setting(x.name), library.name).second)
+result<void> add_library(settings_draft& settings, const function_library& library) {
+  for (const auto& x : library.functions) {
+    auto setting = function_setting(x.name);
+    if (!settings.text_of(setting).empty())
       return fail("ERR Function " + x.name + " already exists");
-  settings[library_setting(library.name)] = encode_library(library);
+    settings.changes[setting] = library.name;
+  }
+  settings.changes[library_setting(library.name)] = encode_library(library);
   return {};
 }
 
-bool remove_library(ring_settings& settings, const std::string& name) {
-  auto library = settings.extract(library_setting(name));
-  if (library)
-    read_library(library.mapped(), [&](auto function, auto, auto) { settings.erase(function_setting(function)); });
-  return !library.empty();
+bool remove_library(settings_draft& settings, const std::string& name) {
+  auto library = settings.text_of(library_setting(name));
+  if (library.empty())
+    return false;
+  read_library(library, [&](auto function, auto, auto) { settings.changes[function_setting(function)].clear(); });
+  settings.changes[library_setting(name)].clear();
+  return true;
 }
 
 } // namespace crema::gateway::resp

@@ -6,12 +6,12 @@
 
 #include "base/result.hpp"
 #include "commands/function_library.hpp"
-
-#include <map>
+#include "protocol/ring/ring_settings.hpp"
 
 namespace crema::gateway::resp {
 
-using ring_settings = std::map<std::string, std::string>;
+using protocol::ring_settings;
+using protocol::settings_draft;
 
 /// What FCALL needs. The views point into the settings.
 struct callable_function {
@@ -25,8 +25,8 @@ std::vector<commands::function_library> stored_libraries(const ring_settings& se
 
 /// Fails if another library has one of its functions; the settings are then changed in part.
 /// @pre No library has this name.
-result<void> add_library(ring_settings& settings, const commands::function_library& library);
+result<void> add_library(settings_draft& settings, const commands::function_library& library);
 /// @returns false if there is no such library.
-bool remove_library(ring_settings& settings, const std::string& name);
+bool remove_library(settings_draft& settings, const std::string& name);
 
 } // namespace crema::gateway::resp

@@ -40,7 +40,7 @@ struct endpoint {
   uint16_t port = 0;
 };
 
-using shared_settings = std::shared_ptr<const std::map<std::string, std::string>>;
+using shared_settings = std::shared_ptr<const protocol::ring_settings>;
 
 /// What clients may know of the cluster; it changes while the node runs.
 struct cluster_view {
@@ -63,7 +63,7 @@ struct cluster_view {
   acl::stored_users stored;
   std::shared_ptr<const acl::user_table> users; ///< What `stored` means. The environment sets it.
   /// protocol::ring::settings. environment::set_view() takes them out.
-  shared_settings settings = std::make_shared<std::map<std::string, std::string>>();
+  shared_settings settings = std::make_shared<protocol::ring_settings>();
 
   /// By name or, if it is a number, by db.
   const protocol::bucket* find_bucket(std::string_view name_or_db) const;

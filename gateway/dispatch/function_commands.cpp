@@ -15,14 +15,14 @@ using commands::function_library;
 using library_compiler = std::function<result<function_library>(const std::string& code)>;
 
 /// @param apply runs on another thread, because compiling is slow.
-void edit_libraries(call& c, std::function<result<std::string>(ring_settings&, const library_compiler&)> apply) {
-  edit_settings(c, [apply = std::move(apply), facts = c.env.opts().facts](ring_settings& settings) {
+void edit_libraries(call& c, std::function<result<std::string>(settings_draft&, const library_compiler&)> apply) {
+  edit_settings(c, [apply = std::move(apply), facts = c.env.opts().facts](settings_draft& settings) {
     return apply(settings, [&facts](const std::string& code) { return facts->compile_library(code); });
   });
 }
 
-void remove_all_libraries(ring_settings& settings) {
-  for (const auto& x : stored_libraries(settings))
+void remove_all_libraries(settings_draft& settings) {
+  for (const auto& x : stored_libraries(settings.before))
     remove_library(settings, x.name);
 }
 

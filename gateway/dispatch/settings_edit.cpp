@@ -12,25 +12,22 @@ struct pending_edit {
   int retries_left = 100;
 };
 
-std::vector<protocol::user_change> changed_settings(const ring_settings& before, const ring_settings& after) {
+std::vector<protocol::user_change> changed_settings(const settings_draft& draft) {
   std::vector<protocol::user_change> changes;
-  for (const auto& [name, text] : before)
-    if (auto now = after.find(name); now == after.end() || now->second != text)
-      changes.push_back({name, text, now == after.end() ? "" : now->second, true});
-  for (const auto& [name, text] : after)
-    if (before.count(name) == 0)
-      changes.push_back({name, {}, text, true});
+  for (const auto& [name, text] : draft.changes)
+    if (auto before = draft.before.text_of(name); before != text)
+      changes.push_back({name, std::string{before}, text, true});
   return changes;
 }
 
 user_update update_for(const environment& env, const std::shared_ptr<pending_edit>& edit) {
   return {[edit, before = env.settings()]() -> users_wanted {
-    auto after = *before;
-    auto answer = edit->apply(after);
+    settings_draft draft{*before};
+    auto answer = edit->apply(draft);
     if (!answer) // The reply gets its code again.
       return {{}, answer.error().text.substr(answer.error().text.find(' ') + 1)};
     edit->answer = std::move(*answer);
-    return {changed_settings(*before, after), {}};
+    return {changed_settings(draft), {}};
   }};
 }
 

@@ -10,7 +10,7 @@
 namespace crema::gateway::resp {
 
 /// Runs on another thread, and perhaps several times. @returns the text to reply with; empty: OK.
-using settings_edit = std::function<result<std::string>(ring_settings&)>;
+using settings_edit = std::function<result<std::string>(settings_draft&)>;
 
 /// Replies when this node knows the new settings. Applications make such edits when they start, often at several nodes
 /// at once, so an edit that the ring refuses as outdated is repeated after a delay. A part of EXEC cannot wait: it

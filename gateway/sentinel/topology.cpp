@@ -45,7 +45,7 @@ std::vector<std::string> known_master_names(const environment& env, const sentin
   auto settings = env.settings();
   for (const auto& [setting, value] : *settings)
     if (setting.rfind(monitored_prefix, 0) == 0)
-      names.insert(setting.substr(monitored_prefix.size()));
+      names.emplace(setting.substr(monitored_prefix.size()));
   return {names.begin(), names.end()};
 }
 

@@ -5,6 +5,7 @@
 #include "base/types.hpp"
 #include "protocol/modes/strong/roles.hpp"
 #include "protocol/ring/bucket.hpp"
+#include "protocol/ring/ring_settings.hpp"
 #include "protocol/ring/stored_format.hpp"
 
 #include <map>
@@ -141,7 +142,7 @@ struct ring {
   /// Clients by name, and what each may do, in the words of the gateway (gateway/acl/user.hpp).
   std::map<std::string, std::string> users;
   /// Values that hold for the whole cluster. A ring that has any can be read only by nodes of message version 23.
-  std::map<std::string, std::string> settings;
+  ring_settings settings;
 
   bool stores(const format_row& format) const { return settings.count(format.setting) > 0; }
   /// True if it has a budget or an eviction policy.

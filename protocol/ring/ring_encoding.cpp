@@ -299,7 +299,7 @@ bool read_rest(byte_reader& in, uint8_t its_format, ring& x) {
   if (its_format >= format_users)
     read_texts(in, x.users);
   if (its_format >= format_settings)
-    read_texts(in, x.settings);
+    x.settings = ring_settings::read(in);
   if (in.u8() == 0)
     return in.ok();
   x.job.emplace();
@@ -344,7 +344,7 @@ std::string encode_ring(const ring& x) {
   if (its_format >= format_users)
     write_texts(out, x.users);
   if (its_format >= format_settings)
-    write_texts(out, x.settings);
+    x.settings.write(out);
   out.u8(x.job ? 1 : 0);
   if (!x.job)
     return bytes;

@@ -23,8 +23,7 @@ struct script_times {
   static script_times of(const ring& x) {
     static constexpr int64_t endless_ms = int64_t{1} << 42; // More than a century, and still fits into nanoseconds.
     auto read = [&x](const char* name, std::chrono::milliseconds otherwise) {
-      auto found = x.settings.find(name);
-      auto number = found != x.settings.end() ? to_integer(found->second) : std::nullopt;
+      auto number = to_integer(x.settings.text_of(name));
       return number ? std::chrono::milliseconds{std::clamp<int64_t>(*number, 0, endless_ms)} : otherwise;
     };
     script_times usual;

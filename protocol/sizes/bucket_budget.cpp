@@ -11,20 +11,18 @@ constexpr std::string_view bucket_setting_prefix = "bucket/";
 
 } // namespace
 
-bucket_budget budget_of(const bucket& b, const std::map<std::string, std::string>& settings) {
+bucket_budget budget_of(const bucket& b, const ring_settings& settings) {
   if (b.has_eviction_settings() || !is_db_of_redis(b) || settings.count(setting::served) == 0)
     return {b.maxmemory, b.maxmemory_policy, false};
   bucket_budget shared;
   shared.is_shared = true;
-  if (auto found = settings.find(setting::maxmemory); found != settings.end())
-    shared.bytes = parse_whole<uint64_t>(found->second).value_or(0);
-  if (auto found = settings.find(setting::maxmemory_policy); found != settings.end())
-    shared.policy = policy_named(found->second).value_or(shared.policy);
+  shared.bytes = parse_whole<uint64_t>(settings.text_of(setting::maxmemory)).value_or(0);
+  shared.policy = policy_named(settings.text_of(setting::maxmemory_policy)).value_or(shared.policy);
   return shared;
 }
 
 std::vector<bucket_id> buckets_in_budget(const bucket& b, const std::vector<bucket>& all,
-                                         const std::map<std::string, std::string>& settings) {
+                                         const ring_settings& settings) {
   if (!budget_of(b, settings).is_shared)
     return {b.id};
   std::vector<bucket_id> ids;

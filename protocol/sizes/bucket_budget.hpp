@@ -15,10 +15,10 @@ struct bucket_budget {
 };
 
 /// @param settings ring::settings.
-bucket_budget budget_of(const bucket& b, const std::map<std::string, std::string>& settings);
+bucket_budget budget_of(const bucket& b, const ring_settings& settings);
 /// The buckets whose data counts against the budget of `b`, including `b`.
 std::vector<bucket_id> buckets_in_budget(const bucket& b, const std::vector<bucket>& all,
-                                         const std::map<std::string, std::string>& settings);
+                                         const ring_settings& settings);
 
 /// The name by which a user_change addresses a field of a bucket, so that one CONFIG SET is one epoch.
 /// @param name setting::maxmemory or setting::maxmemory_policy.

@@ -46,8 +46,8 @@ TEST(ConfigCommands, SetTakesAllOrNothing) {
 
 TEST(ConfigCommands, ScriptTimesAreSettingsOfTheCluster) {
   auto opts = test_options();
-  opts.cluster_now.settings = std::make_shared<const std::map<std::string, std::string>>(
-      std::map<std::string, std::string>{{"busy-reply-threshold", "10"}});
+  opts.cluster_now.settings =
+      std::make_shared<const protocol::ring_settings>(protocol::ring_settings{}.with({{"busy-reply-threshold", "10"}}));
   dialogue d{opts};
   EXPECT_EQ(d.call({"CONFIG", "GET", "lua-time-limit"}), "*2\r\n$14\r\nlua-time-limit\r\n$2\r\n10\r\n");
   EXPECT_TRUE(contains(d.call({"CONFIG", "GET", "script-cpu-limit"}), "60000"));

@@ -170,8 +170,7 @@ void strong_rules::follow_settings() {
                                         : std::min(state.support, commands::collection_support::ready);
   }
   options_.collections = formats_[protocol::stored_format::collections].support;
-  auto letters = ring.settings.find(protocol::setting::events);
-  auto classes = letters != ring.settings.end() ? commands::parse_event_classes(letters->second).value_or(0) : 0;
+  auto classes = commands::parse_event_classes(ring.settings.text_of(protocol::setting::events)).value_or(0);
   options_.events = (classes & (commands::event_class::by_key | commands::event_class::by_event)) != 0 ? classes : 0;
 }
 

@@ -23,7 +23,7 @@ ring ring_with_dbs() {
 TEST(BucketBudget, TheDbsOfServeShareOneUnlessTheyHaveTheirOwn) {
   auto x = ring_with_dbs();
   EXPECT_FALSE(budget_of(x.buckets[1], x.settings).is_shared);
-  x.settings = {{setting::served, "on"}, {setting::maxmemory, "1000"}};
+  x.settings = x.settings.with({{setting::served, "on"}, {setting::maxmemory, "1000"}});
   x.buckets[2].maxmemory = 500;
   EXPECT_EQ(budget_of(x.buckets[1], x.settings).bytes, 1000U);
   EXPECT_EQ(budget_of(x.buckets[2], x.settings).bytes, 500U);
