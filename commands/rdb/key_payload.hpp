@@ -1,4 +1,7 @@
 // Converts between a key of a keyspace and the payload of DUMP and RESTORE.
+//
+// `RESTORE` reads its payload twice. A command that fails must have changed nothing, and trees write their pages at
+// once. So the first pass only checks, and the second one builds.
 #pragma once
 
 #include "commands/keyspace.hpp"

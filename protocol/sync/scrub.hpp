@@ -1,5 +1,12 @@
 // What owners compare in a scrub, and what is right where they differ (docs/internals/eventual.md, "Scrub"). Pure
 // functions of what was read: clocks tell what an owner ought to hold, this looks at what it does hold.
+//
+// A range that differs is read twice. A difference is real if no owner's content changed between the readings, every
+// second clock covers all first clocks, and all dots of the key were in all first clocks. Otherwise the key is retried
+// and then left for the next scrub.
+//
+// Different forms of the same write are decided by majority. A wrong owner replaces its state instead of joining it,
+// after checking that the key has not been written since the readings.
 #pragma once
 
 #include "base/types.hpp"

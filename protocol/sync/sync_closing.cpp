@@ -1,5 +1,10 @@
 // Gaps of a clock that nobody will ever fill, because what they name is on no disk any more
 // (docs/internals/eventual.md, "Lost writes").
+//
+// An owner closes a gap, by logging the dot as a write without effect, after 30 seconds in which all members were
+// linked and responsive, all owners were complete, no copy was running, and no vnode reported the dot. Every member
+// must then confirm this in a fresh report. The write cannot appear later: a disk that had it would have reported it, a
+// restored backup is refilled, and a delayed message is refused.
 #include "base/tunable.hpp"
 #include "protocol/sync/sync_planner.hpp"
 

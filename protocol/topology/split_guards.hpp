@@ -1,4 +1,9 @@
 // Rules that keep one cluster from becoming two (docs/internals/membership.md, "One cluster").
+//
+// An empty node without `--join` founds unless a member calls within 2 s, or 0.7 s if it has no secret. A later call is
+// refused, and the node calls back. If the caller's ring has its name and address, it stops and writes the file
+// `other-cluster`. The exception is a caller that is also a member of the node's own cluster, while that has a
+// majority: then the caller stops.
 #pragma once
 
 #include "protocol/ring/ring.hpp"

@@ -2,6 +2,9 @@
 //
 // The tolerated level is that of the fullest of the `keep` emptiest owners in sync, so those are never left out. When
 // all disks are full, all owners therefore stay in sync and commit the deletes.
+//
+// A dropped replica is sent only the removals that it misses, and catches up when it has room or the others are as
+// full. If the log has been trimmed past its position, it drops its copy.
 #pragma once
 
 #include "commands/keyspace.hpp"
