@@ -254,6 +254,15 @@ void add_sync(nlohmann::json& status, const node_env& env, const protocol::ring&
   }
 }
 
+void add_waiting_requests(nlohmann::json& status, const protocol::ring& ring, const stats& s) {
+  for (const auto& x : s.waiting)
+    if (const auto* bucket = ring.find_bucket(x.where.bucket))
+      status["waiting_requests"].push_back({{"bucket", bucket->name},
+                                            {"partition", x.where.partition},
+                                            {"waited_ms", in_ms(x.age)},
+                                            {"waits_for", x.waits_for}});
+}
+
 /// Asks every child for its counters, adds them up by name, and answers when all have answered.
 struct gathering {
   nlohmann::json status;
@@ -301,6 +310,7 @@ void on_status(node_self self, const status_query& query) {
             [self, all, ring = st.ring](const stats& s) {
               for (const auto& [name, value] : s.counters)
                 all->sums[name] += value;
+              add_waiting_requests(all->status, *ring, s);
               if (s.sizes)
                 add_cluster_sizes(all->status, *ring, *s.sizes);
               if (!s.peers.empty())

@@ -36,6 +36,13 @@ struct stats {
   std::vector<peer> peers;
   std::optional<protocol::unsettled_view> unsettled{};
   std::shared_ptr<const protocol::cluster_sizes> sizes{}; ///< Ring manager only.
+  /// Coordinators only: the oldest requests whose primary has said what they wait for.
+  struct waiting_request {
+    vnode_id where;
+    std::chrono::nanoseconds age{};
+    std::string waits_for;
+  };
+  std::vector<waiting_request> waiting{};
 };
 
 /// Backend -> node / coordinator.

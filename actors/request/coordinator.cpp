@@ -472,7 +472,9 @@ caf::behavior coordinator(coordinator_self self, const env_ptr& env, std::vector
                            {{}, self->state.table->rates().per_second(self->clock().now().time_since_epoch())}};
       },
       [self](stats_request) {
-        return stats{self->state.table->counters(), {}, {}};
+        stats x{self->state.table->counters(), {}, {}};
+        x.waiting = self->state.table->oldest_waiting();
+        return x;
       },
       [self](stop_request) {
         self->state.stopping = true;

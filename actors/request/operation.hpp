@@ -130,6 +130,8 @@ public:
   virtual uint8_t round() const = 0;
   /// The newest timestamp that the operation has read or written, in a causal bucket.
   virtual timestamp latest() const { return 0; }
+  /// What the primary has last reported that the request waits for; empty if nothing.
+  virtual std::string_view waits_for() const { return {}; }
   /// Adds the mode's own fields to an explanation.
   virtual void explain(explanation::fields& summary) const = 0;
 

@@ -441,6 +441,22 @@ std::shared_ptr<const explanation> request_table::explain(const operation& x, er
   return explain_request(x, *env, now, mode_of(*x.bucket));
 }
 
+std::vector<stats::waiting_request> request_table::oldest_waiting() const {
+  constexpr size_t shown_max = 5;
+  std::map<uint64_t, const operation*> oldest;
+  for (const auto& [id, x] : pending_) {
+    if (!x->waits_for().empty())
+      oldest.emplace(id, x.get());
+    if (oldest.size() > shown_max)
+      oldest.erase(std::prev(oldest.end()));
+  }
+  std::vector<stats::waiting_request> all;
+  all.reserve(oldest.size());
+  for (const auto& [id, x] : oldest)
+    all.push_back({{x->request.bucket, x->partition}, now - x->began, std::string{x->waits_for()}});
+  return all;
+}
+
 std::map<std::string, uint64_t> request_table::counters() const {
   std::map<std::string, uint64_t> all{{"gets", gets},
                                       {"puts", puts_},

@@ -71,6 +71,7 @@ public:
   /// The time of the next reminder. The caller must call on_time() then, in addition to its regular ticks.
   std::optional<protocol::monotonic> next_reminder();
   std::map<std::string, uint64_t> counters() const;
+  std::vector<stats::waiting_request> oldest_waiting() const;
   const protocol::request_rates& rates() const { return rates_; }
 
 private:

@@ -59,7 +59,7 @@ void fold_unused_dbs(json& status) {
       dbs.push_back(static_cast<uint32_t>(number_in(b, "db")));
       continue;
     }
-    for (const char* name : {"partition", "read_repair"})
+    for (const char* name : {"ordered_pipelines", "partition", "read_repair"})
       b.erase(name);
     buckets.push_back(std::move(b));
   }
@@ -72,6 +72,18 @@ void fold_unused_dbs(json& status) {
   std::sort(dbs.begin(), dbs.end());
   if (!dbs.empty())
     status["unused dbs"] = protocol::ranges(dbs);
+}
+
+/// Adds a line if this node has taken part in transactions across partitions.
+void summarize_transactions(json& status) {
+  auto count = [counters = field_in(status, "counters")](const char* name) { return number_in(counters, name); };
+  if (count("strong_transactions") + count("strong_attempts") + count("strong_lock_waits") + count("strong_prepared") ==
+      0)
+    return;
+  status["transactions"] = fmt::format(
+      "{} of {} requests crossed partitions; now {} run, {} wait for locks, {} are prepared and {} in doubt",
+      count("strong_transactions"), count("strong_requests"), count("strong_attempts"), count("strong_lock_waiters"),
+      count("strong_prepared"), count("strong_locks_in_doubt"));
 }
 
 } // namespace
@@ -107,6 +119,7 @@ void drop_unused_settings(json& status) {
 void shorten_status(json& status) {
   if (!status.is_object())
     return;
+  summarize_transactions(status);
   for (const char* name :
        {"clock_ahead_ms", "cluster_id", "counters", "founding_id", "incarnation", "lane_links", "lanes", "transport"})
     status.erase(name);

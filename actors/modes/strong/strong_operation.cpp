@@ -4,6 +4,7 @@
 #include "base/bytes.hpp"
 #include "base/error_words.hpp"
 #include "protocol/modes/strong/internal_commands.hpp"
+#include "protocol/partition_ranges.hpp"
 #include "protocol/planted.hpp"
 #include "protocol/topology/topology_roles.hpp"
 
@@ -18,6 +19,18 @@ bool pushes_back(const client_request& x) {
   protocol::byte_reader in{x.value};
   in.u8();
   return in.varint() > 0 && in.varint() > 0 && in.bytes() == protocol::strong::internal::name::put_back;
+}
+
+/// The partitions of the keys that the commands name, in ascending order.
+std::vector<uint32_t> declared_partitions(const client_request& x, uint32_t partitions) {
+  constexpr size_t decoded_bytes_max = size_t{256} << 10;
+  std::set<uint32_t> all;
+  if (auto decoded = x.value.size() <= decoded_bytes_max ? protocol::strong::decode_request(x.value) : std::nullopt)
+    for (const auto& args : decoded->commands)
+      if (const auto* row = commands::data_commands().find_for(args); row != nullptr && row->accepts(args.size()))
+        row->for_each_key(args,
+                          [&](size_t i, unsigned /*use*/) { all.insert(protocol::partition_of(args[i], partitions)); });
+  return {all.begin(), all.end()};
 }
 
 } // namespace
@@ -200,6 +213,8 @@ bool strong_operation::on_sending() {
 void strong_operation::on_progress(const replica_answer& answer) {
   if (!unanswered_)
     return;
+  if (!answer.data.empty())
+    waits_for_ = answer.data;
   if (answer.is_long)
     long_at_ = nodes_.front();
   deadline_ = std::max<protocol::monotonic>(deadline_, answer.probed_at() + primary_timeout(context_.env->config));
@@ -288,6 +303,8 @@ std::string strong_operation::cause_of_delay() const {
     return primary + "cannot go on without an owner that stops";
   if (!refusal_.empty())
     return primary + "refuses: " + refusal_;
+  if (!waits_for_.empty())
+    return primary + "waits for " + waits_for_;
   return primary + "has not answered in time: it is busy, as with slow scripts, or waits for its disk" +
          (known->in_sync.size() > 1 ? " or for another owner that is in sync" : "");
 }
@@ -295,6 +312,11 @@ std::string strong_operation::cause_of_delay() const {
 void strong_operation::explain(explanation::fields& summary) const {
   summary.emplace_back("epoch", std::to_string(context_.peers.ring().epoch));
   summary.emplace_back("asked_primary", std::to_string(asked_));
+  if (request.crosses)
+    summary.emplace_back("partitions",
+                         protocol::ranges(declared_partitions(request, context_.peers.ring().partitions())));
+  if (!waits_for_.empty())
+    summary.emplace_back("waited_for", waits_for_);
   if (const auto* known = roles()) {
     summary.emplace_back("primary", context_.env->name_of(known->primary));
     summary.emplace_back("primary_since_epoch", std::to_string(known->term));

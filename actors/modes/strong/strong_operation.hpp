@@ -42,6 +42,7 @@ public:
   bool done() const override { return true; }
   uint8_t round() const override { return round_; }
   void explain(explanation::fields& summary) const override;
+  std::string_view waits_for() const override { return waits_for_; }
   bool has_primary() const override { return true; }
   bool is_outdated(const protocol::ring& ring) const override;
 
@@ -81,7 +82,7 @@ private:
   const char* not_sent_again_ = nullptr;        // If set, the reason why only the outcome is asked for.
   std::shared_ptr<std::atomic<bool>> has_left_; // The client has hung up. Null before the first check.
   uint8_t lost_primaries_ = 0; // Primaries that were lost while the request was in flight.
-  std::string refusal_;
+  std::string refusal_, waits_for_;
 };
 
 } // namespace crema
