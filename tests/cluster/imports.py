@@ -191,8 +191,8 @@ class Writers:
 
 
 class ImportCase(ClusterCase):
-    def target(self, dbs=(0, 1), size=1):
-        return self.cluster(size, buckets=[strong(db, size) for db in dbs], partitions=8)["n1"]
+    def target(self, dbs=(0, 1), size=1, transactions="bucket"):
+        return self.cluster(size, buckets=[strong(db, size, transactions) for db in dbs], partitions=8)["n1"]
 
     def run_import(self, node, *arguments, code=0, environment=None):
         return Importer(self, node, *arguments, environment=environment).wait(code)

@@ -20,12 +20,12 @@ class Transfers(BackupCase):
         with node.client() as client:
             while not stop.is_set():
                 pairs = [self.random.sample(range(ACCOUNTS), 2) for _ in range(20)]
-                client.pipeline([("EVAL", TRANSFER, 2, f"{{bank}}{a}", f"{{bank}}{b}") for a, b in pairs])
+                client.pipeline([("EVAL", TRANSFER, 2, f"account{a}", f"account{b}") for a, b in pairs])
 
     def check_sums(self, bucket, kill_primary=False):
         cluster = self.cluster(buckets=[bucket], partitions=8)
         with cluster["n1"].client() as client:
-            self.assertEqual(set(client.pipeline([("SET", f"{{bank}}{i}", 100) for i in range(ACCOUNTS)])), {"OK"})
+            self.assertEqual(set(client.pipeline([("SET", f"account{i}", 100) for i in range(ACCOUNTS)])), {"OK"})
         primary = primary_of(cluster, cluster["n1"])
         survivor = next(node for node in cluster if node is not primary)
         stop = threading.Event()
@@ -45,7 +45,7 @@ class Transfers(BackupCase):
         for number in (1, 2):
             self.crema(cluster, "restore", directory, "--at", number, "--bucket", "app", "--into", f"copy{number}")
             with survivor.client(db=f"copy{number}") as client:
-                balances = [int(x) for x in client.call("MGET", *[f"{{bank}}{i}" for i in range(ACCOUNTS)])]
+                balances = [int(x) for x in client.call("MGET", *[f"account{i}" for i in range(ACCOUNTS)])]
             self.assertEqual(sum(balances), 100 * ACCOUNTS)
         self.assertNotEqual(set(balances), {100})
 

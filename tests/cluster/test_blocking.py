@@ -79,10 +79,17 @@ class Blocking(CollectionCase):
         self.assert_error(failed.read_reply(), "UNBLOCKED")
         self.assertEqual([node.ask("CLIENT", "UNBLOCK", failed.id), failed.call("RPUSH", "jobs", "a"), node.ask("LLEN", "jobs")], [0, 1, 1])
 
-    def test_keys_of_a_sharded_bucket_need_one_slot(self):
+    def test_a_client_waits_for_keys_of_several_partitions(self):
         node = self.app()["n1"]
         wait_until(lambda: node.ask("SET", "k", "v", db=3) == "OK", RECOVERS, "the bucket serves")
-        self.assert_error(node.ask("BLPOP", "a", "b", 0, db=3), "CROSSSLOT")
+        clients = [self.block(other, "BLPOP", "a", "b", "c", 0, db=3) for other in node.cluster]
+        for client, key in zip(clients, (b"c", b"a", b"b")):
+            self.assertEqual(node.ask("LPUSH", key, "job", db=3), 1)
+            self.assertEqual(client.read_reply(), [key, b"job"])
+        client = self.block(node, "BLMOVE", "a", "b", "LEFT", "LEFT", 0, db=3)
+        self.assertEqual((node.ask("LPUSH", "a", "moved", db=3), client.read_reply()), (1, b"moved"))
+        self.assertEqual(node.ask("BLPOP", "a", "b", 0, db=3), [b"b", b"moved"])
+        self.assertIsNone(node.ask("BLPOP", "a", "b", 0.01, db=3))
         client = self.block(node, "BLPOP", "{q}a", "{q}b", 0, db=3)
         self.assertEqual(node.ask("LPUSH", "{q}b", "job", db=3), 1)
         self.assertEqual(client.read_reply(), [b"{q}b", b"job"])

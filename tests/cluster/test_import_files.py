@@ -70,8 +70,8 @@ class RdbFiles(FileCase):
             self.assertIn(text, output)
         data = dump.read_bytes()
         self.assertIn("nothing was written", self.run_import(node, self.file(data[:-1] + bytes([data[-1] ^ 1])), "--db", 0, code=1))
-        self.assertIn("need a strong bucket", self.run_import(node, self.file(log_of(("INCR", "n"))), code=1))
-        self.assertIn("need a strong bucket", self.run_import(node, source.url, code=1))
+        self.assertIn("need a strong bucket", self.run_import(node, self.file(log_of(("INCR", "n"))), "--db", "0:plain", code=1))
+        self.assertIn("need a strong bucket", self.run_import(node, source.url, "--db", 1, code=1))
         self.assertEqual(content(node, (0, 1)), {})
 
         self.assertIn("left out because crema cannot take them: 4 items", self.run_import(node, dump, "--skip-unsupported"))

@@ -140,7 +140,7 @@ class HarmToTheSource(ImportCase):
 
 class OtherSources(ImportCase):
     def test_each_master_of_a_redis_cluster(self):
-        node = self.target((0,))
+        node = self.target((0,), transactions="slot")
         buses = ports.free_ports(2)
         masters = [Redis(self, "--cluster-enabled", "yes", "--cluster-port", bus, "--repl-backlog-size", "16kb") for bus in buses]
         masters[0].run([("CLUSTER", "ADDSLOTSRANGE", 0, 8191), ("CLUSTER", "MEET", "127.0.0.1", masters[1].port, buses[1])])

@@ -15,6 +15,7 @@ import subprocess
 import sys
 
 from harness import SLOWNESS, ClusterCase, child_setup, wait_until
+from serve import SECRET, Served
 from test_applications import APPLICATIONS, NODE, PYTHON
 from test_sloppy import fields
 
@@ -23,7 +24,8 @@ JOBS = range(1, 1001)
 
 
 def primary_of(cluster):
-    return cluster[fields(cluster["n1"].ask("KV.EXPLAIN", "GET", "x")[1])["primary"].decode()]
+    name = fields(cluster.running()[0].ask("KV.EXPLAIN", "GET", "x")[1])["primary"].decode()
+    return next(node for node in cluster.running() if node.status()["node"] == name)
 
 
 def hold_primary(node):
@@ -42,24 +44,58 @@ def bullmq_example(case):
     return copy
 
 
+def served_cluster(case, *options):
+    """Three nodes of `crema serve`. Only the founder gets the options."""
+    nodes = Served(case)
+    first = nodes.add("--secret", SECRET, *options).start().wait_ready()
+    for _ in range(2):
+        nodes.add("--secret", SECRET, "--join", first.address).start()
+    return nodes.wait_safe()
+
+
+def programs_of(case, name):
+    """-> the command lines of the producer and the worker, and their environment."""
+    if name == "bullmq":
+        program = [NODE, APPLICATIONS / "bullmq_jobs.js"]
+        return program, [*program, "work"], {"NODE_PATH": str(bullmq_example(case) / "node_modules")}
+    if name == "sidekiq":
+        program = APPLICATIONS / "sidekiq_jobs.rb"
+        return ["ruby", program], ["sidekiq", "--require", program, "--concurrency", "8"], {}
+    if name == "celery":
+        worker = [PYTHON, "-m", "celery", "--app", "celery_jobs", "worker", "--concurrency", "4"]
+        return [PYTHON, APPLICATIONS / "celery_jobs.py"], worker, {}
+    return [PYTHON, APPLICATIONS / "rq_jobs.py"], ["/usr/bin/rq", "worker", "--with-scheduler", "--worker-class", "rq.SimpleWorker"], {}
+
+
+def environment_for(node, log, variables):
+    url = f"redis://127.0.0.1:{node.port}/0"
+    return {**os.environ, "REDIS_URL": url, "RQ_REDIS_URL": url, "JOB_LOG": str(log), "PYTHONPATH": str(APPLICATIONS),
+            "PYTHONDONTWRITEBYTECODE": "1", **variables}
+
+
 class JobQueues(ClusterCase):
     TIMEOUT = 180
 
     def test_bullmq(self):
-        program = [NODE, APPLICATIONS / "bullmq_jobs.js"]
-        self.loses_no_job(program, [*program, "work"], NODE_PATH=str(bullmq_example(self) / "node_modules"))
+        self.loses_no_job("bullmq")
 
     def test_sidekiq(self):
-        program = APPLICATIONS / "sidekiq_jobs.rb"
-        self.loses_no_job(["ruby", program], ["sidekiq", "--require", program, "--concurrency", "8"])
+        self.loses_no_job("sidekiq")
 
     def test_celery(self):
-        self.loses_no_job([PYTHON, APPLICATIONS / "celery_jobs.py"],
-                          [PYTHON, "-m", "celery", "--app", "celery_jobs", "worker", "--concurrency", "4"])
+        self.loses_no_job("celery")
 
     def test_rq(self):
-        self.loses_no_job([PYTHON, APPLICATIONS / "rq_jobs.py"],
-                          ["/usr/bin/rq", "worker", "--with-scheduler", "--worker-class", "rq.SimpleWorker"], processes=6)
+        self.loses_no_job("rq", processes=6)
+
+    def test_bullmq_on_sharded_dbs(self):
+        self.loses_no_job("bullmq", sharded=True)
+
+    def test_sidekiq_on_sharded_dbs(self):
+        self.loses_no_job("sidekiq", sharded=True)
+
+    def test_celery_on_sharded_dbs(self):
+        self.loses_no_job("celery", sharded=True)
 
     def test_the_example_of_bullmq_runs_twice(self):
         example = bullmq_example(self)
@@ -92,16 +128,15 @@ class JobQueues(ClusterCase):
             process.stdin.close()
             process.wait()
 
-    def loses_no_job(self, producer_command, worker_command, processes=1, **variables):
+    def loses_no_job(self, name, processes=1, sharded=False):
         """All programs use a node that is not the primary. Some jobs are added only after the kill."""
-        cluster = self.serving_cluster(db=0)
+        producer_command, worker_command, variables = programs_of(self, name)
+        cluster = served_cluster(self, "--sharded") if sharded else self.serving_cluster(db=0)
         primary = primary_of(cluster)
         survivor = self.random.choice([node for node in cluster if node is not primary])
-        url = f"redis://127.0.0.1:{survivor.port}/0"
         log = self.directory() / "jobs.log"
         log.touch()
-        environment = {**os.environ, "REDIS_URL": url, "RQ_REDIS_URL": url, "JOB_LOG": str(log), "PYTHONPATH": str(APPLICATIONS),
-                       "PYTHONDONTWRITEBYTECODE": "1", **variables}
+        environment = environment_for(survivor, log, variables)
 
         def logged(event):
             return {int(line.split()[1]) for line in log.read_text().split("\n")[:-1] if line.startswith(event)}
@@ -116,7 +151,7 @@ class JobQueues(ClusterCase):
             producer = stack.enter_context(self.running(producer_command, environment))
             producer.stdin.write("".join(f"{number}\n" for number in JOBS[:700]).encode())
             wait_until(lambda: hold_primary(primary) or has_finished(250), 60 * SLOWNESS, "250 jobs have finished")
-            primary = primary_of(cluster)
+            primary = primary if sharded else primary_of(cluster)
             self.assertIsNot(primary, survivor)
             primary.kill()
             producer.stdin.write("".join(f"{number}\n" for number in JOBS[700:]).encode())

@@ -40,7 +40,7 @@ class NewerCommands(ClusterCase):
                         self.assertEqual(client.call(*line.split()), reply, line)
                     else:
                         self.assert_error(client.call(*line.split()), "ERR", "strong")
-        self.assert_error(node.ask("MSETEX", 2, "a", 1, "b", 2, db=1), "CROSSSLOT")
+        self.assertEqual(node.ask("MSETEX", 2, "a", 1, "b", 2, db=1), 1)
 
     def test_a_value_whose_expiry_is_past_expires_at_once(self):
         node = self.single_node()

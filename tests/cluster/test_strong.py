@@ -276,7 +276,7 @@ class StrongBuckets(ClusterCase):
             self.assertEqual(other.call("GET", "a"), b"2")
             self.assertEqual(one.pipeline([("MULTI",), ("SET", "a"), ("EXEC",)])[-1].code, "EXECABORT")
         with cluster["n1"].client(db=1) as client:
-            self.assert_error(client.call("MSET", "a", 1, "b", 2), "CROSSSLOT")
+            self.assertEqual(client.call("MSET", "a", 1, "b", 2), "OK")
             self.assertEqual(client.call("MSET", "{x}a", 1, "{x}b", 2), "OK")
 
     def test_scripts_and_all_keys(self):
@@ -300,7 +300,8 @@ class StrongBuckets(ClusterCase):
             self.assertEqual(sorted(client.call("KEYS", "key12?")), [b"key12%d" % i for i in range(10)])
             self.assertEqual(client.pipeline([("FLUSHDB",), ("DBSIZE",), ("RANDOMKEY",)]), ["OK", 0, None])
         with cluster["n1"].client(db=1) as client:
-            self.assert_error(client.call("EVAL", "return redis.call('set', 'elsewhere', 1)", 1, "here"), "ERR", "non local key")
+            self.assertEqual(client.call("EVAL", "return redis.call('set', 'elsewhere', 1)", 1, "here"), "OK")
+            self.assertEqual(client.call("GET", "elsewhere"), b"1")
 
 
 class LargeRing(ClusterCase):

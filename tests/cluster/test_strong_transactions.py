@@ -63,10 +63,10 @@ class StrongTransactions(ClusterCase):
             self.assertEqual(self.executed(("SET", "a", 1), refused, ("SET", "c", 1)), "-EXECABORT", refused[0])
         self.assert_error(self.one.call("EVAL", "redis.call('set', 'a', 1) redis.call('set', '', 1)", 0), "TOOBIG")
         self.assertEqual(self.one.pipeline([("DBSIZE",), ("SELECT", 1), ("DBSIZE",)]), [0, "OK", 0])
-        self.assert_error(self.one.call("WATCH", "a", "b"), "CROSSSLOT")
+        self.assert_error(self.one.call("WATCH", "a", ""), "ERR", "empty key")
         self.assertIsNone(self.executed(("SET", "a", 1)))
-        self.assertEqual(self.executed(("FLUSHDB",)), "-EXECABORT")
-        self.assert_error(self.one.call("EVAL", "return redis.call('keys', '*')", 0), "ERR", "one partition")
+        self.assert_error(self.one.call("EVAL", "redis.call('mset', 'a', 1, 'b', 1) redis.call('set', '', 1)", 0), "TOOBIG")
+        self.assertEqual(self.one.call("EVAL", "return redis.call('keys', '*')", 0), [])
 
     def test_scripts_and_corners_answer_as_in_redis(self):
         _, port = self.redis_server()

@@ -1,6 +1,7 @@
 // Pipelines in strong buckets: what leaves when, and together with what.
 #include "dialogue.hpp"
 #include "protocol/modes/strong/request.hpp"
+#include "test_facts.hpp"
 
 #include <gtest/gtest.h>
 
@@ -59,6 +60,33 @@ TEST(StrongPipelines, InOnePartitionNothingOvertakes) {
   d.answer(0, said(numbers(2, 3)));
   EXPECT_EQ(d.port.messages, std::vector<std::string>{"news c"});
   EXPECT_EQ(under_way(d), "kv.watch d");
+}
+
+TEST(StrongPipelines, AnOrderedPipelineCrossesPartitionsAsOneRequest) {
+  auto opts = strong_options(false);
+  opts.cluster_now.buckets[0].ordered_pipelines = true;
+  dialogue d{opts};
+  d.send({"INCR", "a"});
+  d.send({"STRLEN", "b"});
+  d.send({"STRLEN", "c"});
+  EXPECT_EQ(under_way(d), "INCR a");
+  EXPECT_FALSE(d.port.open.at(0).request.crosses);
+  d.answer(0, said(reply::integer(1)));
+  EXPECT_EQ(under_way(d), "STRLEN b, STRLEN c");
+  EXPECT_TRUE(d.port.open.at(0).request.crosses);
+}
+
+TEST(StrongPipelines, AListingIsOneRequestOnceTransactionsCrossPartitions) {
+  auto opts = strong_options(false);
+  test_facts::of(opts).crossed_partitions = true;
+  dialogue d{opts};
+  d.send({"KEYS", "k*"});
+  EXPECT_EQ(under_way(d), "keys k*");
+  d.answer(0, said(reply::array_of(reply::bulk("k1"))));
+  EXPECT_EQ(d.heard(), "*1\r\n$2\r\nk1\r\n");
+  d.send({"KEYS", "*"});
+  d.answer(0, said(reply::error("TOOBIG")));
+  EXPECT_EQ(d.heard(), ""); // It goes on in pages.
 }
 
 TEST(StrongPipelines, EachHearsOfItsOwnIfAllAreRefusedForOne) {

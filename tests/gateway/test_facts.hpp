@@ -22,11 +22,12 @@ struct test_facts final : node_facts {
   std::string log_level() const override { return level; }
   bool has_older_members() const override { return older_members; }
   bool all_speak(uint16_t /*version*/) const override { return !older_members; }
+  bool has_crossed_partitions() const override { return crossed_partitions; }
   std::optional<uint64_t> cluster_ms() const override { return agreed_ms; }
   std::optional<protocol::restored_data> restored() const override { return restore; }
 
   std::string level = "info";
-  bool older_members = false;
+  bool older_members = false, crossed_partitions = false;
   std::optional<uint64_t> agreed_ms;
   std::optional<protocol::restored_data> restore;
 };

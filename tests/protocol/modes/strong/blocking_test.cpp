@@ -25,6 +25,7 @@ struct test_poller final : blocked_clients::outbox {
   void send(uint32_t number, blocked_clients::outgoing what) override {
     unsent.emplace_back(number, decode_request(what.encoded).value());
     ++sent;
+    sent_to.push_back(what.to.partition);
   }
   bool has_left(uint64_t client) override { return left.count(client) > 0; }
   void blocked(uint64_t /*client*/) override {}
@@ -36,11 +37,30 @@ struct test_poller final : blocked_clients::outbox {
   blocked_clients clients;
   std::vector<std::string> losses;
   std::deque<std::pair<uint32_t, request>> unsent;
+  std::vector<partition_id> sent_to;
   std::set<uint64_t> left;
   std::map<uint64_t, std::string> ended;
   bool is_cut_off = false; // Its requests do not arrive.
   size_t sent = 0;
 };
+
+TEST(BlockedAcrossPartitions, AnotherPartitionWakesTheClientAndHearsOfItsEnd) {
+  test_poller x{1};
+  auto answer_with = [&x](size_t i, const reply& told) { x.clients.on_reply(x.unsent.at(i).first, encode(told), {}); };
+  wait_registration registered{5, 0, "home", {"blpop", "a", "b", "0"}, {{3, "old"}}};
+  x.clients.run(7, {0, 1}, registered.command, {});
+  answer_with(0, registered.to_reply());
+  answer_with(2, reply::array_of(reply::bulk("new"))); // Partition 3 has another primary.
+  registered.elsewhere = {{3, "new"}};
+  answer_with(3, registered.to_reply());
+  answer_with(4, reply::array_of(reply::bulk("new"), reply::integer(7)));
+  answer_with(5, reply::array_of(reply::bulk("job")));
+  std::string sent;
+  for (size_t i = 0; i < x.sent; ++i)
+    sent += x.unsent[i].second.commands[0][0].substr(3) + std::to_string(x.sent_to[i]) + " ";
+  EXPECT_EQ(sent, "block1 await1 await3 block1 await3 block1 await3 unblock3 ");
+  EXPECT_EQ(x.ended.at(7), "job");
+}
 
 class BlockedClients : public testing::Test, protected lone_primary {
 protected:
