@@ -58,7 +58,7 @@ using replica_messages =
             report_request, // shard_report to the sender, once what it says is on disk.
             count_request,  // -> count_reply
             log_batch,      // From peers' replicas; answered by another one.
-            peer_linked, peer_unlinked, own_drain,
+            peer_linked, peer_unlinked, peer_route, own_drain,
             ring_published, // ring_taken to the sender.
             stats_request,  // -> stats
             sizes_request,  // -> sizes_reply

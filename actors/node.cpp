@@ -38,6 +38,10 @@ void spawn_children(node_self self) {
   for (size_t i = 0; i < o.shards; ++i)
     st.replicas.push_back(
         watched(spawn_replica(system, st.env, {o.store, o.id, i, o.shards, o.clocks, directory.id, lane(i)})));
+  peer_linked siblings{st.env->self, {}, st.env->speaks.newest}; // Primaries on one node talk to each other too.
+  siblings.handles.replicas = st.replicas;
+  for (const auto& shard : st.replicas)
+    self->send(shard, siblings);
   auto record = load_ring_record(*o.store);
   for (const auto* error : {&memory.error, &directory.error, &record.error})
     if (!error->empty()) {
@@ -199,6 +203,7 @@ caf::behavior node(node_self self, env_ptr env, node_options options) {
       [self](const peer_route& x) {
         if (auto found = self->state.peers.find(x.node); found != self->state.peers.end())
           found->second.via = x.via;
+        tell(self, self->state.replicas, x);
         update_condition(self);
       },
       [self](const peer_epoch& x) { peer_of(self, x.node).epoch = x.epoch; },

@@ -11,7 +11,7 @@ namespace crema {
 /// Other messages belong to catch-ups and scrubs, in which a replica may have to read or write much at once.
 inline bool is_routine(const protocol::strong::log_message& m) {
   using kind = protocol::strong::log_message::kind;
-  return m.what == kind::entries || m.what == kind::taken || m.what == kind::uses;
+  return m.what == kind::entries || m.what == kind::taken || m.what == kind::uses || m.what == kind::transaction;
 }
 
 struct outgoing_log_message {
@@ -20,6 +20,7 @@ struct outgoing_log_message {
   bool routine;
   bool is_background; ///< A page for an owner that no commit waits for.
   std::string batch; ///< Encoded as a batch of one, so that a large message need not be copied into another.
+  bool is_transaction = false; ///< It may overtake others, and go through another node.
 };
 using log_outbox = std::vector<outgoing_log_message>;
 

@@ -292,6 +292,7 @@ caf::behavior replica(caf::stateful_actor<replica_state, loop_actor>* self, cons
           self->state.work->on_link(node, false);
         });
       },
+      [self](const peer_route& x) { self->state.links.set_route(x); },
       [self](const own_drain& x) { self->state.leaves = x.drained; },
       [self](const ring_published& x) {
         auto adopt = [self, ring = x.ring, from = caf::actor_cast<caf::actor>(self->current_sender())] {

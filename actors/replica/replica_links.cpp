@@ -5,7 +5,7 @@
 namespace crema {
 
 void replica_links::add(const node_env& env, const peer_linked& x) {
-  protocol::piece_queue queue{x.version >= first_with_pieces ? env.pages.piece_bytes : SIZE_MAX,
+  protocol::piece_queue queue{x.version >= first_with_pieces && x.node != env.self ? env.pages.piece_bytes : SIZE_MAX,
                               x.version >= first_with_piece_receipts};
   peers_.insert_or_assign(
       x.node, peer{x.handles.replicas, x.version, std::vector<together>(x.handles.replicas.size()), std::move(queue)});
@@ -39,14 +39,17 @@ bool replica_links::send(loop_actor& self, const node_env& env, uint64_t epoch, 
     return true;
   auto routine = true;
   for (auto& x : messages) {
-    auto found = peers_.find(x.to);
-    if (found == peers_.end() || found->second.version < first_with_modes)
+    auto relay = x.is_transaction ? relays_.find(x.to) : relays_.end();
+    auto found = peers_.find(relay != relays_.end() ? relay->second : x.to);
+    if (found == peers_.end() ||
+        found->second.version < (x.is_transaction ? first_with_transactions : first_with_modes))
       continue;
     routine = routine && x.routine;
     auto& p = found->second;
     auto shard = x.partition % p.replicas.size();
     auto& all = p.collected[shard];
-    if (p.queue.is_needed_for(x.partition, x.batch.size(), x.is_background)) {
+    auto overtakes = x.is_transaction && x.batch.size() < std::min(alone_bytes, env.pages.piece_bytes);
+    if (!overtakes && p.queue.is_needed_for(x.partition, x.batch.size(), x.is_background)) {
       p.queue.add({x.partition, std::move(x.batch), x.is_background});
     } else if (x.batch.size() < alone_bytes && !x.is_background) { // Joined pages would all seem to have met a queue.
       ++all.count;

@@ -1,4 +1,4 @@
-// The replicas of other nodes, for partitions whose replicas speak to each other.
+// The replicas of all nodes, for partitions whose replicas speak to each other.
 #pragma once
 
 #include "actors/loop/loop_actor.hpp"
@@ -29,6 +29,8 @@ public:
     coming_.erase(node);
   }
 
+  void set_route(const peer_route& x) { relays_[x.node] = x.via.value_or(x.node); }
+
   /// Joins small messages for one replica, and cuts large ones into pieces. Those for nodes without a link are lost.
   /// @returns whether all that were sent are routine.
   bool send(loop_actor& self, const node_env& env, uint64_t epoch, log_outbox& messages);
@@ -55,6 +57,7 @@ private:
   };
   std::map<node_id, peer> peers_;
   std::map<node_id, protocol::joined_pieces> coming_;
+  std::map<node_id, node_id> relays_; // The first hop to nodes whose link is or was broken.
   std::deque<log_batch> waiting_;
   size_t bytes_ = 0;
   bool has_queued_ = false; // Some peer may have messages that wait for a receipt.

@@ -256,6 +256,24 @@ void request_scheduler::on_slice(std::unique_ptr<running> ended) {
 void request_scheduler::release_attempts(held_partition& x) {
   for (auto id : x.primary()->take_released())
     waiting_.release(id, wait_reason::older_client);
+  for (auto id : x.primary()->locks().take_released())
+    waiting_.release(id, wait_reason::lock);
+}
+
+void request_scheduler::on_transaction(const protocol::strong::log_message& m) {
+  if (auto* x = transactions_.receive(m))
+    run_line(*x, true);
+}
+
+bool request_scheduler::may_step(const held_partition& x, bool in_turn) const {
+  return x.primary() != nullptr && transactions_.can_step(x, in_turn) && !is_paused(x.id);
+}
+
+void request_scheduler::step_transactions(held_partition& x, bool in_turn) {
+  while (may_step(x, in_turn) && has_time(context_.env().own_time())) {
+    transactions_.step(x, in_turn);
+    release_attempts(x);
+  }
 }
 
 bool request_scheduler::may_run_line(held_partition& x, bool on_lane, monotonic now) const {
@@ -270,6 +288,7 @@ bool request_scheduler::may_run_line(held_partition& x, bool on_lane, monotonic 
 }
 
 void request_scheduler::run_line(held_partition& x, bool on_lane) {
+  step_transactions(x, false);
   while (waiting_.has_line(x.id)) {
     auto now = context_.env().own_time();
     if (!has_time(now) || !may_run_line(x, on_lane, now))
@@ -279,11 +298,15 @@ void request_scheduler::run_line(held_partition& x, bool on_lane) {
       refuse_overdue(request, now);
     else
       attempt(std::move(request), x, on_lane);
+    if (!waiting_.has_line(x.id))
+      step_transactions(x, false);
   }
 }
 
 bool request_scheduler::has_ready() const {
   if (!loads_.empty() && loads_.front().is_done())
+    return true;
+  if (std::any_of(held_.busy.begin(), held_.busy.end(), [this](const auto* x) { return may_step(*x, true); }))
     return true;
   if (sliced_.empty() && waiting_.all_lines().empty())
     return false;
@@ -307,15 +330,18 @@ void request_scheduler::go_on() {
     if (auto now = context_.env().own_time(); review(x, now) && may_resume(x, now))
       on_slice(sliced_.resume(last_slice_));
   }
+  for (auto* x : std::vector{held_.busy})
+    step_transactions(*x, true);
   const auto& lines = waiting_.all_lines();
   for (auto left = lines.size(); left > 0 && !lines.empty() && has_time(context_.env().own_time()); --left)
     run_line(*held_.find(next_after(lines, last_line_)->first), false);
 }
 
 std::optional<protocol::monotonic> request_scheduler::poll_due() const {
-  if (loads_.empty())
+  if (loads_.empty() && !transactions_.awaits_disk())
     return std::nullopt;
-  return loads_.front().is_done() ? monotonic{} : context_.env().own_time() + std::chrono::microseconds{250};
+  return !loads_.empty() && loads_.front().is_done() ? monotonic{}
+                                                     : context_.env().own_time() + std::chrono::microseconds{250};
 }
 
 /// The request ends a little before its coordinator gives up, so that its client learns that nothing was done.
@@ -362,6 +388,10 @@ void request_scheduler::on_time(monotonic now) {
   resent_.forget(now - primary_timeout(config) - late_after(config));
   for (const auto& x : waiting_.take_overdue(now))
     refuse_overdue(x, now);
+  transactions_.on_time();
+  for (const auto& [id, x] : held_.all)
+    if (x->primary() != nullptr && !is_paused(id))
+      x->primary()->locks().remove_waiters_if([this](auto request) { return waiting_.find(request) == nullptr; });
   if (const auto* script = sliced_.script_in_the_way())
     for (const auto& x : waiting_.take_if([](const auto& y) { return y.needs_slices && has_script(y.command.what); }))
       refuse(x, errc::busy, long_scripts::busy_text(script->is_function));
@@ -372,7 +402,7 @@ void request_scheduler::on_time(monotonic now) {
     });
 }
 
-/// True if a long request is running, and `x` is that request or waits for it. The same for eviction.
+/// True if a long request is running, and `x` is that request or waits for it. The same for eviction and locks.
 bool request_scheduler::makes_progress(const waiting_request& x, monotonic now) const {
   constexpr std::chrono::seconds load_max{1};
   const auto& primary = *held_.find(x.partition)->primary();
@@ -381,6 +411,8 @@ bool request_scheduler::makes_progress(const waiting_request& x, monotonic now) 
   auto works = [&](const running& y) { return now < y.thread->waits_since().value_or(now) + load_max; };
   if (const auto* paused = sliced_.find(x.partition))
     return works(*paused);
+  if (x.reason == wait_reason::lock)
+    return !primary.locks().wait_of(x.command.id, now).silent;
   if (waiting_.has_line(x.partition) && waiting_.first(x.partition).reason == wait_reason::eviction)
     return true;
   return waiting_.has_line(x.partition) && // Its line waits for a thread.
@@ -411,12 +443,27 @@ void request_scheduler::report_progress(waiting_request& x, monotonic probed_at)
   a.request = x.command.from.request;
   a.what = replica_answer::kind::progress;
   a.is_long = x.needs_slices;
+  a.data = awaited_lock(x, context_.env().own_time());
   a.set_probed_at(probed_at);
   x.is_announced = true;
 }
 
+std::string request_scheduler::awaited_lock(const waiting_request& x, monotonic now) const {
+  if (x.reason != wait_reason::lock)
+    return {};
+  auto [home, silent] = held_.find(x.partition)->primary()->locks().wait_of(x.command.id, now);
+  auto words = fmt::format("a lock in partition {}", x.partition.partition);
+  if (home)
+    words += fmt::format(", held by a request of partition {}", *home);
+  if (silent)
+    words += fmt::format("; the primary of partition {} does not answer", *silent);
+  return words;
+}
+
 void request_scheduler::refuse_overdue(const waiting_request& x, monotonic now) {
   const auto& primary = *held_.find(x.partition)->primary();
+  if (auto lock = awaited_lock(x, now); !lock.empty() && primary.may_begin(now))
+    return refuse(x, errc::late, "the request waits for " + lock);
   refuse(x, errc::late,
          !primary.may_begin(now)                 ? primary.why_requests_wait()
          : x.reason == wait_reason::record       ? "its disk is slow"

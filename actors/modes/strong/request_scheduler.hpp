@@ -3,7 +3,7 @@
 //
 //            ┌───────────────── released, or first in its line ◀──────────────┐
 //            ▼                                                                │
-//   ──▶ tried inline ──▶ lease, record, older client, or too long ──▶ waiting_requests
+//   ──▶ tried inline ──▶ lease, record, lock, client, or too long ──▶ waiting_requests
 //            │                                                                │ too long
 //            ▼                                                                ▼
 //          done ◀──────────────────────────────────────────────────── sliced_requests
@@ -17,6 +17,7 @@
 
 #include "actors/modes/strong/held_partitions.hpp"
 #include "actors/modes/strong/sliced_requests.hpp"
+#include "actors/modes/strong/transaction_service.hpp"
 #include "commands/scripting/script_runner.hpp"
 #include "protocol/modes/strong/resent_requests.hpp"
 
@@ -41,6 +42,11 @@ public:
   /// Carries out a script for the request that is running.
   protocol::strong::reply run_script(const protocol::strong::arguments& args, protocol::strong::keyspace& keys);
 
+  /// Handles a message from the primary of another partition, and runs the requests that have waited for it.
+  void on_transaction(const protocol::strong::log_message& m);
+  transaction_service& transactions() { return transactions_; }
+  const transaction_service& transactions() const { return transactions_; }
+
   /// True if go_on() has something to do.
   bool has_ready() const;
   /// Runs one slice of a long request, and some of those that wait. @pre the shard is off its lane.
@@ -50,7 +56,7 @@ public:
   /// True while a request of the partition is between two slices. Nothing else may change its keys then.
   bool is_paused(vnode_id id) const { return sliced_.find(id) != nullptr; }
   bool has_sliced() const { return !sliced_.empty(); }
-  /// Lets the blocked clients' attempts go on that the primary has released. @pre x.primary() is not null.
+  /// Lets the requests go on that the primary has released. @pre x.primary() is not null.
   void release_attempts(held_partition& x);
   /// Gives up all requests of the partitions whose terms end. Their coordinators send them again.
   void cancel_if(const std::function<bool(vnode_id)>& term_ends);
@@ -82,6 +88,9 @@ private:
                                    protocol::strong::request_budget& budget);
   void on_slice(std::unique_ptr<running> ended);
   void run_line(held_partition& x, bool on_lane);
+  bool may_step(const held_partition& x, bool in_turn) const;
+  /// Does the partition's work for attempts, as far as the time allows.
+  void step_transactions(held_partition& x, bool in_turn);
   bool may_run_line(held_partition& x, bool on_lane, monotonic now) const;
   /// False when the requests since the last flush have taken so long that the others have to wait for the next one.
   bool has_time(monotonic now);
@@ -94,6 +103,8 @@ private:
   void on_probe(size_t source, const replica_op& op, held_partition& x, monotonic now, const answer_fn& answer);
   void report_progress(waiting_request& x, monotonic probed_at = {});
   bool makes_progress(const waiting_request& x, monotonic now) const;
+  /// The lock for which the request waits, in words. Empty if it waits for something else.
+  std::string awaited_lock(const waiting_request& x, monotonic now) const;
   void refuse(const waiting_request& x, errc why, std::string_view text);
   void refuse_overdue(const waiting_request& x, monotonic now);
   void answer_with(const waiting_request& x, const protocol::strong::reply& told);
@@ -105,6 +116,7 @@ private:
 
   shard_context context_;
   held_partitions& held_;
+  transaction_service transactions_{context_, held_};
   protocol::strong::resent_requests resent_;
   protocol::strong::waiting_requests waiting_;
   std::deque<load> loads_; // In the order in which the store loads their records.

@@ -85,7 +85,8 @@ void strong_rules::load(vnode_id id, const protocol::vnode_record& record, const
   auto& x = add(id, record.copied, false, logged);
   x.on_disk = true;
   if (record.self != context_.self() &&
-      !needs_fsync(x)) { // A node takes a new replica id after a crash of its machine.
+      context_.ring().find_bucket(id.bucket)->durability !=
+          durability::fsync) { // A node takes a new replica id after a crash of its machine.
     x.store.keep_writer(record.self);
     x.partition->doubt();
   }
@@ -185,7 +186,8 @@ void strong_rules::place_new_disks() {
 
 /// A new partition always does: if a crash took its record, the node would take it for new and empty once more.
 bool strong_rules::needs_fsync(const held_partition& x) const {
-  return !x.on_disk || context_.ring().find_bucket(x.id.bucket)->durability == durability::fsync;
+  return !x.on_disk || x.partition->copy().transactions().needs_sync() ||
+         context_.ring().find_bucket(x.id.bucket)->durability == durability::fsync;
 }
 
 void strong_rules::expect(const replica_op& op) const {
@@ -316,6 +318,8 @@ void strong_rules::on_disk() {
 }
 
 void strong_rules::on_message(node_id from, const log_message& m, const answer_fn& answer) {
+  if (m.what == log_message::kind::transaction)
+    return requests_.on_transaction(m);
   auto found = held_.by_id.find(m.vnode);
   if (found == held_.by_id.end() || !named_)
     return;
@@ -385,6 +389,7 @@ void strong_rules::answer(const answer_fn& answer) {
   for (auto* x : held_.busy) {
     if (auto* primary = x->primary()) {
       publish_events(x->id, *primary);
+      requests_.transactions().send(*x);
       for (auto& y : primary->take_answers(now)) {
         auto source = y.to.source;
         announcer_.answer(source, answer_of(*primary, std::move(y), now), answer);
@@ -392,6 +397,7 @@ void strong_rules::answer(const answer_fn& answer) {
     }
     auto counted = x->partition->take_tally();
     changes_ += counted.changes;
+    requests_.transactions().add(counted);
     if (counted.expired > 0)
       context_.env().expired->own += counted.expired;
     if (counted.evicted > 0)
@@ -481,6 +487,7 @@ void strong_rules::count(std::map<std::string, uint64_t>& counters) const {
   counters["strong_partitions_taken_over"] += taken_over_;
   counters["strong_partitions_with_waiters"] += with_waiters_;
   counters["strong_lease_waits"] += lease_waits_;
+  requests_.transactions().count(counters);
 }
 
 } // namespace crema

@@ -10,10 +10,12 @@ namespace {
 /// Keys as they were after the last committed entry, as long as nobody asks for one that has changed since.
 class committed_keys final : public stored_keys {
 public:
-  committed_keys(log_store& store, position committed, position last_removal, wall_time wall, request_budget& budget)
-      : store_(store), budget_(budget), committed_(committed), last_removal_(last_removal), wall_(wall) {}
+  committed_keys(const replica_parts& replica, position committed, wall_time wall, request_budget& budget)
+      : store_(replica.store), prepared_(replica.copy.transactions()), budget_(budget), committed_(committed),
+        last_removal_(replica.copy.last_removal()), wall_(wall) {}
 
   std::optional<entry> read(const std::string& key) override {
+    sure_ = sure_ && (!prepared_.is_prepared(key) || planted(bug::prepared_key_served));
     budget_.before_read();
     auto object = store_.read(key);
     auto x = decode_lww(object);
@@ -44,6 +46,7 @@ private:
   bool is_near(expiry_ms x) const { return x != 0 && (!wall_.confirmed || x < wall_.ms + wall_time::clocks_apart_ms); }
 
   log_store& store_;
+  const transaction_records& prepared_;
   request_budget& budget_;
   position committed_, last_removal_;
   wall_time wall_;
@@ -56,7 +59,7 @@ std::optional<reply> read_at(replica_parts& replica, const request& x, position 
                              request_budget& budget) {
   if (replica.copy.has_flush_mark() || committed < replica.copy.last_purge())
     return std::nullopt;
-  committed_keys stored{replica.store, committed, replica.copy.last_removal(), wall, budget};
+  committed_keys stored{replica, committed, wall, budget};
   request_uses uses{replica, x, wall.ms};
   auto options = replica.next_options();
   options.uses = &uses;

@@ -93,13 +93,17 @@ void evictor::follow_budget() {
 
 room_verdict evictor::make_room_for(const request& x, wall_time wall) {
   auto incoming = is_enforced() && !is_put_back(x) ? incoming_bytes(x) : 0;
-  if (incoming == 0)
+  return make_room_for(incoming, wall, x.together ? x.commands.size() : 0);
+}
+
+room_verdict evictor::make_room_for(uint64_t incoming, wall_time wall, size_t pipelined) {
+  if (incoming == 0 || !is_enforced())
     return room_verdict::run;
-  auto ahead = x.together ? 0 : incoming - std::min(incoming, slack_of(budget()));
+  auto ahead = pipelined > 0 ? 0 : incoming - std::min(incoming, slack_of(budget()));
   shrink_to(budget().bytes - std::min(ahead, budget().bytes / 2), wall, inline_work_for(incoming), false);
   if (holds_writes())
     return room_verdict::wait;
-  if (x.together && (!has_victims() || eligible_keys() < x.commands.size()) && budget().refuses(size() + incoming))
+  if (pipelined > 0 && (!has_victims() || eligible_keys() < pipelined) && budget().refuses(size() + incoming))
     return room_verdict::split;
   return !has_victims() && budget().refuses(size()) ? room_verdict::refuse : room_verdict::run;
 }
@@ -154,13 +158,28 @@ void evictor::remove_expired(wall_time wall, size_t keys_max) {
   expiry_lags_ = sweep_expired(keys_.replica, &keys_, wall, keys_max) && keys_.open.keys().size() > changed;
 }
 
+std::optional<victim_pool::candidate> evictor::take_unlocked(uint64_t now_ms, uint64_t spared) {
+  constexpr size_t passed_max = 16;
+  auto& pool = *keys_.open.victims;
+  std::vector<victim_pool::candidate> locked;
+  auto victim = pool.take(now_ms, spared);
+  while (victim && keys_.locks.is_locked(victim->key)) {
+    locked.push_back(std::move(*victim));
+    victim = locked.size() < passed_max ? pool.take(now_ms, spared) : std::nullopt;
+  }
+  has_locked_victims_ = !victim && !locked.empty();
+  for (auto& x : locked)
+    pool.offer(std::move(x));
+  return victim;
+}
+
 bool evictor::evict_one(uint64_t now_ms, bool may_wait) {
   auto& replica = keys_.replica;
   auto* pool = keys_.open.victims.get();
   auto is_partial = lacks_candidates();
   if (pool == nullptr || (is_partial && walk_.lags(*pool, replica.step_records())))
     return false;
-  auto victim = pool->take(now_ms, is_partial && !walk_.has_met_all() ? eligible_keys() / 2 : 0);
+  auto victim = take_unlocked(now_ms, is_partial && !walk_.has_met_all() ? eligible_keys() / 2 : 0);
   if (!victim) {
     walk_.hurry(replica.step_records());
     return false;

@@ -25,6 +25,8 @@ public:
   explicit evictor(primary_keys& keys) : keys_(keys) {}
 
   room_verdict make_room_for(const request& x, wall_time wall);
+  /// The same for about this many bytes. @param pipelined the number of commands, if they are a pipeline.
+  room_verdict make_room_for(uint64_t incoming, wall_time wall, size_t pipelined = 0);
   /// A pipeline makes its room after it has run, because its own keys may be the best victims.
   void on_pipeline(const request& x, wall_time wall);
   /// The most that a pipeline may write, so that eviction can still restore the budget. Its arguments do not tell how
@@ -43,19 +45,24 @@ private:
   uint64_t eligible_keys() const;
   bool lacks_candidates() const;
   bool has_victims() const;
-  bool can_free() const { return has_victims() || expiry_lags_ || keys_.open.pages().has_garbage(); }
+  /// Writes do not wait for locked victims, because the holders may wait for those writes.
+  bool waits_for_locks() const { return has_locked_victims_ && !keys_.locks.empty(); }
+  bool can_free() const {
+    return (has_victims() && !waits_for_locks()) || expiry_lags_ || keys_.open.pages().has_garbage();
+  }
   bool wants_walk() const;
 
   void follow_budget();
   void shrink_to(uint64_t target, wall_time wall, size_t work_max, bool may_wait);
   void remove_expired(wall_time wall, size_t keys_max);
+  std::optional<victim_pool::candidate> take_unlocked(uint64_t now_ms, uint64_t spared);
   bool evict_one(uint64_t now_ms, bool may_wait);
 
   primary_keys& keys_;
   victim_walk walk_;
   uint64_t lowest_size_ = UINT64_MAX; // Never below the budget.
   position swept_in_, shrunk_in_;     // The entries with the last sweep and the last step of the chores.
-  bool expiry_lags_ = false;
+  bool expiry_lags_ = false, has_locked_victims_ = false;
 };
 
 } // namespace crema::protocol::strong

@@ -15,6 +15,7 @@ struct key_sweep {
   uint64_t now_ms;
   size_t fields_left;
   bool has_fields_left = false; ///< Some expired fields were left for the next step.
+  bool meets_locks = false;
 
   bool is_due(const entry& x) const {
     return expired(deadlines_of(x).due_at, now_ms) || has_future_horizon(x.type, x.value, now_ms);
@@ -26,6 +27,10 @@ struct key_sweep {
     auto x = open != keys.open.keys().end() ? open->second : open_entry::change{entry_of(stored), stored.time};
     if (!x.holds || !is_due(*x.holds))
       return;
+    if (keys.locks.is_locked(key)) {
+      meets_locks = true;
+      return;
+    }
     if (expired(deadlines_of(*x.holds).ends_at, now_ms))
       return keys.remove_expired(key, *x.holds);
     auto freed = sweep_fields(keys, key, x, now_ms, std::min(fields_left, fields_of_hash_max()));
@@ -63,6 +68,7 @@ bool sweep_expired(replica_parts& replica, primary_keys* keys, wall_time wall, s
   });
   queue.first = next;
   key_sweep sweep{wall.ms, fields_max};
+  auto changed = keys != nullptr ? keys->open.keys().size() : 0;
   size_t waiting = 0;
   bytes = 0;
   for (const auto& x : due) {
@@ -89,8 +95,9 @@ bool sweep_expired(replica_parts& replica, primary_keys* keys, wall_time wall, s
   queue.look_at_ms = next.first;
   if (waiting > 0)
     queue.look_at_ms = std::min(keys != nullptr ? next.first : UINT64_MAX, wall.ms + again_ms());
-  auto has_keys_left = queue.look_at_ms <= wall.ms;
-  if (sweep.has_fields_left)
+  auto is_stuck = sweep.meets_locks && keys != nullptr && keys->open.keys().size() == changed; // Until the next tick.
+  auto has_keys_left = queue.look_at_ms <= wall.ms && !is_stuck;
+  if (sweep.has_fields_left || sweep.meets_locks)
     queue.look_at_ms = std::min(queue.look_at_ms, wall.ms);
   return has_keys_left || (sweep.has_fields_left && fields_max > 0);
 }

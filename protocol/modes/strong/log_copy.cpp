@@ -38,6 +38,8 @@ log_copy::log_copy(log_store& store, std::string_view saved, bool has_all, const
   last_removal_ = last();
   counts_ = counts_in_record(last_record());
   has_flush_mark_ = !store_.read(std::string{flush_mark_name}).empty();
+  if (last() != position{} || !whole())
+    transactions_.load(store_);
 }
 
 /// Empty if the log has no entries.
@@ -128,6 +130,8 @@ void log_copy::put(const key_state& x) {
   store_.put(x);
   if (x.key == flush_mark_name)
     has_flush_mark_ = !x.object.empty();
+  if (is_transaction_record(x.key))
+    transactions_.on_put(x);
   auto object = decode_lww(x.object);
   auto due_at = object ? deadlines_of(*object).due_at : 0;
   if (due_at == 0)
@@ -138,6 +142,7 @@ void log_copy::put(const key_state& x) {
 
 void log_copy::purge(position at) {
   store_.purge();
+  transactions_.clear();
   last_purge_ = at;
 }
 
@@ -306,6 +311,7 @@ bool log_copy::take_states(const log_message& m) {
     return false;
   if (m.range && m.at && first) { // A whole copy begins.
     store_.clear();
+    transactions_.clear();
     has_flush_mark_ = false;
     counts_.reset();
     runs_ = m.runs;

@@ -9,6 +9,7 @@
 
 #include "protocol/modes/strong/due_queue.hpp"
 #include "protocol/modes/strong/partition_counts.hpp"
+#include "protocol/modes/strong/transactions/transaction_records.hpp"
 
 #include <deque>
 #include <optional>
@@ -54,6 +55,8 @@ public:
 
   due_queue& deadlines() { return deadlines_; }
   const due_queue& deadlines() const { return deadlines_; }
+  transaction_records& transactions() { return transactions_; }
+  const transaction_records& transactions() const { return transactions_; }
   /// The counts in the last entry, if it has any.
   const std::optional<partition_counts>& counts() const { return counts_; }
   /// True between the two entries of a flush (flush_entries.hpp).
@@ -113,6 +116,7 @@ private:
   std::deque<uint32_t> sizes_; // The size in bytes of each log entry after `trimmed_`.
   uint64_t bytes_ = 0, bare_bytes_ = 0;
   due_queue deadlines_;
+  transaction_records transactions_;
   std::optional<partition_counts> counts_;
   bool has_flush_mark_ = false;
   stage stage_ = stage::empty;

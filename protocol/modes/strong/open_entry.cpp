@@ -51,7 +51,19 @@ void open_entry::flush() {
   counts_ = running_counts{partition_counts{}};
 }
 
-void open_entry::purge() { purge_ = purge_states(replica_.store); }
+void open_entry::purge() {
+  purge_ = purge_states(replica_.store);
+  for (const auto& record : replica_.copy.transactions().by_name())
+    purge_.push_back({record.first, replica_.store.read(record.first)});
+}
+
+/// The search begins behind the slots that are most likely taken.
+std::string open_entry::add_record(std::string body) {
+  const auto& stored = replica_.copy.transactions().by_name();
+  for (uint64_t slot = stored.size() + records_.size(), stride = 1;; slot += stride++)
+    if (auto name = transaction_record_name(slot); stored.count(name) == 0 && records_.count(name) == 0)
+      return records_.emplace(std::move(name), std::move(body)).first->first;
+}
 
 bool open_entry::is_large() const {
   constexpr size_t many_keys = 10'000, purge_without_survivors = 2, many_page_bytes = size_t{1} << 20;
@@ -83,6 +95,10 @@ std::optional<log_entry> open_entry::take() {
   replica_.tally.leaks += pages_.take_leaks();
   if (std::exchange(flushes_, false))
     sealed.states.push_back(flush_mark_for(sealed));
+  for (const auto& [name, body] : records_)
+    sealed.states.push_back(
+        {name, body.empty() ? "" : page_record(std::nullopt, {sealed.at.term, sealed.at.index}, body)});
+  records_.clear();
   if (!std::exchange(logs_counts_, false) && sealed.states.empty() && replies_.empty())
     return std::nullopt;
   sealed.replies = std::exchange(replies_, {});

@@ -24,9 +24,10 @@ public:
   /// The position that this entry will have.
   position at() const;
   /// The entry that has to be committed before anything that is known now may be told.
-  position newest() const { return keys_.empty() && !flushes_ ? replica_.copy.last() : at(); }
+  position newest() const { return keys_.empty() && records_.empty() && !flushes_ ? replica_.copy.last() : at(); }
   bool empty() const {
-    return keys_.empty() && !pages_.has_work() && replies_.empty() && !flushes_ && purge_.empty() && !logs_counts_;
+    return keys_.empty() && records_.empty() && !pages_.has_work() && replies_.empty() && !flushes_ && purge_.empty() &&
+           !logs_counts_;
   }
 
   const std::map<std::string, change>& keys() const { return keys_; }
@@ -54,6 +55,9 @@ public:
   /// Drops the entry of a removed key from this replica's expiry queue, in the same write as the removal.
   void drop_due(log_store::due_key x) { dropped_due_.push_back(std::move(x)); }
   void add_reply(given_reply x) { replies_.push_back(std::move(x)); }
+  /// Stores a prepare or commit record, which a flush does not void. @returns its name.
+  std::string add_record(std::string body);
+  void remove_record(std::string name) { records_[std::move(name)].clear(); }
   /// Ends this entry and opens the next. Nothing: it would be empty.
   std::optional<log_entry> take();
 
@@ -63,6 +67,7 @@ public:
 private:
   replica_parts& replica_;
   std::map<std::string, change> keys_;
+  std::map<std::string, std::string> records_; // An empty body removes the record.
   std::vector<given_reply> replies_;
   running_counts counts_;
   page_round pages_;

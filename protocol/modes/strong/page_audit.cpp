@@ -1,6 +1,7 @@
 #include "protocol/modes/strong/page_audit.hpp"
 
 #include "protocol/modes/strong/page_round.hpp"
+#include "protocol/modes/strong/transactions/transaction_records.hpp"
 
 #include <set>
 
@@ -26,7 +27,7 @@ public:
       found.garbage_pages = seen_.size() - found.live_pages;
       seen_.insert(full_page_name(page_filter_name));
       for (const auto& [name, record] : records_)
-        if (is_page_name(name) && seen_.count(name) == 0)
+        if (is_page_name(name) && seen_.count(name) == 0 && !is_transaction_record(name))
           throw commands::request_aborted{"a page is leaked: no key and no garbage leads to it"};
     } catch (commands::request_aborted& e) {
       found.fault = std::move(e.error);

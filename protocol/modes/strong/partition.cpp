@@ -81,6 +81,7 @@ void partition::forget_uses_if_empty() {
 }
 
 void partition::on_written(monotonic now, const send_fn& send) {
+  parts_.copy.transactions().on_written();
   if (primary_)
     primary_->on_written(now, send);
 }
@@ -88,6 +89,7 @@ void partition::on_written(monotonic now, const send_fn& send) {
 void partition::on_sync() {
   wants_disk_ = false;
   syncs_ = true;
+  parts_.copy.transactions().on_sync();
   if (owed_)
     owed_at_disk_ = std::move(owed_);
   if (primary_)
@@ -96,6 +98,7 @@ void partition::on_sync() {
 
 void partition::on_disk(monotonic now, const send_fn& send) {
   syncs_ = false;
+  parts_.copy.transactions().on_disk();
   if (auto owed = std::exchange(owed_at_disk_, nullptr)) {
     parts_.uses.send_events(parts_.self, parts_.place.owners, send); // A small cache can turn over between two ticks.
     send(owed->first, owed->second);

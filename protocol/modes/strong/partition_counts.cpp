@@ -2,6 +2,7 @@
 
 #include "base/bytes.hpp"
 #include "protocol/modes/strong/page_round.hpp"
+#include "protocol/modes/strong/transactions/transaction_records.hpp"
 
 namespace crema::protocol::strong {
 
@@ -21,7 +22,7 @@ partition_counts partition_counts::of_key(std::string_view key, const std::optio
 partition_counts partition_counts::of_record(std::string_view name, std::string_view record) {
   if (is_page_name(name)) {
     auto page = decode_page(record);
-    return page ? of_page(name, page->body.size()) : partition_counts{};
+    return page && !is_transaction_record(name) ? of_page(name, page->body.size()) : partition_counts{};
   }
   auto x = decode_lww(record);
   return x ? of_value(name.size() + x->value.size(), x->expires_at) : partition_counts{};

@@ -21,6 +21,19 @@ std::optional<wait_reason> primary::try_run(const client_command& x, wall_time w
     replica_.tally.lease_waits += serves() && !keys_.open.is_flushing() ? 1 : 0;
     return wait_reason::lease;
   }
+  try {
+    auto reason = run_unless_locked(x, wall, now, budget);
+    if (!keys_.locks.empty())
+      participant_.remove_waiter(x.id);
+    return reason;
+  } catch (const lock_conflict& conflict) {
+    participant_.add_waiter(x.id, conflict.needs, wall);
+    return wait_reason::lock;
+  }
+}
+
+std::optional<wait_reason> primary::run_unless_locked(const client_command& x, wall_time wall, monotonic now,
+                                                      request_budget& budget) {
   if (answer_from_log(x))
     return std::nullopt;
   std::optional<wait_reason> reason;
@@ -118,7 +131,39 @@ std::optional<reply> primary::read_committed(const request& x, wall_time wall, m
   return read_only(x) && may_begin(now) ? read_at(replica_, x, leader_.committed(), wall, budget) : std::nullopt;
 }
 
+void primary::on_transaction(transaction_message m, monotonic now) {
+  if (!m.is_for_home())
+    participant_.on_message(std::move(m), now);
+  else if (serves() || planted(bug::abort_before_term))
+    driver_.on_message(std::move(m), now);
+}
+
+void primary::exchange_transactions(monotonic now) {
+  while (!outbox_.empty())
+    for (auto& m : std::exchange(outbox_, {}))
+      m.receiver() == replica_.settings.partition ? on_transaction(std::move(m), now)
+                                                  : for_others_.push_back(std::move(m));
+}
+
+void primary::step_transactions(wall_time wall, monotonic now, request_budget& budget) {
+  exchange_transactions(now);
+  if (participant_.step(wall, now, budget))
+    make_offers(nullptr, wall, now);
+  exchange_transactions(now);
+}
+
+transaction_outbox primary::take_transactions(monotonic now) {
+  if (serves()) {
+    participant_.on_committed(now);
+    driver_.on_committed(leader_.committed());
+  }
+  exchange_transactions(now);
+  return std::exchange(for_others_, {});
+}
+
 bool primary::seal_entry() {
+  if (!keys_.open.empty())
+    driver_.forget_resolved();
   auto sealed = keys_.open.take();
   if (!sealed)
     return false;
@@ -179,6 +224,9 @@ void primary::on_time(monotonic now, const log_leader::send_fn& send) {
   leader_.update(now);
   retention_.on_time(serves(), now, send);
   keys_.views.on_time(now);
+  participant_.on_time(now);
+  if (serves())
+    driver_.on_time(now);
 }
 
 void primary::on_link(node_id node, bool linked, monotonic now) {

@@ -10,6 +10,8 @@
 #include "protocol/modes/strong/evictor.hpp"
 #include "protocol/modes/strong/execution.hpp"
 #include "protocol/modes/strong/log_retention.hpp"
+#include "protocol/modes/strong/transactions/commit_driver.hpp"
+#include "protocol/modes/strong/transactions/participant.hpp"
 
 namespace crema::protocol::strong {
 
@@ -56,6 +58,22 @@ public:
   /// See kept_replies::settle.
   void settle(uint64_t client, uint64_t below) { retention_.settle(client, below); }
 
+  // Requests across partitions.
+  /// Neither reads nor changes keys.
+  void on_transaction(transaction_message m, monotonic now);
+  bool has_transaction_work() const { return !outbox_.empty() || participant_.has_work() || driver_.has_answers(); }
+  /// One step of that work. If the budget throws, the next call repeats it. @pre may_begin()
+  void step_transactions(wall_time wall, monotonic now, request_budget& budget);
+  /// True while a message is to be sent, now or after a commit.
+  bool has_transactions() const {
+    return has_transaction_work() || !for_others_.empty() || participant_.is_busy() || driver_.awaits_commit();
+  }
+  /// The messages for the primaries of other partitions.
+  transaction_outbox take_transactions(monotonic now);
+  participant& locks() { return participant_; }
+  const participant& locks() const { return participant_; }
+  const commit_driver& driver() const { return driver_; }
+
   /// Puts the open entry into the store. @returns false if it was empty.
   bool seal_entry();
   bool has_unsent_entry() const { return sealed_.has_value(); }
@@ -91,10 +109,16 @@ public:
   bool has_snapshots() const { return !keys_.views.empty(); }
   /// True while something is to be written or told.
   bool is_busy() const {
-    return owes_answers() || !keys_.open.empty() || !keys_.events.empty() || !keys_.reports.empty();
+    return owes_answers() || !keys_.open.empty() || !keys_.events.empty() || !keys_.reports.empty() ||
+           has_transactions();
   }
 
 private:
+  /// As try_run(), but throws lock_conflict.
+  std::optional<wait_reason> run_unless_locked(const client_command& x, wall_time wall, monotonic now,
+                                               request_budget& budget);
+  /// Delivers the messages that stay within this primary, and sets the others aside.
+  void exchange_transactions(monotonic now);
   std::optional<wait_reason> run_wait_order(const wait_order& order, const client_command& x, wall_time wall,
                                             monotonic now, request_budget& budget);
   void conclude(const client_command& x, execution::outcome done, wall_time wall, monotonic now);
@@ -107,6 +131,9 @@ private:
   primary_keys keys_;
   evictor evictor_{keys_};
   log_retention retention_;
+  transaction_outbox outbox_, for_others_;
+  participant participant_{keys_, leader_, evictor_, outbox_};
+  commit_driver driver_{keys_, participant_, outbox_};
   std::optional<log_entry> sealed_; // It goes to the backups when the store has it.
   commit_queue<answer> writes_, reads_;
   std::vector<answer> at_once_; // These wait for no commit.

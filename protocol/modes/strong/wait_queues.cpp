@@ -1,5 +1,6 @@
 #include "protocol/modes/strong/wait_queues.hpp"
 
+#include "protocol/modes/strong/transactions/lock_table.hpp"
 #include "protocol/planted.hpp"
 
 #include <algorithm>
@@ -125,6 +126,9 @@ std::vector<wait_ticket> wait_queues::servable(const std::string& key, const key
       scratch.blocked.reset();
       commands::run(x.command, scratch);
     } catch (const commands::request_aborted&) { // The client learns the outcome from its own attempt.
+      served.push_back(ticket);
+      break;
+    } catch (const lock_conflict&) {
       served.push_back(ticket);
       break;
     }

@@ -25,7 +25,7 @@ void waiting_requests::add(waiting_request x, wait_reason reason) {
   drop(x.command.id);
   auto arrival = x.arrival = x.arrival != 0 ? x.arrival : ++arrivals_;
   x.reason = reason;
-  if (reason != wait_reason::record && reason != wait_reason::older_client)
+  if (reason == wait_reason::lease || reason == wait_reason::sliced_request || reason == wait_reason::eviction)
     lines_[x.partition].insert(arrival);
   by_id_[x.command.id] = arrival;
   bytes_ += memory_of(x);

@@ -1,10 +1,10 @@
 // The requests of one shard that cannot run yet. A primary keeps no request: it runs it, or says why not.
 //
 // Order: a request that waits for a lease, eviction or a sliced request stands in the line of its partition, and no
-// later request overtakes it. One that waits for a record or an older client is set aside, so that others go on. When
-// it is released, it joins the line ahead of all that arrived after it. Copies: a newer copy of a request replaces the
-// older one, which then never runs. Age: a request whose coordinator has not been heard for `wait_max` is refused, in
-// time for its client to learn that nothing was done.
+// later request overtakes it. One that waits for a record, a lock or an older client is set aside, so that others go
+// on. When it is released, it joins the line ahead of all that arrived after it. Copies: a newer copy of a request
+// replaces the older one, which then never runs. Age: a request whose coordinator has not been heard for `wait_max` is
+// refused, in time for its client to learn that nothing was done.
 #pragma once
 
 #include "base/tunable.hpp"

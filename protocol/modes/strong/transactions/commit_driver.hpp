@@ -27,7 +27,7 @@ public:
   static constexpr tunable_time resend_after{std::chrono::milliseconds{300}, 20, 250};
 
   /// Takes over the commit records in the log.
-  commit_driver(primary_keys& keys, participant& own, transaction_outbox& out);
+  commit_driver(primary_keys& keys, const participant& own, transaction_outbox& out);
 
   attempt_id begin(attempt_age age);
   /// Begins the next attempt of a request, after the answer `yield` or `restart`. No pause is needed: the calls of the
@@ -37,7 +37,7 @@ public:
   void lock(attempt_id id, partition_id at, lock_set locks, std::string query);
   void prepare(attempt_id id, partition_id at, std::string changes);
   void confirm(attempt_id id, partition_id at);
-  /// The answers to calls: granted, vote, refused, yield or restart. The attempt may have ended since.
+  /// The answers to calls: granted, vote, refused, unavailable, yield or restart. The attempt may have ended since.
   transaction_outbox take_answers() { return std::exchange(answers_, {}); }
   /// Adds the commit record to the open entry, and ends the attempt. The caller adds home's changes and the reply in
   /// the same step. @pre every other partition that was passed to lock() has voted on a prepare.
@@ -60,20 +60,25 @@ public:
   void forget_resolved();
   bool awaits_commit() const { return !unannounced_.empty(); }
   size_t attempts() const { return attempts_.size(); }
+  size_t commit_records() const { return decisions_.size() + resolved_.size(); }
+  bool has_answers() const { return !answers_.empty(); }
 
 private:
+  using message_kind = transaction_message::kind;
   struct callee {
     std::list<transaction_message> calls; // Only the first one is under way.
     uint64_t sequence = 0;
     position grant;
     std::optional<monotonic> sent, heard; // Set at the first tick after a call.
     std::optional<partition_id> silent;
-    bool is_prepared = false, is_released = false;
+    bool is_prepared = false, may_hold = false;
+
+    bool is_awaited() const { return may_hold && !calls.empty(); }
   };
   struct running_attempt {
     attempt_age age;
     std::map<partition_id, callee> callees{};
-    std::optional<partition_id> queues_at{}; // Its first call waits there, and the others are held back.
+    bool is_queued = false; // Its first call waits for the yielded locks, and the others are held back.
     std::optional<std::pair<partition_id, lock_set>> yielded{};
   };
   struct decision {
@@ -83,20 +88,22 @@ private:
     std::optional<monotonic> sent{};
   };
 
-  void call(transaction_message m);
+  attempt_id add(attempt_age age);
+  void call(transaction_message m, std::string data);
   void send_first(callee& to);
   void on_answer(running_attempt& x, transaction_message m);
   void on_ask(const transaction_message& m, monotonic now);
   void announce(attempt_id id, const decision& x);
 
   primary_keys& keys_;
-  participant& own_;
+  const participant& own_;
   transaction_outbox& out_;
   transaction_outbox answers_;
   std::map<attempt_id, running_attempt> attempts_;
   std::map<attempt_id, decision> decisions_;
   std::list<std::pair<position, attempt_id>> unannounced_;
   std::vector<std::string> resolved_; // The names of their commit records.
+  monotonic resolved_since_{};
 };
 
 } // namespace crema::protocol::strong

@@ -51,10 +51,10 @@ public:
 
   bool empty() const { return owners_.empty(); }
   // These four throw lock_conflict. An expiry is a write.
-  void check_read(const std::string& key) const { empty() ? void() : check(&key, false); }
-  void check_write(const std::string& key) const { empty() ? void() : check(&key, true); }
-  void check_read_all() const { empty() ? void() : check(nullptr, false); }
-  void check_write_all() const { empty() ? void() : check(nullptr, true); }
+  void check_read(const std::string& key) const { empty() ? void() : check(key, false); }
+  void check_write(const std::string& key) const { empty() ? void() : check(key, true); }
+  void check_read_all() const { empty() ? void() : check({}, false); }
+  void check_write_all() const { empty() ? void() : check({}, true); }
   /// True if the key must neither expire nor be evicted. The acting attempt's lock on the partition does not count.
   bool is_locked(const std::string& key) const { return !empty() && has_holder(key); }
   /// True if the acting attempt has locked this key by its name.
@@ -64,7 +64,7 @@ public:
   void request(const owner& who, const lock_set& locks, bool holds_nothing);
   /// Decides on the waiters for whom something has changed. A local request keeps its place until release().
   std::vector<verdict> take_verdicts();
-  bool has_verdicts() const { return !undecided_.empty(); }
+  bool has_verdicts() const { return !undecided_.empty() || !changed_.empty(); }
   /// Marks the locks of the owner as prepared. @returns them.
   lock_set prepare(const owner& who);
   /// Takes over the locks of a prepare record.
@@ -72,6 +72,9 @@ public:
   void release(const owner& who);
   /// The holders that a waiter waits for. If there are none, those that the waiter ahead of it waits for.
   std::vector<attempt_id> blockers_of(const owner& who) const;
+  size_t waiters() const;
+  /// How many waits have begun since the last call.
+  uint64_t take_waits() { return std::exchange(waits_, 0); }
 
 private:
   using modes = std::map<owner, bool>; // True: exclusive.
@@ -81,24 +84,27 @@ private:
   struct claim {
     std::set<std::string> held, wanted;
     bool holds_nothing = false, is_prepared = false, has_waited = false;
+    bool is_called = false; // A local request that has had its verdict.
   };
 
-  void check(const std::string* key, bool writes) const;
+  void check(const std::string& name, bool writes) const;
   bool has_holder(const std::string& key) const;
-  /// Visits the locks that overlap a key, or with null the partition, until `visit` returns true.
+  /// Visits the locks that overlap this one, until `visit` returns true.
   template <class Visit>
-  bool any_overlapping(const std::string* key, const Visit& visit) const;
+  bool any_overlapping(const std::string& name, const Visit& visit) const;
   /// The same for the holders and older waiters that are in a waiter's way.
   template <class Visit>
   bool any_blocker(const owner& who, const Visit& visit) const;
   void grant(const owner& who);
-  void reconsider(const std::string* key);
+  void decide(const owner& who, std::vector<verdict>& out);
+  void note_change(const std::string& name);
 
-  std::map<std::string, lock> keys_;
-  lock whole_;
+  std::map<std::string, lock> locks_; // By key. No key is empty, so that name stands for the whole partition.
   std::map<owner, claim> owners_;
   std::set<owner> undecided_;
+  std::set<std::string> changed_; // The waiters for these locks are undecided too.
   attempt_id acting_;
+  uint64_t waits_ = 0;
 };
 
 } // namespace crema::protocol::strong

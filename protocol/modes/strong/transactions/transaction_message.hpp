@@ -10,7 +10,9 @@
 
 #include "protocol/modes/strong/log_message.hpp"
 
+#include <chrono>
 #include <tuple>
+#include <utility>
 
 namespace crema::protocol::strong {
 
@@ -54,13 +56,14 @@ struct transaction_message {
     abort,
     running, ///< The answer to `ask` while the attempt is undecided.
     // From a participant to home.
-    granted,  ///< `data` answers the query.
-    vote,     ///< Yes.
-    refused,  ///< No, for the reason in `data`.
-    yield,    ///< An older request needs one of the locks.
-    restart,  ///< The attempt's locks are lost.
-    resolved, ///< The changes are applied and committed.
-    ask,      ///< What has become of the attempt? The participant is working on call `sequence`, unless that is 0.
+    granted,     ///< `data` answers the query.
+    vote,        ///< Yes.
+    refused,     ///< No. `data` is the client's error.
+    unavailable, ///< Not now, for the reason in `data`. The request may be sent again.
+    yield,       ///< An older request needs one of the `locks`.
+    restart,     ///< The attempt's locks are lost.
+    resolved,    ///< The changes are applied and committed.
+    ask,         ///< What has become of the attempt? The participant is working on call `sequence`, unless that is 0.
   };
 
   kind what = kind::lock;
@@ -81,7 +84,11 @@ struct transaction_message {
 };
 using transaction_outbox = std::vector<transaction_message>;
 
-log_message to_log_message(const transaction_message& m);
+/// The time that data may need on a narrow link. It is not sent again any sooner.
+inline std::chrono::nanoseconds travel_time_of(size_t bytes) { return std::chrono::nanoseconds{bytes * 250}; }
+
+/// The carrier's `round` counts the nodes that have passed it on.
+log_message to_log_message(transaction_message m);
 /// Nothing: the log message is of another kind, or malformed.
 std::optional<transaction_message> transaction_in(const log_message& m);
 

@@ -24,7 +24,7 @@ std::string transaction_record_name(uint64_t slot);
 struct transaction_record {
   attempt_id attempt;
   bool is_commit = false;
-  lock_set locks{};                      ///< Of a prepare record, with sorted keys.
+  lock_set locks{};                      ///< Of a prepare record.
   std::set<partition_id> participants{}; ///< Of a commit record.
 };
 /// The body of the record's page.
@@ -41,11 +41,13 @@ public:
   void on_put(const key_state& x);
   void clear();
   /// The store shows all that was put. Until then, the keys of a removed prepare record still have their old values.
-  void on_written() { removed_.clear(); }
+  void on_written() { removed_.empty() ? void() : forget_removed(); }
 
   const std::map<std::string, transaction_record>& by_name() const { return all_; }
   /// True if the stored value may have been replaced by a commit at another partition.
-  bool is_prepared(const std::string& key) const { return !(all_.empty() && removed_.empty()) && has_lock_on(key); }
+  bool is_prepared(const std::string& key) const {
+    return !prepared_.empty() && (prepared_.begin()->first.empty() || prepared_.count(key) > 0);
+  }
 
   /// True until the changes of records are on disk. Other partitions rely on them, whatever the bucket's durability.
   bool needs_sync() const { return is_unsynced_ || is_syncing_; }
@@ -53,10 +55,12 @@ public:
   void on_disk() { is_syncing_ = false; }
 
 private:
-  bool has_lock_on(const std::string& key) const;
+  void forget_removed();
+  void count_locks(const lock_set& locks, int change);
 
   std::map<std::string, transaction_record> all_;
   std::vector<lock_set> removed_;
+  std::map<std::string, int> prepared_; // Counts the locks in both, by key. The empty key is the whole partition.
   bool is_unsynced_ = false, is_syncing_ = false;
 };
 

@@ -20,6 +20,12 @@ public:
     if (leader == nullptr)
       waiting_ = {};
     while (leader != nullptr) {
+      while (leader->has_transaction_work() && leader->may_begin(now)) {
+        request_budget budget;
+        leader->step_transactions(wall, now, budget);
+      }
+      for (auto id : leader->locks().take_released())
+        waiting_.release(id, wait_reason::lock);
       for (auto id : leader->take_released())
         waiting_.release(id, wait_reason::older_client);
       if (!waiting_.has_line({}) || !leader->may_begin(now))

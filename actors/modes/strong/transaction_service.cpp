@@ -1,0 +1,122 @@
+#include "actors/modes/strong/transaction_service.hpp"
+
+#include "actors/modes/strong/request_budgets.hpp"
+
+namespace crema {
+
+namespace {
+
+/// Has no limit, and lets the shard answer reads between the slices of its long_turn.
+class turn_budget final : public protocol::strong::request_budget {
+  void on_work(uint64_t units) override {
+    if (auto* slices = pause_scope::current)
+      slices->charge(units);
+  }
+};
+
+} // namespace
+
+/// A message reaches another node if its sender's ring is old, or if its link to the primary is broken.
+held_partition* transaction_service::receive(const protocol::strong::log_message& m) {
+  constexpr uint64_t hops_max = 2;
+  auto* x = held_.find(m.vnode);
+  if (x != nullptr && x->primary() != nullptr) {
+    if (auto decoded = protocol::strong::transaction_in(m))
+      x->primary()->on_transaction(std::move(*decoded), context_.env().own_time());
+    else
+      context_.env().log->error("a message for partition {} does not decode", m.vnode.partition);
+    held_.wake(*x);
+    return x;
+  }
+  if (m.round < hops_max) {
+    auto next = m;
+    ++next.round;
+    send_to(m.vnode, next);
+  }
+  return nullptr;
+}
+
+void transaction_service::send_to(vnode_id partition, const protocol::strong::log_message& m) {
+  const auto& all = context_.ring().roles;
+  if (auto roles = all.find(partition); roles != all.end())
+    context_.send(roles->second.primary, partition, m);
+}
+
+void transaction_service::send(held_partition& x) {
+  if (!x.primary()->has_transactions() || x.store.has_failed())
+    return;
+  for (auto& m : x.primary()->take_transactions(context_.env().own_time())) {
+    vnode_id to{x.id.bucket, m.receiver()};
+    send_to(to, to_log_message(std::move(m)));
+  }
+}
+
+bool transaction_service::can_step(const held_partition& x, bool in_turn) const {
+  if (!x.primary()->has_transaction_work() || !x.primary()->may_begin(context_.env().own_time()))
+    return false;
+  auto found = delayed_.find(x.id);
+  if (found == delayed_.end())
+    return true;
+  const auto& [loading, loads, needs_turn] = found->second;
+  return needs_turn ? in_turn : loading.wait_for(std::chrono::seconds{0}) == std::future_status::ready;
+}
+
+void transaction_service::step(held_partition& x, bool in_turn) {
+  constexpr unsigned loads_max = 12; // Each try starts from the beginning.
+  const auto& env = context_.env();
+  auto run = [&](protocol::strong::request_budget&& budget) {
+    x.primary()->step_transactions(wall_time_of(env), env.own_time(), budget);
+    held_.unsealed_units += x.primary()->open().empty() ? 0 : budget.spent();
+  };
+  held_.wake(x);
+  x.follow_budget(env);
+  try {
+    auto found = delayed_.find(x.id);
+    in_turn&& found != delayed_.end() && found->second.needs_turn ? run(turn_budget{}) : run(inline_budget{x.store});
+    delayed_.erase(x.id);
+  } catch (const script_runner::too_long&) {
+    delayed_[x.id].needs_turn = true;
+  } catch (const strong_store::not_loaded& record) {
+    auto& own = delayed_[x.id];
+    own.loading = record.loading;
+    own.needs_turn = ++own.loads >= loads_max;
+  }
+}
+
+void transaction_service::on_time() {
+  for (auto next = delayed_.begin(); next != delayed_.end();) {
+    const auto* x = held_.find(next->first);
+    auto is_due = x != nullptr && x->primary() != nullptr && x->primary()->has_transaction_work() &&
+                  x->primary()->may_begin(context_.env().own_time());
+    next = is_due ? std::next(next) : delayed_.erase(next);
+  }
+}
+
+void transaction_service::add(const protocol::strong::partition_tally& x) {
+  transactions_ += x.transactions;
+  restarts_ += x.restarts;
+  lock_waits_ += x.lock_waits;
+}
+
+void transaction_service::count(std::map<std::string, uint64_t>& counters) const {
+  protocol::strong::lock_counts locks;
+  uint64_t attempts = 0, commit_records = 0;
+  auto now = context_.env().own_time();
+  for (const auto& [id, x] : held_.all)
+    if (auto* primary = x->primary()) {
+      primary->locks().count(locks, now);
+      attempts += primary->driver().attempts();
+      commit_records += primary->driver().commit_records();
+    }
+  counters["strong_lock_holders"] += locks.holders;
+  counters["strong_lock_waiters"] += locks.waiters;
+  counters["strong_prepared"] += locks.prepared;
+  counters["strong_locks_in_doubt"] += locks.in_doubt;
+  counters["strong_attempts"] += attempts;
+  counters["strong_commit_records"] += commit_records;
+  counters["strong_transactions"] += transactions_;
+  counters["strong_transaction_restarts"] += restarts_;
+  counters["strong_lock_waits"] += lock_waits_;
+}
+
+} // namespace crema

@@ -1,0 +1,48 @@
+// Carries the messages of a shard's primaries to those of other partitions, and runs their work as participants within
+// the limits that requests have: inline while it is short and its records are in memory, and otherwise off the lane.
+#pragma once
+
+#include "actors/modes/strong/held_partitions.hpp"
+
+#include <future>
+
+namespace crema {
+
+class transaction_service {
+public:
+  transaction_service(shard_context context, held_partitions& held) : context_(context), held_(held) {}
+
+  /// Hands the message to its primary, or passes it on to that primary's node. @returns the partition if it is led
+  /// here.
+  held_partition* receive(const protocol::strong::log_message& m);
+  /// Sends what the primary has to say. @pre x.primary() is not null, here and below.
+  void send(held_partition& x);
+
+  /// True if step() would do something.
+  bool can_step(const held_partition& x, bool in_turn) const;
+  /// @param in_turn the shard is in a long_turn. @pre no paused request depends on the partition's keys.
+  void step(held_partition& x, bool in_turn);
+  /// True while a step waits for a record. Nothing wakes the shard when that is loaded.
+  bool awaits_disk() const { return !delayed_.empty(); }
+  /// Forgets the delays of steps that are no longer due.
+  void on_time();
+
+  void add(const protocol::strong::partition_tally& x);
+  void count(std::map<std::string, uint64_t>& counters) const;
+
+private:
+  struct delay {
+    std::shared_future<void> loading;
+    unsigned loads = 0;
+    bool needs_turn = false;
+  };
+
+  void send_to(vnode_id partition, const protocol::strong::log_message& m);
+
+  shard_context context_;
+  held_partitions& held_;
+  std::map<vnode_id, delay> delayed_;
+  uint64_t transactions_ = 0, restarts_ = 0, lock_waits_ = 0;
+};
+
+} // namespace crema

@@ -1,0 +1,224 @@
+#include "protocol/modes/strong/transactions/commit_driver.hpp"
+
+#include "protocol/modes/strong/transactions/participant.hpp"
+
+namespace crema::protocol::strong {
+
+commit_driver::commit_driver(primary_keys& keys, const participant& own, transaction_outbox& out)
+    : keys_(keys), own_(own), out_(out) {
+  for (const auto& [name, record] : keys.replica.copy.transactions().by_name())
+    if (record.is_commit) {
+      decisions_[record.attempt] = {name, record.participants};
+      unannounced_.emplace_back(keys.replica.copy.last(), record.attempt);
+    }
+}
+
+attempt_id commit_driver::add(attempt_age age) {
+  auto& replica = keys_.replica;
+  attempt_id id{replica.settings.partition, replica.place.roles.term, ++replica.attempt_ids};
+  attempts_[id].age = age;
+  return id;
+}
+
+attempt_id commit_driver::begin(attempt_age age) {
+  ++keys_.replica.tally.transactions;
+  return add(age);
+}
+
+attempt_id commit_driver::begin_again(attempt_id old) {
+  ++keys_.replica.tally.restarts;
+  auto yielded = std::move(attempts_.at(old).yielded);
+  auto id = add(attempts_.at(old).age);
+  end(old);
+  if (yielded) {
+    transaction_message m{message_kind::lock, id, yielded->first};
+    m.locks = std::move(yielded->second);
+    m.holds_nothing = true;
+    call(std::move(m), {});
+    attempts_.at(id).is_queued = true;
+  }
+  return id;
+}
+
+void commit_driver::lock(attempt_id id, partition_id at, lock_set locks, std::string query) {
+  transaction_message m{message_kind::lock, id, at};
+  m.locks = std::move(locks);
+  call(std::move(m), std::move(query));
+}
+
+void commit_driver::prepare(attempt_id id, partition_id at, std::string changes) {
+  call({message_kind::prepare, id, at}, std::move(changes));
+}
+
+void commit_driver::confirm(attempt_id id, partition_id at) { call({message_kind::confirm, id, at}, {}); }
+
+void commit_driver::call(transaction_message m, std::string data) {
+  auto& x = attempts_.at(m.attempt);
+  auto& to = x.callees[m.participant];
+  m.age = x.age;
+  m.sequence = ++to.sequence;
+  m.data = std::move(data);
+  to.calls.push_back(std::move(m));
+  if (to.calls.size() == 1 && !x.is_queued)
+    send_first(to);
+}
+
+void commit_driver::send_first(callee& to) {
+  if (to.calls.empty())
+    return;
+  out_.emplace_back(to.calls.front()).grant = to.grant;
+  to.sent.reset();
+  to.may_hold = true;
+}
+
+bool commit_driver::commit(attempt_id id) {
+  auto& callees = attempts_.at(id).callees;
+  if (auto own = callees.find(id.home); own != callees.end() && !own_.holds(id, own->second.grant))
+    return false;
+  transaction_record record{id, true};
+  for (auto& [at, x] : callees)
+    if (x.is_prepared) {
+      record.participants.insert(at);
+      x.may_hold = false;
+    }
+  end(id);
+  if (!record.participants.empty()) {
+    decisions_[id] = {keys_.open.add_record(encode_transaction_record(record)), record.participants};
+    unannounced_.emplace_back(planted(bug::decision_uncommitted) ? position{} : keys_.open.at(), id);
+  }
+  return true;
+}
+
+void commit_driver::end(attempt_id id) {
+  if (auto ended = attempts_.extract(id))
+    for (const auto& [at, x] : ended.mapped().callees)
+      if (x.may_hold)
+        out_.push_back({message_kind::abort, id, at});
+}
+
+void commit_driver::on_message(transaction_message m, monotonic now) {
+  if (m.what == message_kind::ask)
+    return on_ask(m, now);
+  if (auto x = attempts_.find(m.attempt); x != attempts_.end())
+    return on_answer(x->second, std::move(m));
+  auto decided = decisions_.find(m.attempt);
+  if (m.what != message_kind::resolved || decided == decisions_.end())
+    return;
+  decided->second.unresolved.erase(m.participant);
+  if (!decided->second.unresolved.empty())
+    return;
+  if (resolved_.empty())
+    resolved_since_ = now;
+  resolved_.push_back(std::move(decided->second.record_name));
+  decisions_.erase(decided);
+}
+
+void commit_driver::on_answer(running_attempt& x, transaction_message m) {
+  auto found = x.callees.find(m.participant);
+  if (found == x.callees.end() || !found->second.is_awaited() || found->second.calls.front().sequence != m.sequence)
+    return;
+  auto& from = found->second;
+  auto asked = from.calls.front().what;
+  from.calls.pop_front();
+  from.heard.reset();
+  from.silent.reset();
+  if (m.what == message_kind::granted) {
+    from.grant = m.grant;
+  } else if (m.what == message_kind::vote) {
+    from.may_hold = from.is_prepared = asked == message_kind::prepare;
+  } else {
+    from.calls.clear();
+    if (m.what == message_kind::yield)
+      x.yielded.emplace(m.participant, std::move(m.locks));
+  }
+  if (m.what == message_kind::granted && std::exchange(x.is_queued, false)) {
+    for (auto& other : x.callees)
+      send_first(other.second);
+  } else {
+    send_first(from);
+    answers_.push_back(std::move(m));
+  }
+}
+
+/// A deposed primary does not know the attempts of its successors.
+void commit_driver::on_ask(const transaction_message& m, monotonic now) {
+  if (m.attempt.term > keys_.replica.place.roles.term)
+    return;
+  transaction_message told{message_kind::abort, m.attempt, m.participant};
+  if (auto decided = decisions_.find(m.attempt); decided != decisions_.end()) {
+    told.what = decided->second.is_committed ? message_kind::commit : message_kind::running;
+    told.silent = m.attempt.home; // Its commit has not come in time.
+  } else if (auto x = attempts_.find(m.attempt); x != attempts_.end() && !planted(bug::aborted_attempt_runs)) {
+    if (auto& from = x->second.callees[m.participant]; from.is_awaited()) {
+      from.heard = now;
+      from.silent = m.silent;
+      if (from.calls.front().sequence == m.sequence)
+        from.sent = now;
+    }
+    told.what = message_kind::running;
+    told.silent = silent_for(m.attempt, now);
+  }
+  out_.push_back(std::move(told));
+}
+
+void commit_driver::on_committed(position committed) {
+  for (; !unannounced_.empty() && unannounced_.front().first <= committed; unannounced_.pop_front())
+    if (auto x = decisions_.find(unannounced_.front().second); x != decisions_.end()) {
+      x->second.is_committed = true;
+      announce(x->first, x->second);
+    }
+}
+
+void commit_driver::announce(attempt_id id, const decision& x) {
+  for (auto at : x.unresolved)
+    out_.push_back({message_kind::commit, id, at});
+}
+
+void commit_driver::on_time(monotonic now) {
+  constexpr tunable_time forgotten_after{std::chrono::seconds{1}, 1, 200}; // Mostly another entry comes first.
+  auto is_due = [now](std::optional<monotonic>& sent, size_t bytes) {
+    sent = sent.value_or(now);
+    return now >= *sent + resend_after() + travel_time_of(bytes);
+  };
+  for (auto& x : attempts_)
+    for (auto& [at, to] : x.second.callees)
+      if (to.is_awaited()) {
+        to.heard = to.heard.value_or(now);
+        if (is_due(to.sent, to.calls.front().data.size()))
+          send_first(to);
+      }
+  for (auto& [id, x] : decisions_)
+    if (x.is_committed && is_due(x.sent, 0)) {
+      x.sent = now;
+      announce(id, x);
+    }
+  if (now >= resolved_since_ + forgotten_after())
+    forget_resolved();
+}
+
+void commit_driver::forget_resolved() {
+  if (!resolved_.empty() && !keys_.open.is_flushing())
+    for (auto& name : std::exchange(resolved_, {}))
+      keys_.open.remove_record(std::move(name));
+}
+
+std::optional<partition_id> commit_driver::awaited_by(attempt_id id) const {
+  if (auto x = attempts_.find(id); x != attempts_.end())
+    for (const auto& [at, to] : x->second.callees)
+      if (to.is_awaited())
+        return at;
+  return std::nullopt;
+}
+
+std::optional<partition_id> commit_driver::silent_for(attempt_id id, monotonic now) const {
+  if (auto x = attempts_.find(id); x != attempts_.end())
+    for (const auto& [at, to] : x->second.callees) {
+      if (to.heard && now >= *to.heard + participant::silent_after)
+        return at;
+      if (to.silent)
+        return to.silent;
+    }
+  return std::nullopt;
+}
+
+} // namespace crema::protocol::strong

@@ -1,0 +1,191 @@
+#include "protocol/modes/strong/transactions/lock_table.hpp"
+
+#include "base/pause_point.hpp"
+#include "protocol/planted.hpp"
+
+#include <algorithm>
+
+namespace crema::protocol::strong {
+
+template <class Visit>
+bool lock_table::any_overlapping(const std::string& name, const Visit& visit) const {
+  if (name.empty())
+    return std::any_of(locks_.begin(), locks_.end(), [&](const auto& x) { return visit(x.second); });
+  auto found = locks_.find(name);
+  return (found != locks_.end() && visit(found->second)) ||
+         (!locks_.empty() && locks_.begin()->first.empty() && visit(locks_.begin()->second));
+}
+
+template <class Visit>
+bool lock_table::any_blocker(const owner& who, const Visit& visit) const {
+  const auto& wanted = owners_.at(who).wanted;
+  return std::any_of(wanted.begin(), wanted.end(), [&](const std::string& name) {
+    auto is_exclusive = locks_.at(name).waiters.at(who);
+    return any_overlapping(name, [&](const lock& x) {
+      for (const auto& [other, has_exclusive] : x.holders) {
+        if (!is_exclusive && !has_exclusive) // So all holders share it.
+          break;
+        auto conflicts = who.is_local() ? is_exclusive || owners_.at(other).is_prepared : other.attempt != who.attempt;
+        if (conflicts && visit(other, true))
+          return true;
+      }
+      for (auto ahead = x.waiters.begin(); !who.is_local() && ahead != x.waiters.end() && ahead->first < who; ++ahead)
+        if ((is_exclusive || ahead->second) && visit(ahead->first, false))
+          return true;
+      return false;
+    });
+  });
+}
+
+void lock_table::check(const std::string& name, bool writes) const {
+  if (name.empty() && !writes && planted(bug::prepared_key_listed))
+    return;
+  auto conflicts = [&](const modes::value_type& holder) {
+    const auto& [other, is_exclusive] = holder;
+    return other.attempt != acting_ && (writes ? is_exclusive || !planted(bug::shared_lock_ignored)
+                                               : is_exclusive && owners_.at(other).is_prepared);
+  };
+  if (any_overlapping(name, [&](const lock& x) { return std::any_of(x.holders.begin(), x.holders.end(), conflicts); }))
+    throw lock_conflict{name.empty() ? lock_set{{}, true, !writes} : lock_set{{name}, false, !writes}};
+}
+
+bool lock_table::has_holder(const std::string& key) const {
+  auto has_other = [this](const lock& x) {
+    return x.holders.size() > 1 || (!x.holders.empty() && x.holders.begin()->first.attempt != acting_);
+  };
+  return (any_overlapping(key, has_other) || is_own(key)) && !planted(bug::locked_key_expires);
+}
+
+bool lock_table::is_own(const std::string& key) const {
+  auto found = locks_.find(key);
+  return found != locks_.end() && std::any_of(found->second.holders.begin(), found->second.holders.end(),
+                                              [this](const auto& x) { return x.first.attempt == acting_; });
+}
+
+void lock_table::request(const owner& who, const lock_set& locks, bool holds_nothing) {
+  auto& x = owners_[who];
+  x.holds_nothing = holds_nothing;
+  x.has_waited = x.is_called = false;
+  auto holds = [&](const std::string& name) {
+    return x.held.count(name) > 0 && (locks.shared || locks_.at(name).holders.at(who));
+  };
+  auto holds_all = holds("");
+  auto want = [&](const std::string& name) {
+    pause_point();
+    if (holds(name))
+      return;
+    auto& one = locks_[name];
+    (holds_all ? one.holders : one.waiters)[who] |= !locks.shared;
+    (holds_all ? x.held : x.wanted).insert(name);
+    note_change(name); // Younger waiters may have to yield now.
+  };
+  std::for_each(locks.keys.begin(), locks.keys.end(), want);
+  if (locks.whole_partition)
+    want("");
+  undecided_.insert(who);
+}
+
+std::vector<lock_table::verdict> lock_table::take_verdicts() {
+  std::vector<verdict> all;
+  while (has_verdicts()) {
+    for (const auto& name : std::exchange(changed_, {}))
+      any_overlapping(name, [this](const lock& x) {
+        for (const auto& waiter : x.waiters)
+          undecided_.insert(waiter.first);
+        return false;
+      });
+    for (const auto& who : std::exchange(undecided_, {}))
+      decide(who, all);
+  }
+  return all;
+}
+
+void lock_table::decide(const owner& who, std::vector<verdict>& out) {
+  auto& x = owners_.at(who);
+  if (x.is_called)
+    return;
+  auto may_wait =
+      x.holds_nothing || planted(bug::younger_attempt_waits) || (x.has_waited && planted(bug::overtaken_attempt_waits));
+  auto is_older = [&](const owner& other, bool /*holds*/) { return other < who && !owners_.at(other).is_prepared; };
+  if (!any_blocker(who, [](const owner&, bool) { return true; })) {
+    x.is_called = who.is_local();
+    if (!who.is_local())
+      grant(who);
+    out.push_back({who, true});
+  } else if (!may_wait && any_blocker(who, is_older)) {
+    release(who);
+    out.push_back({who, false});
+  } else if (!std::exchange(x.has_waited, true)) {
+    ++waits_;
+  }
+}
+
+void lock_table::grant(const owner& who) {
+  auto& x = owners_.at(who);
+  for (const auto& name : x.wanted) {
+    auto& one = locks_.at(name);
+    one.holders.erase(who);
+    one.holders.insert(one.waiters.extract(who));
+  }
+  x.held.merge(x.wanted);
+  x.wanted.clear();
+}
+
+lock_set lock_table::prepare(const owner& who) {
+  auto& x = owners_[who];
+  x.is_prepared = true;
+  return {{x.held.upper_bound(""), x.held.end()}, x.held.count("") > 0};
+}
+
+void lock_table::inherit(const owner& who, const lock_set& locks) {
+  request(who, locks, false);
+  undecided_.erase(who);
+  grant(who);
+  owners_.at(who).is_prepared = true;
+}
+
+void lock_table::release(const owner& who) {
+  auto found = owners_.extract(who);
+  if (!found)
+    return;
+  undecided_.erase(who);
+  auto& names = found.mapped().held;
+  names.merge(found.mapped().wanted);
+  for (const auto& name : names) {
+    auto one = locks_.find(name);
+    one->second.holders.erase(who);
+    one->second.waiters.erase(who);
+    if (one->second.holders.empty() && one->second.waiters.empty())
+      locks_.erase(one);
+    note_change(name);
+  }
+}
+
+void lock_table::note_change(const std::string& name) {
+  if (any_overlapping(name, [](const lock& x) { return !x.waiters.empty(); }))
+    changed_.insert(name);
+}
+
+std::vector<attempt_id> lock_table::blockers_of(const owner& who) const {
+  std::vector<attempt_id> holders;
+  auto next = owners_.count(who) > 0 ? std::optional{who} : std::nullopt;
+  while (next && holders.empty()) {
+    auto waiter = *next;
+    next.reset();
+    any_blocker(waiter, [&](const owner& other, bool holds) {
+      if (holds)
+        holders.push_back(other.attempt);
+      else
+        next = other;
+      return !holds;
+    });
+  }
+  return holders;
+}
+
+size_t lock_table::waiters() const {
+  return static_cast<size_t>(
+      std::count_if(owners_.begin(), owners_.end(), [](const auto& x) { return !x.second.wanted.empty(); }));
+}
+
+} // namespace crema::protocol::strong

@@ -1,0 +1,112 @@
+// A partition's part in the attempts that lock its keys, during one term of its primary.
+//
+//   lock ──▶ waits ──▶ granted ──▶ prepare record ──▶ vote ──▶ commit ──▶ applied and unlocked ──▶ resolved
+//              │          ├──▶ confirm ──▶ unlocked ──▶ vote
+//              ▼          ▼
+//            yield     timed out
+//
+// Invariants:
+//   * An attempt loses all its locks here together, and never gets the same grant number again.
+//   * Prepared locks end only on the word of home, and a new primary takes them over. Others time out.
+//   * A vote or `resolved` leaves under the lease, and when all that it depends on is committed. A grant leaves at
+//   once,
+//     because home tells nobody of it before the vote.
+#pragma once
+
+#include "protocol/modes/strong/evictor.hpp"
+
+#include <list>
+
+namespace crema::protocol::strong {
+
+/// What a request waits for.
+struct lock_wait {
+  std::optional<partition_id> holder_home; ///< The home of an attempt that holds the lock.
+  std::optional<partition_id> silent;      ///< As in transaction_message.
+};
+
+struct lock_counts {
+  uint64_t holders = 0, waiters = 0, prepared = 0;
+  uint64_t in_doubt = 0; ///< Prepared attempts whose home is silent.
+};
+
+class participant {
+public:
+  using monotonic = replica_parts::monotonic;
+  static constexpr tunable_time ask_after{std::chrono::milliseconds{200}, 1, 150};
+  static constexpr std::chrono::seconds silent_after{1};
+  /// Unprepared locks end when their home has been silent for this long.
+  static constexpr tunable_time locks_kept{std::chrono::seconds{2}, 400, 1500};
+
+  /// Takes over the prepare records in the log.
+  participant(primary_keys& keys, const log_leader& leader, evictor& room, transaction_outbox& out);
+
+  /// Neither reads nor changes keys.
+  void on_message(transaction_message m, monotonic now);
+  bool has_work() const { return !ready_.empty() || keys_.locks.has_verdicts(); }
+  /// Grants locks, and carries out one call or resolution. If the budget throws, the next step repeats that.
+  /// @pre a request could run now. @returns true if keys have changed.
+  bool step(wall_time wall, monotonic now, request_budget& budget);
+  /// Sends what has waited for a commit.
+  void on_committed(monotonic now);
+  void on_time(monotonic now);
+  bool is_busy() const { return has_work() || !votes_.empty() || !postponed_.empty(); }
+  bool holds(attempt_id id, position grant) const;
+
+  // Requests within the partition.
+  void add_waiter(request_id id, const lock_set& needs, wall_time wall);
+  /// The waiters whose locks are free. No younger attempt gets those before remove_waiter().
+  std::vector<request_id> take_released() { return std::exchange(released_, {}); }
+  void remove_waiter(request_id id);
+  void remove_waiters_if(const std::function<bool(request_id)>& has_ended);
+  lock_wait wait_of(request_id id, monotonic now) const;
+
+  void count(lock_counts& sum, monotonic now) const;
+
+private:
+  using message_kind = transaction_message::kind;
+  struct holder {
+    lock_table::owner owner;
+    position grant;
+    transaction_message call;                  // The last one. That of a prepared attempt has its changes.
+    std::optional<transaction_message> answer; // Set once the call is answered.
+    std::optional<bool> commits;               // The decision of home.
+    std::string record_name;                   // Empty unless it is prepared.
+    position read_upto;
+    monotonic heard{}, asked{}, answered{};
+    std::optional<partition_id> silent;
+    bool is_ready = false;
+
+    bool is_prepared() const { return !record_name.empty(); }
+    bool is_in_doubt(monotonic now) const { return !commits && now >= heard + silent_after; }
+    transaction_message answer_with(message_kind what) const {
+      return {what, owner.attempt, call.participant, call.sequence, grant};
+    }
+  };
+
+  void on_call(transaction_message m, monotonic now);
+  void on_decision(const transaction_message& m);
+  void on_verdict(const lock_table::verdict& x);
+  void make_ready(holder& x);
+  void run_query(holder& x, wall_time wall, monotonic now, request_budget& budget);
+  void prepare(holder& x, wall_time wall, monotonic now);
+  void resolve(holder& x, wall_time wall);
+  void acknowledge(attempt_id id);
+  void send_answer(holder& x, transaction_message m, monotonic now);
+  void send_vote(transaction_message m, monotonic now);
+  void drop(attempt_id id);
+  lock_wait wait_of(const lock_table::owner& who, monotonic now) const;
+
+  primary_keys& keys_;
+  const log_leader& leader_;
+  evictor& room_;
+  transaction_outbox& out_;
+  std::map<attempt_id, holder> holders_;
+  std::list<attempt_id> ready_;
+  commit_queue<std::pair<attempt_id, position>> postponed_; // With their grants. They wait for a commit, or eviction.
+  std::multimap<position, transaction_message> votes_;      // Also `resolved`.
+  std::map<request_id, attempt_age> waiters_;
+  std::vector<request_id> released_;
+};
+
+} // namespace crema::protocol::strong

@@ -1,0 +1,90 @@
+// On the wire, as the two `keys` of a log_message: the header and the data. Attempts and locks are also stored.
+//
+//   header   u8 kind | attempt | varint participant | varint sequence | varint term | varint grant | varint silent + 1
+//            | for a lock or yield: locks | varint arrived | u64 client | varint number | u8 holds nothing
+//   attempt  varint home | varint term | varint number
+//   locks    u8 1: whole partition, 2: shared | varint count | bytes key ...
+#include "protocol/modes/strong/transactions/transaction_message.hpp"
+
+#include "base/bytes.hpp"
+#include "base/pause_point.hpp"
+
+namespace crema::protocol::strong {
+
+namespace {
+
+bool names_locks(const transaction_message& m) {
+  return m.what == transaction_message::kind::lock || m.what == transaction_message::kind::yield;
+}
+
+} // namespace
+
+void write_attempt(byte_writer& out, const attempt_id& x) {
+  out.varint(x.home);
+  out.varint(x.term);
+  out.varint(x.number);
+}
+
+attempt_id read_attempt(byte_reader& in) { return {static_cast<partition_id>(in.varint()), in.varint(), in.varint()}; }
+
+void write_locks(byte_writer& out, const lock_set& x) {
+  out.u8((x.whole_partition ? 1 : 0) | (x.shared ? 2 : 0));
+  out.varint(x.keys.size());
+  for (const auto& key : x.keys)
+    out.bytes(key);
+}
+
+lock_set read_locks(byte_reader& in) {
+  auto flags = in.u8();
+  lock_set x{{}, (flags & 1) != 0, (flags & 2) != 0};
+  for (auto left = in.varint(); left > 0 && in.ok(); --left)
+    pause_point(x.keys.emplace_back(in.bytes()).size());
+  return x;
+}
+
+log_message to_log_message(transaction_message m) {
+  constexpr size_t usual_header_bytes = 80;
+  log_message carrier;
+  carrier.what = log_message::kind::transaction;
+  carrier.keys.resize(2);
+  carrier.keys[0].reserve(usual_header_bytes);
+  byte_writer out{carrier.keys[0]};
+  out.u8(static_cast<uint8_t>(m.what));
+  write_attempt(out, m.attempt);
+  out.varint(m.participant);
+  out.varint(m.sequence);
+  out.varint(m.grant.term);
+  out.varint(m.grant.index);
+  out.varint(m.silent ? *m.silent + 1U : 0U);
+  if (names_locks(m)) {
+    write_locks(out, m.locks);
+    out.varint(m.age.arrived_ms);
+    out.u64(m.age.request.client);
+    out.varint(m.age.request.number);
+    out.u8(m.holds_nothing ? 1 : 0);
+  }
+  carrier.keys[1] = std::move(m.data);
+  return carrier;
+}
+
+std::optional<transaction_message> transaction_in(const log_message& m) {
+  if (m.what != log_message::kind::transaction || m.keys.size() != 2)
+    return std::nullopt;
+  byte_reader in{m.keys[0]};
+  transaction_message x{static_cast<transaction_message::kind>(in.u8()), read_attempt(in),
+                        static_cast<partition_id>(in.varint()), in.varint()};
+  x.grant = {in.varint(), in.varint()};
+  if (auto silent = in.varint(); silent != 0)
+    x.silent = static_cast<partition_id>(silent - 1);
+  if (names_locks(x)) {
+    x.locks = read_locks(in);
+    x.age = {in.varint(), {in.u64(), in.varint()}};
+    x.holds_nothing = in.u8() != 0;
+  }
+  if (!in.finished() || x.what > transaction_message::kind::ask || x.attempt.number == 0)
+    return std::nullopt;
+  x.data = m.keys[1];
+  return x;
+}
+
+} // namespace crema::protocol::strong
