@@ -40,6 +40,7 @@ struct client_request {
     explain, ///< Reports the placement of the key, and runs nothing.
     run,     ///< In a strong or crdt bucket: the commands in `value` (protocol/modes/strong/request.hpp).
     /// In an eventual bucket with last-write-wins: the command in `value`, which changes only the key's expiry.
+    /// In a crdt bucket: the same as `run`.
     amend,
   };
 
@@ -48,7 +49,7 @@ struct client_request {
   bucket_id bucket = 0;
   std::string key;
   std::optional<partition_id> partition{}; ///< run: overrides the partition of the key.
-  std::string value;                       ///< put, run, amend.
+  std::string value;                       ///< put, run, amend. get in a crdt bucket: a convergent::selection.
   uint64_t ttl_ms = 0;                     ///< put: the value's time to live.
   protocol::expiry_ms expires_at = 0;      ///< put: an absolute expiry. Both 0: the value never expires.
   protocol::quorum_level read;             ///< get, and the read of `read_first`.
@@ -81,7 +82,7 @@ struct client_request {
   /// put, remove: the writes to other keys that follow this one in its pipeline. Each gets a reply of its own.
   std::vector<client_request> followers{};
 
-  bool begins_with_read() const { return what == kind::get || what == kind::amend || read_first; }
+  bool begins_with_read() const { return what == kind::get || what == kind::amend || what == kind::run || read_first; }
   /// False for a write that reads first, which needs only the metadata of the values.
   bool reads_values() const { return (what == kind::get && !sizes_only) || what == kind::amend; }
 };
@@ -96,6 +97,7 @@ struct client_value {
   protocol::expiry_ms expires_at = 0; ///< 0: never.
   timestamp time = 0;
   uint64_t size = 0; ///< The size of the omitted value, with `sizes_only`.
+  uint8_t type = 0;  ///< A commands::value_type. Only crdt buckets return other types than strings.
 
   uint64_t length() const { return value.size() + size; }
 };
@@ -110,6 +112,7 @@ struct client_reply {
   uint64_t count = 0;          ///< The result of a request that counts.
   bool existed = false;        ///< remove, put with read_first.
   protocol::dot_clock context; ///< get: exact context of what was read; put, remove: with the new write in it.
+  dot written{};               ///< The dot of the write. Zero: nothing was written.
   std::shared_ptr<const explanation> explained; ///< Null without an explanation.
   // In a causal bucket, these fields are added to the session.
   timestamp latest = 0;
