@@ -24,17 +24,18 @@ public:
 
     const vnode_id where;
     const bool is_function;         ///< It was called with FCALL.
-    const commands::arguments call; ///< From fcall_of(), if it is a function.
+    const commands::arguments call; ///< From call_of().
     const std::chrono::steady_clock::time_point began = std::chrono::steady_clock::now();
     std::atomic<bool> is_busy{false};   ///< Set by the shard: it has run for longer than busy-reply-threshold.
     std::atomic<bool> is_killed{false}; ///< Set by the gateway. The shard then ends it before its next slice.
   };
   using script_ptr = std::shared_ptr<script>;
 
-  /// The beginning of a function's call, for FUNCTION STATS. @param sent the command as it reaches the primary.
-  static commands::arguments fcall_of(const std::string& function, const commands::arguments& sent) {
+  /// The beginning of a script's call, without its text. @param function empty for EVAL.
+  /// @param sent the command as it reaches the primary.
+  static commands::arguments call_of(const std::string& function, const commands::arguments& sent) {
     constexpr size_t arguments_max = 32, argument_bytes_max = 256;
-    commands::arguments call{"fcall", function};
+    commands::arguments call{function.empty() ? "eval" : "fcall", function};
     for (size_t i = 2; i < std::min(sent.size(), arguments_max); ++i)
       call.push_back(sent[i].substr(0, argument_bytes_max));
     return call;

@@ -108,16 +108,17 @@ bool dispatcher::must_wait(const command& spec, const argument_views& args) {
   return waits;
 }
 
-/// Redis refuses nearly every command while a script is busy. A bucket in one partition refuses the commands that would
-/// wait for the script, and PING, by which clients ask for that state. In other buckets only the primary can tell.
+/// Redis refuses nearly every command while a script is busy. A strong bucket refuses the commands that would
+/// wait for the script, and PING, by which clients ask for that state. A sharded bucket leaves a script with keys to
+/// its primary.
 /// @returns the text after the code BUSY; empty if the command may run.
 std::string_view dispatcher::busy_text_for(const command& spec) const {
-  if (!client_.bucket().in_one_partition || spec.has(flag::allow_busy))
+  if (spec.has(flag::allow_busy))
     return {};
   auto is_probe = spec.name == "ping" && !asked_as_sentinel_ && client_.subscriptions() == 0;
   if (!client_.multi.open && !spec.has(flag::write | flag::runs_script) && !is_probe)
     return {};
-  return client_.env.busy.busy_text(client_.bucket().id, client_.stats.now_us);
+  return client_.env.busy.busy_text(client_.bucket().id, client_.stats.now_us, client_.bucket().is_sharded());
 }
 
 /// A client that connected while the node was drained is not served. One that connected earlier is, and is disconnected

@@ -6,13 +6,13 @@
 
 namespace crema::gateway::resp {
 
-std::string_view busy_scripts::busy_text(bucket_id bucket, uint64_t now_us) const {
+std::string_view busy_scripts::busy_text(bucket_id bucket, uint64_t now_us, bool is_sharded) const {
   std::lock_guard lock{mutex_};
   if (auto until = free_until_us_.find(bucket); until != free_until_us_.end() && now_us < until->second)
     return {};
   for (const auto& [node, scripts] : by_node_)
     for (const auto& x : scripts)
-      if (x.bucket == bucket)
+      if (x.bucket == bucket && (!is_sharded || x.declares_no_keys()))
         return long_scripts::busy_text(x.is_function);
   return {};
 }

@@ -21,6 +21,8 @@ struct busy_script {
   bool is_function = false;
   uint64_t began_us = 0;    ///< By environment::steady_us().
   commands::arguments call; ///< As in long_scripts::script::call.
+
+  bool declares_no_keys() const { return call.size() > 2 && call[2] == "0"; }
 };
 
 /// Thread-safe.
@@ -32,7 +34,8 @@ public:
   /// Takes no lock.
   bool empty() const { return empty_.load(std::memory_order_relaxed); }
   /// The text after the code BUSY; empty if the bucket has no busy script.
-  std::string_view busy_text(bucket_id bucket, uint64_t now_us) const;
+  /// @param is_sharded then only a script that declares no keys counts, because it stands for the whole bucket.
+  std::string_view busy_text(bucket_id bucket, uint64_t now_us, bool is_sharded = false) const;
   /// The busy function that has run for the longest.
   std::optional<busy_script> oldest_function() const;
   /// True if the node has told its scripts. Older releases do not, and cannot kill one.

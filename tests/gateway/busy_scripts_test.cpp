@@ -22,9 +22,9 @@ options options_of(uint32_t node, bool in_one_partition = true) {
 }
 
 /// Lists a busy script at the node, as a shard and the busy_watch do.
-long_scripts::script_ptr start_script(environment& env, bool is_function = false) {
+long_scripts::script_ptr start_script(environment& env, bool is_function = false, const char* keys = "0") {
   auto script =
-      std::make_shared<long_scripts::script>(vnode_id{}, is_function, commands::arguments{"fcall", "slow", "0"});
+      std::make_shared<long_scripts::script>(vnode_id{}, is_function, commands::arguments{"fcall", "slow", keys});
   script->is_busy = true;
   env.opts().scripts->add(script);
   env.peers.share_busy_scripts(env.opts().scripts->all());
@@ -53,9 +53,12 @@ TEST(BusyScripts, RefuseWritesScriptsAndPingOfTheirBucket) {
   EXPECT_EQ(d.port.open.size(), 1U);
 }
 
-TEST(BusyScripts, LeaveAShardedBucketToItsPrimaries) {
+TEST(BusyScripts, HoldUpAShardedBucketOnlyIfTheyDeclareNoKeys) {
   dialogue d{options_of(0, false)};
-  start_script(d.env);
+  auto keyless = start_script(d.env);
+  EXPECT_EQ(d.call({"PING"}), busy(false));
+  end_script(d.env, keyless);
+  start_script(d.env, false, "1");
   EXPECT_EQ(d.call({"PING"}), pong);
   d.send({"SET", "k", "v"});
   EXPECT_EQ(d.port.open.size(), 1U);

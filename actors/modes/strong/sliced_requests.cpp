@@ -42,8 +42,8 @@ sliced_requests::start(waiting_request request, std::function<outcome(const prot
   for (const auto& args : x->request.command.what.commands)
     if (auto call = x->script ? std::nullopt : commands::script_call_of(args.front())) {
       auto is_function = !call->function.empty();
-      x->script = std::make_shared<long_scripts::script>(
-          partition, is_function, is_function ? long_scripts::fcall_of(call->function, args) : commands::arguments{});
+      x->script =
+          std::make_shared<long_scripts::script>(partition, is_function, long_scripts::call_of(call->function, args));
       env_.scripts->add(x->script);
     }
   pause(*x);
