@@ -1,7 +1,7 @@
 #include "apps/simulation/measured_cluster.hpp"
 
 #include "apps/simulation/run_settings.hpp"
-#include "protocol/modes/strong/request.hpp"
+#include "apps/simulation/workloads/strong_calls.hpp"
 #include "protocol/topology/topology_roles.hpp"
 
 #include <fmt/format.h>
@@ -54,6 +54,60 @@ event_cost measured_cluster::join() {
     start(spare());
     wait_for("the join ends", [this] { return !newest_ring().job; });
   });
+}
+
+double measured_cluster::busiest_node_per_transaction() {
+  constexpr size_t writes = 300;
+  write_ten_keys();
+  auto counts = [this] {
+    std::vector<double> by_node;
+    for (auto n : members())
+      by_node.push_back(static_cast<double>(messages_of(n)));
+    return by_node;
+  };
+  auto began = now();
+  auto before = counts();
+  for (size_t i = 0; i < writes; ++i)
+    run_command(i % before.size(), {"MSET", fmt::format("left{}", i), "v", fmt::format("{}right", i), "v"});
+  run_until(now() + std::chrono::seconds{1}); // The last commit records are removed.
+  auto loaded = counts();
+  run_until(now() + (now() - began));
+  auto rested = counts();
+  double most = 0;
+  for (size_t n = 0; n < before.size(); ++n)
+    most = std::max(most, (loaded[n] - before[n]) - (rested[n] - loaded[n]));
+  return most / writes;
+}
+
+sim_time measured_cluster::slowest_mget() {
+  auto mget = write_ten_keys();
+  mget.insert(mget.begin(), "MGET");
+  sim_time longest{};
+  for (auto n : members())
+    longest = std::max(longest, run_command(n, mget));
+  return longest;
+}
+
+/// The first request across partitions also makes the members agree on its stored format.
+std::vector<std::string> measured_cluster::write_ten_keys() {
+  std::vector<std::string> names, mset{"MSET"};
+  for (char letter = 'a'; letter <= 'j'; ++letter)
+    mset.insert(mset.end(), {names.emplace_back(1, letter), "v"});
+  run_command(contact(), mset);
+  run_until(now() + std::chrono::seconds{2});
+  return names;
+}
+
+sim_time measured_cluster::run_command(size_t node, const std::vector<std::string>& command) {
+  auto took = std::make_shared<std::optional<sim_time>>();
+  run_request(*this, node, newest_ring().buckets.front().id, command[1], {{command}, false, {}},
+              [this, took, began = now()](const result<commands::reply>& told) {
+                *took = now() - began;
+                if (!told)
+                  report({"a calm cluster serves", told.error().text, now()});
+              });
+  wait_for("one reply per request", [took] { return took->has_value(); });
+  return took->value_or(sim_time{});
 }
 
 void measured_cluster::recover() {
@@ -126,6 +180,8 @@ std::optional<violation> print_scaling(const std::vector<size_t>& sizes, std::ch
   using fractional = std::chrono::duration<double>;
   fmt::print("| mode | nodes | event | seconds | epochs | messages/s per node | KB/s per node | most primaries |\n"
              "|---|---|---|---|---|---|---|---|\n");
+  std::string crossing =
+      "\n| nodes | messages of the busiest node per write of two keys | round trips of MGET |\n|---|---|---|\n";
   for (const auto* mode : {"eventual", "causal", "strong"})
     for (auto nodes : sizes) {
       measured_cluster w{measured_cluster::options_for(nodes, mode, seed), round_trip};
@@ -142,6 +198,10 @@ std::optional<violation> print_scaling(const std::vector<size_t>& sizes, std::ch
         std::fflush(stdout);
       };
       print("idle", w.idle());
+      if (w.newest_ring().buckets.front().has_primaries()) {
+        auto busiest = w.busiest_node_per_transaction();
+        crossing += fmt::format("| {} | {:.1f} | {} |\n", nodes, busiest, w.slowest_mget() / round_trip);
+      }
       print("crash", w.failover([&w] { w.crash_process(0); })); // The first node is also the proposer.
       w.start(0);
       w.recover();
@@ -151,6 +211,7 @@ std::optional<violation> print_scaling(const std::vector<size_t>& sizes, std::ch
       if (!w.violations().empty())
         return w.violations().front();
     }
+  fmt::print("{}", crossing);
   return std::nullopt;
 }
 

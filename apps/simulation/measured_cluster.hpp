@@ -27,6 +27,11 @@ public:
   event_cost failover(const std::function<void()>& fault);
   /// Measures the time from the commit of the plan until the spare node has joined.
   event_cost join();
+  /// Runs independent writes of two keys through all nodes in turn. @pre the bucket is strong.
+  /// @returns the messages that the busiest node sends and receives per write, beyond those of an idle node.
+  double busiest_node_per_transaction();
+  /// The longest time that an MGET of ten keys takes, through any node. @pre the bucket is strong.
+  sim_time slowest_mget();
   /// Waits until all owners are in sync, and each partition is led by its first owner.
   void recover();
   /// The number of partitions that each primary leads.
@@ -37,6 +42,9 @@ private:
   void wait_for(const std::string& what, const std::function<bool()>& holds);
   void write_everywhere();
   void write(const std::string& key);
+  /// Runs a command that has to succeed. @returns how long it took.
+  sim_time run_command(size_t node, const std::vector<std::string>& command);
+  std::vector<std::string> write_ten_keys();
   size_t spare() const { return nodes() - 1; }
   size_t contact() const { return nodes() - 2; }
 
@@ -44,6 +52,7 @@ private:
 };
 
 /// Prints the costs of idling, a crash, a pause and a join as a table, for each mode and each of these sizes.
+/// A second table has the costs of requests across partitions.
 /// @returns the violation that has ended the measurement, if any.
 std::optional<violation> print_scaling(const std::vector<size_t>& sizes, std::chrono::milliseconds round_trip,
                                        uint64_t seed);

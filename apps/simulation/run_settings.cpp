@@ -53,7 +53,8 @@ std::vector<config::bucket_config> default_buckets(size_t nodes, size_t widest =
           causal_bucket("threads", 7, conflict_rule::lww, durability::interval, three),
           causal_bucket("talks", 8, conflict_rule::siblings, durability::fsync, three),
           strong_bucket("flushed", flushed_bucket, three, true),
-          strong_bucket("cached", cached_bucket, three, true)};
+          strong_bucket("cached", cached_bucket, three, true),
+          strong_bucket("sharded", sharded_bucket, three, false)};
 }
 
 bool is_named(const run_options& o, const config::bucket_config& b) {
@@ -99,7 +100,7 @@ config::cluster_config cluster_of(const run_options& o) {
       cluster.buckets.push_back(std::move(b));
   random_stream dice{o.seed * 7};
   for (auto& b : cluster.buckets)
-    if (b.has_primaries() && b.in_one_partition && dice.one_in(3))
+    if (b.has_primaries() && (b.in_one_partition || b.id == sharded_bucket) && dice.one_in(3))
       b.durability = durability::interval;
     else if (b.has_primaries() && dice.one_in(4))
       b.set_min_in_sync(1);
@@ -109,6 +110,8 @@ config::cluster_config cluster_of(const run_options& o) {
       b.maxmemory = dice.between(2000, 4000);
       b.maxmemory_policy = static_cast<protocol::eviction_policy>(dice.between(0, last_policy));
       b.in_one_partition = b.durability == durability::interval || dice.one_in(3);
+    } else if (b.id == flushed_bucket) {
+      b.in_one_partition = b.durability == durability::interval || !dice.one_in(3);
     }
   return cluster;
 }

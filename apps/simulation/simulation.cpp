@@ -14,6 +14,7 @@
 #include "apps/simulation/workloads/lock_clients.hpp"
 #include "apps/simulation/workloads/scrubs.hpp"
 #include "apps/simulation/workloads/strong_clients.hpp"
+#include "apps/simulation/workloads/transaction_clients.hpp"
 #include "apps/simulation/workloads/workload.hpp"
 #include "base/tunable.hpp"
 #include "protocol/planted.hpp"
@@ -60,6 +61,7 @@ public:
     strong_clients_.start();
     listings_.start();
     locks_.start();
+    transactions_.start();
     fields_.start(options_.duration);
     collections_.start(options_.duration);
     watch_logs();
@@ -80,6 +82,7 @@ public:
     strong_clients_.stop();
     listings_.stop();
     locks_.stop();
+    transactions_.stop();
     fields_.stop();
     collections_.stop();
     scrubs_.stop();
@@ -92,7 +95,7 @@ public:
       return;
     if (until_times_have_passed() == sim_time{} && !converged())
       return;
-    if (!collections_.serve_blocked())
+    if (!collections_.serve_blocked() || !transactions_.contend())
       return;
     clients_.write_once_more("s"); // Although some nodes may have seen times that are far ahead.
     if (!world_.await_answers() || !advance(until_times_have_passed()) || !converged() || !verdict_on_memory())
@@ -107,6 +110,7 @@ public:
     clients_.use_dropped();
     strong_clients_.use_everything(members());
     collections_.read_everything(members());
+    transactions_.read_everything();
     ask_every_primary(world_, members().front());
     if (!world_.await_answers() ||
         !check([this](const evidence& e, const model& m, findings& out) { verdict(e, m, out); }))
@@ -480,6 +484,7 @@ private:
     clocks(e, out);
     check_one_order(
         strong_clients_.steps(), [this](size_t n) { return world_.cluster().nodes[n].name; }, out);
+    transactions_.check(faults_.log(), out);
     collections_.check(faults_.log(), out);
   }
 
@@ -514,6 +519,8 @@ private:
   lock_clients locks_;
   collection_load collections_;
   field_clients fields_;
+  transaction_clients transactions_{world_, seeds_.split(),
+                                    sim_time{seconds{12}} / std::max<size_t>(options_.clients, 1)};
   time_watch times_{world_};
   calm calm_{{}, 0};
   scrubs scrubs_{world_};

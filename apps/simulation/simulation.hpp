@@ -26,6 +26,7 @@ enum class fault_kind : uint8_t {
   topology,   ///< Members come and go; whoever is to have that agreed on dies.
   outage,     ///< All nodes stop, and come back on copied disks or with wrong clocks; a failover goes wrong.
   space,      ///< Disks reach their reserve or use it up, and are freed again.
+  holdup,     ///< One kind of message is late, and nodes crash when it is sent.
 };
 
 struct run_options {

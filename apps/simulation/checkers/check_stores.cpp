@@ -356,7 +356,8 @@ void check_settled(const evidence& e, size_t node, const std::map<std::string, u
   if (count("unfit") > 0)
     out.push_back({"serves again after faults", name + " still calls itself unfit", {}});
   for (const auto* counter :
-       {"in_flight", "waiting", "repairs_waiting", "syncs_running", "vnodes_incomplete", "hint_vnodes", "dots_behind"})
+       {"in_flight", "waiting", "repairs_waiting", "syncs_running", "vnodes_incomplete", "hint_vnodes", "dots_behind",
+        "strong_lock_holders", "strong_lock_waiters", "strong_prepared", "strong_commit_records", "strong_attempts"})
     if (count(counter) > 0)
       out.push_back({"bounded memory",
                      fmt::format("{} has {} {} although nobody asks for anything", name, count(counter), counter),

@@ -3,6 +3,7 @@
 #include "commands/collections/head.hpp"
 #include "protocol/modes/strong/page_audit.hpp"
 #include "protocol/modes/strong/records.hpp"
+#include "protocol/modes/strong/transactions/transaction_records.hpp"
 #include "storage/keys.hpp"
 
 #include <fmt/format.h>
@@ -71,6 +72,9 @@ std::optional<violation> find_fault_of_replica(const world& w, size_t node, vnod
     return std::nullopt;
   }
   auto records = keys_and_pages_in(*w.store(node), vnode);
+  for (const auto& stored : records)
+    if (protocol::strong::is_transaction_record(stored.first))
+      return broken("nothing left over", "a prepare or commit record");
   auto audit = protocol::strong::audit_pages(records);
   if (!audit.fault.empty())
     return broken("no page is leaked or shared", audit.fault);

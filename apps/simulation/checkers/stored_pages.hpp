@@ -11,7 +11,7 @@ std::string stored_string(const storage::store& store, vnode_id vnode, const std
 expiry_ms stored_next_deadline(const storage::store& store, vnode_id vnode, const std::string& key);
 
 /// The first rule that the members' disks break, which must be none once the cluster has been calm for a while:
-///   * Every in-sync replica passes audit_pages(), has no garbage, and holds the same records as the primary.
+///   * Every in-sync replica passes audit_pages(), has no garbage or record of a transaction, and equals the primary.
 ///   * No other member holds a page of the partition.
 std::optional<violation> find_page_fault(const world& w);
 

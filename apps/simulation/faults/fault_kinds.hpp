@@ -130,5 +130,6 @@ std::unique_ptr<fault> make_disk_fault(fault_scene& scene);
 std::unique_ptr<fault> make_topology_fault(fault_scene& scene);
 std::unique_ptr<fault> make_outage_fault(fault_scene& scene);
 std::unique_ptr<fault> make_space_fault(fault_scene& scene);
+std::unique_ptr<fault> make_holdup_fault(fault_scene& scene);
 
 } // namespace crema::simulation

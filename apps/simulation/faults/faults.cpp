@@ -149,6 +149,7 @@ constexpr kind_entry kinds[] = {
     {fault_kind::topology, "topology", make_topology_fault},
     {fault_kind::outage, "outage", make_outage_fault},
     {fault_kind::space, "space", make_space_fault},
+    {fault_kind::holdup, "holdup", make_holdup_fault},
 };
 
 const kind_entry& entry_of(fault_kind kind) {

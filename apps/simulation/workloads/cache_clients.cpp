@@ -66,6 +66,10 @@ void cache_clients::send() {
   steps_[key].push_back({writes, w_.now()});
   auto read = is_cached_list(key) ? commands::arguments{"LINDEX", name, "-1"} : commands::arguments{"GET", name};
   auto all = writes ? write_of(key, index) : std::vector<commands::arguments>{};
+  if (random_.one_in(4)) { // In a sharded bucket, the key is then locked and changed from another partition.
+    name = std::to_string(random_.below(keys));
+    all.insert(all.begin(), {"EXISTS", name});
+  }
   all.push_back(std::move(read));
   auto node = any_running_node(w_, random_);
   auto done = [this, key, index](const auto& replies) {

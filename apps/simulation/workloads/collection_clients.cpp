@@ -42,7 +42,7 @@ void collection_clients::start() {
 /// New groups are begun every minute, so that no journal grows without end.
 collection_clients::group& collection_clients::some_group() {
   auto bucket = buckets_[random_.below(buckets_.size())];
-  auto tag = fmt::format("{{c{}-{}}}", w_.now() / std::chrono::minutes{1}, random_.below(2));
+  auto tag = group_prefix(bucket, fmt::format("c{}-{}", w_.now() / std::chrono::minutes{1}, random_.below(2)));
   return groups_.try_emplace({bucket, tag}, group{bucket, tag, collection_commands{random_.split()}}).first->second;
 }
 

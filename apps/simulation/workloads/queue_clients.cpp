@@ -31,7 +31,7 @@ queue_clients::queue_clients(world& w, random_stream random, sim_time pause_max)
     : w_(w), random_(random), pause_max_(pause_max), buckets_(strong_buckets(w)) {}
 
 queue_clients::group& queue_clients::group_of(bucket_id bucket, const std::string& name) {
-  auto tag = fmt::format("{{q{}-{}}}", bucket, name);
+  auto tag = group_prefix(bucket, fmt::format("q{}-{}", bucket, name));
   return groups_.try_emplace(tag, group{bucket, tag}).first->second;
 }
 
@@ -144,7 +144,7 @@ uint64_t queue_clients::block(consumer x, size_t node) {
 }
 
 uint64_t queue_clients::block_for_ever(group& g, size_t node) {
-  return block({&g, {g.tag + "a"}, {"BLPOP", g.tag + "a", "0"}}, node);
+  return block({&g, {g.tag + "b", g.tag + "a"}, {"BLPOP", g.tag + "b", g.tag + "a", "0"}}, node);
 }
 
 /// @param is_noticed false: for a while the poller finds out only if it asks, as it does before it claims an offer.

@@ -43,6 +43,9 @@ private:
   void send(uint32_t request, protocol::strong::blocked_clients::outgoing what) override;
   void submit(protocol::strong::blocked_clients::outgoing what, const world::reply_fn& done);
   bool has_left(uint64_t client) override { return out_.has_left(client); }
+  vnode_id place_of(vnode_id home, std::string_view key) override {
+    return {home.bucket, find_bucket(w_.cluster(), home.bucket)->partition_of(key, w_.cluster().partitions)};
+  }
   void blocked(uint64_t /*client*/) override {}
   void end(uint64_t client, result<commands::reply> outcome) override;
   void lost(vnode_id /*where*/, const std::string& why) override { w_.trace("a push-back is given up: " + why); }

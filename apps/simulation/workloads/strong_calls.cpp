@@ -6,13 +6,13 @@ namespace crema::simulation {
 
 namespace {
 
-result<std::vector<commands::reply>> replies_in(const client_reply& told) {
+result<commands::reply> outcome_of_run(const client_reply& told) {
   if (told.status != errc::ok)
     return unexpected{told.to_failure()};
   auto decoded = told.values.empty() ? std::nullopt : protocol::strong::decode_reply(told.values.front().value);
-  if (!decoded || decoded->what != commands::reply::kind::array)
+  if (!decoded || decoded->what == commands::reply::kind::error)
     return fail(decoded ? decoded->text : "the reply does not decode");
-  return std::move(decoded->items);
+  return std::move(*decoded);
 }
 
 /// True if every copy of the request was answered with a refusal before it ran.
@@ -42,21 +42,27 @@ size_t any_running_node(const world& w, random_stream& random) {
 void run_transaction(world& w, size_t node, bucket_id bucket, const std::string& key,
                      std::vector<commands::arguments> all,
                      const std::function<void(const result<std::vector<commands::reply>>&)>& done, bool together) {
-  protocol::strong::request what{std::move(all), true, {}, together};
+  run_request(w, node, bucket, key, {std::move(all), true, {}, together}, [done](const result<commands::reply>& told) {
+    if (!told)
+      return done(unexpected{told.error()});
+    told->what == commands::reply::kind::array ? done(told->items) : done(fail(told->text));
+  });
+}
+
+void run_request(world& w, size_t node, bucket_id bucket, const std::string& key, const protocol::strong::request& what,
+                 const std::function<void(const result<commands::reply>&)>& done) {
   client_request r;
   r.what = client_request::kind::run;
   r.bucket = bucket;
   r.key = key;
   r.value = protocol::strong::encode(what);
   r.read_only = protocol::strong::read_only(what);
-  auto end = [&w, done](const result<std::vector<commands::reply>>& told) {
-    w.after({}, [done, told] { done(told); });
-  };
+  auto end = [&w, done](const result<commands::reply>& told) { w.after({}, [done, told] { done(told); }); };
   r.explain = true;
   auto answered = [&w, end, key](const client_reply& told) {
     if (told.outcome_unknown && told.explained && was_always_refused(*told.explained))
       w.report({"refusals are certain", "a write of " + key + " never ran, and is told: " + told.error, w.now()});
-    end(replies_in(told));
+    end(outcome_of_run(told));
   };
   if (!w.submit(node, std::move(r), answered, [end] { end(fail("the connection was lost")); }))
     end(fail("the node does not run"));

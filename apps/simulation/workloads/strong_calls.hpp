@@ -9,6 +9,7 @@ namespace crema::simulation {
 
 constexpr bucket_id flushed_bucket = 9; ///< Only flush_clients use it.
 constexpr bucket_id cached_bucket = 10; ///< Only cache_clients use it.
+constexpr bucket_id sharded_bucket = 11; ///< Its requests cross partitions.
 constexpr bool keeps_its_keys(bucket_id id) { return id != flushed_bucket && id != cached_bucket; }
 
 /// The other strong buckets that the world begins with. No fault drops them.
@@ -17,8 +18,17 @@ std::vector<bucket_id> strong_buckets(const world& w);
 /// A node that runs, or the first node if none does.
 size_t any_running_node(const world& w, random_stream& random);
 
-/// Runs the commands as one transaction on the partition of `key`. `done` is called exactly once, and never from within
-/// an actor. It gets one reply for each command, or a failure if the outcome is unknown.
+/// The common prefix of a group of keys. It is a hash tag, except in the sharded bucket.
+inline std::string group_prefix(bucket_id bucket, const std::string& name) {
+  return bucket == sharded_bucket ? name + ":" : "{" + name + "}";
+}
+
+/// Sends the request to the partition of `key`. `done` is called exactly once, and never from within an actor. An error
+/// reply is a failure too.
+void run_request(world& w, size_t node, bucket_id bucket, const std::string& key, const protocol::strong::request& what,
+                 const std::function<void(const result<commands::reply>&)>& done);
+
+/// Runs the commands as one transaction, like run_request(). `done` gets one reply for each command.
 /// @param together as a pipeline, which fails if the primary wants its commands one by one.
 void run_transaction(world& w, size_t node, bucket_id bucket, const std::string& key,
                      std::vector<commands::arguments> all,

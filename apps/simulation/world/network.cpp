@@ -1,5 +1,6 @@
 #include "apps/simulation/world/network.hpp"
 
+#include "apps/simulation/world/message_kinds.hpp"
 #include "messages/register.hpp"
 
 #include <caf/binary_deserializer.hpp>
@@ -256,7 +257,27 @@ void network::route(size_t from, size_t to, uint64_t connection, const caf::stro
     return;
   if (random_.below(10000) < profile_.duplicates_per_10000 && !must_arrive_once(m->content))
     send(from, to, m);
-  send(from, to, std::move(m));
+  if (!hold_ || !hold_up(from, to, *m))
+    send(from, to, std::move(m));
+}
+
+bool network::hold_up(size_t from, size_t to, const in_flight& whole) {
+  auto parts = parts_of(whole.content);
+  std::vector<sim_time> delays;
+  delays.reserve(parts.size());
+  for (const auto& part : parts)
+    delays.push_back(hold_(from, to, part.kind));
+  if (*std::max_element(delays.begin(), delays.end()) == sim_time{})
+    return false;
+  for (size_t i = 0; i < parts.size(); ++i) {
+    auto m = std::make_shared<in_flight>(whole);
+    m->content = std::move(parts[i].content);
+    if (delays[i] == sim_time{})
+      send(from, to, std::move(m));
+    else
+      host_.after(delays[i], [this, from, to, m] { send(from, to, m); });
+  }
+  return true;
 }
 
 std::optional<caf::message> network::as_received(size_t from, size_t to, const caf::message& sent, size_t& size) {

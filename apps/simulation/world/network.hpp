@@ -73,6 +73,7 @@ public:
   /// lost.
   void break_for_one(size_t node, size_t peer);
   void set_profile(const network_profile& profile) { profile_ = profile; }
+  void hold_messages(hold_fn hold) { hold_ = std::move(hold); }
   /// See world::options::samples_wire.
   void sample_wire(bool on) { samples_wire_ = on; }
   /// Every second message of the node is lost, until told otherwise.
@@ -127,6 +128,8 @@ private:
   void dial(size_t a, size_t b);
   void watch(size_t a, size_t b);
   sim_time delay();
+  /// Sends the parts of the message separately if one of them is held up. @returns false if none is.
+  bool hold_up(size_t from, size_t to, const in_flight& whole);
   void send(size_t from, size_t to, std::shared_ptr<in_flight> m);
   std::optional<caf::message> as_received(size_t from, size_t to, const caf::message& sent, size_t& size);
   void deliver(size_t from, size_t to, const std::shared_ptr<in_flight>& m);
@@ -136,6 +139,7 @@ private:
   random_stream random_;
   size_t nodes_;
   network_profile profile_;
+  hold_fn hold_;
   bool samples_wire_ = false;
   std::vector<direction> directions_;
   std::vector<bool> loses_words_; // By node.

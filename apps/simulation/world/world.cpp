@@ -307,6 +307,7 @@ void world::stall_lane(size_t from, size_t to, size_t lane, std::chrono::millise
                           lost ? "lost" : "held up", duration.count()));
   impl_->net.stall_lane(from, to, lane, duration, lost);
 }
+void world::hold_messages(hold_fn hold) { impl_->net.hold_messages(std::move(hold)); }
 void world::set_network(const network_profile& profile) { impl_->net.set_profile(profile); }
 void world::lose_words(size_t node, bool lost) {
   impl_->note(fmt::format("every second message of {} is {}", impl_->name(node), lost ? "lost" : "delivered again"));

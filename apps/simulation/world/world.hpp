@@ -53,6 +53,10 @@ struct network_profile {
   uint64_t bytes_per_s = 0;          ///< The bandwidth of each link and direction. 0: unlimited.
 };
 
+enum class message_kind : uint8_t;
+/// Says for how long a message that is being sent is held up. Later messages overtake it.
+using hold_fn = std::function<sim_time(size_t from, size_t to, message_kind)>;
+
 /// The bucket of this id that there is, or was; null: there never was one.
 const config::bucket_config* find_bucket(const config::cluster_config& cluster, bucket_id id);
 
@@ -168,6 +172,7 @@ public:
   void break_for_one(size_t node, size_t peer); ///< The peer notices nothing.
   /// The batches of lane 0 or 1 are held up for so long, or lost. Heartbeats go on, and neither node is told.
   void stall_lane(size_t from, size_t to, size_t lane, std::chrono::milliseconds duration, bool lost);
+  void hold_messages(hold_fn hold); ///< Empty: no further message is held up.
   void set_network(const network_profile& profile);
   /// Every second message of the node is lost, until told otherwise.
   void lose_words(size_t node, bool lost);

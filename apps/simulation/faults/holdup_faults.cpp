@@ -1,0 +1,121 @@
+// Holds up one kind of message per run while all others pass, and lets nodes fail just when such a message is sent.
+// Uniform faults rarely hit the few milliseconds between two steps of a protocol.
+#include "apps/simulation/faults/fault_kinds.hpp"
+#include "apps/simulation/workloads/strong_calls.hpp"
+#include "apps/simulation/world/message_kinds.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+namespace crema::simulation {
+
+namespace {
+
+using std::chrono::milliseconds;
+
+class holdup_fault final : public fault {
+public:
+  using fault::fault;
+
+  void begin() override {
+    using k = message_kind;
+    std::vector<message_kind> used;
+    for (const auto& b : s_.w.cluster().buckets)
+      if (!b.has_primaries())
+        used.insert(used.end(), {k::put, k::apply, k::read, k::answer, k::sync_report, k::sync_page});
+      else if (b.id != sharded_bucket)
+        used.insert(used.end(), {k::run, k::answer, k::entries, k::taken});
+    if (find_bucket(s_.w.cluster(), sharded_bucket) != nullptr && (used.empty() || s_.random.one_in(2)))
+      used = {k::lock, k::lock,     k::granted,  k::prepare, k::confirm,
+              k::vote, k::decision, k::resolved, k::ask,     k::entries};
+    kind_ = used.at(s_.random.below(used.size()));
+    strike_now_and_then(milliseconds{2000});
+  }
+
+  /// Waits for a message of the run's kind.
+  void strike() override {
+    if (s_.w.now() < until_)
+      return;
+    plan_.reset();
+    s_.w.hold_messages([this](size_t from, size_t to, message_kind what) {
+      if (!plan_ && what == kind_ && s_.random.one_in(3))
+        aim(from, to);
+      return plan_ && s_.w.now() < until_ ? delay_of(from, to, what) : sim_time{};
+    });
+  }
+
+  void end() override { s_.w.hold_messages({}); }
+
+private:
+  enum class plan : uint8_t {
+    jitter,    ///< Every second message of the kind is late.
+    dam,       ///< No message of the kind reaches the target for seconds. Another node may crash meanwhile.
+    lost_tail, ///< The log entries of the target reach no backup, and then it crashes.
+  };
+
+  /// The pauses grow, so that a long run also has calm periods.
+  void strike_now_and_then(milliseconds pause) {
+    s_.after_unless_over(pause, [this, pause] {
+      if (s_.may_strike())
+        strike();
+      strike_now_and_then(pause + milliseconds{s_.random.below(2000)});
+    });
+  }
+
+  void aim(size_t from, size_t to) {
+    auto& random = s_.random;
+    plan_ = static_cast<plan>(random.below(kind_ >= message_kind::run ? 3 : 2));
+    target_ = to;
+    milliseconds time{plan_ == plan::lost_tail ? random.between(20, 600) : random.between(1000, 4500)};
+    until_ = s_.w.now() + time;
+    if (plan_ == plan::lost_tail) {
+      target_ = random.one_in(3) ? from : to;
+      crash_after(time, target_, milliseconds{random.between(2000, 4000)});
+    } else if (plan_ == plan::dam && !random.one_in(3)) {
+      milliseconds away{random.between(1, random.one_in(3) ? 3000 : 100)};
+      crash_after(milliseconds{10}, s_.other(random.one_in(4) ? from : to), away);
+    } else if (random.one_in(6)) {
+      s_.after_unless_over(milliseconds{random.below(30)}, [this] { cut_power(); });
+    }
+    s_.w.trace(fmt::format("messages of kind {} are held up by plan {} at {} for {} ms", static_cast<int>(kind_),
+                           static_cast<int>(*plan_), s_.w.cluster().nodes[target_].name, time.count()));
+  }
+
+  sim_time delay_of(size_t from, size_t to, message_kind what) {
+    auto rest = until_ - s_.w.now() + milliseconds{1};
+    if (plan_ == plan::lost_tail)
+      return from == target_ && what == message_kind::entries ? rest : sim_time{};
+    if (what != kind_)
+      return {};
+    if (plan_ == plan::dam)
+      return to == target_ ? rest : sim_time{};
+    return milliseconds{s_.random.one_in(2) ? 0 : s_.random.below(500)};
+  }
+
+  void crash_after(sim_time delay, size_t node, sim_time away) {
+    s_.after_unless_over(delay, [this, node, away] {
+      if (s_.down() == 0)
+        s_.stay_away(node, away, false);
+    });
+  }
+
+  void cut_power() {
+    for (auto n : s_.w.members())
+      if (s_.w.running(n) && s_.machine_may_crash(n)) {
+        s_.stay_away(n, milliseconds{s_.random.between(1, 500)}, false);
+        s_.crash_machine(n);
+      }
+  }
+
+  message_kind kind_ = message_kind::other;
+  std::optional<plan> plan_; // Nothing: no message has been aimed at since the last strike.
+  size_t target_ = 0;
+  sim_time until_{};
+};
+
+} // namespace
+
+std::unique_ptr<fault> make_holdup_fault(fault_scene& scene) { return std::make_unique<holdup_fault>(scene); }
+
+} // namespace crema::simulation

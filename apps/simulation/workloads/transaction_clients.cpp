@@ -1,0 +1,236 @@
+#include "apps/simulation/workloads/transaction_clients.hpp"
+
+#include "apps/simulation/checkers/collection_model.hpp"
+#include "apps/simulation/checkers/history.hpp"
+#include "apps/simulation/checkers/strong_watch.hpp"
+#include "apps/simulation/workloads/strong_calls.hpp"
+#include "protocol/modes/strong/internal_commands.hpp"
+
+#include <fmt/format.h>
+
+namespace crema::simulation {
+
+namespace {
+
+constexpr const char* progress_rule = "contention only delays";
+
+} // namespace
+
+transaction_clients::transaction_clients(world& w, random_stream random, sim_time pause_max)
+    : w_(w), random_(random), pause_max_(pause_max), stopped_(find_bucket(w.cluster(), sharded_bucket) == nullptr) {}
+
+void transaction_clients::begin_group() {
+  groups_.push_back(fmt::format("t{}-{}:", groups_.size(), random_.below(1000)));
+}
+
+size_t transaction_clients::any_member() {
+  auto members = w_.members();
+  return members[random_.below(members.size())];
+}
+
+partition_id transaction_clients::partition_of(const std::string& key) const {
+  return find_bucket(w_.cluster(), sharded_bucket)->partition_of(key, w_.cluster().partitions);
+}
+
+// -- While faults strike ----------------------------------------------------------------------------------------------
+
+void transaction_clients::start() {
+  if (stopped_)
+    return;
+  if (groups_.empty() || random_.one_in(10)) {
+    begin_group();
+    write_and_look(); // A listing shows only the first write of a key.
+  }
+  auto span_us = random_.one_in(2) ? 10'000U : 500'000U;
+  for (auto count = random_.between(1, 5); count > 0; --count)
+    w_.after(std::chrono::microseconds{random_.below(span_us)}, [this] { act(); });
+  w_.after(sim_time{random_.below(static_cast<uint64_t>(pause_max_.count()))}, [this] { start(); });
+}
+
+void transaction_clients::act() {
+  auto node = any_running_node(w_, random_);
+  auto dice = random_.below(32);
+  if (dice < 7)
+    return send(node, draw().wide_write());
+  if (dice < 14)
+    return send(node, draw().wide_read());
+  if (dice < 24)
+    return send(node, {draw().append(any_letter())});
+  if (dice < 27)
+    return send(node, {draw().read(any_letter())});
+  if (dice < 29)
+    return write_and_look();
+  dice < 31 ? watch_and_write() : cut();
+}
+
+/// Looks at a key as soon as its write is acknowledged, when it may still be prepared. The read before gets the
+/// reader's node a permit for follower reads.
+void transaction_clients::write_and_look() {
+  auto all = draw().wide_write();
+  auto letter = appended_keys(all).back().back();
+  auto reader = any_running_node(w_, random_);
+  auto read = draw().read(letter);
+  send(any_running_node(w_, random_), std::move(all),
+       [this, reader, read, letter, group = groups_.back()](size_t /*number*/, const outcome& /*told*/) {
+         send(reader, {read});
+         list(group, letter);
+       });
+  send(reader, {read});
+}
+
+/// A transaction that runs has seen its watched key as the WATCH did.
+void transaction_clients::watch_and_write() {
+  auto read = draw().read(any_letter());
+  auto node = any_running_node(w_, random_);
+  auto write = [this, node, name = read[1]](size_t /*number*/, const outcome& watched) {
+    if (!watched)
+      return;
+    auto note = [this, view = view_of_value(name, watched->items.at(0))](size_t number, const outcome& /*told*/) {
+      if (auto& x = history_.requests[number]; x.answered)
+        x.views.push_back(view);
+    };
+    send(node, {draw().append(any_letter())}, note, {{name, watched->items.at(1).items.at(0).text}});
+  };
+  send(node, {read, protocol::strong::internal::watch({read[1]})}, write);
+}
+
+void transaction_clients::list(const std::string& group, char letter) {
+  key_query query;
+  query.bucket = sharded_bucket;
+  query.after = group;
+  query.until = group + letter;
+  query.partition = partition_of(query.until);
+  auto node = any_running_node(w_, random_);
+  w_.list(node, query, [this, name = query.until, number = invoke(node, "list " + query.until)](const key_page& told) {
+    if (told.status != errc::ok || !(told.end || told.until >= name))
+      return;
+    auto& x = history_.requests[number];
+    x.answered = w_.now();
+    x.views = {key_view::of_presence(name, std::count(told.keys.begin(), told.keys.end(), name) > 0)};
+  });
+}
+
+/// The snapshots of a backup are read later, and have to show one moment within the request that has opened them.
+void transaction_clients::cut() {
+  constexpr const char* snapshot = protocol::strong::internal::name::snapshot;
+  auto node = any_running_node(w_, random_);
+  auto read = [this, node, group = groups_.back()](size_t number, const outcome& ids) {
+    for (auto letter : ids ? string_letters : "") {
+      auto name = group + letter;
+      commands::arguments command{snapshot, "read", ids->items.at(partition_of(name)).text, name};
+      run_request(w_, node, sharded_bucket, name, {{command}, false, {}}, [this, number, name](const outcome& told) {
+        if (!told)
+          return;
+        const auto& found = told->items.at(0);
+        history_.requests[number].views.push_back(view_of_value(name, found.items.empty() ? found : found.items.at(1)));
+      });
+    }
+  };
+  send(node, {commands::arguments{snapshot, "cut"}}, read);
+}
+
+// -- One request ------------------------------------------------------------------------------------------------------
+
+size_t transaction_clients::invoke(size_t node, const std::string& text) {
+  auto& x = history_.requests.emplace_back();
+  x.invoked = w_.now();
+  x.text = fmt::format("{} through {} at {}", text, w_.cluster().nodes[node].name, show(w_.now()));
+  return history_.requests.size() - 1;
+}
+
+void transaction_clients::send(size_t node, std::vector<commands::arguments> all, const done_fn& done,
+                               std::vector<protocol::strong::watched_key> watched) {
+  std::string text = watched.empty() ? "" : "WATCH " + watched.front().key + ";";
+  for (const auto& command : all)
+    text += fmt::format("{:.40};", fmt::format("{}", fmt::join(command, " ")));
+  auto number = invoke(node, text);
+  history_.requests[number].appends = appended_keys(all);
+  auto is_transaction = all.size() > 1 || !watched.empty();
+  protocol::strong::request sent{std::move(all), is_transaction, std::move(watched)};
+  run_request(w_, node, sharded_bucket, sent.commands[0][1], sent, [this, number, sent, done](const outcome& told) {
+    note_reply(number, sent, told);
+    if (done)
+      done(number, told);
+  });
+}
+
+void transaction_clients::note_reply(size_t number, const protocol::strong::request& sent, const outcome& told) {
+  auto& x = history_.requests[number];
+  w_.trace(fmt::format("request {} ({}) ends: {}", number, x.text, told ? flat_text(*told) : told.error().text));
+  x.refused = told ? !sent.watched.empty() && told->items.empty()
+                   : told.error().text.find("nothing was done") != std::string::npos;
+  if (!told || x.refused)
+    return;
+  x.answered = w_.now();
+  for (size_t i = 0; i < sent.commands.size(); ++i) {
+    const auto& one = sent.transaction ? told->items.at(i) : *told;
+    if (one.what == commands::reply::kind::error)
+      return require_success("transactions are atomic", number, fail(one.text));
+    for (auto& view : views_in(sent.commands[i], one))
+      x.views.push_back(std::move(view));
+  }
+}
+
+void transaction_clients::require_success(const char* rule, size_t number, const outcome& told) {
+  if (!told)
+    w_.report({rule, fmt::format("{}: {}", history_.requests[number].text, told.error().text), w_.now()});
+}
+
+// -- After the faults -------------------------------------------------------------------------------------------------
+
+bool transaction_clients::contend() {
+  if (groups_.empty())
+    return true;
+  begin_group();
+  contenders_ = 12;
+  for (size_t i = 0; i < contenders_; ++i)
+    w_.after(std::chrono::microseconds{random_.below(10'000)}, [this] {
+      auto all = random_.one_in(4) ? draw().wide_read() : draw().wide_write();
+      send(any_member(), std::move(all), [this](size_t number, const outcome& told) {
+        require_success(progress_rule, number, told);
+        --contenders_;
+      });
+    });
+  for (auto letter : {'a', 'b'}) {
+    keep_busy([this, letter] { return std::vector<commands::arguments>{draw().append(letter)}; });
+    keep_busy([this, letter] { return std::vector{draw().read(letter), draw().read('c')}; });
+  }
+  if (w_.run_until([this] { return contenders_ == 0; }, std::chrono::seconds{10}) && contenders_ > 0)
+    w_.report({progress_rule, fmt::format("{} requests on {} still wait", contenders_, groups_.back()), w_.now()});
+  return w_.await_answers();
+}
+
+void transaction_clients::keep_busy(const std::function<std::vector<commands::arguments>()>& next) {
+  if (contenders_ == 0)
+    return;
+  auto node = any_member();
+  send(node, next(), [this, next](size_t number, const outcome& told) {
+    require_success(progress_rule, number, told);
+    w_.after(std::chrono::milliseconds{1}, [this, next] { keep_busy(next); });
+  });
+}
+
+void transaction_clients::read_everything() {
+  for (const auto& group : groups_) {
+    std::vector<commands::arguments> all;
+    for (auto letter : checked_letters)
+      all.push_back(transaction_commands{random_, group, 0}.read(letter));
+    send(any_member(), std::move(all), [this](size_t number, const outcome& told) {
+      require_success("serves again after faults", number, told);
+      for (const auto& view : history_.requests[number].views)
+        history_.final_values[view.key] = view.writers;
+    });
+  }
+}
+
+void transaction_clients::check(const fault_log& faults, std::vector<violation>& out) const {
+  if (groups_.empty())
+    return;
+  if (history_.final_values.size() < groups_.size() * checked_letters.size())
+    out.push_back({"serves again after faults", "some final values of the sharded bucket were not read", {}});
+  auto from = may_forget_from(w_, faults, sharded_bucket);
+  if (auto found = from ? history_.check_with_losses_from(*from) : history_.check())
+    out.push_back(std::move(*found));
+}
+
+} // namespace crema::simulation

@@ -1,0 +1,122 @@
+#include "apps/simulation/workloads/transaction_commands.hpp"
+
+#include "base/whole_number.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+namespace crema::simulation {
+
+namespace {
+
+constexpr size_t appended_bytes = 10; // Nine digits and a comma.
+
+bool is_checked_key(const std::string& key) { return checked_letters.find(key.back()) != std::string_view::npos; }
+
+bool is_checked_append(const commands::arguments& command) {
+  return (command[0] == "APPEND" || command[0] == "RPUSH") && is_checked_key(command[1]);
+}
+
+} // namespace
+
+transaction_commands::transaction_commands(random_stream& random, std::string group, size_t number)
+    : random_(random), group_(std::move(group)), element_(fmt::format("{:09},", number)) {}
+
+transaction_commands::command transaction_commands::read(char letter) const {
+  return letter == 'd' ? command{"LRANGE", group_ + letter, "0", "-1"} : command{"GET", group_ + letter};
+}
+
+transaction_commands::command transaction_commands::append(char letter) const {
+  return {letter == 'd' ? "RPUSH" : "APPEND", group_ + letter, element_};
+}
+
+transaction_commands::command transaction_commands::read_undeclared() const {
+  return {"SORT_RO", group_ + 'i', "BY", "nosort", "GET", "#", "GET", "*"};
+}
+
+std::string transaction_commands::some_of(std::string_view letters, size_t least) {
+  std::string some;
+  for (auto letter : letters)
+    some.insert(random_.below(some.size() + 1), 1, letter);
+  return some.substr(0, random_.one_in(2) ? least : random_.between(least, some.size()));
+}
+
+std::vector<transaction_commands::command> transaction_commands::wide_read() {
+  std::vector<command> all;
+  if (random_.one_in(4))
+    return {read_undeclared()};
+  if (random_.one_in(2)) {
+    auto& mget = all.emplace_back(1, "MGET");
+    for (auto letter : some_of(string_letters, 2))
+      mget.push_back(group_ + letter);
+    return all;
+  }
+  for (auto letter : some_of(checked_letters, 2))
+    all.push_back(read(letter));
+  if (random_.one_in(8))
+    all.push_back({"KEYS", group_ + '*'});
+  return all;
+}
+
+std::vector<transaction_commands::command> transaction_commands::wide_write() {
+  auto all = random_.one_in(2) ? wide_read() : std::vector<command>{};
+  for (auto letter : some_of(checked_letters, all.empty() ? 2 : 1))
+    all.push_back(append(letter));
+  if (random_.one_in(4)) {
+    auto letters = some_of(string_letters, 2);
+    all.push_back({"LPUSH", group_ + 'i', group_ + letters[0], group_ + letters[1]});
+    all.push_back({"LTRIM", group_ + 'i', "0", "1"});
+  } else if (random_.one_in(3)) {
+    command push{"RPUSH", group_ + 'x'};
+    push.resize(random_.between(3, 12), std::string(100, '.'));
+    all.push_back(push);
+    all.push_back({"PEXPIRE", push[1], std::to_string(random_.between(1, 1500))});
+    if (random_.one_in(4))
+      all.push_back({"RENAME", push[1], group_ + 'y'});
+  }
+  return all;
+}
+
+std::vector<std::string> appended_keys(const std::vector<commands::arguments>& all) {
+  std::vector<std::string> names;
+  for (const auto& command : all)
+    if (is_checked_append(command))
+      names.push_back(command[1]);
+  return names;
+}
+
+key_view view_of_value(const std::string& key, const commands::reply& value) {
+  auto text = value.text;
+  for (const auto& item : value.items)
+    text += item.text;
+  std::vector<size_t> writers;
+  for (size_t at = 0; at < text.size(); at += appended_bytes)
+    writers.push_back(parse_whole<size_t>(text.substr(at, appended_bytes - 1)).value_or(SIZE_MAX));
+  return key_view::of_value(key, writers);
+}
+
+std::vector<key_view> views_in(const commands::arguments& command, const commands::reply& told) {
+  const auto& name = command[0];
+  const auto& items = told.items;
+  if (name == "GET" || name == "LRANGE")
+    return {view_of_value(command[1], told)};
+  if (is_checked_append(command)) {
+    auto before = static_cast<size_t>(told.number) / (name == "APPEND" ? appended_bytes : 1) - 1;
+    return {key_view{command[1], before, before}};
+  }
+  std::vector<key_view> views;
+  for (size_t i = 1; name == "MGET" && i < command.size(); ++i)
+    views.push_back(view_of_value(command[i], items.at(i - 1)));
+  for (size_t i = 0; name == "SORT_RO" && i < items.size(); i += 2)
+    views.push_back(view_of_value(items[i].text, items.at(i + 1)));
+  for (auto letter : name == "KEYS" ? checked_letters : "") {
+    auto wanted = command[1];
+    wanted.back() = letter;
+    auto is_listed = std::any_of(items.begin(), items.end(), [&wanted](const auto& x) { return x.text == wanted; });
+    views.push_back(key_view::of_presence(wanted, is_listed));
+  }
+  return views;
+}
+
+} // namespace crema::simulation

@@ -1,0 +1,46 @@
+// Draws requests across partitions, and reads their replies for a serial_history. A group's keys have one prefix and no
+// hash tag, and end in a letter:
+//
+//   a, b, c   strings to which requests append their numbers
+//   d         a list with such elements
+//   i         a list of names of those strings, through which SORT reads keys that are not declared
+//   x, y      lists that expire within moments, also under locks. Only the page audit checks them
+#pragma once
+
+#include "apps/simulation/checkers/serial_history.hpp"
+#include "protocol/modes/strong/request.hpp"
+
+namespace crema::simulation {
+
+constexpr std::string_view checked_letters = "abcd", string_letters = "abc";
+
+class transaction_commands {
+public:
+  using command = commands::arguments;
+
+  /// @param number of the request in the history.
+  transaction_commands(random_stream& random, std::string group, size_t number);
+
+  command read(char letter) const;
+  command append(char letter) const;
+  std::vector<command> wide_read();
+  /// All reads come before the appends.
+  std::vector<command> wide_write();
+
+private:
+  /// At least `least` of them, in random order.
+  std::string some_of(std::string_view letters, size_t least);
+  command read_undeclared() const;
+
+  random_stream& random_;
+  std::string group_, element_;
+};
+
+/// The checked keys that these commands append to.
+std::vector<std::string> appended_keys(const std::vector<commands::arguments>& all);
+/// What the reply to a command shows of the checked keys.
+std::vector<key_view> views_in(const commands::arguments& command, const commands::reply& told);
+/// @param value a string, a list of elements, or nil.
+key_view view_of_value(const std::string& key, const commands::reply& value);
+
+} // namespace crema::simulation
