@@ -10,6 +10,7 @@
 #include "commands/events.hpp"
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <set>
@@ -85,6 +86,8 @@ enum class free_space : uint8_t {
 };
 /// Thrown in place of running such a command.
 struct out_of_space : request_aborted {};
+/// Thrown by stored keys that lack a record for now. The request runs again later.
+struct run_interrupted {};
 
 constexpr const char* over_budget_error = "OOM command not allowed when used memory > 'maxmemory'.";
 class key_uses;
@@ -101,6 +104,9 @@ struct keyspace_options {
   bool is_over_budget = false; ///< Commands with the flag denyoom are refused, unless keyspace::may_use_reserve is set.
   key_uses* uses = nullptr;    ///< Null: uses are not recorded.
   bool has_redis_7_0_member = false; ///< A member lacks the newer commands (redis_version.hpp).
+  /// Set if the request may run several times, and on guessed values. Its scripts then draw their random numbers from
+  /// `seed`, and are stopped when this returns false.
+  const std::function<bool()>* script_goes_on = nullptr;
 };
 
 /// The report of a blocking command that has found nothing to return.

@@ -98,7 +98,8 @@ reply script_interpreter::run(const arguments& args, size_t begin, size_t keys_c
   set_script_global(lua, "ARGV");
   set_script_global(lua, "KEYS");
   context_.keys = &keys;
-  context_.random = seeds_() >> 16; // Of 48 bits.
+  context_.random = (keys.goes_on() != nullptr ? keys.draw_seed() : seeds_()) >> 16; // Of 48 bits.
+  context_.also_ask(keys.goes_on());
   context_.resp3 = false;
   if (!call(is_function ? 2 : 0, in_passing) && !context_.stopped())
     return error_of(is_function ? function : sha1_of(args[1]).data());
@@ -117,6 +118,11 @@ std::string script_interpreter::fault_of(const std::string& script, size_t begin
 result<std::vector<commands::library_function>> script_interpreter::functions_of(const std::string& code) {
   CREMA_CHECK(push_registered_functions(code, false));
   return registered_functions(lua_.get());
+}
+
+void script_interpreter::recover() {
+  context_.failure = nullptr;
+  context_.forget_stop();
 }
 
 bool script_interpreter::worn() const {

@@ -33,6 +33,8 @@ public:
   result<std::vector<commands::library_function>> functions_of(const std::string& code);
   /// Should the next script get another interpreter?
   bool worn() const;
+  /// Makes it usable again after run() has passed on what redis.call threw.
+  void recover();
 
 private:
   using references = std::unordered_map<std::string, int>; // By text; where Lua keeps what was made of it.

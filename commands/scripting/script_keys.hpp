@@ -33,6 +33,9 @@ public:
   /// True if the budget does not let the script add data. One that declares flags and may write is then not begun.
   bool is_over_budget() const { return changes_.options().is_over_budget && !changes_.may_use_reserve && !read_only_; }
   work_meter& meter() override { return all_.meter(); }
+  /// See keyspace_options::script_goes_on.
+  const std::function<bool()>* goes_on() const { return all_.options().script_goes_on; }
+  uint64_t draw_seed() { return changes_.random_below(UINT64_MAX); }
   bool wanted_all_keys() const { return all_wanted_; }
 
   /// What redis.call does. Errors are worded as Redis does for scripts.

@@ -47,7 +47,7 @@ reply script_runner::run(const arguments& args, commands::keyspace& keys, bool i
   if (read_only && header.size > 0 && header.writes)
     return reply::error("ERR Can not execute a script with write flag using *_ro command.");
 
-  auto interpreter = std::exchange(interpreter_, nullptr); // It does not come back after an exception.
+  auto interpreter = std::exchange(interpreter_, nullptr); // It does not come back after most exceptions.
   if (!interpreter)
     interpreter = std::make_unique<script_interpreter>(limits_, log_);
   script_keys seen{keys, read_only || !header.writes, is_client_command_, ask_node_};
@@ -58,7 +58,15 @@ reply script_runner::run(const arguments& args, commands::keyspace& keys, bool i
     seen.refuse_all_keys();
   if (reach == script_call::reach::declared)
     seen.allow_only({args.begin() + 3, args.begin() + 3 + static_cast<std::ptrdiff_t>(*keys_count)});
-  auto result = interpreter->run(args, header.size, *keys_count, function, seen, in_passing);
+  reply result;
+  try {
+    result = interpreter->run(args, header.size, *keys_count, function, seen, in_passing);
+  } catch (const commands::run_interrupted&) { // This is common, and a new interpreter would compile all scripts again.
+    interpreter->recover();
+    if (!interpreter->worn())
+      interpreter_ = std::move(interpreter);
+    throw;
+  }
   if (in_passing && (interpreter->why_stopped() == script_watch::cause::instructions || seen.wanted_all_keys())) {
     if (slow_.size() >= slow_max)
       slow_.clear();

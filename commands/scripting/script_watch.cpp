@@ -77,6 +77,7 @@ void script_watch::set_hook(lua_State* lua) const {
 
 void script_watch::end(lua_State* lua) {
   running_ = nullptr;
+  goes_on_ = nullptr;
   lua_sethook(lua, nullptr, 0, 0);
 }
 
@@ -94,6 +95,8 @@ bool script_watch::has_room(size_t more_bytes) {
 bool script_watch::has_time() {
   if (clock::now() >= deadline_)
     stop(cause::time);
+  if (goes_on_ != nullptr && !(*goes_on_)())
+    stop(cause::failure);
   sliced_thread::pause_if_due();
   if (sliced_thread::is_cancelled())
     stop(cause::time);

@@ -29,6 +29,8 @@ public:
   /// Nothing is limited before begin() and after end(). @param in_passing far less is allowed.
   void begin(lua_State* lua, bool in_passing);
   void end(lua_State* lua);
+  /// Until the next end(), the script is also stopped when this returns false. May be null.
+  void also_ask(const std::function<bool()>* goes_on) { goes_on_ = goes_on; }
   /// Between these two, memory is never refused, because a library that is running would leak its own. Instead,
   /// `input` is overwritten with zeros if the script is stopped, which makes a parser give up.
   void begin_library_call(char* input, size_t size);
@@ -37,6 +39,7 @@ public:
   bool has_room(size_t more_bytes);
   bool has_time();
   void stop(cause why);
+  void forget_stop() { stopped_ = cause::none; }
   /// @returns never, like lua_error(). @pre stopped()
   int raise(lua_State* lua);
 
@@ -61,6 +64,7 @@ private:
 
   script_limits limits_;
   lua_State* running_ = nullptr;
+  const std::function<bool()>* goes_on_ = nullptr;
   cause stopped_ = cause::none;
   size_t heap_bytes_ = 0, keys_bytes_ = 0;
   size_t bytes_max_ = 0;        // With what the interpreter took before.

@@ -17,6 +17,7 @@ public:
 
   explicit inline_budget(strong_store& store) : request_budget(units_max()), store_(store) {}
   void before_read() override { store_.on_next_read(strong_store::if_cold::give_up); }
+  bool suspend() override { throw script_runner::too_long{}; }
 
 private:
   void on_work(uint64_t /*units*/) override {
@@ -35,6 +36,11 @@ public:
       : request_budget(sliced_thread::slice_units_max()), store_(store), env_(env), began_(env.own_time()) {}
   std::chrono::nanoseconds duration() const override { return env_.own_time() - began_; }
   void before_read() override { store_.on_next_read(strong_store::if_cold::pause); }
+  bool suspend() override {
+    sliced_thread::pause_if_due(true);
+    on_work(0);
+    return true;
+  }
 
 private:
   void on_work(uint64_t units) override {

@@ -258,6 +258,8 @@ void request_scheduler::release_attempts(held_partition& x) {
     waiting_.release(id, wait_reason::older_client);
   for (auto id : x.primary()->locks().take_released())
     waiting_.release(id, wait_reason::lock);
+  for (auto id : x.primary()->home().take_released())
+    waiting_.release(id, wait_reason::attempt);
 }
 
 void request_scheduler::on_transaction(const protocol::strong::log_message& m) {
@@ -266,7 +268,8 @@ void request_scheduler::on_transaction(const protocol::strong::log_message& m) {
 }
 
 bool request_scheduler::may_step(const held_partition& x, bool in_turn) const {
-  return x.primary() != nullptr && transactions_.can_step(x, in_turn) && !is_paused(x.id);
+  return x.primary() != nullptr && transactions_.can_step(x, in_turn) &&
+         (!is_paused(x.id) || x.primary()->home().is_running());
 }
 
 void request_scheduler::step_transactions(held_partition& x, bool in_turn) {
@@ -318,7 +321,8 @@ bool request_scheduler::has_ready() const {
 }
 
 bool request_scheduler::may_resume(const running& x, monotonic now) const {
-  return now >= x.next_slice && held_.find(x.request.partition)->primary()->may_begin(now);
+  const auto& primary = *held_.find(x.request.partition)->primary();
+  return now >= x.next_slice && primary.may_begin(now) && !primary.home().is_suspended();
 }
 
 void request_scheduler::go_on() {
@@ -327,8 +331,10 @@ void request_scheduler::go_on() {
     waiting_.release(loads_.front().by, wait_reason::record);
   if (!sliced_.empty()) {
     auto& x = *next_after(sliced_.all(), last_slice_)->second;
-    if (auto now = context_.env().own_time(); review(x, now) && may_resume(x, now))
+    if (auto now = context_.env().own_time(); review(x, now) && may_resume(x, now)) {
       on_slice(sliced_.resume(last_slice_));
+      held_.wake(*held_.find(last_slice_)); // It may have asked other partitions.
+    }
   }
   for (auto* x : std::vector{held_.busy})
     step_transactions(*x, true);
@@ -411,6 +417,8 @@ bool request_scheduler::makes_progress(const waiting_request& x, monotonic now) 
   auto works = [&](const running& y) { return now < y.thread->waits_since().value_or(now) + load_max; };
   if (const auto* paused = sliced_.find(x.partition))
     return works(*paused);
+  if (auto attempt = primary.home().attempt_of(x.command.id))
+    return !primary.driver().silent_for(*attempt, now);
   if (x.reason == wait_reason::lock)
     return !primary.locks().wait_of(x.command.id, now).silent;
   if (waiting_.has_line(x.partition) && waiting_.first(x.partition).reason == wait_reason::eviction)
@@ -449,9 +457,16 @@ void request_scheduler::report_progress(waiting_request& x, monotonic probed_at)
 }
 
 std::string request_scheduler::awaited_lock(const waiting_request& x, monotonic now) const {
+  const auto& primary = *held_.find(x.partition)->primary();
+  if (auto attempt = primary.home().attempt_of(x.command.id)) {
+    if (auto at = primary.driver().silent_for(*attempt, now))
+      return fmt::format("partition {}, whose primary does not answer", *at);
+    if (auto at = primary.driver().awaited_by(*attempt))
+      return fmt::format("a lock or vote of partition {}", *at);
+  }
   if (x.reason != wait_reason::lock)
     return {};
-  auto [home, silent] = held_.find(x.partition)->primary()->locks().wait_of(x.command.id, now);
+  auto [home, silent] = primary.locks().wait_of(x.command.id, now);
   auto words = fmt::format("a lock in partition {}", x.partition.partition);
   if (home)
     words += fmt::format(", held by a request of partition {}", *home);
@@ -472,7 +487,16 @@ void request_scheduler::refuse_overdue(const waiting_request& x, monotonic now) 
                                                  : "it is busy with a slow script or command");
 }
 
+void request_scheduler::end_attempt(const waiting_request& x) {
+  auto& own = *held_.find(x.partition);
+  if (!own.primary()->home().has(x.command.id))
+    return;
+  own.primary()->home().give_up(x.command.id);
+  held_.wake(own);
+}
+
 void request_scheduler::refuse(const waiting_request& x, errc why, std::string_view text) {
+  end_attempt(x);
   replica_op op;
   op.what = replica_op::kind::run;
   op.request = x.command.from.request;
@@ -481,6 +505,7 @@ void request_scheduler::refuse(const waiting_request& x, errc why, std::string_v
 }
 
 void request_scheduler::answer_with(const waiting_request& x, const protocol::strong::reply& told) {
+  end_attempt(x);
   auto encoded = protocol::strong::encode(told); // It may pause, and a flush then takes answers_.
   auto& a = answers_.emplace_back(x.command.from.source, replica_answer{}).second;
   a.request = x.command.from.request;

@@ -105,6 +105,8 @@ private:
   bool makes_progress(const waiting_request& x, monotonic now) const;
   /// The lock for which the request waits, in words. Empty if it waits for something else.
   std::string awaited_lock(const waiting_request& x, monotonic now) const;
+  /// Releases the locks that the request has in any partition.
+  void end_attempt(const waiting_request& x);
   void refuse(const waiting_request& x, errc why, std::string_view text);
   void refuse_overdue(const waiting_request& x, monotonic now);
   void answer_with(const waiting_request& x, const protocol::strong::reply& told);

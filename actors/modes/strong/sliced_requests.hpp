@@ -1,7 +1,7 @@
 // The long requests of one shard. Each runs in slices on a thread of its own, so that the other partitions of the shard
 // go on meanwhile (docs/internals/strong.md, "Long requests").
 //
-// Invariant: while a request of a partition is paused, nothing else changes the keys of that partition.
+// Invariant: while a request of a partition is paused, nothing else changes the keys that it may have read.
 #pragma once
 
 #include "actors/node_env.hpp"

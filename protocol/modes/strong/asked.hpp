@@ -26,6 +26,7 @@ enum class wait_reason : uint8_t {
   older_client,   ///< An older blocked client has an offer for one of its keys.
   eviction,       ///< It adds data, and the partition is too far above its budget.
   lock,           ///< A request across partitions has locked one of its keys.
+  attempt,        ///< It crosses partitions, and waits for their locks, records or votes.
 };
 
 struct answer {

@@ -17,25 +17,25 @@ bool is_flush(const arguments& args) {
                         : iequals(args.front(), "flushdb") || iequals(args.front(), "flushall");
 }
 
+} // namespace
+
 /// As in Redis, clients hear of the keys in the order in which the request names them.
-std::vector<std::string> in_order_of(const request& x, const key_changes& changes) {
+key_change change_of(const request& x, const key_changes& changes, work_meter& meter) {
   std::set<std::string_view> left;
   for (const auto& change : changes) {
-    pause_point();
+    meter.charge_items();
     left.insert(left.end(), change.first);
   }
   std::vector<std::string> keys;
   for (const auto& args : x.commands)
     for (size_t i = 1; i < args.size() && left.size() > 1; ++i) {
-      pause_point();
+      meter.charge_items();
       if (left.erase(args[i]) > 0)
         keys.push_back(args[i]);
     }
   keys.insert(keys.end(), left.begin(), left.end());
-  return keys;
+  return {0, x.tracking_client, false, std::move(keys)};
 }
-
-} // namespace
 
 /// A client that has just begun to track may still read the values from before the uncommitted changes.
 bool change_reports::is_wanted() {
@@ -52,9 +52,10 @@ void change_reports::on_request(const request& x, const key_changes& changes) {
   if (!is_wanted())
     return;
   auto flushes = std::any_of(x.commands.begin(), x.commands.end(), is_flush);
+  work_meter unpaused;
+  auto& meter = pause_scope::current != nullptr ? *pause_scope::current : unpaused;
   if (!changes.empty())
-    changes_.add(open_.at(), flushes ? key_change::of_everything()
-                                     : key_change{0, x.tracking_client, false, in_order_of(x, changes)});
+    changes_.add(open_.at(), flushes ? key_change::of_everything() : change_of(x, changes, meter));
   else if (flushes && replica_.settings.is_whole_bucket()) // An empty bucket reports it, but not in each partition.
     changes_.add(open_.newest(), key_change::of_everything());
 }
@@ -69,8 +70,15 @@ void change_reports::on_flush() {
     changes_.add(open_.at(), key_change::of_everything());
 }
 
+void change_reports::on_attempt(key_change change, bool is_logged) {
+  if (!is_wanted())
+    return;
+  last_attempt_ = std::max(last_attempt_, is_logged ? open_.at() : open_.newest());
+  changes_.add(last_attempt_, std::move(change));
+}
+
 std::optional<key_change> change_reports::unreported() const {
-  if (open_.is_flushing())
+  if (open_.is_flushing() || reported_ < last_attempt_)
     return key_change::of_everything();
   const auto& copy = replica_.copy;
   key_change open;

@@ -11,6 +11,8 @@ namespace crema::protocol::strong {
 /// What one request has changed. Nothing in place of an entry: the key is removed.
 using key_changes = std::map<std::string, std::optional<entry>>;
 
+key_change change_of(const request& x, const key_changes& changes, work_meter& meter);
+
 class change_reports {
 public:
   change_reports(const replica_parts& replica, const open_entry& open)
@@ -20,6 +22,9 @@ public:
   void on_request(const request& x, const key_changes& changes);
   void on_expired(const std::string& key);
   void on_flush();
+  /// The changes of an attempt in all its partitions. Reads of the other partitions' keys wait until they are applied.
+  /// @param is_logged the open entry has the attempt's decision.
+  void on_attempt(key_change change, bool is_logged);
 
   bool empty() const { return changes_.empty(); }
   std::vector<key_change> take(position committed);
@@ -33,6 +38,7 @@ private:
   const open_entry& open_;
   commit_queue<key_change> changes_;
   bool was_wanted_ = false;
+  position last_attempt_; // The log does not name the keys that attempts have changed elsewhere.
   position reported_; // Changes up to here were committed at the last take(), or are a former primary's.
 };
 

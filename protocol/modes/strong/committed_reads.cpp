@@ -11,10 +11,14 @@ namespace {
 class committed_keys final : public stored_keys {
 public:
   committed_keys(const replica_parts& replica, position committed, wall_time wall, request_budget& budget)
-      : store_(replica.store), prepared_(replica.copy.transactions()), budget_(budget), committed_(committed),
-        last_removal_(replica.copy.last_removal()), wall_(wall) {}
+      : settings_(replica.settings), store_(replica.store), prepared_(replica.copy.transactions()), budget_(budget),
+        committed_(committed), last_removal_(replica.copy.last_removal()), wall_(wall) {}
 
   std::optional<entry> read(const std::string& key) override {
+    if (!settings_.is_whole_bucket() && !settings_.has_key(key)) {
+      sure_ = false;
+      return std::nullopt;
+    }
     sure_ = sure_ && (!prepared_.is_prepared(key) || planted(bug::prepared_key_served));
     budget_.before_read();
     auto object = store_.read(key);
@@ -45,6 +49,7 @@ private:
   /// The primary's clock decides whether it has expired, and a PERSIST that came in time may still be on its way.
   bool is_near(expiry_ms x) const { return x != 0 && (!wall_.confirmed || x < wall_.ms + wall_time::clocks_apart_ms); }
 
+  const partition_settings& settings_;
   log_store& store_;
   const transaction_records& prepared_;
   request_budget& budget_;

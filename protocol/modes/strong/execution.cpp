@@ -33,48 +33,69 @@ result<std::string> ask_for_formats(replica_parts& replica, const by_format<bool
   return refusal;
 }
 
+/// A full disk takes popped elements back.
+bool needs_disk_room(const request& x) { return !internal::begins_with(x, internal::name::put_back); }
+
 } // namespace
 
 execution::outcome execution::run(const request& x, const full_owners& full, bool is_over_budget, bool was_blocked) {
-  auto options = all_.replica.next_options();
+  auto options = options_for(x, full, is_over_budget);
   request_uses uses{all_.replica, x, wall_.ms};
   options.uses = &uses;
-  options.is_over_budget = is_over_budget;
-  options.for_tracker = x.tracking_client != 0;
-  auto needs_room = !internal::begins_with(x, internal::name::put_back); // A full disk takes popped elements back.
-  if (needs_room && !planted(bug::reserve_ignored))
-    options.space = full.space();
-  auto room_is_coming = full.has_room_without_them();
   keyspace keys{*this, wall_.ms, options};
   keys.was_blocked = was_blocked;
-  reply told;
-  try {
-    told = run_commands(x, keys);
-    if (x.together && keys.bytes() > pipeline_bytes_max_)
-      return {};
-    if (const auto* disks = all_.replica.settings.disks; needs_room && disks != nullptr && !disks->fits(keys.bytes()))
-      return {reply::error("OOM the disk is full: it has no room for a write of this size")};
-  } catch (commands::out_of_space& refused) {
-    return {reply::error(std::move(refused.error)), false,
-            room_is_coming ? "an owner whose disk is full is still in sync" : ""};
-  } catch (commands::request_aborted& aborted) {
-    return {reply::error(std::move(aborted.error))};
-  }
-  auto changes = keys.take();
-  auto refusal = refusal_of(changes, keys.is_flushed());
-  if (!refusal)
-    return {reply::error(std::move(refusal.error().text))};
-  if (!refusal->empty())
-    return {{}, false, std::move(*refusal)};
-  auto replaced = keys.is_flushed() ? partition_counts{} : replaced_by(changes);
+  outcome done;
+  auto changes = evaluate(x, full, keys, done);
+  if (!changes)
+    return done;
+  auto replaced = keys.is_flushed() ? partition_counts{} : replaced_by(*changes);
   budget_.close();
   uses.record();
   if (planted(bug::overwritten_bytes_counted))
     replaced.bytes = 0;
   all_.open.counts().unsealed() -= replaced;
-  outcome done{std::move(told), keys.is_flushed() || !changes.empty(), {}, std::move(keys.blocked)};
-  all_.apply(x, std::move(changes), keys);
+  done.changed = keys.is_flushed() || !changes->empty();
+  all_.apply(x, std::move(*changes), keys);
   return done;
+}
+
+commands::keyspace_options execution::options_for(const request& x, const full_owners& full, bool is_over_budget) {
+  auto options = all_.replica.next_options();
+  options.is_over_budget = is_over_budget;
+  options.for_tracker = x.tracking_client != 0;
+  if (needs_disk_room(x) && !planted(bug::reserve_ignored))
+    options.space = full.space();
+  return options;
+}
+
+std::optional<key_changes> execution::evaluate(const request& x, const full_owners& full, keyspace& keys,
+                                               outcome& done) {
+  auto room_is_coming = full.has_room_without_them();
+  auto end_with = [&done](outcome last) {
+    done = std::move(last);
+    return std::nullopt;
+  };
+  try {
+    done.told = run_commands(x, keys);
+    if (x.together && keys.bytes() > pipeline_bytes_max_)
+      return end_with({});
+    const auto* disks = all_.replica.settings.disks;
+    if (disks != nullptr && !disks->fits(keys.bytes()) && needs_disk_room(x))
+      return end_with({reply::error("OOM the disk is full: it has no room for a write of this size")});
+  } catch (commands::out_of_space& refused) {
+    return end_with({reply::error(std::move(refused.error)), false,
+                     room_is_coming ? "an owner whose disk is full is still in sync" : ""});
+  } catch (commands::request_aborted& aborted) {
+    return end_with({reply::error(std::move(aborted.error))});
+  }
+  auto changes = keys.take();
+  auto refusal = refusal_of(changes, keys.is_flushed());
+  if (!refusal)
+    return end_with({reply::error(std::move(refusal.error().text))});
+  if (!refusal->empty())
+    return end_with({{}, false, std::move(*refusal)});
+  done.blocked = std::move(keys.blocked);
+  return changes;
 }
 
 reply execution::run_commands(const request& x, keyspace& keys) {
@@ -97,7 +118,7 @@ reply execution::run_commands(const request& x, keyspace& keys) {
   const auto* disks = all_.replica.settings.disks;
   auto has_room = keys.held_bytes() == 0 || disks == nullptr || disks->fits(replies.bytes() / 3 * 2);
   auto all = replies.take();
-  if (!has_room && !internal::begins_with(x, internal::name::put_back)) {
+  if (!has_room && needs_disk_room(x)) {
     commands::discard_reply(keys.meter(), all);
     throw commands::request_aborted{
         "OOM the disk is full: it has no room to log a reply of this size, so take fewer elements at a time"};
@@ -118,10 +139,15 @@ reply execution::run_command(const arguments& args, keyspace& keys) {
 /// what a script writes.
 result<std::string> execution::refusal_of(const key_changes& changes, bool flushes) {
   by_format<bool> writes{};
-  writes[stored_format::flushes] = flushes;
+  if (role_ == role::home) { // A release that has transactions has flushes too.
+    writes[stored_format::transactions] = flushes || !changes.empty();
+  } else if (flushes) {
+    all_.locks.check_write_all();
+    writes[stored_format::flushes] = true;
+  }
   for (const auto& [key, holds] : changes) {
     budget_.charge_items();
-    note_key(key);
+    note_key(key, true);
     auto deadlines = holds ? deadlines_of(*holds) : commands::key_deadlines{};
     needs_time_ = needs_time_ || deadlines.due_at != 0;
     if (holds && holds->is_head())
@@ -135,7 +161,7 @@ result<std::string> execution::refusal_of(const key_changes& changes, bool flush
           "ERR a key in a strong bucket must not begin with the bytes \\xff\\xfe\\xc0page\\xf5, which are reserved");
   }
   if (strayed_)
-    return fail("ERR Script attempted to access a non local key in a cluster node; nothing was changed");
+    return fail(non_local_key_error);
   if (needs_time_ && !wall_.confirmed)
     return "the request depends on an expiry, and the clocks of the members that are up disagree: set them (NTP)";
   if (waits_for_sweep_ && !changes.empty())
@@ -167,6 +193,7 @@ partition_counts execution::replaced_by(const key_changes& changes) {
 
 std::optional<partition_counts> execution::counts() {
   constexpr size_t swept_max = 100; // So the count of a small bucket does not depend on when the last sweep ran.
+  all_.locks.check_read_all();
   auto before = all_.open.keys().size();
   if (!std::exchange(has_swept_, true))
     sweep_expired(all_.replica, &all_, wall_, swept_max);
@@ -179,27 +206,57 @@ std::optional<uint64_t> execution::count() {
   return all ? std::optional{all->keys} : std::nullopt;
 }
 
-/// Range deletes slow down reads while they are in the memtable, and test suites flush a few keys all the time.
 bool execution::flushes_at_once() const {
-  constexpr tunable<uint64_t> few_in_bucket{1000, 0, 3}, few_in_partition{50, 0, 3};
-  constexpr uint64_t few_bytes = uint64_t{1} << 20;
-  auto all = all_.open.counts().total();
-  auto few_keys = all_.replica.settings.is_whole_bucket() ? few_in_bucket() : few_in_partition();
   return all_.replica.support_of(stored_format::flushes) != commands::collection_support::refused &&
-         (!all || all->keys > few_keys || all->bytes > few_bytes);
+         !all_.has_few_keys();
 }
 
-void execution::note_key(const std::string& key) {
+void execution::leave_partition() const {
+  if (all_.replica.support_of(stored_format::transactions) != commands::collection_support::refused)
+    throw crosses_partitions{};
+}
+
+bool execution::is_whole_bucket() {
+  if (!all_.replica.settings.is_whole_bucket())
+    leave_partition();
+  return all_.replica.settings.is_whole_bucket();
+}
+
+reply execution::open_cut() {
+  if (!is_whole_bucket())
+    return reply::error(cross_slot_error);
+  keyspace unused{*this, wall_.ms};
+  return reply::array_of(run_command({internal::name::snapshot, "open"}, unused));
+}
+
+void execution::note_key(const std::string& key, bool writes) {
   const auto& has_key = all_.replica.settings.has_key;
-  strayed_ = strayed_ || (has_key && !has_key(key));
+  if (!has_key || role_ == role::home || role_ == role::trial)
+    return;
+  if (!has_key(key)) {
+    leave_partition();
+    strayed_ = true;
+  }
+  writes ? all_.locks.check_write(key) : all_.locks.check_read(key);
+}
+
+bool execution::is_frozen(const std::string& key) const {
+  return role_ == role::trial ? all_.locks.is_locked(key) : role_ == role::query && all_.locks.is_own(key);
+}
+
+void execution::note_deadlines(const entry& x) {
+  needs_time_ = needs_time_ || deadlines_of(x).changes_at != 0;
+  waits_for_sweep_ = waits_for_sweep_ || (wall_.confirmed && has_future_horizon(x.type, x.value, wall_.ms));
 }
 
 /// A key that a request finds expired is removed in the log before the reply leaves. So the key stays expired for the
 /// next primary, whose clock may be behind.
 void execution::expire(const std::string& key, std::optional<entry>& x) {
   auto deadlines = x ? deadlines_of(*x) : commands::key_deadlines{};
-  if (!x || !has_passed(deadlines.changes_at))
+  if (!x || !has_passed(deadlines.changes_at) || is_frozen(key))
     return;
+  if (role_ != role::trial && !planted(bug::locked_key_expires))
+    all_.locks.check_write(key);
   if (has_passed(deadlines.ends_at)) {
     if (!planted(bug::expiry_not_logged))
       all_.remove_expired(key, *x);
@@ -216,7 +273,7 @@ bool execution::has_passed(expiry_ms at) {
 
 /// The key is read again, because a listing may meet it once more before its removal is written.
 bool execution::has_expired(const std::string& key, expiry_ms at) {
-  if (!has_passed(at))
+  if (!has_passed(at) || is_frozen(key))
     return false;
   if (auto old = all_.open.read(key); old && has_passed(deadlines_of(*old).ends_at))
     expire(key, old);
@@ -224,7 +281,7 @@ bool execution::has_expired(const std::string& key, expiry_ms at) {
 }
 
 std::optional<entry> execution::read(const std::string& key) {
-  note_key(key);
+  note_key(key, false);
   if (all_.open.keys().count(key) == 0)
     budget_.before_read();
   auto x = all_.open.read(key);
@@ -272,6 +329,7 @@ bool execution::may_have_pages(const std::string& key) {
 
 std::string execution::version_of(const std::string& key) {
   budget_.charge_items();
+  note_key(key, false);
   const auto& open = all_.open.keys();
   std::optional<entry> due;
   std::string version;

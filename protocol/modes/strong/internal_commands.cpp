@@ -2,6 +2,7 @@
 
 #include "base/whole_number.hpp"
 #include "commands/export.hpp"
+#include "commands/key_uses.hpp"
 #include "commands/table.hpp"
 #include "protocol/modes/strong/execution.hpp"
 #include "protocol/modes/strong/key_listing.hpp"
@@ -77,7 +78,11 @@ reply run_clear(const arguments& /*args*/, execution& attempt, keyspace& keys) {
 }
 
 reply run_snapshot(const arguments& args, execution& attempt, keyspace& /*keys*/) {
+  if (args.size() == 2 && iequals(args[1], "cut"))
+    return attempt.open_cut();
   auto& all = attempt.all();
+  if (args.size() > 1 && (iequals(args[1], "open") || (args.size() > 2 && args[2] == "*")))
+    all.locks.check_read_all();
   return all.views.run(args, all.replica.store, all.replica.place.roles.term,
                        attempt.wall().confirmed ? attempt.wall().ms : 0);
 }
@@ -107,6 +112,12 @@ reply run_versions(const arguments& args, execution& attempt, keyspace& /*keys*/
   return reply::array(std::move(all));
 }
 
+reply run_restored(const arguments& args, execution& /*attempt*/, keyspace& keys) {
+  if (auto* uses = keys.options().uses)
+    uses->restore(args[1], static_cast<uint64_t>(to_integer(args[2]).value_or(0)), to_integer(args[3]));
+  return reply::ok();
+}
+
 reply run_nothing(const arguments& /*args*/, execution& /*attempt*/, keyspace& /*keys*/) { return reply::ok(); }
 
 constexpr row rows[] = {
@@ -122,6 +133,7 @@ constexpr row rows[] = {
     {name::stamp, 1, 0, run_stamp},
     {name::versions, 1, 0, run_versions<&execution::version_of>},
     {name::watch, 1, 0, run_versions<&execution::watch>},
+    {name::restored, 4, 0, run_restored},
     {name::put_back, 1, 0, run_nothing},
     {name::outcome, 1, 0, nullptr},
     {name::block, 4, 0, nullptr},

@@ -17,6 +17,7 @@ constexpr const char *block = "kv.block", *await = "kv.await", *unblock = "kv.un
 constexpr const char *outcome = "kv.outcome", *put_back = "kv.putback", *counts = "kv.counts";
 constexpr const char *range = "kv.range", *sample = "kv.sample"; ///< Since first_with_listed_ranges.
 constexpr const char* deadlines = "kv.deadlines";                ///< Since first_with_field_deadlines.
+constexpr const char* restored = "kv.restored";                  ///< Since first_with_transactions.
 } // namespace name
 
 enum flag : uint8_t {
@@ -75,6 +76,11 @@ inline arguments versions(const std::string& key) { return {name::versions, key}
 inline arguments watch(arguments keys) {
   keys.insert(keys.begin(), name::watch);
   return keys;
+}
+/// These two record a use of the key for eviction, the second as commands::key_uses::restore does.
+inline arguments used(const std::string& key) { return {"touch", key}; }
+inline arguments restored(const std::string& key, uint64_t idle_seconds, std::optional<uint64_t> frequency) {
+  return {name::restored, key, std::to_string(idle_seconds), frequency ? std::to_string(*frequency) : ""};
 }
 /// The first command of a push-back, which is not refused by a node that leaves or by a full disk. It does nothing.
 inline arguments put_back() { return {name::put_back}; }

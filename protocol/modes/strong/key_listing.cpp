@@ -18,6 +18,7 @@ constexpr uint64_t units_per_key = 1000, units_per_seek = 5000;
 listed_page list_keys(execution& run, const listed_range& range, page_limits most, std::string_view type) {
   constexpr tunable<size_t> page_bytes_max{size_t{1} << 20, 1, 40};
   constexpr size_t scanned_at_once = size_t{4} << 20, small_db_keys = 100;
+  run.all().locks.check_read_all();
   auto size = run.all().open.counts().total();
   if (size && size->keys == 0)
     return {};
@@ -96,6 +97,7 @@ listed_page list_keys(execution& run, const listed_range& range, page_limits mos
 }
 
 listed_page list_random_key(execution& run, uint64_t seed) {
+  run.all().locks.check_read_all();
   if (auto size = run.all().open.counts().total(); size && size->keys == 0)
     return {};
   scan_series series;

@@ -3,6 +3,8 @@
 #include "protocol/modes/strong/committed_reads.hpp"
 #include "protocol/modes/strong/expiry_sweep.hpp"
 #include "protocol/modes/strong/internal_commands.hpp"
+#include "protocol/modes/strong/put_backs.hpp"
+#include "protocol/modes/strong/transactions/request_plan.hpp"
 
 #include <iterator>
 #include <utility>
@@ -39,25 +41,65 @@ std::optional<wait_reason> primary::run_unless_locked(const client_command& x, w
   std::optional<wait_reason> reason;
   if (auto order = decode_wait_order(x.what)) {
     reason = run_wait_order(*order, x, wall, now, budget);
-  } else if (auto room = evictor_.make_room_for(x.what, wall); room == room_verdict::wait) {
-    reason = wait_reason::eviction;
-  } else if (room == room_verdict::split) {
-    at_once_.push_back({x.from, encode(reply{})}); // Its gateway then sends the commands one by one.
+  } else if (auto step = execute(x, x.what, nullptr, wall, now, budget); std::holds_alternative<wait_reason>(step)) {
+    reason = std::get<wait_reason>(step);
   } else {
-    auto done = execution{keys_, wall, budget, evictor_.pipeline_bytes_max()}.run(x.what, leader_.full_disks(now),
-                                                                                  room == room_verdict::refuse);
-    if (done.changed && x.what.together)
-      evictor_.on_pipeline(x.what, wall);
     now += budget.duration(); // Its reply is kept from its end on.
-    conclude(x, std::move(done), wall, now);
+    conclude(x, std::get<execution::outcome>(std::move(step)), wall, now);
   }
   release_writers(now);
   return reason;
 }
 
+std::variant<execution::outcome, wait_reason> primary::execute(const client_command& x, const request& what,
+                                                               const wait_ticket* waiter, wall_time wall, monotonic now,
+                                                               request_budget& budget) {
+  try {
+    if (replica_.settings.is_whole_bucket() || !(home_.has(x.id) || names_other_partitions(what, replica_.settings)))
+      return execute_here(x, what, waiter, wall, now, budget);
+  } catch (const crosses_partitions&) {
+    participant_.remove_waiter(x.id); // Its attempt would have to yield to it.
+  }
+  // Home's share of the changes is not known yet, so the next write or the chores make room for it.
+  auto may_add =
+      !read_only(what) && !is_put_back(what) && (waiter == nullptr || waiter->order == wait_ticket::newcomer);
+  auto room = evictor_.make_room_for(may_add ? 1 : 0, wall);
+  if (room == room_verdict::wait)
+    return wait_reason::eviction;
+  auto full = leader_.full_disks(now);
+  home_attempts::turn turn{x.id, what, wall, now, budget, full, room == room_verdict::refuse};
+  if (waiter != nullptr)
+    turn.waiter = remote_waiter{*waiter, x.from.node, what.commands.back()};
+  if (auto done = home_.advance(turn))
+    return std::move(*done);
+  return home_.is_ready(x.id) ? wait_reason::sliced_request : wait_reason::attempt;
+}
+
+std::variant<execution::outcome, wait_reason> primary::execute_here(const client_command& x, const request& what,
+                                                                    const wait_ticket* waiter, wall_time wall,
+                                                                    monotonic now, request_budget& budget) {
+  auto was_blocked = waiter != nullptr && waiter->order != wait_ticket::newcomer;
+  auto room = was_blocked ? room_verdict::run : evictor_.make_room_for(what, wall);
+  if (room == room_verdict::wait && waiter == nullptr)
+    return wait_reason::eviction;
+  if (room == room_verdict::split)
+    return execution::outcome{}; // Its gateway then sends the commands one by one.
+  auto done = execution{keys_, wall, budget, evictor_.pipeline_bytes_max()}.run(
+      what, leader_.full_disks(now), room == room_verdict::refuse, was_blocked);
+  if (done.changed && what.together)
+    evictor_.on_pipeline(what, wall);
+  if (waiter != nullptr && done.blocked) {
+    now += budget.duration();
+    done.told = keys_.waits.enter(*waiter, what.commands.back(), *done.blocked, x.from.node, now).to_reply();
+  }
+  return done;
+}
+
 bool primary::answer_from_log(const client_command& x) {
   const auto* kept = retention_.find(x.id);
   auto is_inquiry = internal::begins_with(x.what, internal::name::outcome);
+  if (is_inquiry)
+    home_.give_up(x.id);
   if (kept != nullptr)
     writes_.add(kept->at, {x.from, retention_.text_of(x.id.client, *kept)});
   else if (is_inquiry)
@@ -70,19 +112,17 @@ std::optional<wait_reason> primary::run_wait_order(const wait_order& order, cons
   auto& waits = keys_.waits;
   const auto& command = x.what.commands.back();
   if (order.what == wait_order::kind::attempt) {
-    if (waits.has_to_wait(order.ticket, command, x.id))
+    if (!home_.has(x.id) && waits.has_to_wait(order.ticket, command, x.id))
       return wait_reason::older_client;
-    auto was_blocked = order.ticket.order != wait_ticket::newcomer;
-    request attempt{{command}, false, {}};
-    auto is_over_budget = !was_blocked && evictor_.make_room_for(attempt, wall) == room_verdict::refuse;
-    auto done = execution{keys_, wall, budget}.run(attempt, leader_.full_disks(now), is_over_budget, was_blocked);
-    now += budget.duration();
-    done.told = reply::array_of(std::move(done.told));
-    if (done.blocked)
-      done.told = waits.enter(order.ticket, command, std::move(*done.blocked), x.from.node, now).to_reply();
-    else if (done.refusal.empty())
+    auto step = execute(x, {{command}, false, {}}, &order.ticket, wall, now, budget);
+    if (const auto* reason = std::get_if<wait_reason>(&step))
+      return *reason;
+    auto& done = std::get<execution::outcome>(step);
+    if (!done.blocked && done.refusal.empty()) {
+      done.told = reply::array_of(std::move(done.told));
       waits.leave(order.ticket);
-    conclude(x, std::move(done), wall, now);
+    }
+    conclude(x, std::move(done), wall, now + budget.duration());
     return std::nullopt;
   }
   if (order.what == wait_order::kind::poll) {
@@ -117,7 +157,7 @@ bool primary::make_offers(answer* writer, wall_time wall, monotonic now) {
   if (keys_.waits.empty() || keys_.open.is_flushing())
     return false;
   offer_budget budget;
-  execution trial{keys_, wall, budget};
+  execution trial{keys_, wall, budget, execution::role::trial};
   auto scratch = [&] { return keyspace{trial, wall.ms, replica_.next_options()}; };
   return keys_.waits.make_offers(scratch, budget, writer, now);
 }
@@ -150,6 +190,8 @@ void primary::step_transactions(wall_time wall, monotonic now, request_budget& b
   if (participant_.step(wall, now, budget))
     make_offers(nullptr, wall, now);
   exchange_transactions(now);
+  for (const auto& m : driver_.take_answers())
+    home_.on_answer(m);
 }
 
 transaction_outbox primary::take_transactions(monotonic now) {
@@ -225,6 +267,7 @@ void primary::on_time(monotonic now, const log_leader::send_fn& send) {
   retention_.on_time(serves(), now, send);
   keys_.views.on_time(now);
   participant_.on_time(now);
+  home_.on_tick();
   if (serves())
     driver_.on_time(now);
 }

@@ -10,8 +10,10 @@
 #include "protocol/modes/strong/evictor.hpp"
 #include "protocol/modes/strong/execution.hpp"
 #include "protocol/modes/strong/log_retention.hpp"
-#include "protocol/modes/strong/transactions/commit_driver.hpp"
+#include "protocol/modes/strong/transactions/home_attempts.hpp"
 #include "protocol/modes/strong/transactions/participant.hpp"
+
+#include <variant>
 
 namespace crema::protocol::strong {
 
@@ -72,6 +74,8 @@ public:
   transaction_outbox take_transactions(monotonic now);
   participant& locks() { return participant_; }
   const participant& locks() const { return participant_; }
+  home_attempts& home() { return home_; }
+  const home_attempts& home() const { return home_; }
   const commit_driver& driver() const { return driver_; }
 
   /// Puts the open entry into the store. @returns false if it was empty.
@@ -121,6 +125,13 @@ private:
   void exchange_transactions(monotonic now);
   std::optional<wait_reason> run_wait_order(const wait_order& order, const client_command& x, wall_time wall,
                                             monotonic now, request_budget& budget);
+  /// Runs the commands here, or across partitions. @param waiter the client, if the command may block.
+  std::variant<execution::outcome, wait_reason> execute(const client_command& x, const request& what,
+                                                        const wait_ticket* waiter, wall_time wall, monotonic now,
+                                                        request_budget& budget);
+  std::variant<execution::outcome, wait_reason> execute_here(const client_command& x, const request& what,
+                                                             const wait_ticket* waiter, wall_time wall, monotonic now,
+                                                             request_budget& budget);
   void conclude(const client_command& x, execution::outcome done, wall_time wall, monotonic now);
   bool make_offers(answer* writer, wall_time wall, monotonic now);
   void release_writers(monotonic now);
@@ -134,6 +145,7 @@ private:
   transaction_outbox outbox_, for_others_;
   participant participant_{keys_, leader_, evictor_, outbox_};
   commit_driver driver_{keys_, participant_, outbox_};
+  home_attempts home_{keys_, driver_};
   std::optional<log_entry> sealed_; // It goes to the backups when the store has it.
   commit_queue<answer> writes_, reads_;
   std::vector<answer> at_once_; // These wait for no commit.

@@ -11,13 +11,30 @@ void primary_keys::apply(const request& x, key_changes changes, keyspace& keys) 
   replica.time = next_time(keys.now_ms());
   if (keys.is_flushed()) {
     reports.on_flush();
-    waits.on_flushed();
-    open.flush();
+    flush();
   } else {
     reports.on_request(x, changes);
   }
   open.pages().changes().absorb(keys.pages());
-  for (auto& event : keys.take_events()) {
+  store(std::move(changes), keys.take_events(), keys.now_ms());
+}
+
+void primary_keys::flush() {
+  waits.on_flushed();
+  open.flush();
+}
+
+/// Range deletes slow down reads while they are in the memtable, and test suites flush a few keys all the time.
+bool primary_keys::has_few_keys() const {
+  constexpr tunable<uint64_t> few_in_bucket{1000, 0, 3}, few_in_partition{50, 0, 3};
+  constexpr uint64_t few_bytes = uint64_t{1} << 20;
+  auto all = open.counts().total();
+  auto few_keys = replica.settings.is_whole_bucket() ? few_in_bucket() : few_in_partition();
+  return all && all->keys <= few_keys && all->bytes <= few_bytes;
+}
+
+void primary_keys::store(key_changes changes, std::vector<commands::key_event> caused, uint64_t now_ms) {
+  for (auto& event : caused) {
     pause_point();
     events.add(open.at(), std::move(event));
   }
@@ -25,7 +42,7 @@ void primary_keys::apply(const request& x, key_changes changes, keyspace& keys) 
     pause_point();
     auto change = changes.extract(changes.begin());
     auto& holds = change.mapped();
-    if (holds && expired(holds->expires_at, keys.now_ms()))
+    if (holds && expired(holds->expires_at, now_ms))
       holds.reset();
     if (holds && holds->is_head() && commands::collection_head::may_have_pages(holds->value))
       open.pages().note_pages_of(change.key());

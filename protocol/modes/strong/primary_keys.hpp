@@ -25,6 +25,11 @@ public:
   timestamp next_time(uint64_t now_ms) const { return std::max(replica.time + 1, from_micros(now_ms * 1000)); }
   /// Adds the changes of a request to the open entry. @param keys has its pages and events.
   void apply(const request& x, key_changes changes, keyspace& keys);
+  /// The parts of apply() that tell no tracking client. The changes get the timestamp `replica.time`.
+  void flush();
+  void store(key_changes changes, std::vector<commands::key_event> caused, uint64_t now_ms);
+  /// True if a flush should remove the keys one by one.
+  bool has_few_keys() const;
   // In these, `old` is what the key holds.
   /// Removes a key without a request, and without an event.
   void remove(const std::string& key, const entry& old);

@@ -15,12 +15,14 @@ public:
 
   /// Called before each read from the store.
   virtual void before_read() {}
+  /// Lets others run until the request's next slice. @returns false if the request cannot be paused.
+  virtual bool suspend() { return false; }
   /// The time since the request began, if it may have been paused.
   virtual std::chrono::nanoseconds duration() const { return {}; }
   /// The request begins to take effect, so on_work() is not called again.
   void close() {
-    is_closed_ = true;
-    on_close();
+    if (!std::exchange(is_closed_, true))
+      on_close();
   }
 
 protected:

@@ -22,25 +22,33 @@ bool wait_queues::has_to_wait(const wait_ticket& ticket, const arguments& args, 
   if (command == nullptr || !command->accepts(args.size()))
     return false;
   std::optional<wait_ticket> ahead;
-  command->for_each_key(args, [&](size_t i, unsigned /*use*/) {
-    auto queue = queues_.find(args[i]);
-    if (queue == queues_.end())
-      return;
-    const auto& offered = queue->second.offered;
-    if (auto next = offered.lower_bound(ticket); next != offered.begin())
-      ahead = std::max(*std::prev(next), ahead.value_or(wait_ticket{0}));
-  });
+  command->for_each_key(args,
+                        [&](size_t i, unsigned /*use*/) { ahead = std::max(ahead, older_offer(ticket, args[i])); });
   if (ahead)
     waiters_.at(*ahead).behind.push_back(attempt);
   return ahead.has_value();
 }
 
+std::optional<wait_ticket> wait_queues::older_offer(const wait_ticket& ticket, const std::string& key) const {
+  auto queue = queues_.find(key);
+  if (queue == queues_.end())
+    return std::nullopt;
+  const auto& offered = queue->second.offered;
+  auto next = offered.lower_bound(ticket);
+  return next != offered.begin() ? std::optional{*std::prev(next)} : std::nullopt;
+}
+
+uint64_t wait_queues::next_order() {
+  constexpr unsigned counter_bits = 36; // Terms grow, so tickets keep their order across a failover.
+  return last_order_ = std::max(last_order_ + 1, (term_ << counter_bits) + ++counter_);
+}
+
 wait_registration wait_queues::enter(wait_ticket ticket, const arguments& command, commands::blocked_on wait,
                                      node_id node, monotonic now) {
-  constexpr unsigned counter_bits = 36; // Terms grow, so tickets keep their order across a failover.
   leave(ticket);
   if (ticket.order == wait_ticket::newcomer)
-    ticket.order = (term_ << counter_bits) + ++counter_;
+    ticket.order = next_order();
+  last_order_ = std::max(last_order_, ticket.order);
   auto& home = poller_of(ticket.poller, node, now);
   home.orders[ticket.client] = ticket.order;
   std::sort(wait.keys.begin(), wait.keys.end());

@@ -52,6 +52,10 @@ public:
 
   /// True while older clients have open offers for the keys of an attempt. take_released() then returns its id later.
   bool has_to_wait(const wait_ticket& ticket, const arguments& args, request_id attempt);
+  /// The youngest of the older clients that have an open offer for the key.
+  std::optional<wait_ticket> older_offer(const wait_ticket& ticket, const std::string& key) const;
+  /// An order behind that of every waiter, also of those that got theirs from another partition.
+  uint64_t next_order();
   std::vector<request_id> take_released() { return std::exchange(released_, {}); }
   /// An attempt has found nothing. The client keeps its place, or gets one.
   wait_registration enter(wait_ticket ticket, const arguments& command, commands::blocked_on wait, node_id node,
@@ -121,6 +125,7 @@ private:
 
   uint64_t term_;
   uint64_t& counter_;
+  uint64_t last_order_ = 0;
   uint64_t changes_ = 0; // Counts the changes of keys that have waiters.
   std::map<uint64_t, poller> pollers_;
   std::map<wait_ticket, waiter> waiters_;

@@ -1,0 +1,255 @@
+#include "protocol/modes/strong/transactions/attempt_execution.hpp"
+
+#include "protocol/modes/strong/internal_commands.hpp"
+#include "protocol/modes/strong/key_listing.hpp"
+#include "protocol/modes/strong/put_backs.hpp"
+#include "protocol/modes/strong/transactions/tree_placement.hpp"
+
+namespace crema::protocol::strong {
+
+namespace {
+
+/// @param counts the reply to internal::counts(). A partition that is still being counted is taken to have a key.
+uint64_t counted_keys_in(const reply& counts) {
+  return counts.items.empty() ? 1 : static_cast<uint64_t>(counts.items.front().number);
+}
+
+std::string first_text_in(const reply& x) { return x.items.empty() ? "" : x.items.front().text; }
+
+} // namespace
+
+std::optional<attempt_draft> attempt_execution::draft(const request& x, const full_owners& full, bool is_over_budget,
+                                                      bool was_blocked) {
+  attempt_.pace.begin_run();
+  no_touch_ = x.no_touch;
+  if (!x.transaction && !has_script(x)) // The gateway lists more keys in pages, without locks.
+    listed_keys_left_ = all_keys_max;
+  std::function<bool()> goes_on = [this] { return attempt_.pace.take_step(); };
+  auto options = options_for(x, full, is_over_budget);
+  options.seed = attempt_.seed;
+  options.uses = this;
+  options.script_goes_on = &goes_on;
+  keyspace keys{*this, wall().ms, options};
+  keys.was_blocked = was_blocked;
+  try {
+    check_size();
+    if (auto changes = evaluate(x, full, keys, draft_.done); changes && !attempt_.pace.is_guessing())
+      divide(x, std::move(*changes), keys);
+  } catch (const commands::run_interrupted&) {
+    return std::nullopt;
+  } catch (commands::request_aborted& aborted) {
+    draft_ = {{reply::error(std::move(aborted.error))}};
+  }
+  return attempt_.pace.is_guessing() ? std::nullopt : std::optional{std::move(draft_)};
+}
+
+/// After a flush, the locks on all partitions cover the changed keys.
+void attempt_execution::divide(const request& x, key_changes changes, keyspace& keys) {
+  for (const auto& change : changes) {
+    budget().charge_items();
+    if (!keys.is_flushed())
+      attempt_.records.key(change.first);
+  }
+  if (!attempt_.records.is_complete())
+    await_records();
+  if (keys.is_flushed())
+    draft_.report = key_change::of_everything();
+  else if (!changes.empty())
+    draft_.report = change_of(x, changes, budget());
+  draft_.changes = divide_changes(std::move(changes), keys, home());
+  auto counts = keys.is_flushed() ? ask_all(internal::counts()) : std::vector<const reply*>{};
+  for (size_t at = 0; at < counts.size(); ++at)
+    if (counted_keys_in(*counts[at]) > 0)
+      draft_.changes[static_cast<partition_id>(at)].flushes = true;
+  for (auto& [at, part] : draft_.changes) {
+    part.now_ms = wall().ms;
+    if (is_put_back(x))
+      continue;
+    part.needs_budget = budgeted_.count(at) > 0 && !keys.was_blocked;
+    if (auto found = usable_.find(at); found != usable_.end())
+      part.usable = found->second;
+  }
+  draft_.done.changed = !draft_.changes.empty();
+}
+
+void attempt_execution::check_size() const {
+  if (attempt_.records.is_full())
+    throw commands::request_aborted{"TOOBIG a request across partitions that reads more than " +
+                                    std::to_string(2 * commands::request_bytes_max) +
+                                    " bytes of keys and values; nothing was changed"};
+}
+
+void attempt_execution::await_records() {
+  if (!attempt_.pace.may_wait() || !attempt_.wait())
+    throw commands::run_interrupted{};
+  check_size();
+}
+
+std::optional<entry> attempt_execution::read(const std::string& key) {
+  const auto* found = attempt_.records.key(key);
+  if (found == nullptr && attempt_.pace.take_key_wait()) {
+    await_records();
+    found = attempt_.records.key(key);
+  }
+  if (found == nullptr) {
+    if (!attempt_.pace.take_guess())
+      throw commands::run_interrupted{};
+    return std::nullopt;
+  }
+  attempt_.pace.on_read();
+  const auto& holds = *found;
+  if (holds)
+    note_deadlines(*holds);
+  return holds;
+}
+
+/// Home's own pages cannot change while their key is locked.
+std::string attempt_execution::read_page(const std::string& name) {
+  attempt_.pace.on_read();
+  if (route_of(name) == home().partition)
+    return execution::read_page(without_route(name));
+  if (route_of(name) >= home().partitions)
+    commands::abort_as_damaged();
+  auto& records = attempt_.records;
+  const auto* page = records.page(name);
+  for (; page == nullptr; page = records.page(name)) {
+    if (attempt_.pace.may_wait() && records.pages().bytes() > 2 * commands::request_bytes_max)
+      records.pages().clear();
+    await_records();
+  }
+  if (page->empty())
+    commands::abort_as_damaged();
+  return *page;
+}
+
+std::string attempt_execution::new_tree_id() { return unplaced_tree_id(home().partition, execution::new_tree_id()); }
+
+reply attempt_execution::ask_about(const std::string& key, const arguments& command) {
+  budget().charge(commands::stored_read_units);
+  auto at = home().partition_of(key);
+  attempt_.records.key(key);
+  if (attempt_.records.reply_to(at, command) == nullptr && attempt_.pace.take_key_wait())
+    await_records();
+  const auto* told = attempt_.records.reply_to(at, command);
+  if (told == nullptr && !attempt_.pace.take_guess())
+    throw commands::run_interrupted{};
+  read(key);
+  return told != nullptr ? *told : reply{};
+}
+
+std::vector<const reply*> attempt_execution::ask_all(const arguments& command, bool takes_locks) {
+  budget().charge_items(home().partitions);
+  if (attempt_.pace.is_guessing()) // A guess is not worth locks on all partitions.
+    throw commands::run_interrupted{};
+  for (;; await_records()) {
+    std::vector<const reply*> replies(home().partitions);
+    for (size_t at = 0; at < replies.size(); ++at)
+      replies[at] = attempt_.records.reply_to(static_cast<partition_id>(at), command, takes_locks);
+    if (std::count(replies.begin(), replies.end(), nullptr) == 0) {
+      attempt_.pace.on_read();
+      return replies;
+    }
+  }
+}
+
+std::string attempt_execution::version_of(const std::string& key) {
+  return first_text_in(ask_about(key, internal::versions(key)));
+}
+
+std::string attempt_execution::watch(const std::string& key) {
+  return first_text_in(ask_about(key, internal::watch({key})));
+}
+
+listed_page attempt_execution::list(const listed_range& range, size_t count) {
+  auto ask = [this](const arguments& command) { return ask_all(command); };
+  auto page = listing_.list(range, count, ask, budget());
+  if (page.keys.size() > listed_keys_left_)
+    throw commands::request_aborted{"TOOBIG the bucket has too many keys to list them at one moment"};
+  listed_keys_left_ -= page.keys.size();
+  attempt_.pace.on_read(page.keys.size());
+  return page;
+}
+
+/// A partition is drawn in proportion to its keys.
+std::string attempt_execution::sample(uint64_t seed) {
+  auto total = count().value_or(0);
+  if (total == 0)
+    return {};
+  auto counts = ask_all(internal::counts());
+  partition_id at = 0;
+  for (auto rank = seed % total; rank >= counted_keys_in(*counts[at]); ++at)
+    rank -= counted_keys_in(*counts[at]);
+  const reply* page = nullptr;
+  while ((page = attempt_.records.reply_to(at, internal::sample(seed))) == nullptr)
+    await_records();
+  return page->items.size() > 2 ? page->items[2 + seed / total % (page->items.size() - 2)].text : "";
+}
+
+uint64_t attempt_execution::cursor_after(const std::string& key, uint64_t previous) {
+  return execution::cursor_after(marked_cursor_key(key), previous);
+}
+
+std::string attempt_execution::key_of_cursor(uint64_t cursor) {
+  return unmarked_cursor_key(execution::key_of_cursor(cursor));
+}
+
+std::optional<uint64_t> attempt_execution::count() {
+  uint64_t sum = 0;
+  for (const auto* counts : ask_all(internal::counts())) {
+    if (counts->items.empty())
+      return std::nullopt;
+    sum += counted_keys_in(*counts);
+  }
+  return sum;
+}
+
+bool attempt_execution::may_flush() {
+  ask_all(internal::counts());
+  return true;
+}
+
+/// All locks are taken first, so that an attempt that has to yield has opened no snapshot.
+reply attempt_execution::open_cut() {
+  auto takes_locks = !planted(bug::cut_unlocked);
+  ask_all(internal::counts(), takes_locks);
+  auto ids = reply::array({});
+  for (const auto* id : ask_all({internal::name::snapshot, "open"}, takes_locks))
+    ids.items.push_back(*id);
+  return ids;
+}
+
+void attempt_execution::on_command(const commands::command_spec& command, const arguments& args, const keyspace& keys) {
+  using namespace commands::flag;
+  constexpr size_t uses_max = 100'000;
+  auto counts_as_use = attempt_.collects_uses && !command.has(no_touch) && (!no_touch_ || command.has(touches));
+  if (!counts_as_use && !command.has(denyoom))
+    return;
+  auto usable = keys.may_use_reserve ? commands::free_space::reserve : commands::free_space::enough;
+  command.for_each_key(args, [&](size_t i, unsigned /*use*/) {
+    budget().charge_items();
+    auto at = home().partition_of(args[i]);
+    if (command.has(denyoom) && !keys.may_use_reserve)
+      budgeted_.insert(at);
+    if (command.adds_data()) {
+      auto& known = usable_.try_emplace(at, usable).first->second;
+      known = std::min(known, usable);
+    }
+    if (counts_as_use && draft_.uses.size() < uses_max)
+      draft_.uses.emplace_back(at, internal::used(args[i]));
+  });
+}
+
+void attempt_execution::restore(const std::string& key, uint64_t idle_seconds, std::optional<uint64_t> frequency) {
+  if (all().replica.records_uses())
+    draft_.uses.emplace_back(home().partition_of(key), internal::restored(key, idle_seconds, frequency));
+}
+
+uint64_t attempt_execution::idle_seconds_of(const std::string& key) {
+  return static_cast<uint64_t>(ask_about(key, {"object", "idletime", key}).number);
+}
+
+uint64_t attempt_execution::frequency_of(const std::string& key) {
+  return static_cast<uint64_t>(ask_about(key, {"object", "freq", key}).number);
+}
+
+} // namespace crema::protocol::strong

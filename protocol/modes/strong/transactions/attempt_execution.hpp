@@ -1,0 +1,81 @@
+// One run of a request over the records that its attempt has fetched. The commands see one keyspace, as in a bucket of
+// one partition. A run changes nothing: its result is a draft.
+//
+// Invariant: a run that has missed a record has no result.
+#pragma once
+
+#include "commands/key_uses.hpp"
+#include "protocol/modes/strong/execution.hpp"
+#include "protocol/modes/strong/transactions/bucket_listing.hpp"
+#include "protocol/modes/strong/transactions/fetched_records.hpp"
+#include "protocol/modes/strong/transactions/run_pace.hpp"
+
+namespace crema::protocol::strong {
+
+/// The effects of a request, if its attempt commits.
+struct attempt_draft {
+  execution::outcome done{};
+  std::map<partition_id, partition_changes> changes{};
+  std::optional<key_change> report{};                     ///< For tracking clients.
+  std::vector<std::pair<partition_id, arguments>> uses{}; ///< Commands that record the uses of keys.
+};
+
+class attempt_execution final : execution, commands::key_uses {
+public:
+  struct attempt_parts {
+    fetched_records& records;
+    run_pace& pace;
+    /// Sends the queries, and suspends the run until they are answered. Returns false if the run has to end instead.
+    std::function<bool()> wait;
+    uint64_t seed;
+    bool collects_uses;
+  };
+
+  attempt_execution(primary_keys& all, wall_time wall, request_budget& budget, attempt_parts attempt)
+      : execution(all, attempt.records.fix_time(wall), budget, role::home), attempt_(std::move(attempt)) {}
+
+  /// The arguments are those of execution::run(). Nothing: the request has to run again with more records.
+  std::optional<attempt_draft> draft(const request& x, const full_owners& full, bool is_over_budget, bool was_blocked);
+
+private:
+  std::optional<entry> read(const std::string& key) override;
+  std::string read_page(const std::string& name) override;
+  std::string new_tree_id() override;
+  bool may_have_pages(const std::string& /*key*/) override { return true; }
+  bool is_whole_bucket() override { return true; }
+  listed_page list(const listed_range& range, size_t count) override;
+  std::string sample(uint64_t seed) override;
+  uint64_t cursor_after(const std::string& key, uint64_t previous) override;
+  std::string key_of_cursor(uint64_t cursor) override;
+  std::optional<uint64_t> count() override;
+  bool may_flush() override;
+  std::string version_of(const std::string& key) override;
+  std::string watch(const std::string& key) override;
+  reply open_cut() override;
+
+  void on_command(const commands::command_spec& command, const arguments& args, const keyspace& keys) override;
+  void restore(const std::string& key, uint64_t idle_seconds, std::optional<uint64_t> frequency) override;
+  bool counts_frequency() const override { return is_lfu(home().budget.policy); }
+  uint64_t idle_seconds_of(const std::string& key) override;
+  uint64_t frequency_of(const std::string& key) override;
+
+  const partition_settings& home() const { return attempt_.records.home(); }
+  void divide(const request& x, key_changes changes, keyspace& keys);
+  void check_size() const;
+  /// Returns when the wanted records have arrived, or ends the run.
+  void await_records();
+  /// Runs a command about one key at its partition. Nil if the run is guessing.
+  reply ask_about(const std::string& key, const arguments& command);
+  /// Runs a command at every partition.
+  std::vector<const reply*> ask_all(const arguments& command, bool takes_locks = true);
+
+  attempt_parts attempt_;
+  attempt_draft draft_;
+  bucket_listing listing_;
+  std::map<partition_id, commands::free_space> usable_; // Of the partitions to which commands have added data.
+  std::set<partition_id> budgeted_;                     // Those that have to be within their budgets.
+  size_t listed_keys_left_ = SIZE_MAX;
+  bool no_touch_ = false;
+};
+
+} // namespace crema::protocol::strong

@@ -1,0 +1,57 @@
+// The data that the calls of an attempt carry. Tree ids in them are those of the participant (tree_placement.hpp).
+#pragma once
+
+#include "protocol/modes/strong/change_reports.hpp"
+#include "protocol/modes/strong/wait_orders.hpp"
+
+namespace crema::protocol::strong {
+
+/// The client of a blocking command.
+struct remote_waiter {
+  wait_ticket ticket{};
+  node_id node{};
+  arguments command{};
+  /// Set: the participant registers the client for its own keys. Otherwise it looks for offers to older clients.
+  std::optional<commands::blocked_on> wait{};
+};
+
+struct record_query {
+  uint64_t now_ms = 0;        ///< The time of the attempt. 0: it is not confirmed.
+  bool omits_strings = false; ///< The lengths of strings are enough.
+  std::vector<std::string> keys{}, pages{};
+  std::vector<arguments> commands{}; ///< These change no key. They run only when all `keys` are answered.
+  std::optional<remote_waiter> waiter{};
+};
+
+/// Each list answers the beginning of the query's list, as far as the size of an answer allows.
+struct record_answer {
+  std::vector<std::optional<entry>> keys{};
+  std::vector<std::string> pages{}; ///< A missing or damaged page is empty.
+  std::vector<reply> replies{};
+  bool has_older_offer = false;
+  uint64_t next_order = 0;  ///< A new waiter with this order is behind all others.
+  std::string generation{}; ///< See wait_registration.
+};
+
+/// What an attempt changes in one partition. Prepare records store it.
+struct partition_changes {
+  uint64_t now_ms = 0;
+  bool flushes = false;                                     ///< All other keys are removed.
+  bool needs_budget = false;                                ///< A partition above its budget refuses the changes.
+  commands::free_space usable = commands::free_space::none; ///< A fuller disk refuses them.
+  key_changes keys{};
+  std::vector<std::pair<std::string, commands::page_change>> pages{};
+  std::vector<commands::garbage> garbage{};
+  std::vector<commands::key_event> events{};
+};
+
+std::string encode(const record_query& x);
+std::string encode(const record_answer& x);
+/// Frees the keys between pause points.
+std::string encode(partition_changes x);
+std::optional<record_query> decode_record_query(std::string_view bytes);
+std::optional<record_answer> decode_record_answer(std::string_view bytes);
+/// @param only_limits the lists are not read.
+std::optional<partition_changes> decode_partition_changes(std::string_view bytes, bool only_limits = false);
+
+} // namespace crema::protocol::strong

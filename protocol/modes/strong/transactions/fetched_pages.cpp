@@ -1,0 +1,70 @@
+#include "protocol/modes/strong/transactions/fetched_pages.hpp"
+
+#include <utility>
+
+namespace crema::protocol::strong {
+
+void fetched_pages::on_head(const commands::collection_head& head) {
+  for (const auto& root : head.as_garbage())
+    add_children(root);
+}
+
+void fetched_pages::add_children(const commands::garbage& parent) {
+  siblings family{parent.tree_id, static_cast<uint8_t>(parent.height - 1)};
+  try {
+    for (const auto& link : commands::cells_of(parent.node))
+      family.numbers.push_back(link.child().page);
+  } catch (const commands::request_aborted&) {
+    return; // A command that needs the damaged node reports it.
+  }
+  for (size_t i = 0; i < family.numbers.size(); ++i)
+    places_[commands::page_name(parent.tree_id, family.numbers[i])] = {families_.size(), i};
+  families_.push_back(std::move(family));
+}
+
+void fetched_pages::add(std::string name, std::string body) {
+  bytes_ += body.size();
+  pages_.emplace(std::move(name), page{std::move(body)});
+}
+
+const std::string* fetched_pages::use(const std::string& name) {
+  constexpr tunable<size_t> guesses_per_use{6, 0, 2};
+  auto found = pages_.find(name);
+  if (found == pages_.end())
+    return nullptr;
+  auto& x = found->second;
+  if (std::exchange(x.is_used, true))
+    return &x.body;
+  guesses_ += guesses_per_use();
+  if (auto place = places_.find(name); place != places_.end())
+    if (const auto& family = families_[place->second.first]; family.height > 0)
+      add_children({family.tree_id, family.height, x.body});
+  return &x.body;
+}
+
+std::vector<std::string> fetched_pages::to_fetch(const std::string& name) {
+  std::vector<std::string> names{name};
+  auto place = places_.find(name);
+  if (place == places_.end())
+    return names;
+  const auto& family = families_[place->second.first];
+  auto index = place->second.second, count = family.numbers.size();
+  ++guesses_; // An edit often needs a neighbour.
+  for (size_t distance = 1; distance < count && guesses_ > 0; ++distance)
+    for (auto i : {index + distance, index - distance}) { // An index before the first wraps around.
+      if (i >= count || guesses_ == 0)
+        continue;
+      if (auto sibling = commands::page_name(family.tree_id, family.numbers[i]); pages_.count(sibling) == 0) {
+        names.push_back(std::move(sibling));
+        --guesses_;
+      }
+    }
+  return names;
+}
+
+void fetched_pages::clear() {
+  pages_.clear();
+  bytes_ = 0;
+}
+
+} // namespace crema::protocol::strong

@@ -1,0 +1,45 @@
+// The pages of other partitions that an attempt has fetched, by their routed names (tree_placement.hpp).
+//
+// A missing page is fetched with its nearest siblings. Each page that is used earns a few such guesses. So a scan takes
+// about two round trips per inner node, and lookups in a huge tree fetch only a small multiple of what they need.
+#pragma once
+
+#include "commands/collections/head.hpp"
+
+#include <map>
+
+namespace crema::protocol::strong {
+
+class fetched_pages {
+public:
+  void on_head(const commands::collection_head& head);
+  void add(std::string name, std::string body);
+  /// Null: the page has to be fetched.
+  const std::string* use(const std::string& name);
+  /// The missing page, and then those to fetch with it.
+  std::vector<std::string> to_fetch(const std::string& name);
+  size_t bytes() const { return bytes_; }
+  /// Frees the pages. Their keys are still locked, so they can be fetched again.
+  void clear();
+
+private:
+  struct page {
+    std::string body;
+    bool is_used = false;
+  };
+  struct siblings {
+    std::string tree_id;
+    uint8_t height;
+    std::vector<uint64_t> numbers{};
+  };
+
+  void add_children(const commands::garbage& parent);
+
+  std::map<std::string, page> pages_;
+  std::vector<siblings> families_;
+  std::map<std::string, std::pair<size_t, size_t>>
+      places_; // The index of each known page's family, and that within it.
+  size_t bytes_ = 0, guesses_ = 0;
+};
+
+} // namespace crema::protocol::strong

@@ -1,0 +1,141 @@
+#include "protocol/modes/strong/transactions/fetched_records.hpp"
+
+#include "base/pause_point.hpp"
+#include "protocol/modes/strong/transactions/tree_placement.hpp"
+
+namespace crema::protocol::strong {
+
+fetched_records::key_slot& fetched_records::slot_of(const std::string& name, bool takes_lock) {
+  auto [slot, is_new] = keys_.try_emplace(name);
+  if (!is_new)
+    return slot->second;
+  bytes_ += sizeof(*slot) + name.size();
+  slot->second.takes_lock = takes_lock;
+  slot->second.has_arrived = name.empty() || name.size() > key_bytes_max || is_page_name(name); // It cannot exist.
+  if (!slot->second.has_arrived)
+    wanted_[home_.partition_of(name)].keys.push_back(slot);
+  return slot->second;
+}
+
+const std::optional<entry>* fetched_records::key(const std::string& name) {
+  auto& slot = slot_of(name, !planted(bug::undeclared_key_unlocked));
+  slot.is_used = true;
+  return slot.has_arrived ? &slot.holds : nullptr;
+}
+
+const std::string* fetched_records::page(const std::string& name) {
+  const auto* found = pages_.use(name);
+  if (found == nullptr)
+    for (const auto& x : pages_.to_fetch(name))
+      wanted_[route_of(name)].pages.push_back(without_route(x));
+  return found;
+}
+
+const reply* fetched_records::reply_to(partition_id at, const arguments& command, bool locks_all) {
+  auto [slot, is_new] = replies_.try_emplace({at, command});
+  if (is_new) {
+    auto& x = wanted_[at];
+    x.commands.push_back(slot);
+    x.locks_all = x.locks_all || locks_all;
+    bytes_ += sizeof(*slot) + command.size() * sizeof(std::string);
+  }
+  const auto& told = slot->second;
+  return told ? &*told : nullptr;
+}
+
+void fetched_records::send() {
+  for (auto& [at, x] : wanted_)
+    if (!x.is_asked)
+      ask(at, x);
+}
+
+void fetched_records::ask(partition_id at, wishes& x) {
+  constexpr tunable<size_t> items_max{1000, 1, 4};
+  constexpr size_t name_bytes_max = size_t{256} << 10;
+  auto query = blank_;
+  lock_set locks{{}, std::exchange(x.locks_all, false), is_shared_};
+  size_t bytes = 0;
+  for (auto slot : x.keys) {
+    bytes += query.keys.emplace_back(slot->first).size();
+    if (slot->second.takes_lock)
+      locks.keys.push_back(slot->first);
+    if (query.keys.size() == items_max() || bytes > name_bytes_max)
+      break;
+  }
+  query.pages.assign(x.pages.begin(), x.pages.end());
+  for (auto slot = x.commands.begin();
+       query.keys.size() == x.keys.size() && slot != x.commands.end() && query.commands.size() < items_max(); ++slot)
+    query.commands.push_back((*slot)->first.second);
+  if (x.waiter)
+    query.waiter = std::exchange(x.waiter, std::nullopt);
+  x.is_asked = true;
+  driver_.lock(id_, at, std::move(locks), encode(query));
+}
+
+bool fetched_records::on_granted(partition_id at, std::string_view data) {
+  auto told = decode_record_answer(data);
+  auto& x = wanted_[at];
+  if (!told || told->has_older_offer || told->keys.size() > x.keys.size() || told->pages.size() > x.pages.size() ||
+      told->replies.size() > x.commands.size())
+    return false;
+  for (auto& holds : told->keys) {
+    on_key(at, x.keys.front()->second, std::move(holds));
+    x.keys.pop_front();
+  }
+  for (auto& body : told->pages) {
+    pages_.add(with_route(at, x.pages.front()), std::move(body));
+    x.pages.pop_front();
+  }
+  if (!told->pages.empty()) // The others were guesses.
+    x.pages.clear();
+  for (auto& one : told->replies) {
+    bytes_ += one.bytes();
+    x.commands.front()->second = std::move(one);
+    x.commands.pop_front();
+  }
+  participants_[at] += told->generation;
+  next_order_ = std::max(next_order_, told->next_order);
+  if (is_full() || (x.keys.empty() && x.pages.empty() && x.commands.empty()))
+    wanted_.erase(at);
+  else
+    ask(at, x);
+  return true;
+}
+
+void fetched_records::on_key(partition_id at, key_slot& slot, std::optional<entry> holds) {
+  if (auto head = head_with_tree(holds)) {
+    head->numbers.tree_id = with_route(at, head->numbers.tree_id);
+    holds.value().value = head->encode();
+    if (at != home_.partition)
+      pages_.on_head(*head);
+  }
+  if (holds) {
+    bytes_ += holds->value.size();
+    next_deadline_ = commands::earlier_deadline(next_deadline_, deadlines_of(*holds).changes_at);
+  }
+  slot.holds = std::move(holds);
+  slot.has_arrived = true;
+}
+
+/// The wait for the first locks may have been long. Later queries carry the new time, so their keys outlive it too.
+wall_time fetched_records::fix_time(wall_time wall) {
+  if (time_)
+    return *time_;
+  auto& ms = blank_.now_ms;
+  if (ms != 0 && wall.confirmed)
+    ms = std::max(ms, expired(next_deadline_, wall.ms) ? next_deadline_ - 1 : wall.ms);
+  return time_.emplace(ms != 0 ? ms : wall.ms, ms != 0);
+}
+
+void fetched_records::for_each_used_key(const std::function<void(const std::string&)>& visit) const {
+  for (const auto& [name, slot] : keys_)
+    if (slot.is_used)
+      visit(name);
+}
+
+void fetched_records::free_keys() {
+  for (; !keys_.empty(); keys_.erase(keys_.begin()))
+    pause_point();
+}
+
+} // namespace crema::protocol::strong

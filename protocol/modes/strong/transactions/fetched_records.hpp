@@ -1,0 +1,90 @@
+// What one attempt has locked and fetched, and what it still wants. Each partition has one query under way at a time.
+//
+// Invariant: a key is fetched once, with its lock, so all runs of the attempt see the same value.
+#pragma once
+
+#include "protocol/modes/strong/transactions/attempt_payloads.hpp"
+#include "protocol/modes/strong/transactions/commit_driver.hpp"
+#include "protocol/modes/strong/transactions/fetched_pages.hpp"
+
+#include <list>
+
+namespace crema::protocol::strong {
+
+class fetched_records {
+public:
+  /// @param blank each query begins as a copy of it. `driver` and `home` outlive the records.
+  fetched_records(commit_driver& driver, const partition_settings& home, attempt_id id, bool is_shared,
+                  record_query blank)
+      : driver_(driver), home_(home), id_(id), is_shared_(is_shared), blank_(std::move(blank)) {}
+
+  attempt_id id() const { return id_; }
+  bool is_shared() const { return is_shared_; }
+  const partition_settings& home() const { return home_; }
+
+  // These three return null for what has not arrived, and the next send() asks for it.
+  const std::optional<entry>* key(const std::string& name);
+  const std::string* page(const std::string& name);
+  /// The reply of a partition to a command. @param locks_all the command needs a lock on the whole partition.
+  const reply* reply_to(partition_id at, const arguments& command, bool locks_all = false);
+  /// Asks for a key that no run has read yet.
+  void prefetch(const std::string& name) { slot_of(name, true); }
+  void enter(partition_id at, remote_waiter waiter) { wanted_[at].waiter = std::move(waiter); }
+
+  void send();
+  /// Sends the partition's next query. @returns false if the attempt has to begin again: the answer is malformed, or an
+  /// older blocked client has an offer for one of the keys.
+  bool on_granted(partition_id at, std::string_view data);
+  /// True if everything that was asked for has arrived.
+  bool is_complete() const { return wanted_.empty(); }
+
+  /// The time of all runs, which the first call decides. It is before the next deadline of every fetched key.
+  wall_time fix_time(wall_time wall);
+  /// The partitions that have answered, each with the generation of the waiter that it has registered, if any.
+  const std::map<partition_id, std::string>& participants() const { return participants_; }
+  uint64_t next_order() const { return next_order_; }
+  bool has_run() const { return time_.has_value(); }
+  /// Visits the keys that a run has read, or has tried to.
+  void for_each_used_key(const std::function<void(const std::string&)>& visit) const;
+  /// Frees the keys between pause points. @pre the attempt ends.
+  void free_keys();
+  /// True if the keys and replies take too much memory. Nothing more is fetched then.
+  bool is_full() const { return bytes_ > 2 * commands::request_bytes_max; }
+  fetched_pages& pages() { return pages_; }
+
+private:
+  struct key_slot {
+    std::optional<entry> holds{};
+    bool has_arrived = false, is_used = false, takes_lock = true;
+  };
+  using key_slots = std::map<std::string, key_slot>;
+  using reply_slots = std::map<std::pair<partition_id, arguments>, std::optional<reply>>;
+  struct wishes {
+    std::list<key_slots::iterator> keys{};
+    std::list<std::string> pages{};
+    std::list<reply_slots::iterator> commands{};
+    std::optional<remote_waiter> waiter{};
+    bool locks_all = false, is_asked = false;
+  };
+
+  key_slot& slot_of(const std::string& name, bool takes_lock);
+  void ask(partition_id at, wishes& x);
+  void on_key(partition_id at, key_slot& slot, std::optional<entry> holds);
+
+  commit_driver& driver_;
+  const partition_settings& home_;
+  attempt_id id_;
+  bool is_shared_;
+  record_query blank_;
+  key_slots keys_;
+  fetched_pages pages_;
+  reply_slots replies_;
+  std::map<partition_id, wishes> wanted_;
+  std::map<partition_id, std::string> participants_;
+  std::optional<wall_time> time_;
+  expiry_ms next_deadline_ = 0;
+  uint64_t next_order_ = 0;
+  size_t bytes_ = 0;
+};
+
+} // namespace crema::protocol::strong

@@ -1,0 +1,147 @@
+#include "protocol/modes/strong/transactions/participant_data.hpp"
+
+#include "base/error_words.hpp"
+#include "base/pause_point.hpp"
+#include "protocol/modes/strong/execution.hpp"
+#include "protocol/modes/strong/request_uses.hpp"
+#include "protocol/modes/strong/transactions/attempt_payloads.hpp"
+
+namespace crema::protocol::strong {
+
+namespace {
+
+/// An answer ends with the first item beyond this work, which stands for 1 MiB or 1,000 small records.
+constexpr tunable<uint64_t> answer_units_max{1'000'000, 1, 3000};
+
+uint64_t units_of_record(size_t bytes) { return commands::stored_read_units + bytes; }
+
+std::string page_or_nothing(stored_keys& stored, const std::string& name) {
+  try {
+    return stored.read_page(name);
+  } catch (const commands::request_aborted&) {
+    return {};
+  }
+}
+
+/// @returns the work done.
+uint64_t read_records(stored_keys& stored, const record_query& query, record_answer& told) {
+  uint64_t units = 0;
+  while (told.keys.size() < query.keys.size() && units < answer_units_max()) {
+    auto& x = told.keys.emplace_back(stored.read(query.keys[told.keys.size()]));
+    units += units_of_record(x ? x->value.size() : 0);
+    if (x && !x->is_head() && query.omits_strings)
+      x->omitted_bytes = std::exchange(x->value, {}).size();
+  }
+  while (told.pages.size() < query.pages.size() && units < answer_units_max())
+    units += units_of_record(told.pages.emplace_back(page_or_nothing(stored, query.pages[told.pages.size()])).size());
+  return units;
+}
+
+void run_queried_commands(execution& run, const record_query& query, uint64_t units, record_answer& told) {
+  auto& replica = run.all().replica;
+  request_uses uses{replica, {}, run.wall().ms};
+  auto options = replica.next_options();
+  options.uses = &uses;
+  keyspace keys{run, query.now_ms, options};
+  while (told.replies.size() < query.commands.size() && units < answer_units_max()) {
+    auto x = run.run_command(query.commands[told.replies.size()], keys);
+    units += units_of_record(told.replies.emplace_back(std::move(x)).bytes());
+  }
+  uses.record();
+}
+
+void serve_remote_waiter(primary_keys& all, const record_query& query, remote_waiter& x, std::chrono::nanoseconds now,
+                         record_answer& told) {
+  if (x.wait) {
+    told.generation = all.waits.enter(x.ticket, x.command, std::move(*x.wait), x.node, now).generation;
+    return;
+  }
+  told.next_order = all.waits.next_order();
+  for (const auto& key : query.keys)
+    told.has_older_offer = told.has_older_offer || all.waits.older_offer(x.ticket, key);
+}
+
+/// The keys that the store or the open entry has, whether they have expired or not. @pre has_few_keys()
+std::set<std::string> all_keys_of(primary_keys& all) {
+  std::set<std::string> keys;
+  if (all.open.counts().total().value_or(partition_counts{1}).keys == 0)
+    return keys;
+  all.replica.store.scan({}, [&keys](std::string_view key, std::string_view object) {
+    if (!object.empty())
+      keys.emplace(key);
+    return true;
+  });
+  for (const auto& change : all.open.keys())
+    keys.insert(change.first);
+  return keys;
+}
+
+} // namespace
+
+std::string answer_query(primary_keys& all, std::string_view query, wall_time wall, std::chrono::nanoseconds now,
+                         request_budget& budget) {
+  auto asked = decode_record_query(query);
+  if (!asked)
+    return {};
+  if (asked->now_ms != 0)
+    wall = {std::max(asked->now_ms, wall.confirmed ? wall.ms : 0)};
+  record_answer told;
+  execution reads{all, wall, budget};
+  auto units = read_records(reads, *asked, told);
+  if (!asked->commands.empty()) {
+    execution run{all, wall, budget, execution::role::query};
+    run_queried_commands(run, *asked, units, told);
+  }
+  if (asked->waiter)
+    serve_remote_waiter(all, *asked, *asked->waiter, now, told);
+  if (!told.keys.empty() && !all.replica.records_uses())
+    all.replica.uses.unrecorded_until_ms = wall.ms;
+  return encode(told);
+}
+
+std::string refusal_of_changes(primary_keys& all, std::string_view changes, const full_owners& full,
+                               bool is_over_budget) {
+  if (changes.empty())
+    return {};
+  auto limits = decode_partition_changes(changes, true);
+  if (!limits)
+    return "ERR a primary cannot decode the changes of this request; nothing was changed";
+  if (limits->needs_budget && is_over_budget)
+    return commands::over_budget_error;
+  const auto* disks = all.replica.settings.disks;
+  auto adds_data = limits->usable != commands::free_space::none;
+  // The changes are stored twice: in the prepare record, and when they are applied.
+  if (full.space() > limits->usable || (adds_data && disks != nullptr && !disks->fits(2 * changes.size())))
+    return "OOM " + std::string{in_words(errc::no_space)};
+  return {};
+}
+
+void apply_changes(primary_keys& all, std::string_view changes, wall_time wall) {
+  if (changes.empty())
+    return;
+  auto x = decode_partition_changes(changes).value(); // A committed change must not be skipped.
+  auto& pages = all.open.pages().changes();
+  auto drops_all = x.flushes && !all.has_few_keys();
+  if (drops_all)
+    all.flush();
+  else if (x.flushes)
+    for (const auto& key : all_keys_of(all))
+      x.keys.try_emplace(key);
+  for (const auto& change : x.keys) {
+    auto old = drops_all ? std::nullopt : all.open.read(change.first);
+    pause_point(old ? old->value.size() : 0);
+    all.open.counts().unsealed() -= partition_counts::of_key(change.first, old);
+    if (old && x.flushes)
+      discard_pages(*old, pages);
+  }
+  for (auto& [name, change] : x.pages) {
+    pause_point();
+    pages.change(std::move(name), std::move(change));
+  }
+  for (auto& subtrees : x.garbage)
+    pages.discard(std::move(subtrees));
+  all.replica.time = all.next_time(wall.ms);
+  all.store(std::move(x.keys), std::move(x.events), x.now_ms);
+}
+
+} // namespace crema::protocol::strong

@@ -1,0 +1,67 @@
+#include "protocol/modes/strong/transactions/request_plan.hpp"
+
+namespace crema::protocol::strong {
+
+namespace {
+
+template <class Visit>
+void for_each_declared_key(const arguments& args, const Visit& visit) {
+  constexpr size_t first_of_script = 3;
+  if (const auto* command = commands::data_commands().find_for(args)) {
+    if (command->accepts(args.size()))
+      command->for_each_key(args, [&](size_t i, unsigned /*use*/) { visit(args[i]); });
+  } else if (args.size() > first_of_script && script_call_of(args.front())) {
+    for (size_t i = 0, count = commands::script_key_count(args[2], args.size()).value_or(0); i < count; ++i)
+      visit(args[first_of_script + i]);
+  }
+}
+
+bool ignores_string_values(const commands::command_spec& x) {
+  using namespace commands::flag;
+  return x.has(metadata_only | removes | puts_pairs) && (x.keys.runs[0].use & commands::key_use::variable) == 0;
+}
+
+} // namespace
+
+/// The check ends early for a huge request, which finds other partitions when it runs.
+bool names_other_partitions(const request& x, const partition_settings& home) {
+  size_t keys_left = 1000;
+  auto found = false;
+  auto check = [&](const std::string& key) {
+    if (!found && keys_left > 0) {
+      found = !home.has_key(key);
+      --keys_left;
+    }
+  };
+  for (auto args = x.commands.begin(); args != x.commands.end() && !found && keys_left > 0; ++args)
+    for_each_declared_key(*args, check);
+  for (const auto& one : x.watched)
+    check(one.key);
+  return found;
+}
+
+request_plan request_plan::of(const request& x, work_meter& meter) {
+  request_plan plan;
+  plan.uses_all_keys = !x.no_touch;
+  for (const auto& args : x.commands) {
+    for_each_declared_key(args, [&](const std::string& key) {
+      meter.charge(commands::stored_read_units + key.size());
+      plan.keys.push_back(key);
+    });
+    const auto* command = commands::data_commands().find_for(args);
+    auto script = command == nullptr ? script_call_of(args.front()) : std::nullopt;
+    if (command != nullptr ? command->may_write() : script && !script->read_only)
+      plan.only_reads = false;
+    if (command == nullptr || !ignores_string_values(*command))
+      plan.omits_strings = false;
+    if (script || (command != nullptr && command->has(commands::flag::no_touch)))
+      plan.uses_all_keys = false;
+  }
+  for (const auto& one : x.watched) {
+    meter.charge(commands::stored_read_units + one.key.size());
+    plan.watched.push_back(one.key);
+  }
+  return plan;
+}
+
+} // namespace crema::protocol::strong

@@ -1,0 +1,56 @@
+// Decides what the run of an attempt does when a record has not been fetched, so that the cost of all its runs is
+// linear in that of the last one.
+//
+// A run first *guesses*: it takes a missing key for absent, and goes on to find more keys, which are all fetched in one
+// round trip. Its result is thrown away. That fails if each key depends on the last. So after some runs that have not
+// doubled their reads, a run is *suspended* until the record arrives. It still guesses now and then.
+#pragma once
+
+#include "base/tunable.hpp"
+
+#include <algorithm>
+
+namespace crema::protocol::strong {
+
+class run_pace {
+public:
+  void begin_run() {
+    constexpr size_t waits_min = 16, reads_per_wait = 8;
+    auto has_doubled = reads_ >= 2 * reads_before_;
+    slow_runs_ += has_doubled ? 0 : 1;
+    key_waits_left_ = has_doubled && guesses_ > waits_min ? 0 : waits_min + reads_ / reads_per_wait;
+    reads_before_ = reads_;
+    reads_ = guesses_ = idle_steps_ = 0;
+  }
+  /// A run that took long is not repeated as often.
+  void on_long_run() { slow_runs_ += slow_runs_max() / 2; }
+  void on_read(size_t count = 1) { reads_ += is_guessing() ? 0 : count; }
+
+  bool is_guessing() const { return guesses_ > 0; }
+  bool may_wait() const { return !is_guessing() && slow_runs_ >= slow_runs_max(); }
+  bool take_key_wait() {
+    if (!may_wait() || key_waits_left_ == 0)
+      return false;
+    --key_waits_left_;
+    return true;
+  }
+  /// A wrong guess locks a key in vain, so guesses are bounded by the reads before them. @returns false at that bound.
+  bool take_guess() {
+    constexpr size_t guesses_per_read = 8;
+    idle_steps_ = 0;
+    return ++guesses_ < guesses_min() + guesses_per_read * reads_;
+  }
+  /// Called as a script goes on. A wrong guess may have led it into an endless loop. @returns false to stop it.
+  bool take_step() {
+    constexpr size_t idle_steps_max = 200;
+    return !is_guessing() || ++idle_steps_ < idle_steps_max;
+  }
+
+private:
+  static constexpr tunable<size_t> slow_runs_max{12, 0, 2}, guesses_min{64, 1, 3};
+
+  size_t slow_runs_ = 0, reads_before_ = 0;
+  size_t reads_ = 0, guesses_ = 0, idle_steps_ = 0, key_waits_left_ = 0; // Of the present run.
+};
+
+} // namespace crema::protocol::strong
