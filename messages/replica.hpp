@@ -62,7 +62,9 @@ struct replica_op {
   bucket_id bucket = 0;
   partition_id partition = 0;
   std::string key;
-  std::string data;    ///< put: the value. apply: the delta.
+  /// put: the value, or the intent in a crdt bucket. apply: the delta. get: the wanted part of a convergent object,
+  /// since version 30.
+  std::string data;
   std::string context; ///< An encoded clock, if has_context.
   uint64_t ttl_ms = 0; ///< put: what is left until expires_at, for receivers that speak version 13.
   replica_id dot_replica = 0;

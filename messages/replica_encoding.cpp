@@ -6,6 +6,7 @@
 //                    | bytes past, since version 15 | bytes context, if the kind says so
 //             amend  as put, since version 16
 //             get, digest, outline  if the kind says so: bytes context | bytes past, since version 22
+//             get    then, if the kind says so: bytes selection, since version 30
 //             apply  bytes delta | u64 replica id | varint counter | u64 time
 //             everywhere  bytes clocks, since version 15
 //             run    bytes request | u64 client | varint number, since version 15 | varint copy, since version 23
@@ -52,6 +53,7 @@ constexpr uint8_t flag_by_clock = 0x40; // get, digest, outline
 constexpr uint8_t flag_not_run = 0x10;  // refused, since version 25
 constexpr uint8_t flag_long = 0x10;     // progress
 constexpr uint8_t flag_pieces = 0x40;   // run, since version 28
+constexpr uint8_t flag_selects = 0x10;  // get, since version 30
 constexpr uint8_t flag_clock = 0x20;    // object, outline, digest
 
 constexpr bool reads(replica_op::kind what) {
@@ -108,8 +110,9 @@ void write(byte_writer& out, const replica_op& x, uint16_t version) {
                (reads(what) ? (with_clock ? flag_by_clock : 0) : (any_time ? flag_any_time : 0));
   if (what == kind::run)
     flags = (flags & flag_fallback) | (takes_pieces && version >= first_with_copy_windows ? flag_pieces : 0);
+  const auto selects = what == kind::get && !data.empty() && version >= first_with_convergent_types;
   const auto sent_as = what == kind::outline && version < first_with_outline ? kind::get : what;
-  out.u8(static_cast<uint8_t>(static_cast<uint8_t>(sent_as) | (flags & flags_of(what))));
+  out.u8(static_cast<uint8_t>(static_cast<uint8_t>(sent_as) | (flags & flags_of(what)) | (selects ? flag_selects : 0)));
   out.varint(request);
   out.varint(bucket);
   out.varint(partition);
@@ -154,6 +157,8 @@ void write(byte_writer& out, const replica_op& x, uint16_t version) {
     if (version >= first_with_excerpts)
       out.bytes(past);
   }
+  if (selects)
+    out.bytes(data);
 }
 
 void write(byte_writer& out, const replica_answer& x, uint16_t version) {
@@ -231,6 +236,9 @@ bool read(byte_reader& in, replica_op& x, uint16_t version) {
                                                            : kind::piece))
     return false;
   x.what = static_cast<kind>(what);
+  auto selects = x.what == kind::get && version >= first_with_convergent_types && (head & flag_selects) != 0;
+  if (selects)
+    head ^= flag_selects;
   if ((head & ~kind_mask & ~flags_of(x.what)) != 0)
     return false;
   x.takes_pieces = x.what == kind::run && (head & flag_pieces) != 0;
@@ -281,7 +289,9 @@ bool read(byte_reader& in, replica_op& x, uint16_t version) {
     if (version >= first_with_excerpts)
       x.past = in.bytes();
   }
-  return in.ok();
+  if (selects)
+    x.data = in.bytes();
+  return in.ok() && !(selects && x.data.empty());
 }
 
 bool read(byte_reader& in, replica_answer& x, uint16_t version) {

@@ -1,10 +1,13 @@
 #include "storage/cached_store.hpp"
 
 #include "base/pause_point.hpp"
+#include "protocol/convergent/object.hpp"
 #include "protocol/data/object.hpp"
 #include "protocol/data/page.hpp"
 
 #include <boost/unordered/unordered_flat_set.hpp>
+
+#include <map>
 
 namespace crema::storage {
 
@@ -46,6 +49,19 @@ public:
     keep(vnode, key, object);
     inner->merge_known(vnode, key, operand, object);
   }
+  void update(vnode_id vnode, std::string_view key, const protocol::object_update& x) override {
+    keys_.write(key_, vnode, key);
+    auto& object = updated[key_];
+    updated_bytes_ += object.empty() ? x.object.size() : 0;
+    object = x.object;
+    if (x.delta.empty())
+      return x.object.empty() ? inner->erase(vnode, key) : inner->replace(vnode, key, x.object);
+    if (x.is_whole && !x.object.empty())
+      return inner->merge_known(vnode, key, x.delta, x.object);
+    inner->merge(vnode, key, x.delta);
+    if (x.object.empty())
+      inner->erase(vnode, key);
+  }
   /// After the next effect the key holds `object`, which enters the cache.
   void keep(vnode_id vnode, std::string_view key, std::string_view object) {
     keys_.write(key_, vnode, key);
@@ -83,7 +99,7 @@ public:
   void save_clock(vnode_id vnode, const protocol::dot_clock& clock) override { inner->save_clock(vnode, clock); }
   void put_meta(std::string_view name, std::string_view value) override { inner->put_meta(name, value); }
   size_t operations() const override { return inner->operations(); }
-  size_t bytes() const override { return inner->bytes(); }
+  size_t bytes() const override { return inner->bytes() + updated_bytes_; }
   void clear() override {
     inner->clear();
     changes_.clear();
@@ -92,6 +108,8 @@ public:
       decltype(fresh_){}.swap(fresh_);
     fresh_.clear();
     wanted_.clear();
+    updated.clear();
+    updated_bytes_ = 0;
     logged.clear();
     if (noted_.capacity() > noted_bytes_kept)
       noted_.shrink_to_fit();
@@ -116,6 +134,8 @@ public:
       else
         cache_.forget(key);
     }
+    for (const auto& [key, object] : updated)
+      cache_.set(key, object);
     for (const auto& [vnode, key] : wanted_) {
       auto stored = below_.get(vnode, key);
       if (!stored.what.ok()) // Whoever reads it will say so.
@@ -127,6 +147,7 @@ public:
 
   std::shared_ptr<write_batch> inner; // Shared with the store while that writes it.
   std::vector<std::pair<vnode_id, dot>> logged;
+  std::map<std::string, std::string> updated; // The objects of update(), by their keys in the cache.
 
 private:
   static constexpr size_t noted_bytes_kept = size_t{8} << 20;
@@ -139,6 +160,8 @@ private:
   /// are not noted either.
   void know(vnode_id vnode, std::string_view key, std::string_view object) {
     keys_.write(key_, vnode, key);
+    if (auto found = updated.find(key_); found != updated.end())
+      found->second = object;
     auto hash = object_cache::hash(key_);
     auto* entry = cache_.find(key_, hash);
     if (entry != nullptr)
@@ -161,6 +184,7 @@ private:
   std::string noted_; // Keys and bytes of all changes.
   std::vector<change> changes_;
   boost::unordered_flat_set<uint64_t> fresh_; // Keys (by hash) that the cache will first know when this is written.
+  size_t updated_bytes_ = 0;
   merge_counter counter_;
   std::vector<std::pair<vnode_id, std::string>> wanted_; // To be known once the batch is written.
 };
@@ -231,10 +255,13 @@ void cached_store::read(const std::vector<store::key_ref>& keys, const visit_fn&
   size_t next = 0;
   for (const auto& [i, entry] : visited) {
     if (entry != nullptr) {
+      note_size(keys[i].key, entry->object());
       visit(i, entry->object(), {});
       continue;
     }
     const auto& result = read[next++];
+    if (result.object)
+      note_size(keys[i].key, *result.object);
     visit(i, result.object ? std::string_view{*result.object} : std::string_view{}, result.what);
   }
   // While effects wait, the store holds less than the next effect of the batch builds upon.
@@ -249,6 +276,28 @@ void cached_store::read(const std::vector<store::key_ref>& keys, const visit_fn&
 }
 
 store::read_result cached_store::get(vnode_id vnode, std::string_view key) { return *find(vnode, key, true); }
+
+store::read_result cached_store::latest(vnode_id vnode, std::string_view key) {
+  keys_.write(key_, vnode, key);
+  if (auto found = batch_->updated.find(key_); found != batch_->updated.end())
+    return {found->second.empty() ? std::nullopt : std::optional{found->second}, {}};
+  auto stored = get(vnode, key);
+  if (stored.object)
+    note_size(key, *stored.object);
+  return stored;
+}
+
+void cached_store::note_size(std::string_view key, std::string_view object) {
+  constexpr size_t large_bytes = 16 << 10, large_keys_max = 16'384;
+  if (!protocol::convergent::is_object(object))
+    return;
+  if (large_.size() == large_keys_max)
+    large_.clear();
+  if (object.size() >= large_bytes)
+    large_.insert(object_cache::hash(key));
+  else if (!large_.empty())
+    large_.erase(object_cache::hash(key));
+}
 
 std::optional<store::read_result> cached_store::try_get(vnode_id vnode, std::string_view key) {
   return find(vnode, key, false);

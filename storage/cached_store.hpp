@@ -1,7 +1,8 @@
 // The objects of one shard: a store, and in front of it a cache of objects that is never wrong.
 //
 // The invariant: what the cache knows of a key is what the store would return. It holds because all writes to the
-// keys of a shard go through its one batch, and the cache changes only when the batch has been written.
+// keys of a shard go through its one batch, and the cache changes only when the batch has been written. A convergent
+// object may be stripped in the cache before it is in the store, which changes no read and no join.
 //
 // Writes stay blind (docs/internals/formats.md): nothing is read to write. But where the object is known the result of
 // the merge is written instead of the operand, so that later reads find it at once, and a key that was written
@@ -16,6 +17,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -55,6 +57,10 @@ public:
   store::read_result get(vnode_id vnode, std::string_view key);
   /// Like get(), but returns nothing if the read would have to wait for the disk.
   std::optional<store::read_result> try_get(vnode_id vnode, std::string_view key);
+  /// Like get(), but also sees the batch's update() calls.
+  store::read_result latest(vnode_id vnode, std::string_view key);
+  /// True if a key of this name held a large convergent object when it was last read.
+  bool is_large(std::string_view key) const { return !large_.empty() && large_.count(object_cache::hash(key)) > 0; }
 
   uint64_t hits() const { return hits_; }
   uint64_t misses() const { return misses_; }
@@ -70,11 +76,13 @@ private:
   static constexpr uint64_t admitted_every = 7;
 
   std::optional<store::read_result> find(vnode_id vnode, std::string_view key, bool may_wait);
+  void note_size(std::string_view key, std::string_view object);
 
   std::shared_ptr<store> below_;
   object_cache cache_;
   cache_keys keys_;
   std::unique_ptr<cached_batch> batch_;
+  std::set<uint64_t> large_; // Hashes of keys.
   std::string key_;      // Reused.
   bool writing_ = false; // The batch belongs to the store.
   uint64_t hits_ = 0, misses_ = 0, passed_ = 0;

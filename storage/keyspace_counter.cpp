@@ -2,6 +2,8 @@
 
 #include "base/key_sample.hpp"
 #include "config/start_thread.hpp"
+#include "protocol/convergent/object.hpp"
+#include "protocol/convergent/upkeep.hpp"
 #include "protocol/data/object.hpp"
 #include "protocol/data/vnode_record.hpp"
 
@@ -27,6 +29,8 @@ constexpr int told_again_for = 50;
 std::optional<protocol::expiry_ms> end_of_key(std::string_view object, uint64_t now_ms) {
   if (auto x = protocol::decode_lww(object))
     return x->tombstone || protocol::expired(x->expires_at, now_ms) ? std::nullopt : std::optional{x->expires_at};
+  if (protocol::convergent::is_object(object))
+    return protocol::convergent::visible_until(object, now_ms);
   std::optional<protocol::expiry_ms> last;
   if (auto x = protocol::view_siblings(object))
     for (const auto& s : x->siblings)

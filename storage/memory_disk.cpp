@@ -2,6 +2,7 @@
 
 #include "storage/memory_store.hpp"
 
+#include "protocol/convergent/object.hpp"
 #include "protocol/data/object.hpp"
 
 #include <algorithm>
@@ -24,6 +25,10 @@ memory_image::object& merge(memory_image& image, vnode_id vnode, const std::stri
 void apply_to(memory_image& image, const merge_effect& x) { merge(image, x.vnode, x.key, x.operand); }
 /// RocksDB believes what it is told; here whoever is wrong shows.
 void apply_to(memory_image& image, const merge_known_effect& x) {
+  if (protocol::convergent::is_object(x.object)) { // It is stripped, so its bytes are not those of the join.
+    image.data[{x.vnode, x.key}] = {x.object, false};
+    return;
+  }
   auto& object = merge(image, x.vnode, x.key, x.operand);
   object.damaged |= object.bytes != x.object;
 }

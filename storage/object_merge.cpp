@@ -1,5 +1,6 @@
 #include "storage/object_merge.hpp"
 
+#include "protocol/convergent/object.hpp"
 #include "protocol/data/object.hpp"
 
 #include <string_view>
@@ -17,9 +18,16 @@ public:
     std::string joined;
     if (in.existing_value != nullptr)
       joined.assign(in.existing_value->data(), in.existing_value->size());
-    for (const auto& operand : in.operand_list)
-      if (!join_into(joined, operand.ToStringView()))
+    const auto& operands = in.operand_list;
+    if (!operands.empty() && protocol::convergent::is_object(operands.front().ToStringView())) {
+      auto all = join_in_halves(operands.data(), operands.size());
+      if (!all || !join_into(joined, *all))
         return false;
+    } else {
+      for (const auto& operand : operands)
+        if (!join_into(joined, operand.ToStringView()))
+          return false;
+    }
     out->new_value = std::move(joined);
     return true;
   }
@@ -34,6 +42,15 @@ public:
   }
 
 private:
+  /// Joining the deltas with each other first copies a large object once, and not once per delta.
+  static std::optional<std::string> join_in_halves(const rocksdb::Slice* operands, size_t count) {
+    if (count == 1)
+      return operands->ToString();
+    auto left = join_in_halves(operands, count / 2);
+    auto right = join_in_halves(operands + count / 2, count - count / 2);
+    return left && right ? protocol::join_encoded(*left, *right) : std::nullopt;
+  }
+
   /// Empty `joined` means "no object" to join_encoded: so even a single operand is checked before it is returned.
   static bool join_into(std::string& joined, std::string_view operand) {
     auto result = protocol::join_encoded(joined, operand);

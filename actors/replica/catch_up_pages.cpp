@@ -98,6 +98,15 @@ result<page_message> catch_up_pages::make_page(const page_request& request, cons
   return page;
 }
 
+result<size_t> catch_up_pages::apply_key(held_vnode& at, const protocol::key_page& page) {
+  noting_sink sink{commit_.batch(), at};
+  if (at.node.rule() != conflict_rule::crdt || page.key.empty())
+    return at.node.apply_page(page, sink);
+  auto stored = commit_.objects().latest(at.node.id(), page.key);
+  CREMA_CHECK(to_result(stored.what));
+  return at.node.apply_page(page, sink, std::move(stored.object).value_or(""));
+}
+
 result<page_applied> catch_up_pages::apply_page(const page_message& page, const answer_fn& answer) {
   CREMA_TRY(auto* at, vnodes_.find_whole(page.vnode()));
   page_applied applied;
@@ -119,8 +128,7 @@ result<page_applied> catch_up_pages::apply_page(const page_message& page, const 
     protocol::key_page decoded{k.key, k.object, {}};
     for (size_t i = 0; i < k.dots.size(); i += 2)
       decoded.dots.push_back({k.dots[i], k.dots[i + 1]});
-    noting_sink sink{commit_.batch(), *at};
-    auto added = at->node.apply_page(decoded, sink);
+    CREMA_TRY(auto added, apply_key(*at, decoded));
     applied.dots_new += added;
     vnodes_.note_dots(*at, added);
     commit_.write_if_large(answer);

@@ -34,6 +34,8 @@ public:
   void count(std::map<std::string, uint64_t>& counters) const {
     counters.insert({{"pages_given", pages_}, {"dots_caught_up", dots_caught_up_}});
   }
+  /// Applies one key of a page. @returns the number of dots that were new.
+  result<size_t> apply_key(held_vnode& at, const protocol::key_page& page);
 
 private:
   struct looked_ahead {

@@ -79,6 +79,10 @@ public:
   void replace(vnode_id vnode, std::string_view key, std::string_view object) override {
     batch_.replace(vnode, key, object);
   }
+  void update(vnode_id vnode, std::string_view key, const protocol::object_update& x) override {
+    at_.count_held(key, x.delta.size());
+    batch_.update(vnode, key, x);
+  }
   void log(vnode_id vnode, const dot& d, std::string_view key) override {
     at_.log_bytes += sizeof(dot) + key.size();
     batch_.log(vnode, d, key);

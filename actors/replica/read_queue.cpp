@@ -1,5 +1,6 @@
 #include "actors/replica/read_queue.hpp"
 
+#include "protocol/convergent/read.hpp"
 #include "protocol/data/outline.hpp"
 #include "protocol/data/past.hpp"
 #include "protocol/planted.hpp"
@@ -119,7 +120,15 @@ replica_answer read_queue::answer_to(const read& r, std::string_view stored, con
       return std::move(*refused);
   replica_answer a;
   a.request = r.request;
-  auto digest = what.ok() ? r.at->node.digest(stored) : std::nullopt;
+  auto is_readable = what.ok();
+  std::optional<std::string> selected;
+  if (is_readable && !r.selection.empty() && r.at->node.rule() == conflict_rule::crdt) {
+    selected = protocol::convergent::excerpt(stored, r.selection);
+    is_readable = selected.has_value();
+    if (selected)
+      stored = *selected;
+  }
+  auto digest = is_readable ? r.at->node.digest(stored) : std::nullopt;
   if (!digest) {
     a.status = errc::storage_failure;
     a.data = fmt::format("{}: {}", env_->name, what.ok() ? "a stored object does not decode" : what.error);

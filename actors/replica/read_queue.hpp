@@ -21,6 +21,7 @@ public:
     std::optional<protocol::dot_clock> seen; // By the session that asks.
     std::string excerpt;                     // replica_op::past
     bool by_clock;
+    std::string selection; // The wanted part of a convergent object. Empty: all of it.
   };
 
   read_queue(env_ptr env, group_commit& commit) : env_(std::move(env)), commit_(commit) {}

@@ -218,7 +218,6 @@ result<void> refill::take_place(held_vnode& at, held_vnode copy, const answer_fn
 
 /// Like any catch-up, but all in one go: nothing may come in between.
 result<void> refill::catch_up_copy(const held_vnode& at, held_vnode& copy, const answer_fn& answer) {
-  noting_sink sink{commit_.batch(), copy};
   while (!copy.node.clock().covers(at.node.clock())) {
     protocol::missing_keys keys{env_->pages.ahead_bytes};
     CREMA_CHECK(pages_.look_up(at, copy.node.clock(), {}, keys));
@@ -226,7 +225,8 @@ result<void> refill::catch_up_copy(const held_vnode& at, held_vnode& copy, const
     for (const auto* next = keys.next(nullptr); next != nullptr; next = keys.next(&next->first)) {
       protocol::key_page page{next->first, {}, next->second};
       CREMA_TRY(page.object, pages_.expanded_state(at, page.key));
-      added += copy.node.apply_page(page, sink);
+      CREMA_TRY(auto dots, pages_.apply_key(copy, page));
+      added += dots;
       commit_.write_if_large(answer);
     }
     commit_.write_now(answer);

@@ -1,6 +1,7 @@
 #include "actors/replica/shard.hpp"
 
 #include "actors/modes/factory.hpp"
+#include "protocol/convergent/upkeep.hpp"
 #include "protocol/sync/vnode_turns.hpp"
 
 #include <algorithm>
@@ -221,6 +222,8 @@ result<uint64_t> shard::count_keys(vnode_id id) {
     if (lww) {
       auto x = protocol::decode_lww(object);
       keys += x && !x->tombstone && !protocol::expired(x->expires_at, now_ms) ? 1 : 0;
+    } else if (at->node.rule() == conflict_rule::crdt) {
+      keys += protocol::convergent::visible_until(object, now_ms) ? 1 : 0;
     } else {
       auto x = protocol::decode_siblings(object);
       keys += x && std::any_of(x->siblings.begin(), x->siblings.end(),

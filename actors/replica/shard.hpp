@@ -162,7 +162,7 @@ private:
   catch_up_pages pages_{env_, commit_, clock_, vnodes_};
   refill refill_{env_, commit_, clock_, vnodes_, reads_, pages_};
   scrub_reader scrub_{env_, commit_, clock_, vnodes_};
-  tombstone_gc tombstones_{env_, commit_, vnodes_};
+  tombstone_gc tombstones_{env_, commit_, clock_, vnodes_};
   shard_parts parts_{env_, commit_, clock_, vnodes_, reads_};
   std::array<std::unique_ptr<partition_rules>, protocol::bucket_modes.size()> rules_;
   struct waiting_report {

@@ -1,6 +1,8 @@
 #include "actors/replica/tombstone_gc.hpp"
 
 #include "actors/membership/disk_levels.hpp"
+#include "protocol/convergent/upkeep.hpp"
+#include "protocol/planted.hpp"
 #include "protocol/sync/log_trim.hpp"
 
 #include <algorithm>
@@ -29,7 +31,7 @@ bool tombstone_gc::settle(const settlement& what, const answer_fn& answer) {
     auto& pasts_due = found->pasts_due;
     pasts_due -= pasts_due > 1 ? 1 : 0;
     if ((found->has_due_entries || pasts_due == 1) && left > 0 && !found->copying)
-      left -= clean(*found, task.horizon, what, left, answer);
+      left -= clean(*found, task, what, left, answer);
   }
   ++settlements_;
   commit_.write_now(answer);
@@ -137,14 +139,37 @@ void tombstone_gc::trim(held_vnode& at, const dot_clock& stable) {
   trimmed_ += protocol::count(ranges);
 }
 
-size_t tombstone_gc::clean(held_vnode& at, timestamp horizon, const settlement& all, size_t due_entries_max,
-                           const answer_fn& answer) {
+bool tombstone_gc::purge(held_vnode& at, const std::string& key, const std::string& stored, uint64_t expired_ms) {
+  if (protocol::planted(protocol::bug::purge_not_logged) && !at.node.purge_intent(stored, env_->wall_ms()).empty()) {
+    commit_.batch().erase(at.node.id(), key);
+    return true;
+  }
+  const auto& ring = vnodes_.ring();
+  if (at.state != vnode_state::complete || !clock_.keeps_time() ||
+      ring.owners_of(at.id.partition, 1).front() != env_->self)
+    return false;
+  auto intent = at.node.purge_intent(stored, expired_ms);
+  if (intent.empty())
+    return false;
+  auto time = clock_.hybrid().now(env_->wall_micros());
+  clock_.reserve_time(time);
+  noting_sink sink{commit_.batch(), at};
+  if (!at.node.give_convergent({key, intent, stored, {}, ring.find_bucket(at.id.bucket)->has_sessions()}, time, sink))
+    return false;
+  vnodes_.note_dots(at, 1);
+  if (protocol::convergent::upkeep_of(stored).has_content)
+    ++env_->expired->own;
+  return true;
+}
+
+size_t tombstone_gc::clean(held_vnode& at, const protocol::settle_task& task, const settlement& all,
+                           size_t due_entries_max, const answer_fn& answer) {
   commit_.write_now(answer); // The reads below must see every pending write.
   auto id = at.node.id();
   auto expired = std::min(all.expired_ms, to_micros(UINT64_MAX) / 1000) * 1000;
   std::vector<storage::store::due_entry> due_entries;
   auto only_pasts = !at.has_due_entries; // They stay until they are settled, whatever time it is.
-  auto until = only_pasts ? all.settled : std::max({horizon, from_micros(expired), all.settled});
+  auto until = only_pasts ? all.settled : std::max({task.horizon, from_micros(expired), all.settled});
   at.next_due = 0;
   auto scanned = commit_.store().scan_due_entries(id, UINT64_MAX, [&](timestamp due, std::string_view key) {
     if (due > until)
@@ -156,7 +181,13 @@ size_t tombstone_gc::clean(held_vnode& at, timestamp horizon, const settlement& 
   auto pasts = only_pasts && std::exchange(at.next_due, 0) != 0;
   auto others = due_entries.size() == due_entries_max || at.next_due != 0; // Than those of pasts.
   std::set<std::string_view> touched;                              // By what is not written yet.
+  constexpr size_t convergent_bytes_max = size_t{4} << 20;         // Each of their members takes time.
+  size_t convergent_bytes = 0;
   for (const auto& g : due_entries) {
+    if (convergent_bytes > convergent_bytes_max) {
+      others = true;
+      break;
+    }
     if (!touched.insert(g.key).second) {
       commit_.write_now(answer);
       touched = {g.key};
@@ -166,10 +197,17 @@ size_t tombstone_gc::clean(held_vnode& at, timestamp horizon, const settlement& 
       commit_.fail(scanned.ok() ? stored.what.error : scanned.error);
       return due_entries.size();
     }
+    auto is_convergent = at.node.rule() == conflict_rule::crdt;
+    convergent_bytes += is_convergent && stored.object ? stored.object->size() : 0;
+    if (is_convergent && stored.object && purge(at, g.key, *stored.object, task.expired_ms)) {
+      ++due_entries_removed_; // The next look removes it.
+      others = true;
+      continue;
+    }
     protocol::cleanup what;
     what.settled = !stored.object;
     if (stored.object)
-      what = at.node.clean(*stored.object, g.due, horizon, all.expired_ms, all.settled);
+      what = at.node.clean(*stored.object, g.due, task.horizon, all.expired_ms, all.settled);
     constexpr size_t large_bytes = 4 << 10;
     if (what.replace && what.replace->size() >= large_bytes && env_->disks->own() >= protocol::disk_level::full)
       what = {}; // Writing the value again would take more room than it frees.
@@ -179,17 +217,22 @@ size_t tombstone_gc::clean(held_vnode& at, timestamp horizon, const settlement& 
       commit_.batch().replace(id, g.key, *what.replace);
     if (what.settled)
       commit_.batch().remove_due(id, g.due, g.key);
+    for (auto due : what.due_again)
+      commit_.batch().add_due(id, due, g.key);
+    others |= !what.due_again.empty();
     cleaned_ += what.erase ? 1 : 0;
     if (what.expired && vnodes_.ring().owners_of(vnode_at(id).partition, 1).front() == env_->self)
       ++env_->expired->own;
-    due_entries_removed_ += what.erase || (what.settled && what.replace) ? 1 : 0;
+    due_entries_removed_ +=
+        what.erase || (what.settled && (what.replace || (is_convergent && what.due_again.empty()))) ? 1 : 0;
     (what.past_stays ? pasts : others) |= !what.settled;
+    commit_.write_if_large(answer);
   }
   commit_.write_now(answer);
   at.has_due_entries = others;
   at.pasts_due = pasts ? held_vnode::pasts_rest : 0;
   at.changed = at.changed || !(others || pasts);
-  return due_entries.size();
+  return std::min(due_entries_max, due_entries.size() + convergent_bytes * clean_at_once() / convergent_bytes_max);
 }
 
 void tombstone_gc::close_gaps(const protocol::closing_task& task, const answer_fn& answer) {

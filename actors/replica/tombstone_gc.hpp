@@ -1,6 +1,7 @@
 // Removes what all owners have: entries of the dot log, tombstones, expired values and causal dependencies.
 #pragma once
 
+#include "actors/replica/shard_clock.hpp"
 #include "actors/replica/vnode_table.hpp"
 #include "messages/local.hpp"
 
@@ -13,8 +14,8 @@ public:
   /// The most entries of the tombstone queues that one call of settle() looks at.
   static constexpr protocol::tunable<size_t> clean_at_once{512, 1, 4, protocol::limit_kind::overload};
 
-  tombstone_gc(env_ptr env, group_commit& commit, vnode_table& vnodes)
-      : env_(std::move(env)), commit_(commit), vnodes_(vnodes) {}
+  tombstone_gc(env_ptr env, group_commit& commit, shard_clock& clock, vnode_table& vnodes)
+      : env_(std::move(env)), commit_(commit), clock_(clock), vnodes_(vnodes) {}
 
   /// @returns true if much more can be removed, in which case it is to be called again.
   bool settle(const settlement& what, const answer_fn& answer);
@@ -39,11 +40,14 @@ public:
 private:
   void apply_limit(uint64_t overdue_bytes);
   /// @returns how many entries of the queue it looked at.
-  size_t clean(held_vnode& at, timestamp horizon, const settlement& all, size_t due_entries_max,
+  size_t clean(held_vnode& at, const protocol::settle_task& task, const settlement& all, size_t due_entries_max,
                const answer_fn& answer);
+  /// Removes the expired content of a convergent object by a write. @returns false if it has written nothing.
+  bool purge(held_vnode& at, const std::string& key, const std::string& stored, uint64_t expired_ms);
 
   env_ptr env_;
   group_commit& commit_;
+  shard_clock& clock_;
   vnode_table& vnodes_;
   bool has_absent_member_ = false;
   uint64_t overdue_bytes_ = 0;

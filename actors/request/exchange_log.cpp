@@ -1,5 +1,6 @@
 #include "actors/request/exchange_log.hpp"
 
+#include "protocol/convergent/object.hpp"
 #include "protocol/data/object.hpp"
 #include "protocol/data/outline.hpp"
 
@@ -62,6 +63,10 @@ void describe_object(const std::string& bytes, bool outline, explanation::fields
       out.emplace_back("time", show(s.time));
     }
     out.emplace_back("holds", fmt::format("{} siblings", set->siblings.size()));
+  } else if (auto writes = protocol::convergent::writes_of(bytes); !writes.empty()) {
+    auto is_part = protocol::convergent::has_form(bytes, protocol::convergent::form::excerpt);
+    out.emplace_back("time", show(protocol::newest_time(bytes)));
+    out.emplace_back("holds", fmt::format("{} convergent writes{}", writes.size(), is_part ? " in the part read" : ""));
   } else {
     out.emplace_back("holds", "nothing");
   }

@@ -31,7 +31,7 @@ public:
   void begin() {
     if (auto why = why_out_of_scope(); !why.empty())
       return leave_out(std::move(why));
-    if (!query_.what.type.empty() && query_.what.type != "string" && !has_types())
+    if (!query_.what.type.empty() && query_.what.type != "string" && !has_types() && !bucket_.is_convergent())
       return leave_out({}); // There is nothing to list.
     if (bucket_.has_primaries())
       return ask_primary(!port_.nodes().older_than(first_with_listed_ranges));
@@ -62,8 +62,8 @@ public:
         for (const auto* past : {&r.past, &r.shown})
           learned_.take(r.latest, *past);
         if (learns())
-          page_.versions.push_back({read_[r.id], r.mark.written, !r.values.empty()});
-        if (!is(kind::remove) && !r.values.empty())
+          page_.versions.push_back({read_[r.id], r.mark.written, !r.values.empty() && is_wanted(r.values.front())});
+        if (!is(kind::remove) && !r.values.empty() && is_wanted(r.values.front()))
           page_.keys.push_back(std::move(read_[r.id]));
       }
     }
@@ -84,6 +84,11 @@ private:
   bool is(kind x) const { return query_.what.what == x; }
   vnode_id vnode() const { return {bucket_.id, query_.what.partition}; }
   bool has_types() const { return bucket_.has_primaries() && !port_.nodes().older_than(first_with_collections); }
+  /// Owners list no types, so each key is read.
+  bool reads_types() const { return bucket_.is_convergent() && !query_.what.type.empty(); }
+  bool is_wanted(const client_value& x) const {
+    return !reads_types() || query_.what.type == commands::type_name(static_cast<commands::value_type>(x.type));
+  }
   /// A session has to learn what it sees here, also that a key is gone: no other owner may contradict it later.
   bool learns() const { return bucket_.has_sessions() && !is(kind::remove); }
 
@@ -164,7 +169,9 @@ private:
       return asked_ < owners_.size() ? ask_next() : fail(errc::no_quorum, "an owner does not list its keys: " + why);
     protocol::owners_page page{{}, found->until, found->end};
     for (const auto& x : found->listed) {
-      page.entries.push_back({x.key, learns() ? x.visible | 1 : x.visible});
+      // Hidden copies of a convergent key can join to a visible one, so they count as different.
+      auto may_show = bucket_.is_convergent() && x.visible == 0 && x.held != 0 && needed_ > 1;
+      page.entries.push_back({x.key, may_show ? pages_.size() + 1 : learns() ? x.visible | 1 : x.visible});
       if (learns()) // The read of the key waits for these writes, unless they are overwritten.
         unknown_.subtract(seen_.exactly_of_key(vnode(), x.key));
     }
@@ -193,7 +200,7 @@ private:
     page_.until = std::move(all.until);
     page_.end = all.end;
     read_ = std::move(all.unsure);
-    auto& sure = is(kind::remove) || bucket_.has_sessions() ? read_ : page_.keys;
+    auto& sure = is(kind::remove) || bucket_.has_sessions() || reads_types() ? read_ : page_.keys;
     std::move(all.there.begin(), all.there.end(), std::back_inserter(sure));
     if (read_.empty())
       return answer();
@@ -204,7 +211,7 @@ private:
       r.bucket = bucket_.id;
       r.key = read_[i];
       r.what = is(kind::remove) ? client_request::kind::remove : client_request::kind::get;
-      r.read_first = is(kind::remove) && bucket_.conflict == conflict_rule::siblings;
+      r.read_first = is(kind::remove) && bucket_.conflict != conflict_rule::lww;
       r.sizes_only = !is(kind::remove);
       r.seen = {query_.what.seen.latest, seen_.excerpt(vnode(), r.key).encode(), query_.what.seen.past};
     }

@@ -122,11 +122,11 @@ void request_table::count(const client_request& request) {
   ++requests_;
   if (!request.partition) // Monitoring and backups visit the partitions of unused buckets too.
     rates_.count(request.bucket, request.pipelined, now);
-  auto& counted = request.what == kind::get      ? gets
-                  : request.what == kind::put    ? puts_
-                  : request.what == kind::remove ? removes_
-                  : request.read_only            ? strong_reads_
-                                                 : strong_writes_;
+  auto& counted = request.what == kind::get                                  ? gets
+                  : request.what == kind::put || request.what == kind::amend ? puts_
+                  : request.what == kind::remove                             ? removes_
+                  : request.read_only                                        ? strong_reads_
+                                                                             : strong_writes_;
   ++counted;
 }
 

@@ -46,7 +46,7 @@ std::optional<size_t> replica_that_suffices(const client_request& write, const r
                                             size_t replicas) {
   const auto& ring = peers.ring();
   const auto* bucket = ring.find_bucket(write.bucket);
-  if (bucket == nullptr || write.read_first || bucket->durability == durability::fsync ||
+  if (bucket == nullptr || write.read_first || bucket->is_convergent() || bucket->durability == durability::fsync ||
       write.write.resolve(bucket->n, bucket->w) != 1U || write.write_owners.resolve(bucket->n, 0) > 1U)
     return std::nullopt;
   auto partition = write.partition.value_or(bucket->partition_of(write.key, ring.partitions()));

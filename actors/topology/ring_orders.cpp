@@ -90,6 +90,10 @@ std::string too_old_for(const ring_manager_state& st, const protocol::ring& afte
     if (auto why = too_old_for_settings(st, first_with_collections, "functions and keyspace notifications need");
         !why.empty())
       return why;
+  auto is_new_crdt = [&st](const auto& b) { return b.is_convergent() && st.ring().find_bucket(b.id) == nullptr; };
+  if (std::any_of(after.buckets.begin(), after.buckets.end(), is_new_crdt))
+    if (auto why = too_old_for_settings(st, first_with_convergent_types, "crdt buckets need"); !why.empty())
+      return why;
   std::vector<std::pair<uint16_t, std::string>> features; // Each with the first version that knows it.
   for (const auto& format : protocol::stored_formats)
     if (after.stores(format))
@@ -99,6 +103,8 @@ std::string too_old_for(const ring_manager_state& st, const protocol::ring& afte
   for (const auto& b : after.buckets) {
     if (!protocol::is_oldest(b.mode))
       features.emplace_back(first_with_modes, fmt::format("{} buckets", protocol::word_of(b.mode)));
+    if (b.is_convergent())
+      features.emplace_back(first_with_convergent_types, "crdt buckets");
     if (b.min_in_sync != 0)
       features.emplace_back(first_with_min_in_sync, "min_in_sync");
     if (b.n == protocol::whole_group || b.beside().n == protocol::whole_group)

@@ -115,7 +115,7 @@ result<void> run_kv_put(call& c) {
 result<void> run_kv_del(call& c) {
   CREMA_TRY(auto request, parse_kv_request(c, client_request::kind::remove, 2));
   // Without a context it deletes the siblings that a quorum read sees.
-  request.read_first = !request.context && c.client.bucket().conflict == conflict_rule::siblings;
+  request.read_first = !request.context && c.client.bucket().conflict != conflict_rule::lww;
   c.requests.ask(c, std::move(request), reply_context(vnode_of(c)));
   return {};
 }

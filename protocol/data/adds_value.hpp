@@ -1,6 +1,8 @@
 // Tells the deltas and objects that need disk space from those that a node with an exhausted disk still takes.
 #pragma once
 
+#include "protocol/convergent/object.hpp"
+#include "protocol/convergent/write.hpp"
 #include "protocol/data/object.hpp"
 
 namespace crema::protocol {
@@ -9,6 +11,8 @@ namespace crema::protocol {
 inline bool adds_value(std::string_view object) {
   if (auto x = skim_lww(object))
     return !x->tombstone && x->amends.time == 0;
+  if (convergent::is_object(object))
+    return convergent::adds_content(object);
   auto x = view_siblings(object);
   return x && !x->siblings.empty();
 }

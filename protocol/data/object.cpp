@@ -1,5 +1,7 @@
 #include "protocol/data/object.hpp"
 
+#include "protocol/convergent/causes.hpp"
+#include "protocol/convergent/object.hpp"
 #include "protocol/data/page.hpp"
 #include "protocol/data/past.hpp"
 #include "protocol/planted.hpp"
@@ -101,6 +103,8 @@ std::optional<std::string> join_encoded_siblings(std::string_view a, std::string
 std::optional<std::string> join_encoded(std::string_view a, std::string_view b) {
   if (is_page_record(b))
     return join_page(a, b);
+  if (convergent::is_object(a) || convergent::is_object(b))
+    return convergent::join(a, b);
   if (a.empty() || b.empty()) {
     auto only = a.empty() ? b : a;
     if (only.empty() || is_page_record(only) || decode_lww(only) || view_siblings(only))
@@ -145,6 +149,8 @@ siblings_object without_known(siblings_object expanded, const dot_clock& mine) {
 timestamp newest_time(std::string_view object) {
   if (auto x = decode_lww(object))
     return x->time;
+  if (auto facts = convergent::is_object(object) ? convergent::examine(object) : std::nullopt)
+    return std::max(facts->newest, convergent::causes_of(object).newest());
   timestamp newest = 0;
   if (auto x = view_siblings(object))
     for (const auto& s : x->siblings)
@@ -156,6 +162,9 @@ std::vector<std::pair<dot, timestamp>> writes_in(std::string_view object) {
   if (auto x = decode_lww(object))
     return {{x->id, x->time}};
   std::vector<std::pair<dot, timestamp>> result;
+  if (convergent::is_object(object))
+    for (const auto& x : convergent::causes_of(object).latest)
+      result.emplace_back(x.id, x.time);
   if (auto x = view_siblings(object))
     for (const auto& s : x->siblings)
       result.emplace_back(s.id, s.time);
@@ -165,6 +174,8 @@ std::vector<std::pair<dot, timestamp>> writes_in(std::string_view object) {
 bool is_covered(std::string_view object, const dot_clock& clock) {
   if (auto x = decode_lww(object))
     return clock.contains(x->id);
+  if (convergent::is_object(object))
+    return clock.covers(convergent::causes_of(object).needed_before());
   auto x = view_siblings(object);
   return !x || std::all_of(x->siblings.begin(), x->siblings.end(),
                            [&clock](const sibling_view& s) { return clock.contains(s.id); });

@@ -2,10 +2,11 @@
 // objects. Join is associative, commutative and idempotent, so replicas may see deltas in any order and any number of
 // times (docs/internals/eventual.md; spec.py, class Replica).
 //
-// Two kinds, chosen per bucket:
+// Three kinds, chosen per bucket:
 //   lww       a register; the larger (timestamp, dot) wins. A delete is a tombstone that takes part in this.
 //   siblings  a dotted version vector set (Almeida, Gonçalves et al., "Scalable and Accurate Causality Tracking for
 //             Eventually Consistent Stores", DAIS 2014): the values by dot, and `seen`, the dots known to be replaced.
+//   crdt      a map of slots, for counters and collections (protocol/convergent/object.hpp).
 #pragma once
 
 #include "base/types.hpp"
@@ -155,9 +156,10 @@ constexpr uint64_t time_left(expiry_ms expires_at, uint64_t now_ms) {
 /// The newest time in an encoded object of either kind; 0: it is empty, malformed or holds no values.
 timestamp newest_time(std::string_view object);
 
-/// The write of each value, or tombstone, that is here, and its time.
+/// The write of each value, or tombstone, that is here, and its time. For a convergent object: the writes that stand
+/// for all others in a session (protocol/convergent/causes.hpp).
 std::vector<std::pair<dot, timestamp>> writes_in(std::string_view object);
-/// Does the clock contain the write of each value, or tombstone, that is here?
+/// Does the clock contain all of writes_in()?
 bool is_covered(std::string_view object, const dot_clock& clock);
 
 /// 64-bit digest of what a read would return: the (timestamp and) dots, not the values. 0: no object, or no siblings.

@@ -1,5 +1,7 @@
 // The bytes of objects (object.hpp, "Encoding"). Persisted and on the wire: a new format takes a new tag.
 #include "protocol/canonical.hpp"
+#include "protocol/convergent/causes.hpp"
+#include "protocol/convergent/object.hpp"
 #include "protocol/data/object.hpp"
 #include "protocol/data/past.hpp"
 
@@ -203,6 +205,8 @@ std::optional<lww_view> skim_lww(std::string_view bytes) {
 }
 
 std::string without_past(std::string_view object) {
+  if (auto bare = convergent::is_object(object) ? convergent::with_past(object, {}) : std::nullopt)
+    return std::move(*bare);
   if (auto x = decode_lww(object); x && !x->past.empty()) {
     x->past = {};
     return encode_lww(*x);
@@ -217,6 +221,8 @@ std::string without_past(std::string_view object) {
 std::string past_of(std::string_view object) {
   if (auto x = skim_lww(object))
     return std::string{x->past};
+  if (convergent::is_object(object))
+    return convergent::causes_of(object).past;
   auto x = view_siblings(object);
   return x ? std::move(x->past) : std::string{};
 }

@@ -1,5 +1,8 @@
 #include "protocol/data/vnode.hpp"
 
+#include "protocol/convergent/causes.hpp"
+#include "protocol/convergent/object.hpp"
+#include "protocol/convergent/upkeep.hpp"
 #include "protocol/data/past.hpp"
 #include "protocol/planted.hpp"
 
@@ -131,6 +134,8 @@ bool vnode::accepts(const dot& id, std::string_view delta) const {
     auto x = decode_lww(delta);
     return x && x->id == id;
   }
+  if (rule_ == conflict_rule::crdt)
+    return convergent::is_delta_of(delta, id) && convergent::causes::decode(convergent::past_in(delta));
   auto x = view_siblings(delta);
   return x && x->siblings.size() <= 1 && (x->siblings.empty() || x->siblings.front().id == id) && !x->seen.contains(id);
 }
@@ -172,7 +177,7 @@ std::optional<std::string> vnode::page_operand(const key_page& page, const dot_c
   return encode_siblings(without_known(std::move(*x), clock_));
 }
 
-size_t vnode::apply_page(const key_page& page, vnode_sink& sink) {
+size_t vnode::apply_page(const key_page& page, vnode_sink& sink, std::string_view stored) {
   dot_clock arriving;
   for (const auto& d : page.dots) {
     if (!nameable(d))
@@ -182,6 +187,8 @@ size_t vnode::apply_page(const key_page& page, vnode_sink& sink) {
   }
   if (arriving.empty())
     return 0;
+  if (rule_ == conflict_rule::crdt && !page.key.empty())
+    return apply_convergent_page(page, arriving, stored, sink);
   // By the clock as it is before the page: its own dots are not known yet.
   auto operand = page_operand(page, arriving);
   if (!operand)
@@ -216,7 +223,10 @@ bool vnode::adopt(std::string_view key, std::string_view object, vnode_sink& sin
   if (!digest(object) || object.empty())
     return false;
   sink.replace(id_, key, object);
-  add_tombstone_due(id_, rule_, key, object, sink);
+  if (rule_ == conflict_rule::crdt)
+    add_convergent_dues(key, object, sink);
+  else
+    add_tombstone_due(id_, rule_, key, object, sink);
   return true;
 }
 
@@ -226,6 +236,8 @@ std::optional<std::string> vnode::joined(std::string_view mine, std::string_view
     return std::nullopt;
   if (rule_ == conflict_rule::lww)
     return surviving_register(mine, clock_, theirs, their_clock);
+  if (rule_ == conflict_rule::crdt)
+    return joined_convergent(mine, theirs, their_clock);
   auto expanded = [](std::string_view stored, const dot_clock& clock) {
     return expand(stored.empty() ? siblings_object{} : *decode_siblings(stored), clock);
   };
@@ -239,6 +251,8 @@ std::optional<std::string> vnode::joined(std::string_view mine, std::string_view
 
 cleanup vnode::clean(std::string_view stored, timestamp due, timestamp horizon, uint64_t expired_ms,
                      timestamp settled) const {
+  if (rule_ == conflict_rule::crdt)
+    return clean_convergent(stored, due, horizon, expired_ms, settled);
   cleanup result;
   auto past_due = newest_of_past(past_of(stored)); // 0: it has none.
   if (rule_ == conflict_rule::lww) {
@@ -319,6 +333,8 @@ std::optional<std::string> vnode::expanded(std::string_view stored, const dot_cl
       return std::nullopt;
     return std::string{stored};
   }
+  if (rule_ == conflict_rule::crdt)
+    return expanded_convergent(stored, unwritten);
   auto x = stored.empty() ? siblings_view{} : view_siblings(stored);
   if (!x)
     return std::nullopt;
@@ -344,6 +360,8 @@ std::optional<uint64_t> vnode::digest(std::string_view stored) const {
     auto x = decode_lww(stored);
     return x ? std::optional{digest_lww(x)} : std::nullopt;
   }
+  if (rule_ == conflict_rule::crdt)
+    return convergent::digest(stored);
   auto x = view_siblings(stored);
   return x ? std::optional{digest_siblings(*x)} : std::nullopt;
 }
@@ -353,6 +371,8 @@ size_t vnode::sibling_count(std::string_view stored) const {
     auto x = decode_lww(stored);
     return x && !x->tombstone ? 1 : 0;
   }
+  if (rule_ == conflict_rule::crdt)
+    return convergent::upkeep_of(stored).has_content ? 1 : 0;
   auto x = view_siblings(stored);
   return x ? x->siblings.size() : 0;
 }

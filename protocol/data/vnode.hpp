@@ -17,6 +17,13 @@
 
 namespace crema::protocol {
 
+/// The new state of a convergent key.
+struct object_update {
+  std::string_view object; ///< Empty: the key holds nothing.
+  std::string_view delta;  ///< The write that led to it. Empty for a page of catch-up.
+  bool is_whole = true;    ///< False: the store is to merge the delta, which gives `object` before it was stripped.
+};
+
 /// Where a vnode's effects go; storage/ implements it by a batch that is written atomically.
 class vnode_sink {
 public:
@@ -26,6 +33,9 @@ public:
   /// Puts `object` in the place of whatever `key` holds. Unlike merge no join: only for who knows that nothing was
   /// written since it was looked at.
   virtual void replace(vnode_id vnode, std::string_view key, std::string_view object) = 0;
+  virtual void update(vnode_id vnode, std::string_view key, const object_update& x) {
+    x.is_whole ? replace(vnode, key, x.object) : merge(vnode, key, x.delta);
+  }
   /// Remembers which key `d` wrote, until the dot is stable. On restart the clock is read back from here.
   virtual void log(vnode_id vnode, const dot& d, std::string_view key) = 0;
   /// Remembers that `key` may hold nothing live from `due` on: a tombstone, an expired value, the context of a
@@ -47,6 +57,15 @@ struct write_intent {
   write_place amends{};               ///< lww only: the write whose value this is. Time 0: it is a new one.
 };
 
+/// The same in a crdt bucket.
+struct convergent_write {
+  std::string_view key, intent;
+  std::string_view stored; ///< The key's object, with all writes in the clock.
+  std::string_view past{};
+  bool for_sessions = false;
+  bool is_temporary = false; ///< The vnode stands in for an owner.
+};
+
 /// One key in catch-up: the state of the key at a complete replica, and the dots of that key the receiver lacked.
 struct key_page {
   std::string key; ///< Empty: of no key. Nobody has any more what these dots named (vnode::close).
@@ -63,6 +82,7 @@ struct cleanup {
   bool settled = false;               ///< The due entry has served its purpose: remove it.
   bool past_stays = false;            ///< Else, if set: only a past is left that is still of use.
   bool expired = false;               ///< The last value of the key is removed because it has expired.
+  std::vector<timestamp> due_again{}; ///< New due entries for the key.
 };
 
 class vnode {
@@ -100,7 +120,16 @@ public:
   /// Applies one page of catch-up: state and dots together. A malformed page, and one that would break the invariant
   /// (it has a sibling or register whose dot is neither ours nor among its dots), is refused as a whole.
   /// @returns the number of dots that were new; 0: nothing was done.
-  size_t apply_page(const key_page& page, vnode_sink& sink);
+  /// @param stored the key's object, which only a crdt bucket needs.
+  size_t apply_page(const key_page& page, vnode_sink& sink, std::string_view stored = {});
+
+  /// give() for a crdt bucket. @returns nothing, and does nothing, if the intent or the object is malformed.
+  std::optional<given> give_convergent(const convergent_write& write, timestamp time, vnode_sink& sink);
+  /// apply() for a crdt bucket. @pre accepts(id, delta)
+  bool apply_convergent(const dot& id, std::string_view key, std::string_view delta, std::string_view stored,
+                        vnode_sink& sink);
+  /// The write that removes a convergent key's expired content, or the expiry of an empty key. Empty: none is needed.
+  std::string purge_intent(std::string_view stored, uint64_t expired_ms) const;
 
   /// Takes dots for known that nobody has any more: writes without effect, logged under the empty key, so that others
   /// learn of it by catch-up. Of its own id it knows better. @returns the number of dots that were new.
@@ -136,7 +165,7 @@ public:
   std::optional<std::string> expanded(std::string_view stored, const dot_clock* unwritten = nullptr) const;
   /// The digest of stored bytes. @returns nothing if the bytes are malformed.
   std::optional<uint64_t> digest(std::string_view stored) const;
-  /// Number of siblings in stored bytes; 0 or 1 for lww.
+  /// Number of siblings in stored bytes; 0 or 1 for lww and crdt.
   size_t sibling_count(std::string_view stored) const;
 
   /// Its place.
@@ -151,11 +180,23 @@ private:
   void enter(const dot& id, std::string_view key, std::string_view delta, vnode_sink& sink);
   std::optional<std::string> page_operand(const key_page& page, const dot_clock& arriving) const;
 
+  // vnode_convergent.cpp
+  uint64_t first_continued_counter(bool is_temporary) const;
+  size_t apply_convergent_page(const key_page& page, const dot_clock& arriving, std::string_view stored,
+                               vnode_sink& sink);
+  void add_convergent_dues(std::string_view key, std::string_view object, vnode_sink& sink) const;
+  std::optional<std::string> joined_convergent(std::string_view mine, std::string_view theirs,
+                                               const dot_clock& their_clock) const;
+  std::optional<std::string> expanded_convergent(std::string_view stored, const dot_clock* unwritten) const;
+  cleanup clean_convergent(std::string_view stored, timestamp due, timestamp horizon, uint64_t expired_ms,
+                           timestamp settled) const;
+
   vnode_id id_;
   conflict_rule rule_;
   replica_id self_;
   dot_clock clock_;
   uint64_t counter_;
+  uint64_t counter_at_start_ = counter();
 };
 
 } // namespace crema::protocol

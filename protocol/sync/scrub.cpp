@@ -1,11 +1,15 @@
 #include "protocol/sync/scrub.hpp"
 
+#include "protocol/convergent/copies.hpp"
+#include "protocol/convergent/object.hpp"
+#include "protocol/convergent/upkeep.hpp"
 #include "protocol/data/past.hpp"
 #include "protocol/planted.hpp"
 
 #include <algorithm>
 #include <cassert>
 #include <map>
+#include <numeric>
 #include <utility>
 
 #define XXH_INLINE_ALL // Short inputs: the call would cost more than the hash.
@@ -35,6 +39,8 @@ content_hashes hash_content(conflict_rule rule, std::string_view stored, uint64_
   content_hashes result;
   if (stored.empty())
     return result;
+  if (auto held = rule == conflict_rule::crdt ? convergent::content_hash(stored) : std::nullopt)
+    return {convergent::visible_until(stored, expires_ms) ? *held : 0, *held};
   auto siblings = rule == conflict_rule::siblings ? view_siblings(stored) : std::nullopt;
   auto lww = rule == conflict_rule::lww ? decode_lww(stored) : std::nullopt;
   if (!siblings) {
@@ -88,6 +94,13 @@ scrub_judge::reading scrub_judge::read(const scrub_copy& copy) const {
     result.damaged = !x;
     if (x)
       result.dots.push_back(x->id);
+    return result;
+  }
+  if (rule_ == conflict_rule::crdt) {
+    result.damaged = !convergent::examine(copy.object);
+    if (!result.damaged)
+      for (const auto& [id, time] : convergent::writes_of(copy.object))
+        result.dots.push_back(id);
     return result;
   }
   auto x = decode_siblings(copy.object);
@@ -167,6 +180,19 @@ std::optional<std::string> scrub_judge::right_siblings(const std::vector<reading
   return result.empty() ? std::string{} : encode_siblings(result);
 }
 
+std::optional<std::string> scrub_judge::right_convergent(const std::vector<reading>& readings) const {
+  std::vector<std::string_view> copies;
+  for (const auto& r : readings)
+    if (!r.damaged)
+      copies.push_back(r.object);
+  return convergent::union_of_copies(copies, [this](const std::vector<uint64_t>& hashes) {
+    std::vector<const uint64_t*> forms(hashes.size());
+    std::iota(forms.begin(), forms.end(), hashes.data());
+    const auto* form = most_common(forms, [](uint64_t hash) { return hash; });
+    return form != nullptr ? std::optional{static_cast<size_t>(form - hashes.data())} : std::nullopt;
+  });
+}
+
 scrub_verdict scrub_judge::judge(const std::vector<scrub_copy>& copies) const {
   std::vector<reading> readings;
   readings.reserve(copies.size());
@@ -178,7 +204,9 @@ scrub_verdict scrub_judge::judge(const std::vector<scrub_copy>& copies) const {
     return {};
   if (!settled(copies, readings))
     return {scrub_verdict::kind::unsure, {}, {}};
-  auto right = rule_ == conflict_rule::lww ? right_register(readings) : right_siblings(readings);
+  auto right = rule_ == conflict_rule::lww    ? right_register(readings)
+               : rule_ == conflict_rule::crdt ? right_convergent(readings)
+                                              : right_siblings(readings);
   if (!right)
     return {scrub_verdict::kind::unsure, {}, {}};
   scrub_verdict result{scrub_verdict::kind::differs, std::move(*right), {}};
@@ -195,6 +223,13 @@ std::optional<std::string> restored(conflict_rule rule, const dot_clock& clock, 
   if (rule == conflict_rule::lww) {
     auto x = decode_lww(right);
     return x && clock.contains(x->id) ? std::optional{std::string{right}} : std::nullopt;
+  }
+  if (rule == conflict_rule::crdt) {
+    auto writes = convergent::writes_of(right);
+    auto is_known = [&clock](const auto& write) { return clock.contains(write.first); };
+    auto fits = convergent::has_form(right, convergent::form::object) && convergent::examine(right) &&
+                std::all_of(writes.begin(), writes.end(), is_known);
+    return fits ? convergent::strip(right, clock) : std::nullopt;
   }
   auto x = decode_siblings(right);
   if (!x ||

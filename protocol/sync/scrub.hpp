@@ -79,6 +79,7 @@ private:
   const Form* most_common(const std::vector<const Form*>& forms, HashOf hash_of_form) const;
   std::optional<std::string> right_register(const std::vector<reading>& readings) const;
   std::optional<std::string> right_siblings(const std::vector<reading>& readings) const;
+  std::optional<std::string> right_convergent(const std::vector<reading>& readings) const;
 
   conflict_rule rule_;
   size_t owners_count_;

@@ -111,6 +111,8 @@ struct settle_task {
   dot_clock stable;
   timestamp horizon = 0;
   bool by_all = true; ///< Not only by those that are up.
+  /// All owners have every write that any member had by this time, so no PERSIST of an earlier deadline is missing.
+  uint64_t expired_ms = 0;
 };
 
 /// Nobody has these dots any more, nor will: their gaps in the clock are to be closed.
@@ -280,10 +282,12 @@ private:
     timestamp horizon = 0;
     timestamp reached = 0; // The next horizon.
     uint64_t expired_told = 0;
+    uint64_t horizon_ms = 0, reached_ms = 0; // The members' wall clocks at `horizon` and at `reached`.
     /// All that was known anywhere, when every member had passed `time`: once it is stable, so is all up to `time`.
     struct checkpoint {
       dot_clock known;
       timestamp time = 0;
+      uint64_t wall_ms = 0;
     };
     std::optional<checkpoint> waiting;
     size_t failures = 0;

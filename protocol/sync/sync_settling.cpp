@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <utility>
 
 namespace crema::protocol {
 
@@ -81,31 +82,35 @@ void sync_planner::plan_settling(own_vnode& v, const std::optional<times>& all, 
     out.settles.push_back({v.note.id, std::move(*rest), v.horizon, false});
   // The clock remembers which siblings were deleted, so their tombstones wait for nobody.
   if (v.facts.has_due_entries && v.note.complete() &&
-      ring_->find_bucket(v.note.id.bucket)->conflict == conflict_rule::siblings && has_absent_member())
+      ring_->find_bucket(v.note.id.bucket)->conflict != conflict_rule::lww && has_absent_member())
     out.settles.push_back({v.note.id, {}, v.horizon, false});
   auto now_stable = v.note.complete() ? stable(v) : std::nullopt;
   if (!now_stable)
     return;
   auto told = v.horizon;
+  auto is_convergent = v.facts.has_due_entries && ring_->find_bucket(v.note.id.bucket)->is_convergent();
   // Whoever asks a temporary vnode must not be shown what owners have removed for good.
-  if (v.facts.has_due_entries && !temporary_somewhere(v.note.id)) {
+  if (v.facts.has_due_entries &&
+      (!temporary_somewhere(v.note.id) || (is_convergent && planted(bug::reset_collected_beside_hints)))) {
     // Two rounds, so that what was known when the times were read is stable by now. And two of these: an owner that had
     // not heard of a tombstone may have amended what it replaces. Nobody does when all have it, so that the next
     // round has the last of these amendments, and none comes back when the tombstone is gone.
     if (v.waiting && now_stable->covers(v.waiting->known)) {
       v.horizon = planted(bug::horizon_hasty) ? v.waiting->time : v.reached;
       v.reached = v.waiting->time;
+      v.horizon_ms = std::exchange(v.reached_ms, v.waiting->wall_ms);
       v.waiting.reset();
     }
-    if (!v.waiting && all && all->latest > v.horizon) // Also if no time has passed since the first round.
-      v.waiting = own_vnode::checkpoint{known_anywhere(v), all->latest};
+    // Also if no time has passed since the first round. Purges go by wall clocks, which timestamps may be ahead of.
+    if (!v.waiting && all && (all->latest > v.horizon || is_convergent))
+      v.waiting = own_vnode::checkpoint{known_anywhere(v), all->latest, all->wall_ms};
   }
   auto expired_ms = v.facts.has_due_entries && all ? all->wall_ms : v.expired_told;
   if (*now_stable == v.stable && v.horizon == told && expired_ms == v.expired_told)
     return;
   v.stable = std::move(*now_stable);
   v.expired_told = expired_ms;
-  out.settles.push_back({v.note.id, v.stable, v.horizon});
+  out.settles.push_back({v.note.id, v.stable, v.horizon, true, v.horizon_ms});
 }
 
 /// Like the checkpoints of vnodes, one for all that there are in buckets with sessions. Only those are kept whose

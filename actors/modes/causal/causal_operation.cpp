@@ -63,6 +63,7 @@ void causal_operation::prepare(replica_op& op) {
     op.link = std::exchange(link.name, 0); // Pipelined writes depend on the first attempt only.
     op.after = link.after;
     op.past = planted(bug::past_not_stored) ? std::string{}
+              : bucket->is_convergent()     ? past_ // The object keeps the dependencies of what was read.
                                             : protocol::join_pasts(past_, protocol::join_pasts(read_, shown_.encode()));
   } else if (op.what != replica_op::kind::apply) {
     op.has_context = true;
@@ -110,7 +111,7 @@ void causal_operation::on_object(const std::string& object) {
 void causal_operation::reply_failed(errc why, const protocol::shortfall& missing) {
   if (writing() || behind_.empty())
     return eventual_operation::reply_failed(why, missing);
-  if (request.what != client_request::kind::get)
+  if (request.what != client_request::kind::get && !bucket->is_convergent())
     write_unseen();
   sessions_.waits += tries_ == 0 ? 1 : 0;
   pause_ = 1U << std::min(tries_++, doublings_max);
@@ -130,6 +131,7 @@ void causal_operation::write_unseen() {
 /// A chain waits for the other owners as long as its writes would have one by one. Under load that keeps its dots out
 /// of the next chain's values.
 void causal_operation::on_reminder() {
+  eventual_operation::on_reminder();
   if (written_)
     return link.chain != nullptr && ++lingered_ < link.chain->size() ? context_.remind(*this) : finish_write();
   if (pause_ == 0)

@@ -1,5 +1,7 @@
 #include "actors/modes/eventual/eventual_operation.hpp"
 
+#include "protocol/planted.hpp"
+
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -8,7 +10,8 @@ namespace crema {
 
 eventual_operation::eventual_operation(operation_context& context, request_state t, eventual_requests::counts& counts)
     : operation(context, std::move(t)), counts_(counts),
-      at_(request.begins_with_read() ? stage::reading : stage::writing) {
+      convergent_(bucket->is_convergent() ? std::make_unique<convergent_state>() : nullptr),
+      at_(request.begins_with_read() || convergent_ ? stage::reading : stage::writing) {
   place();
   if (request.context) {
     causal_context_ = std::move(*request.context);
@@ -39,6 +42,9 @@ uint8_t eventual_operation::round() const {
 void eventual_operation::start() {
   if (context_.peers.ring().epoch > epoch_)
     place();
+  if (convergent_)
+    if (auto prepared = prepare_convergent(); !prepared)
+      return context_.reply_failure(*this, std::move(prepared.error()));
   if (writing())
     start_write();
   else
@@ -103,6 +109,8 @@ void eventual_operation::on_arrived(node_id node) {
 }
 
 void eventual_operation::on_lost(node_id node) {
+  if (protocol::planted(protocol::bug::increment_repeated) && convergent_ && writing() && !put_->has_dot())
+    put_->refused(node, errc::incomplete, *this);
   if (writing())
     put_->lost(node, *this);
   else

@@ -4,13 +4,17 @@
 //   put, remove     [reading, if read_first ──▶] writing [──▶ writing again, if a newer write was met] ──▶ reply
 //   amend           reading ──▶ writing, if the command changes something ──▶ reply
 //                                 └── once more, if the value has been replaced meanwhile
+//   in a crdt bucket  reading ──▶ writing, if the request has an intent ──▶ reply
 #pragma once
 
 #include "actors/modes/eventual/eventual_requests.hpp"
+#include "protocol/convergent/write.hpp"
 #include "protocol/modes/eventual/get_quorum.hpp"
 #include "protocol/modes/eventual/put_quorum.hpp"
 
+#include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -34,11 +38,14 @@ public:
   /// A read begins anew, a write that has its dot is sent to all once more.
   void on_ring() override;
   void hedge(bool soon) override;
+  void on_reminder() override;
   void on_deadline() override;
   bool take_more_time() override { return std::exchange(waits_for_disk_, false) && !writing() && !answered; }
 
   bool writing() const override { return at_ != stage::reading; }
-  bool has_deadline_of_write() const override { return writing() || looks_for_dot_source_; }
+  bool has_deadline_of_write() const override {
+    return writing() || looks_for_dot_source_ || (convergent_ && convergent_->behind);
+  }
   bool done() const override { return writing() ? !put_ || put_->done() : !get_ || get_->done(); }
   uint8_t round() const override;
   void explain(explanation::fields& summary) const override;
@@ -96,7 +103,9 @@ private:
 
   // eventual_write.cpp
   void start_write();
-  bool adds_data() const { return writing() && request.what == client_request::kind::put; }
+  bool adds_data() const {
+    return writing() && (convergent_ ? convergent_->adds_content : request.what == client_request::kind::put);
+  }
   /// A write passes over such a node as if it were down.
   bool lacks_room(node_id node) const;
   protocol::write_set write_set_of(std::vector<node_id> nodes, uint32_t w) const;
@@ -106,9 +115,31 @@ private:
   void reply_written() override;
 
   // eventual_amendment.cpp
-  bool amends() const { return request.what == client_request::kind::amend; }
+  bool amends() const { return request.what == client_request::kind::amend && !convergent_; }
   void amend(const std::string& object);
   void amend_newer(const std::string& object);
+
+  // eventual_convergent.cpp
+  struct convergent_state {
+    std::optional<protocol::convergent::program> program;
+    std::string selection, intent;
+    bool reads_whole = false, adds_content = false;
+    timestamp newest_read = 0;
+    node_id dot_source{};
+    // Only causal buckets use the rest.
+    protocol::dot_clock causes;    // The dot source must have these writes.
+    std::optional<node_id> behind; // The last dot source that lacked one.
+    uint32_t restarts = 0;
+    std::set<node_id> sent_again; // These owners have refused the delta once.
+    std::set<node_id> lagging;    // These get it again at the next reminder.
+  };
+  result<void> prepare_convergent();
+  bool needs_each_object() const;
+  result<void> on_convergent_read(const std::string& object);
+  std::optional<protocol::convergent::write_plan> plan_write(const std::string& object, uint64_t now_ms) const;
+  void send_intent(node_id to, bool any_time);
+  void on_dot_source_behind(node_id source);
+  void on_owner_behind(node_id owner);
 
   // eventual_failure.cpp: what was not met, in words.
   std::vector<node_id> could_have_been_asked(const protocol::shortfall& missing);
@@ -117,6 +148,7 @@ private:
   eventual_requests::counts& counts_;
   std::optional<protocol::get_quorum> get_;
   std::optional<protocol::put_quorum> put_;
+  std::unique_ptr<convergent_state> convergent_; // Set in a crdt bucket.
   stage at_;
   uint64_t rebased_ = 0; // So often answers so far became void.
   // nodes_: the owners, nearest first, then other holders, then the fallbacks that were taken.

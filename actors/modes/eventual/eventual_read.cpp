@@ -22,10 +22,12 @@ void eventual_operation::start_read() {
   required = std::max(required.value_or(n), *of_owners);
   auto repair = request.repair.value_or(bucket->read_repair);
   foreground_ = repair == protocol::read_repair::foreground;
+  auto may_ask_all = !convergent_ || request.what == client_request::kind::get;
   get_.emplace(bucket->conflict, nodes_, context_.peers.reachable(nodes_), *required, *of_owners,
-               looks_for_dot_source_ || context_.gets % ask_all_every == 0, repair,
+               looks_for_dot_source_ || (may_ask_all && context_.gets % ask_all_every == 0), repair,
                context_.peers.awaited().among(nodes_));
-  auto compares = *required == n || foreground_ || log; // What each owner really holds is wanted.
+  auto compares =
+      *required == n || foreground_ || log || needs_each_object(); // What each owner really holds is wanted.
   witnesses_.reset();
   if (*required > 1 && !compares && counts_.vouched.is_worth_trying())
     witnesses_.emplace();
@@ -62,15 +64,19 @@ void eventual_operation::ask_for(node_id to, replica_op::kind what, bool by_cloc
   op.what = what;
   op.key = request.key;
   op.by_clock = by_clock;
+  if (convergent_ && !convergent_->reads_whole)
+    op.data = convergent_->selection;
   send(to, std::move(op));
 }
 
 void eventual_operation::send_get(node_id to) {
-  ask_for(to, request.reads_values() ? replica_op::kind::get : replica_op::kind::outline, witnesses_.has_value());
+  ask_for(to, request.reads_values() || convergent_ ? replica_op::kind::get : replica_op::kind::outline,
+          witnesses_.has_value());
 }
 
 void eventual_operation::send_digest(node_id to) {
-  if (looks_for_dot_source_) // The first answer is to be enough, whoever gives it.
+  // In the search for a dot source the first answer is to be enough, whoever gives it.
+  if (looks_for_dot_source_ || needs_each_object())
     return send_get(to);
   ask_for(to, replica_op::kind::digest, witnesses_.has_value());
 }
@@ -92,11 +98,12 @@ void eventual_operation::on_read_answer(node_id from, replica_answer& answer) {
   using kind = replica_answer::kind;
   if (auto at = index_of(from); at < nodes_.size() && (asked_late_ >> at & 1) == 0)
     context_.peers.answered(from, context_.now - asked_at_);
-  if (answer.what == kind::object && !request.reads_values()) // Of a node that knows no outlines.
+  if (answer.what == kind::object && !request.reads_values() && !convergent_) // Of a node that knows no outlines.
     if (auto x = protocol::outline(answer.data))
       answer.data = std::move(*x);
   if (answer.what == kind::object || answer.what == kind::outline) {
-    answerer_ = answerer_.value_or(from);
+    if (!answerer_ || (convergent_ && answerer_ == convergent_->behind))
+      answerer_ = from;
     if (witnesses_)
       witnesses_->on_object(answer.clock, answer.digest);
     get_->object_received(from, std::move(answer.data), answer.digest, *this);
@@ -169,6 +176,11 @@ bool eventual_operation::read_values(const std::string& object, client_reply& r)
 void eventual_operation::reply_object(const std::string& object) {
   if (looks_for_dot_source_) {
     write_next_ = true;
+    return;
+  }
+  if (convergent_) {
+    if (auto taken = on_convergent_read(object); !taken)
+      context_.reply_failure(*this, std::move(taken.error()));
     return;
   }
   if (request.reads_values())

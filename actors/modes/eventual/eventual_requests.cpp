@@ -65,6 +65,8 @@ void eventual_requests::count(std::map<std::string, uint64_t>& counters) const {
   counters["fallback_requests"] += counts_.fallback_requests;
   counters["fallback_acks"] += counts_.fallback_acks;
   counters["second_rounds"] += counts_.second_rounds;
+  counters["crdt_whole_reads"] += counts_.whole_reads;
+  counters["crdt_early_deltas"] += counts_.early_deltas;
   counters["rebased"] += counts_.rebased;
 }
 

@@ -18,6 +18,8 @@ public:
   struct counts {
     uint64_t repairs = 0, hedged = 0, fallback_requests = 0, fallback_acks = 0, second_rounds = 0, rebased = 0;
     uint64_t read_after_all = 0; ///< By owners whose clocks did not fit.
+    uint64_t whole_reads = 0;    ///< Convergent keys that were read again because excerpts were not sufficient.
+    uint64_t early_deltas = 0;   ///< Deltas that an owner refused because it lacked a cause.
     protocol::witness_record vouched;
   };
 

@@ -172,12 +172,20 @@ void eventual_rules::put(size_t source, replica_op& op, held_vnode& at, const an
   // A coordinator that speaks version 13 knows no moment.
   auto expires_at = op.expires_at != 0 ? op.expires_at : protocol::expiry_after(wall / 1000, op.ttl_ms);
   context_.reserve_time(time);
-  auto place = amended ? amended->place() : protocol::write_place{};
-  auto newest = !siblings && !context_.times().note(op.vnode(), op.key, amended ? place.time : time);
-  noting_sink sink{context_.batch(), at, newest && !amended};
-  auto given = at.node.give({op.key, op.remove, amended ? amended->value : op.data, expires_at,
-                             siblings && op.has_context ? &context : nullptr, op.past, bucket.has_sessions(), place},
-                            time, sink);
+  protocol::vnode::given given;
+  if (bucket.is_convergent()) {
+    auto made = convergent_.give(op, at, context, time);
+    if (!made)
+      return context_.refuse(source, op, made.error().why, std::move(made.error().text), answer);
+    given = std::move(*made);
+  } else {
+    auto place = amended ? amended->place() : protocol::write_place{};
+    auto newest = !siblings && !context_.times().note(op.vnode(), op.key, amended ? place.time : time);
+    noting_sink sink{context_.batch(), at, newest && !amended};
+    given = at.node.give({op.key, op.remove, amended ? amended->value : op.data, expires_at,
+                          siblings && op.has_context ? &context : nullptr, op.past, bucket.has_sessions(), place},
+                         time, sink);
+  }
   ++given_;
   if (op.link != 0) {
     if (op.after == 0)
@@ -221,7 +229,12 @@ void eventual_rules::apply(size_t source, replica_op& op, held_vnode& at, const 
   auto amends = written && written->amends.time != 0;
   auto may_lose = lww && context_.times().note(op.vnode(), op.key, written->place().time) && !amends;
   noting_sink sink{context_.batch(), at, lww && !may_lose && !amends};
-  if (at.node.apply(id, op.key, op.data, sink)) {
+  if (at.node.rule() == conflict_rule::crdt) {
+    auto is_new = convergent_.apply(op, at);
+    if (!is_new)
+      return context_.refuse(source, op, is_new.error().why, std::move(is_new.error().text), answer);
+    ++(!*is_new ? known_ : at.whole() ? applied_ : kept_aside_);
+  } else if (at.node.apply(id, op.key, op.data, sink)) {
     ++(at.whole() ? applied_ : kept_aside_);
     context_.note_dots(at, 1);
   } else if (at.node.clock().contains(id)) {

@@ -2,6 +2,7 @@
 // (docs/internals/eventual.md, "Dots").
 #pragma once
 
+#include "actors/modes/eventual/convergent_writes.hpp"
 #include "actors/replica/partition_rules.hpp"
 #include "protocol/data/past.hpp"
 
@@ -17,6 +18,7 @@ public:
 
   void handle(size_t source, replica_op& op, held_vnode* at, const answer_fn& answer) override;
   bool reads_first(const replica_op& op) const override;
+  bool may_take_long(const replica_op& op) const override { return context_.objects().is_large(op.key); }
   /// Adds the timestamp of any newer stored value to the acknowledgement of a write
   /// (docs/internals/eventual.md, "Later writes win").
   void on_written() override;
@@ -42,6 +44,7 @@ private:
   void answer_when_durable(size_t source, replica_answer a, const protocol::bucket& bucket);
 
   shard_context context_;
+  convergent_writes convergent_{context_};
   std::vector<comparison> comparisons_;
   uint64_t last_link_ = 0; // The last put of a chain that got a dot here,
   protocol::past chain_;   // and what the put behind it depends on.

@@ -18,7 +18,8 @@ void eventual_operation::start_write() {
   reset_nodes(); // Late answers of the read that went before are not waited for.
   auto first = get_.has_value();
   // A dot source that stays silent leaves the outcome unknown: so one is asked that has just answered.
-  if (auto x = std::find(nodes_.begin(), nodes_.end(), answerer_); x != nodes_.end() && nodes_[0] != context_.env->self)
+  auto prefers_self = nodes_[0] == context_.env->self && !(convergent_ && bucket->has_sessions());
+  if (auto x = std::find(nodes_.begin(), nodes_.end(), answerer_); x != nodes_.end() && !prefers_self)
     std::rotate(nodes_.begin(), x, x + 1);
   get_.reset();
   at_ = stage::writing;
@@ -76,6 +77,8 @@ void eventual_operation::on_write_answer(node_id from, replica_answer& answer) {
   if (answer.what == kind::given) {
     given_ = {answer.dot_replica, answer.dot_counter};
     time_ = answer.time;
+    if (convergent_)
+      convergent_->dot_source = from;
     delta_ = std::move(answer.data);
     std::string().swap(request.value);         // From here on the delta carries it.
     rebased_ += asked_epoch_ < epoch_ ? 1 : 0; // Further answers of the dot source belong to the earlier ring.
@@ -84,6 +87,8 @@ void eventual_operation::on_write_answer(node_id from, replica_answer& answer) {
     put_->acked(from, bucket->conflict == conflict_rule::lww ? answer.time : 0, *this);
   } else if (answer.what == kind::object && amends() && !put_->has_dot()) {
     amend_newer(answer.data);
+  } else if (answer.what == kind::refused && answer.status == errc::behind && convergent_) {
+    put_->has_dot() ? on_owner_behind(from) : on_dot_source_behind(from);
   } else if (answer.what == kind::refused) {
     if (answer.status == errc::clock_skew)
       put_->ahead(from, answer.time, *this);
@@ -98,6 +103,8 @@ void eventual_operation::send_put(node_id to, timestamp after, bool any_time) {
     at_ = any_time ? stage::writing_at_any_time : stage::writing;
   else
     write_again(any_time);
+  if (convergent_)
+    return send_intent(to, any_time);
   replica_op op;
   op.time = after;
   op.what = replica_op::kind::put;
@@ -146,10 +153,11 @@ void eventual_operation::send_delta(node_id to) {
 
 void eventual_operation::reply_written() {
   client_reply r;
-  if (amends())
+  r.written = given_;
+  if (!reply_.empty())
     r.values.push_back({std::move(reply_)});
   r.existed = existed_;
-  if (bucket->conflict == conflict_rule::siblings) {
+  if (bucket->conflict != conflict_rule::lww) {
     r.context = std::move(causal_context_);
     r.context.add(given_);
   }

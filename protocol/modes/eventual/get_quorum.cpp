@@ -1,5 +1,6 @@
 #include "protocol/modes/eventual/get_quorum.hpp"
 
+#include "protocol/convergent/object.hpp"
 #include "protocol/planted.hpp"
 
 #include <algorithm>
@@ -19,6 +20,8 @@ std::optional<uint64_t> digest_of(conflict_rule rule, std::string_view object) {
     auto x = decode_lww(object);
     return x ? std::optional{digest_lww(x)} : std::nullopt;
   }
+  if (rule == conflict_rule::crdt)
+    return convergent::digest(object);
   auto x = view_siblings(object);
   return x ? std::optional{digest_siblings(*x)} : std::nullopt;
 }
@@ -61,7 +64,7 @@ void get_quorum::object_received(node_id from, std::string object, uint64_t /*di
   if (x == nullptr || x->wanted == asked::nothing || x->failed || x->has_object)
     return;
   auto digest = digest_of(rule_, object);
-  if (!digest)
+  if (!digest || (rule_ == conflict_rule::crdt && !convergent::examine(object)))
     return failed(from, errc::storage_failure, out);
   x->digest = *digest; // It may have changed since the owner sent only that.
   x->object = std::move(object);
@@ -201,7 +204,7 @@ void get_quorum::ask_another_for_object(get_outbox& out) {
   auto i = std::find_if(nodes_.begin(), nodes_.end(), [](const node& x) { return x.has_digest; });
   if (i == nodes_.end()) // Rather one that has shown that it answers.
     i = std::find_if(nodes_.begin(), nodes_.end(), [](const node& x) { return x.usable(); });
-  if (i != nodes_.end())
+  if (i != nodes_.end() && !i->has_object)
     ask(*i, asked::object, out); // Else the first that arrives is asked.
 }
 
@@ -233,14 +236,16 @@ void get_quorum::advance(get_outbox& out) {
     return;
   if (digests_agree()) {
     auto i = std::find_if(nodes_.begin(), nodes_.end(), [](const node& x) { return x.has_object; });
-    if (i != nodes_.end())
+    if (i != nodes_.end() && rule_ == conflict_rule::crdt) // The context of a write is the union of the clocks.
+      reply(joined(), out);
+    else if (i != nodes_.end())
       reply(i->object, out);
     return;
   }
   bool all = true;
   for (auto& x : nodes_) {
     all = all && (x.has_object || !x.has_digest);
-    if (x.has_digest && x.wanted != asked::object)
+    if (x.has_digest && !x.has_object && x.wanted != asked::object)
       ask(x, asked::object, out);
   }
   if (!all && !(hedged_ && missing(&node::has_object).needed == 0))
@@ -310,7 +315,7 @@ std::string get_quorum::joined() const {
   for (const auto& x : nodes_) {
     if (!x.has_object)
       continue;
-    auto both = join_encoded(result, x.object);
+    auto both = result.empty() ? std::optional{x.object} : join_encoded(result, x.object);
     assert(both); // Each was checked on arrival.
     result = std::move(*both);
   }
@@ -332,7 +337,7 @@ void get_quorum::repair(get_outbox& out) {
       ask(x, asked::object, out);
   }
   // Each may know that a sibling of the others has been replaced. An lww object is beaten or not, whoever else comes.
-  if (incomplete && rule_ == conflict_rule::siblings)
+  if (incomplete && rule_ != conflict_rule::lww)
     return;
   auto whole = digest_of(rule_, joined());
   for (const auto& stale : nodes_)

@@ -1,0 +1,99 @@
+#include "protocol/convergent/copies.hpp"
+
+#include "protocol/convergent/causes.hpp"
+#include "protocol/convergent/slot.hpp"
+#include "protocol/data/object.hpp"
+
+#define XXH_INLINE_ALL // Short inputs: the call would cost more than the hash.
+#include <xxhash.h>
+
+#include <algorithm>
+#include <map>
+
+namespace crema::protocol::convergent {
+
+namespace {
+
+/// The forms in which the copies hold each part of one slot.
+struct slot_forms {
+  std::map<dot, std::vector<cell>> cells;
+  std::map<dot, std::vector<run>> runs;
+  dot_clock seen;
+
+  void add(const slot_content& content) {
+    for (const auto& x : content.cells)
+      cells[x.id].push_back(x);
+    auto progress = [](const run& x) { return std::pair{x.last.counter, x.reset.counter}; };
+    for (const auto& x : content.runs) {
+      auto& forms = runs[x.id];
+      if (!forms.empty() && progress(forms.front()) < progress(x))
+        forms.clear();
+      if (forms.empty() || (x.is_live() && progress(forms.front()) == progress(x)))
+        forms.push_back(x);
+    }
+  }
+};
+
+/// Adds the elected form of each cell, or of each run, to `elected`. @returns false if a vote is undecided.
+template <class Part>
+bool elect_forms(const slot_name& name, const std::map<dot, std::vector<Part>>& all,
+                 std::vector<Part> slot_content::*parts, const form_vote& vote, slot_content& elected) {
+  for (const auto& [id, forms] : all) {
+    std::vector<uint64_t> hashes;
+    for (const auto& x : forms) {
+      slot_content alone;
+      (alone.*parts).push_back(x);
+      slot_writer out{object_head{}};
+      out.add(name, alone, {});
+      auto bytes = out.take();
+      hashes.push_back(XXH3_64bits(bytes.data(), bytes.size()));
+    }
+    auto winner = vote(hashes);
+    if (!winner)
+      return false;
+    (elected.*parts).push_back(forms[*winner]);
+  }
+  return true;
+}
+
+} // namespace
+
+std::optional<uint64_t> content_hash(std::string_view object) {
+  if (!examine(object))
+    return std::nullopt;
+  uint64_t hash = 0;
+  for (slot_reader in{object}; in.more(); in.next())
+    if (const auto& slot = in.slot(); !slot.live.empty())
+      for (auto bytes : {slot.name.member, slot.live})
+        hash = not_zero(XXH3_64bits_withSeed(bytes.data(), bytes.size(), hash + static_cast<uint8_t>(slot.name.kind)));
+  return hash;
+}
+
+std::optional<std::string> union_of_copies(const std::vector<std::string_view>& copies, const form_vote& vote) {
+  std::map<slot_name, slot_forms> slots;
+  std::string dependencies;
+  dot_clock seen;
+  for (auto copy : copies) {
+    slot_reader in{copy};
+    dependencies = join_causes(dependencies, in.head().past);
+    seen.join(decode_seen(in.head().seen).value_or(dot_clock{}));
+    for (slot_content content; in.more(); in.next()) {
+      in.decode(content);
+      auto& forms = slots[in.slot().name];
+      forms.add(content);
+      forms.seen.join(decode_seen(in.slot().seen).value_or(dot_clock{}));
+    }
+  }
+  auto encoded_seen = encode_seen(seen);
+  slot_writer out{object_head{form::object, dependencies, encoded_seen}};
+  for (const auto& [name, forms] : slots) {
+    slot_content elected;
+    if (!elect_forms(name, forms.cells, &slot_content::cells, vote, elected) ||
+        !elect_forms(name, forms.runs, &slot_content::runs, vote, elected))
+      return std::nullopt;
+    out.add(name, elected, encode_seen(forms.seen));
+  }
+  return out.take_stored();
+}
+
+} // namespace crema::protocol::convergent
