@@ -64,7 +64,8 @@ void add_hyperloglog_commands(data_table& table) {
   using namespace row_terms;
   // clang-format off
   table.add("hyperloglog", "hyperloglog", on_collections, {
-    {"pfadd", -2, write | denyoom | fast, key(1, insert_into), pfadd, "2.8.9", "Add elements to a HyperLogLog"},
+    {"pfadd", -2, write | denyoom | fast, key(1, insert_into), pfadd, "2.8.9", "Add elements to a HyperLogLog",
+     on_string(effect::merges)},
     {"pfcount", -2, readonly, keys_from(1, read_write | accesses), pfcount, "2.8.9",
      "Estimate the number of distinct elements"},
     {"pfmerge", -2, write | denyoom, key(1, insert_into | accesses) + keys_from(2, read_value), pfmerge, "2.8.9",

@@ -15,6 +15,11 @@ struct row : command_spec {
   row(std::string_view row_name, int row_arity, uint64_t row_flags, key_specs row_keys, Handler handler,
       std::string_view row_since, std::string_view row_summary, std::string_view row_tips = {})
       : row({row_name, row_arity, row_flags, row_keys, row_since, row_summary, row_tips}, handler) {}
+  row(std::string_view row_name, int row_arity, uint64_t row_flags, key_specs row_keys, Handler handler,
+      std::string_view row_since, std::string_view row_summary, convergence row_convergence)
+      : row(row_name, row_arity, row_flags, row_keys, handler, row_since, row_summary) {
+    converges = row_convergence;
+  }
 
   Handler run;
 };

@@ -186,7 +186,8 @@ void add_sort_commands(data_table& table) {
   // clang-format off
   table.add("generic", "set sortedset list", on_collections | dangerous | reads_by_pattern, {
     {"sort", -2, write | denyoom, key(1, read_value) + found_keys(2, find_sort_destination, replace_value), sort_key,
-     "1.0.0", "Sort a list, set or sorted set [BY p] [LIMIT o n] [GET p] [ASC|DESC] [ALPHA] [STORE key]"},
+     "1.0.0", "Sort a list, set or sorted set [BY p] [LIMIT o n] [GET p] [ASC|DESC] [ALPHA] [STORE key]",
+     on_everything(effect::reads)},
     {"sort_ro", -2, readonly, key(1, read_value), sort_key, "7.0.0", "As SORT, without STORE"},
   });
   // clang-format on

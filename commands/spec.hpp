@@ -55,6 +55,7 @@ enum : uint64_t {
   needs_upgrade = 1ULL << 26,
   on_collections = strong_only | needs_upgrade,
   checks_absence = 1ULL << 27, ///< Stores a value after a look at whether its key exists. Quorums take two steps.
+  converges = 1ULL << 46,      ///< A crdt bucket serves it in spite of strong_only. Derived for data commands.
 
   // Order and transactions.
   barrier = 1ULL << 28,              ///< Waits for all earlier commands of the connection, and later ones wait for it.
@@ -143,6 +144,28 @@ struct key_specs {
   friend key_specs operator+(const key_specs& a, const key_specs& b) { return {{a.runs[0], b.runs[0]}}; }
 };
 
+/// How a crdt bucket writes the change that a handler has made.
+enum class effect : uint8_t {
+  unstated, ///< The flags tell: the command reads, replaces its key, sets its expiry, or needs a strong bucket.
+  reads,
+  counts,   ///< Returns the number of members.
+  assigns,  ///< The named members get their new values, or are removed.
+  adds,     ///< The difference is added to the string or the named member.
+  merges,   ///< The string is a HyperLogLog, which readers merge with concurrent ones.
+  trims,    ///< Removes members that it does not name.
+  replaces, ///< Replaces or removes the whole key.
+  expires,
+};
+enum class key_part : uint8_t { size, string, members, everything };
+
+/// The last column of a row: how the command works in a crdt bucket (convergence.hpp).
+struct convergence {
+  effect what = effect::unstated;
+  key_part needs = key_part::everything;
+  uint8_t step = 1, offset = 0; ///< The key is followed by groups of `step` arguments, with a member at `offset`.
+  bool has_options = false;     ///< The options of ZADD come before these groups.
+};
+
 /// The words in which rows are written.
 namespace row_terms {
 using namespace flag;
@@ -154,6 +177,15 @@ inline key_specs keys_from(int first, unsigned use, int step = 1) { return {{key
 inline key_specs keys_but_last(int first, unsigned use) { return {{key_spec{first, -2, 1, use}}}; }
 inline key_specs counted_keys(int at, unsigned use, int step = 1) { return {{key_spec{at, 0, step, use, true}}}; }
 inline key_specs found_keys(int from, key_finder f, unsigned use) { return {{key_spec{from, 0, 1, use, false, f}}}; }
+
+constexpr convergence on_string(effect what) { return {what, key_part::string}; }
+constexpr convergence on_everything(effect what) { return {what, key_part::everything}; }
+constexpr convergence on_members(effect what, uint8_t step = 1) { return {what, key_part::members, step}; }
+/// Each member follows its score or its coordinates.
+constexpr convergence on_scored_members(effect what, uint8_t numbers = 1) {
+  return {what, key_part::members, static_cast<uint8_t>(numbers + 1), numbers, true};
+}
+constexpr convergence counts_members{effect::counts, key_part::size};
 
 /// Redis' command tips for cluster clients.
 namespace tip {
@@ -177,6 +209,7 @@ struct command_spec {
   std::string_view summary, tips;
   std::string_view group{}, category{}; ///< Set by the table: the group in COMMAND DOCS, and ACL categories.
   size_t number = 0;                    ///< Set by the table: the position in it.
+  convergence converges{};
 
   /// True if any of these flags is set.
   bool has(uint64_t wanted) const { return (flags & wanted) != 0; }

@@ -1,6 +1,7 @@
 #include "commands/table.hpp"
 
 #include "base/error_words.hpp"
+#include "commands/convergence.hpp"
 #include "commands/key_uses.hpp"
 
 namespace crema::commands {
@@ -12,7 +13,8 @@ uint64_t handler::implied_flags(const command_spec& spec) const {
     return flag::barrier;
   auto suits_quorums =
       as_put != nullptr || spec.has(flag::puts_pairs | flag::removes | flag::expiry_only | flag::checks_absence);
-  return spec.has(flag::write) && !suits_quorums ? uint64_t{flag::strong_only} : 0;
+  return (spec.has(flag::write) && !suits_quorums ? uint64_t{flag::strong_only} : 0) |
+ (can_converge(spec, *this) ? uint64_t{flag::converges} : 0);
 }
 
 result<reply> handler::operator()(const arguments& args, keyspace& keys) const {

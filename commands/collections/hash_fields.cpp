@@ -112,6 +112,13 @@ std::optional<expiry_ms> field_deadline(collection& hash, std::string_view field
   return exists ? std::optional{deadline} : std::nullopt;
 }
 
+std::string stored_field(uint64_t serial, std::string_view value) {
+  std::string stored;
+  protocol::byte_writer{stored}.varint(serial);
+  stored += value;
+  return stored;
+}
+
 bool put_field(collection& hash, std::string_view field, std::string_view value, std::optional<expiry_ms> deadline) {
   if (has_passed(hash, deadline.value_or(0)))
     return !erase_field(hash, field);
@@ -121,9 +128,7 @@ bool put_field(collection& hash, std::string_view field, std::string_view value,
   auto meta = hash_meta::decode(hash.meta());
   hash.elements().update(key, [&](std::optional<std::string_view> old) {
     is_new = is_new || !old;
-    std::string stored;
-    protocol::byte_writer{stored}.varint(old && !is_new ? varint_in(*old) : meta.next_serial++);
-    return stored += value;
+    return stored_field(old && !is_new ? varint_in(*old) : meta.next_serial++, value);
   });
   if (is_new)
     hash.meta() = meta.encode();

@@ -61,6 +61,7 @@ size_t free_expired_fields(collection& hash, size_t fields_max);
 
 /// The field's value within a value of the tree.
 std::string_view field_value(std::string_view stored);
+std::string stored_field(uint64_t serial, std::string_view value);
 void sort_by_insertion(std::vector<member_item>& fields);
 
 } // namespace crema::commands

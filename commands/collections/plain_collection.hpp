@@ -4,8 +4,6 @@
 
 #include "commands/keyspace.hpp"
 
-#include <functional>
-
 namespace crema::commands {
 
 struct plain_member {
@@ -25,6 +23,20 @@ struct plain_collection {
   /// @param named the members that commands will ask for, sorted. The placeholder is none of them.
   void store(keyspace& keys, const std::string& key, value_type type, expiry_ms expires_at,
              const std::vector<std::string_view>& named = {}) const;
+};
+
+/// Holds no keys, and lets the keyspace on top of it create collections of any size.
+class scratch_keys : public stored_keys {
+public:
+  scratch_keys() = default;
+  explicit scratch_keys(work_meter& work) : meter_(&work) {}
+
+  std::string new_tree_id() override;
+  work_meter& meter() override { return meter_ != nullptr ? *meter_ : stored_keys::meter(); }
+
+private:
+  work_meter* meter_ = nullptr;
+  uint64_t trees_ = 0;
 };
 
 } // namespace crema::commands

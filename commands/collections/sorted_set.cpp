@@ -34,14 +34,9 @@ std::string index_key(uint64_t sortable_score, std::string_view member) {
   return key += member;
 }
 
-std::string stored_score(double score) {
-  std::string bytes;
-  protocol::byte_writer{bytes}.u64(bits_of_score(score));
-  return bytes;
-}
-
 void put_in_index(tree index, std::string_view member, double score) {
-  index.put(index_key(sortable(score), member), score == 0 && std::signbit(score) ? "-" : "");
+  auto [key, value] = sorted_set::index_element(member, score);
+  index.put(key, value);
 }
 
 } // namespace
@@ -69,6 +64,16 @@ reply sorted_set::store(keyspace& keys, const std::string& key, std::vector<scor
   metered_clear(keys.meter(), members);
   stored.save(event);
   return reply::count(stored.size());
+}
+
+std::string sorted_set::stored_score(double score) {
+  std::string bytes;
+  protocol::byte_writer{bytes}.u64(bits_of_score(score));
+  return bytes;
+}
+
+tree::element sorted_set::index_element(std::string_view member, double score) {
+  return {index_key(sortable(score), member), score == 0 && std::signbit(score) ? "-" : ""};
 }
 
 double sorted_set::score_in(std::string_view stored) { return score_of_bits(protocol::byte_reader{stored}.u64()); }

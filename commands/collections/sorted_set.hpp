@@ -28,6 +28,8 @@ public:
                      std::string_view event);
   /// The score within a value of elements().
   static double score_in(std::string_view stored);
+  static std::string stored_score(double score);
+  static tree::element index_element(std::string_view member, double score);
 
   std::optional<double> score_of(std::string_view member);
   /// @param old the member's present score.

@@ -212,6 +212,13 @@ void tree::append_keys(const std::vector<std::string>& keys) {
   });
 }
 
+void tree::append_all(const std::vector<element>& elements) {
+  insert_cells(size(), elements, [](protocol::byte_writer& out, const element& x) {
+    out.bytes(x.first);
+    out.bytes(x.second);
+  });
+}
+
 void tree::replace_at(uint64_t rank, std::string_view value) {
   updater f = [value](auto /*old*/) { return std::string{value}; };
   edit x{std::nullopt, rank, {}, &f};

@@ -59,6 +59,9 @@ public:
   bool put(std::string_view key, std::string_view value);
   /// Adds keys with empty values, many per descent. @pre They ascend, and are greater than all keys of the tree.
   void append_keys(const std::vector<std::string>& keys);
+  using element = std::pair<std::string, std::string>;
+  /// As append_keys(), with values.
+  void append_all(const std::vector<element>& elements);
   /// @returns the value that the key had.
   std::optional<std::string> erase(std::string_view key);
 

@@ -24,7 +24,7 @@ public:
 
   /// Exact if a long double can hold the sum. Larger sums give the largest finite number.
   long double to_float() const;
-  /// Drops the fraction, and clamps to 64 bits.
+  /// Clamps to 64 bits. @pre The sum has no fraction.
   int64_t to_integer() const;
 
   /// Persisted: varint count of digits | if there are any: zigzag scale | zigzag per digit.

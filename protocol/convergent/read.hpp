@@ -9,6 +9,10 @@
 #include <string_view>
 #include <vector>
 
+namespace crema::commands {
+struct key_access;
+} // namespace crema::commands
+
 namespace crema::protocol::convergent {
 
 /// The part of a key that a request needs. The empty encoding selects the whole key.
@@ -21,6 +25,8 @@ struct selection {
   std::string encode() const;
   static std::optional<selection> decode(std::string_view bytes);
 };
+/// For commands.
+std::string select_for(commands::key_access access);
 /// For a read of the type, size and expiry.
 inline std::string select_metadata() { return selection{{}, false, false, true}.encode(); }
 /// For plan_put() and plan_remove().

@@ -64,6 +64,8 @@ struct slot_content {
 
   /// Replaces the content. @returns false if the slot is malformed.
   [[nodiscard]] bool decode(const encoded_slot& slot);
+  /// Adds the run, or joins it with the run of the same name.
+  void join_run(const run& other);
 };
 
 struct object_head {

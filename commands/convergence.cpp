@@ -1,0 +1,108 @@
+#include "commands/convergence.hpp"
+
+namespace crema::commands {
+
+namespace {
+
+bool replaces_key(const command_spec& spec, const handler& run) {
+  return run.as_put != nullptr || spec.has(flag::puts_pairs | flag::removes | flag::checks_absence);
+}
+
+/// The options of ZADD, some of which GEOADD has too.
+struct member_options {
+  std::string_view condition{};
+  bool increments = false;
+
+  bool take_from(argument_reader& in) {
+    for (std::string_view word : {"nx", "xx", "gt", "lt"})
+      if (in.take(word)) {
+        condition = word;
+        return true;
+      }
+    if (in.take("incr"))
+      return increments = true;
+    return in.take("ch");
+  }
+};
+
+/// @param in is behind the key.
+member_options take_member_options(const convergence& column, argument_reader& in) {
+  member_options options;
+  while (column.has_options && options.take_from(in)) {
+  }
+  return options;
+}
+
+} // namespace
+
+std::string too_big_to_converge() {
+  return "TOOBIG a collection in a crdt bucket holds at most " + std::to_string(convergent_members_max) +
+         " members and " + std::to_string(convergent_bytes_max) + " bytes: split it, or use a strong bucket";
+}
+
+bool can_converge(const command_spec& spec, const handler& run) {
+  if (spec.has(flag::readonly))
+    return spec.takes_keys() && spec.group != "list" && spec.group != "stream";
+  return spec.converges.what != effect::unstated || spec.has(flag::expiry_only) || replaces_key(spec, run);
+}
+
+void key_access::append(key_access next) {
+  // A deadline in the past removes the key, and a later write creates it anew.
+  if (next.what == effect::replaces || (what == effect::expires && next.writes() && next.what != effect::expires))
+    what = effect::replaces;
+  else if (next.what == effect::expires && what != effect::replaces)
+    what = effect::expires;
+  needs_all = needs_all || next.needs_all;
+  needs_string = needs_string || next.needs_string;
+  needs_size = needs_size || next.needs_size;
+  if (members.empty())
+    members = std::move(next.members);
+  else
+    members.insert(members.end(), next.members.begin(), next.members.end());
+}
+
+key_access access_of(const data_command& command, argument_reader in) {
+  const auto& column = command.converges;
+  if (column.what == effect::unstated) {
+    if (replaces_key(command, command.run))
+      return {effect::replaces};
+    if (command.has(flag::expiry_only))
+      return {effect::expires};
+    return {effect::reads, !command.has(flag::returns_values | flag::metadata_only), command.has(flag::returns_values),
+            command.has(flag::metadata_only)};
+  }
+  key_access access{column.what, column.needs == key_part::everything, column.needs == key_part::string,
+                    column.needs == key_part::size};
+  if (column.needs != key_part::members)
+    return access;
+  in.skip(2);
+  if (take_member_options(column, in).increments)
+    access.what = effect::adds;
+  for (in.skip(column.offset); in.more(); in.skip(column.step - 1U))
+    access.members.push_back(in.next());
+  return access;
+}
+
+/// A call that does not parse is left to its handler, which reports the error.
+std::string refused_option(const data_command& command, const argument_views& args) {
+  if (command.run.as_put != nullptr) {
+    auto options = command.run.as_put({args, 2}, 0).value_or(put_options{});
+    options.keeps_expiry = false;
+    return std::string{options.conditional_option()};
+  }
+  if (command.has(flag::puts_pairs) && command.keys.begin()->counted)
+    return std::string{parse_counted_pairs({args, 1}, 0).value_or(put_options{}).conditional_option()};
+  if (command.has(flag::removes) && command.takes_one_key() && args.size() > 2)
+    return "a condition";
+  if (command.has(flag::reads_by_pattern) && sorts_by_pattern(args))
+    return "BY or GET";
+  if (command.converges.what == effect::reads && command.has(flag::write)) {
+    size_t keys = 0;
+    command.for_each_key(args, [&keys](size_t /*at*/, unsigned /*use*/) { ++keys; });
+    return keys > 1 ? "STORE" : "";
+  }
+  argument_reader in{args, 2};
+  return to_upper(take_member_options(command.converges, in).condition);
+}
+
+} // namespace crema::commands

@@ -1,0 +1,79 @@
+// The class `program` of write.hpp: what its commands read, and the limits on their work and on the size of the key.
+#include "base/work_limit.hpp"
+#include "protocol/convergent/recorder.hpp"
+#include "protocol/convergent/write.hpp"
+#include "protocol/modes/strong/request.hpp"
+
+namespace crema::protocol::convergent {
+
+namespace {
+
+/// A program cannot be paused. The limit is higher only for one that handles a whole large collection.
+uint64_t work_limit_of(const std::vector<commands::arguments>& all, uint64_t members_read) {
+  constexpr uint64_t usual_units = 50'000'000, units_per_member = 12'000, payload_bytes_per_member = 2;
+  auto members = members_read;
+  for (const auto& args : all)
+    members += args.size() + (args.size() > 3 ? args[3].size() / payload_bytes_per_member : 0); // As in RESTORE.
+  return usual_units +
+         units_per_member * std::min(members, commands::replacing_factor * commands::convergent_members_max);
+}
+
+/// A key that joins have taken beyond a limit can still be changed, as long as it does not grow.
+bool is_too_big(const draft& write, const summary& before, const drafted_intent& after) {
+  auto grown = [&write](uint64_t from, uint64_t to) { return to > from || write.removes_key ? to : 0; };
+  return write.kind != slot_kind::string &&
+         !commands::fits_convergent(grown(before.count, after.members), grown(before.bytes, after.member_bytes),
+                                    write.removes_key);
+}
+
+write_plan failed_plan(std::string error) { return {{}, strong::encode(commands::reply::error(std::move(error)))}; }
+
+} // namespace
+
+std::optional<program> program::decode(std::string_view request) {
+  auto asked = strong::decode_request(request);
+  if (!asked || !asked->watched.empty() || (!asked->transaction && asked->commands.size() != 1))
+    return std::nullopt;
+  program x;
+  x.commands_ = std::move(asked->commands);
+  x.is_transaction_ = asked->transaction;
+  commands::key_access all;
+  for (const auto& args : x.commands_) {
+    if (args.empty())
+      return std::nullopt;
+    if (const auto* command = commands::data_commands().find_for(args))
+      all.append(commands::access_of(*command, {args, 0}));
+  }
+  x.wanted_ = select_for(std::move(all));
+  return x;
+}
+
+std::optional<write_plan> program::run(const std::string& key, std::string_view read, uint64_t now_ms,
+                                       uint64_t seed) const {
+  auto view = key_view::of(read, now_ms);
+  if (!view)
+    return std::nullopt;
+  auto named = selection::decode(wanted_);
+  std::optional<write_plan> plan;
+  auto work = [&, &before = *view](work_meter& meter) {
+    recorder copy{key, before, named ? &*named : nullptr, seed, meter};
+    auto answer = is_transaction_ ? commands::reply::array({}) : copy.execute(commands_.front());
+    for (size_t i = 0, bytes = 0; is_transaction_ && i < commands_.size(); ++i)
+      if (bytes += answer.items.emplace_back(copy.execute(commands_[i])).bytes(); bytes > commands::exchange_bytes_max)
+        throw commands::request_aborted{commands::too_large_a_reply().value().text};
+    auto intent = copy.changes().empty() ? drafted_intent{} : intent_of(copy.changes(), before);
+    if (intent && is_too_big(copy.changes(), before.shown, *intent))
+      plan = failed_plan(commands::too_big_to_converge());
+    else if (intent)
+      plan = {std::move(intent->bytes), strong::encode(answer), before.exists()};
+  };
+  try {
+    if (!within_work_limit(work, work_limit_of(commands_, named ? 0 : view->shown.count)))
+      return failed_plan("TOOBIG the request takes too long for a crdt bucket: split it, or use a strong bucket");
+  } catch (commands::request_aborted& x) {
+    return failed_plan(std::move(x.error));
+  }
+  return plan;
+}
+
+} // namespace crema::protocol::convergent

@@ -1,0 +1,179 @@
+#include "protocol/convergent/recorder.hpp"
+
+#include "commands/collections/hash_fields.hpp"
+#include "commands/collections/sorted_set.hpp"
+
+#include <algorithm>
+
+namespace crema::protocol::convergent {
+
+using commands::effect, commands::value_type;
+
+recorder::recorder(const std::string& key, const key_view& view, const selection* wanted, uint64_t seed,
+                   work_meter& meter)
+    : key_(key), view_(view), scratch_(meter),
+      keys_(scratch_, view.now_ms, {commands::collection_support::on_request, 0, seed}) {
+  if (!view.exists())
+    return;
+  draft_.kind = view.shown.kind;
+  auto found = view.value(wanted);
+  auto type = static_cast<value_type>(found.type);
+  if (type == value_type::string) {
+    keys_.update(key, commands::entry{std::move(found.value), found.expires_at, type, found.omitted_bytes});
+    return;
+  }
+  static const selection nothing;
+  auto members = commands::plain_collection::decode(found.value);
+  members.store(keys_, key, type, found.expires_at, (wanted != nullptr ? *wanted : nothing).members);
+  omitted_ = members.omitted;
+}
+
+commands::reply recorder::execute(const commands::arguments& args) {
+  const auto* command = commands::data_commands().find_for(args);
+  if (command == nullptr || !command->accepts(args.size()))
+    return commands::run(args, keys_);
+  if (!command->has(commands::flag::converges))
+    return commands::reply::error("ERR " + to_upper(command->name) + " needs a strong bucket");
+  auto access = commands::access_of(*command, {args, 0});
+  earlier_state before{keys_.find(key_) != nullptr};
+  if (access.what == effect::adds)
+    before.number = value_of(access.members.empty() ? "" : access.members.front());
+  else if (access.what == effect::trims)
+    before.members = all_members();
+  auto answer = commands::run(*command, args, keys_);
+  if (answer.what == commands::reply::kind::error)
+    return answer;
+  if (access.what == effect::counts && before.exists)
+    commands::count_omitted(answer, omitted_);
+  else if (access.what == effect::expires && before.exists)
+    record_expiry(args, answer);
+  else if (access.writes() && access.what != effect::expires)
+    record(access, before);
+  return answer;
+}
+
+std::optional<std::string> recorder::value_of(std::string_view member) {
+  const auto* found = keys_.find(key_);
+  if (found == nullptr)
+    return std::nullopt;
+  if (found->type == value_type::string)
+    return found->value;
+  commands::collection all{keys_, key_, *found};
+  return all.type() == value_type::hash ? commands::find_field(all, member)
+                                        : all.elements().find(commands::member_key(member));
+}
+
+/// As keys of the member tree, in its order.
+std::vector<std::string> recorder::all_members() {
+  std::vector<std::string> members;
+  if (const auto* found = keys_.find(key_); found != nullptr && found->is_head())
+    commands::collection{keys_, key_, *found}.elements().visit_all([&](std::string_view key, auto /*stored*/) {
+      keys_.meter().charge_items();
+      members.emplace_back(key);
+      return true;
+    });
+  return members;
+}
+
+slot_change& recorder::change_of(std::string_view member) {
+  keys_.meter().charge_items(2);
+  auto& change = draft_.changes[std::string{member}];
+  if (!change.value && !change.increment)
+    change.rank = ++last_rank_;
+  return change;
+}
+
+void recorder::note_type() {
+  if (const auto* found = keys_.find(key_))
+    draft_.kind = static_cast<slot_kind>(static_cast<int>(found->type) + 1);
+}
+
+void recorder::remove_key() {
+  draft_ = {true};
+  omitted_ = 0;
+}
+
+void recorder::record(const commands::key_access& access, const earlier_state& before) {
+  if (access.what == effect::replaces)
+    return record_replacement();
+  if (access.what == effect::trims) {
+    auto left = all_members();
+    for (const auto& x : before.members)
+      if (!std::binary_search(left.begin(), left.end(), x))
+        record_value(commands::member_of(x), std::nullopt);
+    return;
+  }
+  // A removal from a missing key is written too, because its context covers cells that other owners may still have.
+  if (!before.exists && keys_.find(key_) == nullptr)
+    return remove_key();
+  if (!before.exists && !draft_.empty()) // The transaction has emptied the key, and creates it anew.
+    remove_key();
+  note_type();
+  if (access.what == effect::adds)
+    return record_increment(access.members.empty() ? "" : access.members.front(), before.number);
+  if (access.what == effect::merges)
+    return record_value("", value_of(""), true);
+  for (auto member : access.members)
+    record_value(member, value_of(member));
+}
+
+void recorder::record_value(std::string_view member, std::optional<std::string> value, bool is_sketch) {
+  auto& change = change_of(member);
+  auto was_removed = change.was_removed || !value;
+  change = {true, std::move(value), is_sketch, std::nullopt, change.rank, was_removed};
+}
+
+/// The increment is the exact difference, so readers get the value that the handler has rounded.
+void recorder::record_increment(std::string_view member, const std::optional<std::string>& old) {
+  auto value = value_of(member).value_or("");
+  auto from = old ? number_in(draft_.kind, *old) : slot_number{}, to = number_in(draft_.kind, value);
+  // No sum gives the scores inf, -inf and -0.
+  if (!from || !to || (draft_.kind == slot_kind::zset && value == commands::sorted_set::stored_score(-0.0)))
+    return record_value(member, std::move(value));
+  auto& increment = change_of(member).increment;
+  to->sum -= from->sum;
+  if (increment)
+    to->sum += increment->sum;
+  to->is_float = to->is_float || from->is_float || (increment && increment->is_float);
+  increment = std::move(to);
+}
+
+void recorder::record_replacement() {
+  remove_key();
+  const auto* found = keys_.find(key_);
+  if (found == nullptr)
+    return;
+  auto type = found->type;
+  if (type == value_type::list || type == value_type::stream || commands::deadlines_of(*found).has_fields)
+    throw commands::request_aborted{"ERR a list, a stream or a hash with expiring fields needs a strong bucket"};
+  note_type();
+  draft_.expires_at = found->expires_at;
+  if (type == value_type::string)
+    return record_value("", found->value);
+  std::vector<commands::member_item> items;
+  commands::collection{keys_, key_, *found}.elements().visit_all([&](std::string_view key, std::string_view stored) {
+    keys_.meter().charge_items();
+    items.push_back({std::string{commands::member_of(key)}, std::string{stored}});
+    return true;
+  });
+  if (type == value_type::hash)
+    commands::sort_by_insertion(items);
+  for (const auto& x : items)
+    record_value(x.member, std::string{type == value_type::hash ? commands::field_value(x.value) : x.value});
+}
+
+/// An unchanged deadline is written too, unless a condition has failed or GETEX has no option.
+void recorder::record_expiry(const commands::arguments& args, const commands::reply& answer) {
+  constexpr expiry_ms long_ago = 1;
+  auto has_arguments = args.size() > 2;
+  if (const auto* found = keys_.find(key_)) {
+    if (answer.what == commands::reply::kind::integer ? answer.number == 1 || !has_arguments : has_arguments)
+      draft_.expires_at = found->expires_at;
+  } else if (view_.is_complete || draft_.removes_key) {
+    remove_key();
+  } else { // The read lacks the runs that a removal would reset, so the owners purge the key.
+    draft_.expires_at = long_ago;
+  }
+}
+
+} // namespace crema::protocol::convergent
