@@ -14,7 +14,7 @@ uint64_t handler::implied_flags(const command_spec& spec) const {
   auto suits_quorums =
       as_put != nullptr || spec.has(flag::puts_pairs | flag::removes | flag::expiry_only | flag::checks_absence);
   return (spec.has(flag::write) && !suits_quorums ? uint64_t{flag::strong_only} : 0) |
- (can_converge(spec, *this) ? uint64_t{flag::converges} : 0);
+         (can_converge(spec, *this) ? uint64_t{flag::converges} : 0);
 }
 
 result<reply> handler::operator()(const arguments& args, keyspace& keys) const {

@@ -26,6 +26,8 @@ uint64_t bytes_of_clients(const environment& env) {
 
 /// EXEC turns the description of the key into the reply.
 result<void> queue_memory_usage(call& c) {
+  if (!c.client.via().is_atomic())
+    return needs_strong_bucket("MEMORY USAGE in a transaction");
   if (auto checked = commands::check_memory_samples(c.args); !checked)
     return queue_locally(c, checked.error().text);
   return send_to_primary(c, {protocol::strong::internal::name::describe, c.args[2]}, {});

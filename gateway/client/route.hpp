@@ -3,6 +3,8 @@
 //   eventual  quorum_route.cpp   reads and writes of single keys at R and W replicas
 //   causal    quorum_route.cpp   the same, with what the client's session has seen
 //   strong    primary_route.cpp  commands, which the primary of the partition runs
+//
+// An eventual or causal bucket with "conflict": "crdt" has convergent_route.cpp on top of its mode's route.
 #pragma once
 
 #include "gateway/context/causal_session.hpp"
@@ -32,7 +34,8 @@ struct key_result {
   std::vector<client_value> values; ///< get: newest first; empty if the key does not exist.
   std::string etag;                 ///< Without quotes; empty if none is known.
   std::string version;              ///< get: what KV.VERSION reports.
-  /// get: set if the key holds a collection. Its one value is then empty, and has the estimated size.
+  /// get: set if the key holds a collection. Its one value has the estimated size. It is empty, or in a crdt bucket
+  /// an encoded commands::plain_collection.
   struct collection {
     std::string type;
     uint64_t elements = 0;
@@ -47,8 +50,13 @@ public:
   /// True if several reads and writes can be one step: transactions, scripts and conditional writes.
   virtual bool is_atomic() const { return false; }
   virtual bool has_sessions() const { return false; }
+  /// True for crdt buckets, which have collections, counters and transactions on one key.
+  virtual bool is_convergent() const { return false; }
   /// False if the flags of the command rule out this mode.
-  bool serves(const command& spec) const { return !spec.has(is_atomic() ? flag::quorum_only : flag::strong_only); }
+  bool serves(const command& spec) const {
+    return !spec.has(is_atomic() ? flag::quorum_only : flag::strong_only) ||
+           (spec.has(flag::converges) && is_convergent());
+  }
   /// The error for a command that the route does not serve.
   virtual unexpected refusal(const command& spec) const = 0;
   /// True if the command with this many arguments is a single request, which KV.EXPLAIN can follow.
@@ -85,8 +93,11 @@ public:
 const route& eventual_route();
 const route& causal_route();
 const route& strong_route();
+const route& convergent_route(bool has_sessions);
 
 inline const route& route_of(const protocol::bucket& bucket) {
+  if (bucket.is_convergent())
+    return convergent_route(bucket.has_sessions());
   return bucket.has_primaries() ? strong_route() : bucket.has_sessions() ? causal_route() : eventual_route();
 }
 

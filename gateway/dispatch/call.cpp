@@ -7,17 +7,6 @@ namespace crema::gateway::resp {
 
 namespace {
 
-/// Runs a data command that uses no key.
-result<void> run_locally(call& c) {
-  commands::stored_keys none;
-  commands::keyspace_options options;
-  options.for_subscriber = c.client.subscriptions() > 0 && !c.reply.resp3();
-  commands::keyspace keys{none, c.env.now_ms(), options};
-  CREMA_TRY(auto answer, (*c.spec.run.data)({c.args.begin(), c.args.end()}, keys));
-  write_reply(c.reply, answer);
-  return {};
-}
-
 result<void> run_handler(call& c) {
   const auto& run = c.spec.run;
   if (run.data != nullptr && c.spec.takes_keys())
@@ -46,6 +35,16 @@ void completion::write_encoded() {
   reply_steps steps;
   add_encoded_replies(steps, out.resp3(), encoded, *encoded);
   write_steps(std::move(steps));
+}
+
+result<void> run_locally(call& c) {
+  commands::stored_keys none;
+  commands::keyspace_options options;
+  options.for_subscriber = c.client.subscriptions() > 0 && !c.reply.resp3();
+  commands::keyspace keys{none, c.env.now_ms(), options};
+  CREMA_TRY(auto answer, (*c.spec.run.data)({c.args.begin(), c.args.end()}, keys));
+  write_reply(c.reply, answer);
+  return {};
 }
 
 void execute(call& c) {

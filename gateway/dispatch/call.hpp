@@ -75,6 +75,8 @@ inline completion_fn reply_ok() {
 
 /// Runs the handler of a command that has passed all checks, and writes its failure, if any.
 void execute(call& c);
+/// Runs a data command that uses no key.
+result<void> run_locally(call& c);
 unexpected unknown_subcommand(const call& c);
 
 } // namespace crema::gateway::resp

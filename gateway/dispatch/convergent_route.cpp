@@ -1,5 +1,6 @@
 #include "gateway/dispatch/convergent_route.hpp"
 
+#include "commands/collections/plain_collection.hpp"
 #include "commands/convergence.hpp"
 #include "gateway/client/route.hpp"
 #include "gateway/dispatch/primary_route.hpp"
@@ -96,7 +97,16 @@ public:
 
   result<key_result> result_of(const protocol::bucket& bucket, uint32_t partitions, const key_operation& what,
                                client_reply& reply) const override {
-    return quorums_.result_of(bucket, partitions, what, reply);
+    auto is_collection = holds_collection(reply);
+    CREMA_TRY(auto found, quorums_.result_of(bucket, partitions, what, reply));
+    if (what.what != key_operation::kind::get || found.values.empty())
+      return found;
+    const auto& x = found.values.front();
+    found.version += found.etag; // A removal or a late increment changes the value, but not the newest time.
+    if (is_collection)
+      found.holds = {std::string{commands::type_name(static_cast<commands::value_type>(x.type))},
+                     commands::plain_collection::decode(x.value).size()};
+    return found;
   }
 
   bool add_session(client_request& request, causal_session& session, const environment& env, causal_session::place at,

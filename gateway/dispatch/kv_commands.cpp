@@ -1,6 +1,7 @@
 #include "gateway/dispatch/kv_commands.hpp"
 
 #include "gateway/dispatch/primary_route.hpp"
+#include "gateway/dispatch/quorum_route.hpp"
 #include "gateway/dispatch/requester.hpp"
 #include "protocol/data/context.hpp"
 #include "protocol/ring/slot.hpp"
@@ -95,6 +96,8 @@ result<void> run_kv_get(call& c) {
   auto with_ttl = c.args.size() > 2 && iequals(c.args[2], "ttl");
   CREMA_TRY(auto request, parse_kv_request(c, client_request::kind::get, with_ttl ? 3 : 2));
   c.requests.ask(c, std::move(request), on_success([where = vnode_of(c), with_ttl](completion& done) {
+                   if (holds_collection(done.reply))
+                     return done.out.error(commands::wrong_type().value().text);
                    done.out.array(with_ttl ? 3 : 2);
                    done.out.bulk(protocol::encode_context(where, done.reply.context));
                    write_values(done.out, done.reply.values);

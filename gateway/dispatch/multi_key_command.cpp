@@ -1,6 +1,8 @@
 #include "gateway/dispatch/multi_key_command.hpp"
 
 #include "base/work_limit.hpp"
+#include "commands/collections/plain_collection.hpp"
+#include "commands/convergence.hpp"
 #include "gateway/dispatch/reply_writer.hpp"
 #include "gateway/dispatch/requester.hpp"
 
@@ -23,10 +25,11 @@ constexpr size_t session_reads_per_step = arguments_locked_max;
 constexpr uint64_t inline_read_units_max = 20'000'000;
 
 /// The values that quorums have returned for one command.
-class fetched_keys final : commands::stored_keys {
+class fetched_keys final : commands::scratch_keys {
 public:
-  fetched_keys(commands::arguments args, std::vector<std::optional<client_value>> values, uint64_t now_ms)
-      : args_(std::move(args)), values_(std::move(values)), now_ms_(now_ms) {}
+  fetched_keys(commands::arguments args, std::vector<std::optional<client_value>> values, uint64_t now_ms,
+               uint64_t seed = 0)
+      : args_(std::move(args)), values_(std::move(values)), now_ms_(now_ms), seed_(seed) {}
 
   /// It can be called again if the meter has thrown.
   commands::reply run(const commands::handler& command, work_meter& meter) {
@@ -39,15 +42,37 @@ public:
         by_key_.try_emplace(args_[i], &*x);
       }
     }
-    commands::keyspace keys{*this, now_ms_};
+    commands::keyspace keys{*this, now_ms_, {commands::collection_support::on_request, 0, seed_}};
     try {
-      return commands::to_reply(command(args_, keys));
+      auto uncounted = store_collections(keys);
+      auto answer = commands::to_reply(command(args_, keys));
+      commands::count_omitted(answer, uncounted);
+      return answer;
     } catch (commands::request_aborted& x) {
       return commands::reply::error(std::move(x.error));
     }
   }
 
 private:
+  /// Builds the collections of a crdt bucket. @returns the omitted members, if the command counts members.
+  uint64_t store_collections(commands::keyspace& keys) const {
+    std::optional<commands::key_access> access;
+    uint64_t uncounted = 0;
+    for (auto [key, x] : by_key_) {
+      if (x->type == 0)
+        continue;
+      if (!access) {
+        access = commands::access_of(*commands::data_commands().find_for(args_), {args_, 0});
+        keys.meter().charge_items(access->members.size());
+        std::sort(access->members.begin(), access->members.end());
+      }
+      auto found = commands::plain_collection::decode(x->value);
+      found.store(keys, std::string{key}, static_cast<commands::value_type>(x->type), x->expires_at, access->members);
+      uncounted = access->what == commands::effect::counts ? found.omitted : 0;
+    }
+    return uncounted;
+  }
+
   std::optional<commands::entry> read(const std::string& key) override {
     auto found = by_key_.find(key);
     if (found == by_key_.end())
@@ -60,7 +85,7 @@ private:
   commands::arguments args_;
   std::vector<std::optional<client_value>> values_; // By position in args_.
   std::unordered_map<std::string_view, const client_value*> by_key_;
-  uint64_t now_ms_;
+  uint64_t now_ms_, seed_;
   work_meter* meter_ = nullptr; // Valid during run().
 };
 
@@ -262,7 +287,7 @@ private:
   bool write_values(writer out, size_t until) {
     for (; answered_ < keys_.size() && out.out().size() < until; ++answered_) {
       auto x = std::exchange(values_[keys_[answered_]], std::nullopt);
-      x ? out.bulk(x->value) : out.null();
+      x && x->type == 0 ? out.bulk(x->value) : out.null();
     }
     return answered_ == keys_.size();
   }
@@ -301,7 +326,8 @@ result<void> run_on_each_key(call& c, client_request each) {
 
 bool run_on_values(completion& done, commands::arguments args, std::vector<std::optional<client_value>> values) {
   const auto* command = done.command.spec->run.data;
-  auto fetched = std::make_shared<fetched_keys>(std::move(args), std::move(values), done.client.env.cluster_ms());
+  auto seed = (done.client.stats.now_us << 16) + (done.client.info.id << 40) + done.sequence;
+  auto fetched = std::make_shared<fetched_keys>(std::move(args), std::move(values), done.client.env.cluster_ms(), seed);
   auto run_here = [&](work_meter& meter) { write_reply(done.out, fetched->run(*command, meter)); };
   // The reply to an earlier command may repeat a causal read at any time, and an explained command has one request.
   auto may_be_repeated = done.client.session.has_reads() && done.sequence != done.requests.in_flight().first();

@@ -3,6 +3,8 @@
 //
 // An entity tag is "VALUE" or "VALUE.CONTEXT": a hash of what was read and, in a bucket with siblings, the context for
 // a write that replaces it. The context alone would not do, because it changes with every write near the key.
+#include "gateway/dispatch/quorum_route.hpp"
+
 #include "gateway/client/route.hpp"
 #include "gateway/dispatch/multi_key_command.hpp"
 #include "gateway/dispatch/primary_route.hpp"
@@ -28,40 +30,9 @@ client_request quorum_request(request_kind what, const protocol::bucket& bucket,
   request.bucket = bucket.id;
   request.key = key;
   // A write without a context replaces the siblings that a quorum read sees.
-  request.read_first = (what == request_kind::put || what == request_kind::remove) && has_siblings(bucket);
+  request.read_first =
+      (what == request_kind::put || what == request_kind::remove) && bucket.conflict != conflict_rule::lww;
   return request;
-}
-
-result<void> quorum_read(call& c) {
-  auto request = quorum_request(request_kind::get, c.client.bucket());
-  request.sizes_only = c.spec.has(flag::metadata_only);
-  if (!c.spec.takes_one_key())
-    return run_on_each_key(c, std::move(request));
-  auto at = static_cast<size_t>(c.spec.keys.begin()->first);
-  CREMA_CHECK(check_key(c.args[at]));
-  request.key = c.args[at];
-  if (c.spec.has(flag::returns_values)) {
-    c.requests.ask(c, std::move(request), on_success([](completion& done) {
-                     done.reply.values.empty() ? done.out.null() : done.out.bulk(done.text());
-                   }));
-    return {};
-  }
-  c.requests.ask(c, std::move(request),
-                 [args = commands::arguments(c.args.begin(), c.args.end()), at](completion& done) {
-                   if (write_long_read(done))
-                     return true;
-                   if (done.reply.status != errc::ok) {
-                     done.write_failure();
-                     return true;
-                   }
-                   std::vector<std::optional<client_value>> values(at + 1);
-                   done.command.sizes_reads = true;
-                   done.requests.in_flight().note_read_size(done.text().size());
-                   if (!done.reply.values.empty())
-                     values[at] = std::move(done.reply.values.front());
-                   return run_on_values(done, args, std::move(values));
-                 });
-  return {};
 }
 
 result<void> check_unconditional(const call& c, const commands::put_options& options) {
@@ -191,7 +162,9 @@ std::string version_of(const std::vector<client_value>& values) {
 class quorum_route : public route {
 public:
   unexpected refusal(const command& spec) const override {
-    return needs_strong_bucket(to_upper(spec.name.substr(0, spec.name.find('|'))));
+    return needs_strong_bucket(to_upper(spec.name.substr(0, spec.name.find('|'))),
+                               spec.has(flag::converges) && spec.takes_keys() ? R"(, or one with "conflict": "crdt")"
+                                                                              : "");
   }
 
   bool can_explain(const command& spec, size_t argument_count) const override {
@@ -278,6 +251,41 @@ public:
 };
 
 } // namespace
+
+result<void> quorum_read(call& c, std::string selection) {
+  auto request = quorum_request(request_kind::get, c.client.bucket());
+  request.value = std::move(selection);
+  request.sizes_only = c.spec.has(flag::metadata_only);
+  if (!c.spec.takes_one_key())
+    return run_on_each_key(c, std::move(request));
+  auto at = static_cast<size_t>(c.spec.keys.begin()->first);
+  CREMA_CHECK(check_key(c.args[at]));
+  request.key = c.args[at];
+  if (c.spec.has(flag::returns_values)) {
+    c.requests.ask(c, std::move(request), on_success([](completion& done) {
+                     if (holds_collection(done.reply))
+                       return done.out.error(commands::wrong_type().value().text);
+                     done.reply.values.empty() ? done.out.null() : done.out.bulk(done.text());
+                   }));
+    return {};
+  }
+  c.requests.ask(c, std::move(request),
+                 [args = commands::arguments(c.args.begin(), c.args.end()), at](completion& done) {
+                   if (write_long_read(done))
+                     return true;
+                   if (done.reply.status != errc::ok) {
+                     done.write_failure();
+                     return true;
+                   }
+                   std::vector<std::optional<client_value>> values(at + 1);
+                   done.command.sizes_reads = true;
+                   done.requests.in_flight().note_read_size(done.text().size());
+                   if (!done.reply.values.empty())
+                     values[at] = std::move(done.reply.values.front());
+                   return run_on_values(done, args, std::move(values));
+                 });
+  return {};
+}
 
 const route& eventual_route() {
   static const quorum_route instance;

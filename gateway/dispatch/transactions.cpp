@@ -2,6 +2,7 @@
 
 #include "gateway/client/route.hpp"
 #include "gateway/dispatch/accounting.hpp"
+#include "gateway/dispatch/convergent_route.hpp"
 #include "gateway/dispatch/dump_guard.hpp"
 #include "gateway/dispatch/listing.hpp"
 #include "gateway/dispatch/peer_step.hpp"
@@ -42,6 +43,8 @@ result<void> queue_command(call& c) {
   if (data == nullptr)
     return fail("ERR " + to_upper(c.spec.name) +
                 " cannot be a part of a transaction: send it before MULTI or after EXEC");
+  if (c.client.via().is_convergent())
+    return c.client.via().run(c);
   if (data->as_listing != nullptr && !c.client.bucket().in_one_partition && !c.env.facts().may_cross_partitions())
     return fail("ERR " + std::string(c.spec.name) +
                 " is about all partitions: send it outside MULTI, or use a bucket with \"transactions\": \"bucket\"");
@@ -202,7 +205,7 @@ result<void> run_multi(call& c) {
   if (multi.open)
     return fail("ERR MULTI calls can not be nested");
   if (!c.client.in_dump_guard) {
-    multi.open = c.client.via().is_atomic();
+    multi.open = c.client.via().serves(c.spec);
     multi.refused = !multi.open;
   }
   if (multi.refused)
@@ -242,6 +245,11 @@ result<void> run_exec(call& c) {
   finish.lookups.reserve(multi.commands.size());
   for (const auto& args : multi.commands)
     finish.lookups.push_back(count_queued(c.client.stats, args.front()));
+  if (c.client.via().is_convergent()) {
+    auto encoded = protocol::strong::encode(protocol::strong::request{std::move(multi.commands), true, {}});
+    c.requests.ask(c, convergent_request(c.client.bucket(), multi.first_key, std::move(encoded)), std::move(finish));
+    return {};
+  }
   CREMA_TRY(auto complete, with_flushall(c, multi.commands, std::move(finish)));
   ask_primary(c, {std::move(multi.commands), true, std::move(multi.watched)}, multi.first_key, std::move(complete),
               multi.crosses);
@@ -327,7 +335,7 @@ void note_rejected(client_state& client, const command* spec, bool was_run) {
 void add_transaction_commands(command_table& table) {
   using namespace commands::row_terms;
   // clang-format off
-  table.add("transactions", "transaction", {
+  table.add("transactions", "transaction", converges, {
     {"discard", 1, noscript | any_time | fast | allow_busy | strong_only | controls_transaction, {}, run_discard,
      "2.0.0", "Discard the commands queued after MULTI"},
     {"exec", 1, noscript | any_time | skip_slowlog | strong_only | barrier | controls_transaction | ends_transaction,
@@ -336,6 +344,8 @@ void add_transaction_commands(command_table& table) {
      "Begin a transaction"},
     {"unwatch", 1, noscript | any_time | fast | allow_busy | strong_only | ends_work | at_exec, {}, run_unwatch,
      "2.2.0", "Forget the watched keys"},
+  });
+  table.add("transactions", "transaction", {
     {"watch", -2, noscript | any_time | fast | allow_busy | strong_only | controls_transaction | watches, keys_from(1,
      read_only), run_watch, "2.2.0", "Make EXEC fail if one of the keys changes"},
   });

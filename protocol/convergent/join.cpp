@@ -1,7 +1,7 @@
 // The join of two objects is one walk over their sorted slots. A cell stays if both have it, or if the other has not
 // seen its dot. Runs always stay, and each of their two marks joins by the higher counter.
+#include "protocol/convergent/causes.hpp"
 #include "protocol/convergent/summary.hpp"
-#include "protocol/data/past.hpp"
 
 #include <algorithm>
 
@@ -94,7 +94,7 @@ slot_writer join_heads(join_side& a, join_side& b, size_t expected_bytes) {
   std::string seen, past, omitted;
   object_head head{form::object, x.past.empty() ? y.past : x.past, join_seen(x.seen, a.of_key, y.seen, b.of_key, seen)};
   if (!x.past.empty() && !y.past.empty())
-    head.past = past = join_pasts(x.past, y.past);
+    head.past = past = join_causes(x.past, y.past);
   if (x.what == form::excerpt || y.what == form::excerpt) {
     auto both = summary::decode(x.summary);
     both.join(summary::decode(y.summary));

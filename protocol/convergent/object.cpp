@@ -1,7 +1,6 @@
 #include "protocol/convergent/object.hpp"
 
 #include "protocol/convergent/view.hpp"
-#include "protocol/data/past.hpp"
 
 #include <algorithm>
 
@@ -45,7 +44,7 @@ bool visit_object(std::string_view object, VisitSeen visit_seen, VisitSlot visit
   };
   slot_reader in{object};
   const auto& head = in.head();
-  if (head.what == form::intent || !accepts(head.seen) || (!head.past.empty() && !past::is_valid(head.past)))
+  if (head.what == form::intent || !accepts(head.seen))
     return false;
   for (slot_content content; in.more(); in.next()) {
     in.decode(content);

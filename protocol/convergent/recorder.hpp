@@ -1,5 +1,5 @@
-// Runs the ordinary handlers on a copy of one key, and records their changes as a draft. The row of a command says which
-// members it names, and whether their new values or their differences are written (commands/convergence.hpp).
+// Runs the ordinary handlers on a copy of one key, and records their changes as a draft. The row of a command says
+// which members it names, and whether their new values or their differences are written (commands/convergence.hpp).
 #pragma once
 
 #include "commands/collections/plain_collection.hpp"

@@ -122,8 +122,9 @@ std::optional<key_view> key_view::of(std::string_view bytes, uint64_t at_ms) {
 visible_value key_view::value(const selection* wanted) const {
   if (!exists())
     return {};
-  visible_value found{true, static_cast<uint8_t>(static_cast<int>(shown.kind) - 1), {}, shown.bytes, expires_at,
-                      std::max(shown.time, expiry_time)};
+  visible_value found{true,       static_cast<uint8_t>(static_cast<int>(shown.kind) - 1),
+                      {},         shown.bytes,
+                      expires_at, std::max(shown.time, expiry_time)};
   std::vector<std::pair<uint64_t, commands::plain_member>> members;
   std::forward_list<std::string> computed;
   slot_content content;

@@ -1,6 +1,6 @@
 // What a reader makes of an object at one moment. The newest expiry counts, and once it has passed it hides what was
-// written before its deadline. The key has the type of the newest remaining write. A slot shows its newest cell plus the
-// part of each run that has not been reset.
+// written before its deadline. The key has the type of the newest remaining write. A slot shows its newest cell plus
+// the part of each run that has not been reset.
 #pragma once
 
 #include "protocol/convergent/read.hpp"

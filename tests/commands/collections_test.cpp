@@ -1,6 +1,8 @@
+#include "commands/convergence.hpp"
 #include "commands/numbers.hpp"
 #include "tests/commands/random_collection_commands.hpp"
 #include "tests/commands/redis_process.hpp"
+#include "tests/protocol/convergent/three_owners.hpp"
 #include "tests/protocol/modes/strong/lone_primary.hpp"
 
 #include <gtest/gtest.h>
@@ -164,6 +166,42 @@ void compare_with(const std::optional<std::string>& server, const std::string& a
 }
 
 TEST(Collections, AnswerAsRedisDoes) { compare_with("redis-server", forms::of_redis_7_0, 15'000, 101); }
+
+/// Empty unless a crdt bucket serves the command, and it names one key.
+std::string convergent_key_of(const arguments& args) {
+  const auto* command = data_commands().find_for(args);
+  std::set<std::string> keys;
+  if (command != nullptr && command->has(flag::converges) && command->accepts(args.size()) &&
+      refused_option(*command, {args.begin(), args.end()}).empty())
+    command->for_each_key(args, [&](size_t i, unsigned /*use*/) { keys.insert(args[i]); });
+  return keys.size() == 1 ? *keys.begin() : "";
+}
+
+/// Each command reaches two of three owners, so their states always differ.
+TEST(Collections, AnswerAsRedisDoesWhenConvergent) {
+  for (uint32_t seed = 1; seed <= 3; ++seed) {
+    redis_process redis;
+    ASSERT_TRUE(redis.connected());
+    auto is_7_0 = redis.is_7_0();
+    small_limits limits{seed};
+    protocol::convergent::three_owners bucket;
+    random_collection_commands random{seed,
+                                      std::string{forms::of_redis_7_0} +
+                                          "incrby n I;decr n;incrbyfloat n F;get n;strlen n;set n I;expire K -1;"};
+    for (size_t i = 0; i < 8000; ++i) {
+      if (i % 100 == 0)
+        bucket.heal();
+      auto args = random.next();
+      auto key = convergent_key_of(args);
+      if (key.empty())
+        continue;
+      auto ours = as_read(bucket.ask({i % 3, (i + 1) % 3}, key, {args}), false), theirs = redis.ask(args);
+      is_7_0 ? bridge_to_redis_7_0(redis, args, ours, theirs) : bridge_to_later_redis(args, ours, theirs);
+      ASSERT_EQ(comparable(ours, args), comparable(theirs, args))
+          << "seed " << seed << ", command " << i << ": " << testing::PrintToString(args);
+    }
+  }
+}
 
 TEST(Collections, AnswerAsRedis74Does) {
   compare_with(newer_server("redis74"), std::string{forms::of_redis_7_0} + forms::of_redis_7_4, 15'000, 101);

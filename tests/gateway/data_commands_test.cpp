@@ -152,7 +152,9 @@ TEST(DataCommands, WhatNeedsAStrongBucketIsRefused) {
   EXPECT_EQ(d.call({"SET", "k", "v", "EX", "1", "XX"}), strong_bucket_needed("SET with XX"));
   EXPECT_EQ(d.call({"SET", "k", "v", "get"}), strong_bucket_needed("SET with GET"));
   EXPECT_EQ(d.call({"SET", "k", "v", "KEEPTTL"}), strong_bucket_needed("SET with KEEPTTL"));
-  for (const std::string name : {"INCR", "DECR", "APPEND", "SETNX", "GETSET", "GETDEL", "WATCH", "MSETNX", "INCRBY"})
+  for (const std::string name : {"INCR", "DECR", "INCRBY", "SADD"})
+    EXPECT_EQ(d.call({name, "k", "1"}), strong_bucket_needed(name, R"(, or one with "conflict": "crdt")"));
+  for (const std::string name : {"APPEND", "SETNX", "GETSET", "GETDEL", "WATCH", "MSETNX"})
     EXPECT_EQ(d.call({name, "k", "1"}), strong_bucket_needed(name));
   EXPECT_TRUE(d.port.open.empty());
 }

@@ -96,9 +96,9 @@ inline client_reply count_reply(uint64_t count) {
   return reply;
 }
 
-inline std::string strong_bucket_needed(const std::string& what) {
-  return "-ERR " + what +
-         " needs a strong bucket: SELECT one, or create one with `crema ctl bucket create NAME mode=strong`\r\n";
+inline std::string strong_bucket_needed(const std::string& what, const std::string& or_else = "") {
+  return "-ERR " + what + " needs a strong bucket" + or_else +
+         ": SELECT one, or create one with `crema ctl bucket create NAME mode=strong`\r\n";
 }
 
 inline client_reply error_reply(errc status, std::string why = "") {
