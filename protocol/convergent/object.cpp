@@ -1,5 +1,6 @@
 #include "protocol/convergent/object.hpp"
 
+#include "protocol/convergent/causes.hpp"
 #include "protocol/convergent/view.hpp"
 
 #include <algorithm>
@@ -44,7 +45,7 @@ bool visit_object(std::string_view object, VisitSeen visit_seen, VisitSlot visit
   };
   slot_reader in{object};
   const auto& head = in.head();
-  if (head.what == form::intent || !accepts(head.seen))
+  if (head.what == form::intent || !accepts(head.seen) || !causes::decode(head.past))
     return false;
   for (slot_content content; in.more(); in.next()) {
     in.decode(content);

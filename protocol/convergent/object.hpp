@@ -33,7 +33,7 @@ std::optional<uint64_t> digest(std::string_view object);
 
 /// The key's `seen`. For an expanded object this is the context of the read.
 std::optional<dot_clock> context_of(std::string_view object);
-/// The encoded dependencies (protocol/data/past.hpp). Empty if there are none, or if the object is malformed.
+/// The encoded dependencies (causes.hpp). Empty if there are none, or if the object is malformed.
 std::string_view past_in(std::string_view object);
 /// Replaces the dependencies. @returns empty bytes if nothing is left.
 std::optional<std::string> with_past(std::string_view object, std::string_view past);

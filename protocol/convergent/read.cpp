@@ -4,6 +4,8 @@
 #include "commands/convergence.hpp"
 #include "protocol/convergent/view.hpp"
 
+#include <xxhash.h>
+
 #include <algorithm>
 
 namespace crema::protocol::convergent {
@@ -19,6 +21,15 @@ bool belongs_in_excerpt(const selection& wanted, const slot_name& name, const sl
   auto is_computed = name.kind == slot_kind::string && (!content.runs.empty() || content.cells.size() > 1);
   return name.kind == slot_kind::expiry || is_named(wanted, name) || (wanted.with_runs && !content.runs.empty()) ||
          (wanted.with_size && is_computed);
+}
+
+/// Names one cell or run of a visible slot. A run that is live at all owners is live in their join, whatever its
+/// totals.
+uint64_t witness_of(const slot_name& name, const slot_content& content) {
+  auto is_run = content.cells.empty();
+  const auto& id = is_run ? content.runs.front().id : content.cells.front().id;
+  const uint64_t words[] = {id.replica, id.counter, is_run ? 1U : 0U};
+  return XXH3_64bits_withSeed(name.member.data(), name.member.size(), XXH3_64bits(words, sizeof words));
 }
 
 /// Keeps the smallest hashes, so that owners with similar states choose the same slots.
@@ -94,7 +105,7 @@ std::optional<std::string> excerpt(std::string_view object, std::string_view enc
     if (is_exact)
       omitted_hash = hash_of(slot, omitted_hash);
     else
-      add_witness(omitted.witnesses, hash_of(slot, 0));
+      add_witness(omitted.witnesses, witness_of(slot.name, content));
   }
   if (!in.ok())
     return std::nullopt;
