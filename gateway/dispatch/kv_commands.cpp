@@ -111,6 +111,7 @@ result<void> run_kv_put(call& c) {
   CREMA_CHECK(check_value(c.args[2]));
   CREMA_TRY(auto request, parse_kv_request(c, client_request::kind::put, 3));
   request.value = c.args[2];
+  request.read_first = c.client.bucket().is_convergent();
   c.requests.ask(c, std::move(request), reply_context(vnode_of(c)));
   return {};
 }

@@ -1,0 +1,331 @@
+// Requests for a crdt bucket, on the coordinators and replicas of three owners. The test carries their messages.
+#include "actors/replica/shard.hpp"
+#include "actors/request/request_table.hpp"
+#include "protocol/convergent/causes.hpp"
+#include "protocol/convergent/object.hpp"
+#include "protocol/convergent/read.hpp"
+#include "protocol/modes/strong/request.hpp"
+#include "protocol/sync/scrub.hpp"
+#include "storage/memory_store.hpp"
+#include "tests/actors/causal_env.hpp"
+#include "tests/actors/recording_port.hpp"
+
+#include <gtest/gtest.h>
+
+#include <deque>
+
+namespace crema::convergent_replication_test {
+namespace {
+
+namespace convergent = protocol::convergent;
+using command = std::vector<std::string_view>;
+using protocol::dot_clock;
+
+constexpr vnode_id here{0, 0};
+constexpr uint64_t start_ms = 1'700'000'000'000;
+constexpr timestamp far_horizon = from_micros((start_ms + 60'000) * 1000);
+
+struct owner {
+  owner(const env_ptr& env, replica_id self) : replica(env, store, self, 0, 1, {}), table(env, port, {}) {}
+
+  std::shared_ptr<storage::store> store = storage::open_memory(storage::make_memory_disk());
+  shard replica;
+  recording_port port;
+  request_table table;
+};
+
+struct ConvergentBucket : testing::Test {
+  void start(const char* mode, uint32_t r, uint32_t w) {
+    for (uint32_t i = 0; i < 3; ++i) {
+      auto env = std::const_pointer_cast<node_env>(causal_env());
+      auto ring = std::make_shared<protocol::ring>(*env->first_ring);
+      ring->buckets[0].mode = *protocol::mode_named(mode);
+      ring->buckets[0].conflict = conflict_rule::crdt;
+      ring->buckets[0].set({3, r, w});
+      env->first_ring = ring;
+      env->self = node_id{i};
+      env->own_time = [this] { return now; };
+      auto& x = owners.emplace_back(env, i + 1);
+      x.replica.bootstrap({here}, nobody);
+      for (uint32_t peer = 0; peer < 3; ++peer)
+        x.table.on_node(node_id{peer}, true, "heard");
+    }
+  }
+
+  std::vector<replica_answer> handle(size_t to, const std::vector<replica_op>& sent) {
+    std::vector<replica_answer> answers;
+    answer_fn collect = [&answers](size_t, replica_answer a) { answers.push_back(std::move(a)); };
+    std::vector<replica_op> ops;
+    EXPECT_TRUE(decode(encode(sent), ops));
+    for (auto& op : ops)
+      owners[to].replica.handle(0, std::move(op), collect);
+    EXPECT_TRUE(owners[to].replica.flush(collect).ok());
+    bytes += encode(sent).size() + encode(answers).size();
+    return answers;
+  }
+  /// One round trip of each coordinator, with one batch per replica.
+  void exchange() {
+    for (auto& x : owners) {
+      std::map<node_id, std::vector<replica_op>> batches;
+      for (auto& [to, op] : std::exchange(x.port.sent, {}))
+        (op.what == replica_op::kind::apply && deaf.count(to_index(to)) > 0 ? withheld : batches[to]).push_back(op);
+      for (const auto& [to, ops] : batches)
+        for (auto& a : handle(to_index(to), ops))
+          x.table.on_answer(to, std::move(a), now);
+      for (const auto& wanted : std::exchange(x.port.repairs, {}))
+        catch_up(to_index(wanted.stale), to_index(wanted.source));
+    }
+  }
+  void deliver() {
+    for (int round = 0; round < 12; ++round) {
+      exchange();
+      now += std::chrono::milliseconds{2};
+      for (auto& x : owners)
+        if (x.port.sent.empty())
+          x.table.on_time(now);
+    }
+  }
+  void submit(size_t at, client_request r) {
+    r.key = "k";
+    r.partition = here.partition;
+    owners[at].table.on_request(nullptr, std::move(r), now);
+  }
+  void begin(size_t at, const command& args) {
+    client_request r;
+    r.what = client_request::kind::amend;
+    r.value = protocol::strong::encode_command(args);
+    submit(at, std::move(r));
+  }
+  client_reply reply_of(size_t at) {
+    deliver();
+    return std::exchange(owners[at].port.replies, {}).at(0);
+  }
+  int64_t run(size_t at, const command& args) {
+    begin(at, args);
+    auto r = reply_of(at);
+    EXPECT_EQ(r.status, errc::ok) << r.error;
+    return protocol::strong::decode_reply(r.values.at(0).value).value().number;
+  }
+  void catch_up(size_t to, size_t from) {
+    auto request = page_request{}.about(1, here);
+    request.clock = clock(to).encode();
+    auto page = owners[from].replica.pages().make_page(request, nobody, 0).value();
+    bytes += page.bytes();
+    EXPECT_TRUE(owners[to].replica.pages().apply_page(page, nobody));
+  }
+  void clean(size_t at, timestamp horizon, uint64_t expired_everywhere_ms = 0) {
+    settlement all{{{here, {}, horizon, true, expired_everywhere_ms}}, start_ms + 60'000 + ++cleanings, horizon};
+    owners[at].replica.tombstones().settle(all, nobody);
+  }
+  dot_clock clock(size_t at) { return dot_clock::decode(owners[at].replica.clock_of(here).value()).value(); }
+  std::string stored(size_t at) { return owners[at].store->get(here, "k").object.value_or(""); }
+  std::string value(size_t at) { return convergent::visible(stored(at), start_ms).value().value; }
+  void add_members(int from, int to) {
+    std::deque<std::string> members;
+    command args{"SADD", "k"};
+    for (int i = from; i < to; ++i)
+      args.emplace_back(members.emplace_back("member" + std::to_string(i)));
+    EXPECT_EQ(run(0, args), to - from);
+  }
+
+  protocol::monotonic now{};
+  answer_fn nobody = [](size_t, const replica_answer&) {};
+  std::deque<owner> owners;
+  std::set<size_t> deaf; // Deltas for these owners go to `withheld`.
+  std::vector<replica_op> withheld;
+  size_t bytes = 0, cleanings = 0;
+};
+
+TEST_F(ConvergentBucket, CountsIncrementsThatShareABatchWithoutGrowing) {
+  start("eventual", 2, 2);
+  std::vector<size_t> sizes;
+  for (int round = 0; round < 4; ++round) {
+    for (size_t i = 0; i < 15; ++i)
+      begin(i % 3, {"INCR", "k"});
+    deliver();
+    sizes.push_back(stored(0).size());
+  }
+  for (size_t at = 0; at < 3; ++at)
+    EXPECT_EQ(value(at), "60");
+  EXPECT_LE(sizes.back(), sizes.front());
+}
+
+TEST_F(ConvergentBucket, CountsRepeatedAndReorderedDeltasOnce) {
+  start("eventual", 2, 2);
+  deaf = {2};
+  EXPECT_EQ(run(0, {"INCRBY", "k", "5"}), 5);
+  EXPECT_EQ(run(0, {"INCRBY", "k", "2"}), 7);
+  handle(2, {withheld.at(1), withheld.at(0), withheld.at(1)});
+  EXPECT_EQ(value(2), "7");
+}
+
+TEST_F(ConvergentBucket, AsksNoSecondOwnerAfterTheDotSourceIsLost) {
+  start("eventual", 2, 2);
+  begin(0, {"INCR", "k"});
+  exchange();
+  auto [source, put] = std::exchange(owners[0].port.sent, {}).at(0);
+  ASSERT_EQ(put.what, replica_op::kind::put);
+  owners[0].table.on_node(source, false, "lost");
+  EXPECT_TRUE(owners[0].port.sent.empty());
+  EXPECT_TRUE(reply_of(0).outcome_unknown);
+}
+
+TEST_F(ConvergentBucket, SendsNoMoreBytesForALargerSetWhileOwnersDiffer) {
+  start("eventual", 2, 2);
+  auto bytes_of_write = [this](std::string_view missed, std::string_view member) {
+    deaf = {2};
+    run(0, {"SADD", "k", missed});
+    deaf.clear();
+    bytes = 0;
+    EXPECT_EQ(run(2, {"SADD", "k", missed, member}), 1);
+    return bytes;
+  };
+  add_members(0, 200);
+  auto small = bytes_of_write("a", "b");
+  add_members(200, 2000);
+  EXPECT_LT(bytes_of_write("c", "d"), small * 3 / 2);
+}
+
+TEST_F(ConvergentBucket, KeepsNothingOfRemovedMembers) {
+  start("eventual", 2, 2);
+  run(0, {"SADD", "k", "stays"});
+  auto before = stored(1);
+  run(1, {"SADD", "k", "a", "b"});
+  EXPECT_EQ(run(2, {"SREM", "k", "a", "b"}), 2);
+  EXPECT_EQ(stored(1), before);
+}
+
+TEST_F(ConvergentBucket, CatchUpRevivesNoMemberThatSharesADot) {
+  start("eventual", 1, 1);
+  run(0, {"SADD", "k", "a", "b", "c"});
+  deaf = {0, 1, 2};
+  run(0, {"SREM", "k", "a"});
+  run(1, {"SREM", "k", "b"});
+  catch_up(0, 1);
+  catch_up(1, 0);
+  EXPECT_EQ(run(0, {"SCARD", "k"}), 1);
+  EXPECT_EQ(stored(0), stored(1));
+}
+
+TEST_F(ConvergentBucket, CollectsAResetRunAtTheHorizonAndForGood) {
+  start("eventual", 2, 2);
+  run(0, {"INCR", "k"});
+  auto backup = stored(0);
+  auto backup_clock = clock(0);
+  run(1, {"DEL", "k"});
+  clean(0, 1);
+  EXPECT_NE(stored(0), "");
+  clean(0, far_horizon);
+  EXPECT_EQ(stored(0), "");
+  EXPECT_EQ(protocol::vnode(here, conflict_rule::crdt, 1, clock(0)).joined("", backup, backup_clock), "");
+}
+
+TEST_F(ConvergentBucket, PurgesByAWriteOfTheFirstOwnerWhenNoPersistCanBeMissing) {
+  start("eventual", 2, 2);
+  run(0, {"SADD", "k", "a"});
+  run(0, {"PEXPIRE", "k", "100"});
+  auto before = stored(0);
+  clean(0, far_horizon, start_ms + 99);
+  clean(1, far_horizon, start_ms + 200);
+  EXPECT_EQ(stored(0), before);
+  EXPECT_EQ(stored(1), before);
+  clean(0, far_horizon, start_ms + 200);
+  catch_up(1, 0);
+  EXPECT_EQ(stored(1), "");
+}
+
+TEST_F(ConvergentBucket, ServesPlainRequestsButRefusesAContext) {
+  start("eventual", 2, 2);
+  client_request r;
+  r.what = client_request::kind::put;
+  r.value = "41";
+  submit(0, r);
+  r.context = reply_of(0).context;
+  EXPECT_EQ(run(1, {"INCR", "k"}), 42);
+  submit(0, r);
+  EXPECT_EQ(reply_of(0).status, errc::invalid_context);
+  submit(2, {});
+  EXPECT_EQ(reply_of(2).values.at(0).value, "42");
+  EXPECT_EQ(owners[0].replica.count_keys(here).value(), 1U);
+  r = {};
+  r.what = client_request::kind::remove;
+  submit(1, r);
+  EXPECT_TRUE(reply_of(1).existed);
+  EXPECT_EQ(owners[0].replica.count_keys(here).value(), 0U);
+}
+
+TEST_F(ConvergentBucket, ScrubRestoresALostObjectAndAnOldTotal) {
+  start("eventual", 2, 2);
+  run(0, {"HINCRBY", "k", "n", "1"});
+  auto old = stored(0);
+  run(0, {"HINCRBY", "k", "n", "1"});
+  run(1, {"HSET", "k", "f", "v"});
+  std::vector<protocol::scrub_copy> copies;
+  for (const auto& object : {old, stored(1), std::string{}})
+    copies.push_back({protocol::hash_content(conflict_rule::crdt, object, 0).held, object});
+  std::vector<protocol::scrub_clocks> clocks(3, {clock(0), clock(0)});
+  auto verdict = protocol::scrub_judge{conflict_rule::crdt, 3, clocks, start_ms}.judge(copies);
+  EXPECT_EQ(verdict.wrong, (std::vector<size_t>{0, 2}));
+  EXPECT_EQ(protocol::restored(conflict_rule::crdt, clock(0), verdict.right), stored(1));
+}
+
+TEST_F(ConvergentBucket, AppliesACausalDeltaOnlyAfterItsCause) {
+  start("causal", 1, 1);
+  deaf = {2};
+  run(0, {"SADD", "k", "question"});
+  run(1, {"SADD", "k", "answer"});
+  EXPECT_EQ(handle(2, {withheld.at(1)}).at(0).status, errc::behind);
+  EXPECT_EQ(stored(2), "");
+  handle(2, {withheld.at(0)});
+  EXPECT_EQ(stored(2), stored(0));
+}
+
+TEST_F(ConvergentBucket, RepairsAnOwnerThatACausalQuorumNeeds) {
+  start("causal", 1, 2);
+  deaf = {2};
+  run(0, {"INCR", "k"});
+  deaf = {1};
+  EXPECT_EQ(run(0, {"INCR", "k"}), 2);
+  EXPECT_EQ(value(2), "2");
+}
+
+TEST_F(ConvergentBucket, CountsOnceIfTheDotSourceLacksWhatWasRead) {
+  start("causal", 3, 1);
+  deaf = {0, 1, 2};
+  for (size_t at = 0; at < 3; ++at)
+    begin(at, {"INCR", "k"});
+  deliver();
+  owners[0].port.replies.clear();
+  deaf.clear();
+  EXPECT_EQ(run(0, {"INCR", "k"}), 4);
+  submit(1, {});
+  deliver();
+  EXPECT_EQ(owners[1].port.replies.back().values.at(0).value, "4");
+}
+
+TEST_F(ConvergentBucket, MakesASessionDependOnARemoval) {
+  start("causal", 1, 1);
+  run(0, {"SADD", "k", "a"});
+  deaf = {2};
+  run(0, {"SREM", "k", "a"});
+  EXPECT_EQ(convergent::causes_of(stored(0)).latest.size(), 1U);
+  submit(1, {});
+  client_request later;
+  later.seen.of_key = reply_of(1).shown;
+  submit(2, later);
+  auto r = reply_of(2);
+  EXPECT_EQ(r.status, errc::ok);
+  EXPECT_TRUE(r.values.empty());
+  clean(0, far_horizon);
+  EXPECT_EQ(stored(0), "");
+}
+
+TEST_F(ConvergentBucket, KeepsOlderReleasesOutOfTheCluster) {
+  protocol::ring ring;
+  ring.buckets.emplace_back().conflict = conflict_rule::crdt;
+  EXPECT_FALSE(ring.is_readable_by(first_with_convergent_types - 1));
+  EXPECT_TRUE(ring.is_readable_by(first_with_convergent_types));
+}
+
+} // namespace
+} // namespace crema::convergent_replication_test
