@@ -43,7 +43,7 @@ public:
 
   /// @param is_over_budget as in keyspace_options. @param was_blocked as keyspace::was_blocked.
   outcome run(const request& x, const full_owners& full, bool is_over_budget = false, bool was_blocked = false);
-  reply run_command(const arguments& args, keyspace& keys);
+  virtual reply run_command(const arguments& args, keyspace& keys);
 
   // For internal commands.
   primary_keys& all() const { return all_; }

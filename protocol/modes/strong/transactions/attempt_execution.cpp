@@ -43,6 +43,20 @@ std::optional<attempt_draft> attempt_execution::draft(const request& x, const fu
   return attempt_.pace.is_guessing() ? std::nullopt : std::optional{std::move(draft_)};
 }
 
+/// A command cannot go on without a page, but the next commands can tell which pages they need. They run without the
+/// earlier changes, because the interrupted command may have left a tree half changed.
+reply attempt_execution::run_command(const arguments& args, keyspace& keys) {
+  try {
+    return execution::run_command(args, keys);
+  } catch (const commands::run_interrupted&) {
+    if (!attempt_.pace.take_guess())
+      throw;
+  }
+  keys.take();
+  keys.pages().take_changes();
+  return {};
+}
+
 /// After a flush, the locks on all partitions cover the changed keys.
 void attempt_execution::divide(const request& x, key_changes changes, keyspace& keys) {
   for (const auto& change : changes) {

@@ -38,6 +38,7 @@ public:
   std::optional<attempt_draft> draft(const request& x, const full_owners& full, bool is_over_budget, bool was_blocked);
 
 private:
+  reply run_command(const arguments& args, keyspace& keys) override;
   std::optional<entry> read(const std::string& key) override;
   std::string read_page(const std::string& name) override;
   std::string new_tree_id() override;

@@ -23,6 +23,7 @@ void fetched_pages::add_children(const commands::garbage& parent) {
 }
 
 void fetched_pages::add(std::string name, std::string body) {
+  asked_.clear();
   bytes_ += body.size();
   pages_.emplace(std::move(name), page{std::move(body)});
 }
@@ -43,6 +44,8 @@ const std::string* fetched_pages::use(const std::string& name) {
 }
 
 std::vector<std::string> fetched_pages::to_fetch(const std::string& name) {
+  if (!asked_.insert(name).second)
+    return {};
   std::vector<std::string> names{name};
   auto place = places_.find(name);
   if (place == places_.end())
@@ -54,7 +57,8 @@ std::vector<std::string> fetched_pages::to_fetch(const std::string& name) {
     for (auto i : {index + distance, index - distance}) { // An index before the first wraps around.
       if (i >= count || guesses_ == 0)
         continue;
-      if (auto sibling = commands::page_name(family.tree_id, family.numbers[i]); pages_.count(sibling) == 0) {
+      if (auto sibling = commands::page_name(family.tree_id, family.numbers[i]);
+          pages_.count(sibling) == 0 && asked_.insert(sibling).second) {
         names.push_back(std::move(sibling));
         --guesses_;
       }

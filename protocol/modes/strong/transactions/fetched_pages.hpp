@@ -7,6 +7,7 @@
 #include "commands/collections/head.hpp"
 
 #include <map>
+#include <set>
 
 namespace crema::protocol::strong {
 
@@ -16,7 +17,7 @@ public:
   void add(std::string name, std::string body);
   /// Null: the page has to be fetched.
   const std::string* use(const std::string& name);
-  /// The missing page, and then those to fetch with it.
+  /// The missing page, and then those to fetch with it. Pages that are on their way are left out.
   std::vector<std::string> to_fetch(const std::string& name);
   size_t bytes() const { return bytes_; }
   /// Frees the pages. Their keys are still locked, so they can be fetched again.
@@ -36,6 +37,7 @@ private:
   void add_children(const commands::garbage& parent);
 
   std::map<std::string, page> pages_;
+  std::set<std::string> asked_; // Since the last answer.
   std::vector<siblings> families_;
   std::map<std::string, std::pair<size_t, size_t>>
       places_; // The index of each known page's family, and that within it.

@@ -86,7 +86,7 @@ bool fetched_records::on_granted(partition_id at, std::string_view data) {
     pages_.add(with_route(at, x.pages.front()), std::move(body));
     x.pages.pop_front();
   }
-  if (!told->pages.empty()) // The others were guesses.
+  if (!told->pages.empty()) // Most others were guesses, and the next run asks for those that it needs.
     x.pages.clear();
   for (auto& one : told->replies) {
     bytes_ += one.bytes();

@@ -61,16 +61,20 @@ void serve_remote_waiter(primary_keys& all, const record_query& query, remote_wa
     told.has_older_offer = told.has_older_offer || all.waits.older_offer(x.ticket, key);
 }
 
-/// The keys that the store or the open entry has, whether they have expired or not. @pre has_few_keys()
-std::set<std::string> all_keys_of(primary_keys& all) {
+/// The keys that the store or the open entry has, whether they have expired or not.
+/// Nothing: they are many, or lie among many deleted ones.
+std::optional<std::set<std::string>> few_keys_of(primary_keys& all) {
+  if (!all.has_few_keys())
+    return std::nullopt;
   std::set<std::string> keys;
-  if (all.open.counts().total().value_or(partition_counts{1}).keys == 0)
-    return keys;
-  all.replica.store.scan({}, [&keys](std::string_view key, std::string_view object) {
+  size_t gaps = 0;
+  all.replica.store.scan({}, [&](std::string_view key, std::string_view object) {
     if (!object.empty())
       keys.emplace(key);
-    return true;
+    return !object.empty() || ++gaps < page_gaps_max();
   });
+  if (gaps == page_gaps_max())
+    return std::nullopt;
   for (const auto& change : all.open.keys())
     keys.insert(change.first);
   return keys;
@@ -121,11 +125,12 @@ void apply_changes(primary_keys& all, std::string_view changes, wall_time wall) 
     return;
   auto x = decode_partition_changes(changes).value(); // A committed change must not be skipped.
   auto& pages = all.open.pages().changes();
-  auto drops_all = x.flushes && !all.has_few_keys();
+  auto few = x.flushes ? few_keys_of(all) : std::nullopt;
+  auto drops_all = x.flushes && !few;
   if (drops_all)
     all.flush();
-  else if (x.flushes)
-    for (const auto& key : all_keys_of(all))
+  if (few)
+    for (const auto& key : *few)
       x.keys.try_emplace(key);
   for (const auto& change : x.keys) {
     auto old = drops_all ? std::nullopt : all.open.read(change.first);
