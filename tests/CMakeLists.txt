@@ -60,7 +60,7 @@ endfunction()
 
 crema_long_test(protocol StrongPartition.LosesNothingAndNeverGoesBack CREMA_SEEDS=200)
 crema_tests(commands crema_scripting crema_protocol fmt::fmt)
-crema_tests(protocol crema_protocol)
+crema_tests(protocol crema_protocol crema_scripting)
 crema_tests(config crema_config)
 crema_long_test(storage RunMemtable.AnswersAsASkipListDoes RC_PARAMS=max_success=20)
 crema_tests(storage crema_storage)

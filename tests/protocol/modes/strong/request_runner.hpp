@@ -26,6 +26,8 @@ public:
       }
       for (auto id : leader->locks().take_released())
         waiting_.release(id, wait_reason::lock);
+      for (auto id : leader->home().take_released())
+        waiting_.release(id, wait_reason::attempt);
       for (auto id : leader->take_released())
         waiting_.release(id, wait_reason::older_client);
       if (!waiting_.has_line({}) || !leader->may_begin(now))
