@@ -54,8 +54,13 @@ std::vector<config::bucket_config> default_buckets(size_t nodes, size_t widest =
           causal_bucket("talks", 8, conflict_rule::siblings, durability::fsync, three),
           strong_bucket("flushed", flushed_bucket, three, true),
           strong_bucket("cached", cached_bucket, three, true),
-          strong_bucket("sharded", sharded_bucket, three, false)};
+          strong_bucket("sharded", sharded_bucket, three, false),
+          bucket("tallies", 12, conflict_rule::crdt, durability::fsync, three),
+          bucket("baskets", 13, conflict_rule::crdt, durability::interval, three, true),
+          causal_bucket("boards", 14, conflict_rule::crdt, durability::interval, three)};
 }
+
+bool suits_all_versions(const config::bucket_config& b) { return protocol::is_oldest(b.mode) && !b.is_convergent(); }
 
 bool is_named(const run_options& o, const config::bucket_config& b) {
   return std::find(o.buckets.begin(), o.buckets.end(), b.name) != o.buckets.end();
@@ -73,9 +78,8 @@ bool has_topology(const run_options& options) {
 
 bool mixes_versions(const run_options& o) {
   auto all = default_buckets(o.nodes);
-  return o.seed % 3 == 1 && std::none_of(all.begin(), all.end(), [&o](const auto& b) {
-           return !protocol::is_oldest(b.mode) && is_named(o, b);
-         });
+  return o.seed % 3 == 1 &&
+         std::none_of(all.begin(), all.end(), [&o](const auto& b) { return !suits_all_versions(b) && is_named(o, b); });
 }
 
 config::cluster_config cluster_of(const run_options& o) {
@@ -96,7 +100,7 @@ config::cluster_config cluster_of(const run_options& o) {
   }
   auto widest = has_topology(o) ? 3 + o.seed / 5 % 3 : 5; // So that there is room to leave.
   for (auto& b : default_buckets(o.nodes, widest))
-    if (o.buckets.empty() ? protocol::is_oldest(b.mode) || !mixes_versions(o) : is_named(o, b))
+    if (o.buckets.empty() ? suits_all_versions(b) || !mixes_versions(o) : is_named(o, b))
       cluster.buckets.push_back(std::move(b));
   random_stream dice{o.seed * 7};
   for (auto& b : cluster.buckets)

@@ -2,6 +2,7 @@
 
 #include "apps/simulation/checkers/calm.hpp"
 #include "apps/simulation/checkers/checkers.hpp"
+#include "apps/simulation/checkers/crdt_oracle.hpp"
 #include "apps/simulation/checkers/stored_vnodes.hpp"
 #include "apps/simulation/checkers/strong_watch.hpp"
 #include "apps/simulation/checkers/time_watch.hpp"
@@ -9,6 +10,7 @@
 #include "apps/simulation/faults/faults.hpp"
 #include "apps/simulation/run_settings.hpp"
 #include "apps/simulation/workloads/collection_load.hpp"
+#include "apps/simulation/workloads/crdt_clients.hpp"
 #include "apps/simulation/workloads/field_clients.hpp"
 #include "apps/simulation/workloads/listings.hpp"
 #include "apps/simulation/workloads/lock_clients.hpp"
@@ -43,8 +45,7 @@ class simulated_run {
 public:
   explicit simulated_run(const run_options& o)
       : options_(o), seeds_(o.seed), world_(world_options(o)),
-        clients_(world_, history_, seeds_.split(),
-                 {o.clients, o.operations_max, [this](size_t node) { faults_.acknowledged(node); }}),
+        clients_(world_, history_, seeds_.split(), client_options()),
         faults_(world_, seeds_.split(), faults_of(o), o.fault_events_max), damages_(seeds_.split()),
         strong_clients_(world_, faults_.log(), seeds_.split(), std::max<size_t>(o.clients / 2, 1)),
         listings_(world_, seeds_.split()), locks_(world_, seeds_.split(), expiry_hooks()),
@@ -58,6 +59,7 @@ public:
     if (!advance(seconds{3}))
       return;
     clients_.start();
+    crdt_clients_.start();
     strong_clients_.start();
     listings_.start();
     locks_.start();
@@ -79,6 +81,7 @@ public:
         return;
     }
     clients_.stop();
+    crdt_clients_.stop();
     strong_clients_.stop();
     listings_.stop();
     locks_.stop();
@@ -106,6 +109,7 @@ public:
     if (!world_.await_answers() || !converged() || !nothing_left() || !gaps_close())
       return;
     clients_.read_everything();
+    crdt_clients_.read_everything();
     listings_.list_everything(members());
     clients_.use_dropped();
     strong_clients_.use_everything(members());
@@ -144,6 +148,10 @@ private:
     if (!has_topology(o))
       kinds.erase(fault_kind::topology);
     return kinds;
+  }
+
+  workload::options client_options() {
+    return {options_.clients, options_.operations_max, [this](size_t node) { faults_.acknowledged(node); }};
   }
 
   bool advance(sim_time by) { return world_.run_until(world_.now() + by); }
@@ -476,6 +484,7 @@ private:
     check_reads(e, m, out);
     check_writes(e, m, out);
     check_sets(e, m, out);
+    check_crdt_replies(e, m, listings_.pages(), out);
     check_listings(e, m, listings_.pages(), out);
     stores(e, m, out);
     check_lww_order(e, m, out);
@@ -521,6 +530,7 @@ private:
   field_clients fields_;
   transaction_clients transactions_{world_, seeds_.split(),
                                     sim_time{seconds{12}} / std::max<size_t>(options_.clients, 1)};
+  crdt_clients crdt_clients_{world_, history_, seeds_.split(), client_options()};
   time_watch times_{world_};
   calm calm_{{}, 0};
   scrubs scrubs_{world_};

@@ -90,8 +90,7 @@ void sync_planner::plan_settling(own_vnode& v, const std::optional<times>& all, 
   auto told = v.horizon;
   auto is_convergent = v.facts.has_due_entries && ring_->find_bucket(v.note.id.bucket)->is_convergent();
   // Whoever asks a temporary vnode must not be shown what owners have removed for good.
-  if (v.facts.has_due_entries &&
-      (!temporary_somewhere(v.note.id) || (is_convergent && planted(bug::reset_collected_beside_hints)))) {
+  if (v.facts.has_due_entries && (!temporary_somewhere(v.note.id) || planted(bug::reset_collected_beside_hints))) {
     // Two rounds, so that what was known when the times were read is stable by now. And two of these: an owner that had
     // not heard of a tombstone may have amended what it replaces. Nobody does when all have it, so that the next
     // round has the last of these amendments, and none comes back when the tombstone is gone.

@@ -207,6 +207,8 @@ void check_listings(const evidence& e, const model& m, const std::vector<listed_
     if (!std::is_sorted(page.told.keys.begin(), page.told.keys.end()) ||
         !std::is_sorted(page.told.versions.begin(), page.told.versions.end(), by_key))
       out.push_back({"keys are listed in order", "a page is not in the order of its keys", page.completed});
+    if (e.bucket(page.asked.bucket).is_convergent()) // See check_crdt_replies().
+      continue;
     operation read;
     read.node = page.node;
     read.request.bucket = page.asked.bucket;

@@ -1,5 +1,7 @@
 #include "apps/simulation/checkers/checkers.hpp"
+#include "apps/simulation/checkers/crdt_oracle.hpp"
 #include "apps/simulation/checkers/stored_vnodes.hpp"
+#include "protocol/convergent/object.hpp"
 
 #include <fmt/format.h>
 
@@ -87,6 +89,11 @@ public:
       report(fmt::format("dot {}, which nobody named", show(*here.begin())));
   }
 
+  void check_crdt(const std::optional<std::string>& stored) {
+    if (auto fault = fault_of_object(e_, k_, clock_, stored.value_or("")); !fault.empty())
+      report(fault);
+  }
+
 private:
   /// A value that expires may have been emptied (protocol::vnode::empty_expired).
   template <class Stored>
@@ -123,6 +130,8 @@ void check_store(const evidence& e, const model& m, size_t node, const storage::
       auto stored = store.get(place, k->key).object;
       if (e.bucket(vnode.bucket).conflict == conflict_rule::lww)
         check.check_register(stored);
+      else if (e.bucket(vnode.bucket).is_convergent())
+        check.check_crdt(stored);
       else
         check.check_siblings(stored);
       expected.insert(k->key);
@@ -152,6 +161,8 @@ std::map<vnode_id, stored_vnode> by_id(std::vector<stored_vnode> vnodes) {
 /// The values that a read sees at `now_ms`; tombstones do not count.
 std::string state_of(const storage::store& store, vnode_id vnode, const key_model& k, uint64_t now_ms) {
   auto stored = protocol::without_past(store.get(vnode, k.key).object.value_or(""));
+  if (auto x = crdt_state::decode(stored))
+    return x->text();
   if (auto x = protocol::decode_lww(stored))
     return x->tombstone || protocol::expired(x->expires_at, now_ms) ? std::string{} : stored;
   auto x = protocol::decode_siblings(stored);
@@ -168,7 +179,9 @@ std::string state_of(const storage::store& store, vnode_id vnode, const key_mode
 std::string shown(const std::string& object) {
   if (auto x = protocol::decode_lww(object))
     return show(x->id);
-  std::string text;
+  if (!object.empty() && object.front() == '[') // As crdt_state::text().
+    return object;
+  auto text = crdt_state::decode(object).value_or(crdt_state{}).text();
   if (auto x = protocol::decode_siblings(object)) {
     for (const auto& s : x->siblings)
       text += (text.empty() ? "" : " ") + show(s.id);
@@ -252,6 +265,8 @@ namespace {
 
 /// A past, a tombstone, an expired value, alone or beside others, or the context of a removed key.
 bool has_tombstone(std::string_view object, const protocol::dot_clock& known, uint64_t now_ms) {
+  if (protocol::convergent::is_object(object))
+    return !protocol::convergent::past_in(object).empty() || has_crdt_remains(object, known, now_ms);
   if (!protocol::past_of(object).empty())
     return true;
   if (auto x = protocol::decode_lww(object))

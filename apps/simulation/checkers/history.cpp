@@ -1,5 +1,6 @@
 #include "apps/simulation/checkers/history.hpp"
 
+#include "apps/simulation/checkers/crdt_effect.hpp"
 #include "base/text.hpp"
 
 #include <fmt/format.h>
@@ -30,6 +31,7 @@ void history::complete(size_t index, const client_reply& reply, sim_time now, ui
   op.error = reply.error;
   op.values = reply.values;
   op.context = reply.context;
+  op.written = reply.written;
   op.existed = reply.existed;
   op.latest = reply.latest;
   op.end_order = ++order_;
@@ -120,6 +122,10 @@ std::string describe(const operation& op, const config::cluster_config& cluster)
               : op.request.what == client_request::kind::amend
                   ? fmt::format("had {} expire at {}", where, op.request.expires_at)
                   : fmt::format("wrote {} to {}", write_name(op.request.value), where);
+  if (bucket != nullptr && bucket->is_convergent() && !op.is_read()) {
+    auto text_of = [](const auto& args) { return fmt::format("{}", fmt::join(args, " ")); };
+    what = fmt::format("ran '{}' on {}", joined(crdt_commands_of(op.request), "; ", text_of), where);
+  }
   auto ended = op.result == outcome::pending ? std::string{"never answered"}
                : op.result == outcome::ok
                    ? fmt::format("{} at {}", op.is_read() ? "answered" : "acknowledged", show(op.completed))

@@ -37,10 +37,13 @@ struct operation {
   std::string error;
   std::vector<client_value> values;
   protocol::dot_clock context; ///< Of the reply.
+  dot written{};               ///< Of the reply, in a crdt bucket.
   timestamp latest = 0;        ///< Of the reply, in a bucket with sessions: the time of what was read or written.
   bool in_session = false;     ///< It was told what its client had seen.
   uint64_t begin_order = 0, end_order = 0; ///< Among all beginnings and ends; 0: it has not ended.
   bool existed = false;                    ///< As the reply to a write that reads first said.
+  /// The context may name increments that no answering replica had, because a removal of the key has overtaken them.
+  bool has_wider_context = false;
 
   bool is_read() const { return request.what == client_request::kind::get; }
   bool acknowledged() const { return result == outcome::ok && !is_read(); }
@@ -54,6 +57,7 @@ public:
   size_t invoke(operation op);
   void complete(size_t index, const client_reply& reply, sim_time now, uint64_t wall_ms);
   void lose(size_t index, sim_time now, uint64_t wall_ms);
+  void widen_context(size_t index) { operations_[index].has_wider_context = true; }
   /// For hand-made histories.
   void add(operation op);
 

@@ -1,5 +1,6 @@
 #include "apps/simulation/checkers/model.hpp"
 
+#include "apps/simulation/checkers/crdt_state.hpp"
 #include "apps/simulation/checkers/match_removes.hpp"
 #include "protocol/modes/strong/request.hpp"
 
@@ -25,8 +26,10 @@ std::string name_of(const key_model& k, const evidence& e) {
 
 std::string name_of(const write_record& w, const evidence& e) {
   return fmt::format("{} (dot {}, named by {} at {})",
-                     w.remove ? std::string{"a remove"} : std::string{write_name(w.value)}, show(w.id),
-                     e.cluster.nodes[w.dot_source].name, show(w.at));
+                     w.delta    ? "a delta"
+                     : w.remove ? "a remove"
+                                : write_name(w.value),
+                     show(w.id), e.cluster.nodes[w.dot_source].name, show(w.at));
 }
 
 model::model(const evidence& e, findings& out) {
@@ -37,6 +40,13 @@ model::model(const evidence& e, findings& out) {
     auto& k = keys_[{op.request.bucket, op.request.key}];
     k.bucket = op.request.bucket;
     k.key = op.request.key;
+    if (e.bucket(k.bucket).is_convergent()) {
+      k.requests.push_back(i);
+      for (auto& w : k.writes)
+        if (op.acknowledged() && w.id == op.written)
+          w.operation = i;
+      continue;
+    }
     if (op.is_read() && op.result == outcome::ok)
       k.reads.push_back(i);
     if (op.acknowledged())
@@ -48,6 +58,8 @@ model::model(const evidence& e, findings& out) {
     k.owners = e.owners(k.bucket, k.key);
     if (e.ownerships)
       k.ownerships = e.ownerships(k.bucket, k.key);
+    if (e.bucket(k.bucket).is_convergent())
+      continue;
     assign(e, k, out);
     match_removes(e, k, out);
   }
@@ -73,7 +85,9 @@ void model::decode(const evidence& e, findings& out) {
     auto lww = e.bucket(vnode.bucket).conflict == conflict_rule::lww;
     auto object = lww ? protocol::decode_lww(named.delta) : std::nullopt;
     auto set = lww ? std::nullopt : protocol::decode_siblings(named.delta);
-    if (object) {
+    if (e.bucket(vnode.bucket).is_convergent()) { // A malformed delta fails the checks as an empty one.
+      w.delta = std::make_shared<crdt_state>(crdt_state::decode(named.delta).value_or(crdt_state{}));
+    } else if (object) {
       w.remove = object->tombstone;
       w.time = object->time;
       w.expires_at = object->expires_at;
@@ -100,7 +114,7 @@ void model::decode(const evidence& e, findings& out) {
     std::sort(k.writes.begin(), k.writes.end(),
               [](const auto& a, const auto& b) { return std::tie(a.at, a.id) < std::tie(b.at, b.id); });
     for (auto& w : k.writes)
-      for (size_t i = 0; i < k.writes.size(); ++i)
+      for (size_t i = 0; i < k.writes.size() && !w.delta; ++i)
         if (k.writes[i].replaces.contains(w.id))
           w.replaced_by.push_back(i);
   }

@@ -28,6 +28,8 @@ struct evidence {
   const config::bucket_config& bucket(bucket_id id) const;
 };
 
+struct crdt_state;
+
 /// One named write, decoded.
 struct write_record {
   dot id;
@@ -43,6 +45,7 @@ struct write_record {
   size_t operation = history::none; ///< The client's request; unknown of removes, which have no name.
   bool closed = false;              ///< Lost everywhere; in the end its dot is known as a write without effect.
   std::vector<size_t> replaced_by;  ///< Indexes of the writes that have this one in `replaces`.
+  std::shared_ptr<const crdt_state> delta{}; ///< In a crdt bucket, in place of the value and `replaces`.
 
   protocol::write_place place() const { return amends.time != 0 ? amends : protocol::write_place{time, id}; }
   /// By the write that first had the value, then by its own time.
@@ -59,6 +62,7 @@ struct key_model {
   std::vector<size_t> owners; ///< Nodes; in the end.
   std::vector<world::ownership> ownerships{};
   std::vector<write_record> writes; ///< In the order in which they were named.
+  std::vector<size_t> requests{};   ///< All operations in a crdt bucket, which leaves the following lists empty.
   std::vector<size_t> reads;        ///< Operations that were answered with values.
   std::vector<size_t> confirmed;    ///< Operations that were acknowledged.
   std::vector<size_t> removes;      ///< Operations that asked for one, however they ended.

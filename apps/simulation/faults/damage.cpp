@@ -1,6 +1,7 @@
 #include "apps/simulation/faults/damage.hpp"
 
 #include "apps/simulation/checkers/stored_vnodes.hpp"
+#include "protocol/convergent/slot.hpp"
 
 #include <fmt/format.h>
 
@@ -10,8 +11,29 @@ namespace crema::simulation {
 
 namespace {
 
+/// Changes each assigned value and each total.
+std::optional<std::string> rotten_crdt(const std::string& object) {
+  namespace convergent = protocol::convergent;
+  convergent::slot_reader in{object};
+  convergent::slot_writer out{in.head()};
+  for (convergent::slot_content content; in.more(); in.next()) {
+    in.decode(content);
+    auto type = in.slot().name.kind;
+    for (auto& x : content.cells)
+      if (type != convergent::slot_kind::expiry && type != convergent::slot_kind::set)
+        x.value = "66666666"; // It has the size of a score.
+    for (auto& x : content.runs)
+      x.last.total += convergent::exact_sum::of_integer(1);
+    out.add(in.slot().name, content, in.slot().seen);
+  }
+  auto changed = out.take();
+  return changed != object ? std::optional{changed} : std::nullopt;
+}
+
 /// With another value; nothing, if no client sees one. What expires goes at different moments, and is not repaired.
 std::optional<std::string> rotten(const std::string& object) {
+  if (protocol::convergent::is_object(object))
+    return rotten_crdt(object);
   if (auto x = protocol::decode_lww(object); x && !x->tombstone && x->expires_at == 0) {
     x->value = "rotten";
     return protocol::encode_lww(*x);

@@ -283,6 +283,9 @@ std::optional<protocol::create_bucket> fault_scene::random_creation(const std::s
   if (random.one_in(2))
     change.db = static_cast<uint16_t>(100 + name.size());
   change.conflict = random.one_in(2) ? conflict_rule::lww : conflict_rule::siblings;
+  if (std::any_of(ring.buckets.begin(), ring.buckets.end(), [](const auto& b) { return b.is_convergent(); }) &&
+      random.one_in(3))
+    change.conflict = conflict_rule::crdt;
   change.settings = random_settings(random.one_in(4) ? stay : std::min<size_t>(stay, 3), random.one_in(4));
   change.settings.sloppy = random.one_in(2);
   change.settings.durability = random.one_in(2) ? durability::interval : durability::fsync;

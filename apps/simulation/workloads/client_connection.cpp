@@ -1,10 +1,29 @@
 #include "apps/simulation/workloads/client_connection.hpp"
 
 #include "apps/simulation/checkers/needless_waits.hpp"
+#include "apps/simulation/checkers/stored_vnodes.hpp"
+#include "protocol/convergent/object.hpp"
 
 #include <utility>
 
 namespace crema::simulation {
+
+namespace {
+
+/// True if a vnode holds the key with the removal of writes that it lacks.
+bool is_removed_ahead(const world& w, vnode_id vnode, const std::string& key) {
+  for (size_t n = 0; n < w.nodes() && w.removed_ahead_at(key) != sim_time{}; ++n)
+    if (auto store = w.store(n))
+      for (auto place : {vnode, other_place(vnode)})
+        if (auto seen = protocol::convergent::context_of(store->get(place, key).object.value_or(""));
+            seen && !seen->empty())
+          for (const auto& x : vnodes_of(*store))
+            if (x.place == place && !x.clock.covers(*seen))
+              return true;
+  return false;
+}
+
+} // namespace
 
 client_connection::client_connection(world& w, history& h, size_t client, random_stream& random,
                                      std::function<void(size_t node)> acknowledged)
@@ -55,6 +74,7 @@ client_connection::waiting client_connection::invoke(const client_request& r, ne
   op.request = r;
   op.in_session = !must_succeed && in_session(r);
   op.must_succeed = must_succeed;
+  op.has_wider_context = is_removed_ahead(w_, vnode_of(r), r.key);
   op.invoked = w_.now();
   op.wall_invoked = w_.time_ms(node_);
   auto open = std::make_shared<bool>(true);
@@ -72,6 +92,8 @@ world::submission client_connection::submission_of(const waiting& x, client_requ
           [this, index, node, able, answer = x.answer](const client_reply& reply) {
             check_refusal(w_, able, h_[index], reply);
             h_.complete(index, reply, w_.now(), w_.time_ms(node));
+            if (w_.removed_ahead_at(h_[index].request.key) >= h_[index].invoked)
+              h_.widen_context(index);
             if (h_[index].in_session)
               for (const auto* past : {&reply.past, &reply.shown})
                 session_.take(reply.latest, *past);

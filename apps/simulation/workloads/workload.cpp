@@ -129,7 +129,7 @@ struct workload::impl {
     const auto& from = all.size() > present.size() && c.random.one_in(20) ? all : present;
     std::vector<const protocol::bucket*> eventual;
     for (const auto& b : from)
-      if (!b.has_primaries())
+      if (!b.has_primaries() && !b.is_convergent())
         eventual.push_back(&b);
     return eventual.empty() ? nullptr : eventual[c.random.below(eventual.size())];
   }
@@ -447,6 +447,9 @@ void workload::write_through(const std::vector<size_t>& nodes, const std::string
       auto r = impl_->request(c, kind::put, {b.id, impl::name(prefix, node)});
       r.value = impl_->fresh_value(c);
       r.write = r.write_owners = {};
+      r.read_first = b.is_convergent();
+      if (r.read_first)
+        r.read = r.read_owners = {};
       c.connection.use(node);
       impl_->send(
           c, std::move(r), [](const client_reply*) {}, true);

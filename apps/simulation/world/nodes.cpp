@@ -83,6 +83,7 @@ public:
                                  world_.name(node_), id.replica, id.counter, w.key, key),
                      world_.now()});
   }
+  void removed_ahead(const std::string& key) override { world_.removed_ahead_at[key] = world_.now(); }
   void closed(const dot& id, vnode_id vnode) override { world_.note_closed(node_, id, vnode); }
   void agreed(const std::string& record) override { world_.on_record(node_, record); }
   void synced() override { world_.on_sync(node_); }
@@ -135,6 +136,8 @@ void world::impl::write_later(size_t n, uint64_t life, std::function<void()> wri
 void world::impl::note_closed(size_t closer, const dot& id, vnode_id vnode) {
   if (!closed.emplace(vnode, id).second)
     return; // Others learn of it.
+  if (auto named = writes.find({vnode, id}); named != writes.end())
+    named->second.closed_at = now();
   for (size_t n = 0; n < nodes.size(); ++n)
     for (const auto& [place, clock] : storage::open_memory(nodes[n].disk)->load_clocks().clocks)
       if (vnode_at(place) == vnode && n != closer && clock.contains(id))

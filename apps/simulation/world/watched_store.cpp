@@ -1,6 +1,7 @@
 #include "apps/simulation/world/watched_store.hpp"
 
 #include "protocol/agreement/patched_record.hpp"
+#include "protocol/convergent/object.hpp"
 
 namespace crema::simulation {
 
@@ -19,10 +20,12 @@ public:
 
   void merge(vnode_id vnode, std::string_view key, std::string_view operand) override {
     merged_ = {{}, vnode, std::string{key}, std::string{operand}};
+    note_object(vnode, key, operand);
     inner->merge(vnode, key, operand);
   }
   void merge_known(vnode_id vnode, std::string_view key, std::string_view operand, std::string_view object) override {
     merged_ = {{}, vnode, std::string{key}, std::string{operand}};
+    note_object(vnode, key, object);
     inner->merge_known(vnode, key, operand, object);
   }
   /// A vnode that names a write merges its delta and logs its dot, in this order; pages and copies do not.
@@ -37,6 +40,7 @@ public:
   void add_due(vnode_id vnode, timestamp due, std::string_view key) override { inner->add_due(vnode, due, key); }
   void trim_log(vnode_id vnode, const protocol::dot_range& dots) override { inner->trim_log(vnode, dots); }
   void replace(vnode_id vnode, std::string_view key, std::string_view object) override {
+    note_object(vnode, key, object);
     inner->replace(vnode, key, object);
   }
   void erase(vnode_id vnode, std::string_view key) override { inner->erase(vnode, key); }
@@ -56,15 +60,23 @@ public:
     inner->clear();
     names.clear();
     closed.clear();
+    removals.clear();
     agreement.reset();
   }
 
   std::unique_ptr<storage::write_batch> inner;
   std::vector<name> names;
   std::vector<std::pair<dot, vnode_id>> closed;
+  std::vector<std::tuple<vnode_id, std::string, protocol::dot_clock>> removals; // Of whole convergent keys.
   std::optional<std::string> agreement; // The record of it.
 
 private:
+  void note_object(vnode_id vnode, std::string_view key, std::string_view object) {
+    if (protocol::convergent::is_object(object))
+      if (auto seen = protocol::convergent::context_of(object); seen && !seen->empty())
+        removals.emplace_back(vnode, key, std::move(*seen));
+  }
+
   replica_id self_;
   name merged_;
 };
@@ -90,6 +102,10 @@ public:
       watcher_->named(n.id, n.vnode, n.key, n.delta);
     for (const auto& [d, vnode] : mine.closed)
       watcher_->closed(d, vnode);
+    for (const auto& [vnode, key, seen] : mine.removals)
+      for (const auto& [place, clock] : inner_->load_clocks().clocks)
+        if (place == vnode && !clock.covers(seen))
+          watcher_->removed_ahead(key);
     if (mine.agreement)
       watcher_->agreed(expanded(*mine.agreement));
     return written;

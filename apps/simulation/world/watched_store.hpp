@@ -20,6 +20,8 @@ public:
   virtual bool alive() const = 0;
   /// Names that are on disk now.
   virtual void named(const dot& id, vnode_id vnode, const std::string& key, const std::string& delta) = 0;
+  /// A convergent object is on disk that names writes as replaced which its vnode lacks.
+  virtual void removed_ahead(const std::string& key) = 0;
   /// A dot is on disk that is said to be lost.
   virtual void closed(const dot& id, vnode_id vnode) = 0;
   /// The record of an agreement is on disk, and then all that was written before is synced.

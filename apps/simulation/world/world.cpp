@@ -461,6 +461,7 @@ void world::retire(size_t node) {
   x.epoch_synced = 0;
 }
 
+sim_time world::removed_ahead_at(const std::string& key) const { return impl_->removed_ahead_at[key]; }
 const std::map<std::pair<vnode_id, dot>, named_write>& world::writes() const { return impl_->writes; }
 const std::set<std::pair<vnode_id, dot>>& world::closed() const { return impl_->closed; }
 std::shared_ptr<storage::store> world::store(size_t node) const {

@@ -33,6 +33,7 @@ struct named_write {
   std::string delta;
   size_t dot_source = 0; ///< Node index.
   sim_time at{};
+  sim_time closed_at = sim_time::max(); ///< When the first vnode took it for lost.
 };
 
 /// Something that must never happen, found while the simulation ran.
@@ -266,6 +267,8 @@ public:
   const std::map<std::pair<vnode_id, dot>, named_write>& writes() const;
   /// Those that some vnode has taken for lost; nobody had them then.
   const std::set<std::pair<vnode_id, dot>>& closed() const;
+  /// When a vnode last stored a crdt key of this name with the removal of writes that it lacked.
+  sim_time removed_ahead_at(const std::string& key) const;
   /// The node's store, also while it is down (then: what a restart would find). Null only after lose_disk before start.
   std::shared_ptr<storage::store> store(size_t node) const;
   /// How many others remember the node's directory, or an earlier one of it, on their disks.

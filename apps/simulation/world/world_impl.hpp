@@ -110,6 +110,7 @@ struct world::impl final : network_host {
   void note(const std::string& text) { traced.note(now(), text); }
 
   options opts;
+  std::map<std::string, sim_time> removed_ahead_at;
   config::cluster_config cluster; // With the spares, and all buckets.
   trace_log traced;
   random_stream random;

@@ -1,0 +1,176 @@
+#include "apps/simulation/checkers/collection_model.hpp"
+#include "apps/simulation/checkers/crdt_oracle.hpp"
+#include "commands/collections/plain_collection.hpp"
+#include "protocol/convergent/read.hpp"
+#include "protocol/modes/strong/request.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+namespace crema::simulation {
+
+namespace {
+
+/// As much of a key as the read has asked for.
+std::string selected_text(const client_request& read, const std::string& type, const crdt_content& x, uint64_t size) {
+  namespace convergent = protocol::convergent;
+  auto encoded = read.sizes_only ? convergent::select_metadata() : read.value;
+  auto wanted = convergent::selection::decode(encoded).value_or(convergent::selection{});
+  crdt_values selected;
+  for (const auto& [slot, value] : x.members)
+    if (encoded.empty() ||
+        (type == "string" ? wanted.with_string
+                          : std::binary_search(wanted.members.begin(), wanted.members.end(), slot.second)))
+      selected[slot] = value;
+  return type.empty() ? "nothing"
+                      : fmt::format("{} {} of {} until {}", type, show_values(selected),
+                                    wanted.with_size ? size : selected.size(), x.deadline);
+}
+
+std::string text_of_read(const operation& op) {
+  if (op.values.empty())
+    return "nothing";
+  const auto& told = op.values.front();
+  std::string type{type_name(static_cast<commands::value_type>(told.type))};
+  auto all = type == "string" ? commands::plain_collection{{{"", told.value}}}
+                              : commands::plain_collection::decode(told.value);
+  crdt_content content{{}, static_cast<int64_t>(told.expires_at)};
+  for (const auto& x : all.members)
+    content.members[{type, std::string{x.name}}] = crdt_number(type, x.value);
+  return selected_text(op.request, type, content, all.size());
+}
+
+std::string text_of_write(const operation& op) {
+  if (op.request.what == client_request::kind::remove)
+    return op.existed ? "1" : "0";
+  return op.values.empty()
+             ? "OK"
+             : flat_text(protocol::strong::decode_reply(op.values.front().value).value_or(commands::reply{}));
+}
+
+class crdt_reply_check {
+public:
+  crdt_reply_check(const evidence& e, const key_model& k, const operation& op)
+      : e_(e), k_(k), op_(op), context_(op.context) {
+    context_.remove(op.written);
+  }
+
+  std::optional<violation> check_context() const {
+    for (const auto& w : k_.writes) {
+      if (has_effect(e_, w, context_, op_.completed))
+        continue;
+      if (w.operation != history::none && must_see(e_, k_, e_.operations[w.operation], op_) && !may_be_in_digest(w))
+        return found(op_.must_succeed ? "no acknowledged write lost" : "quorum reads see acknowledged writes",
+                     "it has missed that " + describe(e_.operations[w.operation], e_.cluster));
+      if (const auto* effect = shown_effect_of(w))
+        return found("no effect without its cause",
+                     fmt::format("it has read {} without {}", name_of(*effect, e_), name_of(w, e_)));
+    }
+    return std::nullopt;
+  }
+
+  /// A request that overlaps the deadline may have run on either side of it.
+  std::optional<violation> check_content() const {
+    auto state = state_of_dots(e_, k_, context_, op_.completed);
+    if (op_.has_wider_context && !state.runs.empty())
+      return std::nullopt;
+    write_record expiry;
+    expiry.expires_at = static_cast<uint64_t>(state.expiry().value);
+    expiry.at = op_.invoked;
+    expiry_clock clock{e_, op_};
+    auto has_expired = expiry.expires_at != 0 && expiry.expires_at <= op_.wall_completed;
+    auto fault = check_view(state, {state, has_expired});
+    auto is_open = clock.may_be_gone(expiry) && !clock.gone_for_sure(expiry);
+    return fault && is_open && !check_view(state, {state, !has_expired}) ? std::nullopt : fault;
+  }
+
+private:
+  /// An owner that answers a read with an equal digest adds nothing to the context. It may have further writes, but
+  /// only those that leave the state as it is.
+  bool may_be_in_digest(const write_record& w) const {
+    auto state = state_of_dots(e_, k_, context_, op_.completed);
+    auto is_undone = [this](const crdt_state::item& name, uint64_t increment) {
+      return std::any_of(k_.writes.begin(), k_.writes.end(), [&](const write_record& x) {
+        auto run = x.delta->runs.find(name);
+        return x.at <= op_.completed &&
+               (increment == 0 ? x.delta->removes(name) : run != x.delta->runs.end() && run->second.reset >= increment);
+      });
+    };
+    auto is_idle = op_.is_read() && !op_.must_succeed;
+    for (const auto& [name, x] : state.cells)
+      is_idle = is_idle && !w.delta->removes(name);
+    for (const auto& [name, x] : w.delta->cells)
+      is_idle = is_idle && is_undone(name, 0);
+    for (const auto& [name, x] : w.delta->runs) {
+      const auto& read = state.runs[name];
+      is_idle = is_idle && (read.is_live() ? read.last >= x.last && read.reset >= x.reset : is_undone(name, x.last));
+    }
+    return is_idle;
+  }
+
+  const write_record* shown_effect_of(const write_record& cause) const {
+    if (!e_.bucket(k_.bucket).has_sessions() || cause.at > op_.completed || context_.contains(cause.id))
+      return nullptr;
+    for (const auto& w : k_.writes)
+      if (w.operation != history::none && has_effect(e_, w, context_, op_.completed) &&
+          has_effect(e_, cause, e_.operations[w.operation].context, w.at))
+        return &w;
+    return nullptr;
+  }
+
+  std::optional<violation> check_view(const crdt_state& state, const crdt_view& view) const {
+    const auto& content = view.content();
+    auto effect = op_.is_read() ? std::nullopt : std::optional{crdt_effect{op_.request, content}};
+    auto told = effect ? text_of_write(op_) : text_of_read(op_);
+    auto wanted = effect ? effect->reply : selected_text(op_.request, content.type(), content, content.members.size());
+    if (told != wanted)
+      return found("replies follow the oracle",
+                   fmt::format("it got {} and not {}, from ({})", told, wanted, state.text()));
+    if (auto fault = effect ? fault_of_delta(e_, k_, {op_, context_, state, view}, *effect) : ""; !fault.empty())
+      return found("deltas follow the oracle", fmt::format("{}, after reading ({})", fault, state.text()));
+    return std::nullopt;
+  }
+
+  violation found(std::string checker, const std::string& what) const {
+    return {std::move(checker), describe(op_, e_.cluster) + ": " + what, op_.completed};
+  }
+
+  const evidence& e_;
+  const key_model& k_;
+  const operation& op_;
+  protocol::dot_clock context_;
+};
+
+/// After the faults, listings agree with the last read of the key.
+void check_last_listing(const evidence& e, const key_model& k, const std::vector<listed_page>& pages, findings& out) {
+  const auto& last = e.operations[k.requests.back()];
+  vnode_id vnode{k.bucket, protocol::partition_of(k.key, e.cluster.partitions)};
+  for (const auto& page : pages)
+    if (page.must_succeed && last.must_succeed && vnode_id{page.asked.bucket, page.asked.partition} == vnode &&
+        page.is_about(k.key) &&
+        std::binary_search(page.told.keys.begin(), page.told.keys.end(), k.key) == last.values.empty())
+      out.push_back({"replies follow the oracle", "a listing disagrees: " + describe(last, e.cluster), page.completed});
+}
+
+} // namespace
+
+void check_crdt_replies(const evidence& e, const model& m, const std::vector<listed_page>& pages, findings& out) {
+  for (const auto& [where, k] : m.keys()) {
+    if (!e.bucket(k.bucket).is_convergent())
+      continue;
+    for (auto i : k.requests) {
+      if (e.operations[i].result != outcome::ok)
+        continue;
+      crdt_reply_check check{e, k, e.operations[i]};
+      for (const auto& fault : {check.check_context(), check.check_content()})
+        if (fault)
+          out.push_back(*fault);
+    }
+    check_unacknowledged_deltas(e, k, out);
+    if (!k.requests.empty())
+      check_last_listing(e, k, pages, out);
+  }
+}
+
+} // namespace crema::simulation

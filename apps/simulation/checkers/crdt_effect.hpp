@@ -1,0 +1,33 @@
+// A reference model of the simulated writes to crdt buckets: the replies of Redis, and what each write must change.
+#pragma once
+
+#include "apps/simulation/checkers/crdt_state.hpp"
+#include "messages/client.hpp"
+
+#include <set>
+
+namespace crema::simulation {
+
+/// A put or a remove counts as SET or DEL.
+std::vector<std::vector<std::string>> crdt_commands_of(const client_request& write);
+
+class crdt_effect {
+public:
+  crdt_effect(const client_request& write, crdt_content before);
+  bool replaces(const crdt_slot& slot) const { return replaces_key_ || replaced_.count(slot) > 0; }
+
+  std::string reply; ///< In the form of flat_text().
+  crdt_content after;
+  crdt_values assigned, added;
+  std::optional<int64_t> ttl_ms; ///< Nothing: the expiry is not written. 0: the key is made persistent.
+
+private:
+  std::string run(const std::vector<std::string>& args);
+  std::string run_on_members(const std::string& type, const std::vector<std::string>& args);
+  void replace(const crdt_slot& slot, std::optional<int64_t> value);
+
+  bool replaces_key_ = false;
+  std::set<crdt_slot> replaced_;
+};
+
+} // namespace crema::simulation
