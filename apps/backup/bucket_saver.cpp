@@ -288,6 +288,10 @@ void bucket_saver::write_reply(looked_at& x, resp_reply& told) {
     return could_not_read(x, "a collection can only be saved with KV.SNAPSHOT");
   if (told.is_error())
     return could_not_read(x, without_code(told.text));
+  if (collection_export::is_whole(told)) {
+    save_collection({}, x, told); // An error is seen by goes_on().
+    return;
+  }
   auto now = saved_key_of(x.key, told);
   if (!now)
     return could_not_read(x, "the reply to KV.VERSION cannot be read");

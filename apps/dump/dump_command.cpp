@@ -216,10 +216,19 @@ private:
       return note_failure(key, without_code(told.text));
     if (told.elements.empty()) // The key has just gone.
       return;
+    if (collection_export::is_whole(told))
+      return write_collection(key, told);
     if (auto values = values_in_reply(told))
       write({bucket_.name, key, std::move(*values)}); // An error is seen by dump_keys().
     else
       failures_.add(values.error().text);
+  }
+
+  void write_collection(const std::string& key, resp_reply& told) {
+    if (auto part = collection_export{nodes_, {}, key, told}.next())
+      write({bucket_.name, key, {}, std::move(*part)});
+    else
+      note_failure(key, part.error().text);
   }
 
   bool write(record&& x) {

@@ -91,11 +91,25 @@ private:
       return crema::fail(fmt::format("{} {}: there is no bucket {} (there are: {}); 'crema ctl bucket create' makes "
                                      "one, and --bucket names another",
                                      unit, number, config::quoted(bucket_name_of(x)), nodes_.bucket_names()));
-    if (!x.part || bucket->strong)
+    if (!x.part || bucket->strong || bucket->convergent)
       return {};
-    return crema::fail(fmt::format("{} {}: key {} is a {}, which needs a strong bucket, and bucket {} is not strong "
+    return needs_strong_bucket(x, "a " + x.part->type, unit, number);
+  }
+
+  /// As check_bucket_of(), and consumes the part of a collection to see whether a crdt bucket can hold the whole.
+  result<void> check_ahead(record& x, collection_gatherer& gathered, const char* unit, uint64_t number) const {
+    CREMA_CHECK(check_bucket_of(x, unit, number));
+    if (x.part && nodes_.find_bucket(bucket_name_of(x))->convergent)
+      if (auto whole = gathered.add(std::move(*x.part)); whole && !*whole)
+        return needs_strong_bucket(x, whole->error().text, unit, number);
+    return {};
+  }
+
+  unexpected needs_strong_bucket(const record& x, const std::string& what, const char* unit, uint64_t number) const {
+    return crema::fail(fmt::format("{} {}: key {} is {}, which needs a strong bucket, and bucket {} is not strong "
                                    "(allowed: --bucket with a strong one)",
-                                   unit, number, config::quoted(x.key), x.part->type, bucket->name));
+                                   unit, number, config::quoted(x.key), what,
+                                   nodes_.find_bucket(bucket_name_of(x))->name));
   }
 
   /// Reads a file once in advance. Commands depend on each other, so none of them is loaded if one cannot be. A pipe
@@ -110,9 +124,11 @@ private:
     auto start = ::lseek(in_.fd(), 0, SEEK_CUR);
     record_reader ahead{in_.fd(), o_.skip};
     ahead.skip_json_strings();
+    collection_gatherer gathered{collection_gatherer::limit::of_restores};
     while (auto entry = ahead.next()) {
-      const auto* x = std::get_if<record>(&entry->what);
-      if (auto checked = x != nullptr ? check_bucket_of(*x, ahead.unit(), entry->number) : result<void>{}; !checked)
+      auto* x = std::get_if<record>(&entry->what);
+      if (auto checked = x != nullptr ? check_ahead(*x, gathered, ahead.unit(), entry->number) : result<void>{};
+          !checked)
         return crema::fail(checked.error().text + "; nothing was loaded");
       if (entry->is_other_command && !in_.begins_with_json())
         return crema::fail(fmt::format("{} {}: {}\ncrema: {}", ahead.unit(), entry->number,

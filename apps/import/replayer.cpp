@@ -60,8 +60,14 @@ result<void> replayer::on_part(key_part&& part) {
   if (part.content.cancelled && part.content.number == 1)
     return end_record();
   CREMA_TRY(const auto* bucket, bucket_of(part.db));
-  if (bucket == nullptr || (!part.is_string() && !bucket->strong))
+  if (bucket == nullptr || (!part.is_string() && !bucket->strong && !bucket->convergent))
     return end_record();
+  if (!part.is_string() && bucket->convergent) {
+    auto whole = gathered_.add(std::move(part.content));
+    if (!whole || !*whole) // The survey has reported a collection that does not fit.
+      return whole ? end_record() : result<void>{};
+    part.content = std::move(**whole);
+  }
   auto can_resume_after = part.content.last || writer_.target().has_transactions(*bucket);
   CREMA_CHECK(write_part(*bucket, std::move(part)));
   return can_resume_after ? end_record() : result<void>{};

@@ -5,6 +5,7 @@
 #include "apps/import/held_expiry.hpp"
 #include "apps/import/log_effect.hpp"
 #include "apps/import/shard_check.hpp"
+#include "apps/transfer/collection_gatherer.hpp"
 
 namespace crema::cli::importer {
 
@@ -67,6 +68,7 @@ private:
 
   batch_writer& writer_;
   held_expiry& expiry_;
+  collection_gatherer gathered_{collection_gatherer::limit::of_clients};
   std::map<uint64_t, uint64_t> final_dbs_;
   std::map<uint64_t, const bucket_facts*> routes_; ///< By final db. Null: the db is left out.
   std::set<std::string> notes_;

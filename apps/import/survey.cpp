@@ -68,9 +68,9 @@ uint64_t survey::keys() const {
 }
 
 uint64_t survey::unsupported(uint64_t dbs) const {
-  auto sum = server_.flaw_count;
+  auto sum = server_.flaws.count;
   for (const auto& [db, x] : dbs_)
-    sum += db < dbs ? x.flaw_count : std::min<uint64_t>(x.keys + x.writes + x.flaw_count, 1);
+    sum += db < dbs ? x.flaws.count : std::min<uint64_t>(x.keys + x.writes + x.flaws.count, 1);
   return sum;
 }
 
@@ -83,12 +83,15 @@ std::map<uint64_t, uint64_t> survey::final_dbs() const {
 }
 
 result<void> survey::on_part(key_part&& part) {
-  if (!part.content.last || part.content.cancelled)
-    return {};
-  auto& x = dbs_[part.db];
-  ++x.keys;
-  if (!part.is_string() && x.collections++ == 0)
-    x.first_collection = part.content.type + " " + config::quoted(part.key);
+  if (part.content.last && !part.content.cancelled) {
+    auto& x = dbs_[part.db];
+    ++x.keys;
+    if (!part.is_string() && x.collections++ == 0)
+      x.first_collection = part.content.type + " " + config::quoted(part.key);
+  }
+  if (auto whole = part.is_string() ? std::nullopt : gathered_.add(std::move(part.content)); whole && !*whole)
+    dbs_[part.db].strong_only.add("key " + config::quoted(part.key) + ": " + whole->error().text +
+                                  " needs a strong bucket");
   return {};
 }
 
@@ -101,9 +104,7 @@ result<void> survey::on_function(const std::string& code) {
 }
 
 void survey::on_unsupported(std::optional<uint64_t> db, const std::string& what) {
-  auto& x = db ? dbs_[*db] : server_;
-  if (++x.flaw_count <= findings::shown_max)
-    x.flaws.push_back(what);
+  (db ? dbs_[*db] : server_).flaws.add(what);
 }
 
 void survey::on_aux(std::string_view name, std::string_view value) {
@@ -145,10 +146,15 @@ result<void> survey::on_command(command_words&& command) {
   return {};
 }
 
-void survey::report(const content& x, const std::string& prefix, findings& out) {
-  for (const auto& what : x.flaws)
+void survey::flaw_list::add(const std::string& what) {
+  if (++count <= findings::shown_max)
+    shown.push_back(what);
+}
+
+void survey::flaw_list::report(const std::string& prefix, findings& out) const {
+  for (const auto& what : shown)
     out.add(prefix + what);
-  out.add_unshown(x.flaw_count - x.flaws.size());
+  out.add_unshown(count - shown.size());
 }
 
 result<void> survey::check_libraries(batch_writer& writer) const {
@@ -166,7 +172,7 @@ result<void> survey::prepare(batch_writer& writer, findings& left_out, bool is_l
   const auto& options = writer.options();
   const std::string prefix = options.skip_unsupported ? "left out: " : "unsupported: ";
   auto known = left_out.count();
-  report(server_, prefix, left_out);
+  server_.flaws.report(prefix, left_out);
   size_t code_bytes = 0;
   for (const auto& [name, code] : libraries_)
     code_bytes += code.size();
@@ -174,7 +180,7 @@ result<void> survey::prepare(batch_writer& writer, findings& left_out, bool is_l
     left_out.add(prefix + "function libraries beyond 1 MiB");
   std::map<const bucket_facts*, uint64_t> routes;
   for (const auto& [db, x] : dbs_) {
-    if (x.keys + x.writes + x.flaw_count == 0)
+    if (x.keys + x.writes + x.flaws.count == 0)
       continue;
     auto bucket = route_db(options, writer.target(), db, is_live || commands_ > 0);
     if (!bucket && bucket.error().why != errc::not_owner)
@@ -187,8 +193,10 @@ result<void> survey::prepare(batch_writer& writer, findings& left_out, bool is_l
       remark(fmt::format("db {} of the source is not chosen, and is left out", db));
       continue;
     }
-    report(x, fmt::format("{}db {}, ", prefix, db), left_out);
-    if (x.collections > 0 && !(*bucket)->strong)
+    x.flaws.report(fmt::format("{}db {}, ", prefix, db), left_out);
+    if ((*bucket)->convergent)
+      x.strong_only.report(fmt::format("{}db {}, ", prefix, db), left_out);
+    else if (x.collections > 0 && !(*bucket)->strong)
       left_out.add(
           fmt::format("{0}db {1}: {2}, such as the {3}, and bucket {4} is not strong (allowed: --db {1}:BUCKET "
                       "with a strong one)",

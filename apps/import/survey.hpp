@@ -3,6 +3,7 @@
 
 #include "apps/import/batch_writer.hpp"
 #include "apps/import/byte_file.hpp"
+#include "apps/transfer/collection_gatherer.hpp"
 
 namespace crema::cli::importer {
 
@@ -38,18 +39,26 @@ public:
   result<void> on_command(command_words&& command) override;
 
 private:
+  struct flaw_list {
+    uint64_t count = 0;
+    std::vector<std::string> shown;
+
+    void add(const std::string& what);
+    void report(const std::string& prefix, findings& out) const;
+  };
   struct content {
     std::optional<uint64_t> first_db; ///< Set if SWAPDB has named the db.
-    uint64_t keys = 0, writes = 0, collections = 0, flaw_count = 0;
+    uint64_t keys = 0, writes = 0, collections = 0;
     std::string first_collection;
-    std::vector<std::string> flaws;
+    flaw_list flaws;
+    flaw_list strong_only; ///< The collections that a crdt bucket cannot hold.
   };
 
-  static void report(const content& x, const std::string& prefix, findings& out);
   result<void> check_libraries(batch_writer& writer) const;
 
   std::map<uint64_t, content> dbs_;
   content server_;
+  collection_gatherer gathered_{collection_gatherer::limit::of_clients};
   std::map<std::string, std::string> libraries_; ///< The last code of each library, by its name.
   std::vector<uint64_t> stream_dbs_;
   uint64_t selected_ = 0, commands_ = 0;

@@ -58,9 +58,14 @@ public:
     auto bucket = route_db(options_, target_, part.db, false);
     if (!bucket && missing_dbs_.insert(part.db).second)
       on_unsupported(std::nullopt, bucket.error().text);
-    if (!bucket || *bucket == nullptr || part.content.cancelled ||
-        (options_.skip_unsupported && !part.is_string() && !(*bucket)->strong))
+    if (!bucket || *bucket == nullptr || part.content.cancelled)
       return {};
+    if (options_.skip_unsupported && !part.is_string() && !(*bucket)->strong) {
+      auto whole = gathered_.add(std::move(part.content));
+      if (!(*bucket)->convergent || !whole || !*whole)
+        return {};
+      part.content = std::move(**whole);
+    }
     auto is_first = part.content.number == 1;
     if (is_first) {
       filter_.add((*bucket)->db, part.key);
@@ -193,6 +198,7 @@ private:
   uint64_t tolerance_ms_;
   pipeline* nodes_ = nullptr;
   key_filter filter_;
+  collection_gatherer gathered_{collection_gatherer::limit::of_clients};
   key_probes probes_{[this] { return target_.now_ms() + tolerance_ms_; }};
   findings differences_;
   std::set<uint64_t> missing_dbs_;

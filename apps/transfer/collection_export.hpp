@@ -1,4 +1,5 @@
 // Reads a collection from a snapshot of its partition, one part at a time (protocol/modes/strong/snapshots.hpp).
+// In a crdt bucket, KV.VERSION returns a whole collection in the same form.
 #pragma once
 
 #include "apps/transfer/collection_part.hpp"

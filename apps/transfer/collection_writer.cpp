@@ -1,19 +1,12 @@
 #include "apps/transfer/collection_writer.hpp"
 
 #include "apps/transfer/wall_clock.hpp"
+#include "commands/collections/plain_collection.hpp"
 #include "commands/table.hpp"
 
 namespace crema::cli {
 
 namespace {
-
-class scratch_keys final : public commands::stored_keys {
-public:
-  std::string new_tree_id() override { return std::to_string(++trees_); }
-
-private:
-  uint64_t trees_ = 0;
-};
 
 /// A transaction is not rolled back if one of its commands fails. Scores and stream ids can be invalid, so those
 /// commands are tried out in memory first.
@@ -21,7 +14,7 @@ bool is_sure_to_succeed(const collection_part& part) {
   if (part.type != "zset" && part.type != "stream")
     return true;
   const std::string key = "key";
-  scratch_keys stored;
+  commands::scratch_keys stored;
   commands::keyspace keys{stored, ms_since_1970(), {commands::collection_support::enabled}};
   try {
     for (const auto& command : part.commands)
@@ -82,13 +75,24 @@ bool collection_writer::take(collection_part&& part) {
     ++expired_;
     return give_up();
   }
-  return part.number == 1 && part.last && is_sure_to_succeed(part) ? send_whole(std::move(part))
+  if (const auto* bucket = nodes_.find_bucket(current_->bucket); bucket != nullptr && bucket->convergent)
+    return gather(std::move(part));
+  return part.number == 1 && part.last && is_sure_to_succeed(part) ? send_small(std::move(part))
                                                                    : stage(std::move(part));
 }
 
-/// Prefers a script, because pipelined scripts share a commit, while each EXEC waits for the one before it. The
-/// commands begin with DEL, so the pipeline may repeat them.
-bool collection_writer::send_whole(collection_part&& part) {
+bool collection_writer::gather(collection_part&& part) {
+  auto whole = gathered_.add(std::move(part));
+  if (!whole)
+    return true;
+  if (*whole && is_sure_to_succeed(**whole))
+    return send_whole(std::move(**whole), false);
+  current_->report(fail(*whole ? "a score is not a valid float" : whole->error().text + " needs a strong bucket"));
+  return give_up();
+}
+
+/// Prefers a script, because pipelined scripts share a commit, while each EXEC waits for the one before it.
+bool collection_writer::send_small(collection_part&& part) {
   const auto& key = current_->key;
   if (!may_run_script_.has_value()) {
     auto tried = nodes_.ask(as_script(key, {command_words{"EXISTS", key}}));
@@ -96,13 +100,19 @@ bool collection_writer::send_whole(collection_part&& part) {
       return false;
     may_run_script_ = !tried->is_error();
   }
+  return send_whole(std::move(part), *may_run_script_);
+}
+
+/// The commands begin with DEL, so the pipeline may repeat them.
+bool collection_writer::send_whole(collection_part&& part, bool may_use_script) {
+  const auto& key = current_->key;
   pipeline::request request;
   request.commands = {command_words{"DEL", key}};
   for (auto& command : part.commands)
     request.commands.push_back(with_key(std::move(command), key));
   if (part.expires_at > 0)
     request.commands.push_back(expiry_command(key, part.expires_at));
-  if (auto script = as_script(key, request.commands); *may_run_script_ && script.size() <= script_words_max) {
+  if (auto script = as_script(key, request.commands); may_use_script && script.size() <= script_words_max) {
     request.commands.assign(1, script);
   } else {
     request.commands.insert(request.commands.begin(), command_words{"MULTI"});

@@ -1,8 +1,9 @@
 // Writes the collections of a backup or dump into the cluster. A key gets a collection as a whole or stays as it is: a
-// small one in one atomic request, a large one by way of a temporary key (staged_collection.hpp).
+// small one in one atomic request, a large one by way of a temporary key (staged_collection.hpp). A crdt
+// bucket always gets one request.
 #pragma once
 
-#include "apps/transfer/collection_part.hpp"
+#include "apps/transfer/collection_gatherer.hpp"
 #include "apps/transfer/pipeline.hpp"
 #include "apps/transfer/staged_collection.hpp"
 
@@ -39,12 +40,15 @@ private:
   };
 
   bool take(collection_part&& part);
-  bool send_whole(collection_part&& part);
+  bool gather(collection_part&& part);
+  bool send_small(collection_part&& part);
+  bool send_whole(collection_part&& part, bool may_use_script);
   bool stage(collection_part&& part);
   bool give_up();
 
   pipeline& nodes_;
   std::optional<unfinished> current_;
+  collection_gatherer gathered_{collection_gatherer::limit::of_restores};
   std::optional<bool> may_run_script_; // Found out with the first small collection.
   uint64_t expired_ = 0;
 };

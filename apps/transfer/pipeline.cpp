@@ -86,7 +86,8 @@ void pipeline::learn(const nlohmann::json& status) {
   for (const auto& b : list_in(status, "buckets"))
     buckets_.push_back({text_in(b, "name"), number_in(b, "db"),
                         text_in(b, "mode") == "eventual" && text_in(b, "conflict") == "siblings",
-                        text_in(b, "mode") == "strong", text_in(b, "transactions") == "bucket"});
+                        text_in(b, "mode") == "strong", text_in(b, "transactions") == "bucket",
+                        text_in(b, "conflict") == "crdt"});
   std::sort(buckets_.begin(), buckets_.end(), [](const auto& a, const auto& b) { return a.db < b.db; });
 }
 

@@ -24,6 +24,7 @@ struct bucket_facts {
   bool siblings = false; ///< Keeps concurrent values.
   bool strong = false;
   bool one_partition = false; ///< All keys of the bucket are in one partition.
+  bool convergent = false;    ///< Its conflict rule is crdt.
 };
 
 class pipeline {

@@ -1,5 +1,8 @@
 #include "gateway/dispatch/kv_commands.hpp"
 
+#include "commands/collections/plain_collection.hpp"
+#include "commands/collections/sorted_set.hpp"
+#include "commands/numbers.hpp"
 #include "gateway/dispatch/primary_route.hpp"
 #include "gateway/dispatch/quorum_route.hpp"
 #include "gateway/dispatch/requester.hpp"
@@ -124,20 +127,45 @@ result<void> run_kv_del(call& c) {
   return {};
 }
 
+/// Writes a collection of a crdt bucket as KV.SNAPSHOT FETCH would: [version, type, [expiry], [0, [command]]].
+void write_whole_collection(writer& out, const key_result& found) {
+  const auto& type = found.holds->type;
+  auto members = commands::plain_collection::decode(found.values.front().value).members;
+  auto is_hash = type == "hash", has_scores = type == "zset";
+  out.array(4);
+  out.bulk(found.version);
+  out.simple(type);
+  write_expiries(out, found.values, 0);
+  out.array(2);
+  out.integer(0);
+  out.array(1);
+  out.array(1 + members.size() * (is_hash || has_scores ? 2 : 1));
+  out.bulk(is_hash ? "hset" : has_scores ? "zadd" : "sadd");
+  for (const auto& x : members) {
+    if (has_scores)
+      out.bulk(commands::double_text(commands::sorted_set::score_in(x.value)));
+    out.bulk(x.name);
+    if (is_hash)
+      out.bulk(x.value);
+  }
+}
+
 result<void> run_kv_version(call& c) {
   auto with_values = c.args.size() == 3 && iequals(c.args[2], "values");
   if (c.args.size() > 2 && !with_values)
     return syntax_error();
-  return read_key(c, c.args[1], !with_values, [with_values](writer& out, const key_result& found) {
-    if (!with_values)
-      return out.bulk(found.version);
-    if (found.holds)
-      return out.error(commands::wrong_type().value().text);
-    out.array(3);
-    out.bulk(found.version);
-    write_values(out, found.values);
-    write_expiries(out, found.values, 0);
-  });
+  auto is_convergent = c.client.bucket().is_convergent(); // There the version depends on the whole value.
+  return read_key(
+      c, c.args[1], !with_values && !is_convergent, [with_values, is_convergent](writer& out, const key_result& found) {
+        if (!with_values)
+          return out.bulk(found.version);
+        if (found.holds)
+          return is_convergent ? write_whole_collection(out, found) : out.error(commands::wrong_type().value().text);
+        out.array(3);
+        out.bulk(found.version);
+        write_values(out, found.values);
+        write_expiries(out, found.values, 0);
+      });
 }
 
 /// The dispatcher itself runs a command that can be explained.

@@ -1,6 +1,7 @@
 #include "gateway/http/collection_page.hpp"
 
 #include "base/whole_number.hpp"
+#include "commands/collections/plain_collection.hpp"
 #include "commands/numbers.hpp"
 #include "gateway/dispatch/primary_route.hpp"
 #include "gateway/http/body_text.hpp"
@@ -52,16 +53,19 @@ std::vector<std::string> page_command(std::string_view type, const std::string& 
 
 read_step failed_read(problem why) { return key_result{{}, std::move(why)}; }
 
-read_step request_page(const acl::user& who, const protocol::bucket& bucket, const key_operation& what) {
+std::optional<problem> check_page(const acl::user& who, const protocol::bucket& bucket, const key_operation& what) {
   const auto& page = what.page;
   if (page.type != "stream" && !position_in(page.cursor))
-    return failed_read(make_problem("bad_parameter", "the cursor is a stream id, but the key holds a " + page.type));
-  auto command = page_command(page.type, what.key, page);
-  if (auto denied = may_run(who, bucket, command))
-    return failed_read(std::move(*denied));
+    return make_problem("bad_parameter", "the cursor is a stream id, but the key holds a " + page.type);
+  return may_run(who, bucket, page_command(page.type, what.key, page));
+}
+
+/// @pre check_page() has found no problem.
+read_step request_page(const protocol::bucket& bucket, const key_operation& what) {
+  const auto& page = what.page;
   protocol::strong::request all;
   all.transaction = true;
-  all.commands = {std::move(command),
+  all.commands = {page_command(page.type, what.key, page),
                   {"pexpiretime", what.key},
                   protocol::strong::internal::versions(what.key),
                   protocol::strong::internal::describe(what.key)};
@@ -133,7 +137,7 @@ read_step restart_read(const protocol::bucket& bucket, uint32_t partitions, key_
   return std::get<client_request>(request_for(bucket, partitions, what)); // The same call has succeeded before.
 }
 
-read_step take_page(const acl::user& who, const protocol::bucket& bucket, uint32_t partitions, key_operation& what,
+read_step take_page(const protocol::bucket& bucket, uint32_t partitions, key_operation& what,
                     const client_reply& reply) {
   using reply_kind = commands::reply::kind;
   if (reply.status != errc::ok)
@@ -149,7 +153,7 @@ read_step take_page(const acl::user& who, const protocol::bucket& bucket, uint32
   auto too_big = read.what == reply_kind::error && read.text.rfind("TOOBIG", 0) == 0;
   if (too_big && page.limit > 1) {
     page.limit = std::max<uint64_t>(page.limit / 8, 1);
-    return request_page(who, bucket, what);
+    return request_page(bucket, what);
   }
   if (read.what == reply_kind::error || answer.items.size() < 4 || answer.items[2].items.empty())
     return failed_read(make_problem(too_big ? "too_big" : "failed", read.text));
@@ -163,6 +167,29 @@ read_step take_page(const acl::user& who, const protocol::bucket& bucket, uint32
   found.etag = answer.items[2].items.front().text;
   return found;
 }
+
+/// The first read of a crdt bucket has returned the whole collection.
+read_step cut_page(const key_operation& what, key_result found) {
+  auto& value = found.values.front();
+  commands::scratch_keys none;
+  commands::keyspace keys{none, 0, {commands::collection_support::enabled}};
+  commands::reply read;
+  try {
+    commands::plain_collection::decode(value.value)
+        .store(keys, what.key, static_cast<commands::value_type>(value.type), 0);
+    read = commands::run(page_command(what.page.type, what.key, what.page), keys);
+  } catch (const commands::request_aborted&) {
+    return failed_read(make_problem("too_big", "the page is too large"));
+  }
+  if (read.what == commands::reply::kind::error)
+    return failed_read(make_problem("failed", read.text));
+  found.page = page_json(what.page, found.holds->elements, read);
+  found.page_bytes = read.bytes();
+  value.value = {};
+  return found;
+}
+
+bool holds_collections(const protocol::bucket& bucket) { return bucket.has_primaries() || bucket.is_convergent(); }
 
 } // namespace
 
@@ -188,7 +215,7 @@ bool is_type_name(std::string_view text) {
 
 std::optional<problem> may_begin(const acl::user& who, const protocol::bucket& bucket, const key_operation& what) {
   auto denied = may_use(who, bucket, what.what, what.key);
-  if (denied && what.what == key_operation::kind::get && bucket.has_primaries())
+  if (denied && what.what == key_operation::kind::get && holds_collections(bucket))
     for (auto type : collection_types)
       if (!may_run(who, bucket, page_command(type, what.key, {})))
         return std::nullopt;
@@ -198,14 +225,16 @@ std::optional<problem> may_begin(const acl::user& who, const protocol::bucket& b
 read_step next_step(const acl::user& who, const protocol::bucket& bucket, uint32_t partitions, key_operation& what,
                     client_reply&& reply) {
   if (!what.page.type.empty())
-    return take_page(who, bucket, partitions, what, reply);
+    return take_page(bucket, partitions, what, reply);
   auto found = result_of(bucket, partitions, what, std::move(reply));
   if (found.holds) {
     what.page.type = std::move(found.holds->type);
-    return request_page(who, bucket, what);
+    if (auto wrong = check_page(who, bucket, what))
+      return failed_read(std::move(*wrong));
+    return bucket.is_convergent() ? cut_page(what, std::move(found)) : request_page(bucket, what);
   }
   // The user may have passed may_begin() with the right to read collections only.
-  if (!found.values.empty() && bucket.has_primaries())
+  if (!found.values.empty() && holds_collections(bucket))
     if (auto denied = may_use(who, bucket, what.what, what.key))
       return failed_read(std::move(*denied));
   return found;

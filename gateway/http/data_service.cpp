@@ -126,6 +126,7 @@ bool data_service::read_parameters(const exchange_ptr& to, const protocol::bucke
   auto puts = what.what == kind::put;
   auto reads = what.what == kind::get;
   auto quorums = !resp::route_of(bucket).is_atomic();
+  auto pages = reads && (!quorums || bucket.is_convergent());
   for (const auto& [name, value] : to->where().parameters) {
     auto* level = reads && name == "r"     ? &what.read
                   : reads && name == "pr"  ? &what.read_owners
@@ -135,17 +136,17 @@ bool data_service::read_parameters(const exchange_ptr& to, const protocol::bucke
     std::optional<problem> wrong;
     if (puts && (name == "ttl" || name == "ttl_ms"))
       wrong = read_ttl(name, value, what.ttl_ms);
-    else if (reads && !quorums && (name == "cursor" || name == "limit"))
+    else if (pages && (name == "cursor" || name == "limit"))
       wrong = name == "cursor" ? read_cursor(value, what.page) : read_limit(value, what.page);
     else if (quorums && level != nullptr)
       wrong = read_level(name, value, bucket, *level);
     else
       wrong = make_problem("bad_parameter", fmt::format("unknown parameter '{}' (allowed: {}{}{})", name.substr(0, 64),
                                                         puts      ? "ttl, ttl_ms"
+                                                        : pages   ? "cursor, limit"
                                                         : quorums ? ""
-                                                        : reads   ? "cursor, limit"
                                                                   : "none",
-                                                        puts && quorums ? ", " : "",
+                                                        (puts || pages) && quorums ? ", " : "",
                                                         !quorums ? ""
                                                         : reads  ? "r, pr"
                                                                  : "w, pw"));
