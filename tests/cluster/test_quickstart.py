@@ -13,7 +13,7 @@ from network import own_namespace, require
 
 ROOT = pathlib.Path(__file__).parents[2]
 PATIENCE = 40 * SLOWNESS
-NOT_REPEATABLE = re.compile(r"\bINCR\b|^crema put |^kill |&$")
+NOT_REPEATABLE = re.compile(r"\bINCR|\bSADD\b|^crema put |^kill |&$")
 DURATION = re.compile(r"^\([\d.]+s\)", re.MULTILINE)  # redis-cli prints it after a slow reply.
 
 
