@@ -1,7 +1,7 @@
 // What a connection has said of a transaction in a strong bucket: MULTI, the commands after it, and WATCH before it.
 #pragma once
 
-#include "protocol/modes/strong/request.hpp"
+#include "protocol/modes/strong/queued_commands.hpp"
 
 #include <string>
 #include <vector>
@@ -22,7 +22,9 @@ struct transaction {
   /// them runs until the client ends the transaction.
   bool refused = false;
   bool outdated = false; ///< Nobody can tell whether the watched keys have changed: EXEC does nothing.
-  std::vector<protocol::strong::arguments> commands; ///< For the primary.
+  protocol::strong::queued_commands commands; ///< For the primary.
+  std::vector<size_t> pops;  ///< The places of the commands that pop, and of the scripts that may write.
+  bool follower_read = true; ///< A backup may answer all of `commands`.
   std::vector<own_command> own;
   std::string first_key; ///< Says which primary.
   bool crosses = false;  ///< Its keys are in several partitions.

@@ -166,16 +166,18 @@ bool is_in_served_db(const call& c) {
   return is_db_of_redis(c.client.bucket()) && !c.env.setting(protocol::setting::served).empty();
 }
 
-result<completion_fn> with_flushall(call& c, const std::vector<commands::arguments>& queued, completion_fn complete) {
-  auto found = std::find_if(queued.begin(), queued.end(), [](const auto& x) { return iequals(x.front(), "flushall"); });
-  if (found == queued.end() || !is_in_served_db(c))
+result<completion_fn> with_flushall(call& c, const protocol::strong::queued_commands& queued, completion_fn complete) {
+  size_t found = 0;
+  while (found < queued.size() && !iequals(queued.name(found), "flushall"))
+    ++found;
+  if (found == queued.size() || !is_in_served_db(c))
     return complete;
   key_scan flush{c.client.bucket(), c.env.opts().partitions, key_scan::kind::flush};
   flush.unfinished.clear(); // The transaction itself empties the selected db.
   flush.at_once.clear();
   if (auto added = add_other_dbs(c, flush); !added)
     return fail("EXECABORT Transaction discarded because of: " + added.error().text);
-  return flush_after_exec{std::move(flush), static_cast<size_t>(found - queued.begin()), std::move(complete)};
+  return flush_after_exec{std::move(flush), found, std::move(complete)};
 }
 
 result<void> list_keys(call& c) {

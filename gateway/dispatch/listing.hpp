@@ -16,6 +16,6 @@ uint64_t issue_cursor(environment& env, const key_scan& scan);
 bool is_in_served_db(const call& c);
 /// The completion of EXEC for a transaction with these commands. After a committed FLUSHALL it empties the other dbs,
 /// and only then calls `complete`. Fails if the user may not empty them.
-result<completion_fn> with_flushall(call& c, const std::vector<commands::arguments>& queued, completion_fn complete);
+result<completion_fn> with_flushall(call& c, const protocol::strong::queued_commands& queued, completion_fn complete);
 
 } // namespace crema::gateway::resp

@@ -34,18 +34,22 @@ bool counts_as_write(const command& spec) {
   return spec.has(flag::write | flag::first_is_channel) || spec.name == "pfcount";
 }
 
-bool is_queued_write(const commands::arguments& args) {
+bool is_queued_write(const argument_views& args) {
   if (args.empty() || args.front() == protocol::strong::internal::name::describe) // An error, or MEMORY USAGE.
     return false;
   if (auto script = commands::script_call_of(args.front()))
     return !script->read_only && !declares_no_writes(args[1]);
-  const auto* spec = find_command(argument_views{args.begin(), args.end()});
+  const auto* spec = find_command(args);
   return spec == nullptr || counts_as_write(*spec);
 }
 
 bool has_queued_write(const transaction& multi) {
-  return std::any_of(multi.commands.begin(), multi.commands.end(), is_queued_write) ||
-         std::any_of(multi.own.begin(), multi.own.end(), [](const auto& x) { return is_queued_write(x.args); });
+  for (size_t i = 0; i < multi.commands.size(); ++i)
+    if (is_queued_write(multi.commands.args(i)))
+      return true;
+  return std::any_of(multi.own.begin(), multi.own.end(), [](const auto& x) {
+    return is_queued_write({x.args.begin(), x.args.end()});
+  });
 }
 
 } // namespace

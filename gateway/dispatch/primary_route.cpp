@@ -7,6 +7,7 @@
 #include "protocol/modes/strong/internal_commands.hpp"
 #include "protocol/ring/slot.hpp"
 
+#include <algorithm>
 #include <utility>
 
 namespace crema::gateway::resp {
@@ -91,21 +92,16 @@ void expect_pop(call& c, std::string_view key) {
   c.requests.in_flight().expect_pop(std::move(what));
 }
 
-/// Nothing if no command of the transaction pops.
-std::optional<unsent_pops::pop> pops_of(const call& c, const protocol::strong::request& what, std::string_view key) {
-  std::optional<unsent_pops::pop> found;
-  for (size_t i = 0; i < what.commands.size(); ++i) {
-    const auto* command = commands::data_commands().find_for(what.commands[i]);
-    if (command != nullptr ? !command->has(flag::pops) : !is_writing_script(what.commands[i].front()))
-      continue;
-    if (!found)
-      found = {place_of(c, key), std::vector<commands::arguments>(what.commands.size()), what.transaction,
-               c.env.facts().hold_for_pops()};
-    if (command != nullptr)
-      found->commands[i] = what.commands[i];
-    else
-      found->has_script = true;
-  }
+unsent_pops::pop pops_of(const call& c, const transaction& multi) {
+  unsent_pops::pop found{place_of(c, multi.first_key), std::vector<commands::arguments>(multi.commands.size()), true,
+                         c.env.facts().hold_for_pops()};
+  for (auto i : multi.pops)
+    if (is_writing_script(multi.commands.name(i))) {
+      found.has_script = true;
+    } else {
+      auto args = multi.commands.args(i);
+      found.commands[i].assign(args.begin(), args.end());
+    }
   return found;
 }
 
@@ -185,8 +181,8 @@ public:
     if (!c.env.facts().all_speak(first_with_redis_7_4))
       CREMA_CHECK(commands::check_known_to_redis_7_0(c.spec, c.args, c.env.facts().members_without_field_deadlines()));
     if (c.spec.name != "restore") // Its payload holds many values, which the command checks.
-      for (auto argument : c.args)
-        CREMA_CHECK(check_value(argument));
+      CREMA_CHECK(check_value(
+          *std::max_element(c.args.begin(), c.args.end(), [](auto a, auto b) { return a.size() < b.size(); })));
     if (c.spec.has(flag::blocking) && !c.client.multi.open && !c.explained)
       return run_blocking(c);
     return send_to_primary(c, c.args, write_primary_reply());
@@ -280,21 +276,24 @@ result<void> add_to_transaction(call& c, const argument_views& args) {
 }
 
 result<void> send_to_primary(call& c, const argument_views& args, completion_fn complete) {
-  if (c.client.multi.open) {
+  auto follower_read = c.spec.run.data != nullptr && commands::allows_follower_read(c.spec);
+  auto pops = c.spec.has(flag::pops) || (c.spec.has(flag::runs_script) && is_writing_script(args.front()));
+  if (auto& multi = c.client.multi; multi.open) {
     CREMA_CHECK(add_to_transaction(c, args));
-    c.client.multi.commands.emplace_back(args.begin(), args.end());
+    if (pops)
+      multi.pops.push_back(multi.commands.size());
+    multi.follower_read = multi.follower_read && follower_read;
+    multi.commands.add(args);
     c.reply.simple("QUEUED");
     return {};
   }
   CREMA_TRY(auto keys, check_keys(c));
   CREMA_CHECK(check_request_size(args));
   const auto& bucket = c.client.bucket();
-  auto follower_read = c.spec.run.data != nullptr && commands::allows_follower_read(c.spec);
   auto key = keys.first.empty() ? any_key : keys.first;
   note_write(c, key, follower_read);
   note_other_writes(c, keys);
   auto encoded = protocol::strong::encode_command(args);
-  auto pops = c.spec.has(flag::pops) || (c.spec.has(flag::runs_script) && is_writing_script(args.front()));
   if (c.explained) {
     auto request = primary_request(bucket, key, std::move(encoded), follower_read);
     request.needs_outcome = pops;
@@ -309,17 +308,15 @@ result<void> send_to_primary(call& c, const argument_views& args, completion_fn 
   return {};
 }
 
-void ask_primary(call& c, const protocol::strong::request& what, std::string_view key, completion_fn complete,
-                 bool crosses) {
-  auto request =
-      primary_request(c.client.bucket(), key, protocol::strong::encode(what), protocol::strong::read_only(what));
+void send_transaction(call& c, const transaction& multi, completion_fn complete) {
+  auto request = primary_request(c.client.bucket(), multi.first_key, multi.commands.encode(multi.watched),
+                                 multi.follower_read && multi.watched.empty());
   note_write(c, request.key, request.read_only);
-  auto pops = pops_of(c, what, key);
-  request.needs_outcome = pops.has_value();
-  request.crosses = crosses;
+  request.needs_outcome = !multi.pops.empty();
+  request.crosses = multi.crosses;
   c.requests.ask(c, std::move(request), std::move(complete));
-  if (pops)
-    c.requests.in_flight().expect_pop(std::move(*pops));
+  if (!multi.pops.empty())
+    c.requests.in_flight().expect_pop(pops_of(c, multi));
 }
 
 commands::reply primary_reply(const client_reply& reply) {

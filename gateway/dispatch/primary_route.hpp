@@ -12,10 +12,8 @@ client_request primary_request(const protocol::bucket& bucket, std::string_view 
 /// Sends a command, or queues it after MULTI. Its keys are those of `c`.
 /// @param args what the primary runs, which for a script differs from what the client sent.
 result<void> send_to_primary(call& c, const argument_views& args, completion_fn complete);
-/// Sends a request at once. @param key selects the primary; empty: any will do.
-/// @param crosses as in client_request.
-void ask_primary(call& c, const protocol::strong::request& what, std::string_view key, completion_fn complete,
-                 bool crosses = false);
+/// Sends the queued commands at once.
+void send_transaction(call& c, const transaction& multi, completion_fn complete);
 /// Adds the size and the keys of the command to the transaction. Fails if it cannot run as one request.
 result<void> add_to_transaction(call& c, const argument_views& args);
 /// Fails during an upgrade, while requests cannot cross partitions.

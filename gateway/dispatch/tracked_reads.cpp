@@ -38,10 +38,10 @@ void track_command(const call& c) {
     c.client.tracking.caching = false;
 }
 
-tracked_scripts track_transaction(const call& c, const std::vector<commands::arguments>& queued) {
+tracked_scripts track_transaction(const call& c, const protocol::strong::queued_commands& queued) {
   tracked_scripts scripts;
   for (size_t i = 0; c.client.tracking.remembers_reads() && i < queued.size(); ++i) {
-    argument_views args{queued[i].begin(), queued[i].end()};
+    auto args = queued.args(i);
     if (commands::script_call_of(args.front()))
       add_tracked_script(c, scripts, i, args);
     else if (const auto* spec = find_command(args))

@@ -19,7 +19,7 @@ struct tracked_scripts {
 
 /// Call it after each command of a client that tracks keys.
 void track_command(const call& c);
-tracked_scripts track_transaction(const call& c, const std::vector<commands::arguments>& queued);
+tracked_scripts track_transaction(const call& c, const protocol::strong::queued_commands& queued);
 tracked_scripts track_script(const call& c);
 /// Call it before the reply is written. @param scan null if the reply has no reports.
 void end_script_reads(const completion& done, const tracked_scripts& scripts, const reply_scan* scan);

@@ -57,10 +57,10 @@ result<void> queue_command(call& c) {
 /// other nodes, the rest waits for their answers.
 class exec_reply {
 public:
-  exec_reply(local_commands local, const std::vector<commands::arguments>& for_primary) : local_(std::move(local)) {
+  exec_reply(local_commands local, const protocol::strong::queued_commands& for_primary) : local_(std::move(local)) {
     for (size_t i = 0; i < for_primary.size(); ++i)
-      if (for_primary[i].front() == protocol::strong::internal::name::describe)
-        measured_keys_.emplace_back(i, for_primary[i][1].size());
+      if (for_primary.name(i) == protocol::strong::internal::name::describe)
+        measured_keys_.emplace_back(i, for_primary.args(i)[1].size());
   }
 
   /// These two return false if the reply waits for question(). Otherwise take_steps() has it.
@@ -243,16 +243,15 @@ result<void> run_exec(call& c) {
   }
   exec_completion finish{std::move(reply), c.client.user(), track_transaction(c, multi.commands)};
   finish.lookups.reserve(multi.commands.size());
-  for (const auto& args : multi.commands)
-    finish.lookups.push_back(count_queued(c.client.stats, args.front()));
+  for (size_t i = 0; i < multi.commands.size(); ++i)
+    finish.lookups.push_back(count_queued(c.client.stats, multi.commands.name(i)));
   if (c.client.via().is_convergent()) {
-    auto encoded = protocol::strong::encode(protocol::strong::request{std::move(multi.commands), true, {}});
+    auto encoded = multi.commands.encode({});
     c.requests.ask(c, convergent_request(c.client.bucket(), multi.first_key, std::move(encoded)), std::move(finish));
     return {};
   }
   CREMA_TRY(auto complete, with_flushall(c, multi.commands, std::move(finish)));
-  ask_primary(c, {std::move(multi.commands), true, std::move(multi.watched)}, multi.first_key, std::move(complete),
-              multi.crosses);
+  send_transaction(c, multi, std::move(complete));
   return {};
 }
 
@@ -294,7 +293,8 @@ result<void> run_watch(call& c) {
   auto args = protocol::strong::internal::watch({c.args.begin() + 1, c.args.end()});
   for (auto key = args.begin() + 1; key != args.end(); ++key)
     multi.watched.push_back({*key, {}}); // The reply tells the version.
-  ask_primary(c, {{std::move(args)}, false, {}}, c.args[1], complete_watch);
+  auto encoded = protocol::strong::encode_command({args.begin(), args.end()});
+  c.requests.ask(c, primary_request(c.client.bucket(), c.args[1], std::move(encoded), false), complete_watch);
   c.requests.in_flight().raise_barrier();
   return {};
 }

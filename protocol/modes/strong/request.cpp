@@ -43,6 +43,14 @@ void write(byte_writer& out, const reply& x) {
   }
 }
 
+void write_watched(byte_writer& out, const std::vector<watched_key>& watched) {
+  out.varint(watched.size());
+  for (const auto& [key, version] : watched) {
+    out.bytes(key);
+    out.bytes(version);
+  }
+}
+
 reply read(byte_reader& in, int depth) {
   auto head = read_reply_head(in, depth);
   reply x{head.what, head.number, std::string{head.text}, {}};
@@ -100,11 +108,7 @@ std::string encode(const request& x) {
     for (const auto& argument : command)
       out.bytes(argument);
   }
-  out.varint(x.watched.size());
-  for (const auto& [key, version] : x.watched) {
-    out.bytes(key);
-    out.bytes(version);
-  }
+  write_watched(out, x.watched);
   if (x.tracking_client != 0)
     add_tracking_client(bytes, x.tracking_client);
   if (x.no_touch)
@@ -114,20 +118,38 @@ std::string encode(const request& x) {
 
 void add_tracking_client(std::string& request, uint64_t client) { byte_writer{request}.varint(client); }
 
-std::string encode_command(const std::vector<std::string_view>& args) {
+void append_command(std::string& encoded, const std::vector<std::string_view>& args) {
   constexpr size_t length_bytes = 4;
-  auto size = 2 * length_bytes;
+  auto size = encoded.size() + 2 * length_bytes;
   for (auto argument : args)
     size += length_bytes + argument.size();
-  std::string bytes;
-  bytes.reserve(size);
-  byte_writer out{bytes};
-  out.u8(0);
-  out.varint(1);
+  if (size > encoded.capacity())
+    encoded.reserve(std::max(size, 2 * encoded.size()));
+  byte_writer out{encoded};
   out.varint(args.size());
   for (auto argument : args)
     out.bytes(argument);
+}
+
+std::string encode_command(const std::vector<std::string_view>& args) {
+  std::string bytes;
+  byte_writer out{bytes};
+  out.u8(0);
+  out.varint(1);
+  append_command(bytes, args);
   out.varint(0);
+  return bytes;
+}
+
+std::string encode_transaction(size_t count, std::string_view encoded, const std::vector<watched_key>& watched) {
+  constexpr size_t other_bytes = 128; // Room for the counts and a watched key.
+  std::string bytes;
+  bytes.reserve(encoded.size() + other_bytes);
+  byte_writer out{bytes};
+  out.u8(1);
+  out.varint(count);
+  out.raw(encoded);
+  write_watched(out, watched);
   return bytes;
 }
 

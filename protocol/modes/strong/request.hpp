@@ -40,6 +40,9 @@ bool has_script(const request& x);
 std::string encode(const request& x);
 /// A request of this one command.
 std::string encode_command(const std::vector<std::string_view>& args);
+/// Appends a command in the form that encode_transaction() takes.
+void append_command(std::string& encoded, const std::vector<std::string_view>& args);
+std::string encode_transaction(size_t count, std::string_view encoded, const std::vector<watched_key>& watched);
 /// The commands of these requests, `together`. @pre each is by encode_command().
 std::string encode_together(const std::vector<std::string_view>& requests);
 /// Sets request::tracking_client in an encoded request that has none.

@@ -1,0 +1,43 @@
+// The commands of a transaction before EXEC. They are kept in the encoding of a request (request.cpp), so that neither
+// queuing nor EXEC allocates anything per argument.
+#pragma once
+
+#include "protocol/modes/strong/request.hpp"
+
+namespace crema::protocol::strong {
+
+class queued_commands {
+public:
+  void add(const std::vector<std::string_view>& args) {
+    offsets_.push_back(encoded_.size());
+    append_command(encoded_, args);
+  }
+  size_t size() const { return offsets_.size(); }
+  bool empty() const { return offsets_.empty(); }
+
+  std::string_view name(size_t i) const {
+    auto in = reader_at(i);
+    in.varint();
+    return in.bytes();
+  }
+  /// The views are valid until the next add().
+  std::vector<std::string_view> args(size_t i) const {
+    auto in = reader_at(i);
+    std::vector<std::string_view> all(in.varint());
+    for (auto& argument : all)
+      argument = in.bytes();
+    return all;
+  }
+
+  std::string encode(const std::vector<watched_key>& watched) const {
+    return encode_transaction(size(), encoded_, watched);
+  }
+
+private:
+  byte_reader reader_at(size_t i) const { return byte_reader{std::string_view{encoded_}.substr(offsets_[i])}; }
+
+  std::string encoded_;
+  std::vector<size_t> offsets_;
+};
+
+} // namespace crema::protocol::strong
