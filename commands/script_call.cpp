@@ -26,8 +26,9 @@ std::string name_of(const script_call& x) {
 }
 
 std::optional<script_call> script_call_of(std::string_view name) {
+  auto first_word = name.substr(0, name.find(' '));
   for (size_t i = 0; i < script_names.size(); ++i) {
-    if (!iequals(name.substr(0, name.find(' ')), script_names[i]))
+    if (!iequals(first_word, script_names[i]))
       continue;
     auto parts = split(name);
     parts.resize(3);

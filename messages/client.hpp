@@ -81,6 +81,8 @@ struct client_request {
   } seen;
   /// put, remove: the writes to other keys that follow this one in its pipeline. Each gets a reply of its own.
   std::vector<client_request> followers{};
+  /// run: the scripts that `value` gives by their digests, in its order (protocol/modes/strong/script_digests.hpp).
+  std::vector<std::shared_ptr<const std::string>> scripts{};
 
   bool begins_with_read() const { return what == kind::get || what == kind::amend || what == kind::run || read_first; }
   /// False for a write that reads first, which needs only the metadata of the values.

@@ -34,6 +34,9 @@ public:
   virtual bool wants_changes() const = 0;
   /// @returns a pointer that expires when the nodes of those clients have the changes, or are no longer waited for.
   virtual std::weak_ptr<void> announce(std::vector<protocol::key_change> changes) = 0;
+  /// The node's script cache. @returns null if it lacks the script.
+  virtual std::shared_ptr<const std::string> find_script(const std::string& digest) = 0;
+  virtual void cache_script(std::string_view script) = 0;
   /// The reply to INFO, PUBSUB, PUBLISH or SPUBLISH in a script. Nothing is published.
   virtual commands::reply answer_script(const commands::arguments& command) const = 0;
   /// Sends a keyspace notification to the subscribers at all nodes.

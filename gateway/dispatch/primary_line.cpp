@@ -24,11 +24,11 @@ void primary_line::send_ready(requester& requests) {
   };
   auto first = waiting_.begin();
   while (first != waiting_.end() && may_leave(*first)) {
-    auto bytes = first->request.size();
+    auto bytes = first->bytes();
     auto joins = [&](const batched_command& x) {
       return !first->alone && !x.alone && x.bucket == first->bucket &&
              (x.within != batched_command::scope::slot || protocol::slot_of(x.key) == protocol::slot_of(first->key)) &&
-             may_leave(x) && (bytes += x.request.size()) <= batch_bytes_max;
+             may_leave(x) && (bytes += x.bytes()) <= batch_bytes_max;
     };
     auto end = std::find_if_not(first + 1, first + std::min(waiting_.end() - first, batch_commands_max), joins);
     send(first, end, requests);
@@ -49,8 +49,11 @@ void primary_line::send(batch::iterator first, batch::iterator end, requester& r
                       return x.crosses || (x.within == batched_command::scope::bucket &&
                                            protocol::slot_of(x.key) != protocol::slot_of(first->key));
                     });
-  for (auto x = first; x != end; ++x)
+  for (auto x = first; x != end; ++x) {
     requests.in_flight().lock(requests.in_flight().at(x->sequence));
+    if (x->script)
+      request.scripts.push_back(x->script);
+  }
   if (end - first == 1) {
     request.key = std::move(first->key);
     request.value = std::move(first->request);

@@ -32,7 +32,10 @@ struct batched_command {
   scope within = scope::slot;
   bool pops = false;
   bool crosses = false;          ///< Its keys are in several partitions.
+  std::shared_ptr<const std::string> script{}; ///< Set if the request has only its digest.
   bool alone = false;            ///< A batch with this command was refused as a whole.
+
+  size_t bytes() const { return request.size() + (script ? script->size() : 0); }
 };
 
 class primary_line {

@@ -275,7 +275,8 @@ result<void> add_to_transaction(call& c, const argument_views& args) {
   return {};
 }
 
-result<void> send_to_primary(call& c, const argument_views& args, completion_fn complete) {
+result<void> send_to_primary(call& c, const argument_views& args, completion_fn complete,
+                             std::shared_ptr<const std::string> script) {
   auto follower_read = c.spec.run.data != nullptr && commands::allows_follower_read(c.spec);
   auto pops = c.spec.has(flag::pops) || (c.spec.has(flag::runs_script) && is_writing_script(args.front()));
   if (auto& multi = c.client.multi; multi.open) {
@@ -301,7 +302,8 @@ result<void> send_to_primary(call& c, const argument_views& args, completion_fn 
     c.requests.ask(c, std::move(request), std::move(complete));
   } else {
     c.requests.line().add({c.requests.begin_with_keys(c, std::move(complete)), bucket.id, std::string{key},
-                           std::move(encoded), follower_read, batch_scope_of(bucket), pops, keys.crosses});
+                           std::move(encoded), follower_read, batch_scope_of(bucket), pops, keys.crosses,
+                           std::move(script)});
   }
   if (pops)
     expect_pop(c, key);

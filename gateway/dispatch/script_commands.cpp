@@ -8,12 +8,16 @@
 #include "gateway/dispatch/script_kill.hpp"
 #include "gateway/dispatch/tracked_reads.hpp"
 #include "gateway/dispatch/transactions.hpp"
+#include "protocol/modes/strong/script_digests.hpp"
 
 #include <string>
 
 namespace crema::gateway::resp {
 
 namespace {
+
+// A call that is sent with the digest of its script may have to be sent again.
+constexpr size_t digested_call_bytes_max = size_t{64} << 10;
 
 /// Tells the other nodes and replies when they know it. A part of EXEC replies at once.
 template <class Write>
@@ -98,7 +102,9 @@ struct script_completion {
 };
 
 /// @param script null if it is not in the cache. @param function set if the script is a library.
-result<void> send_script(call& c, const std::string_view* script, const callable_function& function = {}) {
+/// @param text set if `script` is only its digest.
+result<void> send_script(call& c, const std::string_view* script, const callable_function& function = {},
+                         std::shared_ptr<const std::string> text = {}) {
   if (auto count = commands::script_key_count(c.args[2], c.args.size()); !count)
     return refuse_script(c, std::move(count.error().text));
   if (script == nullptr)
@@ -108,14 +114,14 @@ result<void> send_script(call& c, const std::string_view* script, const callable
   const auto& user = c.client.user();
   auto rights = acl::rights_of_script(*user, c.spec, c.args, c.client.bucket(), c.env.facts().has_older_members());
   rights.read_only = c.spec.has(flag::readonly) || !function.writes;
-  rights.function = function.name;
+  rights.function = text ? protocol::strong::digest_mark : function.name;
   if (is_in_served_db(c) && !c.env.facts().has_older_members()) // A script reaches only the selected db.
     rights.denied.emplace_back("flushall");
   auto args = c.args;
   auto name = commands::name_of(rights);
   args[0] = name;
   args[1] = *script;
-  return send_to_primary(c, args, script_completion{user, c.client.bucket().id, track_script(c)});
+  return send_to_primary(c, args, script_completion{user, c.client.bucket().id, track_script(c)}, std::move(text));
 }
 
 result<void> run_eval(call& c) {
@@ -124,7 +130,13 @@ result<void> run_eval(call& c) {
 }
 
 result<void> run_evalsha(call& c) {
-  auto cached = c.env.scripts.find(to_lower(c.args[1]));
+  auto name = to_lower(c.args[1]);
+  auto cached = c.env.scripts.find(name);
+  if (cached && protocol::strong::suits_digest(cached->size()) && c.text.size() < digested_call_bytes_max &&
+      !c.client.multi.open && !c.explained) {
+    std::string_view digest{name};
+    return send_script(c, &digest, {}, std::move(cached));
+  }
   auto script = cached ? std::string_view{*cached} : std::string_view{};
   return send_script(c, cached ? &script : nullptr);
 }

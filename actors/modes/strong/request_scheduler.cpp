@@ -6,6 +6,7 @@
 #include "base/prefetch.hpp"
 #include "protocol/modes/strong/internal_commands.hpp"
 #include "protocol/modes/strong/put_backs.hpp"
+#include "protocol/modes/strong/script_digests.hpp"
 #include "protocol/ring/script_times.hpp"
 #include "protocol/sizes/large_writes.hpp"
 #include "storage/cached_store.hpp"
@@ -42,6 +43,22 @@ void prefetch_keys(storage::cached_store& objects, vnode_id vnode, const protoco
     if (args.size() > 1)
       keys.push_back({vnode, args[1]});
   objects.prefetch(keys);
+}
+
+/// @returns the size of the request with the text of its scripts; nothing if this node lacks one.
+std::optional<size_t> resolve_scripts(protocol::strong::request& what, const replica_op& op, const node_env& env) {
+  auto* gateway = env.gateway->load();
+  auto bytes = op.data.size();
+  auto find = [&](const std::string& digest) {
+    auto script = gateway != nullptr ? gateway->find_script(digest) : nullptr;
+    bytes += script ? script->size() : 0;
+    return script;
+  };
+  auto cache = [&](const std::string& script) {
+    if (gateway != nullptr && op.copy_number() > 0 && op.from != env.self)
+      gateway->cache_script(script);
+  };
+  return protocol::strong::resolve_digests(what, find, cache) ? std::optional{bytes} : std::nullopt;
 }
 
 bool waits_for_other_partitions(const protocol::strong::waiting_request& request, held_partition& x,
@@ -129,6 +146,9 @@ void request_scheduler::handle(size_t source, replica_op& op, const answer_fn& a
   auto what = protocol::strong::decode_request(op.data);
   if (!what)
     return context_.refuse(source, op, errc::unknown_version, "the commands do not decode", answer);
+  auto bytes = resolve_scripts(*what, op, context_.env());
+  if (!bytes)
+    return context_.refuse(source, op, errc::behind, "it does not have the script", answer);
   client_command command{{source, op.request, op.from}, op.request_id(), std::move(*what)};
   waiting_.drop(command.id);
   if (auto* paused = sliced_.find(x->id); paused != nullptr && paused->request.command.id == command.id) {
@@ -141,7 +161,7 @@ void request_scheduler::handle(size_t source, replica_op& op, const answer_fn& a
   }
   prefetch_keys(context_.objects(), x->id, command.what);
   if (!read_committed(command, *x, now, answer))
-    admit({x->id, std::move(command), op.data.size(), now}, *x, now);
+    admit({x->id, std::move(command), *bytes, now}, *x, now);
 }
 
 void request_scheduler::admit(waiting_request request, held_partition& x, monotonic now) {

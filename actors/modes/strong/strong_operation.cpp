@@ -4,11 +4,14 @@
 #include "base/bytes.hpp"
 #include "base/error_words.hpp"
 #include "protocol/modes/strong/internal_commands.hpp"
+#include "protocol/modes/strong/script_digests.hpp"
 #include "protocol/partition_ranges.hpp"
 #include "protocol/planted.hpp"
 #include "protocol/topology/topology_roles.hpp"
 
 #include <fmt/format.h>
+
+#include <cassert>
 
 namespace crema {
 
@@ -31,6 +34,16 @@ std::vector<uint32_t> declared_partitions(const client_request& x, uint32_t part
         row->for_each_key(args,
                           [&](size_t i, unsigned /*use*/) { all.insert(protocol::partition_of(args[i], partitions)); });
   return {all.begin(), all.end()};
+}
+
+void insert_scripts(client_request& x) {
+  auto what = protocol::strong::decode_request(x.value).value();
+  size_t next = 0;
+  [[maybe_unused]] auto is_resolved = protocol::strong::resolve_digests(
+      what, [&](const std::string&) { return x.scripts.at(next++); }, [](const std::string&) {});
+  assert(is_resolved);
+  x.value = encode(what);
+  x.scripts.clear();
 }
 
 } // namespace
@@ -125,6 +138,8 @@ void strong_operation::ask_primary() {
   waits_ = false;
   if (!inquires_) // A permit counts from the earliest question that the answer may belong to.
     asked_at_ = context_.env->own_time();
+  if (!request.scripts.empty() && (asked_ > 0 || context_.peers[known->primary].version < first_with_script_digests))
+    insert_scripts(request);
   replica_op op;
   op.what = replica_op::kind::run;
   op.key = request.key;
@@ -236,7 +251,7 @@ void strong_operation::on_answer(node_id /*from*/, replica_answer answer) {
       permits_[{bucket->id, partition}] = {asked_at_ + answer.permit_time(), answer.committed()};
     return inquires_ ? on_inquiry_answer(std::move(answer.data)) : finish(std::move(answer.data));
   }
-  if (reads_here_)
+  if (reads_here_ || (answer.status == errc::behind && !request.scripts.empty()))
     return ask_primary();
   may_have_run_ = may_have_run_ || !answer.not_run;
   refusal_ = std::move(answer.data);

@@ -111,6 +111,12 @@ std::vector<script_news> peer_exchange::loaded_scripts() const { return env_.scr
 
 bool peer_exchange::learn_script(const script_news& news) { return env_.scripts.learn(news); }
 
+std::shared_ptr<const std::string> peer_exchange::find_script(const std::string& digest) {
+  return env_.scripts.find(digest);
+}
+
+void peer_exchange::cache_script(std::string_view script) { env_.scripts.add(script); }
+
 bool peer_exchange::is_client_command(std::string_view name, bool is_called) {
   if (is_called)
     env_.unsupported.note(name, "is not supported in scripts", "a script");

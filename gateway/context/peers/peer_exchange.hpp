@@ -54,6 +54,8 @@ public:
   bool learn_script(const script_news& news) override;
   bool wants_changes() const override { return wants_changes_; }
   std::weak_ptr<void> announce(std::vector<protocol::key_change> changes) override;
+  std::shared_ptr<const std::string> find_script(const std::string& digest) override;
+  void cache_script(std::string_view script) override;
   commands::reply answer_script(const commands::arguments& command) const override;
   void publish(std::string channel, std::string text) override;
   bool is_client_command(std::string_view name, bool is_called) override;
