@@ -25,13 +25,7 @@ size_t hash_of(std::string_view script) { return std::hash<std::string_view>{}(s
 script_runner::script_runner(limits l) : limits_(l) {}
 script_runner::~script_runner() = default;
 
-bool script_runner::is_slow(std::string_view script) const {
-  // One call of these may take far longer than an instruction.
-  for (std::string_view word : {"find", "match", "gsub", "sort"})
-    if (script.find(word) != std::string_view::npos)
-      return true;
-  return slow_.count(hash_of(script)) > 0;
-}
+bool script_runner::is_slow(std::string_view script) const { return has_slow() && slow_.count(hash_of(script)) > 0; }
 
 reply script_runner::run(const arguments& args, commands::keyspace& keys, bool in_passing) {
   auto [reach, read_only, denied, function] = commands::script_call_of(args.front()).value();

@@ -37,8 +37,9 @@ public:
   /// @param in_passing others wait meanwhile: a script that runs for long changes nothing, and too_long is thrown.
   commands::reply run(const commands::arguments& args, commands::keyspace& keys, bool in_passing = false);
   struct too_long {};
-  /// Not to be run in passing: that was thrown for it, or it may do without being counted what takes long.
+  /// True if the script has once run too many instructions in passing.
   bool is_slow(std::string_view script) const;
+  bool has_slow() const { return !slow_.empty(); }
 
 private:
   limits limits_;

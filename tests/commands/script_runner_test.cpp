@@ -607,7 +607,8 @@ TEST_F(ScriptRunner, PutsOffWhatTakesLongWhileOthersWait) {
   EXPECT_THROW(eval_in_passing(slow), script_runner::too_long);
   EXPECT_TRUE(runner->is_slow(slow));
   EXPECT_FALSE(runner->is_slow(fast));
-  EXPECT_TRUE(runner->is_slow("return string.find(ARGV[1], '.-.-.-x')"));
+  EXPECT_EQ(eval_in_passing("return string.find('ax', '.-.-.-x')"), reply::integer(1));
+  EXPECT_THROW(eval_in_passing("return string.find(('a'):rep(1000), '.-.-.-x')"), script_runner::too_long);
   EXPECT_TRUE(store.keys.empty());
   EXPECT_EQ(eval(slow), reply::integer(4500001500000));
   EXPECT_EQ(eval_in_passing(fast), reply::integer(6));

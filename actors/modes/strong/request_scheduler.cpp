@@ -124,6 +124,15 @@ protocol::strong::reply request_scheduler::run_script(const protocol::strong::ar
   return result;
 }
 
+bool request_scheduler::may_take_long(const replica_op& op) const {
+  return protocol::strong::may_take_long(op.data, [this](std::string_view script) {
+    constexpr size_t digest_bytes = 40;
+    auto* gateway = scripts_.has_slow() && script.size() == digest_bytes ? context_.env().gateway->load() : nullptr;
+    auto text = gateway != nullptr ? gateway->find_script(std::string{script}) : nullptr;
+    return scripts_.is_slow(text ? *text : script);
+  });
+}
+
 void request_scheduler::handle(size_t source, replica_op& op, const answer_fn& answer) {
   auto now = context_.env().own_time();
   if (op.what == replica_op::kind::run && !resent_.admit(op.request_id(), op.copy_number(), now))

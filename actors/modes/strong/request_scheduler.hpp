@@ -36,9 +36,7 @@ public:
   void handle(size_t source, replica_op& op, const answer_fn& answer);
   /// Answers a read from committed data, if the primary can do so now.
   bool answer_at_once(size_t source, const replica_op& op, const answer_fn& answer);
-  bool may_take_long(const replica_op& op) const {
-    return protocol::strong::may_take_long(op.data, [this](auto script) { return scripts_.is_slow(script); });
-  }
+  bool may_take_long(const replica_op& op) const;
   /// Carries out a script for the request that is running.
   protocol::strong::reply run_script(const protocol::strong::arguments& args, protocol::strong::keyspace& keys);
 
