@@ -1,8 +1,7 @@
 #include "storage/synced_mark.hpp"
 
 #include <cerrno>
-#include <cinttypes>
-#include <cstdio>
+#include <charconv>
 #include <cstdlib>
 #include <string_view>
 
@@ -20,25 +19,24 @@ constexpr const char* unknown_boot = "-";
 constexpr size_t sequence_digits = 20;
 constexpr size_t checksum_bytes = 1 + 16 + 1; // With the space before it and the end of the line.
 
-std::string checksum(const std::string& text) {
-  char hex[17];
-  std::snprintf(hex, sizeof hex, "%016" PRIx64, static_cast<uint64_t>(XXH3_64bits(text.data(), text.size())));
-  return hex;
-}
-
-std::string digits(uint64_t number) {
-  char text[21];
-  std::snprintf(text, sizeof text, "%020" PRIu64, number);
-  return text;
+/// Appends a space and the number with leading zeros. It runs after every sync, so it avoids snprintf.
+void append_field(std::string& line, uint64_t number, size_t width, int base = 10) {
+  char digits[sequence_digits];
+  auto size = static_cast<size_t>(std::to_chars(digits, digits + sequence_digits, number, base).ptr - digits);
+  line.append(1, ' ').append(width - size, '0').append(digits, size);
 }
 
 /// Of a fixed length for a given boot id, so that a rewrite in place replaces all of the line.
 std::string to_line(const synced_state& state) {
-  auto text = std::string{head} + (state.boot_id.empty() ? unknown_boot : state.boot_id);
+  std::string line;
+  line.reserve(128);
+  line.append(head).append(state.boot_id.empty() ? std::string_view{unknown_boot} : state.boot_id);
   if (state.opened != 0)
-    text += " " + digits(state.opened);
-  text += " " + digits(state.sequence);
-  return text + " " + checksum(text) + "\n";
+    append_field(line, state.opened, sequence_digits);
+  append_field(line, state.sequence, sequence_digits);
+  append_field(line, XXH3_64bits(line.data(), line.size()), 16, 16);
+  line += '\n';
+  return line;
 }
 
 /// Takes a number off the end of the line; 0, and nothing is taken, if there is none.

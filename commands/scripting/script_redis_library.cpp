@@ -4,6 +4,7 @@
 #include "commands/scripting/script_libraries.hpp"
 #include "commands/scripting/script_values.hpp"
 
+#include <cmath>
 #include <cstdio>
 #include <utility>
 
@@ -11,17 +12,25 @@ namespace crema {
 
 namespace {
 
+/// Lua itself would write only 14 digits. Most numbers are integers, for which snprintf is slow.
+std::string text_of_argument(lua_Number x) {
+  if (x == std::trunc(x) && std::abs(x) < 0x1p53 && (x != 0 || !std::signbit(x)))
+    return std::to_string(static_cast<int64_t>(x));
+  char digits[32];
+  std::snprintf(digits, sizeof(digits), "%.17g", x);
+  return digits;
+}
+
 /// @pre all are strings or numbers.
 commands::arguments take_arguments(lua_State* lua) {
+  auto count = lua_gettop(lua);
   commands::arguments result;
-  for (int i = 1; i <= lua_gettop(lua); ++i)
-    if (lua_type(lua, i) == LUA_TNUMBER) { // Lua itself would write 14 digits, and allocate.
-      char digits[32];
-      std::snprintf(digits, sizeof(digits), "%.17g", lua_tonumber(lua, i));
-      result.emplace_back(digits);
-    } else {
+  result.reserve(static_cast<size_t>(count));
+  for (int i = 1; i <= count; ++i)
+    if (lua_type(lua, i) == LUA_TNUMBER)
+      result.push_back(text_of_argument(lua_tonumber(lua, i)));
+    else
       result.emplace_back(lua_tostring(lua, i), lua_objlen(lua, i));
-    }
   return result;
 }
 
