@@ -41,7 +41,7 @@ reply script_runner::run(const arguments& args, commands::keyspace& keys, bool i
   if (read_only && header.size > 0 && header.writes)
     return reply::error("ERR Can not execute a script with write flag using *_ro command.");
 
-  auto interpreter = std::exchange(interpreter_, nullptr); // It does not come back after most exceptions.
+  auto interpreter = std::exchange(interpreter_, nullptr); // It does not come back after a failure.
   if (!interpreter)
     interpreter = std::make_unique<script_interpreter>(limits_, log_);
   script_keys seen{keys, read_only || !header.writes, is_client_command_, ask_node_};
@@ -55,7 +55,10 @@ reply script_runner::run(const arguments& args, commands::keyspace& keys, bool i
   reply result;
   try {
     result = interpreter->run(args, header.size, *keys_count, function, seen, in_passing);
-  } catch (const commands::run_interrupted&) { // This is common, and a new interpreter would compile all scripts again.
+  } catch (const std::exception&) {
+    throw;
+  } catch (
+      ...) { // The keys have interrupted the run. That is common, and a new interpreter compiles all scripts again.
     interpreter->recover();
     if (!interpreter->worn())
       interpreter_ = std::move(interpreter);

@@ -58,7 +58,7 @@ result<declared_keys> check_keys(const call& c, declared_keys keys = {}) {
 
 /// For a later WAIT.
 void note_write(call& c, std::string_view key, bool read_only) {
-  if (c.spec.may_write() && !read_only && !c.spec.has(flag::watches))
+  if (c.spec.may_write() && !read_only)
     c.client.replicas.note_write(place_of(c, key), c.env.opts().partitions);
 }
 
