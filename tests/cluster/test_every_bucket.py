@@ -1,5 +1,6 @@
 """Every command-line tool, HTTP route and INFO section, against every kind of bucket."""
 
+import hashlib
 import json
 import re
 import subprocess
@@ -125,3 +126,18 @@ class LoadedScripts(DumpCase):
         wait_until(lambda: n3.ask("EVALSHA", name, 0) == 7, SOON, "a node that was down knows it")
         self.assertEqual(n2.ask("SCRIPT", "FLUSH"), "OK")
         wait_until(lambda: [node.ask("SCRIPT", "EXISTS", name) for node in cluster] == [[0]] * 3, SOON, "all have forgotten it")
+
+    def test_a_primary_gets_the_text_of_a_long_script_only_if_it_lacks_it(self):
+        cluster = self.cluster(buckets=[{**BUCKETS[3], "db": 0}])
+        wait_until(lambda: cluster["n1"].ask("SET", "begun", 1) == "OK", SOON, "the bucket serves")
+        primary = next(node for node in cluster if node.status()["counters"]["strong_primaries"] > 0)
+        scripts = [f"return redis.call('incrby', KEYS[1], {step}) --" + "x" * 5000 for step in (1, 10)]
+        names = [hashlib.sha1(script.encode()).hexdigest() for script in scripts]
+        with next(node for node in cluster if node is not primary).client() as client:
+            for script in scripts:  # Only the client's node caches a script whose call is refused.
+                self.assertIn("negative", str(client.call("EVAL", script, -1)))
+            self.assertEqual(primary.ask("SCRIPT", "EXISTS", *names), [0, 0])
+            self.assertEqual(client.call("EVALSHA", names[0], 1, "n"), 1)
+            self.assertEqual(client.pipeline([("EVALSHA", name, 1, "n") for name in names * 2]), [2, 12, 13, 23])
+            self.assertEqual(primary.ask("SCRIPT", "EXISTS", *names), [1, 1])
+            self.assertIn("read-only", str(client.call("EVALSHA_RO", names[1], 1, "n")))
