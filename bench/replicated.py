@@ -1,4 +1,4 @@
-"""A strong bucket beside Kvrocks and Valkey, with three copies each (part of `scripts/bench --peers`).
+"""A strong bucket beside Kvrocks and Valkey, with three copies each (`scripts/bench --replicated`, and part of `--peers`).
 
 The programs are $KVROCKS and $VALKEY, or `kvrocks` and `valkey-server` on the path; one that is missing is left out. All systems log to
 disk in the background, and the clients talk to the primary. Only crema waits for its replicas.
@@ -19,23 +19,27 @@ import harness  # type: ignore[import]
 import ports  # type: ignore[import]
 import resp  # type: ignore[import]
 import steady
-from turns import Row, medians, ratio_in_turns, shuffled
+from measure import redis_benchmark
+from turns import Row, measured, medians, ratio_in_turns, shuffled
 
-BUCKET = {"name": "default", "db": 0, "mode": "strong", "transactions": "bucket", "durability": "interval"}
+BUCKET = {"name": "default", "db": 0, "mode": "strong", "transactions": "bucket"}
 PEERS = {"Kvrocks": (os.environ.get("KVROCKS", "kvrocks"), ["--workers", "2", "--log-dir", "stdout"]),
          "Valkey": (os.environ.get("VALKEY", "valkey-server"), ["--save", "", "--appendonly", "yes"])}
 LARGE_KEYS = 2000
 
 
 class Load(NamedTuple):
-    command: str
+    command: str  # A name, or all words as for redis-benchmark.
     share: float  # Of --requests.
     pipeline: int = 1
     large_bytes: int = 0  # 0: --value-bytes.
 
 
 LOADS = {"SET": Load("SET", 1), "GET": Load("GET", 1), "SET, pipeline 16": Load("SET", 4, 16), "GET, pipeline 16": Load("GET", 8, 16),
-         "SET of 10 KiB": Load("SET", 0.3, 1, 10 << 10), "SET of 100 KiB": Load("SET", 0.04, 1, 100 << 10)}
+         "SET of 10 KiB": Load("SET", 0.3, 1, 10 << 10), "SET of 100 KiB": Load("SET", 0.04, 1, 100 << 10),
+         "EVAL": Load("EVAL return(redis.call('incr',KEYS[1])) 1 n__rand_int__", 1),
+         "HSET, large hash": Load("HSET h f__rand_int__ __rand_int__", 1),
+         "ZADD, large set": Load("ZADD z __rand_int__ m__rand_int__", 1)}
 
 
 class System(NamedTuple):
@@ -63,8 +67,8 @@ def start_peer(stack: contextlib.ExitStack, program: str, options: list[str]) ->
     return System(pids, numbers[0])
 
 
-def start_crema(stack: contextlib.ExitStack) -> System:
-    cluster = harness.Cluster(3, buckets=[BUCKET], partitions=256)
+def start_crema(stack: contextlib.ExitStack, durability: str = "interval") -> System:
+    cluster = harness.Cluster(3, buckets=[{**BUCKET, "durability": durability}], partitions=256)
     stack.callback(cluster.remove)
     stack.callback(cluster.stop)
     cluster.start()
@@ -73,25 +77,34 @@ def start_crema(stack: contextlib.ExitStack) -> System:
     return System(steady.pids(cluster), primary.port)
 
 
+def turn(system: System, load: Load, options: argparse.Namespace) -> Row:
+    requests = max(1, int(options.requests * load.share))
+    if " " in load.command:
+        return measured(system.pids, requests, lambda: redis_benchmark(system.port, "", requests, options, options.clients,
+                                                                       words=load.command.split()))
+    return steady.load_and_cpu(system.pids, [system.port], requests, "--command", load.command, "--connections", options.clients,
+                               "--pipeline", load.pipeline, "--value-bytes", load.large_bytes or options.value_bytes,
+                               "--keys", LARGE_KEYS if load.large_bytes else options.keys)
+
+
 def turns(systems: dict[str, System], options: argparse.Namespace) -> Iterator[tuple[str, str, Row]]:
     for system in systems.values():
         for command in ("SET", "GET"):
             steady.load([system.port], "--in-order", "--requests", options.keys, "--keys", options.keys, "--pipeline", 16,
                         "--value-bytes", options.value_bytes, "--command", command)
     for what, load in LOADS.items():
+        for system in systems.values() if " " in load.command else []:  # This fills most of a collection.
+            redis_benchmark(system.port, "", 2 * options.keys, options, options.clients, 16, words=load.command.split())
         for _ in range(options.rounds):
             for name, system in shuffled(systems.items()):
-                yield what, name, steady.load_and_cpu(
-                    system.pids, [system.port], max(1, int(options.requests * load.share)), "--command", load.command,
-                    "--connections", options.clients, "--pipeline", load.pipeline, "--value-bytes", load.large_bytes or options.value_bytes,
-                    "--keys", LARGE_KEYS if load.large_bytes else options.keys)
+                yield what, name, turn(system, load, options)
             print(".", end="", file=sys.stderr, flush=True)
 
 
 def plot(results: dict[tuple[str, str], Row], names: list[str], file: pathlib.Path) -> None:
-    lines = ["set terminal svg size 900,480 font 'sans,13' background 'white'", f"set output '{file}'", "set style fill solid",
+    lines = ["set terminal svg size 900,720 font 'sans,13' background 'white'", f"set output '{file}'", "set style fill solid",
              "set boxwidth 0.7", "set yrange [0:*]", "set offsets 0.6, 0.6, graph 0.2, 0", "unset key", "unset ytics", "set border 1",
-             "set xtics scale 0", "set multiplot layout 2,3 title 'CPU per request in µs, summed over three copies (less is better)'"]
+             "set xtics scale 0", "set multiplot layout 3,3 title 'CPU per request in µs, summed over three copies (less is better)'"]
     for number, what in enumerate(LOADS):
         lines += [f"$d{number} << EOD", *(f"{name} {results[what, name]['cpu_us']:.1f}" for name in names), "EOD", f"set title '{what}'",
                   f"plot $d{number} using 0:2:($0 == 0 ? 0x9c5a1e : 0xa0a0a0):xtic(1) with boxes lc rgb variable, "
