@@ -92,7 +92,7 @@ key_view view_of_value(const std::string& key, const commands::reply& value) {
     text += item.text;
   std::vector<size_t> writers;
   for (size_t at = 0; at < text.size(); at += appended_bytes)
-    writers.push_back(parse_whole<size_t>(text.substr(at, appended_bytes - 1)).value_or(SIZE_MAX));
+    writers.push_back(protocol::parse_whole<size_t>(text.substr(at, appended_bytes - 1)).value_or(SIZE_MAX));
   return key_view::of_value(key, writers);
 }
 
