@@ -75,18 +75,32 @@ bool commit_driver::commit(attempt_id id) {
   auto& callees = attempts_.at(id).callees;
   if (auto own = callees.find(id.home); own != callees.end() && !own_.holds(id, own->second.grant))
     return false;
-  transaction_record record{id, true};
+  std::set<partition_id> prepared;
   for (auto& [at, x] : callees)
     if (x.is_prepared) {
-      record.participants.insert(at);
+      prepared.insert(at);
       x.may_hold = false;
     }
   end(id);
-  if (!record.participants.empty()) {
-    decisions_[id] = {keys_.open.add_record(encode_transaction_record(record)), record.participants};
-    unannounced_.emplace_back(planted(bug::decision_uncommitted) ? position{} : keys_.open.at(), id);
-  }
+  if (!prepared.empty())
+    log_decision(id, prepared);
   return true;
+}
+
+void commit_driver::log_decision(attempt_id id, const std::set<partition_id>& participants) {
+  decisions_[id] = {keys_.open.add_record(encode_transaction_record({id, true, {}, participants})), participants};
+  unannounced_.emplace_back(planted(bug::decision_uncommitted) ? position{} : keys_.open.at(), id);
+}
+
+/// A former primary may have an uncommitted commit record on its disk. After a power failure its log would be the
+/// longest, unless an entry of this term was synced. A commit record without participants serves as that entry.
+bool commit_driver::has_fenced_earlier_terms() {
+  if (has_synced_entry_ || planted(bug::abort_before_term))
+    return true;
+  attempt_id fence{keys_.replica.settings.partition, keys_.replica.place.roles.term, 0};
+  if (decisions_.count(fence) == 0 && !keys_.open.is_flushing())
+    log_decision(fence, {});
+  return false;
 }
 
 void commit_driver::end(attempt_id id) {
@@ -157,15 +171,25 @@ void commit_driver::on_ask(const transaction_message& m, monotonic now) {
     }
     told.what = message_kind::running;
     told.silent = silent_for(m.attempt, now);
+  } else if (m.attempt.term < keys_.replica.place.roles.term && !has_fenced_earlier_terms()) {
+    return;
   }
   out_.push_back(std::move(told));
 }
 
+/// An entry also counts as committed when its backups have been dropped. Participants then wait for a second copy, so
+/// that the loss of one disk cannot split a transaction.
 void commit_driver::on_committed(position committed) {
+  const auto& place = keys_.replica.place;
+  if (place.roles.in_sync.size() == 1 && place.min_in_sync > 1)
+    return;
   for (; !unannounced_.empty() && unannounced_.front().first <= committed; unannounced_.pop_front())
     if (auto x = decisions_.find(unannounced_.front().second); x != decisions_.end()) {
       x->second.is_committed = true;
+      has_synced_entry_ = has_synced_entry_ || x->first.term == place.roles.term;
       announce(x->first, x->second);
+      if (x->second.unresolved.empty())
+        resolved_.push_back(std::move(decisions_.extract(x).mapped().record_name));
     }
 }
 

@@ -93,6 +93,8 @@ private:
   void send_first(callee& to);
   void on_answer(running_attempt& x, transaction_message m);
   void on_ask(const transaction_message& m, monotonic now);
+  void log_decision(attempt_id id, const std::set<partition_id>& participants);
+  bool has_fenced_earlier_terms();
   void announce(attempt_id id, const decision& x);
 
   primary_keys& keys_;
@@ -104,6 +106,7 @@ private:
   std::list<std::pair<position, attempt_id>> unannounced_;
   std::vector<std::string> resolved_; // The names of their commit records.
   monotonic resolved_since_{};
+  bool has_synced_entry_ = false; // A commit record of this term has been committed.
 };
 
 } // namespace crema::protocol::strong

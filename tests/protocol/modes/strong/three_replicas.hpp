@@ -1,5 +1,5 @@
 // Three replicas of one partition, driven by hand: the test names the roles, and decides which messages are lost or
-// held back. Leases are always held, and every write is on disk at once.
+// held back. Leases are held until the test ends them, and every write is on disk at once.
 #pragma once
 
 #include "tests/protocol/modes/strong/memory_log_store.hpp"
@@ -62,6 +62,7 @@ public:
     in_flight_.swap(held_back_);
     deliver();
   }
+  void hold_leases(bool are_held) { leases_.are_held = are_held; }
   /// The in-sync set that the primary would propose now.
   std::set<node_id> wanted_in_sync() {
     return (*this)[roles_.primary].proposed_roles(false, std::nullopt, now_).value_or(roles_).in_sync;
@@ -92,7 +93,8 @@ public:
 
 private:
   struct held_leases final : lease_view {
-    bool may_count_on(node_id, monotonic) const override { return true; }
+    bool are_held = true;
+    bool may_count_on(node_id, monotonic) const override { return are_held; }
     bool has_lapsed(node_id, monotonic, monotonic) const override { return false; }
     bool is_free_of(node_id, uint64_t, monotonic) const override { return true; }
   };

@@ -162,13 +162,46 @@ TEST_F(TwoPhaseCommit, NobodyReadsAPreparedKeyAlsoAfterBothPrimariesHaveFailed) 
   EXPECT_TRUE(backup_serves("a"));
 }
 
-TEST_F(TwoPhaseCommit, ADecisionThatDiesWithHomeAborts) {
+TEST_F(TwoPhaseCommit, ALostDecisionAbortsOnceTheNewTermHasASyncedEntry) {
   home.loses = is_entry;
   EXPECT_EQ(write_both(), "no answer");
   EXPECT_EQ(records_of(other), 1U);
   fail_over(home);
+  home.holds_back = std::exchange(home.loses, home.holds_back);
+  pass_seconds(1);
+  EXPECT_TRUE(leader_of(home).serves());
+  EXPECT_FALSE(was_sent(step::abort));
+  home.holds_back = home.loses;
+  home.release();
   settle();
   EXPECT_EQ(home.ask({"get", "b"}) + other.ask({"get", "a"}), "nilold");
+}
+
+TEST_F(TwoPhaseCommit, ADecisionOnOneDiskWaitsForASecondCopy) {
+  home.min_in_sync = 2;
+  home.down = {second, third};
+  write_both();
+  home.name(first, {first});
+  pass_seconds(1);
+  EXPECT_FALSE(was_sent(step::commit));
+  home.down.clear();
+  home.name(first, {first});
+  pass_seconds(3);
+  home.name(first, {first, second, third});
+  settle();
+  EXPECT_EQ(other.ask({"get", "a"}), "new");
+}
+
+TEST_F(TwoPhaseCommit, GrantsAreConfirmedOnlyUnderALease) {
+  lost = {step::confirm};
+  run({"exists", "b", "a"});
+  other.hold_leases(false);
+  deliver(sent.back());
+  exchange();
+  EXPECT_FALSE(was_sent(step::vote));
+  other.hold_leases(true);
+  exchange();
+  EXPECT_EQ(last_answer(home), "1");
 }
 
 TEST_F(TwoPhaseCommit, ADeposedHomeSaysNothingAboutLaterAttempts) {
