@@ -23,6 +23,24 @@ std::optional<std::string> expired_context(const key_view& view) {
   return encode_seen(*context);
 }
 
+/// The time of the last increment of the oldest wholly reset run that a removal resets again.
+timestamp oldest_repeated_run(std::string_view read) {
+  constexpr ptrdiff_t repeated_max = 64;
+  std::vector<timestamp> times;
+  slot_content content;
+  for (slot_reader in{read}; in.more(); in.next()) {
+    in.decode(content);
+    for (const auto& x : content.runs)
+      if (!x.is_live())
+        times.push_back(x.last.time);
+  }
+  if (times.end() - times.begin() <= repeated_max)
+    return 0;
+  auto oldest = times.end() - repeated_max;
+  std::nth_element(times.begin(), oldest, times.end());
+  return *oldest;
+}
+
 class intent_writer {
 public:
   /// @param key_seen what the write removes in the whole key.
@@ -62,10 +80,26 @@ private:
   void begin_slot(bool is_replaced) {
     written_.cells.clear();
     written_.runs.clear();
-    for (const auto& x : found_.runs)
-      if (x.is_live() && (is_replaced || write_.removes_key || (removes_expired_ && x.born_ms < view_.hidden_before)))
+    auto is_removed = is_replaced || write_.removes_key;
+    for (size_t i = 0; i < found_.runs.size(); ++i) {
+      const auto& x = found_.runs[i];
+      auto has_expired = removes_expired_ && x.born_ms < view_.hidden_before;
+      if (x.is_live() ? is_removed || has_expired : is_removed && repeats_reset(i))
         written_.runs.emplace_back(x).reset = {x.last.counter, 0,
                                                planted(bug::removal_drops_runs) ? exact_sum{} : x.last.total};
+    }
+  }
+
+  /// A reset in the read may be on one owner only, so a removal repeats it. That delays the collection of the run, so
+  /// only the newest runs of each replica and of the key are repeated.
+  bool repeats_reset(size_t at) {
+    constexpr size_t per_replica = 2;
+    const auto& runs = found_.runs;
+    if (at + per_replica < runs.size() && runs[at + per_replica].id.replica == runs[at].id.replica)
+      return false;
+    if (!repeated_from_)
+      repeated_from_ = oldest_repeated_run(view_.read);
+    return runs[at].last.time >= *repeated_from_;
   }
 
   void end_slot(const slot_name& name, bool is_replaced) {
@@ -89,7 +123,7 @@ private:
   void add_unnamed() {
     const auto& slot = in_.slot();
     auto is_hidden_type = view_.exists() && slot.name.kind != view_.shown.kind && !planted(bug::hidden_type_kept);
-    if (slot.live.empty() || !(is_hidden_type || write_.removes_key || removes_expired_))
+    if (!write_.removes_key && (slot.live.empty() || !(is_hidden_type || removes_expired_)))
       return;
     in_.decode(found_);
     begin_slot(is_hidden_type);
@@ -129,6 +163,7 @@ private:
   std::string_view slot_seen_; // The context, unless the whole key has it already.
   slot_writer out_;
   slot_content found_, written_;
+  std::optional<timestamp> repeated_from_;
   drafted_intent result_;
 };
 

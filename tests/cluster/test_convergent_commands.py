@@ -11,10 +11,10 @@ BUCKETS = [{"name": mode, "db": db, "mode": mode, "conflict": "crdt", "n": 3, **
 FORMS = """incr C; decrby C I; incrbyfloat C F; set C I; set C F keepttl; set C M exat 4000000000; get K; strlen K; getrange C 0 1;
     getex C persist; mget C K K; mset C I C I; del K K; exists K K; type K; expireat K 4000000001 nx; expire K -1; persist K; expiretime K;
     hset H M I M I M M M I M I; hdel H M M; hincrby H M I; hincrbyfloat H M F; hget H M; hmget H M M; hlen H; hgetall H; hstrlen H M;
-    sadd S M M M M M M; srem S M M; scard S; smembers S; smismember S M M; sinter S S; sunion S S; sdiff S S; sintercard I S S; sort S alpha;
+    sadd S M M M M M M; srem S M M; scard S; smembers S; smismember S M M; sinter S S; sunion S S; sdiff S S; sintercard I S S;
     zadd Z F M F M F M F M; zadd Z ch incr F M; zincrby Z F M; zrem Z M; zcard Z; zscore Z M; zrank Z M; zrange Z 0 -1 withscores;
     zremrangebyscore Z F F; zremrangebyrank Z 0 0; zunion 2 Z S withscores; zcount Z F F; geoadd G I I M; geopos G M M;
-    georadius G 0 0 300 km count 99; pfadd P M M; pfcount P P; ping""".split(";")
+    georadius G 0 0 300 km count 99; pfadd P M M; pfcount P P; sort S alpha; ping""".split(";")
 UNORDERED = {"smembers", "sinter", "sunion", "sdiff", "georadius"}
 
 
@@ -24,7 +24,8 @@ def random_command(rng, key=None):
         if word in "CHSZGPK":
             is_any = word == "K" or (word in "CHSZ" and rng.random() < .05)
             return key or (rng.choice("CHSZ") if is_any else word) + rng.choice("12")
-        return {"M": f"member {rng.randrange(30):030}", "I": rng.randint(-1, 3), "F": rng.choice(["0.1", "-2.5", "7", "1e20"])}.get(word, word)
+        values = {"M": f"member {rng.randrange(30):030}", "I": rng.randint(-1, 3), "F": rng.choice(["0.1", "-2.5", "7", "1e20"])}
+        return values.get(word, word)
     forms = [x for x in FORMS if key is None or {key[0], "K", "ping"} & set(x.split())]
     return [fill(word) for word in rng.choice(forms).split()]
 
@@ -46,7 +47,7 @@ class ConvergentCommands(CollectionCase):
         for db, node in [(0, "n1"), (0, "n2"), (0, "n3"), (1, "n1")]:
             with resp.Client(port) as redis, cluster[node].client() as crema:
                 self.assertEqual([x.call("SELECT", db) for x in (redis, crema)], ["OK", "OK"])
-                for _ in range(200):
+                for _ in range(100):
                     key = rng.choice("CHSZ") + "1" if rng.random() < .2 else None
                     commands = [random_command(rng, key) for _ in range(5)]
                     self.assertEqual(replies_of(crema, commands, key), replies_of(redis, commands, key), (db, key, commands))

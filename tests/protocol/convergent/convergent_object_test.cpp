@@ -149,6 +149,21 @@ TEST(ConvergentObject, ARemovalAlsoCoversCellsThatItDidNotRead) {
   }
 }
 
+TEST(ConvergentObject, ARemovalRepeatsTheNewestResetsThatItRead) {
+  for (const auto* removal : {"del", "hdel a"}) {
+    one_key k;
+    k.call("hincrby a 1, hset b 1");
+    k.call(removal, {0});
+    k.call(removal, {0, 1});
+    EXPECT_EQ(k.call("hexists a", {1, 2}), "0");
+    for (int i = 0; i < 20; ++i) {
+      k.call("hincrby a 1");
+      k.call(removal);
+    }
+    EXPECT_LT(k.last_delta.size(), 100U);
+  }
+}
+
 TEST(ConvergentObject, AWriteRemovesWhatIsHidden) {
   one_key k;
   k.call("incr", {0});
