@@ -76,18 +76,29 @@ storage::status sync_record(storage::store& store, std::string_view record, std:
 
 } // namespace
 
+protocol::ring_ptr ring_values::decoded(const std::string& value) const {
+  for (const auto& [bytes, known] : recent_)
+    if (bytes == value)
+      return known;
+  auto ring = protocol::decode_ring(value);
+  if (!ring)
+    return nullptr;
+  if (recent_.size() == 2)
+    recent_.pop_front();
+  return recent_.emplace_back(value, std::make_shared<const protocol::ring>(std::move(*ring))).second;
+}
+
 void ring_manager_state::send(node_id to, agreement_message m) {
   if (auto found = peers.find(to); found != peers.end())
     self->send(found->second.ring_manager, to_wire(env->self, found->second.version, m));
 }
 
-bool ring_manager_state::persist(const std::string& record) {
-  if (protocol::planted(protocol::bug::vote_unsaved) &&
-      protocol::decode_agreement_record(record)->number == newest->epoch)
+bool ring_manager_state::persist(const protocol::agreement_record& record) {
+  if (protocol::planted(protocol::bug::vote_unsaved) && record.number == newest->epoch)
     return true;
   if (!ring().stores(protocol::stored_formats[protocol::stored_format::ring_patches]))
-    return note_write(save_ring_record(*store, record));
-  auto [patched, new_base] = patcher.patch(*protocol::decode_agreement_record(record));
+    return note_write(save_ring_record(*store, protocol::encode(record)));
+  auto [patched, new_base] = patcher.patch(record);
   auto written = sync_record(*store, patched, new_base);
   if (!written.ok())
     patcher = {};
@@ -101,7 +112,7 @@ bool ring_manager_state::note_write(const storage::status& written) {
 }
 
 void ring_manager_state::decided(uint64_t /*number*/, const std::string& value) {
-  auto before = std::exchange(newest, std::make_shared<const protocol::ring>(*protocol::decode_ring(value)));
+  auto before = std::exchange(newest, values.decoded(value));
   env->log->info("epoch {}: {}", newest->epoch, describe_change(*before, *newest));
   plans.on_epoch(*before, ring());
   roles->on_ring(newest, now());

@@ -27,7 +27,7 @@ namespace crema {
 class ring_values final : public protocol::agreed_values {
 public:
   std::vector<protocol::voter> voters_of(const std::string& value) const override {
-    auto ring = protocol::decode_ring(value);
+    auto ring = decoded(value);
     std::vector<protocol::voter> voters;
     if (!ring)
       return voters;
@@ -37,11 +37,16 @@ public:
     return voters;
   }
   bool valid_successor(const std::string& before, const std::string& after) const override {
-    auto x = protocol::decode_ring(before);
-    auto y = protocol::decode_ring(after);
+    auto x = decoded(before);
+    auto y = decoded(after);
     return x && y && y->epoch == x->epoch + 1 && y->partitions() == x->partitions() && y->next_id >= x->next_id &&
            (x->origin == 0 || x->origin == y->origin);
   }
+  /// Null if it is malformed. Each step of an agreement looks at the same two rings, so the last two are kept.
+  protocol::ring_ptr decoded(const std::string& value) const;
+
+private:
+  mutable std::deque<std::pair<std::string, protocol::ring_ptr>> recent_;
 };
 
 struct ring_manager_state : protocol::agreement_outbox {
@@ -50,7 +55,7 @@ struct ring_manager_state : protocol::agreement_outbox {
 
   // Effects of the agreement.
   void send(node_id to, protocol::agreement_message m) override;
-  bool persist(const std::string& record) override;
+  bool persist(const protocol::agreement_record& record) override;
   /// Logs the first of a series of failed writes. @returns whether this one succeeded.
   bool note_write(const storage::status& written);
   void decided(uint64_t number, const std::string& value) override;

@@ -166,7 +166,7 @@ bool agreement::valid(const std::string& value) const {
 /// Only what this returned true for may be told. If it failed, the disk may have the new record, of which nobody was
 /// told; or the old one, which is what this node goes on with.
 bool agreement::keep(agreement_record next, agreement_outbox& out) {
-  if (!out.persist(encode(next)))
+  if (!out.persist(next))
     return false;
   state_ = std::move(next);
   return true;

@@ -72,7 +72,7 @@ public:
   virtual void send(node_id to, agreement_message m) = 0;
   /// Replaces the record. It is on disk when this returns. False: it failed, and the record may be this or the last
   /// one.
-  virtual bool persist(const std::string& record) = 0;
+  virtual bool persist(const agreement_record& record) = 0;
   /// The newest value, by now on disk.
   virtual void decided(uint64_t number, const std::string& value) = 0;
   virtual void attempt_ended(uint64_t request, const agreement_outcome& outcome) = 0;

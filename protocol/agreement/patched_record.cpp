@@ -68,23 +68,24 @@ bool expand_patch(std::string_view base, std::string& text) {
 
 } // namespace
 
-record_patcher::patched record_patcher::patch(agreement_record x) {
+record_patcher::patched record_patcher::patch(const agreement_record& x) {
   patched made;
   auto has_vote = !x.cast.value.empty();
-  auto& newest = has_vote ? x.cast.value : x.value;
+  const auto& newest = has_vote ? x.cast.value : x.value;
   auto difference = base_ ? patch_between(*base_, newest) : "";
   if (!base_ || difference.size() > patch_bytes_max(newest)) {
     made.new_base = base_.emplace(newest);
     base_hash_ = XXH3_64bits(newest.data(), newest.size());
     difference = patch_between(newest, newest);
   }
-  newest = std::move(difference);
+  agreement_record patches{x.number, {}, {x.cast.number, x.cast.promised, x.cast.accepted, {}}, x.round};
+  (has_vote ? patches.cast.value : patches.value) = std::move(difference);
   if (has_vote)
-    x.value = patch_between(*base_, x.value);
+    patches.value = patch_between(*base_, x.value);
   byte_writer out{made.record};
   out.u8(patched_format);
   out.u64(base_hash_);
-  out.raw(encode(x));
+  out.raw(encode(patches));
   return made;
 }
 

@@ -17,7 +17,7 @@ public:
     std::string record;
     std::optional<std::string_view> new_base; ///< Valid until the next call.
   };
-  patched patch(agreement_record x);
+  patched patch(const agreement_record& x);
 
 private:
   std::optional<std::string> base_;

@@ -45,7 +45,12 @@ ring_settings ring_settings::with(const setting_changes& changes) const {
   auto offset_of = [&](const entry* x) -> size_t {
     return x == begin() ? 0 : static_cast<size_t>(x[-1].second.data() - old.data()) + x[-1].second.size();
   };
+  constexpr size_t lengths_bytes_max = 20;
+  auto bytes_max = old.size();
+  for (const auto& [name, text] : changes)
+    bytes_max += name.size() + text.size() + lengths_bytes_max;
   std::string merged;
+  merged.reserve(bytes_max);
   byte_writer out{merged};
   size_t taken = 0;
   for (const auto& [name, text] : changes) {

@@ -77,10 +77,10 @@ struct bench : agreement_outbox {
                 {}) {}
 
   void send(node_id to, agreement_message m) override { sent.emplace_back(to, std::move(m)); }
-  bool persist(const std::string& record) override {
+  bool persist(const agreement_record& record) override {
     if (disk_fails)
       return false;
-    disk = record;
+    disk = encode(record);
     ++writes;
     return true;
   }

@@ -51,7 +51,7 @@ public:
     if (lives())
       w_.network_.push_back({at_, to_index(to), std::move(m)});
   }
-  bool persist(const std::string& record) override {
+  bool persist(const agreement_record& record) override {
     auto& n = w_.nodes_[at_];
     if (dead_)
       return false;
@@ -60,7 +60,7 @@ public:
       return false;
     if (!failed && w_.plan_.without == left_out::disk && w_.below(2) == 0)
       return true;
-    n.own.record = record;
+    n.own.record = encode(record);
     if (!failed || dead_) // Else it may be replaced by one that does not know of it.
       w_.written(at_);
     return !failed;
