@@ -93,7 +93,10 @@ result<void> eventual_operation::on_convergent_read(const std::string& object) {
 }
 
 void eventual_operation::send_intent(node_id to, bool any_time) {
-  const auto& x = *convergent_;
+  auto& x = *convergent_;
+  x.dot_source = to;
+  if (protocol::planted(protocol::bug::increment_repeated))
+    context_.remind(*this);
   replica_op op;
   op.what = replica_op::kind::put;
   op.key = request.key;
@@ -143,6 +146,8 @@ void eventual_operation::on_owner_behind(node_id owner) {
 void eventual_operation::on_reminder() {
   if (!convergent_)
     return;
+  if (protocol::planted(protocol::bug::increment_repeated) && put_ && !put_->has_dot())
+    put_->refused(convergent_->dot_source, errc::incomplete, *this);
   for (auto owner : std::exchange(convergent_->lagging, {}))
     if (may_ask(owner) && context_.peers.reachable(owner))
       send_delta(owner);

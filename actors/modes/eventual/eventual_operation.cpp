@@ -1,7 +1,5 @@
 #include "actors/modes/eventual/eventual_operation.hpp"
 
-#include "protocol/planted.hpp"
-
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -109,8 +107,6 @@ void eventual_operation::on_arrived(node_id node) {
 }
 
 void eventual_operation::on_lost(node_id node) {
-  if (protocol::planted(protocol::bug::increment_repeated) && convergent_ && writing() && !put_->has_dot())
-    put_->refused(node, errc::incomplete, *this);
   if (writing())
     put_->lost(node, *this);
   else

@@ -77,8 +77,6 @@ void eventual_operation::on_write_answer(node_id from, replica_answer& answer) {
   if (answer.what == kind::given) {
     given_ = {answer.dot_replica, answer.dot_counter};
     time_ = answer.time;
-    if (convergent_)
-      convergent_->dot_source = from;
     delta_ = std::move(answer.data);
     std::string().swap(request.value);         // From here on the delta carries it.
     rebased_ += asked_epoch_ < epoch_ ? 1 : 0; // Further answers of the dot source belong to the earlier ring.
