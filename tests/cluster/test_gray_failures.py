@@ -42,6 +42,10 @@ class BrokenLink(ClusterCase):
                 self.assertEqual(client.pipeline([("GET", key) for key in keys]), list(keys))
                 self.assertEqual(set(client.call("KEYS", "*")), keys)
                 wait_until(lambda client=client: client.call("DBSIZE") == len(keys), SETTLES, "all keys are counted")
+        with near.client(db=1) as client:
+            for first in keys:  # Each primary is the home of some of these transactions.
+                self.assertEqual(client.call("EXISTS", first, *keys), 1 + len(keys))
+            self.assertEqual(client.call("DEL", *keys), len(keys))
         with far.client() as listener:
             listener.call("SUBSCRIBE", "news")
             wait_until(lambda: near.ask("PUBSUB", "NUMSUB", "news") == [b"news", 1], SETTLES, "the subscriber is counted")
