@@ -77,7 +77,10 @@ public:
     for (int i = 1; i <= moments; ++i) {
       if (!advance(begin + options_.duration * i / moments - world_.now()))
         return;
-      if (i < moments && !check([this](const evidence& e, const model& m, findings& out) { stores(e, m, out); }))
+      if (i < moments && !check([this](const evidence& e, const model& m, findings& out) {
+            stores(e, m, out);
+            transactions_.check(faults_.log(), out);
+          }))
         return;
     }
     clients_.stop();
@@ -114,9 +117,8 @@ public:
     clients_.use_dropped();
     strong_clients_.use_everything(members());
     collections_.read_everything(members());
-    transactions_.read_everything();
     ask_every_primary(world_, members().front());
-    if (!world_.await_answers() ||
+    if (!transactions_.read_everything() || !world_.await_answers() ||
         !check([this](const evidence& e, const model& m, findings& out) { verdict(e, m, out); }))
       return;
     if (!collections_.pages_settle())

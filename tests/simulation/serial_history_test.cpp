@@ -91,6 +91,15 @@ TEST(SerialHistory, RejectsLostRepeatedInventedAndRefusedWrites) {
   EXPECT_EQ(broken_rule({refused}, {0}, {}), "refusals are certain");
 }
 
+TEST(SerialHistory, FindsALostWriteWithoutFinalValues) {
+  serial_history history{{ran(0, 1, {"a"}, {saw("a", {})})}};
+  EXPECT_FALSE(history.check());
+  history.requests.push_back(ran(2, 3, {}, {key_view::of_presence("a", false)}));
+  EXPECT_TRUE(history.check());
+  history.requests.back() = ran(0, 1, {"a"}, {saw("a", {})});
+  EXPECT_TRUE(history.check());
+}
+
 TEST(SerialHistory, ExcusesOnlyWholeRequestsAfterACrash) {
   std::vector requests{ran(0, 1, {"a", "b"}), ran(2, 3, {}, {saw("a", {0})}), ran(6, 7, {}, {saw("a", {})})};
   EXPECT_FALSE(with_values(requests, {}, {}).check_with_losses_from(sim_time{5}));

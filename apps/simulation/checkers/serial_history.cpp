@@ -73,10 +73,9 @@ public:
         graph_(2 * requests_.size()) {}
 
   std::optional<violation> run() {
-    for (const auto& x : requests_)
-      for (const auto& view : x.views)
-        if (auto& order = orders_[view.key]; !is_final(view.key) && view.writers.size() > order.size())
-          order = view.writers;
+    for (size_t number = 0; number < requests_.size(); ++number)
+      for (const auto& view : requests_[number].views)
+        extend_order(number, view);
     for (const auto& [key, order] : orders_)
       add_writes(key, order);
     for (size_t number = 0; number < requests_.size() && !found_; ++number) {
@@ -101,6 +100,16 @@ private:
   bool appends_to(size_t number, const std::string& key) const {
     return number < requests_.size() &&
            std::count(requests_[number].appends.begin(), requests_[number].appends.end(), key) > 0;
+  }
+
+  void extend_order(size_t reader, const key_view& view) {
+    auto& order = orders_[view.key];
+    if (is_final(view.key))
+      return;
+    if (view.writers.size() > order.size())
+      order = view.writers;
+    if (view.length_max == order.size() && appends_to(reader, view.key))
+      order.push_back(reader);
   }
 
   void add_writes(const std::string& key, const std::vector<size_t>& order) {
@@ -135,6 +144,9 @@ private:
       return report(serializable_rule, reader, fmt::format("has seen a value of {} that did not last", view.key));
     if (view.length_min > 0 && order[view.length_min - 1] == reader)
       return report("transactions run once", reader, "has found its own element in " + view.key);
+    if (view.length_max < order.size() && order[view.length_max] != reader && appends_to(reader, view.key))
+      return report(serializable_rule, reader,
+                    fmt::format("has lost its place in {} to {}", view.key, name_of(order[view.length_max])));
     if (view.length_min > 0)
       graph_.add({order[view.length_min - 1], reader, "is seen in ", view.key});
     if (view.length_max < order.size())

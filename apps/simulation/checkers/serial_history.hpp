@@ -34,7 +34,7 @@ struct serial_request {
 
 struct serial_history {
   std::vector<serial_request> requests{}; ///< The index is the number of the request.
-  /// The values after all requests. The order of a key that is missing here is the longest value that was read.
+  /// The values after all requests. The order of a key that is missing here follows from what was seen.
   std::map<std::string, std::vector<size_t>> final_values{};
 
   /// The first violation of atomicity, of running once, or of strict serializability.

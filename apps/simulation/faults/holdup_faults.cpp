@@ -7,12 +7,15 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <utility>
 
 namespace crema::simulation {
 
 namespace {
 
 using std::chrono::milliseconds;
+
+bool is_transaction_step(message_kind what) { return what >= message_kind::lock; }
 
 class holdup_fault final : public fault {
 public:
@@ -27,21 +30,25 @@ public:
       else if (b.id != sharded_bucket)
         used.insert(used.end(), {k::run, k::answer, k::entries, k::taken});
     if (find_bucket(s_.w.cluster(), sharded_bucket) != nullptr && (used.empty() || s_.random.one_in(2)))
-      used = {k::lock, k::lock,     k::granted,  k::prepare, k::confirm,
-              k::vote, k::decision, k::resolved, k::ask,     k::entries};
+      used = {k::lock, k::lock, k::granted, k::prepare, k::confirm, k::vote, k::decision, k::resolved};
     kind_ = used.at(s_.random.below(used.size()));
-    strike_now_and_then(milliseconds{2000});
+    strike_now_and_then(milliseconds{1000});
   }
 
-  /// Waits for a message of the run's kind.
+  /// Draws a plan, which begins with the next suitable message.
   void strike() override {
     if (s_.w.now() < until_)
       return;
-    plan_.reset();
+    plan_ = static_cast<plan>(s_.random.below(kind_ >= message_kind::run ? 3 : 2));
+    trigger_ = kind_;
+    if (is_transaction_step(kind_) && (plan_ == plan::lost_tail || s_.random.one_in(4))) {
+      plan_ = plan::lost_tail;
+      trigger_ = s_.random.one_in(3) ? message_kind::decision : message_kind::prepare;
+    }
     s_.w.hold_messages([this](size_t from, size_t to, message_kind what) {
-      if (!plan_ && what == kind_ && s_.random.one_in(3))
+      if (what == trigger_ && (plan_ != plan::lost_tail || s_.down() == 0))
         aim(from, to);
-      return plan_ && s_.w.now() < until_ ? delay_of(from, to, what) : sim_time{};
+      return std::max(s_.w.now() < until_ ? delay_of(from, to, what) : sim_time{}, brief_delay_of(what));
     });
   }
 
@@ -59,38 +66,47 @@ private:
     s_.after_unless_over(pause, [this, pause] {
       if (s_.may_strike())
         strike();
-      strike_now_and_then(pause + milliseconds{s_.random.below(2000)});
+      strike_now_and_then(pause + milliseconds{s_.random.below(600)});
     });
   }
 
   void aim(size_t from, size_t to) {
     auto& random = s_.random;
-    plan_ = static_cast<plan>(random.below(kind_ >= message_kind::run ? 3 : 2));
+    auto is_decided = std::exchange(trigger_, std::nullopt) == message_kind::decision;
     target_ = to;
     milliseconds time{plan_ == plan::lost_tail ? random.between(20, 600) : random.between(1000, 4500)};
     until_ = s_.w.now() + time;
     if (plan_ == plan::lost_tail) {
-      target_ = random.one_in(3) ? from : to;
-      crash_after(time, target_, milliseconds{random.between(2000, 4000)});
-    } else if (plan_ == plan::dam && !random.one_in(3)) {
+      target_ = !is_decided && random.one_in(2) ? from : to;
+      random.one_in(6) ? s_.after_unless_over(time, [this] { cut_power(); })
+                       : crash_after(time, target_, milliseconds{random.between(2000, 3000)});
+    } else if (plan_ == plan::dam && random.one_in(2)) {
       milliseconds away{random.between(1, random.one_in(3) ? 3000 : 100)};
       crash_after(milliseconds{10}, s_.other(random.one_in(4) ? from : to), away);
     } else if (random.one_in(6)) {
       s_.after_unless_over(milliseconds{random.below(30)}, [this] { cut_power(); });
     }
     s_.w.trace(fmt::format("messages of kind {} are held up by plan {} at {} for {} ms", static_cast<int>(kind_),
-                           static_cast<int>(*plan_), s_.w.cluster().nodes[target_].name, time.count()));
+                           static_cast<int>(plan_), s_.w.cluster().nodes[target_].name, time.count()));
   }
 
   sim_time delay_of(size_t from, size_t to, message_kind what) {
     auto rest = until_ - s_.w.now() + milliseconds{1};
     if (plan_ == plan::lost_tail)
       return from == target_ && what == message_kind::entries ? rest : sim_time{};
+    if (plan_ == plan::dam && what == message_kind::ask) // So locks time out meanwhile.
+      return rest;
     if (what != kind_)
       return {};
     if (plan_ == plan::dam)
       return to == target_ ? rest : sim_time{};
     return milliseconds{s_.random.one_in(2) ? 0 : s_.random.below(500)};
+  }
+
+  /// Between the plans too, steps of transactions are late enough for a few quick requests to pass.
+  sim_time brief_delay_of(message_kind what) {
+    auto is_late = is_transaction_step(kind_) && is_transaction_step(what) && s_.random.one_in(what == kind_ ? 2 : 6);
+    return milliseconds{is_late ? s_.random.below(100) : 0};
   }
 
   void crash_after(sim_time delay, size_t node, sim_time away) {
@@ -109,7 +125,8 @@ private:
   }
 
   message_kind kind_ = message_kind::other;
-  std::optional<plan> plan_; // Nothing: no message has been aimed at since the last strike.
+  plan plan_ = plan::jitter;
+  std::optional<message_kind> trigger_; // Set until the plan begins.
   size_t target_ = 0;
   sim_time until_{};
 };

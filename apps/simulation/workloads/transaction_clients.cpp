@@ -39,10 +39,11 @@ void transaction_clients::start() {
     return;
   if (groups_.empty() || random_.one_in(10)) {
     begin_group();
-    write_and_look(); // A listing shows only the first write of a key.
+    auto node = any_running_node(w_, random_);
+    send(node, draw().change_index());
   }
   auto span_us = random_.one_in(2) ? 10'000U : 500'000U;
-  for (auto count = random_.between(1, 5); count > 0; --count)
+  for (auto count = random_.between(1, 3); count > 0; --count)
     w_.after(std::chrono::microseconds{random_.below(span_us)}, [this] { act(); });
   w_.after(sim_time{random_.below(static_cast<uint64_t>(pause_max_.count()))}, [this] { start(); });
 }
@@ -50,30 +51,57 @@ void transaction_clients::start() {
 void transaction_clients::act() {
   auto node = any_running_node(w_, random_);
   auto dice = random_.below(32);
-  if (dice < 7)
-    return send(node, draw().wide_write());
-  if (dice < 14)
-    return send(node, draw().wide_read());
-  if (dice < 24)
+  if (dice < 4)
     return send(node, {draw().append(any_letter())});
-  if (dice < 27)
+  if (dice < 6)
     return send(node, {draw().read(any_letter())});
-  if (dice < 29)
+  if (dice < 9)
+    return watch_and_write();
+  chase_next();
+  if (dice < 19)
     return write_and_look();
-  dice < 31 ? watch_and_write() : cut();
+  dice < 30 ? send(node, draw().wide_read()) : cut();
+}
+
+/// While the next request is held up, quick ones go from key to key. A missing lock lets one of them come after the
+/// slow request, and a later one before it.
+void transaction_clients::chase_next() {
+  w_.after(std::chrono::milliseconds{15}, [this, slow = history_.requests.size(), group = groups_.back()] {
+    for (auto letter : history_.requests[slow].answered ? "" : draw().some_of(string_letters, 2))
+      overtake(slow, group, letter);
+  });
+}
+
+/// Writes one key. If the slow request is then still open, reads what that writes, or writes what that may read.
+void transaction_clients::overtake(size_t slow, const std::string& group, char letter) {
+  auto next = [this, group] { return transaction_commands{random_, group, history_.requests.size()}; };
+  auto node = any_running_node(w_, random_);
+  send(node, {next().append(letter)}, [this, slow, letter, next, node](size_t /*number*/, const outcome& told) {
+    if (!told || history_.requests[slow].answered)
+      return;
+    if (const auto& written = history_.requests[slow].appends; !written.empty())
+      return send(node, {next().read(written.front().back())});
+    for (auto other : string_letters)
+      if (other != letter)
+        send(node, {next().append(other)});
+  });
 }
 
 /// Looks at a key as soon as its write is acknowledged, when it may still be prepared. The read before gets the
-/// reader's node a permit for follower reads.
+/// reader's node a permit for follower reads. The write also creates a key, which a listing has to show.
 void transaction_clients::write_and_look() {
   auto all = draw().wide_write();
   auto letter = appended_keys(all).back().back();
+  auto mark = fmt::format("m{}:", history_.requests.size());
+  all.push_back(transaction_commands{random_, mark, history_.requests.size()}.append('a'));
   auto reader = any_running_node(w_, random_);
   auto read = draw().read(letter);
   send(any_running_node(w_, random_), std::move(all),
-       [this, reader, read, letter, group = groups_.back()](size_t /*number*/, const outcome& /*told*/) {
+       [this, reader, read, mark](size_t /*number*/, const outcome& told) {
+         if (!told)
+           return;
          send(reader, {read});
-         list(group, letter);
+         list(mark + 'a');
        });
   send(reader, {read});
 }
@@ -94,11 +122,11 @@ void transaction_clients::watch_and_write() {
   send(node, {read, protocol::strong::internal::watch({read[1]})}, write);
 }
 
-void transaction_clients::list(const std::string& group, char letter) {
+void transaction_clients::list(const std::string& created) {
   key_query query;
   query.bucket = sharded_bucket;
-  query.after = group;
-  query.until = group + letter;
+  query.after = created.substr(0, created.size() - 1);
+  query.until = created;
   query.partition = partition_of(query.until);
   auto node = any_running_node(w_, random_);
   w_.list(node, query, [this, name = query.until, number = invoke(node, "list " + query.until)](const key_page& told) {
@@ -210,7 +238,7 @@ void transaction_clients::keep_busy(const std::function<std::vector<commands::ar
   });
 }
 
-void transaction_clients::read_everything() {
+bool transaction_clients::read_everything() {
   for (const auto& group : groups_) {
     std::vector<commands::arguments> all;
     for (auto letter : checked_letters)
@@ -221,13 +249,14 @@ void transaction_clients::read_everything() {
         history_.final_values[view.key] = view.writers;
     });
   }
+  if (w_.await_answers() && history_.final_values.size() < groups_.size() * checked_letters.size())
+    w_.report({"serves again after faults", "some final values of the sharded bucket were not read", w_.now()});
+  return w_.violations().empty();
 }
 
 void transaction_clients::check(const fault_log& faults, std::vector<violation>& out) const {
   if (groups_.empty())
     return;
-  if (history_.final_values.size() < groups_.size() * checked_letters.size())
-    out.push_back({"serves again after faults", "some final values of the sharded bucket were not read", {}});
   auto from = may_forget_from(w_, faults, sharded_bucket);
   if (auto found = from ? history_.check_with_losses_from(*from) : history_.check())
     out.push_back(std::move(*found));

@@ -16,8 +16,8 @@ public:
   /// Checks, once the faults have healed, that many conflicting requests all succeed while other clients keep their
   /// keys busy. Runs the simulation. @returns false on a violation.
   bool contend();
-  /// Reads the final values. These reads must succeed.
-  void read_everything();
+  /// Reads the final values. Runs the simulation. @returns false on a violation.
+  bool read_everything();
   void check(const fault_log& faults, std::vector<violation>& out) const;
 
 private:
@@ -27,8 +27,10 @@ private:
   void act();
   void write_and_look();
   void watch_and_write();
-  void list(const std::string& group, char letter);
+  void list(const std::string& created);
   void cut();
+  void chase_next();
+  void overtake(size_t slow, const std::string& group, char letter);
   void keep_busy(const std::function<std::vector<commands::arguments>()>& next);
   void send(size_t node, std::vector<commands::arguments> all, const done_fn& done = {},
             std::vector<protocol::strong::watched_key> watched = {});

@@ -44,7 +44,7 @@ std::string transaction_commands::some_of(std::string_view letters, size_t least
 
 std::vector<transaction_commands::command> transaction_commands::wide_read() {
   std::vector<command> all;
-  if (random_.one_in(4))
+  if (random_.one_in(3))
     return {read_undeclared()};
   if (random_.one_in(2)) {
     auto& mget = all.emplace_back(1, "MGET");
@@ -52,6 +52,7 @@ std::vector<transaction_commands::command> transaction_commands::wide_read() {
       mget.push_back(group_ + letter);
     return all;
   }
+  all.push_back({"EXISTS", element_}); // The home is then any partition.
   for (auto letter : some_of(checked_letters, 2))
     all.push_back(read(letter));
   if (random_.one_in(8))
@@ -61,21 +62,28 @@ std::vector<transaction_commands::command> transaction_commands::wide_read() {
 
 std::vector<transaction_commands::command> transaction_commands::wide_write() {
   auto all = random_.one_in(2) ? wide_read() : std::vector<command>{};
-  for (auto letter : some_of(checked_letters, all.empty() ? 2 : 1))
+  auto written = some_of(checked_letters, all.empty() ? 2 : 1);
+  if (!all.empty() && !random_.one_in(3)) // A written key at home stays readable until the decision.
+    all.insert(all.begin(), read(written.front()));
+  for (auto letter : written)
     all.push_back(append(letter));
-  if (random_.one_in(4)) {
-    auto letters = some_of(string_letters, 2);
-    all.push_back({"LPUSH", group_ + 'i', group_ + letters[0], group_ + letters[1]});
-    all.push_back({"LTRIM", group_ + 'i', "0", "1"});
-  } else if (random_.one_in(3)) {
-    command push{"RPUSH", group_ + 'x'};
-    push.resize(random_.between(3, 12), std::string(100, '.'));
-    all.push_back(push);
-    all.push_back({"PEXPIRE", push[1], std::to_string(random_.between(1, 1500))});
-    if (random_.one_in(4))
-      all.push_back({"RENAME", push[1], group_ + 'y'});
+  if (random_.one_in(6)) {
+    for (auto& x : change_index())
+      all.push_back(std::move(x));
+  } else if (random_.one_in(2)) {
+    auto name = std::string{random_.one_in(4) ? "y" : "x"};
+    auto& push = all.emplace_back(command{"RPUSH", name});
+    push.resize(random_.between(3, 8), std::string(200, '.'));
+    all.push_back({"PEXPIRE", name, std::to_string(random_.between(1, 4000))});
+    if (random_.one_in(3))
+      all.push_back({"RENAME", name, name == "x" ? "y" : "x"});
   }
   return all;
+}
+
+std::vector<transaction_commands::command> transaction_commands::change_index() {
+  auto letters = some_of(string_letters, 2);
+  return {{"LPUSH", group_ + 'i', group_ + letters[0], group_ + letters[1]}, {"LTRIM", group_ + 'i', "0", "1"}};
 }
 
 std::vector<std::string> appended_keys(const std::vector<commands::arguments>& all) {

@@ -4,7 +4,8 @@
 //   a, b, c   strings to which requests append their numbers
 //   d         a list with such elements
 //   i         a list of names of those strings, through which SORT reads keys that are not declared
-//   x, y      lists that expire within moments, also under locks. Only the page audit checks them
+//
+// All groups share the lists x and y, which are renamed and expire amid the locks. Only the page audit checks them.
 #pragma once
 
 #include "apps/simulation/checkers/serial_history.hpp"
@@ -26,10 +27,12 @@ public:
   std::vector<command> wide_read();
   /// All reads come before the appends.
   std::vector<command> wide_write();
+  /// Lets the list i name two of the strings.
+  std::vector<command> change_index();
+  /// At least `least` of the letters, in random order.
+  std::string some_of(std::string_view letters, size_t least);
 
 private:
-  /// At least `least` of them, in random order.
-  std::string some_of(std::string_view letters, size_t least);
   command read_undeclared() const;
 
   random_stream& random_;
