@@ -277,10 +277,27 @@ TEST_F(HomeAttempts, ACutHasAllOfAnAcknowledgedWrite) {
   EXPECT_EQ(words(run({"kv.snapshot", "list", id, "", "10"}, 1).items.at(1)), b);
 }
 
+TEST_F(HomeAttempts, NoWriteComesBetweenTheSnapshotsOfACut) {
+  holds = [](const transaction_message& m) { return m.what == step::lock && m.sequence == 2 && m.participant == 1; };
+  auto cut = send(multi({{"kv.snapshot", "cut"}}));
+  settle();
+  send(multi({{"mset", a, "1", b, "1"}}));
+  settle();
+  release();
+  for (partition_id at = 0; at < 2; ++at) {
+    auto id = replies.at(cut).items.at(0).items.at(at).text;
+    EXPECT_EQ(words(run({"kv.snapshot", "list", id, "", "10"}, at).items.at(1)), "");
+  }
+  EXPECT_EQ(ask({"mget", a, b}), "1 1");
+}
+
 TEST_F(HomeAttempts, ABlockedClientGetsAnOfferForAPushDuringItsAttempt) {
   arguments pop{"blpop", a, b, c, "0"};
-  auto first = stall(step::granted, blocking(7, pop));
+  holds = [](const transaction_message& m) { return m.what == step::lock && m.locks.empty(); }; // The registration.
+  auto first = send(blocking(7, pop));
+  settle();
   send(multi({{"rpush", c, "low"}}), 2);
+  settle();
   release();
   auto registration = wait_registration::from_reply(replies.at(first)).value();
   EXPECT_EQ(registration.elsewhere.size(), 2U);
