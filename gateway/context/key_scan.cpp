@@ -154,7 +154,7 @@ bool key_scan::take(size_t index, client_reply&& page) {
 
 commands::arguments key_scan::begin_at_once() {
   runs_at_once_ = true;
-  awaited_ = at_once.size();
+  awaited_ = 1;
   pages_.resize(awaited_);
   if (what == kind::keys)
     return {"keys", pattern};
@@ -162,22 +162,20 @@ commands::arguments key_scan::begin_at_once() {
 }
 
 void key_scan::end_at_once() {
-  auto buckets = std::exchange(at_once, {});
-  auto replies = std::exchange(pages_, {});
-  for (size_t i = 0; i < buckets.size(); ++i) {
-    const auto& x = replies[i];
-    if (x.status != errc::ok && x.status != errc::no_space && (!failed || x.outcome_unknown))
-      failed = x.to_failure();
-    auto told = x.values.empty() ? std::nullopt : protocol::strong::decode_reply(x.values.front().value);
-    if (!told || told->what == commands::reply::kind::error)
-      continue;
-    auto is_served = [&](const part& p) { return p.where.bucket == buckets[i]; };
-    unfinished.erase(std::remove_if(unfinished.begin(), unfinished.end(), is_served), unfinished.end());
-    counted = static_cast<size_t>(told->number);
-    found.clear();
-    for (auto& key : told->items)
-      found.push_back(std::move(key.text));
-  }
+  auto bucket = at_once.back();
+  at_once.pop_back();
+  auto x = std::move(std::exchange(pages_, {}).front());
+  if (x.status != errc::ok && x.status != errc::no_space)
+    failed = x.to_failure();
+  auto told = x.values.empty() ? std::nullopt : protocol::strong::decode_reply(x.values.front().value);
+  if (!told || told->what == commands::reply::kind::error)
+    return;
+  auto is_served = [bucket](const part& p) { return p.where.bucket == bucket; };
+  unfinished.erase(std::remove_if(unfinished.begin(), unfinished.end(), is_served), unfinished.end());
+  counted = static_cast<size_t>(told->number);
+  found.clear();
+  for (auto& key : told->items)
+    found.push_back(std::move(key.text));
 }
 
 void key_scan::end_round() {

@@ -46,7 +46,7 @@ public:
   bool take(size_t index, client_reply&& page);
   bool done() const;
 
-  /// Begins a round that runs the returned command in each bucket of `at_once`. take() gets the primaries' replies. A
+  /// Begins a round that runs the returned command in the last bucket of `at_once`. take() gets the primary's reply. A
   /// bucket that refuses the command, as for its size, is left to pages.
   commands::arguments begin_at_once();
 

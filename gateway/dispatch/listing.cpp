@@ -55,23 +55,20 @@ bool is_due_at_once(const key_scan& scan, const client_state& client) {
 }
 
 void ask_at_once(requester& requests, client_state& client, uint64_t sequence, key_scan& scan) {
-  auto encoded = protocol::strong::encode(protocol::strong::request{{scan.begin_at_once()}, false, {}});
-  uint32_t index = 0;
-  for (auto bucket : scan.at_once) {
-    client_request request;
-    request.what = client_request::kind::run;
-    request.bucket = bucket;
-    request.partition = static_cast<partition_id>(client.info.id % client.env.opts().partitions);
-    request.key = "-";
-    request.value = encoded;
-    request.read_only = scan.what != key_scan::kind::flush;
-    request.crosses = true;
-    if (!request.read_only) {
-      client.replicas.note_write({bucket, *request.partition}, client.env.opts().partitions);
-      client.replicas.note_write_anywhere(bucket);
-    }
-    requests.send({sequence, index++}, std::move(request), false);
+  auto bucket = scan.at_once.back();
+  client_request request;
+  request.what = client_request::kind::run;
+  request.bucket = bucket;
+  request.partition = static_cast<partition_id>(client.info.id % client.env.opts().partitions);
+  request.key = "-";
+  request.value = protocol::strong::encode(protocol::strong::request{{scan.begin_at_once()}, false, {}});
+  request.read_only = scan.what != key_scan::kind::flush;
+  request.crosses = true;
+  if (!request.read_only) {
+    client.replicas.note_write({bucket, *request.partition}, client.env.opts().partitions);
+    client.replicas.note_write_anywhere(bucket);
   }
+  requests.send({sequence, 0}, std::move(request), false);
 }
 
 void ask_for_pages(requester& requests, client_state& client, uint64_t sequence, key_scan& scan) {
