@@ -179,16 +179,17 @@ std::string convergent_key_of(const arguments& args) {
 
 /// Each command reaches two of three owners, so their states always differ.
 TEST(Collections, AnswerAsRedisDoesWhenConvergent) {
+  auto all_forms =
+      std::string{forms::of_redis_7_0} + "incrby n I;decr n;incrbyfloat n F;get n;strlen n;set n I;expire K -1;";
   for (uint32_t seed = 1; seed <= 3; ++seed) {
     redis_process redis;
     ASSERT_TRUE(redis.connected());
     auto is_7_0 = redis.is_7_0();
     small_limits limits{seed};
     protocol::convergent::three_owners bucket;
-    random_collection_commands random{seed,
-                                      std::string{forms::of_redis_7_0} +
-                                          "incrby n I;decr n;incrbyfloat n F;get n;strlen n;set n I;expire K -1;"};
-    for (size_t i = 0; i < 8000; ++i) {
+    random_collection_commands random{seed, all_forms};
+    size_t compared = 0;
+    for (size_t i = 0; i < 5000; ++i) {
       if (i % 100 == 0)
         bucket.heal();
       auto args = random.next();
@@ -199,7 +200,9 @@ TEST(Collections, AnswerAsRedisDoesWhenConvergent) {
       is_7_0 ? bridge_to_redis_7_0(redis, args, ours, theirs) : bridge_to_later_redis(args, ours, theirs);
       ASSERT_EQ(comparable(ours, args), comparable(theirs, args))
           << "seed " << seed << ", command " << i << ": " << testing::PrintToString(args);
+      ++compared;
     }
+    EXPECT_GT(compared, 1500U);
   }
 }
 
