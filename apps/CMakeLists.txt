@@ -29,7 +29,7 @@ list(REMOVE_ITEM sources ${CMAKE_CURRENT_SOURCE_DIR}/crema_sim.cpp ${unit_tested
 crema_program(crema ${sources})
 target_link_libraries(crema PRIVATE crema_apps crema_actors crema_gateway ${ZSTD_LIBRARY})
 crema_precompile(crema CLI/CLI.hpp nlohmann/json.hpp PROJECT apps/client/resp_client.hpp apps/commands.hpp config/cluster_config.hpp)
-set_target_properties(crema PROPERTIES UNITY_BUILD_BATCH_SIZE 27)
+set_target_properties(crema PROPERTIES UNITY_BUILD_BATCH_SIZE 33)
 # `crema sim`: a program of its own, so that a first start need not compile it.
 crema_program(crema-sim crema_sim.cpp)
 target_link_libraries(crema-sim PRIVATE crema_simulation)

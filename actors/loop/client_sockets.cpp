@@ -6,7 +6,7 @@
 
 namespace crema {
 
-using caf::io::network::operation;
+using io_operation = caf::io::network::operation;
 
 /// Closes its socket when it is destroyed.
 class client_sockets::guest final : public caf::io::network::event_handler {
@@ -15,26 +15,26 @@ public:
 
   void await(watcher& who, directions wanted) {
     who_ = &who;
-    change(operation::read, awaited_.in, wanted.in);
-    change(operation::write, awaited_.out, wanted.out);
+    change(io_operation::read, awaited_.in, wanted.in);
+    change(io_operation::write, awaited_.out, wanted.out);
   }
   void leave() {
     who_ = nullptr;
-    change(operation::read, awaited_.in, false);
-    change(operation::write, awaited_.out, false);
+    change(io_operation::read, awaited_.in, false);
+    change(io_operation::write, awaited_.out, false);
   }
 
-  void handle_event(operation op) override {
-    if (op == operation::propagate_error) // CAF forgets the socket then.
+  void handle_event(io_operation op) override {
+    if (op == io_operation::propagate_error) // CAF forgets the socket then.
       awaited_ = {};
     if (who_ != nullptr)
-      who_->on_socket({op != operation::write, op != operation::read});
+      who_->on_socket({op != io_operation::write, op != io_operation::read});
   }
-  void removed_from_loop(operation) override {}
+  void removed_from_loop(io_operation) override {}
   void graceful_shutdown() override {}
 
 private:
-  void change(operation op, bool& before, bool now) {
+  void change(io_operation op, bool& before, bool now) {
     if (std::exchange(before, now) != now)
       now ? backend().add(op, fd(), this) : backend().del(op, fd(), this);
   }
