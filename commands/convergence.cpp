@@ -64,6 +64,10 @@ void key_access::append(key_access next) {
 key_access access_of(const data_command& command, argument_reader in) {
   const auto& column = command.converges;
   if (column.what == effect::unstated) {
+    if (auto parse = command.run.as_put) {
+      in.skip(2);
+      return {effect::replaces, false, parse(in, 0).value_or(put_options{}).returns_old};
+    }
     if (replaces_key(command, command.run))
       return {effect::replaces};
     if (command.has(flag::expiry_only))
@@ -87,7 +91,7 @@ key_access access_of(const data_command& command, argument_reader in) {
 std::string refused_option(const data_command& command, const argument_views& args) {
   if (command.run.as_put != nullptr) {
     auto options = command.run.as_put({args, 2}, 0).value_or(put_options{});
-    options.keeps_expiry = false;
+    options.keeps_expiry = options.returns_old = false;
     return std::string{options.conditional_option()};
   }
   if (command.has(flag::puts_pairs) && command.keys.begin()->counted)

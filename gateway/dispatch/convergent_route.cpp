@@ -45,7 +45,7 @@ result<void> queue_on_one_key(call& c, std::string_view key) {
 /// True for the forms of SET, MSET and DEL that every quorum bucket serves.
 bool is_plain_write(const call& c) {
   if (auto parse = c.spec.run.data->as_put)
-    return !parse({c.args, 2}, 0).value_or(commands::put_options{}).keeps_expiry;
+    return parse({c.args, 2}, 0).value_or(commands::put_options{}).conditional_option().empty();
   return c.spec.has(flag::puts_pairs | flag::removes);
 }
 

@@ -41,7 +41,8 @@ std::optional<program> program::decode(std::string_view request) {
   for (const auto& args : x.commands_) {
     if (args.empty())
       return std::nullopt;
-    if (const auto* command = commands::data_commands().find_for(args))
+    if (const auto* command = commands::data_commands().find_for(args);
+        command != nullptr && command->accepts(args.size()))
       all.append(commands::access_of(*command, {args, 0}));
   }
   x.wanted_ = select_for(std::move(all));

@@ -14,7 +14,7 @@ FORMS = """incr C; decrby C I; incrbyfloat C F; set C I; set C F keepttl; set C 
     sadd S M M M M M M; srem S M M; scard S; smembers S; smismember S M M; sinter S S; sunion S S; sdiff S S; sintercard I S S;
     zadd Z F M F M F M F M; zadd Z ch incr F M; zincrby Z F M; zrem Z M; zcard Z; zscore Z M; zrank Z M; zrange Z 0 -1 withscores;
     zremrangebyscore Z F F; zremrangebyrank Z 0 0; zunion 2 Z S withscores; zcount Z F F; geoadd G I I M; geopos G M M;
-    georadius G 0 0 300 km count 99; pfadd P M M; pfcount P P; sort S alpha; ping""".split(";")
+    georadius G 0 0 300 km count 99; pfadd P M M; pfcount P P; sort S alpha; getset C I; set C I get; getdel K; ping""".split(";")
 UNORDERED = {"smembers", "sinter", "sunion", "sdiff", "georadius"}
 
 

@@ -154,7 +154,7 @@ TEST(DataCommands, WhatNeedsAStrongBucketIsRefused) {
   EXPECT_EQ(d.call({"SET", "k", "v", "KEEPTTL"}), strong_bucket_needed("SET with KEEPTTL"));
   for (const std::string name : {"INCR", "DECR", "INCRBY", "SADD"})
     EXPECT_EQ(d.call({name, "k", "1"}), strong_bucket_needed(name, R"(, or one with "conflict": "crdt")"));
-  for (const std::string name : {"APPEND", "SETNX", "GETSET", "GETDEL", "WATCH", "MSETNX"})
+  for (const std::string name : {"APPEND", "SETNX", "WATCH", "MSETNX"})
     EXPECT_EQ(d.call({name, "k", "1"}), strong_bucket_needed(name));
   EXPECT_TRUE(d.port.open.empty());
 }
