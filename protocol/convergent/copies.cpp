@@ -1,7 +1,7 @@
 #include "protocol/convergent/copies.hpp"
 
 #include "protocol/convergent/causes.hpp"
-#include "protocol/convergent/slot.hpp"
+#include "protocol/convergent/summary.hpp"
 #include "protocol/data/object.hpp"
 
 #define XXH_INLINE_ALL // Short inputs: the call would cost more than the hash.
@@ -56,7 +56,65 @@ bool elect_forms(const slot_name& name, const std::map<dot, std::vector<Part>>& 
   return true;
 }
 
+/// Walks through one replica's answer beside the join of all answers.
+struct answer_cursor {
+  slot_reader in;
+  dot_clock context;
+  slot_content content{};
+
+  void move_to(const slot_name& name) {
+    while (in.more() && in.slot().name < name)
+      in.next();
+    content.runs.clear();
+    if (in.more() && in.slot().name == name)
+      in.decode(content);
+  }
+  /// A replica that knows the last increment but lacks the run has collected it.
+  bool has_reset(const run& x) const {
+    const auto& runs = content.runs;
+    auto at = std::partition_point(runs.begin(), runs.end(), [&x](const run& y) { return y.id < x.id; });
+    return at != runs.end() && at->id == x.id ? at->reset.counter == x.reset.counter
+                                              : context.contains({x.id.replica, x.last.counter});
+  }
+};
+
 } // namespace
+
+std::optional<std::string_view> leading_excerpt(const std::vector<std::string_view>& answers) {
+  dot_clock all;
+  for (auto x : answers)
+    all.join(context_of(x).value_or(dot_clock{}));
+  for (auto x : answers)
+    if (summary::decode(slot_reader{x}.head().summary).has_all_effects &&
+        context_of(x).value_or(dot_clock{}).covers(all))
+      return x;
+  return std::nullopt;
+}
+
+std::string with_pending_resets(std::string_view read, const std::vector<std::string_view>& answers) {
+  std::vector<answer_cursor> cursors;
+  cursors.reserve(answers.size());
+  for (auto x : answers)
+    cursors.push_back({slot_reader{x}, context_of(x).value_or(dot_clock{})});
+  slot_reader in{read};
+  slot_writer out{in.head(), read.size()};
+  for (slot_content content; in.more(); in.next()) {
+    const auto& slot = in.slot();
+    if (slot.reset_runs.empty()) {
+      out.add(slot);
+      continue;
+    }
+    in.decode(content);
+    for (auto& answer : cursors) {
+      answer.move_to(slot.name);
+      for (auto& x : content.runs)
+        if (!x.is_live() && !answer.has_reset(x))
+          x.reset.time = 0;
+    }
+    out.add(slot.name, content, slot.seen);
+  }
+  return out.take();
+}
 
 std::optional<uint64_t> content_hash(std::string_view object) {
   if (!examine(object))

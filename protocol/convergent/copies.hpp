@@ -1,4 +1,4 @@
-// Compares and mends the owners' copies of a convergent object, for a scrub (protocol/sync/scrub.hpp).
+// Compares the replicas' copies of a convergent object, for a read and for a scrub (protocol/sync/scrub.hpp).
 #pragma once
 
 #include <cstdint>
@@ -9,6 +9,13 @@
 #include <vector>
 
 namespace crema::protocol::convergent {
+
+/// The excerpt whose replica has all writes that the others have. It can stand for their join, which is not sufficient
+/// if one of them is a fallback or is far behind. @param answers expanded and well-formed.
+std::optional<std::string_view> leading_excerpt(const std::vector<std::string_view>& answers);
+/// Sets the time of each reset that one of the answers lacks to 0, as in an intent. A removal then repeats it.
+/// @param read the join of the answers.
+std::string with_pending_resets(std::string_view read, const std::vector<std::string_view>& answers);
 
 /// Covers the cells and live runs with their values. 0: there are none. Nothing: the object is malformed.
 std::optional<uint64_t> content_hash(std::string_view object);

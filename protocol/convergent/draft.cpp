@@ -90,11 +90,13 @@ private:
     }
   }
 
-  /// A reset in the read may be on one owner only, so a removal repeats it. That delays the collection of the run, so
-  /// only the newest runs of each replica and of the key are repeated.
+  /// A removal repeats the resets that a replica of its read lacks. The read may be smaller than a write quorum, so it
+  /// also repeats the newest others of each replica and of the key. Repeating all would keep them from being collected.
   bool repeats_reset(size_t at) {
     constexpr size_t per_replica = 2;
     const auto& runs = found_.runs;
+    if (runs[at].reset.time == 0)
+      return true;
     if (at + per_replica < runs.size() && runs[at + per_replica].id.replica == runs[at].id.replica)
       return false;
     if (!repeated_from_)

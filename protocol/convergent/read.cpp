@@ -113,6 +113,7 @@ std::optional<std::string> excerpt(std::string_view object, std::string_view enc
     return std::string{object};
   if (omitted.witnesses.empty())
     omitted.witnesses.push_back(omitted_hash);
+  omitted.has_all_effects = in.head().seen.empty();
   slot_writer out{{form::excerpt, in.head().past, in.head().seen, omitted.encode()}};
   for (const auto& slot : kept)
     out.add(slot);

@@ -19,6 +19,7 @@ void summary::join(const summary& other) {
   count -= std::min(count, other.count);
   bytes -= std::min(bytes, other.bytes);
   add(other);
+  has_all_effects = false;
   auto is_missing = [&other](uint64_t x) { return std::count(other.witnesses.begin(), other.witnesses.end(), x) == 0; };
   witnesses.erase(std::remove_if(witnesses.begin(), witnesses.end(), is_missing), witnesses.end());
 }
@@ -29,6 +30,7 @@ std::string summary::encode() const {
   out.u8(static_cast<uint8_t>(kind));
   for (auto x : {count, bytes, time, born_ms, position})
     out.varint(x);
+  out.u8(has_all_effects ? 1 : 0);
   for (auto x : witnesses)
     out.u64(x);
   return encoded;
@@ -38,6 +40,7 @@ summary summary::decode(std::string_view encoded) {
   constexpr size_t encoded_bytes_max = 1024;
   byte_reader in{encoded.size() <= encoded_bytes_max ? encoded : ""};
   summary x{static_cast<slot_kind>(in.u8()), in.varint(), in.varint(), in.varint(), in.varint(), in.varint()};
+  x.has_all_effects = in.u8() != 0;
   x.witnesses.resize(in.left() / sizeof(uint64_t));
   for (auto& witness : x.witnesses)
     witness = in.u64();

@@ -16,6 +16,8 @@ struct summary {
   uint64_t born_ms = 0, position = 0;
   /// Sorted. An exact summary has one hash of all its slots. Empty: the summary says nothing of the key.
   std::vector<uint64_t> witnesses{};
+  /// The excerpt is of one replica whose key has no `seen`, so it has the effect of every write in its context.
+  bool has_all_effects = false;
 
   /// Adds other slots.
   void add(const summary& other);

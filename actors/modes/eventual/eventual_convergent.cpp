@@ -2,8 +2,10 @@
 // asks one owner for the dot of the resulting intent.
 #include "actors/modes/eventual/eventual_operation.hpp"
 #include "protocol/convergent/causes.hpp"
+#include "protocol/convergent/copies.hpp"
 #include "protocol/convergent/object.hpp"
 #include "protocol/convergent/read.hpp"
+#include "protocol/convergent/upkeep.hpp"
 #include "protocol/planted.hpp"
 
 namespace crema {
@@ -54,6 +56,9 @@ result<void> eventual_operation::on_convergent_read(const std::string& object) {
   auto& x = *convergent_;
   auto now_ms = context_.env->wall_ms();
   if (!x.reads_whole && !convergent::is_sufficient(object, now_ms)) {
+    if (auto leading = convergent::leading_excerpt(get_->objects());
+        leading && convergent::is_sufficient(*leading, now_ms))
+      return on_convergent_read(std::string{*leading});
     ++counts_.whole_reads;
     x.reads_whole = read_next_ = true;
     return {};
@@ -72,7 +77,8 @@ result<void> eventual_operation::on_convergent_read(const std::string& object) {
     finish(std::move(r));
     return {};
   }
-  auto plan = plan_write(object, now_ms);
+  auto has_resets = get_->answered() > 1 && convergent::upkeep_of(object).reset != 0;
+  auto plan = plan_write(has_resets ? convergent::with_pending_resets(object, get_->objects()) : object, now_ms);
   if (!plan)
     return malformed();
   r.existed = existed_ = plan->existed;

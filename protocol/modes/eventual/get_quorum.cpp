@@ -147,6 +147,14 @@ bool get_quorum::done() const {
   return replied_ && std::none_of(nodes_.begin(), nodes_.end(), [](const node& x) { return x.pending(); });
 }
 
+std::vector<std::string_view> get_quorum::objects() const {
+  std::vector<std::string_view> all;
+  for (const auto& x : nodes_)
+    if (x.has_object)
+      all.emplace_back(x.object);
+  return all;
+}
+
 uint32_t get_quorum::answered() const {
   return static_cast<uint32_t>(std::count_if(nodes_.begin(), nodes_.end(), [](const node& x) { return x.has_digest; }));
 }

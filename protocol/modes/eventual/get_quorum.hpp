@@ -91,6 +91,8 @@ public:
   bool done() const;
   uint32_t required() const { return required_; }
   uint32_t answered() const;
+  /// The objects that have arrived.
+  std::vector<std::string_view> objects() const;
 
 private:
   enum class asked : uint8_t { nothing, digest, object };

@@ -167,6 +167,29 @@ TEST(ConvergentObject, ARemovalRepeatsTheNewestResetsThatItRead) {
   }
 }
 
+TEST(ConvergentObject, ARemovalRepeatsAllResetsThatAReplicaLacks) {
+  for (const auto& counted_at : {everywhere, three_owners::places{0, 2}}) {
+    one_key k;
+    for (int i = 0; i < 100; ++i)
+      k.call("zincrby 1 " + std::to_string(i), counted_at);
+    k.call("del", {0});
+    k.call("del", {0, 1});
+    EXPECT_EQ(k.call("zcard", {1, 2}), "0");
+  }
+}
+
+TEST(ConvergentObject, WritesSendFewBytesBesideAFallback) {
+  one_key k;
+  k.call("sadd" + numbers(2000), {0});
+  for (int i = 0; i < 100; ++i) {
+    k.sent_bytes = 0;
+    EXPECT_EQ(k.call("sadd new" + std::to_string(i) + ", scard", {0, 1}), "1 " + std::to_string(2001 + i));
+    EXPECT_LT(k.sent_bytes, 1500U);
+  }
+  k.call("sadd other", {1});
+  EXPECT_EQ(k.call("scard", {0, 1}), "2101");
+}
+
 TEST(ConvergentObject, AWriteRemovesWhatIsHidden) {
   one_key k;
   k.call("incr", {0});

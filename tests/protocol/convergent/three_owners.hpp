@@ -1,6 +1,7 @@
 // Three owners of convergent objects in memory. A request reaches only the owners that the test names.
 #pragma once
 
+#include "protocol/convergent/copies.hpp"
 #include "protocol/convergent/object.hpp"
 #include "protocol/convergent/read.hpp"
 #include "protocol/convergent/write.hpp"
@@ -22,9 +23,11 @@ public:
   commands::reply ask(const places& at, const std::string& key, const std::vector<commands::arguments>& all) {
     auto asked = program::decode(strong::encode(strong::request{all, all.size() > 1, {}})).value();
     auto found = read(at, key, asked.wanted());
+    if (auto leading = leading_excerpt({answers.begin(), answers.end()}); leading && !is_sufficient(found, now_ms))
+      found = *leading;
     if (!is_sufficient(found, now_ms))
       found = read(at, key, {});
-    auto plan = asked.run(key, found, now_ms, 1).value();
+    auto plan = asked.run(key, with_pending_resets(found, {answers.begin(), answers.end()}), now_ms, 1).value();
     if (!plan.intent.empty())
       write(at, key, plan.intent);
     return strong::decode_reply(plan.reply).value();
@@ -32,10 +35,12 @@ public:
 
   std::string read(const places& at, const std::string& key, std::string_view wanted) {
     std::string joined;
+    answers.clear();
     for (auto i : at) {
       auto answer = expand(excerpt(owners.at(i).objects[key], wanted).value(), owners.at(i).clock).value();
       sent_bytes += answer.size();
       joined = join(joined, answer).value();
+      answers.push_back(std::move(answer));
     }
     return joined;
   }
@@ -70,6 +75,7 @@ public:
   timestamp time = 0;
   size_t sent_bytes = 0;
   std::string last_delta;
+  std::vector<std::string> answers; ///< Of the last read.
 };
 
 } // namespace crema::protocol::convergent
