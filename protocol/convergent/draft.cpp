@@ -1,5 +1,6 @@
 #include "protocol/convergent/draft.hpp"
 
+#include "base/pause_point.hpp"
 #include "protocol/planted.hpp"
 
 #include <algorithm>
@@ -78,6 +79,7 @@ private:
 
   /// Starts written_ with the resets of found_.
   void begin_slot(bool is_replaced) {
+    pause_point();
     written_.cells.clear();
     written_.runs.clear();
     auto is_removed = is_replaced || write_.removes_key;

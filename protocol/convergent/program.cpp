@@ -1,4 +1,5 @@
 // The class `program` of write.hpp: what its commands read, and the limits on their work and on the size of the key.
+#include "base/pause_point.hpp"
 #include "base/work_limit.hpp"
 #include "protocol/convergent/recorder.hpp"
 #include "protocol/convergent/write.hpp"
@@ -8,7 +9,22 @@ namespace crema::protocol::convergent {
 
 namespace {
 
-/// A program cannot be paused. The limit is higher only for one that handles a whole large collection.
+/// Charges the limit, and lets a thread that runs in slices pause.
+class program_meter final : public work_meter {
+public:
+  explicit program_meter(work_meter& limit) : limit_(limit) {}
+
+private:
+  void on_step(uint64_t units) override {
+    limit_.charge(units);
+    if (auto* slices = pause_scope::current)
+      slices->charge(units);
+  }
+
+  work_meter& limit_;
+};
+
+/// A small program is not paused. The limit is higher only for one that handles many members.
 uint64_t work_limit_of(const std::vector<commands::arguments>& all, uint64_t members_read) {
   constexpr uint64_t usual_units = 50'000'000, units_per_member = 12'000, payload_bytes_per_member = 2;
   auto members = members_read;
@@ -56,7 +72,8 @@ std::optional<write_plan> program::run(const std::string& key, std::string_view 
     return std::nullopt;
   auto named = selection::decode(wanted_);
   std::optional<write_plan> plan;
-  auto work = [&, &before = *view](work_meter& meter) {
+  auto work = [&, &before = *view](work_meter& limit) {
+    program_meter meter{limit};
     recorder copy{key, before, named ? &*named : nullptr, seed, meter};
     auto answer = is_transaction_ ? commands::reply::array({}) : copy.execute(commands_.front());
     for (size_t i = 0, bytes = 0; is_transaction_ && i < commands_.size(); ++i)

@@ -1,6 +1,7 @@
 // A request for a crdt bucket (docs/internals/convergent.md): it reads the slots that it names, runs on their join, and
 // asks one owner for the dot of the resulting intent.
 #include "actors/modes/eventual/eventual_operation.hpp"
+#include "actors/modes/eventual/plan_queue.hpp"
 #include "protocol/convergent/causes.hpp"
 #include "protocol/convergent/copies.hpp"
 #include "protocol/convergent/object.hpp"
@@ -12,6 +13,28 @@ namespace crema {
 
 namespace convergent = protocol::convergent;
 
+namespace {
+
+unexpected malformed_object() { return fail(errc::storage_failure, "a replica returned a malformed object"); }
+
+std::optional<convergent::write_plan> plan_of(const client_request& request, const convergent::program* program,
+                                              std::string_view read, uint64_t now_ms, uint64_t id) {
+  if (program != nullptr)
+    return program->run(request.key, read, now_ms, now_ms << 20 ^ id);
+  if (request.what == client_request::kind::remove)
+    return convergent::plan_remove(read, now_ms);
+  auto expires_at = request.ttl_ms != 0 ? protocol::expiry_after(now_ms, request.ttl_ms) : request.expires_at;
+  return convergent::plan_put(read, now_ms, request.value, expires_at);
+}
+
+} // namespace
+
+struct eventual_operation::planning {
+  plan_queue::job job;
+  std::optional<convergent::write_plan> plan;
+  bool is_done = false;
+};
+
 result<void> eventual_operation::prepare_convergent() {
   using kind = client_request::kind;
   auto& x = *convergent_;
@@ -22,9 +45,10 @@ result<void> eventual_operation::prepare_convergent() {
   } else if (request.what == kind::put || request.what == kind::remove) {
     x.selection = convergent::select_for_replacing();
   } else {
-    x.program = convergent::program::decode(request.value);
-    if (!x.program)
+    auto program = convergent::program::decode(request.value);
+    if (!program)
       return fail(errc::storage_failure, "the request does not decode");
+    x.program = std::make_shared<const convergent::program>(std::move(*program));
     x.selection = x.program->wanted();
   }
   if (request.what != kind::get && !request.read_only) {
@@ -43,15 +67,6 @@ bool eventual_operation::needs_each_object() const {
   return convergent_ && (request.what != client_request::kind::get || !convergent_->reads_whole);
 }
 
-std::optional<convergent::write_plan> eventual_operation::plan_write(const std::string& object, uint64_t now_ms) const {
-  if (convergent_->program)
-    return convergent_->program->run(request.key, object, now_ms, now_ms << 20 ^ id);
-  if (request.what == client_request::kind::remove)
-    return convergent::plan_remove(object, now_ms);
-  auto expires_at = request.ttl_ms != 0 ? protocol::expiry_after(now_ms, request.ttl_ms) : request.expires_at;
-  return convergent::plan_put(object, now_ms, request.value, expires_at);
-}
-
 result<void> eventual_operation::on_convergent_read(const std::string& object) {
   auto& x = *convergent_;
   auto now_ms = context_.env->wall_ms();
@@ -65,35 +80,82 @@ result<void> eventual_operation::on_convergent_read(const std::string& object) {
   }
   context_.note_read(bucket->id, object.size());
   on_object(object);
-  auto malformed = [] { return fail(errc::storage_failure, "a replica returned a malformed object"); };
-  client_reply r;
-  r.context = convergent::context_of(object).value_or(protocol::dot_clock{});
-  if (request.what == client_request::kind::get) {
-    auto shown = convergent::visible(object, now_ms, x.selection);
-    if (!shown)
-      return malformed();
-    if (shown->exists)
-      r.values.push_back({std::move(shown->value), shown->expires_at, shown->time, shown->omitted_bytes, shown->type});
-    finish(std::move(r));
-    return {};
+  causal_context_ = convergent::context_of(object).value_or(protocol::dot_clock{});
+  if (request.what != client_request::kind::get) {
+    x.newest_read = protocol::newest_time(object);
+    x.causes = convergent::causes_of(object).needed_before();
+    if (get_->answered() > 1 && convergent::upkeep_of(object).reset != 0)
+      return plan_write(convergent::with_pending_resets(object, get_->objects()), now_ms);
+    return plan_write(object, now_ms);
   }
-  auto has_resets = get_->answered() > 1 && convergent::upkeep_of(object).reset != 0;
-  auto plan = plan_write(has_resets ? convergent::with_pending_resets(object, get_->objects()) : object, now_ms);
+  auto shown = convergent::visible(object, now_ms, x.selection);
+  if (!shown)
+    return malformed_object();
+  client_reply r;
+  r.context = std::move(causal_context_);
+  if (shown->exists)
+    r.values.push_back({std::move(shown->value), shown->expires_at, shown->time, shown->omitted_bytes, shown->type});
+  finish(std::move(r));
+  return {};
+}
+
+/// A large write is queued. So are small ones, once their batch of answers has become large.
+result<void> eventual_operation::plan_write(const std::string& object, uint64_t now_ms) {
+  constexpr protocol::tunable<size_t> large_bytes{8192, 40, 100};
+  constexpr size_t large_per_batch = 8, stored_per_request_byte = 8;
+  auto& x = *convergent_;
+  auto bytes = (x.program ? request.value.size() : 0) + object.size() / stored_per_request_byte;
+  if (std::exchange(counts_.planned_at, context_.now) != context_.now)
+    counts_.planned_bytes = 0;
+  counts_.planned_bytes += bytes < large_bytes() ? bytes : 0;
+  if (bytes < large_bytes() && counts_.planned_bytes < large_per_batch * large_bytes())
+    return on_plan(plan_of(request, x.program.get(), object, now_ms, id));
+  if (!counts_.plans)
+    counts_.plans = std::make_shared<plan_queue>([env = context_.env] { return env->own_time(); });
+  x.queued = std::make_shared<planning>();
+  x.queued->job = [out = x.queued.get(), asked = request, program = x.program, object, now_ms, number = id] {
+    out->plan = plan_of(asked, program.get(), object, now_ms, number);
+    out->is_done = true;
+  };
+  counts_.plans->add(std::shared_ptr<plan_queue::job>{x.queued, &x.queued->job});
+  return await_plan();
+}
+
+result<void> eventual_operation::await_plan() {
+  auto waiting = std::exchange(convergent_->queued, nullptr);
+  if (!may_wait_for_disk())
+    return too_busy_to_plan();
+  if (!waiting->is_done)
+    counts_.plans->advance(context_.now);
+  if (waiting->is_done)
+    return on_plan(std::move(waiting->plan));
+  convergent_->queued = std::move(waiting);
+  waits_for_disk_ = true; // The write gets as much time as for a slow disk.
+  context_.remind(*this);
+  return {};
+}
+
+unexpected eventual_operation::too_busy_to_plan() const {
+  return fail(errc::busy, "no turn on " + context_.env->name + " before the deadline; nothing was written");
+}
+
+result<void> eventual_operation::on_plan(std::optional<convergent::write_plan> plan) {
   if (!plan)
-    return malformed();
-  r.existed = existed_ = plan->existed;
+    return malformed_object();
+  auto& x = *convergent_;
+  existed_ = plan->existed;
   if (plan->intent.empty()) {
+    client_reply r;
+    r.context = std::move(causal_context_);
+    r.existed = existed_;
     if (x.program)
       r.values.push_back({std::move(plan->reply)});
     finish(std::move(r));
     return {};
   }
   reply_ = std::move(plan->reply);
-  causal_context_ = std::move(r.context);
   x.adds_content = convergent::adds_content(plan->intent);
   x.intent = std::move(plan->intent);
-  x.newest_read = protocol::newest_time(object);
-  x.causes = convergent::causes_of(object).needed_before();
   write_next_ = true;
   return {};
 }
@@ -152,6 +214,11 @@ void eventual_operation::on_owner_behind(node_id owner) {
 void eventual_operation::on_reminder() {
   if (!convergent_)
     return;
+  if (convergent_->queued) {
+    if (auto taken = await_plan(); !taken)
+      context_.reply_failure(*this, std::move(taken.error()));
+    return go_on();
+  }
   if (protocol::planted(protocol::bug::increment_repeated) && put_ && !put_->has_dot())
     put_->refused(convergent_->dot_source, errc::incomplete, *this);
   for (auto owner : std::exchange(convergent_->lagging, {}))

@@ -115,6 +115,8 @@ void eventual_operation::on_lost(node_id node) {
 }
 
 void eventual_operation::read_again() {
+  if (convergent_)
+    convergent_->queued.reset();
   reset_nodes();
   ++rebased_;
   start_read();
@@ -137,6 +139,8 @@ void eventual_operation::on_ring() {
 void eventual_operation::on_deadline() {
   if (writing())
     put_->deadline_passed(*this);
+  else if (convergent_ && convergent_->queued)
+    context_.reply_failure(*this, too_busy_to_plan().value());
   else
     get_->deadline_passed(*this);
 }

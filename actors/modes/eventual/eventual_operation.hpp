@@ -120,8 +120,10 @@ private:
   void amend_newer(const std::string& object);
 
   // eventual_convergent.cpp
+  struct planning;
   struct convergent_state {
-    std::optional<protocol::convergent::program> program;
+    std::shared_ptr<const protocol::convergent::program> program;
+    std::shared_ptr<planning> queued; // Set while the write waits for the plan_queue.
     std::string selection, intent;
     bool reads_whole = false, adds_content = false;
     timestamp newest_read = 0;
@@ -136,7 +138,10 @@ private:
   result<void> prepare_convergent();
   bool needs_each_object() const;
   result<void> on_convergent_read(const std::string& object);
-  std::optional<protocol::convergent::write_plan> plan_write(const std::string& object, uint64_t now_ms) const;
+  result<void> plan_write(const std::string& object, uint64_t now_ms);
+  result<void> await_plan();
+  result<void> on_plan(std::optional<protocol::convergent::write_plan> plan);
+  unexpected too_busy_to_plan() const;
   void send_intent(node_id to, bool any_time);
   void on_dot_source_behind(node_id source);
   void on_owner_behind(node_id owner);

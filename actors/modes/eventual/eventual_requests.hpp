@@ -6,6 +6,8 @@
 
 namespace crema {
 
+class plan_queue;
+
 class eventual_requests : public request_mode {
 public:
   explicit eventual_requests(operation_context& context) : context_(context) {}
@@ -21,6 +23,9 @@ public:
     uint64_t whole_reads = 0;    ///< Convergent keys that were read again because excerpts were not sufficient.
     uint64_t early_deltas = 0;   ///< Deltas that an owner refused because it lacked a cause.
     protocol::witness_record vouched;
+    std::shared_ptr<plan_queue> plans; ///< Created for the first large write to a crdt bucket.
+    protocol::monotonic planned_at{};
+    size_t planned_bytes = 0; ///< Of the crdt writes whose reads ended in the event at `planned_at`.
   };
 
 protected:

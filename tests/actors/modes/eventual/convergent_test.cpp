@@ -327,5 +327,24 @@ TEST_F(ConvergentBucket, KeepsOlderReleasesOutOfTheCluster) {
   EXPECT_TRUE(ring.is_readable_by(first_with_convergent_types));
 }
 
+TEST_F(ConvergentBucket, ALargeWriteLetsOthersPassOrTimesOutUnwritten) {
+  start("eventual", 2, 2);
+  std::vector<std::string> words{"ZADD", "k"};
+  for (int i = 0; i < 32'000; ++i)
+    words.push_back(std::to_string(i));
+  begin(0, {words.begin(), words.end()});
+  exchange();
+  begin(0, {"ZADD", "k", "1", "small"});
+  for (int round = 0; round < 4; ++round)
+    exchange();
+  EXPECT_EQ(std::exchange(owners[0].port.replies, {}).size(), 1U);
+  now += std::chrono::minutes{1};
+  EXPECT_EQ(reply_of(0).status, errc::busy);
+  begin(0, {words.begin(), words.end()});
+  for (int round = 0; round < 20; ++round)
+    deliver();
+  EXPECT_EQ(protocol::strong::decode_reply(reply_of(0).values.at(0).value).value().number, 16'000);
+}
+
 } // namespace
 } // namespace crema::convergent_replication_test
