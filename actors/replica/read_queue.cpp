@@ -80,7 +80,10 @@ void read_queue::answer_reads(size_t from, size_t to, bool late, const answer_fn
     keys.push_back({reads_[i].at->node.id(), reads_[i].key});
   auto visit = [&](size_t i, std::string_view stored, const storage::status& what) {
     const auto& r = reads_[from + i];
-    answer(r.source, answer_to(r, stored, what));
+    constexpr size_t slow_object_bytes = 16 << 10; // Decoding its members takes as long as a read from the disk.
+    auto is_slow = stored.size() >= slow_object_bytes && r.at->node.rule() == conflict_rule::crdt;
+    auto spared = late && is_slow ? answer_without_disk(r, late) : std::nullopt;
+    answer(r.source, spared ? std::move(*spared) : answer_to(r, stored, what));
   };
   auto spares = [&](size_t i) {
     const auto& r = reads_[from + i];

@@ -62,9 +62,13 @@ public:
   }
 
   /// Each write begins with a read, which must see the earlier writes of its session. So writes form no chains.
+  /// A causal read of a whole collection waits too, because only the oldest command of a session can leave the lane.
   order order_of(const command& spec, bool in_multi, bool explained) const override {
     auto usual = quorums_.order_of(spec, in_multi, explained);
-    return usual == order::chained ? order::after_all : usual;
+    auto reads_whole = spec.has(flag::converges) && spec.takes_keys() &&
+                       spec.converges.needs == commands::key_part::everything &&
+                       !spec.has(flag::returns_values | flag::metadata_only);
+    return usual == order::chained || (reads_whole && has_sessions()) ? order::after_all : usual;
   }
 
   result<void> run(call& c) const override {

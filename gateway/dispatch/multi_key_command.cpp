@@ -23,6 +23,8 @@ constexpr uint32_t long_read_part = UINT32_MAX, next_step_part = UINT32_MAX - 1;
 /// A command with more keys than this runs alone, so its session does not change between the steps.
 constexpr size_t session_reads_per_step = arguments_locked_max;
 constexpr uint64_t inline_read_units_max = 20'000'000;
+/// Building larger collections takes milliseconds, and one turn can have many such reads.
+constexpr size_t inline_collection_bytes_max = 16 << 10;
 
 /// The values that quorums have returned for one command.
 class fetched_keys final : commands::scratch_keys {
@@ -217,7 +219,7 @@ private:
 
   void take_reply(completion& done) {
     if (reads())
-      done.requests.in_flight().note_read_size(done.text().size());
+      done.requests.in_flight().note_read_size(weight_of_read(done.reply));
     if (done.reply.explained && (done.reply.status != errc::ok || !failure_.explained))
       failure_.explained = done.reply.explained;
     collect(done.part, done.reply);
@@ -324,9 +326,20 @@ result<void> run_on_each_key(call& c, client_request each) {
   return {};
 }
 
+size_t weight_of_read(const client_reply& reply) {
+  constexpr size_t bytes_per_member = 128;
+  if (reply.values.empty())
+    return 0;
+  const auto& x = reply.values.front();
+  return x.value.size() + (x.type == 0 ? 0 : bytes_per_member * commands::plain_collection::decode(x.value).size());
+}
+
 bool run_on_values(completion& done, commands::arguments args, std::vector<std::optional<client_value>> values) {
   const auto* command = done.command.spec->run.data;
   auto seed = (done.client.stats.now_us << 16) + (done.client.info.id << 40) + done.sequence;
+  size_t collection_bytes = 0;
+  for (const auto& x : values)
+    collection_bytes += x && x->type != 0 ? x->value.size() : 0;
   auto fetched = std::make_shared<fetched_keys>(std::move(args), std::move(values), done.client.env.cluster_ms(), seed);
   auto run_here = [&](work_meter& meter) { write_reply(done.out, fetched->run(*command, meter)); };
   // The reply to an earlier command may repeat a causal read at any time, and an explained command has one request.
@@ -336,7 +349,7 @@ bool run_on_values(completion& done, commands::arguments args, std::vector<std::
       done.out.error("ERR this command takes too long for KV.EXPLAIN or a pipeline of causal reads: send it by itself");
     return true;
   }
-  if (within_work_limit(run_here, inline_read_units_max))
+  if (collection_bytes <= inline_collection_bytes_max && within_work_limit(run_here, inline_read_units_max))
     return true;
   auto run_elsewhere = [command, keys = std::move(fetched)](work_meter& meter) { return keys->run(*command, meter); };
   done.requests.send({done.sequence, long_read_part}, long_read{std::move(run_elsewhere)});

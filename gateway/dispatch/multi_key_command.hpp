@@ -11,6 +11,9 @@ constexpr size_t keys_in_flight_max = 128;
 /// @param each the request for every key, without the key and the value.
 result<void> run_on_each_key(call& c, client_request each);
 
+/// The size of a read for the pipeline's window. It includes the work that each member of a collection causes.
+size_t weight_of_read(const client_reply& reply);
+
 /// Runs a read-only command on what quorums returned. A command that takes more than about 20 ms starts again on
 /// another thread, and the completion must then pass its next reply to write_long_read().
 /// @param values by the position of their key in `args`; nothing if the key does not exist.

@@ -52,6 +52,13 @@ class ConvergentCommands(CollectionCase):
                     commands = [random_command(rng, key) for _ in range(5)]
                     self.assertEqual(replies_of(crema, commands, key), replies_of(redis, commands, key), (db, key, commands))
 
+    def test_pipelines_on_a_large_leaderboard(self):
+        cluster = self.cluster(buckets=BUCKETS, partitions=8, timeouts={"read_ms": 10_000, "write_ms": 10_000})
+        commands = [("ZADD", "z", *range(8000)), *[("ZSCORE", "z", 7), ("ZRANGE", "z", 0, 0)] * 20, ("ZREMRANGEBYRANK", "z", 1, -1)]
+        for db in (0, 1):
+            with cluster["n1"].client(timeout=60, db=db) as client:
+                self.assertEqual(client.pipeline(commands), [4000, *[b"6", [b"1"]] * 20, 3999])
+
     def test_cursors_payloads_and_refusals(self):
         with self.cluster(buckets=BUCKETS, partitions=8)["n1"].client() as client:
             members = {b"m%d" % i for i in range(300)}

@@ -78,7 +78,8 @@ result<void> eventual_operation::on_convergent_read(const std::string& object) {
     x.reads_whole = read_next_ = true;
     return {};
   }
-  context_.note_read(bucket->id, object.size());
+  constexpr size_t whole_read_factor = 8; // Decoding members costs far more than copying a string.
+  context_.note_read(bucket->id, object.size() * (x.reads_whole ? whole_read_factor : 1));
   on_object(object);
   causal_context_ = convergent::context_of(object).value_or(protocol::dot_clock{});
   if (request.what != client_request::kind::get) {
