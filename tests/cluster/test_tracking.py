@@ -132,6 +132,10 @@ class Tracking(ClusterCase):
                 cache.get(b"k")
             self.write(writer, *change)
             self.assertEqual([cache.has_dropped(b"k") for cache in caches], [True] * 3, f"before {change} is acknowledged")
+        caches[0].news()
+        caches[0].get(b"k")
+        self.write(nodes[1], "FLUSHALL")
+        self.assertIn(None, caches[0].news(), "the flush of an empty bucket is announced too")
         self.write(nodes[0], "SET", "brief", 1, "PX", 500)
         for cache in caches:
             wait_until(lambda cache=cache: cache.call("PING") and cache.get(b"brief") is None, SOON, "the expiry is announced")

@@ -56,7 +56,7 @@ void change_reports::on_request(const request& x, const key_changes& changes) {
   auto& meter = pause_scope::current != nullptr ? *pause_scope::current : unpaused;
   if (!changes.empty())
     changes_.add(open_.at(), flushes ? key_change::of_everything() : change_of(x, changes, meter));
-  else if (flushes && replica_.settings.is_whole_bucket()) // An empty bucket reports it, but not in each partition.
+  else if (flushes && (replica_.settings.is_whole_bucket() || replica_.settings.partition == 0)) // Once per bucket.
     changes_.add(open_.newest(), key_change::of_everything());
 }
 
