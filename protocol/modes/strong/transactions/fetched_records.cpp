@@ -27,7 +27,7 @@ const std::string* fetched_records::page(const std::string& name) {
   const auto* found = pages_.use(name);
   if (found == nullptr)
     for (const auto& x : pages_.to_fetch(name))
-      wanted_[route_of(name)].pages.push_back(without_route(x));
+      wanted_[route_of(x)].pages.push_back(without_route(x));
   return found;
 }
 

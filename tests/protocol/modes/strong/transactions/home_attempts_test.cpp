@@ -207,6 +207,14 @@ TEST_F(HomeAttempts, TheCommandsOfATransactionFetchTheirPagesTogether) {
   EXPECT_LE(rounds, 8U);
 }
 
+TEST_F(HomeAttempts, AScriptFetchesTheEndsOfItsQueuesTogether) {
+  arguments script{"eval", "for _, key in ipairs(KEYS) do redis.call('rpoplpush', key, key) end return 1", "9"};
+  for (int i = 0; i < 9; ++i)
+    fill("rpush", script.emplace_back(key_at(1 + i % 3, std::to_string(i))), 1000);
+  EXPECT_EQ(ask(script), "1");
+  EXPECT_LE(rounds, 10U);
+}
+
 TEST_F(HomeAttempts, OverwrittenAndDeletedValuesAreNotFetched) {
   ask({"set", c, std::string(100'000, 'x')}, 2);
   fill("sadd", b, 2000);
