@@ -265,6 +265,8 @@ sliced_requests::outcome request_scheduler::try_run(const client_command& comman
     x.follow_budget(context_.env());
     held_.pace.on_write();
     held_.unsealed_units += budget.spent();
+  } else if (reason != wait_reason::attempt) {
+    held_.pace.on_awaited();
   }
   // Monitoring asks every db for its counts, which must not make the db look used.
   auto only_counts = protocol::strong::internal::begins_with(command.what, protocol::strong::internal::name::counts);

@@ -14,6 +14,15 @@ class turn_budget final : public protocol::strong::request_budget {
   }
 };
 
+void tell_pace(protocol::strong::round_pace& pace, const protocol::strong::transaction_message& m,
+               protocol::monotonic now) {
+  using kind = protocol::strong::transaction_message::kind;
+  if (m.what == kind::commit)
+    pace.on_resolution(now);
+  else if (m.what == kind::prepare || m.what == kind::confirm || m.locks.whole_partition)
+    pace.on_awaited();
+}
+
 } // namespace
 
 /// A message reaches another node if its sender's ring is old, or if its link to the primary is broken.
@@ -21,10 +30,13 @@ held_partition* transaction_service::receive(const protocol::strong::log_message
   constexpr uint64_t hops_max = 2;
   auto* x = held_.find(m.vnode);
   if (x != nullptr && x->primary() != nullptr) {
-    if (auto decoded = protocol::strong::transaction_in(m))
-      x->primary()->on_transaction(std::move(*decoded), context_.env().own_time());
-    else
+    if (auto decoded = protocol::strong::transaction_in(m)) {
+      auto now = context_.env().own_time();
+      tell_pace(held_.pace, *decoded, now);
+      x->primary()->on_transaction(std::move(*decoded), now);
+    } else {
       context_.env().log->error("a message for partition {} does not decode", m.vnode.partition);
+    }
     held_.wake(*x);
     return x;
   }

@@ -4,6 +4,9 @@
 // write then takes two rounds, and each round serves half of the clients. So the next round waits for those who were
 // just answered, but for no longer than the last one took: beyond that two groups are faster. A lone client never
 // waits, and if clients do not come back in time, nobody is waited for in the next rounds.
+//
+// No client waits for the entry in which a participant resolves a transaction. A round of its own would delay the next
+// prepare, so the resolution waits a short time for a round that somebody needs.
 #pragma once
 
 #include <algorithm>
@@ -17,10 +20,13 @@ namespace crema::protocol::strong {
 class round_pace {
 public:
   using monotonic = std::chrono::nanoseconds;
-  static constexpr std::chrono::milliseconds wait_max{2};
+  static constexpr std::chrono::milliseconds wait_max{2}, resolution_wait_max{10};
   static constexpr size_t rounds_without_wait = 16; ///< After a wait in vain.
 
   void on_write() { ++waiting_; }
+  void on_resolution(monotonic now) { resolutions_due_ = resolutions_due_.value_or(now + resolution_wait_max); }
+  /// A read or a vote may depend on the next round.
+  void on_awaited() { is_awaited_ = true; }
   /// The writes that have waited are in it.
   void on_begun(monotonic now) {
     if (waiting_ + in_round_ / 2 < expected_)
@@ -28,6 +34,8 @@ public:
     in_round_ = std::exchange(waiting_, 0);
     expected_ = 0;
     began_ = now;
+    resolutions_due_.reset();
+    is_awaited_ = false;
   }
   /// No round is under way.
   void on_ended(monotonic now) {
@@ -43,13 +51,17 @@ public:
   }
   /// Nothing: the next round may begin. Else it may then, or when enough writes have come.
   std::optional<monotonic> waits_until() const {
-    return waiting_ > 0 && waiting_ < expected_ ? std::optional{until_} : std::nullopt;
+    if (waiting_ == 0)
+      return is_awaited_ || began_ ? std::nullopt : resolutions_due_;
+    return waiting_ < expected_ ? std::optional{until_} : std::nullopt;
   }
 
 private:
   size_t waiting_ = 0, in_round_ = 0, expected_ = 0, unpaced_ = 0;
   std::optional<monotonic> began_; // The round that is under way.
   monotonic until_{};
+  std::optional<monotonic> resolutions_due_;
+  bool is_awaited_ = false;
 };
 
 } // namespace crema::protocol::strong

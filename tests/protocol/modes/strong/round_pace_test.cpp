@@ -27,6 +27,20 @@ TEST_F(RoundPace, NeverHoldsUpALoneClient) {
   }
 }
 
+TEST_F(RoundPace, ResolutionsWaitBrieflyForARoundThatSomebodyNeeds) {
+  pace.on_resolution(now);
+  pace.on_resolution(now + takes);
+  EXPECT_EQ(pace.waits_until(), now + round_pace::resolution_wait_max);
+  pace.on_awaited();
+  EXPECT_FALSE(pace.waits_until());
+  round();
+  EXPECT_FALSE(pace.waits_until());
+  pace.on_resolution(now);
+  EXPECT_TRUE(pace.waits_until());
+  write(1);
+  EXPECT_FALSE(pace.waits_until());
+}
+
 TEST_F(RoundPace, WaitsForThoseWhoWereAnsweredAsLongAsTheirRoundTook) {
   write(4);
   round(3);
