@@ -1,6 +1,7 @@
 #include "protocol/modes/strong/transactions/lock_table.hpp"
 
 #include "base/pause_point.hpp"
+#include "base/tunable.hpp"
 #include "protocol/planted.hpp"
 
 #include <algorithm>
@@ -63,6 +64,8 @@ bool lock_table::is_own(const std::string& key) const {
 }
 
 void lock_table::request(const owner& who, const lock_set& locks, bool holds_nothing) {
+  while (releasing_.count(who) > 0) // A late copy of its first call has arrived.
+    release(who);
   auto& x = owners_[who];
   x.holds_nothing = holds_nothing;
   x.has_waited = x.is_called = false;
@@ -77,7 +80,10 @@ void lock_table::request(const owner& who, const lock_set& locks, bool holds_not
     auto& one = locks_[name];
     (holds_all ? one.holders : one.waiters)[who] |= !locks.shared;
     (holds_all ? x.held : x.wanted).insert(name);
-    note_change(name); // Younger waiters may have to yield now.
+    any_overlapping(name, [&](const lock& other) { // Younger waiters may have to yield now.
+      mark_undecided(other.waiters.upper_bound(who), other.waiters.end());
+      return false;
+    });
   };
   std::for_each(locks.keys.begin(), locks.keys.end(), want);
   if (locks.whole_partition)
@@ -87,17 +93,27 @@ void lock_table::request(const owner& who, const lock_set& locks, bool holds_not
 
 std::vector<lock_table::verdict> lock_table::take_verdicts() {
   std::vector<verdict> all;
-  while (has_verdicts()) {
+  if (!releasing_.empty())
+    release(owner{*releasing_.begin()});
+  while (!undecided_.empty() || !changed_.empty()) {
     for (const auto& name : std::exchange(changed_, {}))
       any_overlapping(name, [this](const lock& x) {
-        for (const auto& waiter : x.waiters)
-          undecided_.insert(waiter.first);
+        mark_undecided(x.waiters.begin(), x.waiters.end());
         return false;
       });
     for (const auto& who : std::exchange(undecided_, {}))
       decide(who, all);
   }
   return all;
+}
+
+/// The attempts behind an exclusive waiter cannot be granted, and were marked for yielding when that one arrived.
+void lock_table::mark_undecided(modes::const_iterator waiter, modes::const_iterator end) {
+  for (auto is_behind = false; waiter != end; ++waiter) {
+    if (!is_behind || waiter->first.is_local())
+      undecided_.insert(waiter->first);
+    is_behind = is_behind || waiter->second;
+  }
 }
 
 void lock_table::decide(const owner& who, std::vector<verdict>& out) {
@@ -134,7 +150,11 @@ void lock_table::grant(const owner& who) {
 lock_set lock_table::prepare(const owner& who) {
   auto& x = owners_[who];
   x.is_prepared = true;
-  return {{x.held.upper_bound(""), x.held.end()}, x.held.count("") > 0};
+  lock_set all{{}, x.held.count("") > 0};
+  all.keys.reserve(x.held.size());
+  for (auto name = x.held.upper_bound(""); name != x.held.end(); ++name)
+    pause_point(all.keys.emplace_back(*name).size());
+  return all;
 }
 
 void lock_table::inherit(const owner& who, const lock_set& locks) {
@@ -145,20 +165,38 @@ void lock_table::inherit(const owner& who, const lock_set& locks) {
 }
 
 void lock_table::release(const owner& who) {
-  auto found = owners_.extract(who);
-  if (!found)
+  constexpr tunable<size_t> freed_max{2000, 1, 3};
+  auto found = owners_.find(who);
+  if (found == owners_.end())
     return;
   undecided_.erase(who);
-  auto& names = found.mapped().held;
-  names.merge(found.mapped().wanted);
-  for (const auto& name : names) {
+  auto& x = found->second;
+  auto unlock = [&](const std::string& name) {
     auto one = locks_.find(name);
     one->second.holders.erase(who);
     one->second.waiters.erase(who);
     if (one->second.holders.empty() && one->second.waiters.empty())
       locks_.erase(one);
     note_change(name);
+  };
+  for (const auto& name : std::exchange(x.wanted, {})) {
+    x.held.erase(name);
+    unlock(name);
   }
+  for (auto left = freed_max(); left > 0 && !x.held.empty(); --left)
+    unlock(x.held.extract(x.held.begin()).value());
+  if (x.held.empty()) {
+    releasing_.erase(who);
+    owners_.erase(found);
+  } else {
+    x.is_prepared = true;
+    releasing_.insert(who);
+  }
+}
+
+size_t lock_table::held_by(const owner& who) const {
+  auto found = owners_.find(who);
+  return found != owners_.end() ? found->second.held.size() : 0;
 }
 
 void lock_table::note_change(const std::string& name) {
@@ -173,10 +211,10 @@ std::vector<attempt_id> lock_table::blockers_of(const owner& who) const {
     auto waiter = *next;
     next.reset();
     any_blocker(waiter, [&](const owner& other, bool holds) {
-      if (holds)
-        holders.push_back(other.attempt);
-      else
+      if (!holds)
         next = other;
+      else if (releasing_.count(other) == 0)
+        holders.push_back(other.attempt);
       return !holds;
     });
   }

@@ -64,12 +64,14 @@ public:
   void request(const owner& who, const lock_set& locks, bool holds_nothing);
   /// Decides on the waiters for whom something has changed. A local request keeps its place until release().
   std::vector<verdict> take_verdicts();
-  bool has_verdicts() const { return !undecided_.empty() || !changed_.empty(); }
+  bool has_verdicts() const { return !undecided_.empty() || !changed_.empty() || !releasing_.empty(); }
   /// Marks the locks of the owner as prepared. @returns them.
   lock_set prepare(const owner& who);
   /// Takes over the locks of a prepare record.
   void inherit(const owner& who, const lock_set& locks);
+  /// Frees a bounded number of locks. The rest count as prepared, and each take_verdicts() frees some more.
   void release(const owner& who);
+  size_t held_by(const owner& who) const;
   /// The holders that a waiter waits for. If there are none, those that the waiter ahead of it waits for.
   std::vector<attempt_id> blockers_of(const owner& who) const;
   size_t waiters() const;
@@ -97,11 +99,12 @@ private:
   bool any_blocker(const owner& who, const Visit& visit) const;
   void grant(const owner& who);
   void decide(const owner& who, std::vector<verdict>& out);
+  void mark_undecided(modes::const_iterator waiter, modes::const_iterator end);
   void note_change(const std::string& name);
 
   std::map<std::string, lock> locks_; // By key. No key is empty, so that name stands for the whole partition.
   std::map<owner, claim> owners_;
-  std::set<owner> undecided_;
+  std::set<owner> undecided_, releasing_;
   std::set<std::string> changed_; // The waiters for these locks are undecided too.
   attempt_id acting_;
   uint64_t waits_ = 0;

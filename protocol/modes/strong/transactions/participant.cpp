@@ -104,7 +104,7 @@ void participant::on_verdict(const lock_table::verdict& x) {
 }
 
 bool participant::step(wall_time wall, monotonic now, request_budget& budget) {
-  constexpr uint64_t units_per_changed_byte = 30;
+  constexpr uint64_t units_per_changed_byte = 30, units_per_lock = 1000;
   for (const auto& x : keys_.locks.take_verdicts())
     on_verdict(x);
   keys_.replica.tally.lock_waits += keys_.locks.take_waits();
@@ -112,7 +112,10 @@ bool participant::step(wall_time wall, monotonic now, request_budget& budget) {
     return false;
   auto& x = holders_.at(ready_.front());
   auto is_query = x.call.what == message_kind::lock;
-  is_query ? run_query(x, wall, now, budget) : budget.charge(x.call.data.size() * units_per_changed_byte);
+  if (is_query)
+    run_query(x, wall, now, budget);
+  else
+    budget.charge(x.call.data.size() * units_per_changed_byte + keys_.locks.held_by(x.owner) * units_per_lock);
   budget.close();
   ready_.pop_front();
   x.is_ready = false;

@@ -87,6 +87,22 @@ TEST_F(LockTable, AWaiterLearnsWhichHolderIsAtTheHeadOfItsLine) {
   EXPECT_EQ(table.waiters(), 2U);
 }
 
+TEST_F(LockTable, ManyLocksAreFreedInSteps) {
+  auto many = write_k;
+  for (int i = 0; i < 10'000; ++i)
+    many.keys.push_back(std::to_string(i));
+  ask(aged(1), many);
+  EXPECT_EQ(release(aged(1)), "");
+  EXPECT_EQ(ask(aged(2), write_k), "");
+  EXPECT_TRUE(table.blockers_of(aged(2)).empty());
+  std::string later;
+  while (table.has_verdicts())
+    later += verdicts();
+  EXPECT_EQ(later, "+2");
+  release(aged(2));
+  EXPECT_TRUE(table.empty());
+}
+
 TEST_F(LockTable, RandomAttemptsNeverConflictAndAllEnd) {
   auto conflict = [](const lock_set& a, const lock_set& b) {
     return !(a.shared && b.shared) && (a.whole_partition || b.whole_partition || a.keys == b.keys);
