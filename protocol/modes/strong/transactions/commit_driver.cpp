@@ -27,8 +27,10 @@ attempt_id commit_driver::begin(attempt_age age) {
 
 attempt_id commit_driver::begin_again(attempt_id old) {
   ++keys_.replica.tally.restarts;
-  auto yielded = std::move(attempts_.at(old).yielded);
-  auto id = add(attempts_.at(old).age);
+  auto& before = attempts_.at(old);
+  auto yielded = std::move(before.yielded);
+  auto id = add(before.age);
+  attempts_.at(id).withdrawals = before.withdrawals;
   end(old);
   if (yielded) {
     transaction_message m{message_kind::lock, id, yielded->first};
@@ -154,6 +156,26 @@ void commit_driver::on_answer(running_attempt& x, transaction_message m) {
   }
 }
 
+/// An attempt that waits for an unavailable partition yields, so that its locks do not stop the other partitions.
+/// The timeout doubles each time, so that slow partitions cannot starve a request.
+void commit_driver::withdraw_if_stalled(running_attempt& x, monotonic now) {
+  constexpr tunable_time first_timeout{std::chrono::milliseconds{500}, 20, 400};
+  constexpr unsigned withdrawals_max = 3;
+  if (x.is_queued || x.yielded || x.withdrawals == withdrawals_max)
+    return;
+  for (const auto& [at, to] : x.callees) {
+    if (!to.is_awaited() || to.calls.front().what != message_kind::lock)
+      continue;
+    auto factor = (to.sequence > 1 ? 4 : 1) << x.withdrawals; // Later calls have more work to lose.
+    if ((to.silent && x.withdrawals == 0) || now >= to.heard.value_or(now) + factor * first_timeout()) {
+      ++x.withdrawals;
+      auto yield = to.calls.front();
+      yield.what = message_kind::yield;
+      return on_answer(x, std::move(yield));
+    }
+  }
+}
+
 /// A deposed primary does not know the attempts of its successors.
 void commit_driver::on_ask(const transaction_message& m, monotonic now) {
   if (m.attempt.term > keys_.replica.place.roles.term)
@@ -204,13 +226,15 @@ void commit_driver::on_time(monotonic now) {
     sent = sent.value_or(now);
     return now >= *sent + resend_after() + travel_time_of(bytes);
   };
-  for (auto& x : attempts_)
+  for (auto& x : attempts_) {
+    withdraw_if_stalled(x.second, now);
     for (auto& [at, to] : x.second.callees)
       if (to.is_awaited()) {
         to.heard = to.heard.value_or(now);
         if (is_due(to.sent, to.calls.front().data.size()))
           send_first(to);
       }
+  }
   for (auto& [id, x] : decisions_)
     if (x.is_committed && is_due(x.sent, 0)) {
       x.sent = now;

@@ -80,6 +80,7 @@ private:
     std::map<partition_id, callee> callees{};
     bool is_queued = false; // Its first call waits for the yielded locks, and the others are held back.
     std::optional<std::pair<partition_id, lock_set>> yielded{};
+    unsigned withdrawals = 0; // Counts those of the request's earlier attempts too.
   };
   struct decision {
     std::string record_name;
@@ -92,6 +93,7 @@ private:
   void call(transaction_message m, std::string data);
   void send_first(callee& to);
   void on_answer(running_attempt& x, transaction_message m);
+  void withdraw_if_stalled(running_attempt& x, monotonic now);
   void on_ask(const transaction_message& m, monotonic now);
   void log_decision(attempt_id id, const std::set<partition_id>& participants);
   bool has_fenced_earlier_terms();

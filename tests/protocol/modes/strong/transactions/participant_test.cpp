@@ -220,6 +220,15 @@ TEST_F(TwoPhaseCommit, AnAttemptWhoseLocksHaveTimedOutStartsAgain) {
   EXPECT_EQ(last_answer(home), "0");
 }
 
+TEST_F(TwoPhaseCommit, AnAttemptHoldsNoLocksWhileAPartitionIsUnavailable) {
+  lost = {step::lock};
+  EXPECT_EQ(write_both(), "no answer");
+  pass_seconds(1);
+  EXPECT_EQ(home.ask({"set", "b", "meanwhile"}), "OK");
+  settle();
+  EXPECT_EQ(home.ask({"get", "b"}) + other.ask({"get", "a"}), "newnew");
+}
+
 TEST_F(TwoPhaseCommit, OppositeRequestsBothEndWithoutATimer) {
   other.ask({"mset", "a", "other", "b", "other"});
   EXPECT_EQ(write_both(), "OK");
