@@ -46,7 +46,7 @@ void write_runs(byte_writer& out, const std::vector<run>& runs, bool live) {
   }
 }
 
-bool read_runs(byte_reader in, std::vector<run>& runs, bool live) {
+[[gnu::noinline]] bool read_runs(byte_reader in, std::vector<run>& runs, bool live) {
   auto mark = [&in] { return run_mark{in.varint(), in.varint(), exact_sum::decode(in)}; };
   while (in.ok() && in.left() > 0) {
     auto& x = runs.emplace_back(run{{in.u64(), in.varint()}, mark(), mark(), in.varint(), in.varint()});
@@ -77,12 +77,15 @@ void prefix_length(std::string& bytes, size_t begin) {
 
 } // namespace
 
-bool slot_content::decode(const encoded_slot& slot) {
+// A write passes over each slot of its key several times, so the functions of one step have their calls inlined.
+[[gnu::flatten]] bool slot_content::decode(const encoded_slot& slot) {
   cells.clear();
   runs.clear();
   byte_reader in{slot.live};
   for (auto count = slot.live.empty() ? 0 : in.varint(); count > 0 && in.ok(); --count)
     cells.push_back(read_cell(in));
+  if (cells.size() == 1 && in.finished() && slot.reset_runs.empty()) // Most slots.
+    return true;
   if (in.left() > 0)
     runs.reserve(4);
   if (!read_runs(in, runs, true) || slot.live.empty() != (cells.empty() && runs.empty()))
@@ -131,7 +134,7 @@ slot_reader::slot_reader(std::string_view object) : in_(object) {
   next();
 }
 
-void slot_reader::next() {
+[[gnu::flatten]] void slot_reader::next() {
   auto had_slot = std::exchange(has_slot_, in_.left() > 0);
   if (!has_slot_)
     return;
@@ -163,7 +166,7 @@ slot_writer::slot_writer(const object_head& head, size_t expected_bytes) {
     out.bytes(head.summary);
 }
 
-void slot_writer::add(const encoded_slot& slot) {
+[[gnu::flatten]] void slot_writer::add(const encoded_slot& slot) {
   if (slot.live.empty() && slot.reset_runs.empty() && slot.seen.empty())
     return;
   byte_writer out{bytes_};

@@ -85,7 +85,9 @@ bool vnode::apply_convergent(const dot& id, std::string_view key, std::string_vi
   sink.log(id_, id, key);
   auto after = convergent::upkeep_of(*object);
   after.has_seen |= !is_whole; // The store joins the delta without stripping it.
-  schedule_upkeep(id_, key, convergent::upkeep_of(stored), after, sink);
+  // Walking the old object only spares due entries that exist already.
+  auto may_be_scheduled = after.reset != 0 || after.deadline != 0 || after.past != 0 || (is_whole && after.is_untidy());
+  schedule_upkeep(id_, key, may_be_scheduled ? convergent::upkeep_of(stored) : convergent::upkeep{}, after, sink);
   return true;
 }
 
