@@ -119,6 +119,19 @@ remote_waiter get_waiter(payload_reader& in) {
   return x;
 }
 
+/// A buffer that grew by itself would be copied without a pause.
+size_t estimated_bytes_of(const partition_changes& x) {
+  constexpr size_t framing_bytes = 24;
+  auto bytes = framing_bytes;
+  for (const auto& [key, holds] : x.keys) {
+    pause_point();
+    bytes += framing_bytes + key.size() + (holds ? holds->value.size() : 0);
+  }
+  for (const auto& [name, change] : x.pages)
+    bytes += framing_bytes + name.size() + change.bytes.size();
+  return bytes;
+}
+
 } // namespace
 
 std::string encode(const record_query& x) {
@@ -174,6 +187,7 @@ std::optional<record_answer> decode_record_answer(std::string_view bytes) {
 
 std::string encode(partition_changes x) {
   std::string bytes;
+  bytes.reserve(estimated_bytes_of(x));
   payload_writer out{bytes};
   out.varint(x.now_ms);
   out.flag(x.flushes);

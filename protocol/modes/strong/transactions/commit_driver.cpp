@@ -261,7 +261,8 @@ std::optional<partition_id> commit_driver::awaited_by(attempt_id id) const {
 std::optional<partition_id> commit_driver::silent_for(attempt_id id, monotonic now) const {
   if (auto x = attempts_.find(id); x != attempts_.end())
     for (const auto& [at, to] : x->second.callees) {
-      if (to.heard && now >= *to.heard + participant::silent_after)
+      auto bytes = to.calls.empty() ? 0 : to.calls.front().data.size(); // A primary is silent while it logs them.
+      if (to.heard && now >= *to.heard + participant::silent_after + travel_time_of(bytes))
         return at;
       if (to.silent)
         return to.silent;

@@ -221,11 +221,14 @@ void participant::send_vote(transaction_message m, monotonic now) {
     drop(x.owner.attempt);
 }
 
+/// Home is also silent while it encodes large changes. So its locks are kept longer if nobody waits.
 void participant::on_time(monotonic now) {
+  constexpr int uncontended_factor = 5;
+  auto kept = locks_kept() * (keys_.locks.waiters() > 0 ? 1 : uncontended_factor);
   auto self = keys_.replica.settings.partition;
   for (auto next = holders_.begin(); next != holders_.end();) {
     auto& [id, x] = *next++;
-    if (!x.is_prepared() && id.home != self && now >= x.heard + locks_kept()) {
+    if (!x.is_prepared() && id.home != self && now >= x.heard + kept) {
       drop(id);
     } else if (now >= x.asked + ask_after() && !x.commits) {
       x.asked = now;

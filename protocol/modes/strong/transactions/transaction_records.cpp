@@ -23,7 +23,13 @@ std::string encode_transaction_record(const transaction_record& x, std::string_v
     write_locks(out, x.locks);
   for (auto other : x.participants)
     out.varint(other);
-  out.raw(changes);
+  constexpr size_t piece_bytes = size_t{256} << 10;
+  body.reserve(body.size() + changes.size());
+  for (size_t at = 0; at < changes.size(); at += piece_bytes) {
+    auto piece = changes.substr(at, piece_bytes);
+    pause_point(piece.size());
+    out.raw(piece);
+  }
   return body;
 }
 

@@ -229,6 +229,15 @@ TEST_F(TwoPhaseCommit, AnAttemptHoldsNoLocksWhileAPartitionIsUnavailable) {
   EXPECT_EQ(home.ask({"get", "b"}) + other.ask({"get", "a"}), "newnew");
 }
 
+TEST_F(TwoPhaseCommit, UncontendedLocksOutlastABusyHome) {
+  lost = {step::prepare, step::running};
+  write_both();
+  pass_seconds(3);
+  settle();
+  EXPECT_EQ(last_answer(home), "OK");
+  EXPECT_FALSE(was_sent(step::restart));
+}
+
 TEST_F(TwoPhaseCommit, OppositeRequestsBothEndWithoutATimer) {
   other.ask({"mset", "a", "other", "b", "other"});
   EXPECT_EQ(write_both(), "OK");
