@@ -176,8 +176,10 @@ std::string attempt_execution::watch(const std::string& key) {
 
 listed_page attempt_execution::list(const listed_range& range, size_t count) {
   auto ask = [this](const arguments& command) { return ask_all(command); };
-  auto page = listing_.list(range, count, ask, budget());
-  if (page.keys.size() > listed_keys_left_)
+  auto must_list_all = listed_keys_left_ == all_keys_max && range.after.empty() && range.until.empty();
+  auto has_too_many = must_list_all && this->count().value_or(0) > all_keys_max;
+  auto page = has_too_many ? listed_page{} : listing_.list(range, count, ask, budget());
+  if (has_too_many || page.keys.size() > listed_keys_left_)
     throw commands::request_aborted{"TOOBIG the bucket has too many keys to list them at one moment"};
   listed_keys_left_ -= page.keys.size();
   attempt_.pace.on_read(page.keys.size());

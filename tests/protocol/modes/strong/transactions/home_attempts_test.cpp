@@ -275,6 +275,15 @@ TEST_F(HomeAttempts, ListingsSeeAllPartitions) {
   EXPECT_EQ(ask({"keys", "*"}), d);
 }
 
+TEST_F(HomeAttempts, ALoneListingOfTooManyKeysFetchesNone) {
+  arguments pairs{"mset"};
+  for (int i = 0; i <= 100'000; ++i)
+    pairs.insert(pairs.end(), {b + std::to_string(i), ""});
+  ask(std::move(pairs), 1);
+  EXPECT_EQ(ask({"keys", "*rare"}).substr(0, 6), "TOOBIG");
+  EXPECT_LT(sent_bytes, 2000U);
+}
+
 TEST_F(HomeAttempts, ACutHasAllOfAnAcknowledgedWrite) {
   holds = [](const transaction_message& m) { return m.what == step::commit; };
   EXPECT_EQ(ask({"mset", a, "1", b, "1"}), "OK");
