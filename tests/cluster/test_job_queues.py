@@ -20,7 +20,6 @@ from test_applications import APPLICATIONS, NODE, PYTHON
 from test_sloppy import fields
 
 ROOT = pathlib.Path(__file__).parents[2]
-JOBS = range(1, 1001)
 
 
 def primary_of(cluster):
@@ -130,6 +129,8 @@ class JobQueues(ClusterCase):
 
     def loses_no_job(self, name, processes=1, sharded=False):
         """All programs use a node that is not the primary. Some jobs are added only after the kill."""
+        jobs = range(1, 301 if sharded else 1001)  # A sharded queue without a tag commits its steps one by one.
+        early = len(jobs) * 7 // 10
         producer_command, worker_command, variables = programs_of(self, name)
         cluster = served_cluster(self, "--sharded") if sharded else self.serving_cluster(db=0)
         primary = primary_of(cluster)
@@ -149,16 +150,16 @@ class JobQueues(ClusterCase):
         with contextlib.ExitStack() as stack:
             workers = [stack.enter_context(self.running(worker_command, environment)) for _ in range(processes)]
             producer = stack.enter_context(self.running(producer_command, environment))
-            producer.stdin.write("".join(f"{number}\n" for number in JOBS[:700]).encode())
-            wait_until(lambda: hold_primary(primary) or has_finished(250), 60 * SLOWNESS, "250 jobs have finished")
+            producer.stdin.write("".join(f"{number}\n" for number in jobs[:early]).encode())
+            wait_until(lambda: hold_primary(primary) or has_finished(len(jobs) // 4), 60 * SLOWNESS, "a quarter has finished")
             primary = primary if sharded else primary_of(cluster)
             self.assertIsNot(primary, survivor)
             primary.kill()
-            producer.stdin.write("".join(f"{number}\n" for number in JOBS[700:]).encode())
+            producer.stdin.write("".join(f"{number}\n" for number in jobs[early:]).encode())
             producer.stdin.close()
             try:
-                wait_until(lambda: has_finished(len(JOBS)), 90 * SLOWNESS, "all jobs have finished", every=0.1)
+                wait_until(lambda: has_finished(len(jobs)), 90 * SLOWNESS, "all jobs have finished", every=0.1)
             finally:
-                self.say(f"unfinished jobs: {sorted(set(JOBS) - logged('finished'))[:50]}")
+                self.say(f"unfinished jobs: {sorted(set(jobs) - logged('finished'))[:50]}")
             self.assertEqual(producer.wait(30 * SLOWNESS), 0)
-            self.assertEqual(logged("failed"), set(JOBS[9::10]))
+            self.assertEqual(logged("failed"), set(jobs[9::10]))
