@@ -55,6 +55,7 @@ MODE_NAMED = re.compile(r"\bbucket_mode::(?!bucket_mode\b)\w+")
 # What the ring, links and clients have to know of a mode: words, no decisions.
 MODE_WORDS = {f"protocol/modes/strong/{name}.hpp"
               for name in ("awaited_notes", "blocked_clients", "internal_commands", "leases", "log_message", "request", "roles")}
+MODE_WORDS |= {f"protocol/modes/strong/{name}.hpp" for name in ("queued_commands", "script_digests", "transactions/transaction_message")}
 MODE_WORDS |= {f"protocol/modes/causal/{name}.hpp" for name in ("listed_keys", "session")}
 BUILDS_ON = {"causal": "eventual"}
 MODES_KNOWN_TO = {"actors/modes/factory.cpp", "protocol/ring/bucket.hpp", "protocol/ring/bucket.cpp"}
