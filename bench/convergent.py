@@ -31,8 +31,8 @@ def members(count: int, first: int = 0) -> list[str]:
     return [f"member{n:09}" for n in range(first, first + count)]
 
 
-def pairs(count: int) -> list[str]:
-    return [word for member in members(count) for word in (member, "value")]
+def pairs(count: int, first: int = 0) -> list[str]:
+    return [word for member in members(count, first) for word in (member, "value")]
 
 
 def run(cluster: harness.Cluster, options: argparse.Namespace, db: int, words: list[str], requests: int, keys: int, *more: str) -> Row:

@@ -68,7 +68,7 @@ def start_peer(stack: contextlib.ExitStack, program: str, options: list[str]) ->
 
 
 def start_crema(stack: contextlib.ExitStack, durability: str = "interval") -> System:
-    cluster = harness.Cluster(3, buckets=[{**BUCKET, "durability": durability}], partitions=256)
+    cluster = harness.Cluster(3, buckets=[dict(BUCKET, durability=durability)], partitions=256)
     stack.callback(cluster.remove)
     stack.callback(cluster.stop)
     cluster.start()

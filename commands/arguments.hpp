@@ -5,6 +5,7 @@
 #include "base/result.hpp"
 #include "base/text.hpp"
 
+#include <cassert>
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -47,7 +48,10 @@ public:
   bool take_with_value(std::string_view option, size_t values = 1) { return take_if(option, values); }
 
 private:
-  std::string_view at(size_t i) const { return views_ != nullptr ? views_[i] : std::string_view{strings_[i]}; }
+  std::string_view at(size_t i) const {
+    assert(views_ != nullptr || strings_ != nullptr);
+    return views_ != nullptr ? views_[i] : std::string_view{strings_[i]};
+  }
   bool take_if(std::string_view option, size_t values) {
     auto taken = next_ + values < size_ && iequals(at(next_), option);
     next_ += taken ? 1 : 0;

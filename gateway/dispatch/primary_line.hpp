@@ -31,9 +31,9 @@ struct batched_command {
   bool follower_read = false;
   scope within = scope::slot;
   bool pops = false;
-  bool crosses = false;          ///< Its keys are in several partitions.
+  bool crosses = false;                        ///< Its keys are in several partitions.
   std::shared_ptr<const std::string> script{}; ///< Set if the request has only its digest.
-  bool alone = false;            ///< A batch with this command was refused as a whole.
+  bool alone = false;                          ///< A batch with this command was refused as a whole.
 
   size_t bytes() const { return request.size() + (script ? script->size() : 0); }
 };

@@ -45,9 +45,9 @@ struct partition_settings {
   /// May change at any time. Null: collections are enabled.
   const commands::keyspace_options* options = nullptr;
   const by_format<format_state>* formats = nullptr; ///< May change at any time. Null: all are enabled.
-  uint16_t db = 0; ///< The number of the bucket.
+  uint16_t db = 0;                                  ///< The number of the bucket.
   partition_id partition = 0;
-  uint32_t partitions = 1; ///< Of a sharded bucket.
+  uint32_t partitions = 1;   ///< Of a sharded bucket.
   partition_budget budget{}; ///< May change between any two calls.
   /// Longer than a copy of a request can arrive after the request has run.
   std::chrono::nanoseconds replies_kept{std::chrono::seconds{20}};
