@@ -84,7 +84,8 @@ void transaction_service::step(held_partition& x, bool in_turn) {
   x.follow_budget(env);
   try {
     auto found = delayed_.find(x.id);
-    in_turn&& found != delayed_.end() && found->second.needs_turn ? run(turn_budget{}) : run(inline_budget{x.store});
+    auto is_long = in_turn && found != delayed_.end() && found->second.needs_turn;
+    is_long ? run(turn_budget{}) : run(inline_budget{x.store});
     delayed_.erase(x.id);
   } catch (const script_runner::too_long&) {
     delayed_[x.id].needs_turn = true;
