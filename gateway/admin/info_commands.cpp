@@ -285,7 +285,10 @@ void run_info(call& c) {
     return c.reply.verbatim(c.client.user() != nullptr ? write_sections(c.env, reader, c.args, sentinel_sections)
                                                        : write_sections(c.env, reader, c.args, open_sections));
   keyspace_request rest{info_without_keyspace(c.env, reader, c.args), asks_for_section(c.args, "keyspace")};
-  if (const auto* bucket = measured_bucket(c.env, reader); bucket != nullptr && asks_for_section(c.args, "memory"))
+  // A sharded cache shows the sum by which it evicts. Its partitions would answer at different moments, and those with
+  // a waiting write only after it, so their sum would exceed any size that the bucket has had.
+  const auto* bucket = measured_bucket(c.env, reader);
+  if (bucket != nullptr && asks_for_section(c.args, "memory") && (bucket->in_one_partition || bucket->maxmemory == 0))
     rest.measured = protocol::buckets_in_budget(*bucket, c.env.view().buckets, *c.env.settings());
   if ((!rest.adds_keyspace && rest.measured.empty()) || c.in_exec)
     return c.reply.verbatim(rest.info);

@@ -200,7 +200,7 @@ class Eviction(CacheCase):
             sizes.append(used(watcher))
         self.assertEqual(load.returncode, 0)
         sizes = [size for size in sizes if size > 9_000_000]
-        self.assertLess(statistics.median(sizes), 11_000_000)  # INFO adds up the partitions at different moments.
+        self.assertLess(statistics.median(sizes), 11_000_000)
 
     @long(covered_by="test_every_policy_keeps_the_budget_and_refuses_no_write")
     def test_disk_use_follows_the_budget(self):
