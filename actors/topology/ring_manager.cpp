@@ -419,6 +419,7 @@ caf::behavior ring_manager(ring_manager_self self, const ring_manager_options& o
         self->state.proposers->on_unlinked(x.node);
         self->state.peer_epochs.erase(x.node);
         self->state.usage.erase(x.node);
+        self->state.sizes->on_unlinked(x.node);
       },
       [self](const join_request& x) { return on_join(self, x); },
       [self](const address_notes& x) { self->send(self->state.root, x); },

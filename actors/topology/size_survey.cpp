@@ -86,6 +86,11 @@ void size_survey::on_sample(protocol::size_report sample) {
   advance();
 }
 
+void size_survey::on_unlinked(node_id peer) {
+  members_.on_answer(to_index(peer), std::nullopt, manager_.now());
+  advance();
+}
+
 void size_survey::advance() {
   constexpr std::chrono::seconds recent_for{1};
   if (own_.try_end(manager_.now())) {

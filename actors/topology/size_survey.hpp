@@ -29,6 +29,7 @@ public:
   /// Measures this node alone.
   void measure(std::function<void(const protocol::size_report&)> then);
   void on_sample(protocol::size_report sample);
+  void on_unlinked(node_id peer);
   /// Ends the rounds that are complete or overdue. Called at every tick.
   void advance();
 
