@@ -9,6 +9,8 @@
 #include "protocol/convergent/upkeep.hpp"
 #include "protocol/planted.hpp"
 
+#include <algorithm>
+
 namespace crema {
 
 namespace convergent = protocol::convergent;
@@ -25,6 +27,17 @@ std::optional<convergent::write_plan> plan_of(const client_request& request, con
     return convergent::plan_remove(read, now_ms);
   auto expires_at = request.ttl_ms != 0 ? protocol::expiry_after(now_ms, request.ttl_ms) : request.expires_at;
   return convergent::plan_put(read, now_ms, request.value, expires_at);
+}
+
+/// True if a run is live in the join although one replica seems to have collected it. Then another answer dates from
+/// before the reset, and the join would revive removed increments. The run cannot simply be dropped, because a context
+/// may also name increments that are still on their way to its replica.
+bool may_revive_run(std::string_view joined, const std::vector<std::string_view>& answers) {
+  return answers.size() > 1 && std::any_of(answers.begin(), answers.end(), [joined](std::string_view answer) {
+           auto context = answer != joined ? convergent::context_of(answer) : std::nullopt;
+           auto kept = context ? convergent::without_collected(joined, answer, *context) : std::nullopt;
+           return kept && kept->size() < joined.size() && convergent::digest(*kept) != convergent::digest(joined);
+         });
 }
 
 } // namespace
@@ -67,6 +80,12 @@ bool eventual_operation::needs_each_object() const {
   return convergent_ && (request.what != client_request::kind::get || !convergent_->reads_whole);
 }
 
+void eventual_operation::before_convergent_repair() {
+  auto answers = get_->objects();
+  for (auto one : answers)
+    convergent_->has_revived_run = convergent_->has_revived_run || may_revive_run(one, answers);
+}
+
 result<void> eventual_operation::on_convergent_read(const std::string& object) {
   auto& x = *convergent_;
   auto now_ms = context_.env->wall_ms();
@@ -76,6 +95,13 @@ result<void> eventual_operation::on_convergent_read(const std::string& object) {
       return on_convergent_read(std::string{*leading});
     ++counts_.whole_reads;
     x.reads_whole = read_next_ = true;
+    return {};
+  }
+  // All owners have a reset before one collects it, so new answers agree. A missing increment may take much longer.
+  constexpr uint32_t rereads_max = 3;
+  if (x.rereads < rereads_max && (std::exchange(x.has_revived_run, false) || may_revive_run(object, get_->objects()))) {
+    ++x.rereads;
+    read_next_ = true;
     return {};
   }
   constexpr size_t whole_read_factor = 8; // Decoding members costs far more than copying a string.

@@ -128,6 +128,8 @@ private:
     bool reads_whole = false, adds_content = false;
     timestamp newest_read = 0;
     node_id dot_source{};
+    uint32_t rereads = 0;
+    bool has_revived_run = false; // A read repair has joined answers from before a reset and after its collection.
     // Only causal buckets use the rest.
     protocol::dot_clock causes;    // The dot source must have these writes.
     std::optional<node_id> behind; // The last dot source that lacked one.
@@ -137,6 +139,7 @@ private:
   };
   result<void> prepare_convergent();
   bool needs_each_object() const;
+  void before_convergent_repair();
   result<void> on_convergent_read(const std::string& object);
   result<void> plan_write(const std::string& object, uint64_t now_ms);
   result<void> await_plan();

@@ -137,6 +137,8 @@ void eventual_operation::on_repaired(const repair_done& ended) {
     refusal_ = fmt::format("{} could not be repaired from {}", stale, source);
   if (log)
     log->repaired(stale, source, ended.done, context_.now);
+  if (convergent_)
+    before_convergent_repair();
   get_->repaired(ended.stale, ended.source, ended.done, *this);
   go_on();
 }

@@ -220,6 +220,23 @@ TEST_F(ConvergentBucket, CollectsAResetRunAtTheHorizonAndForGood) {
   EXPECT_EQ(protocol::vnode(here, conflict_rule::crdt, 1, clock(0)).joined("", backup, backup_clock), "");
 }
 
+TEST_F(ConvergentBucket, RevivesNoRunThatIsCollectedBetweenTwoAnswers) {
+  start("eventual", 2, 2);
+  run(0, {"INCRBY", "k", "5"});
+  begin(0, {"INCR", "k"});
+  auto reads = std::exchange(owners[0].port.sent, {});
+  auto answer = [this](const auto& read) {
+    owners[0].table.on_answer(read.first, handle(to_index(read.first), {read.second}).at(0), now);
+  };
+  answer(reads.at(0));
+  begin(1, {"SET", "k", "100"});
+  for (int round = 0; round < 4; ++round)
+    exchange();
+  clean(to_index(reads.at(1).first), far_horizon);
+  answer(reads.at(1));
+  EXPECT_EQ(protocol::strong::decode_reply(reply_of(0).values.at(0).value).value().number, 101);
+}
+
 TEST_F(ConvergentBucket, PurgesByAWriteOfTheFirstOwnerWhenNoPersistCanBeMissing) {
   start("eventual", 2, 2);
   run(0, {"SADD", "k", "a"});
