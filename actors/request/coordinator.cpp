@@ -123,6 +123,7 @@ struct coordinator_state : request_port, listing_port {
   }
 
   size_t replicas_here() const override { return peers[to_index(env->self)].replicas.size(); }
+  uint64_t coordinator_id() const override { return self->id(); }
 
   const request_peers& nodes() const override { return table->nodes(); }
   void look(node_id at, scrub_request what, told then) override {

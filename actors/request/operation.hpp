@@ -39,6 +39,8 @@ public:
   /// Asks for the newer ring that a peer knows, because requests wait for it.
   virtual void want_ring() = 0;
   virtual size_t replicas_here() const { return 1; }
+  /// Differs between the coordinators of a node, whose requests have the same numbers.
+  virtual uint64_t coordinator_id() const { return 1; }
 };
 
 /// The state of a request that all modes share.

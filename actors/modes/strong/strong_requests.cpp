@@ -4,13 +4,11 @@
 #include "protocol/topology/topology_roles.hpp"
 
 #include <algorithm>
-#include <atomic>
 
 namespace crema {
 
 strong_requests::strong_requests(operation_context& context) : context_(context) {
-  static std::atomic<uint64_t> coordinators{0}; // Of this process; their requests have the same numbers.
-  client_ = context.env->incarnation + 0x9E3779B97F4A7C15 * ++coordinators;
+  client_ = context.env->incarnation + 0x9E3779B97F4A7C15 * context.port.coordinator_id();
 }
 
 std::unique_ptr<operation> strong_requests::begin(request_state t) {
