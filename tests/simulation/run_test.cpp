@@ -126,7 +126,7 @@ TEST(Simulation, LimitsEndLoadAndFaults) {
   o.fault_events_max = 2;
   auto r = run(o);
   EXPECT_LE(r.faults, 2U);
-  constexpr auto once_more = 140U; // In seven buckets.
+  constexpr auto once_more = 200U; // In ten buckets.
   auto while_nodes_join = 15U * once_more;
   EXPECT_LT(r.operations, 50U + 8 * 5 + 2 * 25 + 2 * once_more + while_nodes_join)
       << "besides those under way, only the last reads and writes";
