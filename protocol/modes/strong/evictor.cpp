@@ -181,7 +181,8 @@ bool evictor::evict_one(uint64_t now_ms, bool may_wait) {
     return false;
   auto victim = take_unlocked(now_ms, is_partial && !walk_.has_met_all() ? eligible_keys() / 2 : 0);
   if (!victim) {
-    walk_.hurry(replica.step_records());
+    if (!has_locked_victims_) // Otherwise the walk would find the same keys again and again.
+      walk_.hurry(replica.step_records());
     return false;
   }
   if (victim->has_pages() && !may_wait && !replica.store.read_if_loaded(victim->key)) {
