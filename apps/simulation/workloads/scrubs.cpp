@@ -3,26 +3,31 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
+#include <set>
+
 namespace crema::simulation {
 
 namespace {
 
 struct scrub_tally {
   bool running = false;
+  std::set<size_t> finished;
   uint64_t differences = 0, busy = 0, partial = 0;
 };
 
-/// The sum over the last scrub of each member.
-scrub_tally tally_scrubs(world& w) {
-  scrub_tally sum;
+/// Adds each member's scrub once it has finished, because a scrub that the node begins by itself replaces the figures.
+void tally_scrubs(world& w, scrub_tally& sum) {
+  sum.running = false;
   for (auto n : w.members()) {
     auto json = nlohmann::json::parse(w.repair(n, {}), nullptr, false);
-    sum.running |= json.value("state", "running") == "running";
+    auto is_running = json.value("state", "running") == "running";
+    sum.running |= is_running;
+    if (is_running || !sum.finished.insert(n).second)
+      continue;
     sum.differences += json.value("differences", uint64_t{0});
     sum.busy += json.value("busy", uint64_t{0});
     sum.partial += json.value("partial", uint64_t{0});
   }
-  return sum;
 }
 
 } // namespace
@@ -47,10 +52,12 @@ bool scrubs::repair(size_t damaged) {
   auto epoch = world_.newest_ring().epoch;
   scrub_tally tally;
   do {
-    if (!world_.run_until(world_.now() + std::chrono::seconds{2}))
+    if (!world_.run_until(world_.now() + std::chrono::milliseconds{50}))
       return false;
-    tally = tally_scrubs(world_);
+    tally_scrubs(world_, tally);
   } while (tally.running && world_.now() < until);
+  if (!world_.run_until(world_.now() + std::chrono::seconds{2})) // The last repairs arrive.
+    return false;
   auto primaries_stayed = world_.newest_ring().epoch == epoch; // A node skips a partition that it has handed over.
   if (tally.running || tally.differences != damaged || tally.busy > 0 || (tally.partial > 0 && primaries_stayed))
     world_.report({"damage is repaired",
