@@ -109,7 +109,7 @@ public:
     if (!newcomers_disturb_nobody())
       return;
     clients_.write_once_more("f");
-    if (!world_.await_answers() || !converged() || !nothing_left() || !gaps_close())
+    if (!world_.await_answers() || !converged() || !nothing_left() || !gaps_close() || !nothing_left())
       return;
     clients_.read_everything();
     crdt_clients_.read_everything();

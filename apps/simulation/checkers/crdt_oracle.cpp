@@ -51,8 +51,9 @@ bool has_crdt_remains(std::string_view object, const protocol::dot_clock& clock,
   if (std::any_of(x.runs.begin(), x.runs.end(), [](const auto& run) { return !run.second.is_live(); }) ||
       std::any_of(x.seen_in.begin(), x.seen_in.end(), [&](const auto& slot) { return clock.covers(slot.second); }))
     return true;
+  // The expiry of an empty key is purged only when that write has arrived or been given up.
   auto names_lost_write = !x.seen_in.empty() || !clock.covers(x.seen);
-  return crdt_view{x, false}.content().members.empty() && (!x.cells.empty() || !names_lost_write);
+  return crdt_view{x, false}.content().members.empty() && !names_lost_write;
 }
 
 } // namespace crema::simulation
