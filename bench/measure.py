@@ -59,7 +59,8 @@ def redis_benchmark(port, command, requests, options, clients, pipeline=1, keys=
                            "-d", str(options.value_bytes), "-c", str(clients), "-P", str(pipeline), "--csv", *what],
                           stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
     name = command if prefix is None else " ".join(what)
-    rows = [row for row in csv.DictReader(io.StringIO(done.stdout)) if row.get("test") == name or (words and "rps" in row)]
+    table = done.stdout.replace("WARNING: Could not fetch server CONFIG\n", "")  # Kvrocks lacks those settings.
+    rows = [row for row in csv.DictReader(io.StringIO(table)) if row.get("test") == name or (words and "rps" in row)]
     if done.returncode != 0 or len(rows) != 1:
         raise RuntimeError(done.stdout)
     row = rows[0]
