@@ -132,7 +132,7 @@ public:
   virtual uint8_t round() const = 0;
   /// The newest timestamp that the operation has read or written, in a causal bucket.
   virtual timestamp latest() const { return 0; }
-  /// What the primary has last reported that the request waits for; empty if nothing.
+  /// The lock or partition that the request waits for, as last reported by its primary. Empty if there is none.
   virtual std::string_view waits_for() const { return {}; }
   /// Adds the mode's own fields to an explanation.
   virtual void explain(explanation::fields& summary) const = 0;

@@ -27,7 +27,7 @@ void eventual_operation::start_read() {
                looks_for_dot_source_ || (may_ask_all && context_.gets % ask_all_every == 0), repair,
                context_.peers.awaited().among(nodes_));
   auto compares =
-      *required == n || foreground_ || log || needs_each_object(); // What each owner really holds is wanted.
+      *required == n || foreground_ || log || needs_each_object(); // These reads need each owner's own copy.
   witnesses_.reset();
   if (*required > 1 && !compares && counts_.vouched.is_worth_trying())
     witnesses_.emplace();
@@ -98,7 +98,7 @@ void eventual_operation::on_read_answer(node_id from, replica_answer& answer) {
   using kind = replica_answer::kind;
   if (auto at = index_of(from); at < nodes_.size() && (asked_late_ >> at & 1) == 0)
     context_.peers.answered(from, context_.now - asked_at_);
-  if (answer.what == kind::object && !request.reads_values() && !convergent_) // Of a node that knows no outlines.
+  if (answer.what == kind::object && !request.reads_values() && !convergent_) // An older node sends no outline.
     if (auto x = protocol::outline(answer.data))
       answer.data = std::move(*x);
   if (answer.what == kind::object || answer.what == kind::outline) {

@@ -25,7 +25,7 @@ public:
     protocol::witness_record vouched;
     std::shared_ptr<plan_queue> plans; ///< Created for the first large write to a crdt bucket.
     protocol::monotonic planned_at{};
-    size_t planned_bytes = 0; ///< Of the crdt writes whose reads ended in the event at `planned_at`.
+    size_t planned_bytes = 0; ///< The size of the crdt writes whose reads ended in the event at `planned_at`.
   };
 
 protected:

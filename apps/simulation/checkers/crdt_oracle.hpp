@@ -22,7 +22,7 @@ std::string fault_of_object(const evidence& e, const key_model& k, const protoco
 /// True if cleaning or a purge has yet to change the object.
 bool has_crdt_remains(std::string_view object, const protocol::dot_clock& clock, uint64_t now_ms);
 
-/// What an acknowledged request has read.
+/// The state of a key that an acknowledged request has read.
 struct crdt_reading {
   const operation& op;
   const protocol::dot_clock& context;

@@ -37,7 +37,7 @@ struct operation {
   std::string error;
   std::vector<client_value> values;
   protocol::dot_clock context; ///< Of the reply.
-  dot written{};               ///< Of the reply, in a crdt bucket.
+  dot written{};               ///< The dot of the write, in a crdt bucket.
   timestamp latest = 0;        ///< Of the reply, in a bucket with sessions: the time of what was read or written.
   bool in_session = false;     ///< It was told what its client had seen.
   uint64_t begin_order = 0, end_order = 0; ///< Among all beginnings and ends; 0: it has not ended.

@@ -9,7 +9,7 @@
 
 namespace crema::simulation {
 
-/// What a request has learned about a key, as it was before the request's own change.
+/// A request's observation of a key, from before its own change.
 struct key_view {
   std::string key;
   size_t length_min = 0, length_max = 0;

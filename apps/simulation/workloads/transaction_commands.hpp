@@ -41,7 +41,7 @@ private:
 
 /// The checked keys that these commands append to.
 std::vector<std::string> appended_keys(const std::vector<commands::arguments>& all);
-/// What the reply to a command shows of the checked keys.
+/// The observations of checked keys in a command's reply.
 std::vector<key_view> views_in(const commands::arguments& command, const commands::reply& told);
 /// @param value a string, a list of elements, or nil.
 key_view view_of_value(const std::string& key, const commands::reply& value);
