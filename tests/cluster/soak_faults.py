@@ -88,6 +88,7 @@ class Soak:
         fault = "kill" if self.kills_only else self.random.choice(FAULTS)
         order = self.random.sample(range(5), 5)
         if self.kills_only:  # A node that has just come back is no primary yet: nobody would wait for another one.
+            time.sleep(2)  # It also casts no fencing vote until the leases of its former process have ended.
             order.sort(key=lambda index: -self.nodes[index].status()["counters"]["strong_primaries"])
         index, other, well = order[:3]
         begun = time.monotonic()
