@@ -20,8 +20,6 @@ constexpr uint64_t keys_to_go_by = 10'000;   // The estimate is right within som
 constexpr uint64_t objects_max = 100'000;    // The rest of a larger partition is estimated from samples.
 constexpr uint64_t objects_per_look = 1'000; // ... at the clock.
 constexpr size_t slow_object_bytes = 4096;   // The clock is read after each larger one.
-/// For all buckets. The rest of a partition that takes longer is estimated too.
-constexpr std::chrono::milliseconds counting_time_max{300};
 /// What was found is told again for so many times as long as it took: counting costs 2 % of a core at most.
 constexpr int told_again_for = 50;
 
@@ -40,9 +38,9 @@ std::optional<protocol::expiry_ms> end_of_key(std::string_view object, uint64_t 
 }
 
 /// An estimate of the live keys after `first`. Nothing: the store cannot be read.
-std::optional<double> keys_after(const store& from, vnode_id place, const std::string& first, uint64_t now_ms) {
+std::optional<double> keys_after(const store& from, vnode_id place, const std::string& first, uint64_t now_ms,
+                                 std::chrono::steady_clock::time_point until) {
   constexpr uint64_t samples_max = 16;
-  auto until = std::chrono::steady_clock::now() + counting_time_max / 10;
   auto is_readable = true;
   auto scan = [&](const std::string& after, const sampled_key_visitor& visit) {
     auto scanned = from.scan(place, std::max(after, first), [&](std::string_view key, std::string_view object) {
@@ -72,8 +70,8 @@ std::map<bucket_id, std::vector<vnode_id>> places_to_count(const store& from) {
 } // namespace
 
 keyspace_counter::keyspace_counter(std::shared_ptr<const store> of, uint32_t partitions,
-                                   std::function<uint64_t()> now_ms)
-    : store_(std::move(of)), partitions_(partitions), now_ms_(std::move(now_ms)) {
+                                   std::function<uint64_t()> now_ms, std::chrono::milliseconds time_max)
+    : store_(std::move(of)), partitions_(partitions), now_ms_(std::move(now_ms)), time_max_(time_max) {
   thread_ = config::start_thread("crema-count", [this] { run(); });
 }
 
@@ -137,7 +135,7 @@ std::vector<keyspace_counter::bucket_sample> keyspace_counter::count(const std::
     if (is_wanted(bucket) && samples_.count(bucket) == 0)
       outdated.push_back(bucket);
   auto until = begun;
-  auto share = clock::duration{counting_time_max} / std::max(1, static_cast<int>(outdated.size()));
+  auto share = time_max_ / std::max(1, static_cast<int>(outdated.size()));
   for (auto bucket : outdated) // Each has its share of the time, so that something is known of all.
     if (auto found = estimate(bucket, buckets[bucket], until += share))
       samples_[bucket] = std::move(*found);
@@ -180,7 +178,7 @@ keyspace_counter::estimate(bucket_id bucket, const std::vector<vnode_id>& places
         last = key;
       return in_time;
     });
-    auto rest = in_time ? 0 : keys_after(*store_, place, last, now_ms);
+    auto rest = in_time ? 0 : keys_after(*store_, place, last, now_ms, clock::now() + time_max_ / 10);
     if (!scanned.ok() || !rest)
       return std::nullopt;
     unseen = *rest;

@@ -27,7 +27,9 @@ class keyspace_counter {
 public:
   /// @param partitions of each bucket.
   /// @param now_ms the time by which keys expire. Called on the thread of the counter.
-  keyspace_counter(std::shared_ptr<const store> of, uint32_t partitions, std::function<uint64_t()> now_ms);
+  /// @param time_max for counting all buckets. The rest of a partition that takes longer is estimated.
+  keyspace_counter(std::shared_ptr<const store> of, uint32_t partitions, std::function<uint64_t()> now_ms,
+                   std::chrono::milliseconds time_max = std::chrono::milliseconds{300});
   /// Who still waits gets no answer.
   ~keyspace_counter();
   keyspace_counter(const keyspace_counter&) = delete;
@@ -58,6 +60,7 @@ private:
   const std::shared_ptr<const store> store_;
   const uint32_t partitions_;
   const std::function<uint64_t()> now_ms_;
+  const clock::duration time_max_;
   std::map<bucket_id, bucket_sample> samples_; // Used only by the thread.
 
   std::mutex mutex_; // Of what follows.
