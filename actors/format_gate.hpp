@@ -15,8 +15,12 @@ public:
     return {support_, behind_};
   }
   commands::collection_support support() const { return support_; }
+  bool is_enabled() const { return support_ == commands::collection_support::enabled; }
+  /// An enabled format stays enabled, because a primary may report it before this node has the ring.
   void set(protocol::format_state x) {
     std::lock_guard lock{mutex_};
+    if (is_enabled())
+      return;
     support_ = x.support;
     behind_ = std::move(x.behind);
   }

@@ -136,6 +136,7 @@ struct replica_answer {
   bool fresh = false;
   bool not_run = false; ///< refused: this copy of a `run` has had no effect, and will have none. Since version 25.
   bool is_long = false; ///< progress: the request itself is the long one.
+  bool has_crossed = false; ///< ran: the reply may show writes across partitions. Since version 30.
   std::string data; ///< given: the delta. object, outline: encoded, expanded, or empty. refused: the reason in words.
 
   /// progress: the time of a probe after which the request had still not taken effect, and work went on. 0: none.

@@ -52,6 +52,7 @@ constexpr uint8_t flag_fresh = 0x40;    // object, outline; given and written si
 constexpr uint8_t flag_by_clock = 0x40; // get, digest, outline
 constexpr uint8_t flag_not_run = 0x10;  // refused, since version 25
 constexpr uint8_t flag_long = 0x10;     // progress
+constexpr uint8_t flag_crossed = 0x10;  // ran
 constexpr uint8_t flag_pieces = 0x40;   // run, since version 28
 constexpr uint8_t flag_selects = 0x10;  // get, since version 30
 constexpr uint8_t flag_clock = 0x20;    // object, outline, digest
@@ -72,11 +73,13 @@ constexpr uint8_t flags_of(replica_answer::kind what, uint16_t version) {
   using kind = replica_answer::kind;
   uint8_t of_writes = version >= first_with_fresh_writes ? flag_fresh : 0;
   uint8_t of_refusals = version >= first_with_awaited_replies ? flag_not_run : 0;
+  uint8_t of_replies = version >= first_with_transactions ? flag_crossed : 0;
   return what == kind::given                             ? flag_durable | of_writes
          : what == kind::written                         ? of_writes
          : what == kind::object || what == kind::outline ? flag_fresh | flag_clock
          : what == kind::digest                          ? flag_clock
          : what == kind::refused                         ? of_refusals
+         : what == kind::ran                             ? of_replies
          : what == kind::progress                        ? flag_long | flag_durable
                                                          : 0;
 }
@@ -164,9 +167,9 @@ void write(byte_writer& out, const replica_op& x, uint16_t version) {
 void write(byte_writer& out, const replica_answer& x, uint16_t version) {
   using kind = replica_answer::kind;
   const auto& [request, what, status, durable, dot_replica, dot_counter, time, digest, clock, fresh, not_run, is_long,
-               data] = x;
+               has_crossed, data] = x;
   auto flags = (durable ? flag_durable : 0) | (fresh ? flag_fresh : 0) | (clock != 0 ? flag_clock : 0) |
-               (not_run ? flag_not_run : 0) | (is_long ? flag_long : 0);
+               (not_run ? flag_not_run : 0) | (is_long ? flag_long : 0) | (has_crossed ? flag_crossed : 0);
   out.u8(static_cast<uint8_t>(static_cast<uint8_t>(what) | (flags & flags_of(what, version))));
   out.varint(request);
   switch (what) {
@@ -310,6 +313,7 @@ bool read(byte_reader& in, replica_answer& x, uint16_t version) {
   x.fresh = (head & flag_fresh) != 0;
   x.not_run = x.what == kind::refused && (head & flag_not_run) != 0;
   x.is_long = x.what == kind::progress && (head & flag_long) != 0;
+  x.has_crossed = x.what == kind::ran && (head & flag_crossed) != 0;
   x.request = in.varint();
   switch (x.what) {
   case kind::given:

@@ -25,6 +25,8 @@ void answer(replica_self self, size_t source, replica_answer a) {
   auto& s = self->state.senders[source];
   if (a.what == replica_answer::kind::progress && s.version < first_with_progress)
     return;
+  a.has_crossed = a.what == replica_answer::kind::ran &&
+                  self->state.env->formats->at(protocol::stored_format::transactions).is_enabled();
   s.bytes += a.data.size() + 64;
   if (s.out.answers.empty())
     s.out.answers.reserve(std::min(s.expected, replica_state::answers_per_message_max()));

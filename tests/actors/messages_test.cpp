@@ -172,11 +172,13 @@ TEST_F(Messages, OfStrongAndCausalBucketsTravelAsWell) {
   may_look.dot_replica = 5;
   may_look.dot_counter = 6;
   may_look.data = "reply";
+  may_look.has_crossed = true;
   y.answers.emplace_back().what = replica_answer::kind::ran;
   auto answers = round_trip(system_, y).answers;
   ASSERT_EQ(answers.size(), 2U);
   EXPECT_EQ(fields(answers[0]), fields(y.answers[0]));
   EXPECT_EQ(fields(answers[1]), fields(y.answers[1]));
+  EXPECT_TRUE(answers[0].has_crossed && !answers[1].has_crossed);
 }
 
 TEST_F(Messages, CarryProbesAndProgress) {

@@ -4,6 +4,7 @@ import ctypes
 import pathlib
 import shutil
 import subprocess
+import time
 import unittest
 
 import resp
@@ -12,6 +13,7 @@ from test_crashes import PTRACE_DETACH, PTRACE_INTERRUPT, PTRACE_SEIZE
 from test_gray_failures import lagging, primary_of
 from test_http import ask
 from test_sentinel import address_of, agreed_master, without
+from test_sloppy import fields
 from test_tracking import Cache
 
 SOON = 40 * SLOWNESS
@@ -79,6 +81,21 @@ class HungDisk(ClusterCase):
         self.assertIs(agreed_master(cluster), master)
         wait_until(lambda: sick.ask("GET", "k") == b"new" and not lagging(master), SOON, "the node serves again")
         self.assertNotIn(HANGS, master.ctl("status").stdout)
+
+    def test_a_node_that_cannot_store_the_ring_lists_no_part_of_a_rename(self):
+        n1, _, sick = self.start(buckets=[{**APP, "transactions": "slot", "n": 1}])
+        key_at = {fields(n1.ask("KV.EXPLAIN", "DEL", key)[1])["primary"]: key for key in "abcdefghijklmnop"}
+        a, b = key_at[b"n1"], key_at[b"n2"]
+        write(n1, "SET", a, 1)
+        with n1.client(SOON) as mover, sick.client(SOON) as reader:
+            sick.hold.touch()
+            write(n1, "RENAME", a, b)
+            mover.socket.sendall((resp.encode(("RENAME", b, a)) + resp.encode(("RENAME", a, b))) * 50)
+            reader.socket.sendall(resp.encode(("KEYS", "*")) * 50)
+            time.sleep(0.5)  # The length of the fault. Listings that take locks wait for its end.
+            sick.hold.unlink()
+            self.assertEqual({len(reader.read_reply()) for _ in range(50)}, {1})
+            self.assertEqual({mover.read_reply() for _ in range(100)}, {"OK"})
 
     def test_pops_in_flight_are_answered_while_the_disk_of_their_node_still_hangs(self):
         cluster = self.start()

@@ -258,6 +258,9 @@ void strong_operation::on_answer(node_id /*from*/, replica_answer answer) {
   unanswered_ = false;
   long_at_.reset();
   if (answer.what == replica_answer::kind::ran) {
+    if (auto& gate = context_.env->formats->at(protocol::stored_format::transactions);
+        answer.has_crossed && !gate.is_enabled())
+      gate.set({}); // This node lacks the ring. A listing must learn that it needs locks before it takes this page.
     if (answer.permit_time().count() != 0)
       permits_[{bucket->id, partition}] = {asked_at_ + answer.permit_time(), answer.committed()};
     return inquires_ ? on_inquiry_answer(std::move(answer.data)) : finish(std::move(answer.data));

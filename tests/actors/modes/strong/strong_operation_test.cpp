@@ -32,6 +32,7 @@ protected:
     ring->roles[{0, 0}] = {1, 1, primary, {self, primary}};
     x->first_ring = first_ring = ring;
     x->awaited = awaited;
+    transactions = &x->formats->at(protocol::stored_format::transactions);
     table = std::make_unique<request_table>(x, port);
     table->on_node(self, true, "heard");
     table->on_node(primary, true, "heard");
@@ -106,6 +107,7 @@ protected:
   protocol::ring_ptr first_ring;
   recording_port port;
   protocol::monotonic now{std::chrono::seconds{1}};
+  format_gate* transactions = nullptr;
   std::unique_ptr<request_table> table;
 };
 
@@ -117,6 +119,18 @@ TEST_F(StrongOperation, IsCountedAsWhatItIs) {
   EXPECT_EQ(counters["strong_reads"], 1U);
   EXPECT_EQ(counters["strong_writes"], 2U);
   EXPECT_EQ(counters["removes"], 0U);
+}
+
+TEST_F(StrongOperation, LearnsOfWritesAcrossPartitionsFromAnAnswer) {
+  for (auto has_crossed : {false, true}) {
+    ask(false);
+    replica_answer a;
+    a.what = replica_answer::kind::ran;
+    a.has_crossed = has_crossed;
+    answer(a);
+    transactions->set({commands::collection_support::ready}); // The next tick of a ring manager that lacks the ring.
+    EXPECT_EQ(transactions->is_enabled(), has_crossed);
+  }
 }
 
 TEST_F(StrongOperation, IsNotSentAgainAfterTwoPrimariesWereLostWithIt) {
