@@ -86,11 +86,11 @@ void key_scan::shuffle(uint64_t seed, const std::vector<uint64_t>& keys) {
 
 bool key_scan::has_result() const {
   return failed || is_too_costly || unfinished.empty() || found.size() >= enough || examined_ >= examined_max ||
-         (!cut_.ids.empty() && snapshot_of(unfinished.front()).empty());
+         snapshots_.is_beyond_cut(unfinished.front().where.partition);
 }
 
 /// A call that has failed does not wait for its snapshots to close, because a primary may be out of reach.
-bool key_scan::done() const { return awaited_ == 0 && has_result() && (failed || cut_.closings.empty()); }
+bool key_scan::done() const { return awaited_ == 0 && has_result() && (failed || !snapshots_.has_open()); }
 
 std::vector<std::string> key_scan::take_found() {
   enough -= may_end_early() ? found.size() : 0;
@@ -112,7 +112,7 @@ size_t key_scan::width() const {
   constexpr size_t growth = 8, counts_max = 1024;
   auto most = query_kind(unfinished.front()) == key_query::kind::count ? counts_max : round_pages_max;
   most = std::min(most, unfinished.size());
-  while (!cut_.ids.empty() && snapshot_of(unfinished[most - 1]).empty())
+  while (snapshots_.is_beyond_cut(unfinished[most - 1].where.partition))
     --most;
   if (!may_end_early())
     return most;
@@ -125,7 +125,7 @@ size_t key_scan::width() const {
 key_query::kind key_scan::query_kind(const part& x) const {
   if (what == kind::flush)
     return key_query::kind::remove;
-  if (what == kind::count && slot < 0 && !x.has_answered && cut_.ids.empty())
+  if (what == kind::count && slot < 0 && !x.has_answered && !snapshots_.has_cut())
     return key_query::kind::count;
   return what == kind::random && !x.has_answered ? key_query::kind::sample : key_query::kind::list;
 }
@@ -138,9 +138,8 @@ std::vector<key_query> key_scan::begin_round() {
   std::vector<key_query> queries;
   if (has_result()) {
     round_ = round::close;
-    for (; !cut_.closings.empty() && queries.size() < round_pages_max; cut_.closings.pop_back())
-      queries.push_back(std::move(cut_.closings.back()));
-  } else if (lacks_cut() && (cut_.pages_asked > 0 || enough > page_keys_max)) {
+    queries = snapshots_.take_closings(round_pages_max);
+  } else if (lacks_cut() && !cut_.has_given_keys && (cut_.pages_asked > 0 || enough > page_keys_max)) {
     round_ = round::cut;
     queries.push_back(cut_query());
   } else {
@@ -173,7 +172,7 @@ std::vector<key_query> key_scan::page_queries() {
     query.keys_max = query.what == key_query::kind::sample ? 1 : static_cast<uint32_t>(keys);
     query.bytes_max = static_cast<uint32_t>(round_bytes_max / awaited_);
     query.seed = seed_;
-    query.snapshot = snapshot_of(unfinished[i]);
+    query.snapshot = snapshots_.id_of(query.partition);
   }
   return queries;
 }
@@ -185,6 +184,8 @@ bool key_scan::take(size_t index, client_reply&& page) {
     return false;
   switch (round_) {
   case round::pages:
+    if (cut_.has_given_keys && lacks_cut()) // These pages may not fit the keys that the client has.
+      failed = {errc::no_quorum, "the cluster's first write across partitions ran during this listing: list again"};
     end_round();
     review_pages();
     break;
@@ -213,7 +214,9 @@ void key_scan::end_at_once() {
   auto bucket = at_once.back();
   at_once.pop_back();
   auto x = std::move(std::exchange(pages_, {}).front());
-  if (x.status != errc::ok && x.status != errc::no_space)
+  // The first write across partitions needs a majority, which the flush of earlier releases did not.
+  auto was_first = !x.outcome_unknown && has_crossed_partitions && !has_crossed_partitions();
+  if (x.status != errc::ok && x.status != errc::no_space && !was_first)
     failed = x.to_failure();
   auto told = x.values.empty() ? std::nullopt : protocol::strong::decode_reply(x.values.front().value);
   if (!told || told->what == commands::reply::kind::error)
@@ -301,11 +304,6 @@ bool key_scan::is_atomic() const {
          !scope.is_limited() && has_crossed_partitions && has_crossed_partitions();
 }
 
-std::string_view key_scan::snapshot_of(const part& x) const {
-  auto index = static_cast<size_t>(x.where.partition - cut_.origin.value().where.partition);
-  return index < cut_.ids.size() ? cut_.ids[index] : std::string_view{};
-}
-
 /// The counts of the partitions do not tell how many keys have a prefix. So the cut covers all partitions if such a
 /// scan has just begun, or if its first page was empty.
 key_query key_scan::cut_query() {
@@ -331,16 +329,8 @@ void key_scan::take_cut() {
   cut_.is_unsupported = told.values.size() == 1;
   auto x = unfinished.begin();
   for (auto id = told.values.begin() + 1; id != told.values.end() && x != unfinished.end(); ++id) {
-    if (cut_.ids.emplace_back(id->value).empty()) {
-      x = unfinished.erase(x);
-      continue;
-    }
-    auto& closing = cut_.closings.emplace_back();
-    closing.what = key_query::kind::close;
-    closing.bucket = x->where.bucket;
-    closing.partition = x->where.partition;
-    closing.snapshot = std::move(id->value);
-    ++x;
+    snapshots_.add(x->where, id->value);
+    x = id->value.empty() ? unfinished.erase(x) : std::next(x);
   }
 }
 
@@ -348,11 +338,12 @@ void key_scan::take_cut() {
 void key_scan::review_pages() {
   constexpr size_t cuts_max = 5;
   cut_.has_met_keys = examined_ > 0;
-  if (failed && failed->why == errc::behind && !cut_.ids.empty()) {
+  if (failed && failed->why == errc::behind && snapshots_.has_cut()) {
     failed->why = errc::no_quorum;
     if (!cut_.has_given_keys && cut_.cuts_asked < cuts_max)
       begin_again();
-  } else if (!failed && !is_too_costly && (cut_.pages_asked > 1 || !has_result()) && lacks_cut()) {
+  } else if (!failed && !is_too_costly && !cut_.has_given_keys && (cut_.pages_asked > 1 || !has_result()) &&
+             lacks_cut()) {
     begin_again();
   }
 }
@@ -361,7 +352,7 @@ void key_scan::begin_again() {
   unfinished = {cut_.origin.value()};
   for (uint32_t next = unfinished.front().where.partition + 1U; next < partitions_; ++next)
     unfinished.push_back({{unfinished.front().where.bucket, static_cast<partition_id>(next)}});
-  cut_.ids.clear();
+  snapshots_.drop_cut();
   finished_.clear();
   found.clear();
   failed.reset();

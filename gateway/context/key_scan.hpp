@@ -10,6 +10,7 @@
 
 #include "base/listed_range.hpp"
 #include "commands/table.hpp"
+#include "gateway/context/cut_snapshots.hpp"
 #include "messages/client.hpp"
 #include "protocol/modes/causal/listed_keys.hpp"
 #include "protocol/ring/bucket.hpp"
@@ -53,7 +54,7 @@ public:
   /// Hands out the keys that were found so far. The call cannot begin again afterwards.
   std::vector<std::string> take_found();
   /// For a call that fails or is given up: the queries that close its snapshots.
-  std::vector<key_query> take_closings() { return std::exchange(cut_.closings, {}); }
+  std::vector<key_query> take_closings() { return snapshots_.take_closings(SIZE_MAX); }
   /// True if all pages of the call have to show one moment.
   bool is_atomic() const;
 
@@ -72,7 +73,7 @@ public:
   size_t examined_max = SIZE_MAX; ///< or when it has examined so many.
   /// Sharded strong buckets that one transaction may serve in place of pages, so that no other one shows in part.
   std::vector<bucket_id> at_once;
-  /// As node_facts::has_crossed_partitions(). Until then no cut is needed.
+  /// As node_facts::has_crossed_partitions(). It is true before a page can show a write across partitions.
   std::function<bool()> has_crossed_partitions;
   /// KEYS in a bucket with sessions: all partitions are listed again until the result fits together.
   std::optional<protocol::causal::listed_keys> versions;
@@ -89,18 +90,14 @@ public:
 private:
   enum class round : uint8_t { pages, at_once, cut, close };
   struct cut_state {
-    std::optional<part> origin;      ///< The place at which the call has begun.
-    std::vector<std::string> ids;    ///< The snapshots, by partition from the origin on. Empty: there is no cut.
-    std::vector<key_query> closings; ///< One for each snapshot that is open, also of earlier cuts.
+    std::optional<part> origin; ///< The place at which the call has begun.
     size_t pages_asked = 0, cuts_asked = 0;
     bool has_met_keys = false, has_given_keys = false;
     bool is_unsupported = false; ///< The primary is too old for a cut, so the call takes ordinary pages.
   };
 
   bool has_result() const;
-  bool lacks_cut() const { return cut_.ids.empty() && !cut_.has_given_keys && !cut_.is_unsupported && is_atomic(); }
-  /// Empty: the partition is not in a cut.
-  std::string_view snapshot_of(const part& x) const;
+  bool lacks_cut() const { return !snapshots_.has_cut() && !cut_.is_unsupported && is_atomic(); }
   std::vector<key_query> page_queries();
   key_query cut_query();
   void take_cut();
@@ -122,6 +119,7 @@ private:
   uint32_t partitions_;
   bool is_sharded_;
   cut_state cut_;
+  cut_snapshots snapshots_;
   round round_ = round::pages;      // The open round, or the last one.
   std::vector<client_reply> pages_; // The answers of the open round, for the first unfinished partitions.
   size_t awaited_ = 0, examined_ = 0;

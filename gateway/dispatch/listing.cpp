@@ -49,9 +49,11 @@ void write_scan(writer& out, const key_scan& x, environment& env) {
   }
 }
 
-/// Locking all partitions is worth its cost only in a cluster that uses transactions across them.
+/// A flush is itself a write across partitions. Readers need locks only once there has been such a write.
 bool is_due_at_once(const key_scan& scan, const client_state& client) {
-  return !scan.at_once.empty() && scan.slot < 0 && !scan.failed && client.env.facts().has_crossed_partitions();
+  const auto& facts = client.env.facts();
+  return !scan.at_once.empty() && scan.slot < 0 && !scan.failed &&
+         (scan.what == key_scan::kind::flush ? facts.may_cross_partitions() : facts.has_crossed_partitions());
 }
 
 void ask_at_once(requester& requests, client_state& client, uint64_t sequence, key_scan& scan) {
@@ -83,6 +85,12 @@ void ask_for_pages(requester& requests, client_state& client, uint64_t sequence,
       client.replicas.note_write({query.bucket, query.partition}, client.env.opts().partitions);
     requests.send({sequence, index++}, std::move(query));
   }
+}
+
+/// For a call that ends early. Snapshots keep disk space in use and primaries in place until they expire.
+void close_snapshots(request_port& port, key_scan& scan) {
+  for (auto& query : scan.take_closings())
+    port.ask({}, std::move(query));
 }
 
 /// Takes a page, and begins the next round when one has ended. @returns true if the scan is done.
@@ -212,6 +220,10 @@ void run_scan(call& c, key_scan scan) {
   auto start = [state, cursor](requester& requests, client_state& client, uint64_t sequence) {
     auto& first = state->unfinished.front();
     first.after = client.env.cursors.key_of(cursor, first.where.bucket);
+    requests.set_cleanup(sequence, [state, &port = requests.port()](uint32_t part, client_reply&& page) {
+      if (state->take(part, std::move(page)))
+        close_snapshots(port, *state);
+    });
     ask_for_pages(requests, client, sequence, *state);
   };
   auto asks_peers = c.env.cursors.lacks(cursor);
@@ -222,6 +234,8 @@ void run_scan(call& c, key_scan scan) {
     }
     if (!advance_scan(done, *state))
       return false;
+    done.requests.set_cleanup(done.sequence, {});
+    close_snapshots(done.requests.port(), *state);
     auto has_removed = state->what == key_scan::kind::flush && state->has_succeeded;
     if (state->failed)
       done.out.error(done.failure_line(done.command.write) +

@@ -156,8 +156,11 @@ void requester::complete(place at, client_reply& reply) {
   pipeline_.pops().on_reply(at.sequence, reply);
   if (may_publish)
     publish_unanswered(at.sequence, reply);
-  if (abandoned_)
+  if (abandoned_) {
+    if (auto cleanup = cleanups_.find(at.sequence); cleanup != cleanups_.end())
+      cleanup->second(at.part, std::move(reply));
     return;
+  }
   auto& command = pipeline_.at(at.sequence);
   auto& buffer = pipeline_.buffer_of(at.sequence);
   auto start = buffer.size();
@@ -181,6 +184,13 @@ void requester::complete(place at, client_reply& reply) {
   pipeline_.finish(at.sequence, bytes);
   if (at.sequence < pipeline_.first() && client_.session.has_reads())
     client_.session.given_before(pipeline_.first());
+}
+
+void requester::set_cleanup(uint64_t sequence, cleanup_fn cleanup) {
+  if (cleanup)
+    cleanups_[sequence] = std::move(cleanup);
+  else
+    cleanups_.erase(sequence);
 }
 
 void requester::abandon() {

@@ -5,6 +5,8 @@
 #include "gateway/dispatch/call.hpp"
 #include "gateway/dispatch/primary_line.hpp"
 
+#include <map>
+
 namespace crema::gateway::resp {
 
 /// A command with more arguments runs alone on its connection, because locking its keys would hold up the thread.
@@ -60,6 +62,9 @@ public:
   request_port& port() const { return port_; }
   size_t outstanding() const { return outstanding_; }
   void abandon();
+  /// Sets the function that takes the remaining replies of a command if its client leaves. An empty one removes it.
+  using cleanup_fn = std::function<void(uint32_t part, client_reply&& reply)>;
+  void set_cleanup(uint64_t sequence, cleanup_fn cleanup);
   bool abandoned() const { return abandoned_; }
 
 private:
@@ -75,6 +80,7 @@ private:
   primary_line line_;
   std::shared_ptr<const std::string> input_owner_;
   std::unique_ptr<arriving_command> arriving_;
+  std::map<uint64_t, cleanup_fn> cleanups_;
   size_t outstanding_ = 0, chained_ = 0, stepped_ = 0;
   bool abandoned_ = false;
 };

@@ -91,6 +91,15 @@ class Sharded(DumpCase):
         self.assertEqual(cluster["n2"].ask("MGET", *KEYS), [b"%d" % (rounds[0] + rounds[1])] * len(KEYS))
         self.wait_unlocked(cluster)
 
+    def test_a_flush_is_atomic_as_the_first_write_across_partitions(self):
+        cluster = self.sharded()
+        with cluster["n1"].client(SOON) as flusher, cluster["n2"].client(SOON) as reader:
+            for _ in range(50):
+                checked(flusher, [("SET", key, 1) for key in KEYS])
+                reader.socket.sendall(resp.encode(("MGET", *KEYS)))
+                self.assertEqual(flusher.call("FLUSHDB"), "OK")
+                self.assertEqual(len(set(reader.read_reply())), 1)
+
     def test_keys_refuses_a_costly_pattern(self):
         node = self.sharded(1)["n1"]
         self.assertEqual(node.ask("MSET", *(x for key in KEYS for x in ("a" * 30_000 + key, 1))), "OK")

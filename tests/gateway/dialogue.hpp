@@ -59,6 +59,8 @@ public:
   void ask(reply_address from, node_request request) override {
     if (from.to != nullptr)
       questions.push_back({from.to, from.sequence, std::move(request), from.part});
+    else
+      unawaited.push_back(std::move(request));
   }
   void send_to_channel(std::string name, std::string text, bool) override { messages.push_back(name + " " + text); }
 
@@ -80,6 +82,7 @@ public:
 
   std::vector<asked> open;
   std::vector<question> questions;
+  std::vector<node_request> unawaited;
   std::vector<std::string> messages;
   size_t allowed = commands_in_flight_max;
 };

@@ -117,6 +117,21 @@ TEST_F(KeyScan, BeginsAgainWhenASnapshotEndsUnlessKeysWereHandedOut) {
   }
 }
 
+TEST_F(KeyScan, DoesNotJoinPagesFromBeforeAndAfterTheFirstWriteAcrossPartitions) {
+  for (auto streams : {false, true}) {
+    keys_ = {{0, {"token"}}};
+    auto scan = sharded_scan(kind::scan, 10);
+    scan.has_crossed_partitions = [this] { return keys_[0].empty(); };
+    auto query = scan.begin_round().at(0);
+    ASSERT_TRUE(scan.take(0, reply_of(page_for(query))));
+    auto given = streams ? scan.take_found().size() : 0;
+    std::swap(keys_[0], keys_[5]);
+    run(scan);
+    EXPECT_EQ(given + scan.found.size(), 1U);
+    EXPECT_EQ(scan.failed.has_value(), streams);
+  }
+}
+
 TEST_F(KeyScan, EndsACutAtTheFirstKeyThatIsTooCostly) {
   keys_[0] = {std::string(60'000, 'a')};
   keys_[1] = {std::string(20'000, 'a') + "b"};

@@ -1,5 +1,6 @@
 // Pipelines in strong buckets: what leaves when, and together with what.
 #include "dialogue.hpp"
+#include "gateway/context/key_scan.hpp"
 #include "protocol/modes/strong/request.hpp"
 #include "test_facts.hpp"
 
@@ -87,6 +88,26 @@ TEST(StrongPipelines, AListingIsOneRequestOnceTransactionsCrossPartitions) {
   d.send({"KEYS", "*"});
   d.answer(0, said(reply::error("TOOBIG")));
   EXPECT_EQ(d.heard(), ""); // It goes on in pages.
+}
+
+TEST(StrongPipelines, AScanClosesItsSnapshotWhenItFailsOrItsClientLeaves) {
+  for (auto leaves : {false, true}) {
+    auto opts = strong_options(false);
+    test_facts::of(opts).crossed_partitions = true;
+    dialogue d{opts};
+    d.send({"SCAN", "0", "COUNT", "5000"});
+    if (leaves)
+      d.talk.abandon();
+    key_page cut;
+    cut.keys = {"1-7"};
+    d.talk.on_reply(d.port.take_question().sequence, 0, reply_of(std::move(cut)));
+    if (!leaves)
+      d.talk.on_reply(d.port.take_question().sequence, 0, error_reply(errc::no_quorum));
+    EXPECT_TRUE(d.port.questions.empty());
+    const auto& closing = std::get<key_query>(d.port.unawaited.at(0));
+    EXPECT_EQ(closing.what, key_query::kind::close);
+    EXPECT_EQ(closing.snapshot, "1-7");
+  }
 }
 
 TEST(StrongPipelines, EachHearsOfItsOwnIfAllAreRefusedForOne) {
