@@ -62,10 +62,11 @@ public:
   request_port& port() const { return port_; }
   size_t outstanding() const { return outstanding_; }
   void abandon();
-  /// Sets the function that takes the remaining replies of a command if its client leaves. An empty one removes it.
-  using cleanup_fn = std::function<void(uint32_t part, client_reply&& reply)>;
-  void set_cleanup(uint64_t sequence, cleanup_fn cleanup);
   bool abandoned() const { return abandoned_; }
+
+  using cleanup_fn = std::function<void(uint32_t part, client_reply&& reply)>;
+  /// Sets the function that takes the remaining replies of a command if its client leaves. An empty one removes it.
+  void set_cleanup(uint64_t sequence, cleanup_fn cleanup);
 
 private:
   static constexpr size_t chain_max = 16; // Each value is stored with about 15 bytes per write before it.

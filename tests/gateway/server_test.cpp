@@ -6,6 +6,7 @@
 #include "memory_backend.hpp"
 #include "test_client.hpp"
 
+#include <boost/system/error_code.hpp>
 #include <gtest/gtest.h>
 #include <spdlog/sinks/ringbuffer_sink.h>
 #include <spdlog/spdlog.h>
@@ -387,7 +388,8 @@ TEST_F(Server, GoesOnAfterItHadRunOutOfFileDescriptors) {
   };
   auto opts = test_options();
   opts.log = std::make_shared<spdlog::logger>("test", log);
-  opts.log->info("UBSan looks at its type now, while there are descriptors.");
+  // UBSan needs free descriptors when it first checks a type, here those of the logger and of the error category.
+  opts.log->info("{}", boost::system::error_code(EMFILE, boost::system::system_category()).message());
   start(opts);
   test_client before(port());
   expect_alive(before);
