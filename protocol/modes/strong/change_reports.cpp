@@ -48,8 +48,15 @@ bool change_reports::is_wanted() {
   return wanted;
 }
 
+bool change_reports::note_change(bool is_logged) {
+  auto wanted = is_wanted();
+  if (is_logged)
+    last_change_ = open_.at();
+  return wanted;
+}
+
 void change_reports::on_request(const request& x, const key_changes& changes) {
-  if (!is_wanted())
+  if (!note_change(!changes.empty()))
     return;
   auto flushes = std::any_of(x.commands.begin(), x.commands.end(), is_flush);
   work_meter unpaused;
@@ -61,23 +68,25 @@ void change_reports::on_request(const request& x, const key_changes& changes) {
 }
 
 void change_reports::on_expired(const std::string& key) {
-  if (is_wanted())
+  if (note_change())
     changes_.add(open_.at(), key_change{0, 0, false, {key}});
 }
 
 void change_reports::on_flush() {
-  if (is_wanted())
+  if (note_change())
     changes_.add(open_.at(), key_change::of_everything());
 }
 
 void change_reports::on_attempt(key_change change, bool is_logged) {
-  if (!is_wanted())
+  if (!note_change(is_logged))
     return;
   last_attempt_ = std::max(last_attempt_, is_logged ? open_.at() : open_.newest());
   changes_.add(last_attempt_, std::move(change));
 }
 
 std::optional<key_change> change_reports::unreported() const {
+  if (std::max(last_change_, last_attempt_) <= reported_)
+    return std::nullopt;
   if (open_.is_flushing() || reported_ < last_attempt_)
     return key_change::of_everything();
   const auto& copy = replica_.copy;

@@ -33,13 +33,17 @@ public:
 
 private:
   bool is_wanted();
+  /// @returns is_wanted()
+  bool note_change(bool is_logged = true);
 
   const replica_parts& replica_;
   const open_entry& open_;
   commit_queue<key_change> changes_;
   bool was_wanted_ = false;
+  // Later entries change keys only for attempts whose homes report them. Nobody can read the old values of those keys.
+  position last_change_;
   position last_attempt_; // The log does not name the keys that attempts have changed elsewhere.
-  position reported_; // Changes up to here were committed at the last take(), or are a former primary's.
+  position reported_;     // Changes up to here were committed at the last take(), or are a former primary's.
 };
 
 } // namespace crema::protocol::strong

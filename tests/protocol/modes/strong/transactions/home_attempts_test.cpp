@@ -348,6 +348,15 @@ TEST_F(HomeAttempts, HomeReportsAllChangedKeysAndEachPartitionItsEvents) {
   EXPECT_EQ(primary_of(2).take_events().at(0).name, "rename_from");
 }
 
+TEST_F(HomeAttempts, OnlyHomeReportsAnAttemptWhenTrackingBeginsAfterIt) {
+  ask({"mset", a, "1", b, "2"});
+  ask({"get", b}, 1);
+  for (auto& x : parts)
+    x.x.settings().wants_changes = [] { return true; };
+  EXPECT_FALSE(primary_of(0).take_changes().empty());
+  EXPECT_TRUE(primary_of(1).take_changes().empty()) << "the writer may have had its reply before this entry";
+}
+
 TEST_F(HomeAttempts, APartitionAboveItsBudgetRefusesOnlyWhatAddsData) {
   ask({"set", b, "old"});
   parts[1].x.settings().budget = {1, 1};
