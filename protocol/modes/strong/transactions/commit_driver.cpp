@@ -188,7 +188,8 @@ void commit_driver::on_ask(const transaction_message& m, monotonic now) {
     if (auto& from = x->second.callees[m.participant]; from.is_awaited()) {
       from.heard = now;
       from.silent = m.silent;
-      if (from.calls.front().sequence == m.sequence)
+      // A sender without a lease may be deposed, and its successor needs the call.
+      if (from.calls.front().sequence == m.sequence && m.silent != m.participant)
         from.sent = now;
     }
     told.what = message_kind::running;

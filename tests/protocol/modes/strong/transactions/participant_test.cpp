@@ -47,9 +47,11 @@ protected:
             deliver(m);
       }
   }
-  void pass_seconds(int seconds) {
+  void pass_seconds(int seconds, const std::function<void()>& before_tick = {}) {
     constexpr std::chrono::milliseconds tick{250};
     for (int i = 0; i < 4 * seconds; ++i) {
+      if (before_tick)
+        before_tick();
       now += tick;
       for (auto& x : parts) {
         x.wall.ms += tick.count();
@@ -208,6 +210,19 @@ TEST_F(TwoPhaseCommit, ADeposedHomeSaysNothingAboutLaterAttempts) {
   deliver({step::ask, {0, home[first].roles().term + 1, 1}, 1});
   exchange();
   EXPECT_TRUE(sent.empty());
+}
+
+TEST_F(TwoPhaseCommit, ADeposedParticipantDoesNotKeepACallFromItsSuccessor) {
+  lost = {step::vote};
+  write_both();
+  auto ask = sent.back(); // Its disk hangs, so it cannot store the ring that deposes it.
+  ask.what = step::ask;
+  ask.silent = ask.participant;
+  fail_over(other);
+  lost.clear();
+  pass_seconds(2, [&] { deliver(ask); });
+  EXPECT_EQ(last_answer(home), "OK");
+  settle();
 }
 
 TEST_F(TwoPhaseCommit, AnAttemptWhoseLocksHaveTimedOutStartsAgain) {
