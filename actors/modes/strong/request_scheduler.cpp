@@ -429,9 +429,13 @@ void request_scheduler::on_time(monotonic now) {
   for (const auto& x : waiting_.take_overdue(now))
     answers_.refuse_overdue(x, now);
   transactions_.on_time();
+  auto has_ended = [this](auto request) { return waiting_.find(request) == nullptr; };
   for (const auto& [id, x] : held_.all)
-    if (x->primary() != nullptr && !is_paused(id))
-      x->primary()->locks().remove_waiters_if([this](auto request) { return waiting_.find(request) == nullptr; });
+    if (x->primary() != nullptr && !is_paused(id)) {
+      x->primary()->locks().remove_waiters_if(has_ended);
+      if (x->primary()->home().give_up_if(has_ended))
+        held_.wake(*x);
+    }
   if (const auto* script = sliced_.script_in_the_way())
     for (const auto& x : waiting_.take_if([](const auto& y) { return y.needs_slices && has_script(y.command.what); }))
       answers_.refuse(x, errc::busy, long_scripts::busy_text(script->is_function));

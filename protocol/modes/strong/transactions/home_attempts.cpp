@@ -86,6 +86,14 @@ void home_attempts::give_up(request_id id) {
   }
 }
 
+bool home_attempts::give_up_if(const std::function<bool(request_id)>& has_ended) {
+  auto before = requests_.size();
+  for (auto next = requests_.begin(); next != requests_.end();)
+    if (const auto& state = (next++)->second; &state != running_ && has_ended(state.id))
+      give_up(state.id);
+  return requests_.size() < before;
+}
+
 /// An older blocked client needs about as long to claim its offer as a few attempts take. If a request made way without
 /// a bound, a crowd of woken clients would mostly repeat attempts.
 void home_attempts::start(request_state& state, const turn& x) {

@@ -41,6 +41,9 @@ public:
   std::optional<execution::outcome> advance(const turn& x);
   /// Does nothing for an unknown request. @pre it is not running.
   void give_up(request_id id);
+  /// The same for the requests that have ended in another way, as when a later copy needed no attempt.
+  /// @returns true if there were any.
+  bool give_up_if(const std::function<bool(request_id)>& has_ended);
   void on_answer(const transaction_message& m);
   void on_tick() { ++suspended_ticks_; }
 

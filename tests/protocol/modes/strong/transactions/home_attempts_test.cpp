@@ -126,6 +126,15 @@ TEST_F(HomeAttempts, AReadWhoseLockWasLostRunsAgain) {
   EXPECT_EQ(words(replies.at(read)), "nil new");
 }
 
+TEST_F(HomeAttempts, ARequestThatHasEndedInAnotherWayKeepsNoLocks) {
+  auto ended = stall(step::confirm, multi({{"mget", a, b}}));
+  auto other = stall(step::confirm, multi({{"mget", c, d}}));
+  EXPECT_TRUE(primary_of(0).home().give_up_if([ended](request_id id) { return id.number == ended; }));
+  EXPECT_EQ(ask({"mset", a, "1", b, "2"}), "OK");
+  release();
+  EXPECT_EQ(words(replies.at(other)), "nil nil");
+}
+
 TEST_F(HomeAttempts, CopiesOfARequestTakeEffectOnce) {
   auto what = multi({{"incr", a}, {"incr", b}});
   auto number = stall(step::vote, what);
