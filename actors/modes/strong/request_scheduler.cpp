@@ -68,7 +68,8 @@ bool waits_for_other_partitions(const protocol::strong::waiting_request& request
   const auto* bucket = context.ring().find_bucket(x.id.bucket);
   return bucket != nullptr && protocol::is_large_write(request.bytes, bucket->maxmemory, context.ring().partitions()) &&
          protocol::holds_large_writes(context.env().budgets->used_bytes(bucket->id), bucket->maxmemory) &&
-         context.env().own_time() < request.heard + protocol::large_write_wait_max && !read_only(request.command.what);
+         context.env().own_time() < request.received + protocol::large_write_wait_max &&
+         !read_only(request.command.what);
 }
 
 /// Advances `last` to the next key of a map that is not empty, and starts again after the last one.

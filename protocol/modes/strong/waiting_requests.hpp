@@ -19,8 +19,9 @@ namespace crema::protocol::strong {
 struct waiting_request {
   vnode_id partition;
   client_command command;
-  size_t bytes = 0;               ///< The size of the encoded request.
-  std::chrono::nanoseconds heard; ///< When its coordinator last asked for it.
+  size_t bytes = 0; ///< The size of the encoded request.
+  std::chrono::nanoseconds received;
+  std::chrono::nanoseconds heard = received; ///< When its coordinator last asked for it. Probes renew this.
   wait_reason reason = wait_reason::lease;
   bool needs_slices = false; ///< It has been tried inline, and takes too long.
   bool is_announced = false; ///< Its coordinator has been told to probe.
