@@ -125,12 +125,17 @@ void note_named(const ring& before, ring& next) {
   }
 }
 
-bool operator==(const ring& a, const ring& b) {
+bool ring::has_placement_of(const ring& other) const {
   auto fields = [](const ring& x) {
-    return std::tie(x.epoch, x.origin, x.members, x.removed, x.next_id, x.groups, x.buckets, x.next_bucket, x.owners,
-                    x.next, x.former, x.since, x.job, x.roles, x.users, x.settings);
+    return std::tie(x.origin, x.members, x.removed, x.next_id, x.groups, x.buckets, x.next_bucket, x.owners, x.next,
+                    x.former, x.since, x.job);
   };
-  return fields(a) == fields(b);
+  return fields(*this) == fields(other);
+}
+
+bool operator==(const ring& a, const ring& b) {
+  auto fields = [](const ring& x) { return std::tie(x.epoch, x.roles, x.users, x.settings); };
+  return fields(a) == fields(b) && a.has_placement_of(b);
 }
 
 bool ring::uses_eviction() const {

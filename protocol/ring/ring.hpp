@@ -158,6 +158,8 @@ struct ring {
   const bucket* find_bucket(bucket_id id) const;
   const replica_group* group_of(node_id node) const;
   bool joint() const { return !next.empty(); }
+  /// True if the rings differ at most in their epochs, strong roles, users and settings.
+  bool has_placement_of(const ring& other) const;
   /// The epoch from which on requests for this partition are understood.
   uint64_t since_of(partition_id partition) const { return partition < since.size() ? since[partition] : 0; }
 

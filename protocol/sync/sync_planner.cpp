@@ -21,8 +21,11 @@ void sync_planner::on_ring(ring_ptr ring) {
     if (v.asked && ring_->since_of(id.partition) > before->since_of(id.partition))
       v.asked = asked_;
   }
-  for (auto& [node, p] : peers_) // Others have to do with a vnode now.
-    p.tell_all = p.tell_all || ring_->epoch > before->epoch;
+  // New holders need the full state. It restarts their waits for lost writes and horizons, so epochs that only move
+  // primaries must not cause it.
+  if (!ring_->has_placement_of(*before))
+    for (auto& [node, p] : peers_)
+      p.tell_all = true;
   forget_departed();
 }
 

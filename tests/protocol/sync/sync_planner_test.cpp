@@ -179,6 +179,20 @@ TEST_F(SyncPlanner, MeetsTheOthersBeforeFewerMayLackAWrite) {
   EXPECT_FALSE(got()) << "It is another plan.";
 }
 
+TEST_F(SyncPlanner, SendsItsFullStateOnlyWhenThePlacementChanges) {
+  planner.take_news(b);
+  auto next = *make_ring();
+  auto sends_full_state = [&] {
+    ++next.epoch;
+    planner.on_ring(std::make_shared<const ring>(next));
+    return planner.take_news(b).full;
+  };
+  next.roles[{1, 0}].primary = c;
+  EXPECT_FALSE(sends_full_state());
+  next.next = {{a, b, d}};
+  EXPECT_TRUE(sends_full_state());
+}
+
 TEST_F(SyncPlanner, WaitsForTheRingOfAVnodeWhoseBucketItDoesNotKnow) {
   vnode_note note{{1, 0}, vnode_role::owner, vnode_state::unsure, {}};
   planner.set_own(note, {});
