@@ -15,13 +15,14 @@ void budget_board::on_ring(const protocol::ring& ring, node_id self) {
   auto old_pools = std::exchange(pools_, {});
   auto old_places = std::exchange(places_, {});
   told_.clear();
+  ids_by_pool_.clear();
   using role = protocol::budget_pool::role;
   std::optional<size_t> shared;
   for (const auto& b : ring.buckets) {
     auto budget = protocol::budget_of(b, ring.settings);
     auto at = budget.is_shared ? shared.value_or(pools_.size()) : pools_.size();
     if (at == pools_.size())
-      pools_.emplace_back(budget.bytes, budget.policy, !budget.is_shared);
+      pools_.emplace_back(budget.bytes, budget.policy, !b.in_one_partition);
     if (budget.is_shared)
       shared = at;
     for (auto x = ring.roles.lower_bound({b.id, 0}); x != ring.roles.end() && x->first.bucket == b.id; ++x) {
@@ -39,6 +40,7 @@ void budget_board::on_ring(const protocol::ring& ring, node_id self) {
                                          : is_local            ? role::backup
                                                                : role::remote),
                      roles.primary};
+      ids_by_pool_[at].push_back(id);
       if (budget.bytes != 0 && roles.primary == self && roles.in_sync.size() < ring.members.size())
         told_.push_back(id);
     }
@@ -70,14 +72,15 @@ protocol::partition_budget budget_board::report(vnode_id id, std::optional<repli
 std::vector<vnode_id> budget_board::urgent_partitions(bucket_id bucket) {
   std::lock_guard lock{mutex_};
   std::vector<vnode_id> urgent;
-  for (auto x = places_.lower_bound({bucket, 0}); x != places_.end() && x->first.bucket == bucket; ++x) {
-    auto& pool = pools_[x->second.pool];
-    if (!pool.is_urgent())
-      break;
-    pool.rebalance();
-    if (pool.is_coldest(x->second.index))
-      urgent.push_back(x->first);
-  }
+  auto first = places_.lower_bound({bucket, 0});
+  if (first == places_.end() || first->first.bucket != bucket || !pools_[first->second.pool].is_urgent())
+    return urgent;
+  auto& pool = pools_[first->second.pool];
+  pool.rebalance();
+  const auto& ids = ids_by_pool_.at(first->second.pool);
+  for (size_t i = 0; i < ids.size(); ++i)
+    if (pool.is_coldest(i))
+      urgent.push_back(ids[i]);
   return urgent;
 }
 

@@ -23,7 +23,7 @@ public:
   void on_tick();
   /// Notes the size of a replica on this node, and returns its share. @param size nothing: it is not known yet.
   protocol::partition_budget report(vnode_id id, std::optional<replica_size> size);
-  /// The partitions of a ranked bucket that should evict now, without waiting for a write or a tick.
+  /// The partitions in the ranked budget of this bucket that should evict now, without waiting for a write or a tick.
   std::vector<vnode_id> urgent_partitions(bucket_id bucket);
 
   /// For heartbeats: the partitions that have a budget, this primary, and no replica in sync on some member.
@@ -43,6 +43,7 @@ private:
   uint64_t epoch_ = 0;
   std::vector<protocol::budget_pool> pools_;
   std::map<vnode_id, place> places_;
+  std::map<size_t, std::vector<vnode_id>> ids_by_pool_; // The inverse of `places_`.
   std::vector<vnode_id> told_; // See sizes_for_peers().
 };
 

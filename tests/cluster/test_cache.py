@@ -190,6 +190,14 @@ class Eviction(CacheCase):
         self.assertLess(present(client, "large", 250), 10)
         self.wait_within(client, 1_000_000)
 
+    def test_a_large_value_does_not_empty_the_sharded_dbs_of_serve(self):
+        node = Served(self).add("--sharded", "--maxmemory", "1m", "--maxmemory-policy", "allkeys-lru").start().wait_ready()
+        clients = [self.connect(node, db) for db in (0, 5)]
+        for number in range(60):
+            self.assertEqual(clients[number % 2].call("SET", number, 40 * VALUE), "OK")
+            wait_until(lambda: used(clients[0]) <= 1_000_000, SOON, "the excess is evicted")
+            self.assertGreater(sum(client.call("DBSIZE") for client in clients), min(number, 15))
+
     def test_many_writers_of_large_values_keep_the_budget_of_a_sharded_cache(self):
         node = self.cluster(1, buckets=[cache(transactions="slot", maxmemory=10_000_000)], partitions=256)["n1"]
         watcher, sizes = self.connect(node), []

@@ -8,6 +8,7 @@
 #include "protocol/modes/strong/put_backs.hpp"
 #include "protocol/modes/strong/script_digests.hpp"
 #include "protocol/ring/script_times.hpp"
+#include "protocol/sizes/bucket_budget.hpp"
 #include "protocol/sizes/large_writes.hpp"
 #include "storage/cached_store.hpp"
 
@@ -61,13 +62,16 @@ std::optional<size_t> resolve_scripts(protocol::strong::request& what, const rep
   return protocol::strong::resolve_digests(what, find, cache) ? std::optional{bytes} : std::nullopt;
 }
 
+/// A request that uses locks does not wait, because they may be on the keys that have to be evicted.
 bool waits_for_other_partitions(const protocol::strong::waiting_request& request, held_partition& x,
                                 const shard_context& context) {
-  if (!x.partition->settings().budget.is_ranked)
+  const auto& ring = context.ring();
+  const auto* bucket = x.partition->settings().budget.is_ranked ? ring.find_bucket(x.id.bucket) : nullptr;
+  if (bucket == nullptr || request.uses_locks)
     return false;
-  const auto* bucket = context.ring().find_bucket(x.id.bucket);
-  return bucket != nullptr && protocol::is_large_write(request.bytes, bucket->maxmemory, context.ring().partitions()) &&
-         protocol::holds_large_writes(context.env().budgets->used_bytes(bucket->id), bucket->maxmemory) &&
+  auto budget = protocol::budget_of(*bucket, ring.settings).bytes;
+  return protocol::is_large_write(request.bytes, budget, ring.partitions()) &&
+         protocol::holds_large_writes(context.env().budgets->used_bytes(bucket->id), budget) &&
          context.env().own_time() < request.received + protocol::large_write_wait_max &&
          !read_only(request.command.what);
 }

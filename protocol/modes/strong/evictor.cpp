@@ -122,6 +122,11 @@ void evictor::on_pipeline(const request& x, wall_time wall) {
     shrink_to(budget().bytes + incoming / x.commands.size(), wall, inline_work_for(incoming), false);
 }
 
+void evictor::before_grants(wall_time wall) {
+  if (has_locked_victims_ && is_enforced())
+    shrink_to(budget().bytes, wall, inline_work_for(0), false);
+}
+
 void evictor::do_chores(wall_time wall, position committed) {
   follow_budget();
   if (!is_enforced())

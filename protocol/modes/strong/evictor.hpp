@@ -29,6 +29,9 @@ public:
   room_verdict make_room_for(uint64_t incoming, wall_time wall, size_t pipelined = 0);
   /// A pipeline makes its room after it has run, because its own keys may be the best victims.
   void on_pipeline(const request& x, wall_time wall);
+  /// Evicts the victims that were locked, before their locks pass to the next waiters. A contended key is unlocked at
+  /// no other time.
+  void before_grants(wall_time wall);
   /// The most that a pipeline may write, so that eviction can still restore the budget. Its arguments do not tell how
   /// much it writes, as with SETRANGE or COPY.
   uint64_t pipeline_bytes_max() const;

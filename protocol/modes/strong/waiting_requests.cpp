@@ -25,6 +25,7 @@ void waiting_requests::add(waiting_request x, wait_reason reason) {
   drop(x.command.id);
   auto arrival = x.arrival = x.arrival != 0 ? x.arrival : ++arrivals_;
   x.reason = reason;
+  x.uses_locks = x.uses_locks || reason == wait_reason::lock || reason == wait_reason::attempt;
   if (reason == wait_reason::lease || reason == wait_reason::sliced_request || reason == wait_reason::eviction)
     lines_[x.partition].insert(arrival);
   by_id_[x.command.id] = arrival;

@@ -25,6 +25,7 @@ struct waiting_request {
   wait_reason reason = wait_reason::lease;
   bool needs_slices = false; ///< It has been tried inline, and takes too long.
   bool is_announced = false; ///< Its coordinator has been told to probe.
+  bool uses_locks = false;   ///< It has asked for locks, so other requests may be waiting for it.
   unsigned loads = 0;        ///< How often it has waited for a record.
   uint64_t arrival = 0;      ///< Its place in the order. Set when it first waits.
 };

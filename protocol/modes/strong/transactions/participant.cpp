@@ -105,6 +105,8 @@ void participant::on_verdict(const lock_table::verdict& x) {
 
 bool participant::step(wall_time wall, monotonic now, request_budget& budget) {
   constexpr uint64_t units_per_changed_byte = 30, units_per_lock = 1000;
+  if (keys_.locks.has_verdicts())
+    room_.before_grants(wall);
   for (const auto& x : keys_.locks.take_verdicts())
     on_verdict(x);
   keys_.replica.tally.lock_waits += keys_.locks.take_waits();

@@ -44,6 +44,15 @@ TEST_F(WaitingRequests, ThatAreSetAsideHoldUpNobody) {
   EXPECT_FALSE(all.empty());
 }
 
+TEST_F(WaitingRequests, RememberThatTheyHaveAskedForLocks) {
+  for (auto reason : {wait_reason::lock, wait_reason::attempt, wait_reason::record}) {
+    add(1, reason);
+    all.release({1, 1}, reason);
+    all.add(all.take_first(here), wait_reason::sliced_request);
+    EXPECT_EQ(all.take_first(here).uses_locks, reason != wait_reason::record);
+  }
+}
+
 TEST_F(WaitingRequests, AreReplacedByNewerCopies) {
   add(1, wait_reason::record);
   add(1, wait_reason::lease);

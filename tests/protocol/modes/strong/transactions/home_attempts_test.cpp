@@ -375,6 +375,19 @@ TEST_F(HomeAttempts, APartitionAboveItsBudgetRefusesOnlyWhatAddsData) {
   EXPECT_EQ(ask({"del", a, b}), "1");
 }
 
+TEST_F(HomeAttempts, AContendedKeyIsEvictedBetweenTwoHolders) {
+  for (auto& x : parts)
+    x.x.settings().budget = {1000, 1'000'000, eviction_policy::allkeys_lru};
+  std::string part(400, 'x');
+  for (int i = 0; i < 20; ++i)
+    send(multi({{"append", a, part}, {"append", b, part}}));
+  settle();
+  ASSERT_EQ(replies.size(), 20U);
+  for (const auto& [number, told] : replies)
+    for (size_t i : {0, 1})
+      EXPECT_LE(std::stoi(words(told.items.at(i))), 1600) << number;
+}
+
 TEST_F(HomeAttempts, UsesOfKeysCountAtTheirPartitions) {
   ask({"mset", b, "1", c, "1", d, "1"});
   for (auto& x : parts) {
