@@ -22,7 +22,7 @@ void budget_board::on_ring(const protocol::ring& ring, node_id self) {
     auto budget = protocol::budget_of(b, ring.settings);
     auto at = budget.is_shared ? shared.value_or(pools_.size()) : pools_.size();
     if (at == pools_.size())
-      pools_.emplace_back(budget.bytes, budget.policy, !b.in_one_partition);
+      pools_.emplace_back(budget.bytes, budget.policy, !b.in_one_partition, ring.partitions());
     if (budget.is_shared)
       shared = at;
     for (auto x = ring.roles.lower_bound({b.id, 0}); x != ring.roles.end() && x->first.bucket == b.id; ++x) {

@@ -39,8 +39,8 @@ partition_use partition_use::of(uint64_t bytes, uint64_t keys, uint64_t expiring
   return {bytes, std::min(bytes, static_cast<uint64_t>(part))};
 }
 
-budget_pool::budget_pool(uint64_t bytes, eviction_policy policy, bool is_hashed)
-    : bytes_(std::min(bytes, pool_bytes_max)), policy_(policy), is_hashed_(is_hashed) {}
+budget_pool::budget_pool(uint64_t bytes, eviction_policy policy, bool is_hashed, size_t width)
+    : bytes_(std::min(bytes, pool_bytes_max)), policy_(policy), is_hashed_(is_hashed), width_(width) {}
 
 size_t budget_pool::add(partition_use use, role here) {
   replace(parts_.emplace_back(part{{}, here}), use);
@@ -65,9 +65,20 @@ void budget_pool::set_offer(size_t index, victim_offer offer) {
   changed_ += std::exchange(parts_[index].offer, offer).rank != offer.rank ? 1 : 0;
 }
 
+/// The effective number of partitions that hold the data. Empty and nearly empty dbs add next to nothing.
+size_t budget_pool::count_filled() const {
+  auto squared = [](uint64_t bytes) { return static_cast<double>(bytes) * static_cast<double>(bytes); };
+  double squares = 1;
+  for (const auto& x : parts_)
+    squares += squared(x.use.bytes);
+  return static_cast<size_t>(squared(used_) / squares);
+}
+
+/// One db may fill the whole budget without being skewed.
 bool budget_pool::is_outsized(const part& x) const {
-  auto half_share = bytes_ / parts_.size() / 2;
-  return is_hashed_ && (x.use.evictable_bytes > 3 * half_share || x.offer.bytes > half_share);
+  auto half_share = [this](size_t among) { return bytes_ / std::min(among, parts_.size()) / 2; };
+  return is_hashed_ &&
+         (x.use.evictable_bytes > 3 * half_share(width_) || x.offer.bytes > half_share(std::max(width_, filled_)));
 }
 
 uint64_t budget_pool::excess() const { return room_left(used_ + unreported_, bytes_); }
@@ -117,6 +128,7 @@ void budget_pool::rebalance() {
   if (std::exchange(changed_, 0) == 0 || !has_budget() || parts_.size() == 1)
     return;
   auto least = least_remote_use();
+  filled_ = count_filled();
   is_ranked_ = std::any_of(parts_.begin(), parts_.end(), [this](const part& x) { return is_outsized(x); });
   auto room = limit();
   std::vector<uint64_t> evictable;

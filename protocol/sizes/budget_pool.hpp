@@ -30,7 +30,8 @@ constexpr uint64_t ranked_limit(uint64_t budget) { return budget + budget / 32; 
 class budget_pool {
 public:
   /// @param bytes 0: there is no budget. @param is_hashed the partitions get their keys by a hash, so they grow alike.
-  budget_pool(uint64_t bytes, eviction_policy policy, bool is_hashed);
+  /// @param width the partitions of one bucket, if several hashed buckets share the pool.
+  budget_pool(uint64_t bytes, eviction_policy policy, bool is_hashed, size_t width = SIZE_MAX);
 
   /// This node's part in a partition. The size of a remote one is as old as a heartbeat.
   enum class role : uint8_t { remote, backup, primary };
@@ -63,6 +64,7 @@ private:
 
   void replace(part& x, partition_use use);
   partition_use least_remote_use() const;
+  size_t count_filled() const;
   bool is_outsized(const part& x) const;
   uint64_t limit() const { return is_ranked_ ? ranked_limit(bytes_) : bytes_; }
   uint64_t excess() const;
@@ -71,6 +73,7 @@ private:
   uint64_t bytes_;
   eviction_policy policy_;
   bool is_hashed_, is_ranked_ = false;
+  size_t width_, filled_ = 0;          // See count_filled().
   std::optional<victim_offer> cutoff_; // The warmest offer that is taken.
   std::vector<part> parts_;
   uint64_t used_ = 0;

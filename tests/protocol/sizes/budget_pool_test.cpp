@@ -64,6 +64,23 @@ TEST(BudgetPool, TheColdestPartitionMakesRoomForALargeValueUpToALimit) {
   EXPECT_EQ(pool.share_of(63).bytes, 6600U - 63 * 90);
 }
 
+TEST(BudgetPool, ShardedDbsAreRankedOnlyForValuesThatAreLargeAmongTheFilledOnes) {
+  auto is_ranked = [](uint64_t filled_dbs, uint64_t value_bytes) {
+    budget_pool pool{3'200'000, eviction_policy::allkeys_lru, true, 32};
+    for (uint64_t i = 0; i < 512; ++i) {
+      auto bytes = i / 32 < filled_dbs ? 100'000 / filled_dbs : 50;
+      pool.add({bytes, bytes}, budget_pool::role::primary);
+    }
+    pool.set_offer(0, {{}, value_bytes});
+    pool.rebalance();
+    return pool.share_of(0).is_ranked;
+  };
+  EXPECT_FALSE(is_ranked(1, 20'000));
+  EXPECT_TRUE(is_ranked(1, 60'000));
+  EXPECT_FALSE(is_ranked(16, 1000));
+  EXPECT_TRUE(is_ranked(16, 5000));
+}
+
 TEST(BudgetPool, SharesEvictTheExcessAndNoMore) {
   for (uint32_t seed = 0; seed < 1000; ++seed) {
     SCOPED_TRACE("seed=" + std::to_string(seed));
