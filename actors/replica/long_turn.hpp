@@ -14,6 +14,10 @@ public:
   using job = std::function<void(const answer_fn& answer)>;
 
   long_turn(group_commit& commit, std::function<sliced_thread::time()> now) : commit_(commit), now_(std::move(now)) {}
+  /// A paused turn runs to its end when its thread is destroyed.
+  ~long_turn() { commit_.set_between_slices(false); }
+  long_turn(const long_turn&) = delete;
+  long_turn& operator=(const long_turn&) = delete;
 
   /// False within a turn, and if the shard's owner would not call go_on().
   bool may_begin() const { return !has_begun_ && commit_.may_wait(); }

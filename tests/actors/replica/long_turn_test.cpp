@@ -47,6 +47,21 @@ TEST_F(LongTurn, HoldsWritesAndHidesItsBatchBetweenSlices) {
   EXPECT_EQ(commit.unwritten(place), nullptr);
 }
 
+TEST_F(LongTurn, CanStillWriteWhenItsShardStopsBetweenSlices) {
+  {
+    long_turn last{commit, standing_clock};
+    last.begin(
+        [&](const answer_fn& later) {
+          commit.put_number("name", 1);
+          work_for_a_slice();
+          commit.write_now(later);
+        },
+        answer);
+    EXPECT_EQ(commit.batches(), 0U);
+  }
+  EXPECT_EQ(commit.batches(), 1U);
+}
+
 TEST_F(LongTurn, LastsUntilARequestThatTakesEffectHasEnded) {
   sliced_thread request{standing_clock};
   auto take_effect = [] {
