@@ -173,7 +173,9 @@ class Eviction(CacheCase):
         self.fill(client, "{tag}", 150)
         self.assertEqual(client.call("DBSIZE"), 150)
         self.fill(client, "spread", 600)
-        wait_until(lambda: used(client) <= BUDGET, SOON, "the excess is evicted", every=0.1)
+        # Until a heartbeat has brought the other node's sizes, only DBSIZE shows the excess.
+        wait_until(lambda: client.call("DBSIZE") <= BUDGET // len(VALUE) and used(client) <= BUDGET, SOON, "the excess is evicted",
+                   every=0.1)
         self.fill(client, "more", 300)
         self.assert_full(client)
 
