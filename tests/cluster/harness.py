@@ -162,7 +162,9 @@ class Node:
         self.process.send_signal(number)
 
     def pause(self):
+        """Returns when all threads have stopped. On a busy machine, some of them still answer after the signal is sent."""
         self.signal(signal.SIGSTOP)
+        os.waitid(os.P_PID, self.process.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
 
     def resume(self):
         self.signal(signal.SIGCONT)
