@@ -69,18 +69,25 @@ protocol::partition_budget budget_board::report(vnode_id id, std::optional<repli
   return pool.share_of(index);
 }
 
-std::vector<vnode_id> budget_board::urgent_partitions(bucket_id bucket) {
+std::optional<size_t> budget_board::pool_of(bucket_id bucket) const {
+  auto first = places_.lower_bound({bucket, 0});
+  return first != places_.end() && first->first.bucket == bucket ? std::optional{first->second.pool} : std::nullopt;
+}
+
+std::vector<vnode_id> budget_board::urgent_partitions(const std::set<bucket_id>& buckets) {
   std::lock_guard lock{mutex_};
   std::vector<vnode_id> urgent;
-  auto first = places_.lower_bound({bucket, 0});
-  if (first == places_.end() || first->first.bucket != bucket || !pools_[first->second.pool].is_urgent())
-    return urgent;
-  auto& pool = pools_[first->second.pool];
-  pool.rebalance();
-  const auto& ids = ids_by_pool_.at(first->second.pool);
-  for (size_t i = 0; i < ids.size(); ++i)
-    if (pool.is_coldest(i))
-      urgent.push_back(ids[i]);
+  std::set<size_t> visited;
+  for (auto bucket : buckets) {
+    auto pool = pool_of(bucket);
+    if (!pool || !pools_[*pool].is_urgent() || !visited.insert(*pool).second)
+      continue;
+    pools_[*pool].rebalance();
+    const auto& ids = ids_by_pool_.at(*pool);
+    for (size_t i = 0; i < ids.size(); ++i)
+      if (pools_[*pool].is_coldest(i))
+        urgent.push_back(ids[i]);
+  }
   return urgent;
 }
 
@@ -118,8 +125,8 @@ void budget_board::hear(node_id from, std::string_view sizes) {
 
 uint64_t budget_board::used_bytes(bucket_id bucket) const {
   std::lock_guard lock{mutex_};
-  auto found = places_.lower_bound({bucket, 0});
-  return found != places_.end() && found->first.bucket == bucket ? pools_[found->second.pool].used_bytes() : 0;
+  auto pool = pool_of(bucket);
+  return pool ? pools_[*pool].used_bytes() : 0;
 }
 
 } // namespace crema

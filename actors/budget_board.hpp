@@ -7,6 +7,7 @@
 
 #include <map>
 #include <mutex>
+#include <set>
 #include <string>
 
 namespace crema {
@@ -23,8 +24,8 @@ public:
   void on_tick();
   /// Notes the size of a replica on this node, and returns its share. @param size nothing: it is not known yet.
   protocol::partition_budget report(vnode_id id, std::optional<replica_size> size);
-  /// The partitions in the ranked budget of this bucket that should evict now, without waiting for a write or a tick.
-  std::vector<vnode_id> urgent_partitions(bucket_id bucket);
+  /// The partitions in the ranked budgets of these buckets that should evict now, before the next write or tick.
+  std::vector<vnode_id> urgent_partitions(const std::set<bucket_id>& buckets);
 
   /// For heartbeats: the partitions that have a budget, this primary, and no replica in sync on some member.
   std::string sizes_for_peers() const;
@@ -38,6 +39,8 @@ private:
     size_t pool = 0, index = 0;
     node_id primary{};
   };
+
+  std::optional<size_t> pool_of(bucket_id bucket) const;
 
   mutable std::mutex mutex_;
   uint64_t epoch_ = 0;

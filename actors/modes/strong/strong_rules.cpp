@@ -257,12 +257,13 @@ void strong_rules::note_urgent_evictions() {
     if (x->partition->settings().budget.is_ranked)
       ranked.insert(x->id.bucket);
   }
-  for (auto bucket : ranked)
-    for (auto id : context_.env().budgets->urgent_partitions(bucket))
-      if (auto* x = held_.find(id)) {
-        x->follow_budget(context_.env());
-        note_chores(*x);
-      }
+  if (ranked.empty())
+    return;
+  for (auto id : context_.env().budgets->urgent_partitions(ranked))
+    if (auto* x = held_.find(id)) {
+      x->follow_budget(context_.env());
+      note_chores(*x);
+    }
 }
 
 void strong_rules::go_on() {
