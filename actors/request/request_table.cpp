@@ -138,7 +138,7 @@ void request_table::on_request(const std::shared_ptr<reply_sink>& sink, client_r
     return admit(sink, std::move(request), {});
   for (const auto& x : request.followers)
     count(x);
-  chains_.push_back(std::make_shared<write_chain>(sink, std::move(request)));
+  chains_.push_back(std::make_shared<write_chain>(sink, std::move(request), now));
   start_chains();
 }
 
@@ -164,7 +164,7 @@ void request_table::start_chains() {
 void request_table::tell_chain(const chain_link& link, const client_reply& r) {
   if (link.chain == nullptr)
     return;
-  link.chain->on_reply(r);
+  link.chain->on_reply(link.index, r, now);
   if (link.chain->is_due())
     chains_.push_back(link.chain);
 }
@@ -210,7 +210,7 @@ void request_table::admit(const std::shared_ptr<reply_sink>& sink, client_reques
   if (x->has_primary())
     primary_deadlines_.push_back({now + primary_timeout(env->config), x->id});
   else if (x->has_deadline_of_write())
-    write_deadlines_.push_back({now + env->config.write_timeout, x->id});
+    add_write_deadline(x->id, link.chain != nullptr ? link.chain->timeout_start(link.index) : now);
   else
     read_deadlines_.push_back({now + env->config.read_timeout, x->id});
   auto& started = *pending_.emplace(x->id, std::move(x)).first->second;
@@ -286,8 +286,14 @@ void request_table::reply_failure(operation& from, failure what) {
   reply(from, std::move(r));
 }
 
-void request_table::begin_write(const operation& from) {
-  write_deadlines_.push_back({now + env->config.write_timeout, from.id});
+void request_table::begin_write(const operation& from) { add_write_deadline(from.id, now); }
+
+void request_table::add_write_deadline(uint64_t id, monotonic start) {
+  auto at = start + env->config.write_timeout;
+  auto is_earlier = [at](const due& x) { return x.at <= at; };
+  auto place = start == now ? write_deadlines_.end()
+                            : std::partition_point(write_deadlines_.begin(), write_deadlines_.end(), is_earlier);
+  write_deadlines_.insert(place, {at, id});
 }
 
 void request_table::hedge_later(const operation& from, monotonic since, bool soon) {

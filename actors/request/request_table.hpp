@@ -113,6 +113,7 @@ private:
   void end(uint64_t id, errc why, std::string text);
   void pass_hedges(std::deque<due>& queue, bool soon);
   void pass_reminders();
+  void add_write_deadline(uint64_t id, protocol::monotonic start);
   void pass_deadlines();
   /// Destroys the operation if it has no work left.
   void settle(uint64_t id);
@@ -131,7 +132,7 @@ private:
   foreground_load load_;
   protocol::request_rates rates_;
   explain_pace explains_;
-  // Ids in the order of their deadlines: each kind has one timeout, so its queue is sorted as it grows.
+  // Ids in the order of their deadlines. Each kind has one timeout, so a timeout that starts now goes to the end.
   std::deque<due> read_deadlines_, write_deadlines_, primary_deadlines_, hedges_, late_hedges_, reminders_;
   protocol::monotonic patience_; // How long a read waits before it asks another owner as well.
   protocol::monotonic compared_at_{};

@@ -8,8 +8,9 @@
 
 namespace crema {
 
-write_chain::write_chain(std::shared_ptr<reply_sink> sink, client_request first)
-    : sink_(std::move(sink)), writes_(std::exchange(first.followers, {})), waits_(writes_.size() + 1, true) {
+write_chain::write_chain(std::shared_ptr<reply_sink> sink, client_request first, protocol::monotonic now)
+    : sink_(std::move(sink)), writes_(std::exchange(first.followers, {})), waits_(writes_.size() + 1, true),
+      timeout_starts_(waits_.size(), now) {
   session_.take(first.seen.latest, first.seen.past);
   writes_.insert(writes_.begin(), std::move(first));
 }
@@ -28,8 +29,9 @@ client_request write_chain::take_next(uint32_t partitions, bool as_pipelined_wri
   return write;
 }
 
-void write_chain::on_reply(const client_reply& reply) {
+void write_chain::on_reply(size_t index, const client_reply& reply, protocol::monotonic now) {
   --running_;
+  std::fill(timeout_starts_.begin() + static_cast<ptrdiff_t>(index) + 1, timeout_starts_.end(), now);
   session_.take(reply.latest, reply.past);
   if (!protocol::planted(protocol::bug::chain_forgets))
     session_.take(reply.latest, reply.shown);

@@ -29,7 +29,7 @@ struct chain_link {
 class write_chain {
 public:
   /// @param first has the session, and the other writes as its followers.
-  write_chain(std::shared_ptr<reply_sink> sink, client_request first);
+  write_chain(std::shared_ptr<reply_sink> sink, client_request first, protocol::monotonic now);
 
   const std::shared_ptr<reply_sink>& sink() const { return sink_; }
   /// The first write that has not started; null if there is none.
@@ -37,10 +37,12 @@ public:
   size_t size() const { return writes_.size(); }
   size_t next_index() const { return next_; }
   bool is_due() const { return running_ == 0 && next() != nullptr; }
+  /// When the timeout of a write begins, even if it was put back later: at the last reply to an earlier write.
+  protocol::monotonic timeout_start(size_t index) const { return timeout_starts_[index]; }
 
   /// Starts next() with all that the session has seen so far. @param partitions of the ring.
   client_request take_next(uint32_t partitions, bool as_pipelined_write);
-  void on_reply(const client_reply& reply);
+  void on_reply(size_t index, const client_reply& reply, protocol::monotonic now);
   /// A pipelined write has written nothing. The pipelined writes behind it come back too, because the replica refuses
   /// them.
   void put_back(size_t index, client_request request);
@@ -49,6 +51,7 @@ private:
   std::shared_ptr<reply_sink> sink_;
   std::vector<client_request> writes_;
   std::vector<bool> waits_; // By write: it has not started, or was put back.
+  std::vector<protocol::monotonic> timeout_starts_;
   size_t next_ = 0, running_ = 0;
   protocol::causal::session session_;
 };

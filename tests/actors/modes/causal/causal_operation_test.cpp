@@ -153,6 +153,24 @@ TEST_F(CausalOperation, RefusedPipelinedWritesStartAgainAfterTheWriteBeforeThem)
   EXPECT_EQ(port.sent[7].second.after, port.sent[6].second.link);
 }
 
+TEST_F(CausalOperation, APipelinedWriteThatStartsAgainKeepsItsDeadline) {
+  pipeline();
+  pass(milliseconds{100});
+  given(0);
+  written(3);
+  written(4);
+  ASSERT_EQ(port.replies.size(), 1U);
+  pass(milliseconds{500});
+  ask(client_request::kind::put); // Its deadline is later, although it is queued first.
+  behind(1);
+  behind(2);
+  pass(env->config.write_timeout - milliseconds{501});
+  EXPECT_EQ(port.replies.size(), 1U) << "the timeout counts from the reply to the first write";
+  pass(milliseconds{1});
+  ASSERT_EQ(port.replies.size(), 3U);
+  EXPECT_EQ(port.replies[1].status, errc::timeout);
+}
+
 TEST_F(CausalOperation, APipelinedWriteWaitsForTheQuorumOfTheOneBeforeAndNoLonger) {
   pipeline({protocol::quorum_level::kind::quorum, 0});
   ASSERT_EQ(port.sent.size(), 1U);
