@@ -30,6 +30,7 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   # Files that are compiled together see each other's names. All presets use the same rule, so that CI checks it for all.
   target_compile_options(crema_options INTERFACE -Wno-shadow -Wshadow=local)
 endif()
+include(CompilerMemory)
 if(CMAKE_UNITY_BUILD AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   target_compile_options(crema_options INTERFACE -Wno-subobject-linkage)
 endif()
