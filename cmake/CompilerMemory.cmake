@@ -3,7 +3,17 @@
 cmake_host_system_information(RESULT cores QUERY NUMBER_OF_LOGICAL_CORES)
 cmake_host_system_information(RESULT memory_mb QUERY TOTAL_PHYSICAL_MEMORY)
 math(EXPR memory "${memory_mb} << 20")
-foreach(limit_file /sys/fs/cgroup/memory.max /sys/fs/cgroup/memory/memory.limit_in_bytes) # A container may have less.
+
+# The control group of this process, or one above it, may allow less.
+set(limit_files /sys/fs/cgroup/memory.max /sys/fs/cgroup/memory/memory.limit_in_bytes)
+if(EXISTS /proc/self/cgroup)
+  file(STRINGS /proc/self/cgroup group REGEX "^0::")
+  while(group MATCHES "^0::((.*)/[^/]+)$")
+    list(APPEND limit_files /sys/fs/cgroup${CMAKE_MATCH_1}/memory.max)
+    set(group "0::${CMAKE_MATCH_2}")
+  endwhile()
+endif()
+foreach(limit_file IN LISTS limit_files)
   if(EXISTS ${limit_file})
     file(STRINGS ${limit_file} limit)
     if(limit LESS memory)
