@@ -164,6 +164,7 @@ class Node:
     def pause(self):
         """Returns when all threads have stopped. On a busy machine, some of them still answer after the signal is sent."""
         self.signal(signal.SIGSTOP)
+        self.check_runs()
         os.waitid(os.P_PID, self.process.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
 
     def resume(self):
