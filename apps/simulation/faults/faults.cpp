@@ -1,6 +1,7 @@
 #include "apps/simulation/faults/faults.hpp"
 
 #include "apps/simulation/faults/fault_kinds.hpp"
+#include "protocol/link/cluster_time.hpp"
 
 #include <algorithm>
 #include <iterator>
@@ -26,6 +27,8 @@ bool fault_log::clock_changed(size_t node, sim_time from, sim_time to) const {
 uint64_t fault_log::highest_wall_ms(sim_time from, sim_time until) const {
   constexpr int64_t drift_share = 50;      // At most a fiftieth (node_faults.cpp).
   constexpr uint64_t compared_with = 1000; // A node may go by the clock of another, as far as messages tell it.
+  // A node that started with a wrong clock and hears of no other keeps that time until it believes the correction.
+  constexpr uint64_t kept_ms = protocol::cluster_time::believed_after / 1000;
   auto ms = [](sim_time t) { return static_cast<uint64_t>(std::chrono::duration_cast<milliseconds>(t).count()); };
   if (jumps.empty())
     return 0;
@@ -38,7 +41,7 @@ uint64_t fault_log::highest_wall_ms(sim_time from, sim_time until) const {
     if (next == jumps.end() || next->at > until)
       highest = std::max(highest, j->after_ms + ms(until - j->at + (until - j->at) / drift_share) + 1);
     else if (next->at >= from)
-      highest = std::max({highest, j->after_ms, next->before_ms});
+      highest = std::max({highest, j->after_ms, next->before_ms + std::min(ms(until - next->at), kept_ms)});
   }
   return highest + compared_with;
 }
