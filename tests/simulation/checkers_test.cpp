@@ -520,6 +520,10 @@ TEST_F(Checkers, ExcuseWhatExpiredByAnyClockWhileItWasThere) {
   EXPECT_EQ(finding(), "") << "another may have acted on what that clock showed";
   faults.jumps = {{1, minutes{10}, 2'000'000, 10'000'000}};
   EXPECT_EQ(finding(), "") << "it is still ahead";
+  faults.jumps = {{1, minutes{10}, 2'000'000, 8'430'000}, {1, minutes{19}, 8'970'000, 2'540'000, 2'540'000}};
+  EXPECT_EQ(finding(), "quorum reads see acknowledged writes") << "it was corrected before it reached the expiry";
+  faults.jumps.back().used_ms = 8'970'000;
+  EXPECT_EQ(finding(), "") << "a node that went by it follows the correction a minute later";
 }
 
 // -- Replies ----------------------------------------------------------------------------------------------------------

@@ -36,6 +36,8 @@ public:
   /// It stops, in good order or not, and is not started before that.
   void stay_away(size_t n, sim_time duration, bool in_good_order);
   void jump_clock(size_t n, std::chrono::milliseconds by);
+  /// Logs that the clock of a node has just been changed.
+  void note_jump(size_t n, uint64_t before_ms);
   void set_clocks_right();
   /// The cluster begins without this one, which comes late: perhaps just when a disk was lost.
   void begin_without(size_t node);

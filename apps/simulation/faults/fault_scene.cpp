@@ -125,7 +125,15 @@ void fault_scene::restart(size_t n) {
 void fault_scene::jump_clock(size_t n, milliseconds by) {
   auto before = w.wall_ms(n);
   w.jump_clock(n, by);
-  log.jumps.push_back({n, w.now(), before, w.wall_ms(n)});
+  note_jump(n, before);
+}
+
+void fault_scene::note_jump(size_t n, uint64_t before_ms) {
+  uint64_t used = 0;
+  for (size_t other = 0; other < w.nodes(); ++other)
+    if (w.running(other))
+      used = std::max(used, w.time_ms(other));
+  log.jumps.push_back({n, w.now(), before_ms, w.wall_ms(n), used});
 }
 
 void fault_scene::set_clocks_right() {

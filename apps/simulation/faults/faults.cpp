@@ -41,7 +41,8 @@ uint64_t fault_log::highest_wall_ms(sim_time from, sim_time until) const {
     if (next == jumps.end() || next->at > until)
       highest = std::max(highest, j->after_ms + ms(until - j->at + (until - j->at) / drift_share) + 1);
     else if (next->at >= from)
-      highest = std::max({highest, j->after_ms, next->before_ms + std::min(ms(until - next->at), kept_ms)});
+      highest = std::max({highest, j->after_ms, next->before_ms,
+                          std::min(next->before_ms, next->used_ms) + std::min(ms(until - next->at), kept_ms)});
   }
   return highest + compared_with;
 }

@@ -28,6 +28,7 @@ struct fault_log {
     size_t node;
     sim_time at;
     uint64_t before_ms, after_ms; ///< What the clock showed.
+    uint64_t used_ms = 0;         ///< The latest time that a running node went by just before.
   };
   std::vector<loss> losses;
   std::vector<span> pauses; ///< A span may end early, with the process.

@@ -148,7 +148,7 @@ public:
     auto n = s_.any();
     auto before = s_.w.wall_ms(n);
     change(n);
-    s_.log.jumps.push_back({n, s_.w.now(), before, s_.w.wall_ms(n)});
+    s_.note_jump(n, before);
   }
 
 private:
