@@ -8,7 +8,7 @@ import re
 import sys
 import xml.etree.ElementTree as xml
 
-CAUSE = re.compile(r"^\s*File .*/test_|Error\b|Failure|failed at|error:|again:")
+CAUSE = re.compile(r"^\s*File .*/test_|Error\b|Failure|failed at|error:|again:| critical |crema[ a-z]*: ")
 
 
 def outcome(case):

@@ -19,15 +19,15 @@ from harness import BINARY, SLOWNESS, Cluster, Node, child_setup, wait_until
 
 SECRET = "a-secret-that-is-long-enough"
 SURVIVES = "the cluster survives the loss of any one node"
-PEER_DISTANCE, SENTINEL_DISTANCE = 10111, 20000
+HTTP_DISTANCE, PEER_DISTANCE, SENTINEL_DISTANCE = 2011, 10111, 20000
 GROWS_WITHIN = 60 * SLOWNESS
 
 
 def free_serve_port(count=1):
-    """The first of `count` neighbouring client ports. They and their peer and Sentinel ports are locked against other tests."""
+    """The first of `count` neighbouring client ports. They and their HTTP, peer and Sentinel ports are locked against other tests."""
     while True:
         port = ports.free_ports(1)[0]
-        others = [port + index + distance for index in range(count) for distance in (0, PEER_DISTANCE)][1:]
+        others = [port + index + distance for index in range(count) for distance in (0, HTTP_DISTANCE, PEER_DISTANCE)][1:]
         sentinels = [port + index + SENTINEL_DISTANCE for index in range(count)]
         if max(others) < max(ports.ephemeral_start(), 24000) and all(map(ports.reserve, others + sentinels)):
             return port
