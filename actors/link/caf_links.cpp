@@ -108,8 +108,8 @@ std::string caf_links::publish(const caf::actor& root) {
   caf::scoped_actor self{system_};
   std::string error;
   for (const auto& address : config::listening_addresses(me.host))
-    self->request(publisher_, std::chrono::seconds{10}, caf::publish_atom_v, me.peer_port, door,
-                  std::set<std::string>{}, address, true)
+    self->request(publisher_, caf::infinite, caf::publish_atom_v, me.peer_port, door, std::set<std::string>{}, address,
+                  true)
         .receive([](uint16_t) {}, [&](const caf::error& e) { error = text_of(e); });
   return error;
 }

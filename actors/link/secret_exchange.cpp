@@ -32,9 +32,10 @@ secret_exchange::state secret_exchange::receive(bool is_proof) {
   auto got = ::recv(fd_, bytes, message_bytes - partial_.size(), MSG_DONTWAIT);
   if (got < 0 && (errno == EAGAIN || errno == EINTR))
     return state::wants_read;
+  if (got <= 0 && is_proof && by_ == side::dialled)
+    return fail("it closed the connection: the handshake took too long, or it is an older release with another secret");
   if (got <= 0)
-    return fail(is_proof && by_ == side::dialled ? another_secret
-                                                 : "it closed the connection before it proved the cluster secret");
+    return fail("it closed the connection before it proved the cluster secret");
   partial_.append(bytes, static_cast<size_t>(got));
   if (partial_.compare(0, prefix.size(), prefix.substr(0, partial_.size())) != 0)
     return fail("it has no cluster secret");
@@ -45,8 +46,12 @@ secret_exchange::state secret_exchange::receive(bool is_proof) {
     return CRYPTO_memcmp(expected.data(), partial_.data() + prefix.size(), expected.size()) == 0;
   };
   while (is_proof && !is_right())
-    if (by_ == side::dialled || ++which_ == secret_->count())
+    if (by_ == side::dialled || ++which_ == secret_->count()) {
+      // Random bytes in place of the proof let the dialler tell a refusal from a timeout, and reveal nothing.
+      if (by_ == side::accepted)
+        send(false);
       return fail(another_secret);
+    }
   transcript_ += std::exchange(partial_, {});
   return state::done;
 }

@@ -92,7 +92,7 @@ bool join_client::find_member() {
   return has_member_ = found.has_value();
 }
 
-/// @returns false if asking again is useless. A member that stops during the proof also seems to have another secret.
+/// @returns false if asking again is useless.
 bool join_client::note_silence(const std::string& why) {
   constexpr size_t wrong_secrets_max = 3;
   has_member_ = false;
@@ -130,6 +130,7 @@ join_end join_client::ask(uint64_t directory, Done done) {
     auto asked = std::chrono::steady_clock::now();
     auto answer = ask_to_join(system, member_.host, member_.port, request, config_.peers.connect_timeout, own);
     if (answer) {
+      wrong_secrets_ = 0;
       if (hooks_ != nullptr)
         hooks_->on_answer(answer->member);
       if (done(*answer))

@@ -6,6 +6,7 @@ import pathlib
 import re
 import shutil
 import signal
+import socketserver
 import subprocess
 import threading
 
@@ -237,6 +238,27 @@ class Growing(ClusterCase):
         self.assertEqual([fields[3] for fields in third.ask("SENTINEL", "SENTINELS", "any")], [b"127.0.0.1"] * 2)
         first.kill()
         self.assertEqual(answer_of(second, "MGET", "alone", *values), [b"1", *values.values()])
+
+    def test_a_handshake_that_times_out_is_not_taken_for_a_wrong_secret(self):
+        class SlowMember(socketserver.StreamRequestHandler):
+            """Closes the connection after its challenge, as a member does when the proof comes too late."""
+
+            def handle(self):
+                if self.rfile.readline() == b"SECRET1\n":
+                    self.rfile.read(32)
+                    self.wfile.write(b"SECRET1\n" + os.urandom(32))
+                    self.rfile.read(40)
+
+        nodes = Served(self)
+        first = nodes.add("--secret", SECRET)
+        second = nodes.add("--secret", SECRET, "--join", f"{first.host}:{first.port + PEER_DISTANCE}")
+        socketserver.TCPServer.allow_reuse_address = True
+        with socketserver.TCPServer((first.host, first.port + PEER_DISTANCE), SlowMember) as member:
+            threading.Thread(target=member.serve_forever, daemon=True).start()
+            second.start().wait_log("the handshake took too long")
+            member.shutdown()
+        first.start().wait_ready()
+        second.wait_ready()
 
     def test_a_node_that_cannot_join_says_why_and_founds_nothing(self):
         nodes = Served(self)
