@@ -108,7 +108,7 @@ bool strong_operation::would_be_left_open(const protocol::strong::partition_role
   auto stays = [this](node_id node) { return !context_.env->awaited->locked()->stops(node); };
   auto staying = static_cast<size_t>(std::count_if(known.in_sync.begin(), known.in_sync.end(), stays));
   const auto& ring = context_.peers.ring();
-  auto stopping = context_.env->awaited->locked()->still_stopping(context_.now);
+  auto stopping = context_.env->awaited->locked()->still_stopping(context_.env->own_time());
   auto may_rejoin =
       std::any_of(stopping.begin(), stopping.end(), [&](node_id node) { return ring.holds(node, partition, *bucket); });
   if ((staying == known.in_sync.size() && !may_rejoin) || pushes_back(request))
@@ -122,7 +122,7 @@ bool strong_operation::would_be_left_open(const protocol::strong::partition_role
 /// gets the time for that refusal before an inquiry replaces it.
 bool strong_operation::may_yet_be_refused() const {
   return request.needs_outcome && unanswered_ && !may_have_run_ && !is_outdated(context_.peers.ring()) &&
-         context_.now + last_answer_time / 2 < asked_at_ + primary_timeout(context_.env->config);
+         context_.env->own_time() + last_answer_time / 2 < asked_at_ + primary_timeout(context_.env->config);
 }
 
 bool strong_operation::has_silenced_primary(const protocol::strong::partition_roles& known) const {

@@ -213,7 +213,10 @@ void world::impl::start(size_t n) {
   env->disks->set_own(x.disks->own_state());
   x.disks = env->disks;
   env->wall_micros = [clock = env->clock] { return clock->now(); };
-  env->own_time = [this, rate = own_rate(n)] { return sim_time{now().count() / 1000 * rate}; };
+  // The host has been suspended, so code that compares this clock with that of the actors fails in a short run.
+  env->own_time = [this, rate = own_rate(n), slept = std::chrono::hours{n}] {
+    return slept + sim_time{now().count() / 1000 * rate};
+  };
   auto log = [this, n, life = x.life](const std::string& text, bool shown) {
     on_log(text, shown && nodes[n].life == life);
   };
