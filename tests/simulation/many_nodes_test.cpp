@@ -38,12 +38,11 @@ TEST(ManyNodes, FailOverInThreeEpochsAndAsQuicklyAsThree) {
 }
 
 TEST(ManyNodes, SpreadThePartitionsOfANodeThatStops) {
-  auto options = strong_nodes(3);
-  options.seed = 2; // With some seeds, the simulator stops the node without the time to drain that a process has.
-  measured_cluster w{options, 10ms};
+  constexpr auto drain_of_process = 300ms;
+  measured_cluster w{strong_nodes(3), 10ms};
   auto hand_over = w.rings().size();
   // While the node drains, each new primary readmits it as a backup. The last epoch drops it.
-  EXPECT_LE(w.failover([&] { w.stop(0); }).epochs, 4U);
+  EXPECT_LE(w.failover([&] { w.stop(0, drain_of_process); }).epochs, 4U);
   for (const auto& [vnode, roles] : w.rings().at(hand_over).ring->roles)
     EXPECT_NE(w.index_of(roles.primary), 0U);
   EXPECT_EQ(w.primaries().size(), 2U);

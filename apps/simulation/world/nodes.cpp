@@ -313,7 +313,7 @@ void world::impl::die(size_t n) {
     after(std::chrono::microseconds{100}, std::move(f));
 }
 
-void world::impl::stop(size_t n) {
+void world::impl::stop(size_t n, std::optional<sim_time> drains_for) {
   auto& x = nodes[n];
   if (!x.running || std::exchange(x.told_to_stop, true))
     return;
@@ -321,7 +321,7 @@ void world::impl::stop(size_t n) {
   x.drained = true;
   x.awaited->locked()->begin_stop();
   caf::anon_send(x.root, stop_soon{});
-  after(std::chrono::milliseconds{random.one_in(2) ? 0 : random.below(1000)},
+  after(drains_for ? *drains_for : std::chrono::milliseconds{random.one_in(2) ? 0 : random.below(1000)},
         [this, n, life = x.life, since = now()] { dismiss_clients(n, life, since); });
 }
 

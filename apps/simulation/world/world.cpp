@@ -250,7 +250,7 @@ void world::crash_process(size_t node) { impl_->die(node); }
 void world::amid_work(size_t node, uint64_t steps, std::function<void()> crash) {
   impl_->loop.after_steps(node, steps, std::move(crash));
 }
-void world::stop(size_t node) { impl_->stop(node); }
+void world::stop(size_t node, std::optional<sim_time> drains_for) { impl_->stop(node, drains_for); }
 void world::start(size_t node) { impl_->start(node); }
 
 void world::pause(size_t node, sim_time duration) {

@@ -129,7 +129,8 @@ public:
   void amid_work(size_t node, uint64_t steps, std::function<void()> crash);
   /// An orderly stop: the node is drained, and waits until its poller is settled. Then requests under way are answered,
   /// and clients are turned away. As in production, it ends like a crash if the poller takes more than a minute.
-  void stop(size_t node);
+  /// @param drains_for by default a random time, which is often zero.
+  void stop(size_t node, std::optional<sim_time> drains_for = {});
   void drain(size_t node, bool drained);
   /// True while the node is drained or stops.
   bool sends_clients_away(size_t node) const;

@@ -90,7 +90,7 @@ struct world::impl final : network_host {
   void on_sync(size_t n);
   /// Takes the replies of this life of the node.
   std::shared_ptr<reply_sink> make_sink(size_t n);
-  void stop(size_t n);
+  void stop(size_t n, std::optional<sim_time> drains_for = {});
   /// Repeats itself for as long as that life of the node is drained. @param since when the node was told to stop.
   void dismiss_clients(size_t n, uint64_t life, std::optional<sim_time> since);
   void stop_actors(size_t n);
