@@ -1,3 +1,4 @@
+#include "protocol/convergent/object.hpp"
 #include "protocol/data/object.hpp"
 #include "protocol/data/page.hpp"
 #include "tests/protocol/generators.hpp"
@@ -318,7 +319,8 @@ TEST(EncodingLaws, WhateverDecodesIsCanonical) {
     if (lww)
       RC_ASSERT(encode_lww(*lww) == bytes);
     RC_ASSERT(!(siblings && lww));
-    RC_ASSERT(join_encoded(bytes, "").has_value() == (siblings || lww || is_page_record(bytes) || bytes.empty()));
+    if (!convergent::is_object(bytes)) // Their receivers check those with examine() before a join.
+      RC_ASSERT(join_encoded(bytes, "").has_value() == (siblings || lww || is_page_record(bytes) || bytes.empty()));
   }));
 }
 
