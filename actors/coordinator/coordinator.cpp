@@ -1,6 +1,8 @@
 #include "actors/coordinator/everywhere_notes.hpp"
+#include "actors/coordinator/key_counting.hpp"
 #include "actors/coordinator/key_listing.hpp"
 #include "actors/coordinator/request_table.hpp"
+#include "actors/coordinator/ring_borrower.hpp"
 #include "actors/errors.hpp"
 #include "actors/interfaces.hpp"
 #include "actors/link/batch_pieces.hpp"
@@ -9,10 +11,8 @@
 #include "base/tunable.hpp"
 #include "protocol/convergent/object.hpp"
 #include "protocol/planted.hpp"
-#include "protocol/ring/ring_encoding.hpp"
 
 #include <algorithm>
-#include <fmt/format.h>
 
 namespace crema {
 
@@ -136,6 +136,15 @@ struct coordinator_state : request_port, listing_port {
     ask_replica(
         p, partition, std::move(what), env->config.read_timeout, [then](const scrub_found& found) { then(&found, {}); },
         [name = env->name_of(at), then](const caf::error& e) { then(nullptr, name + ": " + text_of(e)); });
+  }
+  size_t request_group(node_id at, partition_id partition) const override {
+    const auto& p = peers[to_index(at)];
+    return p.route.via ? partition : partition % p.replicas.size();
+  }
+  void count(node_id at, const count_request& what, const counted& then) override {
+    ask_replica(
+        peers[to_index(at)], what.partitions.front(), what, count_timeout,
+        [then](const count_reply& r) { then(r.keys, {}); }, [then](const caf::error& e) { then(0, text_of(e)); });
   }
   /// Asks the peer's replica that has the partition, directly or through the relay.
   template <class Request, class OnReply, class OnError>
@@ -290,7 +299,7 @@ struct coordinator_state : request_port, listing_port {
   everywhere_notes everywhere;
   request_pieces pieces;
   protocol::monotonic load_due{}; // When handoff is told next how long requests take.
-  protocol::monotonic next_borrowing{};
+  ring_borrower borrower;
   std::optional<client_batch> postponed; // Starts off the lane, before any later batch.
   bool flush_pending = false;
   bool tick_pending = false;
@@ -337,50 +346,6 @@ void set_route(coordinator_state& st, const peer_route& route) {
   st.table->on_node(route.node, p.usable(), p.why_not_direct(*st.env), p.loss);
 }
 
-/// One counting of keys over all nodes: for each partition the first owner that is up and not slow is asked. Not for
-/// buckets with primaries, whose keys are listed.
-struct counting {
-  std::function<void(std::optional<uint64_t>, std::string)> answer;
-  size_t waiting = 0;
-  uint64_t keys = 0;
-  std::string error;
-
-  void add(uint64_t n, std::string problem) {
-    keys += n;
-    if (!problem.empty())
-      error = std::move(problem);
-    if (--waiting == 0)
-      answer(error.empty() ? std::optional<uint64_t>{keys} : std::nullopt, error);
-  }
-};
-
-void count_keys(coordinator_self self, const count_query& query) {
-  auto& st = self->state;
-  const auto* bucket = st.ring->find_bucket(query.bucket);
-  if (bucket == nullptr)
-    return query.answer(std::nullopt, "no such bucket");
-  std::map<std::pair<uint32_t, size_t>, count_request> requests; // By node, and shard or relayed partition.
-  for (uint32_t p = 0; p < st.ring->partitions(); ++p) {
-    auto owners = st.ring->owners_of(static_cast<partition_id>(p), bucket->n);
-    std::stable_partition(owners.begin(), owners.end(),
-                          [&](node_id o) { return st.peers[to_index(o)].up && !st.table->nodes()[o].is_late; });
-    auto owner = std::find_if(owners.begin(), owners.end(), [&](node_id o) { return st.peers[to_index(o)].usable(); });
-    if (owner == owners.end())
-      return query.answer(std::nullopt, fmt::format("NOQUORUM no owner of partition {} is reachable", p));
-    const auto& peer = st.peers[to_index(*owner)];
-    auto& r = requests[{to_index(*owner), peer.route.via ? p : p % peer.replicas.size()}];
-    r.bucket = query.bucket;
-    r.partitions.push_back(static_cast<partition_id>(p));
-  }
-  auto all = std::make_shared<counting>();
-  all->answer = query.answer;
-  all->waiting = requests.size();
-  for (const auto& [where, request] : requests)
-    st.ask_replica(
-        st.peers[where.first], request.partitions.front(), request, coordinator_state::count_timeout,
-        [all](const count_reply& r) { all->add(r.keys, {}); }, [all](const caf::error& e) { all->add(0, text_of(e)); });
-}
-
 /// A stored ring may be older than a borrowed one.
 void route_by(coordinator_state& st, const protocol::ring_ptr& ring) {
   if (ring->epoch < st.ring->epoch)
@@ -390,39 +355,6 @@ void route_by(coordinator_state& st, const protocol::ring_ptr& ring) {
   st.use(ring);
   st.table->on_ring(ring);
   st.want_flush();
-}
-
-/// A node whose disk hangs cannot store a new ring, so its coordinators would not learn who has taken over, and their
-/// pops would stay open. They borrow the agreed ring from a peer's ring manager instead.
-///
-/// A borrowed ring only routes requests. The node's replicas, votes and heartbeats keep to the stored one.
-void borrow_ring_if_unfit(coordinator_state& st) {
-  constexpr std::chrono::milliseconds pause{500};
-  if (st.now() < st.next_borrowing)
-    return;
-  st.next_borrowing = st.now() + pause;
-  if (st.env->shared->condition.fault().why.empty())
-    return;
-  ring_message question;
-  question.from = st.env->self;
-  question.set(ring_note::borrowed_ring);
-  question.number = st.ring->epoch;
-  for (const auto& member : st.ring->members) {
-    const auto& p = st.peer_of(member.id);
-    question.version = p.version;
-    if (p.up && p.ring_manager && st.table->nodes()[member.id].epoch > st.ring->epoch)
-      st.self->send(p.ring_manager, question);
-  }
-}
-
-void on_borrowed_ring(coordinator_state& st, const ring_message& x) {
-  if (!st.env->speaks.include(x.version) || !x.is(ring_note::borrowed_ring) || x.number <= st.ring->epoch)
-    return;
-  auto ring = protocol::decode_ring(x.value);
-  if (!ring)
-    return st.env->log->error("{} sent a ring that does not decode", st.env->name_of(x.from));
-  st.env->shared.write().later_names.learn(*ring);
-  route_by(st, std::make_shared<const protocol::ring>(std::move(*ring)));
 }
 
 caf::behavior coordinator(coordinator_self self, const env_ptr& env, std::vector<caf::actor> local_replicas,
@@ -468,7 +400,10 @@ caf::behavior coordinator(coordinator_self self, const env_ptr& env, std::vector
       [self](tick) {
         auto& s = self->state;
         s.tick_pending = false;
-        borrow_ring_if_unfit(s);
+        s.borrower.on_tick(*s.env, s.nodes(), s.now(), [&s](node_id node, const ring_message& question) {
+          if (const auto& p = s.peer_of(node); p.up && p.ring_manager)
+            s.self->send(p.ring_manager, question);
+        });
         s.table->on_time(s.now());
         s.want_flush();
       },
@@ -512,8 +447,11 @@ caf::behavior coordinator(coordinator_self self, const env_ptr& env, std::vector
         s.table->on_epoch(s.env->self, x.ring->epoch);
         route_by(s, x.ring);
       },
-      [self](const ring_message& x) { on_borrowed_ring(self->state, x); },
-      [self](const count_query& x) { count_keys(self, x); },
+      [self](const ring_message& x) {
+        if (auto ring = ring_borrower::ring_in(*self->state.env, x, self->state.ring->epoch))
+          route_by(self->state, ring);
+      },
+      [self](const count_query& x) { count_keys(self->state, x); },
       [self](list_query& x) { list_keys(self->state, std::move(x)); },
       [self](const sizes_request& x) {
         return sizes_reply{x.version,

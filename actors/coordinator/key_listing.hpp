@@ -5,6 +5,7 @@
 #include "actors/coordinator/request_peers.hpp"
 #include "messages/client.hpp"
 #include "messages/local.hpp"
+#include "messages/peer.hpp"
 #include "messages/sync.hpp"
 
 #include <chrono>
@@ -15,7 +16,7 @@
 
 namespace crema {
 
-/// What a listing uses of its coordinator.
+/// What a listing or a count of keys uses of its coordinator.
 class listing_port {
 public:
   virtual ~listing_port() = default;
@@ -23,6 +24,10 @@ public:
   /// Asks an owner. `told` gets what it has found; or null, and why.
   using told = std::function<void(const scrub_found* found, const std::string& why)>;
   virtual void look(node_id at, scrub_request what, told then) = 0;
+  /// One request can name the partitions of a node that have the same group. @pre the node is usable.
+  virtual size_t request_group(node_id at, partition_id partition) const = 0;
+  using counted = std::function<void(uint64_t keys, const std::string& error)>;
+  virtual void count(node_id at, const count_request& what, const counted& then) = 0;
   /// As if a client had asked.
   virtual void submit(std::shared_ptr<reply_sink> sink, std::vector<client_request> requests) = 0;
   /// Begins anew a little later, with the ring and the links of then. @returns false: it is too late for that.
