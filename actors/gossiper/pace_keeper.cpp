@@ -38,7 +38,8 @@ bool pace_keeper::on_heartbeat(const heartbeat& h, monotonic now) {
     echoes_[h.from] = h.padding.size();
   auto shows_life = judge_.on_heartbeat(
       h.from, {monotonic{h.time}, round_trip, h.pace, narrow_.narrow_rate(h.from), h.leaves_verdict}, now);
-  late_ = judge_.late_peers(now); // A peer that returns from a pause counts as up before the next tick.
+  if (judge_.was_just_late(h.from, now)) // A peer that returns from a pause counts as up before the next tick.
+    late_.insert(h.from);
   return shows_life;
 }
 
@@ -57,10 +58,7 @@ void pace_keeper::on_tick(monotonic now) {
   late_ = judge_.late_peers(now);
   probes_ = narrow_.on_tick(judge_.heard_voters(now), late_, judge_.peers_needed(), now);
   auto may_be_narrow = judge_.peers_needed() > 0 && narrow_.all_may_be_narrow();
-  auto current = limits();
-  if (!ring_->roles.empty())
-    current.extra = env_->shared->leases.with([](const auto& leases) { return leases.patience(); });
-  judge_.set_limits(current);
+  judge_.set_limits(limits());
   if (auto before = std::exchange(verdicts_, judge_.on_tick(now, may_be_narrow)); !before.empty() || !verdicts_.empty())
     tell_verdicts(before, now);
 }

@@ -98,7 +98,7 @@ bool slow_peers::on_heartbeat(node_id node, const sample& x, monotonic now) {
   if ((is_new_silence || (late && p.trial.lasts(now))) && majority_delay(now))
     p.trial.on_silence(now);
   return !verdict{p.pace, peer_pace{x.note.verdict}}.is_down() &&
-         (x.round_trip <= limits_.down + limits_.extra || !majority_delay(now));
+         (x.round_trip <= limits_.down || !majority_delay(now));
 }
 
 std::set<node_id> slow_peers::heard_voters(monotonic now) const {
@@ -109,10 +109,15 @@ std::set<node_id> slow_peers::heard_voters(monotonic now) const {
   return nodes;
 }
 
+bool slow_peers::was_just_late(node_id node, monotonic now) const {
+  const auto& p = peers_.at(node);
+  return is_heard(p, now) && (p.last.leaves_verdict || (p.late_at && now < *p.late_at + limits_.silence));
+}
+
 std::set<node_id> slow_peers::late_peers(monotonic now) const {
   std::set<node_id> nodes;
   for (const auto& [node, p] : peers_)
-    if (is_heard(p, now) && (p.last.leaves_verdict || (p.late_at && now < *p.late_at + limits_.silence)))
+    if (was_just_late(node, now))
       nodes.insert(node);
   return nodes;
 }

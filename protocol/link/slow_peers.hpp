@@ -31,7 +31,6 @@ public:
     monotonic slow;     ///< A longer delay is late.
     monotonic down;     ///< A longer delay makes requests fail.
     monotonic silence;  ///< A peer that is not heard for longer is not judged, and is no part of a majority.
-    monotonic extra{};  ///< A heartbeat that is later than `down` by this much still shows life.
   };
   /// The contents of one heartbeat.
   struct sample {
@@ -71,7 +70,8 @@ public:
   size_t peers_needed() const { return voters_.size() / 2 + 1 - voters_.count(self_); }
   /// The other voters that are heard.
   std::set<node_id> heard_voters(monotonic now) const;
-  /// The peers from which a late heartbeat has come a moment ago.
+  /// True if a late heartbeat has come from the peer a moment ago. @pre it has sent a heartbeat.
+  bool was_just_late(node_id node, monotonic now) const;
   std::set<node_id> late_peers(monotonic now) const;
 
 private:

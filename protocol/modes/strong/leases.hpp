@@ -96,8 +96,6 @@ public:
   std::chrono::milliseconds lease() const override { return times_.lease; }
   void set_pace(node_id node, const link_pace& pace) { of(node).pace = pace; }
   link_pace pace_of(node_id node) const override;
-  /// The extra silence that is tolerated because rings are adopted slowly.
-  std::chrono::nanoseconds patience() const { return patience_; }
 
   // Leases that this node holds.
   /// True once per lease_times::lease_request(). The caller then sends the time and its epoch to its partners.

@@ -107,12 +107,6 @@ TEST_F(SlowPeers, ASlowPeerThatMissesADeadlineNowAndThenIsDown) {
   EXPECT_EQ(run(10s, 1ms, 500ms), peer_pace::slow);
 }
 
-TEST_F(SlowPeers, ThePatienceOfLeasesDelaysNoVerdict) {
-  judge.set_limits({250ms, 338ms, 750ms, 3s, 4s});
-  EXPECT_EQ(run(4s, 1ms, 600ms), peer_pace::slow);
-  EXPECT_EQ(run(4s, 1ms, 1500ms), peer_pace::down);
-}
-
 TEST_F(SlowPeers, ANodeThatLosesPacketsOnAllLinksDoesNotBlameThePeerOfTheBusiestOne) {
   for (int i = 0; i < 4; ++i) {
     run(250ms, 200ms, 600ms);
