@@ -22,6 +22,8 @@ namespace {
 using std::chrono::milliseconds;
 using std::chrono::steady_clock;
 
+constexpr std::string_view advice_before_stop = "ask 'crema ctl ok-to-stop' before you stop a node";
+
 struct ended_node {
   starting_node node;
   std::string how;
@@ -74,12 +76,15 @@ std::optional<ended_node> find_end(const fs::path& dir, const starting_node& nod
   return result;
 }
 
-/// False also if the node does not tell, as when it wants a password.
+/// False, with a warning, if the node does not tell, as when it wants a password.
 bool is_being_filled(const config::node_config& node) {
   std::string why;
   auto status = ask_at({{node.host, node.resp_port}}, {"KV.STATUS"}, why, std::chrono::seconds{5});
-  if (!status)
+  if (!status) {
+    std::cout << fmt::format("{}: may still be copying data, because its status is unavailable ({}); {}\n", node.name,
+                             why, advice_before_stop);
     return false;
+  }
   const auto& counters = field_in(status->tree, "counters");
   return number_in(counters, "vnodes_incomplete") + number_in(counters, "status_unanswered") > 0;
 }
@@ -200,7 +205,7 @@ void wait_until_complete(const std::vector<starting_node>& nodes) {
   for (const auto& node : nodes)
     while (is_being_filled(*node.config)) {
       if (steady_clock::now() >= deadline) {
-        std::cout << node.config->name << ": still copying data; ask 'crema ctl ok-to-stop' before you stop a node\n";
+        std::cout << node.config->name << ": still copying data; " << advice_before_stop << "\n";
         break;
       }
       std::this_thread::sleep_for(milliseconds{100});
