@@ -2,6 +2,7 @@
 
 #include "apps/simulation/checkers/checkers.hpp"
 #include "apps/simulation/checkers/crdt_oracle.hpp"
+#include "apps/simulation/checkers/page_watch.hpp"
 #include "apps/simulation/checkers/slow_service.hpp"
 #include "apps/simulation/checkers/stored_vnodes.hpp"
 #include "apps/simulation/checkers/strong_watch.hpp"
@@ -62,6 +63,7 @@ public:
     fields_.start(options_.duration);
     collections_.start(options_.duration);
     watch_logs();
+    check_stores_after_pages(world_, checks_);
     faults_.start();
     protocol::simulated_limits.overload = options_.seed % 5 == 0;
     if (options_.seed % 2 == 0)
@@ -78,6 +80,7 @@ public:
           }))
         return;
     }
+    world_.on_page({}); // Later steps damage the stores on purpose.
     clients_.stop();
     crdt_clients_.stop();
     strong_clients_.stop();

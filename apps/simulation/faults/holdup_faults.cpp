@@ -45,6 +45,10 @@ public:
       plan_ = plan::lost_tail;
       trigger_ = s_.random.one_in(3) ? message_kind::decision : message_kind::prepare;
     }
+    if (kind_ == message_kind::sync_page && s_.random.one_in(2)) {
+      plan_ = plan::lagging;
+      trigger_ = message_kind::apply;
+    }
     s_.w.hold_messages([this](size_t from, size_t to, message_kind what) {
       if (what == trigger_ && (plan_ != plan::lost_tail || s_.down() == 0))
         aim(from, to);
@@ -59,6 +63,7 @@ private:
     jitter,    ///< Every second message of the kind is late.
     dam,       ///< No message of the kind reaches the target for seconds. Another node may crash meanwhile.
     lost_tail, ///< The log entries of the target reach no backup, and then it crashes.
+    lagging,   ///< The target learns of writes only through late pages, so keys change between two pages.
   };
 
   /// The pauses grow, so that a long run also has calm periods.
@@ -75,6 +80,7 @@ private:
     auto is_decided = std::exchange(trigger_, std::nullopt) == message_kind::decision;
     target_ = to;
     milliseconds time{plan_ == plan::lost_tail ? random.between(20, 600) : random.between(1000, 4500)};
+    time *= plan_ == plan::lagging ? 3 : 1; // A catch-up begins only after some rounds.
     until_ = s_.w.now() + time;
     if (plan_ == plan::lost_tail) {
       target_ = !is_decided && random.one_in(2) ? from : to;
@@ -96,11 +102,13 @@ private:
       return from == target_ && what == message_kind::entries ? rest : sim_time{};
     if (plan_ == plan::dam && what == message_kind::ask) // So locks time out meanwhile.
       return rest;
+    if (plan_ == plan::lagging && (what == message_kind::apply || what == message_kind::read)) // No read repairs.
+      return to == target_ ? rest : sim_time{};
     if (what != kind_)
       return {};
     if (plan_ == plan::dam)
       return to == target_ ? rest : sim_time{};
-    return milliseconds{s_.random.one_in(2) ? 0 : s_.random.below(500)};
+    return milliseconds{plan_ == plan::jitter && s_.random.one_in(2) ? 0 : s_.random.below(500)};
   }
 
   /// Between the plans too, steps of transactions are late enough for a few quick requests to pass.

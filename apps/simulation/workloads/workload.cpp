@@ -144,6 +144,8 @@ struct workload::impl {
       return pipeline(c, {b.id, c.random.one_in(2) ? "hot" : name("r", c.random.below(8))});
     if (b.has_sessions() && c.random.one_in(4))
       return chain(c, b.id);
+    if (!lww && c.random.one_in(50))
+      return short_lived_batch(c, b.id, 0);
     auto dice = c.random.below(lww ? 6 : 9);
     switch (dice) {
     case 0:
@@ -283,6 +285,20 @@ struct workload::impl {
                          [this, &c, where, tries] { stopped ? loop(c) : grow_set(c, where, tries - 1); });
         loop(c);
       });
+    });
+  }
+
+  /// Writes more keys of one partition than a small page holds, and deletes them while a catch-up may be copying them.
+  void short_lived_batch(client& c, bucket_id bucket, uint64_t step) {
+    constexpr uint64_t keys = 8;
+    if (step == 2 * keys || stopped)
+      return loop(c);
+    key_ref where{bucket, name("p{batch}", step % keys)};
+    auto r = step < keys ? put_request(c, where, true) : request(c, kind::remove, where);
+    r.read_first = true;
+    send(c, std::move(r), [this, &c, bucket, step](const client_reply*) {
+      w.after(std::chrono::milliseconds{step + 1 == keys ? c.random.below(2500) : 0},
+              [this, &c, bucket, step] { short_lived_batch(c, bucket, step + 1); });
     });
   }
 

@@ -88,6 +88,8 @@ void world::impl::on_delivery(size_t from, size_t to, const caf::strong_actor_pt
   if (auto version = version_of(what); version && !ended && !nodes[to].speaks.include(*version))
     report({"peers are spoken to in a version they know",
             fmt::format("{} -> {} {}: version {}", name(from), name(to), caf::deep_to_string(what), *version), now()});
+  if (page_delivered && what.match_elements<page_message>())
+    page_delivered(to, what.get_as<page_message>(0));
   if (traced.to_file())
     traced.line(now(), fmt::format("{} -> {} {}", name(from), name(to), caf::deep_to_string(what)));
 }
@@ -358,6 +360,9 @@ bool world::is_named(size_t node) const {
 }
 bool world::has_left(size_t node) const { return impl_->has_left(node); }
 uint64_t world::epoch(size_t node) const { return impl_->nodes[node].ring ? impl_->nodes[node].ring->epoch : 0; }
+void world::on_page(std::function<void(size_t node, const page_message&)> what) {
+  impl_->page_delivered = std::move(what);
+}
 void world::on_ring(std::function<void(size_t node)> what) { impl_->ring_written = std::move(what); }
 bool world::knew_bucket(size_t node, bucket_id bucket, bool there, sim_time from, sim_time to) const {
   const auto& known = impl_->nodes[node].rings;

@@ -23,6 +23,10 @@
 #include <string>
 #include <vector>
 
+namespace crema {
+struct page_message;
+}
+
 namespace crema::simulation {
 
 /// Virtual time since the start of the run.
@@ -249,6 +253,8 @@ public:
   uint64_t epoch(size_t node) const;
   /// Calls `what` whenever a node has written a newer ring to its disk, which its actors are yet to learn.
   void on_ring(std::function<void(size_t node)> what);
+  /// Calls `what` whenever a page of a catch-up reaches a node. Replaces the previous function, and may be empty.
+  void on_page(std::function<void(size_t node, const page_message&)> what);
   /// Did its disk say all the time between the two that there is such a bucket (or, `there` being false, that there is
   /// none)?
   bool knew_bucket(size_t node, bucket_id bucket, bool there, sim_time from, sim_time to) const;

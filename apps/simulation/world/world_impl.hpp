@@ -130,6 +130,7 @@ struct world::impl final : network_host {
   std::map<std::string, size_t> logged; // How often each line has been in that second.
   std::vector<violation> violations;
   std::function<void(size_t)> ring_written;
+  std::function<void(size_t, const page_message&)> page_delivered;
   std::function<bool(size_t)> dismiss = [](size_t) { return true; };
   std::function<void(size_t)> at_next_pop;
 };
