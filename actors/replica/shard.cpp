@@ -174,7 +174,11 @@ void shard::note_everywhere(vnode_id vnode, const dot_clock& writes) {
 
 result<std::string> shard::clock_of(vnode_id id) {
   CREMA_TRY(const auto* at, vnodes_.find_whole(id));
-  return at->node.clock().encode();
+  auto readable = at->node.clock(); // A read repair takes a dot in this clock for a write that reads can see.
+  for (const auto& [place, unwritten] : commit_.objects().logged())
+    if (place == at->node.id())
+      readable.remove(unwritten);
+  return readable.encode();
 }
 
 void shard::open(const std::vector<protocol::opening_task>& tasks, const answer_fn& answer) {

@@ -26,6 +26,31 @@ TEST(HungDisk, OnlyItsNodeIsUnfitAndOnlyWhileItHangs) {
   }
 }
 
+TEST(HungDisk, AWriteThatWaitsForTheStoreDoesNotCountAsRepaired) {
+  small_world w{three_nodes(conflict_rule::siblings)};
+  w.run(seconds{6});
+  auto values_in_reply = [&w](size_t node, client_request r) {
+    r.key = "k";
+    auto values = std::make_shared<size_t>();
+    EXPECT_TRUE(w.submit(
+        node, std::move(r), [values](const client_reply& x) { *values = x.values.size(); }, [] {}));
+    w.run(std::chrono::milliseconds{100});
+    return *values;
+  };
+  client_request write, read_all, read_one;
+  write.what = client_request::kind::put;
+  write.value = "v";
+  read_all.read = {protocol::quorum_level::kind::all};
+  read_all.repair = protocol::read_repair::foreground;
+  read_one.read = {protocol::quorum_level::kind::one};
+  w.stall_writes(0, seconds{3});
+  values_in_reply(1, write);
+  auto shown = values_in_reply(1, read_all);
+  EXPECT_GE(values_in_reply(0, read_one), shown);
+  w.run(seconds{5});
+  EXPECT_EQ(values_in_reply(1, read_all), 1U);
+}
+
 TEST(HungDisk, AnIdleClusterGoesOnWithoutTheNodeAndComesToRest) {
   for (size_t hung = 0; hung < 3; ++hung) {
     SCOPED_TRACE(hung);
