@@ -68,7 +68,7 @@ void pace_keeper::tell_verdicts(const std::map<node_id, verdict>& before, monoto
     for (const auto& [node, x] : before)
       leases.set_pace(node, {});
     for (const auto& [node, x] : verdicts_)
-      leases.set_pace(node, {x.pace, x.told >= peer_pace::slow, x.is_excused});
+      leases.set_pace(node, {x.pace, x.told >= peer_pace::slow, x.is_excused, x.lag.count() > 0});
   });
   auto report = protocol::report_slow_peers(*ring_, env_->self, judge_, verdicts_, times_, now);
   protocol::slow_report last;

@@ -83,6 +83,21 @@ TEST(SlowNode, ANodeWithOneCongestedAndOneIdleLinkDoesNotBlameTheSender) {
     }
 }
 
+TEST(SlowNode, APrimaryReturnsToItsNodeOnlyWhenThatNodeNoLongerLags) {
+  default_world w;
+  auto home = w.primary();
+  w.crash_process(home);
+  w.run(seconds{5});
+  w.set_round_trip(home, milliseconds{200});
+  w.start(home);
+  w.run(seconds{60});
+  EXPECT_EQ(w.roles().in_sync.size(), 3U);
+  EXPECT_NE(w.primary(), home);
+  w.set_round_trip(home, {});
+  w.run(seconds{60});
+  EXPECT_EQ(w.primary(), home);
+}
+
 TEST(SlowNode, RequestsGoAroundOneSlowLink) {
   default_world w{false};
   w.slow_link(0, 1, milliseconds{600});
@@ -104,6 +119,18 @@ TEST(SlowNode, LeaderlessRequestsDoNotGoThroughIt) {
       w.run(seconds{6});
       expect_service(w, {0, cause::delay, ms});
     }
+}
+
+TEST(SlowNode, AListingDoesNotWaitForIt) {
+  small_world w{three_nodes(conflict_rule::lww)};
+  w.run(seconds{6});
+  slow_down(w, {0, cause::delay, 280}, {});
+  w.run(seconds{10});
+  auto pages = std::make_shared<size_t>();
+  for (key_query query; query.partition < w.cluster().partitions; ++query.partition)
+    w.list(1, query, [pages](const key_page& page) { *pages += page.status == errc::ok ? 1 : 0; });
+  w.run(milliseconds{200});
+  EXPECT_EQ(*pages, w.cluster().partitions);
 }
 
 TEST(SlowNode, TheCheckFailsIfTheOthersCannotServe) {

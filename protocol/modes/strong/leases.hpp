@@ -59,6 +59,7 @@ struct link_pace {
   peer_pace peer = peer_pace::quick;
   bool avoids_self = false; ///< The peer finds this node slow, and grants it no lease.
   bool is_excused = false;  ///< Missing leases may be this node's fault.
+  bool lags = false;        ///< The peer keeps its roles, but more load could make it slow.
 };
 
 /// The replicas' view of their node's leases.
