@@ -282,7 +282,8 @@ bool network::hold_up(size_t from, size_t to, const in_flight& whole) {
 }
 
 std::optional<caf::message> network::as_received(size_t from, size_t to, const caf::message& sent, size_t& size) {
-  if (samples_wire_ && is_routine(sent) && !random_.one_in(16))
+  auto needs_size = link(from, to).bytes_per_s > 0 || profile_.bytes_per_s > 0;
+  if (samples_wire_ && !needs_size && is_routine(sent) && !random_.one_in(16))
     return sent;
   std::vector<char> bytes;
   caf::binary_serializer out{system_, bytes};

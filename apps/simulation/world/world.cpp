@@ -136,7 +136,10 @@ void world::impl::note_roles(const protocol::ring& ring) {
 
 bool world::impl::has_left(size_t n) const {
   const auto& newest = *rings.back().ring;
-  return newest.find(name(n)) == nullptr && protocol::known_to_majority(newest, [this](node_id id) {
+  const auto* named = newest.find(name(n));
+  // A later plan may have given the name to a new member, which needs an empty disk.
+  auto is_removed = named == nullptr || (nodes[n].ring && named->id != nodes[n].self);
+  return is_removed && protocol::known_to_majority(newest, [this](node_id id) {
            auto at = indexes.find(id);
            return at != indexes.end() && nodes[at->second].ring ? nodes[at->second].ring->epoch : 0;
          });
