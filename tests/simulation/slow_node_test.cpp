@@ -159,6 +159,27 @@ TEST(SlowNode, ASlowPrimaryThatAloneIsInSyncIsReplaced) {
   EXPECT_EQ(w.reply_to((slow + 1) % 3, {"GETSET", "k", "w"}), "v");
 }
 
+TEST(SlowNode, APrimaryWhoseLinksAllStallDoesNotDropBothBackupsAtOnce) {
+  auto o = default_world::settings(true);
+  o.cluster.nodes.resize(5);
+  o.cluster.nodes[3].name = o.cluster.nodes[3].host = "n4";
+  o.cluster.nodes[4].name = o.cluster.nodes[4].host = "n5";
+  for (int ms = 600; ms < 1200; ms += 50) {
+    strong_world w{o};
+    auto before = w.newest_ring().roles.begin()->second;
+    auto stalled = w.index_of(before.primary);
+    for (const auto& m : w.newest_ring().members)
+      if (auto other = w.index_of(m.id); other != stalled) {
+        w.cut(other, stalled);
+        w.after(milliseconds{before.in_sync.count(m.id) > 0 ? ms + 400 : ms},
+                [&w, other, stalled] { w.heal(other, stalled); });
+      }
+    auto is_alone = [&] { return w.newest_ring().roles.begin()->second.in_sync == std::set{before.primary}; };
+    w.run_until(is_alone, seconds{3});
+    EXPECT_FALSE(is_alone()) << ms;
+  }
+}
+
 TEST(SlowNode, NobodyLosesARoleIfAllLinksAreSlow) {
   default_world w{false};
   auto epoch = w.newest_ring().epoch;

@@ -271,8 +271,9 @@ std::optional<partition_roles> log_leader::proposed_roles(node_id preferred, boo
   // which shows whether this node still has a quick majority.
   auto is_silent = [&](node_id node) {
     constexpr std::chrono::milliseconds heartbeat_wait{300};
+    auto answers = [&](node_id other) { return other != self_ && !leases_.has_lapsed(other, began_, now); };
     return leases_.has_lapsed(node, began_, now) &&
-           (roles_.in_sync.size() > 2 || owners_.size() <= 2 ||
+           (std::any_of(roles_.in_sync.begin(), roles_.in_sync.end(), answers) || owners_.size() <= 2 ||
             (!leases_.pace_of(node).is_excused && leases_.has_lapsed(node, began_, now - heartbeat_wait)));
   };
   owner_facts facts;
