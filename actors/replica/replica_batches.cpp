@@ -68,7 +68,7 @@ bool take(replica_self self, const caf::strong_actor_ptr& from, replica_batch& b
       paused.push_back(std::move(op));
       continue;
     }
-    auto status = st.work->stale(batch.epoch, op.partition)         ? errc::stale_epoch
+    auto status = st.work->stale(batch.epoch, op)                   ? errc::stale_epoch
                   : late && op.writes()                             ? errc::late
                   : op.key.empty() || op.key.size() > key_bytes_max ? errc::too_big
                                                                     : errc::ok;

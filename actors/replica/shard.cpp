@@ -172,6 +172,15 @@ void shard::note_everywhere(vnode_id vnode, const dot_clock& writes) {
   env_->shared.write().settled.note_everywhere(vnode, writes);
 }
 
+bool shard::stale(uint64_t epoch, const replica_op& op) const {
+  const auto& ring = vnodes_.ring();
+  if (op.what == replica_op::kind::run && epoch < ring.epoch)
+    if (auto roles = ring.roles.find({op.bucket, op.partition});
+        roles != ring.roles.end() && epoch < roles->second.term)
+      return true;
+  return stale(epoch, op.partition);
+}
+
 result<std::string> shard::clock_of(vnode_id id) {
   CREMA_TRY(const auto* at, vnodes_.find_whole(id));
   auto readable = at->node.clock(); // A read repair takes a dot in this clock for a write that reads can see.

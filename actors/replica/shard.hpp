@@ -135,6 +135,8 @@ public:
   bool stale(uint64_t epoch, partition_id partition) const {
     return epoch < vnodes_.ring().since_of(partition) && !protocol::planted(protocol::bug::stale_epoch_served);
   }
+  /// Also true for a request to an earlier term of the primary. Another primary may have answered a later copy of it.
+  bool stale(uint64_t epoch, const replica_op& op) const;
   std::map<std::string, uint64_t> counters() const;
   /// The sizes of the partitions that keep counts.
   protocol::size_report sizes() const;
