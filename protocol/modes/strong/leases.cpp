@@ -122,9 +122,9 @@ std::vector<node_id> node_leases::cast_fencing_votes(const std::vector<node_id>&
     auto& x = of(node);
     if (x.pace.avoids_self && x.pace.peer < peer_pace::slow && !x.unlinked)
       continue; // Its heartbeats say that the silence is this node's fault.
-    auto patience = x.pace.peer < peer_pace::slow ? patience_ : std::chrono::nanoseconds{};
+    auto is_given_up = x.unlinked || x.pace.peer >= peer_pace::slow; // Only its lease has to end.
     auto silence =
-        x.unlinked ? std::chrono::nanoseconds{lease_times::by_any_clock(times_.lease)} : times_.failover + patience;
+        is_given_up ? std::chrono::nanoseconds{lease_times::by_any_clock(times_.lease)} : times_.failover + patience_;
     auto due = std::max(std::max(x.spoke, awake_since_) + silence, granted_until(node, UINT64_MAX));
     if (now > (planted(bug::vote_early) ? x.spoke + times_.lease / 2 : due))
       x.fencing_votes[self_].epoch = epoch_; // The vote stands until the next epoch, even if the peer speaks again.
