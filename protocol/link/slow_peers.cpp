@@ -64,6 +64,11 @@ void slow_peers::name_cause(peer& p, monotonic gap, monotonic sending_gap) const
 
 bool slow_peers::on_heartbeat(node_id node, const sample& x, monotonic now) {
   auto& p = peers_[node];
+  // Heavy packet loss ends connections, and then few heartbeats arrive. So the time without one counts as a pause.
+  if (auto outage = x.sent - p.last.sent; !p.heard && p.late_at && outage > limits_.down) {
+    p.slow.add(true, outage);
+    p.down_until = now + down_min;
+  }
   auto delay_before = p.delay;
   auto gap = now - p.heard.value_or(now);
   auto sending_gap = p.heard ? x.sent - p.last.sent : monotonic{};

@@ -107,6 +107,17 @@ TEST_F(SlowPeers, ASlowPeerThatMissesADeadlineNowAndThenIsDown) {
   EXPECT_EQ(run(10s, 1ms, 500ms), peer_pace::slow);
 }
 
+TEST_F(SlowPeers, AConnectionThatIsLostBetweenTwoStallsCountsAsAThird) {
+  run(1s, 1ms, 1ms);
+  run(3s, 1ms, silent);
+  run(250ms, 1ms, 3s);
+  judge.on_unlinked(c);
+  run(9s, 1ms, silent);
+  EXPECT_EQ(run(250ms, 1ms, 1ms), peer_pace::quick);
+  run(500ms, 1ms, silent);
+  EXPECT_EQ(run(250ms, 1ms, 500ms), peer_pace::down);
+}
+
 TEST_F(SlowPeers, ANodeThatLosesPacketsOnAllLinksDoesNotBlameThePeerOfTheBusiestOne) {
   for (int i = 0; i < 4; ++i) {
     run(250ms, 200ms, 600ms);
