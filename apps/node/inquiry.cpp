@@ -7,14 +7,20 @@ namespace crema {
 
 namespace {
 
+/// Older releases accept no further element in the answer, so newcomer::data follows this mark in its text.
+constexpr std::string_view newcomer_data_mark = ", and would load ";
+
 std::optional<protocol::newcomer> newcomer_in(const caf::error& e) {
   using kind = protocol::newcomer::kind;
   const auto& x = e.context();
   if (!x.match_elements<std::string, std::string, uint64_t, uint8_t, std::string, bool>())
     return std::nullopt;
   auto state = std::min(static_cast<kind>(x.get_as<uint8_t>(3)), kind::returning); // An unknown one prevents founding.
-  return protocol::newcomer{x.get_as<std::string>(1), x.get_as<uint64_t>(2), state, x.get_as<std::string>(4),
-                            x.get_as<bool>(5)};
+  const auto& text = x.get_as<std::string>(0);
+  auto mark = text.find(newcomer_data_mark);
+  auto data = mark == std::string::npos ? "" : text.substr(mark + newcomer_data_mark.size());
+  return protocol::newcomer{x.get_as<std::string>(1), x.get_as<uint64_t>(2), state,
+                            x.get_as<std::string>(4), x.get_as<bool>(5),     data};
 }
 
 } // namespace
@@ -39,8 +45,11 @@ peer_credentials credentials_of(const config::cluster_config& config, const conf
 }
 
 caf::error newcomer_answer(const protocol::newcomer& self) {
-  return caf::make_error(caf::sec::runtime_error, std::string{"it has no cluster yet"}, self.name, self.incarnation,
-                         static_cast<uint8_t>(self.state), self.view, self.has_files);
+  std::string text = "it has no cluster yet";
+  if (self.has_files)
+    text.append(newcomer_data_mark).append(self.data);
+  return caf::make_error(caf::sec::runtime_error, text, self.name, self.incarnation, static_cast<uint8_t>(self.state),
+                         self.view, self.has_files);
 }
 
 peer_reply inquiry::ask(const config::address& peer, const std::string& damage) {

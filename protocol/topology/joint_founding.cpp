@@ -3,10 +3,36 @@
 #include "base/text.hpp"
 
 #include <algorithm>
+#include <cassert>
 #include <set>
 #include <utility>
 
 namespace crema::protocol {
+
+namespace {
+
+/// Empty if a founder would load all the data that the nodes have.
+std::string why_data_is_ambiguous(const std::map<std::string, newcomer>& nodes) {
+  std::vector<std::string> holders;
+  std::set<std::string> digests;
+  auto can_found = false;
+  for (const auto& [name, node] : nodes)
+    if (node.has_files) {
+      holders.push_back(name);
+      digests.insert(node.data);
+      can_found = can_found || node.state == newcomer::kind::empty;
+    }
+  if (digests.size() > 1)
+    return "the files of Redis on " + joined(holders, ", ") +
+           " hold different data. Keep those of one node, such as the former master. On the others, move dump.rdb and "
+           "the append-only files away, and restart";
+  if (!holders.empty() && !can_found)
+    return holders.front() +
+           " has files of Redis, but was joining a cluster that is gone. To load them, delete node/ in its --dir";
+  return {};
+}
+
+} // namespace
 
 std::string joint_founding::why_incomplete(uint64_t own_incarnation, const std::vector<sighting>& round,
                                            nodes_by_name& nodes) const {
@@ -33,7 +59,7 @@ std::string joint_founding::why_incomplete(uint64_t own_incarnation, const std::
       return name + " belongs to a cluster that exists. To found a new one, stop that cluster and empty every --dir";
   if (nodes.size() < nodes_min_)
     return "found " + std::to_string(nodes.size()) + " of " + std::to_string(nodes_min_) + " nodes";
-  return {};
+  return why_data_is_ambiguous(nodes);
 }
 
 std::optional<std::string> joint_founding::on_round(uint64_t own_incarnation, const std::vector<sighting>& round) {
@@ -53,6 +79,9 @@ std::optional<std::string> joint_founding::on_round(uint64_t own_incarnation, co
       std::max_element(nodes.begin(), nodes.end(), [&rank](const auto& a, const auto& b) { return rank(a) < rank(b); });
   if (founder->second.state != newcomer::kind::empty)
     return "all nodes were joining a cluster that is gone. To found a new one, empty the --dir of one of them";
+  assert(std::all_of(nodes.begin(), nodes.end(), [&founder](const auto& x) {
+    return !x.second.has_files || x.second.data == founder->second.data;
+  }));
   if (founder->second.incarnation == own_incarnation)
     for (const auto& [name, node] : nodes)
       agreed_.push_back(node.incarnation);

@@ -1,7 +1,8 @@
 // Nodes that share one `--join` list found a cluster only together (docs/internals/membership.md, "One cluster").
 //
 // Invariant: a node founds only if, at one moment, every listed node was without a ring and saw the same nodes. Only
-// one empty node does it: that with the least name, among those with files of Redis if there are any.
+// one empty node does it: that with the least name, among those with files of Redis if there are any. No node has
+// other data in its files than the founder.
 #pragma once
 
 #include <cstdint>
@@ -24,6 +25,7 @@ struct newcomer {
   kind state = kind::empty;
   std::string view;       ///< joint_founding::view().
   bool has_files = false; ///< It would load files of Redis as the founder. Constant during an incarnation.
+  std::string data{};     ///< A digest of the data in those files. Older releases send none.
 };
 
 /// The result of asking one address. A place may have several addresses, and one answer is enough for it.

@@ -36,6 +36,18 @@ TEST(JointFounding, ANodeWithFilesOfRedisComesFirst) {
     EXPECT_EQ(verdict(other, round), "all nodes are new, and b is about to found the cluster");
 }
 
+TEST(JointFounding, NobodyFoundsIfTheDataOfANodeWouldBeLeftOut) {
+  auto round = all_new();
+  round[1].node->has_files = round[2].node->has_files = true;
+  round[2].node->data = "other";
+  for (uint64_t node : {1, 2, 3})
+    EXPECT_NE(verdict(node, round).find("on b, c hold different data"), std::string::npos);
+  round[1].node->has_files = false;
+  EXPECT_EQ(verdict(3, round), "founds");
+  round[2].node->state = kind::candidate;
+  EXPECT_NE(verdict(1, round).find("c has files of Redis"), std::string::npos);
+}
+
 TEST(JointFounding, ASilentPlacePreventsItUnlessAnotherOfItsAddressesAnswers) {
   auto round = all_new();
   round.insert(round.begin(), {"c", std::nullopt, "no answer from c"});
