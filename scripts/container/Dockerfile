@@ -7,10 +7,17 @@ RUN /crema/scripts/package
 
 FROM debian:bookworm-slim
 COPY --from=build /crema/build/package/bookworm/ /tmp/package/
+# crema is installed first, so that its user keeps the id that owns existing volumes.
 RUN apt-get update \
  && apt-get install -y --no-install-recommends /tmp/package/*.deb \
+ && apt-get install -y --no-install-recommends redis-tools \
  && rm -rf /tmp/package /var/lib/apt/lists/*
 COPY scripts/container/three-nodes.json /etc/crema/three-nodes.json
+COPY scripts/container/entrypoint /usr/local/bin/entrypoint
+# A new volume at /data gets this mode, so that any user can run the node. Health checks written for Redis find redis-cli.
+RUN install -d -m 1777 /data \
+ && ln -s entrypoint /usr/local/bin/redis-server \
+ && ln -s entrypoint /usr/local/bin/valkey-server
 USER crema
 WORKDIR /var/lib/crema
 VOLUME /var/lib/crema
@@ -18,5 +25,4 @@ VOLUME /var/lib/crema
 ENV CREMA_DIR=/var/lib/crema/serve
 EXPOSE 6379 16490
 HEALTHCHECK --interval=5s --timeout=6s --start-period=1m CMD ["/usr/bin/crema", "ctl", "ready"]
-ENTRYPOINT ["/usr/bin/crema"]
-CMD ["node", "--config", "/etc/crema/crema.json"]
+ENTRYPOINT ["/usr/local/bin/entrypoint"]
