@@ -1,6 +1,6 @@
 #include "apps/serve/cluster_search.hpp"
 
-#include "apps/serve/redis/first_load.hpp"
+#include "apps/serve/redis/redis_files.hpp"
 #include "base/text.hpp"
 #include "storage/identity_file.hpp"
 
@@ -19,8 +19,11 @@ result<std::optional<config::address>> cluster_search::look(const std::shared_pt
     std::random_device random;
     self_.name = config_.nodes.front().name;
     self_.incarnation = std::uniform_int_distribution<uint64_t>{}(random);
-    auto files = files_to_load(options_);
-    self_.has_files = !files || !files->loaded.empty(); // The founder reports a directory that cannot be read.
+    if (options_.founds_together()) {
+      auto files = files_to_load(options_);
+      self_.data = files ? digest_of_file(files->loaded) : "unreadable"; // The founder gives the reason.
+      self_.has_files = !self_.data.empty();
+    }
     founding_ = protocol::joint_founding{options_.founders};
     update_self();
     port_.emplace(config_, self_, credentials_of(config_, config_.nodes.front()), log);

@@ -7,16 +7,37 @@
 #include "config/peer_secret.hpp"
 #include "storage/identity_file.hpp"
 
+#include <fmt/format.h>
+
 #include <cstdlib>
 #include <filesystem>
 
 #include <fcntl.h>
 #include <sys/file.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 namespace crema::cli::serving {
 
 namespace {
+
+nlohmann::json encode_origin(const data_origin& x) {
+  auto files = nlohmann::json::object();
+  for (const auto& [path, file] : x.files)
+    files[path] = {{"bytes", file.bytes}, {"modified_ns", file.modified_ns}, {"content", file.content}};
+  return {{"port", x.port}, {"names", x.names}, {"loaded", x.loaded}, {"files", std::move(files)}};
+}
+
+data_origin decode_origin(const nlohmann::json& tree) {
+  data_origin x{static_cast<uint16_t>(config::number_in(tree, "port")),
+                config::text_in(tree, "names"),
+                config::text_in(tree, "loaded"),
+                {}};
+  for (const auto& file : config::field_in(tree, "files").items())
+    x.files[file.key()] = {config::number_in(file.value(), "bytes"), config::number_in(file.value(), "modified_ns"),
+                           config::text_in(file.value(), "content")};
+  return x;
+}
 
 std::string encode_record(const serve_record& x) {
   auto members = nlohmann::json::array();
@@ -33,6 +54,8 @@ std::string encode_record(const serve_record& x) {
   tree["users_hash"] = x.users_hash;
   tree["has_begun_load"] = x.has_begun_load;
   tree["sharded"] = x.sharded;
+  if (x.origin)
+    tree["origin"] = encode_origin(*x.origin);
   return json_text(tree, 2) + "\n";
 }
 
@@ -53,6 +76,8 @@ std::optional<serve_record> decode_record(const std::string& text) {
   x.users_hash = config::text_in(*tree, "users_hash");
   x.has_begun_load = config::field_in(*tree, "has_begun_load") == true;
   x.sharded = config::field_in(*tree, "sharded") == true;
+  if (tree->contains("origin"))
+    x.origin = decode_origin(config::field_in(*tree, "origin"));
   if (tree->contains("requirepass"))
     x.password = config::text_in(*tree, "requirepass");
   if (tree->contains("join") && !config::read_address(config::text_in(*tree, "join"), x.join.emplace()).empty())
@@ -81,6 +106,16 @@ std::string default_directory() {
 
 std::string data_dir_in(const std::string& dir) { return dir + "/node"; }
 
+std::string resolved_path(const std::string& path) {
+  std::error_code error;
+  auto resolved = std::filesystem::weakly_canonical(std::filesystem::absolute(path, error), error);
+  return error ? path : resolved.string();
+}
+
+std::optional<serve_record> serve_directory::record_in(const std::string& path) {
+  return decode_record(storage::read_file(path + "/serve.json").bytes.value_or(""));
+}
+
 result<serve_directory> serve_directory::open(const std::string& path, bool read_only) {
   serve_directory x;
   x.is_read_only_ = read_only;
@@ -97,6 +132,11 @@ result<serve_directory> serve_directory::open(const std::string& path, bool read
   if (std::filesystem::exists(storage::identity_path(x.path_), error))
     return fail(path + " is the data directory of a node that `crema node` runs. Start it that way, or choose another "
                        "--dir");
+  if (struct stat facts{}; !read_only && ::stat(path.c_str(), &facts) == 0 && facts.st_uid != ::geteuid() &&
+                           ::faccessat(AT_FDCWD, path.c_str(), W_OK, AT_EACCESS) != 0)
+    return fail(fmt::format("{} belongs to another user, and cannot be written. Run crema as that user (in a Compose "
+                            "file: `user: \"{}:{}\"`), or choose another --dir",
+                            path, facts.st_uid, facts.st_gid));
   x.lock_ = storage::descriptor{::open(x.path_.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC)};
   if (!x.lock_.valid() || ::flock(x.lock_.get(), LOCK_EX | LOCK_NB) != 0)
     return fail(errno == EWOULDBLOCK ? path + " is used by another `crema serve`. Give each node its own --dir"

@@ -16,6 +16,20 @@
 
 namespace crema::cli::serving {
 
+/// A dump of Redis, or its append-only files.
+struct file_state {
+  uint64_t bytes = 0, modified_ns = 0;
+  std::string content; ///< importer::fingerprint_of().
+};
+
+/// The instance that a directory belongs to, and the files of Redis that its starts have seen.
+struct data_origin {
+  uint16_t port = 0;
+  std::string names;                       ///< The options that name the files.
+  std::string loaded;                      ///< The path of the file that this node has loaded; empty: none.
+  std::map<std::string, file_state> files; ///< By path.
+};
+
 /// The content of serve.json.
 struct serve_record {
   std::string name;
@@ -31,12 +45,16 @@ struct serve_record {
   bool has_begun_load = false;                 ///< A start has begun to load the files of Redis.
   bool sharded = false;                        ///< The first start had --sharded.
 
+  std::optional<data_origin> origin; ///< Absent in the records of older releases.
+
   bool has_served() const { return password.has_value(); }
 };
 
 /// The directory of `crema serve` without --dir: CREMA_DIR, or ./crema-serve.
 std::string default_directory();
 std::string data_dir_in(const std::string& dir);
+/// The absolute path without symbolic links, as far as it exists and can be read.
+std::string resolved_path(const std::string& path);
 
 class serve_directory {
 public:
@@ -45,6 +63,8 @@ public:
   static result<serve_directory> open(const std::string& path, bool read_only = false);
   /// The same for a directory that holds the data of a node.
   static result<serve_directory> open_existing(const std::string& path);
+  /// Reads the record of a directory that may be in use.
+  static std::optional<serve_record> record_in(const std::string& path);
 
   const std::string& path() const { return path_; }
   std::string secret_file() const { return path_ + "/cluster-secret"; }

@@ -190,7 +190,7 @@ class FirstLoad(ClusterCase):
         nodes = Served(self)
         without, founder, other = [nodes.add("--secret", SECRET, "--name", name) for name in "abc"]
         for node in founder, other:
-            (node.cwd / "appendonly.aof").write_bytes(resp.encode(("RPUSH", "loaded by", node.name)))
+            (node.cwd / "appendonly.aof").write_bytes(resp.encode(("RPUSH", "loaded by", founder.name)))
         for node in nodes:
             node.options += ["--join", ",".join(each.address for each in nodes)]
             node.start()

@@ -3,9 +3,13 @@
 #include "apps/client/client_tls.hpp"
 #include "apps/import/file_import.hpp"
 #include "apps/import/source_finder.hpp"
+#include "apps/import/source_server.hpp"
 #include "apps/import/survey.hpp"
+#include "apps/serve/redis/redis_files.hpp"
 #include "base/counted_noun.hpp"
 #include "base/text.hpp"
+#include "base/whole_number.hpp"
+#include "protocol/sizes/bucket_budget.hpp"
 #include "protocol/topology/topology_growth.hpp"
 
 #include <fmt/format.h>
@@ -54,19 +58,27 @@ result<void> check_length(const serve_options& options, const importer::byte_fil
   return {};
 }
 
-} // namespace
-
-result<importer::redis_data> files_to_load(const serve_options& options) {
-  const auto& given = options.redis;
-  CREMA_TRY(auto found, importer::find_redis_data(options.dir, given.files));
-  // Without --dir, Redis' directory is the working directory, which the node need not be able to read.
-  if (found.loaded.empty() && found.ignored.empty())
-    found = importer::find_redis_data(given.dir, given.files).value_or(found);
-  // A dump without append-only files was put there to be loaded, although Redis would then start empty.
-  if (found.loaded.empty() && given.files.appendonly.value_or(false))
-    std::swap(found.loaded, found.ignored);
-  return found;
+/// The dbs get their shared budget after the load. So nothing has been evicted, and each db reports its own size.
+result<void> check_loaded_size(uint64_t maxmemory, importer::marked_target& target) {
+  if (maxmemory == 0)
+    return {};
+  uint64_t used = 0;
+  for (const auto& bucket : target.buckets()) {
+    CREMA_TRY(auto told, target.ask(&bucket, {command_words{"INFO", "memory"}}));
+    auto bytes = protocol::parse_whole<uint64_t>(importer::info_field(told.front().text, "used_memory"));
+    if (!bytes)
+      return fail("the size of bucket " + bucket.name + " is unknown");
+    used += *bytes > protocol::used_memory_min ? *bytes : 0;
+  }
+  if (used < maxmemory)
+    return {};
+  auto needed_mb = ((used + used / 10) >> 20) + 1; // With room for the next writes.
+  return fail(fmt::format("the data needs `maxmemory {}mb` or more. crema counts it as {} bytes on disk, so the given "
+                          "{} would evict keys or refuse writes",
+                          needed_mb, used, maxmemory));
 }
+
+} // namespace
 
 result<void> check_files_to_load(const serve_options& options) {
   CREMA_TRY(auto found, files_to_load(options));
@@ -82,6 +94,8 @@ result<void> check_files_to_load(const serve_options& options) {
     return fail(
         fmt::format("{} has {} that crema cannot hold. A start lists them, and --skip-unsupported yes loads the rest",
                     found.loaded, protocol::number(count, "item")));
+  if (options.redis.maxmemory != 0)
+    importer::remark("only a start can tell whether " + found.loaded + " fits into maxmemory");
   return check_length(options, files.back(), whole_size);
 }
 
@@ -90,10 +104,18 @@ result<bool> first_load::plan(const protocol::ring& ring, bool is_new, spdlog::l
   auto found = files_to_load(options_);
   if (record.joins || protocol::is_served(ring)) {
     auto file = !found ? "" : found->loaded.empty() ? found->ignored : found->loaded;
-    if (!file.empty() && is_new)
+    auto name_of = [](const std::string& path) { return std::filesystem::path{path}.filename(); };
+    auto loaded = record.origin ? record.origin->loaded : "";
+    if (!found)
+      log.warn("the files of Redis are not loaded: {}", found.error().text);
+    else if (is_new && glance_at_file(file).has_data)
       log.warn("{} is not loaded, because this node joins a cluster and gets the data from there. If the node that "
                "has founded the cluster had no copy of the file, load it with `crema import`",
                file);
+    else if (!record.joins && record.origin && name_of(found->loaded) != name_of(loaded) &&
+             glance_at_file(found->loaded).has_data)
+      log.warn("{} is not loaded: this node has begun with {}, and serves its own data", file,
+               loaded.empty() ? "no file" : loaded);
     else if (!file.empty())
       log.info("{} is not read or updated: only the first start of a cluster loads the files of Redis", file);
     return false;
@@ -110,6 +132,8 @@ result<bool> first_load::plan(const protocol::ring& ring, bool is_new, spdlog::l
     return is_retry_;
   CREMA_CHECK(refuse_one_shard(options_.redis.path_of(options_.redis.cluster_config_file), source_));
   record.has_begun_load = true;
+  if (record.origin)
+    record.origin->loaded = source_;
   CREMA_CHECK(directory_.save());
   return true;
 }
@@ -139,6 +163,7 @@ result<void> first_load::import_into(const config::address& node, spdlog::logger
   auto whole_size = files.back().size;
   CREMA_CHECK(importer::import_files(how, files, target, {}));
   CREMA_CHECK(check_length(options_, files.back(), whole_size));
+  CREMA_CHECK(check_loaded_size(options_.redis.maxmemory, target));
   log.info("loaded {}, which stays as it is", source_);
   return {};
 }

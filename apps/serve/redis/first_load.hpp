@@ -13,9 +13,7 @@
 
 namespace crema::cli::serving {
 
-/// The files that this node would load as the founder of a cluster.
-result<importer::redis_data> files_to_load(const serve_options& options);
-/// Reads these files, and fails if they are damaged or would be refused.
+/// Reads the files_to_load(), and fails if they are damaged or would be refused.
 result<void> check_files_to_load(const serve_options& options);
 
 class first_load {
