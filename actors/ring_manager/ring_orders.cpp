@@ -364,7 +364,8 @@ caf::result<join_answer> on_join(ring_manager_self self, const join_request& x) 
     answer.copies = vouch_for_copies(st);
   }
   auto has_moved = x.directory != 0 && member->directory == x.directory; // The node stopped during its join.
-  if (!has_moved && (member->host != x.host || member->peer_port != x.peer_port))
+  auto only_asks = x.peer_port == 0;                                     // The member looks for the others.
+  if (!has_moved && !only_asks && (member->host != x.host || member->peer_port != x.peer_port))
     return refuse(errc::not_owner,
                   fmt::format("{} is the name of a member already, at {}:{}: give the new node another name, or let it "
                               "take that one's place: crema ctl plan replace {} NEW_NAME",

@@ -53,6 +53,9 @@ public:
   virtual result<void> load_data(const cli::redis_url& node) = 0;
   /// Called again and again while the node is linked with its peers. Clients can connect once it returns true.
   virtual bool prepare(const protocol::ring& ring, client_backend& node) = 0;
+  /// Called several times a second, also before the node serves.
+  /// @returns the members to dial at another address from now on.
+  virtual addresses find_moved(const node_view& node) = 0;
   /// Called several times a second while the node serves. A failure stops the node at once.
   virtual result<void> watch(const node_view& node) = 0;
   /// The node has stopped, and nothing writes to the store any more.

@@ -198,24 +198,43 @@ result<int> running_node::serve_with_hooks() {
     gateway::http::waiting_server probes{"waiting for its cluster", self_.tls_for_clients(), self_.log};
     if (auto failure = probes.start(me_.http_host, me_.http_port))
       return fail("HTTP: " + *failure);
-    if (auto signal = self_.poll_until(start_poll_interval, [&] { return hooks.prepare(*ring_.get(), backend_); }))
+    auto is_prepared = [&] {
+      dial_moved(view_for_hooks({}));
+      return hooks.prepare(*ring_.get(), backend_);
+    };
+    if (auto signal = self_.poll_until(start_poll_interval, is_prepared))
       return signal;
   }
   CREMA_CHECK(listen_for_clients());
-  if (auto signal = self_.poll_until(start_poll_interval, [this] { return ready_.load(); }))
+  auto is_ready = [this] {
+    dial_moved(view_for_hooks({}));
+    return ready_.load();
+  };
+  if (auto signal = self_.poll_until(start_poll_interval, is_ready))
     return signal;
   if (loads_data_)
     announce_ready();
   result<void> watched;
   auto signal = self_.poll_until(watch_interval, [&] {
     watch_data();
-    auto is_up = [this, up = facts_->members_up()](node_id x) { return up.count(env_->name_of(x)) > 0; };
-    auto board = env_->shared->condition.get();
-    watched = hooks.watch({ring_.get(), env_->origin, is_up, board.directories, board.rejecting, links_.take_calls()});
+    auto view = view_for_hooks(links_.take_calls());
+    dial_moved(view);
+    watched = hooks.watch(view);
     return !watched;
   });
   CREMA_CHECK(watched);
   return signal;
+}
+
+node_hooks::node_view running_node::view_for_hooks(std::set<peer_call> calls) const {
+  auto is_up = [this, up = facts_->members_up()](node_id x) { return up.count(env_->name_of(x)) > 0; };
+  auto board = env_->shared->condition.get();
+  return {ring_.get(), env_->origin, is_up, board.directories, board.rejecting, std::move(calls)};
+}
+
+void running_node::dial_moved(const node_hooks::node_view& view) {
+  for (const auto& [name, where] : self_.hooks->find_moved(view))
+    links_.move(view.ring->find(name)->id, where.host, where.peer_port);
 }
 
 /// Supervisors see a node that is live and not ready meanwhile.

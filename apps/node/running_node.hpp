@@ -62,6 +62,8 @@ private:
   void note_agreement(const protocol::ring& ring);
   void publish_incidents() const;
   void watch_data();
+  node_hooks::node_view view_for_hooks(std::set<peer_call> calls) const;
+  void dial_moved(const node_hooks::node_view& view);
   void send_clients_away();
   void stop(bool has_served);
 

@@ -2,6 +2,7 @@
 #include "apps/commands.hpp"
 #include "apps/ctl/status_table.hpp"
 #include "apps/node/stop_signals.hpp"
+#include "apps/serve/data_choice.hpp"
 #include "apps/serve/serve_directory.hpp"
 #include "apps/serve/serve_network.hpp"
 #include "apps/transfer/options.hpp"
@@ -218,6 +219,11 @@ int serve_local_cluster(const serve_options& options) {
   auto nodes = plan_children(options);
   if (!nodes)
     return misused(nodes.error().text);
+  auto warnings = check_other_directories(options);
+  if (!warnings)
+    return misused(warnings.error().text);
+  for (const auto& warning : *warnings)
+    fmt::print(stderr, "warning: {}\n", warning);
   auto directory = serve_directory::open(options.dir, options.check_only);
   if (!directory)
     return misused(directory.error().text);

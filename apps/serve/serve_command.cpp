@@ -73,6 +73,8 @@ public:
       CREMA_TRY(auto value, x->name == "bind" ? joined(x->values, " ") : text_value(*x));
       if (x->name == "bind" && value.empty())
         return x->wrong("needs an address");
+      if (x->name == "dir" && !value.empty())
+        dirs_of_file.push_back(value);
       if (options_.at(x->name)->count() > 0 || from_environment.count(x->name) > 0)
         continue;
       texts_[x->name] = std::move(value);
@@ -133,6 +135,7 @@ public:
     return all;
   }
 
+  std::vector<std::string> dirs_of_file;
   bool check_only = false;
   std::string redis_conf;
   std::vector<std::string> redis_flags; ///< Each as a line of a redis.conf.
@@ -252,6 +255,9 @@ result<serve_options> read_options(given_options given) {
   if (std::max(x.port, x.advertise ? x.advertise->port : x.port) + x.nodes - 1 > UINT16_MAX)
     return given.wrong("nodes", "the last node would need a port above 65535: choose a lower --port");
   CREMA_TRY(x.secret, read_secret(given));
+  x.overruled_dirs = given.dirs_of_file;
+  if (const char* dir = std::getenv("CREMA_DIR"); dir != nullptr && *dir != '\0')
+    x.overruled_dirs.emplace_back(dir);
   x.dir = given.has("dir") ? given.text("dir") : "crema-serve";
   x.password = given.text("requirepass");
   x.config_file = given.text("config");

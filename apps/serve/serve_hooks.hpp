@@ -5,6 +5,7 @@
 #include "apps/node/node_hooks.hpp"
 #include "apps/serve/cluster_options.hpp"
 #include "apps/serve/cluster_search.hpp"
+#include "apps/serve/member_search.hpp"
 #include "apps/serve/other_cluster.hpp"
 #include "apps/serve/redis/first_load.hpp"
 #include "apps/serve/serve_directory.hpp"
@@ -24,6 +25,7 @@ public:
 
   void use_log(std::shared_ptr<spdlog::logger> log) override;
   result<std::optional<config::address>> find_member() override;
+  addresses find_moved(const node_view& node) override { return moved_.poll(node); }
   void on_answer(const std::string& member) override;
   result<addresses> on_start(const protocol::ring& ring) override;
   void adjust(gateway::options& clients) const override;
@@ -48,6 +50,7 @@ private:
   serve_directory& directory_;
   other_cluster& other_;
   cluster_search search_;
+  member_search moved_{options_, config_, directory_.record};
   const bool is_new_;
   const std::vector<std::string> warnings_;
   const password_option password_;

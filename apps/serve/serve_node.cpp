@@ -4,6 +4,7 @@
 #include "apps/node/join.hpp"
 #include "apps/node/process.hpp"
 #include "apps/node/start_checks.hpp"
+#include "apps/serve/data_choice.hpp"
 #include "apps/serve/named_node.hpp"
 #include "apps/serve/serve_config.hpp"
 #include "apps/serve/serve_hooks.hpp"
@@ -150,11 +151,14 @@ result<int> start_and_run(const serve_options& options) {
   start_options start;
   CREMA_TRY(start.recovery_password, read_recovery_password(options.recovery_file));
   CREMA_CHECK(check_own_ports(options));
+  CREMA_TRY(auto warnings, check_other_directories(options));
   CREMA_TRY(auto directory, serve_directory::open(options.dir, options.check_only));
   auto identity = storage::read_identity(data_dir_in(directory.path()));
   if (!identity.what.ok())
     return fail(identity.what.error);
   auto is_new = !identity.record;
+  CREMA_TRY(auto of_origin, check_origin(options, is_new, directory));
+  warnings.insert(warnings.end(), of_origin.begin(), of_origin.end());
   auto stored_name = is_new ? "" : identity.record->who.node;
   if (is_new || !directory.record.has_served())
     directory.record.sharded = options.sharded;
@@ -169,7 +173,6 @@ result<int> start_and_run(const serve_options& options) {
                             gateway::acl::no_administrator));
   other_cluster other{options, config, directory};
   CREMA_CHECK(other.check_start(is_new));
-  std::vector<std::string> warnings;
   CREMA_CHECK(settle_role(options, config, is_new, directory, warnings));
   if (is_new && !listed.empty() && listed != detected &&
       !options.check_only) { // It may be a member from before the list.
