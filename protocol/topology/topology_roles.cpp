@@ -228,7 +228,8 @@ std::string cure_of_minority(const ring& now, const std::function<bool(node_id)>
   std::string command = "crema ctl force-epoch remove";
   for (const auto& name : down)
     command += " " + name;
-  return "a majority of the members: start " + listed(down) + ", or if they are gone for good run `" + command +
+  return "a majority of the members: start " + listed(down) +
+         ", or give this node their new addresses. Only if they are gone for good run `" + command +
          "`, which says what is lost";
 }
 
