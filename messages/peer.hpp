@@ -290,6 +290,7 @@ struct heartbeat {
         since(first_with_slow_nodes, x.version, x.padding),
         since(first_with_damage_reports, x.version, x.incidents.damage),
         since(first_with_damage_reports, x.version, x.incidents.repairs),
+        since(first_with_damage_reports, x.version, x.incidents.differing_settings),
         since(first_with_damage_reports, x.version, x.incidents.restarts),
         since(first_with_slow_nodes, x.version, x.wants_padding),
         since(first_with_slow_nodes, x.version, x.leaves_verdict));

@@ -231,7 +231,7 @@ void add_slow_members(const node_state& st, nlohmann::json& status, std::map<std
     status["safety"] = summary;
 }
 
-/// Adds a row for each member that is damaged, was repaired lately, or keeps restarting.
+/// Adds a row for each member that is damaged, was repaired lately, keeps restarting, or has differing settings.
 void add_incidents(const node_state& st, nlohmann::json& status) {
   auto entry = status["members"].begin();
   for (const auto& m : st.ring->members) {
@@ -239,6 +239,9 @@ void add_incidents(const node_state& st, nlohmann::json& status) {
     auto x = st.env->shared->condition.incidents_of(m.id);
     if (!x.damage.empty() && member["state"] == "down")
       member["why"] = "its data is damaged";
+    if (!x.differing_settings.empty())
+      status["settings"].push_back(
+          {{"name", m.name}, {"warning", "its configuration differs from the cluster in " + x.differing_settings}});
     if (x.is_notable())
       status["incidents"].push_back(
           {{"name", m.name}, {"repairs_24h", x.repairs}, {"restarts_1h", x.restarts}, {"damage", x.damage}});

@@ -53,7 +53,8 @@ public:
   }
   void set_incidents(node_id member, const protocol::incidents& x) {
     std::lock_guard lock{mutex_};
-    incidents_[member] = {x.damage.substr(0, protocol::incidents::damage_bytes_max), x.repairs, x.restarts};
+    incidents_[member] = {x.damage.substr(0, protocol::incidents::damage_bytes_max), x.repairs, x.restarts,
+                          x.differing_settings.substr(0, protocol::incidents::differing_bytes_max)};
   }
 
 private:

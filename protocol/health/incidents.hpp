@@ -19,6 +19,9 @@ struct incidents {
   uint32_t repairs = 0;  ///< Automatic ones, within their window.
   uint32_t restarts = 0; ///< Starts that followed no orderly stop, within their window.
 
+  static constexpr size_t differing_bytes_max = 256; ///< A longer list is cut.
+  std::string differing_settings{}; ///< The names of those in which its configuration differs from the cluster.
+
   bool is_notable() const { return !damage.empty() || repairs > 0 || restarts >= repeated_restarts; }
 };
 
