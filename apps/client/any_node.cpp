@@ -95,7 +95,8 @@ std::unique_ptr<resp_client> node_search::next(const std::vector<std::string>& f
     if (client->connect(nodes_[asked_++])) {
       found_ = true;
       auto reply = client->call(first);
-      if (reply && !reply->is_error()) {
+      auto is_disabled = reply && reply->text.rfind("ERR unknown command 'CONFIG'", 0) == 0; // By rename-command.
+      if (is_disabled || (reply && !reply->is_error())) {
         client->set_timeout(timeout_);
         return client;
       }

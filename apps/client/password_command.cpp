@@ -67,9 +67,13 @@ int set_password(const ctl_options& options) {
   if (!client)
     return failed(search.why());
   std::vector<std::string> words{"ACL", "SETUSER", options.user, "resetpass", ">" + *password};
-  if (options.user == "default")
-    words = {"CONFIG", "SET", "requirepass", *password};
-  auto reply = client->call(words);
+  auto reply =
+      options.user == "default" ? client->call({"CONFIG", "SET", "requirepass", *password}) : client->call(words);
+  auto is_disabled = [&reply] { return reply && reply->text.rfind("ERR unknown command", 0) == 0; };
+  if (is_disabled() && options.user == "default")
+    reply = client->call(words);
+  if (is_disabled()) // The reply repeats the password.
+    return failed("rename-command has disabled ACL at this node: change the password in its configuration");
   if (!reply || reply->is_error())
     return failed(reply ? without_code(reply->text) : client->error());
   if (options.json)

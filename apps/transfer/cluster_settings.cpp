@@ -126,8 +126,12 @@ result<void> restore_shared_budget(pipeline& nodes, const cluster_settings& save
 result<std::vector<std::string>> read_libraries(pipeline& nodes) {
   std::vector<std::string> all;
   auto told = ask_or_fail(nodes, {"FUNCTION", "LIST", "WITHCODE"});
-  if (!told && told.error().text.rfind("unknown ", 0) == 0) // The node is of a release without functions.
-    return all;
+  if (!told && told.error().text.rfind("unknown ", 0) == 0) {
+    auto call = ask_or_fail(nodes, {"FCALL"});
+    if (!call && call.error().text.rfind("wrong number", 0) == 0)
+      return fail("rename-command has disabled FUNCTION at this node");
+    return all; // The node is of a release without functions.
+  }
   if (!told)
     return unexpected{told.error()};
   for (auto& library : told->elements)
