@@ -42,6 +42,16 @@ inline std::vector<std::string_view> split(std::string_view text, char separator
   return parts;
 }
 
+/// A line ends with LF, CR LF or CR.
+inline std::vector<std::string_view> split_lines(std::string_view text) {
+  std::vector<std::string_view> lines;
+  while (!text.empty()) {
+    text.remove_prefix(lines.emplace_back(text.substr(0, text.find_first_of("\r\n"))).size());
+    text.remove_prefix(text.substr(0, 2) == "\r\n" ? 2 : std::min<size_t>(text.size(), 1));
+  }
+  return lines;
+}
+
 /// The texts that `text_of` gives for the items, with the separator between them.
 template <class Items, class TextOf>
 std::string joined(const Items& items, std::string_view separator, TextOf text_of) {

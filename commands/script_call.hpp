@@ -20,6 +20,9 @@ struct script_call {
     named,    ///< Any key whose name it knows.
     declared, ///< The keys among its arguments.
   };
+  /// Precedes a name in `denied` if the client's node does not have that command at all.
+  static constexpr char disabled_mark = '-';
+
   reach keys = reach::all;
   bool read_only = false;
   std::vector<std::string> denied{}; ///< Commands that its user must not run.

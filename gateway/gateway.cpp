@@ -55,7 +55,8 @@ gateway::~gateway() { stop(); }
 
 std::optional<std::string> gateway::start() {
   const auto& http = implementation_->env.opts().http;
-  if (auto failure = implementation_->web.start(http.host, http.port))
+  if (auto failure =
+          implementation_->env.opts().serves_http ? implementation_->web.start(http.host, http.port) : std::nullopt)
     return "HTTP: " + *failure;
   if (auto failure = implementation_->clients.start()) {
     implementation_->web.stop();

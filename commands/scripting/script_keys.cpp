@@ -2,6 +2,7 @@
 
 #include "commands/pops.hpp"
 #include "commands/redis_version.hpp"
+#include "commands/script_call.hpp"
 #include "commands/scripting/sliced_thread.hpp"
 
 #include <algorithm>
@@ -37,6 +38,9 @@ bool is_memory_usage(const arguments& args) {
   return args.size() > 1 && iequals(args[0], "memory") && iequals(args[1], "usage");
 }
 
+reply unknown_in_script(const arguments& args) {
+  return reply::error("ERR Unknown Redis command called from script: '" + args.front().substr(0, 128) + "'");
+}
 reply refuse_to_write() { return reply::error("ERR Write commands are not allowed from read-only scripts."); }
 reply wrong_arity_in_script() { return reply::error("ERR Wrong number of args calling Redis command from script"); }
 
@@ -56,6 +60,8 @@ script_keys::~script_keys() {
 }
 
 reply script_keys::run(const arguments& args) {
+  if (is_disabled(args.front()))
+    return unknown_in_script(args);
   const auto* command = commands::data_commands().find_for(args);
   if (command == nullptr)
     return run_without_keys(args);
@@ -74,6 +80,12 @@ reply script_keys::run(const arguments& args) {
     pops_.on_write(*command, args, answer, meter());
   }
   return answer;
+}
+
+bool script_keys::is_disabled(std::string_view command) const {
+  return std::any_of(denied_.begin(), denied_.end(), [command](std::string_view x) {
+    return !x.empty() && x.front() == commands::script_call::disabled_mark && iequals(command, x.substr(1));
+  });
 }
 
 result<void> script_keys::check_not_denied(std::string_view command) const {
@@ -111,6 +123,8 @@ result<void> script_keys::check_permission(const commands::data_command& command
 }
 
 std::optional<bool> script_keys::permits(const arguments& args) {
+  if (is_disabled(args.front()))
+    return std::nullopt;
   if (const auto* command = commands::data_commands().find_for(args))
     return command->accepts(args.size()) && check_permission(*command, args);
   if (is_publish(args)) // The client's node checks the channel later.
@@ -139,7 +153,7 @@ reply script_keys::run_without_keys(const arguments& args) {
     return commands::to_reply(wait(args));
   if (is_client_command_ && is_client_command_(args.front(), true))
     return reply::error("ERR This Redis command is not allowed from script");
-  return reply::error("ERR Unknown Redis command called from script: '" + args.front().substr(0, 128) + "'");
+  return unknown_in_script(args);
 }
 
 result<reply> script_keys::select(const arguments& args) const {

@@ -68,6 +68,7 @@ private:
   result<commands::reply> memory_usage(const commands::arguments& args);
   result<void> check_memory_usage(const commands::arguments& args) const;
   result<void> check_pubsub(const commands::arguments& args) const;
+  bool is_disabled(std::string_view command) const;
   result<void> check_not_denied(std::string_view command) const;
   bool is_allowed(const std::string& key) const { return !allowed_ || allowed_->count(key) > 0; }
 

@@ -20,7 +20,10 @@ struct settings {
   use peers = use::allow;
   use clients = use::allow;           ///< RESP and HTTP.
   use client_certificates = use::off; ///< off: clients are not asked for one.
+  bool certificate_names_user = true; ///< Only the directives of Redis turn it off.
 
+  /// True if a client whose certificate has the name of a user needs no password.
+  bool certificates_log_in() const { return client_certificates != use::off && certificate_names_user; }
   bool is_on() const { return peers != use::off || clients != use::off; }
 };
 

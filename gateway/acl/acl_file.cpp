@@ -14,7 +14,7 @@ namespace {
 
 /// Redis knows no quotes in this file.
 std::vector<std::string> words_of_line(std::string_view line) {
-  constexpr std::string_view space = " \t\r";
+  constexpr std::string_view space = " \t";
   std::vector<std::string> words;
   for (auto at = line.find_first_not_of(space); at != std::string_view::npos; at = line.find_first_not_of(space, at))
     at += words.emplace_back(line.substr(at, line.find_first_of(space, at) - at)).size();
@@ -24,7 +24,7 @@ std::vector<std::string> words_of_line(std::string_view line) {
 /// A hash has a random salt. Reusing the stored one makes a second load of the same file change nothing.
 void reuse_hashes(std::vector<std::string>& rules, const user& known) {
   for (auto& rule : rules) {
-    auto digest = rule.front() == '>' ? digest_of(rule.substr(1)) : rule.front() == '#' ? rule.substr(1) : "";
+    auto digest = rule[0] == '>' ? digest_of(rule.substr(1)) : rule[0] == '#' ? rule.substr(1) : "";
     auto same = std::find_if(known.passwords.begin(), known.passwords.end(),
                              [&digest](const auto& stored) { return is_digest(digest) && fits(stored, digest); });
     if (same != known.passwords.end())
@@ -32,32 +32,26 @@ void reuse_hashes(std::vector<std::string>& rules, const user& known) {
   }
 }
 
-result<void> read_user_line(const std::vector<std::string>& words, const stored_users& now, stored_users& users) {
+result<void> read_user_line(const std::vector<std::string>& words, const stored_users& now, bool all_channels,
+                            defined_users& users) {
   if (words.size() < 2 || words[0] != "user" || !is_user_name(words[1]))
     return fail("a line must begin with 'user' and a name");
-  if (users.count(words[1]) > 0)
+  if (users.stored.count(words[1]) > 0)
     return fail("the user '" + words[1].substr(0, 128) + "' has two lines");
-  auto rules = join_parentheses({words.begin() + 2, words.end()});
-  if (const auto* why = std::get_if<std::string>(&rules))
-    return fail(*why);
-  auto& list = std::get<std::vector<std::string>>(rules);
-  if (auto known = now.find(words[1]); known != now.end())
-    reuse_hashes(list, from_words(known->first, known->second));
-  CREMA_TRY(users[words[1]], with_rules(user{words[1]}, list));
-  return {};
+  return users.add({words.begin() + 1, words.end()}, all_channels, now);
 }
 
-result<stored_users> read_user_lines(std::string_view text, const stored_users& now) {
+result<defined_users> read_user_lines(std::string_view text, const stored_users& now, bool all_channels) {
   if (text.size() > file_bytes_max)
     return fail("the ACL file is larger than 1 MiB");
-  stored_users users;
+  defined_users users;
   size_t number = 0;
-  for (auto line : split(text, '\n')) {
+  for (auto line : split_lines(text)) {
     ++number;
     auto words = words_of_line(line);
     if (words.empty() || words.front().front() == '#')
       continue;
-    if (auto read = read_user_line(words, now, users); !read)
+    if (auto read = read_user_line(words, now, all_channels, users); !read)
       return fail(fmt::format("line {}: {}. Nothing was changed", number, read.error().text));
   }
   return users;
@@ -65,9 +59,30 @@ result<stored_users> read_user_lines(std::string_view text, const stored_users& 
 
 } // namespace
 
-result<std::vector<protocol::user_change>> load_users(const stored_users& now, std::string_view text,
-                                                      load_options how) {
-  CREMA_TRY(auto after, read_user_lines(text, now));
+result<std::string> define_user(const std::string& name, std::vector<std::string> rules, std::string_view known) {
+  reuse_hashes(rules, from_words(name, known));
+  return with_rules(user{name}, rules);
+}
+
+result<void> defined_users::add(const std::vector<std::string>& words, bool all_channels, const stored_users& now) {
+  auto grouped = join_parentheses({words.begin() + 1, words.end()});
+  if (const auto* why = std::get_if<std::string>(&grouped))
+    return fail(*why);
+  const auto& name = words.front();
+  auto& list = rules[name] = std::get<std::vector<std::string>>(std::move(grouped));
+  if (all_channels)
+    list.insert(list.begin(), "allchannels");
+  auto known = now.find(name);
+  CREMA_TRY(stored[name], define_user(name, list, known != now.end() ? known->second : ""));
+  return {};
+}
+
+result<std::vector<protocol::user_change>> load_users(const stored_users& now, std::string_view text, load_options how,
+                                                      defined_users* read) {
+  CREMA_TRY(auto users, read_user_lines(text, now, how.all_channels));
+  if (read != nullptr)
+    *read = users;
+  auto& after = users.stored;
   for (const auto& stored : now)
     if (!how.drops_others || stored.first == user_table::default_name)
       after.insert(stored);

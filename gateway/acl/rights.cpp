@@ -110,6 +110,8 @@ verdict judge(const selector& x, const command& spec, const arguments& args, buc
 } // namespace
 
 verdict judge(const user& who, const command& spec, const arguments& args, bucket_ref bucket) {
+  if (who.is_disabled(spec.name))
+    return {denial::command, std::string{spec.name}};
   verdict nearest;
   for (const auto& x : who.selectors) {
     auto one = judge(x, spec, args, bucket);

@@ -1,6 +1,9 @@
 // A client's name, its passwords, and what it may do, in the words of Redis' ACLs. Buckets are ours.
 #pragma once
 
+#include "gateway/acl/disabled_commands.hpp"
+
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -37,7 +40,10 @@ struct user {
   std::vector<std::string> passwords; ///< As passwords.hpp stores them.
   /// It may do what any one of these allows. The first is its own, the others came in parentheses.
   std::vector<selector> selectors{1};
+  /// Denied at this node whatever the rules say, and not stored. May be null.
+  std::shared_ptr<const disabled_commands> disabled;
 
+  bool is_disabled(std::string_view command) const { return disabled && disabled->has(command); }
   bool may_do_everything() const { return may_do_everything_; }
   void look_whether_everything(); ///< After changes.
 

@@ -18,7 +18,8 @@ using stored_users = std::map<std::string, std::string>;
 class user_table {
 public:
   /// @param recovery_password if not empty, of a user with all rights who is neither stored nor listed by all().
-  explicit user_table(const stored_users& stored, std::string_view recovery_password = {});
+  explicit user_table(const stored_users& stored, std::string_view recovery_password = {},
+                      const disabled_commands& disabled = {});
 
   /// Null: there is none of that name.
   user_ptr find(std::string_view name) const;

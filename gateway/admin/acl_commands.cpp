@@ -39,7 +39,7 @@ std::string stored_words(const environment& env, const std::string& name) {
 }
 
 bool certificates_log_in(const environment& env) {
-  return env.opts().tls && env.opts().tls->how().client_certificates != tls::use::off;
+  return env.opts().tls && env.opts().tls->how().certificates_log_in();
 }
 
 /// Scripts replay an ACL file as one SETUSER with `reset` per line. If such a line took the rights of the last
@@ -123,13 +123,16 @@ result<void> acl_deluser(call& c) {
   return {};
 }
 
-void load_acl_text(call& c, std::string text, bool drops_others) {
+/// @param of_file not null: the text is the node's ACL file, whose users are passed on in this object.
+void load_acl_text(call& c, std::string text, bool drops_others,
+                   const std::shared_ptr<acl::defined_users>& of_file = nullptr) {
   update_users(
       c,
       [now = c.env.view().stored, text = std::move(text),
-       how = acl::load_options{drops_others, certificates_log_in(c.env)},
-       facts = c.env.opts().facts]() -> users_wanted {
-        auto changes = acl::load_users(now, text, how);
+       how = acl::load_options{drops_others, certificates_log_in(c.env),
+                               of_file && c.env.opts().acl_file_has_all_channels},
+       of_file, facts = c.env.opts().facts]() -> users_wanted {
+        auto changes = acl::load_users(now, text, how, of_file.get());
         if (!changes)
           return {{}, changes.error().text};
         for (const auto& x : *changes)
@@ -137,7 +140,11 @@ void load_acl_text(call& c, std::string text, bool drops_others) {
             return {{}, "the rules of the user '" + x.name + "' need all members to be upgraded first"};
         return {std::move(*changes), {}};
       },
-      reply_ok());
+      on_success([of_file](completion& done) {
+        if (of_file)
+          done.client.env.opts().on_acl_load(of_file);
+        done.out.ok();
+      }));
 }
 
 /// KV.ACL text [DROP]. It does the work of SETUSER and DELUSER, so it needs the rights to them.
@@ -145,6 +152,8 @@ result<void> run_kv_acl(call& c) {
   auto drops_others = c.args.size() > 2;
   if (drops_others && (c.args.size() > 3 || !iequals(c.args[2], "drop")))
     return syntax_error();
+  if (c.env.opts().disabled.has("acl"))
+    return fail("NOPERM rename-command has disabled ACL at this node");
   for (const auto* order : {"setuser", drops_others ? "deluser" : "setuser"}) {
     const std::vector<std::string_view> args{"acl", order, ""};
     if (auto found = acl::judge(*c.client.user(), *find_command(args), args, {}); found.why != acl::denial::none)
@@ -236,7 +245,7 @@ result<void> acl_dryrun(call& c) {
     return fail("ERR User '" + std::string(c.args[2].substr(0, 128)) + "' not found");
   std::vector<std::string_view> args(c.args.begin() + 3, c.args.end());
   const auto* spec = find_command(args);
-  if (spec == nullptr)
+  if (spec == nullptr || who->is_disabled(spec->name))
     return fail("ERR Command '" + std::string(args.front().substr(0, 128)) + "' not found");
   if (!spec->accepts(args.size()))
     return wrong_arity(spec->name);
@@ -309,7 +318,7 @@ result<void> acl_load(call& c) {
   text.resize(static_cast<size_t>(in.read(text.data(), static_cast<std::streamsize>(text.size())).gcount()));
   if (!in.is_open() || in.bad())
     return fail("ERR the ACL file " + file + " cannot be read");
-  load_acl_text(c, std::move(text), true);
+  load_acl_text(c, std::move(text), true, std::make_shared<acl::defined_users>());
   return {};
 }
 

@@ -90,12 +90,12 @@ void document(writer& out, const command& x) {
 
 /// @returns null in place of a command that the client's port does not have.
 const command* if_known(const call& c, const command* x) {
-  return x != nullptr && is_known_to(c.client.info, *x) ? x : nullptr;
+  return x != nullptr && is_known_to(c.client.info, *x) && !c.env.opts().disabled.has(x->name) ? x : nullptr;
 }
 
 std::vector<const command*> known_commands(const call& c) {
   auto all = subcommands_of(nullptr);
-  all.erase(std::remove_if(all.begin(), all.end(), [&c](const auto* x) { return !is_known_to(c.client.info, *x); }),
+  all.erase(std::remove_if(all.begin(), all.end(), [&c](const auto* x) { return if_known(c, x) == nullptr; }),
             all.end());
   return all;
 }
@@ -152,7 +152,7 @@ result<void> command_list(call& c) {
   std::vector<std::string_view> names;
   auto select = [&](work_meter& meter) {
     for (const auto& x : every_command())
-      if (is_known_to(c.client.info, x) && wanted(x, meter))
+      if (if_known(c, &x) != nullptr && wanted(x, meter))
         names.push_back(x.name);
   };
   if (!within_work_limit(select))

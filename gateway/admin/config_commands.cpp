@@ -213,6 +213,8 @@ std::vector<parameter> parameters(const call& c, protocol::setting_changes& want
           {"protected-mode", opts.protected_mode.value_or(false) ? "yes" : "no"},
           {"port", std::to_string(opts.resp.port)},
           {"bind", opts.resp.host},
+          {"unixsocket", opts.unix_socket},
+          {"unixsocketperm", fmt::format("{:o}", opts.unix_socket_permissions)},
           {"timeout", "0"},
           {"tcp-keepalive", "300"},
           {"proto-max-bulk-len", std::to_string(value_bytes_max)},

@@ -38,7 +38,8 @@ void show_to_monitors(const call& c) {
     return;
   const auto& env = c.env;
   auto now = env.now_ms();
-  auto line = fmt::format("{}.{:06} [{} {}]", now / 1000, now % 1000 * 1000, c.client.info.db, c.client.info.address);
+  auto line = fmt::format("{}.{:06} [{} {}]", now / 1000, now % 1000 * 1000, c.client.info.db,
+                          c.client.info.on_unix_socket ? "unix:" + env.opts().unix_socket : c.client.info.address);
   for (auto argument : c.args)
     append_quoted(line, argument);
   env.hooks.tell_monitors(std::make_shared<const std::string>(std::move(line)));

@@ -46,11 +46,15 @@ bool dispatcher::try_run(const argument_views& parsed, std::string_view text, bo
 /// Sets current_. @returns its arguments.
 const argument_views& dispatcher::look_up(const argument_views& args) {
   explained_args_.clear();
-  current_ = find_command(args);
+  auto find_enabled = [this](const argument_views& words) {
+    const auto* found = find_command(words);
+    return found != nullptr && client_.env.opts().disabled.has(found->name) ? nullptr : found;
+  };
+  current_ = find_enabled(args);
   if (client_.info.on_sentinel_port && current_ != nullptr && !is_known_to(client_.info, *current_))
     current_ = nullptr;
   const auto* inner = current_ != nullptr && current_->has(flag::explains) && args.size() > 2
-                          ? find_command(argument_views{args.begin() + 1, args.end()})
+                          ? find_enabled(argument_views{args.begin() + 1, args.end()})
                           : nullptr;
   if (inner == nullptr || !client_.via().can_explain(*inner, args.size() - 1))
     return args;
@@ -242,7 +246,7 @@ void dispatcher::run_unknown(const argument_views& args) {
     auto limit = text.size() + shown_max;
     for (size_t i = 1; i < args.size() && text.size() < limit; ++i)
       text.append("'").append(args[i].substr(0, limit - text.size())).append("' ");
-    if (client_.user() != nullptr && !client_.info.on_sentinel_port)
+    if (client_.user() != nullptr && !client_.info.on_sentinel_port && find_command(args) == nullptr)
       client_.env.logs.unsupported.note(args[0], client_.info.address);
     note_rejected(client_, nullptr, false);
     count_error(client_.stats, {}, "-ERR");

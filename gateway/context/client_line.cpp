@@ -8,9 +8,10 @@ namespace {
 
 /// As in Redis: P for a subscriber, x within MULTI, b if it is blocked, N if there is nothing to tell.
 std::string flags_of(const client_list::client& x) {
-  auto flags = fmt::format("{}{}{}{}{}", x.info.is_subscriber() ? "P" : "",
-                           x.activity.queued != client_activity::not_queuing ? "x" : "",
-                           x.activity.blocked != 0 ? "b" : "", x.info.tracking_flags, x.info.no_touch ? "T" : "");
+  auto flags =
+      fmt::format("{}{}{}{}{}{}", x.info.is_subscriber() ? "P" : "",
+                  x.activity.queued != client_activity::not_queuing ? "x" : "", x.activity.blocked != 0 ? "b" : "",
+                  x.info.tracking_flags, x.info.on_unix_socket ? "U" : "", x.info.no_touch ? "T" : "");
   return flags.empty() ? "N" : flags;
 }
 

@@ -102,6 +102,7 @@ struct client_info {
   bool late = false;      ///< It came when the node was drained.
   bool beyond = false;    ///< It came when there were max_clients, and has no place of a client.
   bool on_sentinel_port = false;
+  bool on_unix_socket = false;
 
   bool is_subscriber() const { return channels + patterns + shard_channels > 0; }
 };

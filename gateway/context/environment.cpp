@@ -49,8 +49,9 @@ void environment::set_view(cluster_view view) {
     std::atomic_store(&settings_, std::exchange(view.settings, cluster_view{}.settings));
     if (!same_users || old->buckets != view.buckets || old->nodes != view.nodes || old->groups != view.groups ||
         old->owners != view.owners || old->whole_owners != view.whole_owners) {
-      view.users =
-          same_users ? old->users : std::make_shared<const acl::user_table>(view.stored, opts_.recovery_password);
+      view.users = same_users
+                       ? old->users
+                       : std::make_shared<const acl::user_table>(view.stored, opts_.recovery_password, opts_.disabled);
       views_.push_back(std::make_unique<const cluster_view>(std::move(view)));
       view_.store(views_.back().get(), std::memory_order_release);
     }

@@ -34,6 +34,10 @@ class client_loop;
 
 namespace crema::gateway {
 
+namespace acl {
+struct defined_users;
+}
+
 /// An address to listen on. Port 0: the system chooses.
 struct endpoint {
   std::string host;
@@ -92,6 +96,10 @@ struct options {
   endpoint resp{"127.0.0.1", 0};
   uint16_t tls_port = 0; ///< Not 0: a second port for RESP, which accepts only TLS. Needs `tls`.
   endpoint http{"127.0.0.1", 0};
+  bool serves_tcp = true, serves_http = true; ///< False: `resp` or `http` stays closed.
+  std::string unix_socket;                    ///< The path of a socket for RESP without TLS; may be empty.
+  uint32_t unix_socket_permissions = 0;       ///< 0: the umask decides.
+  acl::disabled_commands disabled;
   /// The port that answers as a Sentinel, on the host of `resp`.
   struct {
     uint16_t port = 0;        ///< 0: there is none.
@@ -115,6 +123,9 @@ struct options {
   bool starting = false;              ///< The condition until the first gateway::set_condition().
   /// The first values of settings that CONFIG SET changes. Unset: the defaults of Redis.
   std::optional<int64_t> slowlog_slower_than_us, slowlog_entries_max, latency_threshold_ms, tracking_keys_max;
+  bool acl_file_has_all_channels = false; ///< The users of `acl_file` begin with the right to all channels.
+  /// Called on any thread when ACL LOAD has stored these users.
+  std::function<void(const std::shared_ptr<const acl::defined_users>&)> on_acl_load = [](const auto&) {};
   /// How long stop() lets commands in flight finish.
   std::chrono::milliseconds stop_grace{2000};
 

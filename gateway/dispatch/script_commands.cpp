@@ -101,6 +101,17 @@ struct script_completion {
   }
 };
 
+/// A primary of an older release does not know the mark, so it is told that the user lacks these commands.
+void deny_disabled(const environment& env, commands::script_call& rights) {
+  const auto& disabled = env.opts().disabled;
+  for (const auto& name : disabled.names)
+    rights.denied.push_back(commands::script_call::disabled_mark + name);
+  if (!disabled.names.empty() && !env.facts().all_speak(first_with_disabled_commands))
+    for (const auto& x : every_command())
+      if (disabled.has(x.name))
+        rights.denied.emplace_back(x.name);
+}
+
 /// @param script null if it is not in the cache. @param function set if the script is a library.
 /// @param text set if `script` is only its digest.
 result<void> send_script(call& c, const std::string_view* script, const callable_function& function = {},
@@ -117,6 +128,7 @@ result<void> send_script(call& c, const std::string_view* script, const callable
   rights.function = text ? protocol::strong::digest_mark : function.name;
   if (is_in_served_db(c) && !c.env.facts().has_older_members()) // A script reaches only the selected db.
     rights.denied.emplace_back("flushall");
+  deny_disabled(c.env, rights);
   auto args = c.args;
   auto name = commands::name_of(rights);
   args[0] = name;

@@ -1,5 +1,6 @@
 #include "gateway/http/login.hpp"
 
+#include "config/tls/credentials.hpp"
 #include "gateway/acl/passwords.hpp"
 #include "gateway/acl/rights.hpp"
 #include "gateway/http/body_text.hpp"
@@ -35,7 +36,11 @@ client wrong_password() { return make_problem("wrong_password", "the user or the
 
 std::optional<problem> refuse_to(const acl::user& who, const char* command, const std::vector<std::string_view>& args,
                                  acl::bucket_ref bucket) {
-  auto found = acl::judge(who, *resp::find_command(command), args, bucket);
+  const auto& spec = *resp::find_command(command);
+  if (who.is_disabled(spec.name))
+    return make_problem("not_allowed",
+                        "this needs the command " + std::string{spec.name} + ", which rename-command has disabled");
+  auto found = acl::judge(who, spec, args, bucket);
   if (found.why == acl::denial::none)
     return std::nullopt;
   return make_problem("not_allowed", "user '" + who.name + "' may not do this: it needs the right to " +
@@ -50,7 +55,8 @@ std::optional<client> login::known(const exchange& of) const {
   const auto& users = *env_.view().users;
   auto text = header(of.asked(), field::authorization);
   if (text.empty()) {
-    if (auto certified = users.find(of.certificate()); certified != nullptr && certified->enabled)
+    if (auto certified = users.find(of.certificate());
+        certified != nullptr && certified->enabled && env_.opts().tls->how().certificates_log_in())
       return certified;
     if (auto anonymous = users.anonymous_user())
       return anonymous;

@@ -59,7 +59,8 @@ size_t unread_bytes(int socket) {
 
 client_socket::client_socket(worker& home, client_info info)
     : connection(home.env(), home.stats(), home, std::move(info)), home_(home), socket_(this->info().descriptor),
-      begun_(env().opts().tls == nullptr), backlog_(uint64_t{env().opts().backlog_ms} * 1000) {
+      begun_(env().opts().tls == nullptr || this->info().on_unix_socket),
+      backlog_(uint64_t{env().opts().backlog_ms} * 1000) {
   send_at_once(socket_);
   watch_for_life(socket_);
 }
@@ -133,7 +134,7 @@ bool client_socket::shake_hands() {
     return false;
   begun_ = true;
   timer_.reset();
-  if (const auto* certificate = tls_->shown())
+  if (const auto* certificate = tls_->shown(); certificate != nullptr && env().opts().tls->how().certificates_log_in())
     log_in_by_certificate(tls::holder_of(certificate));
   return true;
 }

@@ -15,8 +15,10 @@ namespace {
 
 constexpr std::chrono::milliseconds look_every{10};
 
-/// The bytes that were written and that the client's host has not acknowledged.
-size_t unacknowledged_bytes(int socket) {
+/// The bytes that were written and that the client's host has not acknowledged. A Unix socket delivers at once.
+size_t unacknowledged_bytes(const connection& client, int socket) {
+  if (client.info().on_unix_socket)
+    return 0;
   int size = 0;
   return ::ioctl(socket, SIOCOUTQ, &size) == 0 ? static_cast<size_t>(size) : 0;
 }
@@ -50,7 +52,7 @@ void receipt_watch::confirm_later() {
     return;
   timer_.start(std::chrono::milliseconds{200}, [this] {
     is_timer_set_ = false;
-    client_.confirm_sent(unacknowledged_bytes(socket_));
+    client_.confirm_sent(unacknowledged_bytes(client_, socket_));
     confirm_later();
   });
 }
@@ -87,7 +89,8 @@ bool receipt_watch::is_over() {
   auto reads = 0;
   while (reads != reads_max && ::recv(socket_, buffer.data(), buffer.size(), MSG_DONTWAIT) > 0)
     ++reads;
-  auto unreceived = std::max<size_t>(unacknowledged_bytes(socket_), 1) - 1; // The end of the output counts as a byte.
+  auto unreceived =
+      std::max<size_t>(unacknowledged_bytes(client_, socket_), 1) - 1; // The end of the output counts as a byte.
   client_.confirm_sent(unreceived);
   auto owes_script = unreceived > 0 && client_.pops().has_script();
   auto is_active = std::exchange(unreceived_, unreceived) != unreceived || (reads > 0 && !owes_script);

@@ -1,7 +1,9 @@
 #include "gateway/resp/server.hpp"
 
+#include "base/text.hpp"
 #include "config/listen.hpp"
 #include "config/start_thread.hpp"
+#include "config/unix_socket.hpp"
 #include "gateway/context/protected_mode.hpp"
 #include "gateway/resp/node_requests.hpp"
 #include "gateway/wire/sockets.hpp"
@@ -10,7 +12,11 @@
 #include <boost/asio/post.hpp>
 #include <spdlog/spdlog.h>
 
+#include <cerrno>
+#include <cstring>
 #include <future>
+
+#include <unistd.h>
 
 namespace crema::gateway::resp {
 
@@ -21,6 +27,13 @@ namespace {
 
 // When the process or the system is out of file descriptors, a new attempt at once would fail as well.
 constexpr std::chrono::milliseconds accept_pause{100};
+
+std::string text_of(const tcp::endpoint& e) {
+  auto address = e.address();
+  if (address.is_v6() && address.to_v6().is_v4_mapped()) // An IPv4 client of a socket that listens on "::".
+    address = boost::asio::ip::make_address_v4(boost::asio::ip::v4_mapped, address.to_v6());
+  return address_text(address.to_string(), e.port());
+}
 
 } // namespace
 
@@ -91,14 +104,35 @@ std::optional<std::string> server::open_sentinel_port() {
   return {};
 }
 
+std::optional<std::string> server::open_unix_socket() {
+  const auto& path = env_.opts().unix_socket;
+  if (path.empty())
+    return {};
+  auto socket = config::listen_at_path(path, env_.opts().unix_socket_permissions);
+  if (!socket)
+    return socket.error().text;
+  auto& opened = *doors_.emplace_back(std::make_unique<door>(doors_loop_));
+  opened.is_unix = true;
+  error e;
+  opened.acceptor.assign(tcp::v4(), *socket, e);
+  if (e) {
+    ::close(*socket);
+    return path + ": " + e.message();
+  }
+  env_.opts().log->info("the Unix socket is {}", path);
+  return {};
+}
+
 std::optional<std::string> server::start() {
   port_ = env_.opts().resp.port;
-  if (auto failure = open_doors(port_, false))
+  if (auto failure = env_.opts().serves_tcp ? open_doors(port_, false) : std::nullopt)
     return failure;
   if (auto port = env_.opts().tls_port; port != 0)
     if (auto failure = open_doors(port, false))
       return failure;
   if (auto failure = open_sentinel_port())
+    return failure;
+  if (auto failure = open_unix_socket())
     return failure;
   running_ = true;
   watch_workers();
@@ -114,6 +148,8 @@ void server::stop() {
   if (!running_)
     return;
   running_ = false;
+  if (const auto& path = env_.opts().unix_socket; !path.empty() && ::unlink(path.c_str()) != 0 && errno != ENOENT)
+    env_.opts().log->warn("cannot remove {}: {}", path, std::strerror(errno));
   std::promise<void> closed;
   boost::asio::post(doors_loop_, [this, &closed] {
     error ignored;
@@ -162,8 +198,24 @@ void server::watch_workers() {
 }
 
 void server::accept(door& at) {
-  at.acceptor.async_accept(at.peer,
-                           [this, &at](const error& e, tcp::socket socket) { accepted(at, e, std::move(socket)); });
+  auto then = [this, &at](const error& e, tcp::socket socket) { accepted(at, e, std::move(socket)); };
+  at.is_unix ? at.acceptor.async_accept(then) : at.acceptor.async_accept(at.peer, then);
+}
+
+client_info server::describe_client(const door& at, const tcp::socket& socket) const {
+  client_info info;
+  info.on_sentinel_port = at.is_sentinel;
+  info.on_unix_socket = at.is_unix;
+  if (at.is_unix) {
+    info.address = info.local_address = env_.opts().unix_socket + ":0";
+    return info;
+  }
+  info.address = text_of(at.peer);
+  error e;
+  auto local = socket.local_endpoint(e);
+  info.local_address = e ? std::string() : text_of(local);
+  info.needs_tls = local.port() == env_.opts().tls_port && env_.opts().tls_port != 0;
+  return info;
 }
 
 void server::accepted(door& at, const error& e, tcp::socket socket) {
@@ -179,16 +231,17 @@ void server::accepted(door& at, const error& e, tcp::socket socket) {
   }
   out_of_descriptors_ = false;
   env_.counters.accepted.fetch_add(1, std::memory_order_relaxed);
-  if (auto why = refusal_of(env_, socket); !why.empty()) {
+  if (auto why = at.is_unix ? "" : refusal_of(env_, socket); !why.empty()) {
     env_.counters.rejected.fetch_add(1, std::memory_order_relaxed);
     send_away(socket, "-DENIED " + why + "\r\n");
   } else if (responsive_.empty()) {
     env_.counters.rejected.fetch_add(1, std::memory_order_relaxed);
     send_away(socket, "-" + env_.drained_text() + "\r\n");
-  } else if (env_.take_place()) {
-    responsive_[next_++ % responsive_.size()]->adopt_later(std::move(socket), at.peer, false, at.is_sentinel);
   } else {
-    responsive_.front()->adopt_later(std::move(socket), at.peer, true, at.is_sentinel);
+    auto info = describe_client(at, socket);
+    info.beyond = !env_.take_place();
+    auto* chosen = responsive_[info.beyond ? 0 : next_++ % responsive_.size()];
+    chosen->adopt_later(std::move(socket), std::move(info));
   }
   accept(at);
 }

@@ -41,10 +41,14 @@ private:
     boost::asio::ip::tcp::endpoint peer; // Of the connection being accepted.
     boost::asio::steady_timer retry;
     bool is_sentinel = false;
+    /// The acceptor and its sockets only carry the descriptors then, and must not be asked for their endpoints.
+    bool is_unix = false;
   };
   /// Listens at all addresses or at none. @param port 0 is replaced by the system's choice. @returns an error in words.
   std::optional<std::string> open_doors(uint16_t& port, bool is_sentinel);
   std::optional<std::string> open_sentinel_port();
+  std::optional<std::string> open_unix_socket();
+  client_info describe_client(const door& at, const boost::asio::ip::tcp::socket& socket) const;
   void accept(door& at);
   void accepted(door& at, const boost::system::error_code& e, boost::asio::ip::tcp::socket socket);
   void accept_later(door& at);

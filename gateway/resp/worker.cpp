@@ -14,13 +14,6 @@ namespace {
 /// Between two steps the thread serves its sockets, and other threads take the messages of the last step.
 constexpr std::chrono::milliseconds step_pause{1};
 
-std::string text_of(const tcp::endpoint& e) {
-  auto address = e.address();
-  if (address.is_v6() && address.to_v6().is_v4_mapped()) // An IPv4 client of a socket that listens on "::".
-    address = boost::asio::ip::make_address_v4(boost::asio::ip::v4_mapped, address.to_v6());
-  return address_text(address.to_string(), e.port());
-}
-
 } // namespace
 
 void inbox::deliver(std::vector<client_reply> replies) {
@@ -94,15 +87,8 @@ bool worker::probe() {
   return true;
 }
 
-void worker::adopt_later(tcp::socket socket, const tcp::endpoint& peer, bool beyond, bool on_sentinel_port) {
-  client_info info;
-  info.address = text_of(peer);
+void worker::adopt_later(tcp::socket socket, client_info info) {
   boost::system::error_code e;
-  auto local = socket.local_endpoint(e);
-  info.local_address = e ? std::string() : text_of(local);
-  info.needs_tls = local.port() == env_.opts().tls_port && env_.opts().tls_port != 0;
-  info.beyond = beyond;
-  info.on_sentinel_port = on_sentinel_port;
   socket.non_blocking(true, e); // For TLS, which is not told with each call. Fails if the client has left.
   sockets_.add(socket.native_handle());
   post([this, owned = std::make_shared<tcp::socket>(std::move(socket)), info = std::move(info)]() mutable {

@@ -66,8 +66,7 @@ public:
   /// On the worker's thread, unless it has stopped by then. Thread-safe.
   void post(std::function<void()> what);
   /// Of a connection that was just accepted. Thread-safe.
-  void adopt_later(boost::asio::ip::tcp::socket socket, const boost::asio::ip::tcp::endpoint& peer, bool beyond,
-                   bool on_sentinel_port);
+  void adopt_later(boost::asio::ip::tcp::socket socket, client_info info);
   /// environment::drained() has changed. Thread-safe.
   void drained();
   /// environment::ready() has become true. Thread-safe.
