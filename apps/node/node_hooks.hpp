@@ -46,7 +46,7 @@ public:
   /// The node is about to start with this ring, unless that fails. @returns further places to look for members.
   virtual result<addresses> on_start(const protocol::ring& ring) = 0;
   /// Adds the options that the configuration has no fields for.
-  virtual void adjust(gateway::options& clients) const = 0;
+  virtual void adjust(gateway::options& clients) = 0;
   /// True if load_data() has to run before prepare(). Known after on_start().
   virtual bool loads_data() const = 0;
   /// Writes the cluster's first data through this private port of the node. Ends early after cli::interrupt().
@@ -55,6 +55,8 @@ public:
   virtual bool prepare(const protocol::ring& ring, client_backend& node) = 0;
   /// Called several times a second while the node serves. A failure stops the node at once.
   virtual result<void> watch(const node_view& node) = 0;
+  /// The names of the settings in which the node's configuration differs from the cluster, for the status.
+  virtual std::string differing_settings() const = 0;
   /// The node has stopped, and nothing writes to the store any more.
   virtual void on_stop(const storage::store& store) = 0;
 };

@@ -146,6 +146,8 @@ void running_node::note_agreement(const protocol::ring& ring) {
 void running_node::publish_incidents() const {
   auto own = history_.recent();
   own.damage = salvaged_damage_;
+  if (self_.hooks != nullptr)
+    own.differing_settings = self_.hooks->differing_settings();
   env_->shared.write().condition.set_incidents(env_->self, own);
 }
 
@@ -201,6 +203,7 @@ result<int> running_node::serve_with_hooks() {
     if (auto signal = self_.poll_until(start_poll_interval, [&] { return hooks.prepare(*ring_.get(), backend_); }))
       return signal;
   }
+  publish_incidents();
   CREMA_CHECK(listen_for_clients());
   if (auto signal = self_.poll_until(start_poll_interval, [this] { return ready_.load(); }))
     return signal;

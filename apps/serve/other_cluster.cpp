@@ -19,7 +19,7 @@ namespace {
 /// True if clients have stored users, buckets or functions.
 bool has_definitions(const protocol::ring& ring, const serve_options& options) {
   auto is_of_client = [&options](const auto& x) {
-    return x.first != "default" && options.redis.users.count(x.first) == 0;
+    return x.first != "default" && options.redis.users.stored.count(x.first) == 0;
   };
   auto is_library = [](const auto& x) { return x.first.rfind(protocol::setting::library_prefix, 0) == 0; };
   return std::any_of(ring.users.begin(), ring.users.end(), is_of_client) ||

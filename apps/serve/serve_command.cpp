@@ -169,7 +169,7 @@ result<redis_settings> read_redis_settings(given_options& given) {
   }
   for (const auto& line : given.redis_flags)
     x.arguments.insert(x.arguments.end(), {directive_option, line});
-  if (x.users.count("default") > 0 && given.has("requirepass")) {
+  if (x.users.stored.count("default") > 0 && given.has("requirepass")) {
     x.warnings.emplace_back("ignored requirepass: the rules of the user default replace it");
     given.replace("requirepass", "");
   }
@@ -181,6 +181,11 @@ result<redis_settings> read_redis_settings(given_options& given) {
     given.replace("port", is_child ? port : tls_port);
     x.config["tls"]["clients"] = "require";
     x.tls_port = 0;
+  } else if (port == "0" && !x.unix_socket.empty()) {
+    x.serves_tcp = false;
+    given.replace("port", std::to_string(nominal_port_for(x.unix_socket)));
+    given.replace("bind", "127.0.0.1");
+    given.replace("sentinel-port", "0");
   }
   return x;
 }
@@ -248,6 +253,10 @@ result<serve_options> read_options(given_options given) {
       return given.wrong(name, "applies to a single node, so it cannot be combined with --nodes");
   if (x.nodes > 0 && (x.redis.tls_port != 0 || given.redis_conf == "-"))
     return given.wrong("nodes", "cannot be combined with standard input, or with both port and tls-port");
+  if (x.nodes > 0 && !x.redis.unix_socket.empty())
+    return given.wrong("nodes", "cannot be combined with unixsocket, because the nodes cannot share one");
+  if (!x.redis.serves_tcp && given.has("join"))
+    return given.wrong("join", cluster_needs_port);
   CREMA_CHECK(read_network(given, x));
   if (std::max(x.port, x.advertise ? x.advertise->port : x.port) + x.nodes - 1 > UINT16_MAX)
     return given.wrong("nodes", "the last node would need a port above 65535: choose a lower --port");
@@ -337,8 +346,14 @@ void add_serve_command(CLI::App& app, action& chosen) {
 }
 
 std::vector<std::string> with_redis_flags_regrouped(const CLI::App& app, std::vector<std::string> words) {
-  if (words.empty() || words.front() != "serve")
+  auto names_server = [&words](size_t i) {
+    auto program = std::filesystem::path{i < words.size() ? words[i] : ""}.filename();
+    return program == "redis-server" || program == "valkey-server";
+  };
+  if (!names_server(0) && (words.empty() || words.front() != "serve"))
     return words;
+  if (names_server(1)) // The command of a container or a service, taken over as it is.
+    words.erase(words.begin());
   auto regrouped = serving::regroup_serve_arguments(*app.get_subcommand("serve"), {words.begin() + 1, words.end()});
   regrouped.insert(regrouped.begin(), "serve");
   return regrouped;

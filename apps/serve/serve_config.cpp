@@ -121,6 +121,8 @@ result<config::cluster_config> serve_config(const serve_options& options, const 
   if (!parsed.config)
     return fail_with(file, parsed.problems);
 
+  if (auto& tls = parsed.config->tls)
+    tls->certificate_names_user = options.redis.certificate_names_user.value_or(true);
   auto& node = parsed.config->nodes.front();
   node.resp_port = advertised.port;
   node.peer_port = options.peer_port.value_or(peer_port_for(advertised.port));

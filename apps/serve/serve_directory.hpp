@@ -25,8 +25,8 @@ struct serve_record {
   std::string contact;                  ///< The name of the member that has answered there.
   std::vector<config::address> members; ///< The peer addresses of the other members.
   std::optional<std::string> password;  ///< A hash of the last --requirepass, or empty. Absent before the first start.
-  std::map<std::string, std::string> settings; ///< The last options for ring::settings.
-  std::vector<std::string> users;              ///< The names of the users that the options have last defined.
+  std::map<std::string, std::string> settings; ///< The last lines for settings and users (settings_merge.hpp).
+  std::vector<std::string> users;              ///< Only from older releases: the users of the last start.
   std::string users_hash;                      ///< A hash of their rules.
   bool has_begun_load = false;                 ///< A start has begun to load the files of Redis.
   bool sharded = false;                        ///< The first start had --sharded.

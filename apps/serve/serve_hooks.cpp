@@ -16,11 +16,21 @@ namespace crema::cli::serving {
 
 namespace {
 
-cluster_options::texts settings_in(const serve_options& options, const config::cluster_config& config) {
-  auto settings = options.redis.cluster;
+given_settings settings_in(const serve_options& options, const config::cluster_config& config) {
+  const auto& redis = options.redis;
+  given_settings given{redis.cluster, redis.users, redis.user_rules, options.password};
   if (config.cluster_enabled)
-    settings[protocol::setting::cluster_enabled] = *config.cluster_enabled ? "yes" : "no";
-  return settings;
+    given.settings[protocol::setting::cluster_enabled] = *config.cluster_enabled ? "yes" : "no";
+  given.has_redis_conf = redis.has_file;
+  given.has_acl_file = !redis.acl_file.empty();
+  given.certificates_log_in = config.tls && config.tls->certificates_log_in();
+  return given;
+}
+
+std::string change_in_words(const protocol::user_change& x) {
+  if (x.is_setting)
+    return x.name + " is " + (x.after.empty() ? "at its default" : x.after);
+  return "user " + x.name + (x.after.empty() ? " is removed" : " is stored");
 }
 
 } // namespace
@@ -28,9 +38,7 @@ cluster_options::texts settings_in(const serve_options& options, const config::c
 serve_hooks::serve_hooks(const serve_options& options, const config::cluster_config& config, serve_directory& directory,
                          other_cluster& other, bool is_new, std::vector<std::string> warnings)
     : options_(options), config_(config), directory_(directory), other_(other),
-      search_(options, config, directory.record), is_new_(is_new), warnings_(std::move(warnings)),
-      password_(options.password, directory.record.password),
-      cluster_options_(settings_in(options, config), options.redis.users, options.redis.user_rules, directory.record) {}
+      search_(options, config, directory.record), is_new_(is_new), warnings_(std::move(warnings)) {}
 
 void serve_hooks::use_log(std::shared_ptr<spdlog::logger> log) {
   log_ = std::move(log);
@@ -97,6 +105,9 @@ result<node_hooks::addresses> serve_hooks::on_start(const protocol::ring& ring) 
   const auto& record = directory_.record;
   if (finds_another_cluster(ring))
     return refuse_merge();
+  if (!options_.redis.serves_tcp && ring.members.size() > 1)
+    return fail(cluster_needs_port);
+  settings_ = std::make_unique<settings_merge>(settings_in(options_, config_), record, ring);
   if (options_.sharded &&
       std::none_of(ring.buckets.begin(), ring.buckets.end(), std::mem_fn(&protocol::bucket::is_sharded))) {
     constexpr const char* why = "--sharded: this cluster was founded without it, and its dbs cannot be split. Leave "
@@ -118,9 +129,19 @@ result<node_hooks::addresses> serve_hooks::on_start(const protocol::ring& ring) 
   return addresses{{contact->name, {record.join->host, contact->peer_port, contact->resp_port}}};
 }
 
-void serve_hooks::adjust(gateway::options& clients) const {
+void serve_hooks::adjust(gateway::options& clients) {
   const auto& given = options_.redis;
   clients.tls_port = given.tls_port;
+  clients.unix_socket = given.unix_socket;
+  clients.unix_socket_permissions = given.unix_socket_permissions;
+  if (!given.serves_tcp) { // The permissions of the socket may be all that protects the data.
+    clients.serves_tcp = false;
+    clients.resp.port = 0;
+    clients.serves_http = options_.http_port.has_value();
+  }
+  clients.disabled = given.disabled;
+  clients.acl_file_has_all_channels = given.all_channels;
+  clients.on_acl_load = [this](const loaded_users& users) { last_acl_load_.set(users); };
   clients.slowlog_slower_than_us = given.slowlog_slower_than_us;
   clients.slowlog_entries_max = given.slowlog_entries_max;
   clients.latency_threshold_ms = given.latency_threshold_ms;
@@ -141,9 +162,11 @@ bool serve_hooks::prepare(const protocol::ring& ring, client_backend& node) {
     agreed_epoch_ = config::number_in(told, "epoch");
     auto why = config::text_in(told, "error");
     // A rolling upgrade goes on only when this node serves. The last node to be upgraded then stores the budget.
-    if (told.contains("needs_upgrade") && cluster_options_.postpone_budget())
+    if (told.contains("needs_upgrade") && settings_->postpone_budget())
       log_->warn("maxmemory and its policy have no effect yet: {}", why);
-    else if (!why.empty() && std::exchange(refusal_, why) != why)
+    else if (why.empty() && !asked_changes_.empty())
+      log_->info("the cluster follows this node's configuration: {}", asked_changes_);
+    else if (!why.empty() && !told.contains("outdated") && std::exchange(refusal_, why) != why)
       log_->warn("clients have to wait until the cluster has agreed on the options of this node: {}", why);
   }
   if (ring.epoch < agreed_epoch_)
@@ -151,13 +174,11 @@ bool serve_hooks::prepare(const protocol::ring& ring, client_backend& node) {
   if (prepared_epoch_ != ring.epoch) {
     topology_order order;
     order.what = topology_order::kind::users;
+    if (agreed_epoch_ == 0) // Else two nodes that start with different options would undo each other's for ever.
+      order.users = settings_->changes_for(ring);
+    asked_changes_ = joined(order.users, ", ", change_in_words);
     if (!directory_.record.joins && !protocol::is_served(ring))
       order.users.push_back({protocol::setting::served, "", "on", true});
-    if (auto change = password_.change_for(ring))
-      order.users.push_back(std::move(*change));
-    if (agreed_epoch_ == 0) // Else two nodes that start with different options would undo each other's for ever.
-      for (auto& change : cluster_options_.changes_for(ring))
-        order.users.push_back(std::move(change));
     if (!order.users.empty()) {
       auto answer = std::make_shared<std::promise<std::string>>();
       outcome_ = answer->get_future();
@@ -168,16 +189,33 @@ bool serve_hooks::prepare(const protocol::ring& ring, client_backend& node) {
   }
   if (waits_for_members(ring))
     return false;
-  if (password_.differs_from(ring))
-    log_->warn("--requirepass is not the password of the cluster, which stays as it is. `crema ctl password` changes "
-               "it on all nodes");
-  for (const auto& [name, value] : cluster_options_.differences_from(ring))
-    log_->warn("{0} is not {1} in the cluster, and stays as it is. `CONFIG SET {0}` changes it on all nodes", name,
-               value.empty() ? "at its default" : value);
-  directory_.record.password = password_.hash();
-  cluster_options_.note_in(directory_.record);
+  compare_settings(ring);
+  settings_->note_in(directory_.record);
   save_record();
   return true;
+}
+
+void serve_hooks::note_acl_load() {
+  if (auto users = last_acl_load_.get(); std::exchange(noted_acl_load_, users) == users)
+    return;
+  settings_->on_acl_load(*noted_acl_load_);
+  settings_->note_in(directory_.record);
+  save_record();
+  compared_epoch_ = 0;
+}
+
+/// Logs each difference when it appears.
+void serve_hooks::compare_settings(const protocol::ring& ring) {
+  if (std::exchange(compared_epoch_, ring.epoch) == ring.epoch)
+    return;
+  auto known = std::exchange(differences_, settings_->differences_from(ring));
+  for (const auto& [name, warning] : differences_)
+    if (known[name] != warning)
+      log_->warn("{}", warning);
+}
+
+std::string serve_hooks::differing_settings() const {
+  return joined(differences_, ", ", [](const auto& x) { return x.first; });
 }
 
 /// A cluster that begins with several nodes opens its ports when its first write gets all copies. The parent of a local
@@ -201,6 +239,8 @@ result<void> serve_hooks::watch(const node_view& node) {
     has_found_another_ = finds_another_cluster(ring);
   }
   note_members(ring);
+  note_acl_load();
+  compare_settings(ring);
   auto safety = protocol::with_rejections(protocol::safety_of(ring, node.is_up, node.directories), ring, node.is_up,
                                           node.rejecting);
   constexpr std::chrono::seconds links_take{2}; // A link that is just being made is not reported as a failure.
@@ -216,6 +256,7 @@ result<void> serve_hooks::watch(const node_view& node) {
 }
 
 void serve_hooks::on_stop(const storage::store& store) {
+  note_acl_load();
   if (other_.is_found())
     other_.weigh_data(store, *log_);
 }
@@ -236,6 +277,12 @@ void serve_hooks::save_record() {
 
 void serve_hooks::greet(const node_view& node) const {
   const auto& ring = *node.ring;
+  if (!options_.redis.serves_tcp) {
+    log_->info("Ready to accept connections at {} only, and the data is in {}. `crema ctl`, `crema backup` and the "
+               "other tools need a port, and HTTP needs --http-port",
+               options_.redis.unix_socket, directory_.path());
+    return;
+  }
   auto advertised = config::to_string({me().host, me().resp_port});
   log_->info("Ready to accept connections on port {}, advertised as {}. Other nodes use port {}, HTTP is on {}, and "
              "the data is in {}",
@@ -243,11 +290,11 @@ void serve_hooks::greet(const node_view& node) const {
              directory_.path());
   log_->info("the id of the cluster is {}", protocol::cluster_id_of(node.origin));
   auto is_local = config::is_local_only(me().listen_host);
-  if (!is_local && !needs_password(ring))
+  if (!is_local && !needs_login(ring.users))
     log_->warn("{}", config_.protected_mode.value_or(false)
                          ? "without a password, only clients on this machine are served. Start with --requirepass"
                          : "there is no password and no protected mode, so anybody who reaches this port has all data");
-  if (options_.password.empty() && options_.redis.users.empty() && needs_password(ring))
+  if (options_.password.empty() && options_.redis.users.stored.empty() && needs_login(ring.users))
     log_->info("clients need the password that is stored in the cluster, although this node has no --requirepass. "
                "`crema ctl password` changes it");
   if (ring.members.size() >= protocol::served_copies)

@@ -3,13 +3,13 @@
 #pragma once
 
 #include "apps/node/node_hooks.hpp"
-#include "apps/serve/cluster_options.hpp"
+#include "apps/node/shared_value.hpp"
 #include "apps/serve/cluster_search.hpp"
 #include "apps/serve/other_cluster.hpp"
 #include "apps/serve/redis/first_load.hpp"
 #include "apps/serve/serve_directory.hpp"
 #include "apps/serve/serve_options.hpp"
-#include "apps/serve/serve_password.hpp"
+#include "apps/serve/settings_merge.hpp"
 #include "config/cluster_config.hpp"
 
 #include <future>
@@ -26,11 +26,12 @@ public:
   result<std::optional<config::address>> find_member() override;
   void on_answer(const std::string& member) override;
   result<addresses> on_start(const protocol::ring& ring) override;
-  void adjust(gateway::options& clients) const override;
+  void adjust(gateway::options& clients) override;
   bool loads_data() const override { return loads_data_; }
   result<void> load_data(const cli::redis_url& node) override;
   bool prepare(const protocol::ring& ring, client_backend& node) override;
   result<void> watch(const node_view& node) override;
+  std::string differing_settings() const override;
   void on_stop(const storage::store& store) override;
 
 private:
@@ -40,6 +41,8 @@ private:
   result<void> take_name_in(const protocol::ring& ring);
   bool waits_for_members(const protocol::ring& ring) const;
   void note_members(const protocol::ring& ring);
+  void note_acl_load();
+  void compare_settings(const protocol::ring& ring);
   void save_record();
   void greet(const node_view& node) const;
 
@@ -50,8 +53,13 @@ private:
   cluster_search search_;
   const bool is_new_;
   const std::vector<std::string> warnings_;
-  const password_option password_;
-  cluster_options cluster_options_;
+  std::unique_ptr<settings_merge> settings_; // From on_start() on.
+  using loaded_users = std::shared_ptr<const gateway::acl::defined_users>;
+  shared_value<loaded_users> last_acl_load_{nullptr}; // Set by the gateway's threads.
+  loaded_users noted_acl_load_;
+  texts_by_setting differences_; // The warnings for the ring of compared_epoch_.
+  uint64_t compared_epoch_ = 0;
+  std::string asked_changes_; // Those of outcome_, for the log.
   first_load load_{options_, directory_};
   bool loads_data_ = false;
   std::shared_ptr<spdlog::logger> log_;

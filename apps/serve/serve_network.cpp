@@ -7,6 +7,7 @@
 #include "config/listen.hpp"
 #include "config/resolve.hpp"
 #include "config/rules.hpp"
+#include "config/unix_socket.hpp"
 #include "storage/files.hpp"
 
 #include <fmt/format.h>
@@ -14,6 +15,7 @@
 #include <algorithm>
 #include <cerrno>
 #include <cstring>
+#include <filesystem>
 #include <fstream>
 #include <sstream>
 
@@ -21,6 +23,7 @@
 #include <net/if.h>
 #include <poll.h>
 #include <sys/socket.h>
+#include <unistd.h>
 
 namespace crema::cli::serving {
 
@@ -101,6 +104,14 @@ int await_socket(int fd, short events) {
   return error;
 }
 
+result<void> check_unix_socket(const redis_settings& given) {
+  auto folder = storage::parent_of(given.unix_socket);
+  auto is_created_later = std::filesystem::path{folder}.lexically_relative(given.dir) == ".";
+  if (!is_created_later && ::access(folder.c_str(), W_OK | X_OK) != 0)
+    return fail("unixsocket: " + storage::system_error(folder, "write").error);
+  return config::check_socket_path(given.unix_socket);
+}
+
 } // namespace
 
 result<std::vector<std::string>> addresses_to_bind(const std::string& list) {
@@ -158,7 +169,16 @@ result<void> check_own_ports(const serve_options& options) {
   if (auto error = sentinel_port != 0 ? bind_error(options.bind, sentinel_port) : 0; error != 0)
     return fail(fmt::format("cannot listen for Sentinel clients on port {}: {}. Choose another --sentinel-port, or 0",
                             sentinel_port, std::strerror(error)));
-  return {};
+  return options.redis.unix_socket.empty() ? result<void>{} : check_unix_socket(options.redis);
+}
+
+uint16_t nominal_port_for(const std::string& socket_path) {
+  constexpr size_t first = 10000, count = 10000, tries = 100;
+  auto is_taken = [](uint16_t x) { return bind_error({"127.0.0.1"}, x) != 0; };
+  auto port = static_cast<uint16_t>(first + std::hash<std::string>{}(socket_path) % count);
+  for (size_t i = 0; i < tries && (is_taken(port) || is_taken(peer_port_for(port))); ++i)
+    ++port;
+  return port;
 }
 
 std::string own_host(const serve_options& options, const std::string& before) {

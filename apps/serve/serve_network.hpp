@@ -21,6 +21,10 @@ int bind_error(const std::vector<std::string>& addresses, uint16_t port);
 /// Fails if the client port or the peer port cannot be bound, and names the option that changes it.
 result<void> check_own_ports(const serve_options& options);
 
+/// A free port for a node that serves only this Unix socket. It stays closed, but the node's name and its peer port
+/// follow from it. It depends on the path, so that such nodes can start side by side.
+uint16_t nominal_port_for(const std::string& socket_path);
+
 /// The host to advertise if none is given. @param before the result at the last start, which is kept while it is valid.
 std::string own_host(const serve_options& options, const std::string& before);
 

@@ -163,8 +163,8 @@ result<int> start_and_run(const serve_options& options) {
   auto detected = options.advertise ? "" : own_host(options, directory.record.host);
   auto listed = options.advertise || detected == directory.record.host ? "" : own_host_in_list(options);
   CREMA_TRY(auto config, config_at(options, listed.empty() ? detected : listed, stored_name, directory));
-  if (!gateway::acl::has_administrator(gateway::acl::user_table{options.redis.users},
-                                       config.tls && config.tls->client_certificates != tls::use::off))
+  if (!gateway::acl::has_administrator(gateway::acl::user_table{options.redis.users.stored},
+                                       config.tls && config.tls->certificates_log_in()))
     return fail(fmt::format("{}: {}", options.redis.acl_file.empty() ? "user" : options.redis.acl_file,
                             gateway::acl::no_administrator));
   other_cluster other{options, config, directory};

@@ -23,6 +23,9 @@ constexpr uint16_t http_port_for(uint16_t port) { return port_beside(port, 2011)
 /// Redis' own distance: 26379 beside 6379.
 constexpr uint16_t sentinel_port_for(uint16_t port) { return port_beside(port, 20000); }
 
+constexpr const char* cluster_needs_port =
+    "`port 0` is for a single node, because a cluster sends clients to the ports of its members. Set a port";
+
 struct serve_options {
   uint16_t port = default_port;
   std::optional<uint16_t> peer_port, http_port;

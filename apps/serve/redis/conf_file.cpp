@@ -35,9 +35,9 @@ public:
       return fail(content.what.ok() ? file + " does not exist" : content.what.error);
     open_.push_back(file);
     size_t number = 0;
-    for (auto line : split(*content.bytes, '\n')) {
+    for (auto line : split_lines(*content.bytes)) {
       auto place = fmt::format("{}:{}: ", file, ++number);
-      auto first = line.find_first_not_of(" \t\r");
+      auto first = line.find_first_not_of(" \t");
       if (first != std::string_view::npos && line[first] == '{')
         return fail(file + " is not a redis.conf. Pass a JSON file with --config");
       if (first != std::string_view::npos && line[first] != '#')

@@ -7,11 +7,14 @@
 #include "commands/events.hpp"
 #include "config/json_reader.hpp"
 #include "config/schema.hpp"
+#include "gateway/acl/redis_names.hpp"
+#include "gateway/wire/command_table.hpp"
 #include "protocol/ring/script_times.hpp"
 #include "protocol/topology/topology_growth.hpp"
 
 #include <fmt/format.h>
 
+#include <charconv>
 #include <filesystem>
 
 #include <fnmatch.h>
@@ -24,7 +27,6 @@ namespace {
 struct conf_draft : redis_settings {
   std::vector<directive> user_lines;
   const directive* aclfile = nullptr;
-  bool all_channels = false;
   std::string certificate, key, authority, client_certificates = "require";
   bool tls_between_nodes = false;
 };
@@ -111,6 +113,41 @@ result<void> set_channel_default(const directive& x, conf_draft& s) {
   return {};
 }
 
+result<void> set_certificate_user(const directive& x, conf_draft& s) {
+  CREMA_TRY(auto field, choice_value(x, {{"cn", "cn"}, {"off", ""}}));
+  s.certificate_names_user = !field.empty();
+  return {};
+}
+
+result<void> disable_command(const directive& x, conf_draft& s) {
+  if (x.values.size() != 2)
+    return x.wrong("needs a command and \"\"");
+  auto name = to_lower(x.values.front());
+  if (name.find_first_of("@|, ") != std::string::npos ||
+      (gateway::resp::find_command(name) == nullptr && !gateway::acl::is_name_in_redis(name)))
+    return x.wrong(config::quoted(x.values.front()) + " is not a command");
+  if (!x.values.back().empty())
+    return x.wrong("a command can be disabled with \"\", but cannot get another name. An ACL rule keeps it for some "
+                   "users only");
+  s.disabled.names.insert(std::move(name));
+  return {};
+}
+
+result<void> set_unix_socket(const directive& x, conf_draft& s) {
+  CREMA_TRY(auto file, text_value(x));
+  s.unix_socket = file.empty() ? "" : s.path_of(file);
+  return {};
+}
+
+result<void> set_unix_socket_permissions(const directive& x, conf_draft& s) {
+  CREMA_TRY(auto text, text_value(x));
+  const auto* end = text.c_str() + text.size();
+  auto read = std::from_chars(text.c_str(), end, s.unix_socket_permissions, 8);
+  if (read.ec != std::errc{} || read.ptr != end || s.unix_socket_permissions > 0777)
+    return x.wrong(config::quoted(text) + " is not an octal number from 0 to 777");
+  return {};
+}
+
 using directive_handler = result<void> (*)(const directive& x, conf_draft& s);
 
 /// The directives that crema applies. unused_directives.cpp has the others.
@@ -126,6 +163,9 @@ const std::map<std::string, directive_handler>& directive_handlers() {
     {"logfile", set_log_file},
     {"databases", set_databases},
     {"maxclients", set_maxclients},
+    {"rename-command", disable_command},
+    {"unixsocket", set_unix_socket},
+    {"unixsocketperm", set_unix_socket_permissions},
     {"maxmemory", set_maxmemory},
     {"slowlog-log-slower-than", [](auto& x, auto& s) { return assign_value(s.slowlog_slower_than_us, number_value(x, -1)); }},
     {"slowlog-max-len", [](auto& x, auto& s) { return assign_value(s.slowlog_entries_max, number_value(x, 0)); }},
@@ -147,6 +187,7 @@ const std::map<std::string, directive_handler>& directive_handlers() {
     {"tls-ca-cert-file", [](auto& x, auto& s) { return assign_value(s.authority, text_value(x)); }},
     {"tls-auth-clients", [](auto& x, auto& s) {
       return assign_value(s.client_certificates, choice_value(x, {{"yes", "require"}, {"optional", "allow"}, {"no", "off"}})); }},
+    {"tls-auth-clients-user", set_certificate_user},
     {"tls-replication", set_tls_between_nodes},
     {"tls-cluster", set_tls_between_nodes},
 
@@ -204,6 +245,7 @@ result<void> finish_tls(conf_draft& s) {
     return fail("TLS needs tls-cert-file and tls-key-file");
   if (s.authority.empty() && (s.tls_between_nodes || s.client_certificates != "off"))
     return fail("tls-auth-clients, which is on by default, and tls-replication need tls-ca-cert-file");
+  s.certificate_names_user = s.certificate_names_user.value_or(false);
   s.config["tls"] = {{"certificate", s.path_of(s.certificate)},
                      {"key", s.path_of(s.key)},
                      {"authority", s.path_of(s.authority.empty() ? s.certificate : s.authority)},
@@ -230,7 +272,7 @@ result<redis_settings> interpret(const std::vector<directive>& directives, const
     last[x.name] = &x;
   std::map<const unused_directives*, std::vector<std::string>> ignored;
   for (const auto& x : directives) {
-    if (last[x.name] != &x && x.name != "user")
+    if (last[x.name] != &x && x.name != "user" && x.name != "rename-command")
       continue;
     if (auto handler = directive_handlers().find(x.name); handler != directive_handlers().end()) {
       CREMA_CHECK(handler->second(x, s));
@@ -251,7 +293,7 @@ result<redis_settings> interpret(const std::vector<directive>& directives, const
     s.warnings.emplace_back("appendonly only selects the files that the first start loads: crema keeps every write on "
                             "disk in any case");
   CREMA_CHECK(finish_tls(s));
-  CREMA_CHECK(read_redis_users(s.user_lines, s.aclfile, s.all_channels, s));
+  CREMA_CHECK(read_redis_users(s.user_lines, s.aclfile, s));
   return redis_settings{std::move(s)};
 }
 

@@ -3,6 +3,7 @@
 
 #include "apps/import/redis_directory.hpp"
 #include "apps/serve/redis/conf_file.hpp"
+#include "gateway/acl/acl_file.hpp"
 
 #include <nlohmann/json.hpp>
 
@@ -24,12 +25,18 @@ struct redis_settings {
   uint64_t maxmemory = 0;                           ///< In bytes.
   uint16_t tls_port = 0;                            ///< A port beside that for clients, for TLS only.
   std::optional<int64_t> slowlog_slower_than_us, slowlog_entries_max, latency_threshold_ms, tracking_keys_max;
+  std::optional<bool> certificate_names_user; ///< tls-auth-clients-user. Absent: as in --config.
+  gateway::acl::disabled_commands disabled;
+  std::string unix_socket;              ///< An absolute path, or empty.
+  uint32_t unix_socket_permissions = 0; ///< 0: the umask decides.
+  bool serves_tcp = true;               ///< False: `port 0` leaves clients only the Unix socket.
 
   // Settings of the whole cluster.
   std::map<std::string, std::string> cluster; ///< As in ring::settings. An empty value removes the setting.
-  std::map<std::string, std::string> users;   ///< As in ring::users.
-  std::string user_rules;                     ///< The text that `users` were made of. Their hashes have random salts.
-  std::string acl_file;                       ///< For ACL LOAD; may be empty.
+  gateway::acl::defined_users users;
+  bool all_channels = false; ///< acl-pubsub-default: each user begins with the right to all channels.
+  std::string user_rules;    ///< The text that `users` were made of. Their hashes have random salts.
+  std::string acl_file;      ///< For ACL LOAD; may be empty.
 
   // The load at the first start.
   importer::redis_file_options files;

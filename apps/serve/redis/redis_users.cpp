@@ -27,7 +27,7 @@ result<std::vector<directive>> lines_of_aclfile(const directive& aclfile, const 
     return aclfile.wrong(file.what.ok() ? path + " does not exist" : file.what.error);
   std::vector<directive> lines;
   size_t number = 0;
-  for (auto line : split(*file.bytes, '\n')) {
+  for (auto line : split_lines(*file.bytes)) {
     auto place = fmt::format("{}:{}", path, ++number);
     auto words = words_without_quoting(line);
     if (words.empty() || words.front().front() == '#')
@@ -39,20 +39,9 @@ result<std::vector<directive>> lines_of_aclfile(const directive& aclfile, const 
   return lines;
 }
 
-result<std::string> stored_form_of(const directive& line, bool all_channels) {
-  namespace acl = gateway::acl;
-  auto rules = acl::join_parentheses({line.values.begin() + 1, line.values.end()});
-  if (const auto* why = std::get_if<std::string>(&rules))
-    return line.wrong(*why);
-  auto words = acl::with_rules(acl::from_words(line.values.front(), all_channels ? "allchannels" : ""),
-                               std::get<std::vector<std::string>>(rules));
-  return words ? words : line.wrong(words.error().text);
-}
-
 } // namespace
 
-result<void> read_redis_users(std::vector<directive> lines, const directive* aclfile, bool all_channels,
-                              redis_settings& out) {
+result<void> read_redis_users(std::vector<directive> lines, const directive* aclfile, redis_settings& out) {
   CREMA_TRY(auto file, aclfile != nullptr ? text_value(*aclfile) : "");
   if (aclfile != nullptr && !file.empty()) {
     if (!lines.empty())
@@ -65,10 +54,11 @@ result<void> read_redis_users(std::vector<directive> lines, const directive* acl
       line.values = words_without_quoting(line.values.front());
     if (line.values.empty() || !gateway::acl::is_user_name(line.values.front()))
       return line.wrong("needs a name without spaces");
-    CREMA_TRY(auto words, stored_form_of(line, all_channels));
-    if (!out.users.emplace(line.values.front(), std::move(words)).second)
+    if (out.users.stored.count(line.values.front()) > 0)
       return line.wrong(config::quoted(line.values.front()) + " is defined twice");
-    out.user_rules += line_with_words(line.values) + (all_channels ? " allchannels\n" : "\n");
+    if (auto added = out.users.add(line.values, out.all_channels, {}); !added)
+      return line.wrong(added.error().text);
+    out.user_rules += line_with_words(line.values) + (out.all_channels ? " allchannels\n" : "\n");
   }
   return {};
 }

@@ -6,8 +6,7 @@
 namespace crema::cli::serving {
 
 /// Sets `users`, `user_rules` and `acl_file`. Slow, because it hashes the passwords.
-/// @param aclfile may be null. @param all_channels acl-pubsub-default: each user begins with the right to all channels.
-result<void> read_redis_users(std::vector<directive> lines, const directive* aclfile, bool all_channels,
-                              redis_settings& out);
+/// @param aclfile may be null.
+result<void> read_redis_users(std::vector<directive> lines, const directive* aclfile, redis_settings& out);
 
 } // namespace crema::cli::serving

@@ -9,12 +9,9 @@ const std::vector<unused_directives>& all_unused_directives() {
        "a node cannot follow a master. Nodes replicate each other: start this one with --join, or copy the data of a "
        "running Redis with `crema import redis://HOST:PORT`"},
       {refused, "loadmodule", "crema has no modules. Remove it if your clients use none of the module's commands"},
-      {refused, "rename-command",
-       "the command would stay available under its own name. Deny it with an ACL rule instead, as in `user default on "
-       ">PASSWORD ~* &* +@all -flushall`"},
       {refused, "sentinel",
        "crema needs no separate Sentinel, because every node answers as one. --sentinel-port opens Sentinel's port"},
-      {refused, "unixsocket= rdma-port=0", "clients reach crema only by TCP. Remove it, and point them at the port"},
+      {refused, "rdma-port=0", "crema does not support RDMA. Remove it, and point the clients at the port"},
       {refused, "tls-key-file-pass=", "crema reads only keys without a passphrase. `openssl pkey` removes it"},
 
       {logged, "maxmemory-samples maxmemory-eviction-tenacity lfu-*",
@@ -40,14 +37,14 @@ const std::vector<unused_directives>& all_unused_directives() {
        "nodes replicate and fail over by themselves, once others --join"},
       {logged,
        "tls-protocols tls-ciphers tls-ciphersuites tls-prefer-server-ciphers tls-dh-params-file tls-session-* "
-       "tls-client-* tls-ca-cert-dir tls-auth-clients-user tls-auto-reload-interval",
+       "tls-client-* tls-ca-cert-dir tls-auto-reload-interval",
        "crema offers TLS 1.2 and 1.3 with OpenSSL's default ciphers, and has one certificate and one authority file"},
       {logged,
        "*-max-listpack-* *-max-ziplist-* set-max-intset-entries list-compress-depth hll-sparse-max-bytes stream-* "
        "array-* hash-seed lazyfree-* activedefrag active-defrag-* active-expire-effort activerehashing hz dynamic-hz "
        "io-threads io-threads-do-reads events-per-io-thread *-cpulist *_cpulist jemalloc-bg-thread disable-thp "
        "oom-score-adj* lookahead prefetch-batch-max-size max-new-*-per-cycle key-memory-histograms tcp-backlog "
-       "tcp-keepalive=300 mptcp socket-mark-id bind-source-addr unixsocketperm unixsocketgroup rdma-* always-show-logo "
+       "tcp-keepalive=300 mptcp socket-mark-id bind-source-addr unixsocketgroup rdma-* always-show-logo "
        "set-proc-title proc-title-template locale-collate crash-* ignore-warnings hide-user-data-from-log "
        "log-timestamp-format acllog-max-len latency-tracking=yes latency-tracking-info-percentiles commandlog-* "
        "slowlog-entry-* enable-*-command enable-protected-configs enable-debug-assert sanitize-dump-payload "

@@ -1,0 +1,268 @@
+#include "apps/serve/settings_merge.hpp"
+
+#include "base/text.hpp"
+#include "gateway/acl/passwords.hpp"
+#include "protocol/ring/script_times.hpp"
+#include "protocol/topology/topology_growth.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+namespace crema::cli::serving {
+
+namespace acl = gateway::acl;
+
+namespace {
+
+constexpr const char *password_line = "requirepass", *default_user_line = "user default", *default_user = "default";
+
+std::string line_of_user(const std::string& user) { return "user " + user; }
+/// Empty if the line does not define a user.
+std::string user_of_line(const std::string& name) {
+  auto space = name.find(' ');
+  return space == std::string::npos ? "" : name.substr(space + 1);
+}
+
+std::string entry_or_empty(const texts_by_setting& all, const std::string& name) {
+  auto found = all.find(name);
+  return found != all.end() ? found->second : "";
+}
+
+std::set<std::string> names_in_either(const texts_by_setting& a, const texts_by_setting& b) {
+  std::set<std::string> names;
+  for (const auto* all : {&a, &b})
+    for (const auto& [name, value] : *all)
+      names.insert(name);
+  return names;
+}
+
+acl::user default_user_in(const acl::stored_users& users) {
+  auto words = entry_or_empty(users, default_user);
+  return acl::from_words(default_user, words.empty() ? acl::user_table::default_words : words);
+}
+
+/// The default user with this password only, as it is stored. @param hash empty: it needs none.
+std::string default_user_with(const acl::stored_users& users, const std::string& hash) {
+  auto user = default_user_in(users);
+  user.needs_no_password = hash.empty();
+  user.passwords.assign(hash.empty() ? 0 : 1, hash);
+  return acl::to_words(user);
+}
+
+texts_by_setting values_in_ring(const protocol::ring& ring) {
+  namespace setting = protocol::setting;
+  texts_by_setting values{{password_line, joined(default_user_in(ring.users).passwords, " ")}};
+  for (const auto* name :
+       {setting::maxmemory, setting::maxmemory_policy, setting::events, setting::busy_after, setting::cluster_enabled})
+    values[name] = ring.settings.text_of(name);
+  for (const auto& [user, words] : ring.users)
+    values[line_of_user(user)] = words;
+  return values;
+}
+
+std::string warning_of_other_value(const std::string& name, const std::string& given, const std::string& stored) {
+  if (name == password_line)
+    return "--requirepass is not the password of the cluster, which stays as it is. `crema ctl password` changes it "
+           "on all nodes";
+  if (!user_of_line(name).empty())
+    return fmt::format("{} of this node's configuration {} in the cluster, which stays as it is. Correct the line, or "
+                       "store it with `ACL SETUSER`",
+                       name, stored.empty() ? "does not exist" : "has other rules or passwords");
+  return fmt::format("{0} is not {1} in the cluster, and stays {2}. Correct this node's configuration, or change all "
+                     "nodes with `CONFIG SET {0}`",
+                     name, given.empty() ? "at its default" : given, stored.empty() ? "at its default" : stored);
+}
+
+std::string warning_of_missing_line(const std::string& name, const std::string& stored) {
+  auto warning = [&name](const std::string& kept, const std::string& command) {
+    return fmt::format("this node's configuration has no {}, but the cluster keeps {}. Add the line, or change all "
+                       "nodes with `{}`",
+                       name, kept, command);
+  };
+  if (name == password_line)
+    return warning("the password of the user default", "CONFIG SET requirepass \"\"");
+  if (auto user = user_of_line(name); !user.empty())
+    return warning("that user and its rights", user == default_user ? "ACL SETUSER" : "ACL DELUSER");
+  return warning("the value " + stored, "CONFIG SET " + name);
+}
+
+} // namespace
+
+bool needs_login(const acl::stored_users& users) {
+  auto user = default_user_in(users);
+  return !user.enabled || !user.needs_no_password;
+}
+
+settings_merge::settings_merge(given_settings given, const serve_record& before, const protocol::ring& at_start)
+    : given_(std::move(given)), at_start_(values_in_ring(at_start)) {
+  read_lines();
+  if (!before.joins && !protocol::is_served(at_start)) // All lines of a founder count as added.
+    return;
+  if (before.has_served())
+    recall_lines(before);
+  else
+    last_lines_ = lines_;
+}
+
+void settings_merge::read_lines() {
+  compared_.clear();
+  lines_ = given_.settings;
+  for (const auto& [user, words] : given_.users.stored)
+    lines_[line_of_user(user)] = words;
+  if (!given_.password.empty() && lines_.count(default_user_line) == 0)
+    lines_[password_line] = acl::stored_password(acl::digest_of(given_.password));
+}
+
+/// Older releases have recorded one hash for all users. If it differs, each of their users counts as edited.
+void settings_merge::recall_lines(const serve_record& before) {
+  last_lines_ = before.settings;
+  if (auto hash = before.password.value_or(""); !hash.empty())
+    last_lines_[password_line] = std::move(hash);
+  auto has_same_users = !before.users.empty() && acl::fits(before.users_hash, acl::digest_of(given_.user_rules));
+  for (const auto& user : before.users)
+    last_lines_[line_of_user(user)] = has_same_users ? entry_or_empty(given_.users.stored, user) : "";
+}
+
+/// A missing line means the default. Hashes have random salts, so different texts can mean the same.
+bool settings_merge::line_means(const std::string& name, const std::string& value) const {
+  auto given = entry_or_empty(lines_, name), user = user_of_line(name);
+  if (given == value || given.empty() || value.empty() || (user.empty() && name != password_line))
+    return given == value;
+  auto& last = compared_[name];
+  if (last.first == value)
+    return last.second;
+  auto hashes = split(value);
+  auto is_given = [this](std::string_view x) { return acl::fits(std::string{x}, acl::digest_of(given_.password)); };
+  last = {value, user.empty() ? std::any_of(hashes.begin(), hashes.end(), is_given)
+                              : acl::define_user(user, given_.users.rules.at(user), value) == value};
+  return last.second;
+}
+
+bool settings_merge::is_edited(const std::string& name) const {
+  return lines_.count(name) != last_lines_.count(name) || !line_means(name, entry_or_empty(last_lines_, name));
+}
+
+std::vector<protocol::user_change> settings_merge::changes_for(const protocol::ring& ring) {
+  std::vector<protocol::user_change> changes;
+  auto values = values_in_ring(ring);
+  auto users = ring.users;
+  for (const auto& name : names_in_either(lines_, last_lines_)) {
+    const auto& stored = values[name];
+    auto was_changed_meanwhile = ring.members.size() > 1 && stored != entry_or_empty(at_start_, name);
+    if (held_back_.count(name) > 0 || was_changed_meanwhile || !is_edited(name) || line_means(name, stored))
+      continue;
+    auto given = entry_or_empty(lines_, name), user = user_of_line(name);
+    if (name == password_line && lines_.count(default_user_line) > 0) // That line replaces it.
+      continue;
+    if (name == password_line)
+      users[default_user] = default_user_with(users, given);
+    else if (user.empty())
+      changes.push_back({name, stored, given, true});
+    else if (given.empty())
+      users.erase(user);
+    else
+      users[user] = given;
+  }
+  keep_login(ring.users, users);
+  keep_administrator(ring.users, users);
+  for (const auto& user : names_in_either(ring.users, users))
+    if (auto before = entry_or_empty(ring.users, user); before != users[user])
+      changes.push_back({user, std::move(before), users[user]});
+  return changes;
+}
+
+void settings_merge::keep_login(const acl::stored_users& before, acl::stored_users& after) {
+  if (needs_login(after))
+    return;
+  const auto& users = given_.users.stored;
+  if (lines_.count(password_line) > 0) {
+    after[default_user] = default_user_with(after, lines_.at(password_line));
+  } else if (needs_login(users)) {
+    after[default_user] = users.at(default_user);
+    after.insert(users.begin(), users.end()); // Clients need them in place of the default user.
+  } else if (needs_login(before) && users.count(default_user) == 0) {
+    after[default_user] = before.at(default_user);
+    held_back_.insert({password_line, default_user_line});
+  }
+}
+
+void settings_merge::keep_administrator(const acl::stored_users& before, acl::stored_users& after) {
+  if (after == before || acl::has_administrator(acl::user_table{after}, given_.certificates_log_in))
+    return;
+  auto is_administrator = [this](const std::string& user, const std::string& words) {
+    return acl::is_administrator(acl::from_words(user, words), given_.certificates_log_in);
+  };
+  for (const auto& [user, words] : given_.users.stored)
+    if (is_administrator(user, words)) {
+      after[user] = words;
+      return;
+    }
+  for (const auto& [user, words] : before)
+    if (is_administrator(user, words)) {
+      after[user] = words;
+      held_back_.insert(line_of_user(user));
+    }
+}
+
+bool settings_merge::postpone_budget() {
+  auto before = held_back_.size();
+  for (const auto* name : {protocol::setting::maxmemory, protocol::setting::maxmemory_policy})
+    if (is_edited(name))
+      held_back_.insert(name);
+  return held_back_.size() > before;
+}
+
+void settings_merge::on_acl_load(acl::defined_users users) {
+  if (lines_.count(default_user_line) > 0) { // ACL LOAD keeps the default user if its line is gone.
+    last_lines_[default_user_line] = lines_[default_user_line];
+    held_back_.insert(default_user_line);
+  }
+  given_.users = std::move(users);
+  for (const auto& [user, words] : given_.users.stored)
+    held_back_.erase(line_of_user(user));
+  read_lines();
+}
+
+/// True if the configuration asks for the default by having no such line.
+bool settings_merge::speaks_for(const std::string& name) const {
+  if (name == password_line && lines_.count(default_user_line) > 0)
+    return false;
+  auto lists_users = given_.has_acl_file || !given_.users.stored.empty() || last_lines_.count(default_user_line) > 0;
+  return given_.has_redis_conf || last_lines_.count(name) > 0 ||
+         (lists_users && (name == password_line || !user_of_line(name).empty()));
+}
+
+texts_by_setting settings_merge::differences_from(const protocol::ring& ring) const {
+  auto values = values_in_ring(ring);
+  if (lines_.count(default_user_line) > 0)
+    values[default_user_line] = acl::to_words(default_user_in(ring.users));
+  else if (default_user_with(ring.users, "") == default_user_with({}, "")) // Its password has a line of its own.
+    values.erase(default_user_line);
+  texts_by_setting warnings;
+  for (const auto& name : names_in_either(lines_, values)) {
+    auto given = entry_or_empty(lines_, name), stored = entry_or_empty(values, name);
+    if (name == protocol::setting::cluster_enabled ? (given == "no") == (stored == "no") : line_means(name, stored))
+      continue;
+    if (lines_.count(name) > 0)
+      warnings[name] = warning_of_other_value(name, given, stored);
+    else if (speaks_for(name))
+      warnings[name] = warning_of_missing_line(name, stored);
+  }
+  return warnings;
+}
+
+void settings_merge::note_in(serve_record& record) const {
+  record.settings = lines_;
+  for (const auto& name : held_back_) {
+    record.settings.erase(name);
+    if (auto last = last_lines_.find(name); last != last_lines_.end())
+      record.settings.insert(*last);
+  }
+  record.password = entry_or_empty(record.settings, password_line);
+  record.settings.erase(password_line);
+  record.users.clear();
+  record.users_hash.clear();
+}
+
+} // namespace crema::cli::serving
