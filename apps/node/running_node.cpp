@@ -146,6 +146,8 @@ void running_node::note_agreement(const protocol::ring& ring) {
 void running_node::publish_incidents() const {
   auto own = history_.recent();
   own.damage = salvaged_damage_;
+  if (self_.hooks != nullptr)
+    own.differing_settings = self_.hooks->differing_settings();
   env_->shared.write().condition.set_incidents(env_->self, own);
 }
 
@@ -205,6 +207,7 @@ result<int> running_node::serve_with_hooks() {
     if (auto signal = self_.poll_until(start_poll_interval, is_prepared))
       return signal;
   }
+  publish_incidents();
   CREMA_CHECK(listen_for_clients());
   auto is_ready = [this] {
     dial_moved(view_for_hooks({}));
