@@ -263,6 +263,7 @@ struct heartbeat {
   protocol::incidents incidents{};
   bool wants_padding = false;  ///< The receiver answers at once, with the same padding. Since version 31.
   bool leaves_verdict = false; ///< protocol::slow_peers::verdict::is_left_to_peer. Since version 31.
+  std::string victim_offers{}; ///< budget_board::offers_for_peers(). Since version 31.
 
   template <class Inspector>
   friend typename Inspector::result_type inspect(Inspector& f, heartbeat& x) {
@@ -292,6 +293,7 @@ struct heartbeat {
         since(first_with_damage_reports, x.version, x.incidents.repairs),
         since(first_with_damage_reports, x.version, x.incidents.restarts),
         since(first_with_slow_nodes, x.version, x.wants_padding),
+        since(first_with_victim_offers, x.version, x.victim_offers),
         since(first_with_slow_nodes, x.version, x.leaves_verdict));
   }
 };

@@ -78,6 +78,7 @@ heartbeat own_heartbeat(gossiper_self self) {
   h.evicted_keys = st.env->shared->removals.evicted.own;
   h.expired_fields = st.env->shared->removals.expired_fields.own;
   h.budget_sizes = st.env->shared->budgets.sizes_for_peers();
+  h.victim_offers = st.env->shared->budgets.offers_for_peers();
   auto awaited = st.env->shared->awaited.locked()->note(st.drained, st.env->own_time());
   std::tie(h.awaiting_client, h.settled_below, h.stops, h.needs_peers) =
       std::tie(awaited.client, awaited.settled_below, awaited.stops, awaited.needs_peers);
@@ -306,6 +307,10 @@ caf::behavior gossiper(gossiper_self self, const env_ptr& env, std::vector<caf::
         count_removals(removals.evicted, s.evicted_keys[h.from], h.evicted_keys);
         count_removals(removals.expired_fields, s.expired_fields[h.from], h.expired_fields);
         s.env->shared.write().budgets.hear(h.from, h.budget_sizes);
+        constexpr int offer_heartbeats = 20; // Longer than a failover takes.
+        s.env->shared.write().budgets.hear_offers(
+            h.from, h.version >= first_with_victim_offers ? std::optional{h.victim_offers} : std::nullopt,
+            s.env->own_time().time_since_epoch() + offer_heartbeats * s.env->config.peers.heartbeat);
         protocol::strong::awaited_note awaited{h.awaiting_client, h.settled_below, h.stops, h.needs_peers};
         if (s.env->shared.write().awaited.locked()->hear(h.from, awaited, s.env->own_time()) || h.wants_padding)
           beat(self, from->second);

@@ -79,6 +79,8 @@ public:
   virtual ~own_partitions() = default;
   /// Loads a stored partition at the start. @param logged the dots of its log.
   virtual void load(vnode_id id, const protocol::vnode_record& record, const protocol::dot_clock& logged) = 0;
+  /// Called before the last batch of an orderly stop is written.
+  virtual void close() = 0;
   /// True if a request is between two slices. Giving it up may free much memory.
   virtual bool has_sliced() const = 0;
   /// Gives up the requests that cannot go on under this ring. on_ring() does that too, but cannot be paused.

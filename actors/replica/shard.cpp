@@ -243,6 +243,7 @@ result<uint64_t> shard::count_keys(vnode_id id) {
 }
 
 storage::status shard::close() {
+  tell_partitions([](own_partitions& x) { x.close(); });
   for (auto& [id, at] : vnodes_.all())
     if (at.unsaved > 0)
       commit_.batch().save_clock(at.node.id(), at.node.clock());

@@ -89,6 +89,11 @@ bool partition::seal_entry() {
   return sealed;
 }
 
+shared_uses& partition::uses() {
+  parts_.size_use_table();
+  return parts_.uses;
+}
+
 /// The keys that are written after a flush have no history.
 void partition::forget_uses_if_empty() {
   if (const auto& logged = copy().counts(); logged && logged->keys == 0)
@@ -126,8 +131,7 @@ void partition::on_disk(lease_instant now, const send_fn& send) {
 
 void partition::on_message(node_id from, const log_message& m, lease_instant now, const send_fn& send) {
   if (m.what == kind::uses) {
-    parts_.size_use_table();
-    parts_.uses.on_message(m);
+    uses().on_message(m);
   } else if (m.what == kind::compared) {
     if (checks_)
       checks_->on_answer(from, m, now, send);
@@ -211,6 +215,8 @@ void partition::on_time(lease_instant now, const send_fn& send) {
 /// A tick visits all partitions of a shard, so it leaves most expired fields to the chores.
 void partition::clean(wall_time wall) {
   constexpr tunable<size_t> fields_max{20, 1, 2};
+  if (parts_.settings.budget.cutoff)
+    parts_.uses.table().age(wall.ms);
   if (!parts_.records_uses()) {
     parts_.uses.clear();
     if (!primary_ || parts_.uses.unrecorded_until_ms == 0) // Only a primary knows when the partition is idle.

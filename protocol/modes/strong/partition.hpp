@@ -75,6 +75,8 @@ public:
   void do_chores(wall_time wall);
   /// Nothing: the primary has not counted the partition yet, or this copy is incomplete.
   std::optional<partition_counts> counts() const;
+  /// The uses of keys, in a table that may grow to the partition's present size.
+  shared_uses& uses();
   /// The tally since the last call.
   partition_tally take_tally() { return std::exchange(parts_.tally, {}); }
   /// Compares some keys after `after` with those of the other owners. @pre the store has written everything.

@@ -322,10 +322,11 @@ TEST_F(Messages, HeartbeatsCarryThePaceOnlyToNodesThatKnowIt) {
   h.padding = "padding";
   h.incidents = {"a bad block", 6, 7};
   h.wants_padding = h.leaves_verdict = true;
+  h.victim_offers = "offers";
   auto fields = [](const heartbeat& x) {
     return std::tuple{x.pace.held,          x.pace.interval_ms, x.pace.limit_ms,    x.pace.verdict,
                       x.pace.backlog_rate,  x.padding,          x.incidents.damage, x.incidents.repairs,
-                      x.incidents.restarts, x.wants_padding,    x.leaves_verdict};
+                      x.incidents.restarts, x.wants_padding,    x.leaves_verdict,   x.victim_offers};
   };
   EXPECT_EQ(fields(round_trip(system_, h)), fields(h));
   h.version = first_with_slow_nodes - 1;

@@ -45,6 +45,7 @@ public:
   bool answer_from_log(const client_command& x);
   /// True while requests that add data have to wait for eviction.
   bool holds_writes() const { return evictor_.holds_writes(); }
+  std::optional<victim_offer> next_offer(bool is_tick) { return evictor_.next_offer(is_tick); }
   bool has_run(request_id id) const { return retention_.find(id) != nullptr; }
   bool is_committing(request_id id) const {
     const auto* kept = retention_.find(id);
