@@ -3,6 +3,7 @@
 #include "base/bytes.hpp"
 #include "protocol/sizes/bucket_budget.hpp"
 
+#include <algorithm>
 #include <utility>
 
 namespace crema {
@@ -14,6 +15,7 @@ void budget_board::on_ring(const protocol::ring& ring, node_id self) {
   epoch_ = ring.epoch;
   auto old_pools = std::exchange(pools_, {});
   auto old_places = std::exchange(places_, {});
+  auto old_heard = std::exchange(heard_, {});
   told_.clear();
   ids_by_pool_.clear();
   using role = protocol::budget_pool::role;
@@ -29,28 +31,37 @@ void budget_board::on_ring(const protocol::ring& ring, node_id self) {
       const auto& [id, roles] = *x;
       auto is_local = roles.in_sync.count(self) > 0;
       protocol::partition_use use;
+      protocol::victim_offer offer;
       if (auto old = old_places.find(id); old != old_places.end() && (is_local || budget.bytes != 0)) {
         const auto& before = old_pools[old->second.pool];
         use = before.use_of(old->second.index);
         if (before.policy() != budget.policy) // Until the next report, every key is taken to have an expiry.
           use = protocol::partition_use::of(use.bytes, 1, 1, budget.policy);
+        else
+          offer = before.offer_of(old->second.index);
       }
-      places_[id] = {at,
-                     pools_[at].add(use, roles.primary == self ? role::primary
-                                         : is_local            ? role::backup
-                                                               : role::remote),
-                     roles.primary};
+      auto here = roles.primary == self ? role::primary : is_local ? role::backup : role::remote;
+      auto index = pools_[at].add(use, here, b.id);
+      pools_[at].set_offer(index, std::move(offer));
+      places_[id] = {at, index, roles.primary};
+      heard_.insert(old_heard.extract(roles.primary)); // A node that has lost all its primaries evicts no more.
       ids_by_pool_[at].push_back(id);
       if (budget.bytes != 0 && roles.primary == self && roles.in_sync.size() < ring.members.size())
         told_.push_back(id);
     }
   }
+  pass_on_offers();
   for (auto& pool : pools_)
     pool.rebalance();
 }
 
-void budget_board::on_tick() {
+void budget_board::on_tick(duration now) {
   std::lock_guard lock{mutex_};
+  auto silent = std::find_if(heard_.begin(), heard_.end(), [now](const auto& x) { return x.second.until < now; });
+  if (silent != heard_.end()) {
+    heard_.erase(silent);
+    pass_on_offers();
+  }
   for (auto& pool : pools_)
     pool.rebalance();
 }
@@ -63,7 +74,7 @@ protocol::partition_budget budget_board::report(vnode_id id, std::optional<repli
   auto& pool = pools_[found->second.pool];
   auto index = found->second.index;
   if (size && size->offer)
-    pool.set_offer(index, *size->offer);
+    pool.set_offer(index, std::move(*size->offer));
   if (size && pool.is_local(index))
     pool.update(index, protocol::partition_use::of(size->bytes, size->keys, size->expiring, pool.policy()));
   return pool.share_of(index);
@@ -74,21 +85,65 @@ std::optional<size_t> budget_board::pool_of(bucket_id bucket) const {
   return first != places_.end() && first->first.bucket == bucket ? std::optional{first->second.pool} : std::nullopt;
 }
 
-std::vector<vnode_id> budget_board::urgent_partitions(const std::set<bucket_id>& buckets) {
+std::vector<vnode_id> budget_board::urgent_partitions() const {
   std::lock_guard lock{mutex_};
   std::vector<vnode_id> urgent;
-  std::set<size_t> visited;
-  for (auto bucket : buckets) {
-    auto pool = pool_of(bucket);
-    if (!pool || !pools_[*pool].is_urgent() || !visited.insert(*pool).second)
-      continue;
-    pools_[*pool].rebalance();
-    const auto& ids = ids_by_pool_.at(*pool);
-    for (size_t i = 0; i < ids.size(); ++i)
-      if (pools_[*pool].is_coldest(i))
-        urgent.push_back(ids[i]);
-  }
+  for (const auto& [pool, ids] : ids_by_pool_)
+    if (pools_[pool].is_urgent())
+      for (size_t i = 0; i < ids.size(); ++i)
+        if (pools_[pool].is_cold(i))
+          urgent.push_back(ids[i]);
   return urgent;
+}
+
+bool budget_board::holds_writes(bucket_id bucket) const {
+  std::lock_guard lock{mutex_};
+  auto pool = pool_of(bucket);
+  return pool && pools_[*pool].holds_writes();
+}
+
+// On the wire, for each budget: be16 its first bucket, u8 policy, u8 1 if it is to be ranked, the offer.
+std::string budget_board::offers_for_peers() const {
+  std::lock_guard lock{mutex_};
+  std::string offers;
+  protocol::byte_writer out{offers};
+  for (const auto& [at, ids] : ids_by_pool_)
+    if (const auto& pool = pools_[at]; pool.has_budget() && ids.size() > 1) {
+      out.be16(ids.front().bucket);
+      out.u8(static_cast<uint8_t>(pool.policy()));
+      out.u8(pool.wants_ranking() ? 1 : 0);
+      protocol::write_offer(out, pool.offer_for_peers());
+    }
+  return offers;
+}
+
+void budget_board::hear_offers(node_id from, std::optional<std::string> offers, duration until) {
+  std::lock_guard lock{mutex_};
+  auto is_news = heard_.count(from) == 0 || heard_[from].encoded != offers;
+  heard_[from] = {std::move(offers), until};
+  if (is_news)
+    pass_on_offers();
+}
+
+void budget_board::pass_on_offers() {
+  auto can_rank = std::all_of(heard_.begin(), heard_.end(), [](const auto& x) { return x.second.encoded.has_value(); });
+  std::vector<protocol::peer_victims> by_pool(pools_.size(), {{}, false, can_rank});
+  for (const auto& [peer, heard] : heard_) {
+    auto encoded = heard.encoded.value_or("");
+    for (protocol::byte_reader in{encoded}; in.ok() && in.left() > 0;) {
+      auto pool = pool_of(in.be16());
+      auto policy = protocol::eviction_policy{in.u8()};
+      auto wants_ranking = in.u8() != 0;
+      auto offer = protocol::read_offer(in);
+      if (!in.ok() || !pool || pools_[*pool].policy() != policy)
+        continue;
+      auto& all = by_pool[*pool];
+      all.wants_ranking = all.wants_ranking || wants_ranking;
+      all.steps.insert(all.steps.end(), offer.begin(), offer.end());
+    }
+  }
+  for (size_t i = 0; i < pools_.size(); ++i)
+    pools_[i].set_peers(std::move(by_pool[i]));
 }
 
 // On the wire, for each partition: be16 bucket, be16 partition, varint bytes, varint bytes that cannot be evicted.

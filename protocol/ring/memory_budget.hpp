@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <limits>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -37,11 +38,9 @@ std::optional<eviction_policy> policy_named(std::string_view word);
 /// All names, separated by commas.
 std::string policy_names();
 
-/// A primary's next victims, for comparison with those of the bucket's other partitions.
-struct victim_offer {
-  std::pair<float, uint64_t> rank{}; ///< The lowest goes first.
-  uint64_t bytes = 0;                ///< About an eighth of the keys, and at least one. 0: there is no victim.
-};
+/// A count of uses, and a time or a deadline. The key with the lowest rank is evicted first.
+using victim_rank = std::pair<float, uint64_t>;
+constexpr victim_rank highest_victim_rank{std::numeric_limits<float>::max(), UINT64_MAX};
 
 /// One partition's share of a budget, in the unit of partition_counts::bytes.
 struct partition_budget {
@@ -50,7 +49,9 @@ struct partition_budget {
   /// partitions can make room, and is 0 if they leave none.
   uint64_t refusal_bytes = 0;
   eviction_policy policy = eviction_policy::noeviction; ///< Also set without a budget, for OBJECT FREQ.
-  bool is_ranked = false;                               ///< The share depends on the victim_offer.
+  /// Keys above this rank stay, because other partitions have colder ones. Nothing: the budget is not ranked.
+  std::optional<victim_rank> cutoff{};
+  bool is_urgent = false; ///< A ranked budget is so far exceeded that eviction should not wait for a write or a tick.
 
   /// True if a partition of this size refuses writes when it has nothing to evict.
   bool refuses(uint64_t size) const { return bytes != 0 && (refusal_bytes == 0 || size > refusal_bytes); }

@@ -42,8 +42,9 @@ partition_use partition_use::of(uint64_t bytes, uint64_t keys, uint64_t expiring
 budget_pool::budget_pool(uint64_t bytes, eviction_policy policy, bool is_hashed, size_t width)
     : bytes_(std::min(bytes, pool_bytes_max)), policy_(policy), is_hashed_(is_hashed), width_(width) {}
 
-size_t budget_pool::add(partition_use use, role here) {
-  replace(parts_.emplace_back(part{{}, here}), use);
+size_t budget_pool::add(partition_use use, role here, bucket_id bucket) {
+  replace(parts_.emplace_back(part{{}, here, bucket}), use);
+  lowest_used_ = used_;
   return parts_.size() - 1;
 }
 
@@ -57,57 +58,81 @@ void budget_pool::replace(part& x, partition_use use) {
 void budget_pool::update(size_t index, partition_use use) {
   constexpr uint64_t steps = 64;
   replace(parts_[index], use);
-  if (changed_ > bytes_ / steps || (!is_ranked_ && is_outsized(parts_[index])))
+  lowest_used_ = std::min(lowest_used_, used_);
+  if (changed_ > bytes_ / steps || (!wants_ranking_ && needs_ranking(parts_[index])))
     rebalance();
 }
 
 void budget_pool::set_offer(size_t index, victim_offer offer) {
-  changed_ += std::exchange(parts_[index].offer, offer).rank != offer.rank ? 1 : 0;
+  auto& x = parts_[index];
+  if (x.here != role::primary || (offer.empty() && x.offer.empty()))
+    return;
+  if (cutoff_)
+    cold_ = room_left(cold_ + bytes_up_to(offer, *cutoff_), bytes_up_to(x.offer, *cutoff_));
+  x.offer = std::move(offer);
+  ++changed_;
+  if (cutoff_ && cold_ <= wanted_ / 2)
+    rebalance();
 }
 
-/// The effective number of partitions that hold the data. Empty and nearly empty dbs add next to nothing.
-size_t budget_pool::count_filled() const {
-  auto squared = [](uint64_t bytes) { return static_cast<double>(bytes) * static_cast<double>(bytes); };
-  double squares = 1;
+void budget_pool::set_peers(peer_victims peers) {
+  peers_ = std::move(peers);
+  ++changed_;
+}
+
+/// The first step is large, because this node evicts more before its next heartbeat. With a small one, two nodes would
+/// each wait for victims that the other no longer has.
+victim_offer budget_pool::offer_for_peers() const {
+  constexpr uint64_t parts = 8;
+  std::vector<offer_step> steps;
   for (const auto& x : parts_)
-    squares += squared(x.use.bytes);
-  return static_cast<size_t>(squared(used_) / squares);
+    steps.insert(steps.end(), x.offer.begin(), x.offer.end());
+  return condense_offer(std::move(steps), parts);
 }
 
-/// One db may fill the whole budget without being skewed.
-bool budget_pool::is_outsized(const part& x) const {
-  auto half_share = [this](size_t among) { return bytes_ / std::min(among, parts_.size()) / 2; };
-  return is_hashed_ &&
-         (x.use.evictable_bytes > 3 * half_share(width_) || x.offer.bytes > half_share(std::max(width_, filled_)));
+/// A level ignores the ranks in other buckets, and cannot hold a value or a hash tag that is larger than itself.
+bool budget_pool::needs_ranking(const part& x) const {
+  if (x.use.evictable_bytes == 0)
+    return false;
+  auto half_share = room_left(bytes_, unevictable_) / std::min(width_, parts_.size()) / 2;
+  auto has_large_victim = !x.offer.empty() && x.offer[0].rank != victim_rank{} && x.offer[0].bytes > half_share;
+  return x.bucket != first_evictable_ || (is_hashed_ && (x.use.evictable_bytes > 3 * half_share || has_large_victim));
 }
 
 uint64_t budget_pool::excess() const { return room_left(used_ + unreported_, bytes_); }
 
-/// A node ranks only the partitions that it leads. It evicts nothing while those are smaller than the others.
+/// Offers are estimates, so a cutoff covers only half of the excess. A margin makes it last for some writes.
 void budget_pool::choose_cutoff() {
-  constexpr double tolerance = 0.95, margin = 1.0 / 32; // The margin lasts until the next rebalance().
-  std::vector<victim_offer> offers;
-  double all = 0, led = 0;
-  for (const auto& x : parts_) {
-    all += static_cast<double>(x.use.evictable_bytes);
-    if (x.here == role::primary) {
-      led += static_cast<double>(x.use.evictable_bytes);
-      offers.push_back(x.offer);
+  constexpr uint64_t margin_parts = 64;
+  std::vector<std::pair<offer_step, size_t>> steps;
+  uint64_t offered = 0;
+  for (size_t i = 0; i <= parts_.size(); ++i)
+    for (const auto& step : i < parts_.size() ? parts_[i].offer : peers_.steps) {
+      steps.emplace_back(step, i);
+      offered += step.bytes;
     }
+  std::sort(steps.begin(), steps.end(), [](const auto& a, const auto& b) { return a.first.rank < b.first.rank; });
+  wanted_ = std::min(offered, 1 + excess() / 2 + offered / margin_parts);
+  cutoff_ = victim_rank{};
+  marginal_ = SIZE_MAX;
+  cold_ = 0;
+  auto next = steps.begin();
+  for (; next != steps.end() && (cold_ < wanted_ || next->first.rank == cutoff_); ++next) {
+    cold_ += next->first.bytes;
+    cutoff_ = next->first.rank;
+    marginal_ = next->second;
   }
-  if (led * static_cast<double>(parts_.size()) <= tolerance * all * static_cast<double>(offers.size()))
-    return;
-  std::sort(offers.begin(), offers.end(), [](const auto& a, const auto& b) { return a.rank < b.rank; });
-  auto wanted = led * (static_cast<double>(excess()) / all + margin);
-  for (auto x = offers.begin(); x != offers.end() && wanted > 0; ++x) {
-    cutoff_ = *x;
-    wanted -= static_cast<double>(x->bytes);
-  }
+  next = std::find_if(next, steps.end(), [this](const auto& x) { return x.second != marginal_; });
+  marginal_cutoff_ = next != steps.end() ? next->first.rank : highest_victim_rank;
 }
 
-bool budget_pool::is_coldest(size_t index) const {
-  const auto& offer = parts_[index].offer;
-  return cutoff_ && excess() > 0 && offer.bytes > 0 && offer.rank <= cutoff_->rank;
+std::optional<victim_rank> budget_pool::cutoff_of(size_t index) const {
+  return cutoff_ && index == marginal_ ? marginal_cutoff_ : cutoff_;
+}
+
+uint64_t budget_pool::cold_bytes_of(size_t index) const {
+  auto cutoff = cutoff_of(index);
+  return cutoff ? bytes_up_to(parts_[index].offer, *cutoff) : 0;
 }
 
 /// A small cache can fill between two heartbeats. So a remote partition counts as no smaller than most local ones.
@@ -128,9 +153,10 @@ void budget_pool::rebalance() {
   if (std::exchange(changed_, 0) == 0 || !has_budget() || parts_.size() == 1)
     return;
   auto least = least_remote_use();
-  filled_ = count_filled();
-  is_ranked_ = std::any_of(parts_.begin(), parts_.end(), [this](const part& x) { return is_outsized(x); });
-  auto room = limit();
+  auto first = std::find_if(parts_.begin(), parts_.end(), [](const part& x) { return x.use.evictable_bytes > 0; });
+  first_evictable_ = first != parts_.end() ? std::optional{first->bucket} : std::nullopt;
+  wants_ranking_ = std::any_of(first, parts_.end(), [this](const part& x) { return needs_ranking(x); });
+  auto room = bytes_;
   std::vector<uint64_t> evictable;
   evictable.reserve(parts_.size());
   unreported_ = 0;
@@ -142,7 +168,7 @@ void budget_pool::rebalance() {
   }
   level_ = common_level(std::move(evictable), room);
   cutoff_.reset();
-  if (is_ranked_)
+  if (peers_.can_rank && (wants_ranking_ || peers_.wants_ranking))
     choose_cutoff();
 }
 
@@ -150,13 +176,12 @@ partition_budget budget_pool::share_of(size_t index) const {
   if (bytes_ < used_memory_min)
     return {bytes_, 0, policy_};
   auto own = parts_[index].use;
-  auto left = room_left(limit(), used_ + unreported_ - own.bytes);
+  auto left = room_left(bytes_, used_ + unreported_ - own.bytes);
   auto refusal =
       policy_ == eviction_policy::noeviction ? left : room_left(bytes_, unevictable_ - bytes_if_unevictable(own));
-  auto share = std::min(std::max(left, own.kept_bytes() + level_), refusal);
-  if (is_coldest(index))
-    share = std::min(share, room_left(own.bytes, std::min(excess(), parts_[index].offer.bytes)));
-  return {std::max<uint64_t>(share, 1), refusal, policy_, is_ranked_};
+  auto kept = cutoff_ ? room_left(own.bytes, cold_bytes_of(index)) : own.kept_bytes() + level_;
+  auto share = std::min(std::max(left, kept), refusal);
+  return {std::max<uint64_t>(share, 1), refusal, policy_, cutoff_of(index), is_urgent()};
 }
 
 } // namespace crema::protocol

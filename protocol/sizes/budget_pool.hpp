@@ -1,15 +1,16 @@
 // Shares one budget among the partitions of a bucket, or among the dbs of `crema serve`. A partition may use whatever
-// the others leave. When the budget is exceeded, the largest ones shrink to a common level (max-min fairness).
+// the others leave. When the budget is exceeded, there are two ways to make room:
 //
-// A level cannot hold a value that is larger than itself. So while a hashed bucket has large values or skewed
-// partitions, it is *ranked*: the partitions with the coldest victims evict, and the level applies only a 32nd above
-// the budget.
+//   ranked    The offers of all primaries give a cutoff rank, and only keys up to it are evicted.
+//   levelled  The largest partitions shrink to a common level. That is cheaper, and as good while all victims are small
+//             and spread evenly over one bucket. Releases without offers do the same.
 //
-// Invariants: no partition evicts or refuses while the sum is within the budget. After rebalance(), the sum is within
-// the budget, or that limit, once every partition is within its share.
+// Invariants: no partition evicts or refuses while the sum is within the budget. Above it, after rebalance(), some
+// partition exceeds its share, unless there is no victim or a peer has the coldest ones.
 #pragma once
 
-#include "protocol/ring/memory_budget.hpp"
+#include "base/types.hpp"
+#include "protocol/sizes/victim_offer.hpp"
 
 #include <cstddef>
 #include <vector>
@@ -24,8 +25,12 @@ struct partition_use {
   uint64_t kept_bytes() const { return bytes - evictable_bytes; }
 };
 
-/// Some partition of a ranked pool is certain to evict above this size.
-constexpr uint64_t ranked_limit(uint64_t budget) { return budget + budget / 32; }
+/// The victims on all other nodes, as of their last heartbeats.
+struct peer_victims {
+  std::vector<offer_step> steps;
+  bool wants_ranking = false; ///< Some peer does.
+  bool can_rank = true;       ///< All peers can.
+};
 
 class budget_pool {
 public:
@@ -37,20 +42,26 @@ public:
   enum class role : uint8_t { remote, backup, primary };
 
   /// @returns the index of the partition.
-  size_t add(partition_use use, role here);
+  size_t add(partition_use use, role here, bucket_id bucket = 0);
   /// Takes constant time, except for a rebalance() whenever a 64th of the budget has changed.
   void update(size_t index, partition_use use);
   void set_offer(size_t index, victim_offer offer);
-  /// Computes the level again, if anything has changed.
+  void set_peers(peer_victims peers);
+  /// Computes the level and the cutoff again, if anything has changed.
   void rebalance();
 
   partition_budget share_of(size_t index) const;
   partition_use use_of(size_t index) const { return parts_[index].use; }
   bool is_local(size_t index) const { return parts_[index].here != role::remote; }
-  /// True if the partition has to evict for the others.
-  bool is_coldest(size_t index) const;
-  /// True if the coldest partitions should not wait for their next write or tick.
-  bool is_urgent() const { return is_ranked_ && excess() > bytes_ / 128; }
+  const victim_offer& offer_of(size_t index) const { return parts_[index].offer; }
+  victim_offer offer_for_peers() const;
+  bool wants_ranking() const { return wants_ranking_; }
+  /// True if the partition has keys up to the cutoff.
+  bool is_cold(size_t index) const { return cold_bytes_of(index) > 0; }
+  /// True if the cold partitions should not wait for their next write or tick.
+  bool is_urgent() const { return cutoff_ && wanted_ > 0 && excess() > bytes_ / 128; }
+  /// True if writes should wait for the cold partitions. They go on while a lowered budget is being reached.
+  bool holds_writes() const { return is_urgent() && used_ > std::max(bytes_, lowest_used_) + bytes_ / 32; }
   uint64_t used_bytes() const { return used_; }
   bool has_budget() const { return bytes_ != 0; }
   eviction_policy policy() const { return policy_; }
@@ -59,24 +70,30 @@ private:
   struct part {
     partition_use use;
     role here = role::remote;
+    bucket_id bucket = 0;
     victim_offer offer{};
   };
 
   void replace(part& x, partition_use use);
   partition_use least_remote_use() const;
-  size_t count_filled() const;
-  bool is_outsized(const part& x) const;
-  uint64_t limit() const { return is_ranked_ ? ranked_limit(bytes_) : bytes_; }
+  bool needs_ranking(const part& x) const;
+  std::optional<victim_rank> cutoff_of(size_t index) const;
+  uint64_t cold_bytes_of(size_t index) const;
   uint64_t excess() const;
   void choose_cutoff();
 
   uint64_t bytes_;
   eviction_policy policy_;
-  bool is_hashed_, is_ranked_ = false;
-  size_t width_, filled_ = 0;          // See count_filled().
-  std::optional<victim_offer> cutoff_; // The warmest offer that is taken.
+  bool is_hashed_, wants_ranking_ = false;
+  size_t width_;
   std::vector<part> parts_;
-  uint64_t used_ = 0;
+  peer_victims peers_;
+  std::optional<bucket_id> first_evictable_; // The first bucket that has victims.
+  std::optional<victim_rank> cutoff_;        // Nothing: the pool is levelled.
+  size_t marginal_ = SIZE_MAX;               // The partition whose step is the cutoff.
+  victim_rank marginal_cutoff_{};            // That partition may go on to the next step of any other.
+  uint64_t wanted_ = 0, cold_ = 0;           // The bytes that the cutoff was chosen for, and those still up to it.
+  uint64_t used_ = 0, lowest_used_ = 0;
   uint64_t unevictable_ = 0; // The bytes of the partitions that can evict nothing.
   uint64_t unreported_ = 0;  // The assumed growth of remote partitions.
   uint64_t level_ = 0;       // The evictable bytes that any partition may keep.

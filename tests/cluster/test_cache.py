@@ -266,7 +266,7 @@ class Settings(CacheCase):
         self.assertEqual(third.call("CONFIG", "SET", "maxmemory-policy", "allkeys-lru"), "OK")
         self.fill(third, "key", 300)
         self.wait_within(third)
-        self.assertAlmostEqual(second.call("DBSIZE"), third.call("DBSIZE"), delta=20)
+        self.assertLess(second.call("DBSIZE"), 20)
 
         self.assertEqual([first.call("FLUSHALL"), first.call("CONFIG", "SET", "maxmemory", 1)], ["OK", "OK"])
         self.assert_error(first.call("SET", "k", 1), "OOM")

@@ -26,12 +26,14 @@ TEST(LargeWrite, WaitsOnlyBrieflyForPartitionsThatDoNotEvict) {
       healthy_key = key;
     }
   }
+  w.run(seconds{1});  // Heartbeats bring its offer.
   w.crash_process(2); // Its partitions keep their sizes.
   topology_order lower;
   lower.what = topology_order::kind::users;
   lower.users.push_back({protocol::bucket_setting(0, protocol::setting::maxmemory), "", "200000", true});
   w.order(0, lower);
   ASSERT_EQ(w.newest_ring().buckets.front().maxmemory, 200'000U);
+  ASSERT_EQ(w.reply_to(0, {"SET", healthy_key, value}), "OK"); // Only further growth is held back.
   auto reply = w.ask(0, {"SET", healthy_key, value});
   w.run(std::chrono::milliseconds{500});
   EXPECT_EQ(*reply, "") << "It first waits for the eviction.";

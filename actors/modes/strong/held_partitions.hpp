@@ -20,18 +20,18 @@ struct held_partition {
   protocol::strong::primary* primary() const { return partition->leading(); }
   bool has_blocked_clients() const { return primary() != nullptr && primary()->has_waiters(); }
   /// Tells the node the size of the partition, and takes its present share of the budget.
-  void report_size(const node_env& env, bool with_offer = true) {
+  void report_size(const node_env& env, bool is_tick = true) {
     std::optional<budget_board::replica_size> size;
     if (auto counts = partition->counts())
       size = budget_board::replica_size{counts->bytes, counts->keys, counts->expiring};
-    if (size && with_offer && primary() != nullptr && primary()->open().victims)
-      size->offer = primary()->open().victims->preview(size->keys, size->bytes);
-    partition->settings().budget = env.shared.write().budgets.report(id, size);
+    if (size)
+      size->offer = primary() != nullptr ? primary()->next_offer(is_tick) : protocol::victim_offer{};
+    partition->settings().budget = env.shared.write().budgets.report(id, std::move(size));
   }
   /// The same between ticks, when a partition without a budget pays nothing.
   void follow_budget(const node_env& env) {
     if (partition->settings().budget.bytes != 0)
-      report_size(env, partition->settings().budget.is_ranked);
+      report_size(env, false);
   }
   protocol::strong::log_leader::send_fn sender(shard_context context) const {
     return [context, this](node_id to, const protocol::strong::log_message& m) {

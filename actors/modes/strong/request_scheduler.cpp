@@ -8,8 +8,6 @@
 #include "protocol/modes/strong/primary/internal_commands.hpp"
 #include "protocol/modes/strong/script_digests.hpp"
 #include "protocol/ring/script_times.hpp"
-#include "protocol/sizes/bucket_budget.hpp"
-#include "protocol/sizes/large_writes.hpp"
 #include "storage/cached_store.hpp"
 
 #include <fmt/format.h>
@@ -65,15 +63,10 @@ std::optional<size_t> resolve_scripts(protocol::strong::request& what, const rep
 /// A request that uses locks does not wait, because they may be on the keys that have to be evicted.
 bool waits_for_other_partitions(const protocol::strong::waiting_request& request, held_partition& x,
                                 const shard_context& context) {
-  const auto& ring = context.ring();
-  const auto* bucket = x.partition->settings().budget.is_ranked ? ring.find_bucket(x.id.bucket) : nullptr;
-  if (bucket == nullptr || request.uses_locks)
-    return false;
-  auto budget = protocol::budget_of(*bucket, ring.settings).bytes;
-  return protocol::is_large_write(request.bytes, budget, ring.partitions()) &&
-         protocol::holds_large_writes(context.env().shared->budgets.used_bytes(bucket->id), budget) &&
-         context.env().own_time() < request.received + protocol::large_write_wait_max &&
-         !read_only(request.command.what);
+  constexpr std::chrono::seconds wait_max{1}; // The partitions that have to evict may be unavailable.
+  return x.partition->settings().budget.is_urgent && !request.uses_locks &&
+         context.env().shared->budgets.holds_writes(x.id.bucket) &&
+         context.env().own_time() < request.received + wait_max && !read_only(request.command.what);
 }
 
 /// Advances `last` to the next key of a map that is not empty, and starts again after the last one.

@@ -85,12 +85,20 @@ held_partition& strong_rules::add(vnode_id id, std::string_view saved, bool has_
 void strong_rules::load(vnode_id id, const protocol::vnode_record& record, const protocol::dot_clock& logged) {
   auto& x = add(id, record.copied, false, logged);
   x.on_disk = true;
+  x.store.load_uses(x.partition->uses());
   if (record.self != context_.self() &&
       context_.ring().find_bucket(id.bucket)->durability !=
           durability::fsync) { // A node takes a new replica id after a crash of its machine.
     x.store.keep_writer(record.self);
     x.partition->doubt();
   }
+}
+
+/// The use tables are not worth the reserve of a full disk.
+void strong_rules::close() {
+  if (context_.env().shared->disks.own() < protocol::disk_level::full)
+    for (auto& [id, x] : held_.all)
+      x->store.save_uses(x->partition->uses());
 }
 
 void strong_rules::cancel_for(const protocol::ring& next) {
@@ -198,7 +206,7 @@ void strong_rules::expect(const replica_op& op) const {
 
 std::optional<lease_instant> strong_rules::flush_due() const {
   auto due = held_.busy.empty() ? std::nullopt : held_.pace.waits_until();
-  for (auto poll : {requests_.poll_due(), announcer_.poll_due()})
+  for (auto poll : {requests_.poll_due(), announcer_.poll_due(), eviction_polls_.due()})
     if (poll && (!due || poll < due))
       due = poll;
   return due;
@@ -248,17 +256,17 @@ void strong_rules::note_chores(held_partition& x) {
     x.partition->copy().has_flush_mark() ? chores_.push_front(x.id) : chores_.push_back(x.id);
 }
 
-/// These chores go before those of the partitions that have grown, which then keep their new keys.
-void strong_rules::note_urgent_evictions() {
-  std::set<bucket_id> ranked;
+void strong_rules::note_urgent_evictions(bool is_poll) {
+  auto is_urgent = false;
   for (auto* x : held_.busy) {
     x->follow_budget(context_.env());
-    if (x->partition->settings().budget.is_ranked)
-      ranked.insert(x->id.bucket);
+    is_urgent = is_urgent || x->partition->settings().budget.is_urgent;
   }
-  if (ranked.empty())
+  if (is_urgent)
+    eviction_polls_.on_urgent(context_.env().own_time());
+  else if (!is_poll)
     return;
-  for (auto id : context_.env().shared.write().budgets.urgent_partitions(ranked))
+  for (auto id : context_.env().shared->budgets.urgent_partitions())
     if (auto* x = held_.find(id)) {
       x->follow_budget(context_.env());
       note_chores(*x);
@@ -352,12 +360,16 @@ protocol::roles_by_vnode strong_rules::on_time(bool leaves) {
     return wanted;
   auto wall = wall_time_of(env);
   follow_settings();
-  env.shared.write().budgets.on_tick();
+  env.shared.write().budgets.on_tick(now.time_since_epoch());
   for (auto& [id, x] : held_.all) {
     x->report_size(env);
+    if (x->partition->settings().budget.is_urgent)
+      eviction_polls_.on_urgent(now);
     auto is_paused = requests_.is_paused(id);
     if (!is_paused)
       x->partition->clean(wall);
+    if (x->partition->is_busy()) // The next partition must not evict for the same excess.
+      x->follow_budget(env);
     if (auto* primary = x->primary()) {
       primary->serve_waiters(wall, now, !is_paused);
       requests_.release_attempts(*x);
@@ -379,15 +391,16 @@ protocol::roles_by_vnode strong_rules::on_time(bool leaves) {
 
 void strong_rules::answer(const answer_fn& answer) {
   requests_.on_flush(answer);
+  auto is_poll = eviction_polls_.due() && eviction_polls_.take(context_.env().own_time());
   if (context_.is_between_slices())
     return;
   announcer_.on_flush(held_, answer);
+  note_urgent_evictions(is_poll);
   if (held_.busy.empty())
     return;
   auto now = context_.env().own_time();
   if (!round_is_under_way())
     held_.pace.on_ended(now);
-  note_urgent_evictions();
   for (auto* x : held_.busy) {
     if (auto* primary = x->primary(); primary != nullptr && !x->store.has_failed()) {
       publish_events(x->id, *primary);

@@ -4,6 +4,7 @@
 
 #include "actors/modes/strong/catch_up_sender.hpp"
 #include "actors/modes/strong/change_announcer.hpp"
+#include "actors/modes/strong/eviction_polls.hpp"
 #include "actors/modes/strong/request_scheduler.hpp"
 
 namespace crema {
@@ -28,6 +29,7 @@ public:
   own_partitions* partitions() override { return this; }
 
   void load(vnode_id id, const protocol::vnode_record& record, const protocol::dot_clock& logged) override;
+  void close() override;
   bool has_sliced() const override { return requests_.has_sliced(); }
   void cancel_for(const protocol::ring& next) override;
   void on_ring() override;
@@ -54,7 +56,7 @@ private:
   bool round_is_under_way() const;
   void follow_settings();
   void note_chores(held_partition& x);
-  void note_urgent_evictions();
+  void note_urgent_evictions(bool is_poll);
   void publish_events(vnode_id id, protocol::strong::primary& primary);
   held_partition& add(vnode_id id, std::string_view saved, bool has_all, const protocol::dot_clock& logged);
   void place_new_disks();
@@ -69,6 +71,7 @@ private:
   held_partitions held_;
   catch_up_sender catch_ups_{context_, held_};
   std::deque<vnode_id> chores_; // The partitions that wait for a step of their chores, each once.
+  eviction_polls eviction_polls_;
   change_announcer announcer_{context_};
   lease_instant round_{};             // When something was collected last.
   bool named_ = false;                // The ring means this node with the disk that it has.

@@ -174,6 +174,28 @@ void strong_store::save(const std::string& state) {
   batch().save_record(id_, protocol::encode(record));
 }
 
+std::string strong_store::name_of_uses(size_t piece) const {
+  return "uses/" + std::to_string(id_.bucket) + "/" + std::to_string(id_.partition) + "/" + std::to_string(piece);
+}
+
+void strong_store::save_uses(protocol::strong::shared_uses& uses) {
+  constexpr protocol::tunable<size_t> piece_rows{8192, 1, 20};
+  for (size_t row = 0, piece = 0; row < uses.table().rows(); row += piece_rows())
+    if (auto entries = uses.encode_rows(row, piece_rows()); !entries.empty())
+      batch().put_meta(name_of_uses(piece++), entries);
+}
+
+void strong_store::load_uses(protocol::strong::shared_uses& uses) {
+  for (size_t piece = 0;; ++piece) {
+    auto stored = context_.store().get_meta(name_of_uses(piece));
+    check(stored.what);
+    if (!stored.object || stored.object->empty())
+      return;
+    uses.merge_rows(*stored.object);
+    context_.batch().put_meta(name_of_uses(piece), {});
+  }
+}
+
 void strong_store::drop() {
   protocol::vnode_record record;
   record.role = protocol::vnode_role::none;

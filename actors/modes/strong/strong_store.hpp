@@ -3,6 +3,7 @@
 #pragma once
 
 #include "actors/replica/partition_rules.hpp"
+#include "protocol/modes/strong/eviction/shared_uses.hpp"
 #include "protocol/modes/strong/log/log_store.hpp"
 
 namespace crema {
@@ -48,6 +49,10 @@ public:
   /// Applies to the next read() or scan() alone, because a request can be interrupted only at some of its reads.
   void on_next_read(if_cold choice) { next_read_ = choice; }
   void set_primary(bool is_primary) { is_primary_ = is_primary; }
+  /// Stores the use table for the next start.
+  void save_uses(protocol::strong::shared_uses& uses);
+  /// Also removes the stored table. After a later crash, it would make rewritten keys look old.
+  void load_uses(protocol::strong::shared_uses& uses);
   /// The partition leaves this node.
   void drop();
   /// What could not be read looks like nothing. So nobody may be told anything more; the node stops at its next flush.
@@ -60,6 +65,7 @@ private:
   storage::store::key_ref locate(std::string_view name) const;
   void scan_keys(const std::string& after, scan_series* series,
                  const std::function<bool(std::string_view, std::string_view)>& visit);
+  std::string name_of_uses(size_t piece) const;
   storage::write_batch& batch();
   void check(const storage::status& what);
 

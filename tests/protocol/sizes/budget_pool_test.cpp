@@ -53,32 +53,54 @@ TEST(BudgetPool, RemotePartitionsOfAHashedBucketAreTakenToGrowToo) {
   EXPECT_EQ(pool.share_of(0).bytes, 100U);
 }
 
-TEST(BudgetPool, TheColdestPartitionMakesRoomForALargeValueUpToALimit) {
+TEST(BudgetPool, TheColdestPartitionsMakeRoomForALargeValue) {
   budget_pool pool{6400, eviction_policy::allkeys_lru, true};
   for (uint64_t i = 0; i < 64; ++i)
-    pool.set_offer(pool.add({90, 90}, role::primary), {{0.0F, i}, 10});
+    pool.set_offer(pool.add({90, 90}, role::primary), {{{0.0F, i}, 10}, {{0.0F, 100 + i}, 80}});
+  pool.rebalance();
+  EXPECT_FALSE(pool.share_of(0).cutoff);
   pool.update(63, {800, 800});
-  EXPECT_GE(pool.share_of(63).bytes, 800U);
+  EXPECT_EQ(pool.share_of(63).bytes, 800U);
   EXPECT_EQ(pool.share_of(0).bytes, 80U);
+  EXPECT_FALSE(pool.holds_writes());
   pool.update(63, {2000, 2000});
-  EXPECT_EQ(pool.share_of(63).bytes, 6600U - 63 * 90);
+  EXPECT_TRUE(pool.holds_writes());
 }
 
-TEST(BudgetPool, ShardedDbsAreRankedOnlyForValuesThatAreLargeAmongTheFilledOnes) {
-  auto is_ranked = [](uint64_t filled_dbs, uint64_t value_bytes) {
-    budget_pool pool{3'200'000, eviction_policy::allkeys_lru, true, 32};
-    for (uint64_t i = 0; i < 512; ++i) {
-      auto bytes = i / 32 < filled_dbs ? 100'000 / filled_dbs : 50;
-      pool.add({bytes, bytes}, budget_pool::role::primary);
-    }
-    pool.set_offer(0, {{}, value_bytes});
+/// Db 0 is larger than db 1, and has newer keys.
+budget_pool two_dbs(role second) {
+  budget_pool pool{1000, eviction_policy::allkeys_lru, false};
+  pool.set_offer(pool.add({800, 800}, role::primary, 0), {{{0.0F, 9}, 800}});
+  pool.set_offer(pool.add({300, 300}, second, 1), {{{0.0F, 1}, 300}});
+  pool.rebalance();
+  return pool;
+}
+
+TEST(BudgetPool, TheDbWithTheColdestKeysEvicts) {
+  auto pool = two_dbs(role::primary);
+  EXPECT_EQ(pool.share_of(0).bytes, 800U);
+  EXPECT_EQ(pool.share_of(1).bytes, 200U);
+  EXPECT_FALSE(pool.holds_writes()); // The budget was lowered.
+  pool.set_offer(1, {{{0.0F, 10}, 300}});
+  EXPECT_EQ(pool.share_of(0).bytes, 700U);
+  EXPECT_EQ(pool.share_of(1).bytes, 300U);
+}
+
+TEST(BudgetPool, ANodeLeavesEvictionToAColderPeerUnlessThatIsSilentOrOld) {
+  std::string sent;
+  byte_writer out{sent};
+  write_offer(out, {{{0.0F, 1}, 300}});
+  byte_reader in{sent};
+  auto offer = read_offer(in);
+  auto share_with = [](peer_victims peers) {
+    auto pool = two_dbs(role::backup);
+    pool.set_peers(std::move(peers));
     pool.rebalance();
-    return pool.share_of(0).is_ranked;
+    return pool.share_of(0).bytes;
   };
-  EXPECT_FALSE(is_ranked(1, 20'000));
-  EXPECT_TRUE(is_ranked(1, 60'000));
-  EXPECT_FALSE(is_ranked(16, 1000));
-  EXPECT_TRUE(is_ranked(16, 5000));
+  EXPECT_EQ(share_with({offer}), 800U);
+  EXPECT_EQ(share_with({}), 700U);
+  EXPECT_EQ(share_with({offer, false, false}), 700U);
 }
 
 TEST(BudgetPool, SharesEvictTheExcessAndNoMore) {

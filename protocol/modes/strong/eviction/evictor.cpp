@@ -72,7 +72,8 @@ bool evictor::holds_writes() const {
 bool evictor::has_chores(position committed) const {
   if (!is_enforced())
     return false;
-  auto is_urgent = holds_writes() || (size() > budget().bytes + slack_of(budget()) && can_free());
+  auto slack = budget().is_urgent ? 0 : slack_of(budget());
+  auto is_urgent = holds_writes() || (size() > budget().bytes + slack && can_free());
   return wants_walk() || (is_urgent && shrunk_in_ <= committed && !keys_.open.pages().will_sweep());
 }
 
@@ -85,6 +86,7 @@ void evictor::follow_budget() {
   if (!pool || pool->policy() != budget().policy) {
     pool = std::make_unique<victim_pool>(keys_.replica.uses.table(), budget().policy);
     walk_ = {};
+    offer_ticks_left_ = 0;
   }
   pool->set_bytes_max(keys_.replica.memory_allowance(pool_bytes()));
   if (!lacks_candidates())
@@ -139,6 +141,28 @@ void evictor::do_chores(wall_time wall, position committed) {
   }
 }
 
+/// Reads do not renew an offer. They only make it too cold, which the next attempt to evict finds out.
+std::optional<victim_offer> evictor::next_offer(bool is_tick) {
+  constexpr tunable<size_t> ticks_max{8, 1, 20};
+  auto* pool = keys_.open.victims.get();
+  victim_offer offer;
+  if (!is_enforced() || !has_victims()) {
+    offer_ticks_left_ = 0;
+  } else if (pool == nullptr || pool->size() == 0 || pool->policy() != budget().policy ||
+             (lacks_candidates() && walk_.lags(*pool, keys_.replica.step_records()))) {
+    offer_ticks_left_ = 0;
+    offer.push_back({{}, size()}); // Keys that the walk has yet to find may be the coldest.
+  } else if (offer_ticks_left_ == 0 || pool->changes_since_preview() > pool->size() / (budget().cutoff ? 16 : 2)) {
+    offer_ticks_left_ = ticks_max();
+    offer = pool->preview(eligible_keys(), size() / eligible_keys());
+  } else {
+    offer_ticks_left_ -= is_tick ? 1 : 0;
+    return std::nullopt;
+  }
+  lowest_offered_ = offer.empty() ? highest_victim_rank : offer.front().rank;
+  return offer;
+}
+
 /// @param work_max counts keys and pages. @param may_wait for the disk.
 void evictor::shrink_to(uint64_t target, wall_time wall, size_t work_max, bool may_wait) {
   constexpr size_t expired_inline_max = 100;
@@ -163,14 +187,14 @@ void evictor::remove_expired(wall_time wall, size_t keys_max) {
   expiry_lags_ = sweep_expired(keys_.replica, &keys_, wall, keys_max) && keys_.open.keys().size() > changed;
 }
 
-std::optional<victim_pool::candidate> evictor::take_unlocked(uint64_t now_ms, uint64_t spared) {
+std::optional<victim_pool::candidate> evictor::take_unlocked(uint64_t spared) {
   constexpr size_t passed_max = 16;
   auto& pool = *keys_.open.victims;
   std::vector<victim_pool::candidate> locked;
-  auto victim = pool.take(now_ms, spared);
+  auto victim = pool.take(spared, cutoff());
   while (victim && keys_.locks.is_locked(victim->key)) {
     locked.push_back(std::move(*victim));
-    victim = locked.size() < passed_max ? pool.take(now_ms, spared) : std::nullopt;
+    victim = locked.size() < passed_max ? pool.take(spared, cutoff()) : std::nullopt;
   }
   has_locked_victims_ = !victim && !locked.empty();
   for (auto& x : locked)
@@ -182,10 +206,11 @@ bool evictor::evict_one(uint64_t now_ms, bool may_wait) {
   auto& replica = keys_.replica;
   auto* pool = keys_.open.victims.get();
   auto is_partial = lacks_candidates();
-  if (pool == nullptr || (is_partial && walk_.lags(*pool, replica.step_records())))
+  if (pool == nullptr || !is_cold() || (is_partial && walk_.lags(*pool, replica.step_records())))
     return false;
-  auto victim = take_unlocked(now_ms, is_partial && !walk_.has_met_all() ? eligible_keys() / 2 : 0);
+  auto victim = take_unlocked(is_partial && !walk_.has_met_all() ? eligible_keys() / 2 : 0);
   if (!victim) {
+    offer_ticks_left_ = 0;
     if (!has_locked_victims_) // Otherwise the walk would find the same keys again and again.
       walk_.hurry(replica.step_records());
     return false;

@@ -4,6 +4,7 @@
 // Invariants:
 //   * An eviction is a logged removal between two requests. Statistics only choose the victim.
 //   * No key is evicted while garbage waits to be freed, or while the expiry sweep is behind.
+//   * No key is evicted while the partition's whole offer is above the cutoff of its budget.
 //   * A write is refused only if nothing can be freed. It waits while the partition is a twentieth of its budget above
 //     the lowest size since it last fitted. So writes go on while a lowered budget is being reached.
 #pragma once
@@ -40,6 +41,8 @@ public:
   bool has_chores(position committed) const;
   /// @pre the store has written every sealed entry.
   void do_chores(wall_time wall, position committed);
+  /// The ranks of the victims, for the other partitions of the budget. Nothing: the last offer stands.
+  std::optional<victim_offer> next_offer(bool is_tick);
 
 private:
   const partition_budget& budget() const { return keys_.replica.settings.budget; }
@@ -50,21 +53,25 @@ private:
   bool has_victims() const;
   /// Writes do not wait for locked victims, because the holders may wait for those writes.
   bool waits_for_locks() const { return has_locked_victims_ && !keys_.locks.empty(); }
+  victim_rank cutoff() const { return budget().cutoff.value_or(highest_victim_rank); }
+  bool is_cold() const { return lowest_offered_ <= cutoff(); }
   bool can_free() const {
-    return (has_victims() && !waits_for_locks()) || expiry_lags_ || keys_.open.pages().has_garbage();
+    return (has_victims() && is_cold() && !waits_for_locks()) || expiry_lags_ || keys_.open.pages().has_garbage();
   }
   bool wants_walk() const;
 
   void follow_budget();
   void shrink_to(uint64_t target, wall_time wall, size_t work_max, bool may_wait);
   void remove_expired(wall_time wall, size_t keys_max);
-  std::optional<victim_pool::candidate> take_unlocked(uint64_t now_ms, uint64_t spared);
+  std::optional<victim_pool::candidate> take_unlocked(uint64_t spared);
   bool evict_one(uint64_t now_ms, bool may_wait);
 
   primary_keys& keys_;
   victim_walk walk_;
   uint64_t lowest_size_ = UINT64_MAX; // Never below the budget.
   position swept_in_, shrunk_in_;     // The entries with the last sweep and the last step of the chores.
+  victim_rank lowest_offered_ = highest_victim_rank;
+  size_t offer_ticks_left_ = 0; // 0: the offer is outdated.
   bool expiry_lags_ = false, has_locked_victims_ = false;
 };
 

@@ -2,6 +2,8 @@
 //
 //   events   for each: u8 use_event | varint tag              `round` is the time of the last, in milliseconds
 //   entries  for each: varint tag | varint count in 256ths | varint time
+//
+// An orderly stop stores the entries in the same form.
 #include "protocol/modes/strong/eviction/shared_uses.hpp"
 
 #include "base/bytes.hpp"
@@ -66,15 +68,8 @@ void shared_uses::copy_to(node_id owner) {
 void shared_uses::send_rows(size_t rows_max, const log_leader::send_fn& send) {
   for (auto x = next_rows_.begin(); x != next_rows_.end();) {
     auto& next = x->second;
-    std::vector<key_usage> uses;
-    for (auto end = std::min(next + rows_max, table_.rows()); next < end; ++next)
-      table_.read_row(next, uses);
-    std::string entries;
-    byte_writer out{entries};
-    for (const auto& use : uses)
-      for (auto number : {uint64_t{use.tag}, static_cast<uint64_t>(use.count * count_fractions), use.time})
-        out.varint(number);
-    send(x->first, uses_message({}, std::move(entries)));
+    send(x->first, uses_message({}, encode_rows(next, rows_max)));
+    next += rows_max;
     x = next < table_.rows() ? std::next(x) : next_rows_.erase(x);
   }
 }
@@ -86,7 +81,23 @@ void shared_uses::on_message(const log_message& m) {
     auto what = static_cast<use_event>(in.u8());
     apply(what, static_cast<use_tag>(in.varint()), m.round);
   }
-  for (byte_reader in{m.keys[1]}; in.ok() && in.left() > 0;) {
+  merge_rows(m.keys[1]);
+}
+
+std::string shared_uses::encode_rows(size_t first, size_t count) const {
+  std::vector<key_usage> uses;
+  for (auto row = first; row < std::min(first + count, table_.rows()); ++row)
+    table_.read_row(row, uses);
+  std::string entries;
+  byte_writer out{entries};
+  for (const auto& use : uses)
+    for (auto number : {uint64_t{use.tag}, static_cast<uint64_t>(use.count * count_fractions), use.time})
+      out.varint(number);
+  return entries;
+}
+
+void shared_uses::merge_rows(std::string_view entries) {
+  for (byte_reader in{entries}; in.ok() && in.left() > 0;) {
     key_usage told{static_cast<use_tag>(in.varint()), static_cast<float>(in.varint()) / count_fractions, in.varint()};
     auto known = table_.find(told.tag).value_or(told);
     table_.set({told.tag, std::max(told.count, known.count), std::max(told.time, known.time)});

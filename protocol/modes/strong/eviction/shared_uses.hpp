@@ -28,6 +28,11 @@ public:
   void send_rows(size_t rows_max, const log_leader::send_fn& send);
   void on_message(const log_message& m);
 
+  /// The entries of these rows of the table, for another owner or for the next start.
+  std::string encode_rows(size_t first, size_t count) const;
+  /// Keeps the higher count and the later time of each entry.
+  void merge_rows(std::string_view entries);
+
   /// Any key may have been used until this time, because the bucket recorded no uses.
   uint64_t unrecorded_until_ms = 0;
 

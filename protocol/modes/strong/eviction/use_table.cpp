@@ -54,10 +54,27 @@ void use_table::note(use_tag tag, uint64_t now_ms) {
   if (repeats)
     returns_share_ += (static_cast<float>(x.is_evicted) - returns_share_) / static_cast<float>(3 * keys_);
   x = {tag, repeats ? usage_of(x).count + 1 : 1, last_time_, epoch_, 0};
-  if (repeats && ++repeats_ >= keys_ * 3 / 4 && evictions_ >= keys_ / 2) {
-    repeats_ = evictions_ = 0;
-    epoch_ = (epoch_ + 1) & epoch_mask;
-  }
+  if (repeats && ++repeats_ >= keys_ * 3 / 4 && evictions_ >= keys_ / 2)
+    end_epoch();
+}
+
+void use_table::end_epoch() {
+  repeats_ = evictions_ = epoch_seen_ms_ = 0;
+  epoch_ = (epoch_ + 1) & epoch_mask;
+  // Each slot is brought up to date before the epoch's number comes round again.
+  for (size_t i = epoch_ % (epoch_mask / 2); i < rows_.size(); i += epoch_mask / 2)
+    for (auto& x : rows_[i]) {
+      x.count = usage_of(x).count;
+      x.epoch = epoch_;
+    }
+}
+
+void use_table::age(uint64_t now_ms) {
+  constexpr uint64_t epoch_ms_max = 60'000;
+  if (epoch_seen_ms_ == 0)
+    epoch_seen_ms_ = now_ms;
+  else if (now_ms >= epoch_seen_ms_ + epoch_ms_max)
+    end_epoch();
 }
 
 void use_table::set(const key_usage& x) {

@@ -36,8 +36,10 @@ public:
   void forget(use_tag tag);
   /// The key loses a part of its count, so among equally used keys the stored ones stay.
   void on_evicted(use_tag tag);
+  /// Ends an epoch that has lasted a minute. Otherwise an idle db would outrank the others of its budget for ever.
+  void age(uint64_t now_ms);
   /// True while many repeated uses are of keys that had been evicted, as in a loop over more keys than fit.
-  bool thrashes() const { return returns_share_ > (by_frequency_ ? 0.33F : 0.5F); }
+  bool thrashes() const { return returns_share_ > 0.33F; }
   std::optional<key_usage> find(use_tag tag) const;
   void prefetch(use_tag tag) const;
 
@@ -59,12 +61,14 @@ private:
   key_usage usage_of(const slot& x) const;
   slot& slot_for(use_tag tag);
   void split_row();
+  void end_epoch();
 
   std::deque<row> rows_{1}; // Linear hashing (Litwin 1980), so no step moves the whole table.
   size_t mask_ = 0;         // The smallest 2^n - 1 that is at least the index of the last row.
   size_t rows_max_ = 1;
   uint64_t repeats_ = 0, evictions_ = 0, keys_ = 1, last_time_ = 0;
-  float returns_share_ = 0; // A moving average.
+  uint64_t epoch_seen_ms_ = 0; // The first age() of this epoch. 0: there was none.
+  float returns_share_ = 0;    // A moving average.
   uint16_t epoch_ = 0;
   bool by_frequency_ = false;
 };

@@ -23,6 +23,10 @@ constexpr bool is_lru(eviction_policy x) {
   return x == eviction_policy::allkeys_lru || x == eviction_policy::volatile_lru;
 }
 
+constexpr bool is_random_policy(eviction_policy x) {
+  return x == eviction_policy::allkeys_random || x == eviction_policy::volatile_random;
+}
+
 } // namespace
 
 uint64_t hash_of_key(std::string_view key) { return XXH3_64bits(key.data(), key.size()); }
@@ -38,6 +42,7 @@ uint32_t& victim_pool::link_to(use_tag tag, const Predicate& matches) {
 void victim_pool::offer(candidate x) {
   if (is_volatile(policy_) && x.expires_at == 0 && !planted(bug::persistent_key_evicted))
     return erase(x.key);
+  ++changes_;
   x.tag = static_cast<use_tag>(hash_of_key(x.key));
   if (policy_ == eviction_policy::volatile_ttl && !chosen_.empty() && rank_of(x) < chosen_.front().first) {
     chosen_.front() = {rank_of(x), x.tag};
@@ -85,6 +90,7 @@ victim_pool::candidate victim_pool::remove_at(size_t index) {
   }
   candidate removed = std::move(all_.back());
   all_.pop_back();
+  ++changes_;
   assert(bytes_ >= pooled_bytes(removed) && value_bytes_ >= removed.bytes);
   bytes_ -= pooled_bytes(removed);
   value_bytes_ -= removed.bytes;
@@ -96,19 +102,24 @@ key_usage victim_pool::usage_of(const candidate& x) const {
   return known.value_or(key_usage{x.tag, 0, x.written_ms * key_usage::ticks_per_ms});
 }
 
-/// Under LRU, repeated uses let a key stay a little longer than its last use alone would. While the cache thrashes,
-/// recency would evict each key just before its next use. Counts then decide, with a fixed bias so that some keys stay.
+/// The rank by which partitions are compared. Random policies use the time of the write: partitions whose keys get
+/// equally old lose them at the same rate.
+victim_pool::rank victim_pool::common_rank_of(const key_usage& use, uint64_t expires_at) const {
+  return {is_lfu(policy_) ? use.count : 0.0F, policy_ == eviction_policy::volatile_ttl ? expires_at : use.time};
+}
+
+/// Under a random policy, the cutoff only chooses the partition.
+bool victim_pool::is_within(rank cutoff, const key_usage& use, uint64_t expires_at) const {
+  return is_random_policy(policy_) || common_rank_of(use, expires_at) <= cutoff;
+}
+
+/// While an LFU cache thrashes, all counts are alike. A fixed bias then lets some keys stay.
 victim_pool::rank victim_pool::rank_of(const key_usage& use, uint64_t expires_at) const {
-  if (is_lfu(policy_) || thrashes_) {
-    auto bias = thrashes_ ? 1 + static_cast<float>(use.tag >> 24) / 128 : 1;
-    return {use.count * bias, use.time};
-  }
-  if (is_lru(policy_)) {
-    auto credit = std::clamp(use.count - 1, 0.0F, 7.0F) / 16;
-    return {0, use.time + static_cast<uint64_t>(credit * static_cast<float>(victim_age_))};
-  }
-  auto state = salt_ + use.tag;
-  return {0, policy_ == eviction_policy::volatile_ttl ? expires_at : next_split_mix(state)};
+  if (auto state = salt_ + use.tag; is_random_policy(policy_))
+    return {0, next_split_mix(state)};
+  auto order = common_rank_of(use, expires_at);
+  order.first *= thrashes_ ? 1 + static_cast<float>(use.tag >> 24) / 128 : 1;
+  return order;
 }
 
 /// An estimate of the rank that `count` entries of the table exceed. Nothing: ranks do not depend on the table.
@@ -125,14 +136,14 @@ std::optional<victim_pool::rank> victim_pool::rank_of_hottest(uint64_t count) {
 }
 
 /// Ranks an evenly spaced sample, and chooses its lowest part. The loops are apart so that their cache misses overlap.
-void victim_pool::choose(uint64_t now_ms, uint64_t spared) {
+void victim_pool::choose(uint64_t spared, rank cutoff) {
   struct sampled {
     const candidate* what = nullptr;
     key_usage use;
     rank order;
   };
   std::vector<sampled> sample(std::min(all_.size(), samples_per_victim * victims_per_choice));
-  thrashes_ = (is_lru(policy_) || is_lfu(policy_)) && uses_.thrashes();
+  thrashes_ = uses_.thrashes();
   salt_ = next_split_mix(random_);
   auto stride = all_.size() / sample.size(), at = salt_ % all_.size();
   for (auto& x : sample) {
@@ -145,43 +156,42 @@ void victim_pool::choose(uint64_t now_ms, uint64_t spared) {
   for (auto& x : sample)
     x.use = usage_of(*x.what);
   auto last = sample.begin() + static_cast<ptrdiff_t>((sample.size() - 1) / samples_per_victim);
-  if (auto now = now_ms * key_usage::ticks_per_ms; is_lru(policy_)) {
-    std::nth_element(sample.begin(), last, sample.end(), [](auto& a, auto& b) { return a.use.time < b.use.time; });
-    victim_age_ = now - std::min(now, last->use.time);
-  }
   for (auto& x : sample)
-    x.order = rank_of(x.use, x.what->expires_at);
+    x.order = is_within(cutoff, x.use, x.what->expires_at) ? rank_of(x.use, x.what->expires_at) : highest_victim_rank;
   std::partial_sort(sample.begin(), last + 1, sample.end(), [](auto& a, auto& b) { return a.order < b.order; });
   auto hot = rank_of_hottest(spared);
   for (auto x = std::make_reverse_iterator(last + 1); x != sample.rend(); ++x)
-    if (!hot || x->order <= *hot || x->use.count <= 0)
+    if (x->order != highest_victim_rank && (!hot || x->order <= *hot || x->use.count <= 0))
       chosen_.emplace_back(x->order, x->what->tag);
 }
 
-/// Ranks leave out what differs between partitions. Random policies go by the time of the write.
-victim_offer victim_pool::preview(uint64_t keys, uint64_t bytes) const {
-  constexpr uint64_t parts = 8;
-  victim_offer lowest;
-  for (size_t i = 0; i < all_.size() && keys > 0; i += 1 + all_.size() / samples_per_victim) {
-    const auto& x = all_[i];
-    auto use = usage_of(x);
-    rank order{is_lfu(policy_) ? use.count : 0.0F, policy_ == eviction_policy::volatile_ttl ? x.expires_at : use.time};
-    uint64_t one = x.has_pages() ? bytes / keys : x.bytes;
-    if (i == 0 || order < lowest.rank)
-      lowest = {order, std::max(one, std::min(bytes / parts, one * (keys / parts)))};
+victim_offer victim_pool::preview(uint64_t keys, uint64_t paged_bytes) {
+  constexpr size_t samples_max = 32;
+  assert(!all_.empty());
+  changes_ = 0;
+  std::vector<offer_step> sample(std::min(all_.size(), samples_max));
+  auto first = next_split_mix(random_) % all_.size();
+  for (size_t i = 0; i < sample.size(); ++i) {
+    const auto& x = all_[(first + i * all_.size() / sample.size()) % all_.size()];
+    sample[i] = {common_rank_of(usage_of(x), x.expires_at),
+                 (x.has_pages() ? paged_bytes : x.bytes) * keys / sample.size()};
   }
-  return lowest;
+  return condense_offer(std::move(sample), UINT64_MAX);
 }
 
-std::optional<victim_pool::candidate> victim_pool::take(uint64_t now_ms, uint64_t spared) {
+std::optional<victim_pool::candidate> victim_pool::take(uint64_t spared, victim_rank cutoff) {
   while (!all_.empty()) {
     if (chosen_.empty())
-      choose(now_ms, spared);
+      choose(spared, cutoff);
     if (chosen_.empty())
       break;
     auto next = chosen_.back();
     chosen_.pop_back();
-    if (auto place = link_to(next.second, [&](const candidate& x) { return rank_of(x) <= next.first; }); place != none)
+    auto is_still_cold = [&](const candidate& x) {
+      auto use = usage_of(x);
+      return rank_of(use, x.expires_at) <= next.first && is_within(cutoff, use, x.expires_at);
+    };
+    if (auto place = link_to(next.second, is_still_cold); place != none)
       return remove_at(place); // Otherwise the key has been used or removed since it was chosen.
   }
   return std::nullopt;

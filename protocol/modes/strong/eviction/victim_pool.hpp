@@ -6,7 +6,7 @@
 #pragma once
 
 #include "protocol/modes/strong/eviction/use_table.hpp"
-#include "protocol/ring/memory_budget.hpp"
+#include "protocol/sizes/victim_offer.hpp"
 
 #include <string>
 #include <string_view>
@@ -42,23 +42,27 @@ public:
   void offer(candidate x);
   void erase(std::string_view key);
   /// Removes and returns the next victim. @param spared about this many of the table's hottest keys are no victims.
-  /// @returns nothing if the pool is empty, or its sample has only spared keys.
-  std::optional<candidate> take(uint64_t now_ms, uint64_t spared = 0);
-  /// Estimates the next victims from a small sample. @param keys, bytes of the partition.
-  victim_offer preview(uint64_t keys, uint64_t bytes) const;
+  /// @returns nothing if the pool is empty, or its sample has only spared keys and keys above the cutoff.
+  std::optional<candidate> take(uint64_t spared = 0, victim_rank cutoff = highest_victim_rank);
+  /// Estimates the ranks of this many eligible keys from a small sample.
+  /// @param paged_bytes the assumed size of a value with pages. @pre size() > 0
+  victim_offer preview(uint64_t keys, uint64_t paged_bytes);
+  size_t changes_since_preview() const { return changes_; }
 
 private:
-  using rank = std::pair<float, uint64_t>; // The lowest goes first.
+  using rank = victim_rank;
   static constexpr uint32_t none = UINT32_MAX;
   struct chained : candidate {
     uint32_t next = none;
   };
 
   key_usage usage_of(const candidate& x) const;
+  rank common_rank_of(const key_usage& use, uint64_t expires_at) const;
+  bool is_within(rank cutoff, const key_usage& use, uint64_t expires_at) const;
   rank rank_of(const key_usage& use, uint64_t expires_at) const;
   rank rank_of(const candidate& x) const { return rank_of(usage_of(x), x.expires_at); }
   std::optional<rank> rank_of_hottest(uint64_t count);
-  void choose(uint64_t now_ms, uint64_t spared);
+  void choose(uint64_t spared, rank cutoff);
   /// The link to the first candidate with this tag that `matches`, or else the `none` at the end of its chain.
   template <class Predicate>
   uint32_t& link_to(use_tag tag, const Predicate& matches);
@@ -70,8 +74,8 @@ private:
   std::deque<chained> all_;                      // Dense, so that it can be sampled.
   std::vector<uint32_t> chains_{none};           // A hash table of indexes into `all_`. Its size is a power of two.
   std::vector<std::pair<rank, use_tag>> chosen_; // The next victims, the lowest rank last.
-  size_t bytes_ = 0, bytes_max_ = SIZE_MAX;
-  uint64_t value_bytes_ = 0, victim_age_ = 0, random_ = 0, salt_ = 0;
+  size_t bytes_ = 0, bytes_max_ = SIZE_MAX, changes_ = 0;
+  uint64_t value_bytes_ = 0, random_ = 0, salt_ = 0;
   bool thrashes_ = false; // As of the last choice.
 };
 
