@@ -47,7 +47,7 @@ result<reply> xgroup_create(const arguments& args, keyspace& keys) {
   CREMA_TRY(group.last_id, args[4] == "$" ? x.last_id : stream_id::parse(args[4]));
   if (consumer_group::find(x, args[3]))
     return fail("BUSYGROUP Consumer Group name already exists");
-  group.entries_read = options.entries_read;
+  group.entries_read = std::min(options.entries_read, std::optional{x.entries_added});
   group.save();
   x.commit("xgroup-create");
   return reply::ok();
@@ -58,7 +58,7 @@ result<reply> xgroup_setid(const arguments& args, keyspace& keys) {
   CREMA_TRY(auto x, open_for_xgroup(args, keys));
   CREMA_TRY(auto group, consumer_group::require_in_existing(x, args[3]));
   CREMA_TRY(group.last_id, args[4] == "$" ? x.last_id : stream_id::parse_bound(args[4]));
-  group.entries_read = options.entries_read;
+  group.entries_read = std::min(options.entries_read, std::optional{x.entries_added});
   group.save();
   x.commit("xgroup-setid");
   return reply::ok();

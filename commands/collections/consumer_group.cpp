@@ -127,7 +127,8 @@ void consumer_group::destroy() {
 }
 
 void consumer_group::advance_to(stream_id id) {
-  if (entries_read && *entries_read < INT64_MAX && !stream_->may_have_gaps_from(id))
+  auto may_skip_entries = last_id < stream_->first_id() || stream_->may_have_gaps_from(last_id);
+  if (entries_read && *entries_read < INT64_MAX && !may_skip_entries)
     ++*entries_read;
   else if (stream_->entries_added > 0)
     entries_read = stream_->added_up_to(id);
@@ -135,7 +136,9 @@ void consumer_group::advance_to(stream_id id) {
 }
 
 std::optional<int64_t> consumer_group::lag() const {
-  auto is_counted = entries_read && stream_->entries_added > 0 && !stream_->may_have_gaps_from(last_id);
+  if (stream_->size() == 0 || std::max(last_id, stream_->max_deleted_id) < stream_->first_id())
+    return static_cast<int64_t>(stream_->size());
+  auto is_counted = entries_read && !stream_->may_have_gaps_from(last_id);
   auto read = is_counted ? entries_read : stream_->added_up_to(last_id);
   return read ? std::optional{stream_->entries_added - *read} : std::nullopt;
 }

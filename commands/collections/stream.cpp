@@ -72,14 +72,18 @@ std::optional<reply> stream::find_entry(stream_id id) {
 }
 
 bool stream::may_have_gaps_from(stream_id id) {
-  return size() > 0 && max_deleted_id != stream_id{} && !(max_deleted_id < id) && !(max_deleted_id < first_id());
+  return size() > 0 && max_deleted_id != stream_id{} && !(max_deleted_id < id);
 }
 
 std::optional<int64_t> stream::added_up_to(stream_id id) {
-  if (entries_added == 0 || id == last_id || (size() == 0 && id < last_id))
+  if (entries_added == 0 || (size() == 0 && !(last_id < id)))
+    return entries_added;
+  if (id != stream_id{} && id < max_deleted_id)
+    return std::nullopt;
+  if (id == last_id)
     return entries_added;
   auto first = first_id();
-  if (last_id < id || first < id || may_have_gaps_from({}))
+  if (last_id < id || first < id || may_have_gaps_from(first))
     return std::nullopt;
   return entries_added - static_cast<int64_t>(size()) + (id == first ? 1 : 0);
 }

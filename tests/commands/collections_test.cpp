@@ -87,15 +87,11 @@ void remove_field(reply& x, std::string_view name) {
     remove_field(item, name);
 }
 
-/// Scores and the progress of groups are kept as in Redis 7.0, and are compared exactly with that release.
+/// Scores are kept as in Redis 7.0, and are compared exactly with that release.
 void bridge_to_later_redis(const arguments& args, reply& ours, reply& theirs) {
   if (args[0][0] == 'z') {
     widen_scores(ours);
     widen_scores(theirs);
-  }
-  for (const auto* name : {"lag", "entries-read"}) {
-    remove_field(ours, name);
-    remove_field(theirs, name);
   }
   if (ours.text.rfind("ERR The `numfields`", 0) == 0 && theirs.text.rfind("ERR ", 0) == 0) // Redis 8 has other words.
     ours.text = theirs.text;
@@ -138,6 +134,10 @@ size_t compare_seed(const std::string& server, const std::string& all_forms, int
       bridge_to_redis_7_0(redis, args, ours, theirs);
     else
       bridge_to_later_redis(args, ours, theirs);
+    for (const auto* name : {"lag", "entries-read"}) { // Releases differ. test_group_lag.py compares them with Redis 8.
+      remove_field(ours, name);
+      remove_field(theirs, name);
+    }
     if (args[0].find("ttl") != std::string::npos || args[0].find("expiretime") != std::string::npos)
       align_times(ours, theirs);
     EXPECT_EQ(comparable(ours, args), comparable(theirs, args))
