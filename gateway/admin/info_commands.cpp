@@ -160,7 +160,7 @@ void info_stats(environment& env, info_text& out) {
 void info_replication(environment& env, info_text& out) {
   out.section("Replication");
   sentinel_topology all{env};
-  auto is_replica = all.master != nullptr && !all.is_master() && all.expects_replicas(*out.reader);
+  auto is_replica = all.is_replica_for(*out.reader);
   out.field("role", is_replica ? "slave" : "master");
   if (is_replica) {
     out.field("master_host", all.master->host);
@@ -286,6 +286,10 @@ void run_info(call& c) {
   if (reader.on_sentinel_port)
     return c.reply.verbatim(c.client.user() != nullptr ? write_sections(c.env, reader, c.args, sentinel_sections)
                                                        : write_sections(c.env, reader, c.args, open_sections));
+  if (asks_for_section(c.args, "replication") && sentinel_topology{c.env}.is_replica_for(reader)) {
+    c.client.info.saw_replica_role = true;
+    c.client.publish();
+  }
   keyspace_request rest{info_without_keyspace(c.env, reader, c.args), asks_for_section(c.args, "keyspace")};
   // A sharded cache shows the sum by which it evicts. Its partitions would answer at different moments, and those with
   // a waiting write only after it, so their sum would exceed any size that the bucket has had.

@@ -145,6 +145,10 @@ result<void> client_tracking(call& c) {
   if (order.options.broadcast) {
     CREMA_TRY(order.options.prefixes, join_prefixes(c.client.tracking.prefixes, order.prefixes));
   }
+  if (c.client.info.on_sentinel_port) { // This port has no keys, and its clients must not learn the names of any.
+    c.reply.ok();
+    return {};
+  }
   CREMA_CHECK(check_tracking_is_possible(c));
   return start_tracking(c, std::move(order.options));
 }

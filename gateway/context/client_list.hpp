@@ -102,6 +102,7 @@ struct client_info {
   bool late = false;      ///< It came when the node was drained.
   bool beyond = false;    ///< It came when there were max_clients, and has no place of a client.
   bool on_sentinel_port = false;
+  bool saw_replica_role = false; ///< INFO has told it that this node is a replica.
 
   bool is_subscriber() const { return channels + patterns + shard_channels > 0; }
 };

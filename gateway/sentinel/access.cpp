@@ -32,9 +32,9 @@ bool is_open_on_client_port(const call& c) {
 
 /// Any channel is open, because only Sentinel's events are published on this port.
 bool is_open_on_sentinel_port(const call& c) {
-  static const auto open = split("client|getname client|id client|setinfo client|setname command command|count "
-                                 "command|docs command|info command|list info ping psubscribe punsubscribe role "
-                                 "subscribe unsubscribe");
+  static const auto open = split("client|getname client|id client|no-evict client|no-touch client|setinfo "
+                                 "client|setname client|tracking command command|count command|docs command|info "
+                                 "command|list info ping psubscribe punsubscribe role subscribe unsubscribe");
   auto is_short = [](std::string_view x) { return x.size() <= open_argument_bytes_max; };
   auto added = c.spec.has(flag::names_channels | flag::names_patterns) ? c.client.subscriptions() : 0;
   return is_one_of(open, c.spec.name) && added + c.args.size() <= open_subscriptions_max &&
@@ -52,7 +52,7 @@ bool is_known_to(const client_info& client, const command& spec) {
 }
 
 result<void> check_on_sentinel_port(const call& c) {
-  static const auto refused = split("client|pause client|tracking client|unpause shutdown");
+  static const auto refused = split("client|pause client|unpause shutdown");
   if (c.spec.name == "publish")
     return fail("ERR Only HELLO messages are accepted by Sentinel instances.");
   if (is_one_of(refused, c.spec.name))

@@ -13,6 +13,16 @@ namespace {
 
 constexpr const char* switch_channel = "+switch-master";
 
+/// Libraries remember a node's role until they reconnect, and some send no writes to a replica.
+void close_clients_of_replica(environment& env) {
+  std::vector<uint64_t> ids;
+  for (const auto& x : env.clients.all())
+    if (x.info.saw_replica_role)
+      ids.push_back(x.info.id);
+  env.clients.kill(ids);
+  env.hooks.close_clients(ids);
+}
+
 } // namespace
 
 void sentinel_events::on_change(const sentinel_state& state) {
@@ -32,6 +42,8 @@ void sentinel_events::on_change(const sentinel_state& state) {
   if (old == nullptr)
     return;
   auto is_switch = old->id != master_->id;
+  if (is_switch && now.is_master())
+    close_clients_of_replica(env_);
   for (const auto& name : names) {
     if (!was_down && (is_down_ || is_switch))
       publish("+sdown", fmt::format("master {} {} {}", name, old->host, old->resp_port));

@@ -9,7 +9,8 @@ class sentinel_events {
 public:
   explicit sentinel_events(environment& env) : env_(env) {}
 
-  /// Publishes +sdown if the master has stopped serving, and +switch-master if there is another one.
+  /// Publishes +sdown if the master has stopped serving, and +switch-master if there is another one. A node that
+  /// becomes the master closes the connections that know it as a replica.
   void on_change(const sentinel_state& state);
 
 private:

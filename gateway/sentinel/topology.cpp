@@ -33,7 +33,9 @@ sentinel_topology::other_sentinels(const environment& env, const client_info& cl
   return found;
 }
 
-bool sentinel_topology::expects_replicas(const client_info& client) const {
+bool sentinel_topology::is_replica_for(const client_info& client) const {
+  if (master == nullptr || is_master())
+    return false;
   auto has_asked = [&client](const auto& hosts) { return protocol::sentinel_usage::has(hosts, host_of(client)); };
   const auto& of_peers = state.replica_hosts_of_peers;
   return has_asked(state.usage.replica_hosts) ||

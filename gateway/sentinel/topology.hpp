@@ -25,8 +25,8 @@ struct sentinel_topology {
                                                                               const client_info& client) const;
   bool serves(const cluster_view::node& node) const { return &node == master || state.choice.serves(node.id); }
   bool is_master() const { return master != nullptr && master == self; }
-  /// True if the host of this client has asked any node for replicas.
-  bool expects_replicas(const client_info& client) const;
+  /// True if another node is the master, and the host of this client has asked any node for replicas.
+  bool is_replica_for(const client_info& client) const;
 
   sentinel_state state;
   const cluster_view& view;
