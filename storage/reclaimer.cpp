@@ -35,6 +35,22 @@ uint64_t data_file_bytes(database& db) {
   return blob_bytes(db) + (is_known ? tables : 0);
 }
 
+struct file_totals {
+  uint64_t bytes = 0, records = 0, deletions = 0;
+};
+
+file_totals totals_of_due_files(database& db) {
+  rocksdb::ColumnFamilyMetaData family;
+  db.db->GetColumnFamilyMetaData(db.families[cf_due], &family);
+  file_totals sum{family.size};
+  for (const auto& level : family.levels)
+    for (const auto& file : level.files) {
+      sum.records += file.num_entries;
+      sum.deletions += file.num_deletions;
+    }
+  return sum;
+}
+
 } // namespace
 
 uint64_t file_bytes_in(database& db, column_family which, const std::string& begin, const std::string& end) {
@@ -157,10 +173,23 @@ void reclaimer::run() {
     static_cast<void>(reclaim(db_, with_shrunk(std::move(dropped), erased), stopping_, removed >= many_removed).ok());
     static_cast<void>(collect_blob_garbage(db_, blob_bytes(db_) <= blobs_before, stopping_).ok());
     blobs_before = blob_bytes(db_);
+    compact_due_entries();
     if (is_due)
       least_bytes = data_file_bytes(db_);
     lock.lock();
   }
+}
+
+void reclaimer::compact_due_entries() {
+  auto all = totals_of_due_files(db_);
+  due_deletions_left_ = std::min(due_deletions_left_, all.deletions);
+  auto deletions = all.deletions - due_deletions_left_;
+  if (4 * deletions <= all.records || (all.bytes < worth_bytes && deletions < many_removed))
+    return;
+  auto options = manual_compaction(stopping_);
+  options.bottommost_level_compaction = rocksdb::BottommostLevelCompaction::kForceOptimized;
+  if (db_.db->CompactRange(options, db_.families[cf_due], nullptr, nullptr).ok())
+    due_deletions_left_ = totals_of_due_files(db_).deletions;
 }
 
 /// It works for a twentieth of the time on a low disk, and for half of the time on a full one.

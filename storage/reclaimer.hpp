@@ -59,6 +59,9 @@ private:
   void run();
   /// @returns whether the disk is short of space.
   bool relieve_disk();
+  /// Compacts the queues of due entries if a quarter of their records are deletions. Deadlines rise, so RocksDB would
+  /// move their files to the last level unmerged.
+  void compact_due_entries();
   /// A few keys among many can hold most of the space. True if the erased ones could be worth a compaction.
   bool may_have_erased_blobs() const;
   /// Adds the vnodes that have lost enough keys.
@@ -66,7 +69,8 @@ private:
 
   database& db_;
   space_watch* space_;
-  std::map<vnode_id, erasures> history_; ///< Only the background thread uses this and the next two members.
+  std::map<vnode_id, erasures> history_; ///< Only the background thread uses this and the next three members.
+  uint64_t due_deletions_left_ = 0;      ///< After their last compaction, because of snapshots or new writes.
   std::chrono::steady_clock::time_point relieved_;
   std::chrono::steady_clock::duration relief_took_{};
   std::mutex mutex_;

@@ -3,6 +3,7 @@
 
 #include "base/distinct_counter.hpp"
 #include "messages/copy_progress.hpp"
+#include "protocol/data/pruning_schedule.hpp"
 #include "protocol/data/vnode.hpp"
 #include "protocol/data/vnode_record.hpp"
 #include "storage/object_cache.hpp"
@@ -53,6 +54,8 @@ struct held_vnode {
   uint64_t copied_until = 0;
   protocol::dot_clock trim_later;
   overdue_entries overdue;
+  protocol::pruning_schedule pruning;
+  std::optional<storage::store::due_entry> prunes_from; // Set during a pass of due_pruner.
 
   bool whole() const { return protocol::is_whole(state); }
   void count_held(std::string_view key, size_t object_bytes) {
@@ -85,10 +88,12 @@ public:
   }
   void log(vnode_id vnode, const dot& d, std::string_view key) override {
     at_.log_bytes += sizeof(dot) + key.size();
+    at_.pruning.on_write();
     batch_.log(vnode, d, key);
   }
   void add_due(vnode_id vnode, timestamp due, std::string_view key) override {
     at_.has_due_entries = true;
+    at_.pruning.on_added();
     batch_.add_due(vnode, due, key);
   }
   void add_due_past(vnode_id vnode, timestamp due, std::string_view key) override {

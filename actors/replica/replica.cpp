@@ -43,15 +43,15 @@ void clean_up(replica_self self) {
     st.jobs.run_chore<replica_jobs::chore::remove_tombstones>([self] { clean_up(self); });
 }
 
-void limit_overdue(replica_self self) {
+void limit_due_entries(replica_self self) {
   auto& st = self->state;
   auto& gc = st.work->tombstones();
   if (st.jobs.is_waiting(replica_jobs::chore::empty_expired) ||
-      !(gc.measure_overdue() || gc.empty_expired(answers(self))))
+      !(gc.measure_overdue() || gc.empty_expired(answers(self)) || st.work->pruner().step(answers(self))))
     return;
   st.jobs.run_chore<replica_jobs::chore::empty_expired>([self] {
     if (!self->state.stops)
-      limit_overdue(self);
+      limit_due_entries(self);
   });
 }
 
@@ -253,7 +253,7 @@ caf::behavior replica(caf::stateful_actor<replica_state, loop_actor>* self, cons
         self->state.jobs.run<needs::writable_store>([self, x, from = self->current_sender()] {
           self->state.report_to = from;
           self->state.work->begin_report(x, answers(self));
-          limit_overdue(self);
+          limit_due_entries(self);
           want_flush(self);
         });
       },

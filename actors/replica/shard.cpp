@@ -259,7 +259,7 @@ storage::status shard::close() {
 std::map<std::string, uint64_t> shard::counters() const {
   std::map<std::string, uint64_t> all{{"refused", parts_.refused}};
   auto count = [&all](const auto&... parts) { (parts.count(all), ...); };
-  count(commit_, vnodes_, reads_, pages_, refill_, scrub_, tombstones_);
+  count(commit_, vnodes_, reads_, pages_, refill_, scrub_, tombstones_, pruner_);
   for (const auto& rules : rules_)
     rules->count(all);
   return all;

@@ -12,6 +12,7 @@
 // long_turn.
 #pragma once
 
+#include "actors/replica/due_pruner.hpp"
 #include "actors/replica/long_turn.hpp"
 #include "actors/replica/partition_rules.hpp"
 #include "actors/replica/refill.hpp"
@@ -106,6 +107,7 @@ public:
   refill& refills() { return refill_; }
   scrub_reader& scrubs() { return scrub_; }
   tombstone_gc& tombstones() { return tombstones_; }
+  due_pruner& pruner() { return pruner_; }
   /// The encoded clock of a vnode that is not being filled.
   result<std::string> clock_of(vnode_id id);
   /// Marks copies that have caught up as complete, so that they serve reads.
@@ -163,6 +165,7 @@ private:
   refill refill_{env_, commit_, clock_, vnodes_, reads_, pages_};
   scrub_reader scrub_{env_, commit_, clock_, vnodes_};
   tombstone_gc tombstones_{env_, commit_, clock_, vnodes_};
+  due_pruner pruner_{env_, commit_, vnodes_};
   shard_parts parts_{env_, commit_, clock_, vnodes_, reads_};
   std::array<std::unique_ptr<partition_rules>, protocol::bucket_modes.size()> rules_;
   struct waiting_report {

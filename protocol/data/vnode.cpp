@@ -249,6 +249,21 @@ std::optional<std::string> vnode::joined(std::string_view mine, std::string_view
   return both.empty() ? std::string{} : encode_siblings(both);
 }
 
+std::set<timestamp> vnode::due_times(std::string_view stored) const {
+  struct time_sink final : vnode_sink {
+    void merge(vnode_id, std::string_view, std::string_view) override {}
+    void replace(vnode_id, std::string_view, std::string_view) override {}
+    void log(vnode_id, const dot&, std::string_view) override {}
+    void add_due(vnode_id, timestamp due, std::string_view) override { times.insert(due); }
+    std::set<timestamp> times;
+  } sink;
+  if (rule_ == conflict_rule::crdt)
+    add_convergent_dues({}, stored, sink);
+  else
+    add_tombstone_due(id_, rule_, {}, stored, sink);
+  return std::move(sink.times);
+}
+
 cleanup vnode::clean(std::string_view stored, timestamp due, timestamp horizon, uint64_t expired_ms,
                      timestamp settled) const {
   if (rule_ == conflict_rule::crdt)

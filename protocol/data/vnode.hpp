@@ -11,6 +11,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -153,6 +154,9 @@ public:
   /// @param settled every write with a time up to this one, of whatever vnode, is known to all its owners.
   cleanup clean(std::string_view stored, timestamp due, timestamp horizon, uint64_t expired_ms,
                 timestamp settled = 0) const;
+
+  /// The times of the due entries that a stored object needs. 0 stands for no particular time.
+  std::set<timestamp> due_times(std::string_view stored) const;
 
   /// Drops the bytes of values that have expired by `now_ms`, while their place among the writes of the key has to stay
   /// for an absent member. They count as expired by every clock from then on. @returns false if there were none.

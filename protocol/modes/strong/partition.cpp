@@ -222,6 +222,7 @@ void partition::clean(wall_time wall) {
     do_chores(wall, parts_.step_records(), fields_max());
   if (auto& queue = parts_.copy.deadlines(); wall.ms < queue.look_at_ms) // The sweep has caught up.
     queue.added = 0;
+  count_due_entries(parts_);
 }
 
 /// A step covers twice the deadlines that were set since the last one, so that writers cannot outrun the sweep.
@@ -231,7 +232,7 @@ void partition::do_chores(wall_time wall) {
   auto earned = std::min(2 * std::exchange(parts_.copy.deadlines().added, 0), earned_max);
   do_chores(wall, parts_.step_records() + earned, fields_max() + earned);
   if (wants_pruning(parts_))
-    prune_due_entries(parts_);
+    prune_due_entries(parts_, wall.ms, parts_.step_records() + earned);
   checks_ ? checks_->do_chores() : audit_.step();
 }
 

@@ -84,6 +84,7 @@ bool sweep_expired(replica_parts& replica, primary_keys* keys, wall_time wall, s
     if (!stored ||
         (deadlines_of(*stored).due_at != due_ms && !has_future_horizon(type_of(*stored), stored->value, wall.ms))) {
       replica.store.remove_due(due_ms, key);
+      queue.on_removed(1);
       continue;
     }
     if (waiting++ == 0)

@@ -89,8 +89,7 @@ std::optional<log_entry> open_entry::take() {
     pause_point(state.object.size());
     sealed.states.push_back(std::move(state));
   }
-  auto& unpruned = replica_.copy.deadlines().unpruned;
-  unpruned -= std::min<uint64_t>(unpruned, dropped_due_.size());
+  replica_.copy.deadlines().on_removed(dropped_due_.size());
   for (const auto& [due_ms, key] : std::exchange(dropped_due_, {}))
     replica_.store.remove_due(due_ms, key);
   pages_.collect(sealed);
