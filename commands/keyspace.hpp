@@ -5,6 +5,7 @@
 
 #include "base/listed_range.hpp"
 #include "base/result.hpp"
+#include "base/scan_pace.hpp"
 #include "base/tunable.hpp"
 #include "commands/collections/pages.hpp"
 #include "commands/events.hpp"
@@ -58,10 +59,10 @@ public:
   virtual std::string sample(uint64_t /*seed*/) { return {}; }
   /// False if the bucket has keys that list() does not find.
   virtual bool is_whole_bucket() { return false; }
-  /// The cursor with which SCAN goes on after this key. 0: there are no cursors.
-  virtual uint64_t cursor_after(const std::string& /*key*/, uint64_t /*previous*/) { return 0; }
-  /// The reverse. Empty: the scan goes on at the first key.
-  virtual std::string key_of_cursor(uint64_t /*cursor*/) { return {}; }
+  /// The cursor with which SCAN goes on from this place. 0: there are no cursors.
+  virtual uint64_t cursor_after(const scan_place& /*place*/, uint64_t /*previous*/) { return 0; }
+  /// The reverse.
+  virtual scan_place place_of_cursor(uint64_t /*cursor*/) { return {}; }
   /// The number of keys in the bucket. Nothing: it is not known without a listing.
   virtual std::optional<uint64_t> count() { return std::nullopt; }
   /// False if a flush of the bucket has to remove the keys one by one.
@@ -144,8 +145,8 @@ public:
   listed_page list(const listed_range& range, size_t count);
   std::string sample(uint64_t seed) { return changed_.empty() && !is_flushed_ ? stored_.sample(seed) : ""; }
   bool is_whole_bucket() { return stored_.is_whole_bucket(); }
-  uint64_t cursor_after(const std::string& key, uint64_t previous) { return stored_.cursor_after(key, previous); }
-  std::string key_of_cursor(uint64_t cursor) { return stored_.key_of_cursor(cursor); }
+  uint64_t cursor_after(const scan_place& place, uint64_t previous) { return stored_.cursor_after(place, previous); }
+  scan_place place_of_cursor(uint64_t cursor) { return stored_.place_of_cursor(cursor); }
 
   /// As stored_keys::count.
   std::optional<uint64_t> count();

@@ -71,10 +71,13 @@ std::optional<std::string> walk_keys(keyspace& keys, listed_range range, size_t 
 reply list_matches(const listing_options& options, keyspace& keys) {
   auto is_scan = options.what == listing_kind::scan;
   auto range = range_of_pattern(options.pattern);
-  range.after = std::max(range.after, keys.key_of_cursor(options.cursor));
+  auto place = keys.place_of_cursor(options.cursor);
+  range.after = std::max(range.after, place.after);
+  if (is_scan && place.pace.wants_size(options.count))
+    place.pace.take_size(keys.count());
   reply_items found{keys.meter()};
   uint64_t cursor = 0;
-  for (auto left = is_scan ? options.count : SIZE_MAX; cursor == 0; left = SIZE_MAX) {
+  for (auto left = is_scan ? place.pace.next_page(options.count) : SIZE_MAX; cursor == 0; left = SIZE_MAX) {
     auto visit = [&](const std::string& key) {
       auto matches = protocol::glob_matches(options.pattern, key, keys.meter());
       const auto* typed = matches && options.type ? keys.find(key) : nullptr;
@@ -85,7 +88,7 @@ reply list_matches(const listing_options& options, keyspace& keys) {
     auto last = walk_keys(keys, range, left, visit, std::max(left, scan_keys_min));
     if (!last)
       break;
-    cursor = keys.cursor_after(*last, options.cursor); // Without a cursor the rest is returned at once.
+    cursor = keys.cursor_after({*last, place.pace}, options.cursor); // Without a cursor the rest is returned at once.
     range.after = std::move(*last);
   }
   return is_scan ? reply::array_of(reply::bulk(std::to_string(cursor)), found.take()) : found.take();

@@ -2,6 +2,7 @@
 // (docs/internals/clients.md). Free of CAF, like client.hpp. All calls are thread-safe.
 #pragma once
 
+#include "base/scan_pace.hpp"
 #include "commands/arguments.hpp"
 #include "commands/reply.hpp"
 #include "messages/client.hpp"
@@ -43,10 +44,10 @@ public:
   virtual void publish(std::string channel, std::string text) = 0;
   /// True if clients have a command of this name. @param is_called a script has called it and is refused.
   virtual bool is_client_command(std::string_view name, bool is_called) = 0;
-  /// The cursor of a SCAN in a script or transaction that goes on after this key.
-  virtual uint64_t cursor_after(vnode_id where, const std::string& key, uint64_t previous) = 0;
+  /// The cursor of a SCAN in a script or transaction that goes on from this place.
+  virtual uint64_t cursor_after(vnode_id where, const scan_place& place, uint64_t previous) = 0;
   /// The reverse. Empty: this node does not know the cursor.
-  virtual std::string key_of_cursor(bucket_id bucket, uint64_t cursor) = 0;
+  virtual scan_place place_of_cursor(bucket_id bucket, uint64_t cursor) = 0;
 
 protected:
   ~client_exchange() = default;

@@ -45,6 +45,8 @@ public:
     needed_ = protocol::planted(protocol::bug::listed_by_one) ? 1 : bucket_.r;
     if (owners_.size() < needed_)
       return fail(errc::no_quorum, fmt::format("needed {} owners to list keys, reachable {}", needed_, owners_.size()));
+    if (is(kind::count))
+      return ask_for_count();
     is(kind::sample) ? ask_for_random_key() : ask_owners();
   }
 
@@ -149,6 +151,22 @@ private:
                  self->random_key_ = found != nullptr ? found->until : "";
                  self->ask_owners();
                });
+  }
+
+  /// The page has no counts, and is not the last, if no owner tells them.
+  void ask_for_count() {
+    auto owner = std::find_if(owners_.begin(), owners_.end(), [this](node_id n) { return port_.nodes()[n].usable; });
+    if (owner == owners_.end())
+      return answer();
+    count_request request;
+    request.bucket = bucket_.id;
+    request.partitions = {query_.what.partition};
+    port_.count(*owner, request, [self = shared_from_this()](uint64_t keys, const std::string& error) {
+      self->page_.end = error.empty();
+      if (self->page_.end)
+        self->page_.counts = {keys, 0, 0, 0};
+      self->answer();
+    });
   }
 
   void ask_owners() {

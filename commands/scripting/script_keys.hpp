@@ -53,8 +53,10 @@ private:
   std::string sample(uint64_t seed) override { return all_.sample(seed); }
   bool is_whole_bucket() override { return all_.is_whole_bucket(); }
   commands::listed_page list(const listed_range& range, size_t count) override { return all_.list(range, count); }
-  uint64_t cursor_after(const std::string& key, uint64_t previous) override { return all_.cursor_after(key, previous); }
-  std::string key_of_cursor(uint64_t cursor) override { return all_.key_of_cursor(cursor); }
+  uint64_t cursor_after(const scan_place& place, uint64_t previous) override {
+    return all_.cursor_after(place, previous);
+  }
+  scan_place place_of_cursor(uint64_t cursor) override { return all_.place_of_cursor(cursor); }
   std::string read_page(const std::string& name) override { return all_.pages().read_page(name); }
   std::string new_tree_id() override { return all_.pages().new_tree_id(); }
   std::optional<uint64_t> count() override { return all_.count(); }

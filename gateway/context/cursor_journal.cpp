@@ -18,6 +18,8 @@ namespace crema::gateway::resp {
 
 namespace {
 
+constexpr int place_bucket_bits = 16;
+
 uint64_t checksum_of_place(const cursor_place& x) {
   return XXH3_64bits_withSeed(x.after.data(), x.after.size(), x.cursor) + x.bucket;
 }
@@ -36,7 +38,7 @@ std::string encode_place(const cursor_place& x) {
   std::string bytes;
   protocol::byte_writer out{bytes};
   out.varint(x.cursor);
-  out.varint(x.bucket);
+  out.varint(x.pace.encode() << place_bucket_bits | x.bucket);
   out.bytes(x.after);
   out.u64(checksum_of_place(x));
   return bytes;
@@ -45,7 +47,9 @@ std::string encode_place(const cursor_place& x) {
 std::vector<cursor_place> take_places(std::string_view& bytes) {
   std::vector<cursor_place> all;
   for (protocol::byte_reader in{bytes};; bytes.remove_prefix(bytes.size() - in.left())) {
-    cursor_place x{in.varint(), static_cast<bucket_id>(in.varint()), std::string{in.bytes()}};
+    auto cursor = in.varint(), both = in.varint();
+    cursor_place x{cursor, static_cast<bucket_id>(both), std::string{in.bytes()},
+                   scan_pace::decode(both >> place_bucket_bits)};
     if (in.u64() != checksum_of_place(x) || !in.ok())
       return all;
     all.push_back(std::move(x));

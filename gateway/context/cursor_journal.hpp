@@ -2,6 +2,7 @@
 // are written in the background and never synced, because a lost cursor only makes its scan repeat keys.
 #pragma once
 
+#include "base/scan_pace.hpp"
 #include "base/types.hpp"
 #include "config/job_thread.hpp"
 
@@ -19,9 +20,11 @@ struct cursor_place {
   uint64_t cursor = 0;
   bucket_id bucket = 0;
   std::string after;
+  scan_pace pace{};
 };
 
-/// On disk and on the wire: varint cursor, varint bucket, bytes key, u64 checksum.
+/// On disk and on the wire: varint cursor, varint pace << 16 | bucket, bytes key, u64 checksum. Older releases read
+/// only the low 16 bits of the second number.
 std::string encode_place(const cursor_place& x);
 /// Removes the places from the front of `bytes`, up to the first damaged one.
 std::vector<cursor_place> take_places(std::string_view& bytes);

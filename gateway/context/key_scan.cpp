@@ -70,6 +70,26 @@ bool key_scan::skip_to(uint64_t partition) {
   return !unfinished.empty();
 }
 
+void key_scan::resume(scan_place place) {
+  unfinished.front().after = std::move(place.after);
+  unfinished.front().pace = place.pace;
+  wants_size_ = place.pace.wants_size(enough);
+  if (!wants_size_)
+    keep_pace();
+}
+
+void key_scan::take_size() {
+  auto told = std::move(std::exchange(pages_, {}).front());
+  auto is_known = told.status == errc::ok && !told.existed;
+  unfinished.front().pace.take_size(is_known ? std::optional<uint64_t>{told.count} : std::nullopt);
+  keep_pace();
+}
+
+void key_scan::keep_pace() {
+  enough = unfinished.front().pace.next_page(enough);
+  examined_max = std::max(examined_max, enough);
+}
+
 void key_scan::shuffle(uint64_t seed, const std::vector<uint64_t>& keys) {
   std::mt19937_64 random{seed};
   std::shuffle(unfinished.begin(), unfinished.end(), random);
@@ -133,10 +153,17 @@ key_query::kind key_scan::query_kind(const part& x) const {
 std::vector<key_query> key_scan::begin_round() {
   constexpr size_t page_keys_max = 1000; // One page of a primary cannot satisfy a larger COUNT.
   range_ = range_of_pattern(pattern);
-  if (!cut_.origin)
+  if (!cut_.origin && !wants_size_)
     cut_.origin = unfinished.front();
   std::vector<key_query> queries;
-  if (has_result()) {
+  if (std::exchange(wants_size_, false)) {
+    round_ = round::size;
+    auto& query = queries.emplace_back();
+    query.what = key_query::kind::count;
+    query.bucket = unfinished.front().where.bucket;
+    query.partition = unfinished.front().where.partition;
+    query.scope = scope;
+  } else if (has_result()) {
     round_ = round::close;
     queries = snapshots_.take_closings(round_pages_max);
   } else if (lacks_cut() && !cut_.has_given_keys && (cut_.pages_asked > 0 || enough > page_keys_max)) {
@@ -188,6 +215,9 @@ bool key_scan::take(size_t index, client_reply&& page) {
       failed = {errc::no_quorum, "the cluster's first write across partitions ran during this listing: list again"};
     end_round();
     review_pages();
+    break;
+  case round::size:
+    take_size();
     break;
   case round::at_once:
     end_at_once();

@@ -9,6 +9,7 @@
 #pragma once
 
 #include "base/listed_range.hpp"
+#include "base/scan_pace.hpp"
 #include "commands/table.hpp"
 #include "gateway/context/cut_snapshots.hpp"
 #include "messages/client.hpp"
@@ -35,6 +36,7 @@ public:
     vnode_id where;
     std::string after{};
     bool has_answered = false;
+    scan_pace pace{};
   };
 
   key_scan(const protocol::bucket& bucket, uint32_t partitions, kind of_kind);
@@ -42,6 +44,8 @@ public:
   void add(const protocol::bucket& bucket, uint32_t partitions);
   /// Drops the partitions before this one. @returns false if the bucket has no such partition.
   bool skip_to(uint64_t partition);
+  /// Continues the first partition from a cursor. The pace may raise `enough`, so the question has to be complete.
+  void resume(scan_place place);
   /// For RANDOMKEY: visits the partitions in a random order, each from a random key.
   /// @param keys by partition. They weight the choice of the first one.
   void shuffle(uint64_t seed, const std::vector<uint64_t>& keys);
@@ -88,7 +92,7 @@ public:
   bool has_succeeded = false; ///< At least one page has.
 
 private:
-  enum class round : uint8_t { pages, at_once, cut, close };
+  enum class round : uint8_t { pages, size, at_once, cut, close };
   struct cut_state {
     std::optional<part> origin; ///< The place at which the call has begun.
     size_t pages_asked = 0, cuts_asked = 0;
@@ -99,6 +103,8 @@ private:
   bool has_result() const;
   bool lacks_cut() const { return !snapshots_.has_cut() && !cut_.is_unsupported && is_atomic(); }
   std::vector<key_query> page_queries();
+  void take_size();
+  void keep_pace();
   key_query cut_query();
   void take_cut();
   void review_pages();
@@ -118,6 +124,7 @@ private:
   uint64_t seed_ = 0;
   uint32_t partitions_;
   bool is_sharded_;
+  bool wants_size_ = false; // The next round counts the keys of the first partition.
   cut_state cut_;
   cut_snapshots snapshots_;
   round round_ = round::pages;      // The open round, or the last one.

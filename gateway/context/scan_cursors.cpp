@@ -27,20 +27,22 @@ uint64_t scan_cursors::rank_after(uint64_t previous) {
   return previous == 0 ? 0 : std::min(std::max<uint64_t>(rank_of(previous), 1) + (lacks(previous) ? 1 : 0), ranks - 1);
 }
 
-uint64_t scan_cursors::issue(vnode_id where, const std::string& after, uint64_t previous) {
+uint64_t scan_cursors::issue(vnode_id where, const std::string& after, uint64_t previous, scan_pace pace) {
   constexpr size_t unshared_max = 32;
   auto beginning = uint64_t{where.partition} << name_bits;
   if (after.empty())
     return beginning;
-  cursor_place x{0, where.bucket, after};
+  cursor_place x{0, where.bucket, after, pace};
+  auto is_same = [&x](const cursor_place& y) {
+    return y.bucket == x.bucket && y.after == x.after && y.pace.encode() == x.pace.encode();
+  };
   auto rank = rank_after(previous);
   std::lock_guard lock{mutex_};
-  for (auto hash = XXH3_64bits_withSeed(after.data(), after.size(), where.bucket);; ++hash) {
+  for (auto hash = XXH3_64bits_withSeed(after.data(), after.size(), where.bucket + pace.encode());; ++hash) {
     x.cursor =
         beginning | (to_index(self_) % issuers) << issuer_shift | rank << hash_bits | hash % (uint64_t{1} << hash_bits);
     auto taken = positions_.find(x.cursor);
-    if (taken == positions_.end() ? names_key(x.cursor)
-                                  : taken->second.at->bucket == x.bucket && taken->second.at->after == after)
+    if (taken == positions_.end() ? names_key(x.cursor) : is_same(*taken->second.at))
       break;
   }
   journal_.add(x);
@@ -77,9 +79,9 @@ bool scan_cursors::lacks(uint64_t cursor) {
   return names_key(cursor) && positions_.count(cursor) == 0;
 }
 
-std::string scan_cursors::key_of(uint64_t cursor, bucket_id bucket) {
+scan_place scan_cursors::place_of(uint64_t cursor, bucket_id bucket) {
   auto place = find(cursor);
-  return place && place->bucket == bucket ? std::move(place->after) : "";
+  return place && place->bucket == bucket ? scan_place{std::move(place->after), place->pace} : scan_place{};
 }
 
 std::vector<cursor_place> scan_cursors::take_unshared() {

@@ -37,14 +37,14 @@ public:
 
   /// @param after empty: the beginning of the partition.
   /// @param previous the cursor with which the client has asked.
-  uint64_t issue(vnode_id where, const std::string& after, uint64_t previous = 0);
+  uint64_t issue(vnode_id where, const std::string& after, uint64_t previous = 0, scan_pace pace = {});
   /// Keeps the cursor of another node.
   void learn(const cursor_place& x);
   /// Marks the cursor as used.
   std::optional<cursor_place> find(uint64_t cursor);
   bool lacks(uint64_t cursor);
-  /// The key after which the scan goes on. Empty: it begins the partition.
-  std::string key_of(uint64_t cursor, bucket_id bucket);
+  /// The place of an unknown cursor is the beginning of its partition.
+  scan_place place_of(uint64_t cursor, bucket_id bucket);
   /// The newest unused cursors among those issued since the last call, for the other holders.
   std::vector<cursor_place> take_unshared();
 
@@ -60,7 +60,7 @@ private:
   struct position {
     line* in;
     std::list<cursor_place>::iterator at;
-    size_t waiting_scans = 0; ///< Scans that reach the same key share its cursor, which is unused until all go on.
+    size_t waiting_scans = 0; ///< Scans that reach the same place share its cursor, which is unused until all go on.
   };
 
   static uint64_t rank_of(uint64_t cursor) { return (cursor >> hash_bits) % ranks; }

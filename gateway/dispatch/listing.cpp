@@ -218,8 +218,7 @@ void run_scan(call& c, key_scan scan) {
   auto cursor = scan.cursor;
   auto state = std::make_shared<key_scan>(std::move(scan));
   auto start = [state, cursor](requester& requests, client_state& client, uint64_t sequence) {
-    auto& first = state->unfinished.front();
-    first.after = client.env.cursors.key_of(cursor, first.where.bucket);
+    state->resume(client.env.cursors.place_of(cursor, state->unfinished.front().where.bucket));
     requests.set_cleanup(sequence, [state, &port = requests.port()](uint32_t part, client_reply&& page) {
       if (state->take(part, std::move(page)))
         close_snapshots(port, *state);
@@ -253,7 +252,8 @@ void run_scan(call& c, key_scan scan) {
 uint64_t issue_cursor(environment& env, const key_scan& scan) {
   if (scan.unfinished.empty())
     return 0;
-  auto cursor = env.cursors.issue(scan.unfinished.front().where, scan.unfinished.front().after, scan.cursor);
+  const auto& first = scan.unfinished.front();
+  auto cursor = env.cursors.issue(first.where, first.after, scan.cursor, first.pace);
   env.peers.share_cursors();
   return cursor;
 }

@@ -45,7 +45,7 @@ struct data_service::listing : std::enable_shared_from_this<listing> {
   void start(uint64_t at) {
     walk.cursor = at;
     auto go_on = [self = shared_from_this(), at](auto&&...) {
-      self->walk.unfinished.front().after = self->service.env_.cursors.key_of(at, self->bucket.id);
+      self->walk.resume(self->service.env_.cursors.place_of(at, self->bucket.id));
       self->ask();
     };
     if (!service.env_.cursors.lacks(at))

@@ -14,8 +14,8 @@ TEST(ScanCursors, NameTheirKeyInNumbersThatJavaScriptKeepsExactly) {
   auto cursor = cursors.issue({1, 16383}, "k7");
   EXPECT_LT(cursor, uint64_t{1} << 53);
   EXPECT_EQ(scan_cursors::partition_of(cursor), 16383U);
-  EXPECT_EQ(cursors.key_of(cursor, 1), "k7");
-  EXPECT_EQ(cursors.key_of(cursor, 2), "");
+  EXPECT_EQ(cursors.place_of(cursor, 1).after, "k7");
+  EXPECT_EQ(cursors.place_of(cursor, 2).after, "");
   EXPECT_FALSE(cursors.lacks(cursors.issue({1, 4}, "")));
   cursors.learn({cursor, 1, "a key with the same hash"});
   EXPECT_NE(cursors.issue({1, 16383}, "k7"), cursor);
@@ -33,7 +33,7 @@ TEST(ScanCursors, AreHeldByTheIssuerAndTheNextMembers) {
 TEST(ScanCursors, OutliveAFastScanButNotTooManyOpenOnes) {
   scan_cursors cursors{options{}};
   auto slow = cursors.issue({0, 1}, "slow"), abandoned = cursors.issue({0, 1}, "abandoned");
-  EXPECT_EQ(cursors.key_of(cursors.issue({0, 1}, "slow"), 0), "slow"); // The fast scan overtakes the slow one.
+  EXPECT_EQ(cursors.place_of(cursors.issue({0, 1}, "slow"), 0).after, "slow"); // The fast scan overtakes the slow one.
   for (size_t i = 0; i < 2 * scan_cursors::kept_max; ++i)
     ASSERT_TRUE(cursors.find(cursors.issue({0, 1}, std::to_string(i))));
   EXPECT_TRUE(cursors.take_unshared().empty());
@@ -48,7 +48,7 @@ TEST(ScanCursors, AreLostOnlyOnceAmongManyAbandonedScans) {
   uint64_t slow = 0, others = 0;
   std::string reached;
   for (int call = 0; call < 4; ++call) {
-    reached = cursors.key_of(slow, 0) + "k";
+    reached = cursors.place_of(slow, 0).after + "k";
     slow = cursors.issue({0, 1}, reached, slow);
     for (size_t i = 0; i < scan_cursors::kept_max; ++i, ++others)
       cursors.issue({0, 2}, std::to_string(others), cursors.issue({0, 1}, std::to_string(others)));
@@ -71,7 +71,7 @@ TEST(ScanCursors, SurviveRestartsInBoundedFilesWithATornEnd) {
   auto after = issue_and_stop("after");
   scan_cursors cursors{opts};
   EXPECT_TRUE(cursors.lacks(oldest) && cursors.lacks(torn));
-  EXPECT_EQ(cursors.key_of(before, 0) + cursors.key_of(after, 0), "beforeafter");
+  EXPECT_EQ(cursors.place_of(before, 0).after + cursors.place_of(after, 0).after, "beforeafter");
   EXPECT_TRUE(fs::remove(opts.cursor_file) && fs::remove(opts.cursor_file + ".old"));
 }
 

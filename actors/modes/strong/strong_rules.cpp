@@ -69,15 +69,15 @@ held_partition& strong_rules::add(vnode_id id, std::string_view saved, bool has_
            context_.env().shared->awaited.locked()->is_settled(client, number, known_since);
   };
   settings.wants_changes = [this] { return announcer_.is_wanted(); };
-  settings.cursor_after = [this, id](const std::string& key, uint64_t previous) {
+  settings.cursor_after = [this, id](const scan_place& place, uint64_t previous) {
     auto* gateway = context_.env().shared->gateway.load();
     // A plain SCAN that goes on from this cursor must not skip a partition.
     auto first = held_.find(id)->partition->settings().is_whole_bucket() ? id : vnode_id{id.bucket, 0};
-    return gateway != nullptr ? gateway->cursor_after(first, key, previous) : 0;
+    return gateway != nullptr ? gateway->cursor_after(first, place, previous) : 0;
   };
-  settings.key_of_cursor = [this, id](uint64_t cursor) {
+  settings.place_of_cursor = [this, id](uint64_t cursor) {
     auto* gateway = context_.env().shared->gateway.load();
-    return gateway != nullptr ? gateway->key_of_cursor(id.bucket, cursor) : "";
+    return gateway != nullptr ? gateway->place_of_cursor(id.bucket, cursor) : scan_place{};
   };
   return x;
 }

@@ -166,12 +166,12 @@ uint16_t peer_exchange::sentinel_port_of(node_id node) const {
 // -- Cursors ----------------------------------------------------------------------------------------------------------
 
 /// A script may issue thousands of cursors, so the next tick shares only those that are still unused.
-uint64_t peer_exchange::cursor_after(vnode_id where, const std::string& key, uint64_t previous) {
-  return env_.cursors.issue(where, key, previous);
+uint64_t peer_exchange::cursor_after(vnode_id where, const scan_place& place, uint64_t previous) {
+  return env_.cursors.issue(where, place.after, previous, place.pace);
 }
 
-std::string peer_exchange::key_of_cursor(bucket_id bucket, uint64_t cursor) {
-  return env_.cursors.key_of(cursor, bucket);
+scan_place peer_exchange::place_of_cursor(bucket_id bucket, uint64_t cursor) {
+  return env_.cursors.place_of(cursor, bucket);
 }
 
 void peer_exchange::share_cursors() {

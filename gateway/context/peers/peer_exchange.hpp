@@ -59,8 +59,8 @@ public:
   commands::reply answer_script(const commands::arguments& command) const override;
   void publish(std::string channel, std::string text) override;
   bool is_client_command(std::string_view name, bool is_called) override;
-  uint64_t cursor_after(vnode_id where, const std::string& key, uint64_t previous) override;
-  std::string key_of_cursor(bucket_id bucket, uint64_t cursor) override;
+  uint64_t cursor_after(vnode_id where, const scan_place& place, uint64_t previous) override;
+  scan_place place_of_cursor(bucket_id bucket, uint64_t cursor) override;
 
 private:
   /// Leads the thread that counts keys back to the exchange, which that thread can outlive.

@@ -60,8 +60,8 @@ struct partition_settings {
   /// Changed keys are collected for tracking clients only while this returns true.
   std::function<bool()> wants_changes;
   /// As in commands::stored_keys. They may be empty.
-  std::function<uint64_t(const std::string& key, uint64_t previous)> cursor_after;
-  std::function<std::string(uint64_t cursor)> key_of_cursor;
+  std::function<uint64_t(const scan_place& place, uint64_t previous)> cursor_after;
+  std::function<scan_place(uint64_t cursor)> place_of_cursor;
 
   bool is_whole_bucket() const { return !has_key; }
   partition_id partition_of(std::string_view key) const { return protocol::partition_of(key, partitions); }

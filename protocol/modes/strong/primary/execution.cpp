@@ -314,14 +314,14 @@ std::string execution::sample(uint64_t seed) {
   return keys.empty() ? "" : std::move(keys[seed % keys.size()]);
 }
 
-uint64_t execution::cursor_after(const std::string& key, uint64_t previous) {
+uint64_t execution::cursor_after(const scan_place& place, uint64_t previous) {
   const auto& issue = all_.replica.settings.cursor_after;
-  return issue ? issue(key, previous) : 0;
+  return issue ? issue(place, previous) : 0;
 }
 
-std::string execution::key_of_cursor(uint64_t cursor) {
-  const auto& find = all_.replica.settings.key_of_cursor;
-  return find ? find(cursor) : "";
+scan_place execution::place_of_cursor(uint64_t cursor) {
+  const auto& find = all_.replica.settings.place_of_cursor;
+  return find ? find(cursor) : scan_place{};
 }
 
 std::string execution::read_page(const std::string& name) {

@@ -78,8 +78,8 @@ protected:
   listed_page list(const listed_range& range, size_t count) override;
   std::string sample(uint64_t seed) override;
   bool is_whole_bucket() override;
-  uint64_t cursor_after(const std::string& key, uint64_t previous) override;
-  std::string key_of_cursor(uint64_t cursor) override;
+  uint64_t cursor_after(const scan_place& place, uint64_t previous) override;
+  scan_place place_of_cursor(uint64_t cursor) override;
   std::string read_page(const std::string& name) override;
   work_meter& meter() override { return budget_; }
   std::string new_tree_id() override { return all_.open.pages().changes().new_tree_id(); }

@@ -240,12 +240,13 @@ std::string attempt_execution::sample(uint64_t seed) {
   return page->items.size() > 2 ? page->items[2 + seed / total % (page->items.size() - 2)].text : "";
 }
 
-uint64_t attempt_execution::cursor_after(const std::string& key, uint64_t previous) {
-  return execution::cursor_after(marked_cursor_key(key), previous);
+uint64_t attempt_execution::cursor_after(const scan_place& place, uint64_t previous) {
+  return execution::cursor_after({marked_cursor_key(place.after), place.pace}, previous);
 }
 
-std::string attempt_execution::key_of_cursor(uint64_t cursor) {
-  return unmarked_cursor_key(execution::key_of_cursor(cursor));
+scan_place attempt_execution::place_of_cursor(uint64_t cursor) {
+  auto place = execution::place_of_cursor(cursor);
+  return {unmarked_cursor_key(place.after), place.pace};
 }
 
 std::optional<uint64_t> attempt_execution::count() {

@@ -46,8 +46,8 @@ private:
   bool is_whole_bucket() override { return true; }
   listed_page list(const listed_range& range, size_t count) override;
   std::string sample(uint64_t seed) override;
-  uint64_t cursor_after(const std::string& key, uint64_t previous) override;
-  std::string key_of_cursor(uint64_t cursor) override;
+  uint64_t cursor_after(const scan_place& place, uint64_t previous) override;
+  scan_place place_of_cursor(uint64_t cursor) override;
   std::optional<uint64_t> count() override;
   bool may_flush() override;
   std::string version_of(const std::string& key) override;

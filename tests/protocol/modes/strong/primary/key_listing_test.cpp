@@ -54,12 +54,12 @@ TEST_F(ListingAtPrimary, PagesTheOpenEntryToo) {
 TEST_F(ListingAtPrimary, ScansInATransactionWithItsChanges) {
   run(mset("k", 6));
   EXPECT_EQ(run({"scan", "0", "count", "2"}).items.at(1).items.size(), 6U) << "there are no cursors yet";
-  std::vector<std::string> places{""};
-  x.settings().cursor_after = [&places](const std::string& key, uint64_t /*previous*/) {
-    places.push_back(key);
+  std::vector<scan_place> places(1);
+  x.settings().cursor_after = [&places](const scan_place& place, uint64_t /*previous*/) {
+    places.push_back(place);
     return places.size() - 1;
   };
-  x.settings().key_of_cursor = [&places](uint64_t cursor) { return places.at(cursor); };
+  x.settings().place_of_cursor = [&places](uint64_t cursor) { return places.at(cursor); };
   auto told = run(request{{{"del", "k0", "k1", "k2"},
                            mset("k3", 3),
                            {"scan", "0", "count", "3"},

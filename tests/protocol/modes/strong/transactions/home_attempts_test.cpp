@@ -271,10 +271,10 @@ TEST_F(HomeAttempts, ListingsSeeAllPartitions) {
   ask({"set", c, "1"});
   EXPECT_EQ(ask({"randomkey"}), c);
   eval("for i = 1, 500 do redis.call('set', 'k' .. i, i) end");
-  std::vector<std::string> cursors{"", "k5"}; // The second is that of a plain SCAN.
-  parts[0].x.settings().key_of_cursor = [&](uint64_t cursor) { return cursors.at(cursor); };
-  parts[0].x.settings().cursor_after = [&](const std::string& key, uint64_t /*previous*/) {
-    cursors.push_back(key);
+  std::vector<scan_place> cursors{{}, {"k5"}}; // The second is that of a plain SCAN.
+  parts[0].x.settings().place_of_cursor = [&](uint64_t cursor) { return cursors.at(cursor); };
+  parts[0].x.settings().cursor_after = [&](const scan_place& place, uint64_t /*previous*/) {
+    cursors.push_back(place);
     return cursors.size() - 1;
   };
   EXPECT_EQ(eval("local n, at = 0, '1' repeat local page = redis.call('scan', at, 'match', 'k*') "
