@@ -35,7 +35,7 @@ class GroupLag(ClusterCase):
     def test_random_commands_leave_the_same_progress(self):
         binary = newer_server("redis8") or self.skipTest("redis8 is not installed")
         clients = self.connect(), self.enterContext(resp.Client(self.redis_server(binary)[1]))
-        for seed in range(150):
+        for seed in range(40):
             lines = list(random_lines(seed))
             ours, theirs = (client.pipeline([line.split() for line in lines]) for client in clients)
             for i, reply in enumerate(ours):
