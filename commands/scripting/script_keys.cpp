@@ -72,6 +72,7 @@ reply script_keys::run(const arguments& args) {
   if (writes && !(is_over_budget() && command->has(commands::flag::denyoom))) {
     allow_oom(); // As in Redis. So a worker's script can take a job and record that it has.
     pops_.on_write(*command, args, answer, meter());
+    has_flushed_ = has_flushed_ || (command->run.as_listing != nullptr && answer.what != reply::kind::error);
   }
   return answer;
 }
@@ -200,6 +201,8 @@ reply script_keys::keep(reply result) {
   all_.absorb(changes_);
   if (auto record = pops_.take_record(result); !record.empty())
     published_ = reply::array_of(reply{}, reply::bulk(std::move(record))).items;
+  if (has_flushed_) // The client's node records the flush. The number is positive, unlike that of a report of reads.
+    published_.insert(published_.end(), {reply{}, reply::integer(all_.options().db + 1)});
   if (all_.options().for_tracker)
     reads_.append_report(published_);
   if (published_.empty())

@@ -76,7 +76,7 @@ private:
   bool read_only_;
   const script_name_check& is_client_command_;
   const script_node_commands& ask_node_;
-  bool all_refused_ = false, all_wanted_ = false;
+  bool all_refused_ = false, all_wanted_ = false, has_flushed_ = false;
   std::optional<std::set<std::string>> allowed_;
   std::vector<std::string> denied_;
   std::vector<commands::reply> published_; // Channel and text in turns.
