@@ -4,6 +4,7 @@
 //   <data_dir>/identity.json   format, cluster, node, partitions, members, buckets, replica id, boot id, clean stop,
 //                              recorded damage
 //   <data_dir>/history.json    see history_file.hpp
+//   <data_dir>/events.json     likewise
 //   <data_dir>/db/             RocksDB
 //   <data_dir>/damaged/        db and identity.json that were set aside (damaged_files.hpp)
 #pragma once

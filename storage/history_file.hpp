@@ -9,6 +9,9 @@
 
 namespace crema::storage {
 
+/// The recent events (apps/node/event_keeper.hpp). They also stay when the database is set aside.
+constexpr const char* events_file_name = "events.json";
+
 struct node_history {
   static constexpr const char* file_name = "history.json";
   static constexpr size_t times_max = 100; ///< Older times are dropped.
