@@ -59,12 +59,16 @@ result<void> run_on_server(const import_options& options, const redis_url& url, 
 result<void> run_import(const import_options& options, const std::optional<redis_url>& url) {
   watch_for_interrupts();
   marked_target target{options};
-  if (options.finish || url) {
+  auto open_target = [&]() -> result<void> {
     CREMA_CHECK(target.open());
+    return options.verify ? result<void>{} : target.announce("crema import was started");
+  };
+  if (options.finish || url) {
+    CREMA_CHECK(open_target());
     return options.finish ? end_unfinished(options, target) : run_on_server(options, *url, target);
   }
   CREMA_TRY(auto files, open_source_files(options));
-  CREMA_CHECK(target.open());
+  CREMA_CHECK(open_target());
   if (!options.verify)
     advise_single_server(target, "if the data is from a single server");
   return options.verify ? verify_files(options, files, target, 0) : import_files(options, files, target, {});

@@ -21,6 +21,7 @@ public:
 
   /// Connects, and learns the buckets, the members to fail over to, and the cluster's time.
   result<void> open();
+  result<void> announce(const std::string& text) { return nodes_->announce(text) ? result<void>{} : lost(); }
   const std::vector<bucket_facts>& buckets() const { return nodes_->buckets(); }
   const bucket_facts* find_bucket(const std::string& name) const { return nodes_->find_bucket(name); }
   const bucket_facts* bucket_with_db(uint64_t db) const;

@@ -67,6 +67,9 @@ public:
   std::optional<resp_reply> ask(const std::vector<std::string>& words);
   /// One request, by itself. @returns no replies if it is not repeatable and may or may not have run.
   std::optional<std::vector<resp_reply>> ask_all(std::vector<std::vector<std::string>> commands, bool repeatable);
+  /// Adds a note to the cluster's events. A refusal by an older node, or for a lack of rights, does not stop a
+  /// transfer.
+  bool announce(const std::string& text) { return ask({"KV.EVENTS", "NOTE", text}).has_value(); }
   /// Waits until so many more keys are within the rate. Each request counts as one by itself.
   bool pace(size_t keys);
   /// How many keys to ask for at once: what the rate allows in a second at most.
