@@ -34,11 +34,19 @@ void add_restore_command(CLI::App& app, action& chosen) {
   command->add_option("--into", options->into, "The bucket or db that gets the keys of --bucket");
   command->add_flag("--overwrite", options->overwrite,
                     "Also into buckets that have keys: those that the backup has are replaced, others stay");
+  command
+      ->add_flag("--missing", options->missing, "Write only the keys that the cluster lacks, and no users or settings")
+      ->excludes("--overwrite");
+  command
+      ->add_flag("--writers-stopped", options->writers_stopped,
+                 "Confirm that no client writes, which --missing needs for eventual and causal buckets")
+      ->needs("--missing");
   command->add_flag("--dry-run", options->dry_run, "Check everything, say what would be done, and do nothing");
   command->add_option("--skip", options->skip, "Leave out so many keys, as a restore that ended early has said");
   command->footer(
       "Buckets that the cluster lacks are created. Nothing is changed if a file is damaged, or a bucket has keys "
       "already.\nExamples:\n  crema restore /backups/shop --address 10.0.0.1:6401\n"
+      "  crema restore /backups/shop --at 12 --missing\n"
       "  crema restore /backups/shop --at 12 --bucket carts --into carts-before");
   command->callback([options, &chosen] { chosen = [options] { return restore(*options); }; });
 }

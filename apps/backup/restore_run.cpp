@@ -2,6 +2,7 @@
 
 #include "apps/backup/damage_check.hpp"
 #include "apps/backup/merged_keys.hpp"
+#include "apps/backup/presence_check.hpp"
 #include "apps/backup/users.hpp"
 #include "apps/ctl/status_table.hpp"
 #include "apps/ctl/topology_command.hpp"
@@ -21,14 +22,20 @@ namespace crema::cli {
 
 namespace {
 
+bool is_into_strong_bucket(const restore_step& step) {
+  return config::text_in(step.saved->settings, "mode") == "strong";
+}
+
 /// The first replaces what there is, and the others add to it, oldest first: so it does no harm to do it twice.
-std::vector<std::vector<std::string>> commands_for(saved_key&& x) {
+std::vector<std::vector<std::string>> commands_for(saved_key&& x, bool if_missing) {
   std::vector<std::vector<std::string>> commands;
   for (auto value = x.values.rbegin(); value != x.values.rend(); ++value) {
     commands.push_back({commands.empty() ? "SET" : "KV.PUT", x.key, std::move(value->value)});
     if (value->expires_at > 0)
       commands.back().insert(commands.back().end(), {"PXAT", std::to_string(value->expires_at)});
   }
+  if (if_missing)
+    commands.front().emplace_back("NX");
   return commands;
 }
 
@@ -40,7 +47,7 @@ int restore_run::run() {
   tell_plan();
   if (o_.dry_run)
     return exit_ok;
-  if (!create_buckets())
+  if (!announce("begins") || !create_buckets())
     return exit_failure;
   uint64_t all = 0;
   for (const auto& step : plan_.steps)
@@ -55,7 +62,11 @@ int restore_run::run() {
   expired_ += collections_.expired();
   if (expired_ > 0 && !o_.quiet)
     std::cerr << fmt::format("{} keys have expired since the backup, and were left out\n", expired_);
-  if (o_.bucket.empty())
+  if (o_.missing && !o_.quiet)
+    std::cerr << fmt::format("{} keys exist already, and were kept\n", kept_ + collections_.kept());
+  if (!announce(fmt::format("has written {} keys", keys_)))
+    failures_.add("the end of the restore was not recorded");
+  if (o_.bucket.empty() && !o_.missing)
     write_settings_and_users();
   return failures_.tell();
 }
@@ -75,7 +86,7 @@ bool restore_run::prepare() {
   plan_ = plan_restore(*point_, topology->tree, o_.bucket, o_.into);
   for (const auto& why : plan_.refusals)
     failed(why);
-  return plan_.refusals.empty() && (o_.overwrite || are_empty());
+  return plan_.refusals.empty() && (o_.missing ? can_fill_in() : o_.overwrite || are_empty());
 }
 
 bool restore_run::choose_point() {
@@ -125,11 +136,38 @@ bool restore_run::are_empty() {
       failed("bucket " + step.into + ": " + (found ? without_code(found->text) : nodes_.why()));
     else
       failed(fmt::format("bucket {0} has keys already, and nothing was changed (allowed: --overwrite, which replaces "
-                         "those that the backup has, and leaves the others; --bucket {1} --into NAME; or an empty "
+                         "those that the backup has, and leaves the others; --missing, which writes only the keys that "
+                         "it lacks; --bucket {1} --into NAME; or an empty "
                          "bucket: 'crema ctl bucket drop {0}')",
                          step.into, step.saved->name()));
   }
   return all;
+}
+
+bool restore_run::can_fill_in() const {
+  auto all = true;
+  for (const auto& step : plan_.steps)
+    if (!is_into_strong_bucket(step) && step.saved->keys > 0 && !o_.writers_stopped) {
+      all = false;
+      failed(fmt::format(
+          "bucket {} is not strong and has no conditional write, so --missing could overwrite a concurrent write; "
+          "nothing was changed (allowed: stop the writers and add --writers-stopped, or choose another --bucket)",
+          step.into));
+    }
+  return all;
+}
+
+bool restore_run::announce(const std::string& state) {
+  auto is_sent =
+      nodes_.announce(fmt::format("crema restore{} of backup {} ({}) into {} {}",
+                                  o_.missing     ? " --missing"
+                                  : o_.overwrite ? " --overwrite"
+                                                 : "",
+                                  point_->number, moment_in_words(point_->begun_ms),
+                                  o_.bucket.empty() ? "all its buckets" : "bucket " + plan_.steps.front().into, state));
+  if (!is_sent)
+    failed(nodes_.why());
+  return is_sent;
 }
 
 void restore_run::tell_plan() const {
@@ -184,17 +222,22 @@ bool restore_run::write_bucket(const restore_step& step) {
     return false;
   }
   auto served = true;
-  while (auto x = saved.next()) {
+  presence_check checked{saved, nodes_, is_into_strong_bucket(step)};
+  while (auto x = o_.missing ? checked.next() : saved.next()) {
     read_ += x->begins_key() ? 1 : 0;
     if (read_ <= o_.skip)
       continue;
     progress_->resume_at(o_.skip);
-    served = x->part ? write_part(step, std::move(*x)) : write_values(step, std::move(*x));
+    if (checked.is_present())
+      kept_ += x->begins_key() ? 1 : 0;
+    else
+      served = x->part ? write_part(step, std::move(*x)) : write_values(step, std::move(*x));
     if (!served || interrupted())
       break;
     progress_->show(keys_, bytes_, read_);
   }
-  why_ = saved.error();
+  why_ = checked.error().empty() ? saved.error() : checked.error();
+  served = served && checked.error().empty();
   served = served && (interrupted() ? collections_.discard() : collections_.break_off()) && nodes_.finish();
   if (!served && why_.empty())
     why_ = nodes_.why();
@@ -218,9 +261,10 @@ bool restore_run::write_values(const restore_step& step, saved_key&& x) {
     for (const auto& reply : replies)
       if (reply.is_error())
         return failures_.add(fmt::format("key {} of {}: {}", config::quoted(key), step.into, without_code(reply.text)));
-    ++keys_;
+    ++(replies.front().what == resp_reply::kind::nil ? kept_ : keys_);
   };
-  return collections_.break_off() && nodes_.send({commands_for(std::move(x)), answered});
+  return collections_.break_off() &&
+         nodes_.send({commands_for(std::move(x), o_.missing && is_into_strong_bucket(step)), answered});
 }
 
 bool restore_run::write_part(const restore_step& step, saved_key&& x) {
@@ -250,8 +294,9 @@ int restore_run::stop() {
   auto command = "crema restore " + shell_word(o_.directory) + fmt::format(" --at {}", point_->number);
   if (!o_.into.empty())
     command += " --into " + shell_word(o_.into);
-  std::cerr << fmt::format("{} keys are restored; to go on: {}{} --overwrite --skip {}\n", keys_, command,
-                           same_options(o_), std::max(done_, o_.skip));
+  const auto* how = o_.writers_stopped ? "--missing --writers-stopped" : o_.missing ? "--missing" : "--overwrite";
+  std::cerr << fmt::format("{} keys are restored; to go on: {}{} {} --skip {}\n", keys_, command, same_options(o_), how,
+                           std::max(done_, o_.skip));
   return exit_failure;
 }
 

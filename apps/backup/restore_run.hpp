@@ -21,6 +21,7 @@ struct restore_options : transfer_options {
   uint64_t at = 0; ///< 0: the newest.
   std::string into;
   bool overwrite = false, dry_run = false;
+  bool missing = false, writers_stopped = false;
   uint64_t skip = 0;
 };
 
@@ -38,6 +39,8 @@ private:
   bool choose_point();
   bool is_whole();
   bool are_empty();
+  bool can_fill_in() const;
+  bool announce(const std::string& state);
   void tell_plan() const;
   bool create_buckets();
   void set_budgets();
@@ -52,7 +55,7 @@ private:
   const restore_options& o_;
   archive& archive_;
   pipeline nodes_;
-  collection_writer collections_{nodes_};
+  collection_writer collections_{nodes_, o_.missing};
   const backup_point* point_ = nullptr;
   restore_plan plan_;
   std::unique_ptr<progress> progress_;
@@ -62,6 +65,7 @@ private:
   uint64_t done_ = 0;    ///< So many of them need not be restored again.
   uint64_t keys_ = 0;    ///< Restored.
   uint64_t expired_ = 0; ///< And that had no value left.
+  uint64_t kept_ = 0;    ///< Left out by --missing.
   uint64_t bytes_ = 0;
 };
 

@@ -27,7 +27,7 @@ bool is_sure_to_succeed(const collection_part& part) {
 }
 
 /// Runs the commands in ARGV, each of which follows its number of words. Like a transaction, it runs none of them if
-/// the user lacks a right or the disk is full.
+/// the user lacks a right or the disk is full. It ends with 1 at an EXISTS that finds its key.
 constexpr const char* commands_script = R"(#!lua
 for _, run in ipairs{redis.acl_check_cmd, redis.pcall} do
   local i = 1
@@ -35,6 +35,7 @@ for _, run in ipairs{redis.acl_check_cmd, redis.pcall} do
     local reply = run(unpack(ARGV, i + 1, i + ARGV[i]))
     if not reply then return {err = 'NOPERM the user may not run ' .. ARGV[i + 1]} end
     if type(reply) == 'table' and reply.err then return reply end
+    if reply == 1 and ARGV[i + 1] == 'EXISTS' then return 1 end
     i = i + ARGV[i] + 1
   end
 end)";
@@ -100,37 +101,52 @@ bool collection_writer::send_small(collection_part&& part) {
       return false;
     may_run_script_ = !tried->is_error();
   }
-  return send_whole(std::move(part), *may_run_script_);
+  size_t words = 0;
+  for (const auto& command : part.commands)
+    words += command.size() + 2;
+  auto uses_script = *may_run_script_ && words <= script_words_max;
+  if (keeps_existing_ && !uses_script) // A plain transaction has no condition.
+    return stage(std::move(part));
+  return send_whole(std::move(part), uses_script, keeps_existing_);
 }
 
-/// The commands begin with DEL, so the pipeline may repeat them.
-bool collection_writer::send_whole(collection_part&& part, bool may_use_script) {
+/// The commands begin with DEL or EXISTS, so the pipeline may repeat them.
+bool collection_writer::send_whole(collection_part&& part, bool uses_script, bool if_missing) {
   const auto& key = current_->key;
   pipeline::request request;
-  request.commands = {command_words{"DEL", key}};
+  request.commands = {command_words{if_missing ? "EXISTS" : "DEL", key}};
   for (auto& command : part.commands)
     request.commands.push_back(with_key(std::move(command), key));
   if (part.expires_at > 0)
     request.commands.push_back(expiry_command(key, part.expires_at));
-  if (auto script = as_script(key, request.commands); may_use_script && script.size() <= script_words_max) {
-    request.commands.assign(1, script);
+  if (uses_script) {
+    request.commands.assign(1, as_script(key, request.commands));
   } else {
     request.commands.insert(request.commands.begin(), command_words{"MULTI"});
     request.commands.push_back({"EXEC"});
   }
-  request.answered = [report = current_->report](const auto& replies) { report(check_transaction(replies)); };
+  request.answered = [this, if_missing, report = current_->report](const auto& replies) {
+    if (if_missing && replies.front().integer == 1)
+      ++kept_;
+    else
+      report(check_transaction(replies));
+  };
   return nodes_.send(std::move(request));
 }
 
 bool collection_writer::stage(collection_part&& part) {
   auto& staged = current_->staged;
   if (!staged)
-    staged.emplace(nodes_, current_->key);
+    staged.emplace(nodes_, current_->key, keeps_existing_);
   auto outcome = staged->add(std::move(part.commands));
   if (outcome && part.last)
     outcome = staged->attach(part.expires_at);
   if (staged->has_lost_cluster())
     return false;
+  if (staged->has_kept_key()) {
+    ++kept_;
+    return give_up();
+  }
   if (!outcome || part.last)
     current_->report(outcome);
   return outcome || give_up();

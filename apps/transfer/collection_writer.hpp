@@ -17,10 +17,13 @@ class collection_writer {
 public:
   using on_outcome = std::function<void(const result<void>&)>;
 
-  explicit collection_writer(pipeline& nodes) : nodes_(nodes) {}
+  /// @param keeps_existing a key that a strong bucket has at the moment of the write is kept.
+  explicit collection_writer(pipeline& nodes, bool keeps_existing = false)
+      : nodes_(nodes), keeps_existing_(keeps_existing) {}
 
   /// Selects the bucket and takes the next part. One `report` of each collection is called, possibly later, unless the
-  /// collection has expired or is cancelled. @returns false if the pipeline has given up; so does break_off().
+  /// collection has expired or is cancelled, or its key is kept. @returns false if the pipeline has given up; so does
+  /// break_off().
   bool write(const std::string& bucket, const std::string& key, collection_part&& part, on_outcome report);
   /// Says that no further part follows. Reports a collection that lacks its last part as failed.
   bool break_off();
@@ -29,6 +32,7 @@ public:
 
   /// The number of collections that were left out because they had expired.
   uint64_t expired() const { return expired_; }
+  uint64_t kept() const { return kept_; }
 
 private:
   struct unfinished {
@@ -42,15 +46,16 @@ private:
   bool take(collection_part&& part);
   bool gather(collection_part&& part);
   bool send_small(collection_part&& part);
-  bool send_whole(collection_part&& part, bool may_use_script);
+  bool send_whole(collection_part&& part, bool uses_script, bool if_missing = false);
   bool stage(collection_part&& part);
   bool give_up();
 
   pipeline& nodes_;
+  bool keeps_existing_;
   std::optional<unfinished> current_;
   collection_gatherer gathered_{collection_gatherer::limit::of_restores};
   std::optional<bool> may_run_script_; // Found out with the first small collection.
-  uint64_t expired_ = 0;
+  uint64_t expired_ = 0, kept_ = 0;
 };
 
 } // namespace crema::cli

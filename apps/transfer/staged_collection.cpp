@@ -40,8 +40,9 @@ result<void> check_transaction(const std::vector<resp_reply>& replies) {
   return {};
 }
 
-staged_collection::staged_collection(pipeline& nodes, std::string key)
-    : nodes_(nodes), key_(std::move(key)), temporary_(temporary_key_for(key_)), counter_(temporary_ + ":step") {}
+staged_collection::staged_collection(pipeline& nodes, std::string key, bool keeps_existing)
+    : nodes_(nodes), key_(std::move(key)), temporary_(temporary_key_for(key_)), counter_(temporary_ + ":step"),
+      keeps_existing_(keeps_existing) {}
 
 result<void> staged_collection::add(std::vector<command_words> commands) {
   for (auto& command : commands) {
@@ -97,15 +98,23 @@ result<void> staged_collection::run_step(std::vector<command_words> commands) {
 }
 
 result<bool> staged_collection::watch_step() {
-  CREMA_TRY(auto replies,
-            exchange({{"UNWATCH"}, {"WATCH", counter_, temporary_}, {"GET", counter_}, {"EXISTS", temporary_}}, true));
+  if (has_kept_key_)
+    return true;
+  std::vector<command_words> commands{
+      {"UNWATCH"}, {"WATCH", counter_, temporary_}, {"GET", counter_}, {"EXISTS", temporary_}};
+  if (keeps_existing_) {
+    commands[1].push_back(key_);
+    commands.push_back({"EXISTS", key_});
+  }
+  CREMA_TRY(auto replies, exchange(std::move(commands), true));
   CREMA_CHECK(check_transaction(replies));
   const auto& counter = replies[2].text;
   if (counter == std::to_string(step_))
     return true;
   if (step_ > 1 && (counter != std::to_string(step_ - 1) || replies[3].integer == 0))
     return fail("the temporary key " + temporary_ + " has expired or was deleted");
-  return false;
+  has_kept_key_ = keeps_existing_ && replies.back().integer > 0;
+  return has_kept_key_;
 }
 
 /// @returns no replies if the commands are not repeatable and their outcome is unknown.

@@ -22,7 +22,8 @@ result<void> check_transaction(const std::vector<resp_reply>& replies);
 class staged_collection {
 public:
   /// @pre The key's bucket stays selected as long as this object is used.
-  staged_collection(pipeline& nodes, std::string key);
+  /// @param keeps_existing each step also watches the real key, and no step runs once that key exists.
+  staged_collection(pipeline& nodes, std::string key, bool keeps_existing = false);
 
   /// Gathers the commands, and runs a step whenever there are enough. @param commands without the key.
   result<void> add(std::vector<command_words> commands);
@@ -32,11 +33,12 @@ public:
   void clean_up();
   /// True if a step has failed because the cluster does not serve requests. Other failures concern only this key.
   bool has_lost_cluster() const { return lost_cluster_; }
+  bool has_kept_key() const { return has_kept_key_; }
 
 private:
   result<void> run_gathered();
   result<void> run_step(std::vector<command_words> commands);
-  /// Watches the temporary keys. @returns whether the current step has run already.
+  /// Watches the temporary keys. @returns whether the current step has run already, or must not run.
   result<bool> watch_step();
   result<std::vector<resp_reply>> exchange(std::vector<command_words> commands, bool repeatable);
 
@@ -45,6 +47,7 @@ private:
   std::vector<command_words> gathered_;
   size_t gathered_weight_ = 0;
   uint64_t step_ = 0;
+  bool keeps_existing_, has_kept_key_ = false;
   bool lost_cluster_ = false;
   /// The hash has an extra field, named like the temporary key, so that it stays when all other fields expire.
   bool has_placeholder_ = false;
