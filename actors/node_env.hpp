@@ -9,6 +9,7 @@
 #include "config/cluster_config.hpp"
 #include "messages/client.hpp"
 #include "protocol/data/hybrid_clock.hpp"
+#include "protocol/health/event.hpp"
 #include "protocol/link/failure_detector.hpp"
 #include "protocol/log_limits.hpp"
 #include "protocol/message_version.hpp"
@@ -58,6 +59,7 @@ struct node_env {
 
   std::shared_ptr<spdlog::logger> log;
   shared_handle shared;
+  std::function<void(protocol::event)> on_event{}; ///< Logs and keeps an event. Empty: events are only logged.
 
   const std::string& name_of(node_id id) const {
     if (id == self)
@@ -66,6 +68,7 @@ struct node_env {
       return member->name;
     return shared->later_names.of(id);
   }
+  void record(protocol::event x) const { on_event ? on_event(std::move(x)) : log->info("{}", x.text); }
   uint64_t wall_ms() const { return wall_micros() / 1000; }
   bool time_is_confirmed() const { return !shared->clock || shared->clock->is_confirmed(); }
   /// True if all linked peers accept timestamps that are far ahead of their clocks.

@@ -170,7 +170,8 @@ struct topology_order {
   std::vector<protocol::topology_change> changes; ///< plan, force
   std::optional<uint64_t> confirmed; ///< force: the epoch of the plan that was shown. Empty: only show the plan.
   std::vector<protocol::user_change> users{};
-  std::string plan{}; ///< commit: the id of the plan (protocol::pending_plans).
+  std::string plan{};                          ///< commit: the id of the plan (protocol::pending_plans).
+  std::string client_user{}, client_address{}; ///< For the event of a commit.
 };
 
 /// A SCRIPT LOAD or SCRIPT FLUSH, which is sent to all nodes. Times are in milliseconds since 1970.

@@ -57,7 +57,7 @@ constexpr uint16_t first_with_one_proposer = 28, first_with_subscriptions = 28, 
 constexpr uint16_t first_with_eviction = 29, first_with_field_deadlines = 29, first_with_redis_7_4 = 29;
 constexpr uint16_t first_with_convergent_types = 30, first_with_transactions = 30, first_with_script_digests = 30;
 constexpr uint16_t first_with_ring_patches = 30;
-constexpr uint16_t first_with_slow_nodes = 31, first_with_damage_reports = 31;
+constexpr uint16_t first_with_slow_nodes = 31, first_with_damage_reports = 31, first_with_events = 31;
 
 struct spoken_versions {
   uint16_t oldest = message_version_oldest;

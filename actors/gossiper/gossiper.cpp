@@ -118,7 +118,8 @@ void beat_all(gossiper_self self) { beat_all(self, own_heartbeat(self)); }
 void publish(gossiper_self self, const std::vector<protocol::failure_detector::change>& changes) {
   auto& st = self->state;
   for (const auto& c : changes) {
-    st.env->log->info("{} is {}: {}", st.env->name_of(c.node), c.up ? "up" : "down", c.why);
+    st.env->record({protocol::event_kind::link,
+                    fmt::format("{} is {}: {}", st.env->name_of(c.node), c.up ? "up" : "down", c.why)});
     if (auto& sentinel = st.env->shared.write().sentinel; sentinel && !c.up)
       sentinel->change([&c](sentinel_state& x) { x.choice.lose(c.node); });
     if (!c.up)

@@ -24,10 +24,15 @@ void scrubber::end_scrub(bool cancelled) {
   job_.cancelled = cancelled;
   job_.rest = nullptr;
   job_.due.clear();
-  ctx_.env->log->info("scrub {}: {} of {} vnodes compared ({} not with all owners), {} keys, {} differed, {} repaired, "
-                      "{} busy",
-                      cancelled ? "cancelled" : "finished", job_.vnodes_done, job_.vnodes, job_.partial, job_.keys,
-                      job_.differences, job_.repaired, job_.busy);
+  auto summary =
+      fmt::format("scrub {}: {} of {} vnodes compared ({} not with all owners), {} keys, {} differed, {} repaired, "
+                  "{} busy",
+                  cancelled ? "cancelled" : "finished", job_.vnodes_done, job_.vnodes, job_.partial, job_.keys,
+                  job_.differences, job_.repaired, job_.busy);
+  if (job_.differences > 0 || job_.whole())
+    ctx_.env->record({protocol::event_kind::repair, std::move(summary)});
+  else
+    ctx_.env->log->info("{}", summary);
   if (job_.whole())
     note_scrubbed();
   if (job_.only_primaries)

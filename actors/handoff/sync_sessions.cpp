@@ -356,7 +356,8 @@ void sync_sessions::tell_refills() {
   if (ended || !refilling_.empty() || !refills_due_.empty())
     return;
   for (const auto& [from, count] : std::exchange(refilled_from_, {}))
-    ctx_.env->log->info("{} vnodes were refilled from {}", count, ctx_.env->name_of(from));
+    ctx_.env->record(
+        {protocol::event_kind::repair, fmt::format("{} vnodes were refilled from {}", count, ctx_.env->name_of(from))});
 }
 
 void sync_sessions::start_sessions() {

@@ -103,6 +103,8 @@ nlohmann::json bucket_json(const node_state& st, const protocol::bucket& b) {
     entry.update(config::budget_json(budget.bytes, budget.policy));
     entry["maxmemory_shared"] = true;
   }
+  auto copies = protocol::count_copies(ring, b, st.facts);
+  entry.update({{"copies_live", copies.live}, {"copies_wanted", copies.wanted}});
   std::map<std::string, size_t> primaries;
   for (auto x = ring.roles.lower_bound({b.id, 0}); x != ring.roles.end() && x->first.bucket == b.id; ++x)
     ++primaries[st.env->name_of(x->second.primary)];
@@ -335,6 +337,8 @@ void on_status(node_self self, const status_query& query) {
     all->status["unfit"] = st.condition.fault.why;
   if (auto strong = strong_json(st, all->sums); !strong.empty())
     all->status["strong"] = std::move(strong);
+  if (auto cause = protocol::cause_of_outage(*st.ring, st.facts); !cause.empty())
+    all->status["cause"] = with_rejections(st, std::move(cause));
   if (auto why = blocked_by_absence(st); !why.empty())
     all->status["blocked"] = with_rejections(st, std::move(why));
   if (protocol::is_served(*st.ring))

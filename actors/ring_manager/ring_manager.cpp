@@ -7,6 +7,7 @@
 #include "actors/ring_manager/ring_manager_state.hpp"
 
 #include "config/json_text.hpp"
+#include "protocol/health/ring_events.hpp"
 #include "protocol/planted.hpp"
 
 #include <fmt/format.h>
@@ -111,6 +112,8 @@ bool ring_manager_state::note_write(const storage::status& written) {
 void ring_manager_state::decided(uint64_t /*number*/, const std::string& value) {
   auto before = std::exchange(newest, values.decoded(value));
   env->log->info("epoch {}: {}", newest->epoch, describe_change(*before, *newest));
+  for (auto& x : protocol::events_between(*before, *newest, env->self))
+    env->record(std::move(x));
   plans.on_epoch(*before, ring());
   roles.on_ring(newest, now());
   discovery.gossip.on_epoch(now());

@@ -224,6 +224,19 @@ nlohmann::json force(ring_manager_self self, const topology_order& order) {
   return {{"epoch", epoch}};
 }
 
+/// Answers a commit, and records the changes of its plan unless it has certainly failed.
+std::function<void(std::string)> recording_answer(const ring_manager_state& st, const topology_query& query,
+                                                  const std::vector<protocol::topology_change>& changes) {
+  return [env = st.env, query, changes](std::string outcome) {
+    std::string prefix = outcome.find(phrase::outcome_unknown) != std::string::npos ? "outcome unknown: " : "";
+    if (!prefix.empty() || !parse_json(outcome).contains("error"))
+      for (const auto& change : changes)
+        env->record({protocol::event_kind::topology, prefix + protocol::to_words(change), query.order.client_user,
+                     query.order.client_address});
+    query.answer(std::move(outcome));
+  };
+}
+
 /// So that every member shows the waiting node, and can plan to let it in. Only the member that it asks answers it.
 void pass_on_join(ring_manager_self self, join_request x) {
   const auto& peers = self->state.peers;
@@ -415,14 +428,15 @@ void on_order(ring_manager_self self, topology_query& x) {
     auto found = st.plans.find(x.order.plan, st.now());
     if (auto* no = std::get_if<protocol::refused>(&found))
       return tell(error_json(no->why));
-    auto& after = *std::get<protocol::ring*>(found);
+    const auto& planned = std::get<protocol::pending_plans::proposal>(found);
+    auto& after = *planned.after;
     protocol::learn_directories(after.members, given(st).directories); // Of who was met after the plan.
     if (auto why = not_proposable(after, !st.agreed->may_vote()); !why.empty()) {
       if (!st.agreed->may_vote())
         st.orders.on_no_majority(st.now());
       return tell(error_json(why));
     }
-    return propose(self, after, {x.answer, "commit"});
+    return propose(self, after, {recording_answer(st, x, planned.changes), "commit"});
   }
   case kind::cancel:
     return commit(protocol::cancel_change(st.ring()), "cancel");

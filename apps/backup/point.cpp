@@ -5,7 +5,6 @@
 #include "gateway/http/body_text.hpp"
 
 #include <algorithm>
-#include <ctime>
 
 namespace crema::cli {
 
@@ -148,14 +147,6 @@ std::optional<backup_point> point_in(std::string_view text) {
   for (const auto& b : list_in(tree, "buckets"))
     x.buckets.push_back(bucket_in(b));
   return x;
-}
-
-std::string moment_in_words(uint64_t ms) {
-  auto seconds = static_cast<std::time_t>(ms / 1000);
-  std::tm fields{};
-  char text[32];
-  return ::localtime_r(&seconds, &fields) != nullptr && std::strftime(text, sizeof text, "%F %T", &fields) > 0 ? text
-                                                                                                               : "";
 }
 
 } // namespace crema::cli

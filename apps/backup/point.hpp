@@ -60,7 +60,4 @@ std::string to_text(const backup_point& x);
 /// @returns nothing if the text is not what to_text() has made.
 std::optional<backup_point> point_in(std::string_view text);
 
-/// "2026-12-21 05:20:11", by the clock of this machine.
-std::string moment_in_words(uint64_t ms);
-
 } // namespace crema::cli

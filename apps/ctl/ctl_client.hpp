@@ -37,6 +37,7 @@ struct ctl_options {
   bool drop = false, wait = false, detailed_exit_code = false;
   bool watch = false;      // jobs
   bool partitions = false; // ring
+  std::string kind;        // events
   bool details = false;    // status
 };
 

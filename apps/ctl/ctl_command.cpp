@@ -2,12 +2,14 @@
 #include "apps/client/any_node.hpp"
 #include "apps/commands.hpp"
 #include "apps/ctl/ctl_client.hpp"
+#include "apps/ctl/events_command.hpp"
 #include "apps/ctl/status_brief.hpp"
 #include "apps/ctl/status_table.hpp"
 #include "apps/ctl/stop_command.hpp"
 #include "apps/ctl/topology_command.hpp"
 #include "apps/ctl/topology_table.hpp"
 #include "base/text.hpp"
+#include "protocol/health/event.hpp"
 
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>
@@ -49,6 +51,7 @@ int status(const ctl_options& options) {
   show_sizes(found->tree);
   if (!options.details)
     shorten_status(found->tree);
+  drop_repetitions(found->tree);
   std::cout << format_status(found->tree);
   if (!options.details)
     std::cout << "\n(counters and more: crema ctl status --details)\n";
@@ -329,6 +332,12 @@ void add_ctl_commands(CLI::App& app, action& chosen) {
           "admin\ncommands. This lasts until `undrain` or a restart. A node also drains itself on SIGTERM.\nExample:\n "
           " crema ctl drain n2");
   of_node(add("undrain", "Let a drained node serve clients again", undrain), "Example:\n  crema ctl undrain n2");
+  auto* recent = add("events", "List recent flushes, administrative actions, failovers and repairs", show_events);
+  const auto& kinds = protocol::event_kind_names;
+  recent->add_option("--kind", options->kind, "Only events of this kind")
+      ->check(CLI::IsMember(std::vector<std::string>(kinds.begin(), kinds.end())));
+  recent->footer("Queries all members, and names those that do not answer. Times are local, and the newest event is "
+                 "last.\nExample:\n  crema ctl events --kind flush");
   add("hints", "List the hints held for unreachable owners, with their size and age", hints)
       ->footer("Queries all members; the exit code is 1 if one does not answer.\nExample:\n  crema ctl hints --address "
                "127.0.0.1:6402");

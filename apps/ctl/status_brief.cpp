@@ -1,6 +1,7 @@
 #include "apps/ctl/status_brief.hpp"
 
 #include "apps/ctl/ctl_client.hpp"
+#include "base/text.hpp"
 #include "protocol/partition_ranges.hpp"
 #include "protocol/topology/topology_costs.hpp"
 
@@ -43,7 +44,10 @@ json with_sizes_in_words(json bucket) {
   }
   if (auto nodes = field_in(bucket, "primaries").size(); nodes > 1)
     bucket["primary"] = fmt::format("{} nodes", nodes);
-  for (const char* name : {"exact", "maxmemory_shared", "requests_per_second", "primaries"})
+  if (bucket.contains("copies_live"))
+    bucket["live_copies"] = text_in(bucket, "copies_live") + "/" + text_in(bucket, "copies_wanted");
+  for (const char* name :
+       {"exact", "copies_live", "copies_wanted", "maxmemory_shared", "requests_per_second", "primaries"})
     bucket.erase(name);
   return bucket;
 }
@@ -114,6 +118,32 @@ void drop_unused_settings(json& status) {
       if (bucket.is_object() && text_in(bucket, "mode") == "strong")
         for (const char* name : {"r", "w", "conflict", "quorum", "read_repair"})
           bucket.erase(name);
+}
+
+void drop_repetitions(json& status) {
+  if (status.contains("cause"))
+    for (const char* name : {"blocked", "safety"})
+      status.erase(name);
+  auto said = text_in(status, "cause") + text_in(status, "blocked");
+  std::vector<std::pair<json, std::vector<std::string>>> groups; // A row, and the buckets that have it.
+  for (auto& x : list_in(status, "strong")) {
+    auto name = text_in(x, "bucket"), cure = text_in(x, "waits_for");
+    if (!cure.empty()) {
+      x.erase("bucket");
+      if (said.find(cure) != std::string::npos)
+        x["waits_for"] = "see above";
+      for (const char* field : {"without_quorum", "read_only"})
+        if (number_in(x, "partitions") == 1 && !text_in(x, field).empty())
+          x[field] = "all";
+    }
+    auto same = std::find_if(groups.begin(), groups.end(), [&x](const auto& group) { return group.first == x; });
+    (same != groups.end() ? *same : groups.emplace_back(x, std::vector<std::string>{})).second.push_back(name);
+  }
+  status.erase("strong");
+  for (auto& [x, names] : groups) {
+    x["bucket"] = names.size() <= 3 ? joined(names) : fmt::format("{} and {} more", names.front(), names.size() - 1);
+    status["strong"].push_back(std::move(x));
+  }
 }
 
 void shorten_status(json& status) {

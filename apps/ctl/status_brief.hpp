@@ -10,5 +10,7 @@ void show_sizes(nlohmann::json& status);
 void shorten_status(nlohmann::json& status);
 /// Leaves out the quorum settings of strong buckets, which have no effect there.
 void drop_unused_settings(nlohmann::json& status);
+/// Leaves each advice in one place, and joins the rows of strong buckets that are in the same trouble.
+void drop_repetitions(nlohmann::json& status);
 
 } // namespace crema::cli

@@ -5,6 +5,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <ctime>
 
 namespace crema::cli {
 
@@ -32,10 +33,10 @@ std::string format_list(const json& list) {
       for (const auto& [name, value] : element.items())
         if (std::find(names.begin(), names.end(), name) == names.end())
           names.push_back(name);
-  names = ordered_names(names, {"name",       "state",      "db",        "mode",        "keys",       "bytes",
-                                "share",      "requests/s", "primary",   "n",           "r",          "w",
-                                "host",       "peer_port",  "resp_port", "zone",        "weight",     "bucket",
-                                "partitions", "primaries",  "peer",      "repairs_24h", "restarts_1h"});
+  names = ordered_names(names, {"name",   "state",      "db",        "mode",        "keys",        "bytes",
+                                "share",  "requests/s", "primary",   "live_copies", "n",           "r",
+                                "w",      "host",       "peer_port", "resp_port",   "zone",        "weight",
+                                "bucket", "partitions", "primaries", "peer",        "repairs_24h", "restarts_1h"});
   std::vector<row> rows{names};
   for (const auto& element : list) {
     auto& cells = rows.emplace_back();
@@ -97,6 +98,14 @@ std::string format_duration(uint64_t ms) {
   return fmt::format("{} d {} h", s / 86400, s / 3600 % 24);
 }
 
+std::string moment_in_words(uint64_t ms) {
+  auto seconds = static_cast<std::time_t>(ms / 1000);
+  std::tm fields{};
+  char text[32];
+  return ::localtime_r(&seconds, &fields) != nullptr && std::strftime(text, sizeof text, "%F %T", &fields) > 0 ? text
+                                                                                                               : "";
+}
+
 std::string format_hints(const json& hints) {
   std::vector<row> rows{{"on", "for", "bucket", "partition", "keys", "writes", "bytes", "age"}};
   for (const auto& h : hints) {
@@ -117,8 +126,8 @@ std::string format_status(const json& status) {
     if (name != "hints")
       (value.is_structured() ? nested : plain).push_back(name);
   std::vector<row> rows;
-  for (const auto& name :
-       ordered_names(plain, {"node", "unfit", "cluster", "epoch", "change", "progress", "partitions"})) {
+  for (const auto& name : ordered_names(
+           plain, {"cause", "blocked", "node", "unfit", "cluster", "epoch", "change", "progress", "partitions"})) {
     const auto& value = status[name];
     if (name == "uptime_ms" && value.is_number_unsigned())
       rows.push_back({"uptime", format_duration(value.get<uint64_t>())});

@@ -24,5 +24,7 @@ std::string format_hints(const nlohmann::json& hints);
 /// objects as tables, so that a newer or older node is shown as well; but not
 /// the hints, of which there may be many.
 std::string format_status(const nlohmann::json& status);
+/// "2026-12-21 05:20:11", by the clock of this machine.
+std::string moment_in_words(uint64_t ms);
 
 } // namespace crema::cli

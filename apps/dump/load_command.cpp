@@ -60,6 +60,8 @@ public:
       return failed(nodes_.why());
     if (auto checked = check_whole_file(); !checked)
       return failed(checked.error().text);
+    if (!nodes_.announce("crema load begins"))
+      return failed(nodes_.why());
     while (auto entry = reader_.next()) {
       progress_->resume_at(o_.skip > 0 ? reader_.bytes_read() : 0);
       if (const auto* wrong = std::get_if<std::string>(&entry->what))

@@ -36,6 +36,7 @@ protocol::incidents history_keeper::recent() const {
 }
 
 result<void> history_keeper::note_restart() {
+  has_crashed_ = true;
   auto next = history_;
   next.restarts_ms.push_back(host_time_ms());
   return save(std::move(next));

@@ -18,6 +18,8 @@ public:
 
   uint64_t origin() const { return history_.origin; }
   bool rejoins() const { return history_.rejoins; }
+  /// True if this start follows no orderly stop.
+  bool has_crashed() const { return has_crashed_; }
   /// All addresses at which other members may be. Empty: the node is the only member.
   std::vector<config::address> peers() const;
   /// The recent repairs and restarts.
@@ -36,6 +38,7 @@ private:
   std::string data_dir_;
   std::vector<config::address> configured_;
   storage::node_history history_;
+  bool has_crashed_ = false;
 };
 
 } // namespace crema

@@ -14,10 +14,21 @@
 
 namespace crema {
 
+namespace {
+
+std::shared_ptr<gateway::event_log> attach_event_log(node_env& env) {
+  auto events = std::make_shared<gateway::event_log>(env.name, env.log, env.wall_micros);
+  env.on_event = [events](protocol::event x) { events->record(std::move(x)); };
+  return events;
+}
+
+} // namespace
+
 running_node::running_node(const process& self, const config::node_config& me, storage::data_directory& directory,
-                           history_keeper& history, std::shared_ptr<storage::store> store, env_ptr env,
-                           vnode_clocks clocks)
-    : self_(self), me_(me), directory_(directory), history_(history), store_(std::move(store)), env_(std::move(env)),
+                           history_keeper& history, std::shared_ptr<storage::store> store,
+                           std::shared_ptr<node_env> env, vnode_clocks clocks)
+    : self_(self), me_(me), directory_(directory), history_(history), store_(std::move(store)),
+      events_(attach_event_log(*env)), env_(std::move(env)),
       first_ring_(std::make_shared<const protocol::ring>(env_->shared->addresses.in(*env_->first_ring))),
       facts_(std::make_shared<process_facts>(env_, store_, self.own_tls)), certificates_(self.own_tls, self.log),
       probe_(me.data_dir), caf_settings_(env_->config), threads_(system_, config::lanes_of(env_->config)),
@@ -70,6 +81,7 @@ gateway::options running_node::options_of_gateway() {
   if (auto& sentinel = env_->shared.write().sentinel)
     options.sentinel = env_->shared.pointer_to(*sentinel);
   options.log = self_.log;
+  options.events = events_;
   options.tls = self_.tls_for_clients();
   options.cursor_file = me_.data_dir + "/cursors";
   options.acl_file = self_.acl_file;
@@ -160,12 +172,22 @@ void running_node::watch_data() {
     self_.log->error("{}", noted.error().text);
 }
 
+void running_node::record_start() const {
+  env_->record({protocol::event_kind::node,
+                fmt::format("{} has started{}", me_.name, history_.has_crashed() ? " after a crash or a kill" : "")});
+  if (history_.rejoins())
+    env_->record({protocol::event_kind::repair, me_.name + " has given up its damaged data, and takes a new copy"});
+  if (env_->restored)
+    env_->record({protocol::event_kind::restore, me_.name + " runs on a restored data directory"});
+}
+
 int running_node::run() {
+  record_start();
   watch_data();
   auto signal = self_.hooks == nullptr ? serve() : serve_with_hooks();
   stopping_ = true;
   if (signal) {
-    self_.log->info("{}: stopping", *signal == SIGTERM ? "SIGTERM" : "SIGINT");
+    env_->record({protocol::event_kind::node, *signal == SIGTERM ? "SIGTERM: stopping" : "SIGINT: stopping"});
   } else {
     self_.log->critical("{}", signal.error().text);
   }

@@ -8,6 +8,7 @@
 #include "actors/node/backend.hpp"
 #include "apps/node/certificate_watch.hpp"
 #include "apps/node/disk_probe.hpp"
+#include "apps/node/event_keeper.hpp"
 #include "apps/node/history_keeper.hpp"
 #include "apps/node/process.hpp"
 #include "apps/node/process_facts.hpp"
@@ -27,7 +28,8 @@ public:
 
   /// Starts the actors. The arguments that are references outlive the node. @param clocks as the store has them.
   running_node(const process& self, const config::node_config& me, storage::data_directory& directory,
-               history_keeper& history, std::shared_ptr<storage::store> store, env_ptr env, vnode_clocks clocks);
+               history_keeper& history, std::shared_ptr<storage::store> store, std::shared_ptr<node_env> env,
+               vnode_clocks clocks);
   running_node(const running_node&) = delete;
   running_node& operator=(const running_node&) = delete;
 
@@ -60,6 +62,7 @@ private:
   result<void> listen_for_clients();
   result<void> listen_for_peers();
   void note_agreement(const protocol::ring& ring);
+  void record_start() const;
   void publish_incidents() const;
   void watch_data();
   void send_clients_away();
@@ -72,6 +75,8 @@ private:
   const std::string salvaged_damage_ = directory_.damage(); // The damage that the node has started with.
   std::mutex ending_;                                       // The thread that ends the process holds it.
   const std::shared_ptr<storage::store> store_;
+  const std::shared_ptr<gateway::event_log> events_;
+  event_keeper events_file_{me_.data_dir, events_, *self_.log};
   const env_ptr env_;
   const protocol::ring_ptr first_ring_; // With the addresses that were known at the start.
   shared_value<protocol::ring_ptr> ring_{first_ring_};

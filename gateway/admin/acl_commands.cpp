@@ -88,6 +88,8 @@ void change_user(call& c, std::string name, std::vector<std::string> words) {
 }
 
 bool rule_needs_upgrade(const node_facts& facts, std::string_view rule) {
+  if (!facts.all_speak(first_with_events) && to_lower(rule).find("kv.events") != std::string::npos)
+    return true;
   auto before_0_3 = facts.has_older_members();
   return (before_0_3 || !facts.all_speak(first_with_redis_7_4)) &&
          acl::is_unknown_to_released_versions(rule, before_0_3);

@@ -1,5 +1,6 @@
 // The KV commands about the node and the cluster. Most of them reply with JSON.
 #include "config/topology_changes.hpp"
+#include "gateway/context/event_log.hpp"
 #include "gateway/dispatch/requester.hpp"
 
 #include <algorithm>
@@ -22,6 +23,22 @@ result<void> run_kv_ready(call& c) {
 }
 
 void run_kv_status(call& c) { ask_for_json(c, status_request{}); }
+
+/// A restore consists of ordinary writes, so its tool has to announce it.
+result<void> run_kv_events(call& c) {
+  auto& events = *c.env.opts().events;
+  if (c.args.size() == 1) {
+    c.reply.bulk(events.json());
+    return {};
+  }
+  if (c.args.size() != 3 || !iequals(c.args[1], "note"))
+    return fail("ERR KV.EVENTS takes no argument, or NOTE and a text");
+  events.record({protocol::event_kind::restore,
+                 "note: " + std::string{c.args[2].substr(0, protocol::event_list::text_bytes_max)}, c.client.info.user,
+                 c.client.info.address});
+  c.reply.ok();
+  return {};
+}
 
 result<void> run_kv_syncpoint(call& c) {
   if (c.args.size() > 2)
@@ -68,6 +85,8 @@ result<void> run_kv_topology(call& c) {
     if (c.args.size() < x.size_min || c.args.size() > x.size_max)
       return wrong_arity("kv.topology|" + std::string(x.word));
     CREMA_TRY(auto order, parse_topology_order(c.args, x.what));
+    order.client_user = c.client.info.user;
+    order.client_address = c.client.info.address;
     ask_for_json(c, std::move(order));
     return {};
   }
@@ -128,6 +147,8 @@ void add_node_commands(command_table& table) {
      "Reply OK if the node has started and is fit, or if it can serve [bucket] now"},
   });
   table.add("kv", "", {
+    {"kv.events", -1, admin | for_operators | barrier, {}, run_kv_events, "0.1.0",
+     "Get the recent events as JSON, or record a restore [NOTE text]"},
     {"kv.repair", -2, admin | for_operators, {}, run_kv_repair, "0.1.0",
      "Start, watch, pause, resume or cancel a scrub"},
     {"kv.status", 1, admin | for_operators, {}, run_kv_status, "0.1.0", "Get the status of the node as JSON"},

@@ -3,7 +3,6 @@
 #include "gateway/dispatch/requester.hpp"
 
 #include <fmt/format.h>
-#include <spdlog/logger.h>
 
 namespace crema::gateway::resp {
 
@@ -33,8 +32,6 @@ result<void> run_shutdown(call& c) {
   for (auto x = c.args.begin() + 1; x != c.args.end(); ++x)
     if (!iequals(*x, "save") && !iequals(*x, "nosave") && !iequals(*x, "now") && !iequals(*x, "force"))
       return syntax_error();
-  if (const auto& log = c.env.opts().log)
-    log->warn("SHUTDOWN by the user {} at {}", c.client.info.user, c.client.info.address);
   c.client.closing = true;
   c.env.facts().shut_down();
   return {};

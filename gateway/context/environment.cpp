@@ -1,6 +1,9 @@
 #include "gateway/context/environment.hpp"
 
+#include "gateway/context/event_log.hpp"
 #include "protocol/health/node_condition.hpp"
+
+#include <spdlog/logger.h>
 
 #include <algorithm>
 #include <cassert>
@@ -21,6 +24,9 @@ uint64_t wall_clock_ms(const options& opts) {
 environment::environment(options opts)
     : stats(opts.threads), logs(opts), cursors(opts), started_ms(wall_clock_ms(opts)), opts_(std::move(opts)) {
   assert(!opts_.cluster_now.buckets.empty() && opts_.threads > 0);
+  if (!opts_.events)
+    opts_.events = std::make_shared<event_log>(opts_.node, std::make_shared<spdlog::logger>(""),
+                                               [this] { return now_ms() * 1000; });
   clients.give_ids_after(to_index(opts_.self) * client_ids_per_node);
   auto begin_with = [](auto& setting, const std::optional<int64_t>& given) {
     if (given)

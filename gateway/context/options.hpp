@@ -34,6 +34,8 @@ class client_loop;
 
 namespace crema::gateway {
 
+class event_log;
+
 /// An address to listen on. Port 0: the system chooses.
 struct endpoint {
   std::string host;
@@ -125,6 +127,7 @@ struct options {
   std::function<uint64_t()> steady_us;           ///< Times commands. Unset: the system's steady clock.
   std::shared_ptr<crema::tls::credentials> tls;  ///< For clients; null: they do not use it.
   std::shared_ptr<spdlog::logger> log;           ///< Unset: the default one.
+  std::shared_ptr<event_log> events;             ///< Unset: a list in memory, which logs nothing.
   std::shared_ptr<prometheus::Registry> metrics; ///< Shown by GET /metrics besides the gateway's own; may be null.
 };
 

@@ -1,6 +1,7 @@
 #include "gateway/dispatch/call.hpp"
 
 #include "gateway/client/route.hpp"
+#include "gateway/dispatch/actions.hpp"
 #include "gateway/dispatch/listing.hpp"
 
 namespace crema::gateway::resp {
@@ -48,8 +49,11 @@ result<void> run_locally(call& c) {
 }
 
 void execute(call& c) {
+  auto start = c.reply.out().size();
   if (auto done = run_handler(c); !done)
     c.reply.error(done.error().text);
+  else if (!c.spec.takes_keys())
+    record_action(c, c.asked ? std::string_view{} : std::string_view{c.reply.out()}.substr(start));
 }
 
 unexpected unknown_subcommand(const call& c) {

@@ -1,6 +1,7 @@
 #include "gateway/dispatch/reply_scan.hpp"
 
 #include "gateway/acl/rights.hpp"
+#include "gateway/dispatch/actions.hpp"
 #include "protocol/modes/strong/request.hpp"
 
 #include <algorithm>
@@ -60,7 +61,9 @@ size_t reply_scan::publish_next() {
   --messages_left_;
   auto channel = protocol::strong::read_reply_head(in_, 0);
   auto message = protocol::strong::read_reply_head(in_, 0);
-  if (messages_left_ == 0 && message.what != kind::bulk)
+  if (message.what == kind::integer && message.number > 0) // See script_keys::keep().
+    record_script_flush(client_, by_->name, static_cast<uint16_t>(message.number - 1));
+  else if (messages_left_ == 0 && message.what != kind::bulk)
     reports_[replies_.size() - 1] = {message.what, 0, std::string{message.text}, {}};
   if (!in_.ok() || channel.what == kind::nil)
     return 0;

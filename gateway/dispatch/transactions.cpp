@@ -2,6 +2,7 @@
 
 #include "gateway/client/route.hpp"
 #include "gateway/dispatch/accounting.hpp"
+#include "gateway/dispatch/actions.hpp"
 #include "gateway/dispatch/convergent_route.hpp"
 #include "gateway/dispatch/dump_guard.hpp"
 #include "gateway/dispatch/listing.hpp"
@@ -251,7 +252,10 @@ result<void> run_exec(call& c) {
     return {};
   }
   CREMA_TRY(auto complete, with_flushall(c, multi.commands, std::move(finish)));
+  auto flushes = flushes_in(c, multi.commands);
   send_transaction(c, multi, std::move(complete));
+  for (auto& x : flushes)
+    record_at_reply(c, std::move(x));
   return {};
 }
 

@@ -87,6 +87,8 @@ std::optional<problem> may_see(const acl::user& who, page what) {
   case page::metrics:
   case page::topology:
     return refuse_to(who, "info", {"info"}, {});
+  case page::events:
+    return refuse_to(who, "kv.events", {"kv.events"}, {});
   case page::slow:
     return refuse_to(who, "monitor", {"monitor"}, {});
   default:

@@ -28,6 +28,7 @@ const std::vector<route>& all_routes() {
       {page::status, "/status", "GET, HEAD"},
       {page::topology, "/topology", "GET, HEAD", 0, true},
       {page::slow, "/slow", "GET, HEAD", 0, true},
+      {page::events, "/events", "GET, HEAD", 0, true},
       {page::metrics, "/metrics", "GET, HEAD"},
       {page::openapi, "/openapi.json", "GET, HEAD", 0, false, false, true},
       {page::buckets, "/buckets", "GET, HEAD", 0, true, true},

@@ -19,6 +19,7 @@ enum class page : uint8_t {
   status,
   topology,
   slow,
+  events,
   metrics,
   openapi,
   buckets,

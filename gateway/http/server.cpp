@@ -2,6 +2,7 @@
 
 #include "config/json_text.hpp"
 #include "config/loose_json.hpp"
+#include "gateway/context/event_log.hpp"
 #include "gateway/context/protected_mode.hpp"
 #include "gateway/http/data_service.hpp"
 #include "gateway/http/guard.hpp"
@@ -104,6 +105,8 @@ struct server::implementation {
       return tell_topology(to);
     case page::slow:
       return to->answer(make_response(asked, status::ok, "application/json", slow_requests(env, *who)));
+    case page::events:
+      return to->answer(make_response(asked, status::ok, "application/json", env.opts().events->json() + "\n"));
     case page::openapi:
       return to->answer(make_response(asked, status::ok, "application/json", std::string(openapi_text)));
     case page::buckets:

@@ -2,6 +2,7 @@
 
 #include "base/text.hpp"
 #include "protocol/link/reach.hpp"
+#include "protocol/topology/topology_copies.hpp"
 #include "protocol/topology/topology_force.hpp"
 #include "protocol/topology/topology_roles.hpp"
 
@@ -128,6 +129,36 @@ std::string cure_of_bucket(const ring& ring, const bucket& bucket, const node_fa
            "ctl force-epoch new-disks`, which says what is lost";
   append_part(cure, "; ", cure_of_faults(ring, facts));
   return cure;
+}
+
+std::string cause_of_outage(const ring& ring, const node_facts& facts) {
+  auto cure = cure_of_minority(ring, is_one_of(facts.up));
+  if (cure.empty() || !facts.avoided_by.empty())
+    return {};
+  size_t voters = 0, reached = 0;
+  for (const auto& m : ring.members)
+    if (m.votes()) {
+      ++voters;
+      reached += facts.up.count(m.id);
+    }
+  return "no majority: this node reaches only " + std::to_string(reached) + " of " + std::to_string(voters) +
+         " members, itself included. " + (ring.roles.empty() ? "Changes" : "Strong buckets and changes") +
+         " wait for " + cure;
+}
+
+copy_counts count_copies(const ring& ring, const bucket& bucket, const node_facts& facts) {
+  auto able = bucket.has_primaries() ? facts.able(ring) : fit_members(facts);
+  copy_counts worst;
+  for (auto partition : partitions_in_use(ring, bucket)) {
+    auto holders = ring.owners_of(partition, bucket.n);
+    auto wanted = holders.size();
+    if (auto roles = ring.roles.find({bucket.id, partition}); roles != ring.roles.end())
+      holders.assign(roles->second.in_sync.begin(), roles->second.in_sync.end());
+    auto live = std::min(wanted, static_cast<size_t>(std::count_if(holders.begin(), holders.end(), is_one_of(able))));
+    if (wanted - live >= worst.wanted - worst.live)
+      worst = {live, wanted};
+  }
+  return worst;
 }
 
 node_condition assess(const ring& ring, const node_facts& facts) {

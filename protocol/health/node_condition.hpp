@@ -55,6 +55,16 @@ struct node_condition {
 
 node_condition assess(const ring& ring, const node_facts& facts);
 
+/// Says that this node reaches no majority, and what to do. Empty: it does, or the others go on without it.
+std::string cause_of_outage(const ring& ring, const node_facts& facts);
+
+struct copy_counts {
+  size_t live = 0, wanted = 0;
+};
+/// The counts of the partition that lacks the most copies. A live copy is on a member that is up and fit, and in a
+/// strong bucket it is also in sync.
+copy_counts count_copies(const ring& ring, const bucket& bucket, const node_facts& facts);
+
 constexpr const char* cure_of_slow_node = "this node to be quick again; the other members go on without it";
 
 /// Returns the remedy for a degraded strong bucket, worded to follow "waits for". Empty: the bucket needs none.

@@ -20,11 +20,11 @@ std::string pending_plans::add(const std::vector<topology_change>& changes, std:
                plans_.end());
   if (plans_.size() == kept_max)
     plans_.pop_front();
-  plans_.push_back({id, std::move(words), std::move(plan), now});
+  plans_.push_back({id, std::move(words), changes, std::move(plan), now});
   return id;
 }
 
-or_refused<ring*> pending_plans::find(std::string_view id, monotonic now) {
+or_refused<pending_plans::proposal> pending_plans::find(std::string_view id, monotonic now) {
   auto named = !id.empty() && id != newest;
   auto meant = std::find_if(plans_.rbegin(), plans_.rend(), [&](const pending& x) { return !named || x.id == id; });
   std::string candidates;
@@ -43,7 +43,7 @@ or_refused<ring*> pending_plans::find(std::string_view id, monotonic now) {
         "there is nothing to commit: plan first (`crema ctl plan --help`); a plan is void as soon as members "
         "or buckets change, and only the node that made it knows it"};
   meant->commit_tried = true;
-  return &meant->plan->after;
+  return proposal{&meant->plan->after, meant->changes};
 }
 
 void pending_plans::on_epoch(const ring& before, const ring& now) {

@@ -25,14 +25,19 @@ public:
   /// @param plan nothing: a script has found nothing to change, and its commit must not carry out another plan.
   /// @returns the id.
   std::string add(const std::vector<topology_change>& changes, std::optional<topology_plan> plan, monotonic now);
-  /// @param id may be empty. @returns the ring to propose, which stays valid until the next change of the plans.
-  or_refused<ring*> find(std::string_view id, monotonic now);
+  struct proposal {
+    ring* after; ///< Stays valid until the next change of the plans.
+    std::vector<topology_change> changes;
+  };
+  /// @param id may be empty.
+  or_refused<proposal> find(std::string_view id, monotonic now);
   /// A plan stays valid while new epochs change nothing but roles, users and settings.
   void on_epoch(const ring& before, const ring& now);
 
 private:
   struct pending {
     std::string id, words;
+    std::vector<topology_change> changes;
     std::optional<topology_plan> plan;
     monotonic made;
     bool commit_tried = false; ///< Its author has committed it, so no commit without a name is still to come.

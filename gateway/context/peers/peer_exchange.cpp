@@ -1,6 +1,7 @@
 #include "gateway/context/peers/peer_exchange.hpp"
 
 #include "gateway/context/environment.hpp"
+#include "gateway/context/event_log.hpp"
 #include "gateway/wire/command_table.hpp"
 
 #include <spdlog/logger.h>
@@ -71,6 +72,8 @@ std::vector<std::string> peer_exchange::snapshot() {
       append_item(contents.back().size() < subscriber_note_bytes ? contents.back() : contents.emplace_back(),
                   subscribers_item{kind, name, count});
   append_item(contents.back(), findings_item{findings_item::snapshot_end_id, {}});
+  if (auto events = env_.opts().events->own(); !events.empty())
+    append_item(contents.back(), findings_item{findings_item::events_id, {0, std::move(events)}});
   return contents;
 }
 
@@ -327,6 +330,9 @@ void peer_exchange::on_tick() {
   env_.census->on_tick(env_.steady_us());
   share_cursors();
   std::lock_guard lock{mutex_};
+  if (auto events = env_.opts().events->take_unshared(); !events.empty())
+    for (auto node : streams_.receivers())
+      send_item(node, findings_item{findings_item::events_id, {0, events}});
   streams_.on_tick(now());
   for (auto x = counts_.begin(); x != counts_.end();)
     x = now() >= x->second.until ? counts_.erase(x) : std::next(x);
@@ -358,6 +364,9 @@ void peer_exchange::apply(node_id from, std::string_view content) {
       env_.channels.set_complete(from);
     } else if (told.id == findings_item::cursors_id) {
       on_cursors(from, told.found);
+    } else if (told.id == findings_item::events_id) {
+      if (auto learned = env_.opts().events->learn(told.found.lines); !learned)
+        env_.opts().log->error("from the gateway of member {}: {}", to_index(from), learned.error().text);
     } else if (findings_.count(told.id) > 0) {
       findings_[told.id].count += told.found.count;
       findings_[told.id].lines += told.found.lines;

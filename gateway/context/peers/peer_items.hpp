@@ -30,6 +30,8 @@ struct findings_item {
   static constexpr uint64_t snapshot_end_id = UINT64_MAX - 1;
   /// The count is a cursor that the sender asks for, or 0. The lines are from encode_place(). Older releases ignore it.
   static constexpr uint64_t cursors_id = UINT64_MAX - 2;
+  /// The lines are events of the sender (config/event_json.hpp). Older releases ignore them.
+  static constexpr uint64_t events_id = UINT64_MAX - 3;
 
   uint64_t id = 0; ///< As in the query_item.
   client_findings found;

@@ -1,0 +1,44 @@
+// The recent events that a node knows: its own, and those that its peers have sent. Thread-safe.
+#pragma once
+
+#include "base/result.hpp"
+#include "protocol/health/event_list.hpp"
+
+#include <functional>
+#include <memory>
+#include <mutex>
+
+namespace spdlog {
+class logger;
+}
+
+namespace crema::gateway {
+
+class event_log {
+public:
+  event_log(std::string node, std::shared_ptr<spdlog::logger> log, std::function<uint64_t()> wall_us)
+      : node_(std::move(node)), log_(std::move(log)), wall_us_(std::move(wall_us)) {}
+
+  /// Logs and keeps an event of this node, with the current time.
+  void record(protocol::event x);
+  /// Merges the json() of a peer or of an earlier run.
+  result<void> learn(std::string_view text);
+  std::string json() const;
+  /// This node's own events as JSON: all of them, or those since the last call. Empty: there are none.
+  std::string own() const;
+  std::string take_unshared();
+  /// The listener is called after each change, under the lock. It may be empty.
+  void set_listener(std::function<void()> listener);
+
+private:
+  std::vector<protocol::event> all() const;
+
+  const std::string node_;
+  const std::shared_ptr<spdlog::logger> log_;
+  const std::function<uint64_t()> wall_us_;
+  mutable std::mutex mutex_;
+  protocol::event_list known_, unshared_;
+  std::function<void()> listener_;
+};
+
+} // namespace crema::gateway
