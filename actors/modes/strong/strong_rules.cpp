@@ -414,6 +414,7 @@ void strong_rules::answer(const answer_fn& answer) {
     if (!counted.damage.empty()) {
       ++damage_findings_;
       context_.env().log->error("partition {} of bucket {}: {}", x->id.partition, x->id.bucket, counted.damage);
+      context_.env().record({protocol::event_kind::repair, "a strong partition is damaged: " + counted.damage});
     }
     if (counted.leaks > 0)
       context_.env().log->error(
