@@ -7,7 +7,7 @@ import re
 import subprocess
 
 import resp
-from harness import ClusterCase, wait_until
+from harness import BINARY, ClusterCase, wait_until
 from imports import PATIENCE, Redis
 from serve import SECRET, Served, free_serve_port
 
@@ -73,6 +73,9 @@ class Founders(ClusterCase):
         servers[2].save().rename(replica.cwd / "dump.rdb")
         replica.start()
         take_needed_budget(master)
+        empty.kill()
+        set_option(empty, "--maxmemory", "2mb")
+        empty.start()
         master.start()
         nodes.wait_safe()
         self.assertEqual([empty.ask("SET", "new", 1), empty.ask("DBSIZE")], ["OK", 203])
@@ -132,6 +135,11 @@ class Directories(ClusterCase):
         write_log(node.cwd / AOF, "redis")
         (node.cwd / "redis.conf").write_text("dir ./\nappendonly yes")
         self.assertEqual(node.start().wait_log(READY).ask("SET", "k", "crema"), "OK")
+        subprocess.run([BINARY, "dump", "--format", "rdb", "--output", node.dir / "dump.rdb", "--address", node.address],
+                       check=True, capture_output=True)
+        node.kill()
+        node.start().wait_log("dump.rdb has appeared").wait_log(READY)
+        (node.dir / "dump.rdb").unlink()
         node.kill()
         usual = node.options
         for before, after, said, value in [
