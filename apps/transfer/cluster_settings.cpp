@@ -15,6 +15,8 @@ constexpr const char* events_setting = "notify-keyspace-events";
 
 result<resp_reply> ask_or_fail(pipeline& nodes, const std::vector<std::string>& words) {
   auto told = nodes.ask(words);
+  if (told && told->text.rfind("ERR unknown command 'CONFIG'", 0) == 0)
+    return fail("rename-command has disabled CONFIG at this node, so the settings have to come from its redis.conf");
   if (!told || told->is_error())
     return fail(told ? without_code(told->text) : nodes.why());
   return std::move(*told);
@@ -108,9 +110,11 @@ result<void> restore_shared_budget(pipeline& nodes, const cluster_settings& save
   CREMA_TRY(auto db, db_with_shared_budget(nodes));
   if (!db.is_null() && !nodes.select(config::text_in(db, "name")))
     return fail(nodes.why());
+  cluster_settings present; // Read without CONFIG, which may be disabled.
+  CREMA_CHECK(save_shared_budget(nodes, present));
   for (const std::string name : {protocol::setting::maxmemory_policy, protocol::setting::maxmemory}) {
     auto found = saved.others.find(name);
-    if (found == saved.others.end())
+    if (found == saved.others.end() || found->second == present.others[name])
       continue;
     if (db.is_null())
       notes.push_back(name + " " + found->second +

@@ -84,7 +84,8 @@ class Access(ClusterCase):
             self.assertIn(status, answer_at(int(node.options[-1]), b"GET /status HTTP/1.1\r\nHost: localhost\r\n\r\n"))
 
     def test_a_disabled_command_is_unknown_everywhere_and_the_tools_work(self):
-        node = restart(Served(self).add("redis.conf"), *(f'rename-command {name} ""' for name in ("FlushDB", "CONFIG", "GET", "DEBUG")))
+        node = restart(Served(self).add("redis.conf", "--maxmemory", "9mb"),
+                       *(f'rename-command {name} ""' for name in ("FlushDB", "CONFIG", "GET", "DEBUG")))
         with node.client() as client:
             self.assertEqual(client.call("EVAL", "return redis.call('set', 'k', 1)", 0), "OK")
             self.assert_error(client.call("flushdb"), "ERR", "unknown command")
@@ -95,7 +96,8 @@ class Access(ClusterCase):
             self.assertNotIn(b"get", client.call("COMMAND", "LIST"))
             self.assertEqual(client.call("DBSIZE"), 1)
         self.assertEqual(http_status(node, "/buckets/default/keys/k"), 403)
-        for words in ["ctl", "status"], ["ctl", "bucket", "list"], ["ctl", "password"]:
+        for words in (["ctl", "status"], ["backup", node.cwd / "saved"], ["restore", node.cwd / "saved", "--overwrite"],
+                      ["ctl", "password"]):
             done = crema(*words, "--address", node.address, input="new\n")
             self.assertEqual(done.returncode, 0, done.stderr)
         self.assertEqual(node.ask("AUTH", "new"), "OK")
