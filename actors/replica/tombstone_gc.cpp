@@ -226,8 +226,7 @@ size_t tombstone_gc::clean(held_vnode& at, const protocol::settle_task& task, co
     cleaned_ += what.erase ? 1 : 0;
     if (what.expired && vnodes_.ring().owners_of(vnode_at(id).partition, 1).front() == env_->self)
       ++env_->shared.write().removals.expired.own;
-    due_entries_removed_ +=
-        what.erase || (what.settled && (what.replace || (is_convergent && what.due_again.empty()))) ? 1 : 0;
+    due_entries_removed_ += what.erase || (what.settled && (what.replace || what.due_again.empty())) ? 1 : 0;
     (what.past_stays ? pasts : others) |= !what.settled;
     commit_.write_if_large(answer);
   }
