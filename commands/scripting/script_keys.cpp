@@ -215,7 +215,9 @@ reply script_keys::keep(reply result) {
   all_.absorb(changes_);
   if (auto record = pops_.take_record(result); !record.empty())
     published_ = reply::array_of(reply{}, reply::bulk(std::move(record))).items;
-  if (has_flushed_) // The client's node records the flush. The number is positive, unlike that of a report of reads.
+  // The client's node records the flush; a release without collections would take the pair for a message. The number is
+  // positive, unlike that of a report of reads.
+  if (has_flushed_ && all_.options().collections != commands::collection_support::refused)
     published_.insert(published_.end(), {reply{}, reply::integer(all_.options().db + 1)});
   if (all_.options().for_tracker)
     reads_.append_report(published_);

@@ -99,6 +99,7 @@ std::optional<protocol::event> describe_action(const command& spec, const argume
     std::replace(text.begin(), text.end(), '|', ' ');
     for (auto i = first; i < args.size() && text.size() <= bytes_max; ++i) {
       auto shown = row.show(args, i).substr(0, bytes_max);
+      shown = shown.substr(0, shown.find_last_not_of('\n') + 1);
       text.append(" ").append(shown.empty() ? "\"\"" : shown);
     }
     return protocol::event{row.kind, std::move(text)};

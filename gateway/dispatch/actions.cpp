@@ -46,7 +46,9 @@ public:
       return;
     if (code.substr(0, 1) != "-")
       return record("");
-    auto is_refusal = told.status == errc::ok || told.status == errc::bad_request;
+    // The error of a flush goes on behind these words if an earlier step has removed keys.
+    auto is_refusal = told.status == errc::ok || told.status == errc::bad_request ||
+                      reply.find("nothing was done\r") != std::string_view::npos;
     if (!is_refusal || reply.find(phrase::outcome_unknown) != std::string_view::npos)
       record(fmt::format("failed with {}, but may have had an effect: ", code.substr(1)));
   }

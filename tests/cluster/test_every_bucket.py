@@ -42,7 +42,7 @@ ROUTES = [
     ("POST", "/buckets/{name}/keys", b'[{"op": "get", "key": "key:7"}]', (200,), "7777777777"),
     ("GET", "/ready?bucket={name}", None, (200,), "ok"),
     *[("GET", path, None, (200,), "{name}") for path in ("/buckets", "/status", "/topology", "/metrics")],
-    *[("GET", path, None, (200,), "") for path in ("/", "/health", "/live", "/slow", "/openapi.json")],
+    *[("GET", path, None, (200,), "") for path in ("/", "/health", "/live", "/slow", "/events", "/openapi.json")],
     *[("GET", path, None, (200, 503), "") for path in ("/ok-to-stop", "/ok-to-stop/node")],  # A new cluster may still be comparing.
 ]
 SECTIONS = "server clients memory persistence stats replication cpu commandstats errorstats latencystats cluster keyspace".split()
