@@ -54,6 +54,14 @@ constexpr uint16_t any_time_since = 14; // Speakers of older versions refuse wri
 
 protocol::monotonic now(gossiper_self self) { return self->clock().now().time_since_epoch(); }
 
+/// This node does not offer to relay over a slow link. The peer of that link still learns that it is heard.
+std::vector<node_id> reach_told_to(const gossiper_state& st, std::optional<node_id> receiver) {
+  auto nodes = st.relays->reaches();
+  auto is_left_out = [&](node_id node) { return node != receiver && st.paces->is_slow(node); };
+  nodes.erase(std::remove_if(nodes.begin(), nodes.end(), is_left_out), nodes.end());
+  return protocol::to_id_ranges(nodes);
+}
+
 /// The fields that are the same for all peers.
 heartbeat own_heartbeat(gossiper_self self) {
   heartbeat h;
@@ -73,7 +81,7 @@ heartbeat own_heartbeat(gossiper_self self) {
   h.unfit = st.env->shared->condition.fault().why;
   h.release = st.env->release;
   h.incidents = st.env->shared->condition.incidents_of(st.env->self);
-  h.reaches = protocol::to_id_ranges(st.relays->reaches());
+  h.reaches = reach_told_to(st, std::nullopt);
   h.expired_keys = st.env->shared->removals.expired.own;
   h.evicted_keys = st.env->shared->removals.evicted.own;
   h.expired_fields = st.env->shared->removals.expired_fields.own;
@@ -97,6 +105,8 @@ heartbeat own_heartbeat(gossiper_self self) {
 
 void send_heartbeat(gossiper_self self, const gossiper_state::peer& peer, heartbeat h) {
   h.version = peer.version;
+  if (self->state.paces->is_slow(peer.node))
+    h.reaches = reach_told_to(self->state, peer.node);
   if (peer.version < heartbeat::first_with_id_ranges)
     h.reaches = protocol::from_id_ranges(h.reaches);
   if (peer.time_heard != 0) {

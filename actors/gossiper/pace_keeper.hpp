@@ -30,6 +30,7 @@ public:
   bool is_used_last(node_id node) const {
     return verdict_on(node).pace != protocol::peer_pace::quick || late_.count(node) > 0;
   }
+  bool is_slow(node_id node) const { return verdict_on(node).pace >= protocol::peer_pace::slow; }
   /// The peers that count as down although they are heard, with the reason.
   std::map<node_id, std::string> down() const;
 
