@@ -37,8 +37,14 @@ struct SlowPeers : testing::Test {
   std::map<node_id, slow_peers::verdict> verdicts;
 };
 
-TEST_F(SlowPeers, ALastingDelayMakesAPeerSlowAndALongerOneDown) {
+TEST_F(SlowPeers, ALinkThatWasNearTheLimitIsJudgedSooner) {
   EXPECT_EQ(run(60s, 1ms, 330ms), peer_pace::quick);
+  EXPECT_EQ(run(1s, 1ms, 520ms), peer_pace::quick);
+  EXPECT_EQ(run(500ms, 1ms, 520ms), peer_pace::slow);
+}
+
+TEST_F(SlowPeers, ALastingDelayMakesAPeerSlowAndALongerOneDown) {
+  EXPECT_EQ(run(60s, 1ms, 100ms), peer_pace::quick);
   EXPECT_EQ(run(2s, 1ms, 520ms), peer_pace::quick);
   EXPECT_EQ(run(1s, 1ms, 520ms), peer_pace::slow);
   EXPECT_EQ(verdicts[c].cause, "a round trip takes 520 ms");
