@@ -11,7 +11,7 @@
 namespace crema::storage {
 
 namespace {
-constexpr size_t file_bytes_max = 1 << 20;
+constexpr size_t file_bytes_max = 16 << 20; // serve.json holds up to 1 MiB of users, with escapes.
 }
 
 descriptor& descriptor::operator=(descriptor&& other) noexcept {
@@ -48,7 +48,7 @@ file_content read_file(const std::string& path) {
       return {std::move(bytes), {}};
     bytes.append(buffer, static_cast<size_t>(n));
     if (bytes.size() > file_bytes_max)
-      return {std::nullopt, {path + ": is larger than 1 MiB, which no file of crema with this name is"}};
+      return {std::nullopt, {path + ": is larger than 16 MiB, which no file of crema with this name is"}};
   }
 }
 

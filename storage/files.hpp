@@ -35,7 +35,7 @@ struct file_content {
   std::optional<std::string> bytes; ///< Nothing if there is no such file, or on error.
   status what;
 };
-/// Reads a file of at most 1 MiB.
+/// Reads a file of at most 16 MiB.
 file_content read_file(const std::string& path);
 
 /// Replaces the file: after a crash at any moment it holds either the old or the new bytes. Durable on return.

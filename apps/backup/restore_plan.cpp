@@ -53,8 +53,8 @@ std::string differences(const json& saved, const json& now) {
   std::string text;
   for (const auto& [name, value] : saved.items())
     if (name != "name" && name != "db" && now.value(name, json{}) != value)
-      text += fmt::format("{}{} is {} and was {}", text.empty() ? "" : ", ", name, text_in(now, name.c_str()),
-                          text_in(saved, name.c_str()));
+      text += fmt::format("{}{} is {} and was {}", text.empty() ? "" : ", ", name,
+                          now.contains(name) ? text_in(now, name.c_str()) : "not set", text_in(saved, name.c_str()));
   return text.empty() ? "" : "it keeps its own settings: " + text;
 }
 

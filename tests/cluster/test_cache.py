@@ -302,8 +302,10 @@ class Settings(CacheCase):
         old = nodes.add("--secret", SECRET, "--config", "old.json")
         (old.cwd / "old.json").write_text(json.dumps({"peers": {"message_version": 28}}))
         name = old.start().wait_ready().status()["node"]
-        new = nodes.add("--secret", SECRET, "--join", old.address, "--maxmemory", "1m").start()
-        new.wait_log("maxmemory and its policy have no effect yet").wait_ready()
+        new = nodes.add("--secret", SECRET, "--join", old.address).start().wait_ready()
+        new.kill()
+        new.options += ["--maxmemory", "1m"]
+        new.start().wait_log("maxmemory and its policy have no effect yet").wait_ready()
         self.assert_error(new.ask("CONFIG", "SET", "maxmemory", "1m"), "ERR", name, "eviction")
         self.assertIn(name, new.ctl("bucket", "set", "db1", "maxmemory=1m").stderr)
         old.kill()
