@@ -143,19 +143,22 @@ std::optional<slow_peers::monotonic> slow_peers::majority_delay(monotonic now) c
 /// Trouble on several links points to this node, even if a majority is on time at the moment.
 slow_peers::self_doubt slow_peers::doubt(bool may_be_narrow, monotonic now) const {
   auto is_recent = [now](std::optional<monotonic> x) { return x && now < *x + std::chrono::seconds{5}; };
-  size_t late = 0, troubled = 0, lasting = 0;
+  size_t heard = 0, late = 0, troubled = 0, lasting = 0;
   auto is_blamed = false;
   for (const auto& [node, p] : peers_) {
     if (!p.heard)
       continue;
     auto was_late = (is_heard(p, now) && p.lagging.persists()) || is_recent(p.late_at);
     auto is_lasting = p.pace < peer_pace::slow && (p.stalls.recur(now) || is_recent(p.stayed_late_at));
+    ++heard;
     late += was_late ? 1 : 0;
     troubled += was_late || is_lasting ? 1 : 0;
     lasting += is_lasting ? 1 : 0;
     is_blamed = is_blamed || (is_lasting && is_recent(p.late_at) && peer_pace{p.last.note.verdict} != peer_pace::quick);
   }
-  return {may_be_narrow || troubled > 1, may_be_narrow && late > 1, is_blamed && lasting > 1};
+  // Among many links, a second one often jitters by chance.
+  auto has_much_trouble = late > 1 || troubled > std::max<size_t>(heard / 2, 1);
+  return {may_be_narrow || has_much_trouble, may_be_narrow && late > 1, is_blamed && lasting > 1};
 }
 
 void slow_peers::judge(peer& p, std::optional<monotonic> majority, bool is_steady, bool doubts_self,
