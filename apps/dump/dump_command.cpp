@@ -72,6 +72,9 @@ public:
     tell_left_out();
     for (const auto& note : rdb_ ? rdb_->notes() : std::vector<std::string>{})
       std::cerr << note << "\n";
+    if (rdb_ && !o_.quiet)
+      std::cerr << "with `appendonly yes`, Redis ignores this file: start it with `appendonly no`, then send CONFIG "
+                   "SET appendonly yes\n";
     return failures_.tell();
   }
 

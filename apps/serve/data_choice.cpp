@@ -132,8 +132,13 @@ result<std::vector<std::string>> check_other_directories(const serve_options& op
 
 result<std::vector<std::string>> check_origin(const serve_options& options, bool is_new, serve_directory& directory) {
   auto& record = directory.record;
-  if (is_new && record.has_served() && !record.joins && record.members.empty())
+  std::vector<std::string> warnings;
+  if (is_new && record.has_served() && !record.joins && record.members.empty()) {
+    warnings.push_back(data_dir_in(directory.path()) +
+                       " is missing or empty, although this node has served clients from it. The node starts again as "
+                       "a new one, without their writes");
     record.host = std::exchange(record, {}).host; // The options that it has stored are gone with the data.
+  }
   auto has_data = !is_new && record.has_served();
   auto now = has_data ? record.origin.value_or(data_origin{}) : data_origin{};
   const auto& names = options.redis.files;
@@ -142,11 +147,14 @@ result<std::vector<std::string>> check_origin(const serve_options& options, bool
   auto paths = files_of_instance(options);
   for (const auto& path : paths)
     now.files[path] = state_of_file(path, now.files[path]);
-  std::vector<std::string> warnings;
   if (has_data && record.origin) {
     CREMA_CHECK(compare_instances(*record.origin, now, directory.path(), warnings));
     for (const auto& path : paths)
-      CREMA_CHECK(compare_file(path, *record.origin, now.files[path], directory.path(), warnings));
+      if (auto same = compare_file(path, *record.origin, now.files[path], directory.path(), warnings); !same)
+        return fail(same.error().text + (record.members.empty()
+                                             ? ""
+                                             : ". The other nodes do not know of this file and serve the data of "
+                                               "crema, so stop them until you have chosen"));
   } else if (has_data) {
     warnings = warnings_without_origin(now, directory);
     if (!warnings.empty())

@@ -24,6 +24,11 @@ std::string user_of_line(const std::string& name) {
   return space == std::string::npos ? "" : name.substr(space + 1);
 }
 
+/// `ACL SETUSER >password` without a name creates a user who is named after that rule.
+std::string without_password(const std::string& name) {
+  return user_of_line(name).find_first_of("><#!") == 0 ? line_of_user("(named like a password rule)") : name;
+}
+
 std::string entry_or_empty(const texts_by_setting& all, const std::string& name) {
   auto found = all.find(name);
   return found != all.end() ? found->second : "";
@@ -242,12 +247,15 @@ texts_by_setting settings_merge::differences_from(const protocol::ring& ring) co
   texts_by_setting warnings;
   for (const auto& name : names_in_either(lines_, values)) {
     auto given = entry_or_empty(lines_, name), stored = entry_or_empty(values, name);
+    if (name == password_line && !given.empty() && split(stored).size() > 1)
+      warnings[name] = "the user default has more passwords in the cluster than this node's requirepass. `CONFIG SET "
+                       "requirepass` leaves only one";
     if (name == protocol::setting::cluster_enabled ? (given == "no") == (stored == "no") : line_means(name, stored))
       continue;
     if (lines_.count(name) > 0)
       warnings[name] = warning_of_other_value(name, given, stored);
-    else if (speaks_for(name))
-      warnings[name] = warning_of_missing_line(name, stored);
+    else if (auto shown = without_password(name); speaks_for(name))
+      warnings[shown] = warning_of_missing_line(shown, stored);
   }
   return warnings;
 }

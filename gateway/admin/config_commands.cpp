@@ -344,7 +344,7 @@ void config_resetstat(call& c) {
 }
 
 void config_rewrite(call& c) {
-  c.reply.error("ERR CONFIG REWRITE is not available: what CONFIG SET changes lasts until the node stops");
+  c.reply.error("ERR CONFIG REWRITE is not available: edit the configuration file instead");
 }
 
 } // namespace

@@ -80,6 +80,18 @@ class Founders(ClusterCase):
         nodes.wait_safe()
         self.assertEqual([empty.ask("SET", "new", 1), empty.ask("DBSIZE")], ["OK", 203])
 
+    def test_a_file_that_appears_after_a_refused_start_is_named(self):
+        nodes = founders(self, "--maxmemory", "1mb")
+        late, founder, _ = nodes
+        write_log(founder.cwd / AOF, "x" * 1_200_000)
+        for node in nodes:
+            node.start()
+        take_needed_budget(founder)
+        late.kill()
+        write_log(late.cwd / AOF, "newer")
+        founder.start()
+        late.start().wait_log(f"{AOF} is not loaded")
+
     def test_they_find_each_other_at_the_new_addresses_of_their_list(self):
         nodes = founders(self)
         for node in nodes:
@@ -153,6 +165,12 @@ class Directories(ClusterCase):
             with self.subTest(before + after):
                 node.options = before + usual + after
                 self.check_start(node, said, value)
+
+    def test_a_node_whose_data_is_gone_says_so(self):
+        node = Served(self).add()
+        self.check_start(node, READY, None)
+        (node.dir / "node").rename(node.cwd / "moved")
+        self.check_start(node, "is missing or empty", None)
 
     def test_after_a_return_to_redis_the_user_chooses(self):
         for options, name in ([], "dump.rdb"), (["--appendonly", "yes", "--appendfsync", "always"], ".manifest"):

@@ -108,7 +108,7 @@ result<bool> first_load::plan(const protocol::ring& ring, bool is_new, spdlog::l
     auto loaded = record.origin ? record.origin->loaded : "";
     if (!found)
       log.warn("the files of Redis are not loaded: {}", found.error().text);
-    else if (is_new && glance_at_file(file).has_data)
+    else if ((is_new || (record.joins && !record.has_served())) && glance_at_file(file).has_data)
       log.warn("{} is not loaded, because this node joins a cluster and gets the data from there. If the node that "
                "has founded the cluster had no copy of the file, load it with `crema import`",
                file);

@@ -80,6 +80,12 @@ void check(const row& x) {
   EXPECT_TRUE(settings_merge(given, record, ring).changes_for(ring).empty()) << "a second start changes the cluster";
 }
 
+TEST(SettingsMerge, WarnsOfASecondPasswordAndShowsNone) {
+  EXPECT_EQ(differing(file_with("requirepass new"), founded{"user default on >old >new ~* &* +@all"}.ring),
+            "requirepass");
+  EXPECT_EQ(differing(file_with(""), founded{"user >secret off"}.ring), "user (named like a password rule)");
+}
+
 TEST(SettingsMerge, OneRuleHoldsForEverySettingAndUser) {
   const char* const kinds[][4] = {
       {"maxmemory", "maxmemory 1", "maxmemory 2", "maxmemory 3"},
