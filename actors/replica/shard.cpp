@@ -44,6 +44,8 @@ void shard::on_ring(protocol::ring_ptr ring, const answer_fn& answer) {
   commit_.write_now(answer);
   reads_.answer_reads(answer); // They were asked for by the ring of before.
   adopt_ring(std::move(ring));
+  if (vnodes_.ring().epoch > 1 && vnodes_.ring().members.size() == 1) // No peer will tell it the time.
+    clock_.note_nothing_announced();
   commit_.write_now(answer);
 }
 
