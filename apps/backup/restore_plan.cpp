@@ -72,6 +72,8 @@ public:
       : point_(point), nodes_(count_nodes(topology)), has_groups_(config::size_in(topology, "groups") > 0) {
     for (const auto& b : list_in(topology, "buckets")) {
       there_.push_back({config::configured_bucket(b), false, 0, 0, {}});
+      if (b.contains("shared_budget")) // A backup lists it among the settings of each db.
+        there_.back().settings.update(b["shared_budget"]);
       dbs_.insert(number_in(b, "db"));
     }
   }

@@ -3,6 +3,7 @@
 #include "apps/backup/damage_check.hpp"
 #include "apps/backup/merged_keys.hpp"
 #include "apps/backup/presence_check.hpp"
+#include "apps/backup/room_check.hpp"
 #include "apps/backup/users.hpp"
 #include "apps/ctl/status_table.hpp"
 #include "apps/ctl/topology_command.hpp"
@@ -223,11 +224,17 @@ bool restore_run::write_bucket(const restore_step& step) {
   }
   auto served = true;
   presence_check checked{saved, nodes_, is_into_strong_bucket(step)};
+  room_check room{nodes_};
+  result<void> fits;
   while (auto x = o_.missing ? checked.next() : saved.next()) {
     read_ += x->begins_key() ? 1 : 0;
     if (read_ <= o_.skip)
       continue;
     progress_->resume_at(o_.skip);
+    if (o_.missing && is_into_strong_bucket(step) && !checked.is_present())
+      fits = room.admit(*x);
+    if (!fits)
+      break;
     if (checked.is_present())
       kept_ += x->begins_key() ? 1 : 0;
     else
@@ -236,9 +243,9 @@ bool restore_run::write_bucket(const restore_step& step) {
       break;
     progress_->show(keys_, bytes_, read_);
   }
-  why_ = checked.error().empty() ? saved.error() : checked.error();
+  why_ = !fits ? fits.error().text : checked.error().empty() ? saved.error() : checked.error();
   served = served && checked.error().empty();
-  served = served && (interrupted() ? collections_.discard() : collections_.break_off()) && nodes_.finish();
+  served = served && (interrupted() || !fits ? collections_.discard() : collections_.break_off()) && nodes_.finish();
   if (!served && why_.empty())
     why_ = nodes_.why();
   if (interrupted())

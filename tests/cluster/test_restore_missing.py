@@ -30,6 +30,18 @@ class WritesFirst(socketserver.BaseRequestHandler):
 class RestoreMissing(BackupCase):
     TIMEOUT = 120
 
+    def test_it_stops_before_it_evicts_existing_keys(self):
+        cache = {**STRONG[0], "transactions": "bucket", "maxmemory": "2mb", "maxmemory_policy": "allkeys-lru"}
+        cluster = self.cluster(1, buckets=[cache], partitions=8)
+        live = [f"live{i}" for i in range(500)]
+        with cluster["n1"].client() as client:
+            client.pipeline([("SET", i, "x" * 1000) for i in range(1700)])
+            self.crema(cluster, "backup", "backups")
+            client.pipeline([("FLUSHDB",), *[("SET", key, "x" * 1000) for key in live]])
+            self.crema(cluster, "restore", "backups", "--missing", code=1)
+            self.assertEqual(client.call("EXISTS", *live), len(live))
+            self.assertGreater(client.call("DBSIZE"), 1500)
+
     def test_a_strong_bucket_keeps_earlier_and_concurrent_writes(self):
         cluster = self.cluster(1, buckets=STRONG, partitions=8)
         node = cluster["n1"]

@@ -1,0 +1,34 @@
+#include "apps/backup/room_check.hpp"
+
+#include "apps/import/source_server.hpp"
+#include "base/whole_number.hpp"
+
+#include <fmt/format.h>
+
+namespace crema::cli {
+
+result<void> room_check::admit(const saved_key& x) {
+  constexpr uint64_t bytes_per_key = 100, collection_factor = 4; // Generous estimates of the overhead.
+  uint64_t bytes = x.key.size() + bytes_per_key + (x.part ? collection_factor * x.part->bytes() : 0);
+  for (const auto& value : x.values)
+    bytes += value.value.size();
+  if (bytes <= allowance_) {
+    allowance_ -= bytes;
+    return {};
+  }
+  auto told = nodes_.finish() ? nodes_.ask({"INFO", "memory"}) : std::nullopt;
+  if (!told || told->is_error())
+    return fail("the bucket's budget is unknown: " + (told ? told->text : nodes_.why()));
+  auto number = [&told](const char* name) {
+    return protocol::parse_whole<uint64_t>(importer::info_field(told->text, name)).value_or(0);
+  };
+  auto budget = number("maxmemory");
+  auto evicts = budget != 0 && importer::info_field(told->text, "maxmemory_policy") != "noeviction";
+  if (evicts && number("used_memory") + bytes > budget - budget / 20)
+    return fail(fmt::format(
+        "more keys would evict existing ones, because maxmemory is {}. Raise it to restore the rest", budget));
+  allowance_ = evicts ? budget / 100 : UINT64_MAX;
+  return {};
+}
+
+} // namespace crema::cli
