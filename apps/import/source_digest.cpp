@@ -15,6 +15,12 @@ public:
     auto key = hash(part.key, hash(part.content.type, part.db));
     for (const auto& command : part.content.commands) {
       const auto& name = command.front();
+      if (name == "hpexpireat") {
+        constexpr size_t first_field = 4; // After the time, FIELDS and their number.
+        for (auto i = first_field; i < command.size(); ++i)
+          add(hash(command[i], hash(command[1], key + 1)));
+        continue;
+      }
       auto width = name == "sadd" || name == "rpush" ? 1 : name == "hset" || name == "zadd" ? 2 : command.size();
       for (size_t i = 1; i < command.size(); i += width)
         add(command, i, std::min(i + width, command.size()), key + (name == "rpush" ? ++list_index_ : 0));
