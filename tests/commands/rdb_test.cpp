@@ -156,7 +156,8 @@ TEST(Rdb, RefusesInconsistentValues) {
 
 TEST(Rdb, ReadsTheRecordsOfAFileAndStepsOverWhatCremaLacks) {
   EXPECT_EQ(told_of_file(file_of(mixed_records)),
-            "aux redis-ver 7.4.0 function code ! - global data of the module type ReJSON-RL 3:a@1000 string 1 ; "
+            "aux redis-ver 7.4.0 function code ! - global data of the module type ReJSON-RL "
+            "aux key-idle 9 3:a@1000 string 1 ; aux key-frequency 5 "
             "! b data that a module has attached to a key 3:b@2000 string 2 ; 3:c hash f v ; "
             "! json a value of the module type ReJSON-RL 4:d list x ; ");
   EXPECT_EQ(told_of_file(
