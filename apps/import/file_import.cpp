@@ -48,7 +48,16 @@ result<void> replay_files(const std::vector<byte_file>& files, const survey& fou
   for (const auto& file : files) {
     if (!flushed.empty())
       player.limit_flushes_to(flushed[file.shard]);
-    CREMA_CHECK(read_source_file(file, player, after_record, writer.options().spool_dir));
+    const auto& options = writer.options();
+    file_source start{file};
+    CREMA_TRY(auto is_rdb, start.peek().map(commands::rdb::has_file_header));
+    auto tiers = is_rdb && options.coldest_first ? tiers_of(found.heats()) : std::vector<heat_tier>(1);
+    for (size_t i = 0; i + 1 < tiers.size(); ++i) {
+      file_source in{file};
+      CREMA_CHECK(read_rdb_sorted(in, player, options.spool_dir, after_record, tiers[i]));
+      CREMA_CHECK(player.flush()); // A batch is written in the order of the dbs.
+    }
+    CREMA_CHECK(read_source_file(file, player, after_record, options.spool_dir, tiers.back()));
     done += file.size;
   }
   CREMA_CHECK(finish_import(writer));

@@ -1,7 +1,10 @@
 #include "apps/import/key_parts.hpp"
 
+#include "base/whole_number.hpp"
 #include "commands/numbers.hpp"
 #include "config/json_reader.hpp"
+
+#include <cmath>
 
 namespace crema::cli::importer {
 
@@ -10,6 +13,11 @@ namespace {
 namespace rdb = commands::rdb;
 using commands::stream_id;
 
+uint8_t heat_after_idle(uint32_t seconds) {
+  constexpr double steps_per_doubling = 7;
+  return static_cast<uint8_t>(UINT8_MAX - steps_per_doubling * std::log2(seconds + 1.0));
+}
+
 class part_cutter final : public rdb::visitor {
 public:
   /// @param restored replaces the name and expiry of the key, which a payload lacks.
@@ -17,7 +25,12 @@ public:
       : out_(out), after_part_(std::move(after_part)), restored_(restored) {}
 
   result<void> aux(std::string_view name, std::string_view value) override {
-    out_.on_aux(name, value);
+    if (name == "key-idle")
+      next_heat_ = heat_after_idle(protocol::parse_whole<uint32_t>(value).value_or(UINT32_MAX));
+    else if (name == "key-frequency")
+      next_heat_ = static_cast<uint8_t>(protocol::parse_whole<uint32_t>(value).value_or(0));
+    else
+      out_.on_aux(name, value);
     return {};
   }
 
@@ -33,6 +46,7 @@ public:
 
   result<void> begin_key(const rdb::key_header& key) override {
     part_ = restored_ != nullptr ? *restored_ : key_part{key.db, std::string{key.name}, {}, {}};
+    part_.heat = std::exchange(next_heat_, 0);
     part_.content.type = commands::type_name(key.type);
     if (key.expires_at_ms)
       part_.content.expires_at = static_cast<uint64_t>(std::max<int64_t>(*key.expires_at_ms, 1));
@@ -137,7 +151,7 @@ private:
     if (weight_ > 0 && weight_ + weight > part_weight_max) {
       collection_part full{content.type, content.number++,   false,
                            false,        content.expires_at, std::exchange(content.commands, {})};
-      CREMA_CHECK(pass_on({part_.db, part_.key, {}, std::move(full)}));
+      CREMA_CHECK(pass_on({part_.db, part_.key, {}, std::move(full), part_.heat}));
       weight_ = 0;
     }
     weight_ += weight;
@@ -167,6 +181,7 @@ private:
   key_part part_;
   std::map<uint64_t, command_words> expiring_; // The fields of this part, by their deadline.
   size_t weight_ = 0;
+  uint8_t next_heat_ = 0;
   std::string group_, consumer_;
 };
 

@@ -61,11 +61,13 @@ struct sorted_run {
 class key_sorter final : public source_handler {
 public:
   key_sorter(const file_source& in, source_handler& out, const std::string& spool_dir,
-             const std::function<result<void>(uint64_t)>& after_part)
-      : in_(in), out_(out), spool_dir_(spool_dir), after_part_(after_part) {}
+             const std::function<result<void>(uint64_t)>& after_part, heat_tier tier)
+      : in_(in), out_(out), spool_dir_(spool_dir), after_part_(after_part), tier_(tier) {}
 
   result<void> on_part(key_part&& part) override {
     auto file_bytes = in_.offset() - std::exchange(last_offset_, in_.offset());
+    if (part.heat < tier_.lowest || part.heat > tier_.highest)
+      return {};
     const auto& content = part.content;
     if (content.number > 1 || !content.last || content.cancelled ||
         part.value.size() + content.bytes() > small_bytes_max)
@@ -79,7 +81,9 @@ public:
     CREMA_CHECK(spill());
     return runs_.size() == runs_max ? drain() : result<void>{};
   }
-  result<void> on_function(const std::string& code) override { return out_.on_function(code); }
+  result<void> on_function(const std::string& code) override {
+    return tier_.lowest == 0 ? out_.on_function(code) : result<void>{};
+  }
   void on_unsupported(std::optional<uint64_t> db, const std::string& what) override { out_.on_unsupported(db, what); }
   void on_aux(std::string_view name, std::string_view value) override { out_.on_aux(name, value); }
 
@@ -169,6 +173,7 @@ private:
   source_handler& out_;
   const std::string& spool_dir_;
   const std::function<result<void>(uint64_t)>& after_part_;
+  heat_tier tier_;
   std::string buffer_;
   std::vector<std::pair<size_t, size_t>> records_; // The offset and size of each record in the buffer.
   std::deque<sorted_run> runs_;
@@ -178,9 +183,32 @@ private:
 
 } // namespace
 
+std::vector<heat_tier> tiers_of(const keys_by_heat& keys) {
+  constexpr size_t tiers_max = 8;                  // Each costs one more read of the file.
+  std::vector<std::pair<size_t, uint64_t>> groups; // The lowest heat, and the number of keys.
+  for (size_t heat = 0; heat < keys.size(); ++heat)
+    if (keys[heat] > 0)
+      groups.emplace_back(heat, keys[heat]);
+  auto size_with_next = [](auto group) { return group->second + std::next(group)->second; };
+  while (groups.size() > tiers_max) {
+    auto smallest = groups.begin();
+    for (auto group = smallest; std::next(group) != groups.end(); ++group)
+      if (size_with_next(group) < size_with_next(smallest))
+        smallest = group;
+    smallest->second = size_with_next(smallest);
+    groups.erase(std::next(smallest));
+  }
+  std::vector<heat_tier> tiers(1);
+  for (size_t i = 1; i < groups.size(); ++i) {
+    tiers.back().highest = groups[i].first - 1;
+    tiers.push_back({groups[i].first, UINT8_MAX});
+  }
+  return tiers;
+}
+
 result<void> read_rdb_sorted(file_source& in, source_handler& out, const std::string& spool_dir,
-                             const std::function<result<void>(uint64_t)>& after_part) {
-  key_sorter sorter{in, out, spool_dir, after_part};
+                             const std::function<result<void>(uint64_t)>& after_part, heat_tier tier) {
+  key_sorter sorter{in, out, spool_dir, after_part, tier};
   CREMA_CHECK(read_rdb(in, sorter, [&sorter] { return sorter.report(); }));
   return sorter.drain();
 }

@@ -18,6 +18,9 @@ struct import_options : transfer_options {
   uint32_t hold_s = 120;
   bool verify = false, once = false, scan = false, finish = false;
   bool flush = false, merge = false, skip_unsupported = false;
+  /// Writes the keys of an RDB from cold to hot, because eviction ranks keys without a recorded use by their last
+  /// write. It changes the positions in a checkpoint, so it is only for a load that never resumes.
+  bool coldest_first = false;
 
   /// The name or number of the bucket that receives a db of the source; nothing if the db is not chosen.
   std::optional<std::string> bucket_for(uint64_t db) const {

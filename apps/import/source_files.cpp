@@ -1,6 +1,5 @@
 #include "apps/import/source_files.hpp"
 
-#include "apps/import/key_sorter.hpp"
 #include "apps/import/log_reader.hpp"
 #include "commands/rdb/format.hpp"
 
@@ -58,11 +57,11 @@ result<bool> is_only_an_rdb(const byte_file& file, uint64_t offset) {
 
 result<uint64_t> read_source_file(const byte_file& file, source_handler& out,
                                   const std::function<result<void>(uint64_t)>& after_record,
-                                  const std::optional<std::string>& sort_dir) {
+                                  const std::optional<std::string>& sort_dir, heat_tier tier) {
   file_source in{file};
   CREMA_TRY(auto start, in.peek());
   if (commands::rdb::has_file_header(start)) {
-    auto read = sort_dir ? read_rdb_sorted(in, out, *sort_dir, after_record)
+    auto read = sort_dir ? read_rdb_sorted(in, out, *sort_dir, after_record, tier)
                          : read_rdb(in, out, [&] { return after_record(in.offset()); });
     if (!read)
       return explained(read.error(), file);

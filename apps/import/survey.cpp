@@ -83,6 +83,7 @@ std::map<uint64_t, uint64_t> survey::final_dbs() const {
 }
 
 result<void> survey::on_part(key_part&& part) {
+  heats_[part.heat] += part.content.last ? 1 : 0;
   if (part.content.last && !part.content.cancelled) {
     auto& x = dbs_[part.db];
     ++x.keys;

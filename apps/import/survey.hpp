@@ -3,6 +3,7 @@
 
 #include "apps/import/batch_writer.hpp"
 #include "apps/import/byte_file.hpp"
+#include "apps/import/key_sorter.hpp"
 #include "apps/transfer/collection_gatherer.hpp"
 
 namespace crema::cli::importer {
@@ -24,6 +25,7 @@ public:
   uint64_t keys() const;
   /// How much prepare() reports for a cluster with so many dbs of `crema serve`, apart from the size of libraries.
   uint64_t unsupported(uint64_t dbs) const;
+  const keys_by_heat& heats() const { return heats_; }
   uint64_t commands() const { return commands_; }
   const std::map<std::string, std::string>& libraries() const { return libraries_; }
   /// Maps each db that SWAPDB has moved to the number that its content has at the end.
@@ -63,6 +65,7 @@ private:
   std::vector<uint64_t> stream_dbs_;
   uint64_t selected_ = 0, commands_ = 0;
   bool has_scripts_ = false;
+  keys_by_heat heats_{};
 };
 
 } // namespace crema::cli::importer

@@ -118,21 +118,25 @@ private:
     }
   }
 
-  /// Reads a record that belongs to the next key.
+  /// Reads a record that belongs to the next key. Its idle seconds and its LFU counter reach the visitor as aux fields.
   result<void> read_key_prefix(uint8_t opcode) {
     is_within_key_ = true;
-    if (opcode == code::idle_time || opcode == code::enterprise_recency)
+    if (opcode == code::idle_time) {
+      CREMA_TRY(auto seconds, in_.length());
+      return out_.aux("key-idle", std::to_string(seconds));
+    }
+    if (opcode == code::frequency) {
+      CREMA_TRY(auto counter, in_.byte());
+      return out_.aux("key-frequency", std::to_string(counter));
+    }
+    if (opcode == code::enterprise_recency)
       return in_.skip_lengths(1);
     if (opcode == code::key_metadata) {
       has_metadata_ = true;
       return skip_key_metadata(in_);
     }
-    CREMA_TRY(auto number, in_.fixed(opcode == code::expiry_ms  ? 8
-                                     : opcode == code::expiry_s ? 4
-                                                                : 1)
-                               .map(signed_little_endian));
-    if (opcode != code::frequency)
-      key_.expires_at_ms = opcode == code::expiry_s ? number * 1000 : number;
+    CREMA_TRY(auto number, in_.fixed(opcode == code::expiry_ms ? 8 : 4).map(signed_little_endian));
+    key_.expires_at_ms = opcode == code::expiry_s ? number * 1000 : number;
     return {};
   }
 

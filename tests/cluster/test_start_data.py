@@ -7,7 +7,7 @@ import re
 import subprocess
 
 import resp
-from harness import BINARY, ClusterCase, wait_until
+from harness import BINARY, ClusterCase, newer_server, wait_until
 from imports import PATIENCE, Redis
 from serve import SECRET, Served, free_serve_port
 
@@ -54,8 +54,42 @@ class Budget(ClusterCase):
                     with node.client(db=db) as client:
                         self.assertEqual([client.call("SET", "new", 1), client.call("DBSIZE")], ["OK", 101])
 
+    def test_the_cold_keys_of_a_dump_are_evicted_first(self):
+        for policy, option, hot, cold in ("allkeys-lru", "IDLETIME", 0, range(1000, 21000, 1000)), ("allkeys-lfu", "FREQ", 200, range(20)):
+            with self.subTest(policy):
+                redis = Redis(self, "--maxmemory-policy", policy)
+                redis.run([("SET", "small", "x" * 1000), ("SET", "large", "x" * 5000), ("RPUSH", "list", *range(7000)),
+                           ("FUNCTION", "LOAD", "#!lua name=lib\nredis.register_function('one', function() return 1 end)")])
+                small, large, parts = (redis.ask("DUMP", key) for key in ("small", "large", "list"))
+                redis.run([("FLUSHDB",), *[("RESTORE", i, 0, x, option, hot) for i, x in enumerate([parts] + [small, large] * 20)]])
+                redis.run([("RESTORE", i, 0, small, option, cold[i % 20]) for i in range(3000)], db=1)
+                node = Served(self).add("--maxmemory", "4mb", "--maxmemory-policy", policy)
+                redis.save().rename(node.cwd / "dump.rdb")
+                with node.start().wait_log(READY).client(db=1) as client:
+                    self.assertEqual(client.call("DBSIZE"), 3000)
+                    for batch in range(40):
+                        client.pipeline([("SET", f"new{batch}-{i}", "x" * 1000) for i in range(50)])
+                    wait_until(lambda: client.call("DBSIZE") < 4200, PATIENCE, "keys are evicted")
+                self.assertEqual([node.ask("DBSIZE"), node.ask("LLEN", 0), node.ask("FCALL", "one", 0)], [41, 7000, 1])
+
 
 class Founders(ClusterCase):
+    def test_the_order_of_expiring_fields_is_no_difference(self):
+        redis = Redis(self, binary=newer_server("redis8") or self.skipTest("redis8 is not installed"))
+        nodes = founders(self)
+
+        def start(node, fields, deadline):
+            redis.run([("DEL", "h"), *[("HSET", "h", x, x) for x in fields], ("HEXPIREAT", "h", deadline, "FIELDS", 3, *fields)])
+            redis.save().rename(node.cwd / "dump.rdb")
+            return node.start()
+        a, b, c = nodes
+        start(a, "xyz", 4_000_000_000)
+        start(b, "zyx", 4_000_000_000)
+        start(c, "xyz", 4_000_000_001).wait_log("hold different data").kill()
+        start(c, "yxz", 4_000_000_000)
+        nodes.wait_safe()
+        self.assertEqual(a.ask("HLEN", "h"), 3)
+
     def test_they_wait_until_their_data_agrees_and_fits(self):
         nodes = founders(self, "--maxmemory", "1mb", "--maxmemory-policy", "allkeys-lru")
         empty, master, replica = nodes

@@ -143,6 +143,7 @@ result<void> first_load::import_into(const config::address& node, spdlog::logger
   how.source = source_;
   how.nodes = {node};
   how.quiet = true;
+  how.coldest_first = true;
   how.spool_dir = directory_.path();
   how.skip_unsupported = options_.skip_unsupported;
   importer::marked_target target{how};
