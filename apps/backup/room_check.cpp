@@ -1,6 +1,6 @@
 #include "apps/backup/room_check.hpp"
 
-#include "apps/import/source_server.hpp"
+#include "apps/transfer/info_field.hpp"
 #include "base/whole_number.hpp"
 
 #include <fmt/format.h>
@@ -20,10 +20,10 @@ result<void> room_check::admit(const saved_key& x) {
   if (!told || told->is_error())
     return fail("the bucket's budget is unknown: " + (told ? told->text : nodes_.why()));
   auto number = [&told](const char* name) {
-    return protocol::parse_whole<uint64_t>(importer::info_field(told->text, name)).value_or(0);
+    return protocol::parse_whole<uint64_t>(info_field(told->text, name)).value_or(0);
   };
   auto budget = number("maxmemory");
-  auto evicts = budget != 0 && importer::info_field(told->text, "maxmemory_policy") != "noeviction";
+  auto evicts = budget != 0 && info_field(told->text, "maxmemory_policy") != "noeviction";
   if (evicts && number("used_memory") + bytes > budget - budget / 20)
     return fail(fmt::format(
         "more keys would evict existing ones, because maxmemory is {}. Raise it to restore the rest", budget));

@@ -20,14 +20,6 @@ std::vector<bool> slots_in(const std::string& slots) {
   return named;
 }
 
-std::string info_field(const std::string& info, const std::string& name) {
-  auto at = info.find("\n" + name + ":");
-  if (at == std::string::npos)
-    return {};
-  at += name.size() + 2;
-  return info.substr(at, info.find_first_of("\r\n", at) - at);
-}
-
 bool is_forbidden(const resp_reply& reply) {
   return reply.text.rfind("NOPERM", 0) == 0 || reply.text.rfind("ERR unknown", 0) == 0;
 }

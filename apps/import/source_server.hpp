@@ -3,6 +3,7 @@
 
 #include "apps/client/redis_url.hpp"
 #include "apps/client/resp_client.hpp"
+#include "apps/transfer/info_field.hpp"
 #include "commands/rdb/source.hpp"
 #include "config/tls/credentials.hpp"
 
@@ -17,8 +18,6 @@ struct master {
 
 /// Tells for each slot whether the text names it. An empty text names all.
 std::vector<bool> slots_in(const std::string& slots);
-/// The value of a field in the reply to INFO; empty if there is none.
-std::string info_field(const std::string& info, const std::string& name);
 /// True if the server lacks the command, or the user may not run it.
 bool is_forbidden(const resp_reply& reply);
 /// The masters that a node of a Redis Cluster knows, ordered by their slots. Fails with errc::busy while slots move.

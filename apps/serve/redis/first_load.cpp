@@ -3,9 +3,9 @@
 #include "apps/client/client_tls.hpp"
 #include "apps/import/file_import.hpp"
 #include "apps/import/source_finder.hpp"
-#include "apps/import/source_server.hpp"
 #include "apps/import/survey.hpp"
 #include "apps/serve/redis/redis_files.hpp"
+#include "apps/transfer/info_field.hpp"
 #include "base/counted_noun.hpp"
 #include "base/text.hpp"
 #include "base/whole_number.hpp"
@@ -65,7 +65,7 @@ result<void> check_loaded_size(uint64_t maxmemory, importer::marked_target& targ
   uint64_t used = 0;
   for (const auto& bucket : target.buckets()) {
     CREMA_TRY(auto told, target.ask(&bucket, {command_words{"INFO", "memory"}}));
-    auto bytes = protocol::parse_whole<uint64_t>(importer::info_field(told.front().text, "used_memory"));
+    auto bytes = protocol::parse_whole<uint64_t>(info_field(told.front().text, "used_memory"));
     if (!bytes)
       return fail("the size of bucket " + bucket.name + " is unknown");
     used += *bytes > protocol::used_memory_min ? *bytes : 0;
