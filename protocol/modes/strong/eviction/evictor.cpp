@@ -154,7 +154,7 @@ std::optional<victim_offer> evictor::next_offer(bool is_tick) {
     offer.push_back({{}, size()}); // Keys that the walk has yet to find may be the coldest.
   } else if (offer_ticks_left_ == 0 || pool->changes_since_preview() > pool->size() / (budget().cutoff ? 16 : 2)) {
     offer_ticks_left_ = ticks_max();
-    offer = pool->preview(eligible_keys(), size() / eligible_keys());
+    offer = pool->preview(eligible_keys(), size() / std::max<uint64_t>(eligible_keys(), 1));
   } else {
     offer_ticks_left_ -= is_tick ? 1 : 0;
     return std::nullopt;
