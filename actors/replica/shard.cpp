@@ -206,12 +206,10 @@ void shard::open(const std::vector<protocol::opening_task>& tasks, const answer_
 void shard::bootstrap(const std::vector<vnode_id>& vnodes, const answer_fn& answer) {
   for (auto id : vnodes) {
     auto* at = vnodes_.get(id);
-    if (at == nullptr || at->role != vnode_role::owner)
+    if (at == nullptr || at->role != vnode_role::owner || at->whole())
       continue;
-    if (at->state == vnode_state::filling && protocol::is_orphaned(vnodes_.ring(), id))
+    if (at->state == vnode_state::filling)
       refill_.set_copying(*at, std::nullopt, answer); // The source of its copy is gone.
-    else if (at->state != vnode_state::unsure)
-      continue;
     vnodes_.complete(*at, vnodes_.ring().since_of(id.partition));
     clock_.note_nothing_announced();
   }

@@ -185,6 +185,8 @@ bool sync_planner::plan_incomplete(own_vnode& v, sync_plan& out) {
       v.bootstrapped_with = std::move(unsure);
   } else if (!copies.empty() && all_closed(v)) {
     out.refills.push_back({v.note.id, copies[v.turn(copies.size())], false});
+  } else if (unsure.size() < owners.size() && all_closed(v)) {
+    out.bootstraps.push_back({v.note.id}); // The last source was lost during a refill, so no other will come.
   }
   return false;
 }

@@ -387,6 +387,15 @@ TEST_F(SyncPlanner, RefillsFromAClosedCopyIfNoOwnerIsComplete) {
   EXPECT_TRUE(planner.plan(now).refills.empty()) << "the owner that is away may be complete";
 }
 
+TEST_F(SyncPlanner, BeginsAnewIfTheLastSourceOfARefillIsLost) {
+  planner.set_own(owner({}, vnode_state::filling), {});
+  planner.set_peer(b, owner({}, vnode_state::filling));
+  planner.set_peer(c, owner({}, vnode_state::unsure));
+  EXPECT_EQ(planner.plan(now).bootstraps.size(), 1U);
+  planner.unlinked(c);
+  EXPECT_TRUE(planner.plan(now).bootstraps.empty()) << "the owner that is away may be complete";
+}
+
 TEST_F(SyncPlanner, FillsANewVnodeFromACompleteOwner) {
   planner.set_own(owner({}, vnode_state::unsure), {});
   planner.set_peer(b, owner({}, vnode_state::unsure));
