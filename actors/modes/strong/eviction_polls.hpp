@@ -2,10 +2,11 @@
 // budget_board, so they look at it often for a while after a budget was urgent.
 #pragma once
 
-#include "protocol/modes/strong/leases.hpp"
+#include "actors/modes/strong/held_partitions.hpp"
 
 #include <chrono>
 #include <optional>
+#include <vector>
 
 namespace crema {
 
@@ -23,6 +24,9 @@ public:
     due_ = now < until_ ? std::optional<lease_instant>{now + interval} : std::nullopt;
     return true;
   }
+  /// Updates the budgets of the busy partitions. If one is urgent, or at a poll, returns the shard's partitions that
+  /// the board lists as urgent, with their budgets updated too.
+  std::vector<held_partition*> urgent_partitions(const node_env& env, const held_partitions& held, bool is_poll);
 
 private:
   static constexpr std::chrono::milliseconds interval{2}, duration{100};

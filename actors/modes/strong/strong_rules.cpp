@@ -256,23 +256,6 @@ void strong_rules::note_chores(held_partition& x) {
     x.partition->copy().has_flush_mark() ? chores_.push_front(x.id) : chores_.push_back(x.id);
 }
 
-void strong_rules::note_urgent_evictions(bool is_poll) {
-  auto is_urgent = false;
-  for (auto* x : held_.busy) {
-    x->follow_budget(context_.env());
-    is_urgent = is_urgent || x->partition->settings().budget.is_urgent;
-  }
-  if (is_urgent)
-    eviction_polls_.on_urgent(context_.env().own_time());
-  else if (!is_poll)
-    return;
-  for (auto id : context_.env().shared->budgets.urgent_partitions())
-    if (auto* x = held_.find(id)) {
-      x->follow_budget(context_.env());
-      note_chores(*x);
-    }
-}
-
 void strong_rules::go_on() {
   catch_ups_.go_on();
   constexpr size_t steps_max = 8;
@@ -395,7 +378,8 @@ void strong_rules::answer(const answer_fn& answer) {
   if (context_.is_between_slices())
     return;
   announcer_.on_flush(held_, answer);
-  note_urgent_evictions(is_poll);
+  for (auto* x : eviction_polls_.urgent_partitions(context_.env(), held_, is_poll))
+    note_chores(*x);
   if (held_.busy.empty())
     return;
   auto now = context_.env().own_time();

@@ -56,7 +56,6 @@ private:
   bool round_is_under_way() const;
   void follow_settings();
   void note_chores(held_partition& x);
-  void note_urgent_evictions(bool is_poll);
   void publish_events(vnode_id id, protocol::strong::primary& primary);
   held_partition& add(vnode_id id, std::string_view saved, bool has_all, const protocol::dot_clock& logged);
   void place_new_disks();
