@@ -16,12 +16,12 @@
 
 namespace crema {
 
-/// What a listing or a count of keys uses of its coordinator.
+/// The coordinator's services for listing and counting keys.
 class listing_port {
 public:
   virtual ~listing_port() = default;
   virtual const request_peers& nodes() const = 0;
-  /// Asks an owner. `told` gets what it has found; or null, and why.
+  /// Asks an owner. The callback gets the owner's findings, or null and the reason for the failure.
   using told = std::function<void(const scrub_found* found, const std::string& why)>;
   virtual void look(node_id at, scrub_request what, told then) = 0;
   /// One request can name the partitions of a node that have the same group. @pre the node is usable.

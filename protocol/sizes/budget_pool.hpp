@@ -91,7 +91,7 @@ private:
   std::optional<bucket_id> first_evictable_; // The first bucket that has victims.
   std::optional<victim_rank> cutoff_;        // Nothing: the pool is levelled.
   size_t marginal_ = SIZE_MAX;               // The partition whose step is the cutoff.
-  victim_rank marginal_cutoff_{};            // That partition may go on to the next step of any other.
+  victim_rank marginal_cutoff_{};            // The marginal partition's cutoff: the next step of any other one.
   uint64_t wanted_ = 0, cold_ = 0;           // The bytes that the cutoff was chosen for, and those still up to it.
   uint64_t used_ = 0, lowest_used_ = 0;
   uint64_t unevictable_ = 0; // The bytes of the partitions that can evict nothing.

@@ -7,7 +7,7 @@ namespace crema::protocol::strong {
 namespace {
 
 struct DuePruning : testing::Test, lone_primary {
-  static constexpr size_t slack = 2000; // Of a partition of a sharded bucket.
+  static constexpr size_t slack = 2000; // The stale due entries that a partition of a sharded bucket may keep.
 
   DuePruning() {
     x.settings().has_key = [](const std::string&) { return true; };
