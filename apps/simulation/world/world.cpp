@@ -3,8 +3,6 @@
 
 #include "actors/node/node_setup.hpp"
 #include "messages/register.hpp"
-#include "protocol/ring/ring_encoding.hpp"
-#include "protocol/ring/slot.hpp"
 #include "protocol/topology/pending_plans.hpp"
 
 #include <fmt/format.h>
@@ -102,80 +100,6 @@ std::string world::impl::bucket_name(bucket_id id) const {
 void world::impl::report(violation v) {
   note("VIOLATION " + v.checker + ": " + v.what);
   violations.push_back(std::move(v));
-}
-
-void world::impl::note_ring(protocol::ring ring) {
-  for (const auto& m : ring.members)
-    for (size_t n = 0; n < nodes.size(); ++n)
-      if (name(n) == m.name)
-        indexes.emplace(m.id, n);
-  for (const auto& b : ring.buckets)
-    if (find_bucket(cluster, b.id) == nullptr) {
-      cluster.buckets.push_back(b);
-      if (b.id >= protocol::ring::first_of_run_time)
-        cluster.buckets.back().name += fmt::format("#{}", b.id);
-    }
-  if (!rings.empty() && ring.epoch <= rings.back().ring->epoch)
-    return;
-  note_roles(ring);
-  rings.push_back({std::make_shared<const protocol::ring>(std::move(ring)), now()});
-}
-
-/// Those that this epoch has changed, into the trace.
-void world::impl::note_roles(const protocol::ring& ring) {
-  for (const auto& [vnode, roles] : ring.roles) {
-    if (roles.since != ring.epoch || !traced.to_file())
-      continue;
-    auto text = fmt::format("epoch {}: {}/{}: {} is the primary since {}, in sync are", ring.epoch,
-                            bucket_name(vnode.bucket), vnode.partition, name(indexes.at(roles.primary)), roles.term);
-    for (auto id : roles.in_sync)
-      text += " " + name(indexes.at(id));
-    note(text);
-  }
-}
-
-bool world::impl::has_left(size_t n) const {
-  const auto& newest = *rings.back().ring;
-  const auto* named = newest.find(name(n));
-  // A later plan may have given the name to a new member, which needs an empty disk.
-  auto is_removed = named == nullptr || (nodes[n].ring && named->id != nodes[n].self);
-  return is_removed && protocol::known_to_majority(newest, [this](node_id id) {
-           auto at = indexes.find(id);
-           return at != indexes.end() && nodes[at->second].ring ? nodes[at->second].ring->epoch : 0;
-         });
-}
-
-void world::impl::has_ring(size_t n, protocol::ring_ptr ring) {
-  nodes[n].ring = ring;
-  nodes[n].rings.push_back({std::move(ring), now()});
-}
-
-/// A node has this on its disk now, though it may still lose it with the power.
-void world::impl::on_record(size_t n, const std::string& record) {
-  auto x = protocol::decode_agreement_record(record);
-  auto ring = x ? protocol::decode_ring(x->value) : std::nullopt;
-  if (!ring || ring->epoch != x->number)
-    return report({"epochs are agreed on", name(n) + " stores an agreement that does not decode", now()});
-  auto [value, fresh] = values.emplace(x->number, x->value);
-  if (!fresh && value->second != x->value)
-    report({"epochs are agreed on",
-            fmt::format("{} has another epoch {} than others had, or itself before", name(n), x->number), now()});
-  const auto& mine = nodes[n].ring;
-  if (mine && ring->epoch < mine->epoch)
-    report({"epochs never go back", fmt::format("{} goes from epoch {} back to {}", name(n), mine->epoch, ring->epoch),
-            now()});
-  if (mine && ring->epoch == mine->epoch)
-    return;
-  has_ring(n, std::make_shared<const protocol::ring>(*ring));
-  note(fmt::format("{} has epoch {}", name(n), ring->epoch));
-  note_ring(std::move(*ring));
-  if (ring_written)
-    ring_written(n);
-}
-
-void world::impl::on_sync(size_t n) {
-  if (nodes[n].ring)
-    nodes[n].epoch_synced = nodes[n].ring->epoch;
 }
 
 bool world::impl::run_until(sim_time until) {
@@ -336,20 +260,9 @@ void world::drift_clock(size_t node, int64_t parts_per_million) {
 }
 
 const config::cluster_config& world::cluster() const { return impl_->cluster; }
-std::vector<size_t> world::owners(bucket_id bucket, const std::string& key) const {
-  std::vector<size_t> result;
-  const auto& ring = newest_ring();
-  if (const auto* b = ring.find_bucket(bucket); b != nullptr)
-    for (auto id : ring.owners_of(b->partition_of(key, ring.partitions()), b->n))
-      result.push_back(index_of(id));
-  return result;
-}
 
 // -- Topology -----------------------------------------------------------------------------------------------------
 
-const protocol::ring& world::newest_ring() const { return *impl_->rings.back().ring; }
-const std::vector<world::known_ring>& world::rings() const { return impl_->rings; }
-bool world::member(size_t node) const { return newest_ring().find(impl_->name(node)) != nullptr; }
 std::vector<size_t> world::nodes_where(const std::function<bool(size_t)>& holds) const {
   std::vector<size_t> result;
   for (size_t n = 0; n < nodes(); ++n)
@@ -357,52 +270,8 @@ std::vector<size_t> world::nodes_where(const std::function<bool(size_t)>& holds)
       result.push_back(n);
   return result;
 }
-bool world::is_named(size_t node) const {
-  auto copy = impl_->nodes[node].copy_id;
-  return copy == 0 || newest_ring().epoch == 1 || newest_ring().find(impl_->name(node))->directory == copy;
-}
-bool world::has_left(size_t node) const { return impl_->has_left(node); }
-uint64_t world::epoch(size_t node) const { return impl_->nodes[node].ring ? impl_->nodes[node].ring->epoch : 0; }
 void world::on_page(std::function<void(size_t node, const page_message&)> what) {
   impl_->page_delivered = std::move(what);
-}
-void world::on_ring(std::function<void(size_t node)> what) { impl_->ring_written = std::move(what); }
-bool world::knew_bucket(size_t node, bucket_id bucket, bool there, sim_time from, sim_time to) const {
-  const auto& known = impl_->nodes[node].rings;
-  for (auto x = known.begin(); x != known.end() && x->since <= to; ++x) {
-    auto next = std::next(x);
-    auto at_the_time = next == known.end() || next->since > from;
-    if (at_the_time && (!x->ring || (x->ring->find_bucket(bucket) != nullptr) != there))
-      return false;
-  }
-  return !known.empty() && known.front().since <= from;
-}
-size_t world::index_of(node_id id) const {
-  auto found = impl_->indexes.find(id);
-  return found != impl_->indexes.end() ? found->second : nodes();
-}
-
-std::vector<world::ownership> world::ownerships(bucket_id bucket, const std::string& key) const {
-  std::vector<ownership> result;
-  auto indexes = [this](const std::vector<node_id>& ids) {
-    std::vector<size_t> nodes;
-    nodes.reserve(ids.size());
-    for (auto id : ids)
-      nodes.push_back(index_of(id));
-    return nodes;
-  };
-  for (const auto& known : rings()) {
-    const auto* b = known.ring->find_bucket(bucket);
-    if (b == nullptr)
-      continue;
-    auto partition = b->partition_of(key, known.ring->partitions());
-    ownership x{result.empty() ? sim_time{} : known.since, indexes(known.ring->owners_of(partition, b->n)),
-                indexes(known.ring->also_written(partition, *b)), b->present()};
-    if (result.empty() || result.back().owners != x.owners || result.back().others != x.others ||
-        result.back().numbers != x.numbers)
-      result.push_back(std::move(x));
-  }
-  return result;
 }
 
 void world::order(size_t node, topology_order what, std::function<void(const std::string& json)> answer) {

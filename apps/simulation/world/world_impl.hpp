@@ -1,4 +1,4 @@
-// The inside of a world, shared by world.cpp (what others ask of it) and nodes.cpp (how a node lives and dies).
+// The inside of a world, shared by the files that implement it.
 #pragma once
 
 #include "actors/interfaces.hpp"
@@ -74,21 +74,23 @@ struct world::impl final : network_host {
   void on_malformed(size_t from, size_t to, const caf::message& what, const std::string& why) override;
   void on_delivery(size_t from, size_t to, const caf::strong_actor_ptr& receiver, const caf::message& what) override;
 
-  // -- Nodes (nodes.cpp) ---------------------------------------------------------------------------------------------
-  const std::string& name(size_t n) const { return cluster.nodes[n].name; }
-  std::string bucket_name(bucket_id id) const;
-  void start(size_t n);
-  bool knows_nobody(size_t n) const;
+  // -- Rings (ring_tracking.cpp) --------------------------------------------------------------------------------------
   bool has_left(size_t n) const;
-  /// An empty disk begins with the ring of another node. @returns false if none that runs knows one that names it.
-  bool adopt(size_t n, storage::store& store);
-  void die(size_t n);
   void note_ring(protocol::ring ring);
   void note_roles(const protocol::ring& ring);
   /// The node's disk has this ring now; null: none.
   void has_ring(size_t n, protocol::ring_ptr ring);
   void on_record(size_t n, const std::string& record);
   void on_sync(size_t n);
+
+  // -- Nodes (nodes.cpp) ---------------------------------------------------------------------------------------------
+  const std::string& name(size_t n) const { return cluster.nodes[n].name; }
+  std::string bucket_name(bucket_id id) const;
+  void start(size_t n);
+  bool knows_nobody(size_t n) const;
+  /// An empty disk begins with the ring of another node. @returns false if none that runs knows one that names it.
+  bool adopt(size_t n, storage::store& store);
+  void die(size_t n);
   /// Takes the replies of this life of the node.
   std::shared_ptr<reply_sink> make_sink(size_t n);
   void stop(size_t n, std::optional<sim_time> drains_for = {});
