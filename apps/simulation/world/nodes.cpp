@@ -86,6 +86,12 @@ public:
   }
   void removed_ahead(const std::string& key) override { world_.removed_ahead_at[key] = world_.now(); }
   void closed(const dot& id, vnode_id vnode) override { world_.note_closed(node_, id, vnode); }
+  void lost_in_refill(const dot& id, vnode_id vnode) override {
+    world_.report({"refills keep stored writes",
+                   fmt::format("{} had write {:016x}:{} in {}/{}, and lacks it after a refill", world_.name(node_),
+                               id.replica, id.counter, world_.bucket_name(vnode.bucket), vnode.partition),
+                   world_.now()});
+  }
   void agreed(const std::string& record) override { world_.on_record(node_, record); }
   void synced() override { world_.on_sync(node_); }
   void block_in_sync() override {

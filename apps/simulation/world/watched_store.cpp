@@ -1,5 +1,6 @@
 #include "apps/simulation/world/watched_store.hpp"
 
+#include "apps/simulation/checkers/refill_watch.hpp"
 #include "protocol/agreement/patched_record.hpp"
 #include "protocol/convergent/object.hpp"
 
@@ -51,7 +52,10 @@ public:
   }
   void drop_objects(vnode_id vnode) override { inner->drop_objects(vnode); }
   void save_record(vnode_id vnode, std::string_view record) override { inner->save_record(vnode, record); }
-  void save_clock(vnode_id vnode, const protocol::dot_clock& clock) override { inner->save_clock(vnode, clock); }
+  void save_clock(vnode_id vnode, const protocol::dot_clock& clock) override {
+    saves_clock = true;
+    inner->save_clock(vnode, clock);
+  }
   void put_meta(std::string_view key, std::string_view value) override {
     if (key == "agreement")
       agreement = std::string{value};
@@ -64,6 +68,7 @@ public:
     names.clear();
     closed.clear();
     dropped.clear();
+    saves_clock = false;
     removals.clear();
     agreement.reset();
   }
@@ -71,6 +76,7 @@ public:
   std::unique_ptr<storage::write_batch> inner;
   std::vector<name> names;
   std::vector<vnode_id> dropped;
+  bool saves_clock = false;
   std::vector<std::pair<dot, vnode_id>> closed;
   std::vector<std::tuple<vnode_id, std::string, protocol::dot_clock>> removals; // Of whole convergent keys.
   std::optional<std::string> agreement;                                         // The record of it.
@@ -100,9 +106,15 @@ public:
     if (!watcher_->has_room())
       watcher_->block_for_room();
     auto& mine = dynamic_cast<watched_batch&>(batch);
+    std::optional<refill_watch> refills;
+    if (mine.saves_clock && !mine.dropped.empty()) // The last batch of a refill does both.
+      refills.emplace(*inner_);
     auto written = inner_->write(*mine.inner);
     if (!written.ok())
       return written;
+    if (refills)
+      for (const auto& [vnode, d] : refills->lost_writes(*inner_))
+        watcher_->lost_in_refill(d, vnode);
     for (auto place : mine.dropped)
       watcher_->scans().erase(place);
     for (const auto& n : mine.names)

@@ -25,6 +25,8 @@ public:
   virtual void removed_ahead(const std::string& key) = 0;
   /// A dot is on disk that is said to be lost.
   virtual void closed(const dot& id, vnode_id vnode) = 0;
+  /// The vnode had this dot, and the copy that has replaced it does not.
+  virtual void lost_in_refill(const dot& id, vnode_id vnode) = 0;
   /// The record of an agreement is on disk, and then all that was written before is synced.
   virtual void agreed(const std::string& record) = 0;
   virtual void synced() = 0;
