@@ -1,7 +1,6 @@
 #include "apps/backup/room_check.hpp"
 
-#include "apps/transfer/info_field.hpp"
-#include "base/whole_number.hpp"
+#include "apps/transfer/eviction_risk.hpp"
 
 #include <fmt/format.h>
 
@@ -19,15 +18,11 @@ result<void> room_check::admit(const saved_key& x) {
   auto told = nodes_.finish() ? nodes_.ask({"INFO", "memory"}) : std::nullopt;
   if (!told || told->is_error())
     return fail("the bucket's budget is unknown: " + (told ? told->text : nodes_.why()));
-  auto number = [&told](const char* name) {
-    return protocol::parse_whole<uint64_t>(info_field(told->text, name)).value_or(0);
-  };
-  auto budget = number("maxmemory");
-  auto evicts = budget != 0 && info_field(told->text, "maxmemory_policy") != "noeviction";
-  if (evicts && number("used_memory") + bytes > budget - budget / 20)
+  const eviction_risk risk{told->text};
+  if (risk.may_evict(bytes))
     return fail(fmt::format(
-        "more keys would evict existing ones, because maxmemory is {}. Raise it to restore the rest", budget));
-  allowance_ = evicts ? budget / 100 : UINT64_MAX;
+        "more keys would evict existing ones, because maxmemory is {}. Raise it to restore the rest", risk.budget));
+  allowance_ = risk.budget != 0 ? risk.budget / 100 : UINT64_MAX;
   return {};
 }
 

@@ -2,10 +2,10 @@
 
 #include "apps/ctl/ctl_client.hpp"
 #include "apps/import/source_server.hpp"
+#include "apps/transfer/eviction_risk.hpp"
 #include "apps/transfer/interrupt.hpp"
 #include "apps/transfer/wall_clock.hpp"
 #include "base/error_words.hpp"
-#include "base/whole_number.hpp"
 #include "commands/table.hpp"
 #include "config/json_reader.hpp"
 #include "config/loose_json.hpp"
@@ -186,14 +186,11 @@ result<void> marked_target::check_budget(const bucket_facts& bucket, const std::
   if (added == 0)
     return {};
   CREMA_TRY(auto told, ask(&bucket, {command_words{"INFO", "memory"}}));
-  auto number = [&told](const char* name) {
-    return protocol::parse_whole<uint64_t>(info_field(told[0].text, name)).value_or(0);
-  };
-  if (auto budget = number("maxmemory"); budget != 0 && number("used_memory") + added > budget - budget / 20)
+  if (const eviction_risk risk{told[0].text}; risk.may_evict(added))
     return fail("bucket " + bucket.name +
                 " is about to evict keys, which could leave wrong values: send `CONFIG SET maxmemory 0` to db " +
                 std::to_string(bucket.db) + ", repeat this command, and set maxmemory back to " +
-                std::to_string(budget) + " when the import has finished");
+                std::to_string(risk.budget) + " when the import has finished");
   return {};
 }
 
