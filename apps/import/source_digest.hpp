@@ -16,6 +16,7 @@ struct source_glance {
 source_glance glance_at(const std::vector<byte_file>& files);
 
 /// A hash of the data that ignores the order of a dump's keys and members, in which a master and its replicas differ.
+/// A log counts by its result. If memory_replay.hpp cannot compute that, the log equals only the same commands.
 result<uint64_t> digest_of_data(const std::vector<byte_file>& files);
 
 } // namespace crema::cli::importer

@@ -4,6 +4,7 @@ import json
 import os
 import pathlib
 import re
+import shutil
 import subprocess
 
 import resp
@@ -74,6 +75,36 @@ class Budget(ClusterCase):
 
 
 class Founders(ClusterCase):
+    def test_a_master_and_its_replica_agree_whatever_their_files_are(self):
+        def writes(numbers):
+            return [line.split() for i in numbers for line in (
+                f"SET k{i} v EX 9000", "INCR count", f"HSET h {i} v", f"SADD s m{i}", f"ZINCRBY z 0.1 {i % 200}", f"LPUSH l {i}",
+                f"PFADD p {i}", f"XADD x MAXLEN 300 * f {i}", f"XREADGROUP GROUP g c{i % 2} STREAMS x >")]
+        options = "--appendonly", "yes", "--appendfsync", "always"
+        master = Redis(self, *options)
+        master.run([("SET", "flushed", 1)], db=1)
+        master.run([("FUNCTION", "LOAD", "#!lua name=lib\nredis.register_function('one', function() return 1 end)"),
+                    ("XGROUP", "CREATE", "x", "g", 0, "MKSTREAM"), *writes(range(600))])
+        replica = Redis(self, *options, "--replicaof", "127.0.0.1", master.port)
+        wait_until(lambda: [replica.info(x) for x in ("master_link_status", "aof_rewrite_in_progress", "aof_rewrite_scheduled")]
+                   == ["up", "0", "0"], PATIENCE, "the replica has its files")
+        master.run([("FLUSHDB",)], db=1)
+        master.run([*writes(range(600, 610)), ("RENAME", "k0", "moved"), ("RESTORE", "copy", 0, master.ask("DUMP", "h")),
+                    ("XREADGROUP", "GROUP", "g", "c0", "STREAMS", "x", 0), ("PFCOUNT", "p"), ("WAIT", 1, 0)])
+        a, b, c = nodes = founders(self)
+        master.save().rename(a.cwd / "dump.rdb")
+        shutil.copytree(master.directory / "appendonlydir", b.cwd / "appendonlydir")
+        shutil.copytree(replica.directory / "appendonlydir", c.cwd / "appendonlydir")
+        log = max(c.cwd.glob("appendonlydir/*.incr.aof"))
+        log.write_bytes(log.read_bytes() + resp.encode(("INCR", "count")))
+        for node in nodes:
+            node.start()
+        c.wait_log("hold different data").kill()
+        log.write_bytes(log.read_bytes() + resp.encode(("DECR", "count")))
+        c.start()
+        nodes.wait_safe()
+        self.assertEqual([c.ask("GET", "count"), c.ask("DBSIZE")], [b"610", master.ask("DBSIZE")])
+
     def test_the_order_of_expiring_fields_is_no_difference(self):
         redis = Redis(self, binary=newer_server("redis8") or self.skipTest("redis8 is not installed"))
         nodes = founders(self)
