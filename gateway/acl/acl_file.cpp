@@ -32,6 +32,20 @@ void reuse_hashes(std::vector<std::string>& rules, const user& known) {
   }
 }
 
+/// The errors of a file reach logs. Any word that is not about commands, keys or channels may be a mistyped password.
+std::string rule_for_log(const std::string& rule) { return rule.find_first_of("+-~%&") == 0 ? rule : "(hidden)"; }
+
+result<std::string> apply_user_rules(user who, const std::vector<std::string>& words, bool is_of_file) {
+  for (const auto& word : words)
+    if (auto why = change(who, word))
+      return fail("Error in ACL SETUSER modifier '" + (is_of_file ? rule_for_log(word) : word).substr(0, 128) +
+                  "': " + *why);
+  auto stored = to_words(who);
+  if (to_words(from_words(who.name, stored)) != stored)
+    return fail("Error in ACL SETUSER: these rules cannot be stored; a pattern in a selector must not end with ')'");
+  return stored;
+}
+
 result<void> read_user_line(const std::vector<std::string>& words, const stored_users& now, bool all_channels,
                             defined_users& users) {
   if (words.size() < 2 || words[0] != "user" || !is_user_name(words[1]))
@@ -61,7 +75,7 @@ result<defined_users> read_user_lines(std::string_view text, const stored_users&
 
 result<std::string> define_user(const std::string& name, std::vector<std::string> rules, std::string_view known) {
   reuse_hashes(rules, from_words(name, known));
-  return with_rules(user{name}, rules);
+  return apply_user_rules(user{name}, rules, true);
 }
 
 result<void> defined_users::add(const std::vector<std::string>& words, bool all_channels, const stored_users& now) {
@@ -118,13 +132,7 @@ bool is_user_name(std::string_view name) {
 }
 
 result<std::string> with_rules(user who, const std::vector<std::string>& words) {
-  for (const auto& word : words)
-    if (auto why = change(who, word))
-      return fail("Error in ACL SETUSER modifier '" + word.substr(0, 128) + "': " + *why);
-  auto stored = to_words(who);
-  if (to_words(from_words(who.name, stored)) != stored)
-    return fail("Error in ACL SETUSER: these rules cannot be stored; a pattern in a selector must not end with ')'");
-  return stored;
+  return apply_user_rules(std::move(who), words, false);
 }
 
 } // namespace crema::gateway::acl

@@ -1,5 +1,6 @@
 #include "gateway/connection/dispatcher.hpp"
 
+#include "gateway/acl/redis_names.hpp"
 #include "gateway/acl/rights.hpp"
 #include "gateway/admin/monitor_commands.hpp"
 #include "gateway/client/route.hpp"
@@ -246,8 +247,13 @@ void dispatcher::run_unknown(const argument_views& args) {
     auto limit = text.size() + shown_max;
     for (size_t i = 1; i < args.size() && text.size() < limit; ++i)
       text.append("'").append(args[i].substr(0, limit - text.size())).append("' ");
-    if (client_.user() != nullptr && !client_.info.on_sentinel_port && find_command(args) == nullptr)
-      client_.env.logs.unsupported.note(args[0], client_.info.address);
+    if (client_.user() != nullptr && !client_.info.on_sentinel_port && find_command(args) == nullptr) {
+      auto name = to_lower(args[0].substr(0, shown_max)); // A name that Redis lacks too may be a password.
+      auto is_shown = acl::is_name_in_redis(name);
+      client_.env.logs.unsupported.note(is_shown ? name : "unknown",
+                                        is_shown ? "is not supported" : "command, whose name is hidden",
+                                        client_.info.address);
+    }
     note_rejected(client_, nullptr, false);
     count_error(client_.stats, {}, "-ERR");
     if (client_.replies == reply_mode::on)

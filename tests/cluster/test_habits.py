@@ -52,14 +52,15 @@ class Habits(ClusterCase):
     def test_an_unsupported_command_is_logged_once_without_its_arguments(self):
         node = self.one_node()
         with node.client() as client:
-            client.pipeline(2 * [("JSON.SET", "secret"), ("MEMORY", "PURGE", "secret"), ("BGSAVE",), ("secret4711",), ("MULTI",),
+            client.pipeline(2 * [("JSON.SET", "secret"), ("MEMORY", "PURGE", "secret"), ("BGSAVE",), ("secret",), ("MULTI",),
                                  ("LOLWUT", "secret"), ("EXEC",), ("EVAL", "redis.pcall('debug', 'secret')", 0),
                                  ("CONFIG", "SET", "masterauth", "secret"), ("SELECT", 1), ("INCR", "secret"), ("SELECT", 0)])
-            client.pipeline([("".join(self.random.choices("abcdefgh", k=12)),) for _ in range(1000)] + [("PFSELFTEST",)])
+            client.pipeline([("ft." + "".join(self.random.choices("abcdefgh", k=12)),) for _ in range(1000)] + [("PFSELFTEST",)])
         wait_until(lambda: "PFSELFTEST is not supported" in node.log_text(), SOON, "commands of Redis are logged beyond the limit")
         log = node.log_text()
         for name in ("JSON.SET", "MEMORY PURGE", "BGSAVE", "LOLWUT", "DEBUG", "CONFIG SET MASTERAUTH", "INCR"):
             self.assertEqual(log.count(f" {name} is not supported"), 1, name)
+        self.assertEqual(log.count("UNKNOWN command"), 1)
         self.assertNotIn("secret", log.lower())
         self.assertLess(log.count("is not supported"), 300)
 

@@ -57,6 +57,9 @@ public:
     auto name = to_lower(words->front());
     if (std::any_of(name.begin(), name.end(), [](char c) { return c <= ' ' || c > '~'; }))
       return fail(place + "this is not a line of a redis.conf");
+    if (auto end = name.find_first_of("=:"); end != std::string::npos) // The rest may be a password.
+      return fail(
+          fmt::format("{}{:.64}: needs a space before its value, not '{}'", place, name.substr(0, end), name[end]));
     directive x{name, {words->begin() + 1, words->end()}, place + name.substr(0, 64)};
     if (name == "include")
       return include(x);
