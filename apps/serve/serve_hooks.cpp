@@ -141,7 +141,7 @@ void serve_hooks::adjust(gateway::options& clients) {
   }
   clients.disabled = given.disabled;
   clients.acl_file_has_all_channels = given.all_channels;
-  clients.on_acl_load = [this](const loaded_users& users) { last_acl_load_.set(users); };
+  clients.on_acl_load = [this](const auto& users) { note_acl_load(*users); };
   clients.slowlog_slower_than_us = given.slowlog_slower_than_us;
   clients.slowlog_entries_max = given.slowlog_entries_max;
   clients.latency_threshold_ms = given.latency_threshold_ms;
@@ -195,10 +195,9 @@ bool serve_hooks::prepare(const protocol::ring& ring, client_backend& node) {
   return true;
 }
 
-void serve_hooks::note_acl_load() {
-  if (auto users = last_acl_load_.get(); std::exchange(noted_acl_load_, users) == users)
-    return;
-  settings_->on_acl_load(*noted_acl_load_);
+void serve_hooks::note_acl_load(const gateway::acl::defined_users& users) {
+  const std::lock_guard lock{record_mutex_};
+  settings_->on_acl_load(users);
   settings_->note_in(directory_.record);
   save_record();
   compared_epoch_ = 0;
@@ -238,8 +237,8 @@ result<void> serve_hooks::watch(const node_view& node) {
     greet(node);
     has_found_another_ = finds_another_cluster(ring);
   }
+  const std::lock_guard lock{record_mutex_};
   note_members(ring);
-  note_acl_load();
   compare_settings(ring);
   auto safety = protocol::with_rejections(protocol::safety_of(ring, node.is_up, node.directories), ring, node.is_up,
                                           node.rejecting);
@@ -256,7 +255,6 @@ result<void> serve_hooks::watch(const node_view& node) {
 }
 
 void serve_hooks::on_stop(const storage::store& store) {
-  note_acl_load();
   if (other_.is_found())
     other_.weigh_data(store, *log_);
 }

@@ -3,7 +3,6 @@
 #pragma once
 
 #include "apps/node/node_hooks.hpp"
-#include "apps/node/shared_value.hpp"
 #include "apps/serve/cluster_search.hpp"
 #include "apps/serve/member_search.hpp"
 #include "apps/serve/other_cluster.hpp"
@@ -14,6 +13,7 @@
 #include "config/cluster_config.hpp"
 
 #include <future>
+#include <mutex>
 
 namespace crema::cli::serving {
 
@@ -43,7 +43,7 @@ private:
   result<void> take_name_in(const protocol::ring& ring);
   bool waits_for_members(const protocol::ring& ring) const;
   void note_members(const protocol::ring& ring);
-  void note_acl_load();
+  void note_acl_load(const gateway::acl::defined_users& users);
   void compare_settings(const protocol::ring& ring);
   void save_record();
   void greet(const node_view& node) const;
@@ -57,12 +57,11 @@ private:
   const bool is_new_;
   const std::vector<std::string> warnings_;
   std::unique_ptr<settings_merge> settings_; // From on_start() on.
-  using loaded_users = std::shared_ptr<const gateway::acl::defined_users>;
-  shared_value<loaded_users> last_acl_load_{nullptr}; // Set by the gateway's threads.
-  loaded_users noted_acl_load_;
+  // ACL LOAD changes the record, settings_ and compared_epoch_ on a thread of the gateway, while watch() uses them.
+  std::mutex record_mutex_;
   texts_by_setting differences_; // The warnings for the ring of compared_epoch_.
   uint64_t compared_epoch_ = 0;
-  std::string asked_changes_; // Those of outcome_, for the log.
+  std::string asked_changes_; // The changes that prepare() has asked for, in words for the log.
   first_load load_{options_, directory_};
   bool loads_data_ = false;
   std::shared_ptr<spdlog::logger> log_;

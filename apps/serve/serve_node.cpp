@@ -169,8 +169,9 @@ result<int> start_and_run(const serve_options& options) {
   CREMA_TRY(auto config, config_at(options, listed.empty() ? detected : listed, stored_name, directory));
   if (!gateway::acl::has_administrator(gateway::acl::user_table{options.redis.users.stored},
                                        config.tls && config.tls->certificates_log_in()))
-    return fail(fmt::format("{}: {}", options.redis.acl_file.empty() ? "user" : options.redis.acl_file,
-                            gateway::acl::no_administrator));
+    warnings.emplace_back(
+        "no user of this node's configuration can log in and run ACL SETUSER, and `crema ctl` and the other "
+        "tools may lack rights too. To get an administrator, add a user with +@all and restart");
   other_cluster other{options, config, directory};
   CREMA_CHECK(other.check_start(is_new));
   CREMA_CHECK(settle_role(options, config, is_new, directory, warnings));

@@ -35,7 +35,7 @@ struct serve_options {
   std::optional<config::address> advertise;
   std::vector<config::address> join;       ///< The client ports or peer ports of members, or of the founders.
   uint16_t founders = 0;                   ///< Not 0: --nodes with --join. Every address of a name is a node then.
-  std::vector<std::string> overruled_dirs; ///< Those of the file and the environment, which may differ from `dir`.
+  std::vector<std::string> overruled_dirs; ///< The directories in redis.conf and CREMA_DIR. `dir` may be another.
   std::string dir;
   std::string password; ///< Empty: not given. The same holds for the next three.
   std::string secret;   ///< As in a secret file: one per line.

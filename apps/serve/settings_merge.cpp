@@ -158,7 +158,7 @@ std::vector<protocol::user_change> settings_merge::changes_for(const protocol::r
     if (held_back_.count(name) > 0 || was_changed_meanwhile || !is_edited(name) || line_means(name, stored))
       continue;
     auto given = entry_or_empty(lines_, name), user = user_of_line(name);
-    if (name == password_line && lines_.count(default_user_line) > 0) // That line replaces it.
+    if (name == password_line && lines_.count(default_user_line) > 0) // `user default` overrides requirepass.
       continue;
     if (name == password_line)
       users[default_user] = default_user_with(users, given);
@@ -192,8 +192,12 @@ void settings_merge::keep_login(const acl::stored_users& before, acl::stored_use
   }
 }
 
+/// A configuration may do without an administrator, as in Redis. Only the merge must not lose the last one.
 void settings_merge::keep_administrator(const acl::stored_users& before, acl::stored_users& after) {
-  if (after == before || acl::has_administrator(acl::user_table{after}, given_.certificates_log_in))
+  auto has_administrator = [this](const acl::stored_users& users) {
+    return acl::has_administrator(acl::user_table{users}, given_.certificates_log_in);
+  };
+  if (after == before || has_administrator(after) || !has_administrator(given_.users.stored))
     return;
   auto is_administrator = [this](const std::string& user, const std::string& words) {
     return acl::is_administrator(acl::from_words(user, words), given_.certificates_log_in);

@@ -125,6 +125,21 @@ result<void> acl_deluser(call& c) {
   return {};
 }
 
+/// The reply waits until the node has recorded the file's users on its disk. A later start compares the file with them.
+completion_fn reply_when_recorded(const std::shared_ptr<acl::defined_users>& of_file) {
+  return [of_file](completion& done) {
+    constexpr uint32_t record_part = 1;
+    if (done.reply.status != errc::ok || done.part == record_part)
+      return reply_ok()(done);
+    auto record = [of_file, on_load = done.client.env.opts().on_acl_load] {
+      on_load(of_file);
+      return users_wanted{};
+    };
+    done.requests.send({done.sequence, record_part}, user_update{std::move(record)});
+    return false;
+  };
+}
+
 /// @param of_file not null: the text is the node's ACL file, whose users are passed on in this object.
 void load_acl_text(call& c, std::string text, bool drops_others,
                    const std::shared_ptr<acl::defined_users>& of_file = nullptr) {
@@ -142,11 +157,7 @@ void load_acl_text(call& c, std::string text, bool drops_others,
             return {{}, "the rules of the user '" + x.name + "' need all members to be upgraded first"};
         return {std::move(*changes), {}};
       },
-      on_success([of_file](completion& done) {
-        if (of_file)
-          done.client.env.opts().on_acl_load(of_file);
-        done.out.ok();
-      }));
+      of_file ? reply_when_recorded(of_file) : reply_ok());
 }
 
 /// KV.ACL text [DROP]. It does the work of SETUSER and DELUSER, so it needs the rights to them.

@@ -57,6 +57,7 @@ class EditedLines(ClusterCase):
         (node.cwd / "users.acl").write_text("user guest on >pw +@all\n")
         with node.client() as client:
             self.assertEqual(client.pipeline([("ACL", "LOAD"), ("AUTH", "guest", "pw"), ("PUBLISH", "news", 1)]), ["OK", "OK", 0])
+        node.kill()
         (node.cwd / "users.acl").write_text("")
         self.assertEqual(restart(node, *lines).ask("ACL", "USERS"), [b"default"])
 
@@ -66,6 +67,24 @@ class EditedLines(ClusterCase):
 
 
 class Access(ClusterCase):
+    def test_a_file_needs_no_administrator_and_an_edit_brings_one(self):
+        node, app = Served(self).add("redis.conf"), "user default on >pw ~* &* +@all -@dangerous"
+        (node.cwd / "appendonly.aof").write_bytes(resp.encode(("SET", "k", "v")))
+        node.password = "pw"
+        self.assertEqual(restart(node, "appendonly yes", app).ask("GET", "k"), b"v")
+        self.assertIn("To get an administrator", node.log_text())
+        self.assert_error(node.ask("FLUSHALL"), "NOPERM")
+        self.assertEqual(restart(node, app, "user ops on >other +@all").ask("AUTH", "ops", "other"), "OK")
+        self.assert_error(restart(node, app).ask("AUTH", "ops", "other"), "WRONGPASS")
+
+    def test_the_error_for_a_mistyped_line_shows_no_password(self):
+        directory = self.directory()
+        for line in "user a on <hunter2", "user a on #hunter2", "user a on hunter2", "requirepass=hunter2", "masterauth:hunter2":
+            (directory / "redis.conf").write_text(line)
+            said = run_serve("redis.conf", "--bind", "127.0.0.1", "--port", free_serve_port(), cwd=directory).stdout
+            self.assertIn("redis.conf:1: ", said)
+            self.assertNotIn("hunter2", said)
+
     def test_a_certificate_replaces_the_password_only_if_the_file_says_so(self):
         node, port = Served(self).add("redis.conf"), ports.free_ports(1)[0]
         subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=admin",
