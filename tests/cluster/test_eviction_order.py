@@ -56,6 +56,41 @@ class AcrossDbs(CacheCase):
         self.assertEqual([existing(queue, f"lock{turn}-", 10) for turn in range(5)], [10] * 5)
 
 
+class IncompleteHistory(CacheCase):
+    def check_used_keys_stay(self, options, interrupt, resume):
+        """The keys "rewritten" were read before the cold ones were written, and are written again after `interrupt`."""
+        node = Served(self).add(*options).start().wait_ready()
+        client = self.connect(node)
+        self.fill(client, "hot", 20)
+        self.fill(client, "rewritten", 20)
+        self.assertEqual(present(client, "rewritten", 20), 20)
+        self.fill(client, "cold", 140)
+        wait_until(lambda: client.call("OBJECT", "IDLETIME", "cold0") >= 1, SOON, "the keys are idle", every=0.1)
+        self.assertEqual(present(client, "hot", 20), 20)
+        interrupt(node)
+        self.fill(self.connect(node), "rewritten", 20)
+        resume(node)
+        client = self.connect(node)
+        self.fill(client, "new", 80)
+        self.wait_within(client)
+        self.assertEqual([existing(client, "hot", 20), existing(client, "rewritten", 20)], [20, 20])
+
+    def test_uses_before_the_first_budget_count(self):
+        def set_budget(node):
+            self.assertEqual(node.ask("CONFIG", "SET", "maxmemory-policy", "allkeys-lru", "maxmemory", BUDGET), "OK")
+        self.check_used_keys_stay([], lambda node: None, set_budget)
+
+    def test_uses_before_an_orderly_restart_outlast_a_later_crash(self):
+        def restart(node):
+            node.terminate(SOON)
+            node.start().wait_ready()
+
+        def crash(node):
+            node.kill()
+            node.start().wait_ready()
+        self.check_used_keys_stay(["--maxmemory", BUDGET, "--maxmemory-policy", "allkeys-lru"], restart, crash)
+
+
 class AcrossRestarts(CacheCase):
     def check_hot_keys_stay(self, size):
         cluster = self.cluster(size, buckets=[cache(), cache("allkeys-lfu"), cache(name="sharded", transactions="slot")], partitions=8)

@@ -178,21 +178,26 @@ std::string strong_store::name_of_uses(size_t piece) const {
   return "uses/" + std::to_string(id_.bucket) + "/" + std::to_string(id_.partition) + "/" + std::to_string(piece);
 }
 
+void strong_store::erase_uses() {
+  while (use_pieces_ > 0)
+    batch().put_meta(name_of_uses(--use_pieces_), {});
+}
+
 void strong_store::save_uses(protocol::strong::shared_uses& uses) {
   constexpr protocol::tunable<size_t> piece_rows{8192, 1, 20};
-  for (size_t row = 0, piece = 0; row < uses.table().rows(); row += piece_rows())
+  erase_uses();
+  for (size_t row = 0; row < uses.table().rows(); row += piece_rows())
     if (auto entries = uses.encode_rows(row, piece_rows()); !entries.empty())
-      batch().put_meta(name_of_uses(piece++), entries);
+      batch().put_meta(name_of_uses(use_pieces_++), entries);
 }
 
 void strong_store::load_uses(protocol::strong::shared_uses& uses) {
-  for (size_t piece = 0;; ++piece) {
-    auto stored = context_.store().get_meta(name_of_uses(piece));
+  for (;; ++use_pieces_) {
+    auto stored = context_.store().get_meta(name_of_uses(use_pieces_));
     check(stored.what);
     if (!stored.object || stored.object->empty())
       return;
     uses.merge_rows(*stored.object);
-    context_.batch().put_meta(name_of_uses(piece), {});
   }
 }
 
@@ -200,6 +205,7 @@ void strong_store::drop() {
   protocol::vnode_record record;
   record.role = protocol::vnode_role::none;
   record.self = context_.self();
+  erase_uses();
   clear();
   batch().save_record(id_, protocol::encode(record));
 }

@@ -51,7 +51,7 @@ public:
   void set_primary(bool is_primary) { is_primary_ = is_primary; }
   /// Stores the use table for the next start.
   void save_uses(protocol::strong::shared_uses& uses);
-  /// Also removes the stored table. After a later crash, it would make rewritten keys look old.
+  /// The stored table stays, for a start after a crash.
   void load_uses(protocol::strong::shared_uses& uses);
   /// The partition leaves this node.
   void drop();
@@ -66,6 +66,7 @@ private:
   void scan_keys(const std::string& after, scan_series* series,
                  const std::function<bool(std::string_view, std::string_view)>& visit);
   std::string name_of_uses(size_t piece) const;
+  void erase_uses();
   storage::write_batch& batch();
   void check(const storage::status& what);
 
@@ -73,6 +74,7 @@ private:
   vnode_id id_;
   replica_id writer_;
   std::map<std::string, std::shared_future<void>> loading_; // For read_if_loaded().
+  size_t use_pieces_ = 0;                                   // The number of stored pieces of the use table.
   if_cold next_read_ = if_cold::wait;
   bool failed_ = false, unwritten_ = false, reads_pages_ = false, is_primary_ = false;
 };

@@ -137,7 +137,7 @@ void partition::on_message(node_id from, const log_message& m, lease_instant now
       checks_->on_answer(from, m, now, send);
   } else if (m.what == kind::place || m.what == kind::taken || m.what == kind::lost) {
     if (primary_) {
-      if (m.what == kind::place)
+      if (m.what == kind::place && parts_.records_uses())
         parts_.uses.copy_to(from);
       primary_->leader().on_message(from, m, now, send);
       primary_->leader().update(now);
@@ -218,7 +218,8 @@ void partition::clean(wall_time wall) {
   if (parts_.settings.budget.cutoff)
     parts_.uses.table().age(wall.ms);
   if (!parts_.records_uses()) {
-    parts_.uses.clear();
+    constexpr size_t sharded_share = 32;
+    parts_.uses.allow_samples(parts_.settings.is_whole_bucket() ? 1 : sharded_share);
     if (!primary_ || parts_.uses.unrecorded_until_ms == 0) // Only a primary knows when the partition is idle.
       parts_.uses.unrecorded_until_ms = wall.ms;
   }

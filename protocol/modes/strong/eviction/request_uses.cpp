@@ -24,6 +24,11 @@ void request_uses::on_command(const commands::command_spec& command, const argum
     return;
   if (!replica_.records_uses()) {
     replica_.uses.unrecorded_until_ms = now_ms_;
+    if (replica_.uses.wants_sample() && !command.has(commands::flag::write)) // A write leaves its time with the key.
+      command.for_each_key(args, [&](size_t i, unsigned /*use*/) {
+        if (replica_.uses.wants_sample() && !keys.is_known_missing(args[i]))
+          replica_.uses.sample(use_tag_of(args[i]), replica_.copy.counts().value_or(partition_counts{}).keys, now_ms_);
+      });
     return;
   }
   command.for_each_key(args, [&](size_t i, unsigned /*use*/) {
@@ -63,11 +68,13 @@ std::optional<key_usage> request_uses::usage_of(const std::string& key) {
 }
 
 uint64_t request_uses::idle_seconds_of(const std::string& key) {
-  auto used_ms = now_ms_;
-  if (auto use = usage_of(key))
-    used_ms = use->time / key_usage::ticks_per_ms;
-  else if (auto object = replica_.store.read(key); auto stored = decode_lww(object))
-    used_ms = std::max(to_micros(stored->time) / 1000, replica_.uses.unrecorded_until_ms);
+  auto use = usage_of(key);
+  auto used_ms = use ? use->time / key_usage::ticks_per_ms : now_ms_;
+  if (auto object = replica_.store.read(key); auto stored = decode_lww(object)) {
+    auto written_ms = to_micros(stored->time) / 1000;
+    used_ms = use ? replica_.uses.table().with_write(use->tag, written_ms).time / key_usage::ticks_per_ms
+                  : std::max(written_ms, replica_.uses.unrecorded_until_ms);
+  }
   return (now_ms_ - std::min(used_ms, now_ms_)) / 1000;
 }
 

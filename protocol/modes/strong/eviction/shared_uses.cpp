@@ -8,6 +8,8 @@
 
 #include "base/bytes.hpp"
 
+#include <cassert>
+
 namespace crema::protocol::strong {
 
 namespace {
@@ -31,6 +33,7 @@ void shared_uses::clear() {
 }
 
 void shared_uses::apply(use_event what, use_tag tag, uint64_t now_ms) {
+  table_.complete_since_ms = std::min(table_.complete_since_ms, now_ms);
   if (what == use_event::used)
     table_.note(tag, now_ms);
   else if (what == use_event::removed)
@@ -48,6 +51,22 @@ void shared_uses::record(use_event what, use_tag tag, uint64_t now_ms) {
   out.u8(static_cast<uint8_t>(what));
   out.varint(tag);
   last_event_ms_ = now_ms;
+}
+
+void shared_uses::allow_samples(size_t share) {
+  constexpr size_t per_tick = 1024, burst = 65'536, table_bytes = size_t{2} << 20;
+  auto is_first = std::exchange(sample_bytes_max_, table_bytes / share) == 0;
+  samples_left_ = is_first ? burst / share : std::min(samples_left_ + per_tick / share, burst / share);
+  if (table_.bytes() > sample_bytes_max_) // The budget has been removed.
+    clear();
+  table_.complete_since_ms = UINT64_MAX;
+}
+
+void shared_uses::sample(use_tag tag, uint64_t keys, uint64_t now_ms) {
+  assert(wants_sample());
+  --samples_left_;
+  table_.configure(keys, sample_bytes_max_, false);
+  table_.note(tag, now_ms);
 }
 
 void shared_uses::send_events(node_id self, const std::set<node_id>& owners, const log_leader::send_fn& send) {

@@ -20,6 +20,14 @@ public:
   void clear();
   void record(use_event what, use_tag tag, uint64_t now_ms);
 
+  // Without a budget or a policy, each replica notes a limited number of its reads per tick, in a small table. A budget
+  // that is set later then finds the hot keys, and a busy partition pays next to nothing for that.
+  /// Called on each such tick. @param share the partition gets this fraction of the limits.
+  void allow_samples(size_t share);
+  bool wants_sample() const { return samples_left_ > 0; }
+  /// @param keys the number of keys in the partition. @pre wants_sample()
+  void sample(use_tag tag, uint64_t keys, uint64_t now_ms);
+
   /// Sends the events since the last call to the other owners.
   void send_events(node_id self, const std::set<node_id>& owners, const log_leader::send_fn& send);
   /// Begins to copy the whole table to an owner that may have restarted.
@@ -33,7 +41,7 @@ public:
   /// Keeps the higher count and the later time of each entry.
   void merge_rows(std::string_view entries);
 
-  /// Any key may have been used until this time, because the bucket recorded no uses.
+  /// Any key may have been used until this time, because the bucket recorded only samples.
   uint64_t unrecorded_until_ms = 0;
 
 private:
@@ -42,6 +50,7 @@ private:
   use_table table_;
   std::string unsent_;
   uint64_t last_event_ms_ = 0;
+  size_t samples_left_ = 0, sample_bytes_max_ = 0;
   std::map<node_id, size_t> next_rows_;
 };
 

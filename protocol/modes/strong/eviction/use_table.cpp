@@ -40,6 +40,14 @@ std::optional<key_usage> use_table::find(use_tag tag) const {
   return std::nullopt;
 }
 
+key_usage use_table::with_write(use_tag tag, uint64_t written_ms) const {
+  auto written = written_ms * key_usage::ticks_per_ms;
+  auto use = find(tag).value_or(key_usage{tag, 0, written});
+  if (written_ms < complete_since_ms) // Otherwise an older use is meant, as after RESTORE with IDLETIME.
+    use.time = std::max(use.time, written);
+  return use;
+}
+
 void use_table::prefetch(use_tag tag) const {
   const auto& slots = rows_[row_of(tag)];
   for (const auto* x : {&slots.front(), &slots[ways / 2], &slots.back()})

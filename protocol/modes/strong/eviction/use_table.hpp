@@ -41,11 +41,17 @@ public:
   /// True while many repeated uses are of keys that had been evicted, as in a loop over more keys than fit.
   bool thrashes() const { return returns_share_ > 0.33F; }
   std::optional<key_usage> find(use_tag tag) const;
+  /// The usage of a stored key. Its last write counts as its last use if the table may have missed that write.
+  key_usage with_write(use_tag tag, uint64_t written_ms) const;
   void prefetch(use_tag tag) const;
 
   size_t rows() const { return rows_.size(); }
+  size_t bytes() const { return rows_.size() * sizeof(row); }
   /// Appends the entries of a row.
   void read_row(size_t index, std::vector<key_usage>& out) const;
+
+  /// Every use since this time was noted. Older entries may be from a sample of the reads, or from before a crash.
+  uint64_t complete_since_ms = UINT64_MAX;
 
 private:
   struct slot {

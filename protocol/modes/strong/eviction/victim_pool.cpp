@@ -98,8 +98,8 @@ victim_pool::candidate victim_pool::remove_at(size_t index) {
 }
 
 key_usage victim_pool::usage_of(const candidate& x) const {
-  auto known = is_lru(policy_) || is_lfu(policy_) ? uses_.find(x.tag) : std::nullopt;
-  return known.value_or(key_usage{x.tag, 0, x.written_ms * key_usage::ticks_per_ms});
+  return is_lru(policy_) || is_lfu(policy_) ? uses_.with_write(x.tag, x.written_ms)
+                                            : key_usage{x.tag, 0, x.written_ms * key_usage::ticks_per_ms};
 }
 
 /// The rank by which partitions are compared. Random policies use the time of the write: partitions whose keys get
