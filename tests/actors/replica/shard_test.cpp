@@ -567,6 +567,18 @@ TEST_F(Refill, MuchThatMayGoGoesInSeveralSteps) {
   EXPECT_EQ(a_.keys_in(here), 0U);
 }
 
+TEST_F(Refill, RemovingTheDueEntriesOfRewrittenKeysCountsAsProgress) {
+  auto count = tombstone_gc::clean_at_once() + 10;
+  for (size_t i = 1; i <= count; ++i) {
+    a_.apply({9, 2 * i - 1}, at(1), "key " + std::to_string(i), true);
+    a_.apply({9, 2 * i}, at(2), "key " + std::to_string(i));
+  }
+  settlement all{{{here, a_.clock(), at(3)}}, 0};
+  EXPECT_TRUE(a_.work->tombstones().settle(all, a_.answer)) << "the rest would wait for the next settlement";
+  EXPECT_FALSE(a_.work->tombstones().settle(all, a_.answer));
+  EXPECT_EQ(a_.keys_in(here), count);
+}
+
 // Seed 2828: the log still named the tombstone, but it was gone, and the page said nothing of the register.
 TEST_F(Refill, OfABackupForgetsWhatWasRemovedForGood) {
   for (auto* o : {&a_, &b_})
