@@ -227,6 +227,7 @@ result<void> read_key(call& c, std::string_view key, bool metadata_only,
   what.metadata_only = metadata_only;
   const auto* bucket = &c.client.bucket(); // Views live as long as the environment.
   CREMA_TRY(auto request, c.client.via().request_for(*bucket, c.env.opts().partitions, what));
+  auto had_no_touch = std::exchange(c.client.info.no_touch, true); // Tools inspect all keys, which is no use of them.
   c.requests.ask(c, std::move(request), on_success([bucket, what, write = std::move(write)](completion& done) {
                    auto found =
                        done.command.via->result_of(*bucket, done.client.env.opts().partitions, what, done.reply);
@@ -234,6 +235,7 @@ result<void> read_key(call& c, std::string_view key, bool metadata_only,
                      return done.out.error(found.error().text);
                    found->values.empty() ? done.out.null() : write(done.out, *found);
                  }));
+  c.client.info.no_touch = had_no_touch;
   return {};
 }
 

@@ -56,6 +56,21 @@ class AcrossDbs(CacheCase):
         self.assertEqual([existing(queue, f"lock{turn}-", 10) for turn in range(5)], [10] * 5)
 
 
+class Uses(CacheCase):
+    def test_short_lived_keys_displace_no_reads_and_inspection_is_no_use(self):
+        client = self.connect(self.cluster(1, buckets=[cache()])["n1"])
+        self.fill(client, "session", 20)
+        self.fill(client, "page", 1)
+        wait_until(lambda: client.call("OBJECT", "IDLETIME", "page0") >= 2, SOON, "the keys are idle", every=0.1)
+        self.assertEqual(present(client, "session", 20), 20)
+        client.pipeline([("MEMORY", "USAGE", "page0")] + [x for i in range(1000) for x in (("RPUSH", i, 1), ("LPOP", i))])
+        for turn in range(100):
+            client.pipeline([("SET", f"{turn}-{i}", 1, "PX", 1) for i in range(10)])
+            wait_until(lambda turn=turn: not existing(client, f"{turn}-", 10), SOON, "the keys have expired", every=0.001)
+        *sessions, page = client.pipeline([("OBJECT", "IDLETIME", key) for key in [*(f"session{i}" for i in range(20)), "page0"]])
+        self.assertLess(max(sessions) + 1, page)
+
+
 class IncompleteHistory(CacheCase):
     def check_used_keys_stay(self, options, interrupt, resume):
         """The keys "rewritten" were read before the cold ones were written, and are written again after `interrupt`."""

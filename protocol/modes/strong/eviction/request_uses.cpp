@@ -15,6 +15,24 @@ float uses_at_frequency(uint64_t frequency) {
   return steps < 0 ? 1 + steps / of_new_key : 1 + steps + 5 * steps * (steps - 1);
 }
 
+/// A write needs no sample, because its time stays with the key. TOUCH has no other purpose, so it always counts.
+void sample_uses(replica_parts& replica, const commands::command_spec& command, const arguments& args,
+                 const keyspace& keys, uint64_t now_ms) {
+  auto is_touch = command.has(commands::flag::touches);
+  if (is_touch)
+    replica.size_use_table();
+  else if (!replica.uses.wants_sample() || command.has(commands::flag::write))
+    return;
+  command.for_each_key(args, [&](size_t i, unsigned /*use*/) {
+    if (keys.is_known_missing(args[i]))
+      return;
+    if (is_touch)
+      replica.uses.table().note(use_tag_of(args[i]), now_ms);
+    else if (replica.uses.wants_sample())
+      replica.uses.sample(use_tag_of(args[i]), replica.copy.counts().value_or(partition_counts{}).keys, now_ms);
+  });
+}
+
 } // namespace
 
 void request_uses::on_command(const commands::command_spec& command, const arguments& args, const keyspace& keys) {
@@ -24,11 +42,7 @@ void request_uses::on_command(const commands::command_spec& command, const argum
     return;
   if (!replica_.records_uses()) {
     replica_.uses.unrecorded_until_ms = now_ms_;
-    if (replica_.uses.wants_sample() && !command.has(commands::flag::write)) // A write leaves its time with the key.
-      command.for_each_key(args, [&](size_t i, unsigned /*use*/) {
-        if (replica_.uses.wants_sample() && !keys.is_known_missing(args[i]))
-          replica_.uses.sample(use_tag_of(args[i]), replica_.copy.counts().value_or(partition_counts{}).keys, now_ms_);
-      });
+    sample_uses(replica_, command, args, keys, now_ms_);
     return;
   }
   command.for_each_key(args, [&](size_t i, unsigned /*use*/) {
@@ -36,7 +50,7 @@ void request_uses::on_command(const commands::command_spec& command, const argum
       return;
     if (!keys.is_known_missing(args[i]))
       events_.emplace_back(use_event::used, use_tag_of(args[i]));
-    else if (command.has(commands::flag::removes))
+    else if (command.has(commands::flag::write))
       events_.emplace_back(use_event::removed, use_tag_of(args[i]));
   });
 }

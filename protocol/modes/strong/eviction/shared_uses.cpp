@@ -1,6 +1,6 @@
 // A message of the kind `uses`, since first_with_eviction, has two texts in `keys`:
 //
-//   events   for each: u8 use_event | varint tag              `round` is the time of the last, in milliseconds
+//   events   for each: u8 use_event | varint tag              `round` is the time of the last use, in milliseconds
 //   entries  for each: varint tag | varint count in 256ths | varint time
 //
 // An orderly stop stores the entries in the same form.
@@ -33,13 +33,14 @@ void shared_uses::clear() {
 }
 
 void shared_uses::apply(use_event what, use_tag tag, uint64_t now_ms) {
-  table_.complete_since_ms = std::min(table_.complete_since_ms, now_ms);
-  if (what == use_event::used)
+  if (what == use_event::used) {
+    table_.complete_since_ms = std::min(table_.complete_since_ms, now_ms);
     table_.note(tag, now_ms);
-  else if (what == use_event::removed)
+  } else if (what == use_event::removed) {
     table_.forget(tag);
-  else if (what == use_event::evicted)
+  } else if (what == use_event::evicted) {
     table_.on_evicted(tag);
+  }
 }
 
 void shared_uses::record(use_event what, use_tag tag, uint64_t now_ms) {
@@ -50,16 +51,16 @@ void shared_uses::record(use_event what, use_tag tag, uint64_t now_ms) {
   byte_writer out{unsent_};
   out.u8(static_cast<uint8_t>(what));
   out.varint(tag);
-  last_event_ms_ = now_ms;
+  if (what == use_event::used)
+    last_event_ms_ = now_ms;
 }
 
 void shared_uses::allow_samples(size_t share) {
   constexpr size_t per_tick = 1024, burst = 65'536, table_bytes = size_t{2} << 20;
   auto is_first = std::exchange(sample_bytes_max_, table_bytes / share) == 0;
   samples_left_ = is_first ? burst / share : std::min(samples_left_ + per_tick / share, burst / share);
-  if (table_.bytes() > sample_bytes_max_) // The budget has been removed.
-    clear();
-  table_.complete_since_ms = UINT64_MAX;
+  if (table_.complete_since_ms != UINT64_MAX) // The budget has been removed.
+    table_ = {};
 }
 
 void shared_uses::sample(use_tag tag, uint64_t keys, uint64_t now_ms) {

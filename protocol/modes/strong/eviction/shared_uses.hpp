@@ -18,6 +18,7 @@ public:
   /// Changes through this reference stay on this replica.
   use_table& table() { return table_; }
   void clear();
+  /// @param now_ms counts only for a use.
   void record(use_event what, use_tag tag, uint64_t now_ms);
 
   // Without a budget or a policy, each replica notes a limited number of its reads per tick, in a small table. A budget

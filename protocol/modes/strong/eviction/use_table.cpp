@@ -105,11 +105,11 @@ void use_table::forget(use_tag tag) {
 }
 
 use_table::slot& use_table::slot_for(use_tag tag) {
+  if (rows_.size() < rows_max_) // Also for a known key, because a pipeline may have crowded a small table.
+    split_row();
   for (auto& x : rows_[row_of(tag)])
     if (x.tag == tag && x.time != 0)
       return x;
-  if (rows_.size() < rows_max_)
-    split_row();
   auto worth = [this](const slot& x) { return std::pair{by_frequency_ ? usage_of(x).count : 0, uint64_t{x.time}}; };
   auto& slots = rows_[row_of(tag)];
   return *std::min_element(slots.begin(), slots.end(), [&](auto& a, auto& b) { return worth(a) < worth(b); });

@@ -29,7 +29,7 @@ class use_table {
 public:
   static constexpr size_t ways = 8;
 
-  /// Sets the size that the table grows to, by one row per new entry.
+  /// Sets the size that the table grows to, by one row per use.
   void configure(uint64_t keys, size_t bytes_max, bool by_frequency);
   void note(use_tag tag, uint64_t now_ms);
   void set(const key_usage& x);
@@ -46,7 +46,6 @@ public:
   void prefetch(use_tag tag) const;
 
   size_t rows() const { return rows_.size(); }
-  size_t bytes() const { return rows_.size() * sizeof(row); }
   /// Appends the entries of a row.
   void read_row(size_t index, std::vector<key_usage>& out) const;
 

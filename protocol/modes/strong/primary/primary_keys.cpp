@@ -90,6 +90,8 @@ void primary_keys::remove_expired(const std::string& key, const entry& old) {
     on_fields_expired(key, hash.counts[0] - commands::hash_meta::decode(hash.meta).behind);
     notify(commands::event_class::generic, "del", key);
   }
+  if (replica.records_uses()) // Otherwise short-lived keys would displace the uses of live ones.
+    replica.uses.record(use_event::removed, static_cast<use_tag>(hash_of_key(key)), 0);
   remove(key, old);
 }
 
