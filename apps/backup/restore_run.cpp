@@ -10,6 +10,7 @@
 #include "apps/transfer/cluster_settings.hpp"
 #include "apps/transfer/interrupt.hpp"
 #include "apps/transfer/wall_clock.hpp"
+#include "base/text.hpp"
 #include "config/json_reader.hpp"
 #include "config/json_text.hpp"
 #include "config/loose_json.hpp"
@@ -54,11 +55,18 @@ int restore_run::run() {
   for (const auto& step : plan_.steps)
     all += step.saved->keys;
   progress_ = std::make_unique<progress>(o_.quiet, all);
-  auto is_complete =
-      std::all_of(plan_.steps.begin(), plan_.steps.end(), [this](const auto& x) { return write_bucket(x); });
+  auto unfinished =
+      std::find_if_not(plan_.steps.begin(), plan_.steps.end(), [this](const auto& x) { return write_bucket(x); });
   set_budgets();
-  if (!is_complete)
+  if (unfinished != plan_.steps.end()) {
+    std::vector<std::string> untouched;
+    for (auto step = std::next(unfinished); step != plan_.steps.end(); ++step)
+      if (step->saved->keys > 0)
+        untouched.push_back(step->saved->name());
+    if (!untouched.empty())
+      failures_.add("no key is restored yet in these buckets: " + joined(untouched, ", "));
     return stop();
+  }
   progress_->end("restored", keys_, bytes_);
   expired_ += collections_.expired();
   if (expired_ > 0 && !o_.quiet)

@@ -32,13 +32,14 @@ class RestoreMissing(BackupCase):
 
     def test_it_stops_before_it_evicts_existing_keys(self):
         cache = {**STRONG[0], "transactions": "bucket", "maxmemory": "2mb", "maxmemory_policy": "allkeys-lru"}
-        cluster = self.cluster(1, buckets=[cache], partitions=8)
+        cluster = self.cluster(1, buckets=[cache, {**STRONG[0], "name": "tasks", "db": 1}], partitions=8)
+        self.assertEqual(cluster["n1"].ask("SET", "job", 1, db=1), "OK")
         live = [f"live{i}" for i in range(500)]
         with cluster["n1"].client() as client:
             client.pipeline([("SET", i, "x" * 1000) for i in range(1700)])
             self.crema(cluster, "backup", "backups")
             client.pipeline([("FLUSHDB",), *[("SET", key, "x" * 1000) for key in live]])
-            self.crema(cluster, "restore", "backups", "--missing", code=1)
+            self.assertIn("these buckets: tasks", self.crema(cluster, "restore", "backups", "--missing", code=1)[1])
             self.assertEqual(client.call("EXISTS", *live), len(live))
             self.assertGreater(client.call("DBSIZE"), 1500)
 
