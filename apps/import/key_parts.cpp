@@ -28,7 +28,7 @@ public:
     if (name == "key-idle")
       next_heat_ = heat_after_idle(protocol::parse_whole<uint32_t>(value).value_or(UINT32_MAX));
     else if (name == "key-frequency")
-      next_heat_ = static_cast<uint8_t>(protocol::parse_whole<uint32_t>(value).value_or(0));
+      next_heat_ = next_frequency_ = static_cast<uint8_t>(protocol::parse_whole<uint32_t>(value).value_or(0));
     else
       out_.on_aux(name, value);
     return {};
@@ -47,6 +47,7 @@ public:
   result<void> begin_key(const rdb::key_header& key) override {
     part_ = restored_ != nullptr ? *restored_ : key_part{key.db, std::string{key.name}, {}, {}};
     part_.heat = std::exchange(next_heat_, 0);
+    part_.frequency = std::exchange(next_frequency_, 0);
     part_.content.type = commands::type_name(key.type);
     if (key.expires_at_ms)
       part_.content.expires_at = static_cast<uint64_t>(std::max<int64_t>(*key.expires_at_ms, 1));
@@ -181,7 +182,7 @@ private:
   key_part part_;
   std::map<uint64_t, command_words> expiring_; // The fields of this part, by their deadline.
   size_t weight_ = 0;
-  uint8_t next_heat_ = 0;
+  uint8_t next_heat_ = 0, next_frequency_ = 0;
   std::string group_, consumer_;
 };
 

@@ -24,6 +24,7 @@ struct key_part {
   std::string value;       ///< The value of a string.
   collection_part content; ///< Its type may be "string". A cancelled part ends a key that has been reported.
   uint8_t heat = 0;        ///< Higher for a key that Redis has used later or more often. 0 if the RDB does not say.
+  uint8_t frequency = 0;   ///< Redis' LFU counter, in the last part that read_rdb() gives. 0 if the RDB has none.
 
   bool is_string() const { return content.type == "string"; }
 };

@@ -8,6 +8,7 @@
 #include "config/address.hpp"
 #include "gateway/context/options.hpp"
 #include "messages/client.hpp"
+#include "protocol/health/event.hpp"
 #include "protocol/ring/address_book.hpp"
 #include "protocol/topology/split_guards.hpp"
 #include "storage/store.hpp"
@@ -24,6 +25,7 @@ namespace crema {
 class node_hooks {
 public:
   using addresses = std::map<std::string, protocol::address>; ///< By the name of a member.
+  using record_fn = std::function<void(protocol::event)>;
 
   struct node_view {
     protocol::ring_ptr ring;
@@ -52,7 +54,7 @@ public:
   /// Writes the cluster's first data through this private port of the node. Ends early after cli::interrupt().
   virtual result<void> load_data(const cli::redis_url& node) = 0;
   /// Called again and again while the node is linked with its peers. Clients can connect once it returns true.
-  virtual bool prepare(const protocol::ring& ring, client_backend& node) = 0;
+  virtual bool prepare(const protocol::ring& ring, client_backend& node, const record_fn& record) = 0;
   /// Called several times a second, also before the node serves.
   /// @returns the members to dial at another address from now on.
   virtual addresses find_moved(const node_view& node) = 0;

@@ -224,7 +224,7 @@ result<int> running_node::serve_with_hooks() {
       return fail("HTTP: " + *failure);
     auto is_prepared = [&] {
       dial_moved(view_for_hooks({}));
-      return hooks.prepare(*ring_.get(), backend_);
+      return hooks.prepare(*ring_.get(), backend_, [this](protocol::event x) { env_->record(std::move(x)); });
     };
     if (auto signal = self_.poll_until(start_poll_interval, is_prepared))
       return signal;

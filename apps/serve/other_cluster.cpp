@@ -44,10 +44,14 @@ bool has_keys(const storage::store& store) {
 } // namespace
 
 std::string other_cluster::advice() const {
-  return fmt::format("this node is a member of another cluster too, and keeps the data that it has in {0}. To rejoin "
-                     "that cluster, move {0} away and start again. To save the data first, start with another --port "
-                     "and run `crema dump`. To stay, remove this node from that cluster or stop it, and delete {1}",
-                     data_dir_in(directory_.path()), file());
+  return fmt::format(
+      "this node is a member of another cluster too, and keeps the data that it has in {0}. That cluster "
+      "serves other data meanwhile. If it is outdated, as after a trial, stop its nodes now, empty their --dir, and "
+      "delete {1}. "
+      "To keep both clusters, remove this node from that one, and delete the same file. To rejoin "
+      "that cluster, move {0} away and start again. To save the data first, start with another --port and run `crema "
+      "dump`",
+      data_dir_in(directory_.path()), file());
 }
 
 result<void> other_cluster::check_start(bool is_new) {

@@ -21,6 +21,9 @@ given_settings settings_in(const serve_options& options, const config::cluster_c
   given_settings given{redis.cluster, redis.users, redis.user_rules, options.password};
   if (config.cluster_enabled)
     given.settings[protocol::setting::cluster_enabled] = *config.cluster_enabled ? "yes" : "no";
+  if (!redis.disabled.names.empty())
+    given.settings[disabled_commands_setting] =
+        joined(redis.disabled.names, " ", [](const auto& x) { return to_upper(x); });
   given.has_redis_conf = redis.has_file;
   given.has_acl_file = !redis.acl_file.empty();
   given.certificates_log_in = config.tls && config.tls->certificates_log_in();
@@ -31,6 +34,14 @@ std::string change_in_words(const protocol::user_change& x) {
   if (x.is_setting)
     return x.name + " is " + (x.after.empty() ? "at its default" : x.after);
   return "user " + x.name + (x.after.empty() ? " is removed" : " is stored");
+}
+
+void record_changes(const std::vector<protocol::user_change>& changes, const node_hooks::record_fn& record) {
+  std::map<protocol::event_kind, std::vector<std::string>> by_kind;
+  for (const auto& x : changes)
+    by_kind[x.is_setting ? protocol::event_kind::config : protocol::event_kind::user].push_back(change_in_words(x));
+  for (const auto& [kind, words] : by_kind)
+    record({kind, "the cluster follows this node's configuration: " + joined(words, ", ")});
 }
 
 } // namespace
@@ -154,7 +165,7 @@ result<void> serve_hooks::load_data(const cli::redis_url& node) {
   return {};
 }
 
-bool serve_hooks::prepare(const protocol::ring& ring, client_backend& node) {
+bool serve_hooks::prepare(const protocol::ring& ring, client_backend& node, const record_fn& record) {
   if (outcome_.valid()) {
     if (outcome_.wait_for(std::chrono::seconds{0}) != std::future_status::ready)
       return false;
@@ -164,10 +175,13 @@ bool serve_hooks::prepare(const protocol::ring& ring, client_backend& node) {
     // A rolling upgrade goes on only when this node serves. The last node to be upgraded then stores the budget.
     if (told.contains("needs_upgrade") && settings_->postpone_budget())
       log_->warn("maxmemory and its policy have no effect yet: {}", why);
-    else if (why.empty() && !asked_changes_.empty())
-      log_->info("the cluster follows this node's configuration: {}", asked_changes_);
-    else if (!why.empty() && !told.contains("outdated") && std::exchange(refusal_, why) != why)
-      log_->warn("clients have to wait until the cluster has agreed on the options of this node: {}", why);
+    else if (why.empty())
+      record_changes(asked_changes_, record);
+    else if (!told.contains("outdated") && std::exchange(refusal_, why) != why)
+      log_->warn(
+          "clients have to wait until the cluster has agreed on the options of this node: {}. `crema ctl` has to wait "
+          "too: to use it now, restart without these edits: {}",
+          why, joined(asked_changes_, ", ", change_in_words));
   }
   if (ring.epoch < agreed_epoch_)
     return false;
@@ -176,9 +190,12 @@ bool serve_hooks::prepare(const protocol::ring& ring, client_backend& node) {
     order.what = topology_order::kind::users;
     if (agreed_epoch_ == 0) // Else two nodes that start with different options would undo each other's for ever.
       order.users = settings_->changes_for(ring);
-    asked_changes_ = joined(order.users, ", ", change_in_words);
-    if (!directory_.record.joins && !protocol::is_served(ring))
+    asked_changes_ = order.users;
+    if (!directory_.record.joins && !protocol::is_served(ring)) {
       order.users.push_back({protocol::setting::served, "", "on", true});
+      if (load_.loaded_bytes() > 0)
+        order.users.push_back({loaded_bytes_setting, "", std::to_string(load_.loaded_bytes()), true});
+    }
     if (!order.users.empty()) {
       auto answer = std::make_shared<std::promise<std::string>>();
       outcome_ = answer->get_future();

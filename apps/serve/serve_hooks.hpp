@@ -31,7 +31,7 @@ public:
   void adjust(gateway::options& clients) override;
   bool loads_data() const override { return loads_data_; }
   result<void> load_data(const cli::redis_url& node) override;
-  bool prepare(const protocol::ring& ring, client_backend& node) override;
+  bool prepare(const protocol::ring& ring, client_backend& node, const record_fn& record) override;
   result<void> watch(const node_view& node) override;
   std::string differing_settings() const override;
   void on_stop(const storage::store& store) override;
@@ -61,7 +61,7 @@ private:
   std::mutex record_mutex_;
   texts_by_setting differences_; // The warnings for the ring of compared_epoch_.
   uint64_t compared_epoch_ = 0;
-  std::string asked_changes_; // The changes that prepare() has asked for, in words for the log.
+  std::vector<protocol::user_change> asked_changes_; // The edits that prepare() has asked the cluster to store.
   first_load load_{options_, directory_};
   bool loads_data_ = false;
   std::shared_ptr<spdlog::logger> log_;

@@ -1,6 +1,7 @@
 #include "apps/serve/settings_merge.hpp"
 
 #include "base/text.hpp"
+#include "base/whole_number.hpp"
 #include "gateway/acl/passwords.hpp"
 #include "protocol/ring/script_times.hpp"
 #include "protocol/topology/topology_growth.hpp"
@@ -58,8 +59,8 @@ std::string default_user_with(const acl::stored_users& users, const std::string&
 texts_by_setting values_in_ring(const protocol::ring& ring) {
   namespace setting = protocol::setting;
   texts_by_setting values{{password_line, joined(default_user_in(ring.users).passwords, " ")}};
-  for (const auto* name :
-       {setting::maxmemory, setting::maxmemory_policy, setting::events, setting::busy_after, setting::cluster_enabled})
+  for (const auto* name : {setting::maxmemory, setting::maxmemory_policy, setting::events, setting::busy_after,
+                           setting::cluster_enabled, disabled_commands_setting})
     values[name] = ring.settings.text_of(name);
   for (const auto& [user, words] : ring.users)
     values[line_of_user(user)] = words;
@@ -77,6 +78,19 @@ std::string warning_of_other_value(const std::string& name, const std::string& g
   return fmt::format("{0} is not {1} in the cluster, and stays {2}. Correct this node's configuration, or change all "
                      "nodes with `CONFIG SET {0}`",
                      name, given.empty() ? "at its default" : given, stored.empty() ? "at its default" : stored);
+}
+
+std::string warning_of_disabled_commands(const std::string& given, const std::string& stored) {
+  return fmt::format("rename-command disables {} at this node, but {} at another. Clients can use any node, so give "
+                     "all nodes the same lines",
+                     given.empty() ? "nothing" : given, stored.empty() ? "nothing" : stored);
+}
+
+std::string warning_of_low_budget(const std::string& given, std::string_view loaded) {
+  return fmt::format(
+      "maxmemory {0} is not applied, because it may evict keys or refuse writes: the data of Redis took {1} bytes "
+      "when crema loaded it. Raise the line, or apply it with `CONFIG SET maxmemory {0}`",
+      given, loaded);
 }
 
 std::string warning_of_missing_line(const std::string& name, const std::string& stored) {
@@ -148,10 +162,21 @@ bool settings_merge::is_edited(const std::string& name) const {
   return lines_.count(name) != last_lines_.count(name) || !line_means(name, entry_or_empty(last_lines_, name));
 }
 
+/// crema counts some types as larger than Redis does, so the budget of an old redis.conf may not hold the same keys.
+bool settings_merge::is_budget_too_low(const protocol::ring& ring) const {
+  auto bytes_in = [](std::string_view text) { return protocol::parse_whole<uint64_t>(text); };
+  auto given = bytes_in(entry_or_empty(lines_, protocol::setting::maxmemory)).value_or(UINT64_MAX);
+  auto stored = bytes_in(ring.settings.text_of(protocol::setting::maxmemory)).value_or(UINT64_MAX);
+  auto loaded = bytes_in(ring.settings.text_of(loaded_bytes_setting)).value_or(0);
+  return given <= loaded && loaded < stored;
+}
+
 std::vector<protocol::user_change> settings_merge::changes_for(const protocol::ring& ring) {
   std::vector<protocol::user_change> changes;
   auto values = values_in_ring(ring);
   auto users = ring.users;
+  if (is_budget_too_low(ring))
+    held_back_.insert(protocol::setting::maxmemory);
   for (const auto& name : names_in_either(lines_, last_lines_)) {
     const auto& stored = values[name];
     auto was_changed_meanwhile = ring.members.size() > 1 && stored != entry_or_empty(at_start_, name);
@@ -256,7 +281,11 @@ texts_by_setting settings_merge::differences_from(const protocol::ring& ring) co
                        "requirepass` leaves only one";
     if (name == protocol::setting::cluster_enabled ? (given == "no") == (stored == "no") : line_means(name, stored))
       continue;
-    if (lines_.count(name) > 0)
+    if (name == disabled_commands_setting)
+      warnings[name] = warning_of_disabled_commands(given, stored);
+    else if (name == protocol::setting::maxmemory && is_budget_too_low(ring))
+      warnings[name] = warning_of_low_budget(given, ring.settings.text_of(loaded_bytes_setting));
+    else if (lines_.count(name) > 0)
       warnings[name] = warning_of_other_value(name, given, stored);
     else if (auto shown = without_password(name); speaks_for(name))
       warnings[shown] = warning_of_missing_line(shown, stored);

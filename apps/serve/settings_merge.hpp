@@ -5,7 +5,8 @@
 //   the cluster has changed that value while the node was away. A node that joins has no such lines.
 //
 // Invariants: a configuration that asks for a login never leaves the cluster open, a removed line never opens it, and
-// no start removes its last administrator. This code does no I/O, but is slow where it has to hash a password.
+// no start removes its last administrator unless the configuration has none, or lowers the budget below the data that
+// came from Redis. This code does no I/O, but is slow where it has to hash a password.
 #pragma once
 
 #include "apps/serve/serve_directory.hpp"
@@ -21,6 +22,11 @@ namespace crema::cli::serving {
 
 /// The names are those of settings, "requirepass" and "user NAME".
 using texts_by_setting = std::map<std::string, std::string>;
+
+/// The ring has the disabled commands only so that nodes can compare theirs. Each node follows its own lines.
+constexpr const char* disabled_commands_setting = "rename-command";
+/// The size of the data that the founder has loaded from the files of Redis.
+constexpr const char* loaded_bytes_setting = "loaded-bytes";
 
 struct given_settings {
   texts_by_setting settings; ///< As in ring::settings. An empty value is a line that gives the default.
@@ -56,6 +62,7 @@ private:
   bool line_means(const std::string& name, const std::string& value) const;
   bool is_edited(const std::string& name) const;
   bool speaks_for(const std::string& name) const;
+  bool is_budget_too_low(const protocol::ring& ring) const;
   void keep_login(const gateway::acl::stored_users& before, gateway::acl::stored_users& after);
   void keep_administrator(const gateway::acl::stored_users& before, gateway::acl::stored_users& after);
 

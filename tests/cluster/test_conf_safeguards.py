@@ -36,6 +36,7 @@ class EditedLines(ClusterCase):
         first = restart(nodes.add("redis.conf", "--secret", SECRET), *old)
         self.assertEqual(first.ask("AUTH", "guest", "pw"), "OK")
         self.assertNotIn("settings", restart(first).status())
+        self.assertIn("user guest is removed", first.ctl("events", "--kind", "user").stdout)
         second = restart(nodes.add("redis.conf", "--secret", SECRET, "--name", "late", "--join", first.address), *old)
         for node in nodes:
             self.assertEqual(settings_of(node, "maxmemory", "maxmemory-policy"), ["0", "noeviction"])
@@ -49,6 +50,12 @@ class EditedLines(ClusterCase):
         self.assertEqual(first.ask("CONFIG", "SET", *old[0].split(), *old[1].split()), "OK")
         self.assertEqual(first.ask("ACL", "SETUSER", *old[2].split()[1:]), "OK")
         wait_for_warning(first.status()["node"])
+
+    def test_a_node_warns_if_it_allows_a_command_that_another_has_disabled(self):
+        nodes = Served(self)
+        first = restart(nodes.add("redis.conf", "--secret", SECRET), 'rename-command flushall ""')
+        nodes.add("--secret", SECRET, "--join", first.address).start().wait_log("nothing at this node, but FLUSHALL at another")
+        wait_until(lambda: "rename-command" in str(first.status().get("settings")), PATIENCE, "the status shows the difference")
 
     def test_a_user_that_came_by_acl_load_goes_with_its_line(self):
         node, lines = Served(self).add("redis.conf"), ["aclfile users.acl", "acl-pubsub-default allchannels"]

@@ -72,6 +72,19 @@ class Budget(ClusterCase):
                         client.pipeline([("SET", f"new{batch}-{i}", "x" * 1000) for i in range(50)])
                     wait_until(lambda: client.call("DBSIZE") < 4200, PATIENCE, "keys are evicted")
                 self.assertEqual([node.ask("DBSIZE"), node.ask("LLEN", 0), node.ask("FCALL", "one", 0)], [41, 7000, 1])
+                if option == "FREQ":
+                    self.assertGreater(node.ask("OBJECT", "FREQ", 1), 5, "a hot key outranks a new one")
+
+    def test_a_later_start_holds_back_a_budget_that_the_loaded_data_exceeds(self):
+        node = Served(self).add("--maxmemory", 0, "--maxmemory-policy", "allkeys-lru")
+        write_log(node.cwd / AOF, "x" * 1_200_000)
+        node.start().wait_log(READY).kill()
+        set_option(node, "--maxmemory", "1m")
+        node.start().wait_log("maxmemory 1000000 is not applied").wait_log(READY)
+        self.assertEqual([node.ask("SET", "new", 1), node.ask("DBSIZE"), node.ask("CONFIG", "GET", "maxmemory")[1]], ["OK", 2, b"0"])
+        node.kill()
+        set_option(node, "--maxmemory", "2m")
+        self.assertIn("maxmemory is 2000000", node.start().wait_log(READY).ctl("events", "--kind", "config").stdout)
 
 
 class Founders(ClusterCase):

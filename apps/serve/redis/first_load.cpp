@@ -4,6 +4,7 @@
 #include "apps/import/file_import.hpp"
 #include "apps/import/source_finder.hpp"
 #include "apps/import/survey.hpp"
+#include "apps/serve/redis/frequent_keys.hpp"
 #include "apps/serve/redis/redis_files.hpp"
 #include "apps/transfer/info_field.hpp"
 #include "base/counted_noun.hpp"
@@ -59,9 +60,7 @@ result<void> check_length(const serve_options& options, const importer::byte_fil
 }
 
 /// The dbs get their shared budget after the load. So nothing has been evicted, and each db reports its own size.
-result<void> check_loaded_size(uint64_t maxmemory, importer::marked_target& target) {
-  if (maxmemory == 0)
-    return {};
+result<uint64_t> loaded_size(importer::marked_target& target) {
   uint64_t used = 0;
   for (const auto& bucket : target.buckets()) {
     CREMA_TRY(auto told, target.ask(&bucket, {command_words{"INFO", "memory"}}));
@@ -70,7 +69,17 @@ result<void> check_loaded_size(uint64_t maxmemory, importer::marked_target& targ
       return fail("the size of bucket " + bucket.name + " is unknown");
     used += *bytes > protocol::used_memory_min ? *bytes : 0;
   }
-  if (used < maxmemory)
+  return used;
+}
+
+bool asks_for_lfu(const redis_settings& given) {
+  auto line = given.cluster.find(protocol::setting::maxmemory_policy);
+  auto policy = line != given.cluster.end() ? protocol::policy_named(line->second) : std::nullopt;
+  return policy && protocol::is_lfu(*policy);
+}
+
+result<void> check_loaded_size(uint64_t maxmemory, uint64_t used) {
+  if (maxmemory == 0 || used < maxmemory)
     return {};
   auto needed_mb = ((used + used / 10) >> 20) + 1; // With room for the next writes.
   return fail(fmt::format("the data needs `maxmemory {}mb` or more. crema counts it as {} bytes on disk, so the given "
@@ -138,7 +147,7 @@ result<bool> first_load::plan(const protocol::ring& ring, bool is_new, spdlog::l
   return true;
 }
 
-result<void> first_load::import_into(const config::address& node, spdlog::logger& log) const {
+result<void> first_load::import_into(const config::address& node, spdlog::logger& log) {
   importer::import_options how;
   how.source = source_;
   how.nodes = {node};
@@ -164,12 +173,15 @@ result<void> first_load::import_into(const config::address& node, spdlog::logger
   auto whole_size = files.back().size;
   CREMA_CHECK(importer::import_files(how, files, target, {}));
   CREMA_CHECK(check_length(options_, files.back(), whole_size));
-  CREMA_CHECK(check_loaded_size(options_.redis.maxmemory, target));
+  CREMA_TRY(loaded_bytes_, loaded_size(target));
+  CREMA_CHECK(check_loaded_size(options_.redis.maxmemory, loaded_bytes_));
+  if (asks_for_lfu(options_.redis))
+    CREMA_CHECK(touch_frequent_keys(files.front(), target));
   log.info("loaded {}, which stays as it is", source_);
   return {};
 }
 
-result<void> first_load::run(const redis_url& node, const std::shared_ptr<spdlog::logger>& log) const {
+result<void> first_load::run(const redis_url& node, const std::shared_ptr<spdlog::logger>& log) {
   url_of_cluster() = node;
   forget_tls_options();
   importer::send_remarks_to([log](const std::string& line) { log->warn("{}", line); });

@@ -24,14 +24,17 @@ public:
   /// Looks for the files, and logs why any of them are not loaded. @returns true if run() has to be called.
   result<bool> plan(const protocol::ring& ring, bool is_new, spdlog::logger& log);
   /// Writes the data through a port of this node. Ends early after interrupt().
-  result<void> run(const redis_url& node, const std::shared_ptr<spdlog::logger>& log) const;
+  result<void> run(const redis_url& node, const std::shared_ptr<spdlog::logger>& log);
+  /// The size of the data that run() has loaded, as a budget counts it.
+  uint64_t loaded_bytes() const { return loaded_bytes_; }
 
 private:
-  result<void> import_into(const config::address& node, spdlog::logger& log) const;
+  result<void> import_into(const config::address& node, spdlog::logger& log);
 
   const serve_options& options_;
   serve_directory& directory_;
-  std::string source_;    // The file or manifest to load; empty: none.
+  std::string source_; // The file or manifest to load; empty: none.
+  uint64_t loaded_bytes_ = 0;
   bool is_retry_ = false; // An earlier start has begun a load.
 };
 
