@@ -177,7 +177,7 @@ class Eviction(CacheCase):
         wait_until(lambda: client.call("DBSIZE") <= BUDGET // len(VALUE) and used(client) <= BUDGET, SOON, "the excess is evicted",
                    every=0.1)
         self.fill(client, "more", 300)
-        self.assert_full(client)
+        self.wait_within(client)
 
     def test_a_sharded_cache_keeps_used_values_that_exceed_the_share_of_a_partition(self):
         client = self.connect(self.cluster(1, buckets=[cache(transactions="slot", maxmemory=1_000_000)], partitions=256)["n1"])
