@@ -70,14 +70,15 @@ std::string choice_of_data(const std::string& file, const std::string& dir) {
       file, data_dir_in(dir), dir);
 }
 
-result<void> compare_file(const std::string& path, const data_origin& before, const file_state& now,
+/// @param is_dump only a dump can be a mere export of crema. Redis adds its writes to an append-only file that was one.
+result<void> compare_file(const std::string& path, bool is_dump, const data_origin& before, const file_state& now,
                           const std::string& dir, std::vector<std::string>& warnings) {
   auto is_same = [&now](const auto& x) { return x.second.content == now.content; };
   if (std::any_of(before.files.begin(), before.files.end(), is_same))
     return {};
   auto what = fmt::format("{} has {} since the last start of this node", path,
                           before.files.count(path) > 0 ? "changed" : "appeared");
-  if (auto seen = glance_at_file(path); seen.has_data && !seen.is_export)
+  if (auto seen = glance_at_file(path); seen.has_data && !(is_dump && seen.is_export))
     return fail(what + ", so Redis may have newer data than crema. " + choice_of_data(path, dir));
   warnings.push_back(what + ", and is not loaded: the node serves its own data");
   return {};
@@ -121,11 +122,11 @@ result<std::vector<std::string>> check_other_directories(const serve_options& op
     warnings.push_back(
         fmt::format("{} holds the data of another `crema serve`, and these options select {}", dir, own));
   }
-  if (!is_new)
-    return warnings;
+  auto selected = is_new ? std::set<std::string>{files.loaded, files.ignored} : files_of_instance(options);
+  auto may_be_meant = [is_new](importer::source_glance x) { return x.has_data && (is_new || !x.is_export); };
   for (const auto& root : roots)
     for (const auto& path : redis_files_in(root))
-      if (path != files.loaded && path != files.ignored && glance_at_file(path).has_data)
+      if (selected.count(path) == 0 && may_be_meant(glance_at_file(path)))
         warnings.push_back(path + " is not loaded, because dir, dbfilename and appendfilename do not select it");
   return warnings;
 }
@@ -150,7 +151,9 @@ result<std::vector<std::string>> check_origin(const serve_options& options, bool
   if (has_data && record.origin) {
     CREMA_CHECK(compare_instances(*record.origin, now, directory.path(), warnings));
     for (const auto& path : paths)
-      if (auto same = compare_file(path, *record.origin, now.files[path], directory.path(), warnings); !same)
+      if (auto same = compare_file(path, std::filesystem::path{path}.filename() == names.dbfilename, *record.origin,
+                                   now.files[path], directory.path(), warnings);
+          !same)
         return fail(same.error().text + (record.members.empty()
                                              ? ""
                                              : ". The other nodes do not know of this file and serve the data of "

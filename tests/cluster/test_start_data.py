@@ -229,8 +229,13 @@ class Directories(ClusterCase):
                        check=True, capture_output=True)
         node.kill()
         node.start().wait_log("dump.rdb has appeared").wait_log(READY)
-        (node.dir / "dump.rdb").unlink()
         node.kill()
+        log = (node.dir / "dump.rdb").rename(node.dir / AOF)
+        log.write_bytes(log.read_bytes() + resp.encode(("SET", "k", "later")))
+        self.check_start(node, "Redis may have newer data", "refused")
+        log.unlink()
+        write_log(node.cwd / "back.aof", "later")
+        self.check_start(node, "back.aof is not loaded", "crema")
         usual = node.options
         for before, after, said, value in [
                 (["--dir", "."], [], "may have newer data", "refused"),
