@@ -21,6 +21,9 @@ given_settings settings_in(const serve_options& options, const config::cluster_c
   given_settings given{redis.cluster, redis.users, redis.user_rules, options.password};
   if (config.cluster_enabled)
     given.settings[protocol::setting::cluster_enabled] = *config.cluster_enabled ? "yes" : "no";
+  if (!redis.disabled.names.empty())
+    given.settings[disabled_commands_setting] =
+        joined(redis.disabled.names, " ", [](const auto& x) { return to_upper(x); });
   given.has_redis_conf = redis.has_file;
   given.has_acl_file = !redis.acl_file.empty();
   given.certificates_log_in = config.tls && config.tls->certificates_log_in();
@@ -31,6 +34,14 @@ std::string change_in_words(const protocol::user_change& x) {
   if (x.is_setting)
     return x.name + " is " + (x.after.empty() ? "at its default" : x.after);
   return "user " + x.name + (x.after.empty() ? " is removed" : " is stored");
+}
+
+void record_changes(const std::vector<protocol::user_change>& changes, const node_hooks::record_fn& record) {
+  std::map<protocol::event_kind, std::vector<std::string>> by_kind;
+  for (const auto& x : changes)
+    by_kind[x.is_setting ? protocol::event_kind::config : protocol::event_kind::user].push_back(change_in_words(x));
+  for (const auto& [kind, words] : by_kind)
+    record({kind, "the cluster follows this node's configuration: " + joined(words, ", ")});
 }
 
 } // namespace
@@ -141,7 +152,7 @@ void serve_hooks::adjust(gateway::options& clients) {
   }
   clients.disabled = given.disabled;
   clients.acl_file_has_all_channels = given.all_channels;
-  clients.on_acl_load = [this](const loaded_users& users) { last_acl_load_.set(users); };
+  clients.on_acl_load = [this](const auto& users) { note_acl_load(*users); };
   clients.slowlog_slower_than_us = given.slowlog_slower_than_us;
   clients.slowlog_entries_max = given.slowlog_entries_max;
   clients.latency_threshold_ms = given.latency_threshold_ms;
@@ -154,7 +165,7 @@ result<void> serve_hooks::load_data(const cli::redis_url& node) {
   return {};
 }
 
-bool serve_hooks::prepare(const protocol::ring& ring, client_backend& node) {
+bool serve_hooks::prepare(const protocol::ring& ring, client_backend& node, const record_fn& record) {
   if (outcome_.valid()) {
     if (outcome_.wait_for(std::chrono::seconds{0}) != std::future_status::ready)
       return false;
@@ -164,10 +175,13 @@ bool serve_hooks::prepare(const protocol::ring& ring, client_backend& node) {
     // A rolling upgrade goes on only when this node serves. The last node to be upgraded then stores the budget.
     if (told.contains("needs_upgrade") && settings_->postpone_budget())
       log_->warn("maxmemory and its policy have no effect yet: {}", why);
-    else if (why.empty() && !asked_changes_.empty())
-      log_->info("the cluster follows this node's configuration: {}", asked_changes_);
-    else if (!why.empty() && !told.contains("outdated") && std::exchange(refusal_, why) != why)
-      log_->warn("clients have to wait until the cluster has agreed on the options of this node: {}", why);
+    else if (why.empty())
+      record_changes(asked_changes_, record);
+    else if (!told.contains("outdated") && std::exchange(refusal_, why) != why)
+      log_->warn(
+          "clients have to wait until the cluster has agreed on the options of this node: {}. `crema ctl` has to wait "
+          "too: to use it now, restart without these edits: {}",
+          why, joined(asked_changes_, ", ", change_in_words));
   }
   if (ring.epoch < agreed_epoch_)
     return false;
@@ -176,9 +190,12 @@ bool serve_hooks::prepare(const protocol::ring& ring, client_backend& node) {
     order.what = topology_order::kind::users;
     if (agreed_epoch_ == 0) // Else two nodes that start with different options would undo each other's for ever.
       order.users = settings_->changes_for(ring);
-    asked_changes_ = joined(order.users, ", ", change_in_words);
-    if (!directory_.record.joins && !protocol::is_served(ring))
+    asked_changes_ = order.users;
+    if (!directory_.record.joins && !protocol::is_served(ring)) {
       order.users.push_back({protocol::setting::served, "", "on", true});
+      if (load_.loaded_bytes() > 0)
+        order.users.push_back({loaded_bytes_setting, "", std::to_string(load_.loaded_bytes()), true});
+    }
     if (!order.users.empty()) {
       auto answer = std::make_shared<std::promise<std::string>>();
       outcome_ = answer->get_future();
@@ -195,10 +212,9 @@ bool serve_hooks::prepare(const protocol::ring& ring, client_backend& node) {
   return true;
 }
 
-void serve_hooks::note_acl_load() {
-  if (auto users = last_acl_load_.get(); std::exchange(noted_acl_load_, users) == users)
-    return;
-  settings_->on_acl_load(*noted_acl_load_);
+void serve_hooks::note_acl_load(const gateway::acl::defined_users& users) {
+  const std::lock_guard lock{record_mutex_};
+  settings_->on_acl_load(users);
   settings_->note_in(directory_.record);
   save_record();
   compared_epoch_ = 0;
@@ -238,8 +254,8 @@ result<void> serve_hooks::watch(const node_view& node) {
     greet(node);
     has_found_another_ = finds_another_cluster(ring);
   }
+  const std::lock_guard lock{record_mutex_};
   note_members(ring);
-  note_acl_load();
   compare_settings(ring);
   auto safety = protocol::with_rejections(protocol::safety_of(ring, node.is_up, node.directories), ring, node.is_up,
                                           node.rejecting);
@@ -256,7 +272,6 @@ result<void> serve_hooks::watch(const node_view& node) {
 }
 
 void serve_hooks::on_stop(const storage::store& store) {
-  note_acl_load();
   if (other_.is_found())
     other_.weigh_data(store, *log_);
 }

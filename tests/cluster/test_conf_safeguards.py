@@ -36,6 +36,7 @@ class EditedLines(ClusterCase):
         first = restart(nodes.add("redis.conf", "--secret", SECRET), *old)
         self.assertEqual(first.ask("AUTH", "guest", "pw"), "OK")
         self.assertNotIn("settings", restart(first).status())
+        self.assertIn("user guest is removed", first.ctl("events", "--kind", "user").stdout)
         second = restart(nodes.add("redis.conf", "--secret", SECRET, "--name", "late", "--join", first.address), *old)
         for node in nodes:
             self.assertEqual(settings_of(node, "maxmemory", "maxmemory-policy"), ["0", "noeviction"])
@@ -50,6 +51,12 @@ class EditedLines(ClusterCase):
         self.assertEqual(first.ask("ACL", "SETUSER", *old[2].split()[1:]), "OK")
         wait_for_warning(first.status()["node"])
 
+    def test_a_node_warns_if_it_allows_a_command_that_another_has_disabled(self):
+        nodes = Served(self)
+        first = restart(nodes.add("redis.conf", "--secret", SECRET), 'rename-command flushall ""')
+        nodes.add("--secret", SECRET, "--join", first.address).start().wait_log("nothing at this node, but FLUSHALL at another")
+        wait_until(lambda: "rename-command" in str(first.status().get("settings")), PATIENCE, "the status shows the difference")
+
     def test_a_user_that_came_by_acl_load_goes_with_its_line(self):
         node, lines = Served(self).add("redis.conf"), ["aclfile users.acl", "acl-pubsub-default allchannels"]
         (node.cwd / "users.acl").write_text("")
@@ -57,6 +64,7 @@ class EditedLines(ClusterCase):
         (node.cwd / "users.acl").write_text("user guest on >pw +@all\n")
         with node.client() as client:
             self.assertEqual(client.pipeline([("ACL", "LOAD"), ("AUTH", "guest", "pw"), ("PUBLISH", "news", 1)]), ["OK", "OK", 0])
+        node.kill()
         (node.cwd / "users.acl").write_text("")
         self.assertEqual(restart(node, *lines).ask("ACL", "USERS"), [b"default"])
 
@@ -66,6 +74,24 @@ class EditedLines(ClusterCase):
 
 
 class Access(ClusterCase):
+    def test_a_file_needs_no_administrator_and_an_edit_brings_one(self):
+        node, app = Served(self).add("redis.conf"), "user default on >pw ~* &* +@all -@dangerous"
+        (node.cwd / "appendonly.aof").write_bytes(resp.encode(("SET", "k", "v")))
+        node.password = "pw"
+        self.assertEqual(restart(node, "appendonly yes", app).ask("GET", "k"), b"v")
+        self.assertIn("To get an administrator", node.log_text())
+        self.assert_error(node.ask("FLUSHALL"), "NOPERM")
+        self.assertEqual(restart(node, app, "user ops on >other +@all").ask("AUTH", "ops", "other"), "OK")
+        self.assert_error(restart(node, app).ask("AUTH", "ops", "other"), "WRONGPASS")
+
+    def test_the_error_for_a_mistyped_line_shows_no_password(self):
+        directory = self.directory()
+        for line in "user a on <hunter2", "user a on #hunter2", "user a on hunter2", "requirepass=hunter2", "masterauth:hunter2":
+            (directory / "redis.conf").write_text(line)
+            said = run_serve("redis.conf", "--bind", "127.0.0.1", "--port", free_serve_port(), cwd=directory).stdout
+            self.assertIn("redis.conf:1: ", said)
+            self.assertNotIn("hunter2", said)
+
     def test_a_certificate_replaces_the_password_only_if_the_file_says_so(self):
         node, port = Served(self).add("redis.conf"), ports.free_ports(1)[0]
         subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=admin",

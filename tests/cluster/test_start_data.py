@@ -4,6 +4,7 @@ import json
 import os
 import pathlib
 import re
+import shutil
 import subprocess
 
 import resp
@@ -71,9 +72,52 @@ class Budget(ClusterCase):
                         client.pipeline([("SET", f"new{batch}-{i}", "x" * 1000) for i in range(50)])
                     wait_until(lambda: client.call("DBSIZE") < 4200, PATIENCE, "keys are evicted")
                 self.assertEqual([node.ask("DBSIZE"), node.ask("LLEN", 0), node.ask("FCALL", "one", 0)], [41, 7000, 1])
+                if option == "FREQ":
+                    self.assertGreater(node.ask("OBJECT", "FREQ", 1), 5, "a hot key outranks a new one")
+
+    def test_a_later_start_holds_back_a_budget_that_the_loaded_data_exceeds(self):
+        node = Served(self).add("--maxmemory", 0, "--maxmemory-policy", "allkeys-lru")
+        write_log(node.cwd / AOF, "x" * 1_200_000)
+        node.start().wait_log(READY).kill()
+        set_option(node, "--maxmemory", "1m")
+        node.start().wait_log("maxmemory 1000000 is not applied").wait_log(READY)
+        self.assertEqual([node.ask("SET", "new", 1), node.ask("DBSIZE"), node.ask("CONFIG", "GET", "maxmemory")[1]], ["OK", 2, b"0"])
+        node.kill()
+        set_option(node, "--maxmemory", "2m")
+        self.assertIn("maxmemory is 2000000", node.start().wait_log(READY).ctl("events", "--kind", "config").stdout)
 
 
 class Founders(ClusterCase):
+    def test_a_master_and_its_replica_agree_whatever_their_files_are(self):
+        def writes(numbers):
+            return [line.split() for i in numbers for line in (
+                f"SET k{i} v EX 9000", "INCR count", f"HSET h {i} v", f"SADD s m{i}", f"ZINCRBY z 0.1 {i % 200}", f"LPUSH l {i}",
+                f"PFADD p {i}", f"XADD x MAXLEN 300 * f {i}", f"XREADGROUP GROUP g c{i % 2} STREAMS x >")]
+        options = "--appendonly", "yes", "--appendfsync", "always"
+        master = Redis(self, *options)
+        master.run([("SET", "flushed", 1)], db=1)
+        master.run([("FUNCTION", "LOAD", "#!lua name=lib\nredis.register_function('one', function() return 1 end)"),
+                    ("XGROUP", "CREATE", "x", "g", 0, "MKSTREAM"), *writes(range(600))])
+        replica = Redis(self, *options, "--replicaof", "127.0.0.1", master.port)
+        wait_until(lambda: [replica.info(x) for x in ("master_link_status", "aof_rewrite_in_progress", "aof_rewrite_scheduled")]
+                   == ["up", "0", "0"], PATIENCE, "the replica has its files")
+        master.run([("FLUSHDB",)], db=1)
+        master.run([*writes(range(600, 610)), ("RENAME", "k0", "moved"), ("RESTORE", "copy", 0, master.ask("DUMP", "h")),
+                    ("XREADGROUP", "GROUP", "g", "c0", "STREAMS", "x", 0), ("PFCOUNT", "p"), ("WAIT", 1, 0)])
+        a, b, c = nodes = founders(self)
+        master.save().rename(a.cwd / "dump.rdb")
+        shutil.copytree(master.directory / "appendonlydir", b.cwd / "appendonlydir")
+        shutil.copytree(replica.directory / "appendonlydir", c.cwd / "appendonlydir")
+        log = max(c.cwd.glob("appendonlydir/*.incr.aof"))
+        log.write_bytes(log.read_bytes() + resp.encode(("INCR", "count")))
+        for node in nodes:
+            node.start()
+        c.wait_log("hold different data").kill()
+        log.write_bytes(log.read_bytes() + resp.encode(("DECR", "count")))
+        c.start()
+        nodes.wait_safe()
+        self.assertEqual([c.ask("GET", "count"), c.ask("DBSIZE")], [b"610", master.ask("DBSIZE")])
+
     def test_the_order_of_expiring_fields_is_no_difference(self):
         redis = Redis(self, binary=newer_server("redis8") or self.skipTest("redis8 is not installed"))
         nodes = founders(self)
@@ -185,8 +229,13 @@ class Directories(ClusterCase):
                        check=True, capture_output=True)
         node.kill()
         node.start().wait_log("dump.rdb has appeared").wait_log(READY)
-        (node.dir / "dump.rdb").unlink()
         node.kill()
+        log = (node.dir / "dump.rdb").rename(node.dir / AOF)
+        log.write_bytes(log.read_bytes() + resp.encode(("SET", "k", "later")))
+        self.check_start(node, "Redis may have newer data", "refused")
+        log.unlink()
+        write_log(node.cwd / "back.aof", "later")
+        self.check_start(node, "back.aof is not loaded", "crema")
         usual = node.options
         for before, after, said, value in [
                 (["--dir", "."], [], "may have newer data", "refused"),

@@ -15,6 +15,24 @@ float uses_at_frequency(uint64_t frequency) {
   return steps < 0 ? 1 + steps / of_new_key : 1 + steps + 5 * steps * (steps - 1);
 }
 
+/// A write needs no sample, because its time stays with the key. TOUCH has no other purpose, so it always counts.
+void sample_uses(replica_parts& replica, const commands::command_spec& command, const arguments& args,
+                 const keyspace& keys, uint64_t now_ms) {
+  auto is_touch = command.has(commands::flag::touches);
+  if (is_touch)
+    replica.size_use_table();
+  else if (!replica.uses.wants_sample() || command.has(commands::flag::write))
+    return;
+  command.for_each_key(args, [&](size_t i, unsigned /*use*/) {
+    if (keys.is_known_missing(args[i]))
+      return;
+    if (is_touch)
+      replica.uses.table().note(use_tag_of(args[i]), now_ms);
+    else if (replica.uses.wants_sample())
+      replica.uses.sample(use_tag_of(args[i]), replica.copy.counts().value_or(partition_counts{}).keys, now_ms);
+  });
+}
+
 } // namespace
 
 void request_uses::on_command(const commands::command_spec& command, const arguments& args, const keyspace& keys) {
@@ -24,6 +42,7 @@ void request_uses::on_command(const commands::command_spec& command, const argum
     return;
   if (!replica_.records_uses()) {
     replica_.uses.unrecorded_until_ms = now_ms_;
+    sample_uses(replica_, command, args, keys, now_ms_);
     return;
   }
   command.for_each_key(args, [&](size_t i, unsigned /*use*/) {
@@ -31,7 +50,7 @@ void request_uses::on_command(const commands::command_spec& command, const argum
       return;
     if (!keys.is_known_missing(args[i]))
       events_.emplace_back(use_event::used, use_tag_of(args[i]));
-    else if (command.has(commands::flag::removes))
+    else if (command.has(commands::flag::write))
       events_.emplace_back(use_event::removed, use_tag_of(args[i]));
   });
 }
@@ -63,11 +82,13 @@ std::optional<key_usage> request_uses::usage_of(const std::string& key) {
 }
 
 uint64_t request_uses::idle_seconds_of(const std::string& key) {
-  auto used_ms = now_ms_;
-  if (auto use = usage_of(key))
-    used_ms = use->time / key_usage::ticks_per_ms;
-  else if (auto object = replica_.store.read(key); auto stored = decode_lww(object))
-    used_ms = std::max(to_micros(stored->time) / 1000, replica_.uses.unrecorded_until_ms);
+  auto use = usage_of(key);
+  auto used_ms = use ? use->time / key_usage::ticks_per_ms : now_ms_;
+  if (auto object = replica_.store.read(key); auto stored = decode_lww(object)) {
+    auto written_ms = to_micros(stored->time) / 1000;
+    used_ms = use ? replica_.uses.table().with_write(use->tag, written_ms).time / key_usage::ticks_per_ms
+                  : std::max(written_ms, replica_.uses.unrecorded_until_ms);
+  }
   return (now_ms_ - std::min(used_ms, now_ms_)) / 1000;
 }
 

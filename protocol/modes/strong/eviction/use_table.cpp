@@ -40,6 +40,14 @@ std::optional<key_usage> use_table::find(use_tag tag) const {
   return std::nullopt;
 }
 
+key_usage use_table::with_write(use_tag tag, uint64_t written_ms) const {
+  auto written = written_ms * key_usage::ticks_per_ms;
+  auto use = find(tag).value_or(key_usage{tag, 0, written});
+  if (written_ms < complete_since_ms) // Otherwise an older use is meant, as after RESTORE with IDLETIME.
+    use.time = std::max(use.time, written);
+  return use;
+}
+
 void use_table::prefetch(use_tag tag) const {
   const auto& slots = rows_[row_of(tag)];
   for (const auto* x : {&slots.front(), &slots[ways / 2], &slots.back()})
@@ -97,11 +105,11 @@ void use_table::forget(use_tag tag) {
 }
 
 use_table::slot& use_table::slot_for(use_tag tag) {
+  if (rows_.size() < rows_max_) // Also for a known key, because a pipeline may have crowded a small table.
+    split_row();
   for (auto& x : rows_[row_of(tag)])
     if (x.tag == tag && x.time != 0)
       return x;
-  if (rows_.size() < rows_max_)
-    split_row();
   auto worth = [this](const slot& x) { return std::pair{by_frequency_ ? usage_of(x).count : 0, uint64_t{x.time}}; };
   auto& slots = rows_[row_of(tag)];
   return *std::min_element(slots.begin(), slots.end(), [&](auto& a, auto& b) { return worth(a) < worth(b); });
