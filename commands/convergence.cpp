@@ -35,9 +35,9 @@ member_options take_member_options(const convergence& column, argument_reader& i
 
 } // namespace
 
-std::string too_big_to_converge() {
-  return "TOOBIG a collection in a crdt bucket holds at most " + std::to_string(convergent_members_max) +
-         " members and " + std::to_string(convergent_bytes_max) + " bytes: split it, or use a strong bucket";
+std::string convergent_limit::refusal() const {
+  return "TOOBIG a collection in a crdt bucket holds at most " + std::to_string(members) + " members and " +
+         std::to_string(bytes) + " bytes: " + advice;
 }
 
 bool can_converge(const command_spec& spec, const handler& run) {
@@ -55,6 +55,10 @@ void key_access::append(key_access next) {
   needs_all = needs_all || next.needs_all;
   needs_string = needs_string || next.needs_string;
   needs_size = needs_size || next.needs_size;
+  if (!elements)
+    elements = std::move(next.elements);
+  else if (next.elements)
+    elements->insert(elements->end(), next.elements->begin(), next.elements->end());
   if (members.empty())
     members = std::move(next.members);
   else
@@ -77,6 +81,12 @@ key_access access_of(const data_command& command, argument_reader in) {
   }
   key_access access{column.what, column.needs == key_part::everything, column.needs == key_part::string,
                     column.needs == key_part::size};
+  if (column.what == effect::merges) {
+    access.needs_string = false;
+    auto& elements = access.elements.emplace();
+    for (in.skip(2); in.more();)
+      elements.push_back(in.next());
+  }
   if (column.needs != key_part::members)
     return access;
   in.skip(2);

@@ -6,24 +6,33 @@
 
 namespace crema::commands {
 
-/// A write cannot grow a collection beyond these. The bytes are those of names and values, with 8 for a score.
-constexpr uint64_t convergent_members_max = 16'384, convergent_bytes_max = uint64_t{1} << 20;
-/// Concurrent writes can exceed the limits together. A write that replaces the whole key may therefore be this many
-/// times as large, so that such a key can be restored.
+/// Concurrent writes can exceed a limit together. A write that replaces the whole key may therefore be this many times
+/// as large.
 constexpr uint64_t replacing_factor = 4;
 
-constexpr bool fits_convergent(uint64_t members, uint64_t bytes, bool is_replacing) {
-  auto factor = is_replacing ? replacing_factor : 1;
-  return members <= factor * convergent_members_max && bytes <= factor * convergent_bytes_max;
-}
-/// The error reply.
-std::string too_big_to_converge();
+/// A write cannot grow a collection beyond this. The bytes are those of names and values, with 8 for a score.
+struct convergent_limit {
+  uint64_t members, bytes;
+  const char* advice;
+
+  constexpr bool admits(uint64_t new_members, uint64_t new_bytes, bool is_replacing) const {
+    auto factor = is_replacing ? replacing_factor : 1;
+    return new_members <= factor * members && new_bytes <= factor * bytes;
+  }
+  /// The error reply.
+  std::string refusal() const;
+};
+inline constexpr convergent_limit convergent_max{262'144, uint64_t{32} << 20, "split it, or use a strong bucket"};
+/// While a member may store each key as one record.
+inline constexpr convergent_limit convergent_max_in_upgrade{
+    16'384, uint64_t{1} << 20, "the limit rises once all members have been started with this release"};
 
 /// What one call of a command does with its key.
 struct key_access {
   effect what = effect::reads;
   bool needs_all = false, needs_string = false, needs_size = false;
-  std::vector<std::string_view> members{}; ///< They point into the arguments, and are in their order.
+  std::vector<std::string_view> members{};                 ///< They point into the arguments, and are in their order.
+  std::optional<std::vector<std::string_view>> elements{}; ///< Those of PFADD, which needs only their registers.
 
   bool writes() const { return what != effect::reads && what != effect::counts; }
   /// Adds the next command of a transaction. `what` then tells only whether the transaction may replace the key.

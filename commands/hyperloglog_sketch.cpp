@@ -102,6 +102,11 @@ bool hyperloglog_sketch::add(std::string_view element) {
   return std::exchange(own, std::max(own, rank)) < rank;
 }
 
+void hyperloglog_sketch::take_used_registers(const hyperloglog_sketch& other) {
+  std::transform(registers_.begin(), registers_.end(), other.registers_.begin(), registers_.begin(),
+                 [](uint8_t own, uint8_t taken) { return own != 0 ? taken : own; });
+}
+
 int64_t hyperloglog_sketch::count() const {
   constexpr size_t rank_max = 64 - index_bits;
   constexpr double all = register_count, alpha = 0.721347520444481703680; // 1 / (2 ln 2)

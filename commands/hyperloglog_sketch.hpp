@@ -19,6 +19,8 @@ public:
   result<void> merge(std::string_view encoded);
   /// @returns whether a register has changed.
   bool add(std::string_view element);
+  /// Sets each register that is not zero to that of `other`.
+  void take_used_registers(const hyperloglog_sketch& other);
   /// The estimator of O. Ertl, "New cardinality estimation algorithms for HyperLogLog sketches" (2017).
   int64_t count() const;
   /// Sparse if that is short and no merged sketch was dense. The cached count is marked as stale.

@@ -67,8 +67,9 @@ struct client_request {
   bool is_poll = false;    ///< run: a long poll, whose latency is no sign of load.
   /// run: the request pops elements or pushes them back, so it does not end at its deadline while it may have run.
   bool needs_outcome = false;
-  uint16_t pipelined = 1; ///< run: the number of a client's requests that the gateway has combined in this one.
-  bool explain = false;   ///< The client asks for an explanation.
+  bool ignores_limit = false; ///< In a crdt bucket: the commands restore a key, which may be beyond the size limit.
+  uint16_t pipelined = 1;     ///< run: the number of a client's requests that the gateway has combined in this one.
+  bool explain = false;       ///< The client asks for an explanation.
   /// A request that fails or takes longer than this may get an explanation too. 0 turns that off.
   uint64_t explain_after_us = 0;
   /// The state of the client's session in a causal bucket (docs/internals/causal.md).
@@ -98,8 +99,9 @@ struct client_value {
   std::string value;
   protocol::expiry_ms expires_at = 0; ///< 0: never.
   timestamp time = 0;
-  uint64_t size = 0; ///< The size of the omitted value, with `sizes_only`.
-  uint8_t type = 0;  ///< A commands::value_type. Only crdt buckets return other types than strings.
+  uint64_t size = 0;     ///< The size of the omitted value, with `sizes_only`.
+  uint8_t type = 0;      ///< A commands::value_type. Only crdt buckets return other types than strings.
+  bool is_reply = false; ///< In a crdt bucket: `value` is the encoded reply to the query of the selection.
 
   uint64_t length() const { return value.size() + size; }
 };

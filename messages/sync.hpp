@@ -251,12 +251,14 @@ struct scrub_request : vnode_request<scrub_request> {
   uint32_t bytes_max = 0;
   uint64_t expires_ms = 0; ///< Values that expire at or before this count as deleted.
   uint64_t seed = 0;       ///< Not 0: the answer has only `until`, which is a random key or empty.
+  bool heads_only = false; ///< For a listing: the hash of a large convergent key comes from its head.
 
   template <class Inspector>
   friend typename Inspector::result_type inspect(Inspector& f, scrub_request& x) {
     return inspect_versioned(f, "crema::scrub_request", x.version, x.epoch, x.bucket, x.partition, x.after, x.until,
                              x.list, x.keys_max, x.bytes_max, x.expires_ms,
-                             since(first_with_listed_ranges, x.version, x.seed));
+                             since(first_with_listed_ranges, x.version, x.seed),
+                             since(first_with_periods, x.version, x.heads_only));
   }
 };
 

@@ -32,7 +32,7 @@ namespace crema {
 ///   29  eviction, hash fields that expire, and the other commands and options from after Redis 7.0
 ///   30  convergent types, transactions across partitions, and scripts that are sent as their digest
 ///   31  slow and damaged nodes, the counts of a strong partition in its copies and scrubs, victims that are ranked
-///       across partitions, disabled commands, and events
+///       across partitions, disabled commands, events, and the expiry periods and large keys of convergent types
 constexpr uint16_t message_version_oldest = 12;
 constexpr uint16_t message_version_newest = 31;
 /// A node that speaks an older one cannot be in a cluster with other than eventual buckets.
@@ -58,7 +58,7 @@ constexpr uint16_t first_with_one_proposer = 28, first_with_subscriptions = 28, 
 constexpr uint16_t first_with_eviction = 29, first_with_field_deadlines = 29, first_with_redis_7_4 = 29;
 constexpr uint16_t first_with_convergent_types = 30, first_with_transactions = 30, first_with_script_digests = 30;
 constexpr uint16_t first_with_ring_patches = 30;
-constexpr uint16_t first_with_disabled_commands = 31, first_with_events = 31;
+constexpr uint16_t first_with_disabled_commands = 31, first_with_events = 31, first_with_periods = 31;
 constexpr uint16_t first_with_slow_nodes = 31, first_with_damage_reports = 31, first_with_victim_offers = 31;
 
 struct spoken_versions {

@@ -104,7 +104,13 @@ namespace crema::protocol {
   BUG(reset_collected_beside_hints) \
   BUG(expiry_hides_later) \
   BUG(hidden_type_kept) \
-  BUG(expired_content_kept) \
+  BUG(expired_content_wiped) \
+  BUG(removal_takes_expiry) \
+  BUG(reset_runs_wait) \
+  BUG(expired_run_continued) \
+  BUG(final_run_dropped_early) \
+  BUG(part_omits_removals) \
+  BUG(expired_index_kept) \
   BUG(expiry_inherited) \
   BUG(purge_not_logged) \
   BUG(catch_up_without_clock) \

@@ -1,9 +1,11 @@
 #include "storage/cached_store.hpp"
 
 #include "base/pause_point.hpp"
-#include "protocol/convergent/object.hpp"
+#include "protocol/convergent/large/rows.hpp"
+#include "protocol/convergent/pacing.hpp"
 #include "protocol/data/object.hpp"
 #include "protocol/data/page.hpp"
+#include "storage/keys.hpp"
 
 #include <boost/unordered/unordered_flat_set.hpp>
 
@@ -90,6 +92,11 @@ public:
   void drop_vnode(vnode_id vnode) override {
     keys_.drop(vnode);
     inner->drop_vnode(vnode);
+    auto rows = place_of_pages(vnode);
+    keys_.write(key_, rows, protocol::convergent::row_store::ids_row);
+    auto ids = below_.get(rows, protocol::convergent::row_store::ids_row);
+    if (ids.object || !ids.what.ok() || updated.count(key_) > 0) // Most vnodes have no rows, and need no range deleted.
+      drop_objects(rows);
   }
   void drop_objects(vnode_id vnode) override {
     keys_.drop(vnode);
@@ -201,7 +208,10 @@ void cached_store::replace_and_keep(vnode_id vnode, std::string_view key, std::s
   batch_->inner->replace(vnode, key, object);
 }
 
-status cached_store::write() { return finish(below_->write(*batch_->inner)); }
+status cached_store::write() {
+  protocol::convergent::pacing uninterrupted{nullptr};
+  return finish(below_->write(*batch_->inner));
+}
 
 std::optional<status> cached_store::try_write() {
   auto written = below_->try_write(*batch_->inner);

@@ -10,7 +10,7 @@
 //          "format"                                                  -> version of all of this
 //
 // The partition is that of the vnode, or has the bit 0x8000: then it is the vnode's second place. With the bit
-// 0x4000 it is the place of a strong partition's pages.
+// 0x4000 it is the place of a strong partition's pages, or of the rows of large convergent keys.
 #pragma once
 
 #include "base/types.hpp"
@@ -29,7 +29,7 @@ constexpr std::string_view name_prefix = "name/";
 constexpr std::string_view format_key = "format";
 constexpr std::string_view format_version = "2";
 
-/// The place in which a strong partition keeps the pages of its collections.
+/// The place in which a strong partition keeps the pages of its collections, and a vnode the rows of its large keys.
 constexpr vnode_id place_of_pages(vnode_id vnode) {
   return {vnode.bucket, static_cast<partition_id>(vnode.partition | 0x4000)};
 }

@@ -137,6 +137,7 @@ private:
     look.partition = query_.what.partition;
     look.after = random_key_.empty() ? query_.what.after : just_before(random_key_);
     look.until = query_.what.until;
+    look.heads_only = true;
     look.keys_max = query_.what.keys_max != 0 ? query_.what.keys_max : UINT32_MAX; // Owners have limits of their own.
     look.bytes_max = query_.what.bytes_max != 0 ? query_.what.bytes_max : UINT32_MAX;
     return look;

@@ -138,6 +138,8 @@ public:
   virtual void explain(explanation::fields& summary) const = 0;
 
   bool has_begun_to_write() const { return started && writing(); }
+  /// True for a removal in steps that has made its first one.
+  virtual bool has_removed_part() const { return false; }
   bool may_ask(node_id node) const { return index_of(node) < nodes_.size(); }
   /// Releases the node's share of the load, because it has answered or will not answer.
   void settle_with(node_id node);

@@ -280,6 +280,9 @@ void request_table::reply(operation& from, client_reply r) {
 
 void request_table::reply_failure(operation& from, failure what) {
   ++failures_;
+  if (from.has_removed_part())
+    what =
+        with_unknown_outcome({errc::unknown_outcome, "only some members of the key were removed: repeat the command"});
   client_reply r;
   r.set_failure(std::move(what));
   r.latest = from.latest(); // It may have been written.
@@ -415,8 +418,9 @@ void request_table::pass_deadlines() {
         continue;
       if (x.has_begun_to_write() && protocol::planted(protocol::bug::deadline_forgotten))
         continue;
-      if (queue == &read_deadlines_ && x.take_more_time()) {
-        queue->push_back({now + env->config.read_timeout, id});
+      if (queue != &primary_deadlines_ && x.take_more_time()) {
+        queue->push_back(
+            {now + (queue == &read_deadlines_ ? env->config.read_timeout : env->config.write_timeout), id});
         continue;
       }
       if (x.started)

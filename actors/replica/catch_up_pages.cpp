@@ -1,5 +1,6 @@
 #include "actors/replica/catch_up_pages.hpp"
 
+#include "protocol/convergent/large/stored_key.hpp"
 #include "protocol/data/adds_value.hpp"
 #include "protocol/planted.hpp"
 
@@ -41,12 +42,22 @@ void catch_up_pages::forget_ahead(vnode_id vnode) {
   ahead_.remove_if([&](const auto& a) { return a.vnode == vnode; });
 }
 
-result<std::string> catch_up_pages::expanded_state(const held_vnode& at, const std::string& key) const {
+result<std::string> catch_up_pages::expanded_state(held_vnode& at, const std::string& key, const std::vector<dot>& dots,
+                                                   const dot_clock& theirs, const answer_fn& answer) const {
   if (key.empty())
     return std::string{};
   auto stored = commit_.store().get(at.node.id(), key);
   CREMA_CHECK(to_result(stored.what));
-  auto expanded = at.node.expanded(stored.object ? std::string_view{*stored.object} : std::string_view{});
+  auto object = std::move(stored.object).value_or("");
+  if (protocol::convergent::is_head(object)) {
+    dot_clock lacking, base = theirs;
+    for (const auto& d : dots)
+      lacking.add(d);
+    base.meet(at.node.clock());
+    CREMA_CHECK(convergent_.open_record(at, object, answer, [&](auto& x) { object = x.changes_by(lacking, base); }));
+  }
+  auto expanded =
+      at.node.expanded(object, nullptr, at.node.rule() == conflict_rule::crdt && convergent_.uses_periods());
   if (!expanded)
     return fail(errc::storage_failure, "a stored object does not decode");
   return std::move(*expanded);
@@ -73,7 +84,7 @@ result<page_message> catch_up_pages::make_page(const page_request& request, cons
          next = keys.next(&next->first)) {
       const auto& [key, dots] = *next;
       key_state state{key, {}, {}};
-      CREMA_TRY(state.object, expanded_state(*at, key));
+      CREMA_TRY(state.object, expanded_state(*at, key, dots, *theirs, answer));
       // Its clock would say that the asker has no older register of it (docs/internals/eventual.md, "Catch-up").
       if (state.object.empty() && !key.empty())
         return fail(errc::behind, "a page cannot tell of what was removed for good");
@@ -98,13 +109,13 @@ result<page_message> catch_up_pages::make_page(const page_request& request, cons
   return page;
 }
 
-result<size_t> catch_up_pages::apply_key(held_vnode& at, const protocol::key_page& page) {
+result<size_t> catch_up_pages::apply_key(held_vnode& at, const protocol::key_page& page, const answer_fn& answer) {
   noting_sink sink{commit_.batch(), at};
   if (at.node.rule() != conflict_rule::crdt || page.key.empty())
     return at.node.apply_page(page, sink);
-  auto stored = commit_.objects().latest(at.node.id(), page.key);
-  CREMA_CHECK(to_result(stored.what));
-  return at.node.apply_page(page, sink, std::move(stored.object).value_or(""));
+  size_t added = 0;
+  CREMA_CHECK(convergent_.open(at, page.key, answer, [&](auto& x) { added = at.node.apply_page(page, sink, &x); }));
+  return added;
 }
 
 result<page_applied> catch_up_pages::apply_page(const page_message& page, const answer_fn& answer) {
@@ -118,6 +129,9 @@ result<page_applied> catch_up_pages::apply_page(const page_message& page, const 
       lacks_room = true;
       continue;
     }
+    if (at->node.rule() == conflict_rule::crdt && protocol::convergent::uses_periods(k.object) &&
+        !convergent_.uses_periods())
+      return fail(errc::busy, "the ring with expiry periods has not arrived yet");
     auto newest = protocol::newest_time(k.object);
     if (!clock_.observe(newest)) {
       skewed = true; // It has to wait until the clocks are right again; the others need not.
@@ -128,7 +142,7 @@ result<page_applied> catch_up_pages::apply_page(const page_message& page, const 
     protocol::key_page decoded{k.key, k.object, {}};
     for (size_t i = 0; i < k.dots.size(); i += 2)
       decoded.dots.push_back({k.dots[i], k.dots[i + 1]});
-    CREMA_TRY(auto added, apply_key(*at, decoded));
+    CREMA_TRY(auto added, apply_key(*at, decoded, answer));
     applied.dots_new += added;
     vnodes_.note_dots(*at, added);
     commit_.write_if_large(answer);

@@ -56,6 +56,8 @@ struct held_vnode {
   overdue_entries overdue;
   protocol::pruning_schedule pruning;
   std::optional<storage::store::due_entry> prunes_from; // Set during a pass of due_pruner.
+  bool may_have_garbage = true;                         // Among the rows of large convergent keys.
+  std::string swept_until;                              // The last of those that was erased.
 
   bool whole() const { return protocol::is_whole(state); }
   void count_held(std::string_view key, size_t object_bytes) {

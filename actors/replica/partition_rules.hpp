@@ -24,6 +24,7 @@
 
 namespace crema {
 
+class convergent_keys;
 struct shard_parts;
 
 /// The services of a shard that the rules of a mode may use.
@@ -43,6 +44,7 @@ public:
 
   storage::write_batch& batch() const;
   storage::cached_store& objects() const;
+  convergent_keys& convergent() const;
   /// Writes what is collected, so that the store can be read.
   void write_now(const answer_fn& answer) const;
   /// The vnode has new dots.

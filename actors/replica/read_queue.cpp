@@ -1,5 +1,6 @@
 #include "actors/replica/read_queue.hpp"
 
+#include "protocol/convergent/large/stored_key.hpp"
 #include "protocol/convergent/read.hpp"
 #include "protocol/data/outline.hpp"
 #include "protocol/data/past.hpp"
@@ -32,7 +33,7 @@ void read_queue::answer_nothing(size_t source, const replica_op& op, const proto
   a.request = op.request;
   a.what = answer_of(op.what);
   if (op.what != replica_op::kind::digest)
-    a.data = empty.expanded({}).value_or("");
+    a.data = empty.expanded({}, nullptr, convergent_.uses_periods()).value_or("");
   ++reads_done_;
   answer(source, std::move(a));
 }
@@ -40,6 +41,7 @@ void read_queue::answer_nothing(size_t source, const replica_op& op, const proto
 void read_queue::answer_reads(const answer_fn& answer) {
   if (!commit_.healthy()) // Clocks know of writes that the store lacks. The node stops at the next flush.
     return reads_.clear();
+  protocol::convergent::pacing uninterrupted{nullptr};
   reads_done_ += reads_.size();
   // A read waits for the flush before its own as well. If each may take a third of its time, it is answered or refused
   // before its deadline however many come, as long as the disk serves reads_at_once of them in much less than that.
@@ -77,8 +79,11 @@ void read_queue::answer_reads(size_t from, size_t to, bool late, const answer_fn
   keys.reserve(to - from);
   for (size_t i = from; i < to; ++i)
     keys.push_back({reads_[i].at->node.id(), reads_[i].key});
+  std::vector<size_t> large; // Reading their rows changes the cache, so it has to follow the visits.
   auto visit = [&](size_t i, std::string_view stored, const storage::status& what) {
     const auto& r = reads_[from + i];
+    if (protocol::convergent::is_head(stored))
+      return large.push_back(from + i);
     constexpr size_t slow_object_bytes = 16 << 10; // Decoding its members takes as long as a read from the disk.
     auto is_slow = stored.size() >= slow_object_bytes && r.at->node.rule() == conflict_rule::crdt;
     auto spared = late && is_slow ? answer_without_disk(r, late) : std::nullopt;
@@ -92,6 +97,53 @@ void read_queue::answer_reads(size_t from, size_t to, bool late, const answer_fn
     return a.has_value();
   };
   commit_.objects().read(keys, std::ref(visit), std::ref(spares));
+  for (auto i : large)
+    answer_large(std::move(reads_[i]), answer);
+}
+
+/// The head and the rows of a large key may differ in age while a batch waits, so the read waits too.
+void read_queue::answer_large(read r, const answer_fn& answer) {
+  auto is_answered = false;
+  if (!commit_.waiting() && key_turns::try_quickly([&] { is_answered = read_large(r, false, answer); }) && is_answered)
+    return;
+  replica_answer refusal;
+  refusal.request = r.request;
+  refusal.status = errc::busy;
+  refusal.data = env_->name + " is busy with large keys; nothing was done";
+  if (convergent_.turns().is_full())
+    return answer(r.source, std::move(refusal));
+  key_turns::job later{r.at->id, {}, {}, r.key.size() + r.selection.size()};
+  later.work = [this, refusal, id = later.vnode, queued = std::move(r),
+                until = env_->own_time() + env_->config.read_timeout / 2](const answer_fn& to) mutable {
+    queued.at = vnodes_.get(id);
+    if (queued.at == nullptr || env_->own_time() > until)
+      return to(queued.source, std::move(refusal));
+    read_large(queued, true, to);
+  };
+  convergent_.turns().add(std::move(later), answer);
+}
+
+bool read_queue::read_large(const read& r, bool may_write, const answer_fn& answer) {
+  std::optional<std::string> selected;
+  auto needs_recount = false;
+  auto select = [&](protocol::convergent::stored_key& key) {
+    needs_recount = key.needs_recount();
+    if (needs_recount && !may_write)
+      return;
+    if (noting_sink sink{commit_.batch(), *r.at}; needs_recount) {
+      r.at->node.adopt_convergent(r.key, key.whole(), key, sink);
+      commit_.write_now(answer);
+    }
+    selected = key.excerpt(r.selection, key.where().now_ms << 20 ^ r.request);
+  };
+  auto done = commit_.batch().operations() > 0 ? commit_.write_first(answer) : result<void>{};
+  if (done)
+    done = convergent_.open(*r.at, r.key, answer, select);
+  if (needs_recount && !may_write)
+    return false;
+  storage::status what{!done ? done.error().text : !selected ? "the selection or a stored object does not decode" : ""};
+  answer(r.source, answer_to(r, std::move(selected).value_or(""), what, true));
+  return true;
 }
 
 /// A session must not go back in time: a replica that lacks a write that the session has seen of the key does not
@@ -116,7 +168,8 @@ std::optional<replica_answer> read_queue::refuse_as_behind(const read& r, std::s
   return a;
 }
 
-replica_answer read_queue::answer_to(const read& r, std::string_view stored, const storage::status& what) {
+replica_answer read_queue::answer_to(const read& r, std::string_view stored, const storage::status& what,
+                                     bool is_selected) {
   if (r.seen && !r.seen->empty())
     if (auto refused = refuse_as_behind(r, stored))
       return std::move(*refused);
@@ -124,8 +177,10 @@ replica_answer read_queue::answer_to(const read& r, std::string_view stored, con
   a.request = r.request;
   auto is_readable = what.ok();
   std::optional<std::string> selected;
-  if (is_readable && !r.selection.empty() && r.at->node.rule() == conflict_rule::crdt) {
-    selected = protocol::convergent::excerpt(stored, r.selection);
+  auto is_convergent = r.at->node.rule() == conflict_rule::crdt;
+  auto with_periods = is_convergent && convergent_.uses_periods();
+  if (is_readable && !is_selected && !r.selection.empty() && is_convergent) {
+    selected = protocol::convergent::excerpt(stored, r.selection, with_periods ? env_->wall_ms() : 0);
     is_readable = selected.has_value();
     if (selected)
       stored = *selected;
@@ -148,7 +203,7 @@ replica_answer read_queue::answer_to(const read& r, std::string_view stored, con
     std::optional<std::string> outlined;
     if (r.what == replica_op::kind::outline && (outlined = protocol::outline(stored)))
       stored = *outlined;
-    a.data = r.at->node.expanded(stored, commit_.unwritten(r.at->node.id())).value_or("");
+    a.data = r.at->node.expanded(stored, commit_.unwritten(r.at->node.id()), with_periods).value_or("");
   }
   return a;
 }

@@ -1,9 +1,7 @@
 // The reads that a shard has collected. They are answered after the writes that arrived with them.
 #pragma once
 
-#include "actors/node_env.hpp"
-#include "actors/replica/group_commit.hpp"
-#include "actors/replica/held_vnode.hpp"
+#include "actors/replica/convergent_keys.hpp"
 
 namespace crema {
 
@@ -24,7 +22,8 @@ public:
     std::string selection; // The wanted part of a convergent object. Empty: all of it.
   };
 
-  read_queue(env_ptr env, group_commit& commit) : env_(std::move(env)), commit_(commit) {}
+  read_queue(env_ptr env, group_commit& commit, vnode_table& vnodes, convergent_keys& convergent)
+      : env_(std::move(env)), commit_(commit), vnodes_(vnodes), convergent_(convergent) {}
 
   void add(read x) { reads_.push_back(std::move(x)); }
   void answer_reads(const answer_fn& answer);
@@ -40,11 +39,17 @@ private:
   void answer_reads(size_t from, size_t to, bool late, const answer_fn& answer);
   bool tells_clock(const read& r) const;
   std::optional<replica_answer> answer_without_disk(const read& r, bool late);
-  replica_answer answer_to(const read& r, std::string_view stored, const storage::status& what);
+  replica_answer answer_to(const read& r, std::string_view stored, const storage::status& what,
+                           bool is_selected = false);
+  void answer_large(read r, const answer_fn& answer);
+  /// @param may_write it runs as a job. @returns false if it has to.
+  bool read_large(const read& r, bool may_write, const answer_fn& answer);
   std::optional<replica_answer> refuse_as_behind(const read& r, std::string_view stored) const;
 
   env_ptr env_;
   group_commit& commit_;
+  vnode_table& vnodes_;
+  convergent_keys& convergent_;
   std::vector<read> reads_;
   bool fresh_read_ = false;
   uint64_t reads_done_ = 0, vouched_ = 0;

@@ -1,5 +1,6 @@
 #include "actors/replica/refill.hpp"
 
+#include "protocol/convergent/large/stored_key.hpp"
 #include "protocol/data/adds_value.hpp"
 #include "protocol/planted.hpp"
 
@@ -15,6 +16,32 @@ using protocol::dot_clock;
 using protocol::planted;
 using protocol::vnode_role;
 using protocol::vnode_state;
+
+namespace {
+
+/// About the size of what a page carries for a stored record.
+size_t copied_bytes(std::string_view record, fill_stage stage) {
+  constexpr uint64_t part_bytes = 32 << 10;
+  auto large = protocol::convergent::large_head::of(record);
+  return record.size() + (!large ? 0 : stage == fill_stage::rest ? std::min(large->bytes, part_bytes) : large->bytes);
+}
+
+} // namespace
+
+/// A large key is copied whole. Later, only the slots that the page's dots have touched follow.
+result<void> refill::replace_heads(held_vnode& at, fill_page& page, const answer_fn& answer) {
+  for (auto& k : page.keys) {
+    if (!protocol::convergent::is_head(k.object))
+      continue;
+    dot_clock writes;
+    for (const auto& d : page.dots)
+      if (d.key == k.key)
+        writes.add(dot{d.replica, d.counter});
+    CREMA_CHECK(convergent_.open_record(
+        at, k.object, answer, [&](auto& x) { k.object = writes.empty() ? x.whole() : x.changes_by(writes, {}); }));
+  }
+  return {};
+}
 
 result<fill_page> refill::make_fill_page(const fill_request& request, const answer_fn& answer) {
   auto id = request.vnode();
@@ -48,7 +75,7 @@ result<fill_page> refill::make_fill_page(const fill_request& request, const answ
   case fill_stage::data:
     scanned =
         commit_.store().scan(at->node.id(), request.after_key, [&](std::string_view key, std::string_view object) {
-          if (!room(key.size() + object.size()))
+          if (!room(key.size() + copied_bytes(object, request.stage)))
             return false;
           page.keys.push_back({std::string{key}, std::string{object}, true});
           return true;
@@ -86,7 +113,7 @@ result<fill_page> refill::make_fill_page(const fill_request& request, const answ
       if (!key.empty() && seen.find(key) == seen.end()) {
         auto stored = commit_.store().get(at->node.id(), key);
         failed = stored.what.error;
-        if (!failed.empty() || !room(key.size() + stored.object.value_or("").size()))
+        if (!failed.empty() || !room(key.size() + copied_bytes(stored.object.value_or(""), request.stage)))
           return false;
         seen.emplace(key);
         page.keys.push_back({std::string{key}, stored.object.value_or(""), stored.object.has_value()});
@@ -109,6 +136,7 @@ result<fill_page> refill::make_fill_page(const fill_request& request, const answ
   }
   }
   CREMA_CHECK(to_result(scanned));
+  CREMA_CHECK(replace_heads(*at, page, answer));
   return page;
 }
 
@@ -155,21 +183,20 @@ result<void> refill::apply_fill_page(const fill_page& page, const answer_fn& ans
         return !env_->shared->disks.takes_copy(k.object.size()) && protocol::adds_value(k.object);
       }))
     return fail(errc::no_space, "the disk is full"); // Only this node's anti-entropy hears it.
+  // The source may have dropped final runs, which this replica could not tell its peers.
+  if (at->node.rule() == conflict_rule::crdt && !convergent_.uses_periods() && page.epoch > vnodes_.ring().epoch)
+    return fail(errc::busy, "the ring of the source has not arrived yet");
   held_vnode copy(at->id,
                   protocol::vnode{other_place(at->node.id()), at->node.rule(), vnodes_.self(), {}, at->node.counter()});
-  noting_sink sink{commit_.batch(), copy};
   for (const auto& k : page.keys) {
     if (k.key.empty() || k.key.size() > key_bytes_max)
       return fail(errc::too_big, "a malformed page");
-    if (!k.present) {
-      commit_.batch().erase(copy.node.id(), k.key);
-      continue;
-    }
+    if (k.present == k.object.empty())
+      return fail(errc::storage_failure, "an object of the page does not decode");
     auto newest = protocol::newest_time(k.object);
     clock_.note_stored_time(newest);
     clock_.applied().note(at->id, k.key, newest);
-    if (!copy.node.adopt(k.key, k.object, sink))
-      return fail(errc::storage_failure, "an object of the page does not decode");
+    CREMA_CHECK(convergent_.adopt(copy, k.key, k.object, answer));
   }
   for (const auto& d : page.dots) {
     if (!protocol::valid({d.replica, d.counter}) || d.key.size() > key_bytes_max)
@@ -198,10 +225,11 @@ result<void> refill::take_place(held_vnode& at, held_vnode copy, const answer_fn
   at.progress.reset(); // What is joined into it is not a part of a copy: it is not to be gone on with.
   vnodes_.save_record(at);
   commit_.write_now(answer);
-  reads_.answer_reads(answer); // Of the place that goes.
   auto by_log = copy.node.clock().covers(at.trimmed);
   if (!planted(bug::own_forgotten))
     CREMA_CHECK(by_log ? catch_up_copy(at, copy, answer) : join_into_copy(at, copy, answer));
+  commit_.write_now(answer);
+  reads_.answer_reads(answer);                // Of the place that goes.
   for (const auto& r : copy.trimmed.ranges()) // Copied from the source's log before it was trimmed there.
     commit_.batch().trim_log(copy.node.id(), r);
   commit_.batch().save_clock(copy.node.id(), copy.node.clock());
@@ -218,15 +246,15 @@ result<void> refill::take_place(held_vnode& at, held_vnode copy, const answer_fn
 }
 
 /// Like any catch-up, but all in one go: nothing may come in between.
-result<void> refill::catch_up_copy(const held_vnode& at, held_vnode& copy, const answer_fn& answer) {
+result<void> refill::catch_up_copy(held_vnode& at, held_vnode& copy, const answer_fn& answer) {
   while (!copy.node.clock().covers(at.node.clock())) {
     protocol::missing_keys keys{env_->pages.ahead_bytes};
     CREMA_CHECK(pages_.look_up(at, copy.node.clock(), {}, keys));
     size_t added = 0;
     for (const auto* next = keys.next(nullptr); next != nullptr; next = keys.next(&next->first)) {
       protocol::key_page page{next->first, {}, next->second};
-      CREMA_TRY(page.object, pages_.expanded_state(at, page.key));
-      CREMA_TRY(auto dots, pages_.apply_key(copy, page));
+      CREMA_TRY(page.object, pages_.expanded_state(at, page.key, page.dots, copy.node.clock(), answer));
+      CREMA_TRY(auto dots, pages_.apply_key(copy, page, answer));
       added += dots;
       commit_.write_if_large(answer);
     }
@@ -260,7 +288,6 @@ result<void> refill::join_into_copy(const held_vnode& at, held_vnode& copy, cons
 /// Of the keys that are stored in `place`, those that are `wanted`.
 result<void> refill::join_keys(vnode_id place, const std::function<bool(const std::string&)>& wanted,
                                const held_vnode& at, held_vnode& copy, const answer_fn& answer) {
-  noting_sink sink{commit_.batch(), copy};
   std::string after;
   for (;;) {
     std::vector<std::string> keys; // A part: nothing is written while they are visited.
@@ -275,17 +302,13 @@ result<void> refill::join_keys(vnode_id place, const std::function<bool(const st
     for (const auto& key : keys) {
       if (wanted && !wanted(key))
         continue;
-      auto mine = commit_.store().get(copy.node.id(), key);
-      auto theirs = commit_.store().get(at.node.id(), key);
-      if (!mine.what.ok() || !theirs.what.ok())
-        return fail(errc::storage_failure, mine.what.ok() ? theirs.what.error : mine.what.error);
-      auto result = copy.node.joined(mine.object.value_or(""), theirs.object.value_or(""), at.node.clock());
+      CREMA_TRY(auto mine, convergent_.stored_object(copy, key));
+      CREMA_TRY(auto theirs, convergent_.stored_object(at, key));
+      auto result = copy.node.joined(mine, theirs, at.node.clock());
       if (!result)
         return fail(errc::storage_failure, "an object does not decode");
-      if (result->empty())
-        commit_.batch().erase(copy.node.id(), key);
-      else if (result != mine.object)
-        copy.node.adopt(key, *result, sink);
+      if (*result != mine)
+        CREMA_CHECK(convergent_.adopt(copy, key, *result, answer));
       commit_.write_if_large(answer);
     }
     commit_.write_now(answer);

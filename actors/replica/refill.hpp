@@ -10,8 +10,9 @@ namespace crema {
 class refill {
 public:
   refill(env_ptr env, group_commit& commit, shard_clock& clock, vnode_table& vnodes, read_queue& reads,
-         catch_up_pages& pages)
-      : env_(std::move(env)), commit_(commit), clock_(clock), vnodes_(vnodes), reads_(reads), pages_(pages) {}
+         catch_up_pages& pages, convergent_keys& convergent)
+      : env_(std::move(env)), commit_(commit), clock_(clock), vnodes_(vnodes), reads_(reads), pages_(pages),
+        convergent_(convergent) {}
 
   /// The source's side.
   result<fill_page> make_fill_page(const fill_request& request, const answer_fn& answer);
@@ -26,8 +27,9 @@ public:
   }
 
 private:
+  result<void> replace_heads(held_vnode& at, fill_page& page, const answer_fn& answer);
   result<void> take_place(held_vnode& at, held_vnode copy, const answer_fn& answer);
-  result<void> catch_up_copy(const held_vnode& at, held_vnode& copy, const answer_fn& answer);
+  result<void> catch_up_copy(held_vnode& at, held_vnode& copy, const answer_fn& answer);
   result<void> join_into_copy(const held_vnode& at, held_vnode& copy, const answer_fn& answer);
   result<void> join_keys(vnode_id place, const std::function<bool(const std::string&)>& wanted, const held_vnode& at,
                          held_vnode& copy, const answer_fn& answer);
@@ -38,6 +40,7 @@ private:
   vnode_table& vnodes_;
   read_queue& reads_;
   catch_up_pages& pages_;
+  convergent_keys& convergent_;
   uint64_t filled_ = 0, resumed_ = 0;
 };
 

@@ -8,11 +8,18 @@ namespace crema {
 
 namespace {
 
+/// Runs work that may change any vnode, or that reports on all of them, while no job of key_turns is paused.
+/// @pre The store is writable.
+void between_key_turns(replica_self self, std::function<void()> work) {
+  auto& turns = self->state.work->convergent().turns();
+  turns.empty() ? work() : turns.add({{}, {}, std::move(work)}, answers(self));
+}
+
 /// Runs a write that another actor of this node has requested.
 template <class Message, class Work>
 void run_own_write(replica_self self, Message& x, Work work) {
   self->state.jobs.run<needs::writable_store>([self, x = std::move(x), work] {
-    work(*self->state.work, x);
+    between_key_turns(self, [self, x, work] { work(*self->state.work, x); });
     want_flush(self);
   });
 }
@@ -40,14 +47,16 @@ result<void> check(replica_self self, const Request& x) {
 void clean_up(replica_self self) {
   auto& st = self->state;
   if (st.work->tombstones().settle(st.settled, answers(self)))
-    st.jobs.run_chore<replica_jobs::chore::remove_tombstones>([self] { clean_up(self); });
+    st.jobs.run_chore<replica_jobs::chore::remove_tombstones>(
+        [self] { between_key_turns(self, [self] { clean_up(self); }); });
 }
 
 void limit_due_entries(replica_self self) {
   auto& st = self->state;
   auto& gc = st.work->tombstones();
   if (st.jobs.is_waiting(replica_jobs::chore::empty_expired) ||
-      !(gc.measure_overdue() || gc.empty_expired(answers(self)) || st.work->pruner().step(answers(self))))
+      !(gc.measure_overdue() || gc.empty_expired(answers(self)) || st.work->pruner().step(answers(self)) ||
+        st.work->convergent().sweep(answers(self))))
     return;
   st.jobs.run_chore<replica_jobs::chore::empty_expired>([self] {
     if (!self->state.stops)
@@ -55,10 +64,10 @@ void limit_due_entries(replica_self self) {
   });
 }
 
-template <class Reply, class Request, class Work>
-result<Reply> checked(replica_self self, const Request& request, const Work& work) {
+template <class Reply, class Request, class Work, class... More>
+result<Reply> checked(replica_self self, const Request& request, const Work& work, const More&... more) {
   CREMA_CHECK(check(self, request));
-  CREMA_TRY(Reply reply, work(*self->state.work, request));
+  CREMA_TRY(Reply reply, work(*self->state.work, request, more...));
   reply.version = request.version;
   return reply;
 }
@@ -78,17 +87,34 @@ result<count_reply> read_count(shard& work, const count_request& x) {
   return reply;
 }
 
+template <class Request>
+bool may_read_rows(const Request& /*x*/) {
+  return true;
+}
+bool may_read_rows(const scrub_request& x) { return !x.heads_only; }
+
 /// Replies with the result of `work`, which runs in the background.
 /// @param at_once overtakes other background work. The repair of one key does, because a read may wait for it.
 template <class Reply, class Request, class Work>
 caf::result<Reply> reply_to(replica_self self, Request& x, Work work, bool at_once = false) {
   auto promise = self->make_response_promise<Reply>();
-  auto job = [self, promise, request = std::move(x), work]() mutable {
-    auto reply = checked<Reply>(self, request, work);
-    if (reply)
-      promise.deliver(std::move(*reply));
+  auto reply = std::make_shared<result<Reply>>();
+  auto needs_turn = may_read_rows(x);
+  key_turns::job steps{x.vnode()};
+  steps.work = [self, reply, request = std::move(x), work](const answer_fn& answer) {
+    *reply = checked<Reply>(self, request, work, answer);
+  };
+  steps.then = [promise, reply]() mutable {
+    if (*reply)
+      promise.deliver(std::move(**reply));
     else
-      promise.deliver(to_error(reply.error()));
+      promise.deliver(to_error(reply->error()));
+  };
+  auto job = [self, needs_turn, both = std::move(steps)]() mutable {
+    if (needs_turn && self->state.work->is_convergent(both.vnode.bucket))
+      return self->state.work->convergent().turns().add(std::move(both), answers(self));
+    both.work(answers(self));
+    both.then();
   };
   if (at_once) {
     self->state.jobs.run<needs::off_lane | needs::writable_store>([self, job = std::move(job)]() mutable {
@@ -172,8 +198,8 @@ caf::behavior replica(caf::stateful_actor<replica_state, loop_actor>* self, cons
         auto of_one_key = !x.key.empty();
         return reply_to<page_message>(
             self, x,
-            [self, asker](shard& work, const page_request& request) {
-              return work.pages().make_page(request, answers(self), asker);
+            [asker](shard& work, const page_request& request, const answer_fn& answer) {
+              return work.pages().make_page(request, answer, asker);
             },
             of_one_key);
       },
@@ -181,47 +207,50 @@ caf::behavior replica(caf::stateful_actor<replica_state, loop_actor>* self, cons
         auto of_one_key = x.keys.size() == 1;
         return reply_to<page_applied>(
             self, x,
-            [self](shard& work, const page_message& page) -> result<page_applied> {
+            [self](shard& work, const page_message& page, const answer_fn& answer) -> result<page_applied> {
               if (is_late(self, page.heard))
                 return fail(errc::late, "the page may be old");
-              return work.pages().apply_page(page, answers(self));
+              return work.pages().apply_page(page, answer);
             },
             of_one_key);
       },
       [self](const fill_begin& x) -> caf::result<fill_begun> {
         auto promise = self->make_response_promise<fill_begun>();
         self->state.jobs.run_in_background([self, promise, x]() mutable {
-          promise.deliver(fill_begun{self->state.work->refills().begin_fill(x.task, answers(self))});
+          between_key_turns(self, [self, promise, x]() mutable {
+            promise.deliver(fill_begun{self->state.work->refills().begin_fill(x.task, answers(self))});
+          });
         });
         return promise;
       },
       [self](const fill_abandon& x) {
-        self->state.jobs.run_in_background(
-            [self, x] { self->state.work->refills().abandon_fill(x.vnode, answers(self)); });
+        self->state.jobs.run_in_background([self, x] {
+          between_key_turns(self, [self, x] { self->state.work->refills().abandon_fill(x.vnode, answers(self)); });
+        });
       },
       [self](fill_request& x) {
-        return reply_to<fill_page>(self, x, [self](shard& work, const fill_request& request) {
-          return work.refills().make_fill_page(request, answers(self));
+        return reply_to<fill_page>(self, x, [](shard& work, const fill_request& request, const answer_fn& answer) {
+          return work.refills().make_fill_page(request, answer);
         });
       },
       [self](fill_page& x) {
-        return reply_to<page_applied>(self, x, [self](shard& work, const fill_page& page) {
-          return work.refills().apply_fill_page(page, answers(self)).map([] { return page_applied{}; });
+        return reply_to<page_applied>(self, x, [](shard& work, const fill_page& page, const answer_fn& answer) {
+          return work.refills().apply_fill_page(page, answer).map([] { return page_applied{}; });
         });
       },
       [self](scrub_request& x) {
-        return reply_to<scrub_found>(self, x, [self](shard& work, const scrub_request& request) {
-          return work.scrubs().hash_range(request, answers(self));
+        return reply_to<scrub_found>(self, x, [](shard& work, const scrub_request& request, const answer_fn& answer) {
+          return work.scrubs().hash_range(request, answer);
         });
       },
       [self](scrub_read& x) {
-        return reply_to<scrub_states>(self, x, [self](shard& work, const scrub_read& request) {
-          return work.scrubs().read_keys(request, answers(self));
+        return reply_to<scrub_states>(self, x, [](shard& work, const scrub_read& request, const answer_fn& answer) {
+          return work.scrubs().read_keys(request, answer);
         });
       },
       [self](key_repairs& x) {
-        return reply_to<keys_repaired>(self, x, [self](shard& work, const key_repairs& repairs) {
-          return work.scrubs().repair_keys(repairs, answers(self));
+        return reply_to<keys_repaired>(self, x, [](shard& work, const key_repairs& repairs, const answer_fn& answer) {
+          return work.scrubs().repair_keys(repairs, answer);
         });
       },
       [self](kept_number& x) {
@@ -246,15 +275,14 @@ caf::behavior replica(caf::stateful_actor<replica_state, loop_actor>* self, cons
       [self](drop_temporary& x) {
         run_own_write(self, x, [self](shard& work, const drop_temporary& y) { work.drop(y.task, answers(self)); });
       },
-      [self](const report_request& x) {
+      [self](report_request& x) {
         self->state.report_soon = self->state.report_soon || x.soon;
         if (x.again)
           return want_flush(self);
-        self->state.jobs.run<needs::writable_store>([self, x, from = self->current_sender()] {
+        run_own_write(self, x, [self, from = self->current_sender()](shard& work, const report_request& y) {
           self->state.report_to = from;
-          self->state.work->begin_report(x, answers(self));
+          work.begin_report(y, answers(self));
           limit_due_entries(self);
-          want_flush(self);
         });
       },
       [self](const count_request& x) -> caf::result<count_reply> {

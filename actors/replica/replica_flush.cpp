@@ -171,6 +171,8 @@ void on_room(replica_self self, const std::string& error) {
 
 void stop(replica_self self) {
   auto& st = self->state;
+  while (!st.work->convergent().turns().empty())
+    st.work->convergent().turns().go_on(answers(self));
   st.work->wait_with(nullptr); // Nothing is read any more.
   st.jobs.on_stop();
   end_pause(st);

@@ -3,6 +3,7 @@
 #include "base/key_sample.hpp"
 #include "base/listed_range.hpp"
 #include "protocol/sync/scrub.hpp"
+#include "storage/stored_rows.hpp"
 
 #include <algorithm>
 
@@ -21,6 +22,7 @@ result<scrub_found> scrub_reader::hash_range(const scrub_request& request, const
   scrub_found found;
   found.end = true;
   size_t gaps = 0;
+  storage::store::read_result whole;
   auto visit = [&](std::string_view key, std::string_view object) {
     if (!request.until.empty() && key > request.until)
       return false;
@@ -33,6 +35,12 @@ result<scrub_found> scrub_reader::hash_range(const scrub_request& request, const
       ++gaps;
       return true;
     }
+    if (!request.heads_only && protocol::convergent::is_head(object)) {
+      whole = storage::whole_object(commit_.store(), at->node.id(), object);
+      if (!whole.object)
+        return false;
+      object = *whole.object;
+    }
     ++found.keys;
     found.bytes += key.size() + object.size();
     auto hashes = protocol::hash_content(at->node.rule(), object, request.expires_ms);
@@ -42,6 +50,7 @@ result<scrub_found> scrub_reader::hash_range(const scrub_request& request, const
     return true;
   };
   CREMA_CHECK(to_result(commit_.store().scan_with_gaps(at->node.id(), request.after, {}, visit).value()));
+  CREMA_CHECK(to_result(whole.what));
   found.hash = range.value();
   if (request.list) {
     found.keys += gaps / gaps_per_key;
@@ -77,9 +86,8 @@ result<scrub_states> scrub_reader::read_keys(const scrub_read& request, const an
     if (states.objects.size() == vnode_table::page_keys_max() ||
         (!states.objects.empty() && bytes >= std::min<size_t>(request.bytes_max, scrub_bytes_max())))
       break;
-    auto stored = commit_.store().get(at->node.id(), key);
-    CREMA_CHECK(to_result(stored.what));
-    states.objects.push_back(stored.object.value_or(""));
+    CREMA_TRY(auto stored, convergent_.stored_object(*at, key));
+    states.objects.push_back(std::move(stored));
     bytes += key.size() + states.objects.back().size();
   }
   states.clock = at->node.clock().encode();
@@ -118,7 +126,7 @@ result<keys_repaired> scrub_reader::repair_keys(const key_repairs& repairs, cons
     if (x.key.empty() || x.key.size() > key_bytes_max || (before != nullptr && x.key <= *before))
       return fail(errc::too_big, "a malformed repair");
     before = &x.key;
-    CREMA_TRY(auto repaired, learned && learned->count(x.key) == 0 ? repair_key(*at, x) : false);
+    CREMA_TRY(auto repaired, learned && learned->count(x.key) == 0 ? repair_key(*at, x, answer) : false);
     if (!repaired) {
       done.refused.push_back(i);
     } else if (++done.repaired == 1) { // In one batch with it: a crash may come before the last one is written.
@@ -132,24 +140,19 @@ result<keys_repaired> scrub_reader::repair_keys(const key_repairs& repairs, cons
 }
 
 /// In place of what is stored, of which the cache may know better: it learns of the batch what the key holds.
-result<bool> scrub_reader::repair_key(held_vnode& at, const key_repair& x) {
-  auto stored = commit_.store().get(at.node.id(), x.key);
-  CREMA_CHECK(to_result(stored.what));
-  if (protocol::hash_content(at.node.rule(), stored.object.value_or(""), 0).held != x.held)
+result<bool> scrub_reader::repair_key(held_vnode& at, const key_repair& x, const answer_fn& answer) {
+  CREMA_TRY(auto stored, convergent_.stored_object(at, x.key));
+  if (protocol::hash_content(at.node.rule(), stored, 0).held != x.held)
     return false;
   auto right = protocol::restored(at.node.rule(), at.node.clock(), x.object);
-  if (!right || right->size() > object_bytes_max)
+  if (!right || (right->size() > object_bytes_max && at.node.rule() != conflict_rule::crdt))
     return false;
   auto newest = protocol::newest_time(*right);
   if (!clock_.observe(newest))
     return false;
   clock_.reserve_latest();
   clock_.applied().note(at.id, x.key, newest);
-  noting_sink sink{commit_.batch(), at};
-  if (right->empty())
-    commit_.batch().erase(at.node.id(), x.key);
-  else
-    at.node.adopt(x.key, *right, sink);
+  CREMA_CHECK(convergent_.adopt(at, x.key, *right, answer));
   at.changed = at.changed || at.has_due_entries;
   ++keys_restored_;
   env_->log->debug("bucket {} partition {}: a scrub repaired {}", at.id.bucket, at.id.partition, x.key);

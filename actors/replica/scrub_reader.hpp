@@ -2,8 +2,8 @@
 // wrong.
 #pragma once
 
+#include "actors/replica/convergent_keys.hpp"
 #include "actors/replica/shard_clock.hpp"
-#include "actors/replica/vnode_table.hpp"
 #include "messages/sync.hpp"
 
 #include <set>
@@ -15,8 +15,8 @@ public:
   /// The most bytes that one request of a scrub looks at.
   static constexpr protocol::tunable<size_t> scrub_bytes_max{size_t{1} << 20, 100, 1000};
 
-  scrub_reader(env_ptr env, group_commit& commit, shard_clock& clock, vnode_table& vnodes)
-      : env_(std::move(env)), commit_(commit), clock_(clock), vnodes_(vnodes) {}
+  scrub_reader(env_ptr env, group_commit& commit, shard_clock& clock, vnode_table& vnodes, convergent_keys& convergent)
+      : env_(std::move(env)), commit_(commit), clock_(clock), vnodes_(vnodes), convergent_(convergent) {}
 
   // Each of these first writes the batch, so that the store has all that the clock knows.
   result<scrub_found> hash_range(const scrub_request& request, const answer_fn& answer);
@@ -27,14 +27,15 @@ public:
 private:
   using key_set = std::set<std::string>;
   result<std::optional<key_set>> keys_since(const held_vnode& at, const protocol::dot_clock& then) const;
-  /// @returns false if the key has changed since it was read, or cannot take the object.
   result<scrub_found> random_key(const held_vnode& at, const scrub_request& request) const;
-  result<bool> repair_key(held_vnode& at, const key_repair& x);
+  /// @returns false if the key has changed since it was read, or cannot take the object.
+  result<bool> repair_key(held_vnode& at, const key_repair& x, const answer_fn& answer);
 
   env_ptr env_;
   group_commit& commit_;
   shard_clock& clock_;
   vnode_table& vnodes_;
+  convergent_keys& convergent_;
   uint64_t keys_restored_ = 0;
 };
 

@@ -43,6 +43,12 @@ void shard::adopt_ring(protocol::ring_ptr ring) {
 void shard::on_ring(protocol::ring_ptr ring, const answer_fn& answer) {
   commit_.write_now(answer);
   reads_.answer_reads(answer); // They were asked for by the ring of before.
+  auto changes = [&](vnode_id id) {
+    return ring->find_bucket(id.bucket) == nullptr || id.partition >= ring->partitions() ||
+           ring->since_of(id.partition) != vnodes_.ring().since_of(id.partition);
+  };
+  convergent_.turns().finish_if(changes, answer);
+  commit_.write_now(answer);
   adopt_ring(std::move(ring));
   if (vnodes_.ring().epoch > 1 && vnodes_.ring().members.size() == 1) // No peer will tell it the time.
     clock_.note_nothing_announced();
@@ -83,11 +89,40 @@ void shard::run(size_t source, replica_op& op, const answer_fn& answer) {
       return reads_.answer_nothing(
           source, op, {op.vnode(), vnodes_.ring().find_bucket(op.bucket)->conflict, vnodes_.self(), {}}, answer);
   }
-  rules->handle(source, op, at, answer);
+  if (at != nullptr && at->node.rule() == conflict_rule::crdt && op.writes())
+    write_convergent(source, op, *at, answer);
+  else
+    rules->handle(source, op, at, answer);
   if (waiting() || (!rules->is_full() && commit_.batch().bytes() <= group_commit::batch_bytes_max()))
     return;
   auto write = [this](const answer_fn& to) { keep_failure(commit_.write_or_wait(to)); };
   has_long_work() ? turn_.begin(write, answer) : write(answer);
+}
+
+void shard::write_convergent(size_t source, replica_op& op, held_vnode& at, const answer_fn& answer) {
+  auto& turns = convergent_.turns();
+  if (!turns.holds(at.id) && key_turns::try_quickly([&] { rules_of(op.bucket)->handle(source, op, &at, answer); }))
+    return;
+  auto refuse = [this, source](const replica_op& x, const answer_fn& to) {
+    shard_context{parts_}.refuse(source, x, errc::busy, env_->name + " is busy with large keys", to);
+  };
+  if (turns.is_full())
+    return refuse(op, answer);
+  auto bytes = op.key.size() + op.data.size();
+  auto write = [this, source, refuse, queued = std::move(op),
+                until = env_->own_time() + env_->config.write_timeout](const answer_fn& later) mutable {
+    auto found = vnodes_.find(queued);
+    if (!found || env_->own_time() > until)
+      return refuse(queued, later);
+    rules_of(queued.bucket)->handle(source, queued, *found, later);
+    commit_.write_if_large(later);
+  };
+  turns.add({at.id, std::move(write), {}, bytes, true}, answer);
+}
+
+bool shard::is_convergent(bucket_id id) const {
+  const auto* bucket = vnodes_.ring().find_bucket(id);
+  return bucket != nullptr && bucket->is_convergent();
 }
 
 bool shard::make_room(const answer_fn& answer) {

@@ -92,7 +92,7 @@ public:
   protocol::roles_by_vnode on_time(bool leaves, const answer_fn& answer);
   log_outbox& outgoing() { return parts_.outgoing; }
   bool owes_answers() const;
-  /// See own_partitions for these two.
+  /// See own_partitions and key_turns for these two.
   bool has_paused() const;
   void go_on(const answer_fn& answer);
   /// The earliest own_partitions::flush_due, on the clock of node_env::own_time.
@@ -108,6 +108,8 @@ public:
   scrub_reader& scrubs() { return scrub_; }
   tombstone_gc& tombstones() { return tombstones_; }
   due_pruner& pruner() { return pruner_; }
+  convergent_keys& convergent() { return convergent_; }
+  bool is_convergent(bucket_id id) const;
   /// The encoded clock of a vnode that is not being filled.
   result<std::string> clock_of(vnode_id id);
   /// Marks copies that have caught up as complete, so that they serve reads.
@@ -152,6 +154,7 @@ private:
   void collect();
   bool has_long_work() const;
   void run(size_t source, replica_op& op, const answer_fn& answer);
+  void write_convergent(size_t source, replica_op& op, held_vnode& at, const answer_fn& answer);
   bool handle_messages(node_id from, std::string_view bytes, uint64_t& count, size_t& left, const answer_fn& answer,
                        bool is_in_turn = false);
   storage::status write_and_answer(const answer_fn& answer);
@@ -162,13 +165,14 @@ private:
   group_commit commit_;
   shard_clock clock_;
   vnode_table vnodes_;
-  read_queue reads_{env_, commit_};
-  catch_up_pages pages_{env_, commit_, clock_, vnodes_};
-  refill refill_{env_, commit_, clock_, vnodes_, reads_, pages_};
-  scrub_reader scrub_{env_, commit_, clock_, vnodes_};
-  tombstone_gc tombstones_{env_, commit_, clock_, vnodes_};
+  convergent_keys convergent_{env_, commit_, vnodes_};
+  read_queue reads_{env_, commit_, vnodes_, convergent_};
+  catch_up_pages pages_{env_, commit_, clock_, vnodes_, convergent_};
+  refill refill_{env_, commit_, clock_, vnodes_, reads_, pages_, convergent_};
+  scrub_reader scrub_{env_, commit_, clock_, vnodes_, convergent_};
+  tombstone_gc tombstones_{env_, commit_, clock_, vnodes_, convergent_};
   due_pruner pruner_{env_, commit_, vnodes_};
-  shard_parts parts_{env_, commit_, clock_, vnodes_, reads_};
+  shard_parts parts_{env_, commit_, clock_, vnodes_, reads_, convergent_};
   std::array<std::unique_ptr<partition_rules>, protocol::bucket_modes.size()> rules_;
   struct waiting_report {
     shard_report what;

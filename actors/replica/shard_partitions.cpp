@@ -35,7 +35,7 @@ std::optional<lease_instant> shard::flush_due() const {
 }
 
 bool shard::owes_answers() const {
-  auto owes = syncing() || commit_.has_unsynced_answers();
+  auto owes = syncing() || commit_.has_unsynced_answers() || !convergent_.turns().empty();
   tell_partitions([&owes](const own_partitions& x) { owes = owes || x.owes_answers(); });
   return owes;
 }
@@ -47,7 +47,7 @@ protocol::size_report shard::sizes() const {
 }
 
 bool shard::has_paused() const {
-  auto paused = false;
+  auto paused = !convergent_.turns().empty();
   tell_partitions([&paused](const own_partitions& x) { paused = paused || x.has_paused(); });
   return paused;
 }
@@ -66,7 +66,11 @@ void shard::cancel_for(const protocol::ring_ptr& next, const answer_fn& answer) 
 }
 
 void shard::go_on(const answer_fn& answer) {
-  turn_.begin([this](const answer_fn& /*later*/) { tell_partitions([](own_partitions& x) { x.go_on(); }); }, answer);
+  convergent_.turns().go_on(answer);
+  auto has_more = false;
+  tell_partitions([&has_more](const own_partitions& x) { has_more = has_more || x.has_paused(); });
+  if (has_more)
+    turn_.begin([this](const answer_fn& /*later*/) { tell_partitions([](own_partitions& x) { x.go_on(); }); }, answer);
 }
 
 bool shard::on_messages(node_id from, std::string bytes, const answer_fn& answer) {

@@ -14,6 +14,7 @@ struct shard_parts {
   shard_clock& clock;
   vnode_table& vnodes;
   read_queue& reads;
+  convergent_keys& convergent;
   log_outbox outgoing{};
   bool on_lane = false; ///< Clients or peers wait for what the shard does now.
   uint64_t refused = 0;

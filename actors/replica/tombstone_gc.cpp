@@ -1,7 +1,5 @@
 #include "actors/replica/tombstone_gc.hpp"
 
-#include "protocol/convergent/upkeep.hpp"
-#include "protocol/planted.hpp"
 #include "protocol/sync/log_trim.hpp"
 
 #include <algorithm>
@@ -138,27 +136,20 @@ void tombstone_gc::trim(held_vnode& at, const dot_clock& stable) {
   trimmed_ += protocol::count(ranges);
 }
 
-bool tombstone_gc::purge(held_vnode& at, const std::string& key, const std::string& stored, uint64_t expired_ms) {
-  if (protocol::planted(protocol::bug::purge_not_logged) && !at.node.purge_intent(stored, env_->wall_ms()).empty()) {
-    commit_.batch().erase(at.node.id(), key);
-    return true;
-  }
-  const auto& ring = vnodes_.ring();
-  if (at.state != vnode_state::complete || !clock_.keeps_time() ||
-      ring.owners_of(at.id.partition, 1).front() != env_->self)
-    return false;
-  auto intent = at.node.purge_intent(stored, expired_ms);
-  if (intent.empty())
-    return false;
-  auto time = clock_.hybrid().now(env_->wall_micros());
-  clock_.reserve_time(time);
-  noting_sink sink{commit_.batch(), at};
-  if (!at.node.give_convergent({key, intent, stored, {}, ring.find_bucket(at.id.bucket)->has_sessions()}, time, sink))
-    return false;
-  vnodes_.note_dots(at, 1);
-  if (protocol::convergent::upkeep_of(stored).has_content)
+void tombstone_gc::carry_out(held_vnode& at, const storage::store::due_entry& entry, const protocol::cleanup& what) {
+  auto id = at.node.id();
+  if (what.erase)
+    commit_.batch().erase(id, entry.key);
+  else if (what.replace)
+    commit_.batch().replace(id, entry.key, *what.replace);
+  if (what.settled)
+    commit_.batch().remove_due(id, entry.due, entry.key);
+  for (auto due : what.due_again)
+    commit_.batch().add_due(id, due, entry.key);
+  cleaned_ += what.erase ? 1 : 0;
+  if (what.expired && vnodes_.ring().owners_of(at.id.partition, 1).front() == env_->self)
     ++env_->shared.write().removals.expired.own;
-  return true;
+  due_entries_removed_ += what.erase || (what.settled && (what.replace || what.due_again.empty())) ? 1 : 0;
 }
 
 size_t tombstone_gc::clean(held_vnode& at, const protocol::settle_task& task, const settlement& all,
@@ -202,31 +193,18 @@ size_t tombstone_gc::clean(held_vnode& at, const protocol::settle_task& task, co
     }
     auto is_convergent = at.node.rule() == conflict_rule::crdt;
     convergent_bytes += is_convergent && stored.object ? stored.object->size() : 0;
-    if (is_convergent && stored.object && purge(at, g.key, *stored.object, task.expired_ms)) {
-      ++due_entries_removed_; // The next look removes it.
-      others = true;
-      continue;
-    }
     protocol::cleanup what;
     what.settled = !stored.object;
-    if (stored.object)
+    if (stored.object && is_convergent)
+      what =
+          clean_convergent(at, g, *stored.object, {task.horizon, all.settled, task.expired_ms, all.expired_ms}, answer);
+    else if (stored.object)
       what = at.node.clean(*stored.object, g.due, task.horizon, all.expired_ms, all.settled);
     constexpr size_t large_bytes = 4 << 10;
     if (what.replace && what.replace->size() >= large_bytes && env_->shared->disks.own() >= protocol::disk_level::full)
       what = {}; // Writing the value again would take more room than it frees.
-    if (what.erase)
-      commit_.batch().erase(id, g.key);
-    else if (what.replace)
-      commit_.batch().replace(id, g.key, *what.replace);
-    if (what.settled)
-      commit_.batch().remove_due(id, g.due, g.key);
-    for (auto due : what.due_again)
-      commit_.batch().add_due(id, due, g.key);
+    carry_out(at, g, what);
     others |= !what.due_again.empty();
-    cleaned_ += what.erase ? 1 : 0;
-    if (what.expired && vnodes_.ring().owners_of(vnode_at(id).partition, 1).front() == env_->self)
-      ++env_->shared.write().removals.expired.own;
-    due_entries_removed_ += what.erase || (what.settled && (what.replace || what.due_again.empty())) ? 1 : 0;
     (what.past_stays ? pasts : others) |= !what.settled;
     commit_.write_if_large(answer);
   }

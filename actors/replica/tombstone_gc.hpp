@@ -1,9 +1,11 @@
 // Removes what all owners have: entries of the dot log, tombstones, expired values and causal dependencies.
 #pragma once
 
+#include "actors/replica/convergent_keys.hpp"
 #include "actors/replica/shard_clock.hpp"
-#include "actors/replica/vnode_table.hpp"
 #include "messages/local.hpp"
+
+#include <set>
 
 namespace crema {
 
@@ -14,8 +16,8 @@ public:
   /// The most entries of the tombstone queues that one call of settle() looks at.
   static constexpr protocol::tunable<size_t> clean_at_once{512, 1, 4, protocol::limit_kind::overload};
 
-  tombstone_gc(env_ptr env, group_commit& commit, shard_clock& clock, vnode_table& vnodes)
-      : env_(std::move(env)), commit_(commit), clock_(clock), vnodes_(vnodes) {}
+  tombstone_gc(env_ptr env, group_commit& commit, shard_clock& clock, vnode_table& vnodes, convergent_keys& convergent)
+      : env_(std::move(env)), commit_(commit), clock_(clock), vnodes_(vnodes), convergent_(convergent) {}
 
   /// @returns true if much more can be removed, in which case it is to be called again.
   bool settle(const settlement& what, const answer_fn& answer);
@@ -42,15 +44,33 @@ private:
   /// @returns how many entries of the queue it looked at.
   size_t clean(held_vnode& at, const protocol::settle_task& task, const settlement& all, size_t due_entries_max,
                const answer_fn& answer);
-  /// Removes the expired content of a convergent object by a write. @returns false if it has written nothing.
-  bool purge(held_vnode& at, const std::string& key, const std::string& stored, uint64_t expired_ms);
+  /// Stores the result of looking at a due entry.
+  void carry_out(held_vnode& at, const storage::store::due_entry& entry, const protocol::cleanup& what);
+
+  // tombstone_gc_convergent.cpp
+  struct horizons {
+    timestamp resets, pasts;
+    uint64_t purged_ms, expired_ms;
+  };
+  /// Purges or cleans the key, or leaves that to a job. @returns what is left to store.
+  protocol::cleanup clean_convergent(held_vnode& at, const storage::store::due_entry& entry, const std::string& record,
+                                     const horizons& until, const answer_fn& answer);
+  void clean_later(vnode_id id, const storage::store::due_entry& entry, const horizons& until, const answer_fn& answer);
+  /// @returns nothing if it has purged.
+  std::optional<protocol::cleanup> purge_or_clean(held_vnode& at, const storage::store::due_entry& entry,
+                                                  const std::string& record, const horizons& until,
+                                                  const answer_fn& answer);
+  /// Removes the expired content of a convergent key by a write. @returns false if it has written nothing.
+  bool purge(held_vnode& at, const std::string& key, protocol::convergent::stored_key& stored, uint64_t expired_ms);
 
   env_ptr env_;
   group_commit& commit_;
   shard_clock& clock_;
   vnode_table& vnodes_;
+  convergent_keys& convergent_;
   bool has_absent_member_ = false;
   uint64_t overdue_bytes_ = 0;
+  std::set<std::pair<vnode_id, std::string>> queued_; // The keys that have a job.
   size_t settlements_ = 0;
   uint64_t trimmed_ = 0, cleaned_ = 0, emptied_ = 0, due_entries_removed_ = 0, closed_ = 0;
 };

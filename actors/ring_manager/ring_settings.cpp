@@ -86,6 +86,9 @@ uint16_t oldest_linked_version(const ring_manager_state& st) {
 }
 
 void offer_formats(ring_manager_state& st) {
+  const auto& buckets = st.ring().buckets;
+  if (std::any_of(buckets.begin(), buckets.end(), [](const protocol::bucket& b) { return b.is_convergent(); }))
+    st.env->shared.write().formats.at(protocol::stored_format::periods).wanted = true;
   for (const auto& format : protocol::stored_formats) {
     auto& gate = st.env->shared.write().formats.at(format.id);
     auto state = state_of_format(st, format);

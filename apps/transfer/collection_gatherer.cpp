@@ -33,7 +33,7 @@ void collection_gatherer::count(const command_words& command) {
   for (size_t i = 1; i < command.size(); ++i)
     bytes_ += has_scores && i % 2 == 1 ? sizeof(double) : command[i].size();
   uint64_t factor = limit_ == limit::of_restores ? commands::replacing_factor : 1;
-  uint64_t members_max = factor * commands::convergent_members_max, bytes_max = factor * commands::convergent_bytes_max;
+  uint64_t members_max = factor * commands::convergent_max.members, bytes_max = factor * commands::convergent_max.bytes;
   if (deadline_set_by(command) != 0)
     flaw_ = "a hash with expiring fields";
   else if (members_ > members_max)

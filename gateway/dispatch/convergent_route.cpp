@@ -27,8 +27,8 @@ result<void> check_program_size(const call& c, const commands::key_access& acces
   for (auto argument : c.args)
     if (!c.spec.has(flag::checks_absence)) // RESTORE checks the values in its payload.
       CREMA_CHECK(check_value(argument));
-  if (!commands::fits_convergent(access.members.size(), 0, true))
-    return fail(commands::too_big_to_converge());
+  if (!commands::convergent_max.admits(access.members.size(), 0, true))
+    return fail(commands::convergent_max.refusal());
   return check_request_size(c.args);
 }
 
@@ -84,8 +84,10 @@ public:
     if (!is_queued && is_plain_write(c))
       return quorums_.run(c);
     auto access = commands::access_of(data, {c.args, 0});
-    if (!is_queued && !access.writes())
-      return quorum_read(c, protocol::convergent::select_for(std::move(access)));
+    if (!is_queued && !access.writes()) {
+      auto query = access.needs_all && c.spec.takes_one_key() ? protocol::strong::encode_command(c.args) : "";
+      return quorum_read(c, protocol::convergent::select_for(std::move(access), query));
+    }
     CREMA_CHECK(check_program_size(c, access));
     if (is_queued)
       return queue_on_one_key(c, key);

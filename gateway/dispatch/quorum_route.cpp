@@ -280,6 +280,10 @@ result<void> quorum_read(call& c, std::string selection) {
                    std::vector<std::optional<client_value>> values(at + 1);
                    done.command.sizes_reads = true;
                    done.requests.in_flight().note_read_size(weight_of_read(done.reply));
+                   if (!done.reply.values.empty() && done.reply.values.front().is_reply) {
+                     done.write_encoded();
+                     return true;
+                   }
                    if (!done.reply.values.empty())
                      values[at] = std::move(done.reply.values.front());
                    return run_on_values(done, args, std::move(values));

@@ -1,7 +1,7 @@
 #include "protocol/convergent/copies.hpp"
 
 #include "protocol/convergent/causes.hpp"
-#include "protocol/convergent/summary.hpp"
+#include "protocol/convergent/large/large_head.hpp"
 #include "protocol/data/object.hpp"
 
 #define XXH_INLINE_ALL // Short inputs: the call would cost more than the hash.
@@ -71,27 +71,53 @@ struct answer_cursor {
   }
   /// A replica that knows the last increment but lacks the run has collected it.
   bool has_reset(const run& x) const {
-    const auto& runs = content.runs;
-    auto at = std::partition_point(runs.begin(), runs.end(), [&x](const run& y) { return y.id < x.id; });
-    return at != runs.end() && at->id == x.id ? at->reset.counter == x.reset.counter
-                                              : context.contains({x.id.replica, x.last.counter});
+    const auto* at = content.find_run(x.id);
+    return at != nullptr ? at->reset.counter == x.reset.counter : context.contains(x.last_write());
   }
 };
 
+/// Adds the live runs of `answer` that the replicas of `read` have dropped, as wholly reset runs.
+std::string with_dropped_runs(std::string_view read, std::string_view answer) {
+  auto head = slot_reader{read}.head();
+  auto clocks = clocks_of(read);
+  auto may_be_omitted = summary::decode(head.summary).has_runs;
+  slot_writer out{head, read.size()};
+  slot_content all, one;
+  visit_pairs(read, answer, [&](const encoded_slot& a, const encoded_slot& b) {
+    if (a.live == b.live || (may_be_omitted && a.content_bytes() == 0) || !all.decode(a) || !one.decode(b))
+      return out.add(a);
+    for (auto& x : one.runs)
+      if (x.is_live() && all.find_run(x.id) == nullptr && clocks.contains(x.last_write())) {
+        x.reset = {x.last.counter, 0, x.last.total};
+        all.join_run(x);
+      }
+    out.add(a.name, all, a.seen);
+  });
+  return out.take();
+}
+
 } // namespace
 
-std::optional<std::string_view> leading_excerpt(const std::vector<std::string_view>& answers) {
+dot_clock writes_known_to(const std::vector<std::string_view>& answers) {
   dot_clock all;
   for (auto x : answers)
-    all.join(context_of(x).value_or(dot_clock{}));
+    all.join(uses_periods(x) ? clocks_of(x) : context_of(x).value_or(dot_clock{}));
+  return all;
+}
+
+std::optional<std::string_view> leading_answer(const std::vector<std::string_view>& answers, const dot_clock& needed) {
   for (auto x : answers)
-    if (summary::decode(slot_reader{x}.head().summary).has_all_effects &&
-        context_of(x).value_or(dot_clock{}).covers(all))
+    if ((uses_periods(x) || summary::decode(slot_reader{x}.head().summary).has_all_effects) &&
+        writes_known_to({x}).covers(needed))
       return x;
   return std::nullopt;
 }
 
-std::string with_pending_resets(std::string_view read, const std::vector<std::string_view>& answers) {
+std::string with_pending_resets(std::string_view joined, const std::vector<std::string_view>& answers) {
+  std::string read{joined};
+  for (auto x : answers)
+    if (uses_periods(read) && x != joined)
+      read = with_dropped_runs(read, x);
   std::vector<answer_cursor> cursors;
   cursors.reserve(answers.size());
   for (auto x : answers)
@@ -119,7 +145,8 @@ std::string with_pending_resets(std::string_view read, const std::vector<std::st
 std::optional<uint64_t> content_hash(std::string_view object) {
   if (!examine(object))
     return std::nullopt;
-  uint64_t hash = 0;
+  auto large = large_head::of(object);
+  uint64_t hash = large ? large->hash : 0;
   for (slot_reader in{object}; in.more(); in.next())
     if (const auto& slot = in.slot(); !slot.live.empty())
       for (auto bytes : {slot.name.member, slot.live})

@@ -42,18 +42,38 @@ timestamp oldest_repeated_run(std::string_view read) {
   return *oldest;
 }
 
+/// The expiry that the items of a write carry (rule E2).
+expiry copy_for(const draft& write, const key_view& view) {
+  if (!uses_periods(view.read) || planted(bug::removal_takes_expiry))
+    return {};
+  auto is_new = write.removes_key || write.is_recreated || !view.exists();
+  auto copy = is_new ? expiry{planted(bug::expiry_inherited) ? 0 : view.newest_stamp()} : view.longest;
+  if (write.expires_at)
+    copy.deadline = or_never(*write.expires_at);
+  return copy;
+}
+
+slot_writer begin_intent(const draft& write, const key_view& view, std::string_view key_seen) {
+  object_head head{form::intent, {}, key_seen};
+  auto has_sketch = !write.changes.empty() && write.changes.begin()->second.is_sketch;
+  auto clocks = has_sketch ? encode_seen(clocks_of(view.read)) : "";
+  if (uses_periods(view.read))
+    head.ahead = clocks;
+  return slot_writer{head};
+}
+
 class intent_writer {
 public:
   /// @param key_seen what the write removes in the whole key.
   intent_writer(const draft& write, const key_view& view, bool removes_expired, std::string_view key_seen)
       : write_(write), view_(view), removes_expired_(removes_expired), in_(view.read),
-        slot_seen_(key_seen == in_.head().seen ? "" : in_.head().seen), out_({form::intent, {}, key_seen}) {
+        slot_seen_(key_seen == in_.head().seen ? "" : in_.head().seen), out_(begin_intent(write, view, key_seen)) {
     if (!write.removes_key)
       result_ = {{}, view.shown.count, view.shown.bytes};
   }
 
   drafted_intent finish() {
-    add_expiry();
+    uses_periods(view_.read) ? add_periods() : add_old_expiry();
     for (const auto& [member, change] : write_.changes) {
       slot_name name{write_.kind, member};
       for (; in_.more() && in_.slot().name < name; in_.next())
@@ -77,18 +97,20 @@ private:
     }
   }
 
-  /// Starts written_ with the resets of found_.
-  void begin_slot(bool is_replaced) {
+  /// Starts written_ with the resets of found_. An increment repeats them with their old times (rule E6).
+  void begin_slot(bool is_replaced, bool is_increment = false) {
     pause_point();
     written_.cells.clear();
     written_.runs.clear();
     auto is_removed = is_replaced || write_.removes_key;
     for (size_t i = 0; i < found_.runs.size(); ++i) {
       const auto& x = found_.runs[i];
-      auto has_expired = removes_expired_ && x.born_ms < view_.hidden_before;
+      auto has_expired = removes_expired_ && view_.expiries.end_of(x) <= view_.now_ms;
       if (x.is_live() ? is_removed || has_expired : is_removed && repeats_reset(i))
         written_.runs.emplace_back(x).reset = {x.last.counter, 0,
                                                planted(bug::removal_drops_runs) ? exact_sum{} : x.last.total};
+      else if (is_increment && !x.is_live() && uses_periods(view_.read) && repeats_reset(i))
+        written_.runs.push_back(x);
     }
   }
 
@@ -106,8 +128,9 @@ private:
     return runs[at].last.time >= *repeated_from_;
   }
 
-  void end_slot(const slot_name& name, bool is_replaced) {
-    if (!is_replaced || !planted(bug::removal_names_cells))
+  /// @param names_cells only the cells of found_ are removed, and not all that the context covers.
+  void end_slot(const slot_name& name, bool is_replaced, bool names_cells = planted(bug::removal_names_cells)) {
+    if (!is_replaced || !names_cells)
       return out_.add(name, written_, is_replaced ? slot_seen_ : "");
     dot_clock cells;
     for (const auto& x : found_.cells)
@@ -115,29 +138,62 @@ private:
     out_.add(name, written_, encode_seen(cells));
   }
 
-  void add_expiry() {
+  cell expiry_cell() const {
+    return {{}, 0, std::max(view_.now_ms, write_.removes_key ? 0 : view_.shown.born_ms), 0, false, deadline_};
+  }
+
+  void add_old_expiry() {
     take_slot({});
-    auto deadline = encode_deadline(write_.expires_at.value_or(0));
-    auto born_ms = std::max(view_.now_ms, write_.removes_key ? 0 : view_.shown.born_ms);
     if (write_.expires_at)
-      written_.cells.push_back({{}, 0, born_ms, 0, false, deadline});
+      written_.cells.push_back(expiry_cell());
     end_slot({}, write_.expires_at || removes_expired_);
+  }
+
+  /// Rule E1. The intent also carries the cells that were read, because the dot source may lack some of them.
+  void add_periods() {
+    std::map<uint64_t, std::pair<slot_content, bool>> slots;
+    auto begins = view_.now_ms;
+    for (; in_.more() && in_.slot().name.kind == slot_kind::expiry; in_.next()) {
+      auto& [content, is_replaced] = slots[since_in(in_.slot().name)];
+      in_.decode(content);
+      is_replaced = planted(bug::removal_takes_expiry) && (write_.removes_key || !view_.exists());
+      if (!write_.expires_at || content.cells.empty())
+        continue;
+      if (const auto& p = view_.expiries.of_slot(in_.slot().name); p.ends.deadline > view_.now_ms) {
+        is_replaced = true;
+        begins = std::min(begins, p.since);
+      }
+    }
+    if (write_.expires_at) {
+      auto& cells = slots[std::max<uint64_t>(begins, 1)].first.cells;
+      cells.insert(cells.begin(), expiry_cell());
+    }
+    for (const auto& [since, slot] : slots) {
+      std::string name;
+      if (since != 0)
+        byte_writer{name}.be64(since);
+      out_.add({slot_kind::expiry, name}, slot.first, slot.second ? encode_seen(clocks_of(view_.read)) : "");
+    }
   }
 
   void add_unnamed() {
     const auto& slot = in_.slot();
-    auto is_hidden_type = view_.exists() && slot.name.kind != view_.shown.kind && !planted(bug::hidden_type_kept);
-    if (!write_.removes_key && (slot.live.empty() || !(is_hidden_type || removes_expired_)))
+    auto type = write_.is_recreated ? write_.kind : view_.shown.kind;
+    auto is_other_type = view_.exists() && slot.name.kind != type && !planted(bug::hidden_type_kept);
+    if (!write_.removes_key && (slot.live.empty() || !(is_other_type || removes_expired_)))
       return;
     in_.decode(found_);
-    begin_slot(is_hidden_type);
-    end_slot(slot.name, is_hidden_type);
+    auto spares_expired = view_.has_hidden && !write_.removes_key && !removes_expired_;
+    if (spares_expired)
+      view_.keep_visible(found_);
+    begin_slot(is_other_type);
+    end_slot(slot.name, is_other_type, spares_expired);
   }
 
   void add_named(const slot_name& name, const slot_change& change) {
     take_slot(name);
-    begin_slot(change.assigns);
-    auto old = !write_.removes_key && view_.keep_visible(found_) ? summary_of(name, found_) : summary{};
+    begin_slot(change.assigns, change.increment.has_value());
+    auto old = !write_.removes_key && view_.keep_visible(found_) ? totals_of(name, found_) : slot_totals{};
     if (old.count > 0 ? planted(bug::unchanged_add_skipped) && name.kind == slot_kind::set && change.value
                       : planted(bug::absent_removal_skipped) && !change.value && !change.increment)
       return;
@@ -145,15 +201,15 @@ private:
     if (name.kind == slot_kind::hash && (old.count == 0 || change.was_removed))
       position = view_.shown.position + change.rank;
     if (change.value)
-      written_.cells.push_back({{}, 0, view_.now_ms, position, change.is_sketch, *change.value});
+      written_.cells.push_back({{}, 0, view_.now_ms, position, change.is_sketch, *change.value, copy_});
     if (const auto& x = change.increment) {
-      written_.join_run({{}, {0, 0, x->sum}, {}, view_.now_ms, position, x->is_float});
+      written_.join_run({{}, {0, 0, x->sum}, {}, view_.now_ms, position, x->is_float, copy_});
       if (planted(bug::total_from_read))
         for (const auto& seen : found_.runs)
           written_.join_run(seen);
     }
     if (change.assigns || old.count == 0) {
-      auto now = change.value || change.increment ? summary_of(name, written_) : summary{};
+      auto now = change.value || change.increment ? totals_of(name, written_) : slot_totals{};
       result_.members += now.count - old.count;
       result_.member_bytes += now.bytes - old.bytes;
     }
@@ -166,6 +222,8 @@ private:
   slot_reader in_;
   std::string_view slot_seen_; // The context, unless the whole key has it already.
   slot_writer out_;
+  expiry copy_ = copy_for(write_, view_);
+  std::string deadline_ = encode_deadline(write_.expires_at.value_or(0));
   slot_content found_, written_;
   std::optional<timestamp> repeated_from_;
   drafted_intent result_;
@@ -174,13 +232,12 @@ private:
 } // namespace
 
 std::optional<drafted_intent> intent_of(const draft& write, const key_view& view) {
-  auto has_expired = view.hidden_before != 0;
-  if (has_expired && !write.removes_key && !planted(bug::expired_content_kept)) {
+  auto has_expired = view.has_ended_period() && (!uses_periods(view.read) || planted(bug::expired_content_wiped));
+  if (has_expired && !write.removes_key) {
     auto seen = expired_context(view);
     return seen ? std::optional{intent_writer{write, view, true, *seen}.finish()} : std::nullopt;
   }
-  auto is_whole = write.removes_key || (!view.exists() && !has_expired && !planted(bug::expiry_inherited)) ||
-                  planted(bug::removal_takes_key);
+  auto is_whole = write.removes_key || (!view.exists() && !view.has_hidden) || planted(bug::removal_takes_key);
   return intent_writer{write, view, false, is_whole ? slot_reader{view.read}.head().seen : ""}.finish();
 }
 

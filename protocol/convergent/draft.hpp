@@ -1,5 +1,6 @@
 // The changes that commands have made to a key, and their intent. An intent removes what its read has seen in the slots
-// that it assigns, and whatever that read found hidden: other types, expired content and the expiry of an empty key.
+// that it assigns, and the unexpired content of other types. Until all members know periods, it follows release 0.4
+// and also removes expired content and the expiry of an empty key.
 #pragma once
 
 #include "protocol/convergent/view.hpp"
@@ -22,6 +23,7 @@ struct draft {
   slot_kind kind = slot_kind::string;
   std::map<std::string, slot_change> changes{}; ///< By member. They follow the removal of the key.
   std::optional<expiry_ms> expires_at{};        ///< Nothing: the expiry is not written. 0: never.
+  bool is_recreated = false;                    ///< The key has lost its last member, and with it its expiry.
 
   bool empty() const { return !removes_key && changes.empty() && !expires_at; }
 };

@@ -37,24 +37,26 @@ public:
     bytes_ += x.size();
     deltas_.push_back(std::move(x));
     while (deltas_.size() > count_max() || bytes_ > bytes_max)
-      take(deltas_.begin());
+      erase(deltas_.begin());
   }
-  /// Removes and returns a delta of this key whose causes are in the clock.
-  std::optional<delta> take_ready(vnode_id vnode, std::string_view key, const dot_clock& clock, lease_instant now) {
+  /// A delta of this key whose causes are in the clock. It stays until the clock has it, because its write can be given
+  /// up.
+  std::optional<delta> next_ready(vnode_id vnode, std::string_view key, const dot_clock& clock, lease_instant now) {
     while (!deltas_.empty() && now - deltas_.front().arrived > age_max)
-      take(deltas_.begin());
+      erase(deltas_.begin());
+    auto is_known = [&](const delta& x) { return x.vnode == vnode && clock.contains(x.id); };
+    for (auto at = deltas_.begin(); at != deltas_.end();)
+      at = is_known(*at) ? erase(at) : at + 1;
     auto ready = std::find_if(deltas_.begin(), deltas_.end(), [&](const delta& x) {
       return x.vnode == vnode && x.key == key && clock.covers(x.needed);
     });
-    return ready != deltas_.end() ? std::optional{take(ready)} : std::nullopt;
+    return ready != deltas_.end() ? std::optional{*ready} : std::nullopt;
   }
 
 private:
-  delta take(const std::deque<delta>::iterator& at) {
-    auto x = std::move(*at);
-    deltas_.erase(at);
-    bytes_ -= x.size();
-    return x;
+  std::deque<delta>::iterator erase(const std::deque<delta>::iterator& at) {
+    bytes_ -= at->size();
+    return deltas_.erase(at);
   }
 
   std::deque<delta> deltas_;

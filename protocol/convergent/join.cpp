@@ -1,5 +1,5 @@
 // The join of two objects is one walk over their sorted slots. A cell stays if both have it, or if the other has not
-// seen its dot. Runs always stay, and each of their two marks joins by the higher counter.
+// seen its dot. A run stays unless a replica has collected it, and each of its two marks joins by the higher counter.
 #include "protocol/convergent/causes.hpp"
 #include "protocol/convergent/summary.hpp"
 
@@ -29,12 +29,20 @@ private:
 
 struct join_side {
   slot_reader in;
+  dot_clock clocks; // Of its replicas.
   lazy_clock of_key{}, of_slot{};
   slot_content content{};
 
-  bool key_has_seen(const dot& id) { return of_key.of(in.head().seen).contains(id); }
-  bool slot_has_seen(const dot& id) { return of_slot.of(in.slot().seen).contains(id) || key_has_seen(id); }
-  bool ok() const { return in.ok() && of_key.ok() && of_slot.ok() && in.head().what != form::intent; }
+  bool key_has_seen(const slot_name& name, const dot& id) {
+    return clocks.contains(id) ||
+           (!name.is_period() && of_key.of(in.head().ahead.value_or(in.head().seen)).contains(id));
+  }
+  /// @pre This side lacks the run.
+  bool has_collected(const run& x) const { return clocks.contains(x.last_write()); }
+  bool slot_has_seen(const dot& id) {
+    return of_slot.of(in.slot().seen).contains(id) || key_has_seen(in.slot().name, id);
+  }
+  bool ok() const { return in.ok() && of_key.ok() && of_slot.ok() && in.head().what <= form::excerpt; }
 };
 
 /// @param buffer holds the result if it is neither input.
@@ -52,14 +60,17 @@ std::string_view join_seen(std::string_view a, lazy_clock& of_a, std::string_vie
 /// Adds a slot that `other` does not have.
 void add_lone_slot(join_side& owner, join_side& other, slot_writer& out) {
   const auto& slot = owner.in.slot();
-  if (other.in.head().seen.empty() || slot.live.empty())
+  if (other.in.head().seen.empty())
     return out.add(slot);
   owner.in.decode(owner.content);
-  auto& cells = owner.content.cells;
-  auto end = std::remove_if(cells.begin(), cells.end(), [&other](const cell& x) { return other.key_has_seen(x.id); });
-  if (end == cells.end())
+  auto& [cells, runs] = owner.content;
+  auto cells_end =
+      std::remove_if(cells.begin(), cells.end(), [&](const cell& x) { return other.key_has_seen(slot.name, x.id); });
+  auto runs_end = std::remove_if(runs.begin(), runs.end(), [&other](const run& x) { return other.has_collected(x); });
+  if (cells_end == cells.end() && runs_end == runs.end())
     return out.add(slot);
-  cells.erase(end, cells.end());
+  cells.erase(cells_end, cells.end());
+  runs.erase(runs_end, runs.end());
   out.add(slot.name, owner.content, slot.seen);
 }
 
@@ -84,17 +95,28 @@ void add_shared_slot(join_side& a, join_side& b, slot_writer& out) {
       cells.push_back(x);
   std::sort(cells.begin(), cells.end(), by_dot);
   a.content.cells = std::move(cells);
+  auto& runs = a.content.runs;
+  auto is_collected = [&b](const run& x) { return b.content.find_run(x.id) == nullptr && b.has_collected(x); };
+  runs.erase(std::remove_if(runs.begin(), runs.end(), is_collected), runs.end());
   for (const auto& x : b.content.runs)
-    a.content.join_run(x);
+    if (a.content.find_run(x.id) != nullptr || !a.has_collected(x))
+      a.content.join_run(x);
   out.add(slot.name, a.content, slot.seen);
 }
 
 slot_writer join_heads(join_side& a, join_side& b, size_t expected_bytes) {
   const auto &x = a.in.head(), &y = b.in.head();
-  std::string seen, past, omitted;
+  std::string seen, past, omitted, ahead;
   object_head head{form::object, x.past.empty() ? y.past : x.past, join_seen(x.seen, a.of_key, y.seen, b.of_key, seen)};
   if (!x.past.empty() && !y.past.empty())
     head.past = past = join_causes(x.past, y.past);
+  if (x.ahead || y.ahead) {
+    auto rest = a.of_key.of(x.ahead.value_or(x.seen));
+    rest.join(b.of_key.of(y.ahead.value_or(y.seen)));
+    rest.subtract(a.clocks);
+    rest.subtract(b.clocks);
+    head.ahead = ahead = encode_seen(rest);
+  }
   if (x.what == form::excerpt || y.what == form::excerpt) {
     auto both = summary::decode(x.summary);
     both.join(summary::decode(y.summary));
@@ -110,7 +132,7 @@ std::optional<std::string> join(std::string_view a, std::string_view b) {
   // Empty bytes come from no owner, so they take no witnesses from an excerpt.
   if (auto only = a.empty() ? b : a; (a.empty() || b.empty()) && !has_form(only, form::object))
     return only.empty() || is_object(only) ? std::optional{std::string{only}} : std::nullopt;
-  join_side x{slot_reader{a}}, y{slot_reader{b}};
+  join_side x{slot_reader{a}, clocks_of(a)}, y{slot_reader{b}, clocks_of(b)};
   auto out = join_heads(x, y, a.size() + b.size());
   while (x.in.more() || y.in.more()) {
     if (!y.in.more() || (x.in.more() && x.in.slot().name < y.in.slot().name)) {

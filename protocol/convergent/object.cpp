@@ -1,26 +1,14 @@
 #include "protocol/convergent/object.hpp"
 
 #include "protocol/convergent/causes.hpp"
-#include "protocol/convergent/view.hpp"
+#include "protocol/convergent/summary.hpp"
+#include "protocol/planted.hpp"
 
 #include <algorithm>
-#include <cassert>
 
 namespace crema::protocol::convergent {
 
 namespace {
-
-/// Copies the rest of the object without reading it. @pre `object` begins with a well-formed head, or is empty.
-std::string with_head(std::string_view object, const object_head& head) {
-  byte_reader in{object};
-  in.u8();
-  for (auto fields = head.what == form::excerpt ? 3 : 2; fields > 0; --fields)
-    in.bytes();
-  assert(object.empty() || in.ok());
-  auto bytes = slot_writer{head, object.size() + head.past.size() + head.seen.size() + 8}.take();
-  bytes.append(in.rest());
-  return bytes;
-}
 
 std::optional<std::string> seen_without(std::string_view seen, const dot_clock& clock) {
   auto rest = decode_seen(seen);
@@ -31,6 +19,14 @@ std::optional<std::string> seen_without(std::string_view seen, const dot_clock& 
 }
 
 timestamp last_change_of(const run& x) { return std::max(x.last.time, x.reset.time); }
+
+bool has_all_increments(const dot_clock& clock, const run& x) {
+  if (x.id.counter == 0 || !valid(x.last_write()))
+    return false;
+  dot_clock increments;
+  increments.add(dot_range{x.id.replica, x.id.counter, x.last.counter});
+  return clock.covers(increments) || planted(bug::final_run_dropped_early);
+}
 
 /// Decodes everything. @returns false if the object is malformed, or a visitor returns false.
 template <class VisitSeen, class VisitSlot>
@@ -47,7 +43,8 @@ bool visit_object(std::string_view object, VisitSeen visit_seen, VisitSlot visit
   };
   slot_reader in{object};
   const auto& head = in.head();
-  if (head.what == form::intent || !accepts(head.seen) || !causes::decode(head.past))
+  if (head.what == form::intent || !accepts(head.seen) || !causes::decode(head.past) ||
+      !decode_seen(head.ahead.value_or("")))
     return false;
   for (slot_content content; in.more(); in.next()) {
     in.decode(content);
@@ -60,12 +57,18 @@ bool visit_object(std::string_view object, VisitSeen visit_seen, VisitSlot visit
 
 } // namespace
 
-std::optional<std::string> expand(std::string_view object, const dot_clock& clock) {
+std::optional<std::string> expand(std::string_view object, const dot_clock& clock, bool with_periods) {
   slot_reader in{object};
   auto head = in.head();
   auto seen = decode_seen(head.seen);
   if (!in.ok() || !seen)
     return std::nullopt;
+  for (; !with_periods && in.more() && in.slot().name.kind == slot_kind::expiry; in.next())
+    with_periods = in.slot().name.is_period();
+  seen->subtract(clock);
+  auto ahead = encode_seen(*seen);
+  if (with_periods)
+    head.ahead = ahead;
   if (!seen->empty())
     seen->join(clock);
   auto encoded = encode_seen(seen->empty() ? clock : *seen);
@@ -73,7 +76,7 @@ std::optional<std::string> expand(std::string_view object, const dot_clock& cloc
   return with_head(object, head);
 }
 
-std::optional<std::string> strip(std::string_view object, const dot_clock& clock, timestamp horizon) {
+std::optional<std::string> strip(std::string_view object, const dot_clock& clock, timestamp horizon, bool drops_final) {
   slot_reader in{object};
   auto head = in.head();
   auto source = head.seen;
@@ -81,6 +84,7 @@ std::optional<std::string> strip(std::string_view object, const dot_clock& clock
   if (!rest)
     return std::nullopt;
   head.seen = *rest;
+  head.ahead.reset();
   slot_writer out{head, object.size()};
   for (slot_content content; in.more(); in.next()) {
     auto slot = in.slot();
@@ -90,12 +94,15 @@ std::optional<std::string> strip(std::string_view object, const dot_clock& clock
       return std::nullopt;
     if (!slot.seen.empty())
       slot.seen = *rest;
-    if (horizon == 0 || slot.reset_runs.empty()) {
+    if ((horizon == 0 && !drops_final) || slot.reset_runs.empty()) {
       out.add(slot);
       continue;
     }
     in.decode(content);
-    auto is_settled = [horizon](const run& x) { return !x.is_live() && last_change_of(x) <= horizon; };
+    auto is_settled = [&](const run& x) {
+      return !x.is_live() &&
+             (last_change_of(x) <= horizon || (drops_final && x.is_final && has_all_increments(clock, x)));
+    };
     content.runs.erase(std::remove_if(content.runs.begin(), content.runs.end(), is_settled), content.runs.end());
     out.add(slot.name, content, slot.seen);
   }
@@ -116,6 +123,15 @@ std::optional<dot_clock> context_of(std::string_view object) {
   return in.ok() ? decode_seen(in.head().seen) : std::nullopt;
 }
 
+dot_clock clocks_of(std::string_view object) {
+  auto head = slot_reader{object}.head();
+  auto clocks = head.ahead ? decode_seen(head.seen) : std::nullopt, ahead = decode_seen(head.ahead.value_or(""));
+  if (!clocks || !ahead)
+    return {};
+  clocks->subtract(*ahead);
+  return std::move(*clocks);
+}
+
 std::string_view past_in(std::string_view object) {
   slot_reader in{object};
   return in.ok() ? in.head().past : "";
@@ -132,41 +148,27 @@ std::optional<std::string> with_past(std::string_view object, std::string_view p
 
 std::optional<object_facts> examine(std::string_view object) {
   object_facts facts;
-  if (has_form(object, form::excerpt)) {
-    auto omitted = summary::decode(slot_reader{object}.head().summary);
-    facts.newest = omitted.time;
-    facts.has_content = omitted.count > 0;
-  }
-  auto note_seen = [&facts](const dot_clock& /*seen*/) { return facts.has_seen = true; };
-  auto note_slot = [&facts](const encoded_slot& slot, const slot_content& content) {
-    auto is_expiry = slot.name.kind == slot_kind::expiry;
-    if (!slot.live.empty())
-      (is_expiry ? facts.has_expiry_cell : facts.has_content) = true;
-    if (is_expiry && !content.cells.empty())
-      facts.deadline = deadline_in(shown_cell(content));
+  if (has_form(object, form::excerpt))
+    facts.newest = summary::decode(slot_reader{object}.head().summary).totals.time;
+  auto note_slot = [&facts](const encoded_slot& /*slot*/, const slot_content& content) {
     for (const auto& x : content.cells)
       facts.newest = std::max(facts.newest, x.time);
-    for (const auto& x : content.runs) {
-      auto time = last_change_of(x);
-      facts.newest = std::max(facts.newest, time);
-      if (x.is_live())
-        continue;
-      facts.oldest_reset = facts.oldest_reset == 0 ? time : std::min(facts.oldest_reset, time);
-      facts.newest_reset = std::max(facts.newest_reset, time);
-    }
+    for (const auto& x : content.runs)
+      facts.newest = std::max(facts.newest, last_change_of(x));
     return true;
   };
-  return visit_object(object, note_seen, note_slot) ? std::optional{facts} : std::nullopt;
+  auto any_seen = [](const dot_clock& /*seen*/) { return true; };
+  return visit_object(object, any_seen, note_slot) ? std::optional{facts} : std::nullopt;
 }
 
 bool is_delta_of(std::string_view delta, const dot& id) {
-  auto is_own_run = [&id](const run& x) { return !x.is_live() || dot{x.id.replica, x.last.counter} == id; };
+  auto is_own_run = [&id](const run& x) { return !x.is_live() || x.last_write() == id; };
   auto is_own_slot = [&](const encoded_slot& /*slot*/, const slot_content& x) {
     return (x.cells.empty() || (x.cells.size() == 1 && x.cells.front().id == id)) &&
            std::all_of(x.runs.begin(), x.runs.end(), is_own_run);
   };
   auto spares_write = [&id](const dot_clock& seen) { return !seen.contains(id); };
-  return has_form(delta, form::object) && visit_object(delta, spares_write, is_own_slot);
+  return has_form(delta, form::object) && !uses_periods(delta) && visit_object(delta, spares_write, is_own_slot);
 }
 
 std::vector<std::pair<dot, timestamp>> writes_of(std::string_view object) {
@@ -175,10 +177,11 @@ std::vector<std::pair<dot, timestamp>> writes_of(std::string_view object) {
   for (slot_reader in{object}; in.more(); in.next()) {
     in.decode(content);
     for (const auto& x : content.cells)
-      writes.emplace_back(x.id, x.time);
+      if (writes.empty() || writes.back().first != x.id)
+        writes.emplace_back(x.id, x.time);
     for (const auto& x : content.runs)
       if (x.is_live())
-        writes.emplace_back(dot{x.id.replica, x.last.counter}, x.last.time);
+        writes.emplace_back(x.last_write(), x.last.time);
   }
   std::sort(writes.begin(), writes.end());
   writes.erase(std::unique(writes.begin(), writes.end()), writes.end());

@@ -12,40 +12,47 @@
 
 namespace crema::protocol::convergent {
 
-/// The first byte of an encoding. Only objects are stored.
-enum class form : uint8_t { object = 0x40, excerpt = 0x41, intent = 0x42 };
+/// The first byte of an encoding. Objects and heads are stored. A head stands for a large key, and a part carries some
+/// of its slots to a peer (large/stored_key.hpp).
+enum class form : uint8_t { object = 0x40, excerpt = 0x41, intent = 0x42, head = 0x43, part = 0x44 };
+/// Added to the form of what replicas and coordinators exchange, once all members know expiry periods.
+constexpr uint8_t periods_bit = 8;
 
-inline bool has_form(std::string_view bytes, form x) { return !bytes.empty() && bytes[0] == static_cast<char>(x); }
-/// True for objects and excerpts. Checks only the first byte.
+inline bool has_form(std::string_view bytes, form x) {
+  return !bytes.empty() && (bytes[0] & ~periods_bit) == static_cast<int>(x);
+}
+inline bool is_head(std::string_view bytes) { return has_form(bytes, form::head); }
+inline bool uses_periods(std::string_view bytes) { return !bytes.empty() && (bytes[0] & periods_bit) != 0; }
+/// True for all forms but intents. Checks only the first byte.
 inline bool is_object(std::string_view bytes) {
-  return has_form(bytes, form::object) || has_form(bytes, form::excerpt);
+  return has_form(bytes, form::object) || has_form(bytes, form::excerpt) || is_head(bytes) ||
+         has_form(bytes, form::part);
 }
 
 /// Commutative, associative and idempotent. It also joins the pasts, and expanded excerpts of one selection.
 std::optional<std::string> join(std::string_view a, std::string_view b);
 /// Adds a replica's clock to the key's `seen`. Replicas exchange objects in this form. The result is never empty.
-std::optional<std::string> expand(std::string_view object, const dot_clock& clock);
+/// @param with_periods the result uses_periods(). It does in any case if the object has a period.
+std::optional<std::string> expand(std::string_view object, const dot_clock& clock, bool with_periods = false);
 /// Removes the clock from each `seen`, and drops the runs that were wholly reset at or before `horizon`.
+/// @param drops_final also drops the final runs of which the clock has all increments.
 /// @returns empty bytes if nothing is left.
-std::optional<std::string> strip(std::string_view object, const dot_clock& clock, timestamp horizon = 0);
+std::optional<std::string> strip(std::string_view object, const dot_clock& clock, timestamp horizon = 0,
+                                 bool drops_final = false);
 /// Covers the cells and the runs that are not wholly reset. 0: there are none.
 std::optional<uint64_t> digest(std::string_view object);
 
 /// The key's `seen`. For an expanded object this is the context of the read.
 std::optional<dot_clock> context_of(std::string_view object);
+/// The clocks of the replicas that have expanded the object. Empty unless it uses_periods().
+dot_clock clocks_of(std::string_view object);
 /// The encoded dependencies (causes.hpp). Empty if there are none, or if the object is malformed.
 std::string_view past_in(std::string_view object);
 /// Replaces the dependencies. @returns empty bytes if nothing is left.
 std::optional<std::string> with_past(std::string_view object, std::string_view past);
 
-/// What a replica needs to schedule the cleaning of an object.
 struct object_facts {
-  timestamp newest = 0;                         ///< Of all cells, increments and resets.
-  timestamp oldest_reset = 0, newest_reset = 0; ///< The horizons for the wholly reset runs. 0: there are none.
-  expiry_ms deadline = 0;                       ///< Of the newest expiry. 0: none.
-  bool has_content = false;                     ///< There is a value or a member, which may have expired.
-  bool has_expiry_cell = false;                 ///< Without content, it needs a purge even if it has no deadline.
-  bool has_seen = false;                        ///< The key or a slot has a `seen`.
+  timestamp newest = 0; ///< Of all cells, increments and resets.
 };
 /// Checks the whole encoding, which the other functions do only for the slots that they decode.
 std::optional<object_facts> examine(std::string_view object);

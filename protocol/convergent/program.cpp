@@ -31,28 +31,45 @@ uint64_t work_limit_of(const std::vector<commands::arguments>& all, uint64_t mem
   for (const auto& args : all)
     members += args.size() + (args.size() > 3 ? args[3].size() / payload_bytes_per_member : 0); // As in RESTORE.
   return usual_units +
-         units_per_member * std::min(members, commands::replacing_factor * commands::convergent_members_max);
+         units_per_member * std::min(members, commands::replacing_factor * commands::convergent_max.members);
 }
 
 /// A key that joins have taken beyond a limit can still be changed, as long as it does not grow.
-bool is_too_big(const draft& write, const summary& before, const drafted_intent& after) {
+bool is_too_big(const draft& write, const slot_totals& before, const drafted_intent& after,
+                const commands::convergent_limit& limit) {
   auto grown = [&write](uint64_t from, uint64_t to) { return to > from || write.removes_key ? to : 0; };
   return write.kind != slot_kind::string &&
-         !commands::fits_convergent(grown(before.count, after.members), grown(before.bytes, after.member_bytes),
-                                    write.removes_key);
+         !limit.admits(grown(before.count, after.members), grown(before.bytes, after.member_bytes), write.removes_key);
 }
 
 write_plan failed_plan(std::string error) { return {{}, strong::encode(commands::reply::error(std::move(error)))}; }
 
+/// For commands that have removed the key, although their read lacks some of its runs.
+std::optional<write_plan> plan_without_runs(const key_view& view, std::string_view selected, bool is_transaction) {
+  constexpr auto runs_max = commands::replacing_factor * selection::usual_runs_max;
+  auto next = selection::decode(selected);
+  if (!next)
+    return std::nullopt;
+  if (next->with_runs && !is_transaction)
+    return plan_removal_step(view, selected);
+  if (next->runs_max == runs_max)
+    return failed_plan("TOOBIG a transaction cannot remove a key in which more than " + std::to_string(runs_max) +
+                       " members have increments: use DEL outside the transaction");
+  next->with_runs = true;
+  next->runs_max = is_transaction ? runs_max : next->runs_max;
+  return write_plan{{}, {}, view.exists(), next->encode()};
+}
+
 } // namespace
 
-std::optional<program> program::decode(std::string_view request) {
+std::optional<program> program::decode(std::string_view request, bool ignores_limit) {
   auto asked = strong::decode_request(request);
   if (!asked || !asked->watched.empty() || (!asked->transaction && asked->commands.size() != 1))
     return std::nullopt;
   program x;
   x.commands_ = std::move(asked->commands);
   x.is_transaction_ = asked->transaction;
+  x.ignores_limit_ = ignores_limit;
   commands::key_access all;
   for (const auto& args : x.commands_) {
     if (args.empty())
@@ -61,12 +78,12 @@ std::optional<program> program::decode(std::string_view request) {
         command != nullptr && command->accepts(args.size()))
       all.append(commands::access_of(*command, {args, 0}));
   }
-  x.wanted_ = select_for(std::move(all));
+  x.wanted_ = select_for(std::move(all), request);
   return x;
 }
 
-std::optional<write_plan> program::run(const std::string& key, std::string_view read, uint64_t now_ms,
-                                       uint64_t seed) const {
+std::optional<write_plan> program::run(const std::string& key, std::string_view read, uint64_t now_ms, uint64_t seed,
+                                       std::string_view selected) const {
   auto view = key_view::of(read, now_ms);
   if (!view)
     return std::nullopt;
@@ -79,14 +96,19 @@ std::optional<write_plan> program::run(const std::string& key, std::string_view 
     for (size_t i = 0, bytes = 0; is_transaction_ && i < commands_.size(); ++i)
       if (bytes += answer.items.emplace_back(copy.execute(commands_[i])).bytes(); bytes > commands::exchange_bytes_max)
         throw commands::request_aborted{commands::too_large_a_reply().value().text};
+    if (copy.changes().removes_key && before.omitted.has_runs) {
+      plan = plan_without_runs(before, selected.empty() ? wanted_ : selected, is_transaction_);
+      return;
+    }
+    const auto& size_max = uses_periods(read) ? commands::convergent_max : commands::convergent_max_in_upgrade;
     auto intent = copy.changes().empty() ? drafted_intent{} : intent_of(copy.changes(), before);
-    if (intent && is_too_big(copy.changes(), before.shown, *intent))
-      plan = failed_plan(commands::too_big_to_converge());
+    if (intent && !ignores_limit_ && is_too_big(copy.changes(), before.shown, *intent, size_max))
+      plan = failed_plan(size_max.refusal());
     else if (intent)
       plan = {std::move(intent->bytes), strong::encode(answer), before.exists()};
   };
   try {
-    if (!within_work_limit(work, work_limit_of(commands_, named ? 0 : view->shown.count)))
+    if (!within_work_limit(work, work_limit_of(commands_, view->shown.count - view->omitted.totals.count)))
       return failed_plan("TOOBIG the request takes too long for a crdt bucket: split it, or use a strong bucket");
   } catch (commands::request_aborted& x) {
     return failed_plan(std::move(x.error));

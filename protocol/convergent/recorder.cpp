@@ -2,6 +2,8 @@
 
 #include "commands/collections/hash_fields.hpp"
 #include "commands/collections/sorted_set.hpp"
+#include "commands/hyperloglog_sketch.hpp"
+#include "protocol/modes/strong/request.hpp"
 
 #include <algorithm>
 
@@ -9,10 +11,30 @@ namespace crema::protocol::convergent {
 
 using commands::effect, commands::value_type;
 
+namespace {
+
+slot_kind kind_in_group(std::string_view group) {
+  if (group == "string" || group == "hyperloglog")
+    return slot_kind::string;
+  return group == "set" ? slot_kind::set : group == "hash" ? slot_kind::hash : slot_kind::zset;
+}
+
+bool shows_only_sketches(const key_view& view) {
+  slot_content content;
+  for (slot_reader in{view.read}; in.more() && !in.slot().name.is_member(); in.next())
+    if (in.slot().name.kind == slot_kind::string)
+      in.decode(content);
+  view.keep_visible(content);
+  return has_only_sketches(content);
+}
+
+} // namespace
+
 recorder::recorder(const std::string& key, const key_view& view, const selection* wanted, uint64_t seed,
                    work_meter& meter)
     : key_(key), view_(view), scratch_(meter),
-      keys_(scratch_, view.now_ms, {commands::collection_support::on_request, 0, seed}) {
+      keys_(scratch_, view.now_ms, {commands::collection_support::on_request, 0, seed}),
+      replies_(view.omitted.replies) {
   if (!view.exists())
     return;
   draft_.kind = view.shown.kind;
@@ -35,6 +57,8 @@ commands::reply recorder::execute(const commands::arguments& args) {
   if (!command->has(commands::flag::converges))
     return commands::reply::error("ERR " + to_upper(command->name) + " needs a strong bucket");
   auto access = commands::access_of(*command, {args, 0});
+  if (access.needs_all && omitted_ > 0)
+    return take_reply(access);
   earlier_state before{keys_.find(key_) != nullptr};
   if (access.what == effect::adds)
     before.number = value_of(access.members.empty() ? "" : access.members.front());
@@ -48,8 +72,20 @@ commands::reply recorder::execute(const commands::arguments& args) {
   else if (access.what == effect::expires && before.exists)
     record_expiry(args, answer);
   else if (access.writes() && access.what != effect::expires)
-    record(access, before);
+    record(access, before, kind_in_group(command->group));
   return answer;
+}
+
+commands::reply recorder::take_reply(const commands::key_access& access) {
+  auto answer = strong::decode_reply(replies_.bytes());
+  if (!answer)
+    throw commands::request_aborted{"ERR a replica returned a malformed reply"};
+  if (access.what != effect::trims || answer->what == commands::reply::kind::error)
+    return std::move(*answer);
+  commands::arguments removal{"zrem", key_};
+  for (auto& x : answer->items)
+    removal.push_back(std::move(x.text));
+  return removal.size() > 2 ? execute(removal) : commands::reply::integer(0);
 }
 
 std::optional<std::string> recorder::value_of(std::string_view member) {
@@ -93,7 +129,7 @@ void recorder::remove_key() {
   omitted_ = 0;
 }
 
-void recorder::record(const commands::key_access& access, const earlier_state& before) {
+void recorder::record(const commands::key_access& access, const earlier_state& before, slot_kind kind) {
   if (access.what == effect::replaces)
     return record_replacement();
   if (access.what == effect::trims) {
@@ -104,17 +140,37 @@ void recorder::record(const commands::key_access& access, const earlier_state& b
     return;
   }
   // A removal from a missing key is written too, because its context covers cells that other owners may still have.
-  if (!before.exists && keys_.find(key_) == nullptr)
+  // Expired content stays, because this read may have missed its renewal (rule E3).
+  if (!before.exists && view_.has_hidden && uses_periods(view_.read)) {
+    if (std::exchange(draft_.kind, kind) != kind)
+      draft_.changes.clear();
+    draft_.expires_at.reset();
+    draft_.is_recreated = true;
+  } else if (!before.exists && keys_.find(key_) == nullptr) {
     return remove_key();
-  if (!before.exists && !draft_.empty()) // The transaction has emptied the key, and creates it anew.
+  } else if (!before.exists && !draft_.empty()) { // The transaction has emptied the key, and creates it anew.
     remove_key();
+  }
   note_type();
   if (access.what == effect::adds)
     return record_increment(access.members.empty() ? "" : access.members.front(), before.number);
-  if (access.what == effect::merges)
-    return record_value("", value_of(""), true);
+  if (access.elements)
+    return record_elements(*access.elements);
   for (auto member : access.members)
     record_value(member, value_of(member));
+}
+
+/// PFADD adds a cell with only its own registers, unless it has to replace a value that readers would not merge.
+void recorder::record_elements(const std::vector<std::string_view>& elements) {
+  auto& change = change_of("");
+  commands::hyperloglog_sketch added;
+  if (!uses_periods(view_.read) || change.assigns || !shows_only_sketches(view_) ||
+      (change.value && !added.merge(*change.value)))
+    return record_value("", value_of(""), true);
+  for (auto x : elements)
+    added.add(x);
+  change.value = added.encode();
+  change.is_sketch = true;
 }
 
 void recorder::record_value(std::string_view member, std::optional<std::string> value, bool is_sketch) {
@@ -169,9 +225,9 @@ void recorder::record_expiry(const commands::arguments& args, const commands::re
   if (const auto* found = keys_.find(key_)) {
     if (answer.what == commands::reply::kind::integer ? answer.number == 1 || !has_arguments : has_arguments)
       draft_.expires_at = found->expires_at;
-  } else if (view_.is_complete || draft_.removes_key) {
+  } else if (uses_periods(view_.read) || view_.is_complete() || draft_.removes_key) {
     remove_key();
-  } else { // The read lacks the runs that a removal would reset, so the owners purge the key.
+  } else { // Release 0.4 does not tell if the read lacks runs that a removal would reset, so the owners purge the key.
     draft_.expires_at = long_ago;
   }
 }

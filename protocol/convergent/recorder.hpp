@@ -26,13 +26,15 @@ private:
     std::vector<std::string> members{};  ///< All of them, sorted, if the command removes a range.
   };
 
+  commands::reply take_reply(const commands::key_access& access);
   std::optional<std::string> value_of(std::string_view member);
   std::vector<std::string> all_members();
   slot_change& change_of(std::string_view member);
   void note_type();
   void remove_key();
 
-  void record(const commands::key_access& access, const earlier_state& before);
+  void record(const commands::key_access& access, const earlier_state& before, slot_kind kind);
+  void record_elements(const std::vector<std::string_view>& elements);
   void record_value(std::string_view member, std::optional<std::string> value, bool is_sketch = false);
   void record_increment(std::string_view member, const std::optional<std::string>& old);
   void record_replacement();
@@ -44,6 +46,7 @@ private:
   commands::keyspace keys_;
   draft draft_;
   uint64_t omitted_ = 0; // The members for which the copy has a placeholder.
+  byte_reader replies_;  // Those that a replica has given for the commands that need all members.
   uint64_t last_rank_ = 0;
 };
 

@@ -1,10 +1,13 @@
 // The persisted bytes of cells and runs. The rest of the format is in slot.hpp.
 //
-//   cell  dot | u64 time | varint born | varint 2 * position + is_sketch | bytes value
-//   run   dot | mark last | mark reset | varint born | varint 2 * position + has_floats
+//   cell  dot | u64 time | age | varint 2 * position + is_sketch | bytes value
+//   run   dot | mark last | mark reset | age | varint 2 * position + has_floats
+//   age   varint born + 2^48 * has_copy + 2^49 * is_final | with a copy: varint stamp | varint deadline, 0 for never
 //   mark  varint counter | varint time | total (exact_sum.hpp)
 //   dot   u64 replica | varint counter
 #include "protocol/convergent/slot.hpp"
+
+#include "protocol/convergent/pacing.hpp"
 
 #include <algorithm>
 #include <cassert>
@@ -14,18 +17,52 @@ namespace crema::protocol::convergent {
 namespace {
 
 constexpr uint64_t seen_repeated = 1;
+constexpr uint64_t copy_bit = uint64_t{1} << 48, final_bit = 2 * copy_bit;
+
+template <class Item>
+void write_age(byte_writer& out, const Item& x, bool is_final) {
+  auto has_copy = !(x.copy == expiry{});
+  out.varint(std::min(x.born_ms, copy_bit - 1) | (has_copy ? copy_bit : 0) | (is_final ? final_bit : 0));
+  if (has_copy)
+    x.copy.encode(out);
+}
+
+/// @returns is_final.
+template <class Item>
+bool read_age(byte_reader& in, Item& x) {
+  auto bits = in.varint();
+  x.born_ms = bits % copy_bit;
+  if ((bits & copy_bit) != 0)
+    x.copy = expiry::decode(in);
+  return bits >= final_bit;
+}
+
+object_head read_head(byte_reader& in) {
+  auto tag = in.u8();
+  object_head head{static_cast<form>(tag & ~periods_bit), in.bytes(), in.bytes()};
+  if ((tag & periods_bit) != 0)
+    head.ahead = in.bytes();
+  if (head.has_summary())
+    head.summary = in.bytes();
+  if (head.what < form::object || head.what > form::part)
+    in.fail();
+  return head;
+}
 
 void write_cell(byte_writer& out, const cell& x) {
   out.u64(x.id.replica);
   out.varint(x.id.counter);
   out.u64(x.time);
-  out.varint(x.born_ms);
+  write_age(out, x, false);
   out.varint(2 * x.position + (x.is_sketch ? 1 : 0));
   out.bytes(x.value);
 }
 
 cell read_cell(byte_reader& in) {
-  cell x{{in.u64(), in.varint()}, in.u64(), in.varint(), in.varint(), false, in.bytes()};
+  cell x{{in.u64(), in.varint()}, in.u64()};
+  read_age(in, x);
+  x.position = in.varint();
+  x.value = in.bytes();
   x.is_sketch = x.position % 2 != 0;
   x.position /= 2;
   return x;
@@ -42,7 +79,7 @@ void write_runs(byte_writer& out, const std::vector<run>& runs, bool live) {
       out.varint(mark->time);
       mark->total.encode(out);
     }
-    out.varint(x.born_ms);
+    write_age(out, x, x.is_final);
     out.varint(2 * x.position + (x.has_floats ? 1 : 0));
   }
 }
@@ -50,10 +87,12 @@ void write_runs(byte_writer& out, const std::vector<run>& runs, bool live) {
 [[gnu::noinline]] bool read_runs(byte_reader in, std::vector<run>& runs, bool live) {
   auto mark = [&in] { return run_mark{in.varint(), in.varint(), exact_sum::decode(in)}; };
   while (in.ok() && in.left() > 0) {
-    auto& x = runs.emplace_back(run{{in.u64(), in.varint()}, mark(), mark(), in.varint(), in.varint()});
+    auto& x = runs.emplace_back(run{{in.u64(), in.varint()}, mark(), mark()});
+    x.is_final = read_age(in, x);
+    x.position = in.varint();
     x.has_floats = x.position % 2 != 0;
     x.position /= 2;
-    if (x.is_live() != live || x.last.counter < std::max(x.id.counter, x.reset.counter))
+    if (x.is_live() != live || (live && x.is_final) || x.last.counter < std::max(x.id.counter, x.reset.counter))
       return false;
   }
   return in.ok();
@@ -66,6 +105,8 @@ bool ascends_by_dot(const std::vector<Item>& items) {
 }
 
 bool is_valid_name(const slot_name& x) {
+  if (x.is_period())
+    return x.member.size() == sizeof(uint64_t) && since_in(x) != 0;
   return x.kind <= slot_kind::string ? x.member.empty() : x.kind >= slot_kind::set && x.kind <= slot_kind::hash;
 }
 
@@ -109,7 +150,22 @@ void slot_content::join_run(const run& other) {
   auto reset = is_newer ? other.reset : at->reset;
   if (other.last.counter > at->last.counter)
     *at = other;
+  at->is_final |= other.is_final && other.last.counter == at->last.counter;
   at->reset = std::move(reset);
+}
+
+const run* slot_content::find_run(const dot& id) const {
+  auto at = std::partition_point(runs.begin(), runs.end(), [&id](const run& x) { return x.id < id; });
+  return at != runs.end() && at->id == id ? &*at : nullptr;
+}
+
+std::string with_head(std::string_view object, const object_head& head) {
+  byte_reader in{object};
+  read_head(in);
+  assert(object.empty() || in.ok());
+  auto bytes = slot_writer{head, object.size() + head.past.size() + head.seen.size() + 8}.take();
+  bytes.append(in.rest());
+  return bytes;
 }
 
 std::string encode_seen(const dot_clock& seen) { return seen.empty() ? std::string{} : seen.encode(); }
@@ -127,11 +183,7 @@ std::string encode_deadline(expiry_ms deadline) {
 slot_reader::slot_reader(std::string_view object) : in_(object) {
   if (object.empty())
     return;
-  head_ = {static_cast<form>(in_.u8()), in_.bytes(), in_.bytes()};
-  if (head_.what == form::excerpt)
-    head_.summary = in_.bytes();
-  else if (head_.what != form::object && head_.what != form::intent)
-    in_.fail();
+  head_ = read_head(in_);
   next();
 }
 
@@ -139,6 +191,7 @@ slot_reader::slot_reader(std::string_view object) : in_(object) {
   auto had_slot = std::exchange(has_slot_, in_.left() > 0);
   if (!has_slot_)
     return;
+  pacing::charge(100);
   auto previous = slot_.name;
   slot_ = {{static_cast<slot_kind>(in_.u8()), in_.bytes()}, in_.bytes(), in_.bytes()};
   if (auto code = in_.varint(); code != 0) {
@@ -160,15 +213,17 @@ void slot_reader::decode(slot_content& content) {
 slot_writer::slot_writer(const object_head& head, size_t expected_bytes) {
   bytes_.reserve(expected_bytes);
   byte_writer out{bytes_};
-  out.u8(static_cast<uint8_t>(head.what));
+  out.u8(static_cast<uint8_t>(head.what) | (head.ahead ? periods_bit : 0));
   out.bytes(head.past);
   out.bytes(head.seen);
-  if (head.what == form::excerpt)
+  if (head.ahead)
+    out.bytes(*head.ahead);
+  if (head.has_summary())
     out.bytes(head.summary);
 }
 
 [[gnu::flatten]] void slot_writer::add(const encoded_slot& slot) {
-  if (slot.live.empty() && slot.reset_runs.empty() && slot.seen.empty())
+  if (slot.content_bytes() == 0)
     return;
   byte_writer out{bytes_};
   out.u8(static_cast<uint8_t>(slot.name.kind));
@@ -187,7 +242,7 @@ void slot_writer::add(const slot_name& name, const slot_content& content, std::s
   out.u8(static_cast<uint8_t>(name.kind));
   out.bytes(name.member);
   auto begin = bytes_.size();
-  if (!content.cells.empty() || std::any_of(runs.begin(), runs.end(), [](const run& x) { return x.is_live(); }))
+  if (!content.cells.empty() || content.has_live_run())
     out.varint(content.cells.size());
   for (const auto& x : content.cells)
     write_cell(out, x);

@@ -1,26 +1,11 @@
 #include "protocol/convergent/upkeep.hpp"
 
 #include "protocol/convergent/causes.hpp"
-#include "protocol/convergent/read.hpp"
-#include "protocol/convergent/slot.hpp"
+#include "protocol/convergent/large/large_head.hpp"
 
 #include <algorithm>
-#include <tuple>
 
 namespace crema::protocol::convergent {
-
-namespace {
-
-/// 0 if there is no deadline, or if timestamps do not reach it.
-timestamp due_of_expiry(const std::vector<cell>& cells) {
-  auto newest = std::max_element(cells.begin(), cells.end(), [](const cell& a, const cell& b) {
-    return std::tie(a.time, a.id) < std::tie(b.time, b.id);
-  });
-  auto deadline = newest != cells.end() ? deadline_in(*newest) : 0;
-  return deadline <= to_micros(UINT64_MAX) / 1000 ? from_micros(deadline * 1000) : 0;
-}
-
-} // namespace
 
 upkeep upkeep_of(std::string_view object) {
   upkeep result;
@@ -30,20 +15,34 @@ upkeep upkeep_of(std::string_view object) {
     auto newest = causes_of(object).newest();
     result.past = std::max<timestamp>(newest - newest % from_micros(1'000'000), 1);
   }
+  periods expiries{object};
+  auto first_end = never;
+  auto note_item = [&](const auto& x) {
+    auto end = expiries.end_of(x);
+    first_end = std::min(first_end, end);
+    result.last_end = std::max(result.last_end, end);
+    return result.has_content = true;
+  };
+  for (const auto& p : expiries.all())
+    first_end = std::min(first_end, p.ends.deadline);
+  result.has_expiry = !expiries.all().empty();
   for (slot_content content; in.more(); in.next()) {
-    const auto& slot = in.slot();
-    auto is_expiry = slot.name.kind == slot_kind::expiry;
-    result.has_seen |= !slot.seen.empty();
-    (is_expiry ? result.has_expiry : result.has_content) |= !slot.live.empty();
-    if (!is_expiry && slot.reset_runs.empty())
+    result.has_seen |= !in.slot().seen.empty();
+    if (in.slot().name.kind == slot_kind::expiry)
       continue;
     in.decode(content);
-    if (is_expiry)
-      result.deadline = due_of_expiry(content.cells);
     for (const auto& x : content.runs)
       if (auto time = std::max(x.last.time, x.reset.time); !x.is_live() && (result.reset == 0 || time < result.reset))
         result.reset = time;
+    content.keep_items(note_item);
   }
+  if (auto large = large_head::of(object)) {
+    result.has_seen |= !large->untidy.empty();
+    for (const auto& x : large->groups.all)
+      note_item(x.early);
+  }
+  if (first_end <= to_micros(UINT64_MAX) / 1000) // Timestamps reach no further.
+    result.deadline = from_micros(first_end * 1000);
   return result;
 }
 
@@ -72,7 +71,7 @@ std::optional<std::string> without_collected(std::string_view object, std::strin
     if (is_shared)
       beside.decode(kept);
     auto is_collected = [&](const run& x) {
-      return x.is_live() && other_clock.contains({x.id.replica, x.last.counter}) &&
+      return x.is_live() && other_clock.contains(x.last_write()) &&
              std::none_of(kept.runs.begin(), kept.runs.end(), [&x](const run& y) { return y.id == x.id; });
     };
     content.runs.erase(std::remove_if(content.runs.begin(), content.runs.end(), is_collected), content.runs.end());
@@ -82,8 +81,8 @@ std::optional<std::string> without_collected(std::string_view object, std::strin
 }
 
 std::optional<expiry_ms> visible_until(std::string_view object, uint64_t now_ms) {
-  auto shown = visible(object, now_ms, select_metadata());
-  return shown && shown->exists ? std::optional{shown->expires_at} : std::nullopt;
+  auto end = upkeep_of(object).last_end;
+  return end > now_ms ? std::optional{or_zero(end)} : std::nullopt;
 }
 
 } // namespace crema::protocol::convergent

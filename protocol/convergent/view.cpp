@@ -22,7 +22,45 @@ std::optional<std::string> merged_sketches(const slot_content& content) {
   return all.encode();
 }
 
-/// @returns nothing if the slot shows its newest cell as it is. A value that is no number hides the increments.
+struct visible_type {
+  slot_totals totals{};
+  expiry longest{0, 0};
+
+  void note(const expiry& x) {
+    if (std::tie(x.deadline, x.stamp) > std::tie(longest.deadline, longest.stamp))
+      longest = x;
+  }
+};
+using visible_types = std::array<visible_type, static_cast<size_t>(slot_kind::hash) + 1>;
+
+/// @returns false if the summary does not tell which of the omitted items are visible, and for how long.
+bool add_omitted(key_view& view, visible_types& types) {
+  auto& omitted = view.omitted;
+  auto outlook = omitted.groups.under(view.expiries, view.now_ms);
+  if (omitted.witnesses.empty() || outlook == item_groups::outlook::unknown ||
+      (!uses_periods(view.read) && view.has_ended_period() && !view.is_complete()))
+    return false;
+  if (outlook == item_groups::outlook::none_visible)
+    omitted.totals = {};
+  auto& type = types.at(static_cast<size_t>(omitted.totals.kind));
+  std::optional<expiry_ms> deadline;
+  for (const auto& x : omitted.groups.all) {
+    auto ends = view.expiries.expiry_of(x.early);
+    if (ends.deadline <= view.now_ms)
+      view.has_hidden = true;
+    else if (omitted.is_joined && std::exchange(deadline, ends.deadline).value_or(ends.deadline) != ends.deadline)
+      return false;
+    else
+      type.note(ends);
+  }
+  if (view.is_complete())
+    return true;
+  type.totals.add(omitted.totals);
+  return std::count_if(types.begin(), types.end(), [](const visible_type& x) { return x.totals.count > 0; }) == 1;
+}
+
+} // namespace
+
 std::optional<std::string> computed_value(slot_kind kind, const slot_content& content) {
   if (content.cells.size() > 1 && shown_cell(content).is_sketch)
     return merged_sketches(content);
@@ -41,16 +79,10 @@ std::optional<std::string> computed_value(slot_kind kind, const slot_content& co
   return number->is_float ? commands::to_text(number->sum.to_float()) : std::to_string(number->sum.to_integer());
 }
 
-void read_expiry(const cell& newest, key_view& view) {
-  view.expiry_time = std::max<timestamp>(newest.time, 1);
-  auto deadline = deadline_in(newest);
-  if (!expired(deadline, view.now_ms))
-    view.expires_at = deadline;
-  else // What the expiry has seen goes too, although a node whose time was ahead may have written it.
-    view.hidden_before = planted(bug::expiry_hides_later) ? UINT64_MAX : std::max(deadline, newest.born_ms + 1);
+bool has_only_sketches(const slot_content& content) {
+  return content.runs.empty() &&
+         std::all_of(content.cells.begin(), content.cells.end(), [](const cell& x) { return x.is_sketch; });
 }
-
-} // namespace
 
 const cell& shown_cell(const slot_content& content) {
   assert(!content.cells.empty());
@@ -70,10 +102,10 @@ std::optional<slot_number> number_in(slot_kind kind, std::string_view value) {
   return x && std::isfinite(*x) ? std::optional{slot_number{exact_sum::of_float(*x), true}} : std::nullopt;
 }
 
-summary summary_of(const slot_name& name, const slot_content& content) {
+slot_totals totals_of(const slot_name& name, const slot_content& content) {
   assert(!content.cells.empty() || !content.runs.empty());
-  summary all{name.kind, 1,
-              name.member.size() + (content.cells.empty() ? counter_bytes : shown_cell(content).value.size())};
+  slot_totals all{name.kind, 1,
+                  name.member.size() + (content.cells.empty() ? counter_bytes : shown_cell(content).value.size())};
   for (const auto& x : content.cells)
     all.add({name.kind, 0, 0, x.time, x.born_ms, x.position});
   for (const auto& x : content.runs)
@@ -82,52 +114,64 @@ summary summary_of(const slot_name& name, const slot_content& content) {
 }
 
 bool is_named(const selection& wanted, const slot_name& name) {
-  return name.kind == slot_kind::string ? wanted.with_string
-                                        : std::binary_search(wanted.members.begin(), wanted.members.end(), name.member);
-}
-
-bool key_view::keep_visible(slot_content& content) const {
-  auto& [cells, runs] = content;
-  auto is_old = [this](const auto& x) { return x.born_ms < hidden_before; };
-  cells.erase(std::remove_if(cells.begin(), cells.end(), is_old), cells.end());
-  runs.erase(std::remove_if(runs.begin(), runs.end(), [&](const run& x) { return !x.is_live() || is_old(x); }),
-             runs.end());
-  return !cells.empty() || !runs.empty();
+  return !wanted.query.empty() || (name.kind == slot_kind::string
+                                       ? wanted.with_string || !wanted.registers.empty()
+                                       : std::binary_search(wanted.members.begin(), wanted.members.end(), name.member));
 }
 
 std::optional<key_view> key_view::of(std::string_view bytes, uint64_t at_ms) {
-  key_view view{bytes, at_ms};
-  std::array<summary, static_cast<size_t>(slot_kind::hash) + 1> by_kind;
+  key_view view{bytes, at_ms, periods{bytes}};
+  visible_types types;
   slot_reader in{bytes};
   for (slot_content content; in.more(); in.next()) {
     const auto& name = in.slot().name;
     in.decode(content);
-    if (name.kind != slot_kind::expiry && view.keep_visible(content))
-      by_kind.at(static_cast<size_t>(name.kind)).add(summary_of(name, content));
-    else if (name.kind == slot_kind::expiry && !content.cells.empty())
-      read_expiry(shown_cell(content), view);
+    auto& type = types.at(static_cast<size_t>(name.kind));
+    auto is_visible = [&](const auto& x) {
+      auto ends = view.expiries.expiry_of(age_of(x));
+      type.note(ends);
+      view.has_hidden |= ends.deadline <= at_ms;
+      return ends.deadline > at_ms;
+    };
+    if (name.kind != slot_kind::expiry && content.keep_items(is_visible))
+      type.totals.add(totals_of(name, content));
   }
-  if (!in.ok())
+  if (!in.ok() || in.head().what > form::excerpt)
     return std::nullopt;
   if (in.head().what == form::excerpt) {
-    auto omitted = summary::decode(in.head().summary);
-    view.is_complete = omitted.count == 0;
-    if (omitted.witnesses.empty() || (view.hidden_before != 0 && !view.is_complete))
+    view.omitted = summary::decode(in.head().summary);
+    if (!add_omitted(view, types))
       return std::nullopt;
-    by_kind.at(static_cast<size_t>(omitted.kind)).add(omitted);
   }
-  view.shown = *std::max_element(by_kind.begin() + 1, by_kind.end(), [](const summary& a, const summary& b) {
-    return std::tie(a.time, a.kind) < std::tie(b.time, b.kind);
+  const auto& newest = *std::max_element(types.begin() + 1, types.end(), [](const auto& a, const auto& b) {
+    return std::tie(a.totals.time, a.totals.kind) < std::tie(b.totals.time, b.totals.kind);
   });
+  view.shown = newest.totals;
+  view.longest = newest.longest;
   return view;
+}
+
+timestamp key_view::newest_stamp() const {
+  auto newest = longest.stamp;
+  for (const auto& p : expiries.all())
+    newest = std::max(newest, p.ends.stamp);
+  return newest;
 }
 
 visible_value key_view::value(const selection* wanted) const {
   if (!exists())
     return {};
-  visible_value found{true,       static_cast<uint8_t>(static_cast<int>(shown.kind) - 1),
-                      {},         shown.bytes,
-                      expires_at, std::max(shown.time, expiry_time)};
+  visible_value found{true,
+                      static_cast<uint8_t>(static_cast<int>(shown.kind) - 1),
+                      {},
+                      shown.bytes,
+                      or_zero(longest.deadline),
+                      std::max(shown.time, longest.stamp)};
+  if (!is_complete() && !omitted.registers.empty()) {
+    found.value = omitted.registers;
+    found.omitted_bytes = 0;
+    return found;
+  }
   std::vector<std::pair<uint64_t, commands::plain_member>> members;
   std::forward_list<std::string> computed;
   slot_content content;
@@ -146,7 +190,7 @@ visible_value key_view::value(const selection* wanted) const {
       found.omitted_bytes = whole.size() - found.value.size();
       break;
     }
-    auto slot = summary_of(name, content);
+    auto slot = totals_of(name, content);
     found.omitted_bytes -= slot.bytes;
     members.push_back(
         {slot.position, {name.member, text ? computed.emplace_front(std::move(*text)) : shown_cell(content).value}});

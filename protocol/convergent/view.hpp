@@ -1,6 +1,5 @@
-// What a reader makes of an object at one moment. The newest expiry counts, and once it has passed it hides what was
-// written before its deadline. The key has the type of the newest remaining write. A slot shows its newest cell plus
-// the part of each run that has not been reset.
+// What a reader makes of an object at one moment. Expired items are hidden (periods.hpp). The key has the type of the
+// newest remaining write. A slot shows its newest cell plus the part of each run that has not been reset.
 #pragma once
 
 #include "protocol/convergent/read.hpp"
@@ -11,18 +10,21 @@ namespace crema::protocol::convergent {
 struct key_view {
   std::string_view read{}; ///< The object or excerpt.
   uint64_t now_ms = 0;
-  summary shown{};            ///< The visible slots, including omitted ones.
-  expiry_ms expires_at = 0;   ///< 0: there is no deadline, or it has passed.
-  uint64_t hidden_before = 0; ///< Cells and runs that were born earlier have expired. 0: no deadline has passed.
-  timestamp expiry_time = 0;  ///< Of the newest expiry. 0: there is none.
-  bool is_complete = true;    ///< No visible slot is omitted.
+  periods expiries{};
+  summary omitted{};
+  slot_totals shown{};     ///< The visible slots, including omitted ones.
+  expiry longest{0, 0};    ///< The expiry of the visible item that lives longest.
+  bool has_hidden = false; ///< Some item has expired.
 
   /// @returns nothing if the bytes are malformed or not sufficient.
   static std::optional<key_view> of(std::string_view bytes, uint64_t at_ms);
 
   bool exists() const { return shown.count > 0; }
-  /// Drops what has expired or is wholly reset. @returns false if nothing is left.
-  bool keep_visible(slot_content& content) const;
+  /// True if no visible slot is omitted.
+  bool is_complete() const { return omitted.totals.count == 0; }
+  bool has_ended_period() const { return !expiries.all().empty() && expiries.all().front().ends.deadline <= now_ms; }
+  timestamp newest_stamp() const;
+  bool keep_visible(slot_content& content) const { return expiries.keep_visible(content, now_ms); }
   /// @param wanted null: the whole key.
   visible_value value(const selection* wanted) const;
 };
@@ -33,7 +35,11 @@ constexpr uint64_t counter_bytes = 8;
 /// @pre There is a cell.
 const cell& shown_cell(const slot_content& content);
 /// @pre keep_visible() has returned true for the content.
-summary summary_of(const slot_name& name, const slot_content& content);
+slot_totals totals_of(const slot_name& name, const slot_content& content);
+/// @returns nothing if the slot shows its newest cell as it is. A value that is no number hides the increments.
+std::optional<std::string> computed_value(slot_kind kind, const slot_content& content);
+/// True if PFADD can add a cell beside these items.
+bool has_only_sketches(const slot_content& content);
 bool is_named(const selection& wanted, const slot_name& name);
 
 /// The value of a slot as a number.

@@ -5,6 +5,7 @@
 #pragma once
 
 #include "base/result.hpp"
+#include "protocol/data/dot_clock.hpp"
 
 #include <optional>
 #include <string>
@@ -13,32 +14,43 @@
 
 namespace crema::protocol::convergent {
 
+struct key_view;
+
 struct write_plan {
   std::string intent{}; ///< Empty: there is nothing to write.
   std::string reply{};  ///< Of a program, encoded as in strong buckets. It may be an error, such as TOOBIG.
   bool existed = false; ///< The key was visible in the read.
+  /// Not empty: the key cannot be removed yet, because the read lacks some of its runs. The request writes `intent`, if
+  /// there is one, and then starts over with this selection.
+  std::string reads_next{};
 };
 
 // These return nothing if `read` is malformed.
 std::optional<write_plan> plan_put(std::string_view read, uint64_t now_ms, std::string_view value,
                                    expiry_ms expires_at);
 std::optional<write_plan> plan_remove(std::string_view read, uint64_t now_ms);
-/// Removes expired content, and the expiry of an empty key. The intent is empty if there is neither.
+/// The purge of release 0.4: removes expired content, and the expiry of an empty key. Without either, it has no intent.
 std::optional<write_plan> plan_purge(std::string_view read, uint64_t now_ms);
+
+/// One step of removing a large key with many runs: removes the members that were read.
+std::optional<write_plan> plan_removal_step(const key_view& view, std::string_view encoded_selection);
 
 /// One command or one transaction on one key.
 class program {
 public:
   /// @param request as encoded for a strong bucket. @returns nothing if it is malformed.
-  static std::optional<program> decode(std::string_view request);
+  /// @param ignores_limit the commands may grow the key beyond its limit, as a restore has to.
+  static std::optional<program> decode(std::string_view request, bool ignores_limit = false);
   /// The encoded selection for the read.
   const std::string& wanted() const { return wanted_; }
   /// Limits its own work. @param seed for commands that choose at random. @returns nothing if `read` is malformed.
-  std::optional<write_plan> run(const std::string& key, std::string_view read, uint64_t now_ms, uint64_t seed) const;
+  /// @param selected the selection of the read, if it is a write_plan::reads_next.
+  std::optional<write_plan> run(const std::string& key, std::string_view read, uint64_t now_ms, uint64_t seed,
+                                std::string_view selected = {}) const;
 
 private:
   std::vector<std::vector<std::string>> commands_;
-  bool is_transaction_ = false;
+  bool is_transaction_ = false, ignores_limit_ = false;
   std::string wanted_;
 };
 
@@ -53,7 +65,15 @@ struct assignment {
   timestamp time = 0;
   uint64_t first_counter = 0; ///< The owner does not continue runs that began before this counter.
   std::string_view past{};    ///< The encoded dependencies to store.
+  // The rest matters only for an intent that uses periods.
+  uint64_t now_ms = 0;
+  uint64_t horizon_ms = 0;          ///< For a purge: all owners have all writes from before this time.
+  const dot_clock* clock = nullptr; ///< The owner's. Null: it has all writes that the coordinator has read.
+  bool omits_items = false;         ///< `stored` has only some of the items of a large key.
+  bool omits_removable = false;     ///< Some of the others are among the removable_ends, so their periods must stay.
 };
+/// The intent of a purge by periods. delta_of() finds what it removes.
+std::string purge_intent();
 /// @param stored the owner's object, with all of its own earlier writes. @returns nothing if an input is malformed.
 std::optional<std::string> delta_of(std::string_view intent, std::string_view stored, const assignment& given);
 

@@ -2,6 +2,7 @@
 
 #include "protocol/convergent/causes.hpp"
 #include "protocol/convergent/object.hpp"
+#include "protocol/convergent/pacing.hpp"
 #include "protocol/data/page.hpp"
 #include "protocol/data/past.hpp"
 #include "protocol/planted.hpp"
@@ -103,8 +104,10 @@ std::optional<std::string> join_encoded_siblings(std::string_view a, std::string
 std::optional<std::string> join_encoded(std::string_view a, std::string_view b) {
   if (is_page_record(b))
     return join_page(a, b);
-  if (convergent::is_object(a) || convergent::is_object(b))
+  if (convergent::is_object(a) || convergent::is_object(b)) {
+    convergent::pacing uninterrupted{nullptr};
     return convergent::join(a, b);
+  }
   if (a.empty() || b.empty()) {
     auto only = a.empty() ? b : a;
     if (only.empty() || is_page_record(only) || decode_lww(only) || view_siblings(only))

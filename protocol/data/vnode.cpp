@@ -177,7 +177,7 @@ std::optional<std::string> vnode::page_operand(const key_page& page, const dot_c
   return encode_siblings(without_known(std::move(*x), clock_));
 }
 
-size_t vnode::apply_page(const key_page& page, vnode_sink& sink, std::string_view stored) {
+size_t vnode::apply_page(const key_page& page, vnode_sink& sink, convergent::stored_key* stored) {
   dot_clock arriving;
   for (const auto& d : page.dots) {
     if (!nameable(d))
@@ -187,8 +187,8 @@ size_t vnode::apply_page(const key_page& page, vnode_sink& sink, std::string_vie
   }
   if (arriving.empty())
     return 0;
-  if (rule_ == conflict_rule::crdt && !page.key.empty())
-    return apply_convergent_page(page, arriving, stored, sink);
+  if (stored != nullptr)
+    return apply_convergent_page(page, arriving, *stored, sink);
   // By the clock as it is before the page: its own dots are not known yet.
   auto operand = page_operand(page, arriving);
   if (!operand)
@@ -223,10 +223,7 @@ bool vnode::adopt(std::string_view key, std::string_view object, vnode_sink& sin
   if (!digest(object) || object.empty())
     return false;
   sink.replace(id_, key, object);
-  if (rule_ == conflict_rule::crdt)
-    add_convergent_dues(key, object, sink);
-  else
-    add_tombstone_due(id_, rule_, key, object, sink);
+  add_tombstone_due(id_, rule_, key, object, sink);
   return true;
 }
 
@@ -266,8 +263,6 @@ std::set<timestamp> vnode::due_times(std::string_view stored) const {
 
 cleanup vnode::clean(std::string_view stored, timestamp due, timestamp horizon, uint64_t expired_ms,
                      timestamp settled) const {
-  if (rule_ == conflict_rule::crdt)
-    return clean_convergent(stored, due, horizon, expired_ms, settled);
   cleanup result;
   auto past_due = newest_of_past(past_of(stored)); // 0: it has none.
   if (rule_ == conflict_rule::lww) {
@@ -342,14 +337,15 @@ bool vnode::empty_expired(std::string_view key, std::string_view stored, uint64_
   return has_changed;
 }
 
-std::optional<std::string> vnode::expanded(std::string_view stored, const dot_clock* unwritten) const {
+std::optional<std::string> vnode::expanded(std::string_view stored, const dot_clock* unwritten,
+                                           bool with_periods) const {
   if (rule_ == conflict_rule::lww) {
     if (!stored.empty() && !decode_lww(stored))
       return std::nullopt;
     return std::string{stored};
   }
   if (rule_ == conflict_rule::crdt)
-    return expanded_convergent(stored, unwritten);
+    return expanded_convergent(stored, unwritten, with_periods);
   auto x = stored.empty() ? siblings_view{} : view_siblings(stored);
   if (!x)
     return std::nullopt;

@@ -18,6 +18,10 @@
 
 namespace crema::protocol {
 
+namespace convergent {
+class stored_key;
+} // namespace convergent
+
 /// The new state of a convergent key.
 struct object_update {
   std::string_view object; ///< Empty: the key holds nothing.
@@ -61,10 +65,10 @@ struct write_intent {
 /// The same in a crdt bucket.
 struct convergent_write {
   std::string_view key, intent;
-  std::string_view stored; ///< The key's object, with all writes in the clock.
   std::string_view past{};
   bool for_sessions = false;
   bool is_temporary = false; ///< The vnode stands in for an owner.
+  uint64_t horizon_ms = 0;   ///< Set for a purge: all owners have all writes from before this time.
 };
 
 /// One key in catch-up: the state of the key at a complete replica, and the dots of that key the receiver lacked.
@@ -121,16 +125,24 @@ public:
   /// Applies one page of catch-up: state and dots together. A malformed page, and one that would break the invariant
   /// (it has a sibling or register whose dot is neither ours nor among its dots), is refused as a whole.
   /// @returns the number of dots that were new; 0: nothing was done.
-  /// @param stored the key's object, which only a crdt bucket needs.
-  size_t apply_page(const key_page& page, vnode_sink& sink, std::string_view stored = {});
+  /// @param stored the key, which only a crdt bucket needs.
+  size_t apply_page(const key_page& page, vnode_sink& sink, convergent::stored_key* stored = nullptr);
 
-  /// give() for a crdt bucket. @returns nothing, and does nothing, if the intent or the object is malformed.
-  std::optional<given> give_convergent(const convergent_write& write, timestamp time, vnode_sink& sink);
-  /// apply() for a crdt bucket. @pre accepts(id, delta)
-  bool apply_convergent(const dot& id, std::string_view key, std::string_view delta, std::string_view stored,
+  // The counterparts for crdt buckets. `stored` has all writes in the clock. What it throws leaves no effect.
+  /// @returns nothing, and does nothing, if the intent or the object is malformed, or if a purge finds nothing.
+  std::optional<given> give_convergent(const convergent_write& write, convergent::stored_key& stored, timestamp time,
+                                       vnode_sink& sink);
+  /// @pre accepts(id, delta)
+  bool apply_convergent(const dot& id, std::string_view key, std::string_view delta, convergent::stored_key& stored,
                         vnode_sink& sink);
+  /// @param object may also be a part, or empty.
+  bool adopt_convergent(std::string_view key, std::string_view object, convergent::stored_key& stored,
+                        vnode_sink& sink) const;
+  /// Commits the rows of a large key, so the caller has to store the result at once.
+  cleanup clean_convergent(convergent::stored_key& stored, timestamp due, timestamp horizon, uint64_t expired_ms,
+                           timestamp settled) const;
   /// The write that removes a convergent key's expired content, or the expiry of an empty key. Empty: none is needed.
-  std::string purge_intent(std::string_view stored, uint64_t expired_ms) const;
+  std::string purge_intent(const convergent::stored_key& stored, uint64_t expired_ms) const;
 
   /// Takes dots for known that nobody has any more: writes without effect, logged under the empty key, so that others
   /// learn of it by catch-up. Of its own id it knows better. @returns the number of dots that were new.
@@ -166,7 +178,9 @@ public:
   /// Empty bytes mean no object. @returns nothing if the bytes are malformed.
   /// @param unwritten dots that the clock knows, and whose effects are not in the store yet: who reads has not seen
   /// what they did, and must not say so when he writes. Null: none.
-  std::optional<std::string> expanded(std::string_view stored, const dot_clock* unwritten = nullptr) const;
+  /// @param with_periods as in convergent::expand().
+  std::optional<std::string> expanded(std::string_view stored, const dot_clock* unwritten = nullptr,
+                                      bool with_periods = false) const;
   /// The digest of stored bytes. @returns nothing if the bytes are malformed.
   std::optional<uint64_t> digest(std::string_view stored) const;
   /// Number of siblings in stored bytes; 0 or 1 for lww and crdt.
@@ -186,14 +200,16 @@ private:
 
   // vnode_convergent.cpp
   uint64_t first_continued_counter(bool is_temporary) const;
-  size_t apply_convergent_page(const key_page& page, const dot_clock& arriving, std::string_view stored,
+  size_t apply_convergent_page(const key_page& page, const dot_clock& arriving, convergent::stored_key& stored,
                                vnode_sink& sink);
+  bool enter_convergent(const dot& id, std::string_view key, std::string_view delta, std::string_view loaded,
+                        convergent::stored_key& stored, vnode_sink& sink);
+  void store_convergent(std::string_view key, convergent::stored_key& stored, vnode_sink& sink) const;
   void add_convergent_dues(std::string_view key, std::string_view object, vnode_sink& sink) const;
   std::optional<std::string> joined_convergent(std::string_view mine, std::string_view theirs,
                                                const dot_clock& their_clock) const;
-  std::optional<std::string> expanded_convergent(std::string_view stored, const dot_clock* unwritten) const;
-  cleanup clean_convergent(std::string_view stored, timestamp due, timestamp horizon, uint64_t expired_ms,
-                           timestamp settled) const;
+  std::optional<std::string> expanded_convergent(std::string_view stored, const dot_clock* unwritten,
+                                                 bool with_periods) const;
 
   vnode_id id_;
   conflict_rule rule_;

@@ -145,6 +145,7 @@ struct ring {
   ring_settings settings;
 
   bool stores(const format_row& format) const { return settings.count(format.setting) > 0; }
+  bool uses_periods() const { return stores(stored_formats[stored_format::periods]); }
   /// True if it has a budget or an eviction policy.
   bool uses_eviction() const;
   bool orders_pipelines() const;

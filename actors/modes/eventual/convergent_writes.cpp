@@ -1,5 +1,6 @@
 #include "actors/modes/eventual/convergent_writes.hpp"
 
+#include "actors/replica/convergent_keys.hpp"
 #include "protocol/convergent/causes.hpp"
 #include "protocol/convergent/object.hpp"
 #include "protocol/planted.hpp"
@@ -18,9 +19,7 @@ unexpected convergent_writes::undecodable() const {
 
 /// Leaves out the dependencies that all owners have, because a busy key is never quiet for long enough to be cleaned.
 result<std::string> convergent_writes::stored_object(const held_vnode& at, const std::string& key) const {
-  auto stored = context_.objects().latest(at.node.id(), key);
-  CREMA_CHECK(to_result(stored.what));
-  auto object = std::move(stored.object).value_or("");
+  CREMA_TRY(auto object, context_.convergent().record_of(at, key));
   if (convergent::past_in(object).empty())
     return object;
   auto causes = convergent::causes_of(object);
@@ -36,21 +35,25 @@ result<std::string> convergent_writes::stored_object(const held_vnode& at, const
 }
 
 result<protocol::vnode::given> convergent_writes::give(const replica_op& op, held_vnode& at,
-                                                       const protocol::dot_clock& needed, timestamp time) {
+                                                       const protocol::dot_clock& needed, timestamp time,
+                                                       const answer_fn& answer) {
   if (!at.node.clock().covers(needed))
     return lacks_cause();
   CREMA_TRY(auto stored, stored_object(at, op.key));
   noting_sink sink{context_.batch(), at};
   auto has_sessions = context_.ring().find_bucket(op.bucket)->has_sessions();
-  auto given = at.node.give_convergent({op.key, op.data, stored, op.past, has_sessions, op.fallback}, time, sink);
+  std::optional<protocol::vnode::given> given;
+  CREMA_CHECK(context_.convergent().open_record(at, std::move(stored), answer, [&](auto& x) {
+    given = at.node.give_convergent({op.key, op.data, op.past, has_sessions, op.fallback}, x, time, sink);
+  }));
   if (!given)
     return undecodable();
   return std::move(*given);
 }
 
-result<bool> convergent_writes::apply(const replica_op& op, held_vnode& at) {
+result<bool> convergent_writes::apply(const replica_op& op, held_vnode& at, const answer_fn& answer) {
   dot id{op.dot_replica, op.dot_counter};
-  CREMA_CHECK(apply_early_deltas(at, op.key)); // A catch-up may have brought their causes.
+  CREMA_CHECK(apply_early_deltas(at, op.key, answer)); // A catch-up may have brought their causes.
   if (at.node.clock().contains(id))
     return false;
   if (!at.node.accepts(id, op.data))
@@ -64,27 +67,31 @@ result<bool> convergent_writes::apply(const replica_op& op, held_vnode& at) {
     early_.add({at.id, op.key, id, std::move(needed), op.data, context_.env().own_time()});
     return lacks_cause();
   }
-  CREMA_CHECK(enter(at, id, op.key, op.data));
-  CREMA_CHECK(apply_early_deltas(at, op.key));
+  CREMA_CHECK(enter(at, id, op.key, op.data, answer));
+  CREMA_CHECK(apply_early_deltas(at, op.key, answer));
   return true;
 }
 
-result<void> convergent_writes::enter(held_vnode& at, const dot& id, const std::string& key, const std::string& delta) {
+result<void> convergent_writes::enter(held_vnode& at, const dot& id, const std::string& key, const std::string& delta,
+                                      const answer_fn& answer) {
   CREMA_TRY(auto stored, stored_object(at, key));
   noting_sink sink{context_.batch(), at};
-  if (!at.node.apply_convergent(id, key, delta, stored, sink))
+  auto has_entered = false;
+  CREMA_CHECK(context_.convergent().open_record(at, std::move(stored), answer, [&](auto& x) {
+    has_entered = at.node.apply_convergent(id, key, delta, x, sink);
+  }));
+  if (!has_entered)
     return undecodable();
   context_.note_dots(at, 1);
   return {};
 }
 
-result<void> convergent_writes::apply_early_deltas(held_vnode& at, const std::string& key) {
+result<void> convergent_writes::apply_early_deltas(held_vnode& at, const std::string& key, const answer_fn& answer) {
   if (early_.empty())
     return {};
   auto now = context_.env().own_time();
-  while (auto x = early_.take_ready(at.id, key, at.node.clock(), now))
-    if (!at.node.clock().contains(x->id))
-      CREMA_CHECK(enter(at, x->id, key, x->bytes));
+  while (auto x = early_.next_ready(at.id, key, at.node.clock(), now))
+    CREMA_CHECK(enter(at, x->id, key, x->bytes, answer));
   return {};
 }
 

@@ -20,28 +20,14 @@ namespace {
 unexpected malformed_object() { return fail(errc::storage_failure, "a replica returned a malformed object"); }
 
 std::optional<convergent::write_plan> plan_of(const client_request& request, const convergent::program* program,
-                                              std::string_view read, uint64_t now_ms, uint64_t id) {
+                                              std::string_view selection, std::string_view read, uint64_t now_ms,
+                                              uint64_t id) {
   if (program != nullptr)
-    return program->run(request.key, read, now_ms, now_ms << 20 ^ id);
+    return program->run(request.key, read, now_ms, now_ms << 20 ^ id, selection);
   if (request.what == client_request::kind::remove)
     return convergent::plan_remove(read, now_ms);
   auto expires_at = request.ttl_ms != 0 ? protocol::expiry_after(now_ms, request.ttl_ms) : request.expires_at;
   return convergent::plan_put(read, now_ms, request.value, expires_at);
-}
-
-/// True if a run is live in the join although one replica seems to have collected it. Then another answer dates from
-/// before the reset, and the join would revive removed increments. The run cannot simply be dropped, because a context
-/// may also name increments that are still on their way to its replica.
-bool may_revive_run(std::string_view joined, const std::vector<std::string_view>& answers) {
-  auto differs = [joined](std::string_view answer) { return answer != joined; };
-  auto first = answers.size() > 1 ? std::find_if(answers.begin(), answers.end(), differs) : answers.end();
-  if (first == answers.end() || !convergent::may_have_runs(joined))
-    return false;
-  return std::any_of(first, answers.end(), [joined](std::string_view answer) {
-    auto context = answer != joined ? convergent::context_of(answer) : std::nullopt;
-    auto kept = context ? convergent::without_collected(joined, answer, *context) : std::nullopt;
-    return kept && kept->size() < joined.size() && convergent::digest(*kept) != convergent::digest(joined);
-  });
 }
 
 } // namespace
@@ -62,7 +48,7 @@ result<void> eventual_operation::prepare_convergent() {
   } else if (request.what == kind::put || request.what == kind::remove) {
     x.selection = convergent::select_for_replacing();
   } else {
-    auto program = convergent::program::decode(request.value);
+    auto program = convergent::program::decode(request.value, request.ignores_limit);
     if (!program)
       return fail(errc::storage_failure, "the request does not decode");
     x.program = std::make_shared<const convergent::program>(std::move(*program));
@@ -74,40 +60,17 @@ result<void> eventual_operation::prepare_convergent() {
     if (protocol::planted(protocol::bug::write_reads_one))
       request.read = {protocol::quorum_level::kind::one};
   }
-  x.reads_whole =
-      x.selection.empty() || request.repair.value_or(bucket->read_repair) == protocol::read_repair::foreground;
+  if (!context_.peers.ring().uses_periods()) {
+    x.selection = convergent::without_extensions(x.selection);
+    x.reads_whole = request.repair.value_or(bucket->read_repair) == protocol::read_repair::foreground;
+  }
+  x.reads_whole = x.reads_whole || x.selection.empty();
   return {};
 }
 
-/// A write needs the clock of each owner for its context, and an excerpt is hardly larger than a digest.
-bool eventual_operation::needs_each_object() const {
-  return convergent_ && (request.what != client_request::kind::get || !convergent_->reads_whole);
-}
-
-void eventual_operation::before_convergent_repair() {
-  auto answers = get_->objects();
-  for (auto one : answers)
-    convergent_->has_revived_run = convergent_->has_revived_run || may_revive_run(one, answers);
-}
-
-result<void> eventual_operation::on_convergent_read(const std::string& object) {
+result<void> eventual_operation::use_convergent_read(const std::string& object, uint64_t now_ms) {
   auto& x = *convergent_;
-  auto now_ms = context_.env->wall_ms();
-  if (!x.reads_whole && !convergent::is_sufficient(object, now_ms)) {
-    if (auto leading = convergent::leading_excerpt(get_->objects());
-        leading && convergent::is_sufficient(*leading, now_ms))
-      return on_convergent_read(std::string{*leading});
-    ++counts_.whole_reads;
-    x.reads_whole = read_next_ = true;
-    return {};
-  }
-  // All owners have a reset before one collects it, so new answers agree. A missing increment may take much longer.
-  constexpr uint32_t rereads_max = 3;
-  if (x.rereads < rereads_max && (std::exchange(x.has_revived_run, false) || may_revive_run(object, get_->objects()))) {
-    ++x.rereads;
-    read_next_ = true;
-    return {};
-  }
+  x.leader.reset();
   constexpr size_t whole_read_factor = 8; // Decoding members costs far more than copying a string.
   context_.note_read(bucket->id, object.size() * (x.reads_whole ? whole_read_factor : 1));
   on_object(object);
@@ -115,8 +78,9 @@ result<void> eventual_operation::on_convergent_read(const std::string& object) {
   if (request.what != client_request::kind::get) {
     x.newest_read = protocol::newest_time(object);
     x.causes = convergent::causes_of(object).needed_before();
-    if (get_->answered() > 1 && convergent::upkeep_of(object).reset != 0)
-      return plan_write(convergent::with_pending_resets(object, get_->objects()), now_ms);
+    if (auto answers = get_->objects();
+        answers.size() > 1 && std::any_of(answers.begin(), answers.end(), convergent::may_have_runs))
+      return plan_write(convergent::with_pending_resets(object, answers), now_ms);
     return plan_write(object, now_ms);
   }
   auto shown = convergent::visible(object, now_ms, x.selection);
@@ -125,7 +89,8 @@ result<void> eventual_operation::on_convergent_read(const std::string& object) {
   client_reply r;
   r.context = std::move(causal_context_);
   if (shown->exists)
-    r.values.push_back({std::move(shown->value), shown->expires_at, shown->time, shown->omitted_bytes, shown->type});
+    r.values.push_back(
+        {std::move(shown->value), shown->expires_at, shown->time, shown->omitted_bytes, shown->type, shown->is_reply});
   finish(std::move(r));
   return {};
 }
@@ -140,12 +105,13 @@ result<void> eventual_operation::plan_write(const std::string& object, uint64_t 
     counts_.planned_bytes = 0;
   counts_.planned_bytes += bytes < large_bytes() ? bytes : 0;
   if (bytes < large_bytes() && counts_.planned_bytes < large_per_batch * large_bytes())
-    return on_plan(plan_of(request, x.program.get(), object, now_ms, id));
+    return on_plan(plan_of(request, x.program.get(), x.selection, object, now_ms, id));
   if (!counts_.plans)
     counts_.plans = std::make_shared<plan_queue>([env = context_.env] { return env->own_time(); });
   x.queued = std::make_shared<planning>();
-  x.queued->job = [out = x.queued.get(), asked = request, program = x.program, object, now_ms, number = id] {
-    out->plan = plan_of(asked, program.get(), object, now_ms, number);
+  x.queued->job = [out = x.queued.get(), asked = request, program = x.program, selection = x.selection, object, now_ms,
+                   number = id] {
+    out->plan = plan_of(asked, program.get(), selection, object, now_ms, number);
     out->is_done = true;
   };
   counts_.plans->add(std::shared_ptr<plan_queue::job>{x.queued, &x.queued->job});
@@ -174,7 +140,14 @@ result<void> eventual_operation::on_plan(std::optional<convergent::write_plan> p
   if (!plan)
     return malformed_object();
   auto& x = *convergent_;
-  existed_ = plan->existed;
+  existed_ = plan->existed || (has_removed_part() && existed_);
+  x.is_step = !plan->reads_next.empty() && !plan->intent.empty();
+  if (!plan->reads_next.empty()) {
+    x.selection = std::move(plan->reads_next);
+    read_next_ = !x.is_step;
+    if (read_next_)
+      return {};
+  }
   if (plan->intent.empty()) {
     client_reply r;
     r.context = std::move(causal_context_);
@@ -185,10 +158,26 @@ result<void> eventual_operation::on_plan(std::optional<convergent::write_plan> p
     return {};
   }
   reply_ = std::move(plan->reply);
+  constexpr size_t large_intent_bytes = size_t{256} << 10;
+  constexpr std::chrono::seconds patience{5};
+  if (x.is_step || has_removed_part() || plan->intent.size() >= large_intent_bytes)
+    x.patient_until = context_.now + patience;
   x.adds_content = convergent::adds_content(plan->intent);
   x.intent = std::move(plan->intent);
   write_next_ = true;
   return {};
+}
+
+/// The next step waits for all owners that are up, so that none of them falls behind.
+void eventual_operation::go_on_after_step() {
+  if (answered || !convergent_->is_step || !put_ || !put_->replied() || !put_->done())
+    return;
+  convergent_->is_step = false;
+  convergent_->sent_again.clear();
+  convergent_->lagging.clear();
+  put_.reset();
+  at_ = stage::reading;
+  read_next_ = true;
 }
 
 void eventual_operation::send_intent(node_id to, bool any_time) {
@@ -219,6 +208,7 @@ void eventual_operation::on_dot_source_behind(node_id source) {
     for (size_t i = 0; i < owners_; ++i)
       if (nodes_[i] != source && context_.peers.reachable(nodes_[i]))
         context_.port.repair({{bucket->id, partition}, request.key, source, nodes_[i], 0});
+  x.is_step = false;
   x.behind = source;
   put_.reset();
   at_ = stage::reading;

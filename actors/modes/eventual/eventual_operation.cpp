@@ -61,6 +61,8 @@ void eventual_operation::look_for_dot_source() {
 /// Starts what follows a read: the same read again, or the write that it was for. The machine of the read must have
 /// returned, because this replaces it.
 void eventual_operation::go_on() {
+  if (convergent_)
+    go_on_after_step();
   if (std::exchange(read_next_, false))
     return read_again();
   if (std::exchange(write_next_, false))
@@ -115,6 +117,8 @@ void eventual_operation::on_lost(node_id node) {
 }
 
 void eventual_operation::read_again() {
+  if (waits_for_leader())
+    convergent_->leader.reset();
   if (convergent_)
     convergent_->queued.reset();
   reset_nodes();
@@ -134,12 +138,21 @@ void eventual_operation::on_ring() {
   put_->rebase(owners, other_holders(), *this);
   if (auto dot_source = std::exchange(refused_as_stale_, std::nullopt))
     put_->refused(*dot_source, errc::stale_epoch, *this);
+  go_on();
+}
+
+bool eventual_operation::take_more_time() {
+  if (has_deadline_of_write())
+    return !answered && convergent_ && context_.now < convergent_->patient_until;
+  return std::exchange(waits_for_disk_, false) && !answered;
 }
 
 void eventual_operation::on_deadline() {
-  if (writing())
+  if (!answered && has_removed_part() && convergent_->is_step)
+    context_.refuse(*this, errc::timeout, {});
+  else if (writing())
     put_->deadline_passed(*this);
-  else if (convergent_ && convergent_->queued)
+  else if ((convergent_ && convergent_->queued) || waits_for_leader())
     context_.reply_failure(*this, too_busy_to_plan().value());
   else
     get_->deadline_passed(*this);

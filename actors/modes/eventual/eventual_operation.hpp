@@ -5,6 +5,7 @@
 //   amend           reading ──▶ writing, if the command changes something ──▶ reply
 //                                 └── once more, if the value has been replaced meanwhile
 //   in a crdt bucket  reading ──▶ writing, if the request has an intent ──▶ reply
+//                        └─────────┘ for each step of the removal of many counters
 #pragma once
 
 #include "actors/modes/eventual/eventual_requests.hpp"
@@ -40,11 +41,12 @@ public:
   void hedge(bool soon) override;
   void on_reminder() override;
   void on_deadline() override;
-  bool take_more_time() override { return std::exchange(waits_for_disk_, false) && !writing() && !answered; }
+  bool take_more_time() override;
+  bool has_removed_part() const override { return convergent_ && convergent_->steps > 0; }
 
   bool writing() const override { return at_ != stage::reading; }
   bool has_deadline_of_write() const override {
-    return writing() || looks_for_dot_source_ || (convergent_ && convergent_->behind);
+    return writing() || looks_for_dot_source_ || (convergent_ && convergent_->behind) || has_removed_part();
   }
   bool done() const override { return writing() ? !put_ || put_->done() : !get_ || get_->done(); }
   uint8_t round() const override;
@@ -119,7 +121,7 @@ private:
   void amend(const std::string& object);
   void amend_newer(const std::string& object);
 
-  // eventual_convergent.cpp
+  // eventual_convergent.cpp and eventual_convergent_read.cpp
   struct planning;
   struct convergent_state {
     std::shared_ptr<const protocol::convergent::program> program;
@@ -130,6 +132,16 @@ private:
     node_id dot_source{};
     uint32_t rereads = 0;
     bool has_revived_run = false; // A read repair has joined answers from before a reset and after its collection.
+    struct search {               // For one replica that can answer for the quorum.
+      protocol::dot_clock needed; // What the replicas of the first round had.
+      uint32_t rounds = 0;
+      std::optional<node_id> repaired{};
+      std::set<node_id> sources{}; // Of its repairs that have not ended.
+    };
+    std::optional<search> leader;
+    uint32_t steps = 0;                  // Of a removal, as far as they are acknowledged.
+    bool is_step = false;                // The intent is such a step.
+    protocol::monotonic patient_until{}; // A large write gets more time than the write timeout.
     // Only causal buckets use the rest.
     protocol::dot_clock causes;    // The dot source must have these writes.
     std::optional<node_id> behind; // The last dot source that lacked one.
@@ -140,6 +152,12 @@ private:
   result<void> prepare_convergent();
   bool needs_each_object() const;
   void before_convergent_repair();
+  void look_for_leader();
+  bool repair_leader();
+  void on_leader_repaired(const repair_done& ended);
+  bool waits_for_leader() const { return convergent_ && convergent_->leader && !convergent_->leader->sources.empty(); }
+  result<void> use_convergent_read(const std::string& object, uint64_t now_ms);
+  void go_on_after_step();
   result<void> on_convergent_read(const std::string& object);
   result<void> plan_write(const std::string& object, uint64_t now_ms);
   result<void> await_plan();

@@ -42,7 +42,8 @@ void eventual_operation::start_read() {
 /// A replica refuses a read only after it has spent a part of the read timeout on others (read_queue.cpp), so a read
 /// that is repeated at once does not spin.
 bool eventual_operation::may_wait_for_disk() const {
-  return !writing() && context_.now < began + disk_wait_timeouts * context_.env->config.read_timeout;
+  return !writing() && (context_.now < began + disk_wait_timeouts * context_.env->config.read_timeout ||
+                        (has_removed_part() && context_.now < convergent_->patient_until));
 }
 
 void eventual_operation::hedge(bool soon) {
@@ -131,6 +132,8 @@ void eventual_operation::repair(node_id stale, node_id source) {
 void eventual_operation::on_repaired(const repair_done& ended) {
   if (writing())
     return;
+  if (convergent_ && !foreground_)
+    return on_leader_repaired(ended);
   const auto& stale = context_.env->name_of(ended.stale);
   const auto& source = context_.env->name_of(ended.source);
   if (!ended.done)

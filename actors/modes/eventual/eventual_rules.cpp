@@ -175,7 +175,7 @@ void eventual_rules::put(size_t source, replica_op& op, held_vnode& at, const an
   context_.reserve_time(time);
   protocol::vnode::given given;
   if (bucket.is_convergent()) {
-    auto made = convergent_.give(op, at, context, time);
+    auto made = convergent_.give(op, at, context, time, answer);
     if (!made)
       return context_.refuse(source, op, made.error().why, std::move(made.error().text), answer);
     given = std::move(*made);
@@ -202,7 +202,8 @@ void eventual_rules::put(size_t source, replica_op& op, held_vnode& at, const an
   a.dot_counter = given.id.counter;
   a.time = time;
   a.data = std::move(given.delta);
-  answer_when_durable(source, std::move(a), bucket);
+  // The ring may have been replaced while a convergent write was paused.
+  answer_when_durable(source, std::move(a), *context_.ring().find_bucket(op.bucket));
 }
 
 void eventual_rules::apply(size_t source, replica_op& op, held_vnode& at, const answer_fn& answer) {
@@ -231,7 +232,7 @@ void eventual_rules::apply(size_t source, replica_op& op, held_vnode& at, const 
   auto may_lose = lww && context_.times().note(op.vnode(), op.key, written->place().time) && !amends;
   noting_sink sink{context_.batch(), at, lww && !may_lose && !amends};
   if (at.node.rule() == conflict_rule::crdt) {
-    auto is_new = convergent_.apply(op, at);
+    auto is_new = convergent_.apply(op, at, answer);
     if (!is_new)
       return context_.refuse(source, op, is_new.error().why, std::move(is_new.error().text), answer);
     ++(!*is_new ? known_ : at.whole() ? applied_ : kept_aside_);

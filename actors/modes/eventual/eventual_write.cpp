@@ -80,7 +80,8 @@ void eventual_operation::on_write_answer(node_id from, replica_answer& answer) {
     given_ = {answer.dot_replica, answer.dot_counter};
     time_ = answer.time;
     delta_ = std::move(answer.data);
-    std::string().swap(request.value);         // From here on the delta carries it.
+    if (!convergent_ || !convergent_->is_step)
+      std::string().swap(request.value);       // From here on the delta carries it.
     rebased_ += asked_epoch_ < epoch_ ? 1 : 0; // Further answers of the dot source belong to the earlier ring.
     put_->dot_given(from, answer.time, answer.durable, *this);
   } else if (answer.what == kind::written) {
@@ -152,6 +153,10 @@ void eventual_operation::send_delta(node_id to) {
 }
 
 void eventual_operation::reply_written() {
+  if (convergent_ && convergent_->is_step) {
+    ++convergent_->steps;
+    return;
+  }
   client_reply r;
   r.written = given_;
   if (!reply_.empty())

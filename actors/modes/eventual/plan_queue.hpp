@@ -3,6 +3,7 @@
 #pragma once
 
 #include "commands/scripting/sliced_thread.hpp"
+#include "protocol/convergent/pacing.hpp"
 
 #include <deque>
 #include <memory>
@@ -35,6 +36,7 @@ private:
   void run_jobs() {
     sliced_thread::meter meter;
     pause_scope scope{meter};
+    protocol::convergent::pacing passes{&meter};
     for (; !jobs_.empty() && !sliced_thread::is_cancelled(); jobs_.pop_front()) {
       sliced_thread::pause_if_due();
       if (auto next = jobs_.front().lock())

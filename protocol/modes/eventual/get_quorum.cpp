@@ -20,8 +20,8 @@ std::optional<uint64_t> digest_of(conflict_rule rule, std::string_view object) {
     auto x = decode_lww(object);
     return x ? std::optional{digest_lww(x)} : std::nullopt;
   }
-  if (rule == conflict_rule::crdt)
-    return convergent::digest(object);
+  if (convergent::has_form(object, convergent::form::object) || convergent::has_form(object, convergent::form::excerpt))
+    return rule == conflict_rule::crdt ? convergent::digest(object) : std::nullopt;
   auto x = view_siblings(object);
   return x ? std::optional{digest_siblings(*x)} : std::nullopt;
 }
@@ -152,6 +152,14 @@ std::vector<std::string_view> get_quorum::objects() const {
   for (const auto& x : nodes_)
     if (x.has_object)
       all.emplace_back(x.object);
+  return all;
+}
+
+std::vector<node_id> get_quorum::senders() const {
+  std::vector<node_id> all;
+  for (const auto& x : nodes_)
+    if (x.has_object)
+      all.push_back(x.id);
   return all;
 }
 

@@ -93,6 +93,8 @@ public:
   uint32_t answered() const;
   /// The objects that have arrived.
   std::vector<std::string_view> objects() const;
+  /// The nodes that have sent them, in the same order.
+  std::vector<node_id> senders() const;
 
 private:
   enum class asked : uint8_t { nothing, digest, object };

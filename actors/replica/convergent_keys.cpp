@@ -1,0 +1,125 @@
+#include "actors/replica/convergent_keys.hpp"
+
+#include "commands/collections/pages.hpp"
+#include "protocol/convergent/large/stored_key.hpp"
+#include "storage/keys.hpp"
+#include "storage/stored_rows.hpp"
+
+namespace crema {
+
+class convergent_keys::batch_rows final : public protocol::convergent::row_store {
+public:
+  batch_rows(group_commit& commit, held_vnode& at, const answer_fn& answer)
+      : commit_(commit), at_(at), answer_(answer), place_(storage::place_of_pages(at.node.id())) {}
+
+  std::string get(std::string_view name) override {
+    auto row = commit_.objects().latest(place_, name);
+    if (!row.what.ok())
+      throw storage::rows_failed{std::move(row.what.error)};
+    return std::move(row.object).value_or("");
+  }
+  void scan(std::string_view after, const visitor& visit) override {
+    flush();
+    storage::scan_rows(commit_.store(), at_.node.id(), after, visit);
+  }
+  void put(std::string_view name, std::string_view row, std::string_view patch) override {
+    at_.may_have_garbage |= name == ids_row;
+    commit_.batch().update(place_, name, {row, patch, patch.empty()});
+  }
+  void put_unused(std::string_view name, std::string_view row) override {
+    row.empty() ? commit_.batch().erase(place_, name) : commit_.batch().replace(place_, name, row);
+    if (commit_.batch().operations() >= unused_rows_max || commit_.batch().bytes() > group_commit::batch_bytes_max())
+      flush();
+  }
+  void flush() override {
+    if (auto written = commit_.write_first(answer_); !written)
+      throw storage::rows_failed{std::move(written.error().text)};
+  }
+
+  static constexpr size_t unused_rows_max = 2048;
+
+private:
+  group_commit& commit_;
+  held_vnode& at_;
+  const answer_fn& answer_;
+  vnode_id place_;
+};
+
+result<void> convergent_keys::with_rows(held_vnode& at, const answer_fn& answer,
+                                        const std::function<void(batch_rows&)>& use) {
+  try {
+    batch_rows rows{commit_, at, answer};
+    use(rows);
+    return {};
+  } catch (storage::rows_failed& x) {
+    return fail(errc::storage_failure, std::move(x.error));
+  } catch (const protocol::convergent::damaged_rows&) {
+    return fail(errc::storage_failure, "the rows of a large key do not decode");
+  } catch (commands::request_aborted& x) { // From a damaged page.
+    return fail(errc::storage_failure, std::move(x.error));
+  }
+}
+
+result<std::string> convergent_keys::record_of(const held_vnode& at, std::string_view key) {
+  auto stored = commit_.objects().latest(at.node.id(), key);
+  CREMA_CHECK(to_result(stored.what));
+  return std::move(stored.object).value_or("");
+}
+
+result<void> convergent_keys::open_record(held_vnode& at, std::string record, const answer_fn& answer,
+                                          const use_fn& use) {
+  return with_rows(at, answer, [&](batch_rows& rows) {
+    protocol::convergent::stored_key key{std::move(record), {&rows, env_->wall_ms(), uses_periods()}};
+    use(key);
+  });
+}
+
+result<void> convergent_keys::open(held_vnode& at, std::string_view key, const answer_fn& answer, const use_fn& use) {
+  CREMA_TRY(auto record, record_of(at, key));
+  return open_record(at, std::move(record), answer, use);
+}
+
+result<std::string> convergent_keys::stored_object(const held_vnode& at, std::string_view key) {
+  auto stored = commit_.store().get(at.node.id(), key);
+  if (stored.object && protocol::convergent::is_head(*stored.object))
+    stored = storage::whole_object(commit_.store(), at.node.id(), *stored.object);
+  CREMA_CHECK(to_result(stored.what));
+  return std::move(stored.object).value_or("");
+}
+
+result<void> convergent_keys::adopt(held_vnode& at, std::string_view key, std::string_view object,
+                                    const answer_fn& answer) {
+  noting_sink sink{commit_.batch(), at};
+  auto is_taken = true;
+  if (at.node.rule() == conflict_rule::crdt)
+    CREMA_CHECK(open(at, key, answer, [&](auto& x) { is_taken = at.node.adopt_convergent(key, object, x, sink); }));
+  else if (object.empty())
+    commit_.batch().erase(at.node.id(), key);
+  else
+    is_taken = at.node.adopt(key, object, sink);
+  if (!is_taken)
+    return fail(errc::storage_failure, "an object of the page does not decode");
+  return {};
+}
+
+bool convergent_keys::sweep(const answer_fn& answer) {
+  constexpr protocol::tunable<size_t> rows_max{batch_rows::unused_rows_max, 2, 20};
+  for (auto& entry : vnodes_.all()) {
+    auto& at = entry.second;
+    if (at.node.rule() != conflict_rule::crdt || !at.may_have_garbage || turns_.holds(at.id))
+      continue;
+    auto swept = with_rows(at, answer, [&](batch_rows& rows) {
+      at.may_have_garbage = protocol::convergent::sweep_garbage(rows, at.swept_until, rows_max());
+    });
+    if (!swept) {
+      at.may_have_garbage = false;
+      env_->log->error("bucket {} partition {}: the rows of removed keys stay: {}", at.id.bucket, at.id.partition,
+                       swept.error().text);
+    }
+    if (at.may_have_garbage)
+      return true;
+  }
+  return false;
+}
+
+} // namespace crema

@@ -1,0 +1,65 @@
+#include "protocol/convergent/large/journal.hpp"
+
+#include "protocol/convergent/pacing.hpp"
+
+namespace crema::protocol::convergent {
+
+namespace {
+
+/// Reads a clock, and returns those of its dots that are wanted.
+dot_clock read_wanted(byte_reader& in, const dot_clock& wanted) {
+  auto clock = dot_clock::decode(in);
+  if (!clock)
+    throw damaged_rows{};
+  clock->meet(wanted);
+  return std::move(*clock);
+}
+
+} // namespace
+
+void add_to_journal(large_head& head, row_changes& rows, const journal_entry& x, const dot_clock& clock) {
+  constexpr tunable<uint64_t> bytes_min{2048, 1, 300};
+  constexpr uint64_t share_of_key = 4;
+  std::string row;
+  byte_writer out{row};
+  auto highest = clock;
+  highest.join(clock.gaps());
+  highest.encode(out);
+  x.dots.encode(out);
+  out.u8(x.is_key_wide ? 1 : 0);
+  for (const auto& name : x.names)
+    out.bytes(name);
+  head.journal_bytes += row.size();
+  rows.put(row_name(head.rows_id, row_kind::journal, head.journal.end++), std::move(row));
+  while (!head.journal.empty() && head.journal_bytes > bytes_min() + head.bytes / share_of_key) {
+    auto oldest = row_name(head.rows_id, row_kind::journal, head.journal.first++);
+    head.journal_bytes -= rows.get(oldest).size();
+    rows.put(std::move(oldest), {});
+  }
+}
+
+std::optional<journal_entry> read_journal(const large_head& head, const row_changes& rows, const dot_clock& dots) {
+  if (head.journal.empty())
+    return std::nullopt;
+  auto row = rows.get(row_name(head.rows_id, row_kind::journal, head.journal.first));
+  if (byte_reader in{row}; !read_wanted(in, dots).empty())
+    return std::nullopt;
+  journal_entry all;
+  for (auto number = head.journal.end - 1;; --number) {
+    row = rows.get(row_name(head.rows_id, row_kind::journal, number));
+    byte_reader in{row};
+    auto is_oldest = read_wanted(in, dots).empty();
+    if (auto found = read_wanted(in, dots); !found.empty()) {
+      all.dots.join(found);
+      all.is_key_wide |= in.u8() != 0;
+      for (; in.ok() && in.left() > 0; pacing::charge(300))
+        all.names.emplace(in.bytes());
+    }
+    if (!in.ok())
+      throw damaged_rows{};
+    if (is_oldest)
+      return all;
+  }
+}
+
+} // namespace crema::protocol::convergent

@@ -1,0 +1,28 @@
+// The slots that the recent writes of a large key have touched, so that a peer which lacks a few writes gets only those
+// slots. Its size is a fixed share of the key's. A peer beyond its reach has therefore missed a large part of the key.
+//
+//   entry  clock: the highest dots of the vnode before it | clock: its dots | u8 is_key_wide | bytes slot name ...
+#pragma once
+
+#include "protocol/convergent/large/large_head.hpp"
+#include "protocol/convergent/large/rows.hpp"
+
+#include <set>
+
+namespace crema::protocol::convergent {
+
+/// Encoded slot names.
+using slot_names = std::set<std::string>;
+
+struct journal_entry {
+  dot_clock dots{};
+  slot_names names{};
+  bool is_key_wide = false; ///< The writes may have removed cells of other slots, which this replica never had.
+};
+
+/// @param clock the vnode's, before these writes.
+void add_to_journal(large_head& head, row_changes& rows, const journal_entry& x, const dot_clock& clock);
+/// The union of the entries that have any of these dots. Nothing: some of them may be older than the journal.
+std::optional<journal_entry> read_journal(const large_head& head, const row_changes& rows, const dot_clock& dots);
+
+} // namespace crema::protocol::convergent
