@@ -2,6 +2,7 @@
 
 #include "apps/simulation/checkers/checkers.hpp"
 #include "apps/simulation/checkers/crdt_oracle.hpp"
+#include "apps/simulation/checkers/crdt_promises.hpp"
 #include "apps/simulation/checkers/page_watch.hpp"
 #include "apps/simulation/checkers/slow_service.hpp"
 #include "apps/simulation/checkers/stored_vnodes.hpp"
@@ -293,6 +294,7 @@ private:
     check_writes(e, m, out);
     check_sets(e, m, out);
     check_crdt_replies(e, m, listings_.pages(), out);
+    check_crdt_promises(e, m, out);
     check_listings(e, m, listings_.pages(), out);
     checks_.stores(e, m, out);
     check_lww_order(e, m, out);

@@ -38,15 +38,40 @@ crdt_values added_by(const key_model& k, const write_record& w) {
 crdt_values assigned_by(const write_record& w) {
   crdt_values assigned;
   for (const auto& [name, x] : w.delta->cells)
-    if (name.first != expiry_slot())
+    if (!is_expiry(name.first))
       assigned[name.first] = x.value;
   return assigned;
 }
 
+/// The latest time that any node may have gone by.
+uint64_t latest_time_ms(const evidence& e, const key_model& k, sim_time at) {
+  const auto& first = e.operations[k.requests.front()];
+  auto passed = std::chrono::ceil<std::chrono::milliseconds>(at - first.invoked).count();
+  return e.faults.jumps.empty() ? first.wall_invoked + static_cast<uint64_t>(passed) : UINT64_MAX;
+}
+
+/// True if a deadline has passed that the item may have had.
+bool may_have_ended(const evidence& e, const key_model& k, const crdt_state::cell& x, sim_time at) {
+  return std::any_of(k.writes.begin(), k.writes.end(), [&](const write_record& w) {
+    auto expiry = w.delta->expiry();
+    auto deadline = static_cast<uint64_t>(expiry.value);
+    return w.at <= at && deadline != 0 && deadline <= latest_time_ms(e, k, at) &&
+           (x.born_ms <= deadline || x.copy.second == expiry.value || !e.faults.jumps.empty());
+  });
+}
+
+bool repeats_reset(const key_model& k, const write_record& w, const crdt_state::item& name, const crdt_state::run& x) {
+  return std::any_of(k.writes.begin(), k.writes.end(), [&](const write_record& other) {
+    auto found = other.delta->runs.find(name);
+    return other.at <= w.at && other.id != w.id && found != other.delta->runs.end() && found->second.reset == x.reset;
+  });
+}
+
 class delta_check {
 public:
-  delta_check(const key_model& k, const write_record& w, const crdt_reading& read, const crdt_effect& wanted)
-      : k_(k), w_(w), read_(read), wanted_(wanted) {}
+  delta_check(const evidence& e, const key_model& k, const write_record& w, const crdt_reading& read,
+              const crdt_effect& wanted)
+      : e_(e), k_(k), w_(w), read_(read), wanted_(wanted) {}
 
   std::string fault_of_values() const {
     if (auto assigned = assigned_by(w_); assigned != wanted_.assigned)
@@ -56,11 +81,12 @@ public:
     return {};
   }
 
-  std::string fault_of_expiry(bool clocks_are_right) const {
+  std::string fault_of_expiry() const {
     auto expiry = w_.delta->expiry();
     auto ttl_ms = wanted_.ttl_ms.value_or(0);
     auto begins = static_cast<uint64_t>(expiry.value - ttl_ms);
-    auto is_in_time = !clocks_are_right || (begins >= read_.op.wall_invoked && begins <= read_.op.wall_completed);
+    auto is_in_time =
+        !e_.faults.jumps.empty() || (begins >= read_.op.wall_invoked && begins <= read_.op.wall_completed);
     auto is_right = ttl_ms == 0 ? expiry.value == 0 : expiry.value != 0 && is_in_time;
     if (wanted_.ttl_ms.has_value() != (expiry.time != 0))
       return wanted_.ttl_ms ? "it writes no expiry" : "it writes an expiry";
@@ -73,29 +99,38 @@ public:
       for (const auto& [name, x] : other.delta->cells) {
         auto is_removed = w_.delta->removes(name), is_seen = read_.context.contains(other.id);
         auto is_present = read_.state.cells.count(name) > 0;
-        auto must_go = is_present ? has_to_go(name, x) : is_seen && wanted_.replaces(name.first);
-        if (is_removed && !is_seen)
-          return "it removes the concurrent " + item_name(name);
-        if (is_removed ? is_present && !must_go && !wanted_.after.members.empty() : must_go)
-          return (is_removed ? "it removes " : "it does not remove ") + item_name(name);
+        auto must_go = is_present ? has_to_go(name) : is_seen && wanted_.replaces(name.first);
+        if (is_expiry(name.first))
+          continue;
+        if (must_go && !is_removed)
+          return "it does not remove " + item_name(name);
+        if (is_removed && !must_go && (!is_seen || is_present) && !may_have_ended(e_, k_, x, w_.at) &&
+            !(is_seen && wanted_.after.members.empty()))
+          return (is_seen ? "it removes " : "it removes the concurrent ") + item_name(name);
       }
     return {};
   }
 
   std::string fault_of_resets() const {
     for (const auto& [name, x] : read_.state.runs)
-      if (x.is_live() && has_to_go(name, x.newest) && run_in(*w_.delta, name).reset < x.last)
+      if (x.is_live() && has_to_go(name) && run_in(*w_.delta, name).reset < x.last)
         return "it does not reset " + item_name(name);
     for (const auto& [name, x] : w_.delta->runs) {
       auto seen = run_in(read_.state, name);
       if (increments(w_, name, x)) {
         if (x.reset != 0 && x.reset == run_before(k_, w_, name).last)
           return "it continues the wholly reset " + item_name(name) + ", which other owners may have collected";
-      } else if (x.reset > seen.reset &&
-                 (x.reset != seen.last || x.reset_total != seen.newest.value || !has_to_go(name, seen.newest))) {
+        continue;
+      }
+      if (x.is_final && name.second.replica == w_.id.replica && x.last != run_before(k_, w_, name).last)
+        return "it marks an earlier total as final in " + item_name(name);
+      auto is_asked_for = x.reset == seen.last && has_to_go(name);
+      if (x.reset_total != x.newest.value ||
+          !(is_asked_for || x.reset <= seen.reset || repeats_reset(k_, w_, name, x) ||
+            may_have_ended(e_, k_, x.newest, w_.at)) ||
+          (x.last == seen.last && x.newest.value != seen.newest.value))
         return fmt::format("it resets {} to the total {}, and has read {}", item_name(name), x.reset_total,
                            seen.newest.value);
-      }
     }
     return {};
   }
@@ -105,10 +140,11 @@ private:
     auto found = state.runs.find(name);
     return found != state.runs.end() ? found->second : crdt_state::run{};
   }
-  bool has_to_go(const crdt_state::item& name, const crdt_state::cell& x) const {
-    return wanted_.replaces(name.first) || (w_.id.counter != 0 && read_.view.hides(name.first, x));
+  bool has_to_go(const crdt_state::item& name) const {
+    return wanted_.replaces(name.first) || (w_.id.counter != 0 && read_.view.has_other_type(name));
   }
 
+  const evidence& e_;
   const key_model& k_;
   const write_record& w_;
   const crdt_reading& read_;
@@ -126,24 +162,25 @@ bool may_have_written(const key_model& k, const operation& op, const write_recor
   return false;
 }
 
-/// The latest time that any node may have gone by.
-uint64_t latest_time_ms(const evidence& e, const key_model& k, sim_time at) {
-  const auto& first = e.operations[k.requests.front()];
-  auto passed = std::chrono::ceil<std::chrono::milliseconds>(at - first.invoked).count();
-  return e.faults.jumps.empty() ? first.wall_invoked + static_cast<uint64_t>(passed) : UINT64_MAX;
-}
-
-/// True if the delta changes nothing for a reader who has just the writes that it names.
+/// True if the delta removes only what may have expired, or was hidden by another type.
 bool is_purge(const evidence& e, const key_model& k, const write_record& w) {
+  if (!w.delta->cells.empty() || !added_by(k, w).empty())
+    return false;
   auto context = w.delta->seen;
   for (const auto& [slot, seen] : w.delta->seen_in)
     context.join(seen);
   auto before = state_of_dots(e, k, context, w.at);
-  auto deadline = static_cast<uint64_t>(before.expiry().value);
-  crdt_view view{before, deadline != 0 && deadline <= latest_time_ms(e, k, w.at)};
-  context.add(w.id);
-  return w.delta->cells.empty() && added_by(k, w).empty() &&
-         crdt_view{state_of_dots(e, k, context, w.at), false}.content().members == view.content().members;
+  crdt_view view{before};
+  auto may_go = [&](const crdt_state::item& name, const crdt_state::cell& x) {
+    return is_expiry(name.first) || view.has_other_type(name) || may_have_ended(e, k, x, w.at);
+  };
+  for (const auto& [name, x] : before.cells)
+    if (w.delta->removes(name) && !may_go(name, x))
+      return false;
+  for (const auto& [name, x] : w.delta->runs)
+    if (!repeats_reset(k, w, name, x) && !may_go(name, x.newest))
+      return false;
+  return true;
 }
 
 } // namespace
@@ -152,9 +189,9 @@ std::string fault_of_delta(const evidence& e, const key_model& k, const crdt_rea
   write_record none;
   none.delta = std::make_shared<crdt_state>();
   auto own = std::find_if(k.writes.begin(), k.writes.end(), [&](const auto& w) { return w.id == read.op.written; });
-  delta_check check{k, own != k.writes.end() ? *own : none, read, wanted};
-  for (const auto& fault : {check.fault_of_values(), check.fault_of_expiry(e.faults.jumps.empty()),
-                            check.fault_of_removals(), check.fault_of_resets()})
+  delta_check check{e, k, own != k.writes.end() ? *own : none, read, wanted};
+  for (const auto& fault :
+       {check.fault_of_values(), check.fault_of_expiry(), check.fault_of_removals(), check.fault_of_resets()})
     if (!fault.empty())
       return fault;
   return {};

@@ -1,5 +1,6 @@
 #include "apps/simulation/checkers/collection_model.hpp"
 #include "apps/simulation/checkers/crdt_oracle.hpp"
+#include "apps/simulation/checkers/crdt_promises.hpp"
 #include "commands/collections/plain_collection.hpp"
 #include "protocol/convergent/read.hpp"
 #include "protocol/modes/strong/request.hpp"
@@ -19,7 +20,7 @@ std::string selected_text(const client_request& read, const std::string& type, c
   auto wanted = convergent::selection::decode(encoded).value_or(convergent::selection{});
   crdt_values selected;
   for (const auto& [slot, value] : x.members)
-    if (encoded.empty() ||
+    if (encoded.empty() || !wanted.query.empty() ||
         (type == "string" ? wanted.with_string
                           : std::binary_search(wanted.members.begin(), wanted.members.end(), slot.second)))
       selected[slot] = value;
@@ -41,7 +42,7 @@ std::string text_of_read(const operation& op) {
   return selected_text(op.request, type, content, all.size());
 }
 
-std::string text_of_write(const operation& op) {
+std::string text_of_reply(const operation& op) {
   if (op.request.what == client_request::kind::remove)
     return op.existed ? "1" : "0";
   return op.values.empty()
@@ -70,22 +71,24 @@ public:
     return std::nullopt;
   }
 
-  /// A request that overlaps the deadline may have run on either side of it.
   std::optional<violation> check_content() const {
     auto state = state_of_dots(e_, k_, context_, op_.completed);
-    if (op_.has_wider_context && !state.runs.empty())
+    auto sets_expiry = [](const write_record& w) { return w.delta->expiry().time != 0; };
+    if (op_.has_wider_context && (!state.runs.empty() || std::any_of(k_.writes.begin(), k_.writes.end(), sets_expiry)))
       return std::nullopt;
-    write_record expiry;
-    expiry.expires_at = static_cast<uint64_t>(state.expiry().value);
-    expiry.at = op_.invoked;
-    expiry_clock clock{e_, op_};
-    auto has_expired = expiry.expires_at != 0 && expiry.expires_at <= op_.wall_completed;
-    auto fault = check_view(state, {state, has_expired});
-    auto is_open = clock.may_be_gone(expiry) && !clock.gone_for_sure(expiry);
-    return fault && is_open && !check_view(state, {state, !has_expired}) ? std::nullopt : fault;
+    std::optional<violation> closest;
+    auto fits = [&](const crdt_view& view) {
+      auto fault = check_view(state, view);
+      if (fault && (!closest || fault->checker == wrong_delta))
+        closest = fault;
+      return !fault;
+    };
+    return has_fitting_view(state, e_, op_, fits) ? std::nullopt : closest;
   }
 
 private:
+  static constexpr const char* wrong_delta = "deltas follow the oracle";
+
   /// An owner that answers a read with an equal digest adds nothing to the context. It may have further writes, but
   /// only those that leave the state as it is.
   bool may_be_in_digest(const write_record& w) const {
@@ -121,14 +124,16 @@ private:
 
   std::optional<violation> check_view(const crdt_state& state, const crdt_view& view) const {
     const auto& content = view.content();
-    auto effect = op_.is_read() ? std::nullopt : std::optional{crdt_effect{op_.request, content}};
-    auto told = effect ? text_of_write(op_) : text_of_read(op_);
+    auto is_value = op_.is_read() && (op_.values.empty() || !op_.values.front().is_reply);
+    auto effect = is_value ? std::nullopt : std::optional{crdt_effect{op_.request, content}};
+    auto told = effect ? text_of_reply(op_) : text_of_read(op_);
     auto wanted = effect ? effect->reply : selected_text(op_.request, content.type(), content, content.members.size());
     if (told != wanted)
       return found("replies follow the oracle",
                    fmt::format("it got {} and not {}, from ({})", told, wanted, state.text()));
-    if (auto fault = effect ? fault_of_delta(e_, k_, {op_, context_, state, view}, *effect) : ""; !fault.empty())
-      return found("deltas follow the oracle", fmt::format("{}, after reading ({})", fault, state.text()));
+    if (auto fault = effect && !op_.is_read() ? fault_of_delta(e_, k_, {op_, context_, state, view}, *effect) : "";
+        !fault.empty())
+      return found(wrong_delta, fmt::format("{}, after reading ({})", fault, state.text()));
     return std::nullopt;
   }
 
@@ -159,15 +164,17 @@ void check_crdt_replies(const evidence& e, const model& m, const std::vector<lis
   for (const auto& [where, k] : m.keys()) {
     if (!e.bucket(k.bucket).is_convergent())
       continue;
+    auto has_numbers = !is_key_of(k.key, crdt_story::sketch);
     for (auto i : k.requests) {
       if (e.operations[i].result != outcome::ok)
         continue;
       crdt_reply_check check{e, k, e.operations[i]};
-      for (const auto& fault : {check.check_context(), check.check_content()})
+      for (const auto& fault : {check.check_context(), has_numbers ? check.check_content() : std::nullopt})
         if (fault)
           out.push_back(*fault);
     }
-    check_unacknowledged_deltas(e, k, out);
+    if (has_numbers)
+      check_unacknowledged_deltas(e, k, out);
     if (!k.requests.empty())
       check_last_listing(e, k, pages, out);
   }

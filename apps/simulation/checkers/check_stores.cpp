@@ -127,7 +127,7 @@ void check_store(const evidence& e, const model& m, size_t node, const storage::
     std::set<std::string> expected;
     for (const auto* k : m.keys_of(vnode)) {
       key_check check{e, *k, clock, node, out};
-      auto stored = store.get(place, k->key).object;
+      auto stored = stored_object(store, place, k->key);
       if (e.bucket(vnode.bucket).conflict == conflict_rule::lww)
         check.check_register(stored);
       else if (e.bucket(vnode.bucket).is_convergent())
@@ -160,7 +160,7 @@ std::map<vnode_id, stored_vnode> by_id(std::vector<stored_vnode> vnodes) {
 
 /// The values that a read sees at `now_ms`; tombstones do not count.
 std::string state_of(const storage::store& store, vnode_id vnode, const key_model& k, uint64_t now_ms) {
-  auto stored = protocol::without_past(store.get(vnode, k.key).object.value_or(""));
+  auto stored = protocol::without_past(stored_object(store, vnode, k.key).value_or(""));
   if (auto x = crdt_state::decode(stored))
     return x->text();
   if (auto x = protocol::decode_lww(stored))
@@ -299,9 +299,9 @@ void check_remains(const evidence& e, size_t node, const storage::store& store, 
            fmt::format("{} entries in the log, although every owner has them: the last is {}", logged, show(last)));
     store
         .scan(place, {},
-              [&, id = vnode, &known = clock](std::string_view key, std::string_view object) {
-                if (has_tombstone(object, known, now_ms))
-                  left(id, fmt::format("the remains of key {}: {}", key, shown(std::string{object})));
+              [&, id = vnode, &known = clock, at = place](std::string_view key, std::string_view /*record*/) {
+                if (auto object = stored_object(store, at, key).value_or(""); has_tombstone(object, known, now_ms))
+                  left(id, fmt::format("the remains of key {}: {}", key, shown(object)));
                 return true;
               })
         .ok();
@@ -309,13 +309,19 @@ void check_remains(const evidence& e, size_t node, const storage::store& store, 
     store
         .scan_due_entries(place, due,
                           [&, id = vnode, &known = clock, at = place](timestamp, std::string_view key) {
-                            auto object = store.get(at, key).object;
+                            auto object = stored_object(store, at, key);
                             if (!object || has_tombstone(*object, known, now_ms))
                               left(id, fmt::format("a note that key {} is to be removed", key));
                             return true;
                           })
         .ok();
   }
+  for (const auto& b : e.cluster.buckets)
+    for (uint32_t p = 0; p < e.cluster.partitions && b.is_convergent(); ++p) {
+      vnode_id vnode{b.id, static_cast<partition_id>(p)};
+      if (auto rows = unused_rows(store, vnode) + unused_rows(store, other_place(vnode)); rows > 0)
+        left(vnode, fmt::format("{} rows that no large key uses", rows));
+    }
 }
 
 void check_dropped(const evidence& e, size_t node, const storage::store& store,

@@ -1,20 +1,26 @@
 #include "apps/simulation/checkers/crdt_effect.hpp"
 
+#include "apps/simulation/checkers/collection_model.hpp"
+#include "protocol/convergent/read.hpp"
 #include "protocol/modes/strong/request.hpp"
 
 namespace crema::simulation {
 
-std::vector<std::vector<std::string>> crdt_commands_of(const client_request& write) {
+std::vector<std::vector<std::string>> crdt_commands_of(const client_request& request) {
   using words = std::vector<std::string>;
-  if (write.what == client_request::kind::remove)
-    return {words{"del", write.key}};
-  if (write.what == client_request::kind::put)
-    return {words{"set", write.key, write.value, "px", std::to_string(write.ttl_ms)}};
-  return protocol::strong::decode_request(write.value).value_or(protocol::strong::request{}).commands;
+  if (request.what == client_request::kind::remove)
+    return {words{"del", request.key}};
+  if (request.what == client_request::kind::put)
+    return {words{"set", request.key, request.value, "px", std::to_string(request.ttl_ms)}};
+  using protocol::convergent::selection;
+  std::string_view encoded = request.value;
+  if (request.what == client_request::kind::get)
+    encoded = selection::decode(encoded).value_or(selection{}).query;
+  return protocol::strong::decode_request(encoded).value_or(protocol::strong::request{}).commands;
 }
 
-crdt_effect::crdt_effect(const client_request& write, crdt_content before) : after(std::move(before)) {
-  for (const auto& args : crdt_commands_of(write))
+crdt_effect::crdt_effect(const client_request& request, crdt_content before) : after(std::move(before)) {
+  for (const auto& args : crdt_commands_of(request))
     reply += (reply.empty() ? "" : " ") + run(args);
 }
 
@@ -33,10 +39,11 @@ std::string crdt_effect::run(const std::vector<std::string>& args) {
   if (name == "pexpire" || name == "persist") {
     if (!existed)
       return "0";
-    replaced_.insert(expiry_slot());
     ttl_ms = name == "pexpire" ? std::stoll(args[2]) : 0;
     return name == "pexpire" || after.deadline != 0 ? "1" : "0";
   }
+  if (name == "pexpiretime")
+    return !existed ? "-2" : after.deadline == 0 ? "-1" : std::to_string(after.deadline);
   std::string type = name[0] == 'h' ? "hash" : name[0] == 's' ? "set" : name[0] == 'z' ? "zset" : "string";
   return existed && after.type() != type ? "WRONGTYPE" : run_on_members(type, args);
 }
@@ -50,6 +57,10 @@ std::string crdt_effect::run_on_members(const std::string& type, const std::vect
     added[slot] += amount;
     return std::to_string(after.members[slot] += amount);
   }
+  if (name == "get")
+    return size == 0 ? "nil" : std::to_string(after.members.begin()->second);
+  if (name == "zrank" || name == "zrange" || name == "zremrangebyrank" || name == "smembers")
+    return run_on_ranks(args);
   if (name == "scard")
     return std::to_string(size);
   if (name == "zremrangebyscore") { // From -inf.
@@ -65,6 +76,25 @@ std::string crdt_effect::run_on_members(const std::string& type, const std::vect
       replace({type, args[i]}, name == "sadd" ? std::optional<int64_t>{0} : std::nullopt);
   }
   return std::to_string(std::max(size, after.members.size()) - std::min(size, after.members.size()));
+}
+
+/// Ranges begin at rank 0.
+std::string crdt_effect::run_on_ranks(const std::vector<std::string>& args) {
+  std::set<std::pair<int64_t, std::string>> ranked;
+  for (const auto& [slot, score] : after.members)
+    ranked.emplace(score, slot.second);
+  auto range = commands::reply::array({});
+  for (const auto& [score, member] : ranked) {
+    if (args[0] == "zrank" && member == args[2])
+      return std::to_string(range.items.size());
+    if (args.size() < 4 || range.items.size() <= std::stoull(args[3]))
+      range.items.push_back(commands::reply::bulk(member));
+  }
+  if (args[0] != "zremrangebyrank")
+    return args[0] == "zrank" ? "nil" : flat_text(range);
+  for (const auto& x : range.items)
+    replace({"zset", x.text}, std::nullopt);
+  return std::to_string(range.items.size());
 }
 
 void crdt_effect::replace(const crdt_slot& slot, std::optional<int64_t> value) {

@@ -1,4 +1,4 @@
-// A reference model of the simulated writes to crdt buckets: the replies of Redis, and what each write must change.
+// A reference model of the simulated commands on crdt buckets: the replies of Redis, and what each write must change.
 #pragma once
 
 #include "apps/simulation/checkers/crdt_state.hpp"
@@ -8,12 +8,12 @@
 
 namespace crema::simulation {
 
-/// A put or a remove counts as SET or DEL.
-std::vector<std::vector<std::string>> crdt_commands_of(const client_request& write);
+/// A put or a remove counts as SET or DEL. A read has the commands of its query, if any.
+std::vector<std::vector<std::string>> crdt_commands_of(const client_request& request);
 
 class crdt_effect {
 public:
-  crdt_effect(const client_request& write, crdt_content before);
+  crdt_effect(const client_request& request, crdt_content before);
   bool replaces(const crdt_slot& slot) const { return replaces_key_ || replaced_.count(slot) > 0; }
 
   std::string reply; ///< In the form of flat_text().
@@ -24,6 +24,7 @@ public:
 private:
   std::string run(const std::vector<std::string>& args);
   std::string run_on_members(const std::string& type, const std::vector<std::string>& args);
+  std::string run_on_ranks(const std::vector<std::string>& args);
   void replace(const crdt_slot& slot, std::optional<int64_t> value);
 
   bool replaces_key_ = false;

@@ -46,14 +46,21 @@ std::string fault_of_object(const evidence& e, const key_model& k, const protoco
 bool has_crdt_remains(std::string_view object, const protocol::dot_clock& clock, uint64_t now_ms) {
   constexpr uint64_t soon_ms = 3'600'000; // Clients choose a few seconds or a year.
   auto x = crdt_state::decode(object).value_or(crdt_state{});
-  if (auto deadline = static_cast<uint64_t>(x.expiry().value); deadline != 0 && deadline < now_ms + soon_ms)
+  auto is_soon = [now_ms](int64_t deadline) {
+    return deadline != 0 && static_cast<uint64_t>(deadline) < now_ms + soon_ms;
+  };
+  auto deadlines = written_deadlines(x);
+  if (!deadlines.empty() && std::all_of(deadlines.begin(), deadlines.end(), is_soon))
     return true;
+  for (const auto& [name, item] : items_of(x))
+    if (deadlines.empty() && is_soon(item.copy.second))
+      return true;
   if (std::any_of(x.runs.begin(), x.runs.end(), [](const auto& run) { return !run.second.is_live(); }) ||
       std::any_of(x.seen_in.begin(), x.seen_in.end(), [&](const auto& slot) { return clock.covers(slot.second); }))
     return true;
   // The expiry of an empty key is purged only when that write has arrived or been given up.
   auto names_lost_write = !x.seen_in.empty() || !clock.covers(x.seen);
-  return crdt_view{x, false}.content().members.empty() && !names_lost_write;
+  return items_of(x).empty() && !names_lost_write;
 }
 
 } // namespace crema::simulation

@@ -4,9 +4,12 @@
 //   a replica holds the state of its clock              crdt_oracle.cpp
 //   a reply shows the state of the clocks that it read  check_crdt_replies.cpp
 //   a delta does to that state what its command says    check_crdt_deltas.cpp
+//
+// It does not know the rules of expiry: whatever may have expired may be hidden or removed. See crdt_promises.hpp.
 #pragma once
 
 #include "apps/simulation/checkers/crdt_effect.hpp"
+#include "apps/simulation/checkers/crdt_view.hpp"
 #include "apps/simulation/checkers/model.hpp"
 #include "apps/simulation/workloads/listings.hpp"
 

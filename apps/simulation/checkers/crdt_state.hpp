@@ -1,4 +1,4 @@
-// The oracle's form of a convergent object or delta, and what a reader must make of it. It shares only the decoding
+// The oracle's form of a convergent object or delta. It shares only the decoding
 // with the product. Simulated clients write only whole numbers.
 #pragma once
 
@@ -9,10 +9,10 @@
 
 namespace crema::simulation {
 
-/// A type as TYPE reports it, or "expiry", and a member.
+/// A type as TYPE reports it, and a member. An expiry has "expiry", and the beginning of its period if any.
 using crdt_slot = std::pair<std::string, std::string>;
 using crdt_values = std::map<crdt_slot, int64_t>;
-inline crdt_slot expiry_slot() { return {"expiry", ""}; }
+inline bool is_expiry(const crdt_slot& slot) { return slot.first == "expiry"; }
 
 /// The number in a stored value of this type. A member of a set has 0.
 int64_t crdt_number(std::string_view type, std::string_view value);
@@ -25,11 +25,13 @@ struct crdt_state {
     timestamp time = 0;
     uint64_t born_ms = 0;
     int64_t value = 0;
+    std::pair<timestamp, int64_t> copy{}; ///< The stamp and deadline of the expiry that its writer saw.
   };
   struct run {
     uint64_t last = 0, reset = 0; ///< The counters of two increments.
     cell newest{};                ///< Its value is the total after `last`.
     int64_t reset_total = 0;
+    bool is_final = false;
 
     bool is_live() const { return last != reset; }
   };
@@ -54,23 +56,5 @@ struct crdt_content {
 
   std::string type() const { return members.empty() ? "" : members.begin()->first.first; }
 };
-
-class crdt_view {
-public:
-  crdt_view(const crdt_state& state, bool has_expired);
-  const crdt_content& content() const { return content_; }
-  /// True for expired content, other types, and the expiry of an expired or empty key.
-  bool hides(const crdt_slot& slot, const crdt_state::cell& x) const;
-
-private:
-  uint64_t hidden_before_ms_ = 0;
-  std::string type_;
-  crdt_content content_;
-};
-
-/// When this expiry has passed, it hides what was born before the result.
-inline uint64_t hidden_before(const crdt_state::cell& expiry) {
-  return std::max(static_cast<uint64_t>(expiry.value), expiry.born_ms + 1);
-}
 
 } // namespace crema::simulation

@@ -20,5 +20,9 @@ struct stored_vnode {
 std::map<vnode_id, protocol::vnode_record> records_of(const storage::store& store);
 /// Without parts of copies, which nobody reads.
 std::vector<stored_vnode> vnodes_of(const storage::store& store);
+/// A large convergent key is put together from its rows.
+std::optional<std::string> stored_object(const storage::store& store, vnode_id place, std::string_view key);
+/// The number of rows in this place that belong to no large convergent key.
+size_t unused_rows(const storage::store& store, vnode_id place);
 
 } // namespace crema::simulation

@@ -1,7 +1,9 @@
 #include "apps/simulation/faults/damage.hpp"
 
 #include "apps/simulation/checkers/stored_vnodes.hpp"
-#include "protocol/convergent/slot.hpp"
+#include "protocol/convergent/large/large_head.hpp"
+#include "protocol/convergent/large/rows.hpp"
+#include "storage/keys.hpp"
 
 #include <fmt/format.h>
 
@@ -51,13 +53,26 @@ vnode_id place_of(const storage::store& store, vnode_id vnode) {
   return records[vnode].place_of(vnode);
 }
 
+/// Erases the row of one member. @returns false if the key is not large on this node.
+bool lose_row(world& w, size_t node, vnode_id place, const std::string& key, std::string_view object) {
+  namespace convergent = protocol::convergent;
+  auto head = convergent::large_head::of(w.store(node)->get(place, key).object.value_or(""));
+  for (convergent::slot_reader in{object}; head && in.more(); in.next())
+    if (const auto& slot = in.slot(); slot.name.is_member() && !slot.live.empty()) {
+      w.damage(node, storage::place_of_pages(place),
+               convergent::row_name(head->rows_id, convergent::row_kind::slot, slot.name.encode()), {});
+      return true;
+    }
+  return false;
+}
+
 bool damage(world& w, const key_model& k, random_stream& random) {
   auto owners = k.owners;
   if (owners.size() < 2 || k.writes.empty())
     return false;
   std::rotate(owners.begin(), owners.begin() + static_cast<std::ptrdiff_t>(random.below(owners.size())), owners.end());
   auto vnode = k.writes.front().vnode;
-  auto object = w.store(owners.front())->get(place_of(*w.store(owners.front()), vnode), k.key).object.value_or("");
+  auto object = stored_object(*w.store(owners.front()), place_of(*w.store(owners.front()), vnode), k.key).value_or("");
   auto other = rotten(object);
   if (!other)
     return false;
@@ -66,8 +81,10 @@ bool damage(world& w, const key_model& k, random_stream& random) {
   auto several = random.between(1, lost ? owners.size() - 1 : minority);
   if (!lost && random.one_in(2))
     other = "rubbish";
+  auto in_rows = protocol::convergent::is_object(object) && random.one_in(2);
   for (size_t i = 0; i < several; ++i)
-    w.damage(owners[i], place_of(*w.store(owners[i]), vnode), k.key, lost ? std::string{} : *other);
+    if (auto place = place_of(*w.store(owners[i]), vnode); !in_rows || !lose_row(w, owners[i], place, k.key, object))
+      w.damage(owners[i], place, k.key, lost ? std::string{} : *other);
   return true;
 }
 

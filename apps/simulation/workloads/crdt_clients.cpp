@@ -2,7 +2,6 @@
 
 #include "base/text.hpp"
 #include "protocol/convergent/read.hpp"
-#include "protocol/modes/strong/request.hpp"
 
 #include <fmt/format.h>
 
@@ -22,6 +21,7 @@ constexpr std::string_view crdt_mixes[] = {
     "hset M N,hset M N M N,hdel M,hincrby M N,hincrby M N,del,pexpire T,hset a N;hincrby b N;hdel c",
     "hincrby M N,hincrby M N,hdel M M",
     "zadd N M,zincrby N M,zincrby N M,zrem M,zremrangebyscore -inf 0,pexpire T",
+    "zadd N M N M N M,zadd N M N M,zincrby N M;zrank M,zremrangebyrank 0 0,zrem M;zrange 0 1",
     "set,incrby N,sadd M,srem M M,hset M N,hincrby M N,hdel M M,zadd N M,del,del,del;hset M N,pexpire T",
 };
 
@@ -30,7 +30,7 @@ bool is_crdt(const protocol::bucket& b) { return b.is_convergent(); }
 } // namespace
 
 crdt_clients::crdt_clients(world& w, history& h, random_stream random, const workload::options& opts)
-    : w_(w), h_(h), random_(random), operations_max_(opts.operations_max) {
+    : w_(w), h_(h), random_(random), operations_max_(opts.operations_max), stories_(w, h, random_, opts) {
   for (size_t i = 0; i < opts.clients; ++i)
     clients_.emplace_back(w, h, opts.clients + i, random_, opts.acknowledged);
   for (auto count = random_.between(1, 3); count > 0; --count)
@@ -60,6 +60,8 @@ void crdt_clients::burst() {
   target at{buckets[random_.below(buckets.size())], fmt::format("mix{}-{}", mix, w_.now() / std::chrono::minutes{1}),
             mix};
   used_.emplace(at.bucket, at.key);
+  if (auto key = random_.one_in(4) ? stories_.begin(at.bucket) : std::nullopt)
+    used_.emplace(at.bucket, *key);
   for (auto count = random_.between(1, 4); count > 0; --count) {
     auto& client = clients_[random_.below(clients_.size())];
     if (random_.one_in(4))
@@ -74,7 +76,7 @@ void crdt_clients::send(client_connection& client, const target& at, uint64_t co
       return;
     std::vector<client_connection::asking> together(random_.one_in(8) ? 3 : 1);
     for (auto& [request, next] : together) {
-      request = random_.one_in(3) ? random_read() : random_write(at);
+      request = random_.one_in(3) ? random_read(at) : random_write(at);
       request.bucket = at.bucket;
       request.key = at.key;
       if (random_.one_in(3)) // Such requests succeed on both sides of a partition.
@@ -88,9 +90,14 @@ void crdt_clients::send(client_connection& client, const target& at, uint64_t co
   });
 }
 
-client_request crdt_clients::random_read() {
+client_request crdt_clients::random_read(const target& at) {
   client_request r;
-  if (auto member = argument_for("M"); random_.one_in(3))
+  auto member = argument_for("M");
+  auto has = [&at](std::string_view command) { return crdt_mixes[at.mix].find(command) != std::string_view::npos; };
+  auto query = !has("zadd") ? "smembers" : random_.one_in(2) ? "zrange 0 1" : "zrank " + member;
+  if ((has("zadd") || has("sadd")) && random_.one_in(2))
+    r.value = protocol::convergent::selection{{}, false, false, false, crdt_program(at.key, query)}.encode();
+  else if (random_.one_in(3))
     r.value = protocol::convergent::selection{{member}, random_.one_in(2), false, false}.encode();
   else
     r.sizes_only = random_.one_in(3);
@@ -113,15 +120,10 @@ client_request crdt_clients::random_write(const target& at) {
   }
   if (r.read_first)
     return r;
-  protocol::strong::request all;
-  for (auto command : split(pattern, ';')) {
-    auto& args = all.commands.emplace_back();
-    for (auto word : split(command, ' '))
-      args.push_back(argument_for(word));
-    args.insert(args.begin() + 1, at.key);
-  }
-  all.transaction = all.commands.size() > 1;
-  r.value = protocol::strong::encode(all);
+  auto filled = [this](std::string_view command) {
+    return joined(split(command, ' '), " ", [this](std::string_view word) { return argument_for(word); });
+  };
+  r.value = crdt_program(at.key, joined(split(pattern, ';'), ";", filled));
   return r;
 }
 

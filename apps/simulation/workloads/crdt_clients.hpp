@@ -1,8 +1,9 @@
 // The clients of crdt buckets. They come in bursts, in which several of them use one key at different nodes. A key
-// lasts for a minute and gets the commands of one type, or of all types.
+// lasts for a minute and gets the commands of one type, or of all types. Some bursts also begin a story
+// (crdt_stories.hpp).
 #pragma once
 
-#include "apps/simulation/workloads/client_connection.hpp"
+#include "apps/simulation/workloads/crdt_stories.hpp"
 #include "apps/simulation/workloads/workload.hpp"
 
 #include <deque>
@@ -13,7 +14,10 @@ class crdt_clients {
 public:
   crdt_clients(world& w, history& h, random_stream random, const workload::options& opts);
   void start();
-  void stop() { stopped_ = true; }
+  void stop() {
+    stopped_ = true;
+    stories_.stop();
+  }
   /// Reads each key from all its owners. These reads must succeed.
   void read_everything();
 
@@ -26,7 +30,7 @@ private:
 
   void burst();
   void send(client_connection& client, const target& at, uint64_t count);
-  client_request random_read();
+  client_request random_read(const target& at);
   client_request random_write(const target& at);
   std::string argument_for(std::string_view placeholder);
 
@@ -37,6 +41,7 @@ private:
   std::deque<client_connection> clients_;
   std::vector<size_t> mixes_; // Each run uses few, so that its keys are busy.
   std::set<std::pair<bucket_id, std::string>> used_;
+  crdt_stories stories_;
   int64_t numbers_ = 0;
   bool stopped_ = false;
 };

@@ -1,0 +1,192 @@
+#include "apps/simulation/checkers/crdt_promises.hpp"
+
+#include "apps/simulation/checkers/collection_model.hpp"
+#include "apps/simulation/checkers/crdt_effect.hpp"
+#include "base/text.hpp"
+#include "base/whole_number.hpp"
+#include "commands/collections/plain_collection.hpp"
+#include "commands/hyperloglog_sketch.hpp"
+#include "protocol/modes/strong/request.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+namespace crema::simulation {
+
+namespace {
+
+constexpr uint64_t no_deadline = UINT64_MAX;
+
+/// A write that may have happened.
+struct story_write {
+  const operation* op;
+  std::string adds;                   ///< Its own field, element, or bit of the counter.
+  std::optional<std::string> removes; ///< A field, or empty for the key.
+  int64_t removed = 0;                ///< The reply of HDEL, or the counter that DEL was shown.
+  uint64_t earliest = 0, latest = 0;  ///< The bounds of the deadline that it sets. 0: it sets none.
+  uint64_t promised = 0;              ///< The latest deadline that its content had. 0: unknown.
+
+  explicit story_write(const operation& of) : op(&of) {
+    auto reply = of.values.empty() ? std::nullopt : protocol::strong::decode_reply(of.values.front().value);
+    auto text = reply ? flat_text(*reply) : "0";
+    auto replies = split(text, ' ');
+    for (const auto& args : crdt_commands_of(of.request)) {
+      if (args[0] == "pexpire") {
+        earliest = of.wall_invoked + std::stoull(args[2]);
+        promised = latest = of.result == outcome::pending ? no_deadline : of.wall_completed + std::stoull(args[2]);
+      } else if (args[0] == "persist") {
+        earliest = latest = no_deadline;
+      } else if (args[0] == "pexpiretime") {
+        auto shown = protocol::to_integer(replies.back()).value_or(0);
+        promised = shown < 0 ? no_deadline : static_cast<uint64_t>(shown);
+      } else if (args[0] == "del" || args[0] == "hdel") {
+        removes = args[0] == "del" ? "" : args[2];
+        removed = protocol::to_integer(replies.front()).value_or(0);
+      } else if (args[0] != "get") {
+        adds = args[2];
+      }
+    }
+  }
+  bool precedes(const story_write& x) const { return op->acknowledged() && op->completed < x.op->invoked; }
+};
+
+class promise_check {
+public:
+  /// @param writes those that began before the read ended, in order.
+  promise_check(const evidence& e, const operation& read, std::vector<story_write> writes)
+      : e_(e), read_(read), writes_(std::move(writes)) {
+    std::copy_if(writes_.begin(), writes_.end(), std::back_inserter(expiries_),
+                 [](const auto& w) { return w.latest != 0; });
+  }
+
+  void run(findings& out) const {
+    auto knows_time = expiries_.empty() || e_.faults.jumps.empty() || e_.faults.jumps.front().at > read_.completed;
+    for (const auto& x : writes_) {
+      if (x.adds.empty())
+        continue;
+      auto is_there = is_shown(x);
+      auto report = [&](const char* promise) {
+        out.push_back({promise,
+                       fmt::format("{}: it {} that {}", describe(read_, e_.cluster),
+                                   is_there ? "shows" : "does not show", describe(*x.op, e_.cluster)),
+                       read_.completed});
+      };
+      if (is_there && is_removed(x))
+        report("removed content stays away");
+      else if (is_there && knows_time && read_.wall_invoked >= ends_by(x))
+        report("expiring content ends");
+      else if (!is_there && knows_time && has_received(read_, x) && !may_be_removed(x) &&
+               read_.wall_completed < std::max(first_deadline_of(x), renewed_until()))
+        report("renewed content survives");
+    }
+  }
+
+private:
+  bool is_counter() const { return is_key_of(read_.request.key, crdt_story::limiter); }
+
+  bool has_received(const operation& op, const story_write& w) const {
+    vnode_id vnode{op.request.bucket, protocol::partition_of(op.request.key, e_.cluster.partitions)};
+    return op.result == outcome::ok && !op.has_wider_context && w.op->acknowledged() &&
+           op.context.contains(w.op->written) && e_.closed.count({vnode, w.op->written}) == 0;
+  }
+
+  bool is_shown(const story_write& x) const {
+    if (read_.values.empty())
+      return false;
+    const auto& value = read_.values.front().value;
+    if (is_counter())
+      return (std::stoll(value) & std::stoll(x.adds)) != 0;
+    if (is_key_of(read_.request.key, crdt_story::sketch)) {
+      commands::hyperloglog_sketch all;
+      return all.merge(value) && !all.add(x.adds);
+    }
+    auto fields = commands::plain_collection::decode(value).members;
+    return std::any_of(fields.begin(), fields.end(), [&x](const auto& field) { return field.name == x.adds; });
+  }
+
+  bool is_removed(const story_write& x) const {
+    return std::any_of(writes_.begin(), writes_.end(), [&](const story_write& w) {
+      auto was_shown = is_counter() ? (w.removed & std::stoll(x.adds)) != 0 : w.removed == 1 && w.removes == x.adds;
+      return was_shown && has_received(read_, w);
+    });
+  }
+
+  bool may_be_removed(const story_write& x) const {
+    return std::any_of(writes_.begin(), writes_.end(), [&x](const story_write& w) {
+      return (w.removes == "" || w.removes == x.adds) && !w.precedes(x);
+    });
+  }
+
+  /// Earlier expiries do not concern a write that had received them all, and was shown no deadline.
+  uint64_t first_deadline_of(const story_write& x) const {
+    auto is_fresh = x.promised == no_deadline && std::all_of(expiries_.begin(), expiries_.end(), [&](const auto& w) {
+                      return has_received(*x.op, w) || x.precedes(w);
+                    });
+    auto first = no_deadline;
+    for (const auto& w : expiries_)
+      if (w.latest > x.op->wall_invoked && (!is_fresh || x.precedes(w)))
+        first = std::min(first, w.earliest);
+    return first;
+  }
+
+  /// Follows the key's first expiry through renewals that were acknowledged in time, one after the other. Later
+  /// lifetimes are left out, because rule E5 may lose them.
+  uint64_t renewed_until() const {
+    uint64_t until = 0;
+    const story_write* last = nullptr;
+    for (const auto& w : expiries_) {
+      if (is_counter() || (last != nullptr &&
+                           !(last->precedes(w) && has_received(*w.op, *last) && w.op->wall_completed < last->earliest)))
+        break;
+      last = &w;
+      until = has_received(read_, w) ? w.earliest : until;
+    }
+    return until;
+  }
+
+  /// An owner that never saw an expiry keeps its total, so only a field is bound by an expiry that it got later.
+  uint64_t ends_by(const story_write& x) const {
+    auto end = x.promised != 0 ? x.promised : no_deadline;
+    for (const auto& w : expiries_)
+      if (!is_counter() && has_received(*w.op, x) && has_received(read_, w))
+        end = std::min(end, w.latest);
+    for (const auto& w : expiries_)
+      if (w.op->wall_invoked <= end || has_increment_between(end, w))
+        end = std::max(end, w.latest);
+    return end;
+  }
+
+  /// An increment that is under way from before a deadline until a new expiry carries its total over.
+  bool has_increment_between(uint64_t deadline, const story_write& expiry) const {
+    return is_counter() && std::any_of(writes_.begin(), writes_.end(), [&](const story_write& w) {
+             return !w.adds.empty() && w.op->wall_invoked <= deadline && !w.precedes(expiry);
+           });
+  }
+
+  const evidence& e_;
+  const operation& read_;
+  std::vector<story_write> writes_, expiries_;
+};
+
+} // namespace
+
+void check_crdt_promises(const evidence& e, const model& m, findings& out) {
+  for (const auto& [where, k] : m.keys()) {
+    if (!is_key_of(k.key, crdt_story::cart) && !is_key_of(k.key, crdt_story::limiter) &&
+        !is_key_of(k.key, crdt_story::sketch))
+      continue;
+    std::vector<story_write> writes;
+    for (auto i : k.requests)
+      if (const auto& op = e.operations[i];
+          !op.is_read() && (op.acknowledged() ? op.written.counter != 0 : op.result != outcome::not_done))
+        writes.emplace_back(op);
+    for (auto i : k.requests)
+      if (const auto& op = e.operations[i]; op.is_read() && op.result == outcome::ok) {
+        auto is_later = [&op](const story_write& w) { return w.op->invoked > op.completed; };
+        promise_check{e, op, {writes.begin(), std::find_if(writes.begin(), writes.end(), is_later)}}.run(out);
+      }
+  }
+}
+
+} // namespace crema::simulation
