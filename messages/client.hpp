@@ -102,6 +102,7 @@ struct client_value {
   uint64_t size = 0;     ///< The size of the omitted value, with `sizes_only`.
   uint8_t type = 0;      ///< A commands::value_type. Only crdt buckets return other types than strings.
   bool is_reply = false; ///< In a crdt bucket: `value` is the encoded reply to the query of the selection.
+  uint64_t members = 0, content_hash = 0; ///< In a crdt bucket: see convergent::visible_value.
 
   uint64_t length() const { return value.size() + size; }
 };

@@ -175,6 +175,12 @@ std::optional<visible_value> visible(std::string_view read, uint64_t now_ms, std
   if (!view || (!wanted && !encoded_selection.empty()))
     return std::nullopt;
   auto found = view->value(wanted ? &*wanted : nullptr);
+  if (found.type != 0 && (!wanted || wanted->with_size)) {
+    found.members = view->shown.count;
+    found.content_hash = view->omitted.witnesses.empty() ? 0 : view->omitted.witnesses.front();
+    for (slot_reader in{read}; in.more(); in.next())
+      found.content_hash += summand_of(in.slot());
+  }
   found.is_reply = wanted && !wanted->query.empty() && !view->is_complete();
   if (found.is_reply) {
     found.value = byte_reader{view->omitted.replies}.bytes();

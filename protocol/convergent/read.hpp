@@ -57,6 +57,8 @@ struct visible_value {
   expiry_ms expires_at = 0;
   timestamp time = 0;    ///< Of the newest write.
   bool is_reply = false; ///< `value` is the encoded reply to the query of the selection.
+  /// For a collection that is read whole or `with_size`. The hash covers all slots, also those that were not selected.
+  uint64_t members = 0, content_hash = 0;
 };
 /// @returns nothing if `read` is malformed or not sufficient.
 std::optional<visible_value> visible(std::string_view read, uint64_t now_ms, std::string_view encoded_selection = {});

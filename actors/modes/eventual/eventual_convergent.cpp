@@ -89,8 +89,8 @@ result<void> eventual_operation::use_convergent_read(const std::string& object, 
   client_reply r;
   r.context = std::move(causal_context_);
   if (shown->exists)
-    r.values.push_back(
-        {std::move(shown->value), shown->expires_at, shown->time, shown->omitted_bytes, shown->type, shown->is_reply});
+    r.values.push_back({std::move(shown->value), shown->expires_at, shown->time, shown->omitted_bytes, shown->type,
+                        shown->is_reply, shown->members, shown->content_hash});
   finish(std::move(r));
   return {};
 }
