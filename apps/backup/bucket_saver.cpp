@@ -1,5 +1,6 @@
 #include "apps/backup/bucket_saver.hpp"
 
+#include "apps/transfer/collection_scan.hpp"
 #include "apps/transfer/interrupt.hpp"
 #include "config/json_reader.hpp"
 
@@ -254,7 +255,32 @@ bool bucket_saver::ask_versions() {
   return nodes_.finish() || lost_nodes();
 }
 
+bool bucket_saver::save_by_scan(const looked_at& x) {
+  auto found = scan_collection(nodes_, x.key);
+  if (!found) {
+    if (is_cluster_lost(found.error()))
+      lost_nodes();
+    else
+      could_not_read(x, found.error().text);
+    return true;
+  }
+  if (found->parts.empty())
+    return false;
+  write_gone(static_cast<size_t>(&x - page_.data()));
+  for (auto& part : found->parts)
+    out_.write({x.key, found->version, {}, std::move(part)}); // An error is seen by goes_on().
+  ++changed_;
+  return true;
+}
+
 bool bucket_saver::read_changed() {
+  std::vector<std::string> changed;
+  for (const auto& x : page_)
+    if (x.changed)
+      changed.push_back(x.key);
+  auto large = keys_to_scan(nodes_, bucket_, changed);
+  if (!large)
+    return lost_nodes();
   for (auto& x : page_) {
     if (!x.listed)
       continue;
@@ -262,9 +288,10 @@ bool bucket_saver::read_changed() {
     if (!x.changed)
       continue;
     auto answered = [this, &x](std::vector<resp_reply>& replies) { write_reply(x, replies.front()); };
-    if (!nodes_.send({{{"KV.VERSION", x.key, "VALUES"}}, answered}))
+    auto is_scanned = large->count(x.key) > 0 && save_by_scan(x);
+    if (!is_scanned && !nodes_.send({{{"KV.VERSION", x.key, "VALUES"}}, answered}))
       return lost_nodes();
-    if (!goes_on())
+    if (!error_.empty() || !goes_on())
       return false;
   }
   if (!nodes_.finish())

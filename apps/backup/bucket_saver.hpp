@@ -59,6 +59,8 @@ private:
   bool compare(const std::vector<resp_reply>& listed);
   bool ask_versions();
   bool read_changed();
+  /// @returns false if the key is no collection, so that it still has to be read.
+  bool save_by_scan(const looked_at& x);
   void write_reply(looked_at& x, resp_reply& told);
   /// All that are gone before this one.
   void write_gone(size_t until);

@@ -7,6 +7,7 @@
 #include "apps/dump/rdb_output.hpp"
 #include "apps/dump/record.hpp"
 #include "apps/transfer/cluster_settings.hpp"
+#include "apps/transfer/collection_scan.hpp"
 #include "apps/transfer/failures.hpp"
 #include "apps/transfer/interrupt.hpp"
 #include "apps/transfer/options.hpp"
@@ -184,6 +185,8 @@ private:
         return false;
       keys = std::move(*rest);
     }
+    if (!dump_by_scan(keys))
+      return false;
     for (const auto& key : keys) {
       pipeline::request request;
       request.commands = {{"KV.VERSION", key, "VALUES"}};
@@ -197,6 +200,26 @@ private:
         return false;
     }
     return nodes_.finish() && dump_collections(dumper, collections) && out_.error().empty();
+  }
+
+  /// Writes the large collections of a crdt bucket, and removes them from `keys`.
+  bool dump_by_scan(std::vector<std::string>& keys) {
+    auto large = keys_to_scan(nodes_, bucket_.name, keys);
+    if (!large)
+      return false;
+    for (const auto& key : *large) {
+      auto found = scan_collection(nodes_, key);
+      if (!found && is_cluster_lost(found.error()))
+        return false;
+      if (!found)
+        note_failure(key, found.error().text);
+      for (size_t i = 0; found && i < found->parts.size(); ++i)
+        if (!write({bucket_.name, key, {}, std::move(found->parts[i])}))
+          return false;
+      if (!found || !found->parts.empty())
+        keys.erase(std::find(keys.begin(), keys.end(), key));
+    }
+    return true;
   }
 
   bool dump_collections(collection_dumper& dumper, const std::vector<std::string>& keys) {

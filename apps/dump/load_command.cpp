@@ -127,7 +127,7 @@ private:
     auto start = ::lseek(in_.fd(), 0, SEEK_CUR);
     record_reader ahead{in_.fd(), o_.skip};
     ahead.skip_json_strings();
-    collection_gatherer gathered{collection_gatherer::limit::of_restores};
+    collection_gatherer gathered{collection_gatherer::limit::none};
     while (auto entry = ahead.next()) {
       auto* x = std::get_if<record>(&entry->what);
       if (auto checked = x != nullptr ? check_ahead(*x, gathered, ahead.unit(), entry->number) : result<void>{};

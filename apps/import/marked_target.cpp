@@ -159,7 +159,7 @@ result<void> marked_target::write_collection(const bucket_facts& bucket, key_par
       failures_.push_back("key " + config::quoted(key) + " was refused: " + outcome.error().text);
   };
   if (!collections_->write(bucket.name, part.key, std::move(part.content), report))
-    return lost();
+    return failures_.empty() ? lost() : fail(lost().value().why, failures_.back());
   return {};
 }
 

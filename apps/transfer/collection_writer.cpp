@@ -1,7 +1,11 @@
 #include "apps/transfer/collection_writer.hpp"
 
+#include "apps/transfer/batched_collection.hpp"
+#include "apps/transfer/collection_export.hpp"
 #include "apps/transfer/wall_clock.hpp"
 #include "commands/collections/plain_collection.hpp"
+#include "commands/convergence.hpp"
+#include "commands/numbers.hpp"
 #include "commands/table.hpp"
 
 namespace crema::cli {
@@ -24,6 +28,14 @@ bool is_sure_to_succeed(const collection_part& part) {
     return false;
   }
   return keys.find(key) != nullptr;
+}
+
+bool has_valid_scores(const collection_part& part) {
+  for (const auto& command : part.commands)
+    for (size_t i = 1; part.type == "zset" && i < command.size(); i += 2)
+      if (!commands::parse_double(command[i]))
+        return false;
+  return true;
 }
 
 /// Runs the commands in ARGV, each of which follows its number of words. Like a transaction, it runs none of them if
@@ -86,10 +98,27 @@ bool collection_writer::gather(collection_part&& part) {
   auto whole = gathered_.add(std::move(part));
   if (!whole)
     return true;
-  if (*whole && is_sure_to_succeed(**whole))
-    return send_whole(std::move(**whole), false);
+  if (*whole && has_valid_scores(**whole))
+    return send_gathered(std::move(**whole));
   current_->report(fail(*whole ? "a score is not a valid float" : whole->error().text + " needs a strong bucket"));
   return give_up();
+}
+
+bool collection_writer::send_gathered(collection_part&& whole) {
+  auto size = size_of_members(whole);
+  if (commands::convergent_max_in_upgrade.admits(size.members, size.bytes, false))
+    return send_whole(std::move(whole), false);
+  auto tried = nodes_.ask({"CLIENT", "NO-LIMIT", "OFF"});
+  if (!tried)
+    return false;
+  auto is_denied = tried->text.rfind("NOPERM", 0) == 0;
+  if (tried->is_error() && !is_denied) // Older members allow the most in a write that replaces the key.
+    return send_whole(std::move(whole), false);
+  result<void> outcome = fail("it exceeds the size limit of a crdt bucket, and the user may not run CLIENT NO-LIMIT");
+  if (!is_denied || commands::convergent_max.admits(size.members, size.bytes, false))
+    outcome = write_in_batches(nodes_, current_->key, std::move(whole), !is_denied);
+  current_->report(outcome);
+  return outcome || (give_up() && !is_cluster_lost(outcome.error()));
 }
 
 /// Prefers a script, because pipelined scripts share a commit, while each EXEC waits for the one before it.

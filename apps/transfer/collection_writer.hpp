@@ -1,6 +1,6 @@
 // Writes the collections of a backup or dump into the cluster. A key gets a collection as a whole or stays as it is: a
-// small one in one atomic request, a large one by way of a temporary key (staged_collection.hpp). A crdt
-// bucket always gets one request.
+// small one in one atomic request, a large one by way of a temporary key (staged_collection.hpp). The exception
+// is a large collection in a crdt bucket (batched_collection.hpp).
 #pragma once
 
 #include "apps/transfer/collection_gatherer.hpp"
@@ -45,6 +45,7 @@ private:
 
   bool take(collection_part&& part);
   bool gather(collection_part&& part);
+  bool send_gathered(collection_part&& whole);
   bool send_small(collection_part&& part);
   bool send_whole(collection_part&& part, bool uses_script, bool if_missing = false);
   bool stage(collection_part&& part);
@@ -53,7 +54,7 @@ private:
   pipeline& nodes_;
   bool keeps_existing_;
   std::optional<unfinished> current_;
-  collection_gatherer gathered_{collection_gatherer::limit::of_restores};
+  collection_gatherer gathered_{collection_gatherer::limit::none};
   std::optional<bool> may_run_script_; // Found out with the first small collection.
   uint64_t expired_ = 0, kept_ = 0;
 };

@@ -106,6 +106,15 @@ result<void> take_switch(call& c) {
   return {};
 }
 
+/// Older members store each key of a crdt bucket as one record, which must stay small.
+result<void> client_no_limit(call& c) {
+  if (!c.env.facts().all_speak(first_with_periods))
+    return commands::unfinished_upgrade(c.spec.name);
+  CREMA_CHECK(take_switch(c));
+  c.client.ignores_limit = iequals(c.args[2], "on");
+  return {};
+}
+
 result<void> client_no_touch(call& c) {
   CREMA_CHECK(take_switch(c));
   c.client.info.no_touch = iequals(c.args[2], "on");
@@ -250,6 +259,8 @@ void add_client_commands(command_table& table) {
      "List the clients of all nodes [TYPE type | ID id ...]", tip::varies},
     {"client|no-evict", 3, admin | noscript | any_time | at_exec | for_operators, {}, take_switch, "7.0.0",
      "Has no effect: clients are never evicted"},
+    {"client|no-limit", 3, admin | noscript | any_time | barrier, {}, client_no_limit, "0.5.0",
+     "Let this client grow crdt collections beyond their size limit, as a restore does: ON or OFF"},
     {"client|no-touch", 3, noscript | any_time | at_exec | for_operators | barrier, {}, client_no_touch, "7.2.0",
      "Keep this client's commands, except TOUCH, from counting as uses of keys"},
     {"client|pause", -3, admin | noscript | any_time | at_exec | for_operators | barrier, {}, client_begin_pause,

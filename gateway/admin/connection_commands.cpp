@@ -51,7 +51,7 @@ void run_reset(call& c) {
   c.client.replies = reply_mode::on;
   c.client.stop_listening();
   c.client.info.name.clear();
-  c.client.info.resp3 = c.client.info.no_touch = false;
+  c.client.info.resp3 = c.client.info.no_touch = c.client.ignores_limit = false;
   c.client.session.seen() = {};
   c.client.log_out();
   c.client.select(c.env.view().default_bucket());

@@ -37,12 +37,13 @@ result<void> memory_usage(call& c) {
   if (c.client.multi.open)
     return queue_memory_usage(c);
   CREMA_CHECK(commands::check_memory_samples(c.args));
-  return read_key(c, c.args[2], true, [key_bytes = c.args[2].size()](writer& out, const key_result& found) {
-    auto bytes = key_bytes;
-    for (const auto& x : found.values)
-      bytes += x.length();
-    out.integer(static_cast<int64_t>(bytes));
-  });
+  return read_key(c, c.args[2], read_extent::metadata,
+                  [key_bytes = c.args[2].size()](writer& out, const key_result& found) {
+                    auto bytes = key_bytes;
+                    for (const auto& x : found.values)
+                      bytes += x.length();
+                    out.integer(static_cast<int64_t>(bytes));
+                  });
 }
 
 void memory_stats(call& c) {

@@ -23,6 +23,7 @@ struct key_operation {
   std::string value;          ///< put
   uint64_t ttl_ms = 0;        ///< put; 0: for ever.
   bool metadata_only = false; ///< get: lengths and expiries are enough.
+  bool with_members = false;  ///< get in a crdt bucket: a collection is read whole.
   // How many nodes, and how many owners, must answer.
   protocol::quorum_level read, write, read_owners, write_owners;
   std::string if_match;   ///< put, remove: an entity tag, or "*": if there is a value. Empty: no condition.
@@ -34,7 +35,7 @@ struct key_result {
   std::vector<client_value> values; ///< get: newest first; empty if the key does not exist.
   std::string etag;                 ///< Without quotes; empty if none is known.
   std::string version;              ///< get: what KV.VERSION reports.
-  /// get: set if the key holds a collection. Its one value has the estimated size. It is empty, or in a crdt bucket
+  /// get: set if the key holds a collection. Its one value has the estimated size. It is empty, or `with_members`
   /// an encoded commands::plain_collection.
   struct collection {
     std::string type;

@@ -1,6 +1,5 @@
 #include "gateway/dispatch/convergent_route.hpp"
 
-#include "commands/collections/plain_collection.hpp"
 #include "commands/convergence.hpp"
 #include "gateway/client/route.hpp"
 #include "gateway/dispatch/primary_route.hpp"
@@ -8,6 +7,9 @@
 #include "gateway/dispatch/requester.hpp"
 #include "gateway/dispatch/transactions.hpp"
 #include "protocol/convergent/read.hpp"
+
+#include <fmt/format.h>
+#include <xxhash.h>
 
 namespace crema::gateway::resp {
 
@@ -85,7 +87,7 @@ public:
       return quorums_.run(c);
     auto access = commands::access_of(data, {c.args, 0});
     if (!is_queued && !access.writes()) {
-      auto query = access.needs_all && c.spec.takes_one_key() ? protocol::strong::encode_command(c.args) : "";
+      auto query = access.needs_all && position_of_only_key(c) != 0 ? protocol::strong::encode_command(c.args) : "";
       return quorum_read(c, protocol::convergent::select_for(std::move(access), query));
     }
     CREMA_CHECK(check_program_size(c, access));
@@ -98,7 +100,10 @@ public:
 
   result<client_request> request_for(const protocol::bucket& bucket, uint32_t partitions,
                                      const key_operation& what) const override {
-    return quorums_.request_for(bucket, partitions, what);
+    CREMA_TRY(auto request, quorums_.request_for(bucket, partitions, what));
+    if (what.what == key_operation::kind::get && !what.with_members)
+      request.value = protocol::convergent::selection{{}, true, false, true}.encode();
+    return request;
   }
 
   result<key_result> result_of(const protocol::bucket& bucket, uint32_t partitions, const key_operation& what,
@@ -109,9 +114,11 @@ public:
       return found;
     const auto& x = found.values.front();
     found.version += found.etag; // A removal or a late increment changes the value, but not the newest time.
-    if (is_collection)
-      found.holds = {std::string{commands::type_name(static_cast<commands::value_type>(x.type))},
-                     commands::plain_collection::decode(x.value).size()};
+    if (is_collection) {
+      found.holds = {std::string{commands::type_name(static_cast<commands::value_type>(x.type))}, x.members};
+      const uint64_t facts[] = {x.content_hash, x.members, x.expires_at};
+      found.version = found.etag = fmt::format("{:016x}", XXH3_64bits(facts, sizeof facts));
+    }
     return found;
   }
 

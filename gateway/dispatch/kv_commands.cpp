@@ -6,6 +6,7 @@
 #include "gateway/dispatch/primary_route.hpp"
 #include "gateway/dispatch/quorum_route.hpp"
 #include "gateway/dispatch/requester.hpp"
+#include "protocol/convergent/read.hpp"
 #include "protocol/data/context.hpp"
 #include "protocol/ring/slot.hpp"
 
@@ -98,6 +99,8 @@ completion_fn reply_context(vnode_id where) {
 result<void> run_kv_get(call& c) {
   auto with_ttl = c.args.size() > 2 && iequals(c.args[2], "ttl");
   CREMA_TRY(auto request, parse_kv_request(c, client_request::kind::get, with_ttl ? 3 : 2));
+  if (c.client.bucket().is_convergent())
+    request.value = protocol::convergent::selection{{}, true}.encode();
   c.requests.ask(c, std::move(request), on_success([where = vnode_of(c), with_ttl](completion& done) {
                    if (holds_collection(done.reply))
                      return done.out.error(commands::wrong_type().value().text);
@@ -154,18 +157,18 @@ result<void> run_kv_version(call& c) {
   auto with_values = c.args.size() == 3 && iequals(c.args[2], "values");
   if (c.args.size() > 2 && !with_values)
     return syntax_error();
-  auto is_convergent = c.client.bucket().is_convergent(); // There the version depends on the whole value.
-  return read_key(
-      c, c.args[1], !with_values && !is_convergent, [with_values, is_convergent](writer& out, const key_result& found) {
-        if (!with_values)
-          return out.bulk(found.version);
-        if (found.holds)
-          return is_convergent ? write_whole_collection(out, found) : out.error(commands::wrong_type().value().text);
-        out.array(3);
-        out.bulk(found.version);
-        write_values(out, found.values);
-        write_expiries(out, found.values, 0);
-      });
+  auto is_convergent = c.client.bucket().is_convergent(); // There the version of a string depends on its value.
+  auto extent = with_values ? read_extent::everything : is_convergent ? read_extent::string : read_extent::metadata;
+  return read_key(c, c.args[1], extent, [with_values, is_convergent](writer& out, const key_result& found) {
+    if (!with_values)
+      return out.bulk(found.version);
+    if (found.holds)
+      return is_convergent ? write_whole_collection(out, found) : out.error(commands::wrong_type().value().text);
+    out.array(3);
+    out.bulk(found.version);
+    write_values(out, found.values);
+    write_expiries(out, found.values, 0);
+  });
 }
 
 /// The dispatcher itself runs a command that can be explained.
@@ -219,12 +222,13 @@ result<void> run_kv_session(call& c) {
 
 } // namespace
 
-result<void> read_key(call& c, std::string_view key, bool metadata_only,
+result<void> read_key(call& c, std::string_view key, read_extent extent,
                       std::function<void(writer&, const key_result&)> write) {
   CREMA_CHECK(check_key(key));
   key_operation what;
   what.key = key;
-  what.metadata_only = metadata_only;
+  what.metadata_only = extent == read_extent::metadata;
+  what.with_members = extent == read_extent::everything;
   const auto* bucket = &c.client.bucket(); // Views live as long as the environment.
   CREMA_TRY(auto request, c.client.via().request_for(*bucket, c.env.opts().partitions, what));
   auto had_no_touch = std::exchange(c.client.info.no_touch, true); // Tools inspect all keys, which is no use of them.

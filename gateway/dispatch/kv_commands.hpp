@@ -8,8 +8,11 @@
 
 namespace crema::gateway::resp {
 
+/// `string` is the value of a string, and the metadata of a collection.
+enum class read_extent : uint8_t { metadata, string, everything };
+
 /// Reads a key in a bucket of any mode. `write` is called only if the key exists; otherwise the reply is null.
-result<void> read_key(call& c, std::string_view key, bool metadata_only,
+result<void> read_key(call& c, std::string_view key, read_extent extent,
                       std::function<void(writer&, const key_result&)> write);
 
 } // namespace crema::gateway::resp

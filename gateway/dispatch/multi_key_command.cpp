@@ -331,7 +331,9 @@ size_t weight_of_read(const client_reply& reply) {
   if (reply.values.empty())
     return 0;
   const auto& x = reply.values.front();
-  return x.value.size() + (x.type == 0 ? 0 : bytes_per_member * commands::plain_collection::decode(x.value).size());
+  return x.value.size() + (x.type == 0 || x.is_reply
+                               ? 0
+                               : bytes_per_member * commands::plain_collection::decode(x.value).members.size());
 }
 
 bool run_on_values(completion& done, commands::arguments args, std::vector<std::optional<client_value>> values) {

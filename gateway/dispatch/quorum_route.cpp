@@ -252,13 +252,21 @@ public:
 
 } // namespace
 
+size_t position_of_only_key(const call& c) {
+  if (c.spec.takes_one_key())
+    return static_cast<size_t>(c.spec.keys.begin()->first);
+  size_t keys = 0, at = 0;
+  c.spec.for_each_key(c.args, [&](size_t i, unsigned /*use*/) { at = ++keys == 1 ? i : 0; });
+  return at;
+}
+
 result<void> quorum_read(call& c, std::string selection) {
   auto request = quorum_request(request_kind::get, c.client.bucket());
   request.value = std::move(selection);
   request.sizes_only = c.spec.has(flag::metadata_only);
-  if (!c.spec.takes_one_key())
+  auto at = position_of_only_key(c);
+  if (at == 0 || (c.spec.has(flag::returns_values | flag::metadata_only) && !c.spec.takes_one_key()))
     return run_on_each_key(c, std::move(request));
-  auto at = static_cast<size_t>(c.spec.keys.begin()->first);
   CREMA_CHECK(check_key(c.args[at]));
   request.key = c.args[at];
   if (c.spec.has(flag::returns_values)) {

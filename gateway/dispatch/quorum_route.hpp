@@ -9,6 +9,9 @@ namespace crema::gateway::resp {
 /// @param selection in a crdt bucket, the part of each key to read (protocol/convergent/read.hpp).
 result<void> quorum_read(call& c, std::string selection = {});
 
+/// The position of the key among the arguments, if the call has exactly one key. Otherwise 0.
+size_t position_of_only_key(const call& c);
+
 /// True if a read has found a collection, which only crdt buckets hold.
 inline bool holds_collection(const client_reply& reply) {
   return !reply.values.empty() && reply.values.front().type != 0;

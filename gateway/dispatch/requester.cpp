@@ -81,6 +81,7 @@ void requester::ask(call& c, client_request&& request, completion_fn complete) {
 
 void requester::send(place at, client_request&& request, bool alone) {
   request.explain_after_us = client_.env.logs.slow.explain_after_us();
+  request.ignores_limit = client_.ignores_limit;
   if (client_.tracking.on && request.what == client_request::kind::run && !client_.env.facts().has_older_members())
     protocol::strong::add_tracking_client(request.value, client_.info.id);
   if (client_.info.no_touch && request.what == client_request::kind::run &&

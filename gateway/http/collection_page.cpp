@@ -6,6 +6,7 @@
 #include "gateway/dispatch/primary_route.hpp"
 #include "gateway/http/body_text.hpp"
 #include "gateway/http/login.hpp"
+#include "protocol/convergent/read.hpp"
 #include "protocol/modes/strong/primary/internal_commands.hpp"
 
 #include <fmt/format.h>
@@ -61,8 +62,15 @@ std::optional<problem> check_page(const acl::user& who, const protocol::bucket& 
 }
 
 /// @pre check_page() has found no problem.
-read_step request_page(const protocol::bucket& bucket, const key_operation& what) {
+read_step request_page(const protocol::bucket& bucket, uint32_t partitions, const key_operation& what) {
   const auto& page = what.page;
+  if (bucket.is_convergent()) {
+    auto query =
+        protocol::strong::encode(protocol::strong::request{{page_command(page.type, what.key, page)}, false, {}});
+    auto read = std::get<client_request>(request_for(bucket, partitions, what)); // The same call has succeeded before.
+    read.value = protocol::convergent::selection{{}, false, false, true, query}.encode();
+    return read;
+  }
   protocol::strong::request all;
   all.transaction = true;
   all.commands = {page_command(page.type, what.key, page),
@@ -137,6 +145,15 @@ read_step restart_read(const protocol::bucket& bucket, uint32_t partitions, key_
   return std::get<client_request>(request_for(bucket, partitions, what)); // The same call has succeeded before.
 }
 
+read_step after_page_error(const protocol::bucket& bucket, uint32_t partitions, key_operation& what,
+                           const std::string& error) {
+  auto too_big = error.rfind("TOOBIG", 0) == 0;
+  if (!too_big || what.page.limit == 1)
+    return failed_read(make_problem(too_big ? "too_big" : "failed", error));
+  what.page.limit = std::max<uint64_t>(what.page.limit / 8, 1);
+  return request_page(bucket, partitions, what);
+}
+
 read_step take_page(const protocol::bucket& bucket, uint32_t partitions, key_operation& what,
                     const client_reply& reply) {
   using reply_kind = commands::reply::kind;
@@ -150,13 +167,8 @@ read_step take_page(const protocol::bucket& bucket, uint32_t partitions, key_ope
       return restart_read(bucket, partitions, what);
   }
   const auto& read = answer.items.size() >= 4 ? answer.items[0] : answer;
-  auto too_big = read.what == reply_kind::error && read.text.rfind("TOOBIG", 0) == 0;
-  if (too_big && page.limit > 1) {
-    page.limit = std::max<uint64_t>(page.limit / 8, 1);
-    return request_page(bucket, what);
-  }
   if (read.what == reply_kind::error || answer.items.size() < 4 || answer.items[2].items.empty())
-    return failed_read(make_problem(too_big ? "too_big" : "failed", read.text));
+    return after_page_error(bucket, partitions, what, read.text);
   key_result found;
   auto body = page_json(page, static_cast<uint64_t>(answer.items[3].items[1].number), read);
   if (answer.items.size() > 4)
@@ -168,21 +180,33 @@ read_step take_page(const protocol::bucket& bucket, uint32_t partitions, key_ope
   return found;
 }
 
-/// The first read of a crdt bucket has returned the whole collection.
-read_step cut_page(const key_operation& what, key_result found) {
-  auto& value = found.values.front();
+/// A replica runs the command on a large key of a crdt bucket. A small key arrives whole.
+commands::reply page_in(const client_value& value, const key_operation& what) {
+  if (value.is_reply)
+    return protocol::strong::decode_reply(value.value)
+        .value_or(commands::reply::error("ERR a replica returned a malformed reply"));
   commands::scratch_keys none;
   commands::keyspace keys{none, 0, {commands::collection_support::enabled}};
-  commands::reply read;
   try {
     commands::plain_collection::decode(value.value)
         .store(keys, what.key, static_cast<commands::value_type>(value.type), 0);
-    read = commands::run(page_command(what.page.type, what.key, what.page), keys);
-  } catch (const commands::request_aborted&) {
-    return failed_read(make_problem("too_big", "the page is too large"));
+    return commands::run(page_command(what.page.type, what.key, what.page), keys);
+  } catch (commands::request_aborted& x) {
+    return commands::reply::error(std::move(x.error));
   }
+}
+
+read_step take_convergent_page(const protocol::bucket& bucket, uint32_t partitions, key_operation& what,
+                               client_reply&& reply) {
+  auto found = result_of(bucket, partitions, what, std::move(reply));
+  if (found.failed)
+    return found;
+  if (!found.holds || found.holds->type != what.page.type)
+    return restart_read(bucket, partitions, what);
+  auto& value = found.values.front();
+  auto read = page_in(value, what);
   if (read.what == commands::reply::kind::error)
-    return failed_read(make_problem("failed", read.text));
+    return after_page_error(bucket, partitions, what, read.text);
   found.page = page_json(what.page, found.holds->elements, read);
   found.page_bytes = read.bytes();
   value.value = {};
@@ -225,13 +249,14 @@ std::optional<problem> may_begin(const acl::user& who, const protocol::bucket& b
 read_step next_step(const acl::user& who, const protocol::bucket& bucket, uint32_t partitions, key_operation& what,
                     client_reply&& reply) {
   if (!what.page.type.empty())
-    return take_page(bucket, partitions, what, reply);
+    return bucket.is_convergent() ? take_convergent_page(bucket, partitions, what, std::move(reply))
+                                  : take_page(bucket, partitions, what, reply);
   auto found = result_of(bucket, partitions, what, std::move(reply));
   if (found.holds) {
     what.page.type = std::move(found.holds->type);
     if (auto wrong = check_page(who, bucket, what))
       return failed_read(std::move(*wrong));
-    return bucket.is_convergent() ? cut_page(what, std::move(found)) : request_page(bucket, what);
+    return request_page(bucket, partitions, what);
   }
   // The user may have passed may_begin() with the right to read collections only.
   if (!found.values.empty() && holds_collections(bucket))

@@ -1,5 +1,5 @@
 // Reads a hash, list, set, sorted set or stream as a page of JSON. The first request is an ordinary read, which finds
-// the type. The second one reads the elements, the count, the expiry and the version in one transaction.
+// the type. The second one reads the elements, the count, the expiry and the version in one step.
 #pragma once
 
 #include "gateway/acl/user.hpp"
