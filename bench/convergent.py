@@ -1,28 +1,26 @@
 """What convergent types cost (`scripts/bench --crdt`), on three nodes with N = 3 and R = W = 2.
 
 1. INCR, SADD and HSET on --keys small keys, in turns with SET in a bucket with siblings.
-2. The bytes between nodes for one write, by the size of the collection. The traffic of idle nodes is subtracted.
+2. Commands on a small and on a large key (convergent_sizes.py).
 3. One counter that all clients increment --churn times at all nodes: its speed over time, and its stored size.
 4. The stored size of a set through which --churn members have passed.
 """
 from __future__ import annotations
 
 import argparse
-import re
 import subprocess
 import time
 from typing import Any
 
+import convergent_sizes
 import harness  # type: ignore[import]
 import steady
-from background import level
 from imports import checked  # type: ignore[import]
 from turns import Row, medians, ratio_in_turns, shuffled
 
 SIBLINGS, CRDT = 0, 1
-SMALL, SIZES = 10, (10, 1000, 16_000)
+SMALL = 10
 COUNTER_SLICES = 5
-IDLE_SECONDS = 3
 PASSING_AT_ONCE = 100
 CLEANING_SECONDS = 10  # Replicas drop what all of them have after a few sync intervals.
 
@@ -59,36 +57,6 @@ def compare_writes(cluster: harness.Cluster, options: argparse.Namespace) -> dic
     return results
 
 
-def peer_bytes(cluster: harness.Cluster) -> int:
-    ports = " or ".join(f"{side} = :{node.entry['peer_port']}" for node in cluster for side in ("sport", "dport"))
-    listed = subprocess.run(["ss", "-Htin", "state", "established", f"( {ports} )"], check=True, capture_output=True, text=True).stdout
-    return sum(map(int, re.findall(r"bytes_sent:(\d+)", listed)))
-
-
-def idle_bytes_per_second(cluster: harness.Cluster) -> float:
-    time.sleep(CLEANING_SECONDS)
-    before = peer_bytes(cluster)
-    time.sleep(IDLE_SECONDS)
-    return (peer_bytes(cluster) - before) / IDLE_SECONDS
-
-
-def bytes_by_size(cluster: harness.Cluster, options: argparse.Namespace) -> dict[str, Row]:
-    results = {}
-    requests = max(options.requests // 20, options.clients)
-    idle = idle_bytes_per_second(cluster)
-    for command, content in (("SADD", members), ("HSET", pairs)):
-        for size in SIZES:
-            with cluster["n1"].client(db=CRDT) as client:
-                checked(client, [(command, f"{command}{size}:{0:012}", *content(size))])
-            harness.wait_until(lambda: level(cluster), 60, "all owners have the collection")
-            before, began = peer_bytes(cluster), time.monotonic()
-            row = run(cluster, options, CRDT, [command, f"{command}{size}:__rand_int__", *content(1)], requests, 1)
-            row["peer_bytes"] = (peer_bytes(cluster) - before - idle * (time.monotonic() - began)) / requests
-            results[f"{command} {size}"] = row
-            print(f"{command} with {size:>6,} members: {row['peer_bytes']:>7,.0f} bytes between nodes   CPU {row['cpu_us']:>7.1f} us")
-    return results
-
-
 def age_counter(cluster: harness.Cluster, options: argparse.Namespace) -> list[Row]:
     run(cluster, options, CRDT, ["INCR", "new counter__rand_int__"], 1000, 1)
     requests = max(options.churn // COUNTER_SLICES, options.clients)
@@ -120,13 +88,12 @@ def stored_sizes(cluster: harness.Cluster) -> Row:
 
 
 def measure(options: argparse.Namespace) -> dict[str, Any]:
-    timeouts = {"write_ms": 30_000, "read_ms": 30_000}  # All clients queue for the largest collection.
-    cluster = harness.Cluster(3, partitions=256, timeouts=timeouts, buckets=[
+    cluster = harness.Cluster(3, partitions=256, buckets=[
         {"name": rule, "db": db, "n": 3, "r": 2, "w": 2, "conflict": rule, "durability": "interval"}
         for db, rule in ((SIBLINGS, "siblings"), (CRDT, "crdt"))])
     try:
         cluster.start()
-        results = {"writes": compare_writes(cluster, options), "by_size": bytes_by_size(cluster, options),
+        results = {"writes": compare_writes(cluster, options), "by_size": convergent_sizes.measure(cluster, options, CRDT),
                    "counter": age_counter(cluster, options)}
         age_set(cluster, options)
         return {**results, "stored_bytes": stored_sizes(cluster)}

@@ -10,7 +10,7 @@ from test_applications import APPLICATIONS, PYTHON
 from test_http import ask
 from test_sloppy import explained
 
-MEMBERS_MAX = 16_384
+MEMBERS_MAX, BYTES_MAX = 262_144, 32 << 20
 MERGED = {"cart": {"milk": "7", "tea": "5"}, "expires": True, "tags": ["new", "sale"], "board": [["ann", 30], ["cem", 20], ["bob", 10]],
           "visits": "40", "stock": "1", "visitors": 3}
 SERVED = [x for x in every_type("", large=300) if x[0][0] != "X" and "list" not in x[1]] + [
@@ -22,9 +22,18 @@ def crdt(db, size=1, **settings):
     return {"name": f"db{db}", "db": db, "n": size, "r": 1, "w": 1, "conflict": "crdt", **settings}
 
 
+def uses_periods(node):
+    return "expiry periods and large keys" in node.log_text()
+
+
+def wait_for_periods(cluster):
+    wait_until(lambda: all(map(uses_periods, cluster)), PATIENCE, "the members have agreed on expiry periods and large keys")
+    return cluster
+
+
 class ConvergentCase(ImportCase):
     def node(self, commands=()):
-        node = self.cluster(1, buckets=[crdt(0), crdt(1, mode="causal"), strong(2)], partitions=8)["n1"]
+        node = wait_for_periods(self.cluster(1, buckets=[crdt(0), crdt(1, mode="causal"), strong(2)], partitions=8))["n1"]
         with node.client(timeout=PATIENCE) as client:
             checked(client, commands)
         return node
@@ -75,17 +84,19 @@ class Partition(ConvergentCase):
     def test_a_hash_that_merged_beyond_the_limit_is_restored(self):
         cluster, backups = self.cluster(2, buckets=[crdt(0, 2)], partitions=8), self.directory()
         wait_until(lambda: all(x.status()["counters"]["vnodes_incomplete"] == 0 for x in cluster), PATIENCE, "all copies are complete")
-        cluster.stop()
+        wait_for_periods(cluster).stop()
         for node in cluster:
             node.start()
-            wait_until(lambda: node.ask("HSET", "h", node.name, "x" * 700_000) in (0, 1), PATIENCE, "the node takes the write alone")
+            for n in range(17):
+                wait_until(lambda: node.ask("HSET", "h", f"{node.name}:{n}", "x" * (BYTES_MAX // 32)) in (0, 1), PATIENCE,
+                           "the node takes the write alone")
             node.kill()
         node = cluster.start()["n1"]
-        wait_until(lambda: node.ask("HLEN", "h") == 2, PATIENCE, "the hashes have merged")
+        wait_until(lambda: node.ask("HLEN", "h") == 34, PATIENCE, "the hashes have merged")
         self.assert_error(node.ask("HSET", "h", "more", 1), "TOOBIG")
         wanted = content(node)
         self.tool(node, "backup", backups)
-        self.assertEqual(node.ask("HDEL", "h", "n2"), 1)
+        self.assertEqual(node.ask("HDEL", "h", "n2:0"), 1)
         self.tool(node, "restore", backups, "--overwrite")
         self.assert_holds(node, 0, wanted)
 
@@ -112,7 +123,7 @@ class Tools(ConvergentCase):
         source.run(SERVED)
         wanted = content(source)
         source.run([("RPUSH", "jobs", 1), ("XADD", "log", "*", "f", 1), ("SADD", "many", *range(MEMBERS_MAX + 1)),
-                    ("HSET", "fat", 1, "x" * 2**20)])
+                    *(("HSET", "fat", n, "x" * (BYTES_MAX // 4)) for n in range(4))])
         file = source.save()
         told = self.run_import(node, file, code=1)
         for text in ('"jobs": a list', '"log": a stream', '"many": a set of more', '"fat": a hash of more', "nothing was written"):
@@ -137,6 +148,11 @@ class Tools(ConvergentCase):
             page = ask(node, "GET", f"{keys}/tags?limit=300&cursor={cursor}").json()
             cursor, found = page["next"], found + [x["member"] for x in page["elements"]]
         self.assertCountEqual(found, [f"t{n}" for n in range(700)])
+        self.assertEqual(page["count"], 700)
+        tag = ask(node, "GET", f"{keys}/tags?limit=1").headers["ETag"]
+        self.assertEqual(ask(node, "GET", f"{keys}/tags", If_None_Match=tag).status, 304)
+        self.assertEqual([node.ask("SREM", "tags", found[-1]), node.ask("SADD", "tags", "other")], [1, 1])
+        self.assertEqual(ask(node, "GET", f"{keys}/tags?limit=1", If_None_Match=tag).status, 200)
         batch = ask(node, "POST", keys, json.dumps([{"op": "get", "key": "small hash"}]), Content_Type="application/json")
         self.assertIn({"field_base64": "/w==", "value": "3"}, batch.json()["results"][0]["elements"])
         self.assertCountEqual(ask(node, "GET", f"{keys}?type=hash").json()["keys"], ["small hash", "large hash"])

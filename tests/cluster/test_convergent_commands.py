@@ -4,6 +4,7 @@ import random
 
 import resp
 from test_backup_collections import CollectionCase
+from test_convergent import wait_for_periods
 
 BUCKETS = [{"name": mode, "db": db, "mode": mode, "conflict": "crdt", "n": 3, **quorums}
            for db, (mode, quorums) in enumerate([("eventual", {"r": 2, "w": 2}), ("causal", {})])]
@@ -44,6 +45,7 @@ def replies_of(client, commands, atomic):
 class ConvergentCommands(CollectionCase):
     def test_random_commands_answer_as_redis_does(self):
         cluster, (_, port), rng = self.cluster(buckets=BUCKETS, partitions=8), self.redis_server(), random.Random(1)
+        wait_for_periods(cluster)
         for db, node in [(0, "n1"), (0, "n2"), (0, "n3"), (1, "n1")]:
             with resp.Client(port) as redis, cluster[node].client() as crema:
                 self.assertEqual([x.call("SELECT", db) for x in (redis, crema)], ["OK", "OK"])
@@ -58,6 +60,15 @@ class ConvergentCommands(CollectionCase):
         for db in (0, 1):
             with cluster["n1"].client(timeout=60, db=db) as client:
                 self.assertEqual(client.pipeline(commands), [4000, *[b"6", [b"1"]] * 20, 3999])
+
+    def test_commands_for_several_keys_read_one_large_key(self):
+        cluster, (_, port) = wait_for_periods(self.cluster(buckets=BUCKETS, partitions=8)), self.redis_server()
+        commands = [("geoadd", "g", *(x for n in range(500) for x in (n / 10, 1, n))), ("sadd", "s", *range(500)), *map(str.split, (
+            "georadius g 5 1 50 km", "georadiusbymember g 0 50 km asc", "sort s desc limit 0 3", "sintercard 1 s limit 7", "sunion s",
+            "zunion 1 g", "pfcount s", "mget s", "exists s", "touch s", "sinter g"))]
+        for db in (0, 1):
+            with resp.Client(port, db=db) as redis, cluster["n1"].client(db=db) as crema:
+                self.assertEqual(replies_of(crema, commands, False), replies_of(redis, commands, False))
 
     def test_cursors_payloads_and_refusals(self):
         with self.cluster(buckets=BUCKETS, partitions=8)["n1"].client() as client:
