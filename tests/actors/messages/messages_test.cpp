@@ -510,7 +510,9 @@ TEST_F(Messages, PartsOfAScrubKeepEveryField) {
   ask.keys_max = 5;
   ask.bytes_max = 6;
   ask.expires_ms = 7;
+  ask.heads_only = true;
   auto a = round_trip(system_, ask);
+  EXPECT_TRUE(a.heads_only);
   EXPECT_EQ(std::tie(a.version, a.epoch, a.bucket, a.partition, a.after, a.until, a.list, a.keys_max, a.bytes_max,
                      a.expires_ms),
             std::tie(ask.version, ask.epoch, ask.bucket, ask.partition, ask.after, ask.until, ask.list, ask.keys_max,

@@ -1,73 +1,60 @@
 #include "commands/convergence.hpp"
 #include "protocol/convergent/slot.hpp"
+#include "protocol/convergent/upkeep.hpp"
+#include "tests/protocol/convergent/command_lines.hpp"
 #include "tests/protocol/convergent/three_owners.hpp"
 
 #include <cmath>
-#include <iterator>
 #include <limits>
 #include <random>
-#include <sstream>
 
 namespace crema::protocol::convergent::convergent_object_test {
 namespace {
 
-std::string text_of(const commands::reply& x) {
-  auto text = x.what == commands::reply::kind::integer ? std::to_string(x.number) : x.text;
-  for (const auto& item : x.items)
-    text += (text.empty() ? "" : " ") + text_of(item);
-  return text;
-}
-
-const three_owners::places everywhere{0, 1, 2};
-
 struct one_key : three_owners {
-  /// @param line commands without their key. Commas join those of a transaction.
+  explicit one_key(bool with_periods) { has_periods = with_periods; }
+
   std::string call(const std::string& line, const places& at = everywhere) {
-    std::vector<commands::arguments> all;
-    std::istringstream in{line};
-    for (std::string part; std::getline(in, part, ',');) {
-      std::istringstream words{part};
-      auto& args = all.emplace_back(std::istream_iterator<std::string>{words}, std::istream_iterator<std::string>{});
-      args.insert(args.begin() + 1, "k");
-    }
-    return text_of(ask(at, "k", all));
+    return text_of(ask(at, "k", commands_in(line)));
   }
   const std::string& stored(size_t at = 0) { return owners.at(at).objects["k"]; }
-  void purge() { write(everywhere, "k", plan_purge(read({0}, "k", {}), now_ms).value().intent); }
+  void purge() {
+    ++now_ms;
+    auto intent = has_periods ? purge_intent() : plan_purge(read({0}, "k"), now_ms).value().intent;
+    if (!intent.empty())
+      write(everywhere, "k", intent, now_ms);
+  }
 };
 
-std::string numbers(uint64_t count) {
-  std::string all;
-  for (uint64_t i = 0; i < count; ++i)
-    all += " " + std::to_string(i);
-  return all;
-}
+struct ConvergentRules : testing::TestWithParam<bool> {};
+INSTANTIATE_TEST_SUITE_P(, ConvergentRules, testing::Bool(),
+                         [](const auto& x) { return x.param ? "WithPeriods" : "InAnUpgrade"; });
 
 /// Deltas, and stored and expanded objects, of one random history.
-std::vector<std::string> random_objects(std::mt19937& random) {
+std::vector<std::string> random_objects(std::mt19937& random, bool with_periods) {
   static const std::vector<std::string> lines{"incr",        "decrby 7", "incrbyfloat 0.1", "set 5",    "del",
                                               "sadd a b",    "srem a",   "sadd c",          "hset a 1", "hincrby a 2",
                                               "hincrby b 3", "hdel a",   "zincrby 0.3 a",   "zadd 1 a", "pfadd x",
                                               "pexpire 3",   "persist",  "set 1, incr"};
-  one_key k;
+  one_key k{with_periods};
   std::vector<std::string> objects;
   for (int i = 0; i < 30; ++i, ++k.now_ms) {
-    three_owners::places at{random() % 3};
+    places at{random() % 3};
     if (random() % 2 == 0)
       at.push_back((at[0] + 1) % 3);
     k.call(lines[random() % lines.size()], at);
-    for (const auto& x : {k.last_delta, k.stored(at[0]), k.read(at, "k", {})})
+    for (const auto& x : {k.last_delta, k.stored(at[0]), k.read(at, "k")})
       objects.push_back(x);
   }
   return objects;
 }
 
-TEST(ConvergentObject, JoinIsCommutativeAssociativeAndIdempotent) {
+TEST_P(ConvergentRules, JoinIsCommutativeAssociativeAndIdempotent) {
   auto joined = [](const std::string& a, const std::string& b) { return join(a, b).value(); };
-  for (uint32_t seed = 0; seed < 100; ++seed) {
+  for (uint32_t seed = 0; seed < 50; ++seed) {
     SCOPED_TRACE("seed=" + std::to_string(seed));
     std::mt19937 random{seed};
-    auto all = random_objects(random);
+    auto all = random_objects(random, GetParam());
     for (const auto& a : all) {
       const auto &b = all[random() % all.size()], &c = all[random() % all.size()];
       auto both = joined(a, b);
@@ -80,9 +67,9 @@ TEST(ConvergentObject, JoinIsCommutativeAssociativeAndIdempotent) {
   }
 }
 
-TEST(ConvergentObject, DamagedBytesAreRefusedOrUsable) {
+TEST_P(ConvergentRules, DamagedBytesAreRefusedOrUsable) {
   std::mt19937 random{1};
-  for (const auto& object : random_objects(random)) {
+  for (const auto& object : random_objects(random, GetParam())) {
     if (object.empty())
       continue;
     EXPECT_FALSE(examine(object.substr(0, object.size() - 1)));
@@ -95,7 +82,7 @@ TEST(ConvergentObject, DamagedBytesAreRefusedOrUsable) {
   }
 }
 
-TEST(ConvergentObject, ConcurrentCommandsConverge) {
+TEST_P(ConvergentRules, ConcurrentCommandsConverge) {
   const std::array<const char*, 5> cases[] = {
       // Before, at one owner, later at another, the read after healing, and its reply.
       {"del", "set a", "set b", "get", "b"},
@@ -129,21 +116,22 @@ TEST(ConvergentObject, ConcurrentCommandsConverge) {
       {"del", "set 0, incr", "set 0, incr, incr", "get", "3"}};
   for (const auto& [before, first, second, asked, wanted] : cases) {
     SCOPED_TRACE(std::string{first} + " beside " + second);
-    one_key k;
+    one_key k{GetParam()};
     k.call(before);
     k.call(first, {0});
     k.call(second, {1});
     k.heal();
     EXPECT_EQ(k.call(asked, {2}), wanted);
     k.call("del");
+    k.purge();
     k.heal();
     EXPECT_EQ(k.stored(), "");
   }
 }
 
-TEST(ConvergentObject, ARemovalAlsoCoversCellsThatItDidNotRead) {
+TEST_P(ConvergentRules, ARemovalAlsoCoversCellsThatItDidNotRead) {
   for (const auto* between : {"sadd a", "srem a"}) {
-    one_key k;
+    one_key k{GetParam()};
     k.call("sadd a b");
     k.call(between, {0});
     k.call("srem a", {0});
@@ -152,9 +140,9 @@ TEST(ConvergentObject, ARemovalAlsoCoversCellsThatItDidNotRead) {
   }
 }
 
-TEST(ConvergentObject, ARemovalRepeatsTheNewestResetsThatItRead) {
+TEST_P(ConvergentRules, ARemovalRepeatsTheNewestResetsThatItRead) {
   for (const auto* removal : {"del", "hdel a"}) {
-    one_key k;
+    one_key k{GetParam()};
     k.call("hincrby a 1, hset b 1");
     k.call(removal, {0});
     k.call(removal, {0, 1});
@@ -167,9 +155,9 @@ TEST(ConvergentObject, ARemovalRepeatsTheNewestResetsThatItRead) {
   }
 }
 
-TEST(ConvergentObject, ARemovalRepeatsAllResetsThatAReplicaLacks) {
-  for (const auto& counted_at : {everywhere, three_owners::places{0, 2}}) {
-    one_key k;
+TEST_P(ConvergentRules, ARemovalRepeatsAllResetsThatAReplicaLacks) {
+  for (const auto& counted_at : {everywhere, places{0, 2}}) {
+    one_key k{GetParam()};
     for (int i = 0; i < 100; ++i)
       k.call("zincrby 1 " + std::to_string(i), counted_at);
     k.call("del", {0});
@@ -178,8 +166,8 @@ TEST(ConvergentObject, ARemovalRepeatsAllResetsThatAReplicaLacks) {
   }
 }
 
-TEST(ConvergentObject, WritesSendFewBytesBesideAFallback) {
-  one_key k;
+TEST_P(ConvergentRules, WritesSendFewBytesBesideAFallback) {
+  one_key k{GetParam()};
   k.call("sadd" + numbers(2000), {0});
   for (int i = 0; i < 100; ++i) {
     k.sent_bytes = 0;
@@ -190,8 +178,8 @@ TEST(ConvergentObject, WritesSendFewBytesBesideAFallback) {
   EXPECT_EQ(k.call("scard", {0, 1}), "2101");
 }
 
-TEST(ConvergentObject, AWriteRemovesWhatIsHidden) {
-  one_key k;
+TEST_P(ConvergentRules, AWriteRemovesWhatIsHidden) {
+  one_key k{GetParam()};
   k.call("incr", {0});
   k.call("sadd a, expire 100", {1});
   k.call("srem a");
@@ -204,8 +192,8 @@ TEST(ConvergentObject, AWriteRemovesWhatIsHidden) {
   EXPECT_EQ(k.call("hget a, ttl"), "1 -1");
 }
 
-TEST(ConvergentObject, AnExpiryHidesWhatItSawButNoLaterWrite) {
-  one_key k;
+TEST_P(ConvergentRules, AnExpiryHidesWhatItSawButNoLaterWrite) {
+  one_key k{GetParam()};
   k.call("sadd early");
   k.now_ms -= 100; // The time of another node.
   k.call("pexpire 10", {0});
@@ -218,8 +206,8 @@ TEST(ConvergentObject, AnExpiryHidesWhatItSawButNoLaterWrite) {
   EXPECT_EQ(writes_of(k.stored()).size(), 1U);
 }
 
-TEST(ConvergentObject, ADeadlineInThePastRemovesALargeKey) {
-  one_key k;
+TEST_P(ConvergentRules, ADeadlineInThePastRemovesALargeKey) {
+  one_key k{GetParam()};
   k.call("hincrby n 1, hset" + numbers(200));
   EXPECT_EQ(k.call("expire -1, hlen"), "1 0");
   EXPECT_EQ(k.call("exists"), "0");
@@ -229,27 +217,27 @@ TEST(ConvergentObject, ADeadlineInThePastRemovesALargeKey) {
 }
 
 TEST(ConvergentObject, ResetRunsAndThoseOfEarlierVnodesAreNotContinued) {
-  one_key k;
+  one_key k{true};
   k.call("incr");
   k.call("del");
   EXPECT_EQ(digest(k.stored()), 0U);
   EXPECT_EQ(strip(k.stored(), {}, k.time - 1), k.stored());
   k.call("incr");
-  EXPECT_EQ(examine(k.stored()).value().newest_reset, 2U);
+  EXPECT_EQ(upkeep_of(k.stored()).reset, 2U);
   k.first_counter = 4;
   k.call("incr");
   EXPECT_EQ(writes_of(k.stored()).size(), 2U);
 }
 
-TEST(ConvergentObject, HashesKeepTheOrderOfInsertion) {
-  one_key k;
+TEST_P(ConvergentRules, HashesKeepTheOrderOfInsertion) {
+  one_key k{GetParam()};
   for (const auto* line : {"hset z 1 y 1 x 1", "hincrby a 1", "hset z 2", "hdel y, hset y 2"})
     k.call(line);
   EXPECT_EQ(k.call("hkeys"), "z x a y");
 }
 
-TEST(ConvergentObject, CountersAndSetsStaySmall) {
-  one_key counter, set;
+TEST_P(ConvergentRules, CountersAndSetsStaySmall) {
+  one_key counter{GetParam()}, set{GetParam()};
   set.call("sadd stays");
   auto fresh = set.stored();
   for (size_t i = 0; i < 1000; ++i) {
@@ -262,8 +250,8 @@ TEST(ConvergentObject, CountersAndSetsStaySmall) {
   EXPECT_EQ(set.stored(), fresh);
 }
 
-TEST(ConvergentObject, WritesSendFewBytesEvenIfOwnersDiffer) {
-  one_key k;
+TEST_P(ConvergentRules, WritesSendFewBytesEvenIfOwnersDiffer) {
+  one_key k{GetParam()};
   k.call("hset" + numbers(2000));
   k.call("hset other 1", {0});
   for (const auto* line : {"hset a 1", "hincrby 2 1", "hdel 4", "hincrby b 1, expire 100", "hset other 2", "del"}) {
@@ -275,21 +263,21 @@ TEST(ConvergentObject, WritesSendFewBytesEvenIfOwnersDiffer) {
 }
 
 TEST(ConvergentObject, GrowthIsLimitedButJoinsAreNot) {
-  one_key k;
-  EXPECT_EQ(k.call("zadd" + numbers(2 * commands::convergent_members_max - 2)), "16383");
+  one_key k{false};
+  EXPECT_EQ(k.call("zadd" + numbers(2 * commands::convergent_max_in_upgrade.members - 2)), "16383");
   EXPECT_EQ(k.call("zadd 1 a", {0}), "1");
   EXPECT_EQ(k.call("zadd 1 b", {1}), "1");
-  EXPECT_EQ(k.call("zadd 2 a, zadd 1 c", {0}), commands::too_big_to_converge());
+  EXPECT_EQ(k.call("zadd 2 a, zadd 1 c", {0}), commands::convergent_max_in_upgrade.refusal());
   EXPECT_EQ(k.call("zincrby 1 a, zcard", {0, 1}), "2 16385");
   EXPECT_EQ(k.call("zremrangebyrank 1 -1", {0, 1}), "16384");
   k.call("del");
-  auto large = "hset a " + std::string(commands::convergent_bytes_max, 'x');
-  EXPECT_EQ(k.call(large), commands::too_big_to_converge());
+  auto large = "hset a " + std::string(commands::convergent_max_in_upgrade.bytes, 'x');
+  EXPECT_EQ(k.call(large), commands::convergent_max_in_upgrade.refusal());
   EXPECT_EQ(k.call("del, " + large), "0 1");
 }
 
 TEST(ConvergentObject, ALongTransactionIsRefusedAsAWhole) {
-  one_key k;
+  one_key k{true};
   EXPECT_EQ(k.call("sadd a, srandmember -1000000, srandmember -1000000").substr(0, 6), "TOOBIG");
   EXPECT_EQ(k.stored(), "");
 }

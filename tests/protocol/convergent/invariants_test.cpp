@@ -29,9 +29,13 @@ std::string arbitrary_delta(std::mt19937& random, form what) {
   };
   auto any_sum = [&small] { return exact_sum::of_float(static_cast<long double>(small()) / 2); };
   auto seen = any_seen();
-  slot_writer out{{what, {}, seen}};
-  for (slot_name name :
-       {slot_name{}, {slot_kind::string}, {slot_kind::set, "m"}, {slot_kind::zset, "m"}, {slot_kind::hash, "m"}}) {
+  slot_writer out{{what, {}, seen, {}, small() == 0 ? std::nullopt : std::optional<std::string_view>{seen}}};
+  for (slot_name name : {slot_name{},
+                         {slot_kind::expiry, {"\0\0\0\0\0\0\0\1", 8}},
+                         {slot_kind::string},
+                         {slot_kind::set, "m"},
+                         {slot_kind::zset, "m"},
+                         {slot_kind::hash, "m"}}) {
     slot_content content;
     for (replica_id replica = 1; replica <= 3; ++replica) {
       if (small() == 0)

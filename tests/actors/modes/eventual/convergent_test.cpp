@@ -4,6 +4,7 @@
 #include "protocol/convergent/causes.hpp"
 #include "protocol/convergent/object.hpp"
 #include "protocol/convergent/read.hpp"
+#include "protocol/convergent/write.hpp"
 #include "protocol/modes/strong/request.hpp"
 #include "protocol/sync/scrub.hpp"
 #include "storage/memory_store.hpp"
@@ -21,7 +22,7 @@ namespace convergent = protocol::convergent;
 using command = std::vector<std::string_view>;
 using protocol::dot_clock;
 
-constexpr vnode_id here{0, 0};
+constexpr vnode_id here{0, 0}, elsewhere{1, 0};
 constexpr uint64_t start_ms = 1'700'000'000'000;
 constexpr timestamp far_horizon = from_micros((start_ms + 60'000) * 1000);
 
@@ -34,7 +35,7 @@ struct owner {
   request_table table;
 };
 
-struct ConvergentBucket : testing::Test {
+struct ConvergentBucket : testing::TestWithParam<bool> {
   void start(const char* mode, uint32_t r, uint32_t w) {
     for (uint32_t i = 0; i < 3; ++i) {
       auto env = std::const_pointer_cast<node_env>(causal_env());
@@ -42,11 +43,16 @@ struct ConvergentBucket : testing::Test {
       ring->buckets[0].mode = *protocol::mode_named(mode);
       ring->buckets[0].conflict = conflict_rule::crdt;
       ring->buckets[0].set({3, r, w});
+      auto& other = ring->buckets.emplace_back(ring->buckets[0]);
+      other.id = elsewhere.bucket;
+      other.name = "other";
+      if (GetParam())
+        ring->settings[protocol::stored_formats[protocol::stored_format::periods].setting] = "on";
       env->first_ring = ring;
       env->self = node_id{i};
       env->own_time = [this] { return lease_instant{now}; };
       auto& x = owners.emplace_back(env, i + 1);
-      x.replica.bootstrap({here}, nobody);
+      x.replica.bootstrap({here, elsewhere}, nobody);
       for (uint32_t peer = 0; peer < 3; ++peer)
         x.table.on_node(node_id{peer}, true, "heard");
     }
@@ -135,8 +141,10 @@ struct ConvergentBucket : testing::Test {
   std::vector<replica_op> withheld;
   size_t bytes = 0, cleanings = 0;
 };
+INSTANTIATE_TEST_SUITE_P(, ConvergentBucket, testing::Bool(),
+                         [](const auto& x) { return x.param ? "WithPeriods" : "InAnUpgrade"; });
 
-TEST_F(ConvergentBucket, CountsIncrementsThatShareABatchWithoutGrowing) {
+TEST_P(ConvergentBucket, CountsIncrementsThatShareABatchWithoutGrowing) {
   start("eventual", 2, 2);
   std::vector<size_t> sizes;
   for (int round = 0; round < 4; ++round) {
@@ -150,7 +158,7 @@ TEST_F(ConvergentBucket, CountsIncrementsThatShareABatchWithoutGrowing) {
   EXPECT_LE(sizes.back(), sizes.front());
 }
 
-TEST_F(ConvergentBucket, CountsRepeatedAndReorderedDeltasOnce) {
+TEST_P(ConvergentBucket, CountsRepeatedAndReorderedDeltasOnce) {
   start("eventual", 2, 2);
   deaf = {2};
   EXPECT_EQ(run(0, {"INCRBY", "k", "5"}), 5);
@@ -159,7 +167,7 @@ TEST_F(ConvergentBucket, CountsRepeatedAndReorderedDeltasOnce) {
   EXPECT_EQ(value(2), "7");
 }
 
-TEST_F(ConvergentBucket, AsksNoSecondOwnerAfterTheDotSourceIsLost) {
+TEST_P(ConvergentBucket, AsksNoSecondOwnerAfterTheDotSourceIsLost) {
   start("eventual", 2, 2);
   begin(0, {"INCR", "k"});
   exchange();
@@ -170,7 +178,7 @@ TEST_F(ConvergentBucket, AsksNoSecondOwnerAfterTheDotSourceIsLost) {
   EXPECT_TRUE(reply_of(0).outcome_unknown);
 }
 
-TEST_F(ConvergentBucket, SendsNoMoreBytesForALargerSetWhileOwnersDiffer) {
+TEST_P(ConvergentBucket, SendsNoMoreBytesForALargerSetWhileOwnersDiffer) {
   start("eventual", 2, 2);
   auto bytes_of_write = [this](std::string_view missed, std::string_view member) {
     deaf = {2};
@@ -186,7 +194,7 @@ TEST_F(ConvergentBucket, SendsNoMoreBytesForALargerSetWhileOwnersDiffer) {
   EXPECT_LT(bytes_of_write("c", "d"), small * 3 / 2);
 }
 
-TEST_F(ConvergentBucket, KeepsNothingOfRemovedMembers) {
+TEST_P(ConvergentBucket, KeepsNothingOfRemovedMembers) {
   start("eventual", 2, 2);
   run(0, {"SADD", "k", "stays"});
   auto before = stored(1);
@@ -195,7 +203,7 @@ TEST_F(ConvergentBucket, KeepsNothingOfRemovedMembers) {
   EXPECT_EQ(stored(1), before);
 }
 
-TEST_F(ConvergentBucket, CatchUpRevivesNoMemberThatSharesADot) {
+TEST_P(ConvergentBucket, CatchUpRevivesNoMemberThatSharesADot) {
   start("eventual", 1, 1);
   run(0, {"SADD", "k", "a", "b", "c"});
   deaf = {0, 1, 2};
@@ -207,7 +215,7 @@ TEST_F(ConvergentBucket, CatchUpRevivesNoMemberThatSharesADot) {
   EXPECT_EQ(stored(0), stored(1));
 }
 
-TEST_F(ConvergentBucket, CollectsAResetRunAtTheHorizonAndForGood) {
+TEST_P(ConvergentBucket, CollectsAResetRunAtTheHorizonAndForGood) {
   start("eventual", 2, 2);
   run(0, {"INCR", "k"});
   auto backup = stored(0);
@@ -220,7 +228,7 @@ TEST_F(ConvergentBucket, CollectsAResetRunAtTheHorizonAndForGood) {
   EXPECT_EQ(protocol::vnode(here, conflict_rule::crdt, 1, clock(0)).joined("", backup, backup_clock), "");
 }
 
-TEST_F(ConvergentBucket, RevivesNoRunThatIsCollectedBetweenTwoAnswers) {
+TEST_P(ConvergentBucket, RevivesNoRunThatIsCollectedBetweenTwoAnswers) {
   start("eventual", 2, 2);
   run(0, {"INCRBY", "k", "5"});
   begin(0, {"INCR", "k"});
@@ -237,7 +245,7 @@ TEST_F(ConvergentBucket, RevivesNoRunThatIsCollectedBetweenTwoAnswers) {
   EXPECT_EQ(protocol::strong::decode_reply(reply_of(0).values.at(0).value).value().number, 101);
 }
 
-TEST_F(ConvergentBucket, PurgesByAWriteOfTheFirstOwnerWhenNoPersistCanBeMissing) {
+TEST_P(ConvergentBucket, PurgesByAWriteOfTheFirstOwnerWhenNoPersistCanBeMissing) {
   start("eventual", 2, 2);
   run(0, {"SADD", "k", "a"});
   run(0, {"PEXPIRE", "k", "100"});
@@ -251,7 +259,7 @@ TEST_F(ConvergentBucket, PurgesByAWriteOfTheFirstOwnerWhenNoPersistCanBeMissing)
   EXPECT_EQ(stored(1), "");
 }
 
-TEST_F(ConvergentBucket, ServesPlainRequestsButRefusesAContext) {
+TEST_P(ConvergentBucket, ServesPlainRequestsButRefusesAContext) {
   start("eventual", 2, 2);
   client_request r;
   r.what = client_request::kind::put;
@@ -271,7 +279,7 @@ TEST_F(ConvergentBucket, ServesPlainRequestsButRefusesAContext) {
   EXPECT_EQ(owners[0].replica.count_keys(here).value(), 0U);
 }
 
-TEST_F(ConvergentBucket, ScrubRestoresALostObjectAndAnOldTotal) {
+TEST_P(ConvergentBucket, ScrubRestoresALostObjectAndAnOldTotal) {
   start("eventual", 2, 2);
   run(0, {"HINCRBY", "k", "n", "1"});
   auto old = stored(0);
@@ -286,7 +294,7 @@ TEST_F(ConvergentBucket, ScrubRestoresALostObjectAndAnOldTotal) {
   EXPECT_EQ(protocol::restored(conflict_rule::crdt, clock(0), verdict.right), stored(1));
 }
 
-TEST_F(ConvergentBucket, AppliesACausalDeltaOnlyAfterItsCause) {
+TEST_P(ConvergentBucket, AppliesACausalDeltaOnlyAfterItsCause) {
   start("causal", 1, 1);
   deaf = {2};
   run(0, {"SADD", "k", "question"});
@@ -297,7 +305,7 @@ TEST_F(ConvergentBucket, AppliesACausalDeltaOnlyAfterItsCause) {
   EXPECT_EQ(stored(2), stored(0));
 }
 
-TEST_F(ConvergentBucket, RepairsAnOwnerThatACausalQuorumNeeds) {
+TEST_P(ConvergentBucket, RepairsAnOwnerThatACausalQuorumNeeds) {
   start("causal", 1, 2);
   deaf = {2};
   run(0, {"INCR", "k"});
@@ -306,7 +314,7 @@ TEST_F(ConvergentBucket, RepairsAnOwnerThatACausalQuorumNeeds) {
   EXPECT_EQ(value(2), "2");
 }
 
-TEST_F(ConvergentBucket, CountsOnceIfTheDotSourceLacksWhatWasRead) {
+TEST_P(ConvergentBucket, CountsOnceIfTheDotSourceLacksWhatWasRead) {
   start("causal", 3, 1);
   deaf = {0, 1, 2};
   for (size_t at = 0; at < 3; ++at)
@@ -320,7 +328,7 @@ TEST_F(ConvergentBucket, CountsOnceIfTheDotSourceLacksWhatWasRead) {
   EXPECT_EQ(owners[1].port.replies.back().values.at(0).value, "4");
 }
 
-TEST_F(ConvergentBucket, MakesASessionDependOnARemoval) {
+TEST_P(ConvergentBucket, MakesASessionDependOnARemoval) {
   start("causal", 1, 1);
   run(0, {"SADD", "k", "a"});
   deaf = {2};
@@ -337,14 +345,14 @@ TEST_F(ConvergentBucket, MakesASessionDependOnARemoval) {
   EXPECT_EQ(stored(0), "");
 }
 
-TEST_F(ConvergentBucket, KeepsOlderReleasesOutOfTheCluster) {
+TEST_P(ConvergentBucket, KeepsOlderReleasesOutOfTheCluster) {
   protocol::ring ring;
   ring.buckets.emplace_back().conflict = conflict_rule::crdt;
   EXPECT_FALSE(ring.is_readable_by(first_with_convergent_types - 1));
   EXPECT_TRUE(ring.is_readable_by(first_with_convergent_types));
 }
 
-TEST_F(ConvergentBucket, ALargeWriteLetsOthersPassOrTimesOutUnwritten) {
+TEST_P(ConvergentBucket, ALargeWriteLetsOthersPassOrTimesOutUnwritten) {
   start("eventual", 2, 2);
   std::vector<std::string> words{"ZADD", "k"};
   for (int i = 0; i < 32'000; ++i)
@@ -361,6 +369,31 @@ TEST_F(ConvergentBucket, ALargeWriteLetsOthersPassOrTimesOutUnwritten) {
   for (int round = 0; round < 20; ++round)
     deliver();
   EXPECT_EQ(protocol::strong::decode_reply(reply_of(0).values.at(0).value).value().number, 16'000);
+}
+
+TEST_P(ConvergentBucket, ServesAnotherBucketWhileAJobIsPaused) {
+  start("eventual", 2, 2);
+  add_members(0, 200);
+  auto& replica = owners[0].replica;
+  replica.wait_with([](const storage::status& /*written*/) {});
+  auto long_pass = [](const answer_fn& /*answer*/) {
+    convergent::pacing::charge(2 * sliced_thread::slice_units_max());
+  };
+  replica.convergent().turns().add({here, long_pass}, nobody);
+  replica.go_on(nobody);
+  ASSERT_TRUE(replica.has_paused());
+
+  replica_op read, write;
+  read.key = write.key = "k";
+  write.what = replica_op::kind::put;
+  write.data = convergent::plan_put({}, start_ms, "v", 0).value().intent;
+  EXPECT_TRUE(handle(0, {write}).empty()) << "the job holds its vnode";
+  EXPECT_EQ(handle(0, {read}).at(0).what, replica_answer::kind::object);
+  write.bucket = elsewhere.bucket;
+  EXPECT_EQ(handle(0, {write}).at(0).what, replica_answer::kind::given);
+  while (replica.has_paused())
+    replica.go_on(nobody);
+  EXPECT_EQ(handle(0, {}).at(0).what, replica_answer::kind::given);
 }
 
 } // namespace
