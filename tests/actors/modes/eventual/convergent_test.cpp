@@ -47,7 +47,7 @@ struct ConvergentBucket : testing::TestWithParam<bool> {
       other.id = elsewhere.bucket;
       other.name = "other";
       if (GetParam())
-        ring->settings[protocol::stored_formats[protocol::stored_format::periods].setting] = "on";
+        ring->settings = ring->settings.with({{protocol::stored_formats[protocol::stored_format::periods].setting, "on"}});
       env->first_ring = ring;
       env->self = node_id{i};
       env->own_time = [this] { return lease_instant{now}; };
