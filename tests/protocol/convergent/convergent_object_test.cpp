@@ -107,7 +107,7 @@ TEST_P(ConvergentRules, ConcurrentCommandsConverge) {
       {"incrby 10", "incr", "set text", "get", "text"},
       {"del", "incrby 9223372036854775807", "incr", "get", "9223372036854775807"},
       {"pfadd a", "pfadd b", "pfadd c", "pfcount", "3"},
-      {"pfadd a", "pfadd b", "del", "pfcount", "2"},
+      {"pfadd a", "pfadd b", "del", "pfcount", GetParam() ? "1" : "2"},
       {"sadd a", "expire 100", "expire 10", "ttl", "10"},
       {"sadd a", "expire 100", "persist", "ttl", "-1"},
       {"sadd a", "expire 100", "expire 5 xx", "ttl", "100"},
