@@ -178,8 +178,7 @@ private:
 
   void add_unnamed() {
     const auto& slot = in_.slot();
-    auto type = write_.is_recreated ? write_.kind : view_.shown.kind;
-    auto is_other_type = view_.exists() && slot.name.kind != type && !planted(bug::hidden_type_kept);
+    auto is_other_type = view_.exists() && slot.name.kind != view_.shown.kind && !planted(bug::hidden_type_kept);
     if (!write_.removes_key && (slot.live.empty() || !(is_other_type || removes_expired_)))
       return;
     in_.decode(found_);

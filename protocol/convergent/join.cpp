@@ -30,6 +30,7 @@ private:
 struct join_side {
   slot_reader in;
   dot_clock clocks; // Of its replicas.
+  bool is_read;
   lazy_clock of_key{}, of_slot{};
   slot_content content{};
 
@@ -38,7 +39,11 @@ struct join_side {
            (!name.is_period() && of_key.of(in.head().ahead.value_or(in.head().seen)).contains(id));
   }
   /// @pre This side lacks the run.
-  bool has_collected(const run& x) const { return clocks.contains(x.last_write()); }
+  bool has_collected(const slot_name& name, const run& x) {
+    if (!is_read || !in.head().ahead)
+      return clocks.contains(x.last_write());
+    return in.more() && in.slot().name == name ? slot_has_seen(x.last_write()) : key_has_seen(name, x.last_write());
+  }
   bool slot_has_seen(const dot& id) {
     return of_slot.of(in.slot().seen).contains(id) || key_has_seen(in.slot().name, id);
   }
@@ -66,7 +71,8 @@ void add_lone_slot(join_side& owner, join_side& other, slot_writer& out) {
   auto& [cells, runs] = owner.content;
   auto cells_end =
       std::remove_if(cells.begin(), cells.end(), [&](const cell& x) { return other.key_has_seen(slot.name, x.id); });
-  auto runs_end = std::remove_if(runs.begin(), runs.end(), [&other](const run& x) { return other.has_collected(x); });
+  auto runs_end =
+      std::remove_if(runs.begin(), runs.end(), [&](const run& x) { return other.has_collected(slot.name, x); });
   if (cells_end == cells.end() && runs_end == runs.end())
     return out.add(slot);
   cells.erase(cells_end, cells.end());
@@ -96,10 +102,12 @@ void add_shared_slot(join_side& a, join_side& b, slot_writer& out) {
   std::sort(cells.begin(), cells.end(), by_dot);
   a.content.cells = std::move(cells);
   auto& runs = a.content.runs;
-  auto is_collected = [&b](const run& x) { return b.content.find_run(x.id) == nullptr && b.has_collected(x); };
+  auto is_collected = [&](const run& x) {
+    return b.content.find_run(x.id) == nullptr && b.has_collected(slot.name, x);
+  };
   runs.erase(std::remove_if(runs.begin(), runs.end(), is_collected), runs.end());
   for (const auto& x : b.content.runs)
-    if (a.content.find_run(x.id) != nullptr || !a.has_collected(x))
+    if (a.content.find_run(x.id) != nullptr || !a.has_collected(slot.name, x))
       a.content.join_run(x);
   out.add(slot.name, a.content, slot.seen);
 }
@@ -128,11 +136,11 @@ slot_writer join_heads(join_side& a, join_side& b, size_t expected_bytes) {
 
 } // namespace
 
-std::optional<std::string> join(std::string_view a, std::string_view b) {
+std::optional<std::string> join(std::string_view a, std::string_view b, bool is_read) {
   // Empty bytes come from no owner, so they take no witnesses from an excerpt.
   if (auto only = a.empty() ? b : a; (a.empty() || b.empty()) && !has_form(only, form::object))
     return only.empty() || is_object(only) ? std::optional{std::string{only}} : std::nullopt;
-  join_side x{slot_reader{a}, clocks_of(a)}, y{slot_reader{b}, clocks_of(b)};
+  join_side x{slot_reader{a}, clocks_of(a), is_read}, y{slot_reader{b}, clocks_of(b), is_read};
   auto out = join_heads(x, y, a.size() + b.size());
   while (x.in.more() || y.in.more()) {
     if (!y.in.more() || (x.in.more() && x.in.slot().name < y.in.slot().name)) {

@@ -30,7 +30,9 @@ inline bool is_object(std::string_view bytes) {
 }
 
 /// Commutative, associative and idempotent. It also joins the pasts, and expanded excerpts of one selection.
-std::optional<std::string> join(std::string_view a, std::string_view b);
+/// @param is_read also leaves out a run that a replica lacks although a removal there has seen it. The reset of that
+/// run is on its way, and a stored object has to wait for it.
+std::optional<std::string> join(std::string_view a, std::string_view b, bool is_read = false);
 /// Adds a replica's clock to the key's `seen`. Replicas exchange objects in this form. The result is never empty.
 /// @param with_periods the result uses_periods(). It does in any case if the object has a period.
 std::optional<std::string> expand(std::string_view object, const dot_clock& clock, bool with_periods = false);

@@ -141,7 +141,7 @@ void recorder::record(const commands::key_access& access, const earlier_state& b
   }
   // A removal from a missing key is written too, because its context covers cells that other owners may still have.
   // Expired content stays, because this read may have missed its renewal (rule E3).
-  if (!before.exists && view_.has_hidden && uses_periods(view_.read)) {
+  if (!before.exists && view_.has_hidden && uses_periods(view_.read) && (!view_.exists() || kind == draft_.kind)) {
     if (std::exchange(draft_.kind, kind) != kind)
       draft_.changes.clear();
     draft_.expires_at.reset();

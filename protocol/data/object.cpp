@@ -106,7 +106,7 @@ std::optional<std::string> join_encoded(std::string_view a, std::string_view b) 
     return join_page(a, b);
   if (convergent::is_object(a) || convergent::is_object(b)) {
     convergent::pacing uninterrupted{nullptr};
-    return convergent::join(a, b);
+    return convergent::join(a, b, true); // Of these inputs, only the answers to a read use periods.
   }
   if (a.empty() || b.empty()) {
     auto only = a.empty() ? b : a;
