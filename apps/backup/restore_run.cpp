@@ -3,7 +3,6 @@
 #include "apps/backup/damage_check.hpp"
 #include "apps/backup/merged_keys.hpp"
 #include "apps/backup/presence_check.hpp"
-#include "apps/backup/room_check.hpp"
 #include "apps/backup/users.hpp"
 #include "apps/ctl/status_table.hpp"
 #include "apps/ctl/topology_command.hpp"
@@ -233,24 +232,27 @@ bool restore_run::write_bucket(const restore_step& step) {
   auto served = true;
   presence_check checked{saved, nodes_, is_into_strong_bucket(step)};
   room_check room{nodes_};
-  result<void> fits;
+  result<bool> fits = true;
   while (auto x = o_.missing ? checked.next() : saved.next()) {
     read_ += x->begins_key() ? 1 : 0;
     if (read_ <= o_.skip)
       continue;
     progress_->resume_at(o_.skip);
     if (o_.missing && is_into_strong_bucket(step) && !checked.is_present())
-      fits = room.admit(*x);
+      fits = room.admits(*x);
     if (!fits)
       break;
     if (checked.is_present())
       kept_ += x->begins_key() ? 1 : 0;
+    else if (!*fits)
+      served = leave_out();
     else
       served = x->part ? write_part(step, std::move(*x)) : write_values(step, std::move(*x));
     if (!served || interrupted())
       break;
     progress_->show(keys_, bytes_, read_);
   }
+  tell_lack_of_room(step, room);
   why_ = !fits ? fits.error().text : checked.error().empty() ? saved.error() : checked.error();
   served = served && checked.error().empty();
   served = served && (interrupted() || !fits ? collections_.discard() : collections_.break_off()) && nodes_.finish();
@@ -259,6 +261,23 @@ bool restore_run::write_bucket(const restore_step& step) {
   if (interrupted())
     why_ = "interrupted";
   return served && why_.empty();
+}
+
+bool restore_run::leave_out() {
+  skip_max_ = std::min(skip_max_, read_ - 1);
+  return collections_.discard();
+}
+
+void restore_run::tell_lack_of_room(const restore_step& step, const room_check& room) {
+  if (room.left_out() > 0)
+    failures_.add(fmt::format("bucket {}: {} keys were left out, because they would evict existing ones. Raise "
+                              "maxmemory and run the command again to restore them",
+                              step.into, room.left_out()));
+  if (room.may_have_evicted()) {
+    progress_->clear();
+    std::cerr << fmt::format("bucket {} is full, so its restored keys without expiry may have evicted keys with one\n",
+                             step.into);
+  }
 }
 
 bool restore_run::write_values(const restore_step& step, saved_key&& x) {
@@ -311,7 +330,7 @@ int restore_run::stop() {
     command += " --into " + shell_word(o_.into);
   const auto* how = o_.writers_stopped ? "--missing --writers-stopped" : o_.missing ? "--missing" : "--overwrite";
   std::cerr << fmt::format("{} keys are restored; to go on: {}{} {} --skip {}\n", keys_, command, same_options(o_), how,
-                           std::max(done_, o_.skip));
+                           std::max(std::min(done_, skip_max_), o_.skip));
   return exit_failure;
 }
 

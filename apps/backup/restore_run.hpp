@@ -3,6 +3,7 @@
 
 #include "apps/backup/archive.hpp"
 #include "apps/backup/restore_plan.hpp"
+#include "apps/backup/room_check.hpp"
 #include "apps/backup/saved_key.hpp"
 #include "apps/transfer/collection_writer.hpp"
 #include "apps/transfer/failures.hpp"
@@ -46,9 +47,11 @@ private:
   void set_budgets();
   bool change_buckets(const nlohmann::json& changes) const;
   bool write_bucket(const restore_step& step);
-  /// @returns false if the pipeline has given up; so does write_part().
+  /// @returns false if the pipeline has given up; so do the next two.
   bool write_values(const restore_step& step, saved_key&& x);
   bool write_part(const restore_step& step, saved_key&& x);
+  bool leave_out();
+  void tell_lack_of_room(const restore_step& step, const room_check& room);
   void write_settings_and_users();
   int stop();
 
@@ -67,6 +70,7 @@ private:
   uint64_t expired_ = 0; ///< And that had no value left.
   uint64_t kept_ = 0;    ///< Left out by --missing.
   uint64_t bytes_ = 0;
+  uint64_t skip_max_ = UINT64_MAX; ///< The number of keys before the first one that found no room.
 };
 
 } // namespace crema::cli

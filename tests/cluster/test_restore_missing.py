@@ -30,7 +30,7 @@ class WritesFirst(socketserver.BaseRequestHandler):
 class RestoreMissing(BackupCase):
     TIMEOUT = 120
 
-    def test_it_stops_before_it_evicts_existing_keys(self):
+    def test_it_leaves_out_what_would_evict_existing_keys_and_goes_on(self):
         cache = {**STRONG[0], "transactions": "bucket", "maxmemory": "2mb", "maxmemory_policy": "allkeys-lru"}
         cluster = self.cluster(1, buckets=[cache, {**STRONG[0], "name": "tasks", "db": 1}], partitions=8)
         self.assertEqual(cluster["n1"].ask("SET", "job", 1, db=1), "OK")
@@ -38,10 +38,22 @@ class RestoreMissing(BackupCase):
         with cluster["n1"].client() as client:
             client.pipeline([("SET", i, "x" * 1000) for i in range(1700)])
             self.crema(cluster, "backup", "backups")
-            client.pipeline([("FLUSHDB",), *[("SET", key, "x" * 1000) for key in live]])
-            self.assertIn("these buckets: tasks", self.crema(cluster, "restore", "backups", "--missing", code=1)[1])
+            client.pipeline([("FLUSHALL",), *[("SET", key, "x" * 1000) for key in live]])
+            self.assertIn("keys were left out", self.crema(cluster, "restore", "backups", "--missing", code=1)[1])
             self.assertEqual(client.call("EXISTS", *live), len(live))
             self.assertGreater(client.call("DBSIZE"), 1500)
+        self.assertEqual(cluster["n1"].ask("GET", "job", db=1), b"1")
+
+    def test_a_full_cache_gets_all_keys_that_its_policy_cannot_evict(self):
+        cache = {**STRONG[0], "transactions": "bucket", "maxmemory": "2mb", "maxmemory_policy": "volatile-lru"}
+        cluster = self.cluster(1, buckets=[cache], partitions=8)
+        jobs = [f"task{i}" for i in range(200)]
+        with cluster["n1"].client() as client:
+            client.pipeline([*[("RPUSH", key, "x") for key in jobs], *[("SET", i, "x" * 1000, "EX", 900) for i in range(1700)]])
+            self.crema(cluster, "backup", "backups")
+            client.pipeline([("FLUSHALL",), *[("SET", f"live{i}", "x" * 1000, "EX", 900) for i in range(500)]])
+            self.assertIn("keys were left out", self.crema(cluster, "restore", "backups", "--missing", code=1)[1])
+            self.assertEqual(client.call("EXISTS", *jobs), len(jobs))
 
     def test_a_strong_bucket_keeps_earlier_and_concurrent_writes(self):
         cluster = self.cluster(1, buckets=STRONG, partitions=8)
