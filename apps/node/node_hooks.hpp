@@ -25,6 +25,7 @@ namespace crema {
 class node_hooks {
 public:
   using addresses = std::map<std::string, protocol::address>; ///< By the name of a member.
+  using user_edits = std::map<std::string, std::string>;      ///< As ring::users. An empty text removes the user.
   using record_fn = std::function<void(protocol::event)>;
 
   struct node_view {
@@ -54,7 +55,10 @@ public:
   /// Writes the cluster's first data through this private port of the node. Ends early after cli::interrupt().
   virtual result<void> load_data(const cli::redis_url& node) = 0;
   /// Called again and again while the node is linked with its peers. Clients can connect once it returns true.
-  virtual bool prepare(const protocol::ring& ring, client_backend& node, const record_fn& record) = 0;
+  virtual bool prepare(const node_view& view, client_backend& node, const record_fn& record) = 0;
+  /// Set once prepare() has waited in vain for a majority. Operators need the ports then, so the node opens them, and
+  /// applies these edits to its own logins until prepare() is done.
+  virtual std::optional<user_edits> waiting_edits() const = 0;
   /// Called several times a second, also before the node serves.
   /// @returns the members to dial at another address from now on.
   virtual addresses find_moved(const node_view& node) = 0;

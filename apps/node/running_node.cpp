@@ -137,8 +137,28 @@ void running_node::on_ring(const protocol::ring_ptr& newest) {
   is_built_.wait();
   note_agreement(*newest);
   links_.follow(root_, *newest);
-  clients_.set_view(gateway::view_of(*newest));
+  const std::lock_guard lock{view_mutex_};
+  show_to_clients(*newest);
   ring_.set(newest);
+}
+
+void running_node::apply_user_edits(node_hooks::user_edits edits) {
+  const std::lock_guard lock{view_mutex_};
+  if (edits == user_edits_)
+    return;
+  user_edits_ = std::move(edits);
+  show_to_clients(*ring_.get());
+}
+
+/// @pre view_mutex_ is held.
+void running_node::show_to_clients(const protocol::ring& ring) {
+  auto view = gateway::view_of(ring);
+  for (const auto& [user, words] : user_edits_)
+    if (words.empty())
+      view.stored.erase(user);
+    else
+      view.stored[user] = words;
+  clients_.set_view(std::move(view));
 }
 
 void running_node::on_condition(const protocol::node_condition& condition) {
@@ -213,24 +233,12 @@ result<int> running_node::serve() {
 
 /// `crema serve` prepares the cluster before clients can connect.
 result<int> running_node::serve_with_hooks() {
-  constexpr std::chrono::milliseconds start_poll_interval{20};
   auto& hooks = *self_.hooks;
   CREMA_CHECK(listen_for_peers());
   if (auto signal = loads_data_ ? load_data() : 0; signal != 0)
     return signal;
-  { // Without a majority this can take long, and a supervisor must not restart the node for it.
-    gateway::http::waiting_server probes{"waiting for its cluster", self_.tls_for_clients(), self_.log};
-    if (auto failure = probes.start(me_.http_host, me_.http_port))
-      return fail("HTTP: " + *failure);
-    auto is_prepared = [&] {
-      dial_moved(view_for_hooks({}));
-      return hooks.prepare(*ring_.get(), backend_, [this](protocol::event x) { env_->record(std::move(x)); });
-    };
-    if (auto signal = self_.poll_until(start_poll_interval, is_prepared))
-      return signal;
-  }
-  publish_incidents();
-  CREMA_CHECK(listen_for_clients());
+  if (auto signal = prepare_and_listen(); signal != 0)
+    return signal;
   auto is_ready = [this] {
     dial_moved(view_for_hooks({}));
     return ready_.load();
@@ -249,6 +257,29 @@ result<int> running_node::serve_with_hooks() {
   });
   CREMA_CHECK(watched);
   return signal;
+}
+
+/// Invariant: no port is open with a user or a password that this start removes.
+result<int> running_node::prepare_and_listen() {
+  auto& hooks = *self_.hooks;
+  auto is_prepared = false;
+  auto prepare = [&] {
+    auto view = view_for_hooks({});
+    dial_moved(view);
+    is_prepared = hooks.prepare(view, backend_, [this](protocol::event x) { env_->record(std::move(x)); });
+    apply_user_edits(hooks.waiting_edits().value_or(node_hooks::user_edits{}));
+    publish_incidents();
+    return is_prepared;
+  };
+  { // This can take long, and a supervisor must not restart the node for it.
+    gateway::http::waiting_server probes{"waiting for its cluster", self_.tls_for_clients(), self_.log};
+    if (auto failure = probes.start(me_.http_host, me_.http_port))
+      return fail("HTTP: " + *failure);
+    if (auto signal = self_.poll_until(start_poll_interval, [&] { return prepare() || hooks.waiting_edits(); }))
+      return signal;
+  }
+  CREMA_CHECK(listen_for_clients());
+  return is_prepared ? 0 : self_.poll_until(start_poll_interval, prepare);
 }
 
 node_hooks::node_view running_node::view_for_hooks(std::set<peer_call> calls) const {

@@ -37,7 +37,7 @@ public:
   int run();
 
 private:
-  static constexpr std::chrono::milliseconds watch_interval{250};
+  static constexpr std::chrono::milliseconds watch_interval{250}, start_poll_interval{20};
 
   struct caf_config : caf::actor_system_config {
     explicit caf_config(const config::cluster_config& x) { configure_caf(*this, x.peers.transport, x.storage.shards); }
@@ -55,10 +55,13 @@ private:
   void on_ring(const protocol::ring_ptr& newest);
   void on_condition(const protocol::node_condition& condition);
 
-  // These three return the signal that has ended them. load_data() returns 0 if it has finished.
+  // These four return the signal that has ended them. The last two return 0 if they have finished.
   result<int> serve();
   result<int> serve_with_hooks();
   result<int> load_data();
+  result<int> prepare_and_listen();
+  void apply_user_edits(node_hooks::user_edits edits);
+  void show_to_clients(const protocol::ring& ring);
   result<void> listen_for_clients();
   result<void> listen_for_peers();
   void note_agreement(const protocol::ring& ring);
@@ -82,6 +85,8 @@ private:
   const env_ptr env_;
   const protocol::ring_ptr first_ring_; // With the addresses that were known at the start.
   shared_value<protocol::ring_ptr> ring_{first_ring_};
+  std::mutex view_mutex_; // Guards user_edits_, and keeps the views of the gateway in the order of ring_.
+  node_hooks::user_edits user_edits_;
   const bool loads_data_ = self_.hooks != nullptr && self_.hooks->loads_data();
   std::atomic<bool> ready_{false}, stopping_{false};
   // The actors run before the members below them exist. A callback that needs those waits for this.

@@ -6,6 +6,7 @@
 #include "config/listen.hpp"
 #include "config/loose_json.hpp"
 #include "protocol/topology/topology_growth.hpp"
+#include "protocol/topology/topology_roles.hpp"
 #include "storage/identity_file.hpp"
 
 #include <fmt/format.h>
@@ -89,6 +90,11 @@ result<void> serve_hooks::take_name_in(const protocol::ring& ring) {
   return start_program_again();
 }
 
+node_hooks::addresses serve_hooks::find_moved(const node_view& node) {
+  join_check_.poll(node, *log_);
+  return moved_.poll(node);
+}
+
 void serve_hooks::on_answer(const std::string& member) {
   auto& record = directory_.record;
   if (record.join && record.contact.empty() && (search_.is_found_at_join() || options_.local_nodes > 0))
@@ -127,6 +133,9 @@ result<node_hooks::addresses> serve_hooks::on_start(const protocol::ring& ring) 
       return fail(why);
     log_->warn("{}", why); // The node is a member by now, and the cluster counts on it.
   }
+  if (!is_new_ && !options_.check_only && !options_.join.empty() && options_.local_nodes == 0 &&
+      ring.members.size() > 1)
+    join_check_.begin(options_, config_, ring);
   started_ = std::chrono::steady_clock::now();
   CREMA_TRY(loads_data_, load_.plan(ring, is_new_, *log_));
   note_members(ring);
@@ -165,32 +174,64 @@ result<void> serve_hooks::load_data(const cli::redis_url& node) {
   return {};
 }
 
-bool serve_hooks::prepare(const protocol::ring& ring, client_backend& node, const record_fn& record) {
+void serve_hooks::take_outcome(const record_fn& record) {
+  planned_epoch_ = 0;
+  auto told = nlohmann::json::parse(outcome_.get(), nullptr, false);
+  agreed_epoch_ = config::number_in(told, "epoch");
+  auto why = config::text_in(told, "error");
+  // A rolling upgrade goes on only when this node serves. The last node to be upgraded then stores the budget.
+  if (told.contains("needs_upgrade") && settings_->postpone_budget())
+    log_->warn("maxmemory and its policy have no effect yet: {}", why);
+  else if (why.empty())
+    record_changes(asked_changes_, record);
+  else if (!told.contains("outdated") && std::exchange(refusal_, why) != why)
+    log_->warn("this node waits until the cluster has agreed on its options: {}. To go on now, restart without these "
+               "edits: {}",
+               why, joined(asked_changes_, ", ", change_in_words));
+}
+
+/// Nothing is proposed without a majority, so that `force-epoch` finds no change in progress.
+bool serve_hooks::waits_for_majority(const node_view& view) {
+  constexpr std::chrono::seconds links_take{3};
+  if (is_new_ || view.ring->members.size() == 1 || protocol::cure_of_minority(*view.ring, view.is_up).empty())
+    return false;
+  if (std::chrono::steady_clock::now() - started_ >= links_take && !std::exchange(serves_unprepared_, true))
+    log_->warn("these edits wait for a majority of the members: {}. This node opens its ports meanwhile, with the "
+               "edited users and the stored settings",
+               joined(asked_changes_, ", ", change_in_words));
+  return true;
+}
+
+std::optional<node_hooks::user_edits> serve_hooks::waiting_edits() const {
+  if (!serves_unprepared_)
+    return std::nullopt;
+  user_edits edits;
+  for (const auto& x : asked_changes_)
+    if (!x.is_setting)
+      edits[x.name] = x.after;
+  return edits;
+}
+
+bool serve_hooks::prepare(const node_view& view, client_backend& node, const record_fn& record) {
+  const auto& ring = *view.ring;
+  const std::lock_guard lock{record_mutex_};
   if (outcome_.valid()) {
     if (outcome_.wait_for(std::chrono::seconds{0}) != std::future_status::ready)
       return false;
-    auto told = nlohmann::json::parse(outcome_.get(), nullptr, false);
-    agreed_epoch_ = config::number_in(told, "epoch");
-    auto why = config::text_in(told, "error");
-    // A rolling upgrade goes on only when this node serves. The last node to be upgraded then stores the budget.
-    if (told.contains("needs_upgrade") && settings_->postpone_budget())
-      log_->warn("maxmemory and its policy have no effect yet: {}", why);
-    else if (why.empty())
-      record_changes(asked_changes_, record);
-    else if (!told.contains("outdated") && std::exchange(refusal_, why) != why)
-      log_->warn(
-          "clients have to wait until the cluster has agreed on the options of this node: {}. `crema ctl` has to wait "
-          "too: to use it now, restart without these edits: {}",
-          why, joined(asked_changes_, ", ", change_in_words));
+    take_outcome(record);
   }
   if (ring.epoch < agreed_epoch_)
     return false;
   if (prepared_epoch_ != ring.epoch) {
     topology_order order;
     order.what = topology_order::kind::users;
-    if (agreed_epoch_ == 0) // Else two nodes that start with different options would undo each other's for ever.
-      order.users = settings_->changes_for(ring);
-    asked_changes_ = order.users;
+    if (agreed_epoch_ != 0) // Else two nodes that start with different options would undo each other's for ever.
+      asked_changes_.clear();
+    else if (std::exchange(planned_epoch_, ring.epoch) != ring.epoch)
+      asked_changes_ = settings_->changes_for(ring);
+    if (!asked_changes_.empty() && waits_for_majority(view))
+      return false;
+    order.users = asked_changes_;
     if (!directory_.record.joins && !protocol::is_served(ring)) {
       order.users.push_back({protocol::setting::served, "", "on", true});
       if (load_.loaded_bytes() > 0)
@@ -206,6 +247,7 @@ bool serve_hooks::prepare(const protocol::ring& ring, client_backend& node, cons
   }
   if (waits_for_members(ring))
     return false;
+  serves_unprepared_ = false;
   compare_settings(ring);
   settings_->note_in(directory_.record);
   save_record();
@@ -231,7 +273,14 @@ void serve_hooks::compare_settings(const protocol::ring& ring) {
 }
 
 std::string serve_hooks::differing_settings() const {
-  return joined(differences_, ", ", [](const auto& x) { return x.first; });
+  std::vector<std::string> names;
+  if (auto join = join_check_.difference(); !join.empty())
+    names.push_back(std::move(join));
+  if (serves_unprepared_)
+    names.emplace_back("edits that wait for a majority");
+  for (const auto& [name, warning] : differences_)
+    names.push_back(name);
+  return joined(names, ", ");
 }
 
 /// A cluster that begins with several nodes opens its ports when its first write gets all copies. The parent of a local

@@ -4,6 +4,7 @@
 
 #include "apps/node/node_hooks.hpp"
 #include "apps/serve/cluster_search.hpp"
+#include "apps/serve/join_check.hpp"
 #include "apps/serve/member_search.hpp"
 #include "apps/serve/other_cluster.hpp"
 #include "apps/serve/redis/first_load.hpp"
@@ -25,13 +26,14 @@ public:
 
   void use_log(std::shared_ptr<spdlog::logger> log) override;
   result<std::optional<config::address>> find_member() override;
-  addresses find_moved(const node_view& node) override { return moved_.poll(node); }
+  addresses find_moved(const node_view& node) override;
   void on_answer(const std::string& member) override;
   result<addresses> on_start(const protocol::ring& ring) override;
   void adjust(gateway::options& clients) override;
   bool loads_data() const override { return loads_data_; }
   result<void> load_data(const cli::redis_url& node) override;
-  bool prepare(const protocol::ring& ring, client_backend& node, const record_fn& record) override;
+  bool prepare(const node_view& view, client_backend& node, const record_fn& record) override;
+  std::optional<user_edits> waiting_edits() const override;
   result<void> watch(const node_view& node) override;
   std::string differing_settings() const override;
   void on_stop(const storage::store& store) override;
@@ -41,6 +43,8 @@ private:
   bool finds_another_cluster(const protocol::ring& ring) const;
   unexpected refuse_merge() const;
   result<void> take_name_in(const protocol::ring& ring);
+  void take_outcome(const record_fn& record);
+  bool waits_for_majority(const node_view& view);
   bool waits_for_members(const protocol::ring& ring) const;
   void note_members(const protocol::ring& ring);
   void note_acl_load(const gateway::acl::defined_users& users);
@@ -54,14 +58,15 @@ private:
   other_cluster& other_;
   cluster_search search_;
   member_search moved_{options_, config_, directory_.record};
+  join_check join_check_;
   const bool is_new_;
   const std::vector<std::string> warnings_;
   std::unique_ptr<settings_merge> settings_; // From on_start() on.
-  // ACL LOAD changes the record, settings_ and compared_epoch_ on a thread of the gateway, while watch() uses them.
+  // ACL LOAD changes the record, settings_ and compared_epoch_ on a thread of the gateway, beside the main thread.
   std::mutex record_mutex_;
   texts_by_setting differences_; // The warnings for the ring of compared_epoch_.
   uint64_t compared_epoch_ = 0;
-  std::vector<protocol::user_change> asked_changes_; // The edits that prepare() has asked the cluster to store.
+  std::vector<protocol::user_change> asked_changes_; // The edits that prepare() wants the cluster to store.
   first_load load_{options_, directory_};
   bool loads_data_ = false;
   std::shared_ptr<spdlog::logger> log_;
@@ -71,6 +76,8 @@ private:
   std::string refusal_;                           // The last reason why such a change was not made.
   uint64_t agreed_epoch_ = 0;                     // The ring that has that change.
   uint64_t prepared_epoch_ = 0;                   // A ring that needs no change.
+  uint64_t planned_epoch_ = 0;                    // The ring that asked_changes_ are based on.
+  bool serves_unprepared_ = false;                // See waiting_edits().
   bool has_greeted_ = false;
   bool has_found_another_ = false; // At the last call of watch().
   std::string safety_seen_, safety_told_;

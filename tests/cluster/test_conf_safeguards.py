@@ -1,5 +1,6 @@
 """The safeguards of a redis.conf: edited lines, client certificates, disabled commands and the Unix socket."""
 
+import shutil
 import socket
 import ssl
 import stat
@@ -29,7 +30,53 @@ class UnixClient(resp.Client):
         self.reader = self.socket.makefile("rb")
 
 
+def stopped_trio(case, *lines):
+    nodes = Served(case)
+    first = restart(nodes.add("redis.conf", "--secret", SECRET), *lines)
+    for name in "second", "third":
+        nodes.add("--secret", SECRET, "--name", name, "--join", first.address).start()
+    for node in nodes.wait_safe():
+        node.kill()
+    return list(nodes)
+
+
+class OldDirectories(ClusterCase):
+    def test_a_member_warns_while_its_join_address_holds_another_cluster(self):
+        first, second, third = stopped_trio(self, "dir .")
+        shutil.move(first.cwd, first.cwd.with_name("trial"))
+        first.cwd.mkdir()
+        self.assertEqual(restart(first, "dir .").ask("SET", "who", "real"), "OK")
+        second.start().wait_log("has answered for another cluster")
+        third.start()
+        wait_until(lambda: "another cluster" in str(third.status().get("settings")), PATIENCE, "the status warns")
+        first.wait_exit()
+        shutil.rmtree(first.cwd)
+        shutil.move(first.cwd.with_name("trial"), first.cwd)
+        first.start()
+        wait_until(lambda: "settings" not in third.status(), PATIENCE, "the warning ends")
+
+
 class EditedLines(ClusterCase):
+    def test_without_a_majority_only_the_edited_users_log_in_and_can_force_an_epoch(self):
+        node = stopped_trio(self, "maxmemory 20mb", "user guest on >pw +@all", "user ops on >old +@all")[0]
+        (node.cwd / "redis.conf").write_text("maxmemory 30mb\nrequirepass secret\nuser ops on >new +@all")
+        node.password = "secret"
+        node.start().wait_log("these edits wait for a majority")
+        wait_until(lambda: "edits that wait" in node.ctl("status").stdout, PATIENCE, "the status answers")
+
+        def check_logins():
+            with resp.Client(node.port, node.host, PATIENCE) as client:
+                self.assert_error(client.call("KV.STATUS"), "NOAUTH")
+                self.assert_error(client.call("AUTH", "guest", "pw"), "WRONGPASS")
+                self.assert_error(client.call("AUTH", "ops", "old"), "WRONGPASS")
+                self.assertEqual(client.call("AUTH", "ops", "new"), "OK")
+        check_logins()
+        wait_until(lambda: node.ctl("force-epoch", "remove", "second", "third", "--yes").returncode == 0, PATIENCE, "it is forced", every=1)
+        self.assertEqual(settings_of(node.wait_log(READY), "maxmemory"), [str(30 << 20)])
+        check_logins()
+        self.assertEqual(node.ask("ACL", "SETUSER", "guest", "on", ">pw"), "OK")
+        self.assertEqual(node.ask("AUTH", "guest", "pw"), "OK")
+
     def test_removed_lines_take_effect_and_a_node_with_the_old_file_only_warns(self):
         old = ["maxmemory 9mb", "maxmemory-policy allkeys-lru", "user guest on >pw ~* +@all"]
         nodes = Served(self)
