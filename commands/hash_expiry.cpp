@@ -275,18 +275,18 @@ void add_hash_expiry_commands(data_table& table) {
   using namespace row_terms;
   // clang-format off
   table.add("hash", "hash", on_collections, {
-    {"hexpire", -6, write | denyoom | fast, key(1, modify_blindly), hexpire<in_seconds>, "7.4.0",
+    {"hexpire", -6, write | fast, key(1, modify_blindly), hexpire<in_seconds>, "7.4.0",
      "Set the time to live of fields in seconds [NX|XX|GT|LT]"},
-    {"hexpireat", -6, write | denyoom | fast, key(1, modify_blindly), hexpire<at_second>, "7.4.0",
+    {"hexpireat", -6, write | fast, key(1, modify_blindly), hexpire<at_second>, "7.4.0",
      "Set when fields expire, in seconds since 1970 [NX|XX|GT|LT]"},
     {"hexpiretime", -5, readonly | fast | reads_time, key(1, read_value), httl<at_second>, "7.4.0",
      "Get when fields expire, in seconds since 1970"},
     {"hgetdel", -5, write | fast, key(1, take_from), hgetdel, "8.0.0", "Get fields and delete them", convergence{effect::assigns, key_part::members, 1, 2}},
     {"hgetex", -5, write | fast, key(1, modify), hgetex, "8.0.0", "Get fields and set their expiry"},
     {"hpersist", -5, write | fast, key(1, modify_blindly), hpersist, "7.4.0", "Remove the expiry of fields"},
-    {"hpexpire", -6, write | denyoom | fast, key(1, modify_blindly), hexpire<in_millis>, "7.4.0",
+    {"hpexpire", -6, write | fast, key(1, modify_blindly), hexpire<in_millis>, "7.4.0",
      "Set the time to live of fields in milliseconds [NX|XX|GT|LT]"},
-    {"hpexpireat", -6, write | denyoom | fast, key(1, modify_blindly), hexpire<at_milli>, "7.4.0",
+    {"hpexpireat", -6, write | fast, key(1, modify_blindly), hexpire<at_milli>, "7.4.0",
      "Set when fields expire, in milliseconds since 1970 [NX|XX|GT|LT]"},
     {"hpexpiretime", -5, readonly | fast | reads_time, key(1, read_value), httl<at_milli>, "7.4.0",
      "Get when fields expire, in milliseconds since 1970"},

@@ -120,6 +120,15 @@ class EditedLines(ClusterCase):
         self.assertEqual(settings_of(node, "maxclients"), ["77"])
 
 
+class Budget(ClusterCase):
+    def test_fields_get_an_expiry_at_the_noeviction_limit(self):
+        node = restart(Served(self).add("redis.conf"), "maxmemory 2mb")
+        self.assertEqual(node.ask("HSET", "h", "f", "v"), 1)
+        wait_until(lambda: "OOM" in str(node.ask("APPEND", "filler", "x" * 500000)), PATIENCE, "the budget is used up")
+        for command in "HEXPIRE", "HPEXPIRE", "HEXPIREAT", "HPEXPIREAT":
+            self.assertEqual(node.ask(command, "h", 2**42 if "HP" in command else 2**32, "FIELDS", 1, "f"), [1])
+
+
 class Access(ClusterCase):
     def test_a_file_needs_no_administrator_and_an_edit_brings_one(self):
         node, app = Served(self).add("redis.conf"), "user default on >pw ~* &* +@all -@dangerous"

@@ -108,6 +108,8 @@ class RedisCommands(ClusterCase):
                 if name in (b"wait", b"waitaof"):
                     there[2].remove("blocking")
                     there[6].remove("@blocking")
+                if name in (b"hexpire", b"hexpireat", b"hpexpire", b"hpexpireat"):  # Redis 8 has dropped the flag.
+                    there[2] = [flag for flag in there[2] if flag != "denyoom"]
                 if name in other_key_specs:
                     for described in (here, there):
                         described[2], described[8] = [flag for flag in described[2] if flag != "movablekeys"], []
