@@ -55,7 +55,6 @@ class SizeBench:
 
     def cost(self, steps: Sequence[Step]) -> Row:
         """Returns the cost per command."""
-        harness.wait_until(lambda: level(self.cluster), 120, "all owners have all writes", every=0.1)
         before = usage(self.cluster)
         for step in steps:
             for client, command in zip(self.clients, step):
@@ -107,6 +106,7 @@ def measure(cluster: harness.Cluster, options: argparse.Namespace, db: int) -> d
         bench = SizeBench(cluster, [stack.enter_context(node.client(timeout=60, db=db)) for node in nodes])
         for size in (SMALL, LARGE):
             bench.fill(size)
+        harness.wait_until(lambda: level(cluster), 120, "all owners have all writes", every=0.1)
         rounds = [{size: bench.turn(size) for size in (SMALL, LARGE)} for _ in range(options.rounds)]
     columns = {"cpu_us": "CPU, us", "disk_bytes": "bytes to disk", "peer_bytes": "bytes between nodes"}
     print(" " * 28 + "".join(f"{title:>20}" for title in columns.values()))

@@ -79,7 +79,7 @@ class LargeKeys(ConvergentCase):
     def test_older_members_get_the_key_in_one_write(self):
         source, dump = self.node(FAT), self.directory() / "dump"
         self.tool(source, "dump", "--output", dump)
-        older = self.cluster(1, buckets=[crdt(0)], partitions=8, peers={"message_version": 30})["n1"]
+        older = self.cluster(2, buckets=[crdt(0)], partitions=8, peers={"message_version": 30})["n1"]
         self.assert_error(older.ask("CLIENT", "NO-LIMIT", "ON"), "ERR")
         self.tool(older, "load", dump)
         self.assert_holds(older, 0, content(source))
