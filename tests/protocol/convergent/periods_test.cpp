@@ -102,6 +102,16 @@ TEST(ExpiryPeriods, AKeyDoesNotGrowWhileAnOwnerIsAway) {
     }
 }
 
+TEST(ExpiryPeriods, AQuorumSeesARemovalWhoseResetWasDroppedBefore) {
+  for (const auto* removal : {"del", "hdel n"}) {
+    vnode_cluster c;
+    c.call("hincrby n 1, hset other 1", {0, 2});
+    c.call(removal, {0});
+    c.call(removal, {0, 1});
+    EXPECT_EQ(c.call("hexists n", {1, 2}), "0") << removal;
+  }
+}
+
 TEST(ExpiryPeriods, AnObjectOfRelease04OpensUnchanged) {
   const std::string hex =
       "40000000001a010100000000000000040500000000000000c0843d0003b4883d00000504656767733000010000000000000002020201000c"

@@ -21,7 +21,7 @@ inline program program_of(const std::vector<commands::arguments>& all) {
 inline std::string join_all(const std::vector<std::string>& answers) {
   std::string joined;
   for (const auto& x : answers)
-    joined = join(joined, x).value();
+    joined = join(joined, x, true).value();
   return joined;
 }
 
