@@ -1,8 +1,8 @@
 #include "storage/cached_store.hpp"
 
+#include "base/pacing.hpp"
 #include "base/pause_point.hpp"
 #include "protocol/convergent/large/rows.hpp"
-#include "protocol/convergent/pacing.hpp"
 #include "protocol/data/object.hpp"
 #include "protocol/data/page.hpp"
 #include "storage/keys.hpp"
@@ -209,7 +209,7 @@ void cached_store::replace_and_keep(vnode_id vnode, std::string_view key, std::s
 }
 
 status cached_store::write() {
-  protocol::convergent::pacing uninterrupted{nullptr};
+  pacing uninterrupted{nullptr};
   return finish(below_->write(*batch_->inner));
 }
 

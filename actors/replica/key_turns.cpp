@@ -46,7 +46,7 @@ bool key_turns::run_slice(const answer_fn& answer) {
     thread_.emplace(now_);
   auto run = [this] {
     cancellable_meter meter;
-    protocol::convergent::pacing scope{&meter};
+    pacing scope{&meter};
     jobs_.front().work([this](size_t source, replica_answer a) { answers_.emplace_back(source, std::move(a)); });
   };
   is_paused_ = !(is_paused_ ? thread_->resume() : thread_->start(run));

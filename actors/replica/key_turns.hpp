@@ -2,13 +2,13 @@
 // runs in slices. Between two slices the shard serves all reads, and the writes of all other vnodes.
 //
 // Invariant: nothing else changes the vnode of a paused job. A job pauses only where the batch holds all or none of the
-// effects of each write (protocol/convergent/pacing.hpp).
+// effects of each write (base/pacing.hpp).
 #pragma once
 
 #include "actors/replica/group_commit.hpp"
+#include "base/pacing.hpp"
 #include "base/work_limit.hpp"
 #include "commands/scripting/sliced_thread.hpp"
-#include "protocol/convergent/pacing.hpp"
 
 #include <deque>
 
@@ -35,7 +35,7 @@ public:
   template <class Work>
   [[nodiscard]] static bool try_quickly(const Work& work) {
     auto paced = [&work](work_meter& limit) {
-      protocol::convergent::pacing scope{&limit};
+      pacing scope{&limit};
       work();
     };
     return within_work_limit(paced, quick_units_max());

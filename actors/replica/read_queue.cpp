@@ -41,7 +41,7 @@ void read_queue::answer_nothing(size_t source, const replica_op& op, const proto
 void read_queue::answer_reads(const answer_fn& answer) {
   if (!commit_.healthy()) // Clocks know of writes that the store lacks. The node stops at the next flush.
     return reads_.clear();
-  protocol::convergent::pacing uninterrupted{nullptr};
+  pacing uninterrupted{nullptr};
   reads_done_ += reads_.size();
   // A read waits for the flush before its own as well. If each may take a third of its time, it is answered or refused
   // before its deadline however many come, as long as the disk serves reads_at_once of them in much less than that.

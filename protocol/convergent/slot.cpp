@@ -7,7 +7,7 @@
 //   dot   u64 replica | varint counter
 #include "protocol/convergent/slot.hpp"
 
-#include "protocol/convergent/pacing.hpp"
+#include "base/pacing.hpp"
 
 #include <algorithm>
 #include <cassert>

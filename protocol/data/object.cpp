@@ -1,8 +1,8 @@
 #include "protocol/data/object.hpp"
 
+#include "base/pacing.hpp"
 #include "protocol/convergent/causes.hpp"
 #include "protocol/convergent/object.hpp"
-#include "protocol/convergent/pacing.hpp"
 #include "protocol/data/page.hpp"
 #include "protocol/data/past.hpp"
 #include "protocol/planted.hpp"
@@ -105,7 +105,7 @@ std::optional<std::string> join_encoded(std::string_view a, std::string_view b) 
   if (is_page_record(b))
     return join_page(a, b);
   if (convergent::is_object(a) || convergent::is_object(b)) {
-    convergent::pacing uninterrupted{nullptr};
+    pacing uninterrupted{nullptr};
     return convergent::join(a, b, true); // Of these inputs, only the answers to a read use periods.
   }
   if (a.empty() || b.empty()) {

@@ -1,9 +1,9 @@
 // The rules of a vnode for convergent objects (docs/internals/convergent.md). Writes are not blind here: the caller
 // passes the stored key, and the vnode stores the stripped join, so most writes leave nothing to clean up.
+#include "base/pacing.hpp"
 #include "base/tunable.hpp"
 #include "protocol/convergent/causes.hpp"
 #include "protocol/convergent/large/stored_key.hpp"
-#include "protocol/convergent/pacing.hpp"
 #include "protocol/convergent/upkeep.hpp"
 #include "protocol/convergent/write.hpp"
 #include "protocol/data/vnode.hpp"
@@ -145,7 +145,7 @@ bool vnode::enter_convergent(const dot& id, std::string_view key, std::string_vi
   auto after = convergent::upkeep_of(stored.record());
   auto is_whole = was_large || stored.is_large() || is_written_whole(id, delta.size(), stored.record().size());
   after.has_seen |= !is_whole; // The store joins the delta without stripping it.
-  convergent::pacing uninterrupted{nullptr};
+  pacing uninterrupted{nullptr};
   stored.commit();
   [[maybe_unused]] auto is_new = clock_.add(id);
   assert(is_new); // No other write has entered during a pause.
@@ -193,7 +193,7 @@ bool vnode::adopt_convergent(std::string_view key, std::string_view object, conv
 }
 
 void vnode::store_convergent(std::string_view key, convergent::stored_key& stored, vnode_sink& sink) const {
-  convergent::pacing uninterrupted{nullptr};
+  pacing uninterrupted{nullptr};
   stored.commit();
   sink.update(id_, key, {stored.record(), {}, true});
   add_convergent_dues(key, stored.record(), sink);

@@ -2,8 +2,8 @@
 // The operations that wait for a plan drive the queue. Their number and bytes are bounded by the request table.
 #pragma once
 
+#include "base/pacing.hpp"
 #include "commands/scripting/sliced_thread.hpp"
-#include "protocol/convergent/pacing.hpp"
 
 #include <deque>
 #include <memory>
@@ -36,7 +36,7 @@ private:
   void run_jobs() {
     sliced_thread::meter meter;
     pause_scope scope{meter};
-    protocol::convergent::pacing passes{&meter};
+    pacing passes{&meter};
     for (; !jobs_.empty() && !sliced_thread::is_cancelled(); jobs_.pop_front()) {
       sliced_thread::pause_if_due();
       if (auto next = jobs_.front().lock())

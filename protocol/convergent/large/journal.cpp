@@ -1,6 +1,6 @@
 #include "protocol/convergent/large/journal.hpp"
 
-#include "protocol/convergent/pacing.hpp"
+#include "base/pacing.hpp"
 
 namespace crema::protocol::convergent {
 

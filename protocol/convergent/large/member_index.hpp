@@ -2,9 +2,9 @@
 // The ordinary handlers run on it, so ranks, ranges and cursors cost what they do there.
 #pragma once
 
+#include "base/pacing.hpp"
 #include "commands/collections/collection.hpp"
 #include "protocol/convergent/large/journal.hpp"
-#include "protocol/convergent/pacing.hpp"
 
 namespace crema::protocol::convergent {
 

@@ -1,6 +1,6 @@
 #include "protocol/convergent/large/rows.hpp"
 
-#include "protocol/convergent/pacing.hpp"
+#include "base/pacing.hpp"
 
 #include <set>
 

@@ -1,7 +1,7 @@
 // Which slots of a large key a change loads.
 #include "protocol/convergent/large/stored_key.hpp"
 
-#include "protocol/convergent/pacing.hpp"
+#include "base/pacing.hpp"
 
 #include <cassert>
 

@@ -31,7 +31,7 @@ public:
     auto& index = indexes_.try_emplace(after.name.kind, rows_, head_.index_id, after.name.kind).first->second;
     if (before == nullptr && is_visible)
       index.collect(after.name.member, content);
-    else if (before != nullptr)
+    else if (before != nullptr && (is_visible || !before->live.empty()))
       index.put(after.name.member, content);
   }
 

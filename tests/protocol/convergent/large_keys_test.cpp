@@ -1,5 +1,5 @@
+#include "base/pacing.hpp"
 #include "base/work_limit.hpp"
-#include "protocol/convergent/pacing.hpp"
 #include "tests/protocol/convergent/vnode_cluster.hpp"
 
 namespace crema::protocol::convergent::large_keys_test {

@@ -47,7 +47,8 @@ struct ConvergentBucket : testing::TestWithParam<bool> {
       other.id = elsewhere.bucket;
       other.name = "other";
       if (GetParam())
-        ring->settings = ring->settings.with({{protocol::stored_formats[protocol::stored_format::periods].setting, "on"}});
+        ring->settings =
+            ring->settings.with({{protocol::stored_formats[protocol::stored_format::periods].setting, "on"}});
       env->first_ring = ring;
       env->self = node_id{i};
       env->own_time = [this] { return lease_instant{now}; };
@@ -376,9 +377,7 @@ TEST_P(ConvergentBucket, ServesAnotherBucketWhileAJobIsPaused) {
   add_members(0, 200);
   auto& replica = owners[0].replica;
   replica.wait_with([](const storage::status& /*written*/) {});
-  auto long_pass = [](const answer_fn& /*answer*/) {
-    convergent::pacing::charge(2 * sliced_thread::slice_units_max());
-  };
+  auto long_pass = [](const answer_fn& /*answer*/) { pacing::charge(2 * sliced_thread::slice_units_max()); };
   replica.convergent().turns().add({here, long_pass}, nobody);
   replica.go_on(nobody);
   ASSERT_TRUE(replica.has_paused());

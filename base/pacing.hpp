@@ -1,11 +1,12 @@
 // Passes over a convergent object charge their work here, so that their thread can pause them or give them up.
+// Unlike a pause_point(), a charge may throw, and other writes run during its pause.
 #pragma once
 
 #include "base/work_meter.hpp"
 
 #include <utility>
 
-namespace crema::protocol::convergent {
+namespace crema {
 
 /// While it exists, the passes of its thread charge `meter`, which may pause or throw. Code that must not be
 /// interrupted, such as the effects of a write and the store's merges, sets a null meter.
@@ -31,4 +32,4 @@ class paced_meter final : public work_meter {
   void on_step(uint64_t units) override { pacing::charge(units); }
 };
 
-} // namespace crema::protocol::convergent
+} // namespace crema
